@@ -66,6 +66,12 @@ groups:
         annotations:
           summary: "A partition on {{ $labels.instance }} uses {{ $value }} % of its memory"
           description: "At 100 % its writes are refused. Raise memory.kv node by node, or add nodes."
+      - alert: TorcBranchInDoubt
+        expr: max(torc_prepared_oldest_seconds{job="torc"}) > 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "An XA branch has been prepared for {{ $value | humanizeDuration }}"
+          description: "Its keys stay held. Start its transaction manager, or see: torc tx list"
       - alert: TorcDiskDamaged
         expr: increase(torc_disk_damaged_segments_total{job="torc"}[1h]) > 0
         labels: {severity: warning}

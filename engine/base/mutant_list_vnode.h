@@ -13,6 +13,7 @@
     X(dropped_without_void, "T6: the resolver drops a hold without asking its anchor")             \
     X(committed_dropped, "T7: the resolver drops the hold of a committed transaction")             \
     X(prepared_resolved, "T13: the resolver drops the hold of a prepared branch")                  \
+    X(prepared_takes_entries, "each look at a prepared branch costs a VOID entry")                 \
     X(record_forgotten_first, "T9: the resolver removes a record before its keys are written")     \
     X(list_keys_anywhere, "a list may have keys of other partitions")                              \
     X(list_of_any_keys, "only the first key of a list must be the account's")                      \

@@ -48,8 +48,9 @@ void kv_ask(
 /* ---- for the resolver ---- */
 
 struct kv_doubts {
-    uint32_t holds;   /* held keys */
-    uint32_t records; /* commit records */
+    uint32_t holds;    /* held keys */
+    uint32_t records;  /* commit records */
+    uint32_t prepared; /* of those */
 };
 struct kv_doubts kv_doubts_of(const struct kv_store *kv, uint32_t vnode);
 

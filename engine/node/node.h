@@ -61,6 +61,7 @@ struct node_config {
     uint32_t vnodes_max;       /* of one worker */
     uint32_t places_max;       /* partitions of all classes; equal on every node */
     uint32_t kv_vnodes;        /* quotas of kv_blocks that a worker has memory for; 0: vnodes_max */
+    uint16_t resolver_ms;      /* after which the resolver ends a transaction; 0: RESOLVER_OLD_MS */
     uint16_t join_percent;     /* of a worker's time, for all its joins; 0: 50 */
     struct membership_config membership; /* its members_max is the one above */
     struct node_disk_config disk;

@@ -196,11 +196,12 @@ void worker_add_sizes(const struct node_config *config, uint16_t number, struct 
     worker_take(&counting, config, number, sum);
 }
 
-static void worker_connect_resolver(struct worker *worker)
+static void worker_connect_resolver(struct worker *worker, uint16_t old_ms)
 {
     struct resolver *resolver = &worker->vnodes.lists->resolver;
     resolver->from_control = &worker->side->to_resolver;
     resolver->to_control = &worker->side->to_control;
+    resolver->old_ms = old_ms != 0 ? old_ms : RESOLVER_OLD_MS;
     resolver->self = worker->self_id;
     resolver->worker = (uint8_t)worker->number;
     worker->vnodes.resolver_ns = UINT64_MAX;
@@ -250,7 +251,7 @@ struct worker *worker_create(
     worker->vnodes.outbox.packet_bytes = config->packet_bytes;
     worker->vnodes.outbox.counters = &worker->side->counters;
     lists_begin(worker->vnodes.lists, config->incarnation + number, accounts_of_lists(worker));
-    worker_connect_resolver(worker);
+    worker_connect_resolver(worker, config->resolver_ms);
     worker_adopt_begin(worker);
     return worker;
 }
@@ -336,6 +337,14 @@ static uint64_t worker_scan_pause_ns(const struct vnode_set *set)
                : WORKER_SCAN_NS;
 }
 
+static void worker_scan_transactions(struct worker *worker)
+{
+    const struct resolver_branches *branches = &worker->vnodes.lists->resolver.branches;
+    resolver_scan(&worker->vnodes, WORKER_SCAN_VNODES);
+    __atomic_store_n(&worker->side->prepared, branches->count, __ATOMIC_RELAXED);
+    __atomic_store_n(&worker->side->prepared_ms, branches->oldest_ms, __ATOMIC_RELAXED);
+}
+
 static void worker_scan(struct worker *worker, uint64_t now_ns)
 {
     __atomic_store_n(&worker->side->counters.log_moved_bytes,
@@ -343,7 +352,7 @@ static void worker_scan(struct worker *worker, uint64_t now_ns)
     worker->next_scan_ns = now_ns + worker_scan_pause_ns(&worker->vnodes);
     worker_read_bandwidth(worker);
     vnode_scan(&worker->vnodes, WORKER_SCAN_VNODES);
-    resolver_scan(&worker->vnodes, WORKER_SCAN_VNODES);
+    worker_scan_transactions(worker);
     worker_share_credit(worker);
     worker_check_silence(worker);
     worker_check_paths(worker);

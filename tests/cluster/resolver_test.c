@@ -2,6 +2,7 @@
  *
  * A client stops in the middle of a transaction over two partitions, and the nodes end it (T15).
  */
+#include "engine/node/internal.h"
 #include "engine/seal/seal.h"
 #include "tests/harness/caller.h"
 #include "tests/harness/divide.h"
@@ -141,6 +142,42 @@ static void a_prepared_branch_outlives_restarts_and_divisions(void **state)
     finish(caller);
 }
 
+struct totals {
+    uint64_t entries, prepared, prepared_ms;
+};
+
+static struct totals totals_of(struct world *world)
+{
+    struct totals totals = {0};
+    for (unsigned id = 1; id <= 3; id++) {
+        const struct shared_worker *side = world_node(world, id)->shared.worker;
+        totals.entries += WORLD_COUNTER(world, id, entries_created);
+        totals.prepared += side->prepared;
+        totals.prepared_ms += side->prepared_ms;
+    }
+    return totals;
+}
+
+static void a_prepared_branch_is_reported_and_costs_no_entries(void **state)
+{
+    (void)state;
+    struct caller *caller = start((struct world_config){.resolver_ms = 100}, branch);
+    struct world *world = caller->world;
+    assert_int_equal(caller_commit(caller, branch, anchor, key), TORC_STATUS_OK);
+    world_run(world, 100 * MS);
+    const struct totals before = totals_of(world);
+    assert_int_equal(caller_plain(caller, WIRE_OP_GET, key, ""), TORC_STATUS_HELD);
+    assert_int_equal(totals_of(world).entries, before.entries);
+    assert_int_equal(totals_of(world).prepared, 1);
+    assert_in_range(totals_of(world).prepared_ms, 2500, 3200);
+    assert_int_equal(caller_end(caller, WIRE_END_ROLLBACK, (struct wire_tx_name){0}, anchor), 0);
+    world_run(world, 400 * MS);
+    assert_int_equal(totals_of(world).prepared + totals_of(world).prepared_ms, 0);
+    assert_int_equal(counts(caller, 1).holds, 0);
+    caller_finds(caller, key, "old");
+    finish(caller);
+}
+
 TEST_GROUP(resolver)
 {
     const struct CMUnitTest tests[] = {
@@ -149,6 +186,7 @@ TEST_GROUP(resolver)
         cmocka_unit_test(nothing_is_left_although_nobody_asks),
         cmocka_unit_test(a_record_stays_until_its_keys_are_written),
         cmocka_unit_test(a_prepared_branch_outlives_restarts_and_divisions),
+        cmocka_unit_test(a_prepared_branch_is_reported_and_costs_no_entries),
     };
     return GROUP_RUN(tests);
 }

@@ -207,9 +207,15 @@ void control_store_write(const struct control *control, struct text *text)
     const struct shared *shared = control->shared;
     struct control_store store = {
         .refused = refused(shared), .full_partitions = totals_of_node(control).full};
-    for (uint32_t w = 0; w < shared->workers; w++)
-        for (uint32_t i = 0; i < shared->worker[w].report_count; i++)
-            add(control, &store, &shared->worker[w].report[i]);
+    for (uint32_t w = 0; w < shared->workers; w++) {
+        const struct shared_worker *worker = &shared->worker[w];
+        const uint64_t oldest_s = read_number(&worker->prepared_ms) / 1000;
+        for (uint32_t i = 0; i < worker->report_count; i++)
+            add(control, &store, &worker->report[i]);
+        store.prepared += read_number(&worker->prepared);
+        if (oldest_s > store.prepared_oldest_s)
+            store.prepared_oldest_s = oldest_s;
+    }
 #define CONTROL_STORE_LINE(name, what) text_add_line(text, "store." #name " ", store.name);
     CONTROL_STORE(CONTROL_STORE_LINE)
 #undef CONTROL_STORE_LINE

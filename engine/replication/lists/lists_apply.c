@@ -20,7 +20,7 @@ struct vnode_lists *lists_create(struct arena *arena, uint64_t log_bytes, uint32
 {
     struct vnode_lists *lists = ARENA_ARRAY(arena, struct vnode_lists, 1);
     struct vnode_lists made = {.paused_until_ns = ARENA_ARRAY(arena, uint64_t, vnodes)};
-    made.resolver.walk_ns = ARENA_ARRAY(arena, uint64_t, vnodes);
+    made.resolver.vnode = ARENA_ARRAY(arena, struct resolver_vnode, vnodes);
     answers_create(&made.of_entries, arena, log_bytes / 2);
     answers_create(&made.of_reads, arena, log_bytes / 8);
     if (lists != NULL)

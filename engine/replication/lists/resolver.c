@@ -12,17 +12,14 @@
 
 #define MS_NS UINT64_C(1000000)
 
-#define OLD_MS          1000u
-#define PAUSE_FIRST_NS  (25 * MS_NS) /* until a request is repeated; it doubles */
-#define PAUSE_LAST_NS   (800 * MS_NS)
-#define VERDICT_NS      (1000 * MS_NS) /* for which a verdict is remembered */
-#define WALK_PIECE_NS   (MS_NS / 5)
+#define PAUSE_FIRST_NS (25 * MS_NS) /* until a request is repeated; it doubles */
+#define PAUSE_LAST_NS  (800 * MS_NS)
+#define WALK_PIECE_NS  (MS_NS / 5)
 /* A walk looks at every item, so the pause between two grows with the vnode. */
-#define WALK_KEY_NS     50000u
-#define WALK_SOONEST_NS (OLD_MS * MS_NS + 100 * MS_NS)
-#define WALK_LATEST_NS  (60000 * MS_NS)
+#define WALK_KEY_NS    50000u
+#define WALK_LATEST_NS (60000 * MS_NS)
 /* A ring that lacks the bucket of so old a hold is not merely late. */
-#define BUCKET_GONE_MS  60000u
+#define BUCKET_GONE_MS 60000u
 
 static void wake_at(struct vnode_set *set, uint64_t ns)
 {
@@ -35,25 +32,13 @@ static bool serves(const struct vnode_set *set, uint32_t vnode)
            !set->vnode[vnode].halved && services_is_store(&set->services, vnode);
 }
 
-static struct torc_command command_at(
-    const struct vnode_set *set, uint32_t vnode, struct wire_key key)
-{
-    struct torc_command command = {.bucket = key.bucket,
-        .key = key.key.data,
-        .key_bytes = (uint16_t)key.key.bytes,
-        .hash = lists_key_hash(key),
-        .time_ms = set->chains.chain[vnode].time_ms};
-    vnode_command_time(set, vnode, &command);
-    return command;
-}
-
 /* Counts in either direction, since the time of day may have been set back. */
-static uint64_t age_ms(const struct vnode_set *set, const struct wire_doubt *doubt)
+static uint64_t age_ms(const struct vnode_set *set, uint64_t since_ms)
 {
     const uint64_t day_ms = wire_time_moved(set->time_ms, set->clock.day_offset_ms);
     if (day_ms == 0)
         return 0;
-    return day_ms > doubt->since_ms ? day_ms - doubt->since_ms : doubt->since_ms - day_ms;
+    return day_ms > since_ms ? day_ms - since_ms : since_ms - day_ms;
 }
 
 /* ---- jobs ---- */
@@ -101,7 +86,7 @@ static bool bucket_is_gone(const struct vnode_set *set, struct wire_key key, uin
 /* T9: asks for the record's next key, and only after the last one for its removal. */
 static void follow_record(struct vnode_set *set, struct resolver_job *job)
 {
-    const struct torc_command at = command_at(set, job->vnode, job->anchor);
+    const struct torc_command at = resolver_command(set, job->vnode, job->anchor);
     struct wire_record record;
     struct wire_key key;
     job->is_active = serves(set, job->vnode) &&
@@ -138,8 +123,8 @@ static void begin(
     struct vnode_set *set, struct resolver_job *job, uint32_t vnode, const struct wire_doubt *doubt)
 {
     const struct resolver_verdict *verdict = verdict_of(set, &doubt->name);
-    job->age_ms = age_ms(set, doubt);
-    if (job->age_ms < OLD_MS && !MUTANT(young_holds_resolved))
+    job->age_ms = age_ms(set, doubt->since_ms);
+    if (job->age_ms < set->lists->resolver.old_ms && !MUTANT(young_holds_resolved))
         return;
     job->is_active = true;
     job->of_record = doubt->state == WIRE_TX_COMMITTED;
@@ -171,7 +156,7 @@ void resolver_met_hold(struct vnode_set *set, uint32_t vnode, struct wire_key ke
         if (!job->is_active && job != resolver->job)
             idle = job;
     }
-    const struct torc_command at = command_at(set, vnode, key);
+    const struct torc_command at = resolver_command(set, vnode, key);
     struct wire_doubt doubt;
     if (idle != NULL && kv_hold_of(set->services.store, vnode, &at, &doubt))
         begin(set, idle, vnode, &doubt);
@@ -182,19 +167,19 @@ static void take_answer(
 {
     struct resolver *resolver = &set->lists->resolver;
     if (job->verb == WIRE_RESOLVE_VOID) {
-        resolver->verdict[resolver->verdicts++ % RESOLVER_VERDICTS] =
-            (struct resolver_verdict){job->name, answer->state, set->chains.now_ns + VERDICT_NS};
+        resolver->verdict[resolver->verdicts++ % RESOLVER_VERDICTS] = (struct resolver_verdict){
+            job->name, answer->state, set->chains.now_ns + resolver->old_ms * MS_NS};
         follow_verdict(set, job, answer->state);
     } else if (job->of_record && job->verb == WIRE_END_WRITE) {
         follow_record(set, job);
     } else {
         job->is_active = false;
         if (job != resolver->job) /* the client may have left more holds here */
-            resolver->walk_ns[job->vnode] = set->chains.now_ns;
+            resolver->vnode[job->vnode].walk_ns = set->chains.now_ns;
     }
 }
 
-/* An answer is true for ever, so it counts for each job that asks the same. */
+/* An answer that leads to a step is true for ever, so it counts for each job that asks the same. */
 static void take_frame(struct vnode_set *set, const struct wire_resolve *frame)
 {
     struct resolver *resolver = &set->lists->resolver;
@@ -228,11 +213,9 @@ static void send_if_due(struct vnode_set *set, struct resolver_job *job)
 
 static void read_piece(struct vnode_set *set, struct resolver_walk *walk)
 {
-    const struct wire_doubts_ask ask = {.from = walk->next,
-        .states =
-            1u << WIRE_TX_COMMITTED | 1u << WIRE_TX_HOLDS_TO_READ | 1u << WIRE_TX_HOLDS_TO_WRITE};
+    const struct wire_doubts_ask ask = {.from = walk->next, .states = UINT32_MAX};
     struct kv_call call = {
-        .command = command_at(set, walk->vnode, (struct wire_key){{&ask, sizeof ask}, 0}),
+        .command = resolver_command(set, walk->vnode, (struct wire_key){{&ask, sizeof ask}, 0}),
         .out_bytes = sizeof walk->piece};
     struct kv_outcome outcome;
     struct wire_doubts_head head;
@@ -246,30 +229,66 @@ static void read_piece(struct vnode_set *set, struct resolver_walk *walk)
     walk->is_last = head.next == 0;
 }
 
+/* A branch that was prepared before the cluster knew the time counts from its first walk. */
+static void note_branch(const struct vnode_set *set, struct resolver_walk *walk, uint64_t since_ms)
+{
+    if (since_ms == 0)
+        since_ms = set->lists->resolver.vnode[walk->vnode].prepared_ms;
+    if (since_ms == 0)
+        since_ms = wire_time_moved(set->time_ms, set->clock.day_offset_ms);
+    if (walk->prepared_ms == 0 || since_ms < walk->prepared_ms)
+        walk->prepared_ms = since_ms;
+}
+
 /* Gives the job the next old doubt, or reads one more piece. */
 static void walk_on(struct vnode_set *set, struct resolver_walk *walk, struct resolver_job *job)
 {
     struct wire_doubt doubt;
     walk->is_active = serves(set, walk->vnode);
-    while (walk->is_active && !job->is_active && wire_doubt_next(&walk->doubts, &doubt))
-        begin(set, job, walk->vnode, &doubt);
+    while (walk->is_active && !job->is_active && wire_doubt_next(&walk->doubts, &doubt)) {
+        if (doubt.state != WIRE_TX_PREPARED)
+            begin(set, job, walk->vnode, &doubt);
+        else
+            note_branch(set, walk, doubt.since_ms);
+    }
     if (!walk->is_active || job->is_active)
         return;
     walk->is_active = !walk->is_last;
     if (walk->is_active)
         read_piece(set, walk);
+    else
+        set->lists->resolver.vnode[walk->vnode].prepared_ms = walk->prepared_ms;
+}
+
+static void count_branches(struct vnode_set *set, uint32_t count, uint64_t since_ms)
+{
+    struct resolver_branches *branches = &set->lists->resolver.counting;
+    const uint64_t age = since_ms != 0 ? age_ms(set, since_ms) : 0;
+    branches->count += count;
+    branches->oldest_ms = age > branches->oldest_ms ? age : branches->oldest_ms;
 }
 
 /* Heads walk while they have holds or records. */
 static void plan_walk(struct vnode_set *set, uint32_t vnode)
 {
-    uint64_t *walk_ns = &set->lists->resolver.walk_ns[vnode];
-    const struct kv_doubts doubts = kv_doubts_of(set->services.store, vnode);
+    struct resolver *resolver = &set->lists->resolver;
+    struct resolver_vnode *state = &resolver->vnode[vnode];
+    const struct kv_doubts doubts =
+        serves(set, vnode) ? kv_doubts_of(set->services.store, vnode) : (struct kv_doubts){0};
     if ((doubts.holds | doubts.records) == 0) {
-        *walk_ns = 0;
-    } else if (*walk_ns == 0 && chain_is_head(&set->chains.chain[vnode])) {
-        const uint64_t pause_ns = WALK_SOONEST_NS + vnode_usage(set, vnode).keys * WALK_KEY_NS;
-        *walk_ns = set->chains.now_ns + (pause_ns < WALK_LATEST_NS ? pause_ns : WALK_LATEST_NS);
+        *state = (struct resolver_vnode){0};
+        return;
+    }
+    const bool is_head = chain_is_head(&set->chains.chain[vnode]);
+    if (!is_head || doubts.prepared == 0)
+        state->prepared_ms = 0;
+    else
+        count_branches(set, doubts.prepared, state->prepared_ms);
+    if (is_head && state->walk_ns == 0) {
+        const uint64_t pause_ns =
+            resolver->old_ms * (MS_NS + MS_NS / 10) + vnode_usage(set, vnode).keys * WALK_KEY_NS;
+        state->walk_ns =
+            set->chains.now_ns + (pause_ns < WALK_LATEST_NS ? pause_ns : WALK_LATEST_NS);
     }
 }
 
@@ -281,12 +300,15 @@ void resolver_scan(struct vnode_set *set, uint32_t count)
         return;
     for (uint32_t i = 0; i < count && i < set->chains.vnodes && !walk->is_active; i++) {
         const uint32_t vnode = resolver->scanned = (resolver->scanned + 1) % set->chains.vnodes;
-        if (!serves(set, vnode))
-            continue;
+        uint64_t *walk_ns = &resolver->vnode[vnode].walk_ns;
+        if (vnode == 0) {
+            resolver->branches = resolver->counting;
+            resolver->counting = (struct resolver_branches){0};
+        }
         plan_walk(set, vnode);
-        if (resolver->walk_ns[vnode] == 0 || set->chains.now_ns < resolver->walk_ns[vnode])
+        if (*walk_ns == 0 || set->chains.now_ns < *walk_ns)
             continue;
-        resolver->walk_ns[vnode] = 0;
+        *walk_ns = 0;
         *walk = (struct resolver_walk){.is_active = true, .vnode = vnode};
         wake_at(set, set->chains.now_ns);
     }

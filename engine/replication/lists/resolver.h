@@ -19,6 +19,7 @@
 
 struct vnode_set;
 
+#define RESOLVER_OLD_MS   1000u
 #define RESOLVER_JOBS     4u /* the first one is for the walk */
 #define RESOLVER_VERDICTS 16u
 
@@ -50,15 +51,29 @@ struct resolver_walk {
     uint32_t next;            /* as in struct wire_doubts_head */
     bool is_last;             /* `piece` is the last one */
     struct torc_bytes doubts; /* the rest of `piece` */
+    uint64_t prepared_ms;     /* as in struct resolver_vnode, so far */
     uint8_t piece[8192];
+};
+
+struct resolver_vnode {
+    uint64_t walk_ns;     /* when the next walk is due; 0: none is */
+    uint64_t prepared_ms; /* when the oldest branch of the last walk was prepared; 0: none was */
+};
+
+/* The prepared branches of the vnodes that are heads. */
+struct resolver_branches {
+    uint64_t count;
+    uint64_t oldest_ms; /* an age */
 };
 
 struct resolver {
     struct mailbox *from_control, *to_control;
     uint32_t self; /* id of this member */
     uint8_t worker;
-    uint64_t *walk_ns; /* [vnodes] when the next walk is due; 0: none is */
-    uint32_t scanned;  /* the last vnode */
+    uint32_t old_ms; /* a hold or record is left to its client for so long */
+    struct resolver_vnode *vnode;
+    uint32_t scanned;                            /* the last vnode */
+    struct resolver_branches branches, counting; /* of the last whole scan, and of this one */
     struct resolver_walk walk;
     struct resolver_job job[RESOLVER_JOBS];
     struct resolver_verdict verdict[RESOLVER_VERDICTS];
@@ -79,11 +94,16 @@ void resolver_step(struct vnode_set *set);
 
 /* ---- resolver_entries.c ---- */
 
+/* Returns a command for the key, with the vnode's time. */
+struct torc_command resolver_command(
+    const struct vnode_set *set, uint32_t vnode, struct wire_key key);
+
 /* Asks the head of the key's partition for an entry. The key's bucket is in the ring. */
 void resolver_request(
     struct vnode_set *set, uint8_t verb, const struct wire_tx_name *name, struct wire_key key);
 
-/* Appends the entry that a resolver asks for, if this is its head and can. */
+/* Appends the entry that a resolver asks for, if this is its head and can. A VOID of a prepared
+ * branch is answered without one. */
 void resolver_append(struct vnode_set *set, const struct wire_resolve *request);
 
 /* At the tail: answers such an entry, which was applied with these results. */

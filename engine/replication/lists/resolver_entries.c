@@ -5,10 +5,24 @@
  */
 #include <string.h>
 
+#include "engine/base/mutant.h"
+#include "engine/kv/kv_actions.h"
 #include "engine/replication/head.h"
 #include "engine/replication/lists/lists.h"
 
 #define ASKER_SHIFT 8u
+
+struct torc_command resolver_command(
+    const struct vnode_set *set, uint32_t vnode, struct wire_key key)
+{
+    struct torc_command command = {.bucket = key.bucket,
+        .key = key.key.data,
+        .key_bytes = (uint16_t)key.key.bytes,
+        .hash = lists_key_hash(key),
+        .time_ms = set->chains.chain[vnode].time_ms};
+    vnode_command_time(set, vnode, &command);
+    return command;
+}
 
 static void send(struct vnode_set *set, struct wire_resolve head, struct wire_key key)
 {
@@ -80,6 +94,26 @@ static const struct wire_request *request_of(
     return request;
 }
 
+/* "Prepared" lets the asker do nothing, so it need not be the newest state. */
+static bool answer_prepared(struct vnode_set *set, uint32_t vnode, const struct wire_resolve *asked)
+{
+    const struct wire_key key = wire_resolve_key(asked);
+    const struct torc_command at = resolver_command(set, vnode, key);
+    struct wire_record record;
+    if (asked->verb != WIRE_RESOLVE_VOID || MUTANT(prepared_takes_entries) ||
+        !kv_record_of(set->services.store, vnode, &at, &asked->name, &record) ||
+        record.state != WIRE_TX_PREPARED)
+        return false;
+    send(set,
+        (struct wire_resolve){.to = asked->asker,
+            .to_worker = asked->asker_worker,
+            .verb = WIRE_RESOLVE_VOID,
+            .state = WIRE_TX_PREPARED,
+            .name = asked->name},
+        key);
+    return true;
+}
+
 void resolver_append(struct vnode_set *set, const struct wire_resolve *asked)
 {
     const struct wire_key key = wire_resolve_key(asked);
@@ -87,7 +121,8 @@ void resolver_append(struct vnode_set *set, const struct wire_resolve *asked)
     const uint32_t vnode = place != RING_NO_PLACE ? set->by_place[place] : VNODE_NONE;
     if (vnode == VNODE_NONE || set->ring->level < LEVEL_ACTIONS ||
         !chain_is_head(&set->chains.chain[vnode]) || !services_is_store(&set->services, vnode) ||
-        !lists_key_is_here(set, vnode, key) || !vnode_may_append_unasked(set, vnode))
+        !lists_key_is_here(set, vnode, key) || !vnode_may_append_unasked(set, vnode) ||
+        answer_prepared(set, vnode, asked))
         return;
     uint8_t bytes[sizeof(struct wire_request) + WIRE_RESOLVE_BYTES_MAX];
     const struct wire_request *request =
