@@ -6,3 +6,4 @@ client_sources = files('client.c', 'client_account.c', 'client_act.c', 'client_b
   'client_tx_sync.c', 'port.c')
 client_map = meson.current_source_dir() / 'client.map'
 client_archive = find_program('archive')
+client_sources += files('client_doubts.c')
