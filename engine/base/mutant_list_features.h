@@ -12,6 +12,7 @@
 #include "engine/base/mutant_list_actions.h"
 #include "engine/base/mutant_list_divide.h"
 #include "engine/base/mutant_list_network.h"
+#include "engine/base/mutant_list_redis.h"
 #include "engine/base/mutant_list_table.h"
 #include "engine/base/mutant_list_tree.h"
 #include "engine/base/mutant_list_tx.h"
@@ -22,6 +23,7 @@
 #define FEATURE_MUTANTS(X) \
     NETWORK_MUTANTS(X)     \
     DIVIDE_MUTANTS(X)      \
+    REDIS_MUTANTS(X)       \
     VNODE_MUTANTS(X)       \
     ACTIONS_MUTANTS(X)     \
     TREE_MUTANTS(X)        \

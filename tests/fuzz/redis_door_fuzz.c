@@ -45,7 +45,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct table *table = lay_with(
         data[0] & 1 ? DOOR_ORDER_KEY : DOOR_ORDER_CONNECTION, "", data[0] & 2 ? 40000 : 1 << 24);
     const size_t at_once = data[0] & 4 ? SIZE_MAX : 1 + data[0] / 8;
-    table->settings.exec_splits = data[0] & 1;
+    table->settings.exec = (enum door_exec)(data[0] & 1);
     for (size_t at = 1; at < size;) {
         size_t space;
         uint8_t *to = connection_space(table->connection, &space);

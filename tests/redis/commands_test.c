@@ -146,8 +146,6 @@ static void test_connection(void **state)
         {"rpushx k v", "-ERR unknown command 'rpushx': torc has no lists, only strings"},
         {"LPUS", "-ERR unknown command 'LPUS', with args beginning with: "},
         {"SUBSCRIBE news", "-ERR unknown command 'SUBSCRIBE': torc has no publish/subscribe"},
-        {"RENAME k l", "-ERR unknown command 'RENAME': torc has no atomic commands on several "
-                       "keys, which may be on different nodes; use GET, SET and DEL on each key"},
         {"GET", "-ERR wrong number of arguments for 'get' command"},
         {"CONFIG GET s*e", "*2\r\n$4\r\nsave\r\n$0\r\n"},
         {"RESET", "+RESET"},
@@ -265,11 +263,6 @@ static void test_exec(void **state)
     };
     struct table *table = lay();
     CHECK_ALL(table, lines);
-    table->bytes = 0;
-    say(table, "MULTI\r\nSET a 1\r\nSET b 2\r\nEXEC\r\n");
-    settle(table);
-    assert_non_null(strstr(table->said, "QUEUED\r\n-ERR torc-redis runs a MULTI on one key only"));
-    table->settings.exec_splits = true;
     check(table, "SET empty \"\"\r\nMULTI\r\nINCR empty\r\nDEL empty\r\nEXEC\r\n",
         "+OK\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n"
         "-ERR value is not an integer or out of range\r\n:1\r\n");
@@ -297,8 +290,7 @@ static void test_watch(void **state)
     check(table, "WATCH k\r\nUNWATCH\r\nSET k x\r\n", "+OK\r\n+OK\r\n+OK\r\n");
     check(table, exec, "+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n$4\r\nmine\r\n");
     check(table, "WATCH k l\r\nMULTI\r\nGET k\r\nEXEC\r\n",
-        "+OK\r\n+OK\r\n+QUEUED\r\n-ERR torc-redis can WATCH only the one key that the commands of "
-        "the MULTI use\r\n");
+        "+OK\r\n+OK\r\n+QUEUED\r\n*1\r\n$4\r\nmine\r\n");
     table->connection = second;
     check(table, "WATCH k\r\n", "+OK\r\n");
     table->connection = first;
@@ -347,11 +339,9 @@ static void test_scripts(void **state)
         {"GET n", "$1\r\n2"},
         {"EVAL \"return redis.pcall('incr', KEYS[1], 1, 2).err\" 1 n",
             "$48\r\nERR wrong number of arguments for 'incr' command"},
-        {"EVAL \"return redis.call('get', 'other')\" 1 n",
-            "-ERR torc runs scripts and transactions on one key, which is 'n' and not 'other'"},
-        {"EVAL \"return redis.call('get', 'n')\" 0",
-            "-ERR torc runs scripts on one key: name it as KEYS[1]"},
-        {"EVAL \"return 1\" 2 a b", "-ERR torc runs scripts on one key, not on 2"},
+        {"EVAL \"return redis.call('get', 'other')\" 1 n", "$-1"},
+        {"EVAL \"return redis.call('get', 'n')\" 0", "$1\r\n2"},
+        {"EVAL \"return #KEYS\" 2 a b", ":2"},
         {"EVAL \"return redis.call('nosuch')\" 0", "-ERR Unknown Redis command called from script"},
         {"EVAL \"return redis.call('exec')\" 0",
             "-ERR This Redis command is not allowed from script"},

@@ -99,18 +99,20 @@ static void test_a_select_in_a_transaction_or_script(void **state)
     table->settings.may_flush = true;
     fill(table, 1);
     check(table, "MULTI\r\nSELECT 1\r\nDEL key:0\r\n", "+OK\r\n+QUEUED\r\n+QUEUED\r\n");
-    check_start(table, "EXEC\r\n", "-ERR torc-redis runs a MULTI on one key");
+    played_trouble(TORC_REFUSED, TORC_STATUS_TOO_FEW, 1);
+    check_start(table, "EXEC\r\n", "-NOREPLICAS");
     check_nothing_runs(table, "-ERR this connection has no database");
-    table->settings.exec_splits = true;
     played_creation(TORC_STATUS_FORBIDDEN);
     check(table, "MULTI\r\nSELECT 2\r\nDEL key:0\r\n", "+OK\r\n+QUEUED\r\n+QUEUED\r\n");
-    check_start(table, "EXEC\r\n", "*2\r\n-ERR DB index");
-    check_nothing_runs(table, "-ERR DB index");
+    check_start(table, "EXEC\r\n", "-ERR DB index");
+    check_nothing_runs(table, "-ERR this connection has no database");
     played_creation(TORC_STATUS_OK);
     check(table, "MULTI\r\nSELECT 3\r\nDEL key:0\r\nSELECT 0\r\nEXEC\r\n",
         "+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n*3\r\n+OK\r\n:0\r\n+OK\r\n");
-    check_start(table, "EVAL \"redis.pcall('select', 1) redis.call('del', KEYS[1])\" 1 key:0\r\n",
-        "-ERR torc runs scripts in one database");
+    check_start(table, "EVAL \"redis.pcall('select', 9) redis.call('del', KEYS[1])\" 1 key:0\r\n",
+        "-ERR this script has no database");
+    check(table, "EVAL \"redis.call('select', 1) return redis.call('del', KEYS[1])\" 1 key:0\r\n",
+        ":0\r\n");
     check(table, "DBSIZE\r\n", ":1\r\n");
     clear(table);
 }
@@ -145,10 +147,10 @@ static void test_a_flush_that_fails_says_so(void **state)
     settle(table);
     assert_memory_equal(table->said, "-NOREPLICAS a partition: ", 25);
     say(table, "FLUSHDB\r\n");
+    played_step(false);
     table->door.now_ns += DOOR_ANSWER_NS;
     check(table, "",
-        "-ERR torc-redis deletes keys for about a second, and some are left: send the command "
-        "again, or use torc delete --prefix\r\n");
+        "-ERR the cluster has stalled, and some keys are left: send the command again\r\n");
     clear(table);
 }
 

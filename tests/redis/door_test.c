@@ -35,6 +35,11 @@ static void test_order(void **state)
     static const char writes[] = "SET a 1\r\nSET b 1\r\nSET a 2\r\nGET c\r\n";
     struct table *table = lay();
     say(table, writes);
+    assert_int_equal(played_step(false), 1); /* one list */
+    assert_int_equal(played_step(false), 0);
+    played_lists(false);
+    say(table, writes);
+    assert_int_equal(played_step(false), 1); /* which is refused */
     assert_int_equal(played_step(false), 1);
     assert_int_equal(played_step(false), 1);
     assert_int_equal(played_step(false), 1);
@@ -86,8 +91,8 @@ static void test_trouble(void **state)
         {TORC_REFUSED, TORC_STATUS_NO_LEASE, "GET k\r\n", no_leader},
         {TORC_REFUSED, TORC_STATUS_WRONG_EPOCH, "SET k v\r\n", no_leader},
         {TORC_REFUSED, TORC_STATUS_SETTLING, "SET k v\r\n", no_leader},
-        {TORC_REFUSED, TORC_STATUS_FULL, "MSET k v l w\r\n", "-OOM partition 7: out of memory: "},
-        {TORC_REFUSED, TORC_STATUS_WAITING, "DEL k l\r\n", "-CLUSTERDOWN partition 7"},
+        {TORC_REFUSED, TORC_STATUS_FULL, "MSET k v l w\r\n", "-OOM a partition: out of memory: "},
+        {TORC_REFUSED, TORC_STATUS_WAITING, "DEL k l\r\n", "-CLUSTERDOWN a partition"},
         {TORC_REFUSED, TORC_STATUS_TOO_FEW, "APPEND k v\r\n", "-NOREPLICAS partition 7"},
         {TORC_REFUSED, TORC_STATUS_NO_SPACE, "SET k v\r\n", "-MISCONF partition 7"},
     };
@@ -182,7 +187,7 @@ static void check_large(struct table *table, const char *head, const char *expec
     check(table, "\r\n", expected);
 }
 
-static void test_exec_without_memory_for_a_value_answers_each_command_once(void **state)
+static void test_exec_without_memory_for_a_value_has_no_effect(void **state)
 {
     (void)state;
     static const char *const heads[] = {
@@ -192,7 +197,8 @@ static void test_exec_without_memory_for_a_value_answers_each_command_once(void 
         check(table, "MULTI\r\nSET k v\r\n", "+OK\r\n+QUEUED\r\n");
         check_large(table, heads[i], "+QUEUED\r\n");
         check(table, "GET k\r\n", "+QUEUED\r\n");
-        check(table, "EXEC\r\n", "*3\r\n+OK\r\n-" ERROR_NO_MEMORY "\r\n$1\r\nv\r\n");
+        check(table, "EXEC\r\n", "-" ERROR_NO_MEMORY "\r\n");
+        check(table, "GET k\r\n", "$-1\r\n");
         clear(table);
     }
 }
@@ -237,7 +243,7 @@ int main(void)
         cmocka_unit_test(test_many_keys),
         cmocka_unit_test(test_limits),
         cmocka_unit_test(test_no_memory),
-        cmocka_unit_test(test_exec_without_memory_for_a_value_answers_each_command_once),
+        cmocka_unit_test(test_exec_without_memory_for_a_value_has_no_effect),
         cmocka_unit_test(test_the_body_of_an_http_request_is_not_run),
         cmocka_unit_test(test_scripts_leave_most_memory_to_requests),
     };

@@ -3,6 +3,7 @@
 
 #include <torc/service.h>
 
+#include "engine/kv/kv_actions.h"
 #include "tests/unit/engine/kv/kv_fixture.h"
 
 #define BUCKETS     20u
@@ -13,6 +14,7 @@ struct waiting {
     struct torc_call call;
     torc_called_callback callback;
     torc_scanned_callback scanned; /* of a piece of a scan; else NULL */
+    torc_acted_callback acted;     /* of a list, whose body is the call's value; else NULL */
     void *context;
 };
 
@@ -26,7 +28,8 @@ static struct {
     const struct waiting *ending; /* whose callback runs */
     uint64_t now_ms;
     uint16_t bucket; /* of scans */
-    bool has_no_ring;
+    bool has_no_ring, lacks_lists;
+    uint32_t lists;
     struct torc_result trouble;
     uint32_t troubles;
     const struct torc_client *last_client;
@@ -107,6 +110,16 @@ void played_ring(bool is_present)
     played.has_no_ring = !is_present;
 }
 
+void played_lists(bool are_possible)
+{
+    played.lacks_lists = !are_possible;
+}
+
+uint32_t played_list_count(void)
+{
+    return played.lists;
+}
+
 const struct torc_client *played_last_client(void)
 {
     return played.last_client;
@@ -152,6 +165,7 @@ static struct torc_command command_of(const struct torc_call *call)
         .hash = hash_of(call->bucket, call->key, call->key_bytes),
         .argument = call->argument,
         .time_ms = played.now_ms,
+        .day_ms = played.now_ms,
         .bucket = call->bucket};
     if (call->expiry == TORC_EXPIRY_KEPT) {
         command.flags = TORC_COMMAND_KEEPS_EXPIRY;
@@ -212,6 +226,40 @@ static void end_scan(const struct waiting *waiting, bool has_trouble)
     waiting->scanned(waiting->context, &scanned);
 }
 
+/* `done` has room for the results of any list. */
+static struct torc_acted do_list(const struct torc_call *call, struct torc_done *done)
+{
+    struct kv_call list = {.command = command_of(call)};
+    struct kv_outcome outcome = {.status = TORC_STATUS_UPGRADE};
+    const bool is_entry = call->operation == WIRE_OP_COMMIT;
+    list.command.sequence = played.store.sequence += is_entry;
+    if (!played.lacks_lists)
+        (is_entry ? kv_act : kv_ask)(played.store.kv, 0, &list, &outcome);
+    if (outcome.status != TORC_STATUS_OK)
+        return (struct torc_acted){.outcome = TORC_REFUSED,
+            .status = (enum torc_status)outcome.status,
+            .refused = (size_t)wire_refusal_read(outcome.body) - 1};
+    struct torc_acted acted = {
+        .outcome = TORC_DONE, .refused = SIZE_MAX, .version = outcome.version, .done = done};
+    while (wire_done_next(&outcome.body, &done[acted.count]))
+        acted.count++;
+    assert_int_equal(acted.count, call->argument);
+    return acted;
+}
+
+static void end_list(const struct waiting *waiting, bool has_trouble)
+{
+    static struct torc_done done[TORC_LIST_ACTIONS_MAX + 1];
+    const uint32_t settling = played.settling_count;
+    struct torc_acted acted = {
+        .outcome = played.trouble.outcome, .status = played.trouble.status, .refused = SIZE_MAX};
+    if (!has_trouble)
+        acted = do_list(&waiting->call, done);
+    waiting->acted(waiting->context, &acted);
+    if (played.settling_count == settling)
+        free((void *)waiting->call.key);
+}
+
 static void end_creation(void)
 {
     const torc_changed_callback callback = played.changed;
@@ -238,9 +286,13 @@ uint32_t played_step(bool is_reversed)
             end_scan(waiting, has_trouble);
             continue;
         }
+        played.ending = waiting;
+        if (waiting->acted != NULL) {
+            end_list(waiting, has_trouble);
+            continue;
+        }
         if (!has_trouble)
             called = do_call(&waiting->call);
-        played.ending = waiting;
         waiting->callback(waiting->context, &called);
     }
     return count;
@@ -259,6 +311,67 @@ int torc_client_call(struct torc_client *client, const struct torc_call *call,
         played.last_expiry = call->expiry;
     played.waiting[played.count++] =
         (struct waiting){.call = *call, .callback = callback, .context = context};
+    return 0;
+}
+
+/* Writes the first key, and behind it the body. */
+static void put_list(struct wire_writer *writer, const struct torc_list *list, uint8_t operation)
+{
+    const struct torc_action first = wire_part_first(wire_key_of(list->action));
+    const bool tries = (list->flags & TORC_LIST_TRY) != 0 && operation == WIRE_OP_COMMIT;
+    const struct wire_part part = {
+        .flags = (tries ? WIRE_PART_TRY : 0) |
+                 ((list->flags & TORC_LIST_NO_VERSIONS) != 0 ? WIRE_PART_NO_VERSIONS : 0)};
+    (void)wire_bytes_put(writer, first.key.data, first.key.bytes);
+    wire_part_put(writer, operation, &part);
+    for (size_t i = 0; i < list->count; i++)
+        wire_action_put(writer, &list->action[i], i != 0 ? &list->action[i - 1] : &first);
+}
+
+int torc_client_act(struct torc_client *client, const struct torc_list *list,
+    torc_acted_callback callback, void *context)
+{
+    uint8_t operation = WIRE_OP_LOOKUP;
+    uint32_t keys = 1;
+    uint64_t expiry = TORC_EXPIRY_KEPT;
+    played.last_client = client;
+    assert_true(list->timeout_ns != 0 && list->count != 0);
+    for (size_t i = 0; i < list->count; i++) {
+        const struct torc_action *action = &list->action[i];
+        const enum torc_status fault = wire_action_fault(action);
+        assert_true(fault != TORC_STATUS_INVALID);
+        size_t first = 0;
+        while (!wire_action_same_key(&list->action[first], action))
+            first++;
+        keys += i != 0 && first == i;
+        if (fault != TORC_STATUS_OK || keys > TORC_LIST_KEYS_MAX)
+            return -TORC_ETOOBIG;
+        if (!wire_action_writes(action) || (list->flags & TORC_LIST_TRY) != 0)
+            continue;
+        operation = WIRE_OP_COMMIT;
+        if (action->verb != TORC_DO_ADD && action->expiry != TORC_EXPIRY_KEPT)
+            expiry = action->expiry;
+        played.last_expiry = expiry;
+    }
+    const size_t key_bytes = list->action->key.bytes;
+    struct wire_writer writer = {0};
+    put_list(&writer, list, operation);
+    if (writer.bytes - key_bytes > TORC_VALUE_BYTES_MAX)
+        return -TORC_ETOOBIG;
+    if (played.count == played.limit)
+        return -TORC_EAGAIN;
+    writer = (struct wire_writer){malloc(writer.bytes), writer.bytes, 0};
+    put_list(&writer, list, operation);
+    const struct torc_call call = {.operation = operation,
+        .bucket = list->action->bucket,
+        .key = writer.out,
+        .key_bytes = key_bytes,
+        .value = writer.out + key_bytes,
+        .value_bytes = writer.bytes - key_bytes,
+        .argument = list->count};
+    played.waiting[played.count++] =
+        (struct waiting){.call = call, .acted = callback, .context = context};
+    played.lists++;
     return 0;
 }
 

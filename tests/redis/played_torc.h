@@ -6,13 +6,13 @@
 #ifndef REDIS_PLAYED_TORC_H
 #define REDIS_PLAYED_TORC_H
 
-#include <torc/client.h>
+#include <torc/actions.h>
 #include <torc/scan.h>
 
 /* Stores that are opened from here on have so many blocks of 128 bytes. */
 void played_size(uint32_t wanted);
 
-/* A client for torc_client_call and torc_client_scan. One at a time. */
+/* A client for torc_client_call, torc_client_act and torc_client_scan. One at a time. */
 struct torc_client *played_open(void);
 void played_close(void);
 
@@ -35,6 +35,12 @@ void played_limit(uint32_t calls);
 /* Without a ring torc_client_scan returns -TORC_EAGAIN. At first there is one. */
 void played_ring(bool is_present);
 
+/* False: lists are refused, as before an upgrade is finished. At first they are possible. */
+void played_lists(bool are_possible);
+
+/* Number of lists that were submitted so far. */
+uint32_t played_list_count(void);
+
 /* Milliseconds since 1970, for keys that expire. */
 void played_time(uint64_t now_ms);
 
@@ -48,7 +54,7 @@ void played_remove_bucket(void);
 /* Number of writes that wait for played_step. */
 uint32_t played_writes(void);
 
-/* The expiry of the last write that was submitted. */
+/* The expiry of the last write that was submitted; of a list, the last one that it sets. */
 uint64_t played_last_expiry(void);
 
 /* The client that the last call was submitted to. */

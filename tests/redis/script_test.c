@@ -120,7 +120,7 @@ static void test_other_mistakes_get_an_error(void **state)
         {"return ('a'):rep(999999):find(('a?'):rep(999999))", "crashed Lua"},
         {"error(setmetatable({}, {__tostring = error, __index = error}))", "the script failed"},
         {"return redis.call({})", "must be strings"},
-        {"return loadstring('return 1')", "nil value"},
+        {"assert(loadstring(string.char(27) .. 'Lua'))", "not compiled code"},
         {"return os.time()", "nil value"},
         {"syntax error", "user_script:1"},
         {"\x1bLua", "not compiled code"},
@@ -145,9 +145,9 @@ static void test_what_scripts_can_reach(void **state)
         "local t = {} for name in pairs(_G) do t[#t + 1] = name end table.sort(t) "
         "return {ok = table.concat(t, ' ')}",
         "0",
-        "+ARGV KEYS _G _VERSION assert error gcinfo getmetatable ipairs math next pairs pcall "
-        "rawequal rawget rawset redis select setmetatable string table tonumber tostring type "
-        "unpack xpcall\r\n");
+        "+ARGV KEYS _G _VERSION assert bit cjson cmsgpack error gcinfo getmetatable ipairs "
+        "loadstring math next pairs pcall rawequal rawget rawset redis select setmetatable string "
+        "struct table tonumber tostring type unpack xpcall\r\n");
     check_script(table, "left, string.rep = 1", "0", "$-1");
     check_script(table, "return {left or 0, ('x'):rep(2)}", "0", "*2\r\n:0\r\n$2\r\nxx");
     clear(table);

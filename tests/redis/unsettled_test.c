@@ -10,7 +10,7 @@
 static struct table *lay_settling(void)
 {
     struct table *table = lay();
-    table->settings.may_flush = table->settings.exec_splits = true;
+    table->settings.may_flush = true;
     played_settling();
     return table;
 }

@@ -8,6 +8,7 @@
 /* Each word follows as a uint32_t with its length, and its bytes. */
 struct head {
     uint32_t bytes; /* of the whole message */
+    uint32_t kind;
 };
 
 struct channel channel_open(int socket, struct buffer_budget *budget)
@@ -31,9 +32,9 @@ static enum channel_result failure(ssize_t result)
 
 /* ---- sending ---- */
 
-void channel_begin(struct channel *channel)
+void channel_begin(struct channel *channel, uint32_t kind)
 {
-    const struct head head = {0};
+    const struct head head = {.kind = kind};
     channel->message.used = 0;
     channel->is_cut = !buffer_append(&channel->message, &head, sizeof head);
 }
@@ -120,6 +121,7 @@ enum channel_result channel_receive(struct channel *channel, struct words *words
     memcpy(&head, channel->message.bytes, sizeof head);
     if (head.bytes < channel->message.used)
         return CHANNEL_BROKEN;
+    channel->kind = head.kind;
     result = fill(channel, head.bytes, head.bytes);
     return result == CHANNEL_OK ? find_words(channel, words) : result;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Messages between torc-redis and the process that runs its scripts, over a blocking socket. A
- * message is a list of words. The two take turns: a request, then its answer.
+ * message is a kind and a list of words. The two take turns.
  */
 #ifndef REDIS_CHANNEL_H
 #define REDIS_CHANNEL_H
@@ -17,6 +17,7 @@ enum channel_result {
 
 struct channel {
     int socket;
+    uint32_t kind;         /* of the message */
     struct buffer message; /* that is being written, or was received last */
     struct buffer places;  /* struct request_word of each word that was received */
     bool is_cut;           /* a word found no memory */
@@ -28,7 +29,7 @@ struct channel channel_open(int socket, struct buffer_budget *budget);
 void channel_free(struct channel *channel);
 
 /* A message is begun, gets its words, and is sent. After NO_MEMORY nothing was sent. */
-void channel_begin(struct channel *channel);
+void channel_begin(struct channel *channel, uint32_t kind);
 void channel_add(struct channel *channel, const void *word, size_t bytes);
 enum channel_result channel_send(struct channel *channel);
 

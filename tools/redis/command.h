@@ -6,7 +6,6 @@
 #ifndef REDIS_COMMAND_H
 #define REDIS_COMMAND_H
 
-#include "tools/redis/change.h"
 #include "tools/redis/plan.h"
 
 enum command_flag {
@@ -20,32 +19,14 @@ enum command_flag {
     COMMAND_MORE_KEYS = 64,
     /* It may take any time. The commands behind it get their time when it is answered. */
     COMMAND_LONG = 128,
+    /* Where the cluster takes no list for it, each of its actions may run by itself. */
+    COMMAND_EACH_KEY = 256,
 };
 
 /* What clients see of them. */
 #define COMMAND_SHOWN (COMMAND_WRITE | COMMAND_READONLY | COMMAND_FAST | COMMAND_NO_AUTH)
 
-/* How one answer follows from those of a command's keys. */
-enum command_join {
-    JOIN_NONE = 0, /* the command has one key */
-    JOIN_SUM,      /* the sum of their `count` */
-    JOIN_ARRAY,    /* an array with the reply for each key */
-    JOIN_OK,       /* OK if no key has an error */
-};
-
-/* What a command needs of its key's record. */
-enum command_needs {
-    NEEDS_VALUE = 0,
-    NEEDS_LOOK, /* expiry and length */
-    NEEDS_ALL,  /* value and expiry */
-};
-
-/* What the cluster is asked first. */
-enum command_begin {
-    BEGIN_READ = 0, /* for the record, as `needs` says */
-    BEGIN_CALL,     /* the call does all of the command at once */
-    BEGIN_ANSWERED, /* nothing: the reply is written, such as an error in the arguments */
-};
+struct command;
 
 struct command_kind {
     const char *name; /* in small letters */
@@ -54,8 +35,6 @@ struct command_kind {
     /* Places of the first and the last key among the words, and the step from key to key; last -1:
      * the last word, -2: the one before it. All 0: no key. */
     int first, last, step;
-    enum command_join join;
-    enum command_needs needs;
     const char *group;
     const char *summary;
 
@@ -64,17 +43,9 @@ struct command_kind {
     enum plan_next (*plan)(struct plan *plan);
     /* A command without keys is answered at once. */
     void (*answer)(struct command *command);
-    /* What the command does to each of its keys. */
-    void (*change)(struct change *change);
     /* Answers by connection_answered, at once or later. Without a plan, such a command is no part
      * of a transaction. */
     void (*run)(struct command *command);
-
-    /* Where one call to the cluster does the same as `change`: fills in the call, which has the key
-     * already. `called` answers once the call has ended as DONE, or as REFUSED because of what the
-     * record is (MISMATCH, NOT_A_NUMBER, OUT_OF_RANGE). */
-    enum command_begin (*begin)(struct change *change, struct torc_call *call);
-    void (*called)(struct change *change, const struct torc_called *called);
 };
 
 #define COMMAND_KINDS_MAX 512u

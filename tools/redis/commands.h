@@ -7,59 +7,14 @@
 
 #include "tools/redis/command.h"
 
-/* The tables of families: collections */
+/* The tables of families */
+extern const struct command_kind string_kinds[], number_kinds[], key_kinds[], expiry_kinds[];
+
+/* collections */
 
 /* blocking commands and messages */
 
 /* tables */
-
-/* string_commands.c */
-void change_append(struct change *change);
-void change_get(struct change *change);
-void change_getdel(struct change *change);
-void change_getex(struct change *change);
-void change_getrange(struct change *change);
-void change_getset(struct change *change);
-void change_mset(struct change *change);
-enum command_begin begin_mset(struct change *change, struct torc_call *call);
-void called_mset(struct change *change, const struct torc_called *called);
-void change_set(struct change *change);
-enum command_begin begin_set(struct change *change, struct torc_call *call);
-void called_set(struct change *change, const struct torc_called *called);
-void change_setex(struct change *change);
-enum command_begin begin_setex(struct change *change, struct torc_call *call);
-void change_setnx(struct change *change);
-enum command_begin begin_setnx(struct change *change, struct torc_call *call);
-/* Answers 1 if the call changed the record, else 0. */
-void called_flag(struct change *change, const struct torc_called *called);
-void change_setrange(struct change *change);
-void change_strlen(struct change *change);
-
-/* number_commands.c */
-void change_incr(struct change *change);
-enum command_begin begin_incr(struct change *change, struct torc_call *call);
-void called_incr(struct change *change, const struct torc_called *called);
-void change_incrbyfloat(struct change *change);
-
-/* expiry_commands.c */
-void change_expire(struct change *change);
-enum command_begin begin_expire(struct change *change, struct torc_call *call);
-void change_expiretime(struct change *change);
-void change_persist(struct change *change);
-void change_pexpiretime(struct change *change);
-void change_pttl(struct change *change);
-void change_ttl(struct change *change);
-
-/* key_commands.c */
-void change_del(struct change *change);
-enum command_begin begin_del(struct change *change, struct torc_call *call);
-void called_del(struct change *change, const struct torc_called *called);
-void change_delifeq(struct change *change);
-void change_delex(struct change *change);
-void change_exists(struct change *change);
-void change_touch(struct change *change);
-void change_type(struct change *change);
-void run_memory(struct command *command);
 
 /* auth_commands.c */
 void answer_acl(struct command *command);
@@ -91,7 +46,7 @@ void flush_free(struct flush *flush);
 void run_flush(struct command *command);
 
 /* transaction.c */
-void change_watch(struct change *change);
+void run_watch(struct command *command);
 void answer_discard(struct command *command);
 void run_exec(struct command *command);
 void answer_multi(struct command *command);

@@ -13,6 +13,8 @@
 #include "engine/base/mutant.h"
 #include "tools/redis/commands.h"
 #include "tools/redis/errors.h"
+#include "tools/redis/job.h"
+#include "tools/redis/pipeline.h"
 
 static void advance(struct connection *connection);
 static void work(struct connection *connection);
@@ -246,7 +248,7 @@ static struct command *add_command(struct connection *connection)
         return NULL;
     command->connection = connection;
     command->deadline_ns = door->now_ns + DOOR_ANSWER_NS;
-    command->reply.buffer.budget = &door->budget;
+    command->reply.buffer.budget = command->task_memory.budget = &door->budget;
     *connection->last = command;
     connection->last = &command->next;
     if (connection->waiting == NULL)
@@ -370,12 +372,46 @@ static bool is_allowed(struct command *command)
     return false;
 }
 
+static void count_begun(struct connection *connection, bool writes, bool is_exclusive)
+{
+    connection->running++;
+    connection->door->writers += writes && connection->writing++ == 0;
+    connection->is_exclusive = is_exclusive;
+}
+
+static void count_ended(struct connection *connection, bool writes)
+{
+    connection->running--;
+    connection->door->writers -= writes && --connection->writing == 0;
+    connection->is_exclusive = false;
+    work(connection);
+}
+
+void connection_list_begun(struct connection *connection)
+{
+    count_begun(connection, true, true);
+}
+
+void connection_list_ended(struct connection *connection)
+{
+    count_ended(connection, true);
+}
+
+static bool begins_list(struct connection *connection)
+{
+    return connection->waiting->next != NULL && connection->running == 0 &&
+           connection->door->settings->order == DOOR_ORDER_CONNECTION && connection->mode == NULL &&
+           pipeline_begin(connection);
+}
+
 static void begin_commands(struct connection *connection)
 {
     while (connection->waiting != NULL && !connection->is_exclusive) {
         struct command *command = connection->waiting;
         const struct command_kind *kind = command->kind;
         command->reply.is_resp3 = connection->is_resp3;
+        if (command->function != NULL) /* it was tried for a list */
+            reply_rewind(&command->reply, 0);
         if (kind == NULL || !is_allowed(command)) {
             transaction_break(connection);
             command->state = COMMAND_DONE;
@@ -386,11 +422,11 @@ static void begin_commands(struct connection *connection)
                    (connection->running == 0 || (kind->flags & COMMAND_ALONE) == 0)) {
             kind->answer(command);
             command->state = COMMAND_DONE;
+        } else if (begins_list(connection)) {
+            continue;
         } else if (kind->answer == NULL && may_begin(connection, command)) {
             command->state = COMMAND_RUNNING;
-            connection->running++;
-            connection->writing += is_write(command);
-            connection->is_exclusive = (kind->flags & COMMAND_ALONE) != 0;
+            count_begun(connection, is_write(command), (kind->flags & COMMAND_ALONE) != 0);
         } else {
             return;
         }
@@ -410,7 +446,7 @@ void command_run(struct command *command)
     } else if (command->kind->run != NULL) {
         command->kind->run(command);
     } else {
-        command_begin(command);
+        command_plan(command, command->kind->plan, connection_answered);
     }
 }
 
@@ -418,33 +454,15 @@ void connection_answered(struct command *command)
 {
     struct connection *connection = command->connection;
     if (command->parent != NULL) {
-        transaction_part_answered(command);
+        command->part_answered(command);
         return;
     }
     TORC_ASSERT(command->state == COMMAND_RUNNING);
     command->state = COMMAND_DONE;
-    connection->running--;
-    connection->writing -= is_write(command);
-    connection->is_exclusive = false;
     if ((command->kind->flags & COMMAND_LONG) != 0)
         for (struct command *i = connection->waiting; i != NULL; i = i->next)
             i->deadline_ns = connection->door->now_ns + DOOR_ANSWER_NS;
-    work(connection);
-}
-
-void command_refuse(struct command *command, const char *error)
-{
-    reply_error(&command->reply, "%s", error);
-    connection_answered(command);
-}
-
-void connection_answer_part(struct connection *connection, const struct command_kind *kind,
-    const struct words *words, struct reply *reply)
-{
-    struct command part = {
-        .connection = connection, .kind = kind, .words = *words, .reply = *reply};
-    kind->answer(&part);
-    *reply = part.reply;
+    count_ended(connection, is_write(command));
 }
 
 /* ---- answers ---- */
@@ -484,7 +502,9 @@ void command_free(struct command *command)
         return;
     if (command->hooks != NULL && command->hooks->release != NULL)
         command->hooks->release(command);
-    command_end(command);
+    job_free(command->job);
+    plan_clear(&command->plan);
+    scratch_free(&command->task_memory);
     transaction_free(command->transaction);
     scan_free(command->scan);
     flush_free(command->flush);

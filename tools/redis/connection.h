@@ -46,11 +46,15 @@ struct command {
     const struct command_kind *kind; /* NULL: refused, `reply` has the error */
     enum command_state state;
     uint16_t bucket;    /* of the connection's database, from database_enter on */
+    int16_t database;   /* that it waits for */
+    bool is_single;     /* it joins no list of a pipeline */
     uint32_t unsettled; /* of its writes */
     uint64_t deadline_ns;
     struct words words;
     struct reply reply;
-    struct task_group tasks;
+    struct task task;                /* its one round, or its commit */
+    struct scratch task_memory;      /* of its tasks */
+    struct job *job;                 /* if it is a transaction */
     struct transaction *transaction; /* EXEC: that it runs */
     struct scan *scan;               /* of SCAN, KEYS, DBSIZE */
     struct flush *flush;             /* of FLUSHDB, FLUSHALL */
@@ -60,8 +64,10 @@ struct command {
     const struct command_hooks *hooks; /* or NULL */
     void *own;                         /* of the hooks */
     struct plan plan;
-    void (*planned)(struct command *command); /* see command_plan */
-    struct command *parent;                   /* EXEC that this one is a part of, or NULL */
+    enum plan_next (*function)(struct plan *plan); /* see command_plan */
+    void (*planned)(struct command *command);
+    struct command *parent; /* EXEC or script that this one is a part of, or NULL */
+    void (*part_answered)(struct command *part);
 };
 
 struct connection {
@@ -71,7 +77,7 @@ struct connection {
     struct connection *next_touched;
     uint64_t id;
     uint64_t origin; /* the same for all connections from one host */
-    /* Scripts without a key have computed for so long in the turn that began at script_turn_ns. */
+    /* Its scripts have computed for so long in the turn that began at script_turn_ns. */
     uint64_t script_ns, script_turn_ns;
     struct login *login; /* NULL: the client has to log in. Changes only while nothing runs */
 
@@ -155,6 +161,26 @@ void command_run(struct command *command);
  */
 void command_plan(struct command *command, enum plan_next (*function)(struct plan *plan),
     void (*ended)(struct command *command));
+
+/* For a command with one round: call the plan before that round, and after it. */
+enum plan_next command_first_round(
+    struct command *command, enum plan_next (*function)(struct plan *plan));
+void command_last_round(struct command *command, const struct torc_done *done);
+
+/* Frees command->job, unless an unsettled write needs its memory. */
+void command_drop_job(struct command *command);
+
+/* A long command has made progress: it gets its time again, and so do those behind it. */
+void command_extend(struct command *command);
+
+/* Returns a running command that belongs to another, and has its words. `answered` gets it in the
+ * place of connection_answered, and frees it. NULL: no memory. */
+struct command *command_part(struct command *parent, const struct command_kind *kind,
+    struct words words, void (*answered)(struct command *part));
+
+/* A list of pipeline.h begins, or has ended. */
+void connection_list_begun(struct connection *connection);
+void connection_list_ended(struct connection *connection);
 
 /* Sends bytes that no request has asked for, behind all answers that are whole. False: there is no
  * memory for them. */

@@ -119,7 +119,7 @@ static void await_database(struct command *command)
 {
     const struct connection *connection = command->connection;
     struct login *login = connection->login;
-    const int database = connection->database;
+    const int database = command->database;
     const uint64_t now_ns = connection->door->now_ns;
     const bool is_late = now_ns >= command->deadline_ns;
     const bool has_looked = now_ns + DOOR_ANSWER_NS - LOOK_NS >= command->deadline_ns;
@@ -156,19 +156,52 @@ static void await_database(struct command *command)
     fail(command);
 }
 
+void database_await(struct command *command, int database)
+{
+    command->database = (int16_t)database;
+    door_wait(command, await_database);
+}
+
+int database_number(struct word word, struct reply *reply)
+{
+    int64_t number;
+    const bool is_number = word_number(word, &number);
+    if (is_number && number >= 0 && number < DATABASES)
+        return (int)number;
+    if (reply != NULL)
+        reply_error(reply, is_number ? "ERR DB index is out of range" : ERROR_NOT_A_NUMBER);
+    return DATABASE_NONE;
+}
+
+bool database_named(struct login *login, struct word word, struct reply *reply, uint16_t *bucket)
+{
+    const int database = database_number(word, reply);
+    if (database == DATABASE_NONE || database_find(login, database, bucket))
+        return database != DATABASE_NONE;
+    reply_error(reply,
+        "ERR DB index is out of range: database %d does not exist before its first SELECT",
+        database);
+    return false;
+}
+
+bool database_select(
+    struct login *login, const struct words *words, struct reply *reply, uint16_t *bucket)
+{
+    const bool exists = database_named(login, word_at(words, 1), reply, bucket);
+    if (exists)
+        reply_simple(reply, "OK");
+    return exists;
+}
+
 /* False: the word is no number of a database. The connection then keeps its own, as in Redis. */
 static bool select_database(struct command *command)
 {
-    int64_t number;
-    if (!word_number(word_at(&command->words, 1), &number)) {
-        command_refuse(command, ERROR_NOT_A_NUMBER);
+    const int database = database_number(word_at(&command->words, 1), &command->reply);
+    if (database == DATABASE_NONE) {
+        connection_answered(command);
         return false;
     }
-    if (number < 0 || number >= DATABASES) {
-        command_refuse(command, "ERR DB index is out of range");
-        return false;
-    }
-    command->connection->database = (int16_t)number;
+    command->connection->database = (int16_t)database;
     return true;
 }
 
@@ -182,7 +215,7 @@ bool database_enter(struct command *command)
     if (database_find(connection->login, connection->database, &command->bucket))
         return true;
     if (connection->database != DATABASE_NONE) {
-        door_wait(command, await_database);
+        database_await(command, connection->database);
         return false;
     }
     reply_error(&command->reply,

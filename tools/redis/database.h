@@ -9,6 +9,9 @@
 
 #include <torc/client.h>
 
+#include "tools/redis/reply.h"
+#include "tools/redis/words.h"
+
 #define DATABASES         256
 #define DATABASES_CREATED 16   /* those below are created at their first use */
 #define DATABASE_NONE     (-1) /* the client may believe that it has selected another one */
@@ -36,6 +39,19 @@ bool database_find(struct login *login, int database, uint16_t *bucket);
  * the command waits, and either command_run is called again or it is answered with an error.
  */
 bool database_enter(struct command *command);
+
+/* Lets a command wait for a database that it needs, in the same way. */
+void database_await(struct command *command, int database);
+
+/* Reads the number of a database. DATABASE_NONE, after an error to `reply` unless that is NULL. */
+int database_number(struct word word, struct reply *reply);
+
+/* Finds the bucket of the database with this number. False, after an error. */
+bool database_named(struct login *login, struct word word, struct reply *reply, uint16_t *bucket);
+
+/* The same for a SELECT within a transaction, which it answers. */
+bool database_select(
+    struct login *login, const struct words *words, struct reply *reply, uint16_t *bucket);
 
 /* Describes the bucket of the connection's database. All 0 if the client's ring lacks it. */
 struct torc_bucket_info connection_bucket(const struct connection *connection);

@@ -13,7 +13,8 @@
 
 #define FLUSH_LAST_NS 200000000u /* that the last piece of a flush has at least */
 
-/* A piece of a scan is listed, then its keys are deleted, and so on. */
+/* A piece of a scan is listed, then its keys are deleted, and so on. Each piece has the time of a
+ * command. */
 struct flush {
     struct command *command;
     int database, last_database;
@@ -50,6 +51,8 @@ static void listed(void *context, const struct torc_scanned *piece)
         is_whole = buffer_append(&flush->keys, &bytes, sizeof bytes) &&
                    buffer_append(&flush->keys, key.key, bytes);
     }
+    if (piece->result.outcome == TORC_DONE)
+        command_extend(flush->command);
     if (is_whole)
         go_on(flush->command);
     else
@@ -68,7 +71,7 @@ static void deleted(void *context, const struct torc_called *called)
     if (called->result.outcome != TORC_DONE)
         flush->failure = called->result;
     if (unsettled_goes_on(command->connection->login, &called->result)) {
-        unsettled_begin(&flush->unsettled, command, (struct word){0});
+        unsettled_begin(&flush->unsettled, command, NULL, 0);
         command->connection->door->counters.unknown++;
         command_refuse(
             command, "UNKNOWN some keys are left, and some of them may still be deleted");
@@ -131,8 +134,7 @@ static void go_on(struct command *command)
         reply_error(&command->reply, ERROR_UNSETTLED);
     } else if (is_late) {
         reply_error(&command->reply,
-            "ERR torc-redis deletes keys for about a second, and some are left: send the command "
-            "again, or use torc delete --prefix");
+            "ERR the cluster has stalled, and some keys are left: send the command again");
     } else {
         flush->piece.timeout_ns = command->deadline_ns - now_ns;
         if (has_keys) {

@@ -36,6 +36,12 @@ void door_wait(struct command *command, void (*resume)(struct command *command))
     door->waiting = command;
 }
 
+enum sandbox_result door_run_script(
+    struct door *door, const struct sandbox_script *script, struct reply *reply)
+{
+    return sandbox_run(door->settings->sandbox, script, reply, &door->scripts_ns);
+}
+
 static void resume_tasks(struct login *login)
 {
     while (login->delayed != NULL) {
@@ -71,6 +77,7 @@ static void resume_all(struct task **first, struct task ***last)
 static void resume_held(struct door *door)
 {
     door->held_ns = door->now_ns + HELD_NS;
+    lanes_expire(&door->lanes, door->now_ns);
     resume_all(&door->held, &door->held_last);
     for (struct login *i = door->logins; i != NULL; i = i->next)
         if (i->unsettled.all != 0)
@@ -82,7 +89,7 @@ bool door_has_held(const struct door *door)
     bool has_delayed = false;
     for (const struct login *i = door->logins; i != NULL && door->unsettled.count != 0; i = i->next)
         has_delayed |= i->delayed != NULL;
-    return door->held != NULL || has_delayed;
+    return door->held != NULL || has_delayed || !LIST_EMPTY(&door->lanes.waiting);
 }
 
 void door_step(struct door *door)

@@ -3,8 +3,8 @@
  * The door: Redis connections in front of a torc cluster. It makes no system calls but those of
  * sandbox.c. server.c gives it the bytes that came in and the time, and sends what it answers.
  *
- *   request.c -> connection.c -> commands.c -> task.c -> torc_client_call
- *   bytes        order           keys          one key
+ *   request.c -> connection.c -> plan.h -> run.c or job.c -> task.c -> libtorc
+ *   bytes        order           actions   rounds            one list
  *
  * Context: one thread, the one of the event loop. A door has a torc client for each user (login.h).
  */
@@ -15,6 +15,8 @@
 
 #include "tools/redis/buffer.h"
 #include "tools/redis/cluster.h"
+#include "tools/redis/command.h"
+#include "tools/redis/lanes.h"
 #include "tools/redis/login.h"
 #include "tools/redis/sandbox.h"
 
@@ -29,9 +31,16 @@ enum door_order {
     DOOR_ORDER_KEY,            /* only those on the same key do */
 };
 
+/* What becomes of a MULTI that cannot be one transaction. */
+enum door_exec {
+    DOOR_EXEC_ATOMIC = 0, /* it is refused */
+    DOOR_EXEC_SPLIT,      /* it runs command by command */
+    DOOR_EXEC_AUTO,       /* that only while the cluster takes no lists */
+};
+
 struct door_settings {
     enum door_order order;
-    bool exec_splits;       /* a MULTI with several keys runs command by command */
+    enum door_exec exec;
     bool may_flush;         /* FLUSHDB and FLUSHALL work */
     bool needs_login;       /* also without a password */
     const char *password;   /* of the user "default"; "": none */
@@ -72,6 +81,11 @@ struct door {
     uint64_t scripts_ns;            /* for how long scripts have run since the last door_step */
     struct connection *touched;     /* with answers to send, or ended: for server.c */
     struct command *waiting;        /* see door_wait */
+    uint32_t writers;               /* connections with a write under way */
+    uint64_t random;
+    uint64_t lists_ns;                      /* the cluster is believed to take no lists before */
+    uint8_t reply_types[COMMAND_KINDS_MAX]; /* the last that scripts got, for their guesses */
+    struct lanes lanes;
     struct unsettled_table unsettled;
     struct task *held, **held_last; /* whose calls wait for an unsettled write, oldest first */
     uint64_t held_ns;               /* when they are looked at again */
@@ -97,7 +111,25 @@ struct login *door_open_login(struct door *door);
  */
 void door_wait(struct command *command, void (*resume)(struct command *command));
 
-/* True if calls wait for unsettled writes: door_step must then be called without an event, too. */
+/* Calls sandbox_run, and counts its time in `scripts_ns`. */
+enum sandbox_result door_run_script(
+    struct door *door, const struct sandbox_script *script, struct reply *reply);
+
+/* True if the cluster has lately refused a list, since its upgrade is not finished. */
+static inline bool door_lacks_lists(const struct door *door)
+{
+    return door->now_ns < door->lists_ns;
+}
+
+/* Returns a number that is good for choosing elements, and for nothing secret. */
+static inline uint64_t door_random(struct door *door)
+{
+    door->random = (door->random + door->now_ns) * UINT64_C(0x9e3779b97f4a7c15) + 1;
+    return door->random ^ door->random >> 32;
+}
+
+/* True if commands wait for unsettled writes or for their turn: door_step must then be called
+ * without an event, too. */
 bool door_has_held(const struct door *door);
 
 /* Call after the torc clients were polled: resumes commands and calls that had to wait. */

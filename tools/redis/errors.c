@@ -33,6 +33,14 @@ static void reply_refusal(
     case TORC_STATUS_NO_SPACE:
         reply_error(reply, "MISCONF %s: %s", where, text);
         return;
+    case TORC_STATUS_TOO_LARGE:
+        reply_error(reply, ERROR_TOO_LARGE);
+        return;
+    case TORC_STATUS_UPGRADE:
+        reply_error(reply, "ERR collections, and transactions on several keys, work only after "
+                           "\"torc upgrade finish\"");
+        return;
+    case TORC_STATUS_DAMAGED:
     case TORC_STATUS_DENIED:
     case TORC_STATUS_INVALID:
     case TORC_STATUS_NO_SERVICE:
@@ -80,16 +88,17 @@ void reply_failure(struct reply *reply, const struct command *command, const str
         return;
     }
     /* Without a call, any key shows whether the client has a ring. */
-    const struct word key = call != NULL ? (struct word){call->key, call->key_bytes} : word_of("k");
+    const bool has_key = call != NULL && call->key != NULL;
+    const struct word key = has_key ? (struct word){call->key, call->key_bytes} : word_of("k");
     char where[24] = "a partition";
     uint32_t partition;
-    torc_client_use(login->client, command->bucket);
+    torc_client_use(login->client, has_key ? call->bucket : command->bucket);
     if (login->state == LOGIN_REFUSED) {
         reply_error(reply, ERROR_ACCOUNT_GONE);
     } else if (torc_client_locate(login->client, key.at, key.bytes, NULL, &partition) != 0) {
         reply_loading(reply, login->client);
     } else {
-        if (call != NULL)
+        if (has_key)
             snprintf(where, sizeof where, "partition %u", partition);
         reply_refusal(reply, login, where, result->status);
     }

@@ -11,10 +11,17 @@
 #define ERROR_UNSETTLED                                                                            \
     "TRYAGAIN an earlier write that ended as UNKNOWN is not decided yet; see torc status if this " \
     "lasts"
+#define ERROR_TOO_LARGE                                                                            \
+    "ERR too large for one transaction, which takes 1,024 keys and 4,096 operations, and in each " \
+    "partition 1 MiB and 512 changed elements; nothing was changed"
+#define ERROR_FULL_COLLECTION                                                                      \
+    "OOM a partition is out of memory. A collection lies in one partition: give queues a "         \
+    "database with few partitions and more memory (torc bucket create --help)"
 #define ERROR_ACCOUNT_GONE "NOAUTH the account was renewed or removed: log in with a valid secret"
 
-/* Writes the error for a result that is not DONE. `call` is NULL for a scan or a flush. If the
- * nodes refused the account, the command's login is REFUSED from now on. */
+/* Writes the error for a result that is not DONE. `call` is NULL for a scan or a flush, and has no
+ * key if there are several. If the nodes refused the account, the command's login is REFUSED from
+ * now on. */
 void reply_failure(struct reply *reply, const struct command *command, const struct torc_call *call,
     const struct torc_result *result);
 

@@ -5,23 +5,23 @@
 #ifndef REDIS_EXPIRY_H
 #define REDIS_EXPIRY_H
 
-#include "tools/redis/change.h"
+#include "tools/redis/plan.h"
 
 enum expiry_unit { EXPIRY_SECONDS = 1000, EXPIRY_MS = 1 };
 enum expiry_from { EXPIRY_FROM_NOW, EXPIRY_AT };
 
-/* Reads a time, and sets *expiry as torc/client.h has it. False, after an error to change->reply:
- * it is no number, not above 0, or too large. */
-bool expiry_read_positive(struct change *change, struct word word, enum expiry_unit unit,
-    enum expiry_from from, uint64_t *expiry);
+struct expiry_form {
+    const char *option;
+    enum expiry_unit unit;
+    enum expiry_from from;
+};
 
-/* True for EX, PX, EXAT and PXAT. */
-bool expiry_is_option(struct word word);
+/* Returns the form of the option EX, PX, EXAT or PXAT; NULL if the word is none of them. */
+const struct expiry_form *expiry_option(struct word word);
 
-/*
- * Reads the option EX, PX, EXAT or PXAT at word *i, and the time behind it, to which *i moves.
- * Returns 1; 0 if the word is none of them; -1 after an error.
- */
-int expiry_option(struct change *change, uint32_t *i, uint64_t *expiry);
+/* Reads a time, and sets *expiry as torc/client.h has it. False, after an error: it is no number,
+ * not above 0, or too large. */
+bool expiry_read_positive(
+    struct plan *plan, struct word word, const struct expiry_form *form, uint64_t *expiry);
 
 #endif

@@ -5,211 +5,165 @@
 #include "tools/redis/expiry.h"
 
 #include "tools/redis/commands.h"
+#include "tools/redis/keys.h"
+
+#define LONG_AGO 1u /* an expiry that is over */
 
 /* ---- times ---- */
 
-static void refuse_time(struct change *change)
+static void refuse_time(struct plan *plan)
 {
-    const struct word name = change_word(change, 0);
-    char small[32];
-    size_t i = 0;
-    for (; i < name.bytes && i < sizeof small - 1; i++)
-        small[i] = (char)(name.at[i] | 0x20);
-    small[i] = 0;
-    reply_error(change->reply, "ERR invalid expire time in '%s' command", small);
+    reply_error(plan->reply, "ERR invalid expire time in '%s' command",
+        command_find(plan_word(plan, 0))->name);
 }
 
-/* As expiry_read_positive, for any time. Sets *left_ms to the milliseconds from now. */
-static bool expiry_read(struct change *change, struct word word, enum expiry_unit unit,
-    enum expiry_from from, uint64_t *expiry, int64_t *left_ms)
+/* As expiry_read_positive, for any time. Sets *ms to it, from now or since 1970. */
+static bool read_ms(
+    struct plan *plan, struct word word, const struct expiry_form *form, int64_t *ms)
 {
-    int64_t ms;
-    if (!word_number(word, &ms)) {
-        reply_error(change->reply, ERROR_NOT_A_NUMBER);
+    if (!word_number(word, ms)) {
+        reply_error(plan->reply, ERROR_NOT_A_NUMBER);
         return false;
     }
-    const int64_t now = (int64_t)change->now_ms;
-    if (__builtin_mul_overflow(ms, (int64_t)unit, &ms) ||
-        (from == EXPIRY_FROM_NOW && ms > INT64_MAX - now)) {
-        refuse_time(change);
+    if (__builtin_mul_overflow(*ms, (int64_t)form->unit, ms) ||
+        (form->from == EXPIRY_FROM_NOW && *ms > INT64_MAX - (int64_t)plan->now_ms)) {
+        refuse_time(plan);
         return false;
     }
-    *left_ms = from == EXPIRY_AT && ms >= 0 ? ms - now : ms;
-    *expiry = from == EXPIRY_AT ? (uint64_t)ms : TORC_EXPIRY_IN(ms);
     return true;
 }
 
-bool expiry_read_positive(struct change *change, struct word word, enum expiry_unit unit,
-    enum expiry_from from, uint64_t *expiry)
+static uint64_t expiry_of(const struct expiry_form *form, int64_t ms)
 {
-    int64_t left_ms;
-    if (!expiry_read(change, word, unit, from, expiry, &left_ms))
+    return form->from == EXPIRY_AT ? (uint64_t)ms : TORC_EXPIRY_IN(ms);
+}
+
+bool expiry_read_positive(
+    struct plan *plan, struct word word, const struct expiry_form *form, uint64_t *expiry)
+{
+    int64_t ms;
+    if (!read_ms(plan, word, form, &ms))
         return false;
-    const int64_t number = from == EXPIRY_AT ? (int64_t)*expiry : left_ms;
-    if (number <= 0)
-        refuse_time(change);
-    return number > 0;
+    if (ms <= 0)
+        refuse_time(plan);
+    *expiry = expiry_of(form, ms);
+    return ms > 0;
 }
 
-static const struct option {
-    const char *name;
-    enum expiry_unit unit;
-    enum expiry_from from;
-} options[] = {{"ex", EXPIRY_SECONDS, EXPIRY_FROM_NOW}, {"px", EXPIRY_MS, EXPIRY_FROM_NOW},
-    {"exat", EXPIRY_SECONDS, EXPIRY_AT}, {"pxat", EXPIRY_MS, EXPIRY_AT}, {NULL, 0, 0}};
-
-static const struct option *find_option(struct word word)
+const struct expiry_form *expiry_option(struct word word)
 {
-    const struct option *option = options;
-    while (option->name != NULL && !word_is(word, option->name))
-        option++;
-    return option->name != NULL ? option : NULL;
+    static const struct expiry_form forms[] = {{"ex", EXPIRY_SECONDS, EXPIRY_FROM_NOW},
+        {"px", EXPIRY_MS, EXPIRY_FROM_NOW}, {"exat", EXPIRY_SECONDS, EXPIRY_AT},
+        {"pxat", EXPIRY_MS, EXPIRY_AT}};
+    for (size_t i = 0; i < sizeof forms / sizeof *forms; i++)
+        if (word_is(word, forms[i].option))
+            return &forms[i];
+    return NULL;
 }
 
-bool expiry_is_option(struct word word)
+/* Returns the unit by the command's first letter, and the origin by its last one. */
+static struct expiry_form form_of(const struct plan *plan, char last_if_at)
 {
-    return find_option(word) != NULL;
+    const struct word name = plan_word(plan, 0);
+    return (struct expiry_form){.unit = (name.at[0] | 0x20) == 'p' ? EXPIRY_MS : EXPIRY_SECONDS,
+        .from = (name.at[name.bytes - 1] | 0x20) == last_if_at ? EXPIRY_AT : EXPIRY_FROM_NOW};
 }
 
-int expiry_option(struct change *change, uint32_t *i, uint64_t *expiry)
+/* ---- EXPIRE, PEXPIRE, EXPIREAT, PEXPIREAT, PERSIST ---- */
+
+/* Reads the words behind the time. False, after an error. */
+static bool read_conditions(struct plan *plan, uint32_t *flags)
 {
-    const struct option *option = find_option(change_word(change, *i));
-    if (option == NULL)
-        return 0;
-    if (*i + 1 == change->words->count) {
-        reply_error(change->reply, ERROR_SYNTAX);
-        return -1;
-    }
-    *i += 1;
-    const struct word time = change_word(change, *i);
-    return expiry_read_positive(change, time, option->unit, option->from, expiry) ? 1 : -1;
-}
-
-/* ---- EXPIRE, PEXPIRE, EXPIREAT, PEXPIREAT ---- */
-
-enum condition { ALWAYS = 0, IF_NONE = 1, IF_ANY = 2, IF_LATER = 4, IF_EARLIER = 8 };
-
-/* The words behind the time. -1 after an error. */
-static int read_conditions(struct change *change)
-{
-    unsigned conditions = ALWAYS;
-    for (uint32_t i = 3; i < change->words->count; i++) {
-        const struct word word = change_word(change, i);
+    for (uint32_t i = 3; i < plan->words->count; i++) {
+        const struct word word = plan_word(plan, i);
         if (word_is(word, "nx")) {
-            conditions |= IF_NONE;
+            *flags |= TORC_IF_ABSENT;
         } else if (word_is(word, "xx")) {
-            conditions |= IF_ANY;
+            *flags |= TORC_IF_PRESENT;
         } else if (word_is(word, "gt")) {
-            conditions |= IF_LATER;
+            *flags |= TORC_IF_GREATER;
         } else if (word_is(word, "lt")) {
-            conditions |= IF_EARLIER;
+            *flags |= TORC_IF_LESS;
         } else {
-            reply_error(change->reply, "ERR Unsupported option %.*s", (int)word.bytes,
-                (const char *)word.at);
-            return -1;
+            reply_error(plan->reply, "ERR Unsupported option %.*s", WORD_UP_TO(word, 128));
+            return false;
         }
     }
-    if ((conditions & IF_NONE) != 0 && conditions != IF_NONE)
+    if ((*flags & TORC_IF_ABSENT) != 0 && *flags != TORC_IF_ABSENT)
         reply_error(
-            change->reply, "ERR NX and XX, GT or LT options at the same time are not compatible");
-    else if ((conditions & IF_LATER) != 0 && (conditions & IF_EARLIER) != 0)
-        reply_error(change->reply, "ERR GT and LT options at the same time are not compatible");
+            plan->reply, "ERR NX and XX, GT or LT options at the same time are not compatible");
+    else if ((*flags & TORC_IF_GREATER) != 0 && (*flags & TORC_IF_LESS) != 0)
+        reply_error(plan->reply, "ERR GT and LT options at the same time are not compatible");
     else
-        return (int)conditions;
-    return -1;
+        return true;
+    return false;
 }
 
-static bool read_expire(struct change *change, uint64_t *expiry, int64_t *left_ms)
+static enum plan_next plan_expire(struct plan *plan)
 {
-    const struct word name = change_word(change, 0);
-    const enum expiry_unit unit = (name.at[0] | 0x20) == 'p' ? EXPIRY_MS : EXPIRY_SECONDS;
-    const enum expiry_from from =
-        (name.at[name.bytes - 1] | 0x20) == 't' ? EXPIRY_AT : EXPIRY_FROM_NOW;
-    return expiry_read(change, change_word(change, 2), unit, from, expiry, left_ms);
-}
-
-/* A key without an expiry counts as one that expires last. */
-static bool holds(unsigned conditions, int64_t before_ms, int64_t left_ms)
-{
-    if ((conditions & IF_NONE) != 0 && before_ms >= 0)
-        return false;
-    if ((conditions & IF_ANY) != 0 && before_ms < 0)
-        return false;
-    if ((conditions & IF_LATER) != 0 && (before_ms < 0 || left_ms <= before_ms))
-        return false;
-    return (conditions & IF_EARLIER) == 0 || before_ms < 0 || left_ms < before_ms;
-}
-
-void change_expire(struct change *change)
-{
-    uint64_t expiry;
-    int64_t left_ms;
-    const int conditions = read_conditions(change);
-    if (conditions < 0 || !read_expire(change, &expiry, &left_ms))
-        return;
-    if (!change->record.exists ||
-        !holds((unsigned)conditions, record_left_ms(&change->record, change->now_ms), left_ms)) {
-        reply_number(change->reply, 0);
-        return;
+    const struct expiry_form form = form_of(plan, 't');
+    uint32_t flags = 0;
+    int64_t ms;
+    if (plan->round != 0)
+        return keys_reply_flag(plan);
+    if (!read_conditions(plan, &flags) || !read_ms(plan, plan_word(plan, 2), &form, &ms))
+        return PLAN_REPLIED;
+    const bool is_over = ms <= (form.from == EXPIRY_AT ? (int64_t)plan->now_ms : 0);
+    if (is_over && flags == 0) {
+        keys_add_first(plan, TORC_DO_DELETE);
+        return PLAN_LAST;
     }
-    if (left_ms <= 0)
-        record_remove(&change->record);
-    else
-        record_move(&change->record, expiry);
-    reply_number(change->reply, 1);
+    struct torc_action *action = keys_add_first(plan, TORC_DO_EXPIRE);
+    action->flags = flags;
+    action->expiry = is_over ? LONG_AGO : expiry_of(&form, ms);
+    return PLAN_LAST;
 }
 
-enum command_begin begin_expire(struct change *change, struct torc_call *call)
+static enum plan_next plan_persist(struct plan *plan)
 {
-    uint64_t expiry;
-    int64_t left_ms;
-    if (change->words->count != 3)
-        return BEGIN_READ;
-    if (!read_expire(change, &expiry, &left_ms))
-        return BEGIN_ANSWERED;
-    call->operation = left_ms <= 0 ? TORC_OPERATION_DELETE : TORC_OPERATION_EXPIRE;
-    call->expiry = left_ms <= 0 ? TORC_EXPIRY_NEVER : expiry;
-    return BEGIN_CALL;
+    if (plan->round != 0)
+        return keys_reply_flag(plan);
+    keys_add_first(plan, TORC_DO_EXPIRE)->flags = TORC_IF_PRESENT;
+    return PLAN_LAST;
 }
 
-/* ---- the others ---- */
-
-void change_persist(struct change *change)
+/* TTL, PTTL, EXPIRETIME, PEXPIRETIME: -2 without a key, -1 without an expiry. */
+static enum plan_next plan_ttl(struct plan *plan)
 {
-    const bool expires = change->record.exists && change->record.expiry != TORC_EXPIRY_NEVER;
-    if (expires)
-        record_move(&change->record, TORC_EXPIRY_NEVER);
-    reply_number(change->reply, expires);
-}
-
-/* Answers -2 without a key, -1 without an expiry. */
-static void reply_time(struct change *change, enum expiry_unit unit, enum expiry_from from)
-{
-    int64_t ms = change->record.exists ? record_left_ms(&change->record, change->now_ms) : -2;
-    if (ms >= 0) {
-        if (from == EXPIRY_AT)
-            ms += (int64_t)change->now_ms;
-        ms = unit == EXPIRY_SECONDS ? (ms + 500) / 1000 : ms;
+    if (plan->round == 0) {
+        keys_add_first(plan, TORC_DO_LOOK);
+        return PLAN_LAST;
     }
-    reply_number(change->reply, ms);
+    const struct expiry_form form = form_of(plan, 'e');
+    uint64_t ms = plan->done->expiry_ms;
+    if (plan->done->status != TORC_STATUS_OK || ms == 0) {
+        reply_number(plan->reply, plan->done->status != TORC_STATUS_OK ? -2 : -1);
+        return PLAN_REPLIED;
+    }
+    if (form.from == EXPIRY_FROM_NOW)
+        ms = ms > plan->now_ms ? ms - plan->now_ms : 0;
+    reply_number(plan->reply, (int64_t)(form.unit == EXPIRY_SECONDS ? (ms + 500) / 1000 : ms));
+    return PLAN_REPLIED;
 }
 
-void change_ttl(struct change *change)
-{
-    reply_time(change, EXPIRY_SECONDS, EXPIRY_FROM_NOW);
-}
-
-void change_pttl(struct change *change)
-{
-    reply_time(change, EXPIRY_MS, EXPIRY_FROM_NOW);
-}
-
-void change_expiretime(struct change *change)
-{
-    reply_time(change, EXPIRY_SECONDS, EXPIRY_AT);
-}
-
-void change_pexpiretime(struct change *change)
-{
-    reply_time(change, EXPIRY_MS, EXPIRY_AT);
-}
+const struct command_kind expiry_kinds[] = {
+    {"expire", -3, KEYS_UPDATE, 1, 1, 1, "generic", "lets a key expire in some seconds",
+        .plan = plan_expire},
+    {"expireat", -3, KEYS_UPDATE, 1, 1, 1, "generic", "lets a key expire at a time in seconds",
+        .plan = plan_expire},
+    {"expiretime", 2, KEYS_READ, 1, 1, 1, "generic", "tells at which second a key expires",
+        .plan = plan_ttl},
+    {"persist", 2, KEYS_UPDATE, 1, 1, 1, "generic", "keeps a key from expiring",
+        .plan = plan_persist},
+    {"pexpire", -3, KEYS_UPDATE, 1, 1, 1, "generic", "lets a key expire in some milliseconds",
+        .plan = plan_expire},
+    {"pexpireat", -3, KEYS_UPDATE, 1, 1, 1, "generic",
+        "lets a key expire at a time in milliseconds", .plan = plan_expire},
+    {"pexpiretime", 2, KEYS_READ, 1, 1, 1, "generic", "tells at which millisecond a key expires",
+        .plan = plan_ttl},
+    {"pttl", 2, KEYS_READ, 1, 1, 1, "generic", "tells in how many milliseconds a key expires",
+        .plan = plan_ttl},
+    {"ttl", 2, KEYS_READ, 1, 1, 1, "generic", "tells in how many seconds a key expires",
+        .plan = plan_ttl},
+    {.name = NULL},
+};

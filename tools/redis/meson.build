@@ -2,13 +2,19 @@
 #
 # The Redis protocol in front of libtorc. What it calls of torc/client.h comes from the program that
 # links it: libtorc, or a store that a test plays.
-redis_deps = [xxhash, crypto, lua, cc.find_library('m')]
-redis_door_sources = files('scratch.c', 'plan.c',
-  'auth_commands.c', 'backlog.c', 'buffer.c', 'change.c', 'channel.c', 'cluster.c', 'commands.c',
-  'connection.c', 'connection_commands.c', 'copy.c', 'database.c', 'database_commands.c', 'door.c', 'errors.c',
-  'expiry_commands.c', 'input.c', 'key_commands.c', 'login.c', 'lua.c', 'number_commands.c', 'reply.c', 'request.c',
-  'sandbox.c', 'scan_commands.c', 'script.c', 'script_process.c', 'server_commands.c', 'string_commands.c',
-  'task.c', 'transaction.c', 'unsettled.c', 'words.c')
+redis_deps = [xxhash, crypto, lua, dependency('lua5.1-bitop'), dependency('lua5.1-cjson'), cc.find_library('m')]
+redis_door_sources = files(
+  'backlog.c', 'buffer.c', 'cluster.c', 'commands.c', 'connection.c', 'database.c', 'door.c', 'errors.c', 'input.c',
+  'login.c', 'reply.c', 'request.c', 'scratch.c', 'words.c',
+  # plans, and how they reach the cluster
+  'draft.c', 'draft_lists.c', 'job.c', 'lanes.c', 'pipeline.c', 'plan.c', 'record.c', 'run.c', 'step.c', 'task.c',
+  'transaction.c', 'unsettled.c',
+  # commands
+  'auth_commands.c', 'connection_commands.c', 'database_commands.c', 'expiry_commands.c', 'key_commands.c',
+  'number_commands.c', 'scan_commands.c', 'server_commands.c', 'string_commands.c',
+  # scripts
+  'channel.c', 'lua.c', 'lua_cmsgpack.c', 'lua_libraries.c', 'lua_struct.c', 'lua_values.c', 'sandbox.c', 'script.c',
+  'script_process.c', 'script_run.c')
 redis_door = static_library('torc_redis', redis_door_sources, c_args: '-D_GNU_SOURCE',
   include_directories: [include, root], dependencies: redis_deps)
 redis_door_dep = declare_dependency(link_with: redis_door, include_directories: [include, root],

@@ -3,6 +3,7 @@
  * Commands that count. The cluster adds whole numbers itself, exactly once; a client that repeats
  * nothing gets the right sum through the failure of a node.
  */
+#include <ctype.h>
 #include <errno.h>
 #include <math.h>
 #include <stdio.h>
@@ -10,84 +11,47 @@
 #include <string.h>
 
 #include "tools/redis/commands.h"
+#include "tools/redis/keys.h"
 
-#define NUMBER_BYTES 24u
-#define FLOAT_BYTES  5120u /* of the longest long double with 17 decimals */
+#define FLOAT_BYTES 5120u /* of the longest long double with 17 decimals */
 
-static const char out_of_range[] = "ERR increment or decrement would overflow";
+#define ERROR_NOT_A_FLOAT "ERR value is not a valid float"
 
-/* ---- INCR, DECR, INCRBY, DECRBY ---- */
-
-/* What to add. False, after an error. */
-static bool read_addend(struct change *change, int64_t *addend)
+/* INCR, DECR, INCRBY, DECRBY */
+static enum plan_next plan_incr(struct plan *plan)
 {
-    const bool is_minus = (change_word(change, 0).at[0] | 0x20) == 'd';
-    *addend = 1;
-    if (change->words->count > 2 && !word_number(change_word(change, 2), addend)) {
-        reply_error(change->reply, ERROR_NOT_A_NUMBER);
-        return false;
+    if (plan->round == 0) {
+        const bool is_minus = (plan_word(plan, 0).at[0] | 0x20) == 'd';
+        int64_t addend = 1;
+        if (plan->words->count > 2 && !word_number(plan_word(plan, 2), &addend))
+            return plan_refuse(plan, ERROR_NOT_A_NUMBER);
+        if (is_minus && addend == INT64_MIN)
+            return plan_refuse(plan, "ERR decrement would overflow");
+        keys_add_first(plan, TORC_DO_ADD)->number = is_minus ? -addend : addend;
+        return PLAN_LAST;
     }
-    if (is_minus && *addend == INT64_MIN) {
-        reply_error(change->reply, "ERR decrement would overflow");
-        return false;
-    }
-    *addend = is_minus ? -*addend : *addend;
-    return true;
-}
-
-void change_incr(struct change *change)
-{
-    int64_t addend, number = 0;
-    if (!read_addend(change, &addend))
-        return;
-    if (change->record.exists && !word_number(change->record.value, &number)) {
-        reply_error(change->reply, ERROR_NOT_A_NUMBER);
-        return;
-    }
-    if (__builtin_add_overflow(number, addend, &number)) {
-        reply_error(change->reply, out_of_range);
-        return;
-    }
-    char text[NUMBER_BYTES];
-    const int bytes = snprintf(text, sizeof text, "%lld", (long long)number);
-    if (change_make(change, text, (size_t)bytes, NULL, 0))
-        reply_number(change->reply, number);
-}
-
-enum command_begin begin_incr(struct change *change, struct torc_call *call)
-{
-    int64_t addend;
-    if (!read_addend(change, &addend))
-        return BEGIN_ANSWERED;
-    call->operation = TORC_OPERATION_ADD;
-    call->argument = (uint64_t)addend;
-    call->expiry = TORC_EXPIRY_KEPT;
-    return BEGIN_CALL;
-}
-
-void called_incr(struct change *change, const struct torc_called *called)
-{
-    if (called->result.status == TORC_STATUS_NOT_A_NUMBER)
-        reply_error(change->reply, ERROR_NOT_A_NUMBER);
-    else if (called->result.status == TORC_STATUS_OUT_OF_RANGE)
-        reply_error(change->reply, out_of_range);
-    else
-        reply_number(change->reply, called->number);
+    if (plan->done->status == TORC_STATUS_NOT_A_NUMBER)
+        return plan_refuse(plan, ERROR_NOT_A_NUMBER);
+    if (plan->done->status == TORC_STATUS_OUT_OF_RANGE)
+        return plan_refuse(plan, "ERR increment or decrement would overflow");
+    if (!plan_wrong_type(plan, plan->done))
+        reply_number(plan->reply, plan->done->number);
+    return PLAN_REPLIED;
 }
 
 /* ---- INCRBYFLOAT ---- */
 
 static bool read_float(struct word word, long double *number)
 {
-    char text[256], *end;
-    if (word.bytes == 0 || word.bytes >= sizeof text || word.at[0] == ' ' ||
-        memchr(word.at, 0, word.bytes) != NULL)
+    char text[FLOAT_BYTES], *end;
+    if (word.bytes == 0 || word.bytes >= sizeof text || isspace(word.at[0]))
         return false;
     memcpy(text, word.at, word.bytes);
     text[word.bytes] = 0;
     errno = 0;
     *number = strtold(text, &end);
-    return *end == 0 && !isnan(*number) && errno != ERANGE;
+    return end == text + word.bytes && !isnan(*number) &&
+           !(errno == ERANGE && (isinf(*number) || *number == 0));
 }
 
 /* Without an exponent, and without zeros at the end, as Redis writes it. */
@@ -104,20 +68,37 @@ static size_t write_float(long double number, char text[FLOAT_BYTES])
     return bytes;
 }
 
-void change_incrbyfloat(struct change *change)
+static enum plan_next plan_incrbyfloat(struct plan *plan)
 {
     long double addend, number = 0;
-    if (!read_float(change_word(change, 2), &addend) ||
-        (change->record.exists && !read_float(change->record.value, &number))) {
-        reply_error(change->reply, "ERR value is not a valid float");
-        return;
-    }
-    number += addend;
-    if (isnan(number) || isinf(number)) {
-        reply_error(change->reply, "ERR increment would produce NaN or Infinity");
-        return;
-    }
     char text[FLOAT_BYTES];
-    if (change_make(change, text, write_float(number, text), NULL, 0))
-        reply_string(change->reply, change->record.value.at, change->record.value.bytes);
+    if (plan->round == 0) {
+        keys_add_first(plan, TORC_DO_GET);
+        return PLAN_MORE;
+    }
+    if (plan->round == 2 || plan_wrong_type(plan, plan->done))
+        return PLAN_REPLIED;
+    if (!read_float(plan_word(plan, 2), &addend) ||
+        (plan->done->status == TORC_STATUS_OK &&
+            !read_float(word_from(plan->done->value), &number)))
+        return plan_refuse(plan, ERROR_NOT_A_FLOAT);
+    number += addend;
+    if (isnan(number) || isinf(number))
+        return plan_refuse(plan, "ERR increment would produce NaN or Infinity");
+    const struct torc_bytes sum = plan_copy(plan, text, write_float(number, text));
+    struct torc_action *put = keys_add_first(plan, TORC_DO_PUT);
+    put->value = sum;
+    put->expiry = TORC_EXPIRY_KEPT;
+    reply_string(plan->reply, sum.data, sum.bytes);
+    return PLAN_LAST;
 }
+
+const struct command_kind number_kinds[] = {
+    {"decr", 2, KEYS_UPDATE, 1, 1, 1, "string", "subtracts 1", .plan = plan_incr},
+    {"decrby", 3, KEYS_UPDATE, 1, 1, 1, "string", "subtracts a whole number", .plan = plan_incr},
+    {"incr", 2, KEYS_UPDATE, 1, 1, 1, "string", "adds 1", .plan = plan_incr},
+    {"incrby", 3, KEYS_UPDATE, 1, 1, 1, "string", "adds a whole number", .plan = plan_incr},
+    {"incrbyfloat", 3, KEYS_UPDATE, 1, 1, 1, "string", "adds a number with decimals",
+        .plan = plan_incrbyfloat},
+    {.name = NULL},
+};

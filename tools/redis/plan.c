@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "engine/base/assert.h"
+#include "engine/wire/actions.h"
 
 /* Most rounds have one action, and need no memory for it. */
 static bool grow(struct plan *plan)
@@ -80,6 +81,14 @@ enum plan_next plan_call(struct plan *plan, enum plan_next (*function)(struct pl
         if (!is_possible(plan, &plan->action[i]))
             return PLAN_REPLIED;
     return next;
+}
+
+bool plan_writes(const struct plan *plan)
+{
+    for (uint32_t i = 0; i < plan->actions; i++)
+        if (wire_action_writes(&plan->action[i]))
+            return true;
+    return false;
 }
 
 void plan_clear(struct plan *plan)

@@ -63,13 +63,15 @@ enum plan_next {
     PLAN_PART,
 };
 
+struct command;
 struct connection;
 
 struct plan {
     const struct words *words;
     struct reply *reply; /* any round may append to it */
     const struct connection *connection;
-    uint64_t now_ms; /* since 1970 */
+    const struct command *command; /* that runs it, which may be an EXEC or a script */
+    uint64_t now_ms;               /* since 1970 */
     uint64_t random;
     uint16_t bucket; /* of the database */
     uint32_t round;  /* calls before this one */
@@ -157,6 +159,9 @@ static inline struct word word_from(struct torc_bytes bytes)
 /* Forgets the actions of the round before, and calls the function. After an error of the kinds
  * above it returns PLAN_REPLIED, and the reply is that error. */
 enum plan_next plan_call(struct plan *plan, enum plan_next (*function)(struct plan *plan));
+
+/* True if an action of the round may change something. */
+bool plan_writes(const struct plan *plan);
 
 /* Frees the plan's memory, and puts it before round 0 with an empty state. Keeps the reply. */
 void plan_clear(struct plan *plan);

@@ -135,6 +135,14 @@ void reply_move(struct reply *reply, const struct reply *from)
     reply->is_cut |= from->is_cut;
 }
 
+void reply_take(struct reply *reply, struct reply *from)
+{
+    buffer_free(&reply->buffer);
+    reply->buffer = from->buffer;
+    reply->is_cut = from->is_cut;
+    from->buffer = (struct buffer){.budget = from->buffer.budget};
+}
+
 void reply_rewind(struct reply *reply, size_t used)
 {
     reply->buffer.used = used;

@@ -42,6 +42,8 @@ void reply_map(struct reply *reply, size_t pairs);
 void reply_push(struct reply *reply, size_t count);
 /* Appends what another reply holds. */
 void reply_move(struct reply *reply, const struct reply *from);
+/* Puts what another reply holds in place of this one's, without a copy. */
+void reply_take(struct reply *reply, struct reply *from);
 /* Takes back what was written since the buffer had `used` bytes. */
 void reply_rewind(struct reply *reply, size_t used);
 

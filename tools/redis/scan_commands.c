@@ -12,11 +12,13 @@
 #include <torc/scan.h>
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <xxhash.h>
 
 #include "tools/redis/commands.h"
 #include "tools/redis/connection.h"
 #include "tools/redis/errors.h"
+#include "tools/redis/keys.h"
 
 #define SCAN_COUNT       10u        /* keys that a SCAN looks for if its client does not say */
 #define SCAN_STEP_NS     100000000u /* after this time a SCAN answers with what it has */
@@ -33,6 +35,7 @@ struct scan {
     uint64_t keys_wanted;   /* then it finishes, */
     uint64_t until_ns;      /* or at this time */
     struct reply found;     /* the keys */
+    struct word type;       /* SCAN: that keys must have; `at` NULL: any */
     bool may_be_partial;    /* a failure ends it with the keys that came before */
     bool wraps;             /* once it is at the end, it goes on from the beginning */
     bool takes_one;         /* of all keys of a piece, only one */
@@ -70,13 +73,74 @@ static void take_keys(struct scan *scan, const struct torc_scanned *piece)
     }
 }
 
+/* Takes the first key of scan->found from `at` on. */
+static struct word found_next(const struct scan *scan, size_t *at)
+{
+    char *end;
+    const char *found = (const char *)scan->found.buffer.bytes;
+    const size_t bytes = strtoul(found + *at + 1, &end, 10);
+    *at = (size_t)(end - found) + bytes + 4;
+    return (struct word){(const uint8_t *)end + 2, bytes};
+}
+
+struct typing {
+    size_t at; /* in scan->found, of the round's first key */
+    uint64_t keys;
+    bool is_whole;
+};
+
+/* Replies with those of the keys that have the type, without a head. */
+static enum plan_next plan_typed(struct plan *plan)
+{
+    const struct scan *scan = plan->command->scan;
+    struct typing *typing = PLAN_STATE(plan, struct typing);
+    for (uint32_t i = 0; i < plan->count; i++) {
+        const struct word key = found_next(scan, &typing->at);
+        if (plan->done[i].status == TORC_STATUS_OK &&
+            word_is(scan->type, key_type_name(plan->done[i].type))) {
+            reply_string(plan->reply, key.at, key.bytes);
+            typing->keys++;
+        }
+    }
+    size_t at = typing->at;
+    typing->is_whole = at == scan->found.buffer.used;
+    if (typing->is_whole)
+        return PLAN_REPLIED;
+    while (at < scan->found.buffer.used && plan->actions < plan->portion)
+        plan_add(plan, TORC_DO_LOOK, TORC_TYPE_NONE, found_next(scan, &at));
+    return at < scan->found.buffer.used ? PLAN_PART : PLAN_LAST;
+}
+
+static void typed(struct command *command)
+{
+    const struct typing *typing = PLAN_STATE(&command->plan, struct typing);
+    if (typing->is_whole) {
+        command->scan->keys = typing->keys;
+        reply_take(&command->scan->found, &command->reply);
+        reply_rewind(&command->reply, 0);
+        command->scan->finish(command->scan);
+    }
+    connection_answered(command);
+}
+
+static void finish(struct scan *scan)
+{
+    if (scan->type.at != NULL && !scan->found.is_cut) {
+        command_plan(scan->command, plan_typed, typed);
+        return;
+    }
+    scan->finish(scan);
+    connection_answered(scan->command);
+}
+
 static void fail(struct scan *scan, const struct torc_result *result)
 {
     struct command *command = scan->command;
-    if (scan->may_be_partial && scan->has_moved)
-        scan->finish(scan);
-    else
-        reply_failure(&command->reply, command, NULL, result);
+    if (scan->may_be_partial && scan->has_moved) {
+        finish(scan);
+        return;
+    }
+    reply_failure(&command->reply, command, NULL, result);
     connection_answered(command);
 }
 
@@ -100,8 +164,7 @@ static void take_piece(void *context, const struct torc_scanned *piece)
         ask(scan->command);
         return;
     }
-    scan->finish(scan);
-    connection_answered(scan->command);
+    finish(scan);
 }
 
 /* Asks for the next piece, or lets the scan wait until the torc client takes it. */
@@ -127,7 +190,7 @@ static void ask(struct command *command)
 /* ---- beginning ---- */
 
 /* A scan of all keys that has as much time as the command. NULL, after the answer: no memory. */
-static struct scan *begin(struct command *command, void (*finish)(struct scan *scan))
+static struct scan *begin(struct command *command, void (*reply)(struct scan *scan))
 {
     struct buffer_budget *budget = command->reply.buffer.budget;
     struct scan *scan = budget_take(budget, sizeof *scan);
@@ -136,7 +199,7 @@ static struct scan *begin(struct command *command, void (*finish)(struct scan *s
         return NULL;
     }
     *scan = (struct scan){.command = command,
-        .finish = finish,
+        .finish = reply,
         .keys_wanted = UINT64_MAX,
         .until_ns = command->deadline_ns - SCAN_PIECE_NS,
         .found = {.buffer.budget = budget, .is_resp3 = command->reply.is_resp3}};
@@ -175,7 +238,7 @@ static void finish_scan(struct scan *scan)
 }
 
 /* Reads MATCH, COUNT and TYPE. False, after an error. */
-static bool read_options(struct scan *scan, bool *has_other_type)
+static bool read_options(struct scan *scan)
 {
     const struct words *words = &scan->command->words;
     struct reply *reply = &scan->command->reply;
@@ -187,7 +250,7 @@ static bool read_options(struct scan *scan, bool *has_other_type)
             if (!match(scan, value))
                 return false;
         } else if (i + 1 < words->count && word_is(name, "type")) {
-            *has_other_type = !word_is(value, "string");
+            scan->type = value;
         } else if (i + 1 < words->count && word_is(name, "count") && !word_number(value, &count)) {
             reply_error(reply, ERROR_NOT_A_NUMBER);
             return false;
@@ -206,7 +269,6 @@ void run_scan(struct command *command)
     const struct door *door = command->connection->door;
     struct scan *scan = begin(command, finish_scan);
     int64_t cursor;
-    bool has_other_type = false;
     if (scan == NULL)
         return;
     scan->keys_wanted = SCAN_COUNT;
@@ -214,14 +276,10 @@ void run_scan(struct command *command)
     scan->may_be_partial = true;
     if (!word_number(word_at(&command->words, 1), &cursor) || cursor < 0) {
         reply_error(&command->reply, "ERR invalid cursor");
-    } else if (read_options(scan, &has_other_type)) {
+    } else if (read_options(scan)) {
         scan->piece.cursor = (uint64_t)cursor;
-        if (!has_other_type) {
-            ask(command);
-            return;
-        }
-        scan->piece.cursor = 0; /* all values are strings: there is nothing to find */
-        finish_scan(scan);
+        ask(command);
+        return;
     }
     connection_answered(command);
 }

@@ -7,80 +7,25 @@
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+#include <xxhash.h>
 
 #include "drivers/os.h"
 #include "engine/base/mutant.h"
 #include "tools/redis/channel.h"
-#include "tools/redis/commands.h"
-#include "tools/redis/connection.h"
-#include "tools/redis/copy.h"
 #include "tools/redis/lua.h"
+#include "tools/redis/sandbox.h"
 
 #define BUFFERS_MAX ((size_t)64 << 20) /* bytes for a script's commands and its reply */
 
-/* ---- commands that a script calls ---- */
-
-struct caller {
-    struct copy *copy; /* NULL: the script names no key */
-    uint64_t now_ms;
-    bool has_selected; /* so its further commands are meant for another database */
-};
-
-static void call(void *context, const struct words *words, struct reply *reply)
+uint64_t script_call_hash(const struct words *words)
 {
-    struct caller *caller = context;
-    const struct command_kind *kind = command_find(word_at(words, 0));
-    if (kind == NULL) {
-        reply_error(reply, "ERR Unknown Redis command called from script");
-    } else if (!command_fits(kind, words, reply)) {
-        return;
-    } else if (caller->has_selected) {
-        reply_error(reply, "ERR torc runs scripts in one database, and this one has called SELECT");
-    } else if (kind->change != NULL && kind->run == NULL && kind->change != change_watch) {
-        if (caller->copy != NULL)
-            copy_run(caller->copy, kind, words, reply);
-        else
-            reply_error(reply, "ERR torc runs scripts on one key: name it as KEYS[1]");
-    } else if (kind->answer == answer_time) {
-        reply_time_of_day(reply, caller->now_ms);
-    } else if (kind->answer == answer_ping || kind->answer == answer_echo) {
-        connection_answer_part(NULL, kind, words, reply);
-    } else {
-        caller->has_selected = kind->run == run_select && !MUTANT(script_select_ignored);
-        reply_error(reply, "ERR This Redis command is not allowed from script");
-    }
+    uint64_t hash = 0;
+    for (uint32_t i = 0; i < words->count; i++)
+        hash = XXH3_64bits_withSeed(word_at(words, i).at, word_at(words, i).bytes, hash);
+    return hash;
 }
 
-/* ---- a script ---- */
-
-/* Runs it, and updates `head`. A value that it writes is in `made` then. */
-static void run(struct lua *lua, const struct words *request, struct script_head *head,
-    struct buffer *made, struct reply *reply)
-{
-    struct copy copy;
-    struct caller caller = {.copy = head->keys != 0 ? &copy : NULL, .now_ms = head->now_ms};
-    struct change change = {.words = request,
-        .key = SCRIPT_KEYS,
-        .record = head->record,
-        .reply = reply,
-        .made = made,
-        .now_ms = head->now_ms};
-    const struct lua_script script = {.text = word_at(request, SCRIPT_TEXT),
-        .words = request,
-        .first = SCRIPT_KEYS,
-        .keys = head->keys,
-        .call = call,
-        .context = &caller};
-    change.record.value = word_at(request, SCRIPT_VALUE);
-    if (caller.copy != NULL)
-        copy_begin(&copy, &change);
-    head->is_good = lua_run(lua, &script, reply);
-    if (caller.copy != NULL)
-        copy_end(&copy, &change);
-    head->record = change.record;
-}
-
-/* ---- the process ---- */
+/* ---- time ---- */
 
 static _Noreturn void give_up(const char *what)
 {
@@ -96,34 +41,106 @@ static void set_timer(timer_t timer, uint64_t limit_ns)
         give_up("set its timer");
 }
 
+static void extend_timer(timer_t timer, uint64_t more_ns)
+{
+    struct itimerspec left;
+    if (more_ns != 0 && timer_gettime(timer, &left) == 0)
+        set_timer(timer, (uint64_t)left.it_value.tv_sec * 1000000000u +
+                             (uint64_t)left.it_value.tv_nsec + more_ns);
+}
+
+/* ---- commands that a script calls ---- */
+
+struct caller {
+    struct channel channel;
+    struct word transcript; /* what is left of it */
+    timer_t timer;
+    uint64_t limit_ns, calls;
+    enum sandbox_result failure; /* if the script does not return */
+};
+
+static struct word replay(struct caller *caller, const struct words *words)
+{
+    struct script_note note;
+    memcpy(&note, caller->transcript.at, sizeof note);
+    const struct word reply = {caller->transcript.at + sizeof note, note.bytes};
+    if (note.call != script_call_hash(words) && !MUTANT(script_replay_unchecked))
+        return (struct word){0};
+    caller->transcript.at += sizeof note + note.bytes;
+    caller->transcript.bytes -= sizeof note + note.bytes;
+    return reply;
+}
+
+static struct word call(void *context, const struct words *words, bool is_resp3)
+{
+    struct caller *caller = context;
+    struct channel *channel = &caller->channel;
+    struct words answer;
+    caller->calls++;
+    extend_timer(caller->timer, script_time_ns(caller->limit_ns, caller->calls) -
+                                    script_time_ns(caller->limit_ns, caller->calls - 1));
+    if (caller->transcript.bytes != 0)
+        return replay(caller, words);
+    channel_begin(channel, is_resp3 ? SCRIPT_CALL_RESP3 : SCRIPT_CALL);
+    for (uint32_t i = 0; i < words->count; i++)
+        channel_add(channel, word_at(words, i).at, word_at(words, i).bytes);
+    if (channel_send(channel) != CHANNEL_OK || channel_receive(channel, &answer) != CHANNEL_OK)
+        _exit(EXIT_FAILURE);
+    if (word_at(&answer, 0).bytes == 0)
+        caller->failure = SANDBOX_STOPPED;
+    return word_at(&answer, 0);
+}
+
+/* ---- the process ---- */
+
+static enum sandbox_result run(struct lua *lua, const struct channel *channel,
+    const struct words *request, timer_t timer, struct reply *reply)
+{
+    struct script_head head;
+    memcpy(&head, word_at(request, SCRIPT_HEAD).at, sizeof head);
+    struct caller caller = {.channel = channel_open(channel->socket, channel->message.budget),
+        .transcript = word_at(request, SCRIPT_TRANSCRIPT),
+        .timer = timer,
+        .limit_ns = head.limit_ns,
+        .failure = SANDBOX_FAILED};
+    const struct lua_script script = {.text = word_at(request, SCRIPT_TEXT),
+        .words = request,
+        .first = SCRIPT_KEYS,
+        .keys = head.keys,
+        .only_compiles = head.only_compiles,
+        .call = call,
+        .context = &caller};
+    reply->is_resp3 = head.is_resp3;
+    srand((unsigned)head.seed);
+    set_timer(timer, head.limit_ns);
+    const bool is_good = lua_run(lua, &script, reply);
+    set_timer(timer, 0);
+    channel_free(&caller.channel);
+    if (caller.transcript.bytes == 0)
+        return is_good ? SANDBOX_RETURNED : caller.failure;
+    reply_rewind(reply, 0);
+    return SANDBOX_DIVERGED;
+}
+
 /* Lua is opened before the script comes, and closed behind its answer, so nobody waits for that. */
 static void serve_script(struct channel *channel, timer_t timer)
 {
     struct buffer_budget budget = {.max = BUFFERS_MAX};
-    struct buffer made = {.budget = &budget};
     struct reply reply = {.buffer.budget = &budget};
-    struct script_head head;
     struct words request;
     struct lua *lua = lua_prepare();
     if (lua == NULL)
         give_up("allocate memory");
-    srand((unsigned)os_clock_ns(CLOCK_MONOTONIC)); /* math.randomseed is for one script */
     if (channel_receive(channel, &request) != CHANNEL_OK)
         _exit(EXIT_SUCCESS);
-    memcpy(&head, word_at(&request, SCRIPT_HEAD).at, sizeof head);
-    reply.is_resp3 = head.is_resp3;
-    set_timer(timer, head.limit_ns);
-    run(lua, &request, &head, &made, &reply);
-    set_timer(timer, 0);
-    channel_begin(channel);
-    channel_add(channel, &head, sizeof head);
-    channel_add(
-        channel, head.record.value.at, head.record.is_written ? head.record.value.bytes : 0);
+    struct script_end end = {.result = (uint8_t)run(lua, channel, &request, timer, &reply)};
+    end.is_last = lua_was_full(lua);
+    channel_begin(channel, SCRIPT_END);
+    channel_add(channel, &end, sizeof end);
     channel_add(channel, reply.buffer.bytes, reply.buffer.used);
-    if (channel_send(channel) != CHANNEL_OK)
+    if (channel_send(channel) != CHANNEL_OK || end.is_last != 0)
         _exit(EXIT_FAILURE);
     lua_free(lua);
-    buffer_free(&made);
     buffer_free(&reply.buffer);
     channel_free(channel);
 }

@@ -1,229 +1,240 @@
-/* SPDX-License-Identifier: BSD-3-Clause
- *
- *              +------------ the key has another version ------------+
- *              v                                                     |
- *   begin -> READ the record -> the command's `change` -> WRITE it, if changed -> reply
- *     |
- *     +----> CALL, where one call does it all -> `called` -> reply
- */
+/* SPDX-License-Identifier: BSD-3-Clause */
 #include "tools/redis/task.h"
+
+#include <string.h>
 
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
+#include "engine/wire/actions.h"
 #include "tools/redis/connection.h"
 #include "tools/redis/errors.h"
 
-#define TASKS_MAX 256u /* of one command that are under way */
+#define PARTS_MAX   256u        /* of a divided task that are under way */
+#define NO_LISTS_NS 1000000000u /* after which a cluster that has refused a list gets another */
 
-static void submit(struct task *task);
-static void go_on(struct command *command);
+static void divide(struct task *task);
 
-/* ---- the end of a task ---- */
-
-static void end(struct task *task)
+static void refuse(struct task *task, enum torc_status status)
 {
-    task->command->tasks.ended++;
+    task->ended(
+        task, &(struct torc_acted){.outcome = TORC_REFUSED, .status = status, .refused = SIZE_MAX});
 }
 
-/* `result` NULL: an unsettled write has held its call until the deadline. */
-static void fail(struct task *task, const struct torc_result *result)
+/* ---- writes whose outcome is unknown ---- */
+
+/* True if the task had ended before, and this is a later answer to its write. */
+static bool is_settling(struct task *task, const struct torc_result *result)
 {
-    reply_rewind(task->change.reply, 0);
-    if (result != NULL)
-        reply_failure(task->change.reply, task->command, &task->call, result);
-    else
-        reply_error(task->change.reply, ERROR_UNSETTLED);
-    task->has_failed = true;
-    end(task);
+    if (TORC_LIKELY(task->unsettled.command == NULL))
+        return false;
+    if (!unsettled_goes_on(task->unsettled.login, result))
+        unsettled_end(&task->unsettled);
+    return true;
 }
 
-/* ---- reading and writing the record ---- */
-
-static enum command_needs needs_of(const struct task *task)
+static void begin_settling(struct task *task, const struct torc_result *result)
 {
-    const struct command_kind *kind = task->command->kind;
-    return kind->run != NULL ? NEEDS_ALL : kind->needs;
+    if (task->writes && unsettled_goes_on(task->command->connection->login, result))
+        unsettled_begin(&task->unsettled, task->command, task->action, task->count);
 }
 
-static void read_record(struct task *task)
-{
-    reply_rewind(task->change.reply, 0);
-    task->made.used = task->value.used = 0;
-    task->change.count = 0;
-    task->phase = TASK_READ;
-    task->call = (struct torc_call){
-        .operation = needs_of(task) == NEEDS_LOOK ? TORC_OPERATION_LOOK : TORC_OPERATION_GET};
-    submit(task);
-}
+/* ---- plain calls ---- */
 
-static struct record record_of(const struct task *task, const struct torc_result *result)
+/* Returns the operation that does what the action does; 0: there is none. `expect` is the EXPECT
+ * before it, or NULL. */
+static uint16_t operation_of(const struct torc_action *action, const struct torc_action *expect)
 {
-    if (result->status != TORC_STATUS_OK)
-        return (struct record){0};
-    struct record record = {.exists = true, .version = result->version};
-    if (task->call.operation == TORC_OPERATION_GET) {
-        record.value = (struct word){result->value, result->value_bytes};
-        record.expiry = TORC_EXPIRY_KEPT;
-    } else {
-        const struct torc_look look = torc_result_look(result);
-        record.value.bytes = look.value_bytes;
-        record.expiry = look.expiry_ms;
+    const bool may_exist = expect == NULL || expect->number != 0;
+    if (action->verb == TORC_DO_PUT && action->flags == TORC_IF_ABSENT && expect == NULL)
+        return TORC_OPERATION_CAS;
+    if (action->flags != 0)
+        return 0;
+    switch (action->verb) {
+    case TORC_DO_PUT:
+        return expect != NULL ? TORC_OPERATION_CAS : TORC_OPERATION_PUT;
+    case TORC_DO_GET:
+        return expect == NULL ? TORC_OPERATION_GET : 0;
+    case TORC_DO_LOOK:
+    case TORC_DO_EXPECT:
+        return expect == NULL ? TORC_OPERATION_LOOK : 0;
+    case TORC_DO_ADD:
+        return expect == NULL && action->expiry == TORC_EXPIRY_NEVER ? TORC_OPERATION_ADD : 0;
+    case TORC_DO_DELETE:
+        return may_exist ? TORC_OPERATION_DELETE : 0;
+    case TORC_DO_EXPIRE:
+        return may_exist ? TORC_OPERATION_EXPIRE : 0;
+    default:
+        return 0;
     }
-    return record;
 }
 
-/* Stores what the command made of the record. */
-static void write_record(struct task *task)
+static uint16_t operation_of_task(const struct task *task)
 {
-    const struct record *record = &task->change.record;
-    task->phase = TASK_WRITE;
-    const bool keeps_expiry = !record->is_moved && !MUTANT(kept_expiry_rewritten);
-    task->call = (struct torc_call){
-        .argument = record->version, .expiry = keeps_expiry ? TORC_EXPIRY_KEPT : record->expiry};
-    if (!record->exists) {
-        task->call.operation = TORC_OPERATION_DELETE;
-        task->call.expiry = TORC_EXPIRY_NEVER;
-    } else if (record->is_written) {
-        task->call.operation = TORC_OPERATION_CAS;
-        task->call.value = record->value.at;
-        task->call.value_bytes = record->value.bytes;
-    } else {
-        task->call.operation = TORC_OPERATION_EXPIRE;
-    }
-    submit(task);
+    const struct torc_action *first = task->action;
+    if ((task->flags & TORC_LIST_TRY) != 0)
+        return 0;
+    if (task->count == 1)
+        return operation_of(first, NULL);
+    if (task->count == 2 && first->verb == TORC_DO_EXPECT && wire_action_same_key(first, first + 1))
+        return operation_of(first + 1, first);
+    return 0;
 }
 
-static bool is_changed(const struct task *task)
+static bool can_divide(const struct task *task)
 {
-    const struct record *record = &task->change.record;
-    if (!record->exists)
-        return record->version != 0;
-    return record->is_written || record->is_moved ||
-           (record->is_touched &&
-               connection_bucket(task->command->connection).eviction != TORC_EVICTION_NONE);
+    bool can = task->may_divide && task->count > 1 && (task->flags & TORC_LIST_TRY) == 0;
+    for (uint32_t i = 0; i < task->count && can; i++)
+        can = operation_of(&task->action[i], NULL) != 0;
+    return can;
 }
 
-static void change_record(struct task *task, const struct record *record)
+bool task_is_plain(const struct task *task)
 {
-    struct change *change = &task->change;
-    change->record = *record;
-    change->now_ms = task->command->connection->door->now_ms;
-    task->command->tasks.change(change);
-    if (!is_changed(task) ||
-        change->reply->is_cut) /* the answer that is cut has an error instead */
-        end(task);
-    else
-        write_record(task);
+    return operation_of_task(task) != 0 || can_divide(task);
 }
 
-/* The value was read. It is kept while the expiry is read. */
-static void look_at_record(struct task *task, const struct torc_result *result)
-{
-    task->change.record.version = result->version;
-    if (!buffer_append(&task->value, result->value, result->value_bytes)) {
-        reply_error(task->change.reply, "OOM torc-redis has no memory left for this value");
-        end(task);
-        return;
-    }
-    task->phase = TASK_LOOK;
-    task->call = (struct torc_call){.operation = TORC_OPERATION_LOOK};
-    submit(task);
-}
-
-static void take_record(struct task *task, const struct torc_result *result)
-{
-    struct record record = record_of(task, result);
-    if (task->phase == TASK_READ && record.exists && needs_of(task) == NEEDS_ALL) {
-        look_at_record(task, result);
-        return;
-    }
-    if (task->phase == TASK_LOOK) {
-        if (record.version != task->change.record.version) { /* the value is another one by now */
-            read_record(task);
-            return;
-        }
-        record.value.at = record.value.bytes != 0 ? task->value.bytes : (const uint8_t *)"";
-    }
-    change_record(task, &record);
-}
-
-/* ---- calls ---- */
-
-/* True if the result tells something of the record, and so is no failure of the cluster. */
+/* True if the result tells something of the key, and so is no failure of the cluster. */
 static bool is_answer(const struct torc_result *result)
 {
+    const enum torc_status status = result->status;
     return result->outcome == TORC_DONE ||
-           (result->outcome == TORC_REFUSED && (result->status == TORC_STATUS_MISMATCH ||
-                                                   result->status == TORC_STATUS_NOT_A_NUMBER ||
-                                                   result->status == TORC_STATUS_OUT_OF_RANGE));
+           (result->outcome == TORC_REFUSED &&
+               (status == TORC_STATUS_MISMATCH || status == TORC_STATUS_NOT_A_NUMBER ||
+                   status == TORC_STATUS_OUT_OF_RANGE || status == TORC_STATUS_WRONG_TYPE));
+}
+
+static struct torc_done done_of(const struct torc_action *action, const struct torc_called *called)
+{
+    const struct torc_result *result = &called->result;
+    struct torc_done done = {
+        .status = result->status, .version = result->version, .number = called->number};
+    if (result->status == TORC_STATUS_OK && action->verb == TORC_DO_GET) {
+        done.type = TORC_TYPE_STRING;
+        done.value = (struct torc_bytes){result->value, result->value_bytes};
+    } else if (result->status == TORC_STATUS_OK && action->verb == TORC_DO_LOOK) {
+        const struct torc_look look = torc_result_look(result);
+        done.type = TORC_TYPE_STRING;
+        done.number = (int64_t)look.value_bytes;
+        done.expiry_ms = look.expiry_ms;
+    }
+    return done;
 }
 
 static void called(void *context, const struct torc_called *called)
 {
     struct task *task = context;
     const struct torc_result *result = &called->result;
-    if (TORC_UNLIKELY(task->unsettled.command != NULL)) {
-        if (!unsettled_goes_on(task->unsettled.login, result))
-            unsettled_end(&task->unsettled);
+    if (is_settling(task, result))
         return;
+    const struct torc_action *first = task->action;
+    struct torc_done done[2];
+    struct torc_acted acted = {.outcome = TORC_DONE, .done = done, .count = task->count};
+    if (TORC_UNLIKELY(!is_answer(result))) {
+        begin_settling(task, result);
+        acted = (struct torc_acted){.outcome = result->outcome, .status = result->status};
+    } else if (first->verb == TORC_DO_EXPECT &&
+               (task->count == 1 ? result->version != (uint64_t)first->number
+                                 : result->status != TORC_STATUS_OK)) {
+        acted = (struct torc_acted){.outcome = TORC_REFUSED, .status = TORC_STATUS_MISMATCH};
+    } else {
+        done[0] = done[1] = done_of(&first[task->count - 1], called);
     }
-    if (!is_answer(result)) {
-        if (task->call.operation < TORC_OPERATION_GET &&
-            unsettled_goes_on(task->command->connection->login, result))
-            unsettled_begin(
-                &task->unsettled, task->command, change_word(&task->change, task->change.key));
-        fail(task, result);
-    } else if (task->phase == TASK_CALL) {
-        task->command->kind->called(&task->change, called);
-        end(task);
-    } else if (task->phase == TASK_READ || task->phase == TASK_LOOK) {
-        take_record(task, result);
-    } else if (result->status == TORC_STATUS_OK) {
-        end(task);
-    } else { /* somebody else changed it */
-        read_record(task);
-    }
-    go_on(task->command);
+    task->ended(task, &acted);
 }
+
+static int submit_call(struct task *task, uint16_t operation, uint64_t timeout_ns)
+{
+    const struct torc_action *action = &task->action[task->count - 1];
+    const bool adds = operation == TORC_OPERATION_ADD;
+    const struct torc_call call = {.operation = operation,
+        .bucket = action->bucket,
+        .key = action->key.data,
+        .key_bytes = action->key.bytes,
+        .value = action->value.data,
+        .value_bytes = action->value.bytes,
+        .argument = task->writes ? (uint64_t)task->action->number : 0,
+        .timeout_ns = timeout_ns,
+        .expiry = adds ? TORC_EXPIRY_KEPT : action->expiry};
+    return torc_client_call(task->command->connection->login->client, &call, called, task);
+}
+
+/* ---- lists ---- */
+
+static bool only_deletes(const struct task *task)
+{
+    for (uint32_t i = 0; i < task->count; i++)
+        if (task->action[i].verb != TORC_DO_DELETE)
+            return false;
+    return true;
+}
+
+static void acted(void *context, const struct torc_acted *acted)
+{
+    struct task *task = context;
+    const struct torc_result result = {.outcome = acted->outcome, .status = acted->status};
+    if (is_settling(task, &result))
+        return;
+    struct door *door = task->command->connection->door;
+    const bool is_refused = acted->outcome == TORC_REFUSED;
+    if (acted->outcome == TORC_DONE)
+        door->lists_ns = 0;
+    else if (is_refused && acted->status == TORC_STATUS_UPGRADE)
+        door->lists_ns = door->now_ns + NO_LISTS_NS;
+    begin_settling(task, &result);
+    /* A transaction needs memory for its holds, and a full partition must still be emptied. */
+    if (is_refused && acted->status == TORC_STATUS_FULL && can_divide(task) && only_deletes(task))
+        divide(task);
+    else if (is_refused && acted->status == TORC_STATUS_UPGRADE && task_is_plain(task))
+        task_submit(task);
+    else
+        task->ended(task, acted);
+}
+
+static int submit_list(struct task *task, uint64_t timeout_ns)
+{
+    const struct torc_list list = {.action = task->action,
+        .count = task->count,
+        .flags = task->flags,
+        .timeout_ns = timeout_ns};
+    if (task->count > TORC_LIST_ACTIONS_MAX)
+        return -TORC_ETOOBIG;
+    return torc_client_act(task->command->connection->login->client, &list, acted, task);
+}
+
+/* ---- waiting for a turn ---- */
 
 /* False: the torc client has no place for another call. */
 static bool try_to_submit(struct task *task)
 {
     struct door *door = task->command->connection->door;
     const uint64_t deadline_ns = task->command->deadline_ns;
-    struct torc_result refused = {.outcome = TORC_REFUSED, .status = TORC_STATUS_TIMED_OUT};
-    const bool is_held = unsettled_holds_call(task->command, &task->call);
+    task->is_held = unsettled_holds(task->command, task->action, task->count);
     if (deadline_ns <= door->now_ns) {
-        fail(task, is_held ? NULL : &refused);
+        refuse(task, TORC_STATUS_TIMED_OUT);
         return true;
     }
-    if (is_held) {
+    if (task->is_held) {
         task->next = NULL;
         *door->held_last = task;
         door->held_last = &task->next;
         return true;
     }
-    task->call.timeout_ns = deadline_ns - door->now_ns;
-    const int result =
-        torc_client_call(task->command->connection->login->client, &task->call, called, task);
-    if (result == -TORC_EAGAIN)
-        return false;
-    if (result != 0) {
-        refused.status = TORC_STATUS_INVALID;
-        fail(task, &refused);
-    }
-    return true;
+    /* A plain LOOK does not tell the type. */
+    const uint16_t operation = operation_of_task(task);
+    const bool is_call =
+        operation != 0 && (operation != TORC_OPERATION_LOOK || door_lacks_lists(door));
+    const int result = is_call ? submit_call(task, operation, deadline_ns - door->now_ns)
+                               : submit_list(task, deadline_ns - door->now_ns);
+    if (result == -TORC_ETOOBIG)
+        refuse(task, TORC_STATUS_TOO_LARGE);
+    else if (result != 0 && result != -TORC_EAGAIN)
+        refuse(task, TORC_STATUS_INVALID);
+    return result != -TORC_EAGAIN;
 }
 
-/* Completes the call, and submits it for the time that is left. */
-static void submit(struct task *task)
+void task_retry(struct task *task)
 {
-    const struct command *command = task->command;
-    struct login *login = command->connection->login;
-    const struct word key = change_word(&task->change, task->change.key);
-    task->call.key = key.at;
-    task->call.key_bytes = key.bytes;
-    task->call.bucket = command->bucket;
+    struct login *login = task->command->connection->login;
     if (try_to_submit(task))
         return;
     task->next = NULL;
@@ -233,151 +244,114 @@ static void submit(struct task *task)
 
 bool task_resume(struct task *task)
 {
-    struct command *command = task->command;
-    const bool is_over = try_to_submit(task);
-    if (is_over)
-        go_on(command);
-    return is_over;
+    return try_to_submit(task);
 }
 
-void task_retry(struct task *task)
+void task_submit(struct task *task)
 {
-    struct command *command = task->command;
-    submit(task);
-    go_on(command);
-}
-
-/* ---- the tasks of a command ---- */
-
-static void begin_task(struct command *command, uint32_t number)
-{
-    const struct command_kind *kind = command->kind;
-    const struct task_group *tasks = &command->tasks;
-    struct task *task = &tasks->task[number];
-    struct buffer_budget *budget = command->reply.buffer.budget;
-    const bool is_alone = kind->join == JOIN_NONE;
-    *task = (struct task){.command = command,
-        .made.budget = budget,
-        .value.budget = budget,
-        .reply = {.buffer.budget = budget, .is_resp3 = command->reply.is_resp3}};
-    task->change = (struct change){.command = command,
-        .words = tasks->words,
-        .key = tasks->first + number * tasks->step,
-        .reply = is_alone ? &command->reply : &task->reply,
-        .made = &task->made,
-        .now_ms = command->connection->door->now_ms};
-    const struct word word = change_word(&task->change, task->change.key);
-    enum command_begin begin = BEGIN_READ;
-    if (tasks->is_repeated != NULL && tasks->is_repeated[number]) {
-        begin = BEGIN_ANSWERED;
-    } else if (word.bytes == 0 || word.bytes > TORC_KEY_BYTES_MAX) {
-        reply_error(task->change.reply, "ERR the key has %zu bytes; torc takes 1 to %u", word.bytes,
-            TORC_KEY_BYTES_MAX);
-        task->has_failed = true;
-        begin = BEGIN_ANSWERED;
-    } else if (kind->begin != NULL) {
-        begin = kind->begin(&task->change, &task->call);
-    }
-    if (begin == BEGIN_ANSWERED)
-        end(task);
-    else if (begin == BEGIN_CALL)
-        submit(task);
+    TORC_ASSERT(task->count != 0 && task->unsettled.command == NULL);
+    for (uint32_t i = 0; i < task->count && !task->writes; i++)
+        task->writes = wire_action_writes(&task->action[i]) && (task->flags & TORC_LIST_TRY) == 0;
+    if (TORC_UNLIKELY(door_lacks_lists(task->command->connection->door)) && can_divide(task))
+        divide(task);
     else
-        read_record(task);
+        task_retry(task);
 }
 
-/* Makes one answer of those of several tasks. */
-static void join(struct command *command)
+/* ---- each action by itself ---- */
+
+struct division {
+    struct task *whole;
+    struct torc_acted acted;
+    struct torc_done *done;
+    uint32_t begun, ended;
+    bool is_working;
+    struct task part[];
+};
+
+static void part_ended(struct task *part, const struct torc_acted *acted);
+
+static void begin_parts(struct division *division)
 {
-    const struct task_group *tasks = &command->tasks;
-    int64_t sum = 0;
-    for (uint32_t i = 0; i < tasks->count; i++) {
-        const struct task *task = &tasks->task[i];
-        /* Where there is one answer for all keys, a key has a reply only if it has an error. */
-        if (task->has_failed ||
-            (command->kind->join != JOIN_ARRAY && task->reply.buffer.used != 0)) {
-            reply_move(&command->reply, &task->reply);
-            return;
-        }
-        sum += task->change.count;
+    struct task *whole = division->whole;
+    if (division->is_working)
+        return;
+    division->is_working = true;
+    while (division->begun < whole->count && division->begun - division->ended < PARTS_MAX) {
+        const uint32_t i = division->begun++;
+        division->part[i] = (struct task){.command = whole->command,
+            .action = &whole->action[i],
+            .count = 1,
+            .ended = part_ended,
+            .context = division};
+        task_submit(&division->part[i]);
     }
-    if (command->kind->join == JOIN_SUM)
-        reply_number(&command->reply, sum);
-    else if (command->kind->join == JOIN_OK)
-        reply_simple(&command->reply, "OK");
+    division->is_working = false;
+    if (division->ended == whole->count)
+        whole->ended(whole, &division->acted);
+}
+
+/* The whole fails as its first part that fails, or as one whose outcome is unknown. */
+static void part_ended(struct task *part, const struct torc_acted *acted)
+{
+    struct division *division = part->context;
+    const size_t i = (size_t)(part - division->part);
+    if (acted->outcome == TORC_DONE) {
+        struct torc_bytes *value = &division->done[i].value;
+        division->done[i] = acted->done[0];
+        value->data = scratch_copy(&part->command->task_memory, value->data, value->bytes);
+        if (value->data == NULL && division->acted.outcome == TORC_DONE)
+            division->acted = (struct torc_acted){
+                .outcome = TORC_REFUSED, .status = TASK_NO_MEMORY, .refused = i};
+    } else if (division->acted.outcome == TORC_DONE || acted->outcome == TORC_OUTCOME_UNKNOWN) {
+        division->acted =
+            (struct torc_acted){.outcome = acted->outcome, .status = acted->status, .refused = i};
+        division->whole->is_held = part->is_held;
+    }
+    division->ended++;
+    begin_parts(division);
+}
+
+static void divide(struct task *task)
+{
+    struct scratch *memory = &task->command->task_memory;
+    struct torc_done *done = scratch_take(memory, task->count * sizeof *done);
+    struct division *division =
+        scratch_take(memory, sizeof *division + task->count * sizeof *division->part);
+    if (done == NULL || division == NULL) {
+        refuse(task, TASK_NO_MEMORY);
+        return;
+    }
+    *division = (struct division){.whole = task,
+        .acted = {.outcome = TORC_DONE, .done = done, .count = task->count},
+        .done = done};
+    begin_parts(division);
+}
+
+/* ---- errors ---- */
+
+void task_reply_failure(
+    struct reply *reply, const struct task *task, const struct torc_acted *acted)
+{
+    const struct torc_action *action =
+        &task->action[acted->refused < task->count ? acted->refused : 0];
+    const struct torc_result result = {.outcome = acted->outcome, .status = acted->status};
+    struct torc_call call = {.operation = task->writes ? TORC_OPERATION_PUT : TORC_OPERATION_GET,
+        .bucket = action->bucket,
+        .key = action->key.data,
+        .key_bytes = action->key.bytes};
+    bool has_collection = false;
+    for (uint32_t i = 0; i < task->count; i++) {
+        has_collection |= task->action[i].type != TORC_TYPE_NONE;
+        if (acted->refused >= task->count && !wire_action_same_key(action, &task->action[i]))
+            call.key = NULL;
+    }
+    if (task->is_held)
+        reply_error(reply, ERROR_UNSETTLED);
+    else if (acted->status == TASK_NO_MEMORY)
+        reply_error(reply, ERROR_NO_MEMORY);
+    else if (acted->status == TORC_STATUS_FULL && acted->outcome == TORC_REFUSED && has_collection)
+        reply_error(reply, ERROR_FULL_COLLECTION);
     else
-        reply_array(&command->reply, tasks->count);
-    for (uint32_t i = 0; i < tasks->count && command->kind->join == JOIN_ARRAY; i++)
-        reply_move(&command->reply, &tasks->task[i].reply);
-}
-
-/* Begins tasks that have not begun, as many as may be under way, and answers after the last. */
-static void go_on(struct command *command)
-{
-    struct task_group *tasks = &command->tasks;
-    const struct command_kind *kind = command->kind;
-    while (tasks->begun < tasks->count && tasks->begun - tasks->ended < TASKS_MAX)
-        begin_task(command, tasks->begun++);
-    if (tasks->ended != tasks->count)
-        return;
-    if (kind->join != JOIN_NONE)
-        join(command);
-    connection_answered(command);
-}
-
-/* Takes the memory for several tasks. False: there is none. */
-static bool take_tasks(struct command *command)
-{
-    struct task_group *tasks = &command->tasks;
-    struct buffer_budget *budget = command->reply.buffer.budget;
-    const struct command_kind *kind = command->kind;
-    tasks->task = budget_take(budget, tasks->count * sizeof *tasks->task);
-    if (tasks->task == NULL || kind->join != JOIN_OK)
-        return tasks->task != NULL;
-    /* Calls may take effect in any order, but the last value of a key is to stay. */
-    tasks->is_repeated = budget_take(budget, tasks->count);
-    return tasks->is_repeated != NULL && words_find_repeated(tasks->words, tasks->first,
-                                             tasks->step, tasks->count, tasks->is_repeated);
-}
-
-void command_begin(struct command *command)
-{
-    struct task_group *tasks = &command->tasks;
-    *tasks = (struct task_group){.words = &command->words,
-        .first = (uint32_t)command->kind->first,
-        .step = (uint32_t)command->kind->step,
-        .change = command->kind->change,
-        .count = command_keys(command->kind, &command->words)};
-    tasks->task = &tasks->one;
-    if (tasks->count == 1 || take_tasks(command)) {
-        go_on(command);
-        return;
-    }
-    reply_error(
-        &command->reply, "OOM torc-redis has no memory left for %u keys at once", tasks->count);
-    connection_answered(command);
-}
-
-void command_begin_on(struct command *command, const struct words *words, uint32_t key,
-    void (*change)(struct change *change))
-{
-    command->tasks =
-        (struct task_group){.words = words, .first = key, .change = change, .count = 1};
-    command->tasks.task = &command->tasks.one;
-    go_on(command);
-}
-
-void command_end(struct command *command)
-{
-    struct task_group *tasks = &command->tasks;
-    struct buffer_budget *budget = command->reply.buffer.budget;
-    for (uint32_t i = 0; i < tasks->begun; i++) {
-        buffer_free(&tasks->task[i].made);
-        buffer_free(&tasks->task[i].value);
-        buffer_free(&tasks->task[i].reply.buffer);
-    }
-    if (tasks->count <= 1)
-        return;
-    budget_return(budget, tasks->task, tasks->count * sizeof *tasks->task);
-    budget_return(budget, tasks->is_repeated, tasks->count);
+        reply_failure(reply, task->command, &call, &result);
 }

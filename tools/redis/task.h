@@ -1,58 +1,51 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Commands at work: one task for each key of a command, and how their answers become one.
+ * A task is one list of actions on its way to the cluster and back. It waits behind unsettled
+ * writes, and for a place in the torc client. A list that a plain call can do travels as one: that
+ * is faster, and works before an upgrade is finished.
  */
 #ifndef REDIS_TASK_H
 #define REDIS_TASK_H
 
-#include "tools/redis/command.h"
+#include <torc/actions.h>
+
+#include "tools/redis/reply.h"
 #include "tools/redis/unsettled.h"
 
-enum task_phase {
-    TASK_CALL = 0, /* one call does it all */
-    TASK_READ,     /* the record is read */
-    TASK_LOOK,     /* its expiry is read as well */
-    TASK_WRITE,    /* the changed record is stored */
-};
+/* In place of a status: the door has no memory left. */
+#define TASK_NO_MEMORY ((enum torc_status)TORC_STATUS_OWN_LAST)
 
 struct task {
-    struct command *command;
+    struct command *command; /* has the login and the deadline, and keeps the task's memory */
+    const struct torc_action *action;
+    uint32_t count;
+    uint32_t flags; /* enum torc_list_flag */
+    /* If the list cannot run as a whole, each action may run by itself, in any order. */
+    bool may_divide;
+    void (*ended)(struct task *task, const struct torc_acted *acted);
+    void *context;
+
+    /* task.c's; all 0 at first. */
+    bool writes, is_held;
     struct task *next; /* of login->delayed, or of door->held */
-    enum task_phase phase;
-    bool has_failed; /* its reply is an error of the cluster's */
-    struct change change;
-    struct reply reply; /* where the command has several keys; else the command's is used */
-    struct buffer made;
-    struct buffer value; /* that was read, where more of the record is read after it */
-    struct torc_call call;
     struct unsettled unsettled;
 };
 
-struct task_group {
-    const struct words *words; /* that name the keys: number `first` and each `step` behind it */
-    uint32_t first, step;
-    void (*change)(struct change *change);
-    uint32_t count, begun, ended;
-    struct task one;   /* where there is one key */
-    struct task *task; /* [count] */
-    bool *is_repeated; /* [count] keys that the same command writes again, and so not first; NULL:
-                          none is */
-};
+/* Calls `ended` once, perhaps at once. The actions and their bytes stay until then; after an
+ * UNKNOWN outcome, the bytes stay until the command is freed. */
+void task_submit(struct task *task);
 
-/* Begins a command that has keys. connection_answered follows, perhaps at once. */
-void command_begin(struct command *command);
+/* True if the task can run without lists. */
+bool task_is_plain(const struct task *task);
 
-/* The same for one key, number `key` of `words`, and all of its record. `words` stay. */
-void command_begin_on(struct command *command, const struct words *words, uint32_t key,
-    void (*change)(struct change *change));
+/* Writes the error for a task that did not end as DONE. */
+void task_reply_failure(
+    struct reply *reply, const struct task *task, const struct torc_acted *acted);
 
-/* Frees what the tasks of an answered command hold. */
-void command_end(struct command *command);
-
-/* Submits a call of login->delayed. False: the torc client still has no place for it. */
+/* Submits a task of login->delayed. False: the torc client still has no place for it. */
 bool task_resume(struct task *task);
 
-/* Submits a call that has waited, refuses it as too late, or lets it wait again. */
+/* Submits a task that has waited, refuses it as too late, or lets it wait again. */
 void task_retry(struct task *task);
 
 #endif

@@ -7,7 +7,8 @@
 #include "engine/base/mutant.h"
 #include "tools/redis/commands.h"
 #include "tools/redis/connection.h"
-#include "tools/redis/copy.h"
+#include "tools/redis/job.h"
+#include "tools/redis/keys.h"
 
 /* ---- its memory ---- */
 
@@ -34,17 +35,22 @@ static void free_watched(struct transaction *transaction)
     }
 }
 
+/* Takes the first command off the queue. */
+static void drop_first(struct transaction *transaction)
+{
+    struct queued *queued = transaction->first;
+    transaction->first = queued->next;
+    words_release(&queued->words);
+    budget_return(transaction->budget, queued, sizeof *queued);
+}
+
 void transaction_free(struct transaction *transaction)
 {
     if (transaction == NULL)
         return;
     free_watched(transaction);
-    while (transaction->first != NULL) {
-        struct queued *queued = transaction->first;
-        transaction->first = queued->next;
-        words_release(&queued->words);
-        budget_return(transaction->budget, queued, sizeof *queued);
-    }
+    while (transaction->first != NULL)
+        drop_first(transaction);
     free(transaction);
 }
 
@@ -130,28 +136,62 @@ void answer_discard(struct command *command)
 
 /* ---- WATCH ---- */
 
-void change_watch(struct change *change)
+struct watching {
+    struct keys_walk walk;
+    uint64_t *version; /* of each key */
+    bool is_whole;
+};
+
+static enum plan_next plan_watch(struct plan *plan)
 {
-    const struct command *command = change->command;
-    const struct word key = change_word(change, change->key);
+    struct watching *watching = PLAN_STATE(plan, struct watching);
+    if (plan->round == 0)
+        watching->version = plan_take(plan, plan->words->count * sizeof *watching->version);
+    for (uint32_t i = 0; i < plan->count; i++)
+        watching->version[watching->walk.answered++] = plan->done[i].version;
+    const enum plan_next next = keys_add(plan, &watching->walk, TORC_DO_LOOK);
+    watching->is_whole = next == PLAN_REPLIED;
+    return next;
+}
+
+static bool add_watched(struct command *command, struct word key, uint64_t version)
+{
     struct transaction *transaction = transaction_of(command->connection);
     struct watched *watched = NULL;
-    if (transaction != NULL && transaction->is_open) {
-        reply_error(change->reply, "ERR WATCH inside MULTI is not allowed");
-        return;
-    }
-    if (transaction != NULL)
+    if (transaction != NULL && transaction->budget->used < transaction->budget->max)
         watched = budget_take(transaction->budget, sizeof *watched + key.bytes);
-    if (watched == NULL) {
-        reply_error(change->reply, "OOM torc-redis has no memory left to watch keys");
-        return;
-    }
+    if (watched == NULL)
+        return false;
     *watched = (struct watched){.next = transaction->watched,
-        .version = change->record.version,
+        .version = version,
         .bucket = command->bucket,
         .key_bytes = (uint16_t)key.bytes};
     memcpy(watched->key, key.at, key.bytes);
     transaction->watched = watched;
+    return true;
+}
+
+static void watch_planned(struct command *command)
+{
+    const struct watching *watching = PLAN_STATE(&command->plan, struct watching);
+    for (uint32_t i = 1; i < command->words.count && watching->is_whole; i++) {
+        if (!add_watched(command, word_at(&command->words, i), watching->version[i - 1])) {
+            command_refuse(command, "OOM torc-redis has no memory left to watch keys");
+            return;
+        }
+    }
+    if (watching->is_whole)
+        answer_ok(command);
+    connection_answered(command);
+}
+
+void run_watch(struct command *command)
+{
+    const struct transaction *transaction = command->connection->transaction;
+    if (transaction != NULL && transaction->is_open)
+        command_refuse(command, "ERR WATCH inside MULTI is not allowed");
+    else
+        command_plan(command, plan_watch, watch_planned);
 }
 
 void answer_unwatch(struct command *command)
@@ -162,70 +202,37 @@ void answer_unwatch(struct command *command)
     reply_simple(&command->reply, "OK");
 }
 
-/* ---- EXEC on one key ---- */
-
-static void change_exec(struct change *change)
-{
-    struct command *exec = change->command;
-    const struct transaction *transaction = exec->transaction;
-    struct copy copy;
-    for (const struct watched *i = transaction->watched; i != NULL; i = i->next) {
-        if (i->version == change->record.version)
-            continue;
-        reply_null_array(change->reply);
-        return;
-    }
-    reply_array(change->reply, transaction->count);
-    copy_begin(&copy, change);
-    for (const struct queued *i = transaction->first; i != NULL; i = i->next) {
-        if (i->kind->answer != NULL)
-            connection_answer_part(exec->connection, i->kind, &i->words, &exec->reply);
-        else
-            copy_run(&copy, i->kind, &i->words, change->reply);
-    }
-    copy_end(&copy, change);
-}
-
-/* True if all commands have the same key, and nothing else is watched. */
-static bool has_one_key(const struct transaction *transaction, struct word key, uint16_t bucket)
-{
-    for (const struct queued *i = transaction->first; i != NULL; i = i->next) {
-        const uint32_t keys = command_keys(i->kind, &i->words);
-        for (uint32_t j = 0; j < keys; j++)
-            if (!word_equals(key, word_at(&i->words, command_key(i->kind, j))))
-                return false;
-        if (i->kind->run != NULL)
-            return false;
-    }
-    for (const struct watched *i = transaction->watched; i != NULL; i = i->next)
-        if (i->bucket != bucket || !word_equals(key, (struct word){i->key, i->key_bytes}))
-            return false;
-    return true;
-}
-
 /* ---- EXEC command by command ---- */
+
+static void go_on(struct command *exec);
+
+/* While the cluster answers in time, any number of commands may follow. */
+static void part_answered(struct command *part)
+{
+    struct command *exec = part->parent;
+    if (exec->connection->door->now_ns < part->deadline_ns && !MUTANT(split_shares_deadline))
+        command_extend(exec);
+    reply_move(&exec->reply, &part->reply);
+    exec->transaction->part = NULL;
+    command_free(part);
+    go_on(exec);
+}
 
 static void begin_part(struct command *exec)
 {
     struct transaction *transaction = exec->transaction;
     struct queued *queued = transaction->first;
-    struct command *part = calloc(1, sizeof *part);
-    transaction->first = queued->next;
-    if (part == NULL) {
-        reply_error(&exec->reply, ERROR_NO_MEMORY);
-    } else {
-        *part = (struct command){.connection = exec->connection,
-            .parent = exec,
-            .kind = queued->kind,
-            .deadline_ns = exec->deadline_ns,
-            .words = queued->words,
-            .reply = {.buffer.budget = transaction->budget, .is_resp3 = exec->reply.is_resp3}};
+    struct command *part = command_part(exec, queued->kind, queued->words, part_answered);
+    transaction->part = part;
+    if (part != NULL)
         queued->words = (struct words){0};
-        transaction->part = part;
+    drop_first(transaction);
+    if (part == NULL)
+        reply_error(&exec->reply, ERROR_NO_MEMORY);
+    else if (part->kind->plan == NULL || part->kind->run == NULL)
         command_run(part);
-    }
-    words_release(&queued->words);
-    budget_return(transaction->budget, queued, sizeof *queued);
+    else if (database_enter(part)) /* it must not block */
+        command_plan(part, part->kind->plan, connection_answered);
 }
 
 /* Begins parts until one has to wait for the cluster; answers after the last. */
@@ -242,16 +249,14 @@ static void go_on(struct command *exec)
         connection_answered(exec);
 }
 
-void transaction_part_answered(struct command *part)
+static void split(struct command *exec)
 {
-    struct command *exec = part->parent;
-    reply_move(&exec->reply, &part->reply);
-    exec->transaction->part = NULL;
-    command_free(part);
+    reply_rewind(&exec->reply, 0);
+    reply_array(&exec->reply, exec->transaction->count);
     go_on(exec);
 }
 
-/* ---- EXEC ---- */
+/* ---- EXEC as one transaction ---- */
 
 static void refuse(struct command *exec, const char *error)
 {
@@ -259,44 +264,137 @@ static void refuse(struct command *exec, const char *error)
     command_refuse(exec, error);
 }
 
+static bool may_split(
+    const struct connection *connection, const struct transaction *transaction, bool needs_upgrade)
+{
+    const enum door_exec exec = connection->door->settings->exec;
+    return transaction->watched == NULL &&
+           (exec == DOOR_EXEC_SPLIT || (exec == DOOR_EXEC_AUTO && needs_upgrade));
+}
+
+/* Commands without keys do their work now that it is sure. */
+static void reply_steps(struct command *exec, const struct job *job)
+{
+    reply_array(&exec->reply, exec->transaction->count);
+    for (const struct step *step = job->step; step != job->step + job->count; step++) {
+        const struct words *words = step->plan.words;
+        if (step->kind->answer != NULL)
+            connection_answer_part(exec->connection, step->kind, words, &exec->reply);
+        else
+            reply_move(&exec->reply, &step->reply);
+        if (step->kind->run == run_select && !step->reply.is_cut &&
+            step->reply.buffer.bytes[0] == '+')
+            exec->connection->database = (int16_t)database_number(word_at(words, 1), NULL);
+    }
+}
+
+static void job_ended(struct job *job)
+{
+    struct command *exec = job->command;
+    struct transaction *transaction = exec->transaction;
+    const enum job_outcome outcome = job->outcome;
+    const uint32_t steps = job->count;
+    if (outcome == JOB_DONE)
+        reply_steps(exec, job);
+    command_drop_job(exec);
+    if (outcome == JOB_DONE) {
+        for (uint32_t i = 0; i < steps; i++)
+            drop_first(transaction);
+        go_on(exec);
+    } else if (outcome == JOB_WATCH_BROKEN) {
+        reply_null_array(&exec->reply);
+        connection_answered(exec);
+    } else if (outcome != JOB_FAILED &&
+               may_split(exec->connection, transaction, outcome == JOB_NEEDS_UPGRADE)) {
+        split(exec);
+    } else {
+        leave_database(exec->connection, transaction);
+        connection_answered(exec);
+    }
+}
+
+static bool has_keys(const struct command_kind *kind)
+{
+    return kind->plan != NULL || kind->run == run_eval;
+}
+
+/* Returns how many commands are steps of the job: all up to the last one with keys. The others run
+ * behind it. Sets *stranger to one that can do neither. */
+static uint32_t count_steps(const struct transaction *transaction, const struct queued **stranger)
+{
+    uint32_t steps = 0, number = 1;
+    for (const struct queued *i = transaction->first; i != NULL; i = i->next, number++)
+        steps = has_keys(i->kind) ? number : steps;
+    number = 1;
+    for (const struct queued *i = transaction->first; i != NULL; i = i->next, number++)
+        if (i->kind->run != NULL && i->kind->run != run_select && !has_keys(i->kind) &&
+            (number < steps || (i->kind->flags & COMMAND_WRITE) != 0))
+            *stranger = i;
+    return steps;
+}
+
+/* Returns a database that one of the steps selects and that does not exist; else DATABASE_NONE. */
+static int missing_database(
+    struct login *login, const struct transaction *transaction, uint32_t steps)
+{
+    const struct queued *queued = transaction->first;
+    for (uint32_t i = 0; i < steps && transaction->has_select; i++, queued = queued->next) {
+        uint16_t bucket;
+        const int database = queued->kind->run == run_select
+                                 ? database_number(word_at(&queued->words, 1), NULL)
+                                 : DATABASE_NONE;
+        if (database != DATABASE_NONE && !database_find(login, database, &bucket))
+            return database;
+    }
+    return DATABASE_NONE;
+}
+
+static void begin_job(struct command *exec, uint32_t steps)
+{
+    struct job *job = job_create(exec, steps, job_ended);
+    if (job == NULL) {
+        refuse(exec, ERROR_NO_MEMORY);
+        return;
+    }
+    const struct queued *queued = exec->transaction->first;
+    for (uint32_t i = 0; i < steps; i++, queued = queued->next)
+        job_step(job, i, queued->kind, &queued->words);
+    job->watched = exec->transaction->watched;
+    job_resume(job);
+}
+
 void run_exec(struct command *exec)
 {
     struct connection *connection = exec->connection;
     struct transaction *transaction = connection->transaction;
+    const struct queued *stranger = NULL;
     if (transaction == NULL || !transaction->is_open) {
         command_refuse(exec, "ERR EXEC without MULTI");
         return;
     }
+    const uint32_t steps = count_steps(transaction, &stranger);
+    const int missing = missing_database(connection->login, transaction, steps);
+    if (missing != DATABASE_NONE && !transaction->is_broken) {
+        database_await(exec, missing);
+        return;
+    }
     connection->transaction = NULL;
     exec->transaction = transaction;
-    const struct queued *keyed = transaction->first; /* the first command with keys, or NULL */
-    while (keyed != NULL && keyed->kind->step == 0)
-        keyed = keyed->next;
-    const struct watched *watched = transaction->watched;
-    const struct words *words = &transaction->watched_key;
-    uint32_t key = 0;
-    if (keyed != NULL) {
-        words = &keyed->words;
-        key = (uint32_t)keyed->kind->first;
-    } else if (watched != NULL) {
-        transaction->watched_key =
-            (struct words){.count = 1, .base = watched->key, .few = {{0, watched->key_bytes}}};
-    }
-    const bool has_key = keyed != NULL || watched != NULL;
     if (transaction->is_broken) {
         refuse(exec, "EXECABORT Transaction discarded because of previous errors.");
-    } else if (has_key && has_one_key(transaction, word_at(words, key), exec->bucket)) {
-        command_begin_on(exec, words, key, change_exec);
-    } else if (watched != NULL) {
-        refuse(
-            exec, "ERR torc-redis can WATCH only the one key that the commands of the MULTI use");
-    } else if (keyed != NULL && !connection->door->settings->exec_splits) {
-        refuse(exec,
-            "ERR torc-redis runs a MULTI on one key only. With the setting \"exec: split\" "
-            "it runs others command by command, which is not atomic. Clients that use MULTI "
-            "for pipelines can do without: in redis-py, pipeline(transaction=False)");
+    } else if ((steps == 0 && transaction->watched == NULL) ||
+               (stranger != NULL &&
+                   may_split(connection, transaction, door_lacks_lists(connection->door)))) {
+        split(exec);
+    } else if (stranger != NULL) {
+        reply_error(&exec->reply,
+            "ERR '%s' cannot be a part of a transaction%s; the setting \"exec: split\" runs such a "
+            "MULTI command by command",
+            stranger->kind->name,
+            (stranger->kind->flags & COMMAND_WRITE) != 0 ? "" : ", but it can stand at the end");
+        leave_database(connection, transaction);
+        connection_answered(exec);
     } else {
-        reply_array(&exec->reply, transaction->count);
-        go_on(exec);
+        begin_job(exec, steps);
     }
 }

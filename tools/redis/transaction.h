@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * WATCH, MULTI, EXEC. The commands of a MULTI that all work on one key are one change of its
- * record: atomic, and only if no watched version has changed. A MULTI with several keys is refused,
- * or, if the settings say so, run command by command.
+ * WATCH, MULTI, EXEC. The commands of a MULTI are one job, which takes effect only if no watched
+ * version has changed. If they cannot be one, the setting `exec` says whether they are refused or
+ * run one by one.
  */
 #ifndef REDIS_TRANSACTION_H
 #define REDIS_TRANSACTION_H
@@ -35,7 +35,6 @@ struct transaction {
     struct queued *first, **last;
     uint32_t count;
     struct watched *watched;
-    struct words watched_key; /* for an EXEC whose commands have no key; holds no input */
 
     struct command *part; /* the command under way, where they run one by one */
     bool is_working;
@@ -46,9 +45,6 @@ bool transaction_queue(struct command *command);
 
 /* A command of the MULTI was refused. */
 void transaction_break(struct connection *connection);
-
-/* A command that ran as a part of an EXEC has its reply. */
-void transaction_part_answered(struct command *part);
 
 /* Frees the connection's transaction, if it has one. */
 void transaction_discard(struct connection *connection);

@@ -1,23 +1,25 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tools/redis/unsettled.h"
 
+#include <stdlib.h>
 #include <xxhash.h>
 
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
+#include "engine/wire/actions.h"
 #include "tools/redis/connection.h"
 
-static size_t list_of(struct word key)
+static uint64_t hash_of(const struct torc_action *action)
 {
-    return XXH3_64bits(key.at, key.bytes) % UNSETTLED_LISTS;
+    return XXH3_64bits(action->key.data, action->key.bytes);
 }
 
-static uint16_t partition_of(const struct command *command, struct word key)
+static uint16_t partition_of(const struct command *command, const struct torc_action *action)
 {
     struct torc_client *client = command->connection->login->client;
     uint32_t partition = 0;
-    torc_client_use(client, command->bucket);
-    (void)torc_client_locate(client, key.at, key.bytes, NULL, &partition);
+    torc_client_use(client, action->bucket);
+    (void)torc_client_locate(client, action->key.data, action->key.bytes, NULL, &partition);
     return partition % UNSETTLED_LISTS;
 }
 
@@ -29,7 +31,8 @@ bool unsettled_goes_on(const struct login *login, const struct torc_result *resu
            torc_client_settle(login->client, UINT64_MAX) == 0;
 }
 
-void unsettled_begin(struct unsettled *unsettled, struct command *command, struct word key)
+void unsettled_begin(struct unsettled *unsettled, struct command *command,
+    const struct torc_action *action, uint32_t count)
 {
     struct door *door = command->connection->door;
     struct unsettled_table *table = &door->unsettled;
@@ -38,13 +41,18 @@ void unsettled_begin(struct unsettled *unsettled, struct command *command, struc
     *unsettled = (struct unsettled){.door = door,
         .command = command,
         .login = login,
-        .key = key,
-        .bucket = command->bucket,
-        .partition = key.bytes != 0 ? partition_of(command, key) : 0};
-    if (key.bytes != 0)
-        LIST_INSERT_HEAD(&table->of_keys[list_of(key)], unsettled, link);
-    else
-        LIST_INSERT_HEAD(&table->of_flushes, unsettled, link);
+        .key = count != 0 ? malloc(count * sizeof *unsettled->key) : NULL,
+        .partition = count != 0 ? partition_of(command, action) : 0,
+        .all.bucket = command->bucket};
+    if (unsettled->key == NULL)
+        LIST_INSERT_HEAD(&table->of_buckets, &unsettled->all, link);
+    for (uint32_t i = 0; i < count && unsettled->key != NULL; i++) {
+        if (!wire_action_writes(&action[i]))
+            continue;
+        struct unsettled_key *key = &unsettled->key[unsettled->keys++];
+        *key = (struct unsettled_key){.hash = hash_of(&action[i]), .bucket = action[i].bucket};
+        LIST_INSERT_HEAD(&table->of_keys[key->hash % UNSETTLED_LISTS], key, link);
+    }
     table->count++;
     login->unsettled.all++;
     login->unsettled.of_partition[unsettled->partition]++;
@@ -56,7 +64,11 @@ void unsettled_end(struct unsettled *unsettled)
     struct door *door = unsettled->door;
     struct command *command = unsettled->command;
     struct login *login = unsettled->login;
-    LIST_REMOVE(unsettled, link);
+    if (unsettled->key == NULL)
+        LIST_REMOVE(&unsettled->all, link);
+    for (uint32_t i = 0; i < unsettled->keys; i++)
+        LIST_REMOVE(&unsettled->key[i], link);
+    free(unsettled->key);
     unsettled->command = NULL;
     door->unsettled.count--;
     door->held_ns = 0;
@@ -67,27 +79,37 @@ void unsettled_end(struct unsettled *unsettled)
         command_free(command);
 }
 
-/* True if the list has one of the bucket: with this key, or with any if `key` is NULL. */
-static bool has(const struct unsettled *list, uint16_t bucket, const struct word *key)
+/* True if the list has a key of the bucket: with this hash, or any if `hash` is NULL. */
+static bool has(const struct unsettled_key *list, uint16_t bucket, const uint64_t *hash)
 {
-    for (const struct unsettled *i = list; i != NULL; i = LIST_NEXT(i, link))
-        if (i->bucket == bucket && (key == NULL || word_equals(i->key, *key)))
+    for (const struct unsettled_key *i = list; i != NULL; i = LIST_NEXT(i, link))
+        if (i->bucket == bucket && (hash == NULL || i->hash == *hash))
             return true;
     return false;
 }
 
-bool unsettled_holds_call(const struct command *command, const struct torc_call *call)
+static bool holds(const struct command *command, const struct torc_action *action)
 {
     const struct unsettled_table *table = &command->connection->door->unsettled;
     const struct unsettled_counts *counts = &command->connection->login->unsettled;
-    const struct word key = {call->key, call->key_bytes};
-    if (TORC_LIKELY(table->count == 0) || MUTANT(unknown_write_overtaken))
-        return false;
-    if (has(LIST_FIRST(&table->of_keys[list_of(key)]), call->bucket, &key) ||
-        has(LIST_FIRST(&table->of_flushes), call->bucket, NULL))
+    const uint64_t hash = hash_of(action);
+    if (has(LIST_FIRST(&table->of_keys[hash % UNSETTLED_LISTS]), action->bucket, &hash) ||
+        has(LIST_FIRST(&table->of_buckets), action->bucket, NULL))
         return true;
-    return call->operation < TORC_OPERATION_GET && counts->all >= UNSETTLED_MANY &&
-           counts->of_partition[partition_of(command, key)] != 0 && !MUTANT(unsettled_unlimited);
+    return wire_action_writes(action) && counts->all >= UNSETTLED_MANY &&
+           counts->of_partition[partition_of(command, action)] != 0 && !MUTANT(unsettled_unlimited);
+}
+
+bool unsettled_holds(
+    const struct command *command, const struct torc_action *action, uint32_t count)
+{
+    if (TORC_LIKELY(command->connection->door->unsettled.count == 0) ||
+        MUTANT(unknown_write_overtaken))
+        return false;
+    for (uint32_t i = 0; i < count; i++)
+        if (holds(command, &action[i]))
+            return true;
+    return false;
 }
 
 bool unsettled_in_bucket(const struct door *door, uint16_t bucket)
@@ -96,5 +118,5 @@ bool unsettled_in_bucket(const struct door *door, uint16_t bucket)
     for (size_t i = 0; i < UNSETTLED_LISTS && table->count != 0; i++)
         if (has(LIST_FIRST(&table->of_keys[i]), bucket, NULL))
             return true;
-    return has(LIST_FIRST(&table->of_flushes), bucket, NULL);
+    return has(LIST_FIRST(&table->of_buckets), bucket, NULL);
 }

@@ -9,7 +9,7 @@
 #ifndef REDIS_UNSETTLED_H
 #define REDIS_UNSETTLED_H
 
-#include <torc/client.h>
+#include <torc/actions.h>
 
 #include <sys/queue.h>
 
@@ -24,20 +24,27 @@ struct command;
 struct door;
 struct login;
 
+/* A key that an unsettled write may change. */
+struct unsettled_key {
+    LIST_ENTRY(unsettled_key) link;
+    uint64_t hash;
+    uint16_t bucket;
+};
+
 /* A part of what the write needs. The command is not freed until the write is settled. */
 struct unsettled {
-    LIST_ENTRY(unsettled) link;
     struct door *door;
     struct command *command; /* NULL: no write is unsettled here. Its connection may be gone */
     struct login *login;
-    struct word key; /* no bytes: deletes of a flush, of any keys of the bucket */
-    uint16_t bucket;
-    uint16_t partition; /* modulo UNSETTLED_LISTS */
+    struct unsettled_key *key; /* [keys] */
+    uint32_t keys;
+    uint16_t partition;       /* of its first key, modulo UNSETTLED_LISTS */
+    struct unsettled_key all; /* stands for all keys of a bucket */
 };
 
 /* All 0: there are none. */
 struct unsettled_table {
-    LIST_HEAD(, unsettled) of_keys[UNSETTLED_LISTS], of_flushes;
+    LIST_HEAD(, unsettled_key) of_keys[UNSETTLED_LISTS], of_buckets;
     uint32_t count;
 };
 
@@ -53,14 +60,17 @@ struct unsettled_counts {
  */
 bool unsettled_goes_on(const struct login *login, const struct torc_result *result);
 
-/* Holds other calls for the key from now on. Call before the command is answered. */
-void unsettled_begin(struct unsettled *unsettled, struct command *command, struct word key);
+/* Holds other calls for the keys that the actions write; without actions, for all of the command's
+ * bucket. Call before the command is answered. */
+void unsettled_begin(struct unsettled *unsettled, struct command *command,
+    const struct torc_action *action, uint32_t count);
 
 /* The write is settled. This may free the command, and `unsettled` with it. */
 void unsettled_end(struct unsettled *unsettled);
 
-/* True: the call, which a command is about to submit, has to wait. */
-bool unsettled_holds_call(const struct command *command, const struct torc_call *call);
+/* True: the actions, which a command is about to submit, have to wait. */
+bool unsettled_holds(
+    const struct command *command, const struct torc_action *action, uint32_t count);
 
 /* True if any write of the bucket is unsettled. */
 bool unsettled_in_bucket(const struct door *door, uint16_t bucket);

@@ -77,15 +77,15 @@ void word_sha1(struct word word, char digits[WORD_SHA1_BYTES])
 
 /* ---- words that occur twice ---- */
 
-bool words_find_repeated(
-    const struct words *words, uint32_t first, uint32_t step, uint32_t count, bool *is_repeated)
+bool words_find_repeated(struct buffer_budget *budget, const struct words *words, uint32_t first,
+    uint32_t step, uint32_t count, bool *is_repeated)
 {
     uint32_t slots = 2;
     while (slots < 2 * count)
         slots *= 2;
     /* A table of the words that were seen, from the last on: their numbers from 1; 0: free. */
     const size_t bytes = slots * sizeof(uint32_t);
-    uint32_t *seen = budget_take(words->input->budget, bytes);
+    uint32_t *seen = budget_take(budget, bytes);
     if (seen == NULL)
         return false;
     memset(seen, 0, bytes);
@@ -99,7 +99,7 @@ bool words_find_repeated(
         is_repeated[i] = seen[slot] != 0;
         seen[slot] = i + 1;
     }
-    budget_return(words->input->budget, seen, bytes);
+    budget_return(budget, seen, bytes);
     return true;
 }
 

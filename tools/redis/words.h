@@ -70,8 +70,8 @@ void word_sha1(struct word word, char digits[WORD_SHA1_BYTES]);
  * Looks at `count` words from number `first` on, each `step` behind the other. Sets is_repeated[i]
  * for those that a later one equals. False: no memory.
  */
-bool words_find_repeated(
-    const struct words *words, uint32_t first, uint32_t step, uint32_t count, bool *is_repeated);
+bool words_find_repeated(struct buffer_budget *budget, const struct words *words, uint32_t first,
+    uint32_t step, uint32_t count, bool *is_repeated);
 
 /* Matches a pattern of *, ?, [a-z], [^a] and \x, as in KEYS. Takes time in proportion to the
  * product of both lengths at most. */

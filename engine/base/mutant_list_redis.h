@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The planted bugs of transactions, scripts and pipelines in torc-redis. They are a part of
+ * TEST_MUTANTS.
+ */
+#ifndef BASE_MUTANT_LIST_REDIS_H
+#define BASE_MUTANT_LIST_REDIS_H
+
+#define REDIS_MUTANTS(X)                                                                           \
+    X(draft_expects_nothing, "a transaction commits although what it has read has changed")        \
+    X(draft_mixes_versions, "a transaction uses results of two versions of a key")                 \
+    X(draft_ignores_history, "an action gets the result that it had before a write")               \
+    X(draft_id_drawn_again, "a commit gives a stream's entry another id than was answered")        \
+    X(no_lanes, "transactions on one key do not take turns")                                       \
+    X(pipeline_shares_refusal, "one refused command fails the others of its pipeline")             \
+    X(split_shares_deadline, "the commands of a split MULTI have the time of one")                 \
+    X(failed_script_writes, "the writes of a script that fails stay")                              \
+    X(script_replay_unchecked, "a script that runs again gets the replies to other calls")         \
+    X(loaded_script_forgotten, "EVALs push out a script of SCRIPT LOAD")
+
+#endif

@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "tools/redis/lanes.h"
+
+#include <xxhash.h>
+
+#include "engine/base/mutant.h"
+
+static uint64_t hash_of(uint16_t bucket, struct torc_bytes key)
+{
+    return XXH3_64bits_withSeed(key.data, key.bytes, bucket);
+}
+
+/* Returns the first with this hash, from `ticket` on towards the older or newer ones; or NULL. */
+static struct lane_ticket *find(struct lane_ticket *ticket, uint64_t hash, bool goes_back)
+{
+    while (ticket != NULL && ticket->hash != hash)
+        ticket = goes_back ? ticket->older : ticket->newer;
+    return ticket;
+}
+
+void lanes_name(struct lane_turn *turn, uint16_t bucket, struct torc_bytes key)
+{
+    const uint64_t hash = hash_of(bucket, key);
+    for (uint32_t i = 0; i < turn->tickets; i++)
+        if (turn->ticket[i].hash == hash)
+            return;
+    if (turn->tickets < LANES_KEYS_MAX && !MUTANT(no_lanes))
+        turn->ticket[turn->tickets++] = (struct lane_ticket){.turn = turn, .hash = hash};
+}
+
+bool lanes_join(struct lanes *lanes, struct lane_turn *turn)
+{
+    for (uint32_t i = 0; i < turn->tickets; i++) {
+        struct lane_ticket *ticket = &turn->ticket[i];
+        struct lane_ticket **newest = &lanes->newest[ticket->hash % LANES_SLOTS];
+        turn->behind += find(*newest, ticket->hash, true) != NULL;
+        ticket->older = *newest;
+        if (ticket->older != NULL)
+            ticket->older->newer = ticket;
+        *newest = ticket;
+    }
+    turn->has_joined = true;
+    if (turn->behind != 0)
+        LIST_INSERT_HEAD(&lanes->waiting, turn, link);
+    return turn->behind == 0;
+}
+
+void lanes_insist(struct lanes *lanes, struct lane_turn *turn)
+{
+    lanes->insisting += !turn->insists;
+    turn->insists = true;
+}
+
+void lanes_leave(struct lanes *lanes, struct lane_turn *turn)
+{
+    if (turn->behind != 0)
+        LIST_REMOVE(turn, link);
+    for (uint32_t i = 0; i < turn->tickets && turn->has_joined; i++) {
+        const struct lane_ticket *ticket = &turn->ticket[i];
+        struct lane_ticket *next = find(ticket->newer, ticket->hash, false);
+        const bool was_first = find(ticket->older, ticket->hash, true) == NULL;
+        if (ticket->older != NULL)
+            ticket->older->newer = ticket->newer;
+        *(ticket->newer != NULL ? &ticket->newer->older
+                                : &lanes->newest[ticket->hash % LANES_SLOTS]) = ticket->older;
+        if (was_first && next != NULL && --next->turn->behind == 0) {
+            LIST_REMOVE(next->turn, link);
+            next->turn->begin(next->turn);
+        }
+    }
+    lanes->insisting -= turn->insists;
+    turn->tickets = turn->behind = 0;
+    turn->has_joined = turn->insists = false;
+}
+
+bool lanes_have(const struct lanes *lanes, uint16_t bucket, struct torc_bytes key)
+{
+    const uint64_t hash = hash_of(bucket, key);
+    return find(lanes->newest[hash % LANES_SLOTS], hash, true) != NULL;
+}
+
+void lanes_expire(struct lanes *lanes, uint64_t now_ns)
+{
+    /* The newest come first, so one that leaves takes only those off the list that were passed. */
+    for (struct lane_turn *turn = LIST_FIRST(&lanes->waiting), *next; turn != NULL; turn = next) {
+        next = LIST_NEXT(turn, link);
+        if (turn->deadline_ns <= now_ns) {
+            lanes_leave(lanes, turn);
+            turn->begin(turn);
+        }
+    }
+}
