@@ -131,6 +131,11 @@ static struct asked_place *echo_asked(
     return place;
 }
 
+static bool has_results(const struct wire_request *request)
+{
+    return request->operation >= WIRE_OP_HOLD && request->operation <= WIRE_OP_END;
+}
+
 /* A write with WIRE_HEAD_ANSWERS asks both the head and the tail. */
 static void echo_take_request(struct echo *echo, const struct world_heard *heard,
     const struct wire_frame *frame, uint16_t flags)
@@ -144,6 +149,7 @@ static void echo_take_request(struct echo *echo, const struct world_heard *heard
         name.number = part->number;
         struct asked_place *place = echo_asked(echo, heard, &name);
         place->acks++;
+        place->read |= part->offset == 0 && has_results((const struct wire_request *)(part + 1));
         place->replies += asks_two;
         return;
     }
@@ -156,7 +162,7 @@ static void echo_take_request(struct echo *echo, const struct world_heard *heard
         name.session = request->session.number;
     }
     struct asked_place *place = echo_asked(echo, heard, &name);
-    place->read = frame->type == WIRE_FRAME_READ;
+    place->read = frame->type == WIRE_FRAME_READ || has_results(request);
     place->replies += asks_two;
 }
 
