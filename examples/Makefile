@@ -8,7 +8,7 @@ HEADERS := $(shell $(PKG_CONFIG) --cflags torc)
 CLIENTS := hello bypass import book sell list logstats
 WITH_NODES := appliance cache
 
-all: $(CLIENTS) visits.so stats.so $(WITH_NODES)
+all: $(CLIENTS) visits.so stats.so $(WITH_NODES) library
 
 %.so: %.c
 	$(CC) $(CFLAGS) -shared -fPIC $(HEADERS) $< -o $@
@@ -21,7 +21,10 @@ $(CLIENTS): %: %.c
 $(WITH_NODES): %: %.c
 	$(CC) $(CFLAGS) $(HEADERS) $< -o $@ $(shell $(PKG_CONFIG) --libs torc-node torc)
 
+library: library.c
+	$(CC) $(CFLAGS) $(HEADERS) $< -o $@ $(shell $(PKG_CONFIG) --libs torc-table)
+
 clean:
-	rm -f $(CLIENTS) visits.so stats.so $(WITH_NODES)
+	rm -f $(CLIENTS) visits.so stats.so $(WITH_NODES) library
 
 .PHONY: all clean

@@ -4,7 +4,7 @@
 
     node -> {control, replication, client} -> {cluster, raft, services} -> {placement, shared, kv}
     -> {link, ring} -> {storage, seal} -> wire -> base
-    drivers -> {include, engine/base}; drivers/{host, client, config, keys} -> engine
+    drivers -> {include, engine/base}; drivers/{host, client, config, keys, table} -> engine
     tools, bench, tests -> all
 
 A file includes only what stands to the right, or in its own folder and its subfolders.
@@ -27,7 +27,8 @@ RANK = {"base": 0, "wire": 1, "storage": 2, "seal": 2, "ring": 3, "link": 3, "pl
         "kv": 4, "cluster": 5, "raft": 5, "services": 5, "control": 6, "replication": 6, "client": 6, "node": 7}
 WORKER = {"link", "replication"}
 CONTROL = {"raft", "cluster", "control"}
-HOSTS = ("drivers/host/", "drivers/client/", "drivers/config/", "drivers/keys/")  # they drive the engine
+# They drive the engine, or share its formats.
+HOSTS = ("drivers/host/", "drivers/client/", "drivers/config/", "drivers/keys/", "drivers/table/")
 
 # (folder, file it may include): why. Keep it short; each line is a debt.
 EXCEPTIONS = {}

@@ -68,7 +68,7 @@ def files(root: pathlib.Path, build: pathlib.Path) -> None:
 
 def symbols(root: pathlib.Path, build: pathlib.Path) -> None:
     for package, library in {"libtorc0": "libtorc.so", "libtorc-dpdk0": "libtorc-dpdk.so",
-                             "libtorc-node0": "libtorc-node.so"}.items():
+                             "libtorc-table0": "libtorc-table.so", "libtorc-node0": "libtorc-node.so"}.items():
         shown = {line.split()[-1] for line in run("nm", "-D", "--defined-only", build / "drivers/host" / library).splitlines()}
         listed = set(re.findall(r"^ (\w+)@Base", (root / f"debian/{package}.symbols").read_text(), re.MULTILINE))
         assert shown == listed, f"debian/{package}.symbols differs from {library} in {shown ^ listed}: new calls get " \

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 #
 # What several programs share.
-jansson = dependency('jansson')
+sqlite = dependency('sqlite3')
 # Command lines.
 options_dep = declare_dependency(dependencies: [jansson, host_config_dep], link_with: static_library('torc_options',
   files('daemon.c', 'describe.c', 'help.c', 'options.c'), include_directories: [include, root], dependencies: jansson))

@@ -9,10 +9,12 @@ import pathlib
 import sys
 
 from completion import bash, fish, zsh
+from header import header_page
 from page import daemon_page, torc_page
 from program import Item, read_daemon, read_verbs
 from settings import settings_page
 
+TABLE_HEADER = pathlib.Path(__file__).resolve().parents[2] / "include/torc/table.h"
 CONFIG = Item("/etc/torc/torc.yaml", "the configuration: see torc.yaml(5)")
 REDIS_CONFIG = Item("/etc/torc/redis.yaml", "the options without --, one on a line, as in \"port: 6379\"")
 
@@ -25,6 +27,8 @@ def main() -> None:
         "torc.1": torc_page(torc),
         "torcd.8": daemon_page(torcd, CONFIG, "\\fBtorc.yaml\\fR(5), \\fBtorc\\fR(1)"),
         "torc.yaml.5": settings_page(pathlib.Path(settings).read_text("utf-8"), torc.version),
+        "torc-table.3": header_page("torc-table", "tables of JSON documents in a torc cluster",
+                                    TABLE_HEADER.read_text("utf-8"), torc.version),
         "_torc": zsh(torc, [torcd, *redis]),
         **{f"{program.name}.bash": bash(program) for program in (torc, torcd, *redis)},
         **{f"{program.name}.fish": fish(program) for program in (torc, torcd, *redis)},

@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Tables over any store that runs lists of actions: libtorc, a simulated client, or a store in the
+ * same process. docs/internals/tables.md has the rules D1 to D9.
+ *
+ *   name.c      values and fields as bytes    call.c    a call's requests, and the description
+ *   document.c  JSON in and out               walk.c    merges the shards
+ *   query.c     conditions and order          find.c    finds and counts
+ *   plan.c      chooses an index              write.c   changes one document; change.c: the verbs
+ *   schema.c    the description, and keys     sweep.c   visits each shard; index.c and check.c
+ *   client.c    the store of libtorc          create.c  creates and removes a table
+ */
+#ifndef TABLE_STORE_H
+#define TABLE_STORE_H
+
+#include <torc/actions.h>
+#include <torc/table.h>
+
+#define TABLE_MESSAGE_BYTES 512u
+
+struct table_store {
+    /* As torc_client_act, but in `tx` unless that is NULL. It never calls back before it returns.
+     */
+    int (*act)(void *context, struct torc_transaction *tx, const struct torc_list *list,
+        torc_acted_callback callback, void *callback_context);
+    /* Describes a bucket. Called only after a list was answered. False: there is none. */
+    bool (*bucket)(void *context, uint16_t id, struct torc_bucket_info *info);
+    uint64_t (*now_ns)(void *context);
+    void *context;
+    uint64_t seed; /* differs between all handles */
+};
+
+/* As torc_table_open. torc_table_submit and torc_table_close work with the handle. */
+int table_open(
+    const struct table_store *store, uint16_t bucket, const char *name, struct torc_table **table);
+
+/*
+ * A verb beyond the public ones, without arguments. It compares documents, index elements and
+ * claims, also while clients write. The result is {"documents", "elements", "claims", "problems",
+ * "examples"}.
+ */
+#define TABLE_CHECK ((enum torc_table_verb)48)
+
+/* What the project's own programs may add to a call. */
+struct table_extras {
+    /* FIND: at TORC_TABLE_FOUND_BYTES_MAX, return fewer documents and a cursor. Each document is
+     * followed by a newline, in place of an array. */
+    bool as_lines;
+    /* NULL, or a counter of the documents and elements that the call has finished. */
+    uint64_t *progress;
+    /* TABLE_CHECK: check only that these keys are claims of documents. Valid until the callback. */
+    const struct torc_bytes *claim;
+    size_t claims;
+};
+
+int table_submit(struct torc_table *table, const struct torc_table_call *call,
+    const struct table_extras *extras, torc_table_callback callback, void *context);
+
+#endif
