@@ -270,11 +270,13 @@ void run_finish(struct run *run)
     crew_stop(run->crew);
     scans_stop(run->scans);
     planner_stop(run->planner);
+    tables_stop(run->tables);
     stranger_stop(&run->stranger);
     run_heal(run);
     run_settle(run);
     if (!world_run_until(run->world, run_idle, run, run->plan.deadline_ns + 5 * S))
         run_fail(run, "liveness", "a call has no outcome although its deadline passed");
+    tables_finish(run->tables);
     run_look(run);
     if (run->result.passed && sim_digests_damage(&run->digests, run->world, &run->plan))
         run_settle(run);

@@ -42,6 +42,7 @@ struct plan {
     unsigned buckets;             /* beside the first; they have a third of the keys */
     struct plan_bucket bucket[PLAN_BUCKETS];
     bool scans;       /* a client more, which scans all the time */
+    bool tables;      /* the clients also use a table */
     bool long_pieces; /* its frozen scans ask for several reads at once */
     unsigned ends;    /* of 100 puts: the key ends within ends_ms */
     uint32_t ends_ms;
@@ -86,6 +87,7 @@ struct plan_options {
     bool disk;      /* durability disk: any number of them at once */
     int protect;    /* enum seal_mode of all packets; PLAN_KEY_FILES: it changes all the time */
     bool scans;     /* a client more, which scans all the time */
+    bool tables;    /* the clients also use a table */
     bool upgrades;  /* nodes run two releases, whatever the seed draws */
     bool settings;  /* settings change, whatever the seed draws */
     bool crowds;    /* more clients than windows, whatever the seed draws */

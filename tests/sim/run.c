@@ -51,6 +51,8 @@ void run_look(struct run *run)
         run_fail(run, "expiry", run->days.broken);
     if (scans_broken(run->scans) != NULL)
         run_fail(run, "scan", scans_broken(run->scans));
+    if (tables_broken(run->tables) != NULL)
+        run_fail(run, "table", tables_broken(run->tables));
     if (run->digests.broken != NULL)
         run_fail(run, "digest", run->digests.broken);
     if (upgrades_broken(run->upgrades) != NULL)
@@ -277,6 +279,7 @@ static void run_count(struct run *run)
     result->virtual_ns = world_now_ns(run->world);
     result->pieces = scans_pieces(run->scans);
     result->moments = scans_moments(run->scans);
+    result->table_calls = tables_checked_calls(run->tables);
     result->compared = run->digests.compared;
     result->repaired = run->digests.repaired;
     result->plans = planner_compared(run->planner);
@@ -330,6 +333,8 @@ struct run_result run_seed(uint64_t seed, const struct run_options *options)
     run.planner = planner_create(run.world, &run.plan, run.fate, run_story, &run);
     if (run.plan.scans)
         run.scans = scans_create(run.world, &run.plan, run.crew, &run.history);
+    if (run.plan.tables)
+        run.tables = tables_create(run.world, &run.plan, run.crew, run.fate);
     run.weather = weather_create(run.world, &run.plan, run.crew, run_story, &run);
     if (run.plan.recovers)
         run_with_disaster(&run);
@@ -344,6 +349,7 @@ struct run_result run_seed(uint64_t seed, const struct run_options *options)
     run_count(&run);
     weather_destroy(run.weather);
     disaster_end(&run.disaster);
+    tables_destroy(run.tables);
     scans_destroy(run.scans);
     crew_destroy(run.crew);
     run_end_checks(&run);

@@ -30,6 +30,7 @@ struct run_result {
     uint64_t packets, entries, virtual_ns;
     uint64_t pieces, moments;    /* that a client that scans got */
     uint64_t compared, repaired; /* chains; replicas that were changed on purpose */
+    uint64_t table_calls;        /* 0: no table was checked */
     uint64_t divisions;
     uint64_t plans, stalls; /* plans compared with their results; transfers that stood still */
     uint64_t trains;        /* that were cut into their packets */

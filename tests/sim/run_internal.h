@@ -17,6 +17,7 @@
 #include "tests/sim/scans.h"
 #include "tests/sim/stranger.h"
 #include "tests/sim/strays.h"
+#include "tests/sim/tables.h"
 #include "tests/sim/transfers.h"
 #include "tests/sim/upgrades.h"
 #include "tests/sim/weather.h"
@@ -39,6 +40,7 @@ struct run {
     struct echo *echo;
     struct upgrades *upgrades;
     struct scans *scans;     /* NULL: nobody scans */
+    struct tables *tables;   /* NULL: nobody uses a table */
     struct planner *planner; /* NULL, both: nobody plans */
     struct transfer_rules *transfers;
     struct stranger stranger;

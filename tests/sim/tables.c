@@ -1,0 +1,203 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "tests/sim/tables.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/queue.h>
+
+#include "engine/client/act.h"
+#include "tests/harness/table_load.h"
+
+#define HANDLES   6u /* they are dealt out among the clients */
+#define MS        1000000ull
+#define FINISH_NS (120000 * MS)
+
+/* A list in flight. */
+struct sent {
+    LIST_ENTRY(sent) link;
+    torc_acted_callback callback;
+    void *context;
+};
+
+struct handle {
+    struct tables *tables;
+    struct client_acts *acts; /* NULL: its client is down */
+    LIST_HEAD(, sent) sent;
+    uint64_t next_ns;
+};
+
+struct tables {
+    struct world *world;
+    struct crew *crew;
+    const struct fate *fate;
+    unsigned clients;
+    struct prng prng;
+    struct table_load *load;
+    struct handle handle[HANDLES];
+    uint64_t pause_ns; /* the longest between two calls of a handle */
+    bool is_stopped, is_healed;
+    bool is_void; /* data was lost, so nothing can be expected */
+    char broken[sizeof((struct table_load *)NULL)->failure + 64];
+};
+
+/* ---- the store ---- */
+
+static void sent_ended(void *context, const struct torc_acted *acted)
+{
+    struct sent *sent = context;
+    LIST_REMOVE(sent, link);
+    sent->callback(sent->context, acted);
+    free(sent);
+}
+
+static int store_act(void *context, struct torc_transaction *tx, const struct torc_list *list,
+    torc_acted_callback callback, void *callback_context)
+{
+    struct handle *handle = context;
+    (void)tx;
+    if (handle->acts == NULL)
+        return -TORC_ESTOPPED;
+    struct sent *sent = malloc(sizeof *sent);
+    TORC_ASSERT(sent != NULL);
+    *sent = (struct sent){.callback = callback, .context = callback_context};
+    const int error = client_acts_submit(
+        handle->acts, &(struct client_list_call){.list = *list,
+                          .deadline_ns = world_now_ns(handle->tables->world) + list->timeout_ns,
+                          .done = sent_ended,
+                          .context = sent});
+    if (error == 0)
+        LIST_INSERT_HEAD(&handle->sent, sent, link);
+    else
+        free(sent);
+    return error;
+}
+
+static bool store_bucket(void *context, uint16_t id, struct torc_bucket_info *info)
+{
+    const struct handle *handle = context;
+    *info = (struct torc_bucket_info){
+        .id = id, .hash = world_ring(handle->tables->world)->class[0].hash};
+    return true;
+}
+
+static uint64_t store_now_ns(void *context)
+{
+    const struct handle *handle = context;
+    return world_now_ns(handle->tables->world);
+}
+
+/* ---- the workload ---- */
+
+/* Its calls end without another request, so its holds stay for the resolver. */
+static void crashed(void *context, unsigned client)
+{
+    struct tables *tables = context;
+    const struct torc_acted stopped = {
+        .outcome = TORC_OUTCOME_UNKNOWN, .status = TORC_STATUS_STOPPED, .refused = SIZE_MAX};
+    for (unsigned i = client; i < HANDLES; i += tables->clients) {
+        struct handle *handle = &tables->handle[i];
+        handle->acts = NULL;
+        for (struct sent *sent = LIST_FIRST(&handle->sent), *next; sent != NULL; sent = next) {
+            next = LIST_NEXT(sent, link);
+            sent_ended(sent, &stopped);
+        }
+    }
+}
+
+static uint64_t step(void *context, unsigned client, struct client_acts *acts)
+{
+    struct tables *tables = context;
+    struct table_load *load = tables->load;
+    const uint64_t now_ns = world_now_ns(tables->world);
+    uint64_t due_ns = UINT64_MAX;
+    tables->is_void |= fate_losses(tables->fate) != 0 || fate_recoveries(tables->fate) != 0;
+    if (!tables->is_void && *load->failure != 0)
+        snprintf(tables->broken, sizeof tables->broken, "%s", load->failure);
+    if (tables->is_void || load->has_ended || tables->is_stopped != tables->is_healed)
+        return due_ns;
+    for (unsigned i = client; i < HANDLES; i += tables->clients) {
+        struct handle *handle = &tables->handle[i];
+        handle->acts = acts;
+        if (now_ns >= handle->next_ns) {
+            table_load_step(load, i);
+            /* Pauses end at the same times for all handles, so that their calls meet. */
+            handle->next_ns = now_ns + 1 + prng_below(&tables->prng, MS / 4);
+            if (prng_below(&tables->prng, 6) == 0)
+                handle->next_ns += tables->pause_ns - now_ns % tables->pause_ns;
+        }
+        due_ns = handle->next_ns < due_ns ? handle->next_ns : due_ns;
+    }
+    return due_ns;
+}
+
+struct tables *tables_create(
+    struct world *world, const struct plan *plan, struct crew *crew, const struct fate *fate)
+{
+    struct tables *tables = calloc(1, sizeof *tables);
+    TORC_ASSERT(tables != NULL);
+    *tables = (struct tables){.world = world,
+        .crew = crew,
+        .fate = fate,
+        .clients = plan->clients,
+        .prng.state = plan->seed ^ 0x7ab1e5ull,
+        .load = table_load_new(plan->seed, 0)};
+    tables->pause_ns = (16 * MS) << prng_below(&tables->prng, 4);
+    tables->load->timeout_ns = plan->deadline_ns;
+    for (struct handle *handle = tables->handle; handle < tables->handle + HANDLES; handle++) {
+        handle->tables = tables;
+        table_load_join(tables->load, &(struct table_store){store_act, store_bucket, store_now_ns,
+                                          handle, prng_next(&tables->prng)});
+    }
+    crew_add_workload(crew, (struct crew_workload){tables, step, crashed});
+    return tables;
+}
+
+void tables_destroy(struct tables *tables)
+{
+    if (tables == NULL)
+        return;
+    for (unsigned client = 0; client < tables->clients; client++)
+        crashed(tables, client);
+    table_load_free(tables->load);
+    free(tables);
+}
+
+/* ---- the end ---- */
+
+void tables_stop(struct tables *tables)
+{
+    if (tables != NULL)
+        tables->is_stopped = true;
+}
+
+static bool is_finished(struct world *world, void *context)
+{
+    const struct tables *tables = context;
+    (void)world;
+    return tables->broken[0] != 0 ||
+           (tables->load->busy == 0 && (tables->is_void || tables->load->has_ended));
+}
+
+void tables_finish(struct tables *tables)
+{
+    if (tables == NULL)
+        return;
+    tables->is_void |= fate_state(tables->fate)->level < LEVEL_ACTIONS;
+    tables->is_healed = tables->load->stops = true;
+    tables->load->timeout_ns = 0;
+    tables->pause_ns = MS;
+    crew_wake(tables->crew);
+    if (!world_run_until(tables->world, is_finished, tables, FINISH_NS))
+        snprintf(tables->broken, sizeof tables->broken,
+            "the table cannot be checked although everything healed: %s", tables->load->refusal);
+}
+
+const char *tables_broken(const struct tables *tables)
+{
+    return tables != NULL && tables->broken[0] != 0 ? tables->broken : NULL;
+}
+
+uint64_t tables_checked_calls(const struct tables *tables)
+{
+    return tables != NULL && !tables->is_void && tables->load->is_checked ? tables->load->done : 0;
+}

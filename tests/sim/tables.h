@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The clients of the crew use one table, and check what tests/harness/table_load.h lists. They stop
+ * once a chain has lost its data.
+ */
+#ifndef TESTS_SIM_TABLES_H
+#define TESTS_SIM_TABLES_H
+
+#include "tests/sim/crew.h"
+#include "tests/sim/fate.h"
+
+struct tables;
+
+struct tables *tables_create(
+    struct world *world, const struct plan *plan, struct crew *crew, const struct fate *fate);
+
+/* The following take NULL. */
+
+/* The world must not run afterwards. */
+void tables_destroy(struct tables *tables);
+/* No further random calls. */
+void tables_stop(struct tables *tables);
+/* After everything has healed: runs the world until the last checks are done. */
+void tables_finish(struct tables *tables);
+
+/* A rule that did not hold, as a sentence; NULL: all did. */
+const char *tables_broken(const struct tables *tables);
+/* Calls that ended well, if the last checks were done; else 0. */
+uint64_t tables_checked_calls(const struct tables *tables);
+
+#endif
