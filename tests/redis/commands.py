@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""docs/using/redis.md names each command that torc-redis has, and no other.
+"""docs/reference/redis-commands.md names each command that torc-redis has, and no other.
 
 usage: commands.py TORC-REDIS REDIS.md
 """
@@ -15,7 +15,7 @@ def main() -> None:
     said = subprocess.run([program, "--help"], capture_output=True, text=True, check=True).stdout
     has = set(said.split("Commands:")[1].split("\n\n")[0].upper().split())
     table = Path(page).read_text(encoding="utf-8").split("## Commands")[1].split("\n\n")[1]
-    named = re.findall(r"`([A-Z]+)`", table)
+    named = re.findall(r"`([A-Z_.]+)`", table)
     wrong = has.symmetric_difference(named) | {name for name in named if named.count(name) > 1}
     if wrong or not has:
         sys.exit(f"{page} and {program} --help differ in: {' '.join(sorted(wrong))}")

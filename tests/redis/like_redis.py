@@ -1,122 +1,304 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The same random commands to a real Redis and to the door: each answer must be the same, errors
-included."""
+"""The same random commands go to Redis and to torc-redis: alone, in a MULTI and in a script, in both protocols,
+also on keys of other types and with wrong words. Replies must be the same, errors included, and so must the data.
+The functions `normal` and `is_comparable` hold every exception. torc-redis words its errors as Redis 7.0 does, and
+writes scores as later versions do. Of the others, only an error's first word and a score's value are compared."""
 from __future__ import annotations
 
+import collections
+import contextlib
 import random
-import shutil
-import socket
-import subprocess
-import tempfile
-import time
+import re
 from typing import Any
 
-from resp import Client, Refused
+from like_redis_shapes import ALL_KEYS, DATA, DIALOGUES, KEYS, LARGE, SERVER, WORDS, shapes
+from resp import Client
 
-KEYS = ["a", "b", "key:3"]
-VALUES = ["", "0", "7", "-3", "x", "3.5", "9223372036854775807", " 1", "01", "long value \x00\xff" * 9, "1e2"]
-NUMBERS = ["0", "1", "-1", "5", "-7", "300", "x", "", "9223372036854775807", "-9223372036854775808", "1.5"]
-TIMES = ["100", "1000", "0", "-5", "x", "9223372036854775807"]
-# Words that are drawn from a list: K a key, V a value, N a number, T a time. Others stand for themselves.
-SHAPES = """SET K V|SET K V NX|SET K V XX|SET K V XX GET|SET K V NX GET|SET K V KEEPTTL|SET K V EX T|SET K V PX 100000
-SET K V EX|SET K V NX XX|SET K V EX 5 PX 5|SET K V BAD|SETNX K V|SETEX K T V|PSETEX K 100000 V|GET K|GETSET K V|GETDEL K
-GETEX K|GETEX K EX T|GETEX K PERSIST|GETEX K BAD|APPEND K V|STRLEN K|SETRANGE K N V|GETRANGE K N N|SUBSTR K N N|INCR K|DECR K
-INCRBY K N|DECRBY K N|INCRBYFLOAT K N|INCRBYFLOAT K V|MSET K V K V|MSET K V K|MGET K K K|DEL K|DEL K K|UNLINK K|EXISTS K K
-TOUCH K|TYPE K|EXPIRE K T|EXPIRE K T NX|EXPIRE K T XX|EXPIRE K T GT|EXPIRE K T LT|EXPIRE K T NX GT|EXPIRE K T BAD
-PEXPIRE K 100000|EXPIREAT K 9999999999|TTL K|PERSIST K|EXPIRETIME K|GET|GET K K|INCR K K|NOSUCH K|PING|PING V|PING V V|ECHO V
-MULTI|EXEC|DISCARD|WATCH K|UNWATCH|SELECT x|SELECT -1|AUTH x|HELLO 9|CLIENT GETNAME
-KEYS K|KEYS [b-c]|KEYS KEY:3|SCAN x|SCAN 0 COUNT|SCAN 0 COUNT 0|SCAN 0 COUNT x|SCAN 0 MATCH|SCAN 0 BAD 1"""
-SHAPES = [shape.split() for line in SHAPES.splitlines() for shape in line.split("|")]
+Command = list[bytes]
+Reply = tuple[str, Any]     # the protocol's character for the type, and bytes, a list of replies, or None
+PATIENCE_S = 60
+SCRIPT = b"""local replies, i = {}, 1
+while i <= #ARGV do
+    replies[#replies + 1] = redis.pcall(unpack(ARGV, i + 1, i + ARGV[i]))
+    i = i + ARGV[i] + 1
+end
+return replies"""
+DUMPS = {b"string": "GET K", b"hash": "HGETALL K", b"list": "LRANGE K 0 -1", b"set": "SMEMBERS K",
+         b"zset": "ZRANGE K 0 -1 WITHSCORES", b"stream": "XRANGE K - +", b"none": "EXISTS K"}
 # Errors that say the same in other words.
-OTHER_WORDS = [("ERR string exceeds maximum allowed size", "ERR the value would have")]
+OTHER_WORDS = re.compile(rb"ERR (string exceeds maximum allowed size|the value would have).*")
+UNORDERED = set(b"HKEYS HVALS KEYS SDIFF SINTER SMEMBERS SPOP SUNION".split())
+RANDOM = set(b"HRANDFIELD SRANDMEMBER ZRANDMEMBER".split())
+# They describe the server, so only the type of the reply is compared.
+OWN = set(b"CLUSTER COMMAND CONFIG INFO RANDOMKEY READONLY READWRITE TIME WAIT".split())
+# What a clock may add to a reply while the test is stalled.
+SLACK = {b"TTL": 30, b"EXPIRETIME": 30, b"PTTL": 30000, b"PEXPIRETIME": 30000}
+TIMEOUT_AT = {b"BLPOP": -1, b"BRPOP": -1, b"BLMOVE": -1, b"BRPOPLPUSH": -1, b"BZPOPMIN": -1, b"BZPOPMAX": -1,
+              b"BLMPOP": 1, b"BZMPOP": 1}
+UNCOUNTED = {b"radix-tree-keys", b"radix-tree-nodes", b"max-deleted-entry-id", b"entries-added"}
 
 
-def draw(dice: random.Random) -> list[bytes]:
-    """A command."""
-    lists = {"K": KEYS, "V": VALUES, "N": NUMBERS, "T": TIMES}
-    words = [dice.choice(lists[word]) if word in lists else word for word in dice.choice(SHAPES)]
+class Differs(Exception):
+    """The servers disagree."""
+
+
+class Exact(Client):
+    """Keeps the type of each reply."""
+
+    def read(self) -> Reply:
+        line = self.file.readline()
+        if not line.endswith(b"\r\n"):
+            raise EOFError("the server closed the connection")
+        kind, rest = line[:1].decode(), line[1:-2]
+        if kind in "$=*%~>" and rest == b"-1":
+            return kind, None
+        if kind in "$=":
+            return kind, self.file.read(int(rest) + 2)[:-2]
+        if kind in "*%~>":
+            return kind, [self.read() for _ in range(int(rest) * (2 if kind == "%" else 1))]
+        return kind, rest
+
+    def call(self, *words: Any) -> Reply:
+        self.send(*words)
+        return self.read()
+
+
+# ---- commands ----
+
+def draw(shape: str, dice: random.Random, slips: float = 0) -> Command:
+    """`slips` is the chance of a wrong word, and that of each key to be of any type."""
+    words = []
+    for part in shape.split():
+        if part[0] == "?" and dice.random() < 0.5:
+            continue
+        if part[0] in "?(":
+            part = dice.choice(part.strip("?()").split(","))
+        for word in re.split(r"(?<=.)\+", part):
+            word = "A" if word in KEYS and dice.random() < slips else word
+            words.append(dice.choice(WORDS[word]) if word in WORDS else word)
+    if dice.random() < slips:
+        at = dice.randrange(1, len(words) + 1)
+        words[at:at + dice.randrange(2)] = dice.choice([[], [], ["x"], ["BAD"]])
     return [word.encode("latin-1") for word in words]
 
 
-def seen(answer: Any) -> Any:
-    """What is compared."""
-    if isinstance(answer, list):
-        return [seen(one) for one in answer]
-    return f"error: {answer}" if isinstance(answer, Refused) else answer
+def spell(shape: str) -> Command:
+    """A command of LARGE."""
+    head, *rest = re.split(r" (\d+)\* ", shape)
+    times = int(rest[0]) if rest else 0
+    words = head.split() + [word.replace("#", str(i)) for i in range(times) for word in rest[1].split()]
+    return [word.replace("@", "." * 700).encode() for word in words]
 
 
-def alike(one: Any, other: Any, is_time: bool) -> bool:
-    """Clocks may be two seconds apart."""
-    if isinstance(one, list) and isinstance(other, list):   # of EXEC: large numbers may be times
-        return len(one) == len(other) and all(
-            alike(mine, theirs, isinstance(mine, int) and mine > 90) for mine, theirs in zip(one, other))
-    if isinstance(one, Refused) and isinstance(other, Refused):
-        return str(one) == str(other) or any(
-            str(one).startswith(words) and str(other).startswith(others) for words, others in OTHER_WORDS)
-    if is_time and isinstance(one, int) and isinstance(other, int):
-        return abs(one - other) <= 2
-    return one == other
+def is_comparable(command: Command, mode: str) -> bool:
+    name = command[0]
+    if name in TIMEOUT_AT and mode == "alone" and len(command) > 2:     # it must not wait long
+        return not re.fullmatch(rb"[0-9]+", command[TIMEOUT_AT[name]])
+    if name == b"XREAD" and b"BLOCK" in command:
+        return mode != "script" and b"0" not in command[2:3] + command[4:5]
+    if name == b"SPOP" and mode != "alone":     # the sets would differ afterwards
+        return len(command) > 2 and command[2] not in (b"1", b"2", b"3")
+    if name in (b"ZRANK", b"ZREVRANK"):         # WITHSCORE is of Redis 7.2
+        return len(command) != 4
+    if name in (b"DELEX", b"DELIFEQ"):          # see for_redis
+        return len(command) == (2 if name == b"DELEX" else 3)
+    return True
 
 
-def compare(port: int, seconds: float, seed: int) -> str:
-    """What differs first, or how much was compared."""
-    program = shutil.which("redis-check-rdb")   # is the server, if it is called so
-    if program is None:
-        return "redis-tools is not installed"
-    with socket.socket() as free, tempfile.TemporaryDirectory() as folder:
-        free.bind(("127.0.0.1", 0))
-        redis_port = free.getsockname()[1]
-        free.close()
-        server = subprocess.Popen(["redis-server", "--port", str(redis_port), "--bind", "127.0.0.1", "--save", "",
-                                   "--dir", folder], executable=program, stdout=subprocess.DEVNULL)
-        try:
-            return converse(connect(redis_port), Client(port), seconds, random.Random(seed))
-        finally:
-            server.kill()
-            server.wait()
+def for_redis(command: Command) -> Command:
+    """Commands of later versions of Redis."""
+    if command[0] == b"DELIFEQ":
+        return [b"EVAL", b"local v = redis.pcall('GET', KEYS[1]) if type(v) == 'table' then return v end "
+                         b"return v == ARGV[1] and redis.call('DEL', KEYS[1]) or 0", b"1", *command[1:]]
+    return [b"DEL", *command[1:]] if command[0] == b"DELEX" else command
 
 
-def connect(port: int) -> Client:
-    """To a server that is starting."""
-    for _ in range(100):
-        try:
-            return Client(port)
-        except OSError:
-            time.sleep(0.1)
-    raise TimeoutError("redis-server does not start")
+# ---- replies ----
+
+def pairs(replies: list[Reply]) -> list[tuple[Reply, Reply]]:
+    return list(zip(replies[::2], replies[1::2]))
 
 
-def converse(redis: Client, door: Client, seconds: float, dice: random.Random) -> str:
-    """The same to both. In a MULTI the door takes one key: there all keys are the same."""
-    for client in redis, door:
-        client.call("DEL", *KEYS)
-    in_multi, history, commands, end = False, [], 0, time.monotonic() + seconds
-    while time.monotonic() < end:
-        command = draw(dice)
-        if in_multi:
-            command = [b"a" if word.decode("latin-1") in KEYS else word for word in command]
-            if command[-1] in (b"GT", b"LT"):
-                continue    # see below
-            if command[0] in (b"KEYS", b"SCAN"):
-                continue    # the door runs them only in a MULTI without keys
-            if command[0] == b"SELECT" or (command[0] == b"MSET" and len(command) % 2 == 0):
-                continue    # the door refuses them earlier
-        elif command[0] == b"WATCH":
-            command[1] = b"a"
-            for client in redis, door:  # the door does not see that a missing key came and went
-                client.call("SET", "a", "1")
-        history = history[-8:] + [command]
-        answers = []
-        commands += 1
-        for client in redis, door:
-            client.send(*command)
-            answers.append(client.read())
-        if command[0] == b"EXPIRE" and command[-1] in (b"GT", b"LT"):
-            continue    # which time is later may be a matter of a millisecond
-        if not alike(*answers, command[0] in (b"TTL", b"EXPIRETIME")):
-            return f"{history}\nRedis: {seen(answers[0])}\ndoor:  {seen(answers[1])}"
-        if command[0] == b"MULTI":
-            in_multi = True
-        elif command[0] in (b"EXEC", b"DISCARD"):
-            in_multi = False
-    return f"{commands} random commands: answers as of Redis"
+def scores(reply: Reply, is_old: bool) -> Reply:
+    """torc has no score -0. Redis 7.0 writes 17 digits."""
+    kind, value = reply
+    if isinstance(value, list):
+        return kind, [scores(one, is_old) for one in value]
+    if is_old and kind in "$," and re.fullmatch(rb"-?[0-9][0-9.e+-]*", value or b""):
+        with contextlib.suppress(ValueError):
+            value = b"%.17g" % float(value)
+    return kind, b"0" if value == b"-0" else value
+
+
+def normal(command: Command, reply: Reply, is_old: bool) -> Any:
+    """What is compared of a reply. `is_old`: Redis has version 7.0."""
+    name = command[0]
+    kind, value = scores(reply, is_old) if b"Z" in name[:2] else reply
+    if name in OWN:
+        return kind
+    if kind == "-":
+        return kind, OTHER_WORDS.sub(b"too long", value) if is_old else value.split()[0]
+    if value is None or kind == "_":
+        return kind, value
+    if name in RANDOM or (name == b"XADD" and b"*" in command):
+        return kind, [one[0] for one in value] if isinstance(value, list) else "any"
+    if not isinstance(value, list):
+        return kind, value
+    if name in UNORDERED:
+        return kind, sorted(value)
+    if name == b"HGETALL":
+        return kind, sorted(pairs(value))
+    if name.endswith(b"SCAN"):
+        return kind, value[0], sorted(pairs(value[1][1]) if name in (b"HSCAN", b"ZSCAN") else value[1][1])
+    if name == b"XINFO":
+        return kind, [pair for pair in pairs(value) if pair[0][1] not in UNCOUNTED]
+    return kind, value
+
+
+def are_alike(command: Command, one: Reply, other: Reply, is_old: bool) -> bool:
+    if command[0] in SLACK and one[0] == other[0] == ":" and min(int(one[1]), int(other[1])) > 0:
+        return abs(int(one[1]) - int(other[1])) <= SLACK[command[0]]
+    return normal(command, one, is_old) == normal(command, other, is_old)
+
+
+def short(what: Any) -> str:
+    return re.sub(r"(.)\1{15,}", r"\1...", str(what))[:1500]
+
+
+# ---- both servers ----
+
+class Pair:
+    """A connection to each server."""
+
+    def __init__(self, ports: tuple[int, int], protocol: int) -> None:
+        self.redis, self.torc = (Exact(port, PATIENCE_S) for port in ports)
+        self.history: collections.deque[str] = collections.deque(maxlen=6)
+        self.is_old = b"redis_version:7.0." in self.redis.call("INFO", "server")[1]
+        if protocol == 3:
+            self.both([b"HELLO", b"3"])
+
+    def close(self) -> None:
+        self.redis.close()
+        self.torc.close()
+
+    def both(self, command: Command) -> tuple[Reply, Reply]:
+        self.history.append(short(command))
+        self.redis.send(*for_redis(command))
+        self.torc.send(*command)
+        return self.redis.read(), self.torc.read()
+
+    def expect(self, holds: bool, command: Command, redis: Any, torc: Any) -> None:
+        if not holds:
+            raise Differs("\n".join([*self.history, f"for {short(command)}", f"Redis: {short(redis)}",
+                                     f"torc:  {short(torc)}"]))
+
+    def alone(self, command: Command) -> Reply:
+        if command[0] == b"SPOP" and len(command) > 1:
+            return self.pop(command)
+        redis, torc = self.both(command)
+        self.expect(are_alike(command, redis, torc, self.is_old), command, redis, torc)
+        if command[0] in RANDOM and torc[0] == "*" and torc[1]:
+            self.check_sample(command, torc[1])
+        return redis
+
+    def check_sample(self, command: Command, sample: list[Reply]) -> None:
+        """Random members exist, with their values, and differ unless the count is negative."""
+        flat = [one for reply in sample for one in (reply[1] if reply[0] == "*" else [reply])]
+        members = flat[::len(command) - 2]
+        ask = {b"H": b"HMGET", b"S": b"SMISMEMBER", b"Z": b"ZMSCORE"}[command[0][:1]]
+        found = self.redis.call(ask, command[1], *(member[1] for member in members))
+        exist = not {("$", None), ("_", b""), (":", b"0")} & set(found[1])
+        have_values = len(command) == 3 or are_alike([ask], found, ("*", flat[1::2]), self.is_old)
+        differ = int(command[2]) < 0 or len(set(members)) == len(members)
+        self.expect(exist and have_values and differ, command, found, sample)
+
+    def pop(self, command: Command) -> Reply:
+        """Redis removes the members that torc has drawn."""
+        self.history.append(short(command))
+        torc = self.torc.call(*command)
+        members = [torc] if torc[0] == "$" and torc[1] is not None else torc[1] if torc[0] in "*~" else []
+        if not members:
+            redis = self.redis.call(*command)
+            self.expect(are_alike(command, redis, torc, self.is_old), command, redis, torc)
+            return torc
+        wanted = min(int(self.redis.call("SCARD", command[1])[1]), int(command[2]) if command[2:] else 1)
+        removed = int(self.redis.call("SREM", command[1], *(member[1] for member in members))[1])
+        self.expect(wanted == removed == len(members), command, f"{removed} of {wanted}", torc)
+        return torc
+
+    def each(self, commands: list[Command], request: Command) -> None:
+        """The reply to `request` has one for each command."""
+        redis, torc = self.both(request)
+        if not isinstance(redis[1], list) or not isinstance(torc[1], list) or len(redis[1]) != len(torc[1]):
+            self.expect(are_alike(request, redis, torc, self.is_old), request, redis, torc)
+            return
+        for command, one, other in zip(commands, redis[1], torc[1]):
+            self.expect(are_alike(command, one, other, self.is_old), command, one, other)
+
+    def multi(self, commands: list[Command]) -> None:
+        for command in [[b"MULTI"], *commands]:
+            redis, torc = self.both(command)
+            self.expect(are_alike([b"QUEUED"], redis, torc, self.is_old), command, redis, torc)
+        self.each(commands, [b"EXEC"])
+
+    def script(self, commands: list[Command]) -> None:
+        self.each(commands, [b"EVAL", SCRIPT, b"0", *(word for one in commands for word in [b"%d" % len(one), *one])])
+
+    def compare_data(self, keys: list[bytes]) -> None:
+        for key in keys:
+            dump = DUMPS[self.alone([b"TYPE", key])[1]]
+            self.alone([key if word == "K" else word.encode() for word in dump.split()])
+            self.alone([b"TTL", key])
+
+
+class Comparison:
+    """Raises Differs. `drawn` has the names of the commands that were sent, by mode."""
+
+    def __init__(self, redis_port: int, torc_port: int) -> None:
+        self.ports = redis_port, torc_port
+        self.drawn: dict[str, collections.Counter] = collections.defaultdict(collections.Counter)
+
+    def pair(self, protocol: int) -> contextlib.closing[Pair]:
+        return contextlib.closing(Pair(self.ports, protocol))
+
+    def play(self, seed: int) -> None:
+        """Draws each shape once in each mode. It depends on nothing but the seed, and on what SPOP takes."""
+        dice = random.Random(seed)
+        deck = [(shape, mode) for shape in shapes(DATA) for mode in ("alone", "multi", "script")]
+        deck += [(shape, mode) for shape in shapes(SERVER) for mode in ("alone", "multi")]
+        dice.shuffle(deck)
+        hands: dict[str, list[Command]] = {"multi": [], "script": []}
+        with self.pair(2 + seed % 2) as pair:
+            pair.alone([b"FLUSHALL"])
+            for left, (shape, mode) in zip(range(len(deck), 0, -1), deck):
+                while not is_comparable(command := draw(shape, dice, 0.08), mode):
+                    pass
+                self.drawn[mode][command[0]] += 1
+                if mode == "alone":
+                    pair.alone(command)
+                else:
+                    hands[mode].append(command)
+                for held, hand in hands.items():
+                    if hand and (left == 1 or (held == mode and dice.random() < 0.35)):
+                        getattr(pair, held)(hand)
+                        hand.clear()
+                if left % 100 == 1:
+                    pair.compare_data([key.encode() for key in [*ALL_KEYS, "lex", "exact"]])
+        for dialogue in shapes(DIALOGUES):
+            with self.pair(2 + seed % 2) as pair:
+                for shape in dialogue.split(";"):
+                    pair.alone(command := draw(shape, dice))
+                    self.drawn["alone"][command[0]] += 1
+
+    def play_large(self) -> None:
+        with self.pair(2) as pair:
+            pair.alone([b"FLUSHALL"])
+            for shape in shapes(LARGE):
+                pair.alone(spell(shape))
+            pair.compare_data([key.encode() for key in ALL_KEYS])
+
+    def never_drawn(self) -> set[bytes]:
+        """Commands of torc-redis that Redis has, too. After one seed there should be none."""
+        with contextlib.closing(Client(self.ports[1])) as client:
+            names = {name.upper() for name in client.call("COMMAND", "LIST") if not name.startswith(b"table.")}
+        return names - set(self.drawn["alone"])

@@ -5,7 +5,7 @@ test('unit-redis-request', executable('unit-test-redis-request', 'request_test.c
   dependencies: [redis_door_dep, engine_dep, cmocka]), suite: 'unit')
 redis_table = static_library('redis_table', files('played_accounts.c', 'played_torc.c', 'table.c'),
   dependencies: [redis_door_dep, engine_dep, cmocka])
-foreach name : ['commands', 'database', 'door', 'expiry', 'login', 'pipeline', 'scan', 'script', 'unsettled']
+foreach name : ['commands', 'database', 'door', 'expiry', 'login', 'pipeline', 'scan', 'script', 'types', 'unsettled']
   program = executable('unit-test-redis-' + name, name + '_test.c', link_with: redis_table,
     c_args: '-D_GNU_SOURCE', dependencies: [redis_door_dep, engine_dep, cmocka])
   test('unit-redis-' + name, program, suite: 'unit')
@@ -25,10 +25,14 @@ if get_option('b_sanitize') == 'none'
 endif
 test('lab-redis-clients', files('lab_redis_clients'), env: lab_env, depends: [torcd, torc, torc_redis],
   suite: ['cluster', 'lab'], is_parallel: false, timeout: 240)
+test('lab-like-redis', own_net, args: [files('lab_like_redis'), '--seeds', '2'], env: lab_env,
+  depends: [torcd, torc, torc_redis], suite: ['cluster', 'lab'], timeout: 240)
+test('lab-redis-queue', files('lab_applications'), args: ['--debian', '--rounds', '1', '--jobs', '100', 'celery'],
+  env: lab_env, depends: [torcd, torc, torc_redis], suite: ['cluster', 'lab'], timeout: 240)
 test('lab-doors', own_net, args: files('lab_doors'), env: lab_env, depends: [torcd, torc, torc_redis],
   suite: ['cluster', 'lab'], timeout: 120)
 test('lab-redis-sockets', own_net, args: files('lab_sockets'), env: lab_env, suite: ['cluster', 'lab'], timeout: 120,
   depends: [torc_redis, executable('without-pwait2', 'without_pwait2.c', c_args: '-D_GNU_SOURCE')])
-test('unit-redis-doc', python, args: [files('commands.py'), torc_redis.full_path(), files('../../docs/using/redis.md')],
-  depends: torc_redis, suite: 'unit')
+test('unit-redis-doc', python, args: [files('commands.py'), torc_redis.full_path(),
+  files('../../docs/reference/redis-commands.md')], depends: torc_redis, suite: 'unit')
 test('unit-redis-settings', python, args: [files('settings.py'), torc_redis.full_path()], depends: torc_redis, suite: 'unit')

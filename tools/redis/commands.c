@@ -97,6 +97,8 @@ static const struct command_kind *const families[] = {
     /* connections, the server, strings and keys */
     basic_kinds, string_kinds, number_kinds, key_kinds, expiry_kinds,
     /* collections */
+    algebra_kinds, hash_kinds, list_kinds, pop_kinds, set_kinds, sorted_kinds, sorted_range_kinds,
+    stream_kinds,
 
     /* blocking commands and messages */
 
@@ -168,26 +170,15 @@ static const struct {
     const char *reason;
     const char *names; /* separated by spaces */
 } missing[] = {
-    {"torc has no lists, only strings",
-        "blmove blmpop blpop brpop brpoplpush lindex linsert llen lmove lmpop lpop lpos lpush "
-        "lpushx lrange lrem lset ltrim rpop rpoplpush rpush rpushx"},
-    {"torc has no hashes, only strings; use a key for each field",
-        "hdel hexists hexpire hget hgetall hincrby hincrbyfloat hkeys hlen hmget hmset "
-        "hrandfield hscan hset hsetnx hstrlen httl hvals"},
-    {"torc has no sets, only strings",
-        "sadd scard sdiff sdiffstore sinter sintercard sinterstore sismember smembers "
-        "smismember smove spop srandmember srem sscan sunion sunionstore"},
-    {"torc has no sorted sets, only strings",
-        "bzmpop bzpopmax bzpopmin zadd zcard zcount zdiff zdiffstore zincrby zinter zintercard "
-        "zinterstore zlexcount zmpop zmscore zpopmax zpopmin zrandmember zrange zrangebylex "
-        "zrangebyscore zrangestore zrank zrem zremrangebylex zremrangebyrank zremrangebyscore "
-        "zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan zscore zunion zunionstore"},
-    {"torc has no streams, only strings",
-        "xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup "
-        "xrevrange xtrim"},
-    {"torc has no geospatial indexes, only strings",
+    {"torc has no expiry of single fields; EXPIRE works on the whole hash",
+        "hexpire hexpireat hexpiretime hgetex hpersist hpexpire hpexpireat hpexpiretime hpttl "
+        "hsetex httl"},
+    {"torc has streams without consumer groups; use XREAD, or a list and BLMOVE",
+        "xack xautoclaim xclaim xgroup xpending xreadgroup"},
+    {"torc does not sort; a sorted set keeps its members in order", "sort sort_ro"},
+    {"torc has no geospatial indexes",
         "geoadd geodist geohash geopos georadius georadiusbymember geosearch geosearchstore"},
-    {"torc has no HyperLogLogs, only strings", "pfadd pfcount pfmerge"},
+    {"torc has no HyperLogLogs", "pfadd pfcount pfmerge"},
     {"torc has no commands for bits; GETRANGE and SETRANGE work on bytes",
         "bitcount bitfield bitfield_ro bitop bitpos getbit setbit"},
     {"torc has no publish/subscribe",

@@ -11,6 +11,14 @@
 extern const struct command_kind string_kinds[], number_kinds[], key_kinds[], expiry_kinds[];
 
 /* collections */
+extern const struct command_kind algebra_kinds[];
+extern const struct command_kind hash_kinds[];
+extern const struct command_kind list_kinds[];
+extern const struct command_kind pop_kinds[];
+extern const struct command_kind set_kinds[];
+extern const struct command_kind sorted_kinds[];
+extern const struct command_kind sorted_range_kinds[];
+extern const struct command_kind stream_kinds[];
 
 /* blocking commands and messages */
 

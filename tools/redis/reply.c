@@ -124,6 +124,11 @@ void reply_map(struct reply *reply, size_t pairs)
         add_head(reply, '*', 2 * (int64_t)pairs);
 }
 
+void reply_set(struct reply *reply, size_t count)
+{
+    add_head(reply, reply->is_resp3 ? '~' : '*', (int64_t)count);
+}
+
 void reply_push(struct reply *reply, size_t count)
 {
     add_head(reply, reply->is_resp3 ? '>' : '*', (int64_t)count);

@@ -38,6 +38,8 @@ void reply_null_array(struct reply *reply);
 void reply_array(struct reply *reply, size_t count);
 /* Announces so many pairs of replies, key and value; with RESP2 an array of twice as many. */
 void reply_map(struct reply *reply, size_t pairs);
+/* Announces so many replies that have no order; with RESP2 an array. */
+void reply_set(struct reply *reply, size_t count);
 /* Announces a message of so many replies that no request asked for; with RESP2 an array. */
 void reply_push(struct reply *reply, size_t count);
 /* Appends what another reply holds. */
