@@ -29,7 +29,7 @@ extern "C" {
 #define TORC_LIST_ACTIONS_MAX   4096u /* actions of a list */
 #define TORC_LIST_KEYS_MAX      1024u /* different keys of a list */
 #define TORC_LIST_KEY_BYTES_MAX 1000u /* of a collection, and of any key if there are several */
-#define TORC_LIST_ELEMENTS_MAX  512u  /* that a list may add, change or remove in one partition */
+#define TORC_LIST_ELEMENTS_MAX  1280u /* that a list may add, change or remove in one partition */
 #define TORC_NAME_BYTES_MAX     128u  /* of an element's name */
 #define TORC_SCORE_BYTES        8u    /* torc_score_write */
 #define TORC_ID_BYTES           16u   /* of a stream's ids: ms and a count, both big-endian */
