@@ -15,6 +15,10 @@
     X(list_beyond_quota, "C4: a list is written although the quota is too small")                  \
     X(list_evicts_its_keys, "C4: a list evicts keys of its own draft")                             \
     X(draft_in_any_order, "C4: items that grow are written before those that shrink")              \
+    X(kept_expiry_renewed, "a PUT that keeps the expiry gives an old key its bucket's time")       \
+    X(eviction_gives_up, "C4: a cache is FULL if three samples have no key that may go")           \
+    X(eviction_searches_all, "C4: eviction searches all pages of a list's own collection")         \
+    X(own_collection_stays, "C4: a cache is FULL if the list's own collection fills it")           \
     X(buried_pages_written, "C6: a list writes pages of a collection that it has deleted")         \
     X(remains_not_counted, "C6: a list does not count the blocks of remains")                      \
     X(pages_left_behind, "C6: a collection goes without remains")                                  \

@@ -14,6 +14,10 @@
     X(void_ignores_record, "T7: VOID answers never for a transaction with a record")               \
     X(end_of_any_hold, "T8: END removes the hold of another transaction")                          \
     X(end_of_all_readers, "T8: END removes a hold that other transactions share")                  \
+    X(commit_cleared_with_bucket, "T9: a committed record goes with its removed bucket")           \
+    X(scan_passes_holds, "T12: a scan misses a key that a transaction has created")                \
+    X(long_doubts_left_out, "DOUBTS leaves out the holders of a key that fit no answer")           \
+    X(heir_without_removals, "T16: the child of a division knows no earlier removal")              \
     X(held_key_written, "T11: a plain write changes a held key")                                   \
     X(held_key_read, "T12: a read shows a key that is held for writing")                           \
     X(prepared_record_forgotten, "T13: FORGET removes a prepared record")                          \

@@ -51,16 +51,12 @@ static bool kv_reserve(struct kv_store *kv, uint32_t vnode, const struct kv_item
 {
     const uint32_t before = item != NULL ? kv_item_blocks(item) : 0;
     const uint32_t after = kv_command_blocks(command);
-    while (!kv_quota(&kv->vnode[vnode], before, after))
-        if (!kv_free_one(kv, vnode, item != NULL ? item->serial : 0, after, command))
+    while (!kv_quota(&kv->vnode[vnode], before, after)) {
+        const struct kv_need need = {.except = item != NULL ? item->serial : 0, .blocks = after};
+        if (!kv_free_one(kv, vnode, need, command))
             return false;
+    }
     return true;
-}
-
-/* True if kv_index_find has found a hold, or a key that has one. */
-static bool kv_found_held(const struct kv_item *item)
-{
-    return item->key_bytes >= KV_KIND_HOLD << KV_KIND_SHIFT;
 }
 
 /* Sets *item to that of a write's key; NULL: there is none any more. False: the key is held (T11),
@@ -71,7 +67,7 @@ static bool kv_find(struct kv_store *kv, uint32_t vnode, const struct torc_comma
     *item = kv_index_find(kv, vnode, command, slot);
     if (*item == NULL || TORC_LIKELY((*item)->key_bytes < KV_EXPIRES))
         return true;
-    if (TORC_UNLIKELY(kv_found_held(*item))) {
+    if (TORC_UNLIKELY(kv_item_is_hidden_or_held(*item))) {
         if (MUTANT(held_key_written) && kv_item_kind(*item) == KV_KIND_STRING)
             return true;
         kv_answer(answer, TORC_STATUS_HELD, 0);

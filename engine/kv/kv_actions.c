@@ -5,6 +5,7 @@
 
 /* Of holds and pages, after which an END takes no further step. One HOLD makes fewer. */
 #define KV_END_BLOCKS 65536u
+#define KV_LIST_RUNS  3u /* C4: of a list that evicts its own collections */
 
 /* One call. */
 struct kv_acting {
@@ -54,34 +55,25 @@ static bool kv_keys_are_sound(struct torc_bytes keys)
     return keys.bytes == 0;
 }
 
-/* COMMIT, HOLD and LOOKUP. */
-static uint16_t kv_part(struct kv_acting *acting)
+/* Runs a list, and leaves the draft as it is then. */
+static uint16_t kv_part_run(struct kv_acting *acting, const struct wire_part *part, bool is_last)
 {
-    struct kv_store *kv = acting->kv;
     const struct torc_command *command = &acting->call->command;
     const bool is_lookup = command->operation == WIRE_OP_LOOKUP;
-    struct wire_part part;
-    if (!wire_part_open(command->operation, acting->key, acting->body, &part) ||
-        !kv_keys_are_sound(part.held))
-        return TORC_STATUS_INVALID;
-    if (command->operation == WIRE_OP_COMMIT && (part.flags & WIRE_PART_NAMED) != 0 &&
-        part.name.voids != kv->hidden[acting->vnode].counts.voids &&
-        !MUTANT(commit_ignores_voids)) {
-        acting->refusal = kv->hidden[acting->vnode].counts.voids; /* T5 */
-        return TORC_STATUS_VOIDED;
-    }
     /* New pages of a LOOKUP get the numbers of the next entry, which no page has yet. */
     struct kv_draft *draft =
-        kv_draft_begin(kv, acting->vnode, command->sequence + is_lookup, command->time_ms);
-    draft->only_reads = is_lookup || (part.flags & WIRE_PART_TRY) != 0;
+        kv_draft_begin(acting->kv, acting->vnode, command->sequence + is_lookup, command->time_ms);
+    draft->only_reads = is_lookup || (part->flags & WIRE_PART_TRY) != 0;
+    draft->may_evict_own = !is_last;
+    acting->results.bytes = 0;
     uint32_t refused = 0;
-    uint16_t status = kv_list_run(draft, acting->call, &part, &acting->results, &refused);
+    uint16_t status = kv_list_run(draft, acting->call, part, &acting->results, &refused);
     if (status == TORC_STATUS_OK && !draft->only_reads)
         status = command->operation == WIRE_OP_HOLD
-                     ? kv_holds_take(draft, command, &part, acting->outcome)
-                     : kv_commit(acting, draft, &part);
+                     ? kv_holds_take(draft, command, part, acting->outcome)
+                     : kv_commit(acting, draft, part);
     else if (MUTANT(refused_list_written) && status == TORC_STATUS_MISMATCH && !draft->only_reads)
-        (void)kv_commit(acting, draft, &part);
+        (void)kv_commit(acting, draft, part);
     if (status == TORC_STATUS_HELD) {
         acting->outcome->key = draft->current->name.key;
         acting->outcome->bucket = draft->current->name.bucket;
@@ -89,6 +81,28 @@ static uint16_t kv_part(struct kv_acting *acting)
     }
     acting->refusal = refused;
     return status;
+}
+
+/* COMMIT, HOLD and LOOKUP. */
+static uint16_t kv_part(struct kv_acting *acting)
+{
+    const struct kv_store *kv = acting->kv;
+    const uint8_t operation = acting->call->command.operation;
+    struct wire_part part;
+    if (!wire_part_open(operation, acting->key, acting->body, &part) ||
+        !kv_keys_are_sound(part.held))
+        return TORC_STATUS_INVALID;
+    if (operation == WIRE_OP_COMMIT && (part.flags & WIRE_PART_NAMED) != 0 &&
+        part.name.voids != kv->hidden[acting->vnode].counts.voids &&
+        !MUTANT(commit_ignores_voids)) {
+        acting->refusal = kv->hidden[acting->vnode].counts.voids; /* T5 */
+        return TORC_STATUS_VOIDED;
+    }
+    for (uint32_t run = 1;; run++) {
+        const uint16_t status = kv_part_run(acting, &part, run == KV_LIST_RUNS);
+        if (!kv->draft->is_void)
+            return status;
+    }
 }
 
 /* ---- the ends of transactions ---- */

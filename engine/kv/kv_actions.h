@@ -14,12 +14,15 @@
 #include "engine/kv/kv.h"
 #include "engine/wire/tx.h"
 
+/* Of an answer to DOUBTS. A hold fits, with all its holders and the longest keys. */
+#define KV_DOUBTS_BYTES_MAX 36864u
+
 struct kv_call {
     /* As for any operation, with its times. `value` is the body; `expiry_ms` is not used. */
     struct torc_command command;
     uint32_t account;   /* DOUBTS: only those of this account; 0: all */
     uint32_t margin_ms; /* is added to relative expiries */
-    uint32_t out_bytes; /* DOUBTS: the longest answer */
+    uint32_t out_bytes; /* DOUBTS: of the answer, unless one hold needs more */
 };
 
 struct kv_outcome {
@@ -54,6 +57,10 @@ struct kv_doubts {
 };
 struct kv_doubts kv_doubts_of(const struct kv_store *kv, uint32_t vnode);
 
+/* Call it right after a plain read or a scan was HELD. The key is valid until the next kv_act or
+ * kv_ask. */
+struct wire_key kv_held_key(const struct kv_store *kv, const struct torc_command *read);
+
 /* Finds the transaction that has held the command's key the longest. The command needs its times.
  * What these two return is valid until the next call of the store. False: there is none. */
 bool kv_hold_of(
@@ -62,5 +69,16 @@ bool kv_hold_of(
 /* Finds the commit record of a transaction. The command's key is the anchor. */
 bool kv_record_of(struct kv_store *kv, uint32_t vnode, const struct torc_command *at,
     const struct wire_tx_name *name, struct wire_record *record);
+
+/* ---- removed buckets ---- */
+
+/* T9: `forget` spares committed records, which the resolver still needs. This says what has become
+ * of them, since `forget` last began with the first share. */
+enum kv_spared {
+    KV_SPARED_NONE,
+    KV_SPARED_WAIT,  /* at least one is still there */
+    KV_SPARED_AGAIN, /* one has gone: another round shows whether it was the last */
+};
+enum kv_spared kv_spared(const struct kv_store *kv, uint32_t vnode);
 
 #endif

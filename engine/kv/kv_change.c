@@ -51,6 +51,14 @@ uint32_t kv_page_copy(
     return item->value_bytes;
 }
 
+bool kv_item_is_commit(const struct kv_store *kv, const struct kv_item *item)
+{
+    uint8_t state = 0;
+    if (kv_item_kind(item) == KV_KIND_COMMIT_RECORD)
+        kv_item_read(kv, item, offsetof(struct kv_commit_head, state), &state, sizeof state);
+    return state == WIRE_TX_COMMITTED;
+}
+
 struct kv_root_facts kv_item_facts(const struct kv_store *kv, const struct kv_item *item)
 {
     uint8_t root[KV_ROOT_BYTES];
@@ -58,35 +66,34 @@ struct kv_root_facts kv_item_facts(const struct kv_store *kv, const struct kv_it
     return kv_root_facts(root, kv_page_copy(kv, item, root, sizeof root));
 }
 
-/* `step` is 1, or UINT32_MAX for -1. */
-static __attribute__((noinline)) void kv_tally_hidden(
+/* Counts a hidden or held item. `step` is 1, or UINT32_MAX for -1. */
+static __attribute__((noinline)) void kv_tally_rare(
     struct kv_store *kv, uint32_t vnode, const struct kv_item *item, uint32_t step)
 {
     struct kv_hidden *hidden = &kv->hidden[vnode];
-    hidden->items += step;
+    *(kv_item_is_hidden(item) ? &hidden->items : &hidden->held) += step;
     if (kv_item_kind(item) == KV_KIND_REMAINS) {
         hidden->remains += step;
     } else if (kv_item_kind(item) == KV_KIND_HOLD) {
         hidden->holds += step;
     } else if (kv_item_kind(item) == KV_KIND_COMMIT_RECORD) {
-        uint8_t state;
-        kv_item_read(kv, item, offsetof(struct kv_commit_head, state), &state, sizeof state);
-        *(state == WIRE_TX_COMMITTED ? &hidden->committed : &hidden->prepared) += step;
+        *(kv_item_is_commit(kv, item) ? &hidden->committed : &hidden->prepared) += step;
+        hidden->spared_went |= item->bucket == hidden->spared;
     }
 }
 
 void kv_tally_in(struct kv_store *kv, uint32_t vnode, const struct kv_item *item)
 {
     kv->vnode[vnode].keys++;
-    if (TORC_UNLIKELY(kv_item_is_hidden(item)))
-        kv_tally_hidden(kv, vnode, item, 1);
+    if (TORC_UNLIKELY(kv_item_is_hidden_or_held(item)))
+        kv_tally_rare(kv, vnode, item, 1);
 }
 
 void kv_tally_out(struct kv_store *kv, uint32_t vnode, const struct kv_item *item)
 {
     kv->vnode[vnode].keys--;
-    if (TORC_UNLIKELY(kv_item_is_hidden(item)))
-        kv_tally_hidden(kv, vnode, item, UINT32_MAX);
+    if (TORC_UNLIKELY(kv_item_is_hidden_or_held(item)))
+        kv_tally_rare(kv, vnode, item, UINT32_MAX);
 }
 
 /* ---- held keys ---- */
@@ -94,6 +101,7 @@ void kv_tally_out(struct kv_store *kv, uint32_t vnode, const struct kv_item *ite
 void kv_mark_held(struct kv_store *kv, uint32_t vnode, struct kv_item *item, uint64_t hash)
 {
     const bool was_timed = kv_item_is_timed(item);
+    kv->hidden[vnode].held += (item->key_bytes & KV_HELD) == 0;
     item->key_bytes |= KV_HELD;
     if (was_timed && !kv_item_is_timed(item))
         kv_due_drop(kv, vnode, kv_home(kv, vnode, hash), item->serial);
@@ -102,6 +110,7 @@ void kv_mark_held(struct kv_store *kv, uint32_t vnode, struct kv_item *item, uin
 void kv_mark_free(struct kv_store *kv, uint32_t vnode, struct kv_item *item, uint64_t hash)
 {
     const bool was_timed = kv_item_is_timed(item);
+    kv->hidden[vnode].held -= (item->key_bytes & KV_HELD) != 0;
     item->key_bytes &= (uint16_t)~KV_HELD;
     if (!was_timed && kv_item_is_timed(item))
         kv_due_add(kv, vnode, kv_home(kv, vnode, hash), item);

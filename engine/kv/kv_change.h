@@ -64,6 +64,9 @@ static inline struct torc_command kv_named(
 /* Returns the string or collection that owns a hidden item; NULL: there is none. */
 struct kv_item *kv_owner_of(const struct kv_store *kv, uint32_t vnode, const struct kv_item *item);
 
+/* True for a commit record that says committed. */
+bool kv_item_is_commit(const struct kv_store *kv, const struct kv_item *item);
+
 /* Returns what the root of a collection says. */
 struct kv_root_facts kv_item_facts(const struct kv_store *kv, const struct kv_item *item);
 
@@ -171,13 +174,22 @@ uint32_t kv_end_one(struct kv_store *kv, uint32_t vnode, uint64_t time_ms, uint6
 /* Does the share of this work that each entry does. Call it if kv_may_be_due. */
 void kv_end_some(struct kv_store *kv, uint32_t vnode, const struct torc_command *command);
 
-/* Frees some memory for a write of `blocks`: what is due, or by eviction any key but the one with
- * the serial `except`. False: there is none. */
-bool kv_free_one(struct kv_store *kv, uint32_t vnode, uint64_t except, uint32_t blocks,
-    const struct torc_command *command);
+/* A write that lacks memory. */
+struct kv_need {
+    uint64_t except; /* the serial of an item that stays; 0: none */
+    uint32_t blocks; /* that the write needs in all */
+    bool has_own;    /* it can give up a collection of its own, so a short search is enough */
+};
+
+/* Frees some memory: what is due, or by eviction a key. False: there is none. */
+bool kv_free_one(
+    struct kv_store *kv, uint32_t vnode, struct kv_need need, const struct torc_command *command);
 
 /* kv_evict.c: the same by eviction alone. `sequence`: of the entry that needs the memory. */
-bool kv_evict_one(struct kv_store *kv, uint32_t vnode, uint64_t sequence, uint64_t except);
+bool kv_evict_one(struct kv_store *kv, uint32_t vnode, uint64_t sequence, struct kv_need need);
+/* Evicts that string or collection. */
+void kv_evict_item(
+    struct kv_store *kv, uint32_t vnode, const struct kv_item *item, uint64_t sequence);
 
 /* The calls of include/torc/service.h. */
 void kv_evict(struct torc_service *service, uint32_t vnode, bool evicts, uint64_t sequence);

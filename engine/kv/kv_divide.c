@@ -3,7 +3,8 @@
  * Divides a vnode. All vnodes of a worker share one pool of blocks, so only slots of the index
  * move, and no key or value is copied. An item keeps its version and its expiry.
  *
- * No removal is recorded: nobody gets a delta to a state from before the division.
+ * A move is no removal: nobody gets a delta to a state from before the division. Earlier removals
+ * count in both heirs (T16).
  */
 #include "engine/kv/kv_change.h"
 #include "engine/ring/range.h"
@@ -76,6 +77,8 @@ bool kv_divide(struct kv_store *kv, struct kv_division *division, uint32_t budge
     if (division->to != KV_NO_VNODE && !MUTANT(heir_without_counts))
         kv->hidden[division->to].counts = kv->hidden[from].counts; /* T19 */
     for (uint64_t work = 0; work < budget && division->home < kv->homes; division->home++) {
+        if (division->to != KV_NO_VNODE && !MUTANT(heir_without_removals))
+            *kv_removed_at(kv, division->to, division->home) = kv_removed(kv, from, division->home);
         kv_home_prefetch(kv, from, division->home + KV_DIVIDE_AHEAD);
         for (uint32_t part = 0; part < kv_home_parts(kv, from, division->home); part++)
             work += 1 + kv_divide_home(kv, division, kv_home_part(kv, from, division->home, part));

@@ -43,6 +43,7 @@ bool kv_hold_of(
 struct kv_listing {
     struct kv_visit visit;
     struct wire_writer writer;
+    size_t out_bytes;
     uint32_t account, states;
     uint32_t count;
     uint32_t visited;  /* position of the item that is being visited */
@@ -107,8 +108,13 @@ static uint32_t kv_doubts_walk(
 
 /* ---- DOUBTS ---- */
 
-/* An answer ends between two positions. If one position has more than an answer holds, the rest is
- * left out: a hold with many holders, or with a very long key and anchor. A record always fits. */
+static_assert(sizeof(struct wire_doubts_head) +
+                      KV_HOLDERS_MAX * (sizeof(struct wire_doubt) + 2 * TORC_LIST_KEY_BYTES_MAX) <=
+                  KV_DOUBTS_BYTES_MAX,
+    "a hold fits");
+
+/* An answer ends between two positions, and its first one may make it longer than was asked for.
+ * Only keys that were chosen to collide can exceed the maximum. Then the rest is left out. */
 static bool kv_listing_add(struct kv_visit *visit, const struct wire_doubt *doubt)
 {
     struct kv_listing *listing = (struct kv_listing *)visit;
@@ -122,11 +128,12 @@ static bool kv_listing_add(struct kv_visit *visit, const struct wire_doubt *doub
         listing->bytes_before = bytes;
     }
     wire_doubt_put(&listing->writer, doubt);
-    if (wire_writer_fits(&listing->writer)) {
+    const bool is_full = listing->count_before != 0;
+    if (listing->writer.bytes <=
+        (is_full || MUTANT(long_doubts_left_out) ? listing->out_bytes : listing->writer.capacity)) {
         listing->count++;
         return true;
     }
-    const bool is_full = listing->count_before != 0;
     listing->writer.bytes = is_full ? listing->bytes_before : bytes;
     listing->count = is_full ? listing->count_before : listing->count;
     return !is_full;
@@ -143,9 +150,8 @@ void kv_doubts_answer(const struct kv_store *kv, uint32_t vnode, const struct kv
     struct wire_doubts_head head = {0};
     struct kv_listing listing = {
         .visit = {.visit = kv_listing_add, .day_ahead_ms = call->command.day_ahead_ms},
-        .writer = {.out = results->out,
-            .capacity = call->out_bytes < results->capacity ? call->out_bytes : results->capacity,
-            .bytes = sizeof head},
+        .writer = {.out = results->out, .capacity = KV_DOUBTS_BYTES_MAX, .bytes = sizeof head},
+        .out_bytes = call->out_bytes < KV_DOUBTS_BYTES_MAX ? call->out_bytes : KV_DOUBTS_BYTES_MAX,
         .account = call->account,
         .states = ask.states};
     if ((ask.states & present) != 0)

@@ -288,7 +288,7 @@ struct kv_draft *kv_draft_begin(
     draft->sequence = sequence;
     draft->time_ms = time_ms;
     draft->due_ms = 0;
-    draft->only_reads = false;
+    draft->only_reads = draft->may_evict_own = draft->is_void = false;
     draft->messages = draft->bytes = draft->fresh = 0;
     kv_draft_budget(draft);
     return draft;
@@ -332,11 +332,29 @@ static bool kv_has_room(const struct kv_vnode *owner, int64_t growth)
     return growth <= 0 || owner->blocks_used + (uint64_t)growth <= owner->quota;
 }
 
+/* Returns the draft's largest collection with pages that could be evicted; NULL: it has none. */
+static const struct kv_item *kv_draft_largest(const struct kv_draft *draft)
+{
+    const struct kv_item *largest = NULL;
+    uint32_t elements = 0;
+    for (const struct kv_draft_key *key = draft->key + 1; key <= draft->key + draft->keys; key++) {
+        if (key->item == NULL || key->hold != NULL || kv_item_kind(key->item) != KV_KIND_COLLECTION)
+            continue;
+        const struct kv_root_facts facts = kv_item_facts(draft->of.kv, key->item);
+        if (facts.has_pages && facts.elements > elements) {
+            largest = key->item;
+            elements = facts.elements;
+        }
+    }
+    return largest;
+}
+
 bool kv_draft_make_room(struct kv_draft *draft, int64_t growth, const struct torc_command *command)
 {
     struct kv_store *kv = draft->of.kv;
     const uint32_t vnode = draft->of.vnode;
-    if (TORC_LIKELY(kv_has_room(&kv->vnode[vnode], growth)))
+    const struct kv_vnode *owner = &kv->vnode[vnode];
+    if (TORC_LIKELY(kv_has_room(owner, growth)))
         return true;
     uint64_t blocks = (uint64_t)growth; /* and those that must stay */
     for (struct kv_draft_key *key = draft->key + 1; key <= draft->key + draft->keys; key++) {
@@ -344,13 +362,22 @@ bool kv_draft_make_room(struct kv_draft *draft, int64_t growth, const struct tor
         if (key->item != NULL && key->hold == NULL && !MUTANT(list_evicts_its_keys))
             kv_mark_held(kv, vnode, key->item, key->hash);
     }
-    while (!kv_has_room(&kv->vnode[vnode], growth) &&
-           kv_free_one(kv, vnode, 0, blocks < UINT32_MAX ? (uint32_t)blocks : UINT32_MAX, command))
+    const bool evicts = kv->evictions[vnode].on && blocks <= owner->quota;
+    const struct kv_item *own = evicts && draft->may_evict_own ? kv_draft_largest(draft) : NULL;
+    const struct kv_need need = {
+        .blocks = blocks < UINT32_MAX ? (uint32_t)blocks : UINT32_MAX, .has_own = own != NULL};
+    while (!kv_has_room(owner, growth) && kv_free_one(kv, vnode, need, command))
         ;
     for (struct kv_draft_key *key = draft->key + 1; key <= draft->key + draft->keys; key++)
         if (key->item != NULL && key->hold == NULL)
             kv_mark_free(kv, vnode, key->item, key->hash);
-    return kv_has_room(&kv->vnode[vnode], growth);
+    if (kv_has_room(owner, growth))
+        return true;
+    draft->is_void =
+        own != NULL && kv_has_serials(kv, vnode, draft->sequence) && !MUTANT(own_collection_stays);
+    if (draft->is_void)
+        kv_evict_item(kv, vnode, own, draft->sequence);
+    return false;
 }
 
 /* ---- writing ---- */
@@ -441,22 +468,36 @@ void kv_draft_write(struct kv_draft *draft)
             draft->sequence, draft->message[i].text);
 }
 
-__attribute__((noinline)) void kv_collection_write(struct kv_store *kv, uint32_t vnode,
+/* False: the key was evicted for this write, which must begin again. */
+static bool kv_collection_try(struct kv_store *kv, uint32_t vnode,
     const struct torc_command *command, struct torc_answer *answer)
 {
     struct kv_draft *draft = kv_draft_begin(kv, vnode, command->sequence, command->time_ms);
     const struct kv_draft_key *key =
         kv_draft_key(draft, (struct wire_key){{command->key, command->key_bytes}, command->bucket});
     const uint64_t expiry_ms = kv_command_expires(command) ? command->expiry_ms : 0;
-    TORC_ASSERT(key != NULL && key->is_collection);
-    if (command->operation == KV_EXPIRE)
-        (void)kv_draft_expire(draft, expiry_ms); /* an empty draft has room for a root */
-    else
+    const uint64_t version = key->item != NULL ? kv_item_version(key->item) : 0;
+    draft->may_evict_own = true;
+    if (command->operation != KV_EXPIRE) {
         kv_draft_put(draft, (struct torc_bytes){command->value, command->value_bytes}, expiry_ms);
+    } else if (key->exists) {
+        (void)kv_draft_expire(draft, expiry_ms); /* an empty draft has room for a root */
+    } else {
+        kv_answer(answer, TORC_STATUS_NOT_FOUND, 0);
+        return true;
+    }
     if (!kv_draft_make_room(draft, kv_draft_growth(draft, key), command)) {
-        kv_answer(answer, TORC_STATUS_FULL, kv_item_version(key->item));
-        return;
+        kv_answer(answer, TORC_STATUS_FULL, version);
+        return !draft->is_void;
     }
     kv_draft_write(draft);
     kv_answer(answer, TORC_STATUS_OK, command->sequence);
+    return true;
+}
+
+__attribute__((noinline)) void kv_collection_write(struct kv_store *kv, uint32_t vnode,
+    const struct torc_command *command, struct torc_answer *answer)
+{
+    while (!kv_collection_try(kv, vnode, command, answer))
+        ;
 }

@@ -8,7 +8,7 @@
  *   kv_hold.c    holds: a draft that waits for its END
  *
  * A worker has one draft. It points to items, so nothing else may change the vnode while it is in
- * use. Keys that expire or are evicted meanwhile are never its own.
+ * use. Keys that expire or are evicted meanwhile are not its own, unless it becomes void.
  */
 #ifndef KV_KV_DRAFT_H
 #define KV_KV_DRAFT_H
@@ -20,7 +20,9 @@
 /* Of roots, pages, sums, and strings that get another expiry. Other values stay in the request. */
 #define KV_DRAFT_BYTES (TORC_VALUE_BYTES_MAX + TORC_VALUE_BYTES_MAX / 4)
 #define KV_DRAFT_SLOTS 4096u /* of each of its two hash tables */
-static_assert(KV_DRAFT_BYTES / KV_ROOT_BYTES >= KV_LIST_PAGES + TORC_LIST_ELEMENTS_MAX, "pages");
+static_assert(KV_DRAFT_BYTES / KV_ROOT_BYTES >= KV_LIST_PAGES &&
+                  KV_DRAFT_PAGES >= KV_LIST_PAGES + TORC_LIST_ELEMENTS_MAX,
+    "pages, and a long value for each element");
 
 /* Members of the arrays are numbered from 1; 0 is none. */
 
@@ -67,10 +69,12 @@ struct kv_draft {
     struct kv_draft_key *current;
     const struct kv_draft_key *named; /* whose key is in `of` */
     struct kv_pages_of of;
-    uint64_t sequence;                     /* of the entry */
-    uint64_t time_ms;                      /* keys that have expired by then are missing */
-    uint64_t due_ms;                       /* as in struct kv_outcome */
-    bool only_reads;                       /* expired keys stay in the store */
+    uint64_t sequence;  /* of the entry */
+    uint64_t time_ms;   /* keys that have expired by then are missing */
+    uint64_t due_ms;    /* as in struct kv_outcome */
+    bool only_reads;    /* expired keys stay in the store */
+    bool may_evict_own; /* kv_draft_make_room may evict one of its collections, */
+    bool is_void;       /* and has done so */
     uint32_t keys, pages, messages, bytes; /* that are in use */
     uint32_t fresh;                        /* numbers that new pages have got */
     struct kv_draft_key key[1 + TORC_LIST_KEYS_MAX];
@@ -111,7 +115,8 @@ bool kv_draft_publish(struct kv_draft *draft, struct torc_bytes text);
 /* Returns how many more blocks the vnode uses once that key is written. */
 int64_t kv_draft_growth(const struct kv_draft *draft, const struct kv_draft_key *key);
 
-/* Frees memory of other keys until the vnode has room for so many more blocks. False: FULL. */
+/* Frees memory of other keys until the vnode has room for so many more blocks. False: FULL;
+ * or the draft is void, and the actions must run again. */
 bool kv_draft_make_room(struct kv_draft *draft, int64_t growth, const struct torc_command *command);
 
 /* Writes all changes. The vnode must have room for them, and none of these keys may be held. */
@@ -150,6 +155,10 @@ uint16_t kv_list_run(struct kv_draft *draft, const struct kv_call *call,
 /* T12: true if that read may not see the key of this hold, which may be NULL. */
 bool kv_hold_bars_read(
     const struct kv_store *kv, const struct kv_item *hold, const struct torc_command *read);
+
+/* The same for a scan, which shows only whether a key exists. */
+bool kv_hold_bars_scan(const struct kv_store *kv, uint32_t vnode, const struct kv_item *hold,
+    const struct torc_command *scan);
 
 /* T2: holds all keys of the draft, or none. Returns OK, HELD, FULL or TOO_LARGE. */
 uint16_t kv_holds_take(struct kv_draft *draft, const struct torc_command *command,

@@ -15,7 +15,8 @@
  * the sample grows.
  *
  * A page stands for its owner (C6), so a large collection is found often enough. A held key stays
- * (T17). If a vnode has little else, the sample stops growing, and the write is FULL.
+ * (T17), and so do the keys of the write. If three samples find nothing else, the write gives up a
+ * collection of its own (kv_draft.c). Without one, the sample grows until it has a key that may go.
  *
  * An exact order by age would need an update at each write. And reads are not in the log, so the
  * key that was read longest ago is not known to all members.
@@ -25,7 +26,7 @@
 
 #define KV_SAMPLE_KEYS  8u   /* expected in a sample, at least */
 #define KV_SAMPLE_GROW  3u   /* the next range is 2^3 times as large */
-#define KV_SAMPLE_TRIES 3u   /* beside hidden items; the last sample has up to 2,048 */
+#define KV_SAMPLE_TRIES 3u   /* of a short search; the last sample has up to 2,048 items */
 #define KV_ANY_SEGMENT  255u /* the sample has all of them */
 #define KV_SPOTS        32u  /* items that are loaded at a time */
 
@@ -93,7 +94,7 @@ static void kv_search_judge(struct kv_search *search)
     for (uint32_t i = 0; i < search->count; i++) {
         const struct kv_spot *spot = &search->spot[i];
         const struct kv_item *item = spot->item;
-        if (TORC_UNLIKELY(item->key_bytes >= KV_KIND_HOLD << KV_KIND_SHIFT) &&
+        if (TORC_UNLIKELY(kv_item_is_hidden_or_held(item)) &&
             (item = kv_stands_for(search, item)) == NULL)
             continue;
         if (kv_item_written(item) >= search->written || item->serial == search->sample.except ||
@@ -147,9 +148,17 @@ static void kv_search_run(struct kv_search *search, uint32_t vnode)
     kv_search_judge(search);
 }
 
+static bool kv_searches_on(const struct kv_store *kv, uint32_t vnode, struct kv_need need)
+{
+    const struct kv_hidden *hidden = &kv->hidden[vnode];
+    if (MUTANT(eviction_gives_up) || (need.has_own && !MUTANT(eviction_searches_all)))
+        return false;
+    return kv->vnode[vnode].keys - hidden->items - hidden->held > (need.except != 0);
+}
+
 /* Finds one that was written long ago. False: the vnode has no key that may go. */
 static bool kv_search_old(
-    struct kv_search *search, uint32_t vnode, uint64_t sequence, uint64_t except)
+    struct kv_search *search, uint32_t vnode, uint64_t sequence, struct kv_need need)
 {
     const uint64_t keys = search->kv->vnode[vnode].keys;
     const uint64_t draw = kv_draw(sequence, keys);
@@ -159,12 +168,14 @@ static bool kv_search_old(
     uint32_t segment = samples == 0 ? KV_ANY_SEGMENT : (uint32_t)draw % KV_SEGMENTS_MAX;
     for (uint32_t tries = 1;; tries++) {
         const uint64_t range = UINT64_MAX >> bits;
-        search->sample = (struct kv_sample){
-            .first = draw & ~range, .last = draw | range, .segment = segment, .except = except};
+        search->sample = (struct kv_sample){.first = draw & ~range,
+            .last = draw | range,
+            .segment = segment,
+            .except = need.except};
         kv_search_run(search, vnode);
         if (search->oldest != NULL)
             return true;
-        if (tries == KV_SAMPLE_TRIES && search->kv->hidden[vnode].items != 0)
+        if (tries == KV_SAMPLE_TRIES && !kv_searches_on(search->kv, vnode, need))
             return false;
         if (segment != KV_ANY_SEGMENT)
             segment = KV_ANY_SEGMENT;
@@ -175,7 +186,15 @@ static bool kv_search_old(
     }
 }
 
-bool kv_evict_one(struct kv_store *kv, uint32_t vnode, uint64_t sequence, uint64_t except)
+void kv_evict_item(
+    struct kv_store *kv, uint32_t vnode, const struct kv_item *item, uint64_t sequence)
+{
+    struct kv_bucket *home = kv_home(kv, vnode, kv_item_hash(kv, item));
+    kv_remove_key(kv, vnode, home, kv_slot_of_item(kv, home, item), sequence, KV_EVICTED);
+    kv->evictions[vnode].keys++;
+}
+
+bool kv_evict_one(struct kv_store *kv, uint32_t vnode, uint64_t sequence, struct kv_need need)
 {
     if (!kv_has_serials(kv, vnode, sequence))
         return false;
@@ -189,20 +208,16 @@ bool kv_evict_one(struct kv_store *kv, uint32_t vnode, uint64_t sequence, uint64
     search.written = UINT64_MAX;
     search.oldest = NULL;
     if (MUTANT(evicts_the_written))
-        except = 0;
+        need.except = 0;
     const struct kv_due due = kv_due_next(kv, vnode, &home);
     const bool by_age = kv->evictions[vnode].by_age && !MUTANT(evicts_expiring_first);
-    struct kv_slot slot;
-    if (!by_age && due.expiry != 0 && due.serial != except) {
-        slot = kv_slot_of(kv, home, due.serial);
-    } else if (kv_search_old(&search, vnode, sequence, except)) {
-        home = kv_home(kv, vnode, kv_item_hash(kv, search.oldest));
-        slot = kv_slot_of_item(kv, home, search.oldest);
-    } else {
+    if (!by_age && due.expiry != 0 && due.serial != need.except) {
+        const struct kv_slot slot = kv_slot_of(kv, home, due.serial);
+        search.oldest = kv_item_at(kv, slot.bucket->block[slot.index]);
+    } else if (!kv_search_old(&search, vnode, sequence, need)) {
         return false;
     }
-    kv_remove_key(kv, vnode, home, slot, sequence, KV_EVICTED);
-    kv->evictions[vnode].keys++;
+    kv_evict_item(kv, vnode, search.oldest, sequence);
     return true;
 }
 
@@ -212,7 +227,7 @@ void kv_evict(struct torc_service *service, uint32_t vnode, bool evicts, uint64_
     const struct kv_vnode *owner = &kv->vnode[vnode];
     kv->evictions[vnode].on = evicts;
     while (evicts && sequence != 0 && owner->blocks_used > owner->quota)
-        if (!kv_evict_one(kv, vnode, sequence, 0))
+        if (!kv_evict_one(kv, vnode, sequence, (struct kv_need){0}))
             return;
 }
 

@@ -90,6 +90,19 @@ bool kv_hold_bars_read(
     return !is_local && kv_head_of(kv, hold).writes != 0;
 }
 
+bool kv_hold_bars_scan(const struct kv_store *kv, uint32_t vnode, const struct kv_item *hold,
+    const struct torc_command *scan)
+{
+    const struct kv_hold_head head = kv_head_of(kv, hold);
+    struct kv_change change;
+    if (!kv_hold_bars_read(kv, hold, scan) || head.change_bytes < sizeof change ||
+        MUTANT(scan_passes_holds))
+        return false;
+    kv_item_read(kv, hold, sizeof head + head.holder_bytes, (uint8_t *)&change, sizeof change);
+    return change.what != KV_CHANGE_NOTHING &&
+           (change.what != KV_CHANGE_DELETE) != (kv_owner_of(kv, vnode, hold) != NULL);
+}
+
 bool kv_hold_visit(const struct kv_store *kv, const struct kv_item *hold, struct kv_visit *visit)
 {
     const struct kv_hold_head head = kv_head_of(kv, hold);

@@ -128,7 +128,7 @@ static void kv_do_put(struct kv_step *step)
         step->done.status = TORC_STATUS_MISMATCH;
     if (step->done.status != TORC_STATUS_OK)
         return;
-    const bool keeps = exists && kv_expires_if_new(step);
+    const bool keeps = exists && kv_expires_if_new(step) && !MUTANT(kept_expiry_renewed);
     const uint64_t old_ms = step->key->expiry_ms;
     kv_draft_put(step->draft, step->action.value, keeps ? old_ms : kv_expiry_of(step, old_ms));
     if (!keeps)

@@ -162,8 +162,8 @@ __attribute__((noinline)) void kv_end_some(
         one = kv_end_one(kv, vnode, command->time_ms, command->sequence);
 }
 
-__attribute__((noinline)) bool kv_free_one(struct kv_store *kv, uint32_t vnode, uint64_t except,
-    uint32_t blocks, const struct torc_command *command)
+__attribute__((noinline)) bool kv_free_one(
+    struct kv_store *kv, uint32_t vnode, struct kv_need need, const struct torc_command *command)
 {
     /* Remains are due even if no clock is known. */
     const bool has_remains = kv->hidden[vnode].remains != 0;
@@ -172,6 +172,6 @@ __attribute__((noinline)) bool kv_free_one(struct kv_store *kv, uint32_t vnode, 
         return false;
     if (kv->expiring[vnode] != 0 && kv_end_one(kv, vnode, time_ms, command->sequence) != 0)
         return true;
-    return kv->evictions[vnode].on && blocks <= kv->vnode[vnode].quota &&
-           kv_evict_one(kv, vnode, command->sequence, except);
+    return kv->evictions[vnode].on && need.blocks <= kv->vnode[vnode].quota &&
+           kv_evict_one(kv, vnode, command->sequence, need);
 }

@@ -19,9 +19,12 @@
  * If the keys of one place do not fit into a packet, the answer is as long as they are, and is read
  * in parts like a long value. Its version is a sum of its keys, by which the reader sees that they
  * changed in between.
+ *
+ * A key that a hold would create or delete may be part of a transaction that has been answered
+ * already (T12). A piece ends before its place, and one that begins there is HELD.
  */
 #include "engine/base/mutant.h"
-#include "engine/kv/kv_change.h"
+#include "engine/kv/kv_draft.h"
 #include "engine/kv/kv_frozen.h"
 
 #define KV_SCAN_WORK  128u /* home buckets and items that one piece looks at, about */
@@ -41,9 +44,10 @@ struct kv_scan {
     const struct torc_command *command;
     uint32_t vnode;
     uint32_t work;
-    uint32_t first;            /* place */
-    bool long_answer;          /* `first` alone, and all of it */
-    struct kv_scan_item taken; /* the last one */
+    uint32_t first;             /* place */
+    bool long_answer;           /* `first` alone, and all of it */
+    struct kv_scan_item taken;  /* the last one */
+    const struct kv_item *hold; /* that has ended the piece; NULL: none */
 
     uint8_t *out;    /* gets bytes `offset` to `offset` + `out_bytes` of the answer */
     uint32_t offset; /* 0 unless it is long */
@@ -76,6 +80,8 @@ static bool kv_scan_is_frozen(const struct torc_command *command)
 
 static bool kv_scan_shows_kind(const struct torc_command *scan, enum kv_kind kind)
 {
+    if (kind == KV_KIND_HOLD)
+        return !kv_scan_is_frozen(scan);
     if (kind == KV_KIND_COLLECTION)
         return scan->key[0] != TORC_SCAN_RECORDS;
     return kind == KV_KIND_STRING || (kind == KV_KIND_PAGE && scan->key[0] == KV_SCAN_ITEMS) ||
@@ -120,7 +126,7 @@ static void kv_scan_append(struct kv_scan *scan, const void *from, uint32_t byte
     scan->bytes += bytes;
 }
 
-/* Adds a key. False: it does not fit, or is of another place than is asked for. */
+/* Adds a key. False: it does not fit, is a hold, or is of another place than is asked for. */
 static bool kv_scan_add(struct kv_scan *scan, const struct kv_scan_item *found)
 {
     const struct kv_item *item = kv_item_at(scan->kv, found->item);
@@ -139,6 +145,10 @@ static bool kv_scan_add(struct kv_scan *scan, const struct kv_scan_item *found)
     if (MUTANT(scan_sum_constant))
         scan->sum = 0;
     scan->taken = *found;
+    if (kv_item_kind(item) == KV_KIND_HOLD) {
+        scan->hold = item;
+        return false;
+    }
     if (scan->command->key[0] == TORC_SCAN_KEYS) {
         if (!scan->long_answer && scan->bytes + sizeof key_bytes + key_bytes > scan->out_bytes)
             return false;
@@ -173,7 +183,9 @@ static void kv_scan_look(struct kv_scan *scan, struct kv_scan_found *found, uint
     struct kv_scan_item new = {.serial = item->serial, .item = number};
     uint8_t buffer[TORC_KEY_BYTES_MAX];
     scan->work++;
-    if (!kv_scan_asks_for(scan->kv, scan->command, item))
+    if (!kv_scan_asks_for(scan->kv, scan->command, item) ||
+        (kv_item_kind(item) == KV_KIND_HOLD &&
+            !kv_hold_bars_scan(scan->kv, scan->vnode, item, scan->command)))
         return;
     const uint8_t *key = kv_item_key(scan->kv, item, buffer);
     new.spread =
@@ -296,6 +308,11 @@ void kv_scan(struct kv_store *kv, uint32_t vnode, const struct torc_command *com
     if (head.next == scan.first) {
         scan = kv_scan_begin(kv, vnode, command, out, out_bytes);
         kv_scan_place(&scan, offset);
+        if (scan.hold != NULL) {
+            kv->scan_hold = scan.hold;
+            answer->status = TORC_STATUS_HELD;
+            return;
+        }
         head.next++;
         answer->version = scan.sum | 1;
     }
@@ -308,4 +325,13 @@ void kv_scan(struct kv_store *kv, uint32_t vnode, const struct torc_command *com
     answer->bytes = rest < out_bytes ? rest : out_bytes;
     scan.bytes = 0;
     kv_scan_append(&scan, &head, sizeof head);
+}
+
+struct wire_key kv_held_key(const struct kv_store *kv, const struct torc_command *read)
+{
+    const struct kv_item *hold = kv->scan_hold;
+    if (read->operation != TORC_OPERATION_SCAN)
+        return (struct wire_key){{read->key, read->key_bytes}, read->bucket};
+    kv_item_copy(kv, hold, 0, kv->draft->results, kv_item_key_bytes(hold));
+    return (struct wire_key){{kv->draft->results, kv_item_key_bytes(hold)}, hold->bucket};
 }

@@ -118,7 +118,11 @@ struct kv_hidden {
     struct kv_counts counts;
     uint64_t serial; /* the last one that kv_serial_next returned */
     uint32_t items, remains, holds;
+    uint32_t held;                /* strings and collections with KV_HELD */
     uint32_t committed, prepared; /* commit records */
+    /* The removed bucket of which kv_forget has spared a committed record; 0: none. */
+    uint16_t spared;
+    bool spared_went; /* such a record has gone since */
 };
 
 /* Eviction in a vnode. */
@@ -213,6 +217,7 @@ struct kv_store {
     struct kv_frozen frozen[TORC_FROZEN_MOST];
     struct kv_hidden *hidden; /* per vnode */
     struct kv_draft *draft;
+    const struct kv_item *scan_hold; /* for which the last scan was HELD */
     bool has_new_remains;
 };
 
@@ -280,6 +285,11 @@ static inline enum kv_kind kv_item_kind(const struct kv_item *item)
 static inline bool kv_item_is_hidden(const struct kv_item *item)
 {
     return kv_item_kind(item) > KV_KIND_COLLECTION;
+}
+
+static inline bool kv_item_is_hidden_or_held(const struct kv_item *item)
+{
+    return item->key_bytes >= KV_KIND_HOLD << KV_KIND_SHIFT;
 }
 
 /* True if the item takes part in expiry now. A held key does not (T17). */

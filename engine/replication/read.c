@@ -101,9 +101,9 @@ static bool read_into(struct vnode_set *set, uint32_t vnode, struct wire_builder
     reply->offset = offset;
     reply->bytes = (uint16_t)answer.bytes;
     outbox_trim(builder, &reply->frame, (uint32_t)sizeof *reply + answer.bytes);
-    if (TORC_UNLIKELY(answer.status == TORC_STATUS_HELD))
-        resolver_met_hold(
-            set, vnode, (struct wire_key){{command->key, command->key_bytes}, command->bucket});
+    if (TORC_UNLIKELY(answer.status == TORC_STATUS_HELD) &&
+        services_is_store(&set->services, vnode))
+        resolver_met_hold(set, vnode, kv_held_key(set->services.store, command));
     COUNT(set->counters->reads);
     COUNT(set->counters->client_replies);
     return true;

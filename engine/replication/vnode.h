@@ -494,6 +494,9 @@ static inline void vnode_burst_add(
 /* Call it in each loop: see vnode_time_look. */
 static inline void vnode_time(struct vnode_set *set, uint64_t *wake_ns)
 {
+    if (set->services.store != NULL && kv_takes_remains(set->services.store) &&
+        !MUTANT(remains_wait_for_writes))
+        set->due_ms = 0;
     if (TORC_UNLIKELY(set->due_ms != UINT64_MAX))
         vnode_time_look(set, wake_ns);
 }

@@ -12,14 +12,15 @@
 
 #define MS_NS UINT64_C(1000000)
 
-#define PAUSE_FIRST_NS (25 * MS_NS) /* until a request is repeated; it doubles */
-#define PAUSE_LAST_NS  (800 * MS_NS)
-#define WALK_PIECE_NS  (MS_NS / 5)
+#define PAUSE_FIRST_NS   (25 * MS_NS) /* until a request is repeated; it doubles */
+#define PAUSE_LAST_NS    (800 * MS_NS)
+#define WALK_PIECE_BYTES 8192u
+#define WALK_PIECE_NS    (MS_NS / 5)
 /* A walk looks at every item, so the pause between two grows with the vnode. */
-#define WALK_KEY_NS    50000u
-#define WALK_LATEST_NS (60000 * MS_NS)
+#define WALK_KEY_NS      50000u
+#define WALK_LATEST_NS   (60000 * MS_NS)
 /* A ring that lacks the bucket of so old a hold is not merely late. */
-#define BUCKET_GONE_MS 60000u
+#define BUCKET_GONE_MS   60000u
 
 static void wake_at(struct vnode_set *set, uint64_t ns)
 {
@@ -74,13 +75,20 @@ static void ask(struct vnode_set *set, struct resolver_job *job, uint8_t verb)
     wake_at(set, job->due_ns);
 }
 
-/* True if the key's bucket was removed, and with it all holds and records. */
+/* True if the key's bucket was removed and cleared, so that it has no commit record. */
 static bool bucket_is_gone(const struct vnode_set *set, struct wire_key key, uint64_t age)
 {
     const struct ring *ring = set->ring;
+    return ring_bucket_find(ring->bucket, ring->buckets, key.bucket) == NULL &&
+           age > BUCKET_GONE_MS && vnode_lease_in_force(set);
+}
+
+/* True if the key's bucket was removed, so that its holds are never written. */
+static bool bucket_goes(const struct vnode_set *set, struct wire_key key, uint64_t age)
+{
+    const struct ring *ring = set->ring;
     const struct ring_bucket *bucket = ring_bucket_find(ring->bucket, ring->buckets, key.bucket);
-    return bucket != NULL ? bucket->state == RING_BUCKET_GOES
-                          : age > BUCKET_GONE_MS && vnode_lease_in_force(set);
+    return bucket != NULL ? bucket->state == RING_BUCKET_GOES : bucket_is_gone(set, key, age);
 }
 
 /* T9: asks for the record's next key, and only after the last one for its removal. */
@@ -97,7 +105,7 @@ static void follow_record(struct vnode_set *set, struct resolver_job *job)
     struct torc_bytes rest = {
         (const uint8_t *)record.held.data + job->offset, record.held.bytes - job->offset};
     while (!MUTANT(record_forgotten_first) && wire_key_next(&rest, &key)) {
-        if (bucket_is_gone(set, key, job->age_ms))
+        if (bucket_goes(set, key, job->age_ms))
             continue;
         job->offset = (uint32_t)(record.held.bytes - rest.bytes);
         job->key = copy_key(key, job->key_bytes);
@@ -216,7 +224,7 @@ static void read_piece(struct vnode_set *set, struct resolver_walk *walk)
     const struct wire_doubts_ask ask = {.from = walk->next, .states = UINT32_MAX};
     struct kv_call call = {
         .command = resolver_command(set, walk->vnode, (struct wire_key){{&ask, sizeof ask}, 0}),
-        .out_bytes = sizeof walk->piece};
+        .out_bytes = WALK_PIECE_BYTES};
     struct kv_outcome outcome;
     struct wire_doubts_head head;
     call.command.operation = WIRE_OP_DOUBTS;

@@ -15,6 +15,7 @@
 #define LISTS_RESOLVER_H
 
 #include "engine/base/mailbox.h"
+#include "engine/kv/kv_actions.h"
 #include "engine/wire/resolve.h"
 
 struct vnode_set;
@@ -52,7 +53,7 @@ struct resolver_walk {
     bool is_last;             /* `piece` is the last one */
     struct torc_bytes doubts; /* the rest of `piece` */
     uint64_t prepared_ms;     /* as in struct resolver_vnode, so far */
-    uint8_t piece[8192];
+    uint8_t piece[KV_DOUBTS_BYTES_MAX];
 };
 
 struct resolver_vnode {

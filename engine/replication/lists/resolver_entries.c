@@ -114,6 +114,7 @@ static bool answer_prepared(struct vnode_set *set, uint32_t vnode, const struct 
     return true;
 }
 
+/* The key may be of a removed bucket, whose committed records wait for these entries. */
 void resolver_append(struct vnode_set *set, const struct wire_resolve *asked)
 {
     const struct wire_key key = wire_resolve_key(asked);
@@ -121,8 +122,7 @@ void resolver_append(struct vnode_set *set, const struct wire_resolve *asked)
     const uint32_t vnode = place != RING_NO_PLACE ? set->by_place[place] : VNODE_NONE;
     if (vnode == VNODE_NONE || set->ring->level < LEVEL_ACTIONS ||
         !chain_is_head(&set->chains.chain[vnode]) || !services_is_store(&set->services, vnode) ||
-        !lists_key_is_here(set, vnode, key) || !vnode_may_append_unasked(set, vnode) ||
-        answer_prepared(set, vnode, asked))
+        !vnode_may_append_unasked(set, vnode) || answer_prepared(set, vnode, asked))
         return;
     uint8_t bytes[sizeof(struct wire_request) + WIRE_RESOLVE_BYTES_MAX];
     const struct wire_request *request =

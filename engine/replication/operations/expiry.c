@@ -97,9 +97,6 @@ static void look_at_all(struct vnode_set *set)
 
 void vnode_time_look(struct vnode_set *set, uint64_t *wake_ns)
 {
-    if (set->services.store != NULL && kv_takes_remains(set->services.store) &&
-        !MUTANT(remains_wait_for_writes))
-        set->due_ms = 0;
     if (set->time_ms >= set->due_ms)
         look_at_all(set);
     const uint64_t left_ms = set->due_ms - set->time_ms;

@@ -3,8 +3,12 @@
  * Clears the keys of removed buckets. The head appends CLEAR entries, each for a share of all
  * hashes, so that no entry takes long. A new head begins again, since an earlier head with an older
  * ring may have taken writes meanwhile.
+ *
+ * A committed record may decide holds in other buckets. It stays until the resolver has written
+ * them, and so long the bucket is not cleared.
  */
 #include "engine/base/mutant.h"
+#include "engine/kv/kv_actions.h"
 #include "engine/replication/vnode_internal.h"
 
 #define CLEAR_BLOCKS 4096u /* of the vnode's memory that one entry searches, at most */
@@ -41,12 +45,21 @@ static const struct ring_bucket *next_gone(const struct vnode_set *set, uint32_t
     return NULL;
 }
 
+/* Of the last round of CLEAR entries. */
+static enum kv_spared spared(const struct vnode_set *set, uint32_t vnode)
+{
+    if (set->chains.chain[vnode].applied < set->vnode[vnode].cleared_at)
+        return KV_SPARED_WAIT;
+    return services_is_store(&set->services, vnode) ? kv_spared(set->services.store, vnode)
+                                                    : KV_SPARED_NONE;
+}
+
 uint16_t vnode_cleared(const struct vnode_set *set, uint32_t vnode)
 {
     const struct vnode *state = &set->vnode[vnode];
     const struct chain *chain = &set->chains.chain[vnode];
     const bool counts = chain_is_head(chain) && state->clears_epoch == chain->epoch;
-    return counts && chain->applied >= state->cleared_at ? state->cleared : 0;
+    return counts && spared(set, vnode) == KV_SPARED_NONE ? state->cleared : 0;
 }
 
 void vnode_buckets_scan(struct vnode_set *set, uint32_t vnode)
@@ -57,6 +70,8 @@ void vnode_buckets_scan(struct vnode_set *set, uint32_t vnode)
         state->clears_epoch = chain->epoch;
         state->cleared = state->clearing = 0;
     }
+    if (state->cleared != 0 && spared(set, vnode) == KV_SPARED_AGAIN)
+        state->cleared = 0;
     if (set->ring == NULL || TORC_LIKELY(set->ring->buckets_gone == 0) || !chain_is_head(chain) ||
         !vnode_may_append_unasked(set, vnode))
         return;
