@@ -65,6 +65,11 @@ static void done(void *context, const struct client_result *result)
         memcpy(caller->value, result->value, result->value_bytes);
 }
 
+void caller_wake(struct caller *caller)
+{
+    world_client(caller->world, caller->client, step, caller);
+}
+
 static void complete(struct caller *caller, struct client_call *call)
 {
     call->deadline_ns = world_now_ns(caller->world) + caller->timeout_ns;
@@ -72,7 +77,7 @@ static void complete(struct caller *caller, struct client_call *call)
     call->context = caller;
     call->to = WIRE_OP_IS_READ(call->operation) ? caller->to : CLIENT_TO_ANY;
     caller->has_ended = false;
-    world_client(caller->world, caller->client, step, caller);
+    caller_wake(caller);
 }
 
 void caller_begin(struct caller *caller, struct client_call call)

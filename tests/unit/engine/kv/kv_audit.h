@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Looks at all items of a vnode, and asserts what must hold between any two entries.
+ */
+#ifndef KV_KV_AUDIT_H
+#define KV_KV_AUDIT_H
+
+#include <stdlib.h>
+
+#include "engine/kv/kv_draft.h"
+
+struct audit {
+    struct kv_hidden hidden;
+    uint64_t items, blocks, timed;
+    uint64_t pages, reached; /* that exist, and to which a root leads */
+    uint64_t *serial;
+};
+
+static inline int audit_serial_order(const void *one, const void *other)
+{
+    const uint64_t left = *(const uint64_t *)one, right = *(const uint64_t *)other;
+    return (left > right) - (left < right);
+}
+
+static inline void audit_key(
+    struct kv_store *kv, uint32_t vnode, const struct kv_item *item, struct audit *audit)
+{
+    uint8_t buffer[TORC_KEY_BYTES_MAX];
+    struct kv_draft *draft = kv_draft_begin(kv, vnode, 0, 0);
+    const struct kv_draft_key *key = kv_draft_key(draft,
+        (struct wire_key){{kv_item_key(kv, item, buffer), kv_item_key_bytes(item)}, item->bucket});
+    const struct torc_command name = kv_key_named(key);
+    const bool is_held = (item->key_bytes & KV_HELD) != 0;
+    TORC_ASSERT(key->item == item);
+    TORC_ASSERT(is_held == (kv_index_find_kind(kv, vnode, &name, KV_KIND_HOLD) != NULL));
+    audit->hidden.held += is_held;
+    if (!key->is_collection)
+        return;
+    const uint64_t pages = kv_elements_check(&draft->callbacks);
+    TORC_ASSERT(pages != 0);
+    audit->reached += pages - 1;
+}
+
+static inline void audit_item(
+    struct kv_store *kv, uint32_t vnode, const struct kv_item *item, struct audit *audit)
+{
+    const enum kv_kind kind = kv_item_kind(item);
+    TORC_ASSERT(audit->items < kv->vnode[vnode].keys);
+    audit->serial[audit->items++] = item->serial;
+    audit->blocks += kv_item_blocks(item);
+    audit->timed += kv_item_is_timed(item);
+    audit->pages += kind == KV_KIND_PAGE;
+    audit->hidden.items += kv_item_is_hidden(item);
+    audit->hidden.remains += kind == KV_KIND_REMAINS;
+    audit->hidden.holds += kind == KV_KIND_HOLD;
+    audit->hidden.committed += kv_item_is_commit(kv, item);
+    audit->hidden.prepared += kind == KV_KIND_COMMIT_RECORD && !kv_item_is_commit(kv, item);
+    if (!kv_item_is_hidden(item))
+        audit_key(kv, vnode, item, audit);
+}
+
+static inline void audit_vnode(struct kv_store *kv, uint32_t vnode)
+{
+    const struct kv_hidden *hidden = &kv->hidden[vnode];
+    struct audit audit = {.serial = malloc((kv->vnode[vnode].keys + 1) * sizeof(uint64_t))};
+    TORC_ASSERT(audit.serial != NULL);
+    for (uint32_t home = 0; home < kv->homes; home++) {
+        struct kv_walk walk = {.vnode = vnode, .home = home};
+        for (uint32_t number; (number = kv_walk_next(kv, &walk)) != 0;)
+            audit_item(kv, vnode, kv_item_at(kv, number), &audit);
+    }
+    qsort(audit.serial, audit.items, sizeof *audit.serial, audit_serial_order);
+    for (uint64_t i = 1; i < audit.items; i++)
+        TORC_ASSERT(audit.serial[i - 1] != audit.serial[i]);
+    free(audit.serial);
+    TORC_ASSERT(audit.items == kv->vnode[vnode].keys);
+    TORC_ASSERT(audit.blocks == kv->vnode[vnode].blocks_used);
+    TORC_ASSERT(audit.blocks <= kv->vnode[vnode].quota);
+    TORC_ASSERT(audit.timed == kv->expiring[vnode]);
+    TORC_ASSERT(audit.hidden.items == hidden->items && audit.hidden.remains == hidden->remains);
+    TORC_ASSERT(audit.hidden.holds == hidden->holds && audit.hidden.held == hidden->held);
+    TORC_ASSERT(audit.hidden.committed == hidden->committed);
+    TORC_ASSERT(audit.hidden.prepared == hidden->prepared);
+    TORC_ASSERT(hidden->remains != 0 ? audit.pages >= audit.reached : audit.pages == audit.reached);
+}
+
+#endif
