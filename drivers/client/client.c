@@ -144,6 +144,8 @@ static void free_client(struct torc_client *client)
     client_acts_forget(&client->acts);
     free(client->results);
     seeds_end(&client->seeds);
+    client_watchers_free(client);
+    free(client->usage);
     host_seal_free(&client->seal);
     explicit_bzero(&client->policy, sizeof client->policy);
     explicit_bzero(&client->next_policy, sizeof client->next_policy);
@@ -214,6 +216,7 @@ static void leave(struct torc_client *client, void *unused)
     (void)unused;
     client_core_stop(client->core);
     client_acts_stop(&client->acts);
+    client_watchers_stop(client);
     for (unsigned i = 0; i < 4 && more && client_is_valid(client); i++) {
         struct torc_burst burst = {.tx = client->tx, .now_ns = client_now_ns()};
         burst.tx_count = ops->buffers(client->net, 0, client->tx, TORC_TX_BURST);
@@ -484,6 +487,8 @@ static void turn(struct torc_client *client, void *unused)
     client_core_step(client->core, &burst);
     if (client_acts_wake_ns(&client->acts) < burst.wake_ns)
         burst.wake_ns = client_acts_wake_ns(&client->acts);
+    if (client->watchers != NULL)
+        burst.wake_ns = client_watchers_step(client, burst.wake_ns);
     if (!client_is_valid(client)) /* a callback may have forked: these nonces are the parent's */
         burst.tx_used = 0;
     if (seal != NULL)

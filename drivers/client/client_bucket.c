@@ -19,6 +19,9 @@ static_assert((int)TORC_EVICTION_NONE == RING_EVICTION_NONE &&
                   (int)TORC_EVICTION_EXPIRING_FIRST == RING_EVICTION_ON &&
                   (int)TORC_BUCKET_EVICTION == WIRE_BUCKET_EVICTION,
     "and so is eviction");
+static_assert(
+    (int)TORC_BUCKET_FEED == WIRE_BUCKET_FEED && offsetof(struct torc_bucket_info, read) == 12,
+    "`feed` is in what was padding in release 0.1");
 static_assert(TORC_BUCKET_NAME_BYTES == sizeof(((struct ring_bucket *)0)->name), "name");
 static_assert((int)TORC_BUCKET_CREATE == WIRE_BUCKET_CREATE &&
                   (int)TORC_BUCKET_CHANGE == WIRE_BUCKET_CHANGE &&
@@ -96,6 +99,7 @@ void client_bucket_describe(
     *info = (struct torc_bucket_info){.id = bucket->id,
         .part = (enum torc_part)bucket->part,
         .delimiter = (char)bucket->delimiter,
+        .feed = bucket->feed != 0,
         .read = (enum torc_read_level)bucket->read,
         .ttl_ms = bucket->ttl_ms,
         .memory = bucket->class != 0
@@ -225,11 +229,14 @@ static struct wire_admin question_of(const struct torc_client *client, enum torc
         .read = (uint8_t)wanted->read,
         .eviction = by_age ? RING_EVICTION_ON : (uint8_t)wanted->eviction,
         .order = by_age ? RING_ORDER_BY_AGE : RING_ORDER_EXPIRING_FIRST,
+        .feed = (fields & TORC_BUCKET_FEED) != 0 && wanted->feed,
         .ttl_ms = wanted->ttl_ms,
         .memory = class.partitions == 0 ? wanted->memory : 0};
     memcpy(bucket.name, wanted->name, strlen(wanted->name));
     struct wire_admin question = {
         .verb = WIRE_VERB_BUCKET, .first = (uint32_t)verb, .last = fields};
+    if (verb != TORC_BUCKET_CHANGE)
+        question.last &= ~(uint32_t)WIRE_BUCKET_FEED;
     memcpy(question.bucket, &bucket, sizeof bucket);
     memcpy(question.class, &class, sizeof class);
     return question;
@@ -243,6 +250,7 @@ static const char *level_fault(const struct wire_admin *question, uint16_t level
     if (question->verb == WIRE_VERB_SETTINGS)
         return level < LEVEL_SETTINGS ? torc_status_text(TORC_STATUS_UPGRADE) : NULL;
     memcpy(&bucket, question->bucket, sizeof bucket);
+    bucket.feed |= (question->last & WIRE_BUCKET_FEED) != 0; /* also to turn it off */
     return ring_bucket_level_fault(&bucket, level);
 }
 

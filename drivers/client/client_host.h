@@ -113,6 +113,8 @@ struct torc_client {
     struct torc_tx tx[TORC_TX_BURST];
     struct seeds seeds;
     struct client_accounts accounts;
+    struct torc_watcher *watchers;
+    struct client_usage *usage; /* of the torc_client_usage under way */
     struct client_unsettled unsettled;
     struct client_acts acts;
     struct client_call_slot *list_slot; /* of the list whose callback runs, until it is settled */
@@ -128,6 +130,15 @@ int client_seeds_open(struct torc_client *client, const char *text, const struct
     char *error, size_t error_bytes);
 /* Call in a turn, once client->seeds_ns has come. */
 void client_seeds_follow(struct torc_client *client, uint64_t now_ns);
+
+/* ---- client_watch.c ---- */
+
+/* Call after each step of the core. Returns `wake_ns`, or an earlier time for the next one. */
+uint64_t client_watchers_step(struct torc_client *client, uint64_t wake_ns);
+/* Call after client_core_restart; after client_core_stop; at the end. */
+void client_watchers_restart(struct torc_client *client);
+void client_watchers_stop(struct torc_client *client);
+void client_watchers_free(struct torc_client *client);
 
 /* ---- client_renew.c ---- */
 

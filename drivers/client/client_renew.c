@@ -172,6 +172,7 @@ int client_start(struct torc_client *client, size_t core_bytes, char *error, siz
     client_acts_forget(&client->acts);
     client_acts_init(&client->acts, client->core, (struct client_memory){malloc, free});
     free_slots(client);
+    client_watchers_restart(client);
     seeds_end(&client->seeds); /* a child needs a thread of its own */
     int status =
         is_drawn ? 0 : FAIL_WITH(-TORC_EIO, error, error_bytes, "getrandom: %s", strerror(errno));

@@ -5,6 +5,24 @@
 #ifndef BASE_MUTANT_LIST_WATCH_H
 #define BASE_MUTANT_LIST_WATCH_H
 
-#define WATCH_MUTANTS(X) /* */
+#define WATCH_MUTANTS(X)                                                                           \
+    X(feed_drops_silently, "a feed drops an event, and still claims to have it")                   \
+    X(feed_skips_long_event, "a feed leaves out an event that is too long, and says nothing")      \
+    X(joiner_claims_events, "a member claims to have the events before its snapshot")              \
+    X(new_feed_claims_past,                                                                        \
+        "a member claims to have the changes from before the bucket had a feed")                   \
+    X(watch_outlives_loss, "a position counts in a chain that has begun again")                    \
+    X(watch_misses_child, "a watch stays with the parent of a division")                           \
+    X(watch_sleeps_through,                                                                        \
+        "a waiting watch is not woken while the events of others fill the feed")                   \
+    X(idle_watch_stays_behind, "an idle position does not move on when its chain changes")         \
+    X(events_repeated, "events of one version come again after an answer that ended among them")   \
+    X(events_cut_short, "an answer that ends among the events of a version claims to have all")    \
+    X(events_of_all_accounts, "an account gets the events of keys that are not its own")           \
+    X(gap_unreported, "a watch begins again without reporting a gap")                              \
+    X(watch_asks_one_member, "a watch reports a gap although another member has the events")       \
+    X(waiter_not_woken, "a change sends no hint to its waiters")                                   \
+    X(held_read_not_woken, "a read that met a hold gets no hint when that ends")                   \
+    X(observed_put_in_place, "a put takes the common path although its vnode is observed")
 
 #endif

@@ -5,4 +5,4 @@ engine_sources += files('act.c', 'act_end.c', 'act_job.c', 'act_plan.c',
   'jumbo.c', 'large.c', 'mtu.c', 'put_fragments.c',
   'receive.c', 'reply.c', 'results.c', 'retry.c', 'ring.c', 'route.c', 'scan.c', 'scan_parts.c',
   'seeds.c', 'send.c', 'session.c', 'settle.c',
-  'wheel.c')
+  'watch.c', 'watch_answer.c', 'watch_cursor.c', 'wheel.c')

@@ -138,6 +138,23 @@ static void not_found(
     end_with(core, request, TORC_DONE, reply);
 }
 
+/* C8: true if the reply says that what a read waits for has happened. */
+static bool is_hint(const struct client_request *request, const struct wire_reply *reply)
+{
+    return reply->status == TORC_STATUS_BUSY && reply->delay_us == 0 && client_is_read(request) &&
+           request->large == CLIENT_NO_LARGE &&
+           (request->operation == WIRE_OP_WAIT || request->operation == WIRE_OP_EVENTS ||
+               request->hint == TORC_STATUS_HELD);
+}
+
+static void repeat_at_once(struct client_core *core, struct client_request *request)
+{
+    client_unlist(core, request);
+    request->state = CLIENT_DELAYED; /* on no list */
+    request->tries = 1;              /* a repetition measures no round trip */
+    client_dispatch(core, request);
+}
+
 static void again(
     struct client_core *core, struct client_request *request, const struct wire_reply *reply)
 {
@@ -147,6 +164,8 @@ static void again(
         client_ring_reported(core, request);
     if (elsewhere && client_is_read(request))
         read_refused(core, request, reply);
+    else if (is_hint(request, reply))
+        repeat_at_once(core, request);
     else
         later(core, request, reply);
 }

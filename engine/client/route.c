@@ -127,6 +127,8 @@ static void choose_place(struct client_core *core, struct client_request *reques
     uint32_t place = length - 1;
     if (TORC_UNLIKELY(request->to != CLIENT_TO_ANY) && !MUTANT(member_not_asked))
         place = chosen_place(core, request);
+    else if (TORC_UNLIKELY(request->operation == WIRE_OP_WAIT)) /* the tail applies first */
+        place = place_from(core, request->partition, place);
     else if (!asks_tail(core, request))
         place = place_from(
             core, request->partition, (uint32_t)((client_random(core) >> 32) * length >> 32));

@@ -86,9 +86,9 @@ static bool bucket_sound(const struct command_bucket *command)
     if (command->what == COMMAND_BUCKET_CLEARED)
         return command->fields == 0 && command->bucket.id != 0;
     return command->what >= WIRE_BUCKET_CREATE && command->what <= WIRE_BUCKET_REMOVE &&
-           command->fields < 2 * WIRE_BUCKET_EVICTION && command->bucket.id == 0 &&
-           command->bucket.state == RING_BUCKET_SERVES && command->bucket.needs == 0 &&
-           ring_bucket_order_is_sound(&command->bucket) &&
+           command->fields < 2 * WIRE_BUCKET_FEED && command->bucket.feed <= 1 &&
+           command->bucket.id == 0 && command->bucket.state == RING_BUCKET_SERVES &&
+           command->bucket.needs == 0 && ring_bucket_order_is_sound(&command->bucket) &&
            is_zero(command->reserved, sizeof command->reserved) &&
            is_zero(command->bucket.reserved, sizeof command->bucket.reserved);
 }
@@ -210,6 +210,13 @@ bool command_sound(const void *bytes, size_t count)
     }
 }
 
+static uint16_t bucket_level(const struct command_bucket *command)
+{
+    /* An older member does not know the field, even if it turns the feed off. */
+    return (command->fields & WIRE_BUCKET_FEED) != 0 ? LEVEL_ACTIONS
+                                                     : ring_bucket_level(&command->bucket);
+}
+
 uint16_t command_level(const void *command)
 {
     const struct command_head *head = command;
@@ -217,7 +224,7 @@ uint16_t command_level(const void *command)
     case COMMAND_CLAIM:
         return head->count > COMMAND_CLAIM_SPREADS ? head->count - COMMAND_CLAIM_SPREADS : 0;
     case COMMAND_BUCKET:
-        return ring_bucket_level(&((const struct command_bucket *)command)->bucket);
+        return bucket_level(command);
     case COMMAND_SETTINGS:
         return LEVEL_SETTINGS;
     case COMMAND_DIVIDE:

@@ -130,6 +130,8 @@ static void change(struct state *state, const struct command_bucket *command,
         bucket->read = command->bucket.read;
     if ((command->fields & WIRE_BUCKET_TTL) != 0)
         bucket->ttl_ms = command->bucket.ttl_ms;
+    if ((command->fields & WIRE_BUCKET_FEED) != 0)
+        bucket->feed = command->bucket.feed;
     if ((command->fields & WIRE_BUCKET_MEMORY) != 0)
         bucket->memory = command->bucket.memory;
     if ((command->fields & WIRE_BUCKET_EVICTION) != 0) {

@@ -260,7 +260,7 @@ static bool buckets_sound(const struct image *image)
         memcpy(&bucket, image->buckets + i * sizeof bucket, sizeof bucket);
         if (bucket.id <= last || (i == 0 && bucket.id != 0) ||
             bucket.id >= image->first.bucket_next || ring_bucket_fault(&bucket) != NULL ||
-            !ring_bucket_order_is_sound(&bucket))
+            !ring_bucket_order_is_sound(&bucket) || bucket.feed > 1)
             return false;
         last = bucket.id;
     }

@@ -405,6 +405,7 @@ struct kv_store *kv_create(
     made.value = ARENA_ARRAY(arena, uint8_t, KV_SCRATCH_BYTES);
     made.draft = ARENA_ARRAY(arena, struct kv_draft, 1);
     made.hidden = ARENA_ARRAY(arena, struct kv_hidden, vnodes);
+    made.observers = ARENA_ARRAY(arena, uint16_t, vnodes);
     made.vnode = ARENA_ARRAY(arena, struct kv_vnode, vnodes);
     made.restoring = ARENA_ARRAY(arena, struct kv_restoring, vnodes);
     made.segments = ARENA_ARRAY(arena, struct kv_segments, vnodes);

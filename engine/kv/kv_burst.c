@@ -27,9 +27,12 @@ static __attribute__((noinline)) void kv_keys_ahead_special(
     }
     kv_frozen_prefetch(kv, key, (uint32_t)count);
     kv_items_ahead(kv, key, count, home, item);
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
         if (kv->vnode[key[i].vnode].frozen != 0 && !MUTANT(frozen_put_in_place))
             item[i] = NULL; /* a snapshot may need the old value */
+        if (kv->observers[key[i].vnode] != 0 && !MUTANT(observed_put_in_place))
+            item[i] = NULL; /* kv_put_at reports nothing */
+    }
 }
 
 inline __attribute__((always_inline)) void kv_keys_ahead(

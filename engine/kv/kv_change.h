@@ -131,33 +131,23 @@ static inline struct torc_command kv_page_named(struct kv_pages_of *pages, uint6
 uint32_t kv_page_copy(
     const struct kv_store *kv, const struct kv_item *item, uint8_t *out, uint32_t capacity);
 
-/* ---- changes that clients see ---- */
+/* ---- kv_observe.c ---- */
 
-enum kv_cause { KV_WRITTEN, KV_DELETED, KV_EXPIRED, KV_EVICTED };
+void kv_report_item(struct kv_store *kv, uint32_t vnode, const struct kv_item *item,
+    uint64_t sequence, enum kv_cause cause);
 
-/*
- * All members make these calls in the same order, but not for restores, divisions, removed buckets
- * or kv_put_at. kv_changed gets a string or collection after it was written, or before it goes.
- * They must change neither the store nor its scratch.
- */
+/* Reports a string or collection after it was written, or before it goes. */
 static inline void kv_changed(struct kv_store *kv, uint32_t vnode, const struct kv_item *item,
     uint64_t sequence, enum kv_cause cause)
 {
-    (void)kv, (void)vnode, (void)item, (void)sequence, (void)cause;
+    if (TORC_UNLIKELY(kv->special != 0))
+        kv_report_item(kv, vnode, item, sequence, cause);
 }
 
-static inline void kv_published(struct kv_store *kv, uint32_t vnode, struct wire_key key,
-    uint64_t sequence, struct torc_bytes message)
-{
-    (void)kv, (void)vnode, (void)key, (void)sequence, (void)message;
-}
-
+void kv_published(struct kv_store *kv, uint32_t vnode, struct wire_key key, uint64_t sequence,
+    struct torc_bytes message);
 /* The last hold on a key has gone. */
-static inline void kv_released(
-    struct kv_store *kv, uint32_t vnode, struct wire_key key, uint64_t sequence)
-{
-    (void)kv, (void)vnode, (void)key, (void)sequence;
-}
+void kv_released(struct kv_store *kv, uint32_t vnode, struct wire_key key, uint64_t sequence);
 
 /* ---- kv_remove.c ---- */
 

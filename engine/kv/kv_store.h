@@ -26,6 +26,7 @@
 #include "engine/base/mutant.h"
 #include "engine/kv/kv.h"
 #include "engine/kv/kv_number.h"
+#include "engine/kv/kv_observe.h"
 
 /*
  * A block. `next` is the one after it, `jump` one further on, by which kv_item_seek reaches any
@@ -195,13 +196,13 @@ struct kv_store {
     /* The vnode that was restored last, and the blocks that were left for it. */
     const struct kv_vnode *restored;
     uint64_t restore_free;
-    uint32_t special;         /* counts vnodes that are frozen or borrow segments; while it is 0,
-                                 commands skip these cases */
-    uint32_t expiring_vnodes; /* that have items with an expiry */
-    uint32_t *expiring;       /* per vnode: items with an expiry */
-    uint64_t *due_floor;      /* per vnode: no item expires earlier */
-    struct kv_due *due;       /* per home bucket, of all segments */
-    uint32_t *due_first;      /* per segment: homes; the tournament of kv_due.c */
+    uint32_t special;               /* counts vnodes that are frozen, observed or borrow segments;
+                                       while it is 0, commands skip these cases */
+    uint32_t expiring_vnodes;       /* that have items with an expiry */
+    uint32_t *expiring;             /* per vnode: items with an expiry */
+    uint64_t *due_floor;            /* per vnode: no item expires earlier */
+    struct kv_due *due;             /* per home bucket, of all segments */
+    uint32_t *due_first;            /* per segment: homes; the tournament of kv_due.c */
     struct kv_evictions *evictions; /* per vnode */
     uint8_t *value;                 /* scratch of KV_SCRATCH_BYTES */
     struct kv_pool blocks;
@@ -219,6 +220,9 @@ struct kv_store {
     struct kv_draft *draft;
     const struct kv_item *scan_hold; /* for which the last scan was HELD */
     bool has_new_remains;
+    uint16_t *observers; /* per vnode */
+    kv_report report;    /* or NULL */
+    void *report_context;
 };
 
 extern const struct torc_service_ops kv_ops;

@@ -10,6 +10,7 @@
 #include "engine/base/mutant.h"
 #include "engine/kv/kv.h"
 #include "engine/node/accounts.h"
+#include "engine/replication/feed/watches.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/lists/lists.h"
 #include "engine/replication/operations/divide.h"
@@ -152,6 +153,9 @@ static struct worker *worker_take(struct arena *arena, const struct node_config 
     size->sessions += worker_cut(arena, &mark);
     worker_services(&w->vnodes.services, arena, config, vnodes);
     size->service += worker_cut(arena, &mark);
+    w->vnodes.watches =
+        watches_create(arena, vnodes, worker_blocks(config, vnodes) * KV_BLOCK_BYTES);
+    size->rest += worker_cut(arena, &mark);
     assembly_pool_init(&w->vnodes.chains.fragments, arena, WORKER_ASSEMBLIES);
     assembly_pool_init(&w->vnodes.requests, arena, WORKER_ASSEMBLIES);
     size->assemblies += worker_cut(arena, &mark);
@@ -252,6 +256,7 @@ struct worker *worker_create(
     worker->vnodes.outbox.counters = &worker->side->counters;
     lists_begin(worker->vnodes.lists, config->incarnation + number, accounts_of_lists(worker));
     worker_connect_resolver(worker, config->resolver_ms);
+    watches_connect(&worker->vnodes);
     worker_adopt_begin(worker);
     return worker;
 }
@@ -353,6 +358,7 @@ static void worker_scan(struct worker *worker, uint64_t now_ns)
     worker_read_bandwidth(worker);
     vnode_scan(&worker->vnodes, WORKER_SCAN_VNODES);
     worker_scan_transactions(worker);
+    watches_tidy(&worker->vnodes);
     worker_share_credit(worker);
     worker_check_silence(worker);
     worker_check_paths(worker);
@@ -395,6 +401,7 @@ static void worker_read_ring(struct worker *worker)
             services_number(&worker->vnodes.services, worker->ring->class[i].service);
     }
     worker_read_bandwidth(worker);
+    watches_follow_ring(&worker->vnodes);
     worker_adopt(worker, worker->ring);
     __atomic_store_n(&worker->side->adopted, worker->revision, __ATOMIC_RELEASE);
 }
@@ -483,6 +490,9 @@ void worker_step(struct worker *worker, struct torc_burst *burst)
     if (TORC_UNLIKELY(worker->vnodes.disk != NULL))
         worker_write(worker, burst);
     chain_flush(&worker->vnodes.chains);
+    if (TORC_UNLIKELY(worker->vnodes.watches->waiters.woken != 0) &&
+        watches_send_hints(&worker->vnodes))
+        burst->wake_ns = now_ns;
     outbox_end(&worker->vnodes.outbox);
     worker_time(worker, now_ns, burst->slept_ns);
     burst->wake_ns = monotonic_to(&worker->clock, burst->wake_ns);

@@ -2,6 +2,7 @@
 engine_sources += files('apply.c', 'apply_alone.c', 'chain_change.c', 'commit.c', 'epoch_history.c', 'head.c',
   'head_answers.c', 'head_fragments.c', 'head_request.c', 'housekeeping.c', 'log.c', 'middle.c', 'out_of_order.c', 'prefetch.c', 'read.c',
   'read_index.c', 'reassembly.c', 'reorder.c', 'snapshot.c', 'vnode_change.c')
+engine_sources += files('feed/feed.c', 'feed/feed_read.c', 'feed/waiters.c', 'feed/watches.c')
 engine_sources += files('join/join_log.c', 'join/join_pace.c', 'join/join_source.c', 'join/join_state.c',
   'join/joiner.c')
 engine_sources += files('journal/disk_format1.c', 'journal/disk_full.c', 'journal/durability_change.c', 'journal/durable.c',

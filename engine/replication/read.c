@@ -10,6 +10,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/kv/kv_actions.h"
+#include "engine/replication/feed/watches.h"
 #include "engine/replication/lists/lists.h"
 #include "engine/replication/vnode_internal.h"
 #include "engine/wire/operations.h"
@@ -102,8 +103,11 @@ static bool read_into(struct vnode_set *set, uint32_t vnode, struct wire_builder
     reply->bytes = (uint16_t)answer.bytes;
     outbox_trim(builder, &reply->frame, (uint32_t)sizeof *reply + answer.bytes);
     if (TORC_UNLIKELY(answer.status == TORC_STATUS_HELD) &&
-        services_is_store(&set->services, vnode))
-        resolver_met_hold(set, vnode, kv_held_key(set->services.store, command));
+        services_is_store(&set->services, vnode)) {
+        const struct wire_key key = kv_held_key(set->services.store, command);
+        resolver_met_hold(set, vnode, key);
+        watches_note_held(set, vnode, caller, key);
+    }
     COUNT(set->counters->reads);
     COUNT(set->counters->client_replies);
     return true;

@@ -8,6 +8,7 @@
 
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
+#include "engine/replication/feed/watches.h"
 #include "engine/replication/vnode_internal.h"
 
 int vnode_piece_read(
@@ -96,6 +97,7 @@ int vnode_piece_restore(struct vnode_set *set, uint32_t vnode, uint64_t number, 
         return 0;
     case WIRE_SNAPSHOT_SERVICE:
         number = vnode_service_number(set, vnode, number);
+        watches_restart(set, vnode, number);
         result = ops->restore(set->service, vnode, number, records, bytes);
         return result == 0 && ends ? ops->restore_end(set->service, vnode) : result;
     default:

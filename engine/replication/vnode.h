@@ -196,6 +196,7 @@ struct shared_worker;
 
 struct vnode_disk;
 struct vnode_division;
+struct watches;
 
 /* All vnodes of a worker and what they share. vnode i is chain i. */
 struct vnode_set {
@@ -270,6 +271,7 @@ struct vnode_set {
     struct vnode_division *division; /* operations/divide.h */
     struct vnode_lists *lists;       /* lists/lists.h */
     uint64_t resolver_ns;            /* when the resolver does something next */
+    struct watches *watches;         /* feed/watches.h */
 };
 
 /* True if this node may answer linearizable reads now (rule 6): see worker_read_lease. */

@@ -5,6 +5,7 @@
  */
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
+#include "engine/replication/feed/watches.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/operations/divide.h"
 #include "engine/replication/vnode_internal.h"
@@ -64,6 +65,7 @@ uint32_t vnode_take(struct vnode_set *set, uint16_t class, uint16_t partition, u
         .durable = set->disk != NULL && (is_on_disk || MUTANT(memory_class_written)),
         .empty = true};
     chain_init(&set->chains, vnode, class, partition);
+    watches_restart(set, vnode, 0);
     vnode_disk_void(set, vnode);
     if (place != RING_NO_PLACE)
         set->by_place[place] = vnode;
@@ -151,6 +153,7 @@ void vnode_change(
         last > chain->applied ? wire_entry_time(log_entry(log, vnode, last)) : chain->time_ms;
     vnode_due_at(set, 0); /* it may be the head now */
     vnode_fill_in_flight(set, vnode);
+    watches_chain_changed(set, vnode);
     vnode_report(set, vnode);
 }
 
@@ -245,6 +248,7 @@ bool vnode_clear(struct vnode_set *set, uint32_t vnode)
         set->time_base[vnode] = (struct wire_time_base){0};
         if (!MUTANT(cleared_keeps_time)) /* a log's first entry may be a CLOCK, which reads it */
             set->chains.chain[vnode].time_ms = 0;
+        watches_restart(set, vnode, 0);
         set->vnode[vnode].empty = true;
     }
     return true;

@@ -29,6 +29,8 @@ const char *ring_bucket_level_fault(const struct ring_bucket *bucket, uint16_t l
 {
     if (ring_bucket_level(bucket) <= level)
         return NULL;
+    if (bucket->feed != 0)
+        return "--feed needs a cluster that is upgraded: torc upgrade shows what is missing";
     return "--evict oldest needs a cluster that is upgraded: torc upgrade shows what is missing. "
            "Until then, use --evict expiring-first";
 }

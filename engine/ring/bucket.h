@@ -56,7 +56,8 @@ struct BUCKET_PACKED ring_bucket {
     uint8_t state;     /* enum ring_bucket_state */
     uint8_t needs;     /* 0; a client that does not know a bit of it cannot use the bucket */
     uint8_t order;     /* enum ring_eviction_order */
-    uint8_t reserved[5];
+    uint8_t feed;      /* 1: members note its changes for watches; from LEVEL_ACTIONS on */
+    uint8_t reserved[4];
     uint64_t ttl_ms; /* a key ends so long after it was written; 0: never by itself */
     uint64_t memory; /* bytes that its keys may take in the cluster, replicas not counted; 0: as
                         much as its class has */
@@ -69,6 +70,11 @@ static inline bool ring_bucket_evicts(const struct ring_bucket *bucket)
     return bucket->eviction == RING_EVICTION_ON && bucket->state == RING_BUCKET_SERVES;
 }
 
+static inline bool ring_bucket_has_feed(const struct ring_bucket *bucket)
+{
+    return bucket->feed != 0 && bucket->state == RING_BUCKET_SERVES;
+}
+
 /* Members ask this; clients can use a bucket with any order. */
 static inline bool ring_bucket_order_is_sound(const struct ring_bucket *bucket)
 {
@@ -79,6 +85,8 @@ static inline bool ring_bucket_order_is_sound(const struct ring_bucket *bucket)
 /* Returns the cluster's lowest level that allows the bucket's settings. */
 static inline uint16_t ring_bucket_level(const struct ring_bucket *bucket)
 {
+    if (bucket->feed != 0)
+        return LEVEL_ACTIONS;
     return bucket->order != RING_ORDER_EXPIRING_FIRST ? LEVEL_EVICTION_POLICY : 0;
 }
 

@@ -272,6 +272,7 @@ enum wire_bucket_field {
     WIRE_BUCKET_TTL = 2,
     WIRE_BUCKET_MEMORY = 4,
     WIRE_BUCKET_EVICTION = 8,
+    WIRE_BUCKET_FEED = 16, /* from LEVEL_ACTIONS on */
 };
 
 /* New settings of a bucket's partitions. 0: the setting stays. */

@@ -26,6 +26,28 @@ struct torc_client;
 int torc_client_stats(
     struct torc_client *client, uint32_t node, uint64_t timeout_ns, char *text, size_t bytes);
 
+/* Of the buckets that have the same torc_bucket_info.group. Replicas are not counted. */
+struct torc_group_usage {
+    uint64_t keys;
+    uint64_t bytes, quota; /* that are used, and that may be */
+    uint64_t evicted;      /* keys, since the nodes started */
+    uint64_t reserved[4];
+};
+#define TORC_GROUPS_MAX 64u
+
+/* With OK, `group` has TORC_GROUPS_MAX entries, which are valid during the callback. Else it is
+ * NULL: TIMED_OUT; FORBIDDEN, the client's account lacks the admin right; STOPPED. */
+typedef void (*torc_usage_callback)(
+    void *context, enum torc_status status, const struct torc_group_usage *group);
+
+/*
+ * Asks all nodes that are up for their keys and bytes, and adds these. It does not wait: the
+ * callback runs in torc_client_poll. 0; -TORC_EAGAIN: the client has no ring yet, or is asking a
+ * node for a text of this header; -TORC_ENOMEM.
+ */
+int torc_client_usage(
+    struct torc_client *client, uint64_t timeout_ns, torc_usage_callback callback, void *context);
+
 /*
  * Asks a node to write a snapshot of each partition to disk, so that it can remove old parts of its
  * logs. Sets *number. The snapshots are complete when the node's counter "node.snapshots_done" has

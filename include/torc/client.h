@@ -451,6 +451,7 @@ struct torc_bucket_info {
     uint16_t id; /* never used again for another bucket */
     enum torc_part part;
     char delimiter;
+    bool feed; /* watches get its changes. It counts only with TORC_BUCKET_FEED, also to create */
     enum torc_read_level read; /* of gets that do not name a level */
     uint64_t ttl_ms; /* keys end so long after a put, cas or first add that names no expiry;
                         0: they do not end by themselves */
@@ -484,6 +485,7 @@ enum torc_bucket_field {
     TORC_BUCKET_TTL = 2,
     TORC_BUCKET_MEMORY = 4,
     TORC_BUCKET_EVICTION = 8,
+    TORC_BUCKET_FEED = 16,
     /* Settings of the partitions. They need a call without the bits above, and the call returns
      * when the change has begun: torc_client_status has a line "change.GROUP" until it has ended.
      */

@@ -83,10 +83,10 @@ def broken_functions(root: pathlib.Path) -> Iterator[str]:
 
 def broken_code(root: pathlib.Path) -> Iterator[str]:
     examples = [file.read_text() for file in sorted((root / "examples").glob("*.c"))]
-    page = (root / "docs/using/client.md").read_text()
-    for code in re.findall(r"^```c\n(.*?)^```$", page, re.M | re.S):
-        if not any(code in example for example in examples):
-            yield f"docs/using/client.md: no example has this code: {code.splitlines()[0].strip()}"
+    for page in sorted(page for name in ("client", "watches") for page in root.glob(f"docs/using/{name}.md")):
+        for code in re.findall(r"^```c\n(.*?)^```$", page.read_text(), re.M | re.S):
+            if not any(code in example for example in examples):
+                yield f"{page.relative_to(root)}: no example has this code: {code.splitlines()[0].strip()}"
 
 
 def broken_messages(root: pathlib.Path) -> Iterator[str]:

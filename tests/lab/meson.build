@@ -48,6 +48,7 @@ lab_tests = {
   'lab-http': files('../http/lab_http'),
   'client-cli': files('client_cli'),
   'client-scan': files('client_scan'),
+  'client-watch': files('client_watch'),
   'client-bucket': files('client_bucket'),
 }
 # The matrix and shorter labs cover the main paths of these.

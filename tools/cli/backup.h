@@ -59,6 +59,7 @@ enum backup_differs {
     BACKUP_HASH = 2,
     BACKUP_DURABILITY = 4,
     BACKUP_SERVICE = 8,
+    BACKUP_FEED = 16, /* it has one, whether or not the first bucket does */
 };
 
 struct WIRE_PACKED backup_bucket {

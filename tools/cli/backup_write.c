@@ -229,6 +229,8 @@ static uint8_t differs(const struct torc_bucket_info *first, const struct torc_b
         bits |= BACKUP_DURABILITY;
     if (strcmp(bucket->service, first->service) != 0)
         bits |= BACKUP_SERVICE;
+    if (bucket->feed)
+        bits |= BACKUP_FEED;
     return bits;
 }
 

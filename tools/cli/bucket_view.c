@@ -34,6 +34,7 @@ json_t *bucket_json(const struct torc_bucket_info *bucket)
     cli_set_text(json, "read", cli_level_names[bucket->read]);
     cli_set_number(json, "ttl_ms", bucket->ttl_ms);
     cli_set_number(json, "memory", bucket->memory);
+    json_object_set_new(json, "feed", json_boolean(bucket->feed));
     cli_set_text(json, "evict", bucket->eviction != TORC_EVICTION_NONE ? "oldest" : "none");
     cli_set_text(json, "evict_policy", bucket_eviction_names[bucket->eviction]);
     json_object_set_new(json, "service", cli_json_text(bucket->service, strlen(bucket->service)));
@@ -136,6 +137,8 @@ void bucket_print_usage(const struct cli *cli, struct torc_client *client,
     if (usage.largest > usage.quota / bucket->partitions)
         printf("the largest partition uses %.1f MiB, more than its equal share\n",
             (double)usage.largest / (1 << 20));
+    if (bucket->feed)
+        puts("it has a feed: torc watch follows its changes");
     if (bucket->eviction != TORC_EVICTION_NONE)
         printf("%" PRIu64 " keys were evicted since the nodes started\n", usage.evicted);
 }

@@ -88,6 +88,8 @@ SETTING(read, TORC_BUCKET_READ)
 SETTING(ttl, TORC_BUCKET_TTL)
 SETTING(evict, TORC_BUCKET_EVICTION)
 SETTING(memory, TORC_BUCKET_MEMORY)
+CLI_TAKE(take_feed, (given |= TORC_BUCKET_FEED, last_option = "--feed", wanted.feed = true))
+CLI_TAKE(take_no_feed, (given |= TORC_BUCKET_FEED, last_option = "--no-feed", wanted.feed = false))
 
 #define CHANGE_ONLY   (TORC_BUCKET_LOSS_WAIT | TORC_BUCKET_LOSS_EMPTY | TORC_BUCKET_SHARED)
 #define OF_PARTITIONS (CHANGE_ONLY | TORC_BUCKET_REPLICAS | TORC_BUCKET_DURABILITY)
@@ -160,6 +162,8 @@ static const struct cli_row rows[] = {
         "written longest ago; expiring-first removes keys with a time to live before all others; "
         "none refuses writes (none)",
         0, take_evict},
+    {"--feed", NULL, "nodes keep its recent changes, for torc watch", 0, take_feed},
+    {"--no-feed", NULL, "they do not (the default)", 0, take_no_feed},
     {"--memory", "SIZE",
         "memory limit of a bucket that has partitions of its own (an eighth of the default "
         "bucket's memory)",
@@ -203,7 +207,7 @@ static int show(const struct cli *cli, struct torc_client *client, const char *n
 static int request(const struct cli *cli, struct torc_client *client, enum torc_bucket_verb verb,
     struct torc_changed *result)
 {
-    const uint32_t fields = verb == TORC_BUCKET_CHANGE ? given : 0;
+    const uint32_t fields = verb == TORC_BUCKET_CHANGE ? given : given & TORC_BUCKET_FEED;
     int code = torc_client_bucket_change(client, verb, &wanted, fields, cli->timeout_ns, result);
     const bool exists = verb == TORC_BUCKET_CREATE && result->status == TORC_STATUS_MISMATCH;
     if (code != -TORC_EREFUSED || wanted.eviction != TORC_EVICTION_BY_AGE ||
@@ -343,6 +347,7 @@ const struct cli_verb cli_verbs_bucket[] = {
                       "calls it class"},
             {"part, read, ttl_ms, memory, evict_policy",
                 "as --part, --read, --ttl, --memory and --evict; 0: no limit"},
+            {"feed", "true if it has --feed"},
             {"evict", "oldest if the bucket evicts keys, by either policy; else none"},
             {"keys, used, limit, evicted",
                 "show: keys, their bytes, what they may use, and keys that were evicted, of all "

@@ -72,6 +72,7 @@ static struct torc_bucket_info settings_of(
 {
     struct torc_bucket_info wanted = {.part = (enum torc_part)bucket->part,
         .delimiter = (char)bucket->delimiter,
+        .feed = (bucket->differs & BACKUP_FEED) != 0,
         .read = (enum torc_read_level)bucket->read,
         .ttl_ms = bucket->ttl_ms,
         .eviction = (enum torc_eviction)(bucket->policy != 0 ? bucket->policy : bucket->eviction),
@@ -97,6 +98,7 @@ static uint32_t changed_fields(
 {
     return (one->read != other->read ? TORC_BUCKET_READ : 0u) |
            (one->ttl_ms != other->ttl_ms ? TORC_BUCKET_TTL : 0u) |
+           (one->feed != other->feed ? TORC_BUCKET_FEED : 0u) |
            (one->eviction != other->eviction ? TORC_BUCKET_EVICTION : 0u);
 }
 
@@ -112,6 +114,7 @@ static void compare(const struct restore_buckets *buckets, const struct backup_b
     } settings[] = {{"--part", wanted.part != has->part || wanted.delimiter != has->delimiter},
         {"--read", (fields & TORC_BUCKET_READ) != 0}, {"--ttl", (fields & TORC_BUCKET_TTL) != 0},
         {"--evict", (fields & TORC_BUCKET_EVICTION) != 0},
+        {"--feed", (fields & TORC_BUCKET_FEED) != 0},
         {"--memory", has->memory < wanted.memory && has->group != 0},
         {"--partitions",
             wanted.partitions != 0 && wanted.partitions != has->partitions && has->group != 0},
@@ -133,16 +136,23 @@ static void compare(const struct restore_buckets *buckets, const struct backup_b
     json_decref(options);
 }
 
-/* Asks the leader. A cluster below the level of the eviction policy gets expiring-first. */
+/* Asks the leader. A cluster below the level of the eviction policy gets expiring-first, and
+ * no feed. */
 static int request(const struct restore_buckets *buckets, enum torc_bucket_verb verb,
     struct torc_bucket_info *wanted, uint32_t fields, struct torc_changed *result)
 {
     const uint64_t timeout_ns = buckets->cli->timeout_ns;
+    if (verb == TORC_BUCKET_CREATE)
+        fields |= TORC_BUCKET_FEED;
     const int code =
         torc_client_bucket_change(buckets->client, verb, wanted, fields, timeout_ns, result);
     if (code != -TORC_EREFUSED || result->status != TORC_STATUS_UPGRADE)
         return code;
-    wanted->eviction = TORC_EVICTION_EXPIRING_FIRST;
+    if (wanted->eviction == TORC_EVICTION_BY_AGE &&
+        client_ring_table(buckets->client)->level < LEVEL_EVICTION_POLICY)
+        wanted->eviction = TORC_EVICTION_EXPIRING_FIRST;
+    wanted->feed = false;
+    fields &= ~(uint32_t)TORC_BUCKET_FEED;
     return torc_client_bucket_change(buckets->client, verb, wanted, fields, timeout_ns, result);
 }
 

@@ -118,6 +118,7 @@ static bool level_answered(
 {
     struct ring_bucket bucket;
     memcpy(&bucket, admin->bucket, sizeof bucket);
+    bucket.feed |= (admin->last & WIRE_BUCKET_FEED) != 0; /* also to turn it off */
     const char *fault = ring_bucket_level_fault(&bucket, m->state.level);
     if (fault == NULL || MUTANT(eviction_order_below_level) || MUTANT(command_above_level))
         return false;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
+#include "engine/replication/feed/watches.h"
 #include "engine/replication/lists/lists.h"
 #include "engine/replication/vnode_internal.h"
 #include "engine/wire/operations.h"
@@ -195,6 +196,12 @@ static uint16_t read_body(const struct wire_request *request, struct demand *dem
                                                                : TORC_STATUS_INVALID;
     case WIRE_OP_ANSWER:
         return is_ask(request, sizeof(uint64_t)) ? TORC_STATUS_OK : TORC_STATUS_INVALID;
+    case WIRE_OP_EVENTS:
+        demand->has_foreign_key =
+            demand->account != NULL && !watches_account_may_read(demand->account, request);
+        return TORC_STATUS_OK;
+    case WIRE_OP_WAIT:
+        return TORC_STATUS_OK;
     default:
         return TORC_STATUS_NO_SERVICE;
     }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/kv/kv_actions.h"
+#include "engine/replication/feed/watches.h"
 #include "engine/replication/lists/lists.h"
 #include "engine/replication/vnode_internal.h"
 #include "engine/wire/operations.h"
@@ -174,6 +175,12 @@ void lists_read_answer(struct vnode_set *set, const struct lists_read *read)
         break;
     case WIRE_OP_ANSWER:
         answer_piece(set, read);
+        break;
+    case WIRE_OP_EVENTS:
+        watches_read_events(set, read->vnode, &read->caller, &read->command, read->max);
+        break;
+    case WIRE_OP_WAIT:
+        watches_read_wait(set, read->vnode, &read->caller, &read->command);
         break;
     default:
         vnode_reply(set, &read->caller, TORC_STATUS_NO_SERVICE, 0, 0);

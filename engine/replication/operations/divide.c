@@ -4,6 +4,7 @@
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/replication/chain_internal.h"
+#include "engine/replication/feed/watches.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/vnode_internal.h"
 
@@ -190,6 +191,7 @@ static void end_move(struct vnode_set *set)
     const uint16_t share = share_of_child(set, blocks);
     TORC_ASSERT(set->chains.chain[parent].applied == log_last(set->chains.log, parent));
     vnode_inherit(set, parent, child);
+    watches_divided(set, parent, child, division->epoch);
     set->vnode[child].rests = false;
     vnode_limits_set(set, parent, policy | ring_cut_rest(blocks, share));
     vnode_limits_set(set, child, policy | ring_cut_quota(blocks, share));

@@ -1,0 +1,317 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The read EVENTS (engine/wire/events.h). Only applied entries have events, so any member may
+ * answer, and one that lags only answers later. A member that may lack an event says TOO_OLD.
+ */
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "engine/replication/feed/watches.h"
+#include "engine/replication/vnode_internal.h"
+#include "engine/ring/range.h"
+#include "engine/seal/account.h"
+
+#define PASSED_MAX 1024u /* events of others that one read passes, but for those of one version */
+
+struct reading {
+    struct vnode_set *set;
+    const struct ring_class *class;
+    const struct account *account; /* NULL: all keys */
+    struct torc_bytes prefix;
+    uint16_t bucket;
+    uint32_t flags;                    /* enum wire_events_flag */
+    uint32_t passed;                   /* events of others */
+    uint64_t vnodes;                   /* as in struct waiter */
+    const struct feed_event *too_long; /* the first event of the answer, if it fits no packet */
+    uint32_t used, max;
+    uint8_t answer[WIRE_REPLY_VALUE_MAX];
+};
+
+/* ---- one position ---- */
+
+static bool is_wanted(const struct reading *reading, const struct feed_event *event)
+{
+    const size_t bytes = reading->prefix.bytes;
+    if (event->bucket != reading->bucket || event->wire.key_bytes < bytes ||
+        ((reading->flags & WIRE_EVENTS_WHOLE_KEY) != 0 && event->wire.key_bytes != bytes) ||
+        ((reading->flags & WIRE_EVENTS_MESSAGES) != 0 && event->wire.kind != TORC_EVENT_MESSAGE) ||
+        memcmp(feed_event_key(event), reading->prefix.data, bytes) != 0)
+        return false;
+    return reading->account == NULL || MUTANT(events_of_all_accounts) ||
+           account_has_key(reading->account, feed_event_key(event), event->wire.key_bytes);
+}
+
+static struct wire_event head_of(const struct reading *reading, const struct feed_event *event)
+{
+    struct wire_event head = event->wire;
+    if ((reading->flags & WIRE_EVENTS_NO_VALUES) != 0)
+        head.value_bytes = WIRE_EVENT_NO_VALUE;
+    return head;
+}
+
+/* Appends an event to the answer. False: it does not fit. */
+static bool put_event(struct reading *reading, const struct feed_event *event)
+{
+    const struct wire_event head = head_of(reading, event);
+    const uint32_t bytes = head.key_bytes + wire_event_value_bytes(&head);
+    if (reading->used + sizeof head + bytes > reading->max)
+        return false;
+    memcpy(reading->answer + reading->used, &head, sizeof head);
+    memcpy(reading->answer + reading->used + sizeof head, feed_event_key(event), bytes);
+    reading->used += (uint32_t)sizeof head + bytes;
+    return true;
+}
+
+/* Appends the reader's events from `offset` on, up to section->version. If they do not all fit, it
+ * lowers that version, and sets the state. */
+static void put_events(struct reading *reading, uint64_t offset,
+    const struct wire_position *position, struct wire_section *section)
+{
+    const struct feed *feed = &reading->set->watches->feed;
+    const uint64_t skipped = (position->word & WIRE_POSITION_VERSION) + 1;
+    uint64_t skip = MUTANT(events_repeated) ? 0 : position->word >> WIRE_POSITION_SKIP_SHIFT;
+    for (; offset != FEED_NONE; offset = feed_next(feed, offset)) {
+        const struct feed_event *event = feed_at(feed, offset);
+        const uint64_t version = event->wire.version;
+        if (version > section->version)
+            return;
+        if (!is_wanted(reading, event)) {
+            if (++reading->passed <= PASSED_MAX || version == skipped)
+                continue;
+        } else if (version == skipped && skip != 0) {
+            skip--;
+            continue;
+        } else if (put_event(reading, event)) {
+            section->events++;
+            continue;
+        } else if (reading->used == sizeof *section) {
+            reading->too_long = event;
+        }
+        section->version = MUTANT(events_cut_short) ? version : version - 1;
+        section->state = reading->too_long == event ? WIRE_SECTION_LONG : WIRE_SECTION_MORE;
+        return;
+    }
+}
+
+/* True if the member may lack an event after that position. */
+static bool is_too_old(
+    const struct reading *reading, uint32_t vnode, const struct wire_position *position)
+{
+    const struct vnode_set *set = reading->set;
+    const struct chain *chain = &set->chains.chain[vnode];
+    const struct feed_vnode *of = &set->watches->feed.of[vnode];
+    const uint64_t version = position->word & WIRE_POSITION_VERSION;
+    const uint64_t changes_floor =
+        reading->bucket == of->added_bucket ? of->added_version : of->changes_floor;
+    if (version < of->floor ||
+        (version < changes_floor && (reading->flags & WIRE_EVENTS_MESSAGES) == 0))
+        return true;
+    /* The position is of a history that was lost. */
+    return !MUTANT(watch_outlives_loss) &&
+           (position->epoch < of->born ||
+               wire_epoch_recoveries(position->epoch) != wire_epoch_recoveries(chain->epoch) ||
+               (version > watches_version(set, vnode) && chain->applied == chain->log.last));
+}
+
+/* Returns the vnode that has the events of a range, or VNODE_NONE. */
+static uint32_t vnode_of_position(
+    const struct reading *reading, const struct wire_position *position)
+{
+    const struct vnode_set *set = reading->set;
+    const struct ring_class *class = reading->class;
+    if (!ring_range_exists(ring_roots(class), position->range) ||
+        ring_range_first(class, position->range) < position->range)
+        return VNODE_NONE;
+    const uint32_t vnode =
+        vnode_find(set, class->number, (uint16_t)ring_range_partition(class, position->range));
+    if (vnode == VNODE_NONE)
+        return VNODE_NONE;
+    const struct chain *chain = &set->chains.chain[vnode];
+    const struct vnode *state = &set->vnode[vnode];
+    const bool serves = state->use == VNODE_IN_CHAIN && state->join == VNODE_JOIN_NONE &&
+                        !state->halved && (chain->special & CHAIN_JOINER) == 0 &&
+                        (chain->refuses & CHAIN_REFUSES_OUTSIDE) == 0;
+    return serves && position->epoch <= chain->epoch ? vnode : VNODE_NONE;
+}
+
+/* Lets the section end at the first division after the position. False: none is known. */
+static bool end_at_division(
+    const struct feed_vnode *of, uint64_t version, struct wire_section *section)
+{
+    for (uint32_t i = 0; i < FEED_DIVISIONS; i++)
+        if (of->division[i].version > version) {
+            section->state = WIRE_SECTION_DIVIDED;
+            section->version = of->division[i].version;
+            section->epoch = of->division[i].epoch;
+            return true;
+        }
+    return false;
+}
+
+/* Fills in the section of a position, and appends its events. False: the reader need not know. */
+static bool read_position(
+    struct reading *reading, const struct wire_position *position, struct wire_section *section)
+{
+    struct vnode_set *set = reading->set;
+    const struct feed *feed = &set->watches->feed;
+    const uint64_t version = position->word & WIRE_POSITION_VERSION;
+    const uint32_t vnode = vnode_of_position(reading, position);
+    section->state = WIRE_SECTION_LATER;
+    if (vnode == VNODE_NONE)
+        return true;
+    const struct chain *chain = &set->chains.chain[vnode];
+    const bool is_divided = ring_range_first(reading->class, position->range) != position->range;
+    if (position->epoch == 0 && (is_divided || !chain_is_tail(chain)))
+        return true; /* only the tail has applied all that was answered */
+    section->state = WIRE_SECTION_COMPLETE;
+    section->epoch = chain->epoch;
+    section->version = watches_version(set, vnode);
+    reading->vnodes |= UINT64_C(1) << vnode % 64;
+    if (position->epoch == 0)
+        return true;
+    if (is_too_old(reading, vnode, position) ||
+        (is_divided && !MUTANT(watch_misses_child) &&
+            !end_at_division(&feed->of[vnode], version, section))) {
+        section->state = WIRE_SECTION_TOO_OLD;
+        COUNT(set->counters->events_too_old);
+        return true;
+    }
+    const uint64_t first = feed_seek(feed, vnode, version);
+    put_events(reading, first, position, section);
+    if (section->events != 0 || section->state != WIRE_SECTION_COMPLETE)
+        return true;
+    /* An idle position must move on before events of others are dropped, or members replaced. */
+    return section->version > version &&
+           (version < feed->of[vnode].changed ||
+               (first != FEED_NONE && feed->end - first > feed->capacity / 8));
+}
+
+/* ---- the answer ---- */
+
+/* Copies what lies in [*from, *from + *bytes) of the next part of an answer. */
+static uint8_t *copy_part(
+    uint8_t *out, const void *part, uint32_t part_bytes, uint32_t *from, uint32_t *bytes)
+{
+    const uint32_t begin = *from < part_bytes ? *from : part_bytes;
+    const uint32_t count = part_bytes - begin < *bytes ? part_bytes - begin : *bytes;
+    if (count != 0)
+        memcpy(out, (const uint8_t *)part + begin, count);
+    *from -= begin;
+    *bytes -= count;
+    return out + count;
+}
+
+/* Sends the answer from byte `from` on. `rest` follows what reading->answer has. */
+static void send_answer(const struct reading *reading, const struct vnode_caller *caller,
+    uint32_t from, struct torc_bytes rest, uint64_t version)
+{
+    struct vnode_set *set = reading->set;
+    const uint32_t total = reading->used + (uint32_t)rest.bytes;
+    if (from >= total) {
+        vnode_reply(set, caller, TORC_STATUS_CHANGED, 0, 0);
+        return;
+    }
+    uint32_t bytes = total - from < reading->max ? total - from : reading->max;
+    struct wire_builder *builder = outbox_open(
+        &set->outbox, caller->address, wire_pad((uint32_t)sizeof(struct wire_reply) + bytes));
+    if (builder == NULL)
+        return;
+    struct wire_reply *reply =
+        vnode_reply_frame(builder, vnode_reply_epoch(set, caller), caller, bytes);
+    reply->version = version;
+    reply->total = total;
+    reply->offset = from;
+    reply->bytes = (uint16_t)bytes;
+    uint8_t *out = copy_part((uint8_t *)(reply + 1), reading->answer, reading->used, &from, &bytes);
+    copy_part(out, rest.data, (uint32_t)rest.bytes, &from, &bytes);
+    COUNT(set->counters->client_replies);
+}
+
+/* Answers with one event, in fragments. Each member has the same bytes behind the section. */
+static void send_long(struct reading *reading, const struct vnode_caller *caller, uint32_t from)
+{
+    const struct wire_event head = head_of(reading, reading->too_long);
+    struct wire_section *section = (struct wire_section *)reading->answer;
+    section->state = WIRE_SECTION_MORE;
+    section->events = 1;
+    memcpy(section + 1, &head, sizeof head);
+    reading->used = sizeof *section + sizeof head;
+    send_answer(reading, caller, from,
+        (struct torc_bytes){
+            feed_event_key(reading->too_long), head.key_bytes + wire_event_value_bytes(&head)},
+        head.version);
+}
+
+static uint16_t refusal(const struct reading *reading, const struct torc_command *command)
+{
+    if (command->key_bytes == 0 || command->key_bytes % sizeof(struct wire_position) != 0 ||
+        command->key_bytes > WIRE_POSITIONS_MAX * sizeof(struct wire_position) ||
+        reading->flags > WIRE_EVENTS_FLAGS ||
+        reading->max < sizeof(struct wire_section) + sizeof(struct wire_event))
+        return TORC_STATUS_INVALID;
+    if ((reading->flags & WIRE_EVENTS_MESSAGES) == 0 &&
+        !watches_has_bucket(reading->set->watches, reading->bucket))
+        return TORC_STATUS_NO_SERVICE;
+    return TORC_STATUS_OK;
+}
+
+bool watches_account_may_read(const struct account *account, const struct wire_request *request)
+{
+    const uint8_t *prefix = wire_request_value(request);
+    const uint32_t bytes = wire_request_value_bytes(request);
+    const bool is_whole_key = (request->argument >> 32 & WIRE_EVENTS_WHOLE_KEY) != 0;
+    bool may = account_has_key(account, prefix, bytes);
+    for (uint32_t i = 0; i < account->prefixes && !is_whole_key; i++)
+        may |= account->prefix[i].bytes >= bytes &&
+               memcmp(account->prefix[i].text, prefix, bytes) == 0;
+    return may && account_has_bucket(account, request->bucket);
+}
+
+static void read_positions(struct reading *reading, const struct torc_command *command)
+{
+    const struct wire_position *position = (const struct wire_position *)command->key;
+    for (uint8_t i = 0; i < command->key_bytes / sizeof *position && reading->too_long == NULL &&
+                        reading->used + sizeof(struct wire_section) <= reading->max;
+         i++) {
+        struct wire_section *section = (struct wire_section *)(reading->answer + reading->used);
+        *section = (struct wire_section){.position = i};
+        reading->used += sizeof *section;
+        if (!read_position(reading, &position[i], section))
+            reading->used -= sizeof *section;
+    }
+}
+
+void watches_read_events(struct vnode_set *set, uint32_t vnode, const struct vnode_caller *caller,
+    const struct torc_command *command, uint32_t max)
+{
+    const uint16_t account = wire_session_account(&caller->session);
+    const uint32_t from = (uint32_t)command->argument;
+    struct reading reading = {.set = set,
+        .class = vnode_class(set, vnode),
+        .account = account != 0 ? account_find(&set->ring->accounts, account) : NULL,
+        .prefix = {command->value, command->value_bytes},
+        .bucket = command->bucket,
+        .flags = (uint32_t)(command->argument >> 32),
+        .max = max < WIRE_REPLY_VALUE_MAX ? max : WIRE_REPLY_VALUE_MAX};
+    uint16_t status = refusal(&reading, command);
+    if (account != 0 && reading.account == NULL)
+        status = TORC_STATUS_FORBIDDEN;
+    if (status != TORC_STATUS_OK) {
+        vnode_reply(set, caller, status, 0, 0);
+        return;
+    }
+    read_positions(&reading, command);
+    struct waiter waiter = {.caller = *caller,
+        .vnodes = reading.vnodes,
+        .wants =
+            WAITER_MESSAGE | ((reading.flags & WIRE_EVENTS_MESSAGES) != 0 ? 0 : WAITER_CHANGE)};
+    if (reading.too_long != NULL && command->key_bytes == sizeof(struct wire_position))
+        send_long(&reading, caller, from);
+    else if (from != 0)
+        vnode_reply(set, caller, TORC_STATUS_CHANGED, 0, 0);
+    else if (reading.used != 0)
+        send_answer(&reading, caller, 0, (struct torc_bytes){0}, 0);
+    else
+        watches_delay(set, &waiter, reading.bucket, reading.prefix,
+            (reading.flags & WIRE_EVENTS_WHOLE_KEY) != 0);
+}

@@ -1,0 +1,155 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * C8: a read that waits gets a hint, and a lost hint costs only time.
+ */
+#include "engine/node/internal.h"
+#include "engine/replication/feed/watches.h"
+#include "tests/harness/caller.h"
+#include "tests/harness/divide.h"
+#include "tests/harness/group.h"
+
+#define MS TALE_MS
+
+static struct world *world;
+static struct caller *writer, *waiter;
+
+static void start(void)
+{
+    world = divide_world((struct world_config){.lease_ns = 200 * MS});
+    writer = caller_create(world, 1, 0);
+    waiter = caller_create(world, 2, 0);
+}
+
+static void finish(void)
+{
+    world_destroy(world);
+    caller_destroy(writer);
+    caller_destroy(waiter);
+}
+
+static void begin_wait(const char *key, uint64_t version)
+{
+    static uint64_t known;
+    known = version;
+    caller_begin(waiter, (struct client_call){.operation = WIRE_OP_WAIT,
+                             .key = key,
+                             .key_bytes = (uint16_t)caller_text(key).bytes,
+                             .value = &known,
+                             .value_bytes = sizeof known});
+    world_run(world, 10 * MS);
+}
+
+static uint64_t put(const char *key)
+{
+    assert_int_equal(caller_plain(writer, WIRE_OP_PUT, key, "v"), TORC_STATUS_OK);
+    return writer->result.version;
+}
+
+static void ends_at_once(enum torc_status status)
+{
+    world_run(world, MS / 10);
+    assert_true(waiter->has_ended);
+    assert_int_equal(waiter->result.outcome, TORC_DONE);
+    assert_int_equal(waiter->result.status, status);
+}
+
+static unsigned waiters_of_tail(void)
+{
+    return world_node(world, divide_member(world, 0, 2))->worker[0]->vnodes.watches->waiters.used;
+}
+
+static void a_wait_ends_when_its_key_changes(void **state)
+{
+    (void)state;
+    uint64_t version = 0;
+    start();
+    for (unsigned i = 0; i < 2; i++) { /* the second put fits in place */
+        begin_wait("k", version);
+        put("other");
+        assert_false(waiter->has_ended);
+        version = put("k");
+        ends_at_once(TORC_STATUS_OK);
+        assert_int_equal(waiter->result.version, version);
+    }
+    begin_wait("k", version - 1);
+    ends_at_once(TORC_STATUS_OK);
+    begin_wait("k", version);
+    assert_int_equal(caller_plain(writer, WIRE_OP_DELETE, "k", ""), TORC_STATUS_OK);
+    ends_at_once(TORC_STATUS_NOT_FOUND);
+    finish();
+}
+
+static void a_wait_in_vain_has_one_waiter_and_leaves_none(void **state)
+{
+    (void)state;
+    start();
+    begin_wait("k", 0);
+    for (unsigned i = 0; i < 25; i++) {
+        assert_int_equal(waiters_of_tail(), 1);
+        world_run(world, 100 * MS);
+    }
+    assert_int_equal(caller_await(waiter), TORC_STATUS_BUSY);
+    world_run(world, 1000 * MS);
+    assert_int_equal(waiters_of_tail(), 0);
+    finish();
+}
+
+static void a_lost_hint_costs_only_time(void **state)
+{
+    (void)state;
+    struct tale_loss loss = {.to = TALE_CLIENT(2), .type = WIRE_FRAME_REPLY, .count = 1};
+    start();
+    begin_wait("k", 0);
+    world_lose_if(world, tale_lose, &loss);
+    put("k");
+    world_run(world, 400 * MS);
+    assert_false(waiter->has_ended);
+    world_run(world, 300 * MS);
+    ends_at_once(TORC_STATUS_OK);
+    finish();
+}
+
+static void a_wait_outlasts_a_failure_and_a_division(void **state)
+{
+    (void)state;
+    char key[16];
+    divide_key(true, 0, key);
+    start();
+    waiter->timeout_ns = 20000 * MS;
+    begin_wait(key, 0);
+    divide_to(world, 2);
+    world_kill(world, divide_member(world, 1, 2));
+    const uint64_t version = put(key);
+    assert_int_equal(caller_await(waiter), TORC_STATUS_OK);
+    assert_int_equal(waiter->result.version, version);
+    finish();
+}
+
+static void a_read_of_a_held_key_is_told_when_the_hold_ends(void **state)
+{
+    (void)state;
+    const struct wire_tx_name name = {.number = 1};
+    start();
+    put("k");
+    assert_int_equal(caller_hold(writer, name, "a", "k", "new"), TORC_STATUS_OK);
+    waiter->to = CLIENT_TO_TAIL;
+    caller_begin(
+        waiter, (struct client_call){.operation = WIRE_OP_GET, .key = "k", .key_bytes = 1});
+    world_run(world, 50 * MS);
+    assert_false(waiter->has_ended);
+    assert_int_equal(caller_end(writer, WIRE_END_DROP, name, "k"), TORC_STATUS_OK);
+    ends_at_once(TORC_STATUS_OK);
+    finish();
+}
+
+TEST_GROUP(wait)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_wait_ends_when_its_key_changes),
+        cmocka_unit_test(a_wait_in_vain_has_one_waiter_and_leaves_none),
+        cmocka_unit_test(a_lost_hint_costs_only_time),
+        cmocka_unit_test(a_wait_outlasts_a_failure_and_a_division),
+        cmocka_unit_test(a_read_of_a_held_key_is_told_when_the_hold_ends),
+    };
+    return GROUP_RUN(tests);
+}

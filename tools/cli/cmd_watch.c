@@ -1,0 +1,307 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * watch, publish: the events of a key or a prefix, and messages.
+ */
+#include <torc/watch.h>
+
+#include <errno.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "drivers/client/client_host.h"
+#include "tools/cli/cli.h"
+
+#define POLL_NS UINT64_C(100000000)
+#define SAVE_NS UINT64_C(1000000000)
+
+/* What the options say; one command runs in a process. */
+static const char *from, *cursor_path;
+static uint32_t flags; /* enum torc_watch_flag */
+static uint64_t events_max;
+
+static volatile sig_atomic_t is_interrupted;
+
+struct following {
+    const struct cli *cli;
+    uint64_t events;
+    enum torc_status status; /* of END */
+    bool has_ended, has_gap;
+    char *saved; /* the cursor that its file has */
+};
+
+/* ---- cursors ---- */
+
+/* Returns the cursor in allocated memory, or NULL. */
+static char *cursor_of(const struct torc_watcher *watcher)
+{
+    const size_t bytes = torc_watcher_cursor(watcher, NULL, 0) + 1;
+    char *text = malloc(bytes);
+    if (text != NULL)
+        (void)torc_watcher_cursor(watcher, text, bytes);
+    return text;
+}
+
+/* A file that does not exist has no cursor. False after a line on stderr. */
+static bool read_cursor(struct following *following)
+{
+    FILE *file = fopen(cursor_path, "re");
+    size_t capacity = 0;
+    if (file == NULL && errno == ENOENT)
+        return true;
+    const bool has_line = file != NULL && getline(&following->saved, &capacity, file) > 0;
+    const int error = file == NULL || ferror(file) ? errno : 0;
+    if (following->saved != NULL)
+        following->saved[has_line ? strcspn(following->saved, "\r\n") : 0] = 0;
+    if (file != NULL)
+        (void)fclose(file);
+    return error == 0 ||
+           CLI_FAIL(following->cli, false, "cannot read %s: %s", cursor_path, strerror(error));
+}
+
+/* False after a line on stderr. */
+static bool save_cursor(struct following *following, const struct torc_watcher *watcher)
+{
+    char *text = cursor_of(watcher);
+    const bool is_saved =
+        text != NULL && (*text == 0 || (following->saved && strcmp(text, following->saved) == 0) ||
+                            cli_write_private(cursor_path, text, NULL));
+    if (!is_saved)
+        cli_say(following->cli, "cannot write %s: %s", cursor_path, strerror(errno));
+    free(following->saved);
+    following->saved = text;
+    return is_saved;
+}
+
+/* ---- events ---- */
+
+static const char *const kind_names[] = {[TORC_EVENT_PUT] = "put",
+    [TORC_EVENT_DELETE] = "delete",
+    [TORC_EVENT_EXPIRY] = "expiry",
+    [TORC_EVENT_EVICTION] = "eviction",
+    [TORC_EVENT_MESSAGE] = "message",
+    [TORC_EVENT_READY] = "ready",
+    [TORC_EVENT_GAP] = "gap"};
+
+static void print_json(const struct torc_event *event)
+{
+    json_t *json = json_object();
+    cli_set_text(json, "event", kind_names[event->kind]);
+    if (event->kind <= TORC_EVENT_MESSAGE) {
+        cli_set_bytes(json, "key", event->key.data, event->key.bytes);
+        cli_set_number(json, "version", event->version);
+    }
+    if (event->has_value)
+        cli_set_bytes(json, "value", event->value.data, event->value.bytes);
+    cli_print_json_line(json);
+}
+
+static void print_line(const struct cli *cli, const struct torc_event *event)
+{
+    if (event->kind == TORC_EVENT_READY) {
+        cli_say(cli, "watching");
+        return;
+    }
+    fputs(kind_names[event->kind], stdout);
+    if (event->kind != TORC_EVENT_GAP) {
+        putchar('\t');
+        cli_print_word(stdout, event->key.data, event->key.bytes);
+    }
+    if (event->has_value) {
+        putchar('\t');
+        cli_print_word(stdout, event->value.data, event->value.bytes);
+    }
+    putchar('\n');
+}
+
+static bool take_event(void *context, struct torc_watcher *watcher, const struct torc_event *event)
+{
+    struct following *following = context;
+    (void)watcher;
+    following->status = event->status;
+    if (event->kind != TORC_EVENT_END && following->cli->json)
+        print_json(event);
+    else if (event->kind != TORC_EVENT_END)
+        print_line(following->cli, event);
+    if (event->kind == TORC_EVENT_GAP && !following->has_gap)
+        cli_say(following->cli, "the nodes no longer have some events: read the keys again");
+    following->has_gap |= event->kind == TORC_EVENT_GAP;
+    following->events += event->kind <= TORC_EVENT_MESSAGE;
+    following->has_ended =
+        event->kind == TORC_EVENT_END || (events_max != 0 && following->events == events_max);
+    return !following->has_ended;
+}
+
+/* ---- watch ---- */
+
+static void interrupt(int signal)
+{
+    (void)signal;
+    is_interrupted = 1;
+}
+
+static int say_end(const struct following *following, const struct torc_watcher *watcher)
+{
+    const struct cli *cli = following->cli;
+    const char *bucket = cli->bucket != NULL ? cli->bucket : RING_BUCKET_FIRST_NAME;
+    char *text = cursor_of(watcher);
+    if (text != NULL && *text != 0 && cli->json)
+        cli_print_json_line(json_pack("{s:s,s:s}", "event", "end", "cursor", text));
+    else if (text != NULL && *text != 0 && cursor_path == NULL)
+        cli_say(cli, "to continue, add --from %s", text);
+    free(text);
+    if (following->status == TORC_STATUS_OK)
+        return following->has_gap ? CLI_INCOMPLETE : CLI_DONE;
+    if (following->status == TORC_STATUS_NO_SERVICE)
+        return CLI_FAIL(cli, CLI_NO,
+            "bucket %s has no feed of changes: run torc bucket change %s --feed, or add --messages",
+            bucket, bucket);
+    return CLI_FAIL(cli, following->status == TORC_STATUS_TIMED_OUT ? CLI_UNREACHABLE : CLI_NO,
+        "%s", cli_reason(following->status));
+}
+
+static int follow(struct following *following, struct torc_client *client, struct torc_watch *watch)
+{
+    const struct cli *cli = following->cli;
+    const struct sigaction action = {
+        .sa_handler = interrupt, .sa_flags = SA_RESTART | SA_RESETHAND};
+    struct torc_watcher *watcher;
+    watch->bucket = client->bucket;
+    watch->cursor = from != NULL ? from : following->saved;
+    const int code = torc_client_watch(client, watch, take_event, following, &watcher);
+    if (code == -TORC_EINVAL)
+        return CLI_FAIL(cli, CLI_USAGE,
+            "the cursor is damaged, or is of a watch with another key, bucket or --messages");
+    if (code != 0)
+        return CLI_FAIL(cli, code == -TORC_ETOOBIG ? CLI_USAGE : CLI_NO, "%s", torc_strerror(code));
+    (void)sigaction(SIGINT, &action, NULL);
+    (void)sigaction(SIGTERM, &action, NULL);
+    int status = CLI_DONE;
+    for (uint64_t save_ns = 0; status == CLI_DONE;) {
+        (void)torc_client_poll(client, POLL_NS);
+        const bool ends = following->has_ended || is_interrupted;
+        if (fflush(stdout) != 0 || ferror(stdout)) { /* so that no cursor passes a lost event */
+            status = CLI_FAIL(cli, CLI_NO, "cannot write the events: %s", strerror(errno));
+        } else if (cursor_path != NULL && (ends || cli_now_ns() >= save_ns)) {
+            save_ns = cli_now_ns() + SAVE_NS;
+            status = save_cursor(following, watcher) ? CLI_DONE : CLI_NO;
+        }
+        if (ends && status == CLI_DONE) {
+            status = say_end(following, watcher);
+            break;
+        }
+    }
+    torc_watcher_close(watcher);
+    return status;
+}
+
+static int run_watch(struct cli *cli)
+{
+    struct following following = {.cli = cli};
+    struct torc_watch watch = {.flags = flags};
+    int status = CLI_USAGE;
+    if ((cli->prefix != NULL) + cli->arguments + (cli->hex != NULL) != 1)
+        return CLI_FAIL(cli, CLI_USAGE, "give one key, or --prefix TEXT; --prefix '' is all keys");
+    if (cli->prefix != NULL) {
+        watch.key = (struct torc_bytes){cli->prefix, strlen(cli->prefix)};
+        watch.flags |= TORC_WATCH_PREFIX;
+    } else if ((watch.key.data = cli_key(cli, &watch.key.bytes)) == NULL) {
+        return CLI_USAGE;
+    }
+    struct torc_client *client = NULL;
+    if (cursor_path == NULL || read_cursor(&following))
+        client = cli_connect(cli, &status);
+    if (client != NULL)
+        status = follow(&following, client, &watch);
+    torc_client_close(client);
+    free(following.saved);
+    return status;
+}
+
+/* ---- publish ---- */
+
+static int run_publish(struct cli *cli)
+{
+    struct torc_action action = {.verb = TORC_DO_PUBLISH};
+    struct torc_acted acted = {0};
+    int status = CLI_USAGE;
+    if ((action.key.data = cli_key(cli, &action.key.bytes)) == NULL)
+        return CLI_USAGE;
+    if (cli->arguments != 1)
+        return CLI_FAIL(cli, CLI_USAGE, "give a key and one message");
+    struct torc_client *client = cli_connect(cli, &status);
+    if (client == NULL)
+        return status;
+    action.bucket = client->bucket;
+    action.value = (struct torc_bytes){cli->argument[0], strlen(cli->argument[0])};
+    const int code = torc_act(client,
+        &(struct torc_list){.action = &action, .count = 1, .timeout_ns = cli->timeout_ns}, &acted);
+    torc_client_close(client);
+    if (acted.outcome == 0)
+        return CLI_FAIL(cli, CLI_USAGE, "%s", torc_strerror(code));
+    if (code != 0)
+        return CLI_FAIL(cli,
+            cli_exit_of(&(struct torc_result){.outcome = acted.outcome, .status = acted.status}),
+            "%s", cli_reason(acted.status));
+    if (cli->json) {
+        json_t *json = json_object();
+        cli_set_number(json, "version", acted.version);
+        cli_print_json(json);
+    }
+    return CLI_DONE;
+}
+
+/* ---- options and help ---- */
+
+CLI_TAKE(take_prefix, cli->prefix = value)
+CLI_TAKE(take_from, from = value)
+CLI_TAKE(take_cursor_path, cursor_path = value)
+CLI_TAKE(take_messages, flags |= TORC_WATCH_MESSAGES)
+CLI_TAKE(take_no_values, flags |= TORC_WATCH_NO_VALUES)
+CLI_TAKE_NUMBER(take_max, events_max, 1, UINT64_MAX)
+
+static const struct cli_row rows[] = {
+    {"--prefix", "TEXT", "all keys that begin with TEXT", 0, take_prefix},
+    {"--from", "CURSOR", "continue at the cursor that an earlier watch printed", 0, take_from},
+    {"--cursor-file", "FILE",
+        "continue at the cursor in FILE, if that exists; write it there each second and at the end",
+        0, take_cursor_path},
+    {"--messages", NULL, "only messages; the bucket needs no feed", 0, take_messages},
+    {"--no-values", NULL, "print no values", 0, take_no_values},
+    {"--max", "N", "stop after N events (no limit)", 0, take_max}, {0}};
+
+const struct cli_verb cli_verbs_watch[] = {
+    {.name = "watch",
+        .usage = "KEY\n--prefix TEXT",
+        .what = "print the changes and messages of a key or a prefix as they happen",
+        .more =
+            "A line has put, delete, expiry, eviction or message, a tab, the key, and perhaps a "
+            "tab and the value. Changes need a bucket with --feed. A put has its value if that "
+            "is a string of up to 1 KiB. The line gap says that events were missed. The watch "
+            "goes on while nodes fail or restart. Ctrl-C ends it, and prints its cursor.",
+        .exits = CLI_ITEMS({"0", "it was ended, and has missed no event"},
+            {"1", "refused, or the bucket has no feed"}, {"2", "wrong usage"},
+            {"4", "no node answered"}, {"5", "it was ended, and had a gap"}),
+        .fields = CLI_ITEMS({"event", "ready, put, delete, expiry, eviction, message, gap or end"},
+            {"key, key_hex, version, value, value_hex", "as torc get prints them"},
+            {"cursor", "in the last line: the value for --from to continue with"}),
+        .examples =
+            CLI_ITEMS({"watch --prefix config/", "follows all keys that begin with config/"},
+                {"watch news --messages", "prints what torc publish sends to news"}),
+        .also = "subscribe follow tail events",
+        .options = CLI_CLUSTER | CLI_BUCKET | CLI_HEX,
+        .own = rows,
+        .arguments_max = 1,
+        .run = run_watch},
+    {.name = "publish",
+        .usage = "KEY MESSAGE",
+        .what = "send a message to all watches of a key",
+        .more = "The message is not stored, and the key does not change.",
+        .fields = CLI_ITEMS({"version", "that the message's event has"}),
+        .examples = CLI_ITEMS({"publish news hello", "sends hello to those who watch news"}),
+        .also = "notify",
+        .options = CLI_CLUSTER | CLI_BUCKET | CLI_HEX,
+        .arguments_min = 1,
+        .arguments_max = 2,
+        .run = run_publish},
+    {0}};
