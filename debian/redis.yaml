@@ -14,9 +14,9 @@
 #tls_certificate: /etc/torc/tls/chain.pem
 #tls_key: /etc/torc/tls/key.pem
 
-# A MULTI is one transaction. Until "torc upgrade finish", one with several keys runs command by command instead.
-# With split, so does one that is too large for a transaction; with atomic, both are refused.
-exec: auto
+# A MULTI is one transaction. One that is too large for that, such as one of more than 1,024 keys, runs command by
+# command, since many programs send their pipelines so. Others may then see it half done. With atomic it is refused.
+exec: split
 
 # FLUSHDB and FLUSHALL delete the keys that the client may write, as in Redis.
 flush: true

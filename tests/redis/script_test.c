@@ -153,6 +153,132 @@ static void test_what_scripts_can_reach(void **state)
     clear(table);
 }
 
+/* Each expression is true in Redis 7. */
+static void test_libraries(void **state)
+{
+    (void)state;
+    static const char *const facts[] = {
+        "cjson.decode(cjson.encode({a = {1, 'x'}})).a[2] == 'x' and cjson.decode('null') == "
+        "cjson.null",
+        "bit.bxor(5, 1) == 4 and bit.tohex(255, -4) == '00FF' and bit.tohex(1) == '00000001'",
+        "redis.sha1hex('') == 'da39a3ee5e6b4b0d3255bfef95601890afd80709'",
+        "hex(cmsgpack.pack(127, 128, 65536, 2^32, -32, -33, -128, -129, -2^31 - 1)) == "
+        "'7fcc80ce00010000cf0000000100000000e0d0dfd080d1ff7fd3ffffffff7fffffff'",
+        "hex(cmsgpack.pack(1.5, 0.1, 1/0, true, false, nil)) == "
+        "'ca3fc00000cb3fb999999999999aca7f800000c3c2c0'",
+        "hex(cmsgpack.pack({}, {1, 'a'}, {a = {}}, {[2] = 1})) == '909201a16181a16190810201'",
+        "hex(cmsgpack.pack(('x'):rep(32))):sub(1, 4) == 'd920' and #cmsgpack.pack(('x'):rep(7e4)) "
+        "== 70005",
+        "cmsgpack.unpack(cmsgpack.pack({('x'):rep(300):byte(1, -1)}))[300] == 120",
+        "table.concat({cmsgpack.unpack(cmsgpack.pack(-1, -200, 2^40, -2^40, 0.1, 1.5, 'a'))}, ' ') "
+        "== "
+        "'-1 -200 1099511627776 -1099511627776 0.1 1.5 a'",
+        "table.concat({cmsgpack.unpack_limit(cmsgpack.pack(1, 2, 3, 4), 2, 1)}, ' ') == '3 2 3'",
+        "cmsgpack.unpack_one(cmsgpack.pack(1, 2), 1) == -1",
+        "not pcall(cmsgpack.unpack, string.char(0xdb, 255, 255, 255, 255))",
+        "not pcall(cmsgpack.unpack, string.char(0xdd, 255, 255, 255, 255))",
+        "not pcall(cmsgpack.unpack, string.char(0xc1))",
+        "hex(struct.pack('>HbI3<ixs', 258, -1, 1, -2, 'a')) == '0102ff000001feffffff006100'",
+        "hex(struct.pack('>!4bifd', 1, 2, 1.5, 1.5)) == '01000000000000023fc000003ff8000000000000'",
+        "table.concat({struct.unpack('>hBc0sd', struct.pack('>hBc0sd', -2, 2, 'ab', 'c', 0.1))}, ' "
+        "') "
+        "== '-2 ab c 0.1 16'",
+        "struct.size('!bl') == 16 and not pcall(struct.size, 's')",
+        "not pcall(struct.unpack, 'i', 'abc') and not pcall(struct.unpack, 's', 'abc')",
+        "not pcall(struct.unpack, 'bc0', string.char(255)) and not pcall(struct.unpack, 'b', 'a', "
+        "9)",
+        "type(select(2, pcall(redis.call, 'nothing'))) == 'string' and redis.pcall({}).err ~= nil",
+        "redis.error_reply('boom').err == 'ERR boom' and redis.error_reply('-MY x').err == 'MY x'",
+        "redis.replicate_commands() and redis.acl_check_cmd('get', 'k') and loadstring('return "
+        "1')() == 1",
+        "redis.setresp(3) == nil and redis.call('get', 'none') == nil",
+    };
+    char script[512];
+    struct table *table = lay();
+    for (size_t i = 0; i < sizeof facts / sizeof *facts; i++) {
+        snprintf(script, sizeof script,
+            "local function hex(s) return (s:gsub('.', function(c) return "
+            "('%%02x'):format(c:byte()) end)) end return %s",
+            facts[i]);
+        check_script(table, script, "0", ":1\r\n");
+    }
+    check_script(table, "return bit.tohex(65535, -2^31)", "0", "$8\r\n0000FFFF");
+    check_script(table, "cmsgpack.unpack(string.char(0x91):rep(1e6))", "0",
+        "-ERR user_script:1: The input is too deep");
+    clear(table);
+}
+
+static void test_values_of_resp3(void **state)
+{
+    (void)state;
+    static const char script[] = "redis.setresp(3) return {{double = 1.5}, {map = {a = 1}}, "
+                                 "{set = {b = 1}}, {big_number = '9'}, false}";
+    struct table *table = lay();
+    check_script(table, script, "0",
+        "*5\r\n$3\r\n1.5\r\n*2\r\n$1\r\na\r\n:1\r\n*1\r\n$1\r\nb\r\n$1\r\n9\r\n:0\r\n");
+    check_start(table, "HELLO 3\r\n", "%");
+    check_script(
+        table, script, "0", "*5\r\n,1.5\r\n%1\r\n$1\r\na\r\n:1\r\n~1\r\n$1\r\nb\r\n(9\r\n#f\r\n");
+    clear(table);
+}
+
+static void test_the_first_line_and_scripts_that_only_read(void **state)
+{
+    (void)state;
+    static const char refusal[] = "-ERR Write commands are not allowed from read-only scripts.";
+    struct table *table = lay();
+    check_script(table, "#!lua\\nreturn redis.call('incr', 'k')", "0", ":1");
+    check_script(table, "#!lua flags=allow-oom,no-writes\\nredis.call('incr', 'k')", "0", refusal);
+    check_start(table, "EVAL_RO \"redis.call('incr', 'k')\" 0\r\n", refusal);
+    check_script(table, "#!lua flags=x\\n", "0", "-ERR Unexpected flag in script shebang: x");
+    check_script(table, "#!js\\n", "0", "-ERR Unexpected engine");
+    check_script(table, "#!lua\\nerror('x')", "0", "-ERR user_script:2: x");
+    clear(table);
+}
+
+static void test_a_loaded_script_stays(void **state)
+{
+    (void)state;
+    static const char use[] = "EVALSHA 098e0f0d1448c0a81dafe820f66d460eb09263da 0 x\r\n";
+    static char request[16000];
+    struct table *table = lay_with(DOOR_ORDER_CONNECTION, "", 1 << 20);
+    check_start(table, "SCRIPT LOAD \"return (\"\r\n", "-ERR Error compiling script");
+    check_start(table, "MULTI\r\nSCRIPT LOAD \"return ARGV[1]\"\r\n", "+OK");
+    check(table, use, "+QUEUED\r\n");
+    check(
+        table, "EXEC\r\n", "*2\r\n$40\r\n098e0f0d1448c0a81dafe820f66d460eb09263da\r\n$1\r\nx\r\n");
+    for (unsigned i = 0; i < 40; i++) {
+        snprintf(request, sizeof request, "%s \"return 1 --%015000u\"%s\r\n",
+            i < 20 ? "EVAL" : "SCRIPT LOAD", i, i < 20 ? " 0" : "");
+        check_start(table, request, "");
+    }
+    assert_memory_equal(table->said, "-OOM", 4);
+    check(table, use, "$1\r\nx\r\n");
+    clear(table);
+}
+
+/* A script runs again after each round trip, and must then make the same calls. */
+static void test_a_script_that_runs_again(void **state)
+{
+    (void)state;
+    struct table *table = lay();
+    check_script(table,
+        "local r = math.random(1e9) redis.call('set', 'a', r) "
+        "return redis.call('get', 'b') or redis.call('get', 'a') == tostring(r)",
+        "0", ":1");
+    check_script(table,
+        "while redis.call('incr', 'n') ~= 3 do pcall(redis.call, 'get', 'c') end return 7", "0",
+        ":7");
+    check(table, "GET n\r\n", "$1\r\n3\r\n");
+    /* Another process has other addresses. */
+    say(table, "EVAL \"local t = tostring(_G) return redis.call('echo', t) == t, "
+               "redis.call('get', 'd')\" 0\r\n");
+    sandbox_close(table->settings.sandbox);
+    check_start(table, "", "");
+    assert_true(strcmp(table->said, ":1\r\n") == 0 || strncmp(table->said, "-TRYAGAIN", 9) == 0);
+    clear(table);
+}
+
 static void send_signal(const struct sandbox *sandbox, int number)
 {
     siginfo_t info;
@@ -222,6 +348,11 @@ int main(void)
         cmocka_unit_test(test_the_record_comes_back_as_the_script_left_it),
         cmocka_unit_test(test_other_mistakes_get_an_error),
         cmocka_unit_test(test_what_scripts_can_reach),
+        cmocka_unit_test(test_libraries),
+        cmocka_unit_test(test_values_of_resp3),
+        cmocka_unit_test(test_the_first_line_and_scripts_that_only_read),
+        cmocka_unit_test(test_a_loaded_script_stays),
+        cmocka_unit_test(test_a_script_that_runs_again),
         cmocka_unit_test(test_a_process_that_is_killed_or_stopped_is_replaced),
         cmocka_unit_test(test_endless_scripts_let_others_take_turns),
         cmocka_unit_test(test_scripts_that_are_due_at_once_have_a_limit_together),

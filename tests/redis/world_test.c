@@ -3,8 +3,8 @@
  * The door, libtorc and three nodes in a simulated world. Connections send pipelines that are cut
  * at any byte, while packets are lost, nodes fail, and the door is cut off for longer than its
  * deadline. Each command gets one answer within 1.5 s, commands of a connection take effect in
- * their order, and each increment counts once. A seed decides all of it: the linker gives libtorc
- * the world's clock and random numbers.
+ * their order, each increment counts once, and transfers keep their sum. A seed decides all of it:
+ * the linker gives libtorc the world's clock and random numbers.
  *
  * usage: cluster-redis-world [FIRST-SEED SEEDS]
  */
@@ -19,11 +19,11 @@
 
 #define MS          UINT64_C(1000000)
 #define USERS       4u
-#define PIPELINE    32u /* answers that a user waits for at most */
+#define PIPELINE    40u /* answers that a user waits for at most */
 #define NUMBERS_MAX 65536u
 #define LARGE_BYTES 5000u
 
-enum expected { EXPECT_ANY, EXPECT_COUNT, EXPECT_STORED, EXPECT_READ };
+enum expected { EXPECT_ANY, EXPECT_COUNT, EXPECT_STORED, EXPECT_READ, EXPECT_BALANCE };
 
 /* A client of the door. It has a key of its own, and writes growing numbers to it. */
 struct user {
@@ -46,7 +46,7 @@ static struct {
     struct user user[USERS];
     bool is_ending;
     bool is_counted[NUMBERS_MAX];
-    uint32_t counted, unknown, errors, highest;
+    uint32_t counted, unknown, errors, highest, balances;
 } sim;
 
 static struct sandbox sandbox = {.limit_ns = 1000 * MS, .patience_ns = 20000 * MS};
@@ -128,7 +128,7 @@ static void add_any_command(struct user *user)
         "GETEX b EX 9", "DEL a b", "NOSUCH"};
     char line[LARGE_BYTES + 32];
     const unsigned own = (unsigned)(user - sim.user);
-    switch (world_random(sim.world, 8)) {
+    switch (world_random(sim.world, 11)) {
     case 0:
         add(user, EXPECT_COUNT, "INCR count");
         return;
@@ -149,6 +149,22 @@ static void add_any_command(struct user *user)
         add(user, EXPECT_READ, line);
         return;
     case 5:
+        add(user, EXPECT_ANY, "MULTI");
+        add(user, EXPECT_ANY, "DECR bank:x");
+        add(user, EXPECT_ANY, "INCR bank:yy");
+        add(user, EXPECT_ANY, "EXEC");
+        return;
+    case 6:
+        add(user, EXPECT_ANY,
+            "EVAL \"local n = redis.call('getdel', KEYS[1]) or 0 "
+            "redis.call('incrby', 'bank:zzz', n)\" 1 bank:yy");
+        return;
+    case 7:
+        add(user, EXPECT_BALANCE,
+            "EVAL \"local sum = 0 for _, k in ipairs(KEYS) do sum = sum + (redis.call('get', k) or "
+            "0) end return sum\" 3 bank:x bank:yy bank:zzz");
+        return;
+    case 8:
         sprintf(line, "SET large %0*u", (int)world_random(sim.world, LARGE_BYTES), 1);
         add(user, EXPECT_ANY, line);
         return;
@@ -205,6 +221,9 @@ static void judge(struct user *user, enum expected expected, const char *reply)
         sim.counted++;
     } else if (expected == EXPECT_COUNT) {
         sim.unknown += is_unknown;
+    } else if (expected == EXPECT_BALANCE && *reply != '-') {
+        assert_memory_equal(reply, ":0\r", 3);
+        sim.balances++;
     } else if (expected == EXPECT_STORED) {
         user->is_unknown[++user->concluded] = is_unknown;
         user->stored = *reply == '+' ? user->concluded : user->stored;
@@ -326,7 +345,7 @@ static void run_world(uint64_t seed)
     world_run(sim.world, 2000 * MS);
     print_message("seed %llu: %u counted, %u unknown; %u commands timed out\n",
         (unsigned long long)seed, sim.counted, sim.unknown, sim.errors);
-    assert_true(sim.counted > 20 && sim.errors > 0);
+    assert_true(sim.counted > 20 && sim.errors > 0 && sim.balances > 5);
     assert_in_range(sim.highest, sim.counted, sim.counted + sim.unknown);
     for (unsigned i = 0; i < USERS; i++) {
         assert_int_equal(sim.user[i].answered, sim.user[i].commands);

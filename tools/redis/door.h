@@ -35,7 +35,6 @@ enum door_order {
 enum door_exec {
     DOOR_EXEC_ATOMIC = 0, /* it is refused */
     DOOR_EXEC_SPLIT,      /* it runs command by command */
-    DOOR_EXEC_AUTO,       /* that only while the cluster takes no lists */
 };
 
 struct door_settings {

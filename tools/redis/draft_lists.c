@@ -73,7 +73,7 @@ enum draft_verdict draft_learn(
         struct draft_node *node = list->node[i];
         struct torc_done result = done[i];
         if ((key->is_watched || key->is_asked) && result.version != key->version &&
-            result.status != TORC_STATUS_MISMATCH && !MUTANT(draft_mixes_versions))
+            (list->action[i].flags & TORC_THEN) == 0 && !MUTANT(draft_mixes_versions))
             return key->is_watched ? DRAFT_WATCH_BROKEN : DRAFT_CHANGED;
         if (!key->is_asked)
             key->version = result.version;

@@ -394,6 +394,14 @@ static void commit(struct job *job)
 
 /* ---- all of it ---- */
 
+/* Only a script can guess a key that it will not use. */
+static bool is_too_large(const struct job *job)
+{
+    if (job->script == NULL && !job->is_alone)
+        return job->draft.key_count > TORC_LIST_KEYS_MAX;
+    return job->draft.is_full && job->guesses == 0;
+}
+
 static void work(struct job *job)
 {
     struct draft *draft = &job->draft;
@@ -417,7 +425,7 @@ static void work(struct job *job)
     const bool may_lose = job->may_write || draft->has_writes || job->conflicts != 0;
     if (draft->lacks_memory)
         refuse(job, JOB_FAILED, ERROR_NO_MEMORY);
-    else if (draft->is_full && job->guesses == 0)
+    else if (is_too_large(job))
         refuse(job, JOB_TOO_LARGE, ERROR_TOO_LARGE);
     else if ((result == STEP_ASKS ? may_lose : job->needs_turn) && !has_turn(job))
         return;

@@ -30,7 +30,7 @@ struct setting {
 static const struct config_choice orders[] = {
     {"connection", DOOR_ORDER_CONNECTION}, {"key", DOOR_ORDER_KEY}, {NULL, 0}};
 
-static const struct config_choice execs[] = {{"atomic", 0}, {"split", 1}, {"auto", 2}, {NULL, 0}};
+static const struct config_choice execs[] = {{"atomic", 0}, {"split", 1}, {NULL, 0}};
 
 static const struct config_choice logins[] = {{"optional", 0}, {"required", 1}, {NULL, 0}};
 
@@ -67,8 +67,7 @@ static const struct setting settings_table[] = {
     {{"exec", OUT(exec), CONFIG_CHOICE, 0, 0, execs, "atomic"}, "HOW",
         "what to do with a MULTI that cannot be one transaction, since it is too large or an "
         "upgrade "
-        "is not finished: atomic refuses it; split runs it command by command; auto does that only "
-        "during an upgrade"},
+        "is not finished: atomic refuses it; split runs it command by command"},
     {{"flush", OUT(flush), CONFIG_SWITCH, 0, 0, NULL, "false"}, "BOOL",
         "true: FLUSHDB and FLUSHALL delete keys"},
     {{"cluster", OUT(cluster), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, ""}, "HOST:PORT,...",

@@ -264,12 +264,9 @@ static void refuse(struct command *exec, const char *error)
     command_refuse(exec, error);
 }
 
-static bool may_split(
-    const struct connection *connection, const struct transaction *transaction, bool needs_upgrade)
+static bool may_split(const struct connection *connection, const struct transaction *transaction)
 {
-    const enum door_exec exec = connection->door->settings->exec;
-    return transaction->watched == NULL &&
-           (exec == DOOR_EXEC_SPLIT || (exec == DOOR_EXEC_AUTO && needs_upgrade));
+    return transaction->watched == NULL && connection->door->settings->exec == DOOR_EXEC_SPLIT;
 }
 
 /* Commands without keys do their work now that it is sure. */
@@ -304,8 +301,8 @@ static void job_ended(struct job *job)
     } else if (outcome == JOB_WATCH_BROKEN) {
         reply_null_array(&exec->reply);
         connection_answered(exec);
-    } else if (outcome != JOB_FAILED &&
-               may_split(exec->connection, transaction, outcome == JOB_NEEDS_UPGRADE)) {
+    } else if (outcome != JOB_FAILED && may_split(exec->connection, transaction)) {
+        command_extend(exec);
         split(exec);
     } else {
         leave_database(exec->connection, transaction);
@@ -383,8 +380,7 @@ void run_exec(struct command *exec)
     if (transaction->is_broken) {
         refuse(exec, "EXECABORT Transaction discarded because of previous errors.");
     } else if ((steps == 0 && transaction->watched == NULL) ||
-               (stranger != NULL &&
-                   may_split(connection, transaction, door_lacks_lists(connection->door)))) {
+               (stranger != NULL && may_split(connection, transaction))) {
         split(exec);
     } else if (stranger != NULL) {
         reply_error(&exec->reply,
