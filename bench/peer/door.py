@@ -2,6 +2,7 @@
 """torc behind torc-redis, with the same program and the same commands as Redis with WAIT 2."""
 import json
 import subprocess
+from functools import partial
 
 from peer.process import Failed, Group, free_port
 from peer.redis import CONNECTIONS, ask, by_wait
@@ -22,15 +23,15 @@ def start(group, bench, order):
 
 
 def rows(bench):
-    """Three rows. The default order is by connection."""
-    for order, pipeline in (("connection", 1), ("connection", 16), ("key", 16)):
-        row = Row(f"torc-redis, order: {order}", f"{CONNECTIONS} x {pipeline}", "torc", persisted="nothing",
+    """Four rows. The default order is by connection."""
+    for order, connections, pipeline in (("connection", CONNECTIONS, 1), ("connection", CONNECTIONS, 16),
+                                         ("key", CONNECTIONS, 16), ("connection", 1, 64)):
+        row = Row(f"torc-redis, order: {order}", f"{connections} x {pipeline}", "torc", persisted="nothing",
                   acknowledged="all 3 have it in memory", replicas=3, tool="peer-redis-wait")
         with Group() as group:
             try:
                 port = start(group, bench, order)
-                yield row.measured(bench, lambda port=port, group=group, pipeline=pipeline: by_wait(
-                    bench, group, port, pipeline))
+                yield row.measured(bench, partial(by_wait, bench, group, port, pipeline, connections=connections))
             except (Failed, subprocess.TimeoutExpired) as error:
                 row.error = str(error)
                 yield row

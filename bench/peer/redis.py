@@ -9,6 +9,7 @@ import shutil
 import socket
 import subprocess
 import time
+from functools import partial
 
 from peer.process import Group, Load, free_port
 from peer.row import Row
@@ -74,9 +75,9 @@ def by_benchmark(bench, group, port, pipeline, settled=settle):
                               "p99": float(said["p99_latency_ms"]) * 1e3}
 
 
-def by_wait(bench, group, port, pipeline, keys=KEYS, seconds=None, value=None, reads=None):
+def by_wait(bench, group, port, pipeline, keys=KEYS, seconds=None, value=None, reads=None, connections=CONNECTIONS):
     """SETs, and a WAIT for both replicas behind them. 0 seconds: each key once."""
-    load = Load(group, [bench.build / "bench/peer-redis-wait", port, CONNECTIONS, pipeline, 2, value or bench.value,
+    load = Load(group, [bench.build / "bench/peer-redis-wait", port, connections, pipeline, 2, value or bench.value,
                         keys, bench.seconds if seconds is None else seconds, *([] if reads is None else [reads])],
                 bench.patience(), bench.env)
     said = json.loads(load.output)
@@ -85,17 +86,17 @@ def by_wait(bench, group, port, pipeline, keys=KEYS, seconds=None, value=None, r
 
 
 def rows_of(bench, server, waits):
-    """Two rows for each of `waits`."""
+    """Two rows for each of `waits`, and with WAIT a third for one connection."""
     with Group(server.env) as group:
         port = start(group, server)
         for wait in waits:
-            for pipeline in (1, 16):
+            for connections, pipeline in [(CONNECTIONS, 1), (CONNECTIONS, 16)] + ([(1, 64)] if wait else []):
                 row = Row(f"{server.name} + 2 replicas{', WAIT 2' if wait else ''}",
-                          f"{CONNECTIONS} x {pipeline}", "peer",
+                          f"{connections} x {pipeline}", "peer",
                           acknowledged="all 3 have it in memory" if wait else "the primary alone has it",
                           persisted="nothing", replicas=3,
                           tool="peer-redis-wait" if wait else "redis-benchmark")
-                way = by_wait if wait else by_benchmark
+                way = partial(by_wait, connections=connections) if wait else by_benchmark
                 yield row.measured(bench, lambda way=way, pipeline=pipeline: way(bench, group, port, pipeline))
 
 

@@ -231,6 +231,11 @@ static void test_the_first_line_and_scripts_that_only_read(void **state)
     check_script(table, "#!lua flags=allow-oom,no-writes\\nredis.call('incr', 'k')", "0", refusal);
     check_start(table, "EVAL_RO \"redis.call('incr', 'k')\" 0\r\n", refusal);
     check_script(table, "#!lua flags=x\\n", "0", "-ERR Unexpected flag in script shebang: x");
+    for (unsigned i = 0; i < 2; i++) { /* a long script is compiled only once */
+        char script[512];
+        snprintf(script, sizeof script, "--%0300d\\nerror(ARGV[1])", 0);
+        check_script(table, script, "0 x", "-ERR user_script:2: x");
+    }
     check_script(table, "#!js\\n", "0", "-ERR Unexpected engine");
     check_script(table, "#!lua\\nerror('x')", "0", "-ERR user_script:2: x");
     clear(table);

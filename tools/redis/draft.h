@@ -135,6 +135,9 @@ bool draft_question(const struct draft *draft, struct draft_key *key, struct scr
 enum draft_verdict draft_learn(
     struct draft *draft, const struct draft_list *list, const struct torc_done *done);
 
+/* Returns how many keys the commit would have. */
+uint32_t draft_keys_used(const struct draft *draft);
+
 /* Makes the list that commits the draft. It has no action if none is needed. False: no memory. */
 bool draft_commit(const struct draft *draft, struct scratch *memory, struct draft_list *list);
 

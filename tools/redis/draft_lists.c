@@ -120,6 +120,14 @@ static bool is_committed(const struct draft_entry *entry)
                                       !node->is_known || node->done.status == TORC_STATUS_OK);
 }
 
+uint32_t draft_keys_used(const struct draft *draft)
+{
+    uint32_t count = 0;
+    for (const struct draft_key *key = draft->keys; key != NULL; key = key->next)
+        count += key->is_watched || key->state.is_read || key->state.is_logged;
+    return count;
+}
+
 bool draft_commit(const struct draft *draft, struct scratch *memory, struct draft_list *list)
 {
     const uint32_t entries = (uint32_t)(draft->log.used / sizeof(struct draft_entry));

@@ -114,7 +114,7 @@ static void forget(struct job *job)
     scratch_free(&job->command->task_memory);
     job->lacks_lists = door_lacks_lists(door_of(job));
     job->bucket = job->command->bucket;
-    job->at = 0;
+    job->at = job->keys_used = 0;
     job->is_stale = false;
 }
 
@@ -335,6 +335,7 @@ static void ask(struct job *job)
         task_submit(&question->task);
     }
     draft_return(draft, DRAFT_GUESS);
+    job->keys_used = draft_keys_used(draft);
     end_asking(job);
 }
 
@@ -399,7 +400,8 @@ static bool is_too_large(const struct job *job)
 {
     if (job->script == NULL && !job->is_alone)
         return job->draft.key_count > TORC_LIST_KEYS_MAX;
-    return job->draft.is_full && job->guesses == 0;
+    return (job->draft.is_full && job->guesses == 0) ||
+           (!job->is_alone && job->keys_used > TORC_LIST_KEYS_MAX);
 }
 
 static void work(struct job *job)

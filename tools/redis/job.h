@@ -57,6 +57,7 @@ struct job {
     bool is_working, has_work, has_ended, is_stale;
     uint32_t at, count; /* steps */
     uint32_t asking, conflicts;
+    uint32_t keys_used; /* before the last questions */
     uint16_t bucket;
     struct scratch lists; /* under way */
     struct draft_list commit;

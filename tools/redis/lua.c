@@ -247,8 +247,7 @@ static int run_script(lua_State *lua)
     set_words(lua, "KEYS", script->words, script->first, script->keys);
     set_words(lua, "ARGV", script->words, first, script->words->count - first);
     lua_settop(lua, 0);
-    if (luaL_loadbuffer(lua, (const char *)script->text.at, script->text.bytes, "@user_script") !=
-        0)
+    if (lua_load_script(lua, (const char *)script->text.at, script->text.bytes) != 0)
         return luaL_error(lua, "Error compiling script (new function): %s", lua_tostring(lua, -1));
     if (script->only_compiles)
         return 0;

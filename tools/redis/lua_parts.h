@@ -21,6 +21,9 @@ static inline _Noreturn void lua_fail(lua_State *lua, const char *why)
     abort();
 }
 
+/* lua_code.c: as luaL_loadbuffer, for a text. */
+int lua_load_script(lua_State *lua, const char *text, size_t bytes);
+
 /* ---- lua_values.c ---- */
 
 /* Writes a number so that it reads back the same, and returns its length. */

@@ -17,8 +17,8 @@ redis_door_sources = files(
   'types/algebra.c', 'types/collection.c', 'types/hashes.c', 'types/lists.c', 'types/members.c', 'types/pops.c',
   'types/sets.c', 'types/sorted.c', 'types/sorted_ranges.c', 'types/stream_reads.c', 'types/streams.c',
   # scripts
-  'channel.c', 'lua.c', 'lua_cmsgpack.c', 'lua_libraries.c', 'lua_struct.c', 'lua_values.c', 'sandbox.c', 'script.c',
-  'script_process.c', 'script_run.c')
+  'channel.c', 'lua.c', 'lua_cmsgpack.c', 'lua_code.c', 'lua_libraries.c', 'lua_struct.c', 'lua_values.c',
+  'sandbox.c', 'script.c', 'script_process.c', 'script_run.c')
 redis_door = static_library('torc_redis', redis_door_sources, c_args: '-D_GNU_SOURCE',
   include_directories: [include, root], dependencies: redis_deps)
 redis_door_dep = declare_dependency(link_with: redis_door, include_directories: [include, root],

@@ -20,6 +20,7 @@
 #define GUESSES_GAIN 4u        /* for each call that the run has got further */
 
 #define ERROR_NO_TIME "TRYAGAIN the commands before this script took all its time"
+#define ERROR_SLOW    "TRYAGAIN the commands of this script took too long; nothing was changed"
 
 /* What SELECT has made of the calls behind it. */
 struct selection {
@@ -303,7 +304,7 @@ static bool may_run(struct script_run *run)
     }
     if (door->now_ns >= command->deadline_ns ||
         door->scripts_ns >= door->settings->sandbox->patience_ns) {
-        reply_error(&command->reply, ERROR_NO_TIME);
+        reply_error(&command->reply, "%s", run->calls == 0 ? ERROR_NO_TIME : ERROR_SLOW);
         job_fail(run->job);
         return false;
     }
