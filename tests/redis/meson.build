@@ -5,11 +5,11 @@ test('unit-redis-request', executable('unit-test-redis-request', 'request_test.c
   dependencies: [redis_door_dep, engine_dep, cmocka]), suite: 'unit')
 redis_table = static_library('redis_table', files('played_accounts.c', 'played_torc.c', 'table.c'),
   dependencies: [redis_door_dep, engine_dep, cmocka])
-foreach name : ['commands', 'database', 'door', 'expiry', 'login', 'pipeline', 'scan', 'script', 'transaction', 'types', 'unsettled']
+foreach name : ['commands', 'database', 'documents', 'door', 'expiry', 'login', 'pipeline', 'scan', 'script', 'transaction', 'types', 'unsettled']
   program = executable('unit-test-redis-' + name, name + '_test.c', link_with: redis_table,
     c_args: '-D_GNU_SOURCE', dependencies: [redis_door_dep, engine_dep, cmocka])
   test('unit-redis-' + name, program, suite: 'unit')
-  if name not in ['commands', 'door', 'scan']
+  if name not in ['commands', 'documents', 'door', 'scan']
     door_tests += program
   endif
 endforeach

@@ -72,7 +72,7 @@ struct torc_client *played_open(void)
     played.store.service->hash = hash_of;
     played.limit = CALLS;
     played.now_ms = 1;
-    add_bucket((struct torc_bucket_info){.name = "default"});
+    add_bucket((struct torc_bucket_info){.name = "default", .hash = TORC_HASH_XXH3});
     add_bucket((struct torc_bucket_info){.name = "redis-1", .eviction = TORC_EVICTION_OLDEST});
     return (struct torc_client *)&played;
 }

@@ -103,6 +103,7 @@ static const struct command_kind *const families[] = {
     /* blocking commands and messages */
 
     /* tables */
+    table_kinds,
 };
 
 #define SLOTS (2 * COMMAND_KINDS_MAX)

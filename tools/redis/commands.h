@@ -23,6 +23,10 @@ extern const struct command_kind stream_kinds[];
 /* blocking commands and messages */
 
 /* tables */
+extern const struct command_kind table_kinds[];
+struct table_handles;
+/* NULL is allowed. No call may be in flight. */
+void table_handles_free(struct table_handles *handles);
 
 /* auth_commands.c */
 void answer_acl(struct command *command);

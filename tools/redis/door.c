@@ -19,6 +19,7 @@ void door_init(struct door *door, const struct door_settings *settings, struct t
 void door_end(struct door *door)
 {
     logins_free(door);
+    table_handles_free(door->own.tables);
     scripts_free(door->scripts);
     door->scripts = NULL;
 }

@@ -13,6 +13,7 @@
 #include "drivers/config/seeds.h"
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
+#include "tools/redis/commands.h"
 #include "tools/redis/door.h"
 
 #define FRESH_NS     UINT64_C(1000000000)
@@ -187,6 +188,7 @@ static void unlink_and_free(struct login **link)
     TORC_ASSERT(login->holders == 0 && login->delayed == NULL);
     *link = login->next;
     torc_client_close(login->client);
+    table_handles_free(login->tables);
     OPENSSL_cleanse(login->secret, sizeof login->secret);
     free(login);
 }

@@ -39,6 +39,7 @@ struct login {
     uint64_t released_ns;                 /* when a holder last left */
     struct task *delayed, **delayed_last; /* calls that the client had no place for */
     struct database_requests databases;
+    struct table_handles *tables; /* NULL: it has used none */
     struct unsettled_counts unsettled;
     char name[TORC_ACCOUNT_NAME_BYTES];
     char secret[TORC_ACCOUNT_SECRET_BYTES];

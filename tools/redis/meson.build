@@ -3,7 +3,7 @@
 # The Redis protocol in front of libtorc. What it calls of torc/client.h comes from the program that
 # links it: libtorc, or a store that a test plays.
 redis_deps = [xxhash, crypto, lua, dependency('lua5.1-bitop'), dependency('lua5.1-cjson'), redis_layout_dep,
-  cc.find_library('m')]
+  table_dep, cc.find_library('m')]
 redis_door_sources = files(
   'backlog.c', 'buffer.c', 'cluster.c', 'commands.c', 'connection.c', 'database.c', 'door.c', 'errors.c', 'input.c',
   'login.c', 'numbers.c', 'reply.c', 'request.c', 'scratch.c', 'words.c',
@@ -16,6 +16,8 @@ redis_door_sources = files(
   # collections
   'types/algebra.c', 'types/collection.c', 'types/hashes.c', 'types/lists.c', 'types/members.c', 'types/pops.c',
   'types/sets.c', 'types/sorted.c', 'types/sorted_ranges.c', 'types/stream_reads.c', 'types/streams.c',
+  # tables
+  'table_commands.c',
   # scripts
   'channel.c', 'lua.c', 'lua_cmsgpack.c', 'lua_code.c', 'lua_libraries.c', 'lua_struct.c', 'lua_values.c',
   'sandbox.c', 'script.c', 'script_process.c', 'script_run.c')

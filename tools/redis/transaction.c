@@ -102,6 +102,14 @@ bool transaction_queue(struct command *command)
     if (transaction == NULL || !transaction->is_open ||
         (command->kind->flags & COMMAND_AT_ONCE) != 0)
         return false;
+    if ((command->kind->flags & COMMAND_NO_MULTI) != 0 &&
+        command->connection->door->settings->exec != DOOR_EXEC_SPLIT) {
+        transaction->is_broken = true;
+        reply_error(&command->reply,
+            "ERR '%s' cannot be a part of a transaction; use a pipeline without MULTI",
+            command->kind->name);
+        return true;
+    }
     struct queued *queued = NULL;
     transaction->has_select |= command->kind->run == run_select;
     if (transaction->count < TRANSACTION_COMMANDS_MAX &&
