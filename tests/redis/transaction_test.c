@@ -350,6 +350,30 @@ static void test_a_transaction_beyond_the_limits_changes_nothing(void **state)
     clear(table);
 }
 
+/* Such a value fits a plain call, but no list. */
+static void test_the_longest_value_with_a_condition(void **state)
+{
+    (void)state;
+    static char value[TORC_VALUE_BYTES_MAX];
+    static const char *const cases[][3] = {
+        {"*4\r\n$3\r\nSET\r\n", "$2\r\nXX\r\n", "+OK\r\n"},
+        {"*3\r\n$6\r\nGETSET\r\n", "", "$1\r\nv\r\n"},
+        {"MULTI\r\nDEL k\r\n*3\r\n$3\r\nSET\r\n", "EXEC\r\n",
+            "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:1\r\n+OK\r\n"},
+    };
+    struct table *table = lay();
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        check(table, "SET k v\r\n", "+OK\r\n");
+        say(table, cases[i][0]);
+        say(table, "$1\r\nk\r\n$1048576\r\n");
+        say_bytes(table, value, sizeof value, SIZE_MAX);
+        say(table, "\r\n");
+        check(table, cases[i][1], cases[i][2]);
+        check(table, "STRLEN k\r\n", ":1048576\r\n");
+    }
+    clear(table);
+}
+
 static void test_a_split_multi_takes_as_long_as_it_needs(void **state)
 {
     (void)state;
@@ -378,6 +402,7 @@ int main(void)
         cmocka_unit_test(test_round_trips),
         cmocka_unit_test(test_a_refusal_in_a_pipeline_is_that_of_one_command),
         cmocka_unit_test(test_a_transaction_beyond_the_limits_changes_nothing),
+        cmocka_unit_test(test_the_longest_value_with_a_condition),
         cmocka_unit_test(test_a_split_multi_takes_as_long_as_it_needs),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

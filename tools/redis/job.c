@@ -249,14 +249,17 @@ static void conflict(struct job *job)
 /* False: nothing smaller can be tried. */
 static bool shrink(struct job *job, bool is_commit)
 {
-    if (!job->is_alone && is_commit) {
-        /* Reads then leave the commit, and so do all writes to a string but the last. */
-        const bool has_deferred = mode_of(job) != 0 && job->command->kind->run != run_eval;
-        job->needs_results = true;
-        return has_deferred;
+    const bool has_deferred = mode_of(job) != 0 && job->command->kind->run != run_eval;
+    if (job->is_alone || !is_commit) {
+        job->portion = job_smaller(job->portion);
+        if (job->portion != 0 || !is_commit)
+            return job->portion != 0 && (job->is_alone || !job->asks_to_write);
+        job->portion = 1;
     }
-    job->portion = job_smaller(job->portion);
-    return job->portion != 0 && (job->is_alone || !job->asks_to_write);
+    /* Reads then leave the commit, and so do all writes to a string but the last. That one is a
+     * plain call, which takes a longer value than a list does. */
+    job->needs_results = true;
+    return has_deferred && !job->has_parts;
 }
 
 static void take_failure(struct job *job, const struct task *task, const struct torc_acted *acted)

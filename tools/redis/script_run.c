@@ -204,7 +204,9 @@ static struct word call(void *context, const struct words *words, bool is_resp3)
     run->asks = true;
     run->guessed = run->selected;
     run->job->asks_to_write = plan_writes(&run->call.plan);
-    return draft->is_full ? (struct word){0} : guessed_reply(run, run->call.kind);
+    if (draft->is_full || run->job->guesses_max == 0)
+        return (struct word){0};
+    return guessed_reply(run, run->call.kind);
 }
 
 /* ---- the script ---- */
