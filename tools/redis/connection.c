@@ -243,11 +243,11 @@ void connection_taken(struct connection *connection, size_t bytes)
 static struct command *add_command(struct connection *connection)
 {
     struct door *door = connection->door;
-    struct command *command = calloc(1, sizeof *command);
+    struct command *command = malloc(sizeof *command); /* calloc passes by the thread's cache */
     if (command == NULL)
         return NULL;
-    command->connection = connection;
-    command->deadline_ns = door->now_ns + DOOR_ANSWER_NS;
+    *command =
+        (struct command){.connection = connection, .deadline_ns = door->now_ns + DOOR_ANSWER_NS};
     command->reply.buffer.budget = command->task_memory.budget = &door->budget;
     *connection->last = command;
     connection->last = &command->next;

@@ -13,7 +13,7 @@
     "lasts"
 #define ERROR_TOO_LARGE                                                                            \
     "ERR too large for one transaction, which takes 1,024 keys and 4,096 operations, and in each " \
-    "partition 1 MiB and 512 changed elements; nothing was changed"
+    "partition 1 MiB and 1,280 changed elements; nothing was changed"
 #define ERROR_FULL_COLLECTION                                                                      \
     "OOM a partition is out of memory. A collection lies in one partition: give queues a "         \
     "database with few partitions and more memory (torc bucket create --help)"
