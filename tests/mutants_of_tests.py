@@ -53,7 +53,8 @@ def command_of(build: str, program: str) -> list[str]:
         alone = os.path.join(build, "tests", folder, "test-" + tests.partition(":")[0].replace("_", "-"))
         return [alone if os.path.exists(alone) else os.path.join(build, "tests", folder, "test-" + folder), tests]
     if kind == "door":
-        return [os.path.join(build, "tests/redis/unit-test-redis-" + seed)]
+        in_world = os.path.join(build, "tests/redis/cluster-redis-" + seed)
+        return [in_world if os.path.exists(in_world) else os.path.join(build, "tests/redis/unit-test-redis-" + seed)]
     if kind == "storm":
         return [os.path.join(build, "tests/flux/test-flux"), "flux_storm", seed]
     if kind == "world":

@@ -23,6 +23,10 @@
     X(watch_asks_one_member, "a watch reports a gap although another member has the events")       \
     X(waiter_not_woken, "a change sends no hint to its waiters")                                   \
     X(held_read_not_woken, "a read that met a hold gets no hint when that ends")                   \
+    X(popped_for_nobody, "torc-redis drops what it has popped for a client that is gone")          \
+    X(blocked_overtakes, "a blocked command is served before those that have waited longer")       \
+    X(subscriber_unbounded, "torc-redis keeps all messages for a subscriber that does not read")   \
+    X(subscriber_misses_silently, "a subscriber stays connected although it has missed messages")  \
     X(observed_put_in_place, "a put takes the common path although its vnode is observed")
 
 #endif

@@ -145,7 +145,6 @@ static void test_connection(void **state)
         {"PFADD k v", "-ERR unknown command 'PFADD': torc has no HyperLogLogs"},
         {"pfmerge k v", "-ERR unknown command 'pfmerge': torc has no HyperLogLogs"},
         {"LPUS", "-ERR unknown command 'LPUS', with args beginning with: "},
-        {"SUBSCRIBE news", "-ERR unknown command 'SUBSCRIBE': torc has no publish/subscribe"},
         {"GET", "-ERR wrong number of arguments for 'get' command"},
         {"CONFIG GET s*e", "*2\r\n$4\r\nsave\r\n$0\r\n"},
         {"RESET", "+RESET"},

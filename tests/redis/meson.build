@@ -3,7 +3,7 @@
 # The Redis door: its parser, and its commands over a store that the test plays.
 test('unit-redis-request', executable('unit-test-redis-request', 'request_test.c',
   dependencies: [redis_door_dep, engine_dep, cmocka]), suite: 'unit')
-redis_table = static_library('redis_table', files('played_accounts.c', 'played_torc.c', 'table.c'),
+redis_table = static_library('redis_table', files('played_accounts.c', 'played_torc.c', 'played_watch.c', 'table.c'),
   dependencies: [redis_door_dep, engine_dep, cmocka])
 foreach name : ['commands', 'database', 'documents', 'door', 'expiry', 'login', 'pipeline', 'scan', 'script', 'transaction', 'types', 'unsettled']
   program = executable('unit-test-redis-' + name, name + '_test.c', link_with: redis_table,
@@ -14,9 +14,15 @@ foreach name : ['commands', 'database', 'documents', 'door', 'expiry', 'login', 
   endif
 endforeach
 # The door and libtorc in a simulated world.
-test('cluster-redis-world', executable('cluster-redis-world', 'world_test.c', c_args: '-D_GNU_SOURCE',
-  link_args: '-Wl,--wrap=clock_gettime,--wrap=getrandom',
-  dependencies: [redis_door_dep, libtorc_dep, cluster_world_dep]), suite: 'cluster')
+foreach name : ['waiting', 'world']
+  program = executable('cluster-redis-' + name, name + '_test.c', 'world_host.c', c_args: '-D_GNU_SOURCE',
+    link_args: '-Wl,--wrap=clock_gettime,--wrap=getrandom',
+    dependencies: [redis_door_dep, libtorc_dep, cluster_world_dep])
+  test('cluster-redis-' + name, program, suite: 'cluster')
+  if name == 'waiting'
+    door_tests += program
+  endif
+endforeach
 
 # torc-redis before three torcd. The first measures memory and time, the second wants programs of others.
 if get_option('b_sanitize') == 'none'

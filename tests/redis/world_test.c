@@ -9,12 +9,9 @@
  * usage: cluster-redis-world [FIRST-SEED SEEDS]
  */
 #include <stdio.h>
-#include <sys/types.h>
-#include <time.h>
 
-#include "drivers/client/client_host.h"
 #include "tests/harness/memory_fixture.h"
-#include "tests/harness/world.h"
+#include "tests/redis/world_host.h"
 #include "tools/redis/connection.h"
 
 #define MS          UINT64_C(1000000)
@@ -40,8 +37,6 @@ struct user {
 
 static struct {
     struct world *world;
-    struct torc_burst *burst; /* of the step under way; else NULL */
-    uint32_t received;        /* of its packets */
     struct door door;
     struct user user[USERS];
     bool is_ending;
@@ -51,67 +46,6 @@ static struct {
 
 static struct sandbox sandbox = {.limit_ns = 1000 * MS, .patience_ns = 20000 * MS};
 static uint64_t first_seed = 1, seeds = 2;
-
-/* ---- what libtorc takes from its host ---- */
-
-/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): names of the linker */
-int __wrap_clock_gettime(clockid_t clock, struct timespec *now);
-ssize_t __wrap_getrandom(void *into, size_t bytes, unsigned flags);
-
-__attribute__((used)) int __wrap_clock_gettime(clockid_t clock, struct timespec *now)
-{
-    const uint64_t ns = sim.burst != NULL ? sim.burst->now_ns : sim.door.now_ns;
-    (void)clock;
-    *now = (struct timespec){(time_t)(ns / (1000 * MS)), (long)(ns % (1000 * MS))};
-    return 0;
-}
-
-__attribute__((used)) ssize_t __wrap_getrandom(void *into, size_t bytes, unsigned flags)
-{
-    (void)flags;
-    for (size_t i = 0; i < bytes; i++)
-        ((uint8_t *)into)[i] = (uint8_t)world_random(sim.world, 256);
-    return (ssize_t)bytes;
-}
-/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
-
-static uint32_t net_receive(
-    struct torc_net *net, unsigned queue, struct torc_rx *rx, uint32_t max, uint64_t now_ns)
-{
-    uint32_t count = 0;
-    (void)net, (void)queue, (void)now_ns;
-    while (sim.burst != NULL && count < max && sim.received < sim.burst->rx_count)
-        rx[count++] = sim.burst->rx[sim.received++];
-    return count;
-}
-
-static uint32_t net_buffers(struct torc_net *net, unsigned queue, struct torc_tx *tx, uint32_t max)
-{
-    uint32_t count = 0;
-    (void)net, (void)queue;
-    for (; sim.burst != NULL && count < max && sim.burst->tx_used + count < sim.burst->tx_count;
-         count++)
-        tx[count] = sim.burst->tx[sim.burst->tx_used + count];
-    return count;
-}
-
-static void net_send(
-    struct torc_net *net, unsigned queue, struct torc_tx *tx, uint32_t count, uint64_t now_ns)
-{
-    (void)net, (void)queue, (void)now_ns;
-    for (uint32_t i = 0; i < count; i++)
-        sim.burst->tx[sim.burst->tx_used++] = tx[i];
-}
-
-static void net_release(struct torc_net *net, unsigned queue)
-{
-    (void)net, (void)queue;
-}
-
-static void net_close(struct torc_net *net)
-{
-    (void)net;
-}
 
 /* ---- users ---- */
 
@@ -255,10 +189,7 @@ static void hear(struct user *user)
 static void step(void *context, struct torc_burst *burst)
 {
     struct door *door = context;
-    sim.burst = burst;
-    sim.received = burst->tx_used = 0;
-    door->now_ns = burst->now_ns;
-    door->now_ms = world_day_ms(sim.world);
+    world_host_begin(burst);
     for (unsigned i = 0; i < USERS; i++)
         if (world_random(sim.world, 4) == 0)
             speak(&sim.user[i]);
@@ -270,7 +201,7 @@ static void step(void *context, struct torc_burst *burst)
         door->touched->is_touched = false;
     const uint64_t wake_ns = torc_client_wake_ns(door->own.client);
     burst->wake_ns = burst->now_ns + (wake_ns < 2 * MS ? wake_ns + 1000 : 2 * MS);
-    sim.burst = NULL;
+    world_host_end();
 }
 
 /* ---- the world ---- */
@@ -299,24 +230,6 @@ static void make_trouble(struct world *world, unsigned kind)
     world_run(world, 300 * MS);
 }
 
-static struct torc_client *open_client(void)
-{
-    static const struct torc_net_ops ops = {.receive = net_receive,
-        .buffers = net_buffers,
-        .send = net_send,
-        .release = net_release,
-        .close = net_close};
-    static struct torc_net net = {.ops = &ops};
-    const struct torc_client_options options = {.requests = 8, .keys = ""}; /* so that calls wait */
-    const uint32_t ip = world_address(1, 0).ip;
-    struct torc_client *client;
-    char seed[32];
-    sprintf(seed, "%u.%u.%u.%u", ip >> 24, ip >> 16 & 255, ip >> 8 & 255, ip & 255);
-    assert_int_equal(
-        client_create(seed, &options, &(struct client_extras){.net = &net}, &client, NULL, 0), 0);
-    return client;
-}
-
 static void run_world(uint64_t seed)
 {
     const struct door_settings settings = {.order = (enum door_order)(seed % 2),
@@ -333,7 +246,8 @@ static void run_world(uint64_t seed)
         .heartbeat_ns = 10 * MS,
         .lease_ns = 100 * MS,
         .class = {.kv_blocks = 10000}});
-    door_init(&sim.door, &settings, open_client());
+    door_init(
+        &sim.door, &settings, world_host_open(sim.world, &sim.door, 8)); /* so that calls wait */
     for (unsigned i = 0; i < USERS; i++)
         sim.user[i].connection = connection_open(&sim.door, NULL);
     world_client(sim.world, 0, step, &sim.door);

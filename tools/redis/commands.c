@@ -78,9 +78,6 @@ static const struct command_kind basic_kinds[] = {
         .summary = "chooses a database", .run = run_select},
     {"slowlog", -2, 0, .group = "server", .summary = "answers that nothing was slow",
         .answer = answer_slowlog},
-    {"subscribe", -2, 0, .group = "pubsub",
-        .summary = "accepts only the channel that StackExchange.Redis asks for",
-        .answer = answer_subscribe},
     {"time", 1, COMMAND_FAST, .group = "server", .summary = "tells the time",
         .answer = answer_time},
     {"unwatch", 1, COMMAND_FAST | COMMAND_ALONE, .group = "transactions",
@@ -100,7 +97,8 @@ static const struct command_kind *const families[] = {
     algebra_kinds, hash_kinds, list_kinds, pop_kinds, set_kinds, sorted_kinds, sorted_range_kinds,
     stream_kinds,
 
-    /* blocking commands and messages */
+    /* messages */
+    pubsub_kinds,
 
     /* tables */
     table_kinds,
@@ -182,9 +180,6 @@ static const struct {
     {"torc has no HyperLogLogs", "pfadd pfcount pfmerge"},
     {"torc has no commands for bits; GETRANGE and SETRANGE work on bytes",
         "bitcount bitfield bitfield_ro bitop bitpos getbit setbit"},
-    {"torc has no publish/subscribe",
-        "psubscribe publish pubsub punsubscribe spublish ssubscribe subscribe sunsubscribe "
-        "unsubscribe"},
     {"torc has no functions; EVAL runs scripts", "fcall fcall_ro function"},
     {"torc has no RDB or AOF files; see torc backup --help",
         "bgrewriteaof bgsave dump lastsave migrate restore save"},

@@ -21,6 +21,10 @@ extern const struct command_kind sorted_range_kinds[];
 extern const struct command_kind stream_kinds[];
 
 /* blocking commands and messages */
+extern const struct command_kind pubsub_kinds[];
+/* The `run` of a command whose plan is its attempt, and the flags that it needs. */
+void run_blocking(struct command *command);
+#define COMMAND_BLOCKS (COMMAND_ALONE | COMMAND_LONG)
 
 /* tables */
 extern const struct command_kind table_kinds[];
@@ -35,17 +39,29 @@ void answer_hello(struct command *command);
 /* Of an AUTH or HELLO: its kind, or one that waits for the nodes if it names an account. */
 const struct command_kind *auth_kind(const struct command *command);
 
-/* connection_commands.c */
+/* client_command.c */
 /* Gives the command's connection a name. False, after an error. */
 bool command_name_connection(struct command *command, struct word name);
+void connection_free_labels(struct connection *connection);
 void answer_client(struct command *command);
+
+/* info.c */
+struct door;
+void answer_info(struct command *command);
+/* True if an INFO should wait for figures of the nodes. It then has a kind that does. */
+bool info_must_wait(struct command *command);
+/* Counts a command whose answer is on its way. */
+void info_count_command(const struct command *command, bool has_failed);
+void info_count_reads(struct door *door, const struct torc_done *done, uint32_t count);
+/* Returns the name that Redis has for it. */
+const char *connection_eviction_policy(const struct connection *connection);
+
+/* connection_commands.c */
 void answer_echo(struct command *command);
 void answer_ok(struct command *command);
 void answer_ping(struct command *command);
 void answer_quit(struct command *command);
 void answer_reset(struct command *command);
-
-void answer_subscribe(struct command *command);
 void answer_wait(struct command *command);
 
 /* database.c */
@@ -86,7 +102,6 @@ void answer_cluster(struct command *command);
 /* server_commands.c */
 void answer_command(struct command *command);
 void answer_config(struct command *command);
-void answer_info(struct command *command);
 void answer_latency(struct command *command);
 void answer_slowlog(struct command *command);
 void answer_time(struct command *command);

@@ -28,6 +28,7 @@ struct connection *connection_open(struct door *door, void *owner)
         return NULL;
     connection->door = door;
     connection->owner = owner;
+    connection->opened_ns = connection->active_ns = door->now_ns;
     connection->id = ++door->counters.connections;
     connection->parser.word.budget = &door->budget;
     connection->out.budget = &door->budget;
@@ -58,6 +59,7 @@ void connection_close(struct connection *connection)
     if (connection->input != NULL)
         input_release(connection->input);
     transaction_free(connection->transaction);
+    connection_free_labels(connection);
     connection_use(connection, NULL);
     backlog_clear(&connection->backlog);
     buffer_free(&connection->parser.word);
@@ -188,6 +190,7 @@ uint8_t *connection_space(struct connection *connection, size_t *bytes)
 
 void connection_received(struct connection *connection, size_t bytes)
 {
+    connection->door->counters.bytes_in += bytes;
     if (connection->fills_backlog)
         backlog_added(&connection->backlog, bytes);
     else
@@ -228,6 +231,7 @@ void connection_lose(struct connection *connection)
 void connection_taken(struct connection *connection, size_t bytes)
 {
     connection->sent += bytes;
+    connection->door->counters.bytes_out += bytes;
     TORC_ASSERT(connection->sent <= connection->out.used);
     if (connection->sent != connection->out.used)
         return;
@@ -246,8 +250,9 @@ static struct command *add_command(struct connection *connection)
     struct command *command = malloc(sizeof *command); /* calloc passes by the thread's cache */
     if (command == NULL)
         return NULL;
-    *command =
-        (struct command){.connection = connection, .deadline_ns = door->now_ns + DOOR_ANSWER_NS};
+    *command = (struct command){.connection = connection,
+        .arrived_ns = door->now_ns,
+        .deadline_ns = door->now_ns + DOOR_ANSWER_NS};
     command->reply.buffer.budget = command->task_memory.budget = &door->budget;
     *connection->last = command;
     connection->last = &command->next;
@@ -418,6 +423,8 @@ static void begin_commands(struct connection *connection)
         } else if ((connection->mode != NULL && !connection->mode->admits(command)) ||
                    transaction_queue(command)) {
             command->state = COMMAND_DONE;
+        } else if (kind->answer == answer_info && info_must_wait(command)) {
+            continue;
         } else if (kind->answer != NULL &&
                    (connection->running == 0 || (kind->flags & COMMAND_ALONE) == 0)) {
             kind->answer(command);
@@ -517,8 +524,13 @@ static bool end_commands(struct connection *connection)
 {
     struct command *command;
     bool has_ended = false;
-    while ((command = connection->first) != NULL && command->state == COMMAND_DONE &&
-           send_reply(connection, &command->reply)) {
+    while ((command = connection->first) != NULL && command->state == COMMAND_DONE) {
+        const struct reply *reply = &command->reply;
+        const bool has_failed =
+            reply->is_cut || (reply->buffer.used != 0 && *reply->buffer.bytes == '-');
+        if (!send_reply(connection, &command->reply))
+            break;
+        info_count_command(command, has_failed);
         connection->first = command->next;
         if (connection->first == NULL)
             connection->last = &connection->first;

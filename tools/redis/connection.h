@@ -14,8 +14,15 @@
 
 #define CONNECTION_COMMANDS_MAX  64u        /* under way; then the door reads no more */
 #define CONNECTION_ANSWERS_MAX   (4u << 20) /* bytes; then requests wait until all are sent */
-#define CONNECTION_NAME_BYTES    64u
 #define CONNECTION_ADDRESS_BYTES 56u
+
+/* What a client says about itself. */
+enum connection_label {
+    CONNECTION_NAME,
+    CONNECTION_LIBRARY,
+    CONNECTION_LIBRARY_VERSION,
+    CONNECTION_LABELS
+};
 
 enum command_state {
     COMMAND_WAITING = 0, /* for those before it */
@@ -49,7 +56,7 @@ struct command {
     int16_t database;   /* that it waits for */
     bool is_single;     /* it joins no list of a pipeline */
     uint32_t unsettled; /* of its writes */
-    uint64_t deadline_ns;
+    uint64_t arrived_ns, deadline_ns;
     struct words words;
     struct reply reply;
     struct task task;                /* its one round, or its commit */
@@ -97,12 +104,16 @@ struct connection {
     struct transaction *transaction;    /* WATCH or MULTI came, and no EXEC yet; or NULL */
     const struct connection_mode *mode; /* or NULL */
     void *own;                          /* of the mode */
+    struct blocked *blocked;            /* the blocking command that runs; or NULL */
 
     struct buffer out; /* answers */
     size_t sent;       /* bytes of `out` that the client has taken */
 
-    char name[CONNECTION_NAME_BYTES];
-    char reached_at[CONNECTION_ADDRESS_BYTES]; /* HOST:PORT of the door, if cluster.is_alone */
+    char *label[CONNECTION_LABELS]; /* or NULL */
+    const char *last_command;       /* or NULL */
+    uint64_t opened_ns, active_ns;
+    char address[CONNECTION_ADDRESS_BYTES];    /* HOST:PORT of the client */
+    char reached_at[CONNECTION_ADDRESS_BYTES]; /* and of the door */
     int16_t database;   /* or DATABASE_NONE. Changes only while no other command runs */
     bool fills_backlog; /* connection_space returned a place in it */
     bool is_resp3;

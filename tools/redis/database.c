@@ -23,7 +23,7 @@ static void name_bucket(int database, char name[TORC_BUCKET_NAME_BYTES])
 }
 
 /* No bucket number is kept: the bucket may be removed, or the cluster created again. */
-static bool describe(struct login *login, int database, struct torc_bucket_info *info)
+bool database_describe(struct login *login, int database, struct torc_bucket_info *info)
 {
     char name[TORC_BUCKET_NAME_BYTES] = "";
     if (database <= 0)
@@ -41,7 +41,7 @@ static bool describe(struct login *login, int database, struct torc_bucket_info 
 bool database_find(struct login *login, int database, uint16_t *bucket)
 {
     struct torc_bucket_info info;
-    if (database != 0 && !describe(login, database, &info))
+    if (database != 0 && !database_describe(login, database, &info))
         return false;
     *bucket = database != 0 ? info.id : 0;
     return true;
@@ -50,8 +50,9 @@ bool database_find(struct login *login, int database, uint16_t *bucket)
 struct torc_bucket_info connection_bucket(const struct connection *connection)
 {
     struct torc_bucket_info info;
-    return describe(connection->login, connection->database, &info) ? info
-                                                                    : (struct torc_bucket_info){0};
+    return database_describe(connection->login, connection->database, &info)
+               ? info
+               : (struct torc_bucket_info){0};
 }
 
 /* ---- creating it ---- */
@@ -125,7 +126,7 @@ static void await_database(struct command *command)
     const bool has_looked = now_ns + DOOR_ANSWER_NS - LOOK_NS >= command->deadline_ns;
     const char *why = why_refused(&login->databases, database);
     struct torc_bucket_info first;
-    const bool has_ring = describe(login, 0, &first);
+    const bool has_ring = database_describe(login, 0, &first);
     uint16_t none;
     if (database_find(login, database, &command->bucket)) {
         command_run(command);

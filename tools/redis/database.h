@@ -33,6 +33,7 @@ struct database_requests {
 
 /* False: the login's ring has no such bucket, or there is no ring yet. */
 bool database_find(struct login *login, int database, uint16_t *bucket);
+bool database_describe(struct login *login, int database, struct torc_bucket_info *info);
 
 /*
  * Sets command->bucket, for a command that is about to run. False: the database is missing. Then

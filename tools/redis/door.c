@@ -11,6 +11,8 @@ void door_init(struct door *door, const struct door_settings *settings, struct t
     door->settings = settings;
     door->budget.max = settings->memory_max;
     door->held_last = &door->held;
+    blocking_init(&door->blocking);
+    pubsub_init(&door->pubsub);
     door->own =
         (struct login){.client = client, .name = "default", .delayed_last = &door->own.delayed};
     door->logins = client != NULL ? &door->own : NULL;
@@ -18,6 +20,8 @@ void door_init(struct door *door, const struct door_settings *settings, struct t
 
 void door_end(struct door *door)
 {
+    queues_end(door);
+    pubsub_end(door);
     logins_free(door);
     table_handles_free(door->own.tables);
     scripts_free(door->scripts);
@@ -93,6 +97,12 @@ bool door_has_held(const struct door *door)
     return door->held != NULL || has_delayed || !LIST_EMPTY(&door->lanes.waiting);
 }
 
+uint64_t door_wake_ns(const struct door *door)
+{
+    const uint64_t blocking_ns = blocking_wake_ns(door), pubsub_ns = pubsub_wake_ns(door);
+    return blocking_ns < pubsub_ns ? blocking_ns : pubsub_ns;
+}
+
 void door_step(struct door *door)
 {
     door->scripts_ns = 0;
@@ -108,5 +118,7 @@ void door_step(struct door *door)
     }
     for (struct login *i = door->logins; i != NULL; i = i->next)
         resume_tasks(i);
+    pubsub_step(door);
+    blocking_step(door);
     logins_close_unused(door);
 }

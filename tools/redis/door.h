@@ -13,11 +13,13 @@
 
 #include <torc/client.h>
 
+#include "tools/redis/blocking.h"
 #include "tools/redis/buffer.h"
 #include "tools/redis/cluster.h"
 #include "tools/redis/command.h"
 #include "tools/redis/lanes.h"
 #include "tools/redis/login.h"
+#include "tools/redis/pubsub.h"
 #include "tools/redis/sandbox.h"
 
 /* A command is answered after this time at the latest: clients repeat what is not answered, some
@@ -54,6 +56,11 @@ struct door_settings {
     struct sandbox *sandbox; /* runs the scripts */
 };
 
+struct door_command_counters {
+    uint64_t calls, failed;
+    uint64_t ns; /* from their arrival to their answer */
+};
+
 struct door_counters {
     uint64_t connections; /* that were accepted */
     uint64_t refused;     /* over clients_max */
@@ -61,6 +68,10 @@ struct door_counters {
     uint64_t unknown; /* answers UNKNOWN */
     uint64_t failed_logins;
     uint64_t failed_handshakes; /* of TLS */
+    uint64_t errors;            /* answers */
+    uint64_t bytes_in, bytes_out;
+    uint64_t hits, misses; /* keys that reading commands found, or did not */
+    struct door_command_counters of_kind[COMMAND_KINDS_MAX];
 };
 
 struct command;
@@ -85,6 +96,8 @@ struct door {
     uint64_t lists_ns;                      /* the cluster is believed to take no lists before */
     uint8_t reply_types[COMMAND_KINDS_MAX]; /* the last that scripts got, for their guesses */
     struct lanes lanes;
+    struct blocking blocking;
+    struct pubsub pubsub;
     struct unsettled_table unsettled;
     struct task *held, **held_last; /* whose calls wait for an unsettled write, oldest first */
     uint64_t held_ns;               /* when they are looked at again */
@@ -130,6 +143,9 @@ static inline uint64_t door_random(struct door *door)
 /* True if commands wait for unsettled writes or for their turn: door_step must then be called
  * without an event, too. */
 bool door_has_held(const struct door *door);
+
+/* Returns when door_step is due for blocked commands and subscribers. */
+uint64_t door_wake_ns(const struct door *door);
 
 /* Call after the torc clients were polled: resumes commands and calls that had to wait. */
 void door_step(struct door *door);

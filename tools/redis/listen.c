@@ -105,12 +105,15 @@ void listen_close(struct listeners *listeners)
     listeners->count = 0;
 }
 
-void listen_reached_at(int descriptor, char *text, size_t bytes)
+void listen_address(int descriptor, bool is_own, char *text, size_t bytes)
 {
     union address address = {0};
     socklen_t length = sizeof address;
     char host[INET6_ADDRSTRLEN] = "";
-    getsockname(descriptor, &address.any, &length);
+    if (is_own)
+        getsockname(descriptor, &address.any, &length);
+    else
+        getpeername(descriptor, &address.any, &length);
     const struct in6_addr *v6 = &address.v6.sin6_addr;
     const bool is_v4 = address.any.sa_family == AF_INET;
     if (is_v4)

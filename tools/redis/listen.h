@@ -35,8 +35,8 @@ bool listen_open(const char *addresses, uint16_t port, enum listen_protocol prot
 
 void listen_close(struct listeners *listeners);
 
-/* Writes HOST:PORT of this end of a connection. */
-void listen_reached_at(int descriptor, char *text, size_t bytes);
+/* Writes HOST:PORT of a connected socket: its own address, or that of the client. */
+void listen_address(int descriptor, bool is_own, char *text, size_t bytes);
 
 /* Returns a number for the client's host: its IPv4 address, or the first half of an IPv6 one. */
 uint64_t listen_origin(int descriptor);

@@ -190,6 +190,7 @@ static void unlink_and_free(struct login **link)
     torc_client_close(login->client);
     table_handles_free(login->tables);
     OPENSSL_cleanse(login->secret, sizeof login->secret);
+    free(login->census);
     free(login);
 }
 
@@ -215,6 +216,8 @@ void logins_stop(struct door *door)
 
 void logins_free(struct door *door)
 {
+    free(door->own.census);
+    door->own.census = NULL;
     while (door->logins != NULL && door->logins != &door->own)
         unlink_and_free(&door->logins);
 }

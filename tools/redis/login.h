@@ -26,6 +26,7 @@ enum login_state {
     LOGIN_REFUSED,  /* the secret is wrong, or the account was renewed or removed */
 };
 
+struct census;
 struct door;
 struct task;
 
@@ -41,6 +42,7 @@ struct login {
     struct database_requests databases;
     struct table_handles *tables; /* NULL: it has used none */
     struct unsettled_counts unsettled;
+    struct census *census; /* NULL: none of its connections has sent INFO */
     char name[TORC_ACCOUNT_NAME_BYTES];
     char secret[TORC_ACCOUNT_SECRET_BYTES];
     bool is_watched;  /* server.c: epoll has the client's descriptor */

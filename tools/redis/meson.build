@@ -18,6 +18,9 @@ redis_door_sources = files(
   'types/sets.c', 'types/sorted.c', 'types/sorted_ranges.c', 'types/stream_reads.c', 'types/streams.c',
   # tables
   'table_commands.c',
+  # waiting, messages, and what operators ask
+  'blocking.c', 'blocking_queue.c', 'blocking_words.c', 'census.c', 'client_command.c', 'info.c', 'pubsub.c',
+  'pubsub_commands.c',
   # scripts
   'channel.c', 'lua.c', 'lua_cmsgpack.c', 'lua_code.c', 'lua_libraries.c', 'lua_struct.c', 'lua_values.c',
   'sandbox.c', 'script.c', 'script_process.c', 'script_run.c')

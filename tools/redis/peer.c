@@ -329,8 +329,8 @@ void peers_admit(struct peers *peers, int descriptor, struct tls *tls)
         .events = EPOLLIN};
     enter(peer, tls != NULL ? PEER_HANDSHAKE : PEER_SERVING);
     connection->origin = listen_origin(descriptor);
-    if (door->settings->cluster.is_alone)
-        listen_reached_at(descriptor, connection->reached_at, sizeof connection->reached_at);
+    listen_address(descriptor, false, connection->address, sizeof connection->address);
+    listen_address(descriptor, true, connection->reached_at, sizeof connection->reached_at);
     setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     keep_alive(descriptor);
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = peer};
@@ -376,7 +376,7 @@ static bool should_hold(const struct peer *peer)
     if (peer->holds && peer->peers->door->now_ns - peer->queued_ns >= HOLD_NS)
         return false;
     return connection->running != 0 && connection->login != NULL && bytes != 0 &&
-           bytes < HOLD_BYTES && (peer->events & EPOLLOUT) == 0;
+           bytes < HOLD_BYTES && (peer->events & EPOLLOUT) == 0 && !blocking_is_waiting(connection);
 }
 
 /* Sends what waits, and closes the connection or watches for what it can go on with. */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "engine/base/assert.h"
+#include "tools/redis/commands.h"
 #include "tools/redis/connection.h"
 #include "tools/redis/errors.h"
 #include "tools/redis/job.h"
@@ -68,6 +69,8 @@ void command_last_round(struct command *command, const struct torc_done *done)
 {
     command->plan.done = done;
     command->plan.count = command->plan.actions;
+    if ((command->kind->flags & COMMAND_READONLY) != 0)
+        info_count_reads(command->connection->door, done, command->plan.count);
     const enum plan_next next = plan_call(&command->plan, command->function);
     TORC_ASSERT(next == PLAN_REPLIED);
 }

@@ -102,6 +102,8 @@ static uint64_t idle_ns(const struct server *server)
     else if (server->is_stopping || server->rest_until_ns != 0 ||
              peers_have_deadline(&server->peers))
         wait_ns = REST_NS;
+    if (door_wake_ns(door) < door->now_ns + wait_ns)
+        wait_ns = door_wake_ns(door) > door->now_ns ? door_wake_ns(door) - door->now_ns : 0;
     for (const struct login *i = door->logins; i != NULL; i = i->next) {
         const uint64_t wake_ns = torc_client_wake_ns(i->client);
         wait_ns = wake_ns < wait_ns ? wake_ns : wait_ns;

@@ -2,85 +2,12 @@
  *
  * Commands about the server.
  */
-#include <stdarg.h>
+#include <inttypes.h>
 #include <stdio.h>
 
+#include "tools/redis/census.h"
 #include "tools/redis/commands.h"
 #include "tools/redis/connection.h"
-
-/* ---- INFO ---- */
-
-struct info {
-    char text[2048];
-    size_t used;
-    const struct words *wanted; /* names of sections behind the first word; none: all */
-    bool is_wanted;             /* the section under way */
-};
-
-__attribute__((format(printf, 2, 3))) static void line(struct info *info, const char *format, ...)
-{
-    va_list arguments;
-    if (!info->is_wanted)
-        return;
-    va_start(arguments, format);
-    const int bytes =
-        vsnprintf(info->text + info->used, sizeof info->text - info->used, format, arguments);
-    va_end(arguments);
-    info->used += (size_t)bytes;
-    info->used += (size_t)snprintf(info->text + info->used, sizeof info->text - info->used, "\r\n");
-}
-
-static void section(struct info *info, const char *title, const char *name)
-{
-    const struct words *words = info->wanted;
-    info->is_wanted = words->count == 1;
-    for (uint32_t i = 1; i < words->count; i++) {
-        const struct word word = word_at(words, i);
-        info->is_wanted |= word_is(word, name) || word_is(word, "all") ||
-                           word_is(word, "default") || word_is(word, "everything");
-    }
-    if (info->used != 0)
-        line(info, "%s", "");
-    line(info, "# %s", title);
-}
-
-void answer_info(struct command *command)
-{
-    const struct door *door = command->connection->door;
-    const struct door_counters *counters = &door->counters;
-    const bool is_cluster = door->settings->cluster.count != 0;
-    struct info info = {.wanted = &command->words};
-    section(&info, "Server", "server");
-    line(&info, "redis_version:" DOOR_REDIS_VERSION);
-    line(&info, "server_name:torc");
-    line(&info, "torc_version:%s", door->settings->version);
-    line(&info, "redis_mode:%s", is_cluster ? "cluster" : "standalone");
-    line(&info, "tcp_port:%u", door->settings->port);
-    line(&info, "uptime_in_seconds:%llu",
-        (unsigned long long)(door->now_ms - door->begun_ms) / 1000);
-    section(&info, "Clients", "clients");
-    line(&info, "connected_clients:%u", door->clients);
-    line(&info, "maxclients:%u", door->settings->clients_max);
-    line(&info, "blocked_clients:0");
-    section(&info, "Memory", "memory");
-    line(&info, "used_memory:%zu", door->budget.used);
-    line(&info, "maxmemory:%zu", door->budget.max);
-    section(&info, "Persistence", "persistence");
-    line(&info, "loading:0");
-    section(&info, "Stats", "stats");
-    line(&info, "total_connections_received:%llu", (unsigned long long)counters->connections);
-    line(&info, "rejected_connections:%llu", (unsigned long long)counters->refused);
-    line(&info, "total_commands_processed:%llu", (unsigned long long)counters->commands);
-    line(&info, "torc_unknown_outcomes:%llu", (unsigned long long)counters->unknown);
-    line(&info, "acl_access_denied_auth:%llu", (unsigned long long)counters->failed_logins);
-    line(&info, "torc_failed_handshakes:%llu", (unsigned long long)counters->failed_handshakes);
-    section(&info, "Replication", "replication");
-    line(&info, "role:master");
-    line(&info, "connected_slaves:0");
-    section(&info, "Cluster", "cluster");
-    line(&info, "cluster_enabled:%d", is_cluster);
-    reply_verbatim(&command->reply, info.text, info.used);
-}
 
 /* ---- COMMAND ---- */
 
@@ -142,7 +69,7 @@ void answer_command(struct command *command)
 static bool is_asked_for(const struct words *words, const char *name)
 {
     for (uint32_t i = 2; i < words->count; i++)
-        if (word_matches(word_of(name), word_at(words, i)))
+        if (word_matches(word_of(name), word_at(words, i)) || word_is(word_at(words, i), name))
             return true;
     return false;
 }
@@ -150,19 +77,21 @@ static bool is_asked_for(const struct words *words, const char *name)
 void answer_config(struct command *command)
 {
     const struct door *door = command->connection->door;
-    const bool evicts = connection_bucket(command->connection).eviction != TORC_EVICTION_NONE;
-    char clients[24], memory[24];
+    struct torc_group_usage usage;
+    char clients[24], memory[24], port[8];
     const struct {
         const char *name, *value;
     } settings[] = {{"appendonly", "no"}, {"databases", "16"}, {"maxclients", clients},
         {"maxmemory", memory},
-        {"maxmemory-policy", evicts ? "allkeys-lru" /* the nearest name */ : "noeviction"},
-        {"save", ""}, {"timeout", "0"}};
+        {"maxmemory-policy", connection_eviction_policy(command->connection)},
+        {"notify-keyspace-events", ""}, {"port", port}, {"save", ""}, {"timeout", "0"}};
     const unsigned count = sizeof settings / sizeof *settings;
     const struct word verb = word_at(&command->words, 1);
     size_t asked = 0;
     snprintf(clients, sizeof clients, "%u", door->settings->clients_max);
-    snprintf(memory, sizeof memory, "%zu", door->budget.max);
+    snprintf(port, sizeof port, "%u", door->settings->port);
+    (void)census_memory(command->connection->login, &usage); /* as of the last INFO */
+    snprintf(memory, sizeof memory, "%" PRIu64, usage.quota);
     if (!word_is(verb, "get") || command->words.count < 3) {
         reply_error(&command->reply,
             "ERR torc-redis takes its settings from its options and its file when it starts; only "

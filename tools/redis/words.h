@@ -57,6 +57,14 @@ static inline bool word_equals(struct word one, struct word other)
            (one.bytes == 0 || __builtin_memcmp(one.at, other.at, one.bytes) == 0);
 }
 
+/* Orders words by their length first. */
+static inline int word_compare(struct word one, struct word other)
+{
+    if (one.bytes != other.bytes)
+        return one.bytes < other.bytes ? -1 : 1;
+    return one.bytes != 0 ? __builtin_memcmp(one.at, other.at, one.bytes) : 0;
+}
+
 /* Compares with a name in small letters, whatever letters the word has. */
 bool word_is(struct word word, const char *name);
 

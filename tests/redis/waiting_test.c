@@ -1,0 +1,374 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Blocking commands, messages, INFO and CLIENT: the door, libtorc and three nodes in a simulated
+ * world. The door gets a step only when it asks for one, or a packet comes.
+ */
+#include <stdio.h>
+
+#include "tests/harness/divide.h"
+#include "tests/harness/memory_fixture.h"
+#include "tests/redis/world_host.h"
+#include "tools/redis/connection.h"
+
+#define MS    TALE_MS
+#define USERS 5u
+
+static struct sandbox sandbox = {.limit_ns = 1000 * MS, .patience_ns = 20000 * MS};
+static const struct door_settings settings = {
+    .password = "", .version = "", .memory_max = 4 << 20, .sandbox = &sandbox};
+static struct world *world;
+static struct door door;
+static struct connection *user[USERS];
+
+static void step(void *context, struct torc_burst *burst)
+{
+    (void)context;
+    world_host_begin(burst);
+    torc_client_poll(door.own.client, 0);
+    door_step(&door);
+    for (; door.touched != NULL; door.touched = door.touched->next_touched)
+        door.touched->is_touched = false;
+    const uint64_t idle_ns = door.waiting != NULL || door_has_held(&door) ? 10 * MS : 60000 * MS;
+    const uint64_t client_ns = torc_client_wake_ns(door.own.client);
+    burst->wake_ns = burst->now_ns + (client_ns < idle_ns ? client_ns : idle_ns);
+    if (door_wake_ns(&door) < burst->wake_ns)
+        burst->wake_ns = door_wake_ns(&door);
+    burst->wake_ns = (burst->wake_ns > burst->now_ns ? burst->wake_ns : burst->now_ns) + 1000;
+    world_host_end();
+}
+
+static void run(uint64_t ns)
+{
+    world_client(world, 1, step, NULL);
+    world_run(world, ns);
+    door.now_ns = world_now_ns(world);
+}
+
+static int start(void **state)
+{
+    (void)state;
+    world = divide_world((struct world_config){
+        .partitions = 4, .places = 4, .lease_ns = 200 * MS, .class.kv_blocks = 4000});
+    memset(&door, 0, sizeof door);
+    door.now_ns = world_now_ns(world);
+    door_init(&door, &settings, world_host_open(world, &door, 256));
+    for (unsigned i = 0; i < USERS; i++)
+        user[i] = connection_open(&door, NULL);
+    run(50 * MS);
+    return 0;
+}
+
+static int finish(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < USERS; i++)
+        connection_lose(user[i]);
+    run(100 * MS);
+    for (unsigned i = 0; i < USERS; i++)
+        connection_close(user[i]);
+    logins_stop(&door);
+    door_end(&door);
+    world_destroy(world);
+    return door.budget.used != 0 || door.blocking.count != 0 || door.pubsub.subscribers != 0;
+}
+
+static void say(unsigned who, const char *line)
+{
+    const char *const parts[] = {line, "\r\n"};
+    for (unsigned i = 0; i < 2; i++)
+        for (const char *at = parts[i]; *at != 0;) {
+            size_t bytes;
+            uint8_t *to = connection_space(user[who], &bytes);
+            bytes = bytes < strlen(at) ? bytes : strlen(at);
+            memcpy(to, at, bytes);
+            connection_received(user[who], bytes);
+            at += bytes;
+        }
+}
+
+/* Returns what the user gets within that time, with spaces in place of the ends of lines. */
+static const char *heard(unsigned who, uint64_t patience_ns)
+{
+    static char text[8192];
+    struct connection *connection = user[who];
+    size_t used = 0;
+    for (uint64_t ns = 0; ns == 0 || (connection->out.used == 0 && ns < patience_ns); ns += MS) {
+        if (ns == 0)
+            run(MS);
+        else
+            world_run(world, MS);
+    }
+    door.now_ns = world_now_ns(world);
+    assert_true(connection->out.used < sizeof text);
+    for (size_t i = 0; i < connection->out.used; i++)
+        if (connection->out.bytes[i] != '\r')
+            text[used++] =
+                (char)(connection->out.bytes[i] == '\n' ? ' ' : connection->out.bytes[i]);
+    text[used != 0 ? used - 1 : 0] = 0;
+    connection_taken(connection, connection->out.used);
+    return text;
+}
+
+static const char *ask(unsigned who, const char *line)
+{
+    say(who, line);
+    return heard(who, 5000 * MS);
+}
+
+#define CHECK(who, line, reply) assert_string_equal(ask(who, line), reply)
+#define HEARS(who, reply)       assert_string_equal(heard(who, 2 * MS), reply)
+#define HAS(text, part)         assert_non_null(strstr(text, part))
+
+static void blocks(unsigned who, const char *line)
+{
+    say(who, line);
+    HEARS(who, "");
+}
+
+/* ---- blocking commands ---- */
+
+static void waiters_are_served_in_their_order(void **state)
+{
+    (void)state;
+    blocks(1, "BLPOP a q 0");
+    blocks(2, "BRPOP q b 0");
+    blocks(3, "BLMOVE q done LEFT LEFT 0");
+    blocks(4, "BLMPOP 0 2 c q LEFT COUNT 5");
+    HAS(ask(0, "INFO clients"), "blocked_clients:4");
+    CHECK(0, "RPUSH q 1 2 3", ":3");
+    HEARS(1, "*2 $1 q $1 1");
+    HEARS(2, "*2 $1 q $1 3");
+    HEARS(3, "$1 2");
+    HEARS(4, "");
+    CHECK(0, "RPUSH c 4 5", ":2");
+    HEARS(4, "*2 $1 c *2 $1 4 $1 5");
+    CHECK(0, "EXISTS q c done", ":1");
+}
+
+static void sorted_sets_and_streams_wake_their_waiters(void **state)
+{
+    (void)state;
+    CHECK(0, "XADD s 1-1 f v", "$3 1-1");
+    blocks(1, "BZPOPMIN z 0");
+    blocks(2, "XREAD BLOCK 0 STREAMS s $");
+    blocks(3, "XREAD BLOCK 0 STREAMS t s $ 1-1");
+    CHECK(0, "ZADD z 2 b 1 a", ":2");
+    HEARS(1, "*3 $1 z $1 a $1 1");
+    CHECK(0, "XADD s 2-1 g w", "$3 2-1");
+    HEARS(2, "*1 *2 $1 s *1 *2 $3 2-1 *2 $1 g $1 w");
+    HEARS(3, "*1 *2 $1 s *1 *2 $3 2-1 *2 $1 g $1 w");
+}
+
+static void a_wait_ends_at_its_timeout_or_by_another_client(void **state)
+{
+    (void)state;
+    blocks(1, "BLPOP q 7\r\nGET k"); /* longer than a wait of the door, and than the time of GET */
+    blocks(2, "BLPOP q 0");
+    assert_string_equal(heard(1, 6980 * MS), "");
+    run(30 * MS);
+    HEARS(1, "*-1 $-1");
+    CHECK(0, "CLIENT UNBLOCK 2", ":0");
+    CHECK(0, "CLIENT UNBLOCK 3 ERROR", ":1");
+    HEARS(2, "-UNBLOCKED client unblocked via CLIENT UNBLOCK");
+    CHECK(0, "BLPOP q -1", "-ERR timeout is negative");
+    CHECK(0, "SET k v", "+OK");
+    HAS(ask(0, "BLPOP q k 0"), "-WRONGTYPE");
+    say(0, "MULTI\r\nBLPOP q 0\r\nEXEC");
+    HEARS(0, "+OK +QUEUED *1 *-1");
+}
+
+/* The client leaves at each moment between the push and the answer. */
+static void no_element_is_lost_when_a_connection_closes(void **state)
+{
+    (void)state;
+    unsigned put_back = 0;
+    for (uint64_t ns = 0; ns < 200000; ns += 4000) {
+        blocks(1, "BLPOP q 0");
+        say(0, "RPUSH q 1 2");
+        run(ns);
+        const bool has_element = user[1]->out.used != 0;
+        put_back += user[1]->blocked != NULL && !user[1]->blocked->is_asleep;
+        connection_finish(user[1]);
+        HEARS(0, ":2");
+        HEARS(1, has_element ? "*2 $1 q $1 1" : "*-1");
+        CHECK(0, "LPOP q 2", has_element ? "*1 $1 2" : "*2 $1 1 $1 2");
+        connection_close(user[1]);
+        user[1] = connection_open(&door, NULL);
+    }
+    assert_true(put_back > 0);
+}
+
+static void each_element_is_popped_once_while_nodes_fail(void **state)
+{
+    (void)state;
+    char line[64];
+    world_faults(world, 20, 20, 0, 20000);
+    for (unsigned i = 10; i < 60; i++) {
+        say(1, "BRPOP a q 0");
+        run(MS);
+        snprintf(line, sizeof line, "LPUSH q %u", i);
+        say(0, line);
+        run(world_random(world, 100000));
+        if (i % 20 == 15)
+            world_kill(world, i / 20 + 1);
+        assert_string_equal(heard(0, 2000 * MS), ":1");
+        snprintf(line, sizeof line, "*2 $1 q $2 %u", i);
+        assert_string_equal(heard(1, 5000 * MS), line);
+        if (i % 20 == 19) {
+            world_start(world, i / 20 + 1);
+            durable_whole(world);
+            run(MS);
+        }
+    }
+    CHECK(0, "EXISTS q", ":0");
+}
+
+/* ---- messages ---- */
+
+static void messages_reach_channels_and_patterns(void **state)
+{
+    (void)state;
+    CHECK(0, "PUBLISH news early", ":0");
+    CHECK(1, "SUBSCRIBE news other", "*3 $9 subscribe $4 news :1 *3 $9 subscribe $5 other :2");
+    CHECK(2, "PSUBSCRIBE n*", "*3 $10 psubscribe $2 n* :1");
+    HAS(ask(3, "HELLO 3"), "proto");
+    CHECK(3, "SSUBSCRIBE news", ">3 $10 ssubscribe $4 news :1");
+    CHECK(0, "PUBLISH news one", ":2");
+    HEARS(1, "*3 $7 message $4 news $3 one");
+    HEARS(2, "*4 $8 pmessage $2 n* $4 news $3 one");
+    CHECK(3, "GET news", "_");
+    CHECK(0, "SPUBLISH news two", ":1");
+    HEARS(3, ">3 $8 smessage $4 news $3 two");
+    say(0, "MULTI\r\nSET a 1\r\nSET b 1\r\nSET c 1\r\nPUBLISH other three\r\nEXEC");
+    HAS(heard(0, MS), "*4 +OK +OK +OK :1");
+    assert_string_equal(heard(1, 100 * MS), "*3 $7 message $5 other $5 three");
+    CHECK(0, "PUBSUB NUMSUB news none", "*4 $4 news :1 $4 none :0");
+    CHECK(1, "PING", "*2 $4 pong $0 ");
+    HAS(ask(1, "GET a"), "-ERR Can't execute 'get'");
+    CHECK(1, "UNSUBSCRIBE", "*3 $11 unsubscribe $4 news :1 *3 $11 unsubscribe $5 other :0");
+    CHECK(1, "GET a", "$1 1");
+    CHECK(2, "RESET", "+RESET");
+    CHECK(0, "PUBLISH news four", ":0");
+    HEARS(2, "");
+}
+
+static void a_subscriber_outlasts_a_node(void **state)
+{
+    (void)state;
+    CHECK(1, "SUBSCRIBE news", "*3 $9 subscribe $4 news :1");
+    for (unsigned id = 1; id <= 3; id++) {
+        world_kill(world, id);
+        CHECK(0, "PUBLISH news hello", ":1");
+        assert_string_equal(heard(1, 5000 * MS), "*3 $7 message $4 news $5 hello");
+        world_start(world, id);
+        durable_whole(world);
+        run(1000 * MS);
+    }
+    assert_false(user[1]->is_lost);
+}
+
+static void publish_long(size_t bytes)
+{
+    char line[80];
+    snprintf(
+        line, sizeof line, "EVAL \"return redis.call('publish','c',('x'):rep(%zu))\" 0", bytes);
+    assert_int_equal(*ask(0, line), ':');
+}
+
+static void a_subscriber_that_does_not_read_is_closed(void **state)
+{
+    (void)state;
+    CHECK(1, "SUBSCRIBE c", "*3 $9 subscribe $1 c :1");
+    CHECK(2, "SUBSCRIBE c", "*3 $9 subscribe $1 c :1");
+    size_t taken = 0;
+    for (unsigned i = 0; i < 56; i++) {
+        publish_long(20000);
+        run(5 * MS);
+        taken += user[2]->out.used;
+        connection_taken(user[2], user[2]->out.used);
+    }
+    assert_true(connection_is_over(user[1]));
+    assert_int_equal(taken / 20000, 56);
+}
+
+static void a_subscriber_that_has_missed_a_message_is_closed(void **state)
+{
+    (void)state;
+    CHECK(1, "SUBSCRIBE c", "*3 $9 subscribe $1 c :1");
+    publish_long(300000); /* more than the feeds of these nodes hold */
+    run(1000 * MS);
+    assert_true(connection_is_over(user[1]));
+    HAS(ask(0, "INFO stats"), "torc_closed_subscribers:1");
+}
+
+/* ---- INFO and CLIENT ---- */
+
+static void info_describes_data_and_commands(void **state)
+{
+    (void)state;
+    CHECK(0, "MSET a 1 b 2 c 3", "+OK");
+    CHECK(0, "GET a", "$1 1");
+    CHECK(0, "GET none", "$-1");
+    HAS(ask(0, "INCRBY a x"), "-ERR");
+    run(1000 * MS);
+    const char *info = ask(0, "INFO everything");
+    const char *const lines[] = {" db0:keys=3,", " used_memory:384 ", " maxmemory:2048000 ",
+        " maxmemory_policy:noeviction ", " keyspace_hits:1 ", " keyspace_misses:1 ",
+        " cmdstat_get:calls=2,", ",failed_calls=1 ", " total_error_replies:1 "};
+    for (size_t i = 0; i < sizeof lines / sizeof *lines; i++)
+        if (strstr(info, lines[i]) == NULL)
+            fail_msg("no \"%s\" in %s", lines[i], info);
+    CHECK(0, "SELECT 2", "+OK"); /* it shares the partitions */
+    CHECK(0, "SET d 4", "+OK");
+    run(1100 * MS);
+    HAS(ask(0, "INFO keyspace"), "db0:keys=3,expires=0,avg_ttl=0 db2:keys=1,");
+    for (unsigned id = 1; id <= 3; id++)
+        world_kill(world, id);
+    run(1100 * MS);
+    say(0, "INFO");
+    HAS(heard(0, 120 * MS), "db0:keys=3,");
+}
+
+static void clients_are_listed_and_killed(void **state)
+{
+    (void)state;
+    CHECK(1,
+        "CLIENT SETNAME a-name-that-has-more-than-the-sixty-three-bytes-of-a-host-name-label",
+        "+OK");
+    CHECK(1, "CLIENT SETINFO lib-name mine", "+OK");
+    CHECK(2, "SUBSCRIBE c", "*3 $9 subscribe $1 c :1");
+    const char *line = ask(0, "CLIENT LIST ID 2 99");
+    HAS(line, "-label age=0 idle=0 flags=N ");
+    HAS(line, " cmd=client user=default resp=2 lib-name=mine ");
+    assert_null(strstr(line, "id=1 "));
+    HAS(ask(0, "CLIENT LIST TYPE pubsub"), " flags=P db=0 sub=1 ");
+    CHECK(0, "CLIENT LIST ID 99", "$0 ");
+    CHECK(0, "CLIENT LIST TYPE x", "-ERR Unknown client type 'x'");
+    CHECK(0, "CLIENT KILL 10.0.0.1:1", "-ERR No such client");
+    CHECK(0, "CLIENT KILL TYPE pubsub", ":1");
+    assert_true(connection_is_over(user[2]));
+    CHECK(0, "CLIENT KILL USER default", ":3");
+    CHECK(0, "CLIENT KILL ID 1 SKIPME no", ":1");
+    assert_true(connection_is_over(user[0]));
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, start, finish)
+
+int main(int count, char **values)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(waiters_are_served_in_their_order),
+        TEST(sorted_sets_and_streams_wake_their_waiters),
+        TEST(a_wait_ends_at_its_timeout_or_by_another_client),
+        TEST(no_element_is_lost_when_a_connection_closes),
+        TEST(each_element_is_popped_once_while_nodes_fail),
+        TEST(messages_reach_channels_and_patterns),
+        TEST(a_subscriber_outlasts_a_node),
+        TEST(a_subscriber_that_does_not_read_is_closed),
+        TEST(a_subscriber_that_has_missed_a_message_is_closed),
+        TEST(info_describes_data_and_commands),
+        TEST(clients_are_listed_and_killed),
+    };
+    sandbox_enter(count, values);
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
