@@ -20,10 +20,10 @@ struct asked_name {
 };
 
 struct asked_place {
-    uint64_t name;          /* 0: free */
-    uint32_t replies, acks; /* that may still be sent */
-    uint64_t epoch;         /* of the chain, when the request came first, or changed since */
-    bool read;              /* or a list: its reply may have a value */
+    uint64_t name;                 /* 0: free */
+    uint32_t replies, acks, hints; /* that may still be sent */
+    uint64_t epoch;                /* of the chain, when the request came first, or changed since */
+    bool read;                     /* or a list: its reply may have a value */
 };
 
 struct asked {

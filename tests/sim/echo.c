@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/wire/control.h"
+#include "engine/wire/events.h"
 #include "engine/wire/level.h"
 #include "tests/sim/asked.h"
 #include "tests/sim/run.h"
@@ -269,6 +270,11 @@ static void echo_chain_changed(
     place->epoch = epoch;
 }
 
+static bool is_busy_for(const struct wire_reply *reply, uint32_t delay_us)
+{
+    return reply->status == TORC_STATUS_BUSY && reply->delay_us == delay_us && reply->bytes == 0;
+}
+
 static void echo_send_reply(
     struct echo *echo, const struct world_heard *heard, const struct wire_reply *reply)
 {
@@ -282,11 +288,17 @@ static void echo_send_reply(
     struct asked_place *place = asked_find(&echo->asked, &name);
     if (place != NULL) /* now: the only node with the newest ring may be down at the next answer */
         echo_chain_changed(echo, place, &reply->frame);
+    if (place != NULL && place->hints != 0 && is_busy_for(reply, 0)) {
+        place->hints--;
+        return;
+    }
     if (place == NULL || place->replies == 0) {
         echo_break(echo, heard, "more answers to a request than it came from there");
         return;
     }
     place->replies--;
+    place->hints += wire_is_no_session(&reply->session) && /* of a read */
+                    (is_busy_for(reply, WIRE_WAIT_US) || reply->status == TORC_STATUS_HELD);
     if (reply->bytes > 0 && !place->read)
         echo_break(echo, heard, "a value that was not asked for");
 }
