@@ -19,7 +19,7 @@ subdir('checks')
 subdir('unit')
 # Here, and not in its folder, so that it is build/tests/torc-check-history.
 torc_check_history = executable('torc-check-history', 'sim/check_history.c', 'sim/checker.c',
-  'sim/history.c', c_args: '-D_GNU_SOURCE', dependencies: [engine_dep, jansson])
+  'sim/history.c', 'sim/serial.c', c_args: '-D_GNU_SOURCE', dependencies: [engine_dep, jansson])
 subdir('cluster')
 subdir('lab')
 door_tests = [] # that see planted bugs
@@ -47,6 +47,8 @@ endif
 torc_sim = executable('torc-sim', 'sim/torc_sim.c', c_args: '-D_GNU_SOURCE', dependencies: sim_dep)
 test('sim-check-history', python, args: [files('sim/check_history.py'), torc_check_history],
   suite: 'sim', timeout: 60)
+test('sim-check-transactions', python, args: [files('sim/check_transactions.py'), torc_check_history, torc_sim],
+  suite: 'sim', timeout: 120)
 sim_replay = files('sim/replay.py')
 if get_option('bench')
   # Its speed, all of it optimised together: takes long to link, so only when asked for.
@@ -80,6 +82,10 @@ endforeach
 test('sim-tables', torc_sim, args: ['--tables', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)
 test('sim-recover', torc_sim, args: ['--recover', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)
 test('sim-recover-disk', torc_sim, args: ['--recover', '--disk', '--protect', 'sign', '--seeds', '3', '--minutes', '0.02'],
+  suite: ['sim', 'long'], timeout: 300)
+test('sim-transactions', torc_sim, args: ['--transactions', '--divides', '--seed', '20000', '--seeds', '4', '--minutes', '0.03'],
+  suite: 'sim', timeout: 300)
+test('sim-transactions-disk', torc_sim, args: ['--transactions', '--disk', '--protect', 'sign', '--seed', '21000', '--seeds', '6', '--minutes', '0.05'],
   suite: ['sim', 'long'], timeout: 300)
 test('sim-unequal', torc_sim, args: ['--unequal', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)
 test('sim-trains', torc_sim, args: ['--trains', '--protect', 'sign', '--seeds', '3', '--minutes', '0.02'], suite: 'sim',

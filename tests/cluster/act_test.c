@@ -89,16 +89,18 @@ static void lose_from_now(struct loss wanted)
     world_run(world, MS / 5);
 }
 
+/* With a state, nodes have logs on disk. */
 static int start(void **state)
 {
-    (void)state;
     /* Each partition has a node of its own, so that no two share a packet. */
     world = divide_world((struct world_config){.nodes = KEYS,
         .replicas = 1,
         .voters = 1,
         .partitions = KEYS,
+        .logs = *state != NULL,
         .heartbeat_ns = 20 * MS,
         .lease_ns = 200 * MS});
+    world_run(world, 300 * MS); /* until nodes know the time, each hold counts as old */
     loss = (struct loss){0};
     world_lose_if(world, lose, NULL);
     one = actor_create(world, 1, 0);
@@ -318,6 +320,7 @@ static void an_unknown_list_is_settled(void **state)
     actor_begin_list(one, LIST(ADD(key[0], 1), ADD(key[1], 1)));
     lose_from_now((struct loss){
         .client = 1, .operation = WIRE_OP_COMMIT, .partition = -1, .of_answers = true});
+    one->caller->timeout_ns = 3000 * MS;
     world_run(world, 310 * MS);
     assert_false(one->settles || one->has_ended);
     loss.operation = 0;
@@ -421,26 +424,27 @@ static void a_division_comes_between_hold_and_commit(void **state)
     nothing_is_left_after(3000 * MS);
 }
 
-/* T1. Bucket 1 is a cache; the first one waits for its data. */
+/* T1 */
 static void the_anchor_is_in_the_most_durable_class(void **state)
 {
     (void)state;
     struct wire_admin word = {.verb = WIRE_VERB_BUCKET, .first = WIRE_BUCKET_CREATE};
     const struct ring_image_class class = {
-        .replicas = 1, .partitions = 1, .hash = TORC_HASH_XXH3, .on_loss = RING_ON_LOSS_EMPTY};
+        .replicas = 1, .partitions = 1, .hash = TORC_HASH_XXH3, .durability = RING_DURABILITY_DISK};
     struct wire_verdict verdict;
-    memcpy(word.bucket, &(struct ring_bucket){.name = "cache"}, sizeof(struct ring_bucket));
+    memcpy(word.bucket, &(struct ring_bucket){.name = "disk"}, sizeof(struct ring_bucket));
     memcpy(word.class, &class, sizeof class);
     assert_int_equal(operator_ask(world, &word).status, TORC_STATUS_OK);
     client_core_look(one->caller->core);
     caller_finds(one->caller, key[0], "0");
     world_run(world, 200 * MS);
     assert_int_equal(
-        actor_list(one,
-            LIST({.verb = TORC_DO_PUT, .bucket = 1, .key = TORC_TEXT("cached")}, PUT(key[0], "1"))),
+        actor_list(
+            one, LIST(PUT(key[0], "1"), {.verb = TORC_DO_PUT, .bucket = 1, .key = TORC_TEXT("k")})),
         TORC_STATUS_OK);
     assert_int_equal(caller_verdict(two->caller, 0, 0, &verdict), TORC_STATUS_OK);
-    assert_int_equal(verdict.decided, 1);
+    assert_int_equal(verdict.decided, 0);
+    keys_are("1000");
 }
 
 static void another_client_decides_a_branch(void **state)
@@ -488,7 +492,8 @@ TEST_GROUP(act)
         TEST(a_key_that_came_and_went_has_changed),
         TEST(a_reader_is_not_starved_by_a_writer),
         TEST(a_division_comes_between_hold_and_commit),
-        TEST(the_anchor_is_in_the_most_durable_class),
+        cmocka_unit_test_prestate_setup_teardown(
+            the_anchor_is_in_the_most_durable_class, start, finish, &world),
         TEST(another_client_decides_a_branch),
     };
     return GROUP_RUN(tests);

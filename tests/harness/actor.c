@@ -4,8 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/kv/kv_actions.h"
-#include "engine/node/internal.h"
 #include "tests/harness/group.h"
 
 static void step(void *context, struct torc_burst *burst)
@@ -116,25 +114,4 @@ enum torc_status actor_end(struct actor *actor, struct client_ending_call call)
     call.context = actor;
     assert_int_equal(client_acts_end(&actor->acts, &call), 0);
     return actor_await(actor);
-}
-
-static uint32_t doubts_of(const struct vnode_set *set)
-{
-    uint32_t sum = 0;
-    for (uint32_t vnode = 0; vnode < set->chains.vnodes; vnode++) {
-        if (set->vnode[vnode].use != VNODE_IN_CHAIN || !services_is_store(&set->services, vnode))
-            continue;
-        const struct kv_doubts doubts = kv_doubts_of(set->services.store, vnode);
-        sum += doubts.holds + doubts.records;
-    }
-    return sum;
-}
-
-uint32_t world_doubts(struct world *world, unsigned nodes)
-{
-    uint32_t sum = 0;
-    for (unsigned id = 1; id <= nodes; id++)
-        for (unsigned w = 0; world_node(world, id) != NULL && w < world_workers_of(world, id); w++)
-            sum += doubts_of(&world_node(world, id)->worker[w]->vnodes);
-    return sum;
 }

@@ -7,6 +7,7 @@
 
 #include "engine/client/act.h"
 #include "tests/harness/caller.h"
+#include "tests/harness/doubts.h"
 
 #define ACTOR_RESULTS_MAX 8u
 
@@ -35,8 +36,5 @@ enum torc_status actor_await(struct actor *actor);
 /* These wait. */
 enum torc_status actor_list(struct actor *actor, const struct torc_action *action, size_t count);
 enum torc_status actor_end(struct actor *actor, struct client_ending_call call);
-
-/* Returns the held keys and commit records of all running nodes, each replica counted. */
-uint32_t world_doubts(struct world *world, unsigned nodes);
 
 #endif

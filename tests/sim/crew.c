@@ -22,8 +22,8 @@
                   */
 
 #define CREW_WORKLOADS 4u
-#define CREW_EXPIRING 16u         /* keys of crew_put_expiring */
-#define CREW_RING_NS  10000000ull /* until a client looks whether its ring knows a bucket now */
+#define CREW_EXPIRING  16u         /* keys of crew_put_expiring */
+#define CREW_RING_NS   10000000ull /* until a client looks whether its ring knows a bucket now */
 
 struct call {
     struct load_call slot; /* first: the window returns its address */

@@ -269,6 +269,7 @@ void run_finish(struct run *run)
 {
     crew_stop(run->crew);
     scans_stop(run->scans);
+    transactions_stop(run->transactions);
     planner_stop(run->planner);
     tables_stop(run->tables);
     stranger_stop(&run->stranger);
@@ -277,6 +278,8 @@ void run_finish(struct run *run)
     if (!world_run_until(run->world, run_idle, run, run->plan.deadline_ns + 5 * S))
         run_fail(run, "liveness", "a call has no outcome although its deadline passed");
     tables_finish(run->tables);
+    if (run->result.passed)
+        transactions_finish(run->transactions);
     run_look(run);
     if (run->result.passed && sim_digests_damage(&run->digests, run->world, &run->plan))
         run_settle(run);

@@ -41,10 +41,11 @@ struct plan {
     bool orders;                  /* the operator chooses between both orders of eviction */
     unsigned buckets;             /* beside the first; they have a third of the keys */
     struct plan_bucket bucket[PLAN_BUCKETS];
-    bool scans;       /* a client more, which scans all the time */
-    bool tables;      /* the clients also use a table */
-    bool long_pieces; /* its frozen scans ask for several reads at once */
-    unsigned ends;    /* of 100 puts: the key ends within ends_ms */
+    bool scans;        /* a client more, which scans all the time */
+    bool tables;       /* the clients also use a table */
+    bool transactions; /* clients run them, too */
+    bool long_pieces;  /* its frozen scans ask for several reads at once */
+    unsigned ends;     /* of 100 puts: the key ends within ends_ms */
     uint32_t ends_ms;
     uint32_t value_bytes; /* most of a small value */
     unsigned large;       /* of 1000 written values */
@@ -84,24 +85,25 @@ struct plan {
 struct plan_options {
     unsigned nodes;
     uint64_t minutes_ns;
-    bool disk;      /* durability disk: any number of them at once */
-    int protect;    /* enum seal_mode of all packets; PLAN_KEY_FILES: it changes all the time */
-    bool scans;     /* a client more, which scans all the time */
-    bool tables;    /* the clients also use a table */
-    bool upgrades;  /* nodes run two releases, whatever the seed draws */
-    bool settings;  /* settings change, whatever the seed draws */
-    bool crowds;    /* more clients than windows, whatever the seed draws */
-    bool skew;      /* keys gather in a few partitions, likewise */
-    bool recover;   /* most voters are lost, and an operator recovers the cluster */
-    bool divides;   /* partitions are divided, whatever the seed draws */
-    bool digests;   /* replicas are compared, whatever the seed draws */
-    bool plans;     /* an operator more, who plans changes and limits transfers */
-    bool unequal;   /* nodes differ in workers and memory, whatever the seed draws */
-    bool trains;    /* packets travel as trains, likewise */
-    bool topology;  /* short queues and long round trips, where the world allows them */
-    bool addresses; /* they change, and clients are behind NAT */
-    bool uniform;   /* none of these is drawn: the worlds of older seed files */
-    bool benchmark; /* three nodes, 1,000 calls a second, no faults */
+    bool disk;         /* durability disk: any number of them at once */
+    int protect;       /* enum seal_mode of all packets; PLAN_KEY_FILES: it changes all the time */
+    bool scans;        /* a client more, which scans all the time */
+    bool tables;       /* the clients also use a table */
+    bool transactions; /* clients run them, too */
+    bool upgrades;     /* nodes run two releases, whatever the seed draws */
+    bool settings;     /* settings change, whatever the seed draws */
+    bool crowds;       /* more clients than windows, whatever the seed draws */
+    bool skew;         /* keys gather in a few partitions, likewise */
+    bool recover;      /* most voters are lost, and an operator recovers the cluster */
+    bool divides;      /* partitions are divided, whatever the seed draws */
+    bool digests;      /* replicas are compared, whatever the seed draws */
+    bool plans;        /* an operator more, who plans changes and limits transfers */
+    bool unequal;      /* nodes differ in workers and memory, whatever the seed draws */
+    bool trains;       /* packets travel as trains, likewise */
+    bool topology;     /* short queues and long round trips, where the world allows them */
+    bool addresses;    /* they change, and clients are behind NAT */
+    bool uniform;      /* none of these is drawn: the worlds of older seed files */
+    bool benchmark;    /* three nodes, 1,000 calls a second, no faults */
 };
 
 struct plan plan_draw(uint64_t seed, const struct plan_options *options);

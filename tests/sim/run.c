@@ -53,6 +53,8 @@ void run_look(struct run *run)
         run_fail(run, "scan", scans_broken(run->scans));
     if (tables_broken(run->tables) != NULL)
         run_fail(run, "table", tables_broken(run->tables));
+    if (transactions_broken(run->transactions) != NULL)
+        run_fail(run, "transaction", transactions_broken(run->transactions));
     if (run->digests.broken != NULL)
         run_fail(run, "digest", run->digests.broken);
     if (upgrades_broken(run->upgrades) != NULL)
@@ -250,6 +252,9 @@ static void run_check_history(struct run *run)
     if (!scans_check(run->scans, &lives))
         run_fail(run, "scan", "a frozen scan shows two moments of a partition");
     history_free(&lives);
+    transactions_check(run->transactions, run->options->history);
+    if (transactions_broken(run->transactions) != NULL)
+        run_fail(run, "serializability", transactions_broken(run->transactions));
 }
 
 static uint64_t hash_add(uint64_t hash, uint64_t value)
@@ -285,6 +290,7 @@ static void run_count(struct run *run)
     result->plans = planner_compared(run->planner);
     result->trains = world_trains(run->world).cut;
     result->divisions = divides_done(fate_state(run->fate));
+    result->transactions = transactions_counts(run->transactions);
     result->stalls = transfer_rules_stalls(run->transfers);
 }
 
@@ -335,6 +341,8 @@ struct run_result run_seed(uint64_t seed, const struct run_options *options)
         run.scans = scans_create(run.world, &run.plan, run.crew, &run.history);
     if (run.plan.tables)
         run.tables = tables_create(run.world, &run.plan, run.crew, run.fate);
+    if (run.plan.transactions)
+        run.transactions = transactions_create(run.world, &run.plan, run.crew, run.fate);
     run.weather = weather_create(run.world, &run.plan, run.crew, run_story, &run);
     if (run.plan.recovers)
         run_with_disaster(&run);
@@ -351,6 +359,7 @@ struct run_result run_seed(uint64_t seed, const struct run_options *options)
     disaster_end(&run.disaster);
     tables_destroy(run.tables);
     scans_destroy(run.scans);
+    transactions_destroy(run.transactions);
     crew_destroy(run.crew);
     run_end_checks(&run);
     world_destroy(run.world);

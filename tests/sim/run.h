@@ -10,12 +10,14 @@
 #include <stdio.h>
 
 #include "tests/sim/plan.h"
+#include "tests/sim/transactions.h"
 
 #define RUN_BEGIN_NS 1000000000u /* when a world begins; stories count from there */
 
 struct run_options {
     struct plan_options plan;
     FILE *trace;    /* the story of every frame; NULL: none */
+    FILE *history;  /* gets that of the transactions; NULL: none */
     bool no_checks; /* for measuring: the world alone */
 };
 
@@ -32,6 +34,7 @@ struct run_result {
     uint64_t compared, repaired; /* chains; replicas that were changed on purpose */
     uint64_t table_calls;        /* 0: no table was checked */
     uint64_t divisions;
+    struct transactions_counts transactions;
     uint64_t plans, stalls; /* plans compared with their results; transfers that stood still */
     uint64_t trains;        /* that were cut into their packets */
     uint64_t

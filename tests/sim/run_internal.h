@@ -43,6 +43,7 @@ struct run {
     struct tables *tables;   /* NULL: nobody uses a table */
     struct planner *planner; /* NULL, both: nobody plans */
     struct transfer_rules *transfers;
+    struct transactions *transactions; /* NULL: nobody runs any */
     struct stranger stranger;
     struct disaster disaster;
     struct sim_digests digests;

@@ -42,6 +42,8 @@ static void usage(FILE *out)
         "  --minutes V   virtual minutes of work before everything heals (default 1)\n"
         "  --disk        data is on disk, and any number of members crash at once\n"
         "  --scans       another client scans all buckets, again and again\n"
+        "  --transactions  clients also run transactions and prepare branches\n"
+        "  --history FILE  gets their history, for torc-check-history\n"
         "  --plans       another operator plans changes and limits transfers; from seed 10000\n"
         "                on, some worlds have these two anyway\n"
         "  --digests     replicas are compared, and one is damaged; else in a quarter of the "
@@ -156,6 +158,7 @@ static void print_story(
     char *text = NULL, partition[STORY_NAME_BYTES + 3] = "";
     size_t bytes = 0;
     struct run_options again = options->run;
+    again.history = NULL;
     again.trace = open_memstream(&text, &bytes);
     run_seed(seed, &again);
     fclose(again.trace);
@@ -183,6 +186,8 @@ static void print_failure(uint64_t seed, const struct options *options, const st
         printf(" --disk");
     if (options->run.plan.scans)
         printf(" --scans");
+    if (options->run.plan.transactions)
+        printf(" --transactions");
     if (options->run.plan.digests)
         printf(" --digests");
     if (options->run.plan.plans)
@@ -228,6 +233,7 @@ static int run_all(const struct options *options)
     uint64_t compared = 0, repaired = 0, upgraded = 0;
     uint64_t recovered = 0, tables = 0, table_calls = 0;
     uint64_t plans = 0, stalls = 0, trains = 0, divisions = 0;
+    struct transactions_counts judged = {0};
     double begin_s = clock_s(CLOCK_MONOTONIC), begin_cpu_s = clock_s(CLOCK_PROCESS_CPUTIME_ID);
     for (uint64_t i = 0; i < options->seeds; i++) {
         struct run_result r = run_seed(options->seed + i, &options->run);
@@ -247,6 +253,10 @@ static int run_all(const struct options *options)
         stalls += r.stalls;
         trains += r.trains;
         divisions += r.divisions;
+        judged.lists += r.transactions.lists;
+        judged.audits += r.transactions.audits;
+        judged.branches += r.transactions.branches;
+        judged.backups += r.transactions.backups;
         if (options->json)
             print_json(options->seed + i, &r);
         else if (!r.passed)
@@ -257,6 +267,10 @@ static int run_all(const struct options *options)
     if (!options->json && options->run.plan.scans)
         printf("%" PRIu64 " pieces of scans, %" PRIu64 " partitions at one moment each\n", pieces,
             moments);
+    if (!options->json && options->run.plan.transactions)
+        printf("%" PRIu64 " lists, %" PRIu64 " sums, %" PRIu64 " branches, %" PRIu64
+               " whole backups\n",
+            judged.lists, judged.audits, judged.branches, judged.backups);
     if (!options->json && options->run.plan.digests)
         printf("%" PRIu64 " comparisons of chains, %" PRIu64 " damaged replicas repaired\n",
             compared, repaired);
@@ -295,6 +309,8 @@ enum {
     OPTION_LIVE,
     OPTION_DISK,
     OPTION_SCANS,
+    OPTION_TRANSACTIONS,
+    OPTION_HISTORY,
     OPTION_DIGESTS,
     OPTION_PLANS,
     OPTION_CROWDS,
@@ -347,6 +363,9 @@ static int take_plan_flag(struct plan_options *plan, int option)
         return 0;
     case OPTION_SCANS:
         plan->scans = true;
+        return 0;
+    case OPTION_TRANSACTIONS:
+        plan->transactions = true;
         return 0;
     case OPTION_DIGESTS:
         plan->digests = true;
@@ -414,6 +433,9 @@ static int take_option(struct options *options, int option, const char *text)
         options->trace = true;
         options->run.trace = stdout;
         return 0;
+    case OPTION_HISTORY:
+        options->run.history = fopen(text, "we");
+        return options->run.history != NULL ? 0 : bad(text, strerror(errno));
     case OPTION_JSON:
         options->json = true;
         return 0;
@@ -469,6 +491,7 @@ int main(int argc, char **argv)
         {"json", 0, NULL, OPTION_JSON}, {"mutant", 1, NULL, OPTION_MUTANT},
         {"search", 0, NULL, OPTION_SEARCH}, {"benchmark", 0, NULL, OPTION_BENCHMARK},
         {"live", 0, NULL, OPTION_LIVE}, {"disk", 0, NULL, OPTION_DISK},
+        {"transactions", 0, NULL, OPTION_TRANSACTIONS}, {"history", 1, NULL, OPTION_HISTORY},
         {"scans", 0, NULL, OPTION_SCANS}, {"plans", 0, NULL, OPTION_PLANS},
         {"protect", 1, NULL, OPTION_PROTECT}, {"digests", 0, NULL, OPTION_DIGESTS},
         {"crowds", 0, NULL, OPTION_CROWDS}, {"skew", 0, NULL, OPTION_SKEW},

@@ -1,0 +1,396 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tests/harness/doubts.h"
+#include "tests/sim/buckets.h"
+#include "tests/sim/tx_jobs.h"
+
+#define MS UINT64_C(1000000)
+#define S  (1000 * MS)
+
+#define TICKS    800u      /* of all clients in a run. Each begins one or two jobs */
+#define ERAS_MAX 16u       /* later losses bring no new keys, and nothing is judged then */
+#define SLACK_NS (20 * MS) /* a call may end so long after its deadline: a wheel's tick */
+#define FINAL_NS (20 * S)
+
+void tx_break(struct transactions *all, const char *format, ...)
+{
+    va_list arguments;
+    if (all->broken[0] != 0)
+        return;
+    va_start(arguments, format);
+    vsnprintf(all->broken, sizeof all->broken, format, arguments);
+    va_end(arguments);
+}
+
+static unsigned era_of(const struct transactions *all)
+{
+    const unsigned losses = fate_losses(all->fate);
+    return losses < ERAS_MAX && !all->plan->recovers ? losses : ERAS_MAX;
+}
+
+bool tx_is_judged(const struct tx_job *job)
+{
+    return job->era == era_of(job->all) && job->era < ERAS_MAX;
+}
+
+struct tx_key tx_name(const struct tx_job *job, char kind, unsigned nth)
+{
+    const struct plan *plan = job->all->plan;
+    struct tx_key key = {.era = job->era};
+    snprintf(key.name, sizeof key.name, CREW_WORKLOAD_PREFIX "%u%c%u", job->era % 100, kind, nth);
+    if (job->all->uses_buckets && !buckets_evict(plan, nth))
+        key.bucket = buckets_id(plan, nth);
+    return key;
+}
+
+/* ---- calls ---- */
+
+void tx_record(struct tx_job *job)
+{
+    job->record = serial_begin(&job->all->history,
+        (struct serial_tx){.start_ns = world_now_ns(job->all->world), .client = job->client});
+}
+
+uint64_t tx_deadline(struct tx_job *job)
+{
+    const struct transactions *all = job->all;
+    job->is_busy = true;
+    job->deadline_ns =
+        world_now_ns(all->world) + (job->is_final ? FINAL_NS : all->plan->deadline_ns);
+    return job->deadline_ns;
+}
+
+/* True for a refusal that no call of this workload deserves. */
+static bool is_absurd(const struct tx_job *job, enum torc_status status)
+{
+    if (status == TORC_STATUS_INVALID) /* a branch's anchor may be less durable than a key */
+        return job->branch == NULL || !job->all->uses_buckets;
+    return status == TORC_STATUS_WRONG_TYPE || status == TORC_STATUS_NOT_A_NUMBER ||
+           status == TORC_STATUS_OUT_OF_RANGE || status == TORC_STATUS_TOO_LARGE ||
+           status == TORC_STATUS_DAMAGED || status == TORC_STATUS_FORBIDDEN;
+}
+
+static void end_record(struct tx_job *job, uint32_t record, enum torc_outcome outcome)
+{
+    if (record == TX_NO_RECORD || !tx_is_judged(job))
+        return;
+    job->all->history.tx[record].outcome = outcome;
+    job->all->history.tx[record].end_ns = world_now_ns(job->all->world);
+}
+
+bool tx_ended(struct tx_job *job, enum torc_outcome outcome, enum torc_status status)
+{
+    struct transactions *all = job->all;
+    if (!job->is_busy)
+        tx_break(all, "a call ended twice");
+    if (world_now_ns(all->world) > job->deadline_ns + SLACK_NS)
+        tx_break(all, "a call of client %u ended after its deadline", job->client);
+    if (is_absurd(job, status))
+        tx_break(all, "a call of client %u ended as %s", job->client, torc_status_name(status));
+    if (job->is_final && outcome != TORC_DONE && status != TORC_STATUS_UPGRADE &&
+        status != TORC_STATUS_NO_BUCKET)
+        tx_break(all, "a read ended as %s although everything healed", torc_status_name(status));
+    job->is_busy = false;
+    end_record(job, job->record, outcome);
+    return outcome == TORC_DONE && tx_is_judged(job);
+}
+
+static void list_ended(void *context, const struct torc_acted *acted)
+{
+    struct tx_job *job = context;
+    if (!tx_ended(job, acted->outcome, acted->status))
+        return;
+    job->all->counts.lists++;
+    if (job->next != NULL)
+        job->next(job, acted);
+}
+
+static void submit(struct tx_job *job, struct client_list_call call)
+{
+    call.deadline_ns = tx_deadline(job);
+    call.context = job;
+    if (client_acts_submit(job->acts, &call) != 0)
+        tx_break(job->all, "a list was not taken");
+}
+
+void tx_submit(struct tx_job *job, const struct torc_action *action, size_t count,
+    void (*next)(struct tx_job *job, const struct torc_acted *acted))
+{
+    job->next = next;
+    submit(job,
+        (struct client_list_call){.list = {.action = action, .count = count}, .done = list_ended});
+}
+
+/* ---- branches: any client prepares one, and the first client decides ---- */
+
+static void decide_later(struct transactions *all, struct tx_branch *branch)
+{
+    branch->due_ns = world_now_ns(all->world) + branch->pause_ns;
+    branch->pause_ns += branch->pause_ns < S ? branch->pause_ns + MS : 0;
+    if (branch->due_ns >= all->decision_ns)
+        return;
+    all->decision_ns = branch->due_ns;
+    crew_wake(all->crew);
+}
+
+static void prepared(void *context, const struct torc_acted *acted)
+{
+    struct tx_job *job = context;
+    struct tx_branch *branch = job->branch;
+    (void)tx_ended(job, acted->outcome, acted->status);
+    branch->is_certain = acted->outcome == TORC_DONE;
+    branch->commits = branch->is_certain && prng_below(&job->all->prng, 4) != 0;
+    branch->may_come = acted->outcome == TORC_OUTCOME_UNKNOWN;
+    if (!branch->commits)
+        end_record(job, branch->record, TORC_REFUSED);
+    if (acted->outcome != TORC_REFUSED)
+        decide_later(job->all, branch);
+}
+
+void tx_commit(struct tx_job *job, const struct torc_action *action, size_t count,
+    void (*next)(struct tx_job *job, const struct torc_acted *acted))
+{
+    struct transactions *all = job->all;
+    if (all->branches == TX_BRANCHES || all->is_stopped || prng_below(&all->prng, 10) != 0) {
+        tx_submit(job, action, count, next);
+        return;
+    }
+    struct tx_branch *branch = job->branch = &all->branch[all->branches];
+    const bool meets_resolver = prng_below(&all->prng, 50) == 0;
+    *branch = (struct tx_branch){.anchor = tx_name(job, 'x', all->branches++),
+        .record = job->record,
+        .may_come = true,
+        .due_ns = UINT64_MAX,
+        .pause_ns = meets_resolver ? 1200 * MS : prng_below(&all->prng, 2 * MS)};
+    job->record = TX_NO_RECORD;
+    const struct torc_action anchor = tx_action(&branch->anchor, TORC_DO_LOOK);
+    submit(job, (struct client_list_call){.list = {.action = action, .count = count},
+                    .branch = wire_key_of(&anchor),
+                    .done = prepared});
+}
+
+static void decided(void *context, const struct torc_acted *acted)
+{
+    struct tx_job *job = context;
+    struct tx_branch *branch = job->branch;
+    const bool is_missing = acted->status == TORC_STATUS_NOT_FOUND;
+    job->all->counts.branches += tx_ended(job, acted->outcome, acted->status);
+    if (is_missing && branch->is_certain && tx_is_judged(job))
+        tx_break(job->all, "the prepared branch %s is gone (T13)", branch->anchor.name);
+    branch->is_certain = branch->is_certain && acted->outcome == TORC_REFUSED;
+    if (acted->outcome == TORC_DONE || (is_missing && !branch->may_come)) {
+        branch->may_come = false;
+        end_record(job, branch->record, branch->commits ? TORC_DONE : TORC_REFUSED);
+    } else if (!job->all->is_stopped || (!is_missing && acted->status != TORC_STATUS_UPGRADE &&
+                                            acted->status != TORC_STATUS_NO_BUCKET)) {
+        decide_later(job->all, branch);
+    }
+}
+
+static void decide(struct tx_job *job, struct tx_branch *branch)
+{
+    const struct torc_action anchor = tx_action(&branch->anchor, TORC_DO_LOOK);
+    const struct client_ending_call call = {
+        .verb = branch->commits ? CLIENT_BRANCH_COMMIT : CLIENT_BRANCH_ROLLBACK,
+        .any_account = true,
+        .anchor = wire_key_of(&anchor),
+        .deadline_ns = tx_deadline(job),
+        .done = decided,
+        .context = job};
+    job->branch = branch;
+    job->era = branch->anchor.era;
+    branch->due_ns = UINT64_MAX;
+    if (client_acts_end(job->acts, &call) == 0)
+        return;
+    job->is_busy = false;
+    decide_later(job->all, branch);
+}
+
+/* ---- clients ---- */
+
+/* Returns an idle one of the client's first so many jobs, or NULL. */
+static struct tx_job *new_job(
+    struct transactions *all, unsigned client, struct client_acts *acts, unsigned jobs)
+{
+    for (struct tx_job *job = all->job[client]; job < all->job[client] + jobs; job++) {
+        if (job->is_busy)
+            continue;
+        *job = (struct tx_job){
+            .all = all, .acts = acts, .client = client, .era = era_of(all), .record = TX_NO_RECORD};
+        return job;
+    }
+    return NULL;
+}
+
+static void begin_any(struct tx_job *job)
+{
+    const uint32_t drawn = prng_below(&job->all->prng, 100);
+    if (drawn < 55)
+        tx_appends_begin(job);
+    else if (drawn < 83)
+        tx_bank_begin(job);
+    else if (drawn < 97 || job->client % 2 != 0) /* a backup needs the admin right */
+        tx_bank_audit(job);
+    else
+        tx_bank_back_up(job);
+}
+
+/* The first client keeps its last job for decisions, for which the others may wait. */
+static uint64_t step_first(struct transactions *all, struct client_acts *acts)
+{
+    const uint64_t now_ns = world_now_ns(all->world);
+    struct tx_job *job;
+    while (all->final_next < all->final_end && (job = new_job(all, 0, acts, TX_JOBS)) != NULL) {
+        const uint32_t key = all->final_next++;
+        job->is_final = true;
+        if (key == all->keys)
+            tx_bank_audit(job);
+        else if (all->key[key].era == job->era)
+            tx_appends_read(job, key);
+    }
+    while (now_ns >= all->decision_ns) {
+        struct tx_branch *first = all->branch;
+        for (unsigned i = 1; i < all->branches; i++)
+            first = all->branch[i].due_ns < first->due_ns ? &all->branch[i] : first;
+        all->decision_ns = first->due_ns;
+        if (now_ns < first->due_ns)
+            break;
+        if ((job = new_job(all, 0, acts, TX_JOBS)) == NULL)
+            return UINT64_MAX;
+        decide(job, first);
+    }
+    return all->decision_ns;
+}
+
+/* All clients begin their jobs at about the same moments, so that these meet. */
+static uint64_t step(void *context, unsigned client, struct client_acts *acts)
+{
+    struct transactions *all = context;
+    const uint64_t now_ns = world_now_ns(all->world);
+    uint64_t *next_ns = &all->next_ns[client];
+    if (!all->is_stopped && now_ns >= *next_ns) {
+        for (uint32_t left = 1 + prng_below(&all->prng, 2); left != 0; left--) {
+            struct tx_job *job = new_job(all, client, acts, TX_JOBS - 1);
+            if (job != NULL)
+                begin_any(job);
+        }
+        *next_ns = (now_ns / all->tick_ns + 1) * all->tick_ns + prng_below(&all->prng, MS / 5);
+    }
+    const uint64_t due_ns = client == 0 ? step_first(all, acts) : UINT64_MAX;
+    return all->is_stopped || due_ns < *next_ns ? due_ns : *next_ns;
+}
+
+static void crashed(void *context, unsigned client)
+{
+    struct transactions *all = context;
+    for (struct tx_job *job = all->job[client]; job < all->job[client] + TX_JOBS; job++) {
+        if (job->is_busy && job->branch != NULL) {
+            job->branch->is_certain = false;
+            decide_later(all, job->branch);
+        }
+        job->is_busy = false;
+    }
+}
+
+/* ---- the run ---- */
+
+struct transactions *transactions_create(
+    struct world *world, const struct plan *plan, struct crew *crew, const struct fate *fate)
+{
+    struct transactions *all = calloc(1, sizeof *all);
+    all->world = world;
+    all->plan = plan;
+    all->crew = crew;
+    all->fate = fate;
+    all->prng.state = plan->seed ^ 0x72a45ac7ull;
+    all->uses_buckets = plan->buckets != 0 && prng_below(&all->prng, 3) != 0;
+    all->tick_ns = plan->length_ns * plan->clients / TICKS + MS;
+    all->decision_ns = UINT64_MAX;
+    crew_add_workload(crew, (struct crew_workload){all, step, crashed});
+    return all;
+}
+
+void transactions_destroy(struct transactions *all)
+{
+    if (all == NULL)
+        return;
+    serial_free(&all->history);
+    free(all->key);
+    free(all);
+}
+
+void transactions_stop(struct transactions *all)
+{
+    if (all != NULL)
+        all->is_stopped = true;
+}
+
+static bool is_idle(struct world *world, void *context)
+{
+    const struct transactions *all = context;
+    (void)world;
+    for (unsigned client = 0; client < all->plan->clients; client++)
+        for (unsigned i = 0; i < TX_JOBS; i++)
+            if (all->job[client][i].is_busy)
+                return false;
+    return all->decision_ns == UINT64_MAX && all->final_next == all->final_end;
+}
+
+static void run_until_idle(struct transactions *all)
+{
+    crew_wake(all->crew);
+    if (!world_run_until(all->world, is_idle, all, 3 * all->plan->deadline_ns + 3 * FINAL_NS))
+        tx_break(all, "calls or branches do not end although everything healed");
+}
+
+void transactions_finish(struct transactions *all)
+{
+    if (all == NULL)
+        return;
+    run_until_idle(all);
+    for (unsigned i = 0; world_doubts(all->world, all->plan->world.nodes) != 0; i++) {
+        if (i == 40) {
+            char text[200];
+            world_doubt_text(all->world, all->plan->world.nodes, text, sizeof text);
+            tx_break(all, "8 s after the last transaction (T15): %s", text);
+            return;
+        }
+        for (unsigned b = 0; b < all->branches && i % 15 == 0; b++) {
+            all->branch[b].pause_ns = 0;
+            if (all->branch[b].may_come)
+                decide_later(all, &all->branch[b]);
+        }
+        run_until_idle(all);
+        world_run(all->world, 200 * MS);
+    }
+    all->final_end = all->keys + 1;
+    run_until_idle(all);
+}
+
+void transactions_check(struct transactions *all, FILE *out)
+{
+    char why[sizeof all->broken];
+    if (all == NULL)
+        return;
+    const char **names = calloc(all->keys + 1, sizeof *names);
+    for (uint32_t i = 0; i < all->keys; i++)
+        names[i] = all->key[i].name;
+    if (out != NULL)
+        serial_write(&all->history, names, out);
+    if (!serial_check(&all->history, names, why, sizeof why))
+        tx_break(all, "%s", why);
+    free((void *)names);
+}
+
+const char *transactions_broken(const struct transactions *all)
+{
+    return all != NULL && all->broken[0] != 0 ? all->broken : NULL;
+}
+
+struct transactions_counts transactions_counts(const struct transactions *all)
+{
+    return all != NULL ? all->counts : (struct transactions_counts){0};
+}

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * A workload of the crew: transactions over any keys, some of them as prepared branches.
+ *
+ *   appends   of unique numbers, beside plain gets and swaps, are strictly serializable (serial.h)
+ *   transfers keep their sum, also in each backup that counts as whole (T18)
+ *   the end   leaves no hold and no commit record
+ *
+ * A chain that is lost takes its part of a transaction with it. So the workload continues with new
+ * keys after each loss, and a call counts only if it ended before the next one.
+ */
+#ifndef TESTS_SIM_TRANSACTIONS_H
+#define TESTS_SIM_TRANSACTIONS_H
+
+#include "tests/sim/crew.h"
+#include "tests/sim/fate.h"
+
+struct transactions;
+
+struct transactions *transactions_create(
+    struct world *world, const struct plan *plan, struct crew *crew, const struct fate *fate);
+
+/* All these take NULL, too. */
+void transactions_destroy(struct transactions *all);
+/* No new transactions. */
+void transactions_stop(struct transactions *all);
+/* Call after all faults have ended. Runs the world until all is ended, and reads all keys. */
+void transactions_finish(struct transactions *all);
+/* Checks the history, and writes it to `out` unless that is NULL. */
+void transactions_check(struct transactions *all, FILE *out);
+/* Returns the rule that did not hold, or NULL. */
+const char *transactions_broken(const struct transactions *all);
+
+/* What was done and judged. */
+struct transactions_counts {
+    uint64_t lists, audits, branches, backups;
+};
+struct transactions_counts transactions_counts(const struct transactions *all);
+
+#endif

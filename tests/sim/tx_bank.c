@@ -1,0 +1,208 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Transfers between accounts whose sum is 0. An account without a key has 0. Some transfers also
+ * write a stamp to two keys, of which one expires: that one is missing, or equal to the other.
+ */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/client/lists.h"
+#include "engine/kv/kv.h"
+#include "engine/ring/range.h"
+#include "tests/sim/tx_jobs.h"
+
+#define STAMP TX_ACCOUNTS
+#define COPY  (TX_ACCOUNTS + 1)
+
+#define BACKUP_PARTITIONS_MAX 24u
+#define BACKUP_PAUSE_MS       20u
+#define BACKUP_TRIES          200u /* of looks at a partition that has a commit record */
+
+static int64_t amount_of(struct torc_bytes value)
+{
+    char text[24] = {0};
+    if (value.bytes != 0)
+        memcpy(text, value.data, value.bytes < sizeof text ? value.bytes : sizeof text - 1);
+    return strtoll(text, NULL, 10);
+}
+
+static void name_keys(struct tx_job *job, unsigned first)
+{
+    for (unsigned i = 0; i < TX_ACCOUNTS; i++)
+        job->account[i] = tx_name(job, 'a', (first + i) % TX_ACCOUNTS);
+    job->account[STAMP] = tx_name(job, 's', 0);
+    job->account[COPY] = tx_name(job, 's', 1);
+    if (job->all->uses_buckets) /* this bucket may evict */
+        job->account[COPY].bucket = (uint16_t)job->all->plan->buckets;
+}
+
+static void read_keys(
+    struct tx_job *job, unsigned count, void (*next)(struct tx_job *, const struct torc_acted *))
+{
+    struct torc_action action[TX_ACCOUNTS + 2];
+    for (unsigned i = 0; i < count; i++)
+        action[i] = tx_action(&job->account[i], TORC_DO_GET);
+    tx_submit(job, action, count, next);
+}
+
+/* ---- transfers ---- */
+
+/* Moves all of the first account to the second one. */
+static void close_account(struct tx_job *job, const struct torc_acted *acted)
+{
+    char text[24];
+    struct torc_action action[] = {tx_action(&job->account[0], TORC_DO_EXPECT),
+        tx_action(&job->account[0], TORC_DO_DELETE), tx_action(&job->account[1], TORC_DO_EXPECT),
+        tx_action(&job->account[1], TORC_DO_PUT)};
+    const int64_t sum = amount_of(acted->done[0].value) + amount_of(acted->done[1].value);
+    action[0].number = (int64_t)acted->done[0].version;
+    action[2].number = (int64_t)acted->done[1].version;
+    action[3].value =
+        (struct torc_bytes){text, (size_t)snprintf(text, sizeof text, "%" PRId64, sum)};
+    tx_commit(job, action, 4, NULL);
+}
+
+void tx_bank_begin(struct tx_job *job)
+{
+    struct prng *prng = &job->all->prng;
+    char stamp[16];
+    name_keys(job, prng_below(prng, TX_ACCOUNTS));
+    job->account[1] = job->account[1 + prng_below(prng, TX_ACCOUNTS - 1)];
+    if (prng_below(prng, 3) == 0) {
+        read_keys(job, 2, close_account);
+        return;
+    }
+    struct torc_action action[] = {tx_action(&job->account[0], TORC_DO_ADD),
+        tx_action(&job->account[1], TORC_DO_ADD), tx_action(&job->account[STAMP], TORC_DO_PUT),
+        tx_action(&job->account[COPY], TORC_DO_PUT)};
+    action[0].flags = action[1].flags = TORC_MUST;
+    action[0].number = 1 + prng_below(prng, 1000000);
+    action[1].number = -action[0].number;
+    action[2].value = action[3].value = (struct torc_bytes){
+        stamp, (size_t)snprintf(stamp, sizeof stamp, "%u", ++job->all->numbers)};
+    action[3].expiry = TORC_EXPIRY_IN(1 + prng_below(prng, 30));
+    tx_commit(job, action, prng_below(prng, 3) == 0 ? 4 : 2, NULL);
+}
+
+/* ---- audits ---- */
+
+static void audited(struct tx_job *job, const struct torc_acted *acted)
+{
+    const struct torc_done *done = acted->done;
+    int64_t sum = 0;
+    for (unsigned i = 0; i < TX_ACCOUNTS; i++)
+        sum += amount_of(done[i].value);
+    if (sum != 0)
+        tx_break(job->all, "client %u read accounts whose sum is %" PRId64, job->client, sum);
+    if (acted->count > COPY && done[COPY].status == TORC_STATUS_OK &&
+        amount_of(done[COPY].value) != amount_of(done[STAMP].value))
+        tx_break(job->all, "client %u read two stamps that differ", job->client);
+    job->all->counts.audits++;
+}
+
+void tx_bank_audit(struct tx_job *job)
+{
+    name_keys(job, 0);
+    read_keys(job, TX_ACCOUNTS + 2 * prng_below(&job->all->prng, 2), audited);
+}
+
+/* ---- backups, as by T18. Each phase goes through the partitions of the first class ---- */
+
+static void ask(struct tx_job *job);
+
+static void add_records(struct tx_backup *backup, const struct client_result *result)
+{
+    const uint8_t *at = result->value + sizeof(struct torc_scan_frozen_head);
+    for (struct kv_record record; at < result->value + result->value_bytes; at += record.bytes) {
+        memcpy(&record, at, sizeof record);
+        at += sizeof record + (record.key_bytes & (KV_EXPIRES - 1u));
+        backup->sum += amount_of((struct torc_bytes){at, record.bytes});
+    }
+}
+
+/* True if the phase has read all of the partition. */
+static bool take_answer(struct tx_backup *backup, const struct client_result *result)
+{
+    struct torc_scan_frozen_head head;
+    struct wire_verdict verdict;
+    if (backup->phase == TX_BACKUP_SCAN) {
+        memcpy(&head, result->value, sizeof head);
+        add_records(backup, result);
+        backup->question.snapshot = head.ended ? 0 : result->version;
+        backup->question.from = head.ended ? (struct torc_cursor){0} : head.next;
+        return head.ended != 0;
+    }
+    memcpy(&verdict, result->value, sizeof verdict);
+    if (backup->phase == TX_BACKUP_BEFORE && verdict.committed != 0) {
+        backup->tries++;
+        return false;
+    }
+    if (backup->phase != TX_BACKUP_PAUSE) {
+        backup->decided += backup->phase == TX_BACKUP_BEFORE ? verdict.decided : -verdict.decided;
+        backup->ranges += backup->phase == TX_BACKUP_BEFORE ? 1u : -1u;
+    }
+    return true;
+}
+
+static void answered(void *context, const struct client_result *result)
+{
+    struct tx_job *job = context;
+    struct tx_backup *backup = &job->backup;
+    if (!tx_ended(job, result->outcome, result->status))
+        return;
+    if (take_answer(backup, result))
+        backup->range =
+            ring_range_next(ring_roots(client_core_ring(job->acts->core)->class), backup->range);
+    if (backup->range == RING_NO_RANGE && backup->phase != TX_BACKUP_AFTER) {
+        backup->phase++;
+        backup->range = 0;
+    }
+    if (backup->range != RING_NO_RANGE) {
+        ask(job);
+    } else if (backup->decided == 0 && backup->ranges == 0) {
+        job->all->counts.backups++;
+        if (backup->sum != 0)
+            tx_break(job->all, "a whole backup has accounts whose sum is %" PRId64, backup->sum);
+    }
+}
+
+static void ask(struct tx_job *job)
+{
+    struct tx_backup *backup = &job->backup;
+    struct client_core *core = job->acts->core;
+    const bool pauses = backup->phase == TX_BACKUP_PAUSE;
+    if (backup->tries >= BACKUP_TRIES)
+        return;
+    if (backup->question.snapshot == 0)
+        backup->range = ring_range_narrowed(client_core_ring(core)->class, backup->range);
+    backup->ask.pause_ms = pauses ? BACKUP_PAUSE_MS : 0;
+    struct client_call call = {.operation = WIRE_OP_VERDICT,
+        .key = &backup->ask,
+        .key_bytes = sizeof backup->ask,
+        .to = pauses ? CLIENT_TO_HEAD : CLIENT_TO_ANY,
+        .deadline_ns = tx_deadline(job),
+        .done = answered,
+        .context = job};
+    if (backup->phase == TX_BACKUP_SCAN) {
+        call.operation = WIRE_OP_SCAN;
+        call.key = &backup->question;
+        call.key_bytes = sizeof backup->question;
+        call.value = backup->prefix;
+        call.value_bytes = (uint32_t)strlen(backup->prefix);
+        call.level = WIRE_READ_TAIL;
+    }
+    job->is_busy = client_core_submit_range(core, &call, backup->range) == 0;
+}
+
+void tx_bank_back_up(struct tx_job *job)
+{
+    const struct ring *ring = client_core_ring(job->acts->core);
+    const struct tx_key first = tx_name(job, 'a', 0);
+    if (ring == NULL || ring->class->partitions > BACKUP_PARTITIONS_MAX || job->all->uses_buckets)
+        return;
+    job->backup.phase = prng_below(&job->all->prng, 2) == 0 ? TX_BACKUP_PAUSE : TX_BACKUP_BEFORE;
+    job->backup.question.wanted = TORC_SCAN_RECORDS;
+    memcpy(job->backup.prefix, first.name, strlen(first.name) - 1);
+    ask(job);
+}

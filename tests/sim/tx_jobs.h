@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * What the files of the workload in transactions.h share. A job is a row of calls by one client.
+ */
+#ifndef TESTS_SIM_TX_JOBS_H
+#define TESTS_SIM_TX_JOBS_H
+
+#include "engine/client/act.h"
+#include "tests/sim/serial.h"
+#include "tests/sim/transactions.h"
+
+#define TX_JOBS      4u  /* of one client at once */
+#define TX_JOB_KEYS  3u  /* of a job that appends */
+#define TX_SLOTS     6u  /* keys that take appends at one time */
+#define TX_NUMBERS   24u /* that one key takes */
+#define TX_ACCOUNTS  4u
+#define TX_NO_RECORD UINT32_MAX
+
+struct tx_key {
+    char name[24];
+    uint16_t bucket;
+    bool is_list;     /* else a string of numbers */
+    unsigned era;     /* the chains that had been lost before it was named */
+    uint32_t numbers; /* that were given out for it */
+};
+
+/* What a job does with a key that takes appends. */
+struct tx_use {
+    uint32_t id; /* of the key */
+    struct tx_key key;
+    bool appends;
+    uint64_t version;
+    uint32_t count; /* of the numbers that were read; one that is appended follows them */
+    uint32_t number[TX_NUMBERS + 1];
+};
+
+struct tx_backup {
+    enum { TX_BACKUP_PAUSE, TX_BACKUP_BEFORE, TX_BACKUP_SCAN, TX_BACKUP_AFTER } phase;
+    uint32_t range, ranges;
+    uint64_t decided;
+    int64_t sum;
+    unsigned tries;
+    struct wire_verdict_ask ask;
+    struct torc_scan_frozen question;
+    char prefix[16];
+};
+
+struct tx_job {
+    struct transactions *all;
+    struct client_acts *acts;
+    unsigned client, era;
+    bool is_busy;
+    bool is_final; /* all faults have ended, so it must be answered */
+    uint64_t deadline_ns;
+    uint32_t record;          /* of its call, in the history */
+    struct tx_branch *branch; /* that it prepares or decides, or NULL */
+    void (*next)(struct tx_job *job, const struct torc_acted *acted); /* if its list is DONE */
+    unsigned uses;
+    struct tx_use use[TX_JOB_KEYS];
+    struct tx_key account[TX_ACCOUNTS + 2]; /* then the stamp, and its copy that expires */
+    struct tx_backup backup;
+};
+
+struct tx_branch {
+    struct tx_key anchor;
+    uint32_t record;
+    bool commits;    /* it was prepared, and is to be committed */
+    bool is_certain; /* its record must exist */
+    bool may_come;   /* a prepare with an unknown outcome may still arrive */
+    uint64_t due_ns; /* of its decision; UINT64_MAX: none is */
+    uint64_t pause_ns;
+};
+
+#define TX_BRANCHES 200u
+
+struct transactions {
+    struct world *world;
+    const struct plan *plan;
+    struct crew *crew;
+    const struct fate *fate;
+    struct prng prng;
+    bool uses_buckets;
+    uint64_t tick_ns, next_ns[WORLD_CLIENTS_MAX];
+    struct tx_job job[WORLD_CLIENTS_MAX][TX_JOBS];
+    struct tx_branch branch[TX_BRANCHES];
+    unsigned branches;
+    uint64_t decision_ns; /* no branch is due before */
+    struct serial_history history;
+    struct tx_key *key;
+    uint32_t keys, numbers;
+    uint32_t slot[TX_SLOTS]; /* 1 + its present key; 0: none */
+    bool is_stopped;
+    uint32_t final_next, final_end; /* final calls that are to begin: keys, then the accounts */
+    struct transactions_counts counts;
+    char broken[400];
+};
+
+static inline struct torc_action tx_action(const struct tx_key *key, enum torc_do verb)
+{
+    return (struct torc_action){.verb = (uint8_t)verb,
+        .bucket = key->bucket,
+        .key = {key->name, __builtin_strlen(key->name)}};
+}
+
+/* ---- transactions.c ---- */
+
+__attribute__((format(printf, 2, 3))) void tx_break(
+    struct transactions *all, const char *format, ...);
+/* True if no chain was lost since the job began. */
+bool tx_is_judged(const struct tx_job *job);
+/* Names the nth key of a kind, in the job's era. */
+struct tx_key tx_name(const struct tx_job *job, char kind, unsigned nth);
+
+/* Begins a record for the job's next call. */
+void tx_record(struct tx_job *job);
+/* Returns the deadline for the job's next call. */
+uint64_t tx_deadline(struct tx_job *job);
+/* Call in each callback. Completes the record. True: the call is DONE, and is to be judged.
+ * Otherwise the job has ended. */
+bool tx_ended(struct tx_job *job, enum torc_outcome outcome, enum torc_status status);
+
+/* Submits a list. The job ends after `next`, unless that submits another call. */
+void tx_submit(struct tx_job *job, const struct torc_action *action, size_t count,
+    void (*next)(struct tx_job *job, const struct torc_acted *acted));
+/* The same for a list that writes. Now and then it becomes a branch, and `next` is not called. */
+void tx_commit(struct tx_job *job, const struct torc_action *action, size_t count,
+    void (*next)(struct tx_job *job, const struct torc_acted *acted));
+
+/* ---- these begin a job ---- */
+
+void tx_appends_begin(struct tx_job *job);
+void tx_appends_read(struct tx_job *job, uint32_t key);
+void tx_bank_begin(struct tx_job *job);
+void tx_bank_audit(struct tx_job *job);
+void tx_bank_back_up(struct tx_job *job);
+
+#endif
