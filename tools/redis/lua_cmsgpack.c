@@ -209,7 +209,7 @@ static lua_Number unpack_number(struct unpacker *unpacker, unsigned first)
         memcpy(&single, &bits, sizeof single);
         return (lua_Number)single;
     }
-    const unsigned width = 1u << first % 4, unused = 64 - 8 * width;
+    const unsigned width = 1u << first % 4, unused = (64 - 8 * width) % 64;
     const uint64_t bits = take_number(unpacker, width);
     lua_Number number = (lua_Number)bits;
     if (first == FLOAT64)
