@@ -284,6 +284,25 @@ static void test_a_script_that_runs_again(void **state)
     clear(table);
 }
 
+static void test_a_script_lists_keys(void **state)
+{
+    (void)state;
+    struct table *table = lay();
+    check(table, "MSET a:1 1 a:2 1 b:1 1 c 1\r\n", "+OK\r\n");
+    check_script(table, "return redis.call('del', unpack(redis.call('keys', 'a:*')))", "0", ":2");
+    check_script(table,
+        "local at = '0' repeat local r = redis.call('scan', at, 'match', 'b*', 'count', 1, 'type', "
+        "'string') "
+        "at = r[1] for _, k in ipairs(r[2]) do redis.call('del', k) end until at == '0'",
+        "0", "$-1");
+    check_script(table, "return redis.call('get', 'c') + redis.call('dbsize')", "0", ":2");
+    check_script(table, "redis.call('select', 1) return redis.call('dbsize')", "0", ":0");
+    check_script(table, "return redis.call('scan', 'x')", "0", "-ERR invalid cursor");
+    check_script(table, "redis.call('del', 'c') redis.call('keys', '*')", "0",
+        "-ERR a script can call 'keys' only");
+    clear(table);
+}
+
 static void send_signal(const struct sandbox *sandbox, int number)
 {
     siginfo_t info;
@@ -358,6 +377,7 @@ int main(void)
         cmocka_unit_test(test_the_first_line_and_scripts_that_only_read),
         cmocka_unit_test(test_a_loaded_script_stays),
         cmocka_unit_test(test_a_script_that_runs_again),
+        cmocka_unit_test(test_a_script_lists_keys),
         cmocka_unit_test(test_a_process_that_is_killed_or_stopped_is_replaced),
         cmocka_unit_test(test_endless_scripts_let_others_take_turns),
         cmocka_unit_test(test_scripts_that_are_due_at_once_have_a_limit_together),

@@ -41,6 +41,8 @@ struct script_run {
     struct words words;
     struct scratch memory; /* of the words */
     bool asks;             /* `call` waits for results */
+    bool lists;            /* it is to list keys, which no draft can */
+    bool follows_write;
 
     struct step guess;
     uint32_t guesses_left;
@@ -64,7 +66,7 @@ void script_run_rewind(struct script_run *run)
     step_clear(&run->guess);
     scratch_free(&run->memory);
     buffer_free(&run->transcript);
-    run->has_begun = run->asks = false;
+    run->has_begun = run->asks = run->lists = false;
     run->calls = 0;
 }
 
@@ -86,7 +88,18 @@ static bool is_answered_in_scripts(const struct command_kind *kind)
     return false;
 }
 
-/* Prepares the step. False: it has no plan to run, and has its reply. */
+/* A listing is no part of the transaction, and lacks its writes. SCAN promises no more anyway. */
+static void begin_listing(struct script_run *run, struct step *step)
+{
+    if (run->follows_write && step->kind->run != run_scan)
+        reply_error(&step->reply,
+            "ERR a script can call '%s' only before its first write, and not in a MULTI",
+            step->kind->name);
+    else
+        run->lists = step == &run->call;
+}
+
+/* Prepares the step. False: it has no plan to run. Its reply is empty only if it lists keys. */
 static bool begin_call(struct script_run *run, struct step *step, const struct words *words,
     bool is_resp3, struct selection *selection)
 {
@@ -95,6 +108,7 @@ static bool begin_call(struct script_run *run, struct step *step, const struct w
     const struct command_kind *kind = command_find(word_at(words, 0));
     struct reply *reply = &step->reply;
     step_clear(step);
+    step->kind = kind;
     reply->is_resp3 = is_resp3;
     if (kind == NULL) {
         reply_error(reply, "ERR Unknown Redis command called from script");
@@ -109,11 +123,13 @@ static bool begin_call(struct script_run *run, struct step *step, const struct w
         reply_error(reply, "ERR Write commands are not allowed from read-only scripts.");
     } else if (kind->plan != NULL) {
         const uint32_t number = run->calls + (step == &run->guess ? job->guesses : 0);
-        step->kind = kind;
         step->function = kind->plan;
         step->plan.words = words;
         job_prepare(job, step, selection->bucket, (uint64_t)(job->at + 1) << 32 | number);
         return true;
+    } else if (kind->run == run_scan || kind->run == run_keys || kind->run == run_dbsize ||
+               kind->run == run_randomkey) {
+        begin_listing(run, step);
     } else if (kind->answer == answer_time) {
         reply_time_of_day(reply, job->draft.now_ms);
     } else if (is_answered_in_scripts(kind)) {
@@ -147,10 +163,11 @@ static struct word end_call(struct script_run *run)
 {
     const struct word reply = word_in(&run->call.reply.buffer);
     struct draft *draft = &run->job->draft;
-    const struct command_kind *kind = command_find(word_at(&run->words, 0));
+    const struct command_kind *kind = run->call.kind;
     draft->lacks_memory |=
         run->call.reply.is_cut || !sandbox_note(&run->transcript, &run->words, reply);
-    run->asks = false;
+    run->asks = run->lists = false;
+    run->follows_write |= kind != NULL && (kind->flags & COMMAND_WRITE) != 0;
     run->calls++;
     if (draft->lacks_memory)
         return (struct word){0};
@@ -199,7 +216,7 @@ static struct word call(void *context, const struct words *words, bool is_resp3)
     if (!begin_call(run, &run->call, &run->words, is_resp3, &run->selected) ||
         step_run(&run->call, draft, 0) == STEP_REPLIED) {
         run->guesses_left += GUESSES_GAIN;
-        return end_call(run);
+        return run->lists ? (struct word){0} : end_call(run);
     }
     run->asks = true;
     run->guessed = run->selected;
@@ -254,6 +271,7 @@ static bool begin(struct script_run *run, struct step *step)
     run->job->may_write |= script != NULL && script->has_written;
     run->keys = (uint32_t)keys;
     run->selected = (struct selection){.bucket = step->plan.bucket};
+    run->follows_write = run->job->at != 0;
     run->has_begun = true;
     return true;
 }
@@ -315,6 +333,27 @@ static bool may_run(struct script_run *run)
     return connection->script_ns < TURN_NS;
 }
 
+static void listed(struct command *part)
+{
+    struct job *job = part->parent->job;
+    reply_take(&job->script->call.reply, &part->reply);
+    part->words = (struct words){0};
+    command_free(part);
+    job_resume(job);
+}
+
+static enum step_result list_keys(struct script_run *run)
+{
+    struct command *part = command_part(run->job->command, run->call.kind, run->words, listed);
+    run->job->draft.lacks_memory |= part == NULL;
+    if (part == NULL)
+        return STEP_REPLIED;
+    part->bucket = run->selected.bucket;
+    part->reply.is_resp3 = run->call.reply.is_resp3;
+    part->kind->run(part);
+    return STEP_PAUSES;
+}
+
 static enum step_result run_once(struct script_run *run, struct step *step)
 {
     struct job *job = run->job;
@@ -345,6 +384,8 @@ static enum step_result run_once(struct script_run *run, struct step *step)
         door_wait(job->command, resume);
         return STEP_PAUSES;
     }
+    if (run->lists && result == SANDBOX_STOPPED)
+        return list_keys(run);
     if (!run->asks)
         return end(run, result == SANDBOX_RETURNED);
     if (result == SANDBOX_ENDED) /* perhaps for a guessed reply */
@@ -378,7 +419,7 @@ enum step_result script_run(struct job *job, struct step *step)
         job->asks_to_write = plan_writes(&run->call.plan);
         return STEP_ASKS;
     }
-    if (run->asks && end_call(run).bytes == 0)
+    if ((run->asks || run->lists) && end_call(run).bytes == 0)
         return STEP_REPLIED;
     return may_run(run) ? run_once(run, step) : STEP_PAUSES;
 }
