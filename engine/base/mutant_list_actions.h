@@ -8,6 +8,7 @@
 #define ACTIONS_MUTANTS(X)                                                                         \
     X(serials_repeat, "C1: all items that one entry writes get the same serial")                   \
     X(record_without_index, "C1: a record lacks the index of its write")                           \
+    X(snapshot_by_index, "C1: a snapshot orders items by their index before their version")        \
     X(scan_of_hidden, "C2: a scan shows hidden items")                                             \
     X(hidden_divided_alone, "C3: a division places a hidden item by its own key")                  \
     X(refused_list_written, "C4: the actions before a failed condition take effect")               \

@@ -41,7 +41,7 @@ static uint32_t kv_fragment_add(
 /* T19. Call it at each step: the first one adds the counts, unless both are 0. */
 static void kv_counts_add(struct kv_counts counts, struct kv_position position, uint64_t *sum)
 {
-    if (position.home == 0 && position.serial == 0 && (counts.voids | counts.decided) != 0 &&
+    if (position.home == 0 && position.written == 0 && (counts.voids | counts.decided) != 0 &&
         !MUTANT(digest_without_counts))
         *sum += XXH3_64bits(&counts, sizeof counts);
 }
@@ -75,7 +75,7 @@ static bool kv_found_digest(const struct kv_store *kv, const struct kv_found *fo
 {
     for (uint32_t i = 0; i < found->count; i++) {
         const struct kv_item *item = kv_item_at(kv, found->item[i]);
-        position->serial = found->serial[i];
+        position->written = found->written[i];
         while (position->from < kv_item_bytes(item)) {
             if (*looks >= KV_DIGEST_LOOKS)
                 return false;
@@ -83,7 +83,7 @@ static bool kv_found_digest(const struct kv_store *kv, const struct kv_found *fo
             position->from += bytes;
             *looks += kv_blocks_of(bytes);
         }
-        *position = (struct kv_position){.home = position->home, .serial = position->serial + 1};
+        *position = (struct kv_position){.home = position->home, .written = position->written + 1};
     }
     return true;
 }

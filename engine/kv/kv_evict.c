@@ -69,12 +69,6 @@ static bool kv_sample_has(
     return spread >= sample->first && spread <= sample->last;
 }
 
-/* Orders items by their entries, then by the writes within an entry. */
-static uint64_t kv_item_written(const struct kv_item *item)
-{
-    return item->serial << (64 - KV_INDEX_SHIFT) | item->serial >> KV_INDEX_SHIFT;
-}
-
 /* Returns what would be evicted for a hidden or held item; NULL: nothing. */
 static __attribute__((noinline)) const struct kv_item *kv_stands_for(
     const struct kv_search *search, const struct kv_item *item)

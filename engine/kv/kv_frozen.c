@@ -6,10 +6,10 @@
  * and the key gets new ones. Up to kv->kept_max blocks, beyond the sum of all quotas, are reserved
  * for this.
  *
- * Home buckets are read in order, and the items of each by serial. Serials are unique in a vnode,
- * and each write after the freeze has a later version than the freeze. So the snapshot's items of a
- * home bucket are those in it with an earlier version, and those that were kept. A reader's
- * position (home, serial) stays valid whatever happens to the bucket.
+ * Home buckets are read in order, and the items of each as they were written: by version, then by
+ * index. Each write after the freeze has a later version than the freeze. So the snapshot's items
+ * of a home bucket are those in it with an earlier version, and those that were kept. A reader's
+ * position (home, written) stays valid whatever happens to the bucket.
  *
  *   homes   0 ......... swept ...... done ........... homes
  *           given back        | to be given back | kept when changed
@@ -17,7 +17,8 @@
  * A delta is read in the same way, without the items that have not changed since the reader's
  * state. A removed key leaves no item. So a home bucket that has lost one since then is sent
  * completely. Whole snapshots contain the removals, too, since the member that restores one may
- * have to send a delta later.
+ * have to send a delta later. A bucket may also lose a key while it is being read. That does no
+ * harm, since all items behind one that has changed have changed, too.
  */
 #include "engine/kv/kv_frozen.h"
 
@@ -34,9 +35,14 @@ static_assert(TORC_FROZEN_BYTES_MIN >= sizeof(struct kv_record) + KV_EXPIRY_BYTE
 
 /* ---- positions ---- */
 
-static bool kv_position_before(const struct kv_position *a, uint32_t home, uint64_t serial)
+static uint64_t kv_order_of(const struct kv_item *item)
 {
-    return a->home != home ? a->home < home : a->serial < serial;
+    return MUTANT(snapshot_by_index) ? item->serial : kv_item_written(item);
+}
+
+static bool kv_position_before(const struct kv_position *a, uint32_t home, uint64_t written)
+{
+    return a->home != home ? a->home < home : a->written < written;
 }
 
 static struct kv_position kv_position_of(const struct torc_cursor *cursor)
@@ -76,15 +82,16 @@ static void kv_kept_add(struct kv_store *kv, struct kv_frozen *frozen, uint32_t 
     frozen->kept++;
 }
 
-/* Removes and returns a kept item of this home bucket with a lower serial; 0 if there is none. */
+/* Removes and returns a kept item of this home bucket that was written earlier; 0: none. */
 static uint32_t kv_kept_take(
-    struct kv_store *kv, struct kv_frozen *frozen, uint32_t home, uint64_t serial)
+    struct kv_store *kv, struct kv_frozen *frozen, uint32_t home, uint64_t written)
 {
     uint32_t *link = kv_kept_first(kv, frozen, home);
     for (; *link != 0; link = &kv->kept[*link].next) {
         uint32_t number = *link;
         struct kv_kept *kept = &kv->kept[number];
-        if (!kv_kept_is(kv, kept, frozen, home) || kv_item_at(kv, kept->item)->serial >= serial)
+        if (!kv_kept_is(kv, kept, frozen, home) ||
+            kv_order_of(kv_item_at(kv, kept->item)) >= written)
             continue;
         *link = kept->next;
         kept->next = kv->keeps.unused;
@@ -106,7 +113,7 @@ static uint32_t kv_sweep_step(struct kv_store *kv, struct kv_frozen *frozen)
     if (frozen->kept == 0)
         frozen->swept = frozen->done.home;
     bool last = frozen->swept == frozen->done.home;
-    uint64_t before = last ? frozen->done.serial : UINT64_MAX;
+    uint64_t before = last ? frozen->done.written : UINT64_MAX;
     frozen->dropping = kv_kept_take(kv, frozen, frozen->swept, before);
     if (frozen->dropping != 0)
         return KV_SWEEP_GIVE;
@@ -180,11 +187,11 @@ static bool kv_frozen_take(struct kv_store *kv, const struct kv_frozen *frozen, 
 bool kv_frozen_keep(struct kv_store *kv, uint32_t vnode, uint32_t home, uint32_t item)
 {
     struct kv_frozen *frozen = &kv->frozen[kv->vnode[vnode].frozen - 1];
-    uint64_t serial = kv_item_at(kv, item)->serial;
+    uint64_t written = kv_order_of(kv_item_at(kv, item));
     uint32_t blocks = kv_item_blocks(kv_item_at(kv, item));
-    if (kv_serial_version(serial) > frozen->sequence)
+    if (kv_item_version(kv_item_at(kv, item)) > frozen->sequence)
         return false;
-    if (home < frozen->done.home || (home == frozen->done.home && serial < frozen->done.serial))
+    if (home < frozen->done.home || (home == frozen->done.home && written < frozen->done.written))
         return false;
     if (blocks > kv_frozen_free(kv, frozen) && !kv_frozen_take(kv, frozen, blocks)) {
         kv_frozen_fail(kv, frozen);
@@ -306,7 +313,7 @@ int kv_frozen_done(struct torc_service *service, uint32_t vnode, const struct to
     if (frozen == NULL || frozen->thawing || position.home > kv->homes)
         return -TORC_EINVAL;
     position.from = 0;
-    if (kv_position_before(&frozen->done, position.home, position.serial))
+    if (kv_position_before(&frozen->done, position.home, position.written))
         frozen->done = position;
     kv_sweep(kv, frozen, KV_SWEEP_DONE);
     return 0;
@@ -328,24 +335,24 @@ struct kv_reader {
 
 static void kv_found_add(struct kv_found *found, struct kv_reader *reader, uint32_t number)
 {
-    const uint64_t serial = kv_item_at(reader->kv, number)->serial;
-    const uint64_t version = kv_serial_version(serial);
+    const struct kv_item *item = kv_item_at(reader->kv, number);
+    const uint64_t written = kv_order_of(item), version = kv_item_version(item);
     if (version <= reader->has) {
         reader->looks++;
         return;
     }
     const bool later = version > reader->frozen->sequence;
-    if (serial < reader->position.serial ||
+    if (written < reader->position.written ||
         (later && (reader->scan == NULL || !MUTANT(frozen_scan_of_now))))
         return;
     uint32_t at = found->count;
-    if (at == KV_FROZEN_FOUND && serial >= found->serial[--at])
+    if (at == KV_FROZEN_FOUND && written >= found->written[--at])
         return;
-    for (; at > 0 && found->serial[at - 1] > serial; at--) {
-        found->serial[at] = found->serial[at - 1];
+    for (; at > 0 && found->written[at - 1] > written; at--) {
+        found->written[at] = found->written[at - 1];
         found->item[at] = found->item[at - 1];
     }
-    found->serial[at] = serial;
+    found->written[at] = written;
     found->item[at] = number;
     found->count += found->count < KV_FROZEN_FOUND;
 }
@@ -421,7 +428,7 @@ static bool kv_reader_astray(const struct kv_reader *reader, const struct kv_fou
     const struct kv_position *position = &reader->position;
     if (position->from == 0)
         return false;
-    return found->count == 0 || found->serial[0] != position->serial ||
+    return found->count == 0 || found->written[0] != position->written ||
            position->from >= kv_item_at(reader->kv, found->item[0])->value_bytes;
 }
 
@@ -473,9 +480,9 @@ static bool kv_reader_begin(struct kv_reader *reader)
     /* The first home bucket of a whole state always has a record: removals are included. */
     const bool first = frozen->since == 0 && position->home == 0;
     reader->has = removed > frozen->since ? 0 : frozen->since;
-    if (position->serial == 0 && position->home == 0)
+    if (position->written == 0 && position->home == 0)
         kv_reader_counts(reader);
-    if (position->serial != 0 || (removed <= frozen->since && !first))
+    if (position->written != 0 || (removed <= frozen->since && !first))
         return true;
     const struct kv_record record = {
         .version = removed < frozen->sequence ? removed : frozen->sequence,
@@ -484,7 +491,7 @@ static bool kv_reader_begin(struct kv_reader *reader)
     if (reader->free_bytes < sizeof record)
         return false;
     memcpy(kv_reader_take(reader, sizeof record), &record, sizeof record);
-    position->serial = 1; /* behind this record */
+    position->written = 1; /* behind this record */
     return true;
 }
 
@@ -502,12 +509,12 @@ static int kv_reader_home(struct kv_reader *reader)
         if (kv_reader_astray(reader, &found))
             return -TORC_EINVAL;
         for (uint32_t i = 0; i < found.count; i++) {
-            position->serial = found.serial[i];
+            position->written = found.written[i];
             const struct kv_item *item = kv_item_at(reader->kv, found.item[i]);
             if (reader->scan != NULL ? !kv_reader_give(reader, item)
                                      : !kv_reader_write(reader, item))
                 return 0;
-            position->serial++;
+            position->written++;
             position->from = 0;
         }
     } while (found.count == KV_FROZEN_FOUND);
@@ -529,7 +536,7 @@ static int kv_reader_start(struct kv_reader *reader, struct kv_store *kv, uint32
     if (frozen->broken)
         return -TORC_ENOMEM;
     if (reader->position.home > kv->homes ||
-        kv_position_before(&reader->position, frozen->done.home, frozen->done.serial))
+        kv_position_before(&reader->position, frozen->done.home, frozen->done.written))
         return -TORC_EINVAL;
     int result = 1;
     for (; result == 1 && reader->looks < KV_FROZEN_LOOKS && reader->position.home < kv->homes;

@@ -26,11 +26,11 @@ void kv_frozen_prefetch(const struct kv_store *kv, const struct torc_ahead *ahea
 void kv_frozen_break(struct kv_store *kv, uint32_t vnode);
 
 #define KV_FROZEN_FOUND 32u /* items that one look at a home bucket finds, at most */
-/* Items of the snapshot, the ones with the lowest serials first. */
+/* Items of the snapshot, in the order in which they were written. */
 struct kv_found {
     uint32_t count;
     uint32_t item[KV_FROZEN_FOUND];
-    uint64_t serial[KV_FROZEN_FOUND];
+    uint64_t written[KV_FROZEN_FOUND];
 };
 
 /* Finds the snapshot's items in a home bucket, from `position` on. Returns 0, or an error of

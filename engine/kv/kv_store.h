@@ -145,10 +145,10 @@ struct kv_restoring {
     bool has_removals; /* the whole state includes records of removals */
 };
 
-/* A position in a frozen snapshot, which is ordered by home bucket, then by serial. This is what a
- * struct torc_cursor contains. */
+/* A position in a frozen snapshot, which is ordered by home bucket, then by kv_item_written. This
+ * is what a struct torc_cursor contains. */
 struct kv_position {
-    uint64_t serial; /* the item with this serial, or the next; 0: the first */
+    uint64_t written; /* of the item, or of none before the next; 0: the first */
     uint32_t home;
     uint32_t from; /* byte of that item's value */
 };
@@ -279,6 +279,12 @@ static inline uint64_t kv_serial_version(uint64_t serial)
 static inline uint64_t kv_item_version(const struct kv_item *item)
 {
     return kv_serial_version(item->serial);
+}
+
+/* Orders items by their entries, then by the writes within an entry. */
+static inline uint64_t kv_item_written(const struct kv_item *item)
+{
+    return item->serial << (64 - KV_INDEX_SHIFT) | item->serial >> KV_INDEX_SHIFT;
 }
 
 static inline enum kv_kind kv_item_kind(const struct kv_item *item)

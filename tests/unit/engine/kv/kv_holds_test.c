@@ -159,6 +159,43 @@ static void a_digest_has_the_void_count(void **state)
     lists_free(&lists);
 }
 
+/* Members of different releases must write the same pages, remains, holds and records. */
+static void the_formats_of_level_2_never_change(void **state)
+{
+    (void)state;
+    struct lists lists = lists_create(1, 8000);
+    static uint8_t value[400];
+    char key[] = "a";
+    for (uint8_t type = TORC_TYPE_MAP; type <= TORC_TYPE_STREAM; type++, key[0]++) {
+        struct torc_action add = lists_push(key, 0), cut = lists_verb(TORC_DO_RANGE, key);
+        add.type = cut.type = type;
+        if (type != TORC_TYPE_LIST) {
+            add.verb = type == TORC_TYPE_STREAM ? TORC_DO_APPEND : TORC_DO_SET;
+            add.number = 0;
+        }
+        for (uint32_t i = 0; i < 300; i++) {
+            torc_score_write(i * 7919 % 1000, value);
+            add.name = (struct torc_bytes){value, add.verb == TORC_DO_SET ? 4 + i % 30 : 0};
+            add.value = (struct torc_bytes){value, TORC_SCORE_BYTES + i * 31 % 300};
+            assert_int_equal(lists_commit(&lists, &add, 1), TORC_STATUS_OK);
+        }
+        cut.flags = TORC_REMOVES | TORC_COUNTS | TORC_MUST;
+        cut.number = 50;
+        cut.last_number = 200;
+        assert_int_equal(lists_commit(&lists, &cut, 1), TORC_STATUS_OK);
+    }
+    const struct wire_part part = {
+        .flags = WIRE_PART_NAMED, .anchor = lists_key("anchor"), .held = TORC_TEXT("\0\0\1\0k")};
+    assert_int_equal(
+        lists_hold(&lists, 1, ACTIONS(lists_push("d", 300), lists_verb(TORC_DO_LOOK, "b"))),
+        TORC_STATUS_OK);
+    assert_int_equal(
+        lists_send(&lists, WIRE_OP_COMMIT, part, ACTIONS(lists_put("a", 1))), TORC_STATUS_OK);
+    assert_int_equal(lists_plain(&lists, WIRE_OP_VOID, "other", sizeof part.name), TORC_STATUS_OK);
+    assert_int_equal(fixture_digest(&lists.store, 0), UINT64_C(0x4c99b09f3cae917e));
+    lists_free(&lists);
+}
+
 static void a_committed_record_outlasts_the_keys_of_its_bucket(void **state)
 {
     (void)state;
@@ -193,6 +230,7 @@ TEST_GROUP(kv_holds)
         cmocka_unit_test(a_held_key_expires_after_its_end),
         cmocka_unit_test(a_key_that_came_and_went_has_changed_also_in_an_heir),
         cmocka_unit_test(a_digest_has_the_void_count),
+        cmocka_unit_test(the_formats_of_level_2_never_change),
         cmocka_unit_test(a_committed_record_outlasts_the_keys_of_its_bucket),
     };
     return GROUP_RUN(tests);

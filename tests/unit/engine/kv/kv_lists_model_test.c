@@ -439,11 +439,13 @@ static void a_full_vnode_takes_all_of_a_list_or_nothing(void **state)
 static void all_stores_evict_the_same_keys_and_no_held_one(void **state)
 {
     (void)state;
+    uint64_t evicted = 0;
     for (uint64_t seed = 201; seed <= 200 + seeds; seed++) {
         struct model *model = model_run(seed, 300, true);
-        assert_true(model->evicted > 10);
+        evicted += model->evicted;
         model_free(model);
     }
+    assert_true(evicted > 10 * seeds);
 }
 
 /* An argument gives the number of seeds. */

@@ -116,6 +116,36 @@ static void a_list_may_add_a_thousand_jobs(void **state)
     lists_free(&lists);
 }
 
+static void a_home_bucket_may_lose_a_key_while_a_delta_reads_it(void **state)
+{
+    (void)state;
+    struct lists store[2];
+    uint8_t out[TORC_FROZEN_BYTES_MIN];
+    fixture_hashes = 1;
+    for (int i = 0; i < 2; i++) {
+        store[i] = (struct lists){.store = fixture_kv_frozen(1, 100, 100)};
+        store[i].store.service->hash = fixture_few_hashes;
+        assert_int_equal(
+            lists_commit(&store[i], ACTIONS(lists_put("a", 1), lists_put("b", 1))), TORC_STATUS_OK);
+    }
+    struct kv_fixture *source = &store[0].store, *target = &store[1].store;
+    assert_int_equal(lists_commit(&store[0], ACTIONS(lists_put("long", 3000))), TORC_STATUS_OK);
+    const uint64_t digest = fixture_digest(source, 0);
+    assert_int_equal(fixture_freeze(source, 0), 0);
+    assert_int_equal(kv_frozen_since(source->service, 0, 1), 0);
+    kv_restore_since(target->service, 0, 1);
+    for (struct torc_frozen_piece piece = {0}; !piece.ended;) {
+        const struct torc_cursor at = piece.next;
+        assert_int_equal(fixture_frozen_read(source, 0, &at, out, sizeof out, &piece), 0);
+        assert_int_equal(fixture_restore(target, 0, 2, out, piece.bytes), 0);
+        assert_int_equal(
+            lists_commit(&store[0], ACTIONS(lists_verb(TORC_DO_DELETE, "a"))), TORC_STATUS_OK);
+    }
+    assert_int_equal(fixture_digest(target, 0), digest);
+    lists_free(&store[0]);
+    lists_free(&store[1]);
+}
+
 static void a_scan_shows_no_hidden_item(void **state)
 {
     (void)state;
@@ -234,6 +264,7 @@ TEST_GROUP(kv_lists)
         cmocka_unit_test(a_replaced_collection_needs_room_for_its_remains),
         cmocka_unit_test(a_list_beyond_a_limit_changes_nothing),
         cmocka_unit_test(a_list_may_add_a_thousand_jobs),
+        cmocka_unit_test(a_home_bucket_may_lose_a_key_while_a_delta_reads_it),
         cmocka_unit_test(a_scan_shows_no_hidden_item),
         cmocka_unit_test(a_huge_collection_is_deleted_in_steps),
         cmocka_unit_test(a_huge_collection_expires_in_steps),
