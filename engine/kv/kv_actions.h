@@ -54,6 +54,7 @@ struct kv_doubts {
     uint32_t holds;    /* held keys */
     uint32_t records;  /* commit records */
     uint32_t prepared; /* of those */
+    uint64_t items;    /* that a walk looks at, with the pages of collections */
 };
 struct kv_doubts kv_doubts_of(const struct kv_store *kv, uint32_t vnode);
 

@@ -15,7 +15,8 @@ struct kv_doubts kv_doubts_of(const struct kv_store *kv, uint32_t vnode)
     const struct kv_hidden *hidden = &kv->hidden[vnode];
     return (struct kv_doubts){.holds = hidden->holds,
         .records = hidden->committed + hidden->prepared,
-        .prepared = hidden->prepared};
+        .prepared = hidden->prepared,
+        .items = kv->vnode[vnode].keys};
 }
 
 struct kv_first_holder {

@@ -294,7 +294,7 @@ static void plan_walk(struct vnode_set *set, uint32_t vnode)
         count_branches(set, doubts.prepared, state->prepared_ms);
     if (is_head && state->walk_ns == 0) {
         const uint64_t pause_ns =
-            resolver->old_ms * (MS_NS + MS_NS / 10) + vnode_usage(set, vnode).keys * WALK_KEY_NS;
+            resolver->old_ms * (MS_NS + MS_NS / 10) + doubts.items * WALK_KEY_NS;
         state->walk_ns =
             set->chains.now_ns + (pause_ns < WALK_LATEST_NS ? pause_ns : WALK_LATEST_NS);
     }

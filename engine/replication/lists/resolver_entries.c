@@ -114,7 +114,15 @@ static bool answer_prepared(struct vnode_set *set, uint32_t vnode, const struct 
     return true;
 }
 
-/* The key may be of a removed bucket, whose committed records wait for these entries. */
+/* A removed bucket still decides its transactions, and forgets them. An END could write pages
+ * where it is cleared already. */
+static bool bucket_takes(
+    const struct vnode_set *set, uint32_t vnode, const struct wire_resolve *asked)
+{
+    return asked->verb == WIRE_RESOLVE_VOID || asked->verb == WIRE_END_FORGET ||
+           lists_key_is_here(set, vnode, wire_resolve_key(asked));
+}
+
 void resolver_append(struct vnode_set *set, const struct wire_resolve *asked)
 {
     const struct wire_key key = wire_resolve_key(asked);
@@ -122,7 +130,8 @@ void resolver_append(struct vnode_set *set, const struct wire_resolve *asked)
     const uint32_t vnode = place != RING_NO_PLACE ? set->by_place[place] : VNODE_NONE;
     if (vnode == VNODE_NONE || set->ring->level < LEVEL_ACTIONS ||
         !chain_is_head(&set->chains.chain[vnode]) || !services_is_store(&set->services, vnode) ||
-        !vnode_may_append_unasked(set, vnode) || answer_prepared(set, vnode, asked))
+        !bucket_takes(set, vnode, asked) || !vnode_may_append_unasked(set, vnode) ||
+        answer_prepared(set, vnode, asked))
         return;
     uint8_t bytes[sizeof(struct wire_request) + WIRE_RESOLVE_BYTES_MAX];
     const struct wire_request *request =
