@@ -67,6 +67,19 @@ test('fuzz-pages', fuzz_pages, args: ['-max_total_time=3', '-max_len=1024', '-ti
     '-rss_limit_mb=1024', '-print_final_stats=1', '-verbosity=1', '-error_exitcode=1'],
   suite: 'fuzz', timeout: 60)
 
+fuzz_lists = executable('fuzz-lists', kv_sources, kv_action_sources, kv_tree_sources,
+  files('lists_fuzz.c', '../../engine/wire/actions.c', '../../engine/wire/tx.c', '../../engine/ring/bucket.c',
+    '../../engine/ring/hash.c', '../../engine/base/arena.c', '../../engine/base/assert.c'),
+  include_directories: [include, root], dependencies: [isal, xxhash, crypto],
+  c_args: fuzz_args, link_args: fuzz_args)
+lists_corpus = custom_target('lists-corpus', output: 'lists-corpus.done',
+  command: [executable('make-lists-corpus', files('lists_corpus.c'), dependencies: engine_dep),
+    meson.current_build_dir(), '@OUTPUT@'])
+test('fuzz-lists', fuzz_lists, args: ['-max_total_time=3', '-max_len=4096', '-timeout=5',
+    '-rss_limit_mb=1024', '-print_final_stats=1', '-verbosity=1', '-error_exitcode=1',
+    meson.current_build_dir() / 'lists-found', meson.current_build_dir() / 'lists-corpus'],
+  depends: lists_corpus, suite: 'fuzz', timeout: 60)
+
 disk_corpus = custom_target('disk-corpus', output: 'disk-corpus.done',
   command: [executable('make-disk-corpus', files('disk_corpus.c'), dependencies: engine_dep),
     meson.current_build_dir(), '@OUTPUT@'])
