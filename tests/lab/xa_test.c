@@ -1,0 +1,349 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The XA switch against real nodes. The test is its transaction manager.
+ */
+#include "tests/lab/torcd_process.h"
+
+#include <limits.h>
+#include <pthread.h>
+#include <setjmp.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include <torc/xa.h>
+
+#define LONG_NS 30000000000ull
+#define RMID    7
+#define KEYS    6u
+
+static const struct xa_switch_t *const xa = &torc_xa_switch;
+static struct torcd_cluster cluster;
+static struct torc_client *plain;
+static char seed[32], text[MAXINFOSIZE];
+
+static int open_with(int rmid, const char *more)
+{
+    char own[MAXINFOSIZE];
+    snprintf(own, sizeof own, "seeds=%s timeout_ms=30000 %s", seed, more);
+    return xa->xa_open_entry(own, rmid, TMNOFLAGS);
+}
+
+static int start_nodes(void **state)
+{
+    (void)state;
+    torcd_cluster_make(&cluster, 1, 0, "");
+    snprintf(seed, sizeof seed, "127.0.0.1:%u", cluster.port[0]);
+    for (unsigned node = 1; node <= TORCD_NODES; node++)
+        torcd_start(&cluster, node);
+    for (unsigned node = 1; node <= TORCD_NODES; node++)
+        assert_true(torcd_says(&cluster, node, ": serving\n"));
+    assert_int_equal(torc_client_create(seed, NULL, &plain, NULL, 0), 0);
+    return open_with(RMID, "");
+}
+
+static int end_nodes(void **state)
+{
+    (void)state;
+    const int code = xa->xa_close_entry(text, RMID, TMNOFLAGS);
+    torc_client_close(plain);
+    torcd_cluster_end(&cluster);
+    return code;
+}
+
+static XID xid_of(const char *name)
+{
+    XID xid = {.formatID = 0x1234, .gtrid_length = (long)strlen(name), .bqual_length = 1};
+    memcpy(xid.data, name, strlen(name));
+    return xid;
+}
+
+static struct torc_transaction *current(int rmid)
+{
+    struct torc_transaction *tx;
+    assert_int_equal(torc_xa_current(rmid, &tx, NULL), 0);
+    return tx;
+}
+
+/* Adds 1 to some keys that begin with `name`. */
+static void add(struct torc_transaction *tx, const char *name)
+{
+    for (unsigned i = 0; i < KEYS; i++)
+        assert_int_equal(
+            torc_tx_add(tx, text, (size_t)snprintf(text, sizeof text, "%s%u", name, i), 1), 0);
+}
+
+static void work(XID *xid, int rmid, const char *name)
+{
+    assert_int_equal(xa->xa_start_entry(xid, rmid, TMNOFLAGS), XA_OK);
+    add(current(rmid), name);
+    assert_int_equal(xa->xa_end_entry(xid, rmid, TMSUCCESS), XA_OK);
+}
+
+/* '0': those keys do not exist. */
+static void keys_have(const char *name, char digit)
+{
+    for (unsigned i = 0; i < KEYS; i++) {
+        char found = '0';
+        const int bytes = snprintf(text, sizeof text, "%s%u", name, i);
+        assert_int_equal(torc_get(plain, text, (size_t)bytes, &found, 1, LONG_NS, NULL),
+            digit == '0' ? -TORC_ENOTFOUND : 0);
+        assert_int_equal(found, digit);
+    }
+}
+
+static int in_doubt(int rmid)
+{
+    XID found[4];
+    return xa->xa_recover_entry(found, 4, rmid, TMSTARTRSCAN | TMENDRSCAN);
+}
+
+/* ---- decisions ---- */
+
+static void a_branch_ends_as_its_manager_decides(void **state)
+{
+    (void)state;
+    XID xid = xid_of("decided");
+    work(&xid, RMID, "d");
+    assert_int_equal(xa->xa_rollback_entry(&xid, RMID, TMNOFLAGS), XA_OK);
+    work(&xid, RMID, "d");
+    assert_int_equal(xa->xa_prepare_entry(&xid, RMID, TMNOFLAGS), XA_OK);
+    assert_int_equal(xa->xa_rollback_entry(&xid, RMID, TMNOFLAGS), XA_OK);
+    keys_have("d", '0');
+    work(&xid, RMID, "d");
+    assert_int_equal(xa->xa_commit_entry(&xid, RMID, TMNOFLAGS), XAER_PROTO);
+    assert_int_equal(xa->xa_commit_entry(&xid, RMID, TMONEPHASE), XA_OK);
+    keys_have("d", '1');
+    work(&xid, RMID, "d");
+    assert_int_equal(xa->xa_prepare_entry(&xid, RMID, TMNOFLAGS), XA_OK);
+    assert_int_not_equal(torc_get(plain, "d0", 2, text, 1, LONG_NS / 300, NULL), 0);
+    assert_int_equal(xa->xa_commit_entry(&xid, RMID, TMNOFLAGS), XA_OK);
+    keys_have("d", '2');
+    assert_int_equal(xa->xa_commit_entry(&xid, RMID, TMNOFLAGS), XAER_NOTA);
+    assert_int_equal(xa->xa_rollback_entry(&xid, RMID, TMNOFLAGS), XAER_NOTA);
+    assert_int_equal(xa->xa_forget_entry(&xid, RMID, TMNOFLAGS), XAER_NOTA);
+    assert_int_equal(in_doubt(RMID), 0);
+}
+
+static int read_and_prepare(XID *xid, bool writes, bool is_overtaken)
+{
+    char found[8];
+    assert_int_equal(xa->xa_start_entry(xid, RMID, TMNOFLAGS), XA_OK);
+    assert_int_equal(torc_tx_get(current(RMID), "read", 4, found, sizeof found, LONG_NS, NULL), 0);
+    if (writes)
+        add(current(RMID), "r");
+    if (is_overtaken)
+        assert_int_equal(torc_put(plain, "read", 4, "new", 3, LONG_NS, NULL), 0);
+    assert_int_equal(xa->xa_end_entry(xid, RMID, TMSUCCESS), XA_OK);
+    return xa->xa_prepare_entry(xid, RMID, TMNOFLAGS);
+}
+
+static void a_prepare_checks_what_was_read(void **state)
+{
+    (void)state;
+    XID xid = xid_of("reads");
+    assert_int_equal(torc_put(plain, "read", 4, "old", 3, LONG_NS, NULL), 0);
+    assert_int_equal(read_and_prepare(&xid, false, false), XA_RDONLY);
+    assert_int_equal(read_and_prepare(&xid, false, true), XA_RBTRANSIENT);
+    assert_int_equal(read_and_prepare(&xid, true, true), XA_RBTRANSIENT);
+    keys_have("r", '0');
+    assert_int_equal(xa->xa_start_entry(&xid, RMID, TMNOFLAGS), XA_OK);
+    assert_int_equal(xa->xa_end_entry(&xid, RMID, TMSUCCESS), XA_OK);
+    assert_int_equal(xa->xa_prepare_entry(&xid, RMID, TMNOFLAGS), XA_RDONLY);
+    assert_int_equal(torc_put(plain, "text3", 5, "no number", 9, LONG_NS, NULL), 0);
+    work(&xid, RMID, "text");
+    assert_int_equal(xa->xa_prepare_entry(&xid, RMID, TMNOFLAGS), XA_RBINTEGRITY);
+    assert_int_equal(in_doubt(RMID), 0);
+}
+
+static void an_xid_is_prepared_once(void **state)
+{
+    (void)state;
+    XID xid = xid_of("twice");
+    work(&xid, RMID, "first");
+    assert_int_equal(xa->xa_start_entry(&xid, RMID, TMNOFLAGS), XAER_DUPID);
+    assert_int_equal(xa->xa_prepare_entry(&xid, RMID, TMNOFLAGS), XA_OK);
+    work(&xid, RMID, "second");
+    assert_int_equal(xa->xa_prepare_entry(&xid, RMID, TMNOFLAGS), XA_RBTRANSIENT);
+    assert_int_equal(xa->xa_commit_entry(&xid, RMID, TMNOFLAGS), XA_OK);
+    keys_have("first", '1');
+    keys_have("second", '0');
+}
+
+/* ---- recovery ---- */
+
+static void a_scan_returns_the_xids_of_its_prefix(void **state)
+{
+    (void)state;
+    enum { BRANCHES = 40 };
+    XID xid[BRANCHES], found[BRANCHES + 7];
+    assert_int_equal(open_with(1, "prefix=xa/1/"), XA_OK);
+    for (int i = 0; i < BRANCHES; i++) {
+        char name[16];
+        snprintf(name, sizeof name, "s%d.", i);
+        xid[i] = (XID){.formatID = i % 2 != 0 ? LONG_MIN : i,
+            .gtrid_length = MAXGTRIDSIZE - i,
+            .bqual_length = i == 1 ? 0 : MAXBQUALSIZE};
+        for (long k = 0; k < xid[i].gtrid_length + xid[i].bqual_length; k++)
+            xid[i].data[k] = (char)(k * 37 + i);
+        work(&xid[i], 1, name);
+        assert_int_equal(xa->xa_prepare_entry(&xid[i], 1, TMNOFLAGS), XA_OK);
+    }
+    assert_int_equal(in_doubt(RMID), 0);
+    assert_int_equal(xa->xa_close_entry(text, 1, TMNOFLAGS), XA_OK);
+
+    assert_int_equal(open_with(2, "prefix=xa/1/"), XA_OK);
+    assert_int_equal(xa->xa_recover_entry(found, 7, 2, TMNOFLAGS), XAER_INVAL);
+    for (int i = 0; i < BRANCHES; i += 7)
+        assert_int_equal(xa->xa_recover_entry(found + i, 7, 2, i == 0 ? TMSTARTRSCAN : TMNOFLAGS),
+            BRANCHES - i < 7 ? BRANCHES - i : 7);
+    assert_int_equal(xa->xa_recover_entry(NULL, 0, 2, TMENDRSCAN), 0);
+    for (int i = 0; i < BRANCHES; i++) {
+        assert_memory_equal(&found[i], &xid[MAXGTRIDSIZE - found[i].gtrid_length], sizeof(XID));
+        assert_int_equal(xa->xa_commit_entry(&found[i], 2, TMNOFLAGS), XA_OK);
+    }
+    keys_have("s39.", '1');
+    assert_int_equal(in_doubt(2), 0);
+    assert_int_equal(xa->xa_close_entry(text, 2, TMNOFLAGS), XA_OK);
+}
+
+static void a_decision_without_an_answer_can_be_repeated(void **state)
+{
+    (void)state;
+    XID xid = xid_of("silent");
+    work(&xid, RMID, "q");
+    assert_int_equal(xa->xa_prepare_entry(&xid, RMID, TMNOFLAGS), XA_OK);
+    for (unsigned tries = 0; open_with(1, "timeout_ms=100") != XA_OK; tries++)
+        assert_true(tries < 300);
+    for (unsigned i = 0; i < TORCD_NODES; i++)
+        kill(cluster.pid[i], SIGSTOP);
+    assert_int_equal(xa->xa_commit_entry(&xid, 1, TMNOFLAGS), XAER_RMFAIL);
+    assert_int_equal(in_doubt(1), XAER_RMFAIL);
+    for (unsigned i = 0; i < TORCD_NODES; i++)
+        kill(cluster.pid[i], SIGCONT);
+    const int code = xa->xa_commit_entry(&xid, RMID, TMNOFLAGS);
+    assert_true(code == XA_OK || code == XAER_NOTA);
+    keys_have("q", '1');
+    assert_int_equal(xa->xa_close_entry(text, 1, TMNOFLAGS), XA_OK);
+}
+
+/* ---- threads ---- */
+
+struct other {
+    XID xid;
+    long flags;
+    bool ends;
+    int code;
+    pthread_t thread;
+};
+
+/* It exits without xa_close. */
+static void *work_in_thread(void *context)
+{
+    struct other *other = context;
+    struct torc_transaction *tx;
+    other->code = open_with(RMID, "");
+    if (other->code == XA_OK)
+        other->code = xa->xa_start_entry(&other->xid, RMID, other->flags);
+    if (other->code == XA_OK && torc_xa_current(RMID, &tx, NULL) == 0)
+        other->code = torc_tx_add(tx, "joined", 6, 1);
+    if (other->code == XA_OK && other->ends)
+        other->code = xa->xa_end_entry(&other->xid, RMID, TMSUCCESS);
+    return NULL;
+}
+
+static int in_thread(XID xid, long flags, bool ends)
+{
+    struct other other = {.xid = xid, .flags = flags, .ends = ends};
+    assert_int_equal(pthread_create(&other.thread, NULL, work_in_thread, &other), 0);
+    pthread_join(other.thread, NULL);
+    return other.code;
+}
+
+static void a_branch_moves_between_threads(void **state)
+{
+    (void)state;
+    XID xid = xid_of("moves");
+    struct other waiting = {.xid = xid, .flags = TMJOIN, .ends = true};
+    char sum = 0;
+    assert_int_equal(xa->xa_start_entry(&xid, RMID, TMNOFLAGS), XA_OK);
+    assert_int_equal(in_thread(xid, TMJOIN | TMNOWAIT, true), XA_RETRY);
+    assert_int_equal(pthread_create(&waiting.thread, NULL, work_in_thread, &waiting), 0);
+    add(current(RMID), "m");
+    assert_int_equal(xa->xa_prepare_entry(&xid, RMID, TMNOFLAGS), XAER_PROTO);
+    assert_int_equal(xa->xa_end_entry(&xid, RMID, TMSUSPEND | TMMIGRATE), XA_OK);
+    assert_int_equal(torc_xa_current(RMID, NULL, NULL), -TORC_ENOTFOUND);
+    pthread_join(waiting.thread, NULL);
+    assert_int_equal(waiting.code, XA_OK);
+    assert_int_equal(xa->xa_prepare_entry(&xid, RMID, TMNOFLAGS), XAER_PROTO);
+    assert_int_equal(in_thread(xid, TMRESUME, true), XA_OK);
+    assert_int_equal(in_thread(xid, TMRESUME, true), XAER_PROTO);
+    assert_int_equal(xa->xa_commit_entry(&xid, RMID, TMONEPHASE), XA_OK);
+    keys_have("m", '1');
+    assert_int_equal(torc_get(plain, "joined", 6, &sum, 1, LONG_NS, NULL), 0);
+    assert_int_equal(sum, '2');
+}
+
+static void a_failed_branch_is_never_committed(void **state)
+{
+    (void)state;
+    XID xid = xid_of("fails");
+    work(&xid, RMID, "f");
+    assert_int_equal(in_thread(xid, TMJOIN, false), XA_OK);
+    assert_int_equal(xa->xa_prepare_entry(&xid, RMID, TMNOFLAGS), XA_RBROLLBACK);
+    work(&xid, RMID, "f");
+    assert_int_equal(xa->xa_start_entry(&xid, RMID, TMJOIN), XA_OK);
+    assert_int_equal(xa->xa_end_entry(&xid, RMID, TMFAIL), XA_OK);
+    assert_int_equal(xa->xa_start_entry(&xid, RMID, TMJOIN), XA_RBROLLBACK);
+    assert_int_equal(xa->xa_commit_entry(&xid, RMID, TMONEPHASE), XA_RBROLLBACK);
+    keys_have("f", '0');
+}
+
+/* ---- wrong calls ---- */
+
+static void wrong_calls_are_refused(void **state)
+{
+    (void)state;
+    const char *const words[] = {
+        "seeds", "color=red", "timeout_ms=0", "timeout_ms=5s", "prefix=xa1"};
+    XID xid = xid_of("wrong"), null = {.formatID = -1, .gtrid_length = 1}, large = xid;
+    for (unsigned i = 0; i < 5; i++)
+        assert_int_equal(open_with(1, words[i]), XAER_INVAL);
+    assert_int_equal(xa->xa_open_entry(NULL, 1, TMNOFLAGS), XAER_INVAL);
+    assert_int_equal(open_with(1, "bucket=missing"), XAER_RMERR);
+    assert_string_equal(torc_xa_error(), "there is no bucket missing");
+    assert_int_equal(xa->xa_start_entry(&xid, 1, TMNOFLAGS), XAER_PROTO);
+    assert_int_equal(open_with(RMID, "prefix=other"), XAER_INVAL);
+    large.bqual_length = MAXBQUALSIZE + 1;
+    assert_int_equal(xa->xa_start_entry(&large, RMID, TMNOFLAGS), XAER_INVAL);
+    assert_int_equal(xa->xa_start_entry(&null, RMID, TMNOFLAGS), XAER_INVAL);
+    assert_int_equal(xa->xa_start_entry(&xid, RMID, TMASYNC), XAER_ASYNC);
+    assert_int_equal(xa->xa_start_entry(&xid, RMID, TMJOIN | TMRESUME), XAER_INVAL);
+    assert_int_equal(xa->xa_start_entry(&xid, RMID, TMJOIN), XAER_NOTA);
+    assert_int_equal(xa->xa_prepare_entry(&xid, RMID, TMNOFLAGS), XAER_NOTA);
+    assert_int_equal(xa->xa_start_entry(&xid, RMID, TMNOFLAGS), XA_OK);
+    assert_string_equal(torc_xa_error(), "");
+    assert_int_equal(xa->xa_start_entry(&xid, RMID, TMJOIN), XAER_PROTO);
+    assert_int_equal(xa->xa_close_entry(text, RMID, TMNOFLAGS), XAER_PROTO);
+    assert_int_equal(xa->xa_rollback_entry(&xid, RMID, TMNOFLAGS), XAER_PROTO);
+    assert_int_equal(xa->xa_end_entry(&xid, RMID, TMSUCCESS | TMFAIL), XAER_INVAL);
+    assert_int_equal(xa->xa_end_entry(&xid, RMID, TMSUCCESS), XA_OK); /* xa_close frees it */
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_branch_ends_as_its_manager_decides),
+        cmocka_unit_test(a_prepare_checks_what_was_read),
+        cmocka_unit_test(an_xid_is_prepared_once),
+        cmocka_unit_test(a_scan_returns_the_xids_of_its_prefix),
+        cmocka_unit_test(a_branch_moves_between_threads),
+        cmocka_unit_test(a_failed_branch_is_never_committed),
+        cmocka_unit_test(wrong_calls_are_refused),
+        cmocka_unit_test(a_decision_without_an_answer_can_be_repeated),
+    };
+    return cmocka_run_group_tests(tests, start_nodes, end_nodes);
+}
