@@ -91,9 +91,11 @@ static enum health check(const struct status *status)
     const long long partitions = counted > first ? counted : first; /* of all classes */
     const long long full = full_partitions(json);
     const bool is_split = status_number(json, "cluster.foreign_nodes") > 0;
+    const bool is_in_doubt =
+        status_number(json_object_get(json, "store"), "prepared_oldest_s") >= STATUS_IN_DOUBT_S;
     char text[STATUS_TEXT_BYTES] = "";
     enum health health = HEALTHY;
-    if (few > 0 || up < all || status_unrepaired(json) > 0 || is_split)
+    if (few > 0 || up < all || status_unrepaired(json) > 0 || is_split || is_in_doubt)
         health = DEGRADED;
     if (!status->leads || waiting > 0 || refuses_writes(json) || full > 0)
         health = NOT_SERVING;
@@ -110,6 +112,8 @@ static enum health check(const struct status *status)
     if (full > 0)
         printf("; %lld full, so writes are refused: raise memory.kv, add a node, or delete keys",
             full);
+    if (is_in_doubt)
+        fputs("; an XA branch has been prepared for over an hour: see torc tx list", stdout);
     if (is_split && status->leads)
         fputs("; " STATUS_TWO_HISTORIES, stdout);
     printf(
@@ -190,7 +194,8 @@ const struct cli_verb cli_verbs_status[] = {
             "(torc help bucket).\n\n"
             "--check prints one line for monitoring systems, in the format of Nagios plugins. It "
             "exits with 0 if all members are up and all partitions have all "
-            "replicas; 1 if something is missing or replicas differ, but everything is served; "
+            "replicas; 1 if something is missing, replicas differ or an XA branch has been "
+            "prepared for an hour, but everything is served; "
             "2 if there is no leader, no answer, or a partition that refuses reads or writes, also "
             "because it is full.",
         .exits =
@@ -226,7 +231,8 @@ const struct cli_verb cli_verbs_status[] = {
                             "each, such as \"1:a:500,2:b:499\")"},
             {"store", "memory for keys and values, of the cluster (each partition counts once) and "
                       "of each member (all its replicas): keys, bytes, quota, fullest_percent, "
-                      "fullest_partition, full_partitions, refused (writes refused as FULL); "
+                      "fullest_partition, full_partitions, refused (writes refused as FULL), "
+                      "prepared (XA branches), prepared_oldest_s; "
                       "complete: true if all "
                       "members answered; null: unknown"},
             {"longest_round_trip", "between two members, without time in queues: us, from, to"},

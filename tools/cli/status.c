@@ -141,8 +141,8 @@ static void copy_field(json_t *to, const char *name, json_t *from, const char *k
 static json_t *store_json(json_t *node, const char *prefix)
 {
     static const char *const sums[] = {"keys", "bytes", "quota"};
-    static const char *const others[] = {
-        "fullest_percent", "fullest_partition", "full_partitions", "refused"};
+    static const char *const others[] = {"fullest_percent", "fullest_partition", "full_partitions",
+        "refused", "prepared", "prepared_oldest_s"};
     char key[64];
     json_t *store = json_object();
     for (size_t i = 0; i < CLI_COUNT(sums); i++) {
@@ -158,10 +158,13 @@ static json_t *store_json(json_t *node, const char *prefix)
 
 static void add_store(json_t *sum, json_t *store)
 {
-    static const char *const added[] = {"keys", "bytes", "quota", "full_partitions", "refused"};
+    static const char *const added[] = {
+        "keys", "bytes", "quota", "full_partitions", "refused", "prepared"};
     for (size_t i = 0; i < CLI_COUNT(added); i++)
         json_object_set_new(sum, added[i],
             json_integer(status_number(sum, added[i]) + status_number(store, added[i])));
+    if (status_number(store, "prepared_oldest_s") >= status_number(sum, "prepared_oldest_s"))
+        copy_field(sum, "prepared_oldest_s", store, "prepared_oldest_s");
     if (json_object_get(sum, "fullest_percent") != NULL &&
         status_number(sum, "fullest_percent") >= status_number(store, "fullest_percent"))
         return;

@@ -31,9 +31,9 @@ json_t *status_ask_node(struct torc_client *client, uint32_t node, uint64_t pati
 
 /*
  * Asks each member that answers how full its store is, for so long at most, and adds `store` to it
- * and to the status: keys, bytes, quota, fullest_percent, fullest_partition, full_partitions, and
- * refused, writes refused as FULL. Those of the status count each partition once, and `complete`
- * there says whether all members answered. null: nothing is known.
+ * and to the status: keys, bytes, quota, fullest_percent, fullest_partition, full_partitions,
+ * refused (writes refused as FULL), prepared and prepared_oldest_s. Those of the status count each
+ * partition once, and `complete` there says whether all members answered. null: nothing is known.
  */
 void status_ask_stores(
     const struct status *status, struct torc_client *client, uint64_t timeout_ns);
@@ -86,6 +86,9 @@ const char *status_time(long long ms, char text[32]);
 const char *status_partition(const json_t *row, char text[48]);
 /* Returns the text of the item `name` in a list that ends with zeros, or else `name`. */
 const char *status_explain(const struct cli_item *item, const char *name);
+
+/* An XA branch that has been prepared for so long gets a warning. */
+#define STATUS_IN_DOUBT_S 3600
 
 /* What nodes with the data of another cluster of the same name mean, and what to do. */
 #define STATUS_TWO_HISTORIES                                                                       \

@@ -450,6 +450,17 @@ static void print_round_trip(const json_t *status)
             (us / 2 + 999) / 1000, (10 * us + 999) / 1000);
 }
 
+static void print_branches(const json_t *store)
+{
+    const long long count = status_number(store, "prepared");
+    const long long oldest_s = status_number(store, "prepared_oldest_s");
+    char time[32];
+    if (oldest_s >= STATUS_IN_DOUBT_S)
+        printf("warning: an XA branch has been prepared for %s, and holds its keys (%lld in all): "
+               "start its transaction manager, or see torc tx list\n",
+            status_time(oldest_s * 1000, time), count);
+}
+
 /* What the first line does not show, and nobody should overlook. */
 static void print_warnings(const struct status *status)
 {
@@ -462,6 +473,7 @@ static void print_warnings(const struct status *status)
         printf("warning: %lld partition%s full, and writes are refused: raise memory.kv, add a "
                "node, or delete keys\n",
             full, full == 1 ? " is" : "s are");
+    print_branches(json_object_get(json, "store"));
     if (json_object_get(json, "node.unapplied") != NULL)
         printf("warning: a setting of the configuration is not in force: run torc bucket change "
                "default %s, or edit the files\n",
