@@ -302,6 +302,76 @@ static void a_failed_branch_is_never_committed(void **state)
     keys_have("f", '0');
 }
 
+/* Reads two of three keys, and moves 1 between them. Returns the code of the last call. */
+static int move_one(XID *xid, unsigned from)
+{
+    struct torc_transaction *tx;
+    int code = xa->xa_start_entry(xid, RMID, TMNOFLAGS);
+    if (code != XA_OK || torc_xa_current(RMID, &tx, NULL) != 0)
+        return XAER_RMERR;
+    for (unsigned i = 0; i < 2 && code == 0; i++) {
+        const char key[] = {'t', (char)('0' + (from + i) % 3)};
+        char balance = 'P';
+        code = torc_tx_get(tx, key, 2, &balance, 1, LONG_NS, NULL);
+        balance = (char)(balance + (i == 0 ? -1 : 1));
+        code = code == 0 || code == -TORC_ENOTFOUND ? torc_tx_put(tx, key, 2, &balance, 1) : code;
+    }
+    xa->xa_end_entry(xid, RMID, code == 0 ? TMSUCCESS : TMFAIL);
+    code = xa->xa_prepare_entry(xid, RMID, TMNOFLAGS);
+    return code == XA_OK ? xa->xa_commit_entry(xid, RMID, TMNOFLAGS) : code;
+}
+
+static void *move_ten(void *context)
+{
+    struct other *other = context;
+    other->code = open_with(RMID, "");
+    for (unsigned moved = 0; moved < 10 && other->code >= 0; moved += other->code == XA_OK)
+        other->code = move_one(&other->xid, (unsigned)other->flags);
+    return NULL;
+}
+
+static void branches_in_conflict_lose_no_update(void **state)
+{
+    (void)state;
+    struct other other[4];
+    for (unsigned i = 0; i < 4; i++) {
+        other[i] = (struct other){.xid = xid_of(&"abcd"[i]), .flags = i};
+        assert_int_equal(pthread_create(&other[i].thread, NULL, move_ten, &other[i]), 0);
+    }
+    for (unsigned i = 0; i < 4; i++) {
+        pthread_join(other[i].thread, NULL);
+        assert_int_equal(other[i].code, XA_OK);
+    }
+    const char *const keys[] = {"t0", "t1", "t2"};
+    const char wanted[] = {'P' - 10, 'P' + 10, 'P'};
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(torc_get(plain, keys[i], 2, text, 1, LONG_NS, NULL), 0);
+        assert_int_equal(text[0], wanted[i]);
+    }
+}
+
+/* ---- limits ---- */
+
+static void the_largest_branch_is_prepared_and_committed(void **state)
+{
+    (void)state;
+    XID xid = xid_of("large");
+    char key[200] = {0}, found = 0;
+    assert_int_equal(xa->xa_start_entry(&xid, RMID, TMNOFLAGS), XA_OK);
+    for (unsigned i = 0; i <= TORC_LIST_KEYS_MAX; i++) {
+        memcpy(key, &i, sizeof i);
+        assert_int_equal(torc_tx_put(current(RMID), key, sizeof key, "v", 1),
+            i < TORC_LIST_KEYS_MAX ? 0 : -TORC_ETOOBIG);
+    }
+    assert_int_equal(xa->xa_end_entry(&xid, RMID, TMSUCCESS), XA_OK);
+    assert_int_equal(xa->xa_prepare_entry(&xid, RMID, TMNOFLAGS), XA_OK);
+    assert_int_equal(xa->xa_commit_entry(&xid, RMID, TMNOFLAGS), XA_OK);
+    for (unsigned i = 0; i < TORC_LIST_KEYS_MAX; i += 31) {
+        memcpy(key, &i, sizeof i);
+        assert_int_equal(torc_get(plain, key, sizeof key, &found, 1, LONG_NS, NULL), 0);
+    }
+}
+
 /* ---- wrong calls ---- */
 
 static void wrong_calls_are_refused(void **state)
@@ -342,6 +412,8 @@ int main(void)
         cmocka_unit_test(a_scan_returns_the_xids_of_its_prefix),
         cmocka_unit_test(a_branch_moves_between_threads),
         cmocka_unit_test(a_failed_branch_is_never_committed),
+        cmocka_unit_test(branches_in_conflict_lose_no_update),
+        cmocka_unit_test(the_largest_branch_is_prepared_and_committed),
         cmocka_unit_test(wrong_calls_are_refused),
         cmocka_unit_test(a_decision_without_an_answer_can_be_repeated),
     };
