@@ -124,7 +124,7 @@ static const struct breach breaches[] = {
     {"less value than said",   SAMPLE_REPLY,     BODY(wire_reply, total), 10,    MEND_PACKET,  BECAUSE(bad_request)},
     {"value beyond its total", SAMPLE_REPLY,     BODY(wire_reply, offset), 1,    MEND_PACKET,  BECAUSE(bad_request)},
     {"value offset that wraps", SAMPLE_REPLY,    BODY(wire_reply, offset), 0xfffffff5, MEND_PACKET, BECAUSE(bad_request)},
-    {"value over the limit",   SAMPLE_REPLY,     BODY(wire_reply, total), 1048577, MEND_PACKET, BECAUSE(bad_request)},
+    {"value over the limit",   SAMPLE_REPLY,     BODY(wire_reply, total), 1056769, MEND_PACKET, BECAUSE(bad_request)},
     {"reply padding",          SAMPLE_REPLY,     48 + 79, 1,     1,              MEND_PACKET,  BECAUSE(bad_padding)},
     {"more chunk than said",   SAMPLE_CHUNK_STATS, BODY(wire_chunk, bytes), 5,   MEND_PACKET,  BECAUSE(bad_frame_length)},
     {"chunk beyond its total", SAMPLE_CHUNK_STATS, BODY(wire_chunk, total), 76,  MEND_PACKET,  BECAUSE(bad_request)},

@@ -23,7 +23,9 @@ static void each_row_is_complete(void **state)
             assert_true((rule->name != NULL) == is_used);
         else
             assert_false(is_used);
-        assert_true((rule->is_sound != NULL) == is_logged);
+        assert_true((rule->is_sound != NULL) == (is_logged && !rule->has_body));
+        assert_true(is_used || !rule->has_body);
+        assert_true(!rule->by_range || (is_used && !is_logged));
         assert_true(is_logged || (rule->holds_reads == NULL && !rule->has_bucket));
         assert_true(is_logged || rule->sender != WIRE_SENDER_HEAD);
     }

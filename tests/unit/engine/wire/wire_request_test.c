@@ -50,12 +50,18 @@ static void key_and_value_reach_their_limits_and_no_further(void **state)
     assert_int_equal(check_of(WIRE_OP_GET, 1024, 0), WIRE_TAKEN);
 }
 
+static bool has_body(uint32_t operation)
+{
+    return operation >= WIRE_OP_HOLD && operation <= WIRE_OP_END;
+}
+
 static void operations_of_services_are_not_the_wires_business(void **state)
 {
     (void)state;
     for (uint32_t operation = 0; operation <= UINT8_MAX; operation++) {
         const enum wire_drop drop = check_of((uint8_t)operation, 4, 4);
-        assert_int_equal(drop, operation < 16 ? WIRE_DROP_bad_request : WIRE_TAKEN);
+        assert_int_equal(
+            drop, operation < 16 && !has_body(operation) ? WIRE_DROP_bad_request : WIRE_TAKEN);
     }
 }
 
@@ -66,9 +72,9 @@ static void operations_of_the_engine_have_one_shape(void **state)
     for (uint8_t operation = 0; operation < 16; operation++) {
         const bool open_or_noop = operation == WIRE_OP_SESSION_OPEN || operation == WIRE_OP_NOOP ||
                                   operation == WIRE_OP_TIME || operation == WIRE_OP_CLOCK;
-        const bool kept = operation > WIRE_OP_TIME && operation != WIRE_OP_LIMITS &&
-                          operation != WIRE_OP_CLOCK && operation != WIRE_OP_RAISE &&
-                          operation != WIRE_OP_DIVIDE &&
+        const bool kept = operation > WIRE_OP_TIME && !has_body(operation) &&
+                          operation != WIRE_OP_LIMITS && operation != WIRE_OP_CLOCK &&
+                          operation != WIRE_OP_RAISE && operation != WIRE_OP_DIVIDE &&
                           operation != WIRE_OP_CLEAR; /* which needs a bucket */
         request->operation = operation;
         request->session = (struct wire_session){0, 0};
