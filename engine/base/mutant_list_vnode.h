@@ -10,6 +10,7 @@
     X(holds_met_stay, "T15: a hold that refuses a request is left to the next walk")               \
     X(holds_unmet_stay, "T15: no walk looks for old holds and records")                            \
     X(young_holds_resolved, "T15: the resolver ends transactions that are under way")              \
+    X(timeless_holds_are_old, "T15: a hold from before the cluster knew the time is old")          \
     X(dropped_without_void, "T6: the resolver drops a hold without asking its anchor")             \
     X(committed_dropped, "T7: the resolver drops the hold of a committed transaction")             \
     X(prepared_resolved, "T13: the resolver drops the hold of a prepared branch")                  \

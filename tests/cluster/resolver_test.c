@@ -47,9 +47,10 @@ static struct wire_verdict counts(struct caller *caller, uint32_t range)
 static void an_undecided_transaction_ends_after_a_second(void **state)
 {
     (void)state;
-    const struct world_config configs[] = {{.nodes = 1, .workers = 2},
+    /* The three nodes do not know the time yet when the key is held. */
+    const struct world_config configs[] = {{.nodes = 1, .workers = 2}, {.nodes = 3},
         {.nodes = 5, .voters = 1, .workers = 2, .protect = SEAL_ENCRYPT}};
-    for (unsigned i = 0; i < 2; i++) {
+    for (unsigned i = 0; i < 3; i++) {
         struct caller *caller = start(configs[i], name);
         const uint64_t begun_ns = world_now_ns(caller->world);
         caller_finds(caller, key, "old");
@@ -67,7 +68,7 @@ static void a_committed_transaction_is_completed_for_a_writer(void **state)
     const struct torc_action swap = {
         .verb = TORC_DO_PUT, .flags = TORC_RETURNS, .key = caller_text(key)};
     assert_int_equal(caller_commit(caller, name, anchor, key), TORC_STATUS_OK);
-    world_run(caller->world, 1010 * MS);
+    world_run(caller->world, 1060 * MS);
     assert_int_equal(caller_list(caller, WIRE_OP_COMMIT, &swap, 1), TORC_STATUS_HELD);
     world_run(caller->world, 10 * MS);
     assert_int_equal(caller_list(caller, WIRE_OP_COMMIT, &swap, 1), TORC_STATUS_OK);

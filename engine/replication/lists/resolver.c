@@ -33,11 +33,20 @@ static bool serves(const struct vnode_set *set, uint32_t vnode)
            !set->vnode[vnode].halved && services_is_store(&set->services, vnode);
 }
 
-/* Counts in either direction, since the time of day may have been set back. */
+/* 0: not known. */
+static uint64_t day_ms_of(const struct vnode_set *set)
+{
+    return wire_time_moved(set->time_ms, set->clock.day_offset_ms);
+}
+
+/* Counts in either direction, since the time of day may have been set back. Entries have no time
+ * until a cluster that has started knows it. */
 static uint64_t age_ms(const struct vnode_set *set, uint64_t since_ms)
 {
-    const uint64_t day_ms = wire_time_moved(set->time_ms, set->clock.day_offset_ms);
-    if (day_ms == 0)
+    const uint64_t day_ms = day_ms_of(set);
+    if (since_ms == 0 && !MUTANT(timeless_holds_are_old))
+        since_ms = set->lists->resolver.first_day_ms;
+    if (day_ms == 0 || set->lists->resolver.first_day_ms == 0)
         return 0;
     return day_ms > since_ms ? day_ms - since_ms : since_ms - day_ms;
 }
@@ -243,7 +252,7 @@ static void note_branch(const struct vnode_set *set, struct resolver_walk *walk,
     if (since_ms == 0)
         since_ms = set->lists->resolver.vnode[walk->vnode].prepared_ms;
     if (since_ms == 0)
-        since_ms = wire_time_moved(set->time_ms, set->clock.day_offset_ms);
+        since_ms = day_ms_of(set);
     if (walk->prepared_ms == 0 || since_ms < walk->prepared_ms)
         walk->prepared_ms = since_ms;
 }
@@ -304,6 +313,8 @@ void resolver_scan(struct vnode_set *set, uint32_t count)
 {
     struct resolver *resolver = &set->lists->resolver;
     struct resolver_walk *walk = &resolver->walk;
+    if (resolver->first_day_ms == 0)
+        resolver->first_day_ms = day_ms_of(set);
     if (set->ring == NULL || set->ring->level < LEVEL_ACTIONS || MUTANT(holds_unmet_stay))
         return;
     for (uint32_t i = 0; i < count && i < set->chains.vnodes && !walk->is_active; i++) {

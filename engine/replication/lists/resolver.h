@@ -71,7 +71,8 @@ struct resolver {
     struct mailbox *from_control, *to_control;
     uint32_t self; /* id of this member */
     uint8_t worker;
-    uint32_t old_ms; /* a hold or record is left to its client for so long */
+    uint32_t old_ms;       /* a hold or record is left to its client for so long */
+    uint64_t first_day_ms; /* the first time of day that it knew; 0: none yet */
     struct resolver_vnode *vnode;
     uint32_t scanned;                            /* the last vnode */
     struct resolver_branches branches, counting; /* of the last whole scan, and of this one */
