@@ -3,7 +3,7 @@
 """Checks what the house asks of each source file and a compiler does not.
 
 The licence in the first lines, an include guard named for folder and file, files of at most 600
-lines, functions of at most 80, no typedef of a struct.
+lines, functions of at most 80, no typedef of a struct but XID, which the XA standard demands.
 
 usage: house.py ROOT | house.py --self-test
 """
@@ -45,7 +45,7 @@ def check_text(source, text):
         return
     for line, count in long_functions(lines):
         yield f"{source}:{line}: a function of {count} lines, more than {FUNCTION_LINES_MAX}"
-    for match in re.finditer(r"^\s*typedef\s+(struct|union)\b(?![^;{]*\()", text, re.M):
+    for match in re.finditer(r"^\s*typedef\s+(struct|union)\b(?![^;{]*\(| xid_t XID;)", text, re.M):
         yield f"{source}:{text.count(chr(10), 0, match.end()) + 1}: typedef of a {match.group(1)}"
     if source.endswith(".h"):
         guard = re.search(r"^#ifndef (\w+)\n#define (\w+)$", text, re.M)
