@@ -80,6 +80,7 @@ foreach how : ['sign', 'encrypt', 'changes']
   test('sim-' + how, torc_sim, args: ['--protect', how, '--seeds', '6', '--minutes', '0.05'], suite: 'sim', timeout: 300)
 endforeach
 test('sim-tables', torc_sim, args: ['--tables', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)
+test('sim-watches', torc_sim, args: ['--watches', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)
 test('sim-recover', torc_sim, args: ['--recover', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)
 test('sim-recover-disk', torc_sim, args: ['--recover', '--disk', '--protect', 'sign', '--seeds', '3', '--minutes', '0.02'],
   suite: ['sim', 'long'], timeout: 300)

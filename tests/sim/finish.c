@@ -272,6 +272,7 @@ void run_finish(struct run *run)
     transactions_stop(run->transactions);
     planner_stop(run->planner);
     tables_stop(run->tables);
+    watching_stop(run->watching);
     stranger_stop(&run->stranger);
     run_heal(run);
     run_settle(run);
@@ -280,6 +281,7 @@ void run_finish(struct run *run)
     tables_finish(run->tables);
     if (run->result.passed)
         transactions_finish(run->transactions);
+    watching_finish(run->watching);
     run_look(run);
     if (run->result.passed && sim_digests_damage(&run->digests, run->world, &run->plan))
         run_settle(run);

@@ -388,6 +388,7 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
         disaster_draw(&plan);
     plan.tables = options->tables;
     plan.transactions = options->transactions;
+    plan.watches = options->watches;
     plan.world.key_files = options->protect == PLAN_KEY_FILES;
     plan.world.protect = options->protect > 0 ? (uint32_t)options->protect : 0;
     return plan;

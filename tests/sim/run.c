@@ -55,6 +55,8 @@ void run_look(struct run *run)
         run_fail(run, "table", tables_broken(run->tables));
     if (transactions_broken(run->transactions) != NULL)
         run_fail(run, "transaction", transactions_broken(run->transactions));
+    if (watching_broken(run->watching) != NULL)
+        run_fail(run, "watch", watching_broken(run->watching));
     if (run->digests.broken != NULL)
         run_fail(run, "digest", run->digests.broken);
     if (upgrades_broken(run->upgrades) != NULL)
@@ -285,6 +287,7 @@ static void run_count(struct run *run)
     result->pieces = scans_pieces(run->scans);
     result->moments = scans_moments(run->scans);
     result->table_calls = tables_checked_calls(run->tables);
+    result->watched = watching_counts(run->watching);
     result->compared = run->digests.compared;
     result->repaired = run->digests.repaired;
     result->plans = planner_compared(run->planner);
@@ -343,6 +346,8 @@ struct run_result run_seed(uint64_t seed, const struct run_options *options)
         run.tables = tables_create(run.world, &run.plan, run.crew, run.fate);
     if (run.plan.transactions)
         run.transactions = transactions_create(run.world, &run.plan, run.crew, run.fate);
+    if (run.plan.watches)
+        run.watching = watching_create(run.world, &run.plan, run.crew, run.fate);
     run.weather = weather_create(run.world, &run.plan, run.crew, run_story, &run);
     if (run.plan.recovers)
         run_with_disaster(&run);
@@ -358,6 +363,7 @@ struct run_result run_seed(uint64_t seed, const struct run_options *options)
     weather_destroy(run.weather);
     disaster_end(&run.disaster);
     tables_destroy(run.tables);
+    watching_destroy(run.watching);
     scans_destroy(run.scans);
     transactions_destroy(run.transactions);
     crew_destroy(run.crew);

@@ -11,6 +11,7 @@
 
 #include "tests/sim/plan.h"
 #include "tests/sim/transactions.h"
+#include "tests/sim/watches.h"
 
 #define RUN_BEGIN_NS 1000000000u /* when a world begins; stories count from there */
 
@@ -33,6 +34,7 @@ struct run_result {
     uint64_t pieces, moments;    /* that a client that scans got */
     uint64_t compared, repaired; /* chains; replicas that were changed on purpose */
     uint64_t table_calls;        /* 0: no table was checked */
+    struct watching_counts watched;
     uint64_t divisions;
     struct transactions_counts transactions;
     uint64_t plans, stalls; /* plans compared with their results; transfers that stood still */

@@ -39,9 +39,10 @@ struct run {
     struct strays strays;
     struct echo *echo;
     struct upgrades *upgrades;
-    struct scans *scans;     /* NULL: nobody scans */
-    struct tables *tables;   /* NULL: nobody uses a table */
-    struct planner *planner; /* NULL, both: nobody plans */
+    struct scans *scans;       /* NULL: nobody scans */
+    struct tables *tables;     /* NULL: nobody uses a table */
+    struct watching *watching; /* NULL: nobody watches */
+    struct planner *planner;   /* NULL, both: nobody plans */
     struct transfer_rules *transfers;
     struct transactions *transactions; /* NULL: nobody runs any */
     struct stranger stranger;

@@ -59,6 +59,7 @@ static void usage(FILE *out)
         "  --settings    an operator changes replicas, durability and on_loss\n"
         "  --recover     most voters are lost at some moment, and an operator recovers the rest\n"
         "  --tables      the clients also use a table, and build its indexes\n"
+        "  --watches     the clients also publish, watch, push and pop\n"
         "  --divides     an operator divides partitions\n"
         "  --upgrades    nodes run two releases, and the level rises if they let it; from seed\n"
         "                10000 on, a quarter of the worlds have that anyway\n"
@@ -200,6 +201,8 @@ static void print_failure(uint64_t seed, const struct options *options, const st
         printf(" --settings");
     if (options->run.plan.tables)
         printf(" --tables");
+    if (options->run.plan.watches)
+        printf(" --watches");
     if (options->run.plan.divides)
         printf(" --divides");
     if (options->run.plan.upgrades)
@@ -232,6 +235,7 @@ static int run_all(const struct options *options)
     uint64_t failures = 0, calls = 0, virtual_ns = 0, hash = 0, pieces = 0, moments = 0;
     uint64_t compared = 0, repaired = 0, upgraded = 0;
     uint64_t recovered = 0, tables = 0, table_calls = 0;
+    struct watching_counts watched = {0};
     uint64_t plans = 0, stalls = 0, trains = 0, divisions = 0;
     struct transactions_counts judged = {0};
     double begin_s = clock_s(CLOCK_MONOTONIC), begin_cpu_s = clock_s(CLOCK_PROCESS_CPUTIME_ID);
@@ -249,6 +253,9 @@ static int run_all(const struct options *options)
         recovered += r.is_recovered;
         tables += r.table_calls != 0;
         table_calls += r.table_calls;
+        watched.events += r.watched.events;
+        watched.gaps += r.watched.gaps;
+        watched.pops += r.watched.pops;
         plans += r.plans;
         stalls += r.stalls;
         trains += r.trains;
@@ -278,6 +285,9 @@ static int run_all(const struct options *options)
         printf("%" PRIu64 " clusters were upgraded under load\n", upgraded);
     if (!options->json && options->run.plan.tables)
         printf("%" PRIu64 " tables were checked after %" PRIu64 " calls\n", tables, table_calls);
+    if (!options->json && options->run.plan.watches)
+        printf("%" PRIu64 " events, %" PRIu64 " gaps, %" PRIu64 " pops\n", watched.events,
+            watched.gaps, watched.pops);
     if (!options->json && options->run.plan.recover)
         printf("%" PRIu64 " clusters were recovered by a forced election\n", recovered);
     if (!options->json && options->run.plan.plans)
@@ -317,6 +327,7 @@ enum {
     OPTION_SKEW,
     OPTION_SETTINGS,
     OPTION_TABLES,
+    OPTION_WATCHES,
     OPTION_DIVIDES,
     OPTION_UPGRADES,
     OPTION_RECOVER,
@@ -381,6 +392,9 @@ static int take_plan_flag(struct plan_options *plan, int option)
         return 0;
     case OPTION_TABLES:
         plan->tables = true;
+        return 0;
+    case OPTION_WATCHES:
+        plan->watches = true;
         return 0;
     case OPTION_DIVIDES:
         plan->divides = true;
@@ -500,7 +514,8 @@ int main(int argc, char **argv)
         {"trains", 0, NULL, OPTION_TRAINS}, {"topology", 0, NULL, OPTION_TOPOLOGY},
         {"uniform", 0, NULL, OPTION_UNIFORM}, {"recover", 0, NULL, OPTION_RECOVER},
         {"addresses", 0, NULL, OPTION_ADDRESSES}, {"help", 0, NULL, OPTION_HELP},
-        {"tables", 0, NULL, OPTION_TABLES}, {NULL, 0, NULL, 0}};
+        {"tables", 0, NULL, OPTION_TABLES}, {"watches", 0, NULL, OPTION_WATCHES},
+        {NULL, 0, NULL, 0}};
     struct options options = {.seed = 1, .seeds = 1, .minutes = 1};
     int option;
     keep_memory();
