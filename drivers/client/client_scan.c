@@ -12,8 +12,9 @@
 #include <torc/service.h>
 
 #include "drivers/client/client_host.h"
+#include "drivers/client/client_scan.h"
 #include "engine/client/scan_parts.h"
-#include "engine/kv/kv.h"
+#include "engine/kv/kv_scan_changes.h"
 
 #define SCAN_INSIDE    1u  /* stands for a place in cursors of frozen scans */
 #define SCAN_AGAIN_MAX 16u /* times that torc_scan begins one partition anew */
@@ -205,14 +206,18 @@ static bool is_sound(const struct torc_scan *scan)
     return !scan->records && !scan->all_buckets && scan->moment.snapshot == 0;
 }
 
-static void keep_frozen_question(
-    struct torc_client *client, const struct torc_scan *scan, struct client_call_slot *slot)
+static void keep_frozen_question(struct torc_client *client, const struct torc_scan *scan,
+    const uint64_t *since, struct client_call_slot *slot)
 {
     struct torc_scan_frozen question = {.wanted = TORC_SCAN_KEYS,
         .all_buckets = scan->all_buckets,
         .snapshot = scan->moment.snapshot};
     if (scan->count || scan->records)
         question.wanted = scan->count ? TORC_SCAN_COUNT : TORC_SCAN_RECORDS;
+    if (since != NULL) {
+        question.wanted = KV_SCAN_CHANGES;
+        kv_since_write(&question, *since);
+    }
     const uint64_t reads = question.snapshot != 0 ? client->piece_ns / SCAN_READ_NS : 0;
     question.reads = (uint8_t)(reads < TORC_SCAN_READS_MAX ? reads : TORC_SCAN_READS_MAX);
     slot->scan.timed_ns = reads > 1 ? 0 : client_now_ns();
@@ -230,7 +235,7 @@ static bool has_range(struct torc_client *client, const struct ring_class *class
     return range < class->partitions;
 }
 
-int torc_client_scan(struct torc_client *client, const struct torc_scan *scan,
+int client_scan(struct torc_client *client, const struct torc_scan *scan, const uint64_t *since,
     torc_scanned_callback callback, void *context)
 {
     if (client == NULL || callback == NULL || !is_sound(scan))
@@ -259,7 +264,7 @@ int torc_client_scan(struct torc_client *client, const struct torc_scan *scan,
         .has_moment = scan->moment.snapshot != 0,
         .count = scan->count};
     if (scan->frozen)
-        keep_frozen_question(client, scan, slot);
+        keep_frozen_question(client, scan, since, slot);
     const uint32_t range = range_to_ask(slot);
     struct client_call call = call_of(slot);
     const int code =
@@ -267,6 +272,12 @@ int torc_client_scan(struct torc_client *client, const struct torc_scan *scan,
     if (code != 0)
         free(slot->scan.parts);
     return code;
+}
+
+int torc_client_scan(struct torc_client *client, const struct torc_scan *scan,
+    torc_scanned_callback callback, void *context)
+{
+    return client_scan(client, scan, NULL, callback, context);
 }
 
 bool torc_scanned_next(const struct torc_scanned *scanned, struct torc_scanned_key *key)

@@ -14,6 +14,10 @@
     X(long_value_stays, "C5: a long value outlives its element")                                   \
     X(sorted_keeps_old_score, "a new score is stored in only one of the element's two slots")      \
     X(empty_stream_forgets_id, "a stream without elements gives out old ids")                      \
+    X(changes_without_removals, "a scan of changes does not say that keys were removed")           \
+    X(changes_without_expired, "a scan of changes leaves out a changed key that has expired")      \
+    X(items_of_any_bucket, "an account's scan of items has the keys of other buckets")             \
+    X(salvage_without_ends, "a backup of stopped nodes lacks the held part of a transaction")      \
     X(cursor_divides_hash, "a cursor ends between names with the same hash")                       \
     X(tree_work_unbounded, "a list may visit any number of pages")                                 \
     X(partly_never_stops, "an action with PARTLY exceeds the limits of its list")                  \

@@ -22,6 +22,7 @@
  */
 #include "engine/kv/kv_frozen.h"
 
+#include "engine/kv/kv_scan_changes.h"
 #include "engine/wire/wire.h"
 
 #define KV_FROZEN_LOOKS      512u /* home buckets and unchanged items that one read looks at */
@@ -325,6 +326,7 @@ struct kv_reader {
     const struct kv_store *kv;
     const struct kv_frozen *frozen;
     struct kv_position position; /* what comes next */
+    uint64_t since;              /* the reader has the state after this entry; 0: none */
     uint64_t has; /* the reader has the items of this home bucket up to that version */
     uint8_t *out;
     uint32_t free_bytes;
@@ -442,7 +444,7 @@ static bool kv_reader_give(struct kv_reader *reader, const struct kv_item *item)
     reader->looks++;
     if (!kv_scan_asks_for(reader->kv, reader->scan, item))
         return true;
-    if (wanted == TORC_SCAN_RECORDS || wanted == KV_SCAN_ITEMS) {
+    if (wanted == TORC_SCAN_RECORDS || kv_scan_is_of_items(wanted)) {
         whole = kv_reader_write(reader, item);
     } else if (wanted == TORC_SCAN_KEYS) {
         if (reader->free_bytes < sizeof key_bytes + key_bytes)
@@ -467,6 +469,17 @@ static void kv_reader_counts(struct kv_reader *reader)
     memcpy(kv_reader_take(reader, sizeof *counts), counts, sizeof *counts);
 }
 
+/* The same for a scan of changes. */
+static void kv_reader_moment(struct kv_reader *reader)
+{
+    const struct kv_record record = {.version = reader->frozen->sequence,
+        .value_bytes = sizeof reader->since,
+        .key_bytes = KV_KIND_COUNTS << KV_KIND_SHIFT,
+        .bytes = sizeof reader->since};
+    memcpy(kv_reader_take(reader, sizeof record), &record, sizeof record);
+    memcpy(kv_reader_take(reader, sizeof reader->since), &reader->since, sizeof reader->since);
+}
+
 /*
  * Decides which items of a home bucket the reader already has, and writes the last removal. False
  * if there is no space. A removal after the freeze counts, too. Then a delta may send the bucket
@@ -478,11 +491,12 @@ static bool kv_reader_begin(struct kv_reader *reader)
     struct kv_position *position = &reader->position;
     const uint64_t removed = kv_removed(reader->kv, frozen->vnode, position->home);
     /* The first home bucket of a whole state always has a record: removals are included. */
-    const bool first = frozen->since == 0 && position->home == 0;
-    reader->has = removed > frozen->since ? 0 : frozen->since;
+    const bool first = reader->since == 0 && position->home == 0;
+    reader->has = removed > reader->since ? 0 : reader->since;
     if (position->written == 0 && position->home == 0)
-        kv_reader_counts(reader);
-    if (position->written != 0 || (removed <= frozen->since && !first))
+        (reader->scan != NULL ? kv_reader_moment : kv_reader_counts)(reader);
+    if (position->written != 0 || (removed <= reader->since && !first) ||
+        (reader->scan != NULL && (reader->since == 0 || MUTANT(changes_without_removals))))
         return true;
     const struct kv_record record = {
         .version = removed < frozen->sequence ? removed : frozen->sequence,
@@ -502,7 +516,8 @@ static int kv_reader_home(struct kv_reader *reader)
     struct kv_position *position = &reader->position;
     struct kv_found found;
     kv_home_prefetch(reader->kv, reader->frozen->vnode, position->home + 1);
-    if (reader->scan == NULL && !kv_reader_begin(reader))
+    if ((reader->scan == NULL || reader->scan->key[0] == KV_SCAN_CHANGES) &&
+        !kv_reader_begin(reader))
         return 0;
     do {
         kv_reader_find(reader, &found);
@@ -538,6 +553,8 @@ static int kv_reader_start(struct kv_reader *reader, struct kv_store *kv, uint32
     if (reader->position.home > kv->homes ||
         kv_position_before(&reader->position, frozen->done.home, frozen->done.written))
         return -TORC_EINVAL;
+    reader->since =
+        reader->scan != NULL ? kv_since_read(reader->scan->key, frozen->sequence) : frozen->since;
     int result = 1;
     for (; result == 1 && reader->looks < KV_FROZEN_LOOKS && reader->position.home < kv->homes;
          reader->looks++)

@@ -26,6 +26,7 @@
 #include "engine/base/mutant.h"
 #include "engine/kv/kv_draft.h"
 #include "engine/kv/kv_frozen.h"
+#include "engine/kv/kv_scan_changes.h"
 
 #define KV_SCAN_WORK  128u /* home buckets and items that one piece looks at, about */
 #define KV_SCAN_FOUND 32u  /* items that one look at a home bucket finds, at most */
@@ -84,7 +85,7 @@ static bool kv_scan_shows_kind(const struct torc_command *scan, enum kv_kind kin
         return !kv_scan_is_frozen(scan);
     if (kind == KV_KIND_COLLECTION)
         return scan->key[0] != TORC_SCAN_RECORDS;
-    return kind == KV_KIND_STRING || (kind == KV_KIND_PAGE && scan->key[0] == KV_SCAN_ITEMS) ||
+    return kind == KV_KIND_STRING || (kind == KV_KIND_PAGE && kv_scan_is_of_items(scan->key[0])) ||
            MUTANT(scan_of_hidden);
 }
 
@@ -100,7 +101,10 @@ bool kv_scan_asks_for(
         return false;
     /* Whether a key is held may change after the freeze, so a frozen scan does not ask. */
     const bool is_timed = kv_scan_is_frozen(scan) ? kv_item_expires(item) : kv_item_is_timed(item);
-    if (is_timed && kv_item_expiry(item) <= scan->time_ms && !MUTANT(scan_of_ended))
+    const bool wants_expired = scan->key[0] == KV_SCAN_CHANGES && kv_since_is_set(scan->key) &&
+                               !MUTANT(changes_without_expired);
+    if (is_timed && kv_item_expiry(item) <= scan->time_ms && !wants_expired &&
+        !MUTANT(scan_of_ended))
         return false;
     return scan->value_bytes == 0 ||
            memcmp(kv_item_key(kv, item, buffer), scan->value, scan->value_bytes) == 0;
@@ -273,7 +277,7 @@ static void kv_scan_frozen(struct kv_store *kv, uint32_t vnode, const struct tor
     const uint8_t wanted = command->key[0];
     struct torc_scan_frozen_head head;
     answer->status = TORC_STATUS_INVALID;
-    if (wanted < TORC_SCAN_KEYS || wanted > KV_SCAN_ITEMS || command->argument != 0 ||
+    if (wanted < TORC_SCAN_KEYS || wanted > KV_SCAN_CHANGES || command->argument != 0 ||
         out_bytes < sizeof head + TORC_FROZEN_BYTES_MIN)
         return;
     const int bytes = kv_frozen_scan(

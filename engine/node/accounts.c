@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "engine/node/accounts.h"
+#include "engine/kv/kv_scan_changes.h"
 
 #include <string.h>
 
@@ -103,8 +104,10 @@ static const struct wire_frame *scan_within(
     const uint32_t bytes = wire_request_value_bytes(request);
     const bool of_all_buckets = request->key_bytes == sizeof(struct torc_scan_frozen) &&
                                 key[offsetof(struct torc_scan_frozen, all_buckets)] != 0;
+    /* frozen_scan.c takes the other buckets out of a scan of items. */
     if (!account_has_bucket(account, request->bucket) ||
-        (of_all_buckets && account->buckets != 0 && !MUTANT(backup_of_all_buckets)))
+        (of_all_buckets && account->buckets != 0 && !kv_scan_is_of_items(key[0]) &&
+            !MUTANT(backup_of_all_buckets)))
         return NULL;
     if (account_has_key(account, text, bytes) || MUTANT(scan_of_all_prefixes))
         return frame;

@@ -6,6 +6,7 @@
 
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
+#include "engine/kv/kv_actions.h"
 #include "engine/node/internal.h"
 #include "engine/node/restore_streams.h"
 #include "engine/replication/vnode_internal.h"
@@ -59,12 +60,80 @@ int node_salvage_find(
     return 0;
 }
 
+/* ---- transactions ---- */
+
+static struct kv_call call_of(const struct vnode_set *set, const struct node_salvaged *replica,
+    uint8_t operation, struct wire_key key)
+{
+    struct kv_call call = {
+        .command = {.operation = operation,
+            .key = key.key.data,
+            .key_bytes = (uint16_t)key.key.bytes,
+            .bucket = key.bucket,
+            .hash = set->service->hash(key.bucket, key.key.data, key.key.bytes),
+            .sequence = vnode_service_number(set, replica->vnode, replica->last + replica->ends),
+            .time_ms = replica->time_ms},
+        .out_bytes = SALVAGE_PIECE_BYTES};
+    vnode_command_time(set, replica->vnode, &call.command);
+    return call;
+}
+
+bool node_salvage_doubts(struct node *node, const struct node_salvaged *replica,
+    enum wire_tx_state state, node_salvage_visit *visit, void *context)
+{
+    const struct vnode_set *set = &node->worker[replica->worker]->vnodes;
+    struct wire_doubts_ask ask = {.states = 1u << state};
+    uint8_t piece[SALVAGE_PIECE_BYTES]; /* `visit` may call the store */
+    if (!services_is_store(&set->services, replica->vnode))
+        return true;
+    do {
+        const struct kv_call call =
+            call_of(set, replica, WIRE_OP_DOUBTS, (struct wire_key){.key = {&ask, sizeof ask}});
+        struct wire_doubts_head head;
+        struct kv_outcome outcome;
+        kv_ask(set->services.store, replica->vnode, &call, &outcome);
+        TORC_ASSERT(outcome.status == TORC_STATUS_OK && outcome.body.bytes <= sizeof piece);
+        memcpy(piece, outcome.body.data, outcome.body.bytes);
+        memcpy(&head, piece, sizeof head);
+        struct torc_bytes doubts = {piece + sizeof head, outcome.body.bytes - sizeof head};
+        for (struct wire_doubt doubt; wire_doubt_next(&doubts, &doubt);)
+            if (!visit(context, &doubt))
+                return false;
+        ask.from = head.next;
+    } while (ask.from != 0);
+    return true;
+}
+
+bool node_salvage_end(
+    struct node *node, struct node_salvaged *replica, const struct wire_doubt *hold)
+{
+    const struct vnode_set *set = &node->worker[replica->worker]->vnodes;
+    const struct wire_end_step first = wire_end_first(hold->key);
+    const struct wire_end_step step = {
+        .verb = WIRE_END_WRITE, .name = hold->name, .key = hold->key};
+    uint8_t body[1 + sizeof step.name]; /* the key is the request's */
+    struct wire_writer writer = {.out = body, .capacity = sizeof body};
+    struct kv_outcome outcome;
+    if (MUTANT(salvage_without_ends))
+        return true;
+    wire_end_put(&writer, &step, &first);
+    TORC_ASSERT(wire_writer_fits(&writer));
+    replica->ends++;
+    struct kv_call call = call_of(set, replica, WIRE_OP_END, hold->key);
+    call.command.value = body;
+    call.command.value_bytes = (uint32_t)writer.bytes;
+    kv_act(set->services.store, replica->vnode, &call, &outcome);
+    return outcome.status == TORC_STATUS_OK;
+}
+
+/* ---- keys ---- */
+
 int node_salvage_read(struct node *node, const struct node_salvaged *replica, const void *prefix,
     uint32_t prefix_bytes, node_salvage_take *take, void *context)
 {
     const struct vnode_set *set = &node->worker[replica->worker]->vnodes;
     struct torc_service *service = set->service;
-    struct torc_scan_frozen question = {.wanted = TORC_SCAN_RECORDS, .all_buckets = 1};
+    struct torc_scan_frozen question = {.wanted = KV_SCAN_ITEMS, .all_buckets = 1};
     struct torc_command scan = {.operation = TORC_OPERATION_SCAN,
         .key = (const uint8_t *)&question,
         .key_bytes = sizeof question,
@@ -74,8 +143,8 @@ int node_salvage_read(struct node *node, const struct node_salvaged *replica, co
     vnode_command_time(set, replica->vnode, &scan); /* so expiries come as times of day */
     struct torc_scan_frozen_head head = {0};
     uint8_t piece[SALVAGE_PIECE_BYTES];
-    int result = service->ops->freeze(
-        service, replica->vnode, vnode_service_number(set, replica->vnode, replica->last));
+    int result = service->ops->freeze(service, replica->vnode,
+        vnode_service_number(set, replica->vnode, replica->last + replica->ends));
     while (result == 0 && head.ended == 0) {
         struct torc_answer answer = {0};
         service->ops->read(service, replica->vnode, &scan, piece, sizeof piece, &answer);

@@ -84,8 +84,9 @@ struct torc_scanned_key {
 bool torc_scanned_next(const struct torc_scanned *scanned, struct torc_scanned_key *key);
 
 /*
- * A key of a piece of a frozen scan with `records`. A value that is too long for one piece comes in
- * parts, one after the other: the first has the key, and the others have none.
+ * A key of a piece of a frozen scan with `records`, which leaves out collections. A value that is
+ * too long for one piece comes in parts, one after the other: the first has the key, and the others
+ * have none.
  */
 struct torc_scanned_record {
     const void *key;

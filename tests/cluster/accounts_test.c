@@ -8,10 +8,12 @@
 
 #include "engine/cluster/state.h"
 #include "engine/control/control.h"
+#include "engine/kv/kv.h"
 #include "engine/node/protect.h"
 #include "tests/harness/group.h"
 #include "tests/harness/guests.h"
 #include "tests/harness/load.h"
+#include "tests/harness/tale.h"
 
 #define MS   UINT64_C(1000000)
 #define S    (1000 * MS)
@@ -170,6 +172,48 @@ static void a_frozen_scan_belongs_to_its_account(void **state)
     assert_int_equal(scan(world, one, snapshot)->status, TORC_STATUS_OK);
     world_run(world, 3 * S); /* the snapshot ends, and no newer one takes its place */
     assert_int_equal(scan(world, one, snapshot)->status, TORC_STATUS_MISMATCH);
+    world_destroy(world);
+}
+
+static void a_scan_of_items_has_only_the_buckets_of_its_account(void **state)
+{
+    (void)state;
+    struct world *world = make_world((struct world_config){.partitions = 1});
+    struct hand hand = hand_new(world, 1);
+    struct account account = {.name = "one", .salt = 1, .rights = ALL, .buckets = 1};
+    struct wire_admin create = {.verb = WIRE_VERB_BUCKET, .first = WIRE_BUCKET_CREATE};
+    memcpy(create.bucket, &(struct ring_bucket){.name = "own"}, sizeof(struct ring_bucket));
+    tale_operate(world, &create);
+    world_run(world, 200 * MS);
+    account.bucket[0] = state_bucket_named(world_newest(world), "own")->id;
+    assert_int_equal(change(world, 0, WIRE_ACCOUNT_ADD, account)->status, TORC_STATUS_OK);
+    world_run(world, 20 * MS);
+    account = *account_named(&world_newest(world)->accounts, "one");
+    assert_true(hand_open(&hand, 0, 1));
+    assert_int_equal(hand_do(&hand, 0, WIRE_OP_PUT, "theirs", "1", 0).status, TORC_STATUS_OK);
+    hand.bucket = account.bucket[0];
+    assert_int_equal(hand_do(&hand, 0, WIRE_OP_PUT, "own", "2", 0).status, TORC_STATUS_OK);
+    struct torc_scan_frozen asked = {.wanted = KV_SCAN_ITEMS, .all_buckets = 1};
+    struct torc_scan_frozen_head head = {0};
+    uint32_t keys = 0, bytes = 0;
+    for (uint64_t number = 1; head.ended == 0; number++) {
+        send_request(world, account.id,
+            (struct wire_request){.operation = WIRE_OP_SCAN,
+                .bucket = hand.bucket,
+                .session = wire_no_session(account.id),
+                .number = number,
+                .key_bytes = sizeof asked},
+            &asked);
+        const struct wire_reply *reply = await(world);
+        assert_int_equal(reply->status, TORC_STATUS_OK);
+        memcpy(&head, reply + 1, sizeof head);
+        asked.snapshot = reply->version;
+        asked.from = head.next;
+        keys += head.keys;
+        bytes += reply->bytes - (uint32_t)sizeof head;
+    }
+    assert_int_equal(keys, 1);
+    assert_int_equal(bytes, sizeof(struct kv_record) + strlen("own2"));
     world_destroy(world);
 }
 
@@ -400,6 +444,7 @@ TEST_GROUP(accounts)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_session_belongs_to_its_account),
         cmocka_unit_test(a_frozen_scan_belongs_to_its_account),
+        cmocka_unit_test(a_scan_of_items_has_only_the_buckets_of_its_account),
         cmocka_unit_test(a_node_takes_no_more_than_the_rate),
         cmocka_unit_test(accounts_leave_room_for_members_at_control),
         cmocka_unit_test(only_an_admin_administers_and_no_account_changes_accounts),

@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "engine/kv/kv.h"
+#include "tests/harness/actor.h"
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"
 
@@ -89,10 +90,82 @@ static void an_expiry_is_saved_as_a_time_of_day_after_clocks_were_set(void **sta
     world_destroy(world);
 }
 
+struct ending {
+    struct node *node;
+    struct node_salvaged replica[2];
+    struct wire_tx_name committed;
+    unsigned partition, records, holds;
+};
+
+static bool note_record(void *context, const struct wire_doubt *record)
+{
+    struct ending *ending = context;
+    ending->committed = record->name;
+    ending->records++;
+    return true;
+}
+
+static bool end_hold(void *context, const struct wire_doubt *hold)
+{
+    struct ending *ending = context;
+    ending->holds++;
+    return wire_tx_same(&hold->name, &ending->committed) &&
+           node_salvage_end(ending->node, &ending->replica[ending->partition], hold);
+}
+
+static bool lose_ends(
+    void *context, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
+{
+    const struct wire_view view = {.frames = (const uint8_t *)packet + WIRE_PACKET_MIN,
+        .end = (const uint8_t *)packet + bytes};
+    const struct wire_frame *frame;
+    (void)context, (void)to;
+    for (const uint8_t *at = view.frames;
+         from.ip == world_client_address(1).ip && (frame = wire_next(&view, &at)) != NULL;)
+        if (frame->type == WIRE_FRAME_WRITE &&
+            ((const struct wire_request *)(frame + 1))->operation == WIRE_OP_END)
+            return true;
+    return false;
+}
+
+static void a_committed_transaction_is_saved_before_its_end(void **state)
+{
+    (void)state;
+    struct world *world = durable_world(43, 3, 1, 2);
+    struct actor *actor = actor_create(world, 1, 0);
+    struct torc_action put[2];
+    struct ending ending = {0};
+    char key[2][16];
+    for (unsigned p = 0; p < 2; p++) {
+        hand_key(world, p, 0, key[p]);
+        put[p] = (struct torc_action){.verb = TORC_DO_PUT, .key = caller_text(key[p])};
+    }
+    world_lose_if(world, lose_ends, NULL);
+    assert_int_equal(actor_list(actor, put, 2), TORC_STATUS_OK);
+    actor_destroy(actor);
+    world_kill(world, 1);
+    world_start(world, 1);
+    ending.node = world_node(world, 1);
+    for (uint16_t p = 0; p < 2; p++) {
+        assert_int_equal(node_salvage_find(ending.node, 0, p, &ending.replica[p]), 0);
+        assert_true(node_salvage_doubts(
+            ending.node, &ending.replica[p], WIRE_TX_COMMITTED, note_record, &ending));
+    }
+    for (; ending.partition < 2; ending.partition++) {
+        const struct node_salvaged *replica = &ending.replica[ending.partition];
+        assert_true(
+            node_salvage_doubts(ending.node, replica, WIRE_TX_HOLDS_TO_WRITE, end_hold, &ending));
+        assert_int_equal(keys_of(ending.node, replica, ""), 1);
+    }
+    assert_true(ending.records == 1 && ending.holds == 1);
+    world_destroy(world);
+}
+
 TEST_GROUP(salvage)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_answered_write_is_saved_before_the_head_knows_its_commit),
+        cmocka_unit_test(a_committed_transaction_is_saved_before_its_end),
         cmocka_unit_test(an_expiry_is_saved_as_a_time_of_day_after_clocks_were_set),
     };
     return GROUP_RUN(tests);

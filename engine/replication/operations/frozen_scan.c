@@ -19,6 +19,7 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
+#include "engine/kv/kv_scan_changes.h"
 #include "engine/replication/vnode_internal.h"
 #include "engine/wire/fragments.h"
 
@@ -78,6 +79,49 @@ static struct vnode_frozen *scan_named(
     return frozen->scan_account == account || MUTANT(frozen_scan_of_any_account) ? frozen : NULL;
 }
 
+/* Removes the items of buckets that the account lacks from a piece. Returns its new length. */
+static uint32_t keep_own_items(const struct account *account, uint8_t *piece, uint32_t bytes)
+{
+    struct torc_scan_frozen_head head;
+    struct kv_record record;
+    uint32_t kept = sizeof head;
+    memcpy(&head, piece, sizeof head);
+    head.keys = 0;
+    for (uint32_t at = kept, length; bytes - at >= sizeof record; at += length) {
+        memcpy(&record, piece + at, sizeof record);
+        const uint32_t key_bytes = record.key_bytes & KV_KEY_BITS;
+        const uint32_t expiry_bytes = (record.key_bytes & KV_EXPIRES) != 0 ? sizeof(uint64_t) : 0;
+        length = (uint32_t)sizeof record + (record.from == 0 ? expiry_bytes + key_bytes : 0) +
+                 record.bytes;
+        if (length > bytes - at)
+            break;
+        if (key_bytes != 0 && (account == NULL || !account_has_bucket(account, record.bucket)))
+            continue;
+        memmove(piece + kept, piece + at, length);
+        kept += length;
+        head.keys += key_bytes != 0 && record.from == 0 &&
+                     (record.key_bytes & KV_KIND_BITS) >> KV_KIND_SHIFT != KV_KIND_PAGE;
+    }
+    memcpy(piece, &head, sizeof head);
+    return kept;
+}
+
+/* Reads a piece. An account may ask for the items of all buckets, so that its own are of one
+ * moment. */
+static struct torc_answer scan_read(const struct vnode_set *set, const struct vnode_frozen *frozen,
+    const struct torc_command *command, uint8_t *out, uint32_t capacity)
+{
+    struct torc_answer answer = {0};
+    set->service->ops->read(set->service, frozen->vnode, command, out, capacity, &answer);
+    if (answer.status != TORC_STATUS_OK || frozen->scan_account == 0 ||
+        !kv_scan_is_of_items(command->key[0]) ||
+        answer.bytes < sizeof(struct torc_scan_frozen_head) || MUTANT(items_of_any_bucket))
+        return answer;
+    const struct account *account = account_find(&set->ring->accounts, frozen->scan_account);
+    answer.total = answer.bytes = keep_own_items(account, out, answer.bytes);
+    return answer;
+}
+
 /* Answers from the snapshot. True if the answer is a piece of it. */
 static bool scan_answer(struct vnode_set *set, struct vnode_frozen *frozen,
     const struct vnode_caller *caller, const struct wire_request *request)
@@ -86,7 +130,6 @@ static bool scan_answer(struct vnode_set *set, struct vnode_frozen *frozen,
     struct torc_command command =
         vnode_command(request, 0, 0, MUTANT(due_by_clock) ? set->time_ms : frozen->time_ms);
     vnode_clock_convert(set, &frozen->time_base, &command);
-    struct torc_answer answer = {0};
     struct torc_scan_frozen_head head;
     struct wire_builder *builder = outbox_open(
         &set->outbox, caller->address, wire_pad((uint32_t)sizeof(struct wire_reply) + capacity));
@@ -94,8 +137,8 @@ static bool scan_answer(struct vnode_set *set, struct vnode_frozen *frozen,
         return false; /* the client repeats its request */
     struct wire_reply *reply =
         vnode_reply_frame(builder, vnode_reply_epoch(set, caller), caller, capacity);
-    set->service->ops->read(
-        set->service, frozen->vnode, &command, (uint8_t *)(reply + 1), capacity, &answer);
+    const struct torc_answer answer =
+        scan_read(set, frozen, &command, (uint8_t *)(reply + 1), capacity);
     reply->status = answer.status;
     reply->version = frozen->id;
     reply->total = answer.total;
@@ -127,8 +170,7 @@ static uint16_t long_piece_make(struct vnode_set *set, const struct vnode_frozen
     uint32_t bytes = sizeof all, reads = 0;
     do {
         uint8_t out[VNODE_SCAN_READ_BYTES];
-        struct torc_answer answer = {0};
-        set->service->ops->read(set->service, frozen->vnode, &command, out, sizeof out, &answer);
+        const struct torc_answer answer = scan_read(set, frozen, &command, out, sizeof out);
         if (answer.status != TORC_STATUS_OK)
             return answer.status;
         TORC_ASSERT(answer.bytes >= sizeof one && answer.bytes <= sizeof out);

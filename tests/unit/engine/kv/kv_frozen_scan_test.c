@@ -4,6 +4,7 @@
  * and expiries of the moment when the vnode was frozen.
  */
 #include "engine/base/prng.h"
+#include "engine/kv/kv_scan_changes.h"
 #include "engine/kv/kv_store.h"
 #include "tests/harness/group.h"
 #include "tests/unit/engine/kv/kv_frozen_fixture.h"
@@ -203,7 +204,7 @@ static void other_questions_are_refused(void **state)
     assert_int_equal(status_of(&store, &question, 0, CAPACITY), TORC_STATUS_OK);
     assert_int_equal(status_of(&store, &question, 1, CAPACITY), TORC_STATUS_INVALID);
     assert_int_equal(status_of(&store, &question, 0, CAPACITY - 1), TORC_STATUS_INVALID);
-    question.wanted = KV_SCAN_ITEMS + 1;
+    question.wanted = KV_SCAN_CHANGES + 1;
     assert_int_equal(status_of(&store, &question, 0, CAPACITY), TORC_STATUS_INVALID);
     question.wanted = TORC_SCAN_KEYS;
     write_key(&store, &now, 1, 0);
@@ -245,11 +246,74 @@ static void a_scan_gives_its_memory_to_a_joiner(void **state)
     }
 }
 
+/* Applies a record of a scan of changes to the versions that a reader has. Returns its length. */
+static size_t take_change(
+    uint64_t version[KEYS], const uint8_t *at, uint64_t *since, uint32_t *items)
+{
+    struct kv_record record;
+    uint32_t key;
+    memcpy(&record, at, sizeof record);
+    if (record.key_bytes != 0 && record.from != 0)
+        return sizeof record + record.bytes;
+    const size_t head =
+        sizeof record + ((record.key_bytes & KV_EXPIRES) != 0 ? sizeof(uint64_t) : 0);
+    if (record.key_bytes == KV_KIND_COUNTS << KV_KIND_SHIFT) {
+        assert_memory_equal(at + head, since, sizeof *since);
+        *since = record.version;
+    } else if (record.key_bytes == 0) {
+        for (key = 0; key < KEYS; key++)
+            if (kv_home_among(fixture_hash((const uint8_t *)&key, sizeof key),
+                    record.value_bytes) == record.from)
+                version[key] = 0;
+    } else {
+        memcpy(&key, at + head, sizeof key);
+        version[key] = record.version;
+        ++*items;
+    }
+    return head + (record.key_bytes & KV_KEY_BITS) + record.bytes;
+}
+
+/* The first scan is before all expiries, and the others are after them. Versions pass 2^40. */
+static void changes_lead_from_one_moment_to_the_next(void **state)
+{
+    (void)state;
+    struct kv_fixture store = fixture_kv_frozen(1, 3000, 3000);
+    struct prng prng = {.state = 1};
+    struct moment now = {0};
+    uint64_t version[KEYS] = {0}, since = 0;
+    store.sequence = (UINT64_C(1) << 40) - KEYS - 99;
+    for (uint32_t key = 0; key < KEYS; key++)
+        write_key(&store, &now, key, 1);
+    for (uint32_t round = 0; round < 30; round++) {
+        struct torc_scan_frozen question = {.wanted = KV_SCAN_CHANGES, .all_buckets = 1};
+        const struct moment then = now;
+        uint32_t items = 0, bytes;
+        uint8_t out[CAPACITY];
+        kv_since_write(&question, since);
+        assert_int_equal(fixture_freeze(&store, 0), 0);
+        for (bool ended = false; !ended;) {
+            ended = ask(&store, &question, 0, round == 0 ? 10 : 9000, out, &bytes).ended != 0;
+            for (size_t at = 0; at < bytes;)
+                at += take_change(
+                    version, out + sizeof(struct torc_scan_frozen_head) + at, &since, &items);
+            for (uint32_t i = 0; i < 3; i++)
+                write_key(&store, &now, (uint32_t)prng_below(&prng, KEYS), i);
+        }
+        while (!store.service->ops->thaw(store.service, 0, UINT32_MAX))
+            ;
+        for (uint32_t key = 0; key < KEYS; key++)
+            assert_int_equal(version[key], then.key[key].is_present ? then.key[key].version : 0);
+        assert_true(round == 0 ? items == KEYS : items < KEYS / 2);
+    }
+    fixture_kv_free(&store);
+}
+
 TEST_GROUP(kv_frozen_scan)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_scan_shows_one_moment),
         cmocka_unit_test(buckets_and_ended_keys_are_left_out),
+        cmocka_unit_test(changes_lead_from_one_moment_to_the_next),
         cmocka_unit_test(other_questions_are_refused),
         cmocka_unit_test(a_scan_gives_its_memory_to_a_joiner),
     };
