@@ -60,6 +60,10 @@ foreach name, program : lab_tests
   test(name, own_net, args: program, env: lab_env, depends: [torcd, torc, torc_check_history],
     suite: ['cluster', 'lab'] + (name in long_labs ? ['long'] : []), timeout: 300)
 endforeach
+collections_client = executable('collections-client', 'collections_client.c', c_args: '-D_GNU_SOURCE',
+  include_directories: root, dependencies: libtorc_dep)
+test('lab-backup-collections', own_net, args: files('lab_backup_collections'), env: lab_env,
+  depends: [torcd, torc, collections_client], suite: ['cluster', 'lab'], timeout: 300)
 foreach part : ['ipv4', 'ipv6', 'nat']
   test('lab-addresses-' + part, files('lab_addresses'), args: part, env: lab_env, depends: [torcd, torc],
     suite: ['cluster', 'lab'], timeout: 300)

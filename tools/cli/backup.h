@@ -13,7 +13,7 @@
 #include <torc/scan.h>
 
 #include "engine/wire/messages.h"
-#include "tools/cli/cli.h"
+#include "tools/cli/items.h"
 
 #define BACKUP_MAGIC    "TORCBKUP" /* 8 bytes, with which each block begins */
 #define BACKUP_VERSION  1u
@@ -25,6 +25,8 @@ enum backup_kind {
     BACKUP_RECORDS = 3, /* struct backup_partition, then records as frozen scans have them */
     BACKUP_END = 4,     /* struct backup_end */
     BACKUP_GAP = 5, /* struct backup_gap. Releases without this kind refuse an incomplete backup */
+    /* As RECORDS, with roots or pages. Releases without this kind would restore them as strings */
+    BACKUP_ITEMS = 6,
 };
 
 /* Little-endian, packed; what is reserved is 0. */
@@ -100,6 +102,7 @@ enum backup_reason {
     BACKUP_NO_EXPIRIES = 129,
     BACKUP_BEHIND = 130,
     BACKUP_DAMAGED = 131,
+    BACKUP_TORN = 132,
 };
 
 /* Two lists of uint16_t follow: ids of buckets that share partitions, and rising numbers of these.
@@ -117,7 +120,8 @@ struct WIRE_PACKED backup_end {
     uint64_t highest; /* version of any key */
     uint64_t ended_ms;
     uint64_t partitions;
-    uint8_t reserved[24];
+    uint8_t is_torn; /* 1: it may have parts of transactions */
+    uint8_t reserved[23];
 };
 
 /* ---- backup_summary.c: what a file has ---- */
@@ -127,6 +131,7 @@ struct backup_summary {
     struct backup_head head;
     struct backup_end end;               /* as the file states it */
     uint64_t keys, value_bytes, highest; /* of the records so far */
+    uint64_t collections;
     uint32_t buckets;
     struct backup_bucket bucket[RING_BUCKETS_MAX];
     uint16_t index[UINT16_MAX + 1]; /* by id: 1 + index in `bucket`; 0: not in the file */
@@ -157,6 +162,8 @@ struct backup_writer {
     uint64_t blocks, bytes;
     uint64_t partitions; /* that were read; the caller counts them */
     struct backup_summary summary;
+    bool is_torn;      /* the caller sets it */
+    bool has_items;    /* the next block has roots or pages */
     uint32_t buffered; /* bytes of the next block of records */
     uint8_t body[BACKUP_BODY_MAX / 4];
 };
@@ -170,9 +177,13 @@ bool backup_write_bucket(struct backup_writer *writer, const struct torc_bucket_
 /* Adds records of a frozen scan, but none of buckets that the file does not describe. */
 bool backup_write_records(struct backup_writer *writer, struct backup_partition partition,
     const uint8_t *records, uint32_t bytes);
-/* Adds one key with its whole value. */
-bool backup_write_key(
-    struct backup_writer *writer, uint32_t partition, const struct torc_scanned_record *key);
+/* Adds one item with its whole value. */
+bool backup_write_key(struct backup_writer *writer, uint32_t partition,
+    const struct torc_scanned_record *key, enum kv_kind kind);
+/* Says that a node has sent malformed records. Returns false. */
+bool backup_say_foreign(const struct backup_writer *writer);
+/* Empties a file, to write it again. Not for standard output. */
+bool backup_rewind(struct backup_writer *writer);
 /* Notes the gaps of buckets that share partitions. `reason` has an enum backup_reason for each. */
 bool backup_write_gaps(struct backup_writer *writer, const uint16_t *bucket, uint32_t buckets,
     const uint8_t *reason, uint32_t partitions);
@@ -210,6 +221,9 @@ void backup_close(struct backup_reader *reader);
 
 /* Reads all of it. False after a line on stderr. Leaves the reader at the beginning. */
 bool backup_check(struct backup_reader *reader, struct backup_summary *summary);
+/* Reads all keys of a file that was checked, and leaves the reader at the beginning. False after a
+ * line on stderr. */
+bool backup_each_key(struct backup_reader *reader, stored_take *take, void *context);
 
 /* ---- backup_summary.c: progress and times, for people ---- */
 

@@ -13,6 +13,7 @@
 #include "engine/services/service.h"
 #include "engine/storage/journal.h"
 #include "tools/cli/backup_source.h"
+#include "tools/cli/item_table.h"
 #include "tools/cli/stopped_node.h"
 
 struct directories {
@@ -32,6 +33,15 @@ struct directories {
     uint16_t bucket[RING_CLASSES_MAX][RING_BUCKETS_MAX]; /* their ids */
     struct stopped_node *source[RING_PLACES_MAX];        /* by place; NULL: none */
     uint8_t reason[RING_PLACES_MAX];                     /* enum backup_reason */
+    struct item_table found;                             /* keys: each struct finding */
+    struct item_table committed; /* keys: the ids of those in the chosen replicas */
+    bool has_undecided;          /* a saved key is held by a transaction that is not among them */
+};
+
+/* A replica that has a commit record. */
+struct WIRE_PACKED finding {
+    uint8_t id[WIRE_TX_ID_BYTES];
+    uint32_t node, place;
 };
 
 /* ---- the cluster ---- */
@@ -264,11 +274,82 @@ static enum backup_reason choose_source(struct directories *all, uint32_t place)
     return all->state_is_final && is_current(all, place, best) ? BACKUP_FINE : BACKUP_BEHIND;
 }
 
+/* ---- transactions ---- */
+
+/* Finds the upper half of a replica that is_halved. */
+static bool find_child(const struct directories *all, const struct stopped_node *node,
+    uint32_t place, struct node_salvaged *child)
+{
+    const struct ring_class *class = state_class_of(all->state, place);
+    return node_salvage_find(node->engine, class->number, (uint16_t) class->partitions, child) ==
+               0 &&
+           child->begun == all->state->division.epoch;
+}
+
+struct search {
+    struct directories *all;
+    struct finding finding;
+};
+
+static bool note_record(void *context, const struct wire_doubt *record)
+{
+    struct search *search = context;
+    memcpy(search->finding.id, &record->name, sizeof search->finding.id);
+    const struct item_name name = {.key = {&search->finding, sizeof search->finding}};
+    return item_table_add(&search->all->found, name, 0) != NULL ||
+           CLI_FAIL(search->all->cli, false, "out of memory");
+}
+
+/* Notes the commit records of a loaded node, also in buckets that are not saved. */
+static bool find_records(struct directories *all, uint32_t index)
+{
+    const struct stopped_node *node = &all->node[index];
+    bool fine = true;
+    for (uint32_t place = 0; place < all->state->places && fine; place++) {
+        struct search search = {all, {.node = index, .place = place}};
+        struct node_salvaged child;
+        if (!node->replica[place].exists)
+            continue;
+        fine = node_salvage_doubts(
+            node->engine, &node->replica[place].log, WIRE_TX_COMMITTED, note_record, &search);
+        if (fine && is_halved(all->state, place, node) && find_child(all, node, place, &child))
+            fine =
+                node_salvage_doubts(node->engine, &child, WIRE_TX_COMMITTED, note_record, &search);
+    }
+    return fine;
+}
+
+/* Only the records of the chosen replicas count. Another one may have entries that were undone. */
+static bool choose_records(struct directories *all)
+{
+    for (const struct table_item *item = NULL;
+         (item = item_table_next(&all->found, item)) != NULL;) {
+        struct finding finding;
+        memcpy(&finding, item->bytes, sizeof finding);
+        const struct item_name name = {.key = {finding.id, sizeof finding.id}};
+        if (all->source[finding.place] == &all->node[finding.node] &&
+            item_table_add(&all->committed, name, 0) == NULL)
+            return CLI_FAIL(all->cli, false, "out of memory");
+    }
+    return true;
+}
+
+/* True if a commit record or an END may be missing. */
+static bool may_be_torn(const struct directories *all)
+{
+    for (uint32_t place = 0; place < all->state->places; place++)
+        if (all->reason[place] != BACKUP_FINE && all->reason[place] != BACKUP_IN_MEMORY &&
+            all->reason[place] != BACKUP_NO_SERVICE)
+            return all->has_undecided || all->committed.items != 0;
+    return false;
+}
+
 /* ---- keys ---- */
 
 struct copy {
-    const struct directories *all;
-    const struct node_salvaged *replica;
+    struct directories *all;
+    const struct stopped_node *node;
+    struct node_salvaged replica;
     struct backup_partition where;
 };
 
@@ -278,15 +359,31 @@ static bool take_records(void *context, const uint8_t *records, uint32_t bytes)
     return backup_write_records(copy->all->writer, copy->where, records, bytes);
 }
 
+static bool end_hold(void *context, const struct wire_doubt *hold)
+{
+    struct copy *copy = context;
+    const struct item_name name = {.key = {&hold->name, WIRE_TX_ID_BYTES}};
+    if (item_table_find(&copy->all->committed, name) == NULL) {
+        copy->all->has_undecided = true;
+        return true;
+    }
+    return node_salvage_end(copy->node->engine, &copy->replica, hold) ||
+           CLI_FAIL(copy->all->cli, false, "%s: a transaction in partition %u is damaged",
+               copy->node->path, copy->where.number);
+}
+
 static bool write_replica(struct directories *all, const struct stopped_node *node,
     const struct node_salvaged *replica, uint32_t name)
 {
     const char *prefix = all->options->prefix;
     struct copy copy = {.all = all,
-        .replica = replica,
+        .node = node,
+        .replica = *replica,
         .where = {.bucket = all->bucket[name >> 16][0], .number = (uint16_t)name}};
+    if (!node_salvage_doubts(node->engine, &copy.replica, WIRE_TX_HOLDS_TO_WRITE, end_hold, &copy))
+        return false;
     const int result = node_salvage_read(
-        node->engine, replica, prefix, (uint32_t)strlen(prefix), take_records, &copy);
+        node->engine, &copy.replica, prefix, (uint32_t)strlen(prefix), take_records, &copy);
     if (result != 0 && result != -TORC_ESTOPPED)
         cli_say(all->cli, "%s: partition %u cannot be scanned", node->path, copy.where.number);
     return result == 0;
@@ -295,11 +392,8 @@ static bool write_replica(struct directories *all, const struct stopped_node *no
 /* Writes the upper half of a replica, which the cluster state does not know yet. */
 static bool write_child(struct directories *all, const struct stopped_node *node, uint32_t place)
 {
-    const struct ring_class *class = state_class_of(all->state, place);
     struct node_salvaged child;
-    const bool exists =
-        node_salvage_find(node->engine, class->number, (uint16_t) class->partitions, &child) == 0 &&
-        child.begun == all->state->division.epoch;
+    const bool exists = find_child(all, node, place, &child);
     if (!exists || (child.suspect & JOURNAL_DAMAGED) != 0)
         all->reason[place] = BACKUP_DAMAGED;
     return !exists || write_replica(all, node, &child, state_name_of(all->state, place));
@@ -309,7 +403,7 @@ static bool write_child(struct directories *all, const struct stopped_node *node
 static bool write_node(struct directories *all, struct stopped_node *node, struct backup_bar *bar)
 {
     for (uint32_t place = 0; place < all->state->places; place++) {
-        if (all->source[place] != node)
+        if (all->source[place] != node || all->buckets[state_name_of(all->state, place) >> 16] == 0)
             continue;
         if (node->engine == NULL && !stopped_node_load(node, all->state, &all->services))
             return false;
@@ -330,21 +424,22 @@ static bool write_keys(struct directories *all)
     for (uint32_t i = 0; i < all->nodes; i++) {
         if (i > 0)
             stopped_node_unload(&all->node[i - 1]);
-        if (!stopped_node_load(&all->node[i], state, &all->services))
+        if (!stopped_node_load(&all->node[i], state, &all->services) || !find_records(all, i))
             return false;
     }
     for (uint32_t place = 0; place < state->places; place++)
-        if (all->buckets[state_name_of(state, place) >> 16] != 0)
-            all->reason[place] = (uint8_t)choose_source(all, place);
+        all->reason[place] = (uint8_t)choose_source(all, place);
     struct backup_bar bar = backup_bar_begin(all->cli);
-    bool fine = true;
+    bool fine = choose_records(all);
     for (uint32_t i = all->nodes; i-- > 0 && fine;)
         fine = write_node(all, &all->node[i], &bar);
     backup_bar_draw(&bar, 1, 1, 0);
+    all->writer->is_torn = may_be_torn(all);
     const struct ring_class *class;
     for (uint32_t i = 0; fine && (class = state_class(state, i)) != NULL; i++)
-        fine = backup_write_gaps(all->writer, all->bucket[i], all->buckets[i],
-            &all->reason[state_place_of(state, i << 16)], class->partitions);
+        fine = all->buckets[i] == 0 ||
+               backup_write_gaps(all->writer, all->bucket[i], all->buckets[i],
+                   &all->reason[state_place_of(state, i << 16)], class->partitions);
     return fine;
 }
 
@@ -364,6 +459,8 @@ int backup_directories(struct backup_writer *writer, const struct backup_options
         all->node = node;
         all->nodes = opened;
         fine = choose_state(all) && load_services(all) && write_buckets(all) && write_keys(all);
+        item_table_clear(&all->found);
+        item_table_clear(&all->committed);
     }
     for (uint32_t i = 0; i < opened; i++)
         stopped_node_close(&node[i]);

@@ -191,3 +191,26 @@ bool backup_check(struct backup_reader *reader, struct backup_summary *summary)
     reader->ended = false;
     return true;
 }
+
+bool backup_each_key(struct backup_reader *reader, stored_take *take, void *context)
+{
+    const uint32_t head = sizeof(struct backup_partition);
+    struct backup_partition partition = {0};
+    struct items *items = items_create(reader->cli, take, context);
+    bool fine = items != NULL;
+    while (fine && backup_read(reader)) {
+        const struct backup_block *block = &reader->block;
+        if ((block->kind != BACKUP_RECORDS && block->kind != BACKUP_ITEMS) || block->bytes < head)
+            continue;
+        if (memcmp(&partition, reader->body, head) != 0)
+            fine = items_end(items);
+        memcpy(&partition, reader->body, head);
+        fine =
+            fine && items_add(items, (struct torc_bytes){reader->body + head, block->bytes - head});
+    }
+    fine = fine && reader->ended && items_end(items);
+    items_destroy(items);
+    reader->at = reader->blocks = 0;
+    reader->ended = false;
+    return fine;
+}

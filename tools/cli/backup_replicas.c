@@ -10,10 +10,12 @@
 #include "drivers/client/client_host.h"
 #include "engine/ring/range.h"
 #include "tools/cli/backup_source.h"
+#include "tools/cli/collection.h"
+#include "tools/cli/item_table.h"
 
 #define ROUNDS_MAX 16u /* of calls for a key that keeps changing; then the last answers count */
 
-enum step { STEP_GET, STEP_LOOK, STEP_DONE, STEP_GONE, STEP_FAILED };
+enum step { STEP_GET, STEP_LOOK, STEP_DONE, STEP_GONE, STEP_FAILED, STEP_COLLECTION };
 
 struct key {
     struct torc_scanned_record record; /* owns its value */
@@ -40,6 +42,10 @@ static void take_value(void *context, const struct torc_called *called)
 {
     struct key *key = context;
     const struct torc_result *result = &called->result;
+    if (result->status == TORC_STATUS_WRONG_TYPE && key->has_look) {
+        key->step = STEP_COLLECTION;
+        return;
+    }
     if (result->status != TORC_STATUS_OK) {
         key->step = result->outcome == TORC_DONE ? STEP_GONE : STEP_FAILED;
         return;
@@ -87,6 +93,59 @@ static void ask(const struct backup_group *group, struct key *key)
         key->step = STEP_FAILED;
 }
 
+/* Runs an action on a collection in memory. */
+static bool build(struct table_pages *pages, const struct torc_action *action)
+{
+    static uint8_t long_value[TORC_VALUE_BYTES_MAX];
+    uint8_t out[TORC_ID_BYTES];
+    struct kv_elements_run run = {.budget = {KV_LIST_STEPS, TORC_LIST_ELEMENTS_MAX, KV_LIST_PAGES},
+        .out = out,
+        .out_bytes = sizeof out,
+        .long_value = long_value};
+    struct torc_done done = {0};
+    return kv_elements_act(&pages->pages, &run, action, &done);
+}
+
+/* A replica gives the elements of a collection, but not its pages. So they are built again. */
+static bool save_collection(struct backup_group *group, uint32_t partition, const struct key *key)
+{
+    struct collection read = {.key = {key->record.key, key->record.key_bytes},
+        .bucket = key->record.bucket,
+        .level = TORC_READ_LOCAL,
+        .timeout_ns = group->writer->cli->timeout_ns};
+    const enum torc_status status = collection_read(group->client, &read).status;
+    struct item_table table = {0};
+    struct table_pages pages;
+    struct torc_element element;
+    table_pages_open(&pages, &table, read.bucket, read.key);
+    bool is_built = status == TORC_STATUS_OK, fine = true;
+    for (struct torc_bytes rest = read.elements; is_built && torc_elements_next(&rest, &element);) {
+        const struct torc_action action = collection_action(read.type, &element);
+        is_built = build(&pages, &action);
+    }
+    if (is_built && read.type == TORC_TYPE_STREAM)
+        is_built = build(&pages, &(struct torc_action){.verb = TORC_DO_APPEND,
+                                     .type = TORC_TYPE_STREAM,
+                                     .flags = TORC_NO_VALUES,
+                                     .name = {read.last_id, sizeof read.last_id}});
+    if (!is_built && status != TORC_STATUS_NOT_FOUND)
+        group->reason[partition] = BACKUP_UNREACHABLE;
+    for (const struct table_item *item = NULL;
+         is_built && fine && (item = item_table_next(&table, item)) != NULL;)
+        fine = backup_write_key(group->writer, partition,
+            &(struct torc_scanned_record){.key = item->bytes,
+                .key_bytes = item->key_bytes,
+                .value = table_item_value(item).data,
+                .value_bytes = item->value_bytes,
+                .bucket = item->bucket,
+                .version = read.version,
+                .expiry_ms = item->is_page ? 0 : read.expiry_ms},
+            item->is_page ? KV_KIND_PAGE : KV_KIND_COLLECTION);
+    item_table_clear(&table);
+    collection_free(&read);
+    return fine;
+}
+
 /* Saves the keys of a piece. Marks the partition if one cannot be read. */
 static bool save_keys(struct backup_group *group, const struct backup_bucket *bucket,
     uint32_t partition, const struct torc_scanned *piece)
@@ -110,8 +169,11 @@ static bool save_keys(struct backup_group *group, const struct backup_bucket *bu
     for (uint32_t i = 0; i < count; i++) {
         if (keys[i].step == STEP_FAILED)
             group->reason[partition] = BACKUP_UNREACHABLE;
+        else if (keys[i].step == STEP_COLLECTION)
+            fine = fine && save_collection(group, partition, &keys[i]);
         else if (keys[i].step != STEP_GONE)
-            fine = fine && backup_write_key(group->writer, partition, &keys[i].record);
+            fine =
+                fine && backup_write_key(group->writer, partition, &keys[i].record, KV_KIND_STRING);
         free((void *)keys[i].record.value);
     }
     free(keys);

@@ -19,6 +19,7 @@ struct backup_options {
     struct backup_list services;    /* shared objects */
     const char *prefix;
     uint64_t wait_ns; /* for partitions that do not answer */
+    bool no_pause;
 };
 
 /* Returns the enum backup_flags that follow from the options. */

@@ -38,6 +38,10 @@ static struct cli_item reason_of(uint8_t reason)
         return (struct cli_item){"behind", "other nodes may have later writes"};
     case BACKUP_DAMAGED:
         return (struct cli_item){"damaged", "the log is damaged, so later writes may be lost"};
+    case BACKUP_TORN:
+        return (struct cli_item){"torn",
+            "transactions kept committing while the partitions were read, so a part of one may be "
+            "missing"};
     default:
         return (struct cli_item){"unknown", "the release that wrote the file can say why"};
     }
@@ -87,24 +91,25 @@ static bool add_bucket(struct backup_summary *summary, const uint8_t *body, uint
     return true;
 }
 
-static bool add_records(struct backup_summary *summary, const uint8_t *body, uint32_t bytes)
+static bool add_records(
+    struct backup_summary *summary, uint16_t kind, const uint8_t *body, uint32_t bytes)
 {
     const uint32_t head = sizeof(struct backup_partition);
-    if (bytes < head)
+    if (bytes <= head)
         return false;
-    const struct torc_scanned piece = {
-        .result = {.value = body + head, .value_bytes = bytes - head}};
-    struct torc_scanned_record record = {0};
-    const uint8_t *end = body;
-    while (
-        torc_scanned_record_next(&piece, &record) && record.value_total <= TORC_VALUE_BYTES_MAX) {
-        summary->keys += record.key_bytes != 0;
-        summary->value_bytes += record.value_bytes;
-        if (record.version > summary->highest)
-            summary->highest = record.version;
-        end = (const uint8_t *)record.value + record.value_bytes;
+    struct torc_bytes records = {body + head, bytes - head};
+    for (struct item_record record; item_record_next(&records, &record);) {
+        const bool is_of_tree = record.kind == KV_KIND_COLLECTION || record.kind == KV_KIND_PAGE;
+        if (!record.is_item ||
+            (record.kind != KV_KIND_STRING && !(is_of_tree && kind == BACKUP_ITEMS)))
+            return false;
+        summary->keys += record.key.bytes != 0 && record.kind != KV_KIND_PAGE;
+        summary->collections += record.key.bytes != 0 && record.kind == KV_KIND_COLLECTION;
+        summary->value_bytes += record.value.bytes;
+        if (record.head.version > summary->highest)
+            summary->highest = record.head.version;
     }
-    return end == body + bytes;
+    return records.bytes == 0;
 }
 
 bool backup_summary_add(
@@ -112,8 +117,8 @@ bool backup_summary_add(
 {
     if (kind == BACKUP_BUCKET)
         return add_bucket(summary, body, bytes);
-    if (kind == BACKUP_RECORDS)
-        return add_records(summary, body, bytes);
+    if (kind == BACKUP_RECORDS || kind == BACKUP_ITEMS)
+        return add_records(summary, kind, body, bytes);
     if (kind == BACKUP_GAP)
         return add_gap(summary, body, bytes);
     if (kind == BACKUP_HEAD && bytes == sizeof summary->head)
@@ -135,6 +140,8 @@ void backup_summary_free(struct backup_summary *summary)
 
 void backup_say_gaps(const struct cli *cli, const struct backup_summary *summary)
 {
+    if (summary->end.is_torn != 0)
+        cli_say(cli, "the backup may have parts of transactions over several partitions");
     for (size_t i = 0; i < json_array_size(summary->gaps); i++) {
         const json_t *gap = json_array_get(summary->gaps, i);
         const json_t *names = json_object_get(gap, "buckets");
@@ -155,6 +162,7 @@ void backup_set_gaps(json_t *json, const struct backup_summary *summary)
     json_object_set_new(json, "complete", json_boolean(summary->gaps == NULL));
     json_object_set_new(
         json, "gaps", summary->gaps != NULL ? json_incref(summary->gaps) : json_array());
+    json_object_set_new(json, "whole_transactions", json_boolean(summary->end.is_torn == 0));
     json_object_set_new(json, "selection", json_boolean(chosen != 0));
 }
 

@@ -177,7 +177,23 @@ void backup_destroy(struct backup_writer *writer)
     backup_summary_free(&writer->summary);
 }
 
+bool backup_rewind(struct backup_writer *writer)
+{
+    backup_summary_free(&writer->summary);
+    memset(&writer->summary, 0, sizeof writer->summary);
+    writer->blocks = writer->bytes = writer->partitions = writer->buffered = 0;
+    writer->has_items = false;
+    return (ftruncate(writer->file, 0) == 0 && lseek(writer->file, 0, SEEK_SET) == 0) ||
+           say_unwritten(writer);
+}
+
 /* ---- blocks ---- */
+
+bool backup_say_foreign(const struct backup_writer *writer)
+{
+    return CLI_FAIL(writer->cli, false,
+        "a node's records are not those of the key-value store; no backup was written");
+}
 
 uint32_t backup_crc(const struct backup_block *block, const void *body)
 {
@@ -194,8 +210,7 @@ static bool write_block(
         .bytes = bytes,
         .number = writer->blocks++};
     if (!backup_summary_add(&writer->summary, block.kind, body, bytes))
-        return CLI_FAIL(writer->cli, false,
-            "a node's records are not those of the key-value store; no backup was written");
+        return backup_say_foreign(writer);
     memcpy(block.magic, BACKUP_MAGIC, sizeof block.magic);
     block.crc = backup_crc(&block, body);
     writer->bytes += sizeof block + bytes;
@@ -207,8 +222,10 @@ static bool write_block(
 static bool flush(struct backup_writer *writer)
 {
     const uint32_t bytes = writer->buffered;
+    const enum backup_kind kind = writer->has_items ? BACKUP_ITEMS : BACKUP_RECORDS;
     writer->buffered = 0;
-    return bytes == 0 || write_block(writer, BACKUP_RECORDS, writer->body, bytes);
+    writer->has_items = false;
+    return bytes == 0 || write_block(writer, kind, writer->body, bytes);
 }
 
 bool backup_write_head(struct backup_writer *writer, uint64_t cluster, uint8_t flags)
@@ -274,29 +291,27 @@ static uint8_t *reserve(
 bool backup_write_records(struct backup_writer *writer, struct backup_partition partition,
     const uint8_t *records, uint32_t bytes)
 {
-    const struct torc_scanned piece = {.result = {.value = records, .value_bytes = bytes}};
-    struct torc_scanned_record record = {0};
-    while (torc_scanned_record_next(&piece, &record)) {
-        const size_t length =
-            (size_t)((const uint8_t *)record.value + record.value_bytes - records);
-        if (writer->summary.index[record.bucket] != 0) {
-            uint8_t *to = reserve(writer, partition, length);
-            if (to == NULL)
-                return false;
-            memcpy(to, records, length);
-        }
-        records += length;
+    struct torc_bytes rest = {records, bytes};
+    for (struct item_record record; item_record_next(&rest, &record);) {
+        if (!record.is_item || writer->summary.index[record.head.bucket] == 0)
+            continue;
+        uint8_t *to = reserve(writer, partition, record.whole.bytes);
+        if (to == NULL)
+            return false;
+        memcpy(to, record.whole.data, record.whole.bytes);
+        writer->has_items |= record.kind != KV_KIND_STRING;
     }
-    return true;
+    return rest.bytes == 0 || backup_say_foreign(writer);
 }
 
-bool backup_write_key(
-    struct backup_writer *writer, uint32_t partition, const struct torc_scanned_record *key)
+bool backup_write_key(struct backup_writer *writer, uint32_t partition,
+    const struct torc_scanned_record *key, enum kv_kind kind)
 {
     const struct backup_partition where = {.bucket = key->bucket, .number = partition};
     struct kv_record record = {.version = key->version,
         .value_bytes = key->value_bytes,
-        .key_bytes = (uint16_t)(key->key_bytes | (key->expiry_ms != 0 ? KV_EXPIRES : 0)),
+        .key_bytes = (uint16_t)(key->key_bytes | (key->expiry_ms != 0 ? KV_EXPIRES : 0) |
+                                (unsigned)kind << KV_KIND_SHIFT),
         .bucket = key->bucket};
     size_t expiry_bytes = key->expiry_ms != 0 ? sizeof key->expiry_ms : 0;
     size_t key_bytes = key->key_bytes;
@@ -307,6 +322,7 @@ bool backup_write_key(
             reserve(writer, where, sizeof record + expiry_bytes + key_bytes + record.bytes);
         if (to == NULL)
             return false;
+        writer->has_items |= kind != KV_KIND_STRING;
         to = mempcpy(to, &record, sizeof record);
         to = mempcpy(to, &key->expiry_ms, expiry_bytes);
         to = mempcpy(to, key->key, key_bytes);
@@ -354,7 +370,8 @@ bool backup_finish(struct backup_writer *writer)
         .value_bytes = summary->value_bytes,
         .highest = summary->highest,
         .ended_ms = cli_wall_ms(),
-        .partitions = writer->partitions};
+        .partitions = writer->partitions,
+        .is_torn = writer->is_torn};
     if (!write_block(writer, BACKUP_END, &end, sizeof end))
         return false;
     if (writer->part == NULL)

@@ -180,6 +180,7 @@ static int run_backup(struct cli *cli)
 /* ---- options and help ---- */
 
 CLI_TAKE(take_verify, cli->verify = true)
+CLI_TAKE(take_no_pause, chosen.no_pause = true)
 CLI_TAKE(take_overwrite, cli->overwrite = true)
 
 static const char *add_to(struct backup_list *list, const char *value)
@@ -233,6 +234,9 @@ static const struct cli_row backup_rows[] = {
     {"--wait", "TIME",
         "how long to wait for partitions that do not answer, but at least the timeout (30 seconds)",
         0, take_wait},
+    {"--no-pause", NULL,
+        "read each partition once, and never delay transactions; the file may have parts of them",
+        0, take_no_pause},
     {"--data-dir", "DIR",
         "read the data directory of a stopped node instead of a cluster; repeat it for each "
         "directory that is left",
@@ -256,6 +260,7 @@ static const struct cli_item exits[] = {{"0", "done"},
     {"complete", "false if the backup has gaps"},                                                  \
         {"gaps", "each has buckets, partitions, of (how many partitions these buckets have), "     \
                  "keys (missing or old), reason and text"},                                        \
+        {"whole_transactions", "false if it may have parts of transactions"},                      \
     {                                                                                              \
         "selection", "true if options or an account chose only some buckets or keys"               \
     }
@@ -265,7 +270,9 @@ const struct cli_verb cli_verbs_backup[] = {
         .usage = "FILE\nFILE --data-dir DIR...\n--verify FILE",
         .what = "write all keys to a backup file, or check such a file",
         .more = "Clients can read and write during the backup. Each partition is saved as it was "
-                "at one moment, but different partitions are saved at different moments. The file "
+                "at one moment, but different partitions are saved at different moments. No "
+                "transaction is saved in part: if necessary, those over several partitions wait "
+                "while the last changes are read, which needs the admin right. The file "
                 "is called FILE.part until it is written and synced, and then replaces FILE, if "
                 "that is a backup or empty.\n\n"
                 "If partitions are lost, or the cluster has no leader, all that can be read is "
@@ -308,7 +315,7 @@ const struct cli_verb cli_verbs_backup[] = {
             {"buckets_differing", "names of buckets whose settings are not those of the backup"},
             GAP_FIELDS),
         .examples = CLI_ITEMS({"restore monday.torc", "fills an empty cluster"}),
-        .also = "import load undump",
+        .also = "load undump",
         .options = CLI_CLUSTER,
         .own = restore_rows,
         .arguments_min = 1,

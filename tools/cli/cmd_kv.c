@@ -5,7 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tools/cli/cli.h"
+#include "drivers/client/client_host.h"
+#include "tools/cli/collection.h"
 
 enum kv_verb { KV_PUT, KV_GET, KV_DEL, KV_CAS, KV_ADD, KV_EXPIRE, KV_TTL };
 
@@ -17,6 +18,8 @@ struct call {
     int64_t number, sum;   /* add */
     struct torc_look look; /* ttl */
     struct torc_result result;
+    uint8_t type;     /* get */
+    json_t *elements; /* get, of a collection */
 };
 
 /* The value that is written or read. Its last byte shows that the input is too long. */
@@ -91,6 +94,29 @@ static int cas_with_expiry(struct torc_client *client, struct call *call)
     return code;
 }
 
+static int get(struct torc_client *client, struct call *call)
+{
+    const struct cli *cli = call->cli;
+    struct collection collection = {.key = {call->key, call->key_bytes},
+        .bucket = client->bucket,
+        .level = cli->has_level ? (enum torc_read_level)cli->level : client_bucket_level(client),
+        .timeout_ns = cli->timeout_ns};
+    const int code = torc_get_at(client, call->key, call->key_bytes, collection.level, value_buffer,
+        TORC_VALUE_BYTES_MAX, cli->timeout_ns, &call->result);
+    call->type = code == 0 ? TORC_TYPE_STRING : TORC_TYPE_NONE;
+    if (call->result.status != TORC_STATUS_WRONG_TYPE)
+        return code;
+    call->result = collection_read(client, &collection);
+    call->result.stale = collection.level == TORC_READ_LOCAL;
+    if (call->result.status == TORC_STATUS_OK) {
+        call->type = collection.type;
+        call->elements = collection_json(cli, &collection);
+    }
+    collection_free(&collection);
+    return call->type != TORC_TYPE_NONE && call->elements == NULL ? -TORC_ENOMEM
+                                                                  : client_error_of(&call->result);
+}
+
 /* Makes the call, and waits for its result. Returns the code of libtorc. */
 static int send_call(struct torc_client *client, struct call *call)
 {
@@ -104,10 +130,7 @@ static int send_call(struct torc_client *client, struct call *call)
         return torc_put_until(
             client, key, bytes, value_buffer, call->value_bytes, cli->expiry, timeout_ns, result);
     case KV_GET:
-        if (cli->has_level)
-            return torc_get_at(client, key, bytes, (enum torc_read_level)cli->level, value_buffer,
-                TORC_VALUE_BYTES_MAX, timeout_ns, result);
-        return torc_get(client, key, bytes, value_buffer, TORC_VALUE_BYTES_MAX, timeout_ns, result);
+        return get(client, call);
     case KV_DEL:
         if (cli->version != 0)
             return torc_delete_if(client, key, bytes, cli->version, timeout_ns, result);
@@ -146,6 +169,9 @@ static void print_json(const struct call *call)
         cli_set_bytes(json, "value", result->value, result->value_bytes);
         json_object_set_new(json, "value_bytes",
             result->value != NULL ? cli_json_u64(result->value_bytes) : json_null());
+        cli_set_text(
+            json, "type", call->type != TORC_TYPE_NONE ? collection_type_name(call->type) : NULL);
+        json_object_set(json, "elements", call->elements != NULL ? call->elements : json_null());
     }
     cli_print_json(json);
 }
@@ -205,6 +231,9 @@ static void explain(const struct call *call)
     else if (result->outcome == TORC_REFUSED && result->status == TORC_STATUS_MISMATCH)
         cli_say(
             call->cli, "refused: the key has version %llu", (unsigned long long)result->version);
+    else if (result->status == TORC_STATUS_CHANGED)
+        cli_say(call->cli, "the key kept changing while it was read in pieces; torc scan --frozen "
+                           "reads it from a snapshot");
     else if (result->outcome == TORC_REFUSED)
         cli_say(call->cli, "refused: %s", text);
     else if (result->status != TORC_STATUS_OK)
@@ -215,7 +244,7 @@ static void explain(const struct call *call)
 static int report(const struct call *call, int code)
 {
     const struct cli *cli = call->cli;
-    if (code == -TORC_EINVAL || code == -TORC_EAGAIN) /* libtorc did not accept the call */
+    if (code == -TORC_EINVAL || code == -TORC_EAGAIN || code == -TORC_ENOMEM) /* no result */
         return CLI_FAIL(cli, CLI_NO, "%s", torc_strerror(code));
     if (code == 0 && call->verb == KV_TTL) {
         print_ttl(call);
@@ -223,6 +252,11 @@ static int report(const struct call *call, int code)
         print_json(call);
     } else if (code == 0 && call->verb == KV_ADD) {
         printf("%lld\n", (long long)call->sum);
+    } else if (call->elements != NULL) {
+        cli_dump_json(stdout, call->elements,
+            JSON_PRESERVE_ORDER | (cli->raw ? JSON_COMPACT : JSON_INDENT(2)));
+        if (!cli->raw)
+            putchar('\n');
     } else if (code == 0 && call->verb == KV_GET) {
         cli_print_value(value_buffer, call->result.value_bytes);
         if (!cli->raw)
@@ -258,6 +292,7 @@ static int run_kv(struct cli *cli)
     else if (client != NULL)
         status = report(&call, send_call(client, &call));
     torc_client_close(client);
+    json_decref(call.elements);
     return status;
 }
 
@@ -317,14 +352,17 @@ const struct cli_verb cli_verbs_kv[] = {
     {.name = "get",
         .usage = "KEY\n--hex DIGITS",
         .what = "print the value of a key, and a newline",
-        .more = "--level says how new the value must be. linearizable: the newest value, from any "
+        .more = "A collection is printed as a JSON array of its elements.\n\n"
+                "--level says how new the value must be. linearizable: the newest value, from any "
                 "replica. tail: the newest value, from the partition's last replica. local: what "
                 "the asked node has, which may be old; this works without a leader.",
         .exits = cli_exits_read,
         .fields = CLI_ITEMS(RESULT_FIELDS, {"stale", "true: the value may be old"},
             {"value, value_hex",
-                "null if the key does not exist; value is also null if it is not UTF-8"},
-            {"value_bytes", "its length"}),
+                "null unless the key has a string; value is also null if it is not UTF-8"},
+            {"value_bytes", "its length"},
+            {"type", "string, map, hash, set, list, sorted or stream; null: no such key"},
+            {"elements", "of a collection; else null"}),
         .examples = CLI_ITEMS({"get greeting", "prints hello"},
             {"get --raw photo > photo.jpg", "writes the value without a newline"}),
         .also = "read fetch cat exists",
@@ -400,7 +438,7 @@ const struct cli_verb cli_verbs_kv[] = {
                 "their own clocks.",
         .exits = cli_exits_read,
         .fields = CLI_ITEMS({"key, key_hex, version", "as torc get prints them"},
-            {"value_bytes", "length of the value"},
+            {"value_bytes", "length of the value, or how many elements a collection has"},
             {"expiry_ms", "when the key expires, in ms since 1970; null: never"},
             {"left_ms", "the time until then; null: never"}),
         .examples = CLI_ITEMS({"ttl session", "prints 598.201 s, or never"}),

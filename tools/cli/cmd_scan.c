@@ -28,6 +28,7 @@ struct walk {
 struct key_call {
     struct walk *walk;
     struct torc_scanned_key key;
+    bool is_collection;
 };
 
 /* ---- what is done with a key ---- */
@@ -52,6 +53,7 @@ void scan_print_item(const struct cli *cli, const struct torc_scanned_key *key, 
         cli_set_bytes(json, "key", key->key, key->key_bytes);
         cli_set_number(json, "version", version);
         cli_set_bytes(json, "value", value, value_bytes);
+        cli_set_text(json, "type", collection_type_name(TORC_TYPE_STRING));
         cli_print_json_line(json);
         return;
     }
@@ -61,12 +63,54 @@ void scan_print_item(const struct cli *cli, const struct torc_scanned_key *key, 
     putchar('\n');
 }
 
+void scan_print_collection(
+    const struct cli *cli, struct torc_bytes key, uint64_t version, uint8_t type, json_t *elements)
+{
+    if (cli->json) {
+        json_t *json = json_object();
+        cli_set_bytes(json, "key", key.data, key.bytes);
+        cli_set_number(json, "version", version);
+        cli_set_bytes(json, "value", NULL, 0);
+        cli_set_text(json, "type", collection_type_name(type));
+        json_object_set_new(json, "elements", elements);
+        cli_print_json_line(json);
+        return;
+    }
+    cli_print_word(stdout, key.data, key.bytes);
+    printf("\t%s ", collection_type_name(type));
+    cli_dump_json(stdout, elements, JSON_COMPACT | JSON_PRESERVE_ORDER);
+    putchar('\n');
+    json_decref(elements);
+}
+
+static void read_collection(struct walk *walk, const struct torc_scanned_key *key)
+{
+    struct collection collection = {.key = {key->key, key->key_bytes},
+        .bucket = walk->client->bucket,
+        .level = walk->scan.level,
+        .timeout_ns = walk->cli->timeout_ns};
+    const struct torc_result result = collection_read(walk->client, &collection);
+    json_t *elements =
+        result.status == TORC_STATUS_OK ? collection_json(walk->cli, &collection) : NULL;
+    if (elements != NULL) {
+        walk->done++;
+        scan_print_collection(
+            walk->cli, collection.key, collection.version, collection.type, elements);
+    } else if (result.status != TORC_STATUS_NOT_FOUND) {
+        walk->failed++;
+        walk->failure = result;
+    }
+    collection_free(&collection);
+}
+
 /* Takes the result of a get or delete. A key that was deleted since the scan is skipped. */
 static void take_result(void *context, const struct torc_result *result)
 {
-    const struct key_call *call = context;
+    struct key_call *call = context;
     struct walk *walk = call->walk;
-    if (result->outcome != TORC_DONE) {
+    if (result->status == TORC_STATUS_WRONG_TYPE) {
+        call->is_collection = true;
+    } else if (result->outcome != TORC_DONE) {
         walk->failed++;
         walk->failure = *result;
     } else if (result->status == TORC_STATUS_OK) {
@@ -100,6 +144,9 @@ static void call_each(struct walk *walk)
     }
     while (torc_client_pending(walk->client) > 0)
         torc_client_poll(walk->client, walk->cli->timeout_ns);
+    for (size_t i = 0; calls != NULL && i < walk->piece.keys && walk->failed == 0; i++)
+        if (calls[i].is_collection)
+            read_collection(walk, &calls[i].key);
     if (calls == NULL)
         walk->failed += walk->piece.keys;
     free(calls);
@@ -275,11 +322,13 @@ const struct cli_verb cli_verbs_scan[] = {
     {.name = "scan",
         .usage = "[--prefix TEXT]",
         .what = "print the keys of a bucket with their values",
-        .more = "A line has a key, a tab and the value. " ONCE_TEXT " --json prints an object a "
+        .more = "A line has a key, a tab and the value; for a collection, its type and its "
+                "elements as JSON. " ONCE_TEXT " --json prints an object a "
                 "line.",
         .exits = cli_exits_read,
-        .fields = CLI_ITEMS(
-            {"key, key_hex, version, value, value_hex", "as torc get prints them"}, END_FIELDS),
+        .fields =
+            CLI_ITEMS({"key, key_hex, version, value, value_hex, type", "as torc get prints them"},
+                {"elements", "of a collection"}, END_FIELDS),
         .examples = CLI_ITEMS({"scan --json > all.json", "writes all keys and values to a file"}),
         .also = "dump export",
         .options = CLI_CLUSTER | CLI_BUCKET | CLI_LEVEL,

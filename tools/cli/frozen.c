@@ -6,7 +6,9 @@
 #include <unistd.h>
 
 #include "drivers/client/client_host.h"
+#include "drivers/client/client_scan.h"
 #include "engine/ring/range.h"
+#include "engine/wire/level.h"
 
 #define READERS_MAX  16u
 #define AGAIN_MAX    40u /* times that one partition is begun anew */
@@ -22,6 +24,7 @@ struct reader {
     struct frozen_partition partition;
     struct frozen_chunk *last;
     struct torc_scan scan;
+    uint64_t since;
     uint32_t core;          /* that it asks */
     uint64_t not_before_ns; /* after a failure */
     bool used, asks, whole, failed;
@@ -35,6 +38,7 @@ struct progress {
     uint32_t rest;  /* the range with which the unread part begins */
     uint8_t phase;  /* enum phase */
     uint8_t again;  /* times that its snapshot was lost */
+    bool wants_all; /* its changes were of no use */
 };
 
 struct run {
@@ -47,7 +51,7 @@ struct run {
     uint64_t buffered; /* bytes in chunks */
     uint64_t heard_ns; /* when a piece came last */
     struct torc_result failure;
-    bool no_memory;
+    bool no_memory, has_items;
 };
 
 /* ---- received pieces ---- */
@@ -188,24 +192,57 @@ static void release(struct reader *reader, enum phase phase)
     reader->run->left -= phase != PHASE_WAITS;
 }
 
+/* Reads the first record of a scan of items. False if the changes do not continue what the caller
+ * has: they are since another version, or of a part of the partition. */
+static bool take_moment(struct reader *reader)
+{
+    struct frozen_partition *partition = &reader->partition;
+    struct item_record moment;
+    if (partition->first == NULL)
+        return true;
+    struct torc_bytes records = {partition->first->data, partition->first->bytes};
+    if (item_record_next(&records, &moment) && moment.kind == KV_KIND_COUNTS &&
+        moment.value.bytes == sizeof partition->since) {
+        partition->version = moment.head.version;
+        memcpy(&partition->since, moment.value.data, sizeof partition->since);
+    }
+    return partition->since == 0 ||
+           (partition->since == reader->since && partition->range != RING_NO_RANGE);
+}
+
+static int hand_over(struct reader *reader)
+{
+    struct run *run = reader->run;
+    struct frozen_scan *scan = run->scan;
+    struct frozen_partition *partition = &reader->partition;
+    struct progress *progress = &run->progress[partition->number];
+    const uint32_t rest = (uint32_t)(reader->scan.cursor / TORC_SCAN_PARTITION);
+    const bool is_last =
+        reader->scan.cursor == 0 || !ring_range_is_within(run->roots, rest, progress->range);
+    partition->is_last = is_last;
+    partition->range =
+        is_last && progress->rest == progress->range ? progress->range : RING_NO_RANGE;
+    progress->wants_all = true;
+    if (run->has_items && !take_moment(reader)) {
+        release(reader, PHASE_WAITS);
+        return CLI_DONE;
+    }
+    progress->rest = rest;
+    const bool taken = scan->take(scan->context, partition);
+    run->heard_ns = cli_now_ns(); /* a pipe may have blocked for long */
+    release(reader, is_last ? PHASE_TAKEN : PHASE_WAITS);
+    scan->done += is_last;
+    return taken ? CLI_DONE : CLI_NO;
+}
+
 /* Asks for the next piece, or hands the partition over. Returns CLI_DONE, or how the scan ends. */
 static int go_on(struct reader *reader, uint64_t now_ns)
 {
     struct run *run = reader->run;
     struct frozen_scan *scan = run->scan;
     const uint32_t partition = reader->partition.number;
-    if (reader->whole) {
-        struct progress *progress = &run->progress[partition];
-        progress->rest = (uint32_t)(reader->scan.cursor / TORC_SCAN_PARTITION);
-        const bool is_last = reader->scan.cursor == 0 ||
-                             !ring_range_is_within(run->roots, progress->rest, progress->range);
-        reader->partition.is_last = is_last;
-        const bool taken = scan->take(scan->context, &reader->partition);
-        run->heard_ns = cli_now_ns(); /* a pipe may have blocked for long */
-        release(reader, is_last ? PHASE_TAKEN : PHASE_WAITS);
-        scan->done += is_last;
-        return taken ? CLI_DONE : CLI_NO;
-    }
+    if (reader->whole)
+        return hand_over(reader);
     if (now_ns < reader->not_before_ns)
         return CLI_DONE;
     if (reader->failed) {
@@ -213,7 +250,8 @@ static int go_on(struct reader *reader, uint64_t now_ns)
         run->next = partition + 1;
         return CLI_DONE;
     }
-    const int code = torc_client_scan(scan->client, &reader->scan, take_piece, reader);
+    const int code = client_scan(
+        scan->client, &reader->scan, run->has_items ? &reader->since : NULL, take_piece, reader);
     reader->asks = code == 0;
     if (code == 0 || code == -TORC_EAGAIN)
         return CLI_DONE;
@@ -238,6 +276,8 @@ static int find_work(struct run *run, uint64_t now_ns)
             .scan = run->scan->scan,
             .core = core_of(run, partition),
             .used = true};
+        if (run->scan->since != NULL && !run->progress[partition].wants_all)
+            reader->since = run->scan->since[partition];
         reader->scan.cursor = run->progress[partition].rest * TORC_SCAN_PARTITION;
         status = go_on(reader, now_ns);
     }
@@ -265,6 +305,8 @@ static int turn(struct run *run)
 {
     const uint64_t now_ns = cli_now_ns();
     int status = CLI_DONE;
+    if (run->scan->tick != NULL)
+        run->scan->tick(run->scan->context);
     if (run->no_memory)
         return CLI_FAIL(run->scan->cli, CLI_NO, "out of memory");
     if (is_removed(run)) {
@@ -316,6 +358,13 @@ static int read_all(struct run *run)
     return CLI_DONE;
 }
 
+bool frozen_has_items(const struct torc_client *client, uint16_t bucket)
+{
+    const struct ring_class *class = client_bucket_class(client, bucket);
+    return class != NULL && client_ring_table(client)->level >= LEVEL_ACTIONS &&
+           (class->service[0] == 0 || strcmp(class->service, "kv") == 0);
+}
+
 int frozen_run(struct frozen_scan *scan)
 {
     const struct ring_class *class = client_bucket_class(scan->client, scan->client->bucket);
@@ -327,11 +376,32 @@ int frozen_run(struct frozen_scan *scan)
         .progress = calloc(scan->partitions + 1, sizeof *run.progress),
         .roots = class != NULL ? ring_roots(class) : 1,
         .left = scan->partitions,
+        .has_items = scan->scan.records && frozen_has_items(scan->client, scan->client->bucket),
         .heard_ns = cli_now_ns()};
     for (uint32_t i = 0; run.progress != NULL && i < scan->partitions; i++)
         run.progress[i].range = run.progress[i].rest = ring_range_of(class, i);
     const int status =
         run.progress != NULL ? read_all(&run) : CLI_FAIL(scan->cli, CLI_NO, "out of memory");
     free(run.progress);
+    return status;
+}
+
+/* ---- whole keys ---- */
+
+static bool take_keys(void *items, const struct frozen_partition *partition)
+{
+    for (const struct frozen_chunk *chunk = partition->first; chunk != NULL; chunk = chunk->next)
+        if (!items_add(items, (struct torc_bytes){chunk->data, chunk->bytes}))
+            return false;
+    return items_end(items);
+}
+
+int frozen_each_key(struct frozen_scan *scan, stored_take *take, void *context)
+{
+    scan->scan.records = true;
+    scan->take = take_keys;
+    scan->context = items_create(scan->cli, take, context);
+    const int status = scan->context != NULL ? frozen_run(scan) : CLI_NO;
+    items_destroy(scan->context);
     return status;
 }

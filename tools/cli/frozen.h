@@ -9,7 +9,7 @@
 
 #include <torc/scan.h>
 
-#include "tools/cli/cli.h"
+#include "tools/cli/items.h"
 
 /* What pieces of a scan had, one behind the other. */
 #define FROZEN_CHUNK_BYTES 262144u
@@ -23,6 +23,9 @@ struct frozen_partition {
     uint32_t number;
     bool is_last; /* false: it was divided meanwhile, and another part will come */
     uint64_t keys;
+    uint32_t range;             /* that it has; RING_NO_RANGE if that is a part of the partition */
+    uint64_t version;           /* of its moment, if it has items */
+    uint64_t since;             /* not 0: it has only the changes since that version */
     struct frozen_chunk *first; /* NULL: it has no keys, or they were counted */
 };
 
@@ -33,6 +36,11 @@ struct frozen_scan {
     const struct cli *cli;
     struct torc_client *client;
     struct torc_scan scan; /* `frozen` is set; in the client's bucket */
+    /* With `scan.records`, collections come as their roots and pages. By partition, this has the
+     * versions since which changes are wanted, or 0 for all items; NULL: all are 0. */
+    const uint64_t *since;
+    /* Is called at least ten times a second, unless `take` blocks; may be NULL. */
+    void (*tick)(void *context);
     /* Gets each partition once. False after a line on stderr: the scan ends. */
     bool (*take)(void *context, const struct frozen_partition *partition);
     /* The client's bucket was removed: lets it use another one with the same partitions. False: all
@@ -50,5 +58,11 @@ struct frozen_scan {
 
 /* Reads all partitions. CLI_DONE, or the exit status after a line on stderr. */
 int frozen_run(struct frozen_scan *scan);
+
+/* The same for whole keys. It sets `scan.records`, `take` and `context`. */
+int frozen_each_key(struct frozen_scan *scan, stored_take *take, void *context);
+
+/* True if the bucket may have collections and transactions. */
+bool frozen_has_items(const struct torc_client *client, uint16_t bucket);
 
 #endif

@@ -12,6 +12,8 @@
 
 #include "drivers/client/client_host.h"
 #include "engine/ring/range.h"
+#include "engine/wire/level.h"
+#include "tools/cli/key_writer.h"
 #include "tools/cli/restore.h"
 
 /* Programs may remember versions that were given between the backup and the loss of the cluster. So
@@ -25,22 +27,11 @@ struct restore {
     struct backup_summary summary;
     struct backup_bar bar;
     struct restore_buckets buckets;
-    uint64_t used_up; /* versions up to it */
-    uint64_t keys, ended, now_ms;
-    struct torc_result failure; /* of the first key that was not restored */
-    struct long_record *record; /* that lacks its end; NULL: none */
+    uint64_t ended, now_ms;
+    struct key_writer writer;
 };
 
-/* A record whose value comes in parts. */
-struct long_record {
-    struct restore *restore;
-    uint32_t key_bytes, value_bytes, filled;
-    uint64_t expiry_ms;
-    uint16_t bucket;
-    uint8_t bytes[]; /* key, value */
-};
-
-/* ---- one record ---- */
+/* ---- keys ---- */
 
 /* Returns the cluster's id of a bucket that the file describes. */
 static uint16_t bucket_of(const struct restore *restore, uint16_t id_in_file)
@@ -48,167 +39,78 @@ static uint16_t bucket_of(const struct restore *restore, uint16_t id_in_file)
     return restore->buckets.id[restore->summary.index[id_in_file] - 1];
 }
 
-/* True, and the key is counted, if it has expired. */
-static bool has_ended(struct restore *restore, uint64_t expiry_ms)
-{
-    const bool ended = expiry_ms != 0 && expiry_ms <= restore->now_ms;
-    restore->ended += ended;
-    return ended;
-}
-
-static void restored(void *context, const struct torc_called *called)
+static bool put(void *context, const struct stored_key *stored)
 {
     struct restore *restore = context;
-    if (called->result.outcome == TORC_DONE)
-        restore->keys += called->result.status == TORC_STATUS_OK;
-    else if (restore->failure.outcome == 0)
-        restore->failure = called->result;
-}
-
-static void restored_long(void *context, const struct torc_called *called)
-{
-    struct long_record *record = context;
-    restored(record->restore, called);
-    free(record);
-}
-
-static bool submit(struct restore *restore, const struct torc_call *call,
-    torc_called_callback callback, void *context)
-{
-    int code;
-    while ((code = torc_client_call(restore->client, call, callback, context)) == -TORC_EAGAIN)
-        torc_client_poll(restore->client, RESTORE_PATIENCE_NS);
-    if (code == 0)
+    struct key_writer *writer = &restore->writer;
+    if (restore->summary.index[stored->bucket] == 0)
         return true;
-    cli_say(restore->cli, "%s", torc_strerror(code));
-    return false;
-}
-
-/* A call for a record of a bucket here. */
-static struct torc_call call_of(const struct restore *restore, enum torc_operation operation,
-    uint16_t bucket, const void *key, size_t key_bytes)
-{
-    const uint64_t timeout_ns = restore->cli->timeout_ns;
-    return (struct torc_call){.operation = (uint16_t)operation,
-        .flags = TORC_CALL_RESTORES,
-        .bucket = bucket,
-        .key = key,
-        .key_bytes = key_bytes,
-        .argument = restore->used_up,
-        .timeout_ns = timeout_ns > RESTORE_PATIENCE_NS ? timeout_ns : RESTORE_PATIENCE_NS};
-}
-
-static bool put_long(struct restore *restore)
-{
-    struct long_record *record = restore->record;
-    struct torc_call call =
-        call_of(restore, TORC_OPERATION_PUT, record->bucket, record->bytes, record->key_bytes);
-    call.value = record->bytes + record->key_bytes;
-    call.value_bytes = record->value_bytes;
-    call.expiry = record->expiry_ms;
-    restore->record = NULL;
-    const bool ended = has_ended(restore, record->expiry_ms);
-    if (!ended && submit(restore, &call, restored_long, record))
+    if (stored->expiry_ms != 0 && stored->expiry_ms <= restore->now_ms) {
+        restore->ended++;
         return true;
-    free(record);
-    return ended;
-}
-
-/* The first part of a value, or another. */
-static bool put_part(struct restore *restore, const struct torc_scanned_record *part)
-{
-    struct long_record *record = restore->record;
-    if (part->key_bytes != 0) {
-        free(record);
-        record = restore->record = malloc(sizeof *record + part->key_bytes + part->value_total);
-        if (record == NULL) {
-            cli_say(restore->cli, "out of memory");
-            return false;
-        }
-        *record = (struct long_record){.restore = restore,
-            .key_bytes = (uint32_t)part->key_bytes,
-            .value_bytes = part->value_total,
-            .expiry_ms = part->expiry_ms,
-            .bucket = bucket_of(restore, part->bucket)};
-        memcpy(record->bytes, part->key, part->key_bytes);
     }
-    if (record == NULL || part->value_from != record->filled ||
-        part->value_bytes > record->value_bytes - record->filled) {
-        cli_say(restore->cli,
-            "%s: parts of a value are missing before byte %" PRIu64 "; restore another backup",
-            restore->reader.path, restore->reader.at);
-        return false;
-    }
-    memcpy(record->bytes + record->key_bytes + record->filled, part->value, part->value_bytes);
-    record->filled += part->value_bytes;
-    return record->filled != record->value_bytes || put_long(restore);
+    struct stored_key key = *stored;
+    key.bucket = bucket_of(restore, stored->bucket);
+    backup_bar_draw(
+        &restore->bar, writer->keys + restore->ended, restore->summary.keys + 1, writer->keys);
+    if (key.type == TORC_TYPE_STRING)
+        return key_writer_put(writer, &key);
+    const bool is_whole =
+        key_writer_begin(writer, &key) && stored_key_walk(stored, key_writer_add, writer);
+    return key_writer_end(writer, is_whole ? &key : NULL) && is_whole;
 }
-
-static bool put(struct restore *restore, const struct torc_scanned_record *record)
-{
-    if (restore->summary.index[record->bucket] == 0)
-        return true;
-    if (record->value_bytes != record->value_total)
-        return put_part(restore, record);
-    if (has_ended(restore, record->expiry_ms))
-        return true;
-    struct torc_call call = call_of(restore, TORC_OPERATION_PUT, bucket_of(restore, record->bucket),
-        record->key, record->key_bytes);
-    call.value = record->value;
-    call.value_bytes = record->value_bytes;
-    call.expiry = record->expiry_ms;
-    return submit(restore, &call, restored, restore);
-}
-
-/* ---- all of them ---- */
 
 static int say_failure(const struct restore *restore)
 {
-    const struct torc_result *result = &restore->failure;
+    const struct key_writer *writer = &restore->writer;
     cli_say(restore->cli,
-        "stopped after %" PRIu64 " of %" PRIu64 " keys: %s; torc restore --overwrite begins again",
-        restore->keys, restore->summary.end.keys, cli_reason(result->status));
-    return result->status == TORC_STATUS_TIMED_OUT ? CLI_UNREACHABLE : CLI_NO;
+        "stopped after %" PRIu64 " of %" PRIu64
+        " keys%s%s: %s; torc restore --overwrite begins again",
+        writer->keys, restore->summary.end.keys, *writer->failed_key != 0 ? ", at " : "",
+        writer->failed_key, key_writer_reason(writer));
+    return writer->failure.status == TORC_STATUS_TIMED_OUT ? CLI_UNREACHABLE : CLI_NO;
 }
 
-static void settle(const struct restore *restore)
+static void settle(struct restore *restore)
 {
-    while (torc_client_pending(restore->client) > 0)
-        torc_client_poll(restore->client, RESTORE_PATIENCE_NS);
-}
-
-/* The keys of the block that was read last. */
-static bool put_block(struct restore *restore)
-{
-    const uint32_t head = sizeof(struct backup_partition);
-    const struct torc_scanned piece = {.result = {.value = restore->reader.body + head,
-                                           .value_bytes = restore->reader.block.bytes - head}};
-    struct torc_scanned_record record = {0};
-    bool fine = true;
-    while (fine && restore->failure.outcome == 0 && torc_scanned_record_next(&piece, &record))
-        fine = put(restore, &record);
-    settle(restore); /* the calls have pointers to the block */
-    return fine;
+    (void)key_writer_settle(&restore->writer);
 }
 
 static int put_all(struct restore *restore)
 {
-    struct backup_reader *reader = &restore->reader;
     restore->bar = backup_bar_begin(restore->cli);
-    bool fine = true;
-    while (fine && restore->failure.outcome == 0 && backup_read(reader)) {
-        if (reader->block.kind == BACKUP_RECORDS)
-            fine = put_block(restore);
-        backup_bar_draw(&restore->bar, reader->at, reader->bytes, restore->keys);
-    }
+    const bool fine = backup_each_key(&restore->reader, put, restore);
+    settle(restore);
     backup_bar_draw(&restore->bar, 1, 1, 0);
-    free(restore->record);
-    if (restore->failure.outcome != 0)
+    if (restore->writer.failure.outcome != 0)
         return say_failure(restore);
-    return fine && reader->ended ? CLI_DONE : CLI_NO;
+    return fine ? CLI_DONE : CLI_NO;
 }
 
 /* ---- versions ---- */
+
+static void note_raise(void *context, const struct torc_called *called)
+{
+    struct key_writer *writer = context;
+    if (called->result.outcome != TORC_DONE && writer->failure.outcome == 0)
+        writer->failure = called->result;
+}
+
+static bool raise_partition(struct restore *restore, uint16_t bucket, const char *key)
+{
+    const struct torc_call call = {.operation = TORC_OPERATION_DELETE,
+        .flags = TORC_CALL_RESTORES,
+        .bucket = bucket,
+        .key = key,
+        .key_bytes = strlen(key),
+        .argument = restore->writer.used_up,
+        .timeout_ns = restore->writer.timeout_ns};
+    int code;
+    while ((code = torc_client_call(restore->client, &call, note_raise, &restore->writer)) ==
+           -TORC_EAGAIN)
+        torc_client_poll(restore->client, RESTORE_PATIENCE_NS);
+    return code == 0 || CLI_FAIL(restore->cli, false, "%s", torc_strerror(code));
+}
 
 /*
  * Tells each partition of a bucket which versions are used up, by deletes of keys that do not
@@ -229,13 +131,9 @@ static bool raise_versions(struct restore *restore, uint16_t bucket, uint32_t pa
         if (!fine || seen[(uint16_t)partition] != 0) /* its upper half is the class */
             continue;
         seen[(uint16_t)partition] = 1;
-        const struct torc_call call =
-            call_of(restore, TORC_OPERATION_DELETE, bucket, keys[found], (size_t)bytes);
-        found++;
-        fine = submit(restore, &call, restored, restore);
+        fine = raise_partition(restore, bucket, keys[found++]);
     }
     settle(restore);
-    restore->keys = 0;
     free(seen);
     free(keys);
     return fine;
@@ -271,7 +169,7 @@ static bool raise_group(struct restore *restore, uint16_t bucket)
     const struct ring_class *class;
     uint32_t told = 0;
     while ((class = client_bucket_class(restore->client, bucket)) != NULL &&
-           class->partitions != told && restore->failure.outcome == 0) {
+           class->partitions != told && restore->writer.failure.outcome == 0) {
         told = class->partitions;
         if (!raise_versions(restore, bucket, told))
             return false;
@@ -293,7 +191,7 @@ static int raise_all(struct restore *restore)
         seen[bucket->class] = true;
         if (!raise_group(restore, bucket->id))
             return CLI_NO;
-        if (restore->failure.outcome != 0)
+        if (restore->writer.failure.outcome != 0)
             return say_failure(restore);
     }
     return CLI_DONE;
@@ -306,7 +204,7 @@ static void report(const struct restore *restore)
     const struct backup_summary *summary = &restore->summary;
     backup_say_gaps(restore->cli, summary);
     if (!restore->cli->json) {
-        printf("restored %" PRIu64 " keys", restore->keys);
+        printf("restored %" PRIu64 " keys", restore->writer.keys);
         if (restore->ended != 0)
             printf("; %" PRIu64 " others had expired", restore->ended);
         if (summary->gaps != NULL)
@@ -317,7 +215,7 @@ static void report(const struct restore *restore)
         return;
     }
     json_t *json = json_object();
-    cli_set_number(json, "keys", restore->keys);
+    cli_set_number(json, "keys", restore->writer.keys);
     cli_set_number(json, "ended", restore->ended);
     json_object_set(json, "buckets_created", restore->buckets.created);
     json_object_set(json, "buckets_changed", restore->buckets.changed);
@@ -329,10 +227,18 @@ static void report(const struct restore *restore)
 static int restore_file(struct restore *restore)
 {
     restore->now_ms = cli_wall_ms() / 1000 * 1000;
-    restore->used_up = restore->summary.end.highest + VERSIONS_SKIPPED;
-    if (restore->used_up > WIRE_RESTORED_MAX)
-        restore->used_up = WIRE_RESTORED_MAX;
-    restore->buckets.client = restore->client;
+    restore->writer.used_up = restore->summary.end.highest + VERSIONS_SKIPPED;
+    if (restore->writer.used_up > WIRE_RESTORED_MAX)
+        restore->writer.used_up = WIRE_RESTORED_MAX;
+    restore->writer.timeout_ns = restore->cli->timeout_ns > RESTORE_PATIENCE_NS
+                                     ? restore->cli->timeout_ns
+                                     : RESTORE_PATIENCE_NS;
+    restore->writer.client = restore->buckets.client = restore->client;
+    if (restore->summary.collections != 0 &&
+        client_ring_table(restore->client)->level < LEVEL_ACTIONS)
+        return CLI_FAIL(restore->cli, CLI_NO,
+            "the backup has collections, which this cluster cannot store yet: run torc upgrade "
+            "finish, and repeat the command");
     int status = restore_buckets(&restore->buckets);
     if (status == CLI_DONE)
         status = raise_all(restore);

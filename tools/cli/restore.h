@@ -21,6 +21,9 @@ struct restore_buckets {
  * the exit status after a line on stderr. */
 int restore_buckets(struct restore_buckets *buckets);
 
+/* Returns 1 if the bucket has a key, 0 if not, or an error. The client uses it afterwards. */
+int restore_has_keys(const struct cli *cli, struct torc_client *client, uint16_t id);
+
 int run_restore(struct cli *cli);
 
 #endif

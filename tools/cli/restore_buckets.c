@@ -25,13 +25,12 @@ static bool stop_at_first(void *context, const struct torc_scanned *piece)
     return piece->keys == 0;
 }
 
-/* Returns 1 if the bucket has a key, 0 if not, or an error. */
-static int has_keys(const struct restore_buckets *buckets, uint16_t id)
+int restore_has_keys(const struct cli *cli, struct torc_client *client, uint16_t id)
 {
-    const struct torc_scan scan = {.count = true, .timeout_ns = buckets->cli->timeout_ns};
+    const struct torc_scan scan = {.count = true, .timeout_ns = cli->timeout_ns};
     uint64_t keys = 0;
-    (void)torc_client_use(buckets->client, id);
-    const int code = torc_scan(buckets->client, &scan, stop_at_first, &keys, NULL);
+    (void)torc_client_use(client, id);
+    const int code = torc_scan(client, &scan, stop_at_first, &keys, NULL);
     return keys != 0 ? 1 : code;
 }
 
@@ -51,7 +50,7 @@ static int check_empty(const struct restore_buckets *buckets)
     for (uint32_t i = 0; torc_client_bucket_info(buckets->client, i, &info) == 0; i++) {
         if (only_chosen && !is_in_file(buckets->file, info.name))
             continue;
-        const int code = has_keys(buckets, info.id);
+        const int code = restore_has_keys(buckets->cli, buckets->client, info.id);
         if (code > 0)
             return CLI_FAIL(buckets->cli, CLI_NO,
                 "bucket %s has keys: restore into an empty cluster, or let keys of the file "
@@ -212,7 +211,7 @@ static bool change_default(const struct restore_buckets *buckets, struct torc_bu
     struct torc_changed result = {0};
     const uint32_t fields = changed_fields(wanted, has);
     if (fields == 0 || changed_fields(&initial, has) != 0 ||
-        (buckets->cli->overwrite && has_keys(buckets, has->id) != 0))
+        (buckets->cli->overwrite && restore_has_keys(buckets->cli, buckets->client, has->id) != 0))
         return true;
     const int code = request(buckets, TORC_BUCKET_CHANGE, wanted, fields, &result);
     if (code != 0) {

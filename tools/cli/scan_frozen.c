@@ -12,27 +12,24 @@
 struct print {
     const struct cli *cli;
     uint64_t keys;
-    /* The record that is put together: key, then value. */
-    struct torc_scanned_record record;
-    uint8_t bytes[TORC_KEY_BYTES_MAX + TORC_VALUE_BYTES_MAX];
 };
 
-static void take_records(struct print *print, const struct torc_scanned *piece)
+static bool take_key(void *context, const struct stored_key *key)
 {
-    struct torc_scanned_record part = {0};
-    while (torc_scanned_record_next(piece, &part)) {
-        if (part.key_bytes != 0) {
-            print->record = part;
-            memcpy(print->bytes, part.key, part.key_bytes);
-        }
-        const struct torc_scanned_key key = {
-            .key = print->bytes, .key_bytes = print->record.key_bytes};
-        uint8_t *value = print->bytes + key.key_bytes;
-        memcpy(value + part.value_from, part.value, part.value_bytes);
-        if (part.value_from + part.value_bytes == part.value_total)
-            scan_print_item(
-                print->cli, &key, print->record.version, value, print->record.value_total);
+    struct print *print = context;
+    print->keys++;
+    if (key->type == TORC_TYPE_STRING) {
+        scan_print_item(print->cli, &(struct torc_scanned_key){key->key.data, key->key.bytes},
+            key->version, key->value.data, key->value.bytes);
+        return true;
     }
+    struct collection_view view = {print->cli, key->type, json_array()};
+    const bool is_whole = stored_key_walk(key, collection_view_add, &view);
+    if (is_whole)
+        scan_print_collection(print->cli, key->key, key->version, key->type, view.elements);
+    else
+        json_decref(view.elements);
+    return is_whole;
 }
 
 static bool take(void *context, const struct frozen_partition *partition)
@@ -43,11 +40,8 @@ static bool take(void *context, const struct frozen_partition *partition)
         const struct torc_scanned piece = {
             .result = {.value = chunk->data, .value_bytes = chunk->bytes}};
         struct torc_scanned_key key = {0};
-        if (print->cli->variant == SCAN_VALUES)
-            take_records(print, &piece);
-        else
-            while (torc_scanned_next(&piece, &key))
-                scan_print_key(print->cli, &key);
+        while (torc_scanned_next(&piece, &key))
+            scan_print_key(print->cli, &key);
     }
     return true;
 }
@@ -69,13 +63,13 @@ int scan_frozen(struct cli *cli)
             .client = client,
             .scan = {.prefix = prefix,
                 .prefix_bytes = strlen(prefix),
-                .count = cli->variant == SCAN_COUNT,
-                .records = cli->variant == SCAN_VALUES},
+                .count = cli->variant == SCAN_COUNT},
             .take = take,
             .context = print,
             .patience_ns = FROZEN_PATIENCE_NS};
         print->cli = cli;
-        status = frozen_run(&scan);
+        status = cli->variant == SCAN_VALUES ? frozen_each_key(&scan, take_key, print)
+                                             : frozen_run(&scan);
         if (status == CLI_DONE)
             scan_print_end(cli, print->keys, 0);
     }

@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The client of lab_backup_collections.
+ *
+ *   collections-client SEEDS fill        writes collections of each type
+ *   collections-client SEEDS transfer    runs transactions until it is killed, at most 5 minutes
+ */
+#include <err.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <torc/actions.h>
+
+#include "engine/base/prng.h"
+
+#define TIMEOUT_NS UINT64_C(60000000000)
+#define BATCH      50u
+#define ACCOUNTS   16u
+
+static struct torc_client *client;
+static uint8_t noise[300000];
+
+static struct torc_bytes text(const char *string)
+{
+    return (struct torc_bytes){string, strlen(string)};
+}
+
+static void run(const struct torc_action *action, size_t count)
+{
+    struct torc_acted acted = {0};
+    const struct torc_list list = {.action = action, .count = count, .timeout_ns = TIMEOUT_NS};
+    const int code = torc_act(client, &list, &acted);
+    if (code != 0)
+        errx(1, "%.*s: %s: %s", (int)action->key.bytes, (const char *)action->key.data,
+            torc_strerror(code), torc_status_text((int)acted.status));
+}
+
+/* Every hundredth value is long. */
+static void fill(const char *key, uint8_t type, uint32_t batches)
+{
+    for (uint32_t batch = 0; batch < batches; batch++) {
+        struct torc_action action[BATCH];
+        uint8_t score[BATCH][TORC_SCORE_BYTES];
+        char name[BATCH][16];
+        for (uint32_t i = 0; i < BATCH; i++) {
+            const uint32_t number = batch * BATCH + i;
+            snprintf(name[i], sizeof name[i], "n%u", number);
+            torc_score_write(number % 97 / 4.0, score[i]);
+            action[i] = (struct torc_action){.verb = TORC_DO_SET,
+                .type = type,
+                .flags = TORC_MUST,
+                .key = text(key),
+                .name = text(name[i]),
+                .value = {noise + number, number % 100 == 0 ? 3000 : number % 20}};
+            if (type == TORC_TYPE_SORTED)
+                action[i].value = (struct torc_bytes){score[i], sizeof score[i]};
+            if (type == TORC_TYPE_LIST || type == TORC_TYPE_STREAM) {
+                action[i].verb = type == TORC_TYPE_LIST ? TORC_DO_INSERT : TORC_DO_APPEND;
+                action[i].name = (struct torc_bytes){0};
+            }
+        }
+        run(action, BATCH);
+    }
+}
+
+static void fill_all(void)
+{
+    static const uint8_t high_id[TORC_ID_BYTES] = {0, 1};
+    for (uint8_t type = TORC_TYPE_MAP; type <= TORC_TYPE_STREAM; type++) {
+        char key[16];
+        snprintf(key, sizeof key, "c:large:%u", type);
+        fill(key, type, 20);
+        snprintf(key, sizeof key, "c:small:%u", type);
+        fill(key, type, 1);
+    }
+    fill("c:removed", TORC_TYPE_MAP, 20);
+    const struct torc_action rest[] = {
+        {.verb = TORC_DO_DELETE, .key = TORC_TEXT("c:removed")},
+        {.verb = TORC_DO_INSERT,
+            .type = TORC_TYPE_LIST,
+            .key = TORC_TEXT("c:large:5"),
+            .number = 7,
+            .value = {noise, sizeof noise}},
+        {.verb = TORC_DO_APPEND,
+            .type = TORC_TYPE_STREAM,
+            .flags = TORC_NO_VALUES,
+            .key = TORC_TEXT("c:empty"),
+            .name = {high_id, sizeof high_id}},
+        {.verb = TORC_DO_EXPIRE, .key = TORC_TEXT("c:large:3"), .expiry = TORC_EXPIRY_IN(3600000)},
+        {.verb = TORC_DO_PUT, .key = TORC_TEXT("c:string"), .value = {noise, sizeof noise}},
+    };
+    for (size_t i = 0; i < sizeof rest / sizeof *rest; i++)
+        run(&rest[i], 1);
+}
+
+/*
+ * Each transaction takes 1 from a key t:from:, adds 1 to a key t:to: of the bucket `other`, and
+ * gives a list t:log: an element. It also writes or removes a key t:pair: in both buckets. Its ENDs
+ * go out after a pause, so that most moments have half a transaction.
+ */
+static void transfer(void)
+{
+    struct prng prng = {.state = (uint64_t)getpid()};
+    uint16_t other;
+    if (torc_client_bucket(client, "other", TIMEOUT_NS, &other) != 0)
+        errx(1, "there is no bucket other");
+    alarm(300);
+    for (;;) {
+        char from[16], to[16], log[16], pair[16];
+        snprintf(from, sizeof from, "t:from:%u", (unsigned)prng_below(&prng, ACCOUNTS));
+        snprintf(to, sizeof to, "t:to:%u", (unsigned)prng_below(&prng, ACCOUNTS));
+        snprintf(log, sizeof log, "t:log:%u", (unsigned)prng_below(&prng, ACCOUNTS));
+        snprintf(pair, sizeof pair, "t:pair:%u", (unsigned)prng_below(&prng, ACCOUNTS));
+        const uint8_t verb = prng_below(&prng, 2) == 0 ? TORC_DO_PUT : TORC_DO_DELETE;
+        const struct torc_action action[] = {
+            {.verb = TORC_DO_ADD, .key = text(from), .number = -1},
+            {.verb = TORC_DO_ADD, .bucket = other, .key = text(to), .number = 1},
+            {.verb = TORC_DO_INSERT,
+                .type = TORC_TYPE_LIST,
+                .key = text(log),
+                .value = {noise, 100}},
+            {.verb = verb, .key = text(pair)},
+            {.verb = verb, .bucket = other, .key = text(pair)},
+        };
+        const struct torc_list list = {
+            .action = action, .count = sizeof action / sizeof *action, .timeout_ns = TIMEOUT_NS};
+        (void)torc_act(client, &list, NULL);
+        usleep(2000);
+    }
+}
+
+int main(int argc, char **argv)
+{
+    char error[256];
+    if (argc != 3)
+        errx(2, "usage: collections-client SEEDS fill|transfer");
+    if (torc_client_create(argv[1], NULL, &client, error, sizeof error) != 0)
+        errx(1, "%s", error);
+    for (size_t i = 0; i < sizeof noise; i++)
+        noise[i] = (uint8_t)(i * i >> 3);
+    if (strcmp(argv[2], "transfer") == 0)
+        transfer();
+    fill_all();
+    torc_client_close(client);
+    return 0;
+}
