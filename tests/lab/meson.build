@@ -38,6 +38,7 @@ lab_tests = {
   'lab-double': files('lab_double'),
   'lab-backup': files('lab_backup'),
   'lab-backup-incomplete': files('lab_backup_incomplete'),
+  'lab-import': files('lab_import'),
   'lab-services': files('lab_services'),
   'lab-compare': files('lab_compare'),
   'lab-distance': files('lab_distance'),

@@ -8,9 +8,11 @@ cli_parts = static_library('torc_cli', files('common.c', 'options.c',
 cli_dep = declare_dependency(link_with: cli_parts, include_directories: [include, root],
   dependencies: [libtorc_dep, host_config_dep, options_dep, load_generator_dep])
 # All but main.
+hiredis = dependency('hiredis', include_type: 'system')
 torc_verbs = static_library('torc_verbs',
   files('backup_cluster.c', 'backup_directories.c', 'backup_read.c', 'backup_replicas.c', 'backup_summary.c',
   'backup_counts.c', 'backup_spool.c', 'collection_read.c', 'collection_view.c', 'item_table.c', 'items.c', 'key_writer.c',
+  'cmd_import.c', 'redis_source.c', 'redis_url.c',
   'backup_write.c', 'restore_buckets.c', 'stopped_node.c',
   'bench_clients.c', 'bench_options.c', 'bench_report.c', 'bench_trial.c', 'bucket_view.c',
   'change.c', 'check_device.c', 'check_facts.c', 'check_host.c', 'check_net.c', 'check_xdp.c', 'cmd_account.c', 'cmd_backup.c',
@@ -22,6 +24,6 @@ torc_verbs = static_library('torc_verbs',
   'transfers.c', 'transfers_view.c'),
   c_args: '-D_GNU_SOURCE',
   include_directories: [include, root],
-  dependencies: [cli_dep, redis_layout_dep, status_json_dep, host_config_dep, host_storage_dep, net_frame_dep, disk_posix_dep])
-torc_verbs_dep = declare_dependency(link_with: torc_verbs, dependencies: [cli_dep, redis_layout_dep, status_json_dep, processor_dep,
+  dependencies: [cli_dep, hiredis, redis_layout_dep, status_json_dep, host_config_dep, host_storage_dep, net_frame_dep, disk_posix_dep])
+torc_verbs_dep = declare_dependency(link_with: torc_verbs, dependencies: [cli_dep, hiredis, redis_layout_dep, status_json_dep, processor_dep,
   host_config_dep, host_storage_dep, net_frame_dep, disk_posix_dep, threads])
