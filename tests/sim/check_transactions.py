@@ -101,10 +101,12 @@ for line in [tx(read("x", -1)), tx({"numbers": []}), tx(start=2, end=1), tx(outc
     same(json.dumps(line), run([line]).returncode, 2)
 
 with tempfile.NamedTemporaryFile("r") as file:
-    subprocess.run([simulator, "--transactions", "--seed", "20004", "--minutes", "0.02", "--history", file.name],
+    subprocess.run([simulator, "--transactions", "--seed", "20000", "--minutes", "0.02", "--history", file.name],
                    check=True, stdout=subprocess.DEVNULL, timeout=100)
     whole = [json.loads(line) for line in file]
 same("the simulated history", (run(whole).returncode, is_serializable(whole)), (0, True))
+several = [one for one in whole if one["outcome"] == "done" and sum("append" in step for step in one["steps"]) > 1]
+same("it has transactions that write several keys", len(several) > 10, True)
 
 # The beginning of it: the calls that ended before a moment, and the others as unknown.
 begun = copy.deepcopy(whole[:120])

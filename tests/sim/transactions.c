@@ -10,7 +10,8 @@
 #define MS UINT64_C(1000000)
 #define S  (1000 * MS)
 
-#define TICKS    800u      /* of all clients in a run. Each begins one or two jobs */
+#define BURSTS   160u      /* of all clients in a run */
+#define BURST    16u       /* jobs of one, at most */
 #define ERAS_MAX 16u       /* later losses bring no new keys, and nothing is judged then */
 #define SLACK_NS (20 * MS) /* a call may end so long after its deadline: a wheel's tick */
 #define FINAL_NS (20 * S)
@@ -41,8 +42,9 @@ struct tx_key tx_name(const struct tx_job *job, char kind, unsigned nth)
     const struct plan *plan = job->all->plan;
     struct tx_key key = {.era = job->era};
     snprintf(key.name, sizeof key.name, CREW_WORKLOAD_PREFIX "%u%c%u", job->era % 100, kind, nth);
-    if (job->all->uses_buckets && !buckets_evict(plan, nth))
-        key.bucket = buckets_id(plan, nth);
+    const uint16_t id = buckets_id(plan, nth);
+    if (id != 0 && id <= job->all->buckets && !buckets_evict(plan, nth))
+        key.bucket = id;
     return key;
 }
 
@@ -67,7 +69,7 @@ uint64_t tx_deadline(struct tx_job *job)
 static bool is_absurd(const struct tx_job *job, enum torc_status status)
 {
     if (status == TORC_STATUS_INVALID) /* a branch's anchor may be less durable than a key */
-        return job->branch == NULL || !job->all->uses_buckets;
+        return job->branch == NULL || job->all->buckets == 0;
     return status == TORC_STATUS_WRONG_TYPE || status == TORC_STATUS_NOT_A_NUMBER ||
            status == TORC_STATUS_OUT_OF_RANGE || status == TORC_STATUS_TOO_LARGE ||
            status == TORC_STATUS_DAMAGED || status == TORC_STATUS_FORBIDDEN;
@@ -265,20 +267,20 @@ static uint64_t step_first(struct transactions *all, struct client_acts *acts)
     return all->decision_ns;
 }
 
-/* All clients begin their jobs at about the same moments, so that these meet. */
+/* All clients begin their bursts at about the same moments, so that these meet. */
 static uint64_t step(void *context, unsigned client, struct client_acts *acts)
 {
     struct transactions *all = context;
     const uint64_t now_ns = world_now_ns(all->world);
     uint64_t *next_ns = &all->next_ns[client];
     if (!all->is_stopped && now_ns >= *next_ns) {
-        for (uint32_t left = 1 + prng_below(&all->prng, 2); left != 0; left--) {
-            struct tx_job *job = new_job(all, client, acts, TX_JOBS - 1);
-            if (job != NULL)
-                begin_any(job);
-        }
+        all->owed[client] = 1 + prng_below(&all->prng, BURST);
         *next_ns = (now_ns / all->tick_ns + 1) * all->tick_ns + prng_below(&all->prng, MS / 5);
     }
+    for (struct tx_job *job; !all->is_stopped && all->owed[client] != 0 &&
+                             (job = new_job(all, client, acts, TX_JOBS - 1)) != NULL;
+         all->owed[client]--)
+        begin_any(job);
     const uint64_t due_ns = client == 0 ? step_first(all, acts) : UINT64_MAX;
     return all->is_stopped || due_ns < *next_ns ? due_ns : *next_ns;
 }
@@ -306,8 +308,10 @@ struct transactions *transactions_create(
     all->crew = crew;
     all->fate = fate;
     all->prng.state = plan->seed ^ 0x72a45ac7ull;
-    all->uses_buckets = plan->buckets != 0 && prng_below(&all->prng, 3) != 0;
-    all->tick_ns = plan->length_ns * plan->clients / TICKS + MS;
+    const unsigned buckets = prng_below(&all->prng, 3) != 0 ? plan->buckets : 0;
+    while (all->buckets < buckets && plan->bucket[all->buckets].after_ns == 0)
+        all->buckets++;
+    all->tick_ns = plan->length_ns * plan->clients / BURSTS + MS;
     all->decision_ns = UINT64_MAX;
     crew_add_workload(crew, (struct crew_workload){all, step, crashed});
     return all;

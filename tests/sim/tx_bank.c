@@ -33,8 +33,7 @@ static void name_keys(struct tx_job *job, unsigned first)
         job->account[i] = tx_name(job, 'a', (first + i) % TX_ACCOUNTS);
     job->account[STAMP] = tx_name(job, 's', 0);
     job->account[COPY] = tx_name(job, 's', 1);
-    if (job->all->uses_buckets) /* this bucket may evict */
-        job->account[COPY].bucket = (uint16_t)job->all->plan->buckets;
+    job->account[COPY].bucket = job->all->buckets; /* it may evict */
 }
 
 static void read_keys(
@@ -199,7 +198,7 @@ void tx_bank_back_up(struct tx_job *job)
 {
     const struct ring *ring = client_core_ring(job->acts->core);
     const struct tx_key first = tx_name(job, 'a', 0);
-    if (ring == NULL || ring->class->partitions > BACKUP_PARTITIONS_MAX || job->all->uses_buckets)
+    if (ring == NULL || ring->class->partitions > BACKUP_PARTITIONS_MAX || job->all->buckets != 0)
         return;
     job->backup.phase = prng_below(&job->all->prng, 2) == 0 ? TX_BACKUP_PAUSE : TX_BACKUP_BEFORE;
     job->backup.question.wanted = TORC_SCAN_RECORDS;

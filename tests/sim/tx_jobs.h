@@ -79,8 +79,9 @@ struct transactions {
     struct crew *crew;
     const struct fate *fate;
     struct prng prng;
-    bool uses_buckets;
+    uint16_t buckets; /* that it uses beside the first; they are created at once */
     uint64_t tick_ns, next_ns[WORLD_CLIENTS_MAX];
+    uint32_t owed[WORLD_CLIENTS_MAX]; /* jobs of its burst that are still to begin */
     struct tx_job job[WORLD_CLIENTS_MAX][TX_JOBS];
     struct tx_branch branch[TX_BRANCHES];
     unsigned branches;
