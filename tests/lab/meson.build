@@ -18,6 +18,8 @@ lab_tests = {
     c_args: '-D_GNU_SOURCE', dependencies: [libtorc_dep, net_dep, cmocka]),
   'client-process': executable('client-process', 'client_process_test.c', 'torcd_process.c',
     c_args: '-D_GNU_SOURCE', dependencies: [libtorc_dep, net_dep, cmocka]),
+  'client-transactions': executable('client-transactions', 'client_transactions_test.c', 'torcd_process.c',
+    c_args: '-D_GNU_SOURCE', dependencies: [libtorc_dep, net_dep, cmocka]),
   'cluster-torcd-keys': executable('cluster-torcd-keys', 'torcd_keys_test.c', 'torcd_process.c',
     c_args: '-D_GNU_SOURCE', dependencies: [libtorc_dep, net_dep, cmocka]),
   'client-xa': executable('client-xa', 'xa_test.c', 'torcd_process.c', c_args: '-D_GNU_SOURCE',
@@ -55,6 +57,9 @@ lab_tests = {
   'client-watch': files('client_watch'),
   'client-bucket': files('client_bucket'),
 }
+lab_transfers = executable('transfers', 'transfers.c', c_args: '-D_GNU_SOURCE', dependencies: [libtorc_dep, threads])
+test('lab-transactions', files('lab_transactions'), env: lab_env, depends: [torcd, torc, lab_transfers],
+  suite: ['cluster', 'lab'], timeout: 300)
 # The matrix and shorter labs cover the main paths of these.
 long_labs = ['lab-socket', 'lab-recover-disk', 'lab-members', 'lab-backup', 'lab-disk-trouble', 'lab-resize', 'lab-from-one']
 foreach name, program : lab_tests
