@@ -35,6 +35,8 @@ bench_control = executable('bench-control', files('control.c', 'control_cluster.
   include_directories: [include, root], dependencies: [engine_dep, isal])
 test('bench-control', bench_control, args: ['--nodes', '20', '--partitions', '64'], suite: 'bench',
   is_parallel: false, timeout: 60)
+executable('bench-lists', files('lists.c'), c_args: '-D_GNU_SOURCE', include_directories: [include, root],
+  dependencies: libtorc_dep)
 bench_divide = executable('bench-divide', files('divide.c'), c_args: '-D_GNU_SOURCE',
   include_directories: [include, root], dependencies: engine_dep)
 if get_option('b_sanitize') == 'none'

@@ -197,6 +197,19 @@ def join(run: Run) -> str:
             f"({run.commands('join')}).")
 
 
+def transactions(run: Run) -> str:
+    seen = run["transactions"]
+    put, alone, crowd = seen["put"], seen["one_client"], seen["many_clients"]
+    rows = [[words, f"{seen[name]['per_second']:,.0f}", f"{seen[name]['per_second'] / put['per_second']:.2f}",
+             f"{seen[name]['p50_us']:,.0f}", f"{seen[name]['p50_us'] / put['p50_us']:.2f}"]
+            for name, words in [("put", "a put"), ("one_partition", "two puts in one partition"),
+                                ("two_partitions", "two puts in two partitions")]]
+    return (table(["Call", "Per second", "Relative", "p50 alone, µs", "Relative"], rows) +
+            f"\n\nBetween 10 accounts, one client makes {alone['per_second']:,.0f} transfers per second, and "
+            f"{crowd['clients']} clients together {crowd['per_second']:,.0f}.\n"
+            f"Of those, each made {crowd['fewest']:,} to {crowd['most']:,} ({run.commands('transactions')}).")
+
+
 def scale(run: Run) -> str:
     kinds = ["packets", "requests", "entries", "others", "replies"]
     rows = [[str(puts), *(f"{run[f'scale-{puts}'][kind]:.2f}" for kind in kinds),
@@ -232,7 +245,7 @@ def control(run: Run) -> str:
 
 DOCUMENTS: dict[str, dict[str, Callable[[Run], str]]] = {
     "docs/reference/performance.md": {block.__name__: block for block in (
-        machine, peers, workloads, memory, put, instructions, kinds, large, engine, cores, disk, recovery, join, scale,
-        syscalls, plan, control)},
+        machine, peers, workloads, memory, put, instructions, kinds, large, engine, cores, disk, recovery, join,
+        transactions, scale, syscalls, plan, control)},
     "README.md": {"headline": headline},
 }
