@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * tx: lists prepared XA branches, and ends them in place of their transaction manager.
+ * tx: runs a transaction; lists prepared XA branches, and ends them in place of their transaction
+ * manager.
  */
 #include <string.h>
 
@@ -9,6 +10,7 @@
 #include "drivers/client/client_act.h"
 #include "drivers/client/client_doubts.h"
 #include "tools/cli/status.h"
+#include "tools/cli/tx_run.h"
 
 /* ---- list ---- */
 
@@ -149,8 +151,12 @@ static int run_tx(struct cli *cli)
     const char *word = cli->argument[0];
     const bool lists = strcmp(word, "list") == 0, commits = strcmp(word, "commit") == 0;
     int exit = CLI_DONE;
+    if (strcmp(word, "run") == 0)
+        return cli->arguments == 2
+                   ? tx_run(cli, cli->argument[1])
+                   : CLI_FAIL(cli, CLI_USAGE, "run needs a FILE, or - for the standard input");
     if (!lists && !commits && strcmp(word, "rollback") != 0)
-        return CLI_FAIL(cli, CLI_USAGE, "%s: expected list, commit or rollback", word);
+        return CLI_FAIL(cli, CLI_USAGE, "%s: expected run, list, commit or rollback", word);
     if (lists && cli->arguments != 1)
         return CLI_FAIL(cli, CLI_USAGE, "list takes no argument");
     if (!lists && (cli->arguments != 2 || strlen(cli->argument[1]) - 1 >= TORC_LIST_KEY_BYTES_MAX))
@@ -165,23 +171,36 @@ static int run_tx(struct cli *cli)
 
 const struct cli_verb cli_verbs_tx[] = {
     {.name = "tx",
-        .usage = "list\n"
+        .usage = "run FILE\n"
+                 "list\n"
                  "commit|rollback XID",
-        .what = "show and end transactions",
-        .more = "A prepared XA branch holds its keys until its transaction manager decides. End "
-                "one here only if that manager will not return, and as its other resources ended: "
-                "torc keeps no trace of the branch. An account without the admin right sees and "
-                "ends only its own branches. docs/using/xa.md has the rules.",
-        .words = CLI_ITEMS({"list", "show the prepared branches of all buckets, the oldest first"},
-            {"commit", "let the writes of a prepared branch take effect"},
-            {"rollback", "drop them"}),
+        .what = "run, show and end transactions",
+        .more =
+            "Each line of FILE is one action: get KEY, put KEY VALUE [TTL], delete KEY, add KEY "
+            "NUMBER, expire KEY TTL, or expect KEY VERSION (0: the key is missing). A line "
+            "bucket NAME holds for those below. A word in quotes is a JSON string. All actions "
+            "take effect at one moment, or none does.\n\n"
+            "A prepared XA branch holds its keys until its transaction manager decides. End "
+            "one here only if that manager will not return, and as its other resources ended: "
+            "torc keeps no trace of the branch. An account without the admin right sees and "
+            "ends only its own branches. docs/using/xa.md has the rules.",
+        .words =
+            CLI_ITEMS({"run", "run the lines of a file as one transaction; -: the standard input"},
+                {"list", "show the prepared branches of all buckets, the oldest first"},
+                {"commit", "let the writes of a prepared branch take effect"},
+                {"rollback", "drop them"}),
         .exits = CLI_ITEMS({"0", "done"}, {"1", "refused, or there is no such branch"},
-            {"2", "the command line is wrong"}, {"3", "the outcome is not known"},
+            {"2", "the command line or the file is wrong"}, {"3", "the outcome is not known"},
             {"4", "the cluster cannot be reached"}),
-        .fields = CLI_ITEMS({"branches", "list: xid, xid_hex, bucket, account (its id; 0: none), "
-                                         "keys (that it holds), age_ms (null: not known)"},
+        .fields = CLI_ITEMS({"outcome", "run: \"done\", \"refused\" or \"unknown\""},
+            {"status", "run: why"}, {"line", "run: of the action that refused, or null"},
+            {"results", "run: line, key, key_hex, status, version (before); of a get value and "
+                        "value_hex; of an add number"},
+            {"branches", "list: xid, xid_hex, bucket, account (its id; 0: none), "
+                         "keys (that it holds), age_ms (null: not known)"},
             {"state", "commit, rollback: \"committed\" or \"rolled back\""}),
-        .examples = CLI_ITEMS({"tx list", "which branches are in doubt"},
+        .examples = CLI_ITEMS({"tx run transfer.txt", "all its lines, or none"},
+            {"tx list", "which branches are in doubt"},
             {"tx rollback xa/1.6162.63 --bucket orders", "releases the keys of one"}),
         .also = "transaction transactions xa prepared",
         .options = CLI_CLUSTER | CLI_BUCKET,
