@@ -5,7 +5,7 @@ PKG_CONFIG ?= pkg-config
 CFLAGS ?= -O2 -Wall -Wextra
 HEADERS := $(shell $(PKG_CONFIG) --cflags torc)
 
-CLIENTS := hello bypass import book sell list ranking follow logstats
+CLIENTS := hello bypass import book sell transfer list ranking follow logstats
 WITH_NODES := appliance cache
 
 all: $(CLIENTS) visits.so stats.so $(WITH_NODES) library
