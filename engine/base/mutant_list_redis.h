@@ -11,6 +11,10 @@
     X(draft_mixes_versions, "a transaction uses results of two versions of a key")                 \
     X(draft_ignores_history, "an action gets the result that it had before a write")               \
     X(draft_id_drawn_again, "a commit gives a stream's entry another id than was answered")        \
+    X(pieces_keep_limit, "each piece of a large range takes the whole limit again")                \
+    X(pieces_keep_ranks, "a removal in parts does not move its ranks")                             \
+    X(part_replaces_result, "each part of a stored result deletes those before it")                \
+    X(refused_entry_trims, "XADD trims although its id is refused")                                \
     X(no_lanes, "transactions on one key do not take turns")                                       \
     X(pipeline_shares_refusal, "one refused command fails the others of its pipeline")             \
     X(split_shares_deadline, "the commands of a split MULTI have the time of one")                 \

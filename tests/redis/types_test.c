@@ -193,6 +193,7 @@ static void test_large_streams(void **state)
     }
     PLAY(table, {"XREAD STREAMS x 1000", "[[x [{1001:3200:[#-0 [f @]]}]]]"},
         {"XADD x MAXLEN 1 1-0 f v", "ERR The ID specified in XADD is equal or smaller~"},
+        {"XADD x MAXLEN 3199 1-0 f v", "ERR The ID specified in XADD is equal or smaller~"},
         {"XADD x MAXLEN ~ 1 4000-0 f v", "4000-0"}, {"XLEN x", "3101"},
         {"XTRIM x MINID 1601", "1500"}, {"XADD x MAXLEN 1 4001-0 f v", "4001-0"},
         {"XRANGE x - +", "[[4001-0 [f v]]]"});
@@ -204,7 +205,8 @@ static void test_a_transaction_is_never_divided(void **state)
     (void)state;
     struct table *table = lay_large();
     PLAY(table, {"MULTI", "OK"}, {"SADD queues q", "QUEUED"}, {"LPUSH q {1:3000:#}", "QUEUED"},
-        {"EXEC", "ERR too large for one transaction~"}, {"EXISTS queues q", "0"});
+        {"EXEC", "ERR too large for one transaction~"}, {"EXISTS queues q", "0"}, {"MULTI", "OK"},
+        {"SADD queues q", "QUEUED"}, {"LPUSH q {1:1000:#@}", "QUEUED"}, {"EXEC", "[1 1000]"});
     clear(table);
 }
 

@@ -7,12 +7,12 @@ require 'sidekiq/api'
 Redis.silence_deprecations = true
 Sidekiq.options[:poll_interval_average] = 0.5
 
-# Reports its number.
+# Reports its number. Those that only fill a batch have none.
 class Job
   include Sidekiq::Worker
 
   def perform(number)
-    Sidekiq.redis { |store| store.rpush('finished', number) }
+    Sidekiq.redis { |store| store.rpush('finished', number) } if number
   end
 end
 
@@ -23,6 +23,8 @@ elsif ARGV[0] == 'work'
 else
   $stdin.each_line do |line|
     Range.new(*line.split.map(&:to_i), true).each do |number|
+      next Sidekiq::Client.push_bulk('class' => Job, 'args' => [[number]] + [[nil]] * 999) if number == 2
+
       number == 1 ? Job.perform_in(0.1, number) : Job.perform_async(number)
     end
   end
