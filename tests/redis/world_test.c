@@ -3,8 +3,9 @@
  * The door, libtorc and three nodes in a simulated world. Connections send pipelines that are cut
  * at any byte, while packets are lost, nodes fail, and the door is cut off for longer than its
  * deadline. Each command gets one answer within 1.5 s, commands of a connection take effect in
- * their order, each increment counts once, and transfers keep their sum. A seed decides all of it:
- * the linker gives libtorc the world's clock and random numbers.
+ * their order, each increment counts once, transfers keep their sum, and each element of a queue is
+ * popped once. A seed decides all of it: the linker gives libtorc the world's clock and random
+ * numbers.
  *
  * usage: cluster-redis-world [FIRST-SEED SEEDS]
  */
@@ -20,7 +21,16 @@
 #define NUMBERS_MAX 65536u
 #define LARGE_BYTES 5000u
 
-enum expected { EXPECT_ANY, EXPECT_COUNT, EXPECT_STORED, EXPECT_READ, EXPECT_BALANCE };
+enum expected {
+    EXPECT_ANY,
+    EXPECT_COUNT,
+    EXPECT_STORED,
+    EXPECT_READ,
+    EXPECT_BALANCE,
+    EXPECT_PUSHED,
+    EXPECT_POPPED
+};
+enum push { PUSH_REFUSED, PUSH_DONE, PUSH_UNKNOWN };
 
 /* A client of the door. It has a key of its own, and writes growing numbers to it. */
 struct user {
@@ -29,9 +39,10 @@ struct user {
     size_t bytes, sent;
     enum expected expected[PIPELINE];
     unsigned commands, answered;
-    uint64_t since_ns;            /* when it last sent a byte */
-    uint32_t written, concluded;  /* the last number that it sent; that was answered */
-    uint32_t stored;              /* the last one that was answered with OK, or read */
+    uint64_t since_ns;           /* when it last sent a byte */
+    uint32_t written, concluded; /* the last number that it sent; that was answered */
+    uint32_t stored;             /* the last one that was answered with OK, or read */
+    uint32_t pushes, pushes_concluded;
     bool is_unknown[NUMBERS_MAX]; /* such a write may have taken effect */
 };
 
@@ -39,9 +50,13 @@ static struct {
     struct world *world;
     struct door door;
     struct user user[USERS];
-    bool is_ending;
+    bool is_draining, is_ending;
     bool is_counted[NUMBERS_MAX];
     uint32_t counted, unknown, errors, highest, balances;
+    /* By element: USERS times the pushes of its user before it, and that user's index. */
+    enum push push[NUMBERS_MAX];
+    bool is_popped[NUMBERS_MAX];
+    uint32_t popped, unknown_pops;
 } sim;
 
 static struct sandbox sandbox = {.limit_ns = 1000 * MS, .patience_ns = 20000 * MS};
@@ -107,13 +122,30 @@ static void add_any_command(struct user *user)
     }
 }
 
+/* Elements leave the queue directly, or through a second list. */
+static void add_queue_commands(struct user *user)
+{
+    char line[32];
+    if (!sim.is_draining) {
+        sprintf(line, "LPUSH queue %u", USERS * user->pushes++ + (unsigned)(user - sim.user));
+        add(user, EXPECT_PUSHED, line);
+    }
+    if (world_random(sim.world, 2) == 0) {
+        add(user, EXPECT_POPPED, "RPOP queue");
+    } else {
+        add(user, EXPECT_ANY, "RPOPLPUSH queue taken");
+        add(user, EXPECT_POPPED, "EVAL \"return redis.call('LPOP', KEYS[1])\" 1 taken");
+    }
+}
+
 static void speak(struct user *user)
 {
     size_t space;
     if (user->answered == user->commands && !sim.is_ending && world_random(sim.world, 8) == 0) {
         user->bytes = user->sent = user->commands = user->answered = 0;
-        for (uint64_t i = world_random(sim.world, 8); i < 8; i++)
+        for (uint64_t i = world_random(sim.world, 8); i < 8 && !sim.is_draining; i++)
             add_any_command(user);
+        add_queue_commands(user);
     }
     uint8_t *to = user->sent < user->bytes ? connection_space(user->connection, &space) : NULL;
     if (to == NULL)
@@ -158,6 +190,17 @@ static void judge(struct user *user, enum expected expected, const char *reply)
     } else if (expected == EXPECT_BALANCE && *reply != '-') {
         assert_memory_equal(reply, ":0\r", 3);
         sim.balances++;
+    } else if (expected == EXPECT_PUSHED) {
+        const size_t element = USERS * user->pushes_concluded++ + (size_t)(user - sim.user);
+        assert_true(element < NUMBERS_MAX);
+        sim.push[element] = *reply == ':' ? PUSH_DONE : is_unknown ? PUSH_UNKNOWN : PUSH_REFUSED;
+    } else if (expected == EXPECT_POPPED && *reply != '-' && *reply != '$') {
+        const size_t element = strtoul(reply, NULL, 10);
+        assert_true(element < NUMBERS_MAX && !sim.is_popped[element]);
+        sim.is_popped[element] = true;
+        sim.popped++;
+    } else if (expected == EXPECT_POPPED) {
+        sim.unknown_pops += is_unknown;
     } else if (expected == EXPECT_STORED) {
         user->is_unknown[++user->concluded] = is_unknown;
         user->stored = *reply == '+' ? user->concluded : user->stored;
@@ -230,6 +273,18 @@ static void make_trouble(struct world *world, unsigned kind)
     world_run(world, 300 * MS);
 }
 
+/* Only a pop whose outcome is unknown can take an element without returning it. */
+static void check_queue(void)
+{
+    uint32_t missing = 0;
+    for (size_t i = 0; i < NUMBERS_MAX; i++) {
+        assert_false(sim.is_popped[i] && sim.push[i] == PUSH_REFUSED);
+        missing += sim.push[i] == PUSH_DONE && !sim.is_popped[i];
+    }
+    assert_true(sim.popped > 20);
+    assert_in_range(missing, 0, sim.unknown_pops);
+}
+
 static void run_world(uint64_t seed)
 {
     const struct door_settings settings = {.order = (enum door_order)(seed % 2),
@@ -255,11 +310,14 @@ static void run_world(uint64_t seed)
     world_run(sim.world, 300 * MS);
     for (unsigned i = 0; i < 4; i++)
         make_trouble(sim.world, (unsigned)(seed + i) % 4);
+    sim.is_draining = true;
+    world_run(sim.world, 1000 * MS);
     sim.is_ending = true;
     world_run(sim.world, 2000 * MS);
     print_message("seed %llu: %u counted, %u unknown; %u commands timed out\n",
         (unsigned long long)seed, sim.counted, sim.unknown, sim.errors);
     assert_true(sim.counted > 20 && sim.errors > 0 && sim.balances > 5);
+    check_queue();
     assert_in_range(sim.highest, sim.counted, sim.counted + sim.unknown);
     for (unsigned i = 0; i < USERS; i++) {
         assert_int_equal(sim.user[i].answered, sim.user[i].commands);
