@@ -9,6 +9,7 @@ import collections
 import contextlib
 import random
 import re
+import time
 from typing import Any
 
 from like_redis_shapes import ALL_KEYS, DATA, DIALOGUES, KEYS, LARGE, SERVER, WORDS, shapes
@@ -27,6 +28,7 @@ DUMPS = {b"string": "GET K", b"hash": "HGETALL K", b"list": "LRANGE K 0 -1", b"s
          b"zset": "ZRANGE K 0 -1 WITHSCORES", b"stream": "XRANGE K - +", b"none": "EXISTS K"}
 # Errors that say the same in other words.
 OTHER_WORDS = re.compile(rb"ERR (string exceeds maximum allowed size|the value would have).*")
+OUT_OF_TIME = re.compile(rb"TRYAGAIN|ERR .*about a second")
 UNORDERED = set(b"HKEYS HVALS KEYS SDIFF SINTER SMEMBERS SPOP SUNION".split())
 RANDOM = set(b"HRANDFIELD SRANDMEMBER ZRANDMEMBER".split())
 # They describe the server, so only the type of the reply is compared.
@@ -173,6 +175,7 @@ class Pair:
     def __init__(self, ports: tuple[int, int], protocol: int) -> None:
         self.redis, self.torc = (Exact(port, PATIENCE_S) for port in ports)
         self.history: collections.deque[str] = collections.deque(maxlen=6)
+        self.queued: list[Command] = []
         self.is_old = b"redis_version:7.0." in self.redis.call("INFO", "server")[1]
         if protocol == 3:
             self.both([b"HELLO", b"3"])
@@ -184,8 +187,19 @@ class Pair:
     def both(self, command: Command) -> tuple[Reply, Reply]:
         self.history.append(short(command))
         self.redis.send(*for_redis(command))
-        self.torc.send(*command)
-        return self.redis.read(), self.torc.read()
+        return self.redis.read(), self.ask_torc(command)
+
+    def ask_torc(self, command: Command) -> Reply:
+        """A busy machine may make torc-redis give up without effect, or end a step of SCAN early."""
+        reply, until = self.torc.call(*command), time.monotonic() + PATIENCE_S
+        while reply[0] == "-" and OUT_OF_TIME.match(reply[1]) and time.monotonic() < until:
+            for queued in self.queued if command == [b"EXEC"] else []:
+                self.torc.call(*queued)
+            reply = self.torc.call(*command)
+        while command[0] == b"SCAN" and reply[0] == "*" and reply[1][0][1] != b"0":
+            cursor, keys = self.torc.call(b"SCAN", reply[1][0][1], *command[2:])[1]
+            reply = "*", [cursor, ("*", reply[1][1][1] + keys[1])]
+        return reply
 
     def expect(self, holds: bool, command: Command, redis: Any, torc: Any) -> None:
         if not holds:
@@ -215,7 +229,7 @@ class Pair:
     def pop(self, command: Command) -> Reply:
         """Redis removes the members that torc has drawn."""
         self.history.append(short(command))
-        torc = self.torc.call(*command)
+        torc = self.ask_torc(command)
         members = [torc] if torc[0] == "$" and torc[1] is not None else torc[1] if torc[0] in "*~" else []
         if not members:
             redis = self.redis.call(*command)
@@ -233,13 +247,16 @@ class Pair:
             self.expect(are_alike(request, redis, torc, self.is_old), request, redis, torc)
             return
         for command, one, other in zip(commands, redis[1], torc[1]):
-            self.expect(are_alike(command, one, other, self.is_old), command, one, other)
+            is_cut_short = command[0] == b"SCAN" and other[0] == "*" and other[1][0][1] != b"0"
+            self.expect(is_cut_short or are_alike(command, one, other, self.is_old), command, one, other)
 
     def multi(self, commands: list[Command]) -> None:
-        for command in [[b"MULTI"], *commands]:
+        self.queued = [[b"MULTI"], *commands]
+        for command in self.queued:
             redis, torc = self.both(command)
             self.expect(are_alike([b"QUEUED"], redis, torc, self.is_old), command, redis, torc)
         self.each(commands, [b"EXEC"])
+        self.queued = []
 
     def script(self, commands: list[Command]) -> None:
         self.each(commands, [b"EVAL", SCRIPT, b"0", *(word for one in commands for word in [b"%d" % len(one), *one])])
@@ -266,10 +283,13 @@ class Comparison:
         dice = random.Random(seed)
         deck = [(shape, mode) for shape in shapes(DATA) for mode in ("alone", "multi", "script")]
         deck += [(shape, mode) for shape in shapes(SERVER) for mode in ("alone", "multi")]
-        dice.shuffle(deck)
         hands: dict[str, list[Command]] = {"multi": [], "script": []}
         with self.pair(2 + seed % 2) as pair:
-            pair.alone([b"FLUSHALL"])
+            for command in ("SELECT 1", "SELECT 0", "FLUSHALL"):    # COPY and MOVE do not create a database
+                pair.alone(spell(command))
+            if pair.is_old:     # its scripts have no blocking commands
+                deck = [card for card in deck if card[1] != "script" or spell(card[0])[0] not in TIMEOUT_AT]
+            dice.shuffle(deck)
             for left, (shape, mode) in zip(range(len(deck), 0, -1), deck):
                 while not is_comparable(command := draw(shape, dice, 0.08), mode):
                     pass

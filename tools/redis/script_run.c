@@ -113,7 +113,8 @@ static bool begin_call(struct script_run *run, struct step *step, const struct w
     if (kind == NULL) {
         reply_error(reply, "ERR Unknown Redis command called from script");
     } else if (!command_fits(kind, words, reply)) {
-        return false;
+        reply_rewind(reply, 0);
+        reply_error(reply, "ERR Wrong number of args calling Redis command from script");
     } else if (kind->run == run_select) {
         selection->has_failed =
             !database_select(connection->login, words, reply, &selection->bucket);
