@@ -32,7 +32,7 @@ OUT_OF_TIME = re.compile(rb"TRYAGAIN|ERR .*about a second")
 UNORDERED = set(b"HKEYS HVALS KEYS SDIFF SINTER SMEMBERS SPOP SUNION".split())
 RANDOM = set(b"HRANDFIELD SRANDMEMBER ZRANDMEMBER".split())
 # They describe the server, so only the type of the reply is compared.
-OWN = set(b"CLUSTER COMMAND CONFIG INFO RANDOMKEY READONLY READWRITE TIME WAIT".split())
+OWN = set(b"CLUSTER COMMAND CONFIG INFO RANDOMKEY READONLY READWRITE SLOWLOG TIME WAIT".split())
 # What a clock may add to a reply while the test is stalled.
 SLACK = {b"TTL": 30, b"EXPIRETIME": 30, b"PTTL": 30000, b"PEXPIRETIME": 30000}
 TIMEOUT_AT = {b"BLPOP": -1, b"BRPOP": -1, b"BLMOVE": -1, b"BRPOPLPUSH": -1, b"BZPOPMIN": -1, b"BZPOPMAX": -1,

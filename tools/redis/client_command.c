@@ -120,21 +120,24 @@ static bool describe(const struct connection *connection, struct buffer *text)
         first != NULL && first->kind != NULL ? first->kind->name : connection->last_command;
     const bool is_blocked = blocking_is_waiting(connection);
     const uint64_t now_ns = connection->door->now_ns;
+    const size_t unread = connection->end - connection->begin + connection->backlog.bytes;
+    const size_t unsent = connection->out.used - connection->sent;
+    /* redis-py fails without the fields that are always 0. */
     char line[CONNECTION_LABELS * LABEL_BYTES_MAX + 1024];
     const int bytes = snprintf(line, sizeof line,
         "id=%" PRIu64 " addr=%s laddr=%s name=%s age=%" PRIu64 " idle=%" PRIu64
         " flags=%s%s%s%s db=%d sub=%u psub=%u ssub=%u multi=%" PRId64
-        " qbuf=%zu cmds=%u omem=%zu cmd=%s user=%s resp=%u lib-name=%s lib-ver=%s\n",
+        " qbuf=%zu qbuf-free=0 argv-mem=0 multi-mem=0 cmds=%u obl=0 oll=0 omem=%zu tot-mem=%zu"
+        " cmd=%s user=%s resp=%u lib-name=%s lib-ver=%s\n",
         connection->id, connection->address, connection->reached_at,
         label_of(connection, CONNECTION_NAME), (now_ns - connection->opened_ns) / SECOND_NS,
         (now_ns - connection->active_ns) / SECOND_NS, subscriber != NULL ? "P" : "",
         queued >= 0 ? "x" : "", is_blocked ? "b" : "",
         subscriber == NULL && queued < 0 && !is_blocked ? "N" : "", connection->database,
-        count[TOPIC_CHANNEL], count[TOPIC_PATTERN], count[TOPIC_SHARD], queued,
-        connection->end - connection->begin + connection->backlog.bytes, connection->commands,
-        connection->out.used - connection->sent, name != NULL ? name : "NULL", user_of(connection),
-        connection->is_resp3 ? 3 : 2, label_of(connection, CONNECTION_LIBRARY),
-        label_of(connection, CONNECTION_LIBRARY_VERSION));
+        count[TOPIC_CHANNEL], count[TOPIC_PATTERN], count[TOPIC_SHARD], queued, unread,
+        connection->commands, unsent, sizeof *connection + unread + unsent,
+        name != NULL ? name : "NULL", user_of(connection), connection->is_resp3 ? 3 : 2,
+        label_of(connection, CONNECTION_LIBRARY), label_of(connection, CONNECTION_LIBRARY_VERSION));
     return buffer_append(text, line, (size_t)bytes);
 }
 
