@@ -258,19 +258,23 @@ static void test_scripts_on_a_busy_key_take_turns(void **state)
 static void test_plain_writes_do_not_starve_a_transaction(void **state)
 {
     (void)state;
-    struct table *table = lay();
-    struct connection *other = another(table);
-    say(table, "APPEND k 0\r\n");
-    for (unsigned i = 0; i < 20; i++) {
-        if (other->first == NULL)
-            say_on(table, other, "INCR k\r\n");
-        played_step(true);
-        door_step(&table->door);
+    static const char *const writes[] = {
+        "INCR k\r\n", "MULTI\r\nINCR k\r\nEXEC\r\n", "MULTI\r\nINCR l\r\nINCR k\r\nEXEC\r\n"};
+    for (size_t n = 0; n < COUNT(writes); n++) {
+        struct table *table = lay();
+        struct connection *other = another(table);
+        say(table, "APPEND k 0\r\n");
+        for (unsigned i = 0; i < 20; i++) {
+            if (other->first == NULL)
+                say_on(table, other, writes[n]);
+            played_step(true);
+            door_step(&table->door);
+        }
+        assert_null(table->connection->first);
+        settle(table);
+        leave(table, other);
+        clear(table);
     }
-    assert_null(table->connection->first);
-    settle(table);
-    leave(table, other);
-    clear(table);
 }
 
 static void test_an_entry_keeps_the_id_that_a_script_was_told(void **state)

@@ -237,6 +237,18 @@ static bool has_turn(struct job *job)
     return !job->is_stale;
 }
 
+/* True if a commit that has read nothing would starve the jobs in its lanes: by its holds, or by
+ * making one lose again. */
+static bool must_queue(const struct job *job)
+{
+    const struct lanes *lanes = &door_of(job)->lanes;
+    bool must = job->needs_turn;
+    if (job->draft.has_writes && (job->draft.key_count > 1 || lanes->insisting != 0))
+        for (const struct draft_key *key = job->draft.keys; key != NULL && !must; key = key->next)
+            must = lanes_have(lanes, key->name.bucket, key->name.key);
+    return must;
+}
+
 /* ---- failures ---- */
 
 static void conflict(struct job *job)
@@ -432,7 +444,8 @@ static void work(struct job *job)
         refuse(job, JOB_FAILED, ERROR_NO_MEMORY);
     else if (is_too_large(job))
         refuse(job, JOB_TOO_LARGE, ERROR_TOO_LARGE);
-    else if ((result == STEP_ASKS ? may_lose : job->needs_turn) && !has_turn(job))
+    else if ((result == STEP_ASKS ? may_lose : !job->has_parts && must_queue(job)) &&
+             !has_turn(job))
         return;
     else if (result == STEP_ASKS)
         ask(job);

@@ -96,12 +96,14 @@ static void task_ended(struct task *task, const struct torc_acted *acted)
     command->planned(command);
 }
 
-/* True if the command would make a transaction lose again that has lost several times. */
+/* True if the command would make a transaction lose again that has lost several times; or if it has
+ * several keys, and would keep meeting the holds of transactions that wait for the first. */
 static bool must_queue(const struct command *command)
 {
     const struct lanes *lanes = &command->connection->door->lanes;
     const struct torc_action *first = command->plan.action;
-    return TORC_UNLIKELY(lanes->insisting != 0) && plan_writes(&command->plan) &&
+    return ((TORC_UNLIKELY(lanes->insisting != 0) && plan_writes(&command->plan)) ||
+               (command->task.count > 1 && command->task.may_divide)) &&
            lanes_have(lanes, first->bucket, first->key);
 }
 
