@@ -282,47 +282,11 @@ static __attribute__((noinline)) void kv_look(const struct kv_store *kv, const s
     memcpy(out, found, answer->bytes);
 }
 
-/* For a read that has found a collection, a hold or a held key. Returns the item to read; NULL: the
- * read is answered. */
-static __attribute__((noinline)) const struct kv_item *kv_read_rare(const struct kv_store *kv,
-    uint32_t vnode, const struct torc_command *command, struct torc_answer *answer)
-{
-    const struct kv_item *hold = kv_index_find_kind(kv, vnode, command, KV_KIND_HOLD);
-    const struct kv_item *item = kv_index_find_kind(kv, vnode, command, KV_KIND_STRING);
-    if (kv_hold_bars_read(kv, hold, command))
-        kv_answer(answer, TORC_STATUS_HELD, 0);
-    else if (item == NULL || kv_item_is_over(item, command->time_ms))
-        kv_answer(answer, TORC_STATUS_NOT_FOUND, 0);
-    else if (kv_item_kind(item) != KV_KIND_STRING && command->operation == KV_GET)
-        kv_answer(answer, TORC_STATUS_WRONG_TYPE, kv_item_version(item));
-    else
-        return item;
-    return NULL;
-}
-
-static void kv_read(struct torc_service *service, uint32_t vnode,
+/* GET or LOOK of a key that exists. */
+static inline void kv_read_item(const struct kv_store *kv, const struct kv_item *item,
     const struct torc_command *command, uint8_t *out, uint32_t out_bytes,
     struct torc_answer *answer)
 {
-    struct kv_store *kv = kv_of(service);
-    kv_answer(answer, TORC_STATUS_NO_SERVICE, 0);
-    if (command->operation == TORC_OPERATION_SCAN)
-        kv_scan(kv, vnode, command, out, out_bytes, answer);
-    if (command->operation != KV_GET && command->operation != KV_LOOK)
-        return;
-    if (command->argument > UINT32_MAX) {
-        answer->status = TORC_STATUS_INVALID;
-        return;
-    }
-    const struct kv_item *item = kv_index_find(kv, vnode, command, NULL);
-    if (item != NULL && TORC_UNLIKELY(item->key_bytes >= KV_KIND_COLLECTION << KV_KIND_SHIFT)) {
-        if ((item = kv_read_rare(kv, vnode, command, answer)) == NULL)
-            return;
-    } else if (item == NULL ||
-               (kv_item_expires(item) && kv_item_expiry(item) <= command->time_ms)) {
-        answer->status = TORC_STATUS_NOT_FOUND;
-        return;
-    }
     if (command->operation == KV_LOOK) {
         kv_look(kv, item, command, out, out_bytes, answer);
         return;
@@ -334,6 +298,47 @@ static void kv_read(struct torc_service *service, uint32_t vnode,
     answer->total = item->value_bytes;
     answer->bytes = rest < out_bytes ? rest : out_bytes;
     kv_item_read(kv, item, from, out, answer->bytes);
+}
+
+/* For a read that has found a collection, a hold or a held key. */
+static __attribute__((noinline)) void kv_read_rare(const struct kv_store *kv, uint32_t vnode,
+    const struct torc_command *command, uint8_t *out, uint32_t out_bytes,
+    struct torc_answer *answer)
+{
+    const struct kv_item *hold = kv_index_find_kind(kv, vnode, command, KV_KIND_HOLD);
+    const struct kv_item *item = kv_index_find_kind(kv, vnode, command, KV_KIND_STRING);
+    if (kv_hold_bars_read(kv, hold, command))
+        kv_answer(answer, TORC_STATUS_HELD, 0);
+    else if (item == NULL || kv_item_is_over(item, command->time_ms))
+        kv_answer(answer, TORC_STATUS_NOT_FOUND, 0);
+    else if (kv_item_kind(item) != KV_KIND_STRING && command->operation == KV_GET)
+        kv_answer(answer, TORC_STATUS_WRONG_TYPE, kv_item_version(item));
+    else
+        kv_read_item(kv, item, command, out, out_bytes, answer);
+}
+
+static void kv_read(struct torc_service *service, uint32_t vnode,
+    const struct torc_command *command, uint8_t *out, uint32_t out_bytes,
+    struct torc_answer *answer)
+{
+    struct kv_store *kv = kv_of(service);
+    kv_answer(answer, TORC_STATUS_NO_SERVICE, 0);
+    if (TORC_UNLIKELY(command->operation != KV_GET && command->operation != KV_LOOK)) {
+        if (command->operation == TORC_OPERATION_SCAN)
+            kv_scan(kv, vnode, command, out, out_bytes, answer);
+        return;
+    }
+    if (command->argument > UINT32_MAX) {
+        answer->status = TORC_STATUS_INVALID;
+        return;
+    }
+    const struct kv_item *item = kv_index_find(kv, vnode, command, NULL);
+    if (item != NULL && TORC_UNLIKELY(item->key_bytes >= KV_KIND_COLLECTION << KV_KIND_SHIFT))
+        kv_read_rare(kv, vnode, command, out, out_bytes, answer);
+    else if (item == NULL || (kv_item_expires(item) && kv_item_expiry(item) <= command->time_ms))
+        answer->status = TORC_STATUS_NOT_FOUND;
+    else
+        kv_read_item(kv, item, command, out, out_bytes, answer);
 }
 
 static uint64_t kv_due(struct torc_service *service, uint32_t vnode)
