@@ -37,7 +37,8 @@ OWN = set(b"CLUSTER COMMAND CONFIG INFO RANDOMKEY READONLY READWRITE SLOWLOG TIM
 SLACK = {b"TTL": 30, b"EXPIRETIME": 30, b"PTTL": 30000, b"PEXPIRETIME": 30000}
 TIMEOUT_AT = {b"BLPOP": -1, b"BRPOP": -1, b"BLMOVE": -1, b"BRPOPLPUSH": -1, b"BZPOPMIN": -1, b"BZPOPMAX": -1,
               b"BLMPOP": 1, b"BZMPOP": 1}
-UNCOUNTED = {b"radix-tree-keys", b"radix-tree-nodes", b"max-deleted-entry-id", b"entries-added"}
+# Of XINFO. The other fields describe how Redis stores a stream, or count what torc does not.
+STREAM_FIELDS = set(b"length last-generated-id recorded-first-entry-id groups first-entry last-entry".split())
 
 
 class Differs(Exception):
@@ -98,6 +99,8 @@ def is_comparable(command: Command, mode: str) -> bool:
         return not re.fullmatch(rb"[0-9]+", command[TIMEOUT_AT[name]])
     if name == b"XREAD" and b"BLOCK" in command:
         return mode != "script" and b"0" not in command[2:3] + command[4:5]
+    if name == b"XINFO" and mode != "alone":    # Redis refuses a wrong subcommand before it runs
+        return len(command) == 3 and command[1] in (b"STREAM", b"GROUPS")
     if name == b"SPOP" and mode != "alone":     # the sets would differ afterwards
         return len(command) > 2 and command[2] not in (b"1", b"2", b"3")
     if name in (b"ZRANK", b"ZREVRANK"):         # WITHSCORE is of Redis 7.2
@@ -153,7 +156,7 @@ def normal(command: Command, reply: Reply, is_old: bool) -> Any:
     if name.endswith(b"SCAN"):
         return kind, value[0], sorted(pairs(value[1][1]) if name in (b"HSCAN", b"ZSCAN") else value[1][1])
     if name == b"XINFO":
-        return kind, [pair for pair in pairs(value) if pair[0][1] not in UNCOUNTED]
+        return kind, [pair for pair in pairs(value) if pair[0][1] in STREAM_FIELDS]
     return kind, value
 
 
