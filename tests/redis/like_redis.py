@@ -32,7 +32,7 @@ OUT_OF_TIME = re.compile(rb"TRYAGAIN|ERR .*about a second")
 UNORDERED = set(b"HKEYS HVALS KEYS SDIFF SINTER SMEMBERS SPOP SUNION".split())
 RANDOM = set(b"HRANDFIELD SRANDMEMBER ZRANDMEMBER".split())
 # They describe the server, so only the type of the reply is compared.
-OWN = set(b"CLUSTER COMMAND CONFIG INFO RANDOMKEY READONLY READWRITE SLOWLOG TIME WAIT".split())
+OWN = set(b"CLUSTER COMMAND CONFIG INFO RANDOMKEY SLOWLOG TIME WAIT".split())
 # What a clock may add to a reply while the test is stalled.
 SLACK = {b"TTL": 30, b"EXPIRETIME": 30, b"PTTL": 30000, b"PEXPIRETIME": 30000}
 TIMEOUT_AT = {b"BLPOP": -1, b"BRPOP": -1, b"BLMOVE": -1, b"BRPOPLPUSH": -1, b"BZPOPMIN": -1, b"BZPOPMAX": -1,
@@ -111,10 +111,12 @@ def is_comparable(command: Command, mode: str) -> bool:
 
 
 def for_redis(command: Command) -> Command:
-    """Commands of later versions of Redis."""
+    """Commands of later versions of Redis, or of its cluster mode."""
     if command[0] == b"DELIFEQ":
         return [b"EVAL", b"local v = redis.pcall('GET', KEYS[1]) if type(v) == 'table' then return v end "
                          b"return v == ARGV[1] and redis.call('DEL', KEYS[1]) or 0", b"1", *command[1:]]
+    if command[0] in (b"READONLY", b"READWRITE"):   # they answer OK, as in a cluster of Redis
+        return [b"UNWATCH"]
     return [b"DEL", *command[1:]] if command[0] == b"DELEX" else command
 
 
