@@ -141,6 +141,7 @@ static void queue_drain(struct torc_table *table)
         if (code == -TORC_EAGAIN && !TAILQ_EMPTY(&table->sent))
             return;
         TAILQ_REMOVE(&table->queued, request, link);
+        TORC_ASSERT(TAILQ_FIRST(&table->queued) != request);
         free((void *)request->list.action);
         if (has_failed || code != 0) {
             request_refused(request, code);

@@ -7,6 +7,7 @@
 
 #include "drivers/table/name.h"
 #include "drivers/table/store.h"
+#include "engine/base/assert.h"
 #include "tools/redis/commands.h"
 #include "tools/redis/connection.h"
 #include "tools/redis/errors.h"
@@ -258,6 +259,7 @@ static void run_table(struct command *command)
     const char *refusal = texts_take(&texts, &command->words);
     if (refusal == NULL)
         refusal = call_read(&call, form_of(command), &texts);
+    TORC_ASSERT(refusal != NULL || texts.text[1] != NULL); /* by the arity */
     int error = refusal == NULL ? handle_find(command, texts.text[1], &table) : 0;
     if (error != 0)
         refusal = error == -TORC_ENOMEM ? ERROR_NO_MEMORY
