@@ -25,6 +25,8 @@ lab_tests = {
   'client-xa': executable('client-xa', 'xa_test.c', 'torcd_process.c', c_args: '-D_GNU_SOURCE',
     dependencies: [libtorc_dep, net_dep, cmocka]),
   'lab-xa': [files('lab_xa'), executable('xa-prepare', 'xa_prepare.c', dependencies: libtorc_dep)],
+  'cluster-table-transactions': executable('cluster-table-transactions', 'table_transactions_test.c', 'torcd_process.c',
+    c_args: '-D_GNU_SOURCE', dependencies: [table_dep, libtorc_dep, net_dep, cmocka]),
   'cluster-memory-sum': [files('memory_sum.py'), torc.full_path(), torcd.full_path()],
   'cluster-notify': [files('notify.py'), torcd.full_path(), torc.full_path()],
   'lab-socket': files('lab_socket'),
@@ -70,6 +72,10 @@ collections_client = executable('collections-client', 'collections_client.c', c_
   include_directories: root, dependencies: libtorc_dep)
 test('lab-backup-collections', own_net, args: files('lab_backup_collections'), env: lab_env,
   depends: [torcd, torc, collections_client], suite: ['cluster', 'lab'], timeout: 300)
+foreach part : ['commands', 'members']
+  test('lab-tables-' + part, own_net, args: [files('lab_tables'), part], env: lab_env,
+    depends: [torcd, torc, get_variable('torc_redis', [])], suite: ['cluster', 'lab'], timeout: 300)
+endforeach
 foreach part : ['ipv4', 'ipv6', 'nat']
   test('lab-addresses-' + part, files('lab_addresses'), args: part, env: lab_env, depends: [torcd, torc],
     suite: ['cluster', 'lab'], timeout: 300)
@@ -95,7 +101,7 @@ if get_option('b_sanitize') == 'none'
     suite: ['bench', 'timing'], is_parallel: false, timeout: 300)
   # Nobody installs a library with a sanitizer in it, nor links one without the sanitizer.
   test('examples', files('examples'), env: lab_env,
-    depends: [libtorc, libtorc_static, libtorc_node, torcd, torc],
+    depends: [libtorc, libtorc_static, libtorc_table, libtorc_node, torcd, torc],
     suite: ['cluster', 'plain'], is_parallel: false, timeout: 180)
   test('client-install', files('client_install'), env: lab_env,
     depends: [libtorc, libtorc_static, libtorc_node, torcd, torc], suite: ['cluster', 'plain'], is_parallel: false, timeout: 60)

@@ -231,6 +231,7 @@ bool backup_each_key(struct backup_reader *reader, stored_take *take, void *cont
 struct backup_bar {
     uint64_t begun_ns, drawn_ns;
     bool shown;
+    const char *unit; /* of the count beside the bar */
 };
 struct backup_bar backup_bar_begin(const struct cli *cli);
 void backup_bar_draw(struct backup_bar *bar, uint64_t done, uint64_t all, uint64_t keys);

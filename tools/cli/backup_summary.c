@@ -180,7 +180,7 @@ const char *backup_selection_text(const struct backup_summary *summary)
 struct backup_bar backup_bar_begin(const struct cli *cli)
 {
     const bool shown = !cli->json && isatty(STDERR_FILENO) != 0;
-    return (struct backup_bar){.begun_ns = cli_now_ns(), .shown = shown};
+    return (struct backup_bar){.begun_ns = cli_now_ns(), .shown = shown, .unit = "keys"};
 }
 
 void backup_bar_draw(struct backup_bar *bar, uint64_t done, uint64_t all, uint64_t keys)
@@ -198,7 +198,7 @@ void backup_bar_draw(struct backup_bar *bar, uint64_t done, uint64_t all, uint64
     char cells[BAR_CELLS + 1] = "";
     memset(cells, '.', BAR_CELLS);
     memset(cells, '#', (size_t)(share * BAR_CELLS));
-    fprintf(stderr, "\r[%s] %3.0f %%  %" PRIu64 " keys", cells, 100 * share, keys);
+    fprintf(stderr, "\r[%s] %3.0f %%  %" PRIu64 " %s", cells, 100 * share, keys, bar->unit);
     if (done != 0 && seconds > 1)
         fprintf(stderr, "  %.0f s left", seconds / share - seconds);
     fputs("\033[K", stderr);

@@ -128,6 +128,8 @@ extern const struct cli_verb cli_verbs_kv[], cli_verbs_status[], cli_verbs_ring[
     cli_verbs_scan[], cli_verbs_watch[], cli_verbs_backup[], cli_verbs_import[], cli_verbs_key[],
     cli_verbs_account[], cli_verbs_upgrade[], cli_verbs_tx[];
 
+extern const struct cli_verb cli_verbs_table[];
+
 /* ---- options.c ---- */
 
 extern const struct cli_program cli_torc;
@@ -205,6 +207,8 @@ int cli_exit_of(const struct torc_result *result);
 void cli_print_json(json_t *json);
 /* The same on one line and at once, for programs that read a line at a time. */
 void cli_print_json_line(json_t *json);
+/* Prints JSON text, or a part of it, as it is. */
+void cli_print_json_text(const char *text, size_t bytes);
 /* Prints the last error as JSON, if the verb failed and has printed no JSON. */
 void cli_print_json_error(const struct cli *cli, int status);
 
@@ -247,6 +251,8 @@ size_t cli_print_word(FILE *to, const void *bytes, size_t count);
 void cli_print_value(const void *bytes, size_t count);
 /* json_dumpf. On a terminal, characters that are not printable get JSON's escapes. */
 void cli_dump_json(FILE *to, const json_t *json, size_t flags);
+/* The same for JSON that is text already. */
+void cli_dump_json_text(FILE *to, const char *text, size_t count);
 
 /* ---- cmd_key.c ---- */
 

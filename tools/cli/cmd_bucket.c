@@ -396,7 +396,7 @@ const struct cli_verb cli_verbs_bucket[] = {
             {"put user1 on --bucket sessions", "stores a value in it"},
             {"bucket create pages --service visits",
                 "makes a bucket whose keys your service visits handles"}),
-        .also = "buckets namespace table database",
+        .also = "buckets namespace database",
         .options = CLI_CLUSTER,
         .own = rows,
         .arguments_min = 1,

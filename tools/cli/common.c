@@ -264,6 +264,12 @@ void cli_print_json_line(json_t *json)
     json_decref(json);
 }
 
+void cli_print_json_text(const char *text, size_t bytes)
+{
+    printed.json = true;
+    cli_dump_json_text(stdout, text, bytes);
+}
+
 void cli_print_json_error(const struct cli *cli, int status)
 {
     if (status == CLI_DONE || printed.json)

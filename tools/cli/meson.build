@@ -21,9 +21,11 @@ torc_verbs = static_library('torc_verbs',
   'cmd_load.c', 'cmd_log.c', 'cmd_member.c', 'cmd_ring.c', 'cmd_scan.c', 'cmd_snapshot.c', 'cmd_stats.c',
   'cmd_status.c', 'cmd_transfers.c', 'cmd_upgrade.c', 'cmd_watch.c', 'differences.c', 'frozen.c', 'load_mix.c', 'log.c', 'log_raft.c', 'log_records.c',
   'log_worker.c', 'plan.c', 'recover.c', 'restore.c', 'ring_view.c', 'scan_ahead.c', 'scan_frozen.c', 'stats_view.c', 'status.c', 'status_view.c',
+  'cmd_table.c', 'table_admin.c', 'table_export.c', 'table_import.c', 'table_input.c', 'table_sqlite.c',
   'transfers.c', 'transfers_view.c'),
   c_args: '-D_GNU_SOURCE',
   include_directories: [include, root],
-  dependencies: [cli_dep, hiredis, redis_layout_dep, status_json_dep, host_config_dep, host_storage_dep, net_frame_dep, disk_posix_dep])
+  dependencies: [cli_dep, hiredis, redis_layout_dep, status_json_dep, host_config_dep, host_storage_dep, net_frame_dep, disk_posix_dep,
+    table_dep, sqlite])
 torc_verbs_dep = declare_dependency(link_with: torc_verbs, dependencies: [cli_dep, hiredis, redis_layout_dep, status_json_dep, processor_dep,
-  host_config_dep, host_storage_dep, net_frame_dep, disk_posix_dep, threads])
+  host_config_dep, host_storage_dep, net_frame_dep, disk_posix_dep, threads, table_dep, sqlite])

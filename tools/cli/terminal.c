@@ -63,12 +63,21 @@ void cli_print_value(const void *bytes, size_t count)
 void cli_dump_json(FILE *to, const json_t *json, size_t flags)
 {
     char *text = is_terminal(to) ? json_dumps(json, flags) : NULL;
-    if (text == NULL) {
+    if (text == NULL)
         json_dumpf(json, to, flags);
+    else
+        cli_dump_json_text(to, text, strlen(text));
+    free(text);
+}
+
+void cli_dump_json_text(FILE *to, const char *text, size_t count)
+{
+    if (!is_terminal(to)) {
+        fwrite(text, 1, count, to);
         return;
     }
     /* jansson escapes C0 only. The others get escapes here, which keep the value of the string. */
-    for (size_t at = 0, count = strlen(text); at < count;) {
+    for (size_t at = 0; at < count;) {
         const size_t span = printable_span(text + at, count - at);
         uint32_t code = 0;
         fwrite(text + at, 1, span, to);
@@ -82,5 +91,4 @@ void cli_dump_json(FILE *to, const json_t *json, size_t flags)
             fprintf(to, "\\u%04X", code);
         at += length;
     }
-    free(text);
 }
