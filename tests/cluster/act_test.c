@@ -97,6 +97,7 @@ static int start(void **state)
         .replicas = 1,
         .voters = 1,
         .partitions = KEYS,
+        .class.sessions = 16,
         .logs = *state != NULL,
         .heartbeat_ns = 20 * MS,
         .lease_ns = 200 * MS});
@@ -402,6 +403,57 @@ static void a_reader_is_not_starved_by_a_writer(void **state)
     nothing_is_left_after(20 * MS);
 }
 
+#define TELLERS 12u
+
+struct tellers {
+    struct actor *actor[TELLERS];
+    unsigned count, done[TELLERS];
+};
+
+static void begin_transfer(struct actor *actor)
+{
+    const unsigned from = (unsigned)world_random(world, KEYS);
+    const unsigned to = (from + 1 + (unsigned)world_random(world, KEYS - 1)) % KEYS;
+    actor_begin_list(actor, LIST(ADD(key[from], -1), ADD(key[to], 1)));
+}
+
+static bool keep_busy(struct world *unused, void *context)
+{
+    struct tellers *tellers = context;
+    (void)unused;
+    for (unsigned i = 0; i < tellers->count; i++) {
+        if (!tellers->actor[i]->has_ended)
+            continue;
+        assert_int_equal(tellers->actor[i]->acted.outcome, TORC_DONE);
+        tellers->done[i]++;
+        begin_transfer(tellers->actor[i]);
+    }
+    return false;
+}
+
+static void no_client_starves_at_hot_keys(void **state)
+{
+    (void)state;
+    struct tellers tellers = {.count = 1};
+    unsigned all = 0, fewest = UINT32_MAX;
+    for (unsigned i = 0; i < TELLERS; i++)
+        tellers.actor[i] = actor_create(world, 3 + i, 0);
+    begin_transfer(tellers.actor[0]);
+    world_run_until(world, keep_busy, &tellers, 10 * MS);
+    const unsigned alone = tellers.done[0];
+    tellers.done[0] = 0;
+    while (tellers.count < TELLERS)
+        begin_transfer(tellers.actor[tellers.count++]);
+    world_run_until(world, keep_busy, &tellers, 100 * MS);
+    for (unsigned i = 0; i < TELLERS; i++) {
+        all += tellers.done[i];
+        fewest = tellers.done[i] < fewest ? tellers.done[i] : fewest;
+        actor_destroy(tellers.actor[i]);
+    }
+    assert_in_range(all, 10 * alone / 4, UINT32_MAX);
+    assert_in_range(fewest, all / TELLERS / 10, all);
+}
+
 static void a_division_comes_between_hold_and_commit(void **state)
 {
     (void)state;
@@ -491,6 +543,7 @@ TEST_GROUP(act)
         TEST(a_reader_sees_one_moment),
         TEST(a_key_that_came_and_went_has_changed),
         TEST(a_reader_is_not_starved_by_a_writer),
+        TEST(no_client_starves_at_hot_keys),
         TEST(a_division_comes_between_hold_and_commit),
         cmocka_unit_test_prestate_setup_teardown(
             the_anchor_is_in_the_most_durable_class, start, finish, &world),
