@@ -248,7 +248,8 @@ typedef void (*torc_acted_callback)(void *context, const struct torc_acted *acte
  * takes effect exactly once, or not at all. Its part in one partition has at most 1 MiB, and so
  * have the results of that part.
  *
- * A callback with an UNKNOWN outcome may call torc_client_settle, as that of a put may.
+ * A callback with an UNKNOWN outcome may call torc_client_settle, as that of a put may. The list
+ * then ends as its last attempt did, and makes no other.
  *
  * 0: submitted. -TORC_EINVAL: an action is malformed; -TORC_ETOOBIG: beyond the limits above;
  * -TORC_EAGAIN: `requests` calls are in flight; -TORC_ENOMEM. After an error there is no callback.
@@ -258,7 +259,8 @@ int torc_client_act(struct torc_client *client, const struct torc_list *list,
 
 /*
  * The same, waiting. Returns as the synchronous calls of torc/client.h do. `acted` may be NULL;
- * what it points to is valid until the next call with this client.
+ * what it points to is valid until the next call with this client. After -TORC_EUNKNOWN,
+ * torc_settle tells the outcome, without the results.
  */
 int torc_act(struct torc_client *client, const struct torc_list *list, struct torc_acted *acted);
 

@@ -104,6 +104,9 @@ char *torc_address_text(struct torc_addr address, char text[TORC_ADDRESS_TEXT_BY
  * never sent end as REFUSED, the others as UNKNOWN. NULL is allowed. From a callback it
  * frees nothing: calls end after the callback, later ones get -TORC_ESTOPPED, and the program
  * closes the client again outside of callbacks.
+ *
+ * If keys of its finished transactions are still held, it first polls for up to 0.5 s to free them.
+ * Other calls may end normally meanwhile.
  */
 void torc_client_close(struct torc_client *client);
 
