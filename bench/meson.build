@@ -147,6 +147,9 @@ configure_file(input: 'torc-bench.sh', output: 'torc-bench',
 # The name under which earlier releases built torc with DPDK.
 executable('torc-dpdk', torc_main, c_args: torc_args, build_rpath: libtorc_rpath, dependencies: torc_verbs_dep)
 
+# bench/tables
+executable('bench-tables', files('tables.c'), c_args: '-D_GNU_SOURCE', dependencies: [table_dep, libtorc_dep, sqlite])
+
 # What others do with the same writes: bench/peers.
 executable('peer-redis-wait', files('peer/redis_wait.c'), c_args: '-D_GNU_SOURCE',
   include_directories: [include, root], dependencies: [engine_dep, load_generator_dep])

@@ -10,7 +10,8 @@ from typing import Any
 PROGRAMS = ["tools/torc", "tools/torcd", "tools/torc-redis", "bench/bench-chain", "bench/bench-cluster",
             "bench/bench-control", "bench/bench-disk", "bench/bench-micro", "bench/bench-syncs",
             "bench/bench-scale", "bench/bench-syscalls", "bench/bench-switch", "drivers/host/libtorc-dpdk.so",
-            "bench/bench-lists", "tests/lab/transfers", "bench/peer-redis-wait", "bench/slow_sync.so"]
+            "bench/bench-lists", "tests/lab/transfers", "bench/bench-tables", "bench/peer-redis-wait",
+            "bench/slow_sync.so"]
 PEERS = ["udp", "disk", "memif", "door", "redis", "etcd", "memcached"]
 BATCHES = [1, 8]
 VALUES = [64, 1024]
@@ -91,6 +92,7 @@ def parts(quick: bool) -> dict[str, Part]:
             f"bench/restart --value {value} {size(f'--mib {mib}', '--mib 16 --rounds 1')}")
     found["join"] = script(f"bench/join {size('--keys 200000 --joins 2', '--keys 5000 --joins 1')}")
     found["transactions"] = script(f"bench/transactions {size('', '--seconds 0.1')}")
+    found["tables"] = script(f"bench/tables {size('--documents 1000000', '--documents 10000 --seconds 0.1')}")
     for puts in SCALE_PUTS:
         found[f"scale-{puts}"] = Part(
             f"build/bench/bench-scale --puts {puts}{size('', ' --nodes 4 --workers 2 --partitions 64')}")

@@ -243,9 +243,28 @@ def control(run: Run) -> str:
     return f"{table(heads, rows)}\n\nCommand: {run.commands('control')}."
 
 
+def table_calls(result: dict[str, Any]) -> str:
+    """The figures of bench/tables."""
+    torc, sqlite, count = result["torc"], result["sqlite"], result["documents"]
+    rates = {"find_one": ("`findOne` by `_id`", "get"), "insert": ("`insertOne`", "put"),
+             "insert_unique": ("`insertOne`, one index unique", "put"), "update_one": ("`updateOne` by `_id`", "put")}
+    rows = [[f"{name}, calls/s", number(torc[call]), f"1/{torc[plain] / torc[call]:.1f} of {plain}s",
+             number(sqlite[call])] for call, (name, plain) in rates.items()]
+    rows += [[f"`find` of 20 by an index among {documents:,}, µs", number(1e6 / torc[call]), "",
+              number(1e6 / sqlite[call])] for call, documents in (("find_tenth", count // 10), ("find", count))]
+    rows.append(["bytes per document and replica", number(torc["bytes"]), "", number(sqlite["bytes"])])
+    return (f"{table(['', 'torc, 3 nodes', 'relative', 'local SQLite'], rows)}\n\n"
+            f"With the same {result['window']} calls in flight, the client makes {number(torc['put'])} plain puts or "
+            f"{number(torc['get'])} gets per second.")
+
+
+def tables(run: Run) -> str:
+    return f"{table_calls(run['tables'])} Command: {run.commands('tables')}."
+
+
 DOCUMENTS: dict[str, dict[str, Callable[[Run], str]]] = {
     "docs/reference/performance.md": {block.__name__: block for block in (
         machine, peers, workloads, memory, put, instructions, kinds, large, engine, cores, disk, recovery, join,
-        transactions, scale, syscalls, plan, control)},
+        transactions, tables, scale, syscalls, plan, control)},
     "README.md": {"headline": headline},
 }
