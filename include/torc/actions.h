@@ -128,7 +128,10 @@ enum torc_do {
      *              and a name
      * Or, with BY_CURSOR, of a hash, set or sorted collection: those from the cursor `number` on,
      * which is 0 at first. It may exceed `limit`, and sets `number` to the next cursor; 0: the end.
-     * An element that exists from the first of these actions to the last is returned once.
+     * An element that exists from the first of these actions to the last is returned once. The
+     * exception is names with the same 32-bit hash that together exceed the limits of one list.
+     * The cursor counts through those, so adding or removing one of them meanwhile can repeat or
+     * skip another. That takes names which were chosen to collide, or values near 1 MiB.
      *
      * It passes `skip` of them and takes up to `limit`, with REVERSE from the upper end. Sets
      * `elements`, and `number` to their count. COUNTS: only `number`. REMOVES: also removes them.
