@@ -39,8 +39,10 @@ static void size(struct info *info, const char *name, uint64_t bytes)
 {
     const char *unit = "BKMGTPE";
     double value = (double)bytes;
-    for (; value >= 1024; value /= 1024)
+    for (uint64_t rest = bytes; rest >= 1024; rest /= 1024) {
+        value /= 1024;
         unit++;
+    }
     number(info, name, bytes);
     line(info, "%s_human:%.*f%c", name, bytes < 1024 ? 0 : 2, value, *unit);
 }
