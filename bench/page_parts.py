@@ -67,7 +67,7 @@ def parts(quick: bool) -> dict[str, Part]:
         return Part(f"build/bench/bench-cluster {case} {size(options, '--keys 4000 --seconds 0.1 --rounds 1')}")
 
     found = {f"peers-{name}": script(f"bench/peers {name} {size('', '--quick')}")
-             for name in [*PEERS, "workloads", "memory"]}
+             for name in [*PEERS, "workloads", "memory", "collections", "queues"]}
     for batch in BATCHES:
         found[f"put-{batch}"] = chain(f"--batch {batch}", "--seconds 1 --rounds 50")
         found[f"sign-{batch}"] = chain(f"--batch {batch} --protect sign", "--seconds 1 --rounds 5")

@@ -92,6 +92,23 @@ def memory(run: Run) -> str:
     return f"{table(heads, rows)}\n\nCommand: {run.commands('peers-memory')}."
 
 
+def collections(run: Run) -> str:
+    found = run["peers-collections"]["rows"]
+    rows = [[row["name"], row["load"], *figures(row, "ops_per_s", "servers_cpu_us"),
+             f"{row['ops_per_s'] / found[0]['ops_per_s']:.2f}", number(row["bytes_per_key"])] for row in found]
+    heads = ["", "load", "commands/s", "servers, CPU µs", "rate relative to `SET`", "bytes per field"]
+    return f"{table(heads, rows, 2)}\n\nCommand: {run.commands('peers-collections')}."
+
+
+def queues(run: Run) -> str:
+    rates: dict[str, list[float]] = {}
+    for row in run["peers-queues"]["rows"]:     # those of torc come first
+        rates.setdefault(row["load"], []).append(row["ops_per_s"])
+    rows = [[name, number(own), number(other), f"{own / other:.2f}"] for name, (own, other) in rates.items()]
+    heads = ["Jobs per second", "torc-redis, 3 nodes", "Redis + 2 replicas", "relative to Redis"]
+    return f"{table(heads, rows)}\n\nCommand: {run.commands('peers-queues')}."
+
+
 def large(run: Run) -> str:
     rows = []
     for value, mtu in LARGE:
@@ -264,7 +281,7 @@ def tables(run: Run) -> str:
 
 DOCUMENTS: dict[str, dict[str, Callable[[Run], str]]] = {
     "docs/reference/performance.md": {block.__name__: block for block in (
-        machine, peers, workloads, memory, put, instructions, kinds, large, engine, cores, disk, recovery, join,
-        transactions, tables, scale, syscalls, plan, control)},
+        machine, peers, workloads, memory, collections, queues, put, instructions, kinds, large, engine, cores, disk,
+        recovery, join, transactions, tables, scale, syscalls, plan, control)},
     "README.md": {"headline": headline},
 }
