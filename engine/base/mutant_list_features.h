@@ -5,10 +5,6 @@
 #ifndef BASE_MUTANT_LIST_FEATURES_H
 #define BASE_MUTANT_LIST_FEATURES_H
 
-#include "engine/base/mutant_list_divide.h"
-#include "engine/base/mutant_list_network.h"
-
-#define FEATURE_MUTANTS(X) NETWORK_MUTANTS(X) DIVIDE_MUTANTS(X)
 #include "engine/base/mutant_list_actions.h"
 #include "engine/base/mutant_list_divide.h"
 #include "engine/base/mutant_list_network.h"
