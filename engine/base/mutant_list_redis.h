@@ -16,6 +16,11 @@
     X(part_replaces_result, "each part of a stored result deletes those before it")                \
     X(refused_entry_trims, "XADD trims although its id is refused")                                \
     X(no_lanes, "transactions on one key do not take turns")                                       \
+    X(lane_keeps_deadlines, "transactions time out in a long lane that moves")                     \
+    X(blind_writes_pass_lanes, "writes of several keys hold them without taking turns")            \
+    X(failed_watch_forgotten, "EXEC runs unguarded behind a WATCH that has failed")                \
+    X(list_takes_all_time, "a key that is unavailable fails the commands before it")               \
+    X(scan_strands_overlap, "KEYS and DBSIZE read a partition several times")                      \
     X(pipeline_shares_refusal, "one refused command fails the others of its pipeline")             \
     X(split_shares_deadline, "the commands of a split MULTI have the time of one")                 \
     X(failed_script_writes, "the writes of a script that fails stay")                              \
