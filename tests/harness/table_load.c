@@ -60,7 +60,7 @@ static void step_ended(struct table_load *load, const struct torc_table_result *
 {
     /* A duplicate is an earlier try that has taken effect, or it ends the build of an index. */
     const bool is_full = result->status == TORC_STATUS_FULL;
-    load->has_ended = is_full && load->stops && load->phase < RANDOM;
+    load->has_ended = is_full && load->is_calm && load->phase < RANDOM;
     if (result->error != 0 && result->error != -TORC_EINUSE && !(is_full && load->phase == BUILD))
         return;
     if (load->phase == READ) {
@@ -253,12 +253,12 @@ void table_load_step(struct table_load *load, uint32_t number)
     load->calls += error == 0;
 }
 
-struct table_load *table_load_new(uint64_t seed, uint16_t bucket)
+struct table_load *table_load_new(uint64_t seed, const char *name)
 {
     struct table_load *load = calloc(1, sizeof *load);
     TORC_ASSERT(load != NULL);
     load->random.state = seed ^ UINT64_C(0x7461626c65);
-    load->bucket = bucket;
+    snprintf(load->name, sizeof load->name, "%s", name);
     return load;
 }
 
@@ -267,7 +267,7 @@ void table_load_join(struct table_load *load, const struct table_store *store)
     TORC_ASSERT(load->clients < TABLE_LOAD_CLIENTS);
     struct table_load_client *client = &load->client[load->clients++];
     client->load = load;
-    TORC_ASSERT(table_open(store, load->bucket, TABLE_LOAD_NAME, &client->table) == 0);
+    TORC_ASSERT(table_open(store, 0, load->name, &client->table) == 0);
 }
 
 void table_load_free(struct table_load *load)

@@ -16,12 +16,12 @@
 #include "drivers/table/store.h"
 #include "engine/base/prng.h"
 
-#define TABLE_LOAD_NAME    "w" /* so its keys have CREW_WORKLOAD_PREFIX */
 #define TABLE_LOAD_CLIENTS 16u
 #define TABLE_LOAD_FIXED   6u /* documents that are never deleted */
 
 struct table_load {
-    bool stops; /* set by the caller: no further random calls, and then the checks */
+    bool stops;   /* set by the caller: no further random calls, and then the checks */
+    bool is_calm; /* set by the caller: memory that is short stays so */
     bool has_ended;
     bool is_checked;                   /* else it has ended since the table found no memory */
     char refusal[TABLE_MESSAGE_BYTES]; /* of the last call that failed */
@@ -30,7 +30,7 @@ struct table_load {
     uint64_t calls, done, builds; /* that began; that ended well; of indexes */
 
     struct prng random;
-    uint16_t bucket;
+    char name[TORC_TABLE_NAME_BYTES_MAX + 1];
     uint32_t clients, busy;
     uint32_t phase, at; /* of the steps before and after the random calls */
     uint32_t checker;   /* the client that made the last check */
@@ -46,7 +46,7 @@ struct table_load {
     } client[TABLE_LOAD_CLIENTS];
 };
 
-struct table_load *table_load_new(uint64_t seed, uint16_t bucket);
+struct table_load *table_load_new(uint64_t seed, const char *name);
 /* Adds a client; they are numbered from 0. */
 void table_load_join(struct table_load *load, const struct table_store *store);
 /* Lets a client begin a call, unless it is busy. */

@@ -382,7 +382,7 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
     /* fate.c cannot take back a division, as a forced election may. */
     const bool may_divide = !is_rough(seed, options) && !options->recover;
     divides_draw(&plan, options->divides && may_divide, is_fresh && may_divide);
-    upgrades_draw(&plan, options->upgrades, !options->transactions && is_fresh);
+    upgrades_draw(&plan, options->upgrades, !options->transactions && !options->tables && is_fresh);
     draw_addresses(&plan, options, is_fresh);
     if (options->recover)
         disaster_draw(&plan);

@@ -13,6 +13,7 @@
 #include "tests/harness/pages.h"
 #include "tests/sim/buckets.h"
 #include "tests/sim/state.h"
+#include "tests/sim/tables.h"
 
 #define SCANS_PAUSE_NS 300000u /* between two pieces: less than most faults last */
 
@@ -93,8 +94,9 @@ static bool is_key(const struct scans *scans, unsigned key, const uint8_t *name,
 
 static bool is_of_workload(const uint8_t *name, uint16_t bytes)
 {
-    const size_t prefix = sizeof CREW_WORKLOAD_PREFIX - 1;
-    return bytes >= prefix && memcmp(name, CREW_WORKLOAD_PREFIX, prefix) == 0;
+    const size_t prefix = sizeof CREW_WORKLOAD_PREFIX - 1, table = sizeof TABLES_PREFIX - 1;
+    return (bytes >= prefix && memcmp(name, CREW_WORKLOAD_PREFIX, prefix) == 0) ||
+           (bytes >= table && memcmp(name, TABLES_PREFIX, table) == 0);
 }
 
 /* Marks the key as one that came. */

@@ -8,9 +8,12 @@
 #include "engine/client/act.h"
 #include "tests/harness/table_load.h"
 
-#define HANDLES   6u /* they are dealt out among the clients */
-#define MS        1000000ull
-#define FINISH_NS (120000 * MS)
+#define HANDLES     6u   /* they are dealt out among the clients */
+#define TABLES_MAX  8u   /* before everything has healed; earlier ones keep their memory */
+#define CALLS_QUICK 12u  /* create and fill a table */
+#define CALLS_MIN   100u /* before the last checks */
+#define MS          1000000ull
+#define FINISH_NS   (120000 * MS)
 
 /* A list in flight. */
 struct sent {
@@ -35,8 +38,11 @@ struct tables {
     struct table_load *load;
     struct handle handle[HANDLES];
     uint64_t pause_ns; /* the longest between two calls of a handle */
-    bool is_stopped, is_healed;
-    bool is_void; /* data was lost, so nothing can be expected */
+    uint64_t timeout_ns;
+    unsigned number;             /* of the table */
+    unsigned losses, recoveries; /* when it was begun */
+    uint64_t done;               /* calls on earlier tables */
+    bool is_stopped, is_healed, has_ended;
     char broken[sizeof((struct table_load *)NULL)->failure + 64];
 };
 
@@ -104,17 +110,50 @@ static void crashed(void *context, unsigned client)
     }
 }
 
+/* True if the table may lack data, so that nothing can be expected of it. */
+static bool is_void(const struct tables *tables)
+{
+    return tables->losses != fate_losses(tables->fate) ||
+           tables->recoveries != fate_recoveries(tables->fate);
+}
+
+/* No call may be in flight. */
+static void table_begin(struct tables *tables)
+{
+    char name[16];
+    snprintf(name, sizeof name, TABLES_PREFIX "%u", ++tables->number);
+    tables->done += tables->load != NULL ? tables->load->done : 0;
+    table_load_free(tables->load);
+    tables->load = table_load_new(prng_next(&tables->prng), name);
+    tables->losses = fate_losses(tables->fate);
+    tables->recoveries = fate_recoveries(tables->fate);
+    for (struct handle *handle = tables->handle; handle < tables->handle + HANDLES; handle++) {
+        handle->tables = tables;
+        table_load_join(tables->load, &(struct table_store){store_act, store_bucket, store_now_ns,
+                                          handle, prng_next(&tables->prng)});
+    }
+}
+
 static uint64_t step(void *context, unsigned client, struct client_acts *acts)
 {
     struct tables *tables = context;
-    struct table_load *load = tables->load;
     const uint64_t now_ns = world_now_ns(tables->world);
     uint64_t due_ns = UINT64_MAX;
-    tables->is_void |= fate_losses(tables->fate) != 0 || fate_recoveries(tables->fate) != 0;
-    if (!tables->is_void && *load->failure != 0)
-        snprintf(tables->broken, sizeof tables->broken, "%s", load->failure);
-    if (tables->is_void || load->has_ended || tables->is_stopped != tables->is_healed)
+    if (!is_void(tables) && *tables->load->failure != 0)
+        snprintf(tables->broken, sizeof tables->broken, "%s", tables->load->failure);
+    if (tables->has_ended || tables->is_stopped != tables->is_healed)
         return due_ns;
+    if (is_void(tables)) {
+        const bool waits = fate_recoveries(tables->fate) != 0 || tables->number >= TABLES_MAX;
+        if (tables->load->busy != 0 || (waits && !tables->is_healed))
+            return now_ns + tables->pause_ns;
+        table_begin(tables);
+    }
+    struct table_load *load = tables->load;
+    load->timeout_ns = tables->timeout_ns;
+    load->is_calm = tables->is_healed;
+    load->stops = tables->is_healed && load->calls >= CALLS_MIN;
+    tables->has_ended = load->has_ended;
     for (unsigned i = client; i < HANDLES; i += tables->clients) {
         struct handle *handle = &tables->handle[i];
         handle->acts = acts;
@@ -122,7 +161,9 @@ static uint64_t step(void *context, unsigned client, struct client_acts *acts)
             table_load_step(load, i);
             /* Pauses end at the same times for all handles, so that their calls meet. */
             handle->next_ns = now_ns + 1 + prng_below(&tables->prng, MS / 4);
-            if (prng_below(&tables->prng, 6) == 0)
+            if (load->calls < CALLS_QUICK)
+                handle->next_ns += tables->pause_ns / 16;
+            else if (prng_below(&tables->prng, 6) == 0)
                 handle->next_ns += tables->pause_ns - now_ns % tables->pause_ns;
         }
         due_ns = handle->next_ns < due_ns ? handle->next_ns : due_ns;
@@ -140,14 +181,10 @@ struct tables *tables_create(
         .fate = fate,
         .clients = plan->clients,
         .prng.state = plan->seed ^ 0x7ab1e5ull,
-        .load = table_load_new(plan->seed, 0)};
-    tables->pause_ns = (16 * MS) << prng_below(&tables->prng, 4);
-    tables->load->timeout_ns = plan->deadline_ns;
-    for (struct handle *handle = tables->handle; handle < tables->handle + HANDLES; handle++) {
-        handle->tables = tables;
-        table_load_join(tables->load, &(struct table_store){store_act, store_bucket, store_now_ns,
-                                          handle, prng_next(&tables->prng)});
-    }
+        .timeout_ns = plan->deadline_ns};
+    const uint64_t beat_ns = plan->world.heartbeat_ns > 4 * MS ? plan->world.heartbeat_ns / 4 : MS;
+    tables->pause_ns = (16 * beat_ns) << prng_below(&tables->prng, 3);
+    table_begin(tables);
     crew_add_workload(crew, (struct crew_workload){tables, step, crashed});
     return tables;
 }
@@ -174,17 +211,16 @@ static bool is_finished(struct world *world, void *context)
 {
     const struct tables *tables = context;
     (void)world;
-    return tables->broken[0] != 0 ||
-           (tables->load->busy == 0 && (tables->is_void || tables->load->has_ended));
+    return tables->broken[0] != 0 || (tables->load->busy == 0 && tables->has_ended);
 }
 
 void tables_finish(struct tables *tables)
 {
     if (tables == NULL)
         return;
-    tables->is_void |= fate_state(tables->fate)->level < LEVEL_ACTIONS;
-    tables->is_healed = tables->load->stops = true;
-    tables->load->timeout_ns = 0;
+    tables->has_ended = fate_state(tables->fate)->level < LEVEL_ACTIONS;
+    tables->is_healed = true;
+    tables->timeout_ns = 0;
     tables->pause_ns = MS;
     crew_wake(tables->crew);
     if (!world_run_until(tables->world, is_finished, tables, FINISH_NS))
@@ -199,5 +235,5 @@ const char *tables_broken(const struct tables *tables)
 
 uint64_t tables_checked_calls(const struct tables *tables)
 {
-    return tables != NULL && !tables->is_void && tables->load->is_checked ? tables->load->done : 0;
+    return tables != NULL && tables->load->is_checked ? tables->done + tables->load->done : 0;
 }

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The clients of the crew use one table, and check what tests/harness/table_load.h lists. They stop
- * once a chain has lost its data.
+ * The clients of the crew use one table, and check what tests/harness/table_load.h lists. They take
+ * a new table after a chain has lost its data.
  */
 #ifndef TESTS_SIM_TABLES_H
 #define TESTS_SIM_TABLES_H
 
 #include "tests/sim/crew.h"
 #include "tests/sim/fate.h"
+
+#define TABLES_PREFIX "table" /* of the names of the tables, and so of their keys */
 
 struct tables;
 

@@ -16,7 +16,7 @@ static void clients_that_race_and_fail_keep_the_rules(void **state)
     (void)state;
     for (uint64_t seed = 1; seed <= seeds; seed++) {
         struct site *site = site_new(seed, 4000);
-        struct table_load *load = table_load_new(seed, 0);
+        struct table_load *load = table_load_new(seed, "w");
         for (uint32_t i = 0; i < SITE_CLIENTS; i++)
             table_load_join(load, &site->client[i].store);
         for (uint32_t step = 0; !load->has_ended && *load->failure == 0; step++) {
