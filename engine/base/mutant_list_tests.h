@@ -84,6 +84,7 @@
     X(borrower_takes_all, "a chain borrows more than half of a worker")                            \
     X(borrower_holds_share_up, "the equal share cannot fall below what a borrower uses")           \
     X(joiner_finds_no_lender, "no quota falls for a joiner that has borrowed memory")              \
+    X(reset_ignores_loans, "a chain that begins again takes memory that others have borrowed")     \
     X(short_chain_keeps_clock, "a chain that is too short for writes takes no CLOCK entry")        \
     X(short_chain_insists, "a replica stays missing although another member has memory for it")    \
     X(refused_join_untold, "the status does not say that a replica fits no member")                \

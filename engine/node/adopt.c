@@ -281,7 +281,8 @@ static bool adopt_keeps(const struct worker *worker, const struct ring *ring, ui
 
 /* Takes a slot for a vnode. A new class gets its memory from class 0, whose vnodes lower their
  * quotas one by one. So a vnode of the new class waits until this has happened here. */
-static uint32_t adopt_take(struct vnode_set *set, const struct ring *ring, uint32_t place)
+static uint32_t adopt_take(
+    struct vnode_set *set, const struct ring *ring, uint32_t place, uint8_t position)
 {
     const struct ring_class *class = ring_class_of(ring, place);
     if (set->served_by[class->number] == SERVICE_NONE ||
@@ -292,7 +293,16 @@ static uint32_t adopt_take(struct vnode_set *set, const struct ring *ring, uint3
     /* It may come long after its ring, when the scan for quotas and removed buckets has ended. */
     if (!MUTANT(late_vnode_unscanned))
         set->scan_rare = set->chains.vnodes;
-    return vnode_take(set, class->number, (uint16_t)(place - class->first), place);
+    /* Q6. Where chains begin empty without an operator, they do not wait: their quotas follow. */
+    const bool begins =
+        class->number == 0 && position < ring->chain_length[place] && !ring_class_is_leased(class);
+    const bool awaits_room = begins && !vnode_limits_admit_empty(set, place);
+    const uint32_t vnode = vnode_take(set, class->number, (uint16_t)(place - class->first), place);
+    if (vnode != VNODE_NONE)
+        set->vnode[vnode].awaits_room = awaits_room && set->services.store != NULL;
+    if (class->number == 0 && (!begins || awaits_room))
+        set->unreserved = VNODE_UNRESERVED_UNKNOWN; /* it has not counted this vnode */
+    return vnode;
 }
 
 /* Adopts one chain that has changed. */
@@ -331,7 +341,7 @@ static void adopt_chain(struct worker *worker, const struct ring *ring, uint32_t
     if (!is_present)
         return;
     if (vnode == VNODE_NONE && set->lost_slots == 0) /* after one failure, others need not try */
-        vnode = adopt_take(set, ring, place);
+        vnode = adopt_take(set, ring, place, position);
     if (vnode == VNODE_NONE) {
         worker->seen_epoch[place] = 0;
         set->lost_slots++;

@@ -12,9 +12,9 @@ static void vnode_scan_rare(struct vnode_set *set, uint32_t vnode)
 {
     const uint32_t class = set->chains.chain[vnode].class;
     uint64_t limits = set->limits[vnode];
-    if (limits == 0 && set->disk == NULL)
+    if (limits == 0 && set->disk == NULL && !set->vnode[vnode].awaits_room)
         limits = set->first_blocks[class];
-    if (!vnode_disk_lacks_quota(set, vnode) && !vnode_has_undivided_quota(set, vnode))
+    if (!vnode_limits_are_awaited(set, vnode))
         set->chains.chain[vnode].refuses &= (uint8_t)~CHAIN_REFUSES_NO_QUOTA;
     vnode_limits_forget_need(set, vnode);
     const bool other_quota =

@@ -57,6 +57,7 @@ struct vnode {
     bool differs;           /* its state differs from that of the other replicas: digest.c */
     bool refused_full;      /* as tail, it answered FULL since its last report */
     bool halved;            /* it lacks keys that its ring still sends here: divide.c */
+    bool awaits_room;       /* its chain began on a worker that had lent its memory: limits.c */
     uint16_t read_last;     /* of the list that begins at chain.read_first */
     uint16_t recoveries;    /* forced elections for which it has skipped versions: raise.c */
     uint64_t gave_up;       /* chain epoch in which it gave the chain up; 0: none (rule 6) */
@@ -385,6 +386,8 @@ void vnode_limits_formed(struct vnode_set *set, uint64_t blocks);
  */
 #define VNODE_UNRESERVED_UNKNOWN UINT64_MAX
 bool vnode_limits_admit_new(struct vnode_set *set, uint64_t blocks);
+/* The same for a chain of class 0 that begins empty. False: its vnode is to await room. */
+bool vnode_limits_admit_empty(struct vnode_set *set, uint32_t place);
 /* True if the worker has memory for all its vnodes under the quotas of the ring. Vnodes that are
  * being cleared do not count. */
 bool vnode_limits_all_fit(const struct vnode_set *set);

@@ -115,7 +115,7 @@ static uint8_t vnode_refusals(
         refuses |= CHAIN_REFUSES_UNLEASED;
     if (vnode_is_dividing(set, vnode) && !MUTANT(writes_behind_divide))
         refuses |= CHAIN_REFUSES_DIVIDING;
-    if (vnode_disk_lacks_quota(set, vnode) || vnode_has_undivided_quota(set, vnode))
+    if (vnode_limits_are_awaited(set, vnode))
         refuses |= CHAIN_REFUSES_NO_QUOTA;
     return refuses;
 }

@@ -257,6 +257,8 @@ void vnode_limits_rest(struct vnode_set *set, uint32_t vnode);
 bool vnode_limits_replay(struct vnode_set *set, uint32_t bytes);
 /* For a joiner: true if the worker has memory for its quota, beside those of other vnodes. */
 bool vnode_limits_admit(const struct vnode_set *set, uint32_t vnode);
+/* True if the vnode takes no write before its first LIMITS entry. */
+bool vnode_limits_are_awaited(const struct vnode_set *set, uint32_t vnode);
 /* For a tail: true if its quota is at most the ring's. Its joiner gets the same quota. */
 bool vnode_limits_lowered(const struct vnode_set *set, uint32_t vnode);
 /* True if an entry that is not applied yet may evict a key. */

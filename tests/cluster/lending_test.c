@@ -341,6 +341,51 @@ static void a_bucket_gets_no_memory_that_a_borrower_uses(void **state)
     world_destroy(world);
 }
 
+/* True if the vnodes that take writes on a node have more quota than it has memory. */
+static bool has_promised_too_much(struct world *world, void *gone)
+{
+    for (unsigned id = 1; id <= 3; id++) {
+        if (id == *(unsigned *)gone)
+            continue;
+        const struct vnode_set *set = set_of(world, id);
+        uint64_t sum = 0;
+        for (uint32_t i = 0; i < set->chains.vnodes; i++)
+            if (set->vnode[i].use == VNODE_IN_CHAIN &&
+                (set->chains.chain[i].refuses & CHAIN_REFUSES_NO_QUOTA) == 0)
+                sum += vnode_limits_blocks(set, i);
+        if (sum > set->service_blocks)
+            return true;
+    }
+    return false;
+}
+
+static void a_chain_that_begins_again_waits_for_memory_that_was_lent(void **state)
+{
+    (void)state;
+    enum { PARTITIONS = 18 };
+    struct hand hand;
+    struct world *world =
+        new_world((struct world_config){.nodes = 3, .partitions = PARTITIONS, .replicas = 1});
+    const uint16_t lost = head_of(world, 0);
+    unsigned lost_heads = 0, borrows = 1u << lost;
+    for (uint32_t p = 0; p < PARTITIONS; p++) {
+        lost_heads |= (unsigned)(head_of(world, p) == lost) << p;
+        if ((borrows >> head_of(world, p) & 1) == 0)
+            assert_int_equal(fill(&hand, world, p, 1000), worker_blocks(world) / 2);
+        borrows |= 1u << head_of(world, p);
+    }
+    unsigned gone = world_ring(world)->member[lost].id;
+    world_kill(world, gone);
+    world_run(world, 500 * MS);
+    tale_operate(world,
+        &(struct wire_admin){.verb = WIRE_VERB_RESET, .last = PARTITIONS - 1, .epoch = UINT64_MAX});
+    assert_false(world_run_until(world, has_promised_too_much, &gone, 500 * MS));
+    for (uint32_t p = 0; p < PARTITIONS; p++)
+        if ((lost_heads >> p & 1) != 0)
+            assert_int_equal(fill(&hand, world, p, 2), 2 * VALUE_BLOCKS);
+    world_destroy(world);
+}
+
 TEST_GROUP(lending)
 {
     const struct CMUnitTest tests[] = {
@@ -353,6 +398,7 @@ TEST_GROUP(lending)
         cmocka_unit_test(a_borrower_moves_only_to_a_worker_with_memory_for_its_data),
         cmocka_unit_test(a_missing_replica_goes_to_the_one_member_that_has_memory),
         cmocka_unit_test(a_bucket_gets_no_memory_that_a_borrower_uses),
+        cmocka_unit_test(a_chain_that_begins_again_waits_for_memory_that_was_lent),
     };
     return GROUP_RUN(tests);
 }

@@ -12,6 +12,7 @@
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/placement/quota_fit.h"
+#include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/operations/divide.h"
 #include "engine/replication/vnode_internal.h"
 
@@ -55,8 +56,10 @@ bool vnode_limits_set(struct vnode_set *set, uint32_t vnode, uint64_t limits)
 {
     const struct torc_service_ops *ops = set->service->ops;
     set->limits[vnode] = limits;
-    if (limits != 0)
+    if (limits != 0) {
         set->chains.chain[vnode].refuses &= (uint8_t)~CHAIN_REFUSES_NO_QUOTA;
+        set->vnode[vnode].awaits_room = false;
+    }
     if (ops->limit == NULL || set->vnode[vnode].rests)
         return true;
     if (!ops->limit(set->service, vnode, limits_blocks(set, vnode)))
@@ -189,7 +192,8 @@ static uint64_t limits_reserved(const struct vnode_set *set, uint32_t vnode)
     if (vnode_limits_follow_use(set, vnode) ||
         (state->join != VNODE_JOIN_NONE && vnode_has_undivided_quota(set, vnode))) {
         const uint64_t used = limits_used(set, vnode); /* it may have outgrown a lower quota */
-        const bool awaits_quota = state->join != VNODE_JOIN_NONE && set->limits[vnode] == 0;
+        const bool awaits_quota =
+            (state->join != VNODE_JOIN_NONE || state->awaits_room) && set->limits[vnode] == 0;
         has = awaits_quota || used > has ? used : has;
     }
     return has > gets ? has : gets;
@@ -236,6 +240,12 @@ bool vnode_limits_admit(const struct vnode_set *set, uint32_t vnode)
     const bool has_them = set->limits[vnode] != 0 && !set->vnode[vnode].rests &&
                           limits_blocks(set, vnode) >= blocks && !MUTANT(joiners_block_others);
     return has_them || limits_fit(set, vnode, blocks) || MUTANT(joins_beyond_memory);
+}
+
+bool vnode_limits_are_awaited(const struct vnode_set *set, uint32_t vnode)
+{
+    return set->vnode[vnode].awaits_room || vnode_disk_lacks_quota(set, vnode) ||
+           vnode_has_undivided_quota(set, vnode);
 }
 
 bool vnode_limits_all_fit(const struct vnode_set *set)
@@ -294,6 +304,14 @@ bool vnode_limits_admit_new(struct vnode_set *set, uint64_t blocks)
     return true;
 }
 
+bool vnode_limits_admit_empty(struct vnode_set *set, uint32_t place)
+{
+    const uint64_t first = set->first_blocks[0], ring = ring_quota(set->ring, place);
+    if (!set->lends || set->ring->level < LEVEL_OWN_QUOTAS || MUTANT(reset_ignores_loans))
+        return true;
+    return vnode_limits_admit_new(set, first > ring ? first : ring);
+}
+
 bool vnode_limits_lowered(const struct vnode_set *set, uint32_t vnode)
 {
     const uint64_t blocks = set->ring != NULL ? limits_of_ring(set, vnode) : 0;
@@ -334,7 +352,7 @@ void vnode_limits_scan(struct vnode_set *set, uint32_t vnode)
 {
     if (set->service->ops->limit == NULL || !vnode_may_resize(set, vnode))
         return;
-    const uint64_t has = limits_blocks(set, vnode);
+    const uint64_t has = set->vnode[vnode].awaits_room ? 0 : limits_blocks(set, vnode);
     uint64_t limits = limits_next(set, vnode);
     if ((limits & WIRE_LIMITS_BLOCKS) > has &&
         ((limits ^ set->limits[vnode]) & WIRE_LIMITS_GROWS) != 0 &&
