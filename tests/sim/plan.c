@@ -362,6 +362,17 @@ static void draw_addresses(struct plan *plan, const struct plan_options *options
             draw(&prng, 200, 2000) * (world->heartbeat_ns != 0 ? world->heartbeat_ns : MS);
 }
 
+static void draw_workloads(struct plan *plan, const struct plan_options *options)
+{
+    struct prng prng = {plan->seed ^ 0x3041c10adull};
+    const bool may = plan->seed >= PLAN_WORKLOAD_SEEDS && !options->uniform;
+    const bool transactions = prng_below(&prng, 6) == 0, watches = prng_below(&prng, 8) == 0;
+    const bool tables = prng_below(&prng, 12) == 0;
+    plan->transactions = options->transactions || (may && transactions);
+    plan->watches = options->watches || (may && watches);
+    plan->tables = options->tables || (may && tables);
+}
+
 struct plan plan_draw(uint64_t seed, const struct plan_options *options)
 {
     if (options->benchmark)
@@ -386,9 +397,7 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
     draw_addresses(&plan, options, is_fresh);
     if (options->recover)
         disaster_draw(&plan);
-    plan.tables = options->tables;
-    plan.transactions = options->transactions;
-    plan.watches = options->watches;
+    draw_workloads(&plan, options);
     plan.world.key_files = options->protect == PLAN_KEY_FILES;
     plan.world.protect = options->protect > 0 ? (uint32_t)options->protect : 0;
     return plan;
@@ -424,6 +433,9 @@ void plan_describe(const struct plan *plan, char *text, size_t bytes)
         w->cuts_trains ? ", cut trains" : "", plan->scans ? ", scans" : "",
         plan->planner_every_ns > 0 ? ", plans" : "");
     size_t used = strlen(text);
+    snprintf(text + used, bytes - used, "%s%s%s", plan->transactions ? ", transactions" : "",
+        plan->watches ? ", watches" : "", plan->tables ? ", a table" : "");
+    used = strlen(text);
     if (w->port_mbit > 0)
         snprintf(text + used, bytes - used, ", ports of %u Mbit/s and %u bytes%s", w->port_mbit,
             w->port_buffer_bytes, w->port_mark_bytes > 0 ? " with ECN" : "");

@@ -7,8 +7,9 @@
 
 #include "tests/harness/world.h"
 
-#define PLAN_BUCKETS     3u
-#define PLAN_FRESH_SEEDS 10000u /* tests record lower seeds, whose worlds must stay */
+#define PLAN_BUCKETS        3u
+#define PLAN_FRESH_SEEDS    10000u        /* tests record lower seeds, whose worlds must stay */
+#define PLAN_WORKLOAD_SEEDS 9500000000ull /* likewise: from here on, seeds draw workloads */
 
 /* A bucket that an operator makes while the world goes on. */
 struct plan_bucket {
