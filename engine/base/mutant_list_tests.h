@@ -245,6 +245,7 @@
     X(forced_snapshot_unwritten, "the snapshot of a forced election does not reach the disk")      \
     X(recovery_keeps_epoch, "a forced election skips no epochs")                                   \
     X(recovery_keeps_ids, "a forced election skips no ids of buckets and accounts")                \
+    X(lost_member_stays_up, "an empty node that was up before a forced election gets no state")    \
     X(recovery_keeps_versions, "a forced election skips no versions")                              \
     X(recovery_safe_until_now, "the report calls all writes up to the survey safe")                \
     X(recovery_of_any_report, "a command for an earlier report begins a forced election")          \

@@ -269,6 +269,9 @@ uint16_t state_members(const struct state *state);
 uint16_t state_members_up(const struct state *state);
 /* True if the member ran under that incarnation before the one that the state has. */
 bool state_is_past(const struct state_member *member, uint64_t incarnation);
+/* True if a forced election has counted the member as lost, and no UP has followed. Its incarnation
+ * may still run, if that had no state then. It counts as a new one (R9). */
+bool state_was_lost(const struct state_member *member);
 
 /* True if the member may get replicas: it is up, and neither drained nor isolated. */
 static inline bool state_is_usable(const struct state_member *member)

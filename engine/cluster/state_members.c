@@ -196,6 +196,11 @@ bool state_is_past(const struct state_member *member, uint64_t incarnation)
     return false;
 }
 
+bool state_was_lost(const struct state_member *member)
+{
+    return member->incarnation != 0 && member->disk == 0 && !MUTANT(lost_member_stays_up);
+}
+
 /* True if another member's disk has the same id in Raft. */
 static bool disk_taken(const struct state *state, uint16_t slot, uint64_t disk)
 {
@@ -211,7 +216,7 @@ void state_apply_up(struct state *state, const struct command_up *up, struct sta
     struct state_member *member = state_member_named(state, up->id, result);
     if (member == NULL)
         return;
-    bool same = member->incarnation == up->incarnation;
+    const bool same = member->incarnation == up->incarnation && !state_was_lost(member);
     if (up->incarnation == 0 || state_is_past(member, up->incarnation)) {
         state_refuse_member(result, TORC_STATUS_MISMATCH, member, outdated);
         return;
@@ -235,7 +240,7 @@ void state_apply_up(struct state *state, const struct command_up *up, struct sta
     }
     if (!same) { /* a node that restarted is not the member it was (rule 10) */
         state_strip(state, slot_of(state, member), member->disk == up->disk, result);
-        if (member->incarnation != 0) {
+        if (member->incarnation != 0 && member->incarnation != up->incarnation) {
             member->past[member->past_next] = member->incarnation;
             member->past_next = (uint8_t)((member->past_next + 1u) % STATE_PAST);
         }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Forced recovery: the rules R1 to R8 of docs/internals/recovery.md.
+ * Forced recovery: the rules R1 to R9 of docs/internals/recovery.md.
  */
 #include <string.h>
 
@@ -174,6 +174,55 @@ static void the_last_node_serves_again_without_a_restart(void **state)
     world_run(scene.world, 200 * MS);
     durable_is_there(&scene.hand, 0, 0, 2);
     end(&scene);
+}
+
+static bool has_appended(struct world *world, void *context)
+{
+    const struct raft *raft = context;
+    (void)world;
+    const struct raft_entry last = raft_entry(raft, raft_last(raft));
+    return raft_last(raft) > raft_commit(raft) && last.kind == RAFT_COMMAND &&
+           command_type(last.data) == COMMAND_UP;
+}
+
+/* A member restarts empty, and the leader loses its majority while it takes that member up. Returns
+ * the leader. */
+static unsigned take_up_without_a_majority(struct scene *scene, unsigned *empty)
+{
+    const unsigned leader = world_leader(scene->world);
+    *empty = leader % 3 + 1;
+    world_kill(scene->world, *empty);
+    world_run(scene->world, 100 * MS);
+    world_wipe(scene->world, *empty);
+    world_start(scene->world, *empty);
+    assert_true(
+        world_run_until(scene->world, has_appended, control_of(scene, leader)->consensus.raft, S));
+    world_kill(scene->world, *empty % 3 + 1);
+    world_run(scene->world, 100 * MS);
+    assert_int_equal(raft_term(control_of(scene, *empty)->consensus.raft), 0);
+    return leader;
+}
+
+/* It answers all the time, or it is silent at first and goes down. */
+static void an_empty_node_that_was_up_before_the_election_gets_the_state(void **state)
+{
+    (void)state;
+    for (unsigned is_silent = 0; is_silent < 2; is_silent++) {
+        struct scene scene = begin((struct world_config){.nodes = 3});
+        unsigned empty;
+        const unsigned leader = take_up_without_a_majority(&scene, &empty);
+        if (is_silent)
+            cut_off(&scene, empty);
+        assert_int_equal(recover(&scene, leader).lost & BIT(empty), BIT(empty));
+        world_heal(scene.world);
+        start_empty(&scene, empty % 3 + 1);
+        durable_whole(scene.world);
+        world_run(scene.world, 100 * MS);
+        world_kill(scene.world, leader);
+        world_run(scene.world, 200 * MS);
+        durable_is_there(&scene.hand, 0, 0, 1);
+        end(&scene);
+    }
 }
 
 static void a_survivor_that_has_restarted_recovers_from_its_disk(void **state)
@@ -450,6 +499,7 @@ TEST_GROUP(recovery)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_last_node_serves_again_without_a_restart),
+        cmocka_unit_test(an_empty_node_that_was_up_before_the_election_gets_the_state),
         cmocka_unit_test(a_survivor_that_has_restarted_recovers_from_its_disk),
         cmocka_unit_test(the_survivor_with_the_newest_log_wins),
         cmocka_unit_test(every_survivor_must_vote),

@@ -101,7 +101,7 @@ static void grant_leases(struct membership *m)
     uint64_t confirmed = raft_round_confirmed(m->consensus.raft, &sent_ns);
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct state_member *member = &m->state.member[i];
-        bool stays = member->state == STATE_UP && m->isolation.next != i;
+        bool stays = member->state == STATE_UP && m->isolation.next != i && !state_was_lost(member);
         uint64_t up = stays ? member->incarnation : 0;
         uint64_t serial = lease_book_grant(&m->leader.leases, i, confirmed, up);
         if (serial != 0)
@@ -258,7 +258,7 @@ static bool lead_up_one(struct membership *m, uint16_t slot)
     const struct peer *peer = member->id == own_id(m) ? &self : peer_find(m, member->id);
     if (peer == NULL || !peer_is_heard(m, peer) || state_is_past(member, peer->incarnation))
         return false;
-    bool same = member->incarnation == peer->incarnation;
+    const bool same = member->incarnation == peer->incarnation && !state_was_lost(member);
     if (address_has_changed(m, member))
         return false; /* MOVE comes first */
     if (same && member->state == STATE_UP)
