@@ -246,6 +246,7 @@
     X(recovery_keeps_epoch, "a forced election skips no epochs")                                   \
     X(recovery_keeps_ids, "a forced election skips no ids of buckets and accounts")                \
     X(lost_member_stays_up, "an empty node that was up before a forced election gets no state")    \
+    X(silent_peer_fenced, "a lost node that does not run is reported as running with old data")    \
     X(recovery_keeps_versions, "a forced election skips no versions")                              \
     X(recovery_safe_until_now, "the report calls all writes up to the survey safe")                \
     X(recovery_of_any_report, "a command for an earlier report begins a forced election")          \

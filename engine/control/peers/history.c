@@ -191,8 +191,10 @@ bool history_refuse(struct membership *m, struct peer *peer)
         consensus_fail(m, FAULT_FENCED);
         __atomic_store_n(&m->control->shared->fenced, 1, __ATOMIC_RELAXED);
     }
+    /* A peer that has been silent may not run at all. Its next answer would show that it does. */
+    if (peer_is_heard(m, peer) || MUTANT(silent_peer_fenced))
+        peer->foreign_ns = membership_now(m);
     peer->incarnation = 0;
-    peer->foreign_ns = membership_now(m);
     if (m->consensus.hint == peer->id)
         m->consensus.hint = 0;
     m->counters.present_refused++;
