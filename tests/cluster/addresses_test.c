@@ -13,6 +13,7 @@
 #include "engine/node/internal.h"
 #include "tests/harness/group.h"
 #include "tests/harness/load.h"
+#include "tests/harness/tale.h"
 #include "tests/harness/upgrade.h"
 
 #define MS 1000000ull
@@ -158,6 +159,65 @@ static void a_command_finds_a_cluster_that_has_moved(void **state)
     world_destroy(world);
 }
 
+static void remove_three(struct world *world)
+{
+    world_kill(world, 3);
+    world_run(world, 100 * MS);
+    tale_operate(world, &(struct wire_admin){.verb = WIRE_VERB_REMOVE, .id = 3});
+    world_run(world, 200 * MS);
+    assert_null(member_of(world, 3));
+}
+
+/* With another disk and address; it then leads. */
+static void add_three_again(struct world *world, const char *name)
+{
+    struct ring_member *member = world_member(world, 3);
+    struct wire_admin add = {.verb = WIRE_VERB_ADD, .id = 3, .workers = 1};
+    world_wipe(world, 3);
+    world_move(world, 3, 6);
+    memcpy(member->name, name, strlen(name) + 1);
+    memcpy(add.name, name, strlen(name));
+    memcpy(add.bucket, &member->ipv6, sizeof member->ipv6);
+    add.ip = member->address.ip;
+    add.port = member->address.port;
+    world_start(world, 3);
+    tale_operate(world, &add);
+    for (unsigned i = 0; i < 50 && world_leader(world) != 3; i++) {
+        tale_operate(world, &(struct wire_admin){.verb = WIRE_VERB_TRANSFER, .id = 3});
+        world_run(world, 100 * MS);
+    }
+    assert_non_null(member_of(world, 3));
+    assert_int_equal(member_of(world, 3)->state, STATE_UP);
+    assert_int_equal(world_leader(world), 3);
+}
+
+static void cut_four_off(struct world *world)
+{
+    for (unsigned id = 1; id <= 5; id++) {
+        world_cut(world, id, 4, id != 4);
+        world_cut(world, 4, id, id != 4);
+    }
+    world_run(world, 100 * MS);
+}
+
+/* Node 4 misses that member 3 is added again, or also that it was removed. */
+static void a_node_that_was_away_follows_a_leader_that_was_replaced(void **state)
+{
+    (void)state;
+    for (unsigned kind = 0; kind < 3; kind++) {
+        struct world *world = served(&(struct world_config){.nodes = 5, .ipv6 = true});
+        if (kind != 0)
+            cut_four_off(world);
+        remove_three(world);
+        cut_four_off(world);
+        add_three_again(world, kind == 2 ? "other" : "n3");
+        world_heal(world);
+        all_are_found(world, 5);
+        assert_int_equal(world_leader(world), 3);
+        world_destroy(world);
+    }
+}
+
 /* ---- racks ---- */
 
 static bool votes_are_spread(struct world *world, void *unused)
@@ -236,6 +296,7 @@ TEST_GROUP(addresses)
         cmocka_unit_test(the_address_of_a_member_that_is_down_may_be_taken),
         cmocka_unit_test(all_members_may_swap_their_addresses),
         cmocka_unit_test(a_command_finds_a_cluster_that_has_moved),
+        cmocka_unit_test(a_node_that_was_away_follows_a_leader_that_was_replaced),
         cmocka_unit_test(the_loss_of_any_rack_leaves_a_leader),
         cmocka_unit_test(two_racks_get_a_warning_and_votes_stay),
         cmocka_unit_test(a_rack_changes_with_the_leaders_configuration),

@@ -7,7 +7,9 @@
  * source may be another one. A node is believed to be a member
  *
  *   - at the member's address in the state,
- *   - at the address to which the member's name resolves, and
+ *   - at the address to which the member's name resolves,
+ *   - at any address and under any name, if it leads and this node has fallen behind. The member
+ *     may have been removed and added again, and only the leader can send that news; and
  *   - at any address, if it shows the disk that the state knows. While the member is up, a follower
  *     leaves this to its leader: followers seldom hear each other, so they cannot tell a member
  *     that has moved from a copy of one that runs.
@@ -146,6 +148,14 @@ bool address_is_rival(const struct membership *m, const struct peer *peer,
            !MUTANT(moved_while_heard);
 }
 
+bool address_is_of_newer_leader(
+    const struct membership *m, const struct peer *peer, const struct wire_present *present)
+{
+    const struct peer_history history = history_of(present, peer->id);
+    return history.leads && present->epoch > m->state.epoch && !history_differs(m, &history) &&
+           !is_connected(m) && !MUTANT(replaced_leader_refused);
+}
+
 bool address_is_proven(const struct membership *m, const struct peer *peer,
     const struct wire_view *view, struct torc_addr from)
 {
@@ -159,6 +169,8 @@ bool address_is_proven(const struct membership *m, const struct peer *peer,
     if (address_is_rival(m, peer, view, from) ||
         (is_elsewhere && is_up_as_another(m, peer->id, view->header.sender_incarnation)))
         return false;
+    if (address_is_of_newer_leader(m, peer, present))
+        return true;
     if (member == NULL)
         return is_expected || address_configured(m, peer->id) == NULL;
     return address_fits(m, member, present->disk, at);

@@ -110,6 +110,10 @@ bool address_fits(const struct membership *m, const struct state_member *member,
 /* True if a PRESENT comes from another process and address than the peer, which is still heard. */
 bool address_is_rival(const struct membership *m, const struct peer *peer,
     const struct wire_view *view, struct torc_addr from);
+/* True if the sender of a PRESENT leads this node's cluster with a newer state, while this node has
+ * no lease. This node's names, addresses and disks may be outdated. */
+bool address_is_of_newer_leader(
+    const struct membership *m, const struct peer *peer, const struct wire_present *present);
 /* True if the sender of a PRESENT may be the peer, by its address and disk. */
 bool address_is_proven(const struct membership *m, const struct peer *peer,
     const struct wire_view *view, struct torc_addr from);

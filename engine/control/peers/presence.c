@@ -324,7 +324,8 @@ static enum peer_fault fault_of(const struct membership *m, const struct peer *p
         return PEER_OTHER_CLUSTER;
     if (!fixed_config_is_shared(m, present))
         return PEER_OTHER_CONFIG;
-    if (memcmp(present->name, peer->name, sizeof present->name) != 0)
+    if (memcmp(present->name, peer->name, sizeof present->name) != 0 &&
+        !address_is_of_newer_leader(m, peer, present))
         return PEER_OTHER_NAME;
     if (!address_is_proven(m, peer, view, from))
         return PEER_OTHER_ADDRESS;
@@ -362,6 +363,7 @@ static void prove(
 {
     const struct wire_present *present = (const struct wire_present *)view->frames;
     address_found(peer, present, from);
+    memcpy(peer->name, present->name, sizeof peer->name);
     peer->nonce++;
     peer->proven_ns = peer->nonce_ns;
     peer->nonce_ns = 0;
