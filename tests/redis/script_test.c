@@ -5,7 +5,13 @@
 #include <signal.h>
 #include <sys/wait.h>
 
+#include <fcntl.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
 #include "tests/redis/table.h"
+#include "tools/redis/confine.h"
 
 #define MS UINT64_C(1000000)
 
@@ -154,6 +160,42 @@ static void test_what_scripts_can_reach(void **state)
 }
 
 /* Each expression is true in Redis 7. */
+/* A container may have given it some already. Linux before 5.9 shows only whether there are any. */
+static long count_filters(pid_t process)
+{
+    char text[8192];
+    snprintf(text, sizeof text, "/proc/%d/status", process);
+    FILE *file = fopen(text, "re");
+    assert_non_null(file);
+    text[fread(text, 1, sizeof text - 1, file)] = 0;
+    fclose(file);
+    const char *line = strstr(text, "Seccomp_filters:");
+    if (line == NULL)
+        return process != getpid() && strstr(text, "Seccomp:\t2") != NULL;
+    return strtol(strchr(line, ':') + 1, NULL, 10);
+}
+
+static void test_the_process_reaches_no_file_or_socket(void **state)
+{
+    (void)state;
+    int status;
+    const pid_t child = fork();
+    if (child == 0)
+        _exit(!confine_process() ? 1
+              : open("/dev/null", O_RDONLY) < 0 && socket(AF_UNIX, SOCK_STREAM, 0) < 0 &&
+                      kill(getpid(), 0) < 0
+                  ? 0
+                  : 2);
+    assert_int_equal(waitpid(child, &status, 0), child);
+    if (WIFEXITED(status) && WEXITSTATUS(status) == 1)
+        skip();
+    assert_int_equal(status, 0);
+    struct table *table = lay();
+    check_script(table, "return 1", "0", ":1");
+    assert_true(count_filters(table->settings.sandbox->process) > count_filters(getpid()));
+    clear(table);
+}
+
 static void test_libraries(void **state)
 {
     (void)state;
@@ -372,6 +414,7 @@ int main(void)
         cmocka_unit_test(test_the_record_comes_back_as_the_script_left_it),
         cmocka_unit_test(test_other_mistakes_get_an_error),
         cmocka_unit_test(test_what_scripts_can_reach),
+        cmocka_unit_test(test_the_process_reaches_no_file_or_socket),
         cmocka_unit_test(test_libraries),
         cmocka_unit_test(test_values_of_resp3),
         cmocka_unit_test(test_the_first_line_and_scripts_that_only_read),

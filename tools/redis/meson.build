@@ -22,8 +22,8 @@ redis_door_sources = files(
   'blocking.c', 'blocking_queue.c', 'blocking_words.c', 'census.c', 'client_command.c', 'info.c', 'pubsub.c',
   'pubsub_commands.c',
   # scripts
-  'channel.c', 'lua.c', 'lua_cmsgpack.c', 'lua_code.c', 'lua_libraries.c', 'lua_struct.c', 'lua_values.c',
-  'sandbox.c', 'script.c', 'script_process.c', 'script_run.c')
+  'channel.c', 'confine.c', 'lua.c', 'lua_cmsgpack.c', 'lua_code.c', 'lua_libraries.c', 'lua_struct.c',
+  'lua_values.c', 'sandbox.c', 'script.c', 'script_process.c', 'script_run.c')
 redis_door = static_library('torc_redis', redis_door_sources, c_args: '-D_GNU_SOURCE',
   include_directories: [include, root], dependencies: redis_deps)
 redis_door_dep = declare_dependency(link_with: redis_door, include_directories: [include, root],

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tools/redis/script_process.h"
 
+#include <errno.h>
 #include <linux/capability.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +13,7 @@
 #include "drivers/os.h"
 #include "engine/base/mutant.h"
 #include "tools/redis/channel.h"
+#include "tools/redis/confine.h"
 #include "tools/redis/lua.h"
 #include "tools/redis/sandbox.h"
 
@@ -160,6 +162,7 @@ void script_process_serve(int socket)
     struct sigevent event = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SCRIPT_TIME_SIGNAL};
     sigset_t blocked;
     timer_t timer;
+    char hash[WORD_SHA1_BYTES];
     prctl(PR_SET_NAME, SCRIPT_PROCESS_NAME);
     prctl(PR_SET_DUMPABLE, 0); /* any client can make it crash */
     drop_capabilities();
@@ -172,6 +175,10 @@ void script_process_serve(int socket)
     sigprocmask(SIG_SETMASK, &blocked, NULL);
     if (timer_create(CLOCK_PROCESS_CPUTIME_ID, &event, &timer) != 0)
         give_up("create a timer");
+    word_sha1(word_of(""), hash); /* OpenSSL reads files at its first use */
+    if (!confine_process())
+        fprintf(stderr, "torc-redis: scripts run without a filter of system calls: %s\n",
+            strerror(errno));
     for (;;)
         serve_script(&channel, timer);
 }
