@@ -9,7 +9,7 @@ foreach name : ['commands', 'database', 'documents', 'door', 'expiry', 'login', 
   program = executable('unit-test-redis-' + name, name + '_test.c', link_with: redis_table,
     c_args: '-D_GNU_SOURCE', dependencies: [redis_door_dep, engine_dep, cmocka])
   test('unit-redis-' + name, program, suite: 'unit')
-  if name not in ['commands', 'documents', 'door', 'scan']
+  if name not in ['commands', 'documents', 'door']
     door_tests += program
   endif
 endforeach

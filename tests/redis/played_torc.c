@@ -33,7 +33,7 @@ static struct {
     struct torc_result trouble;
     uint32_t troubles;
     const struct torc_client *last_client;
-    uint64_t last_expiry;
+    uint64_t last_expiry, list_timeout_ns;
     struct torc_bucket_info buckets[BUCKETS], wanted;
     uint32_t bucket_count;
     uint16_t next_bucket;
@@ -108,6 +108,17 @@ void played_limit(uint32_t calls)
 void played_ring(bool is_present)
 {
     played.has_no_ring = !is_present;
+}
+
+void played_partitions(uint16_t count)
+{
+    for (uint32_t i = 0; i < played.bucket_count; i++)
+        played.buckets[i].partitions = count;
+}
+
+uint64_t played_list_timeout_ns(void)
+{
+    return played.list_timeout_ns;
 }
 
 void played_lists(bool are_possible)
@@ -207,16 +218,20 @@ static struct torc_scanned do_scan(const struct torc_call *call)
     struct torc_command command = command_of(call);
     struct torc_service *service = played.store.service;
     struct torc_scan_head head;
-    command.argument = call->argument << 32;
+    const uint64_t partition = call->argument / TORC_SCAN_PLACES,
+                   partitions = played.buckets->partitions;
+    const bool has_keys = partition == partitions / 2;
+    command.argument = call->argument % TORC_SCAN_PLACES << 32;
     service->ops->read(service, 0, &command, played.store.out, PIECE_BYTES, &answer);
     assert_int_equal(answer.status, TORC_STATUS_OK);
     assert_int_equal(answer.bytes, answer.total);
     memcpy(&head, played.store.out, sizeof head);
-    return (struct torc_scanned){.result = {.outcome = TORC_DONE,
-                                     .value = played.store.out + sizeof head,
-                                     .value_bytes = answer.bytes - (uint32_t)sizeof head},
-        .cursor = head.next % TORC_SCAN_PLACES,
-        .keys = head.keys};
+    return (struct torc_scanned){
+        .result = {.outcome = TORC_DONE,
+            .value = played.store.out + sizeof head,
+            .value_bytes = has_keys ? answer.bytes - (uint32_t)sizeof head : 0},
+        .cursor = (partition * TORC_SCAN_PLACES + head.next) % (partitions * TORC_SCAN_PLACES),
+        .keys = has_keys ? head.keys : 0};
 }
 
 static void end_scan(const struct waiting *waiting, bool has_trouble)
@@ -372,6 +387,7 @@ int torc_client_act(struct torc_client *client, const struct torc_list *list,
     played.waiting[played.count++] =
         (struct waiting){.call = call, .acted = callback, .context = context};
     played.lists++;
+    played.list_timeout_ns = list->timeout_ns;
     return 0;
 }
 
@@ -393,7 +409,7 @@ int torc_client_scan(struct torc_client *client, const struct torc_scan *scan,
     assert_true(scan->timeout_ns != 0 && scan->prefix_bytes <= TORC_SCAN_PREFIX_BYTES_MAX);
     if (played.count == played.limit || played.has_no_ring)
         return -TORC_EAGAIN;
-    if (scan->cursor >= TORC_SCAN_PLACES)
+    if (scan->cursor / TORC_SCAN_PLACES >= played.buckets->partitions)
         return -TORC_EINVAL;
     const struct torc_call call = {.operation = TORC_OPERATION_SCAN,
         .bucket = played.bucket,

@@ -35,6 +35,13 @@ void played_limit(uint32_t calls);
 /* Without a ring torc_client_scan returns -TORC_EAGAIN. At first there is one. */
 void played_ring(bool is_present);
 
+/* Buckets get so many partitions, each with an index like that of the store. Scans find all keys in
+ * the middle one. At first there is one. */
+void played_partitions(uint16_t count);
+
+/* The timeout of the last list that was submitted. */
+uint64_t played_list_timeout_ns(void);
+
 /* False: lists are refused, as before an upgrade is finished. At first they are possible. */
 void played_lists(bool are_possible);
 

@@ -82,8 +82,7 @@ static void test_answers(void **state)
         {"DBSIZE", "+QUEUED"},
         {"SCAN 0", "+QUEUED"},
         {"EXEC", "*2\r\n:1\r\n*2\r\n$1\r\n0\r\n*1\r\n$4\r\nmine"},
-        {"EVAL \"return redis.call('KEYS', '*')\" 0",
-            "-ERR This Redis command is not allowed from script"},
+        {"EVAL \"return redis.call('KEYS', '*')\" 0", "*1\r\n$4\r\nmine"},
         {"RANDOMKEY", "$4\r\nmine"},
     };
     struct table *table = lay();
@@ -228,6 +227,29 @@ static void test_slow(void **state)
     clear(table);
 }
 
+/* The time goes into the empty indexes, so all partitions are read at once. */
+static void test_many_partitions(void **state)
+{
+    (void)state;
+    static const uint16_t partitions[] = {3, 64, 100};
+    struct table *table = lay();
+    check(table, "SET k v\r\n", "+OK\r\n");
+    for (size_t i = 0; i < sizeof partitions / sizeof *partitions; i++) {
+        played_partitions(partitions[i]);
+        played_limit(i == 0 ? 2 : 1000);
+        table->bytes = 0;
+        say(table, "DBSIZE\r\nKEYS *\r\n");
+        do {
+            table->door.now_ns += 1000000;
+            door_step(&table->door);
+        } while (played_step(false) != 0 && table->connection->first != NULL);
+        check(table, "", ":1\r\n*1\r\n$1\r\nk\r\n");
+    }
+    played_trouble(TORC_REFUSED, TORC_STATUS_WAITING, 1);
+    check_start(table, "DBSIZE\r\n", "-CLUSTERDOWN");
+    clear(table);
+}
+
 static void test_trouble(void **state)
 {
     (void)state;
@@ -306,6 +328,7 @@ int main(void)
         cmocka_unit_test(test_many),
         cmocka_unit_test(test_too_many),
         cmocka_unit_test(test_slow),
+        cmocka_unit_test(test_many_partitions),
         cmocka_unit_test(test_trouble),
         cmocka_unit_test(test_no_ring),
         cmocka_unit_test(test_lost),

@@ -7,7 +7,8 @@
  *                  +------------------------------------+
  *
  * A cursor of SCAN is libtorc's. So the door keeps nothing between two SCANs, and every door
- * continues a scan that another one began.
+ * continues a scan that another one began. A piece covers a part of a partition's index, however
+ * empty that is, so KEYS and DBSIZE ask for a piece of many partitions at once.
  */
 #include <torc/scan.h>
 
@@ -15,6 +16,7 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
+#include "engine/base/mutant.h"
 #include "tools/redis/commands.h"
 #include "tools/redis/connection.h"
 #include "tools/redis/errors.h"
@@ -25,21 +27,32 @@
 #define SCAN_KEYS_MAX    100000u    /* of one answer, and what the last piece has beyond */
 #define SCAN_PIECE_NS    100000000u /* that the last piece of a KEYS or DBSIZE has at least */
 #define SCAN_PATTERN_MAX 2048u      /* bytes. It bounds the time that the keys of a piece take */
+#define SCAN_STRANDS     64u
+
+/* The pieces from one cursor up to another. */
+struct strand {
+    struct scan *scan;
+    uint64_t cursor, end;
+    bool has_ended;
+};
 
 struct scan {
     struct command *command;
     void (*finish)(struct scan *scan);
-    struct torc_scan piece; /* that is asked for; its cursor moves on */
-    struct word pattern;    /* that keys must match; `at` NULL: all do */
-    uint64_t keys;          /* found so far */
-    uint64_t keys_wanted;   /* then it finishes, */
-    uint64_t until_ns;      /* or at this time */
-    struct reply found;     /* the keys */
-    struct word type;       /* SCAN: that keys must have; `at` NULL: any */
-    bool may_be_partial;    /* a failure ends it with the keys that came before */
-    bool wraps;             /* once it is at the end, it goes on from the beginning */
-    bool takes_one;         /* of all keys of a piece, only one */
-    bool has_moved;         /* a piece came */
+    struct torc_scan piece;     /* what is asked for, but for the cursor */
+    struct word pattern;        /* that keys must match; `at` NULL: all do */
+    uint64_t keys;              /* found so far */
+    uint64_t keys_wanted;       /* then it finishes, */
+    uint64_t until_ns;          /* or at this time */
+    struct reply found;         /* the keys */
+    struct word type;           /* SCAN: that keys must have; `at` NULL: any */
+    bool may_be_partial;        /* a failure ends it with the keys that came before */
+    bool wraps;                 /* once it is at the end, it goes on from the beginning */
+    bool takes_one;             /* of all keys of a piece, only one */
+    bool has_moved;             /* a piece came */
+    struct torc_result failure; /* of a piece; outcome DONE: none */
+    uint32_t strands, unended, asking;
+    struct strand strand[];
 };
 
 void scan_free(struct scan *scan)
@@ -48,7 +61,7 @@ void scan_free(struct scan *scan)
         return;
     struct buffer_budget *budget = scan->found.buffer.budget;
     buffer_free(&scan->found.buffer);
-    budget_return(budget, scan, sizeof *scan);
+    budget_return(budget, scan, sizeof *scan + scan->strands * sizeof *scan->strand);
 }
 
 /* ---- pieces ---- */
@@ -61,7 +74,7 @@ static void take_keys(struct scan *scan, const struct torc_scanned *piece)
         return;
     }
     /* In a divided partition, the first keys of a piece are always of its first part. */
-    for (uint64_t i = scan->takes_one && piece->keys > 0 ? scan->piece.cursor % piece->keys : 0;
+    for (uint64_t i = scan->takes_one && piece->keys > 0 ? scan->strand->cursor % piece->keys : 0;
          i > 0; i--)
         (void)torc_scanned_next(piece, &key);
     while (!(scan->takes_one && scan->keys != 0) && torc_scanned_next(piece, &key)) {
@@ -148,52 +161,79 @@ static void ask(struct command *command);
 
 static void take_piece(void *context, const struct torc_scanned *piece)
 {
-    struct scan *scan = context;
+    struct strand *strand = context;
+    struct scan *scan = strand->scan;
     const struct connection *connection = scan->command->connection;
-    if (piece->result.outcome != TORC_DONE) {
-        fail(scan, &piece->result);
-        return;
+    if (piece->result.outcome == TORC_DONE) {
+        take_keys(scan, piece);
+        strand->cursor = piece->cursor;
+        strand->has_ended = (piece->cursor == 0 || piece->cursor == strand->end) && !scan->wraps;
+        scan->unended -= strand->has_ended;
+        scan->wraps &= piece->cursor != 0;
+        scan->has_moved = true;
+    } else {
+        scan->failure = piece->result;
     }
-    take_keys(scan, piece);
-    scan->piece.cursor = piece->cursor;
-    scan->has_moved = true;
-    const bool goes_on = piece->cursor != 0 || scan->wraps;
-    scan->wraps &= piece->cursor != 0;
-    if (goes_on && scan->keys < scan->keys_wanted && !scan->found.is_cut &&
-        connection->door->now_ns < scan->until_ns && !connection->is_lost) {
+    if (--scan->asking != 0)
+        return;
+    if (scan->failure.outcome != TORC_DONE)
+        fail(scan, &scan->failure);
+    else if (scan->unended != 0 && scan->keys < scan->keys_wanted && !scan->found.is_cut &&
+             connection->door->now_ns < scan->until_ns && !connection->is_lost)
         ask(scan->command);
-        return;
-    }
-    finish(scan);
+    else
+        finish(scan);
 }
 
-/* Asks for the next piece, or lets the scan wait until the torc client takes it. */
+/* Asks for the next piece of each strand, or lets the scan wait until the torc client takes one. */
 static void ask(struct command *command)
 {
     struct scan *scan = command->scan;
     const struct door *door = command->connection->door;
     struct torc_client *client = command->connection->login->client;
     struct torc_result refused = {.outcome = TORC_REFUSED, .status = TORC_STATUS_TIMED_OUT};
+    int status = 0;
     if (command->deadline_ns <= door->now_ns) {
         fail(scan, &refused);
         return;
     }
     scan->piece.timeout_ns = command->deadline_ns - door->now_ns;
     torc_client_use(client, command->bucket);
-    const int status = torc_client_scan(client, &scan->piece, take_piece, scan);
+    for (uint32_t i = 0; i < scan->strands && status == 0; i++) {
+        if (scan->strand[i].has_ended)
+            continue;
+        scan->piece.cursor = scan->strand[i].cursor;
+        status = torc_client_scan(client, &scan->piece, take_piece, &scan->strand[i]);
+        scan->asking += status == 0;
+    }
+    if (scan->asking != 0)
+        return;
     if (status == -TORC_EAGAIN)
         door_wait(command, ask);
-    else if (status != 0) /* the client of the door made the cursor up */
+    else /* the client of the door made the cursor up */
         command_refuse(command, "ERR invalid cursor");
 }
 
 /* ---- beginning ---- */
 
-/* A scan of all keys that has as much time as the command. NULL, after the answer: no memory. */
-static struct scan *begin(struct command *command, void (*reply)(struct scan *scan))
+/* Returns with how many partitions the command's bucket began; 1 without a ring. */
+static uint32_t count_roots(const struct command *command)
+{
+    struct torc_bucket_info info;
+    for (uint32_t i = 0; torc_client_bucket_info(command->connection->login->client, i, &info) == 0;
+         i++)
+        if (info.id == command->bucket)
+            return info.partitions - info.divisions;
+    return 1;
+}
+
+/* A scan of all keys that has as much time as the command. Its strands divide `roots` partitions
+ * among them, and the last one takes all further ones. NULL, after the answer: no memory. */
+static struct scan *begin(struct command *command, uint32_t roots, void (*reply)(struct scan *scan))
 {
     struct buffer_budget *budget = command->reply.buffer.budget;
-    struct scan *scan = budget_take(budget, sizeof *scan);
+    const uint32_t strands = roots < SCAN_STRANDS ? roots : SCAN_STRANDS;
+    struct scan *scan = budget_take(budget, sizeof *scan + strands * sizeof *scan->strand);
     if (scan == NULL) {
         command_refuse(command, ERROR_NO_MEMORY);
         return NULL;
@@ -202,7 +242,16 @@ static struct scan *begin(struct command *command, void (*reply)(struct scan *sc
         .finish = reply,
         .keys_wanted = UINT64_MAX,
         .until_ns = command->deadline_ns - SCAN_PIECE_NS,
-        .found = {.buffer.budget = budget, .is_resp3 = command->reply.is_resp3}};
+        .found = {.buffer.budget = budget, .is_resp3 = command->reply.is_resp3},
+        .failure.outcome = TORC_DONE,
+        .strands = strands,
+        .unended = strands};
+    for (uint32_t i = 0; i < strands; i++) {
+        const uint32_t first = i * roots / strands;
+        scan->strand[i] = (struct strand){.scan = scan, .cursor = first * TORC_SCAN_PARTITION};
+        if (i != 0 && !MUTANT(scan_strands_overlap))
+            scan->strand[i - 1].end = scan->strand[i].cursor;
+    }
     command->scan = scan;
     return scan;
 }
@@ -230,7 +279,7 @@ static void finish_scan(struct scan *scan)
 {
     struct reply *reply = &scan->command->reply;
     char cursor[24];
-    snprintf(cursor, sizeof cursor, "%llu", (unsigned long long)scan->piece.cursor);
+    snprintf(cursor, sizeof cursor, "%llu", (unsigned long long)scan->strand->cursor);
     reply_array(reply, 2);
     reply_text(reply, cursor);
     reply_array(reply, scan->keys);
@@ -267,7 +316,7 @@ static bool read_options(struct scan *scan)
 void run_scan(struct command *command)
 {
     const struct door *door = command->connection->door;
-    struct scan *scan = begin(command, finish_scan);
+    struct scan *scan = begin(command, 1, finish_scan);
     int64_t cursor;
     if (scan == NULL)
         return;
@@ -277,7 +326,7 @@ void run_scan(struct command *command)
     if (!word_number(word_at(&command->words, 1), &cursor) || cursor < 0) {
         reply_error(&command->reply, "ERR invalid cursor");
     } else if (read_options(scan)) {
-        scan->piece.cursor = (uint64_t)cursor;
+        scan->strand->cursor = (uint64_t)cursor;
         ask(command);
         return;
     }
@@ -289,9 +338,9 @@ void run_scan(struct command *command)
 static void finish_keys(struct scan *scan)
 {
     struct reply *reply = &scan->command->reply;
-    if (scan->piece.cursor != 0 && !scan->found.is_cut) {
+    if (scan->unended != 0 && !scan->found.is_cut) {
         reply_error(reply,
-            "ERR KEYS answers with up to %u keys, and looks for them for about a second: that is "
+            "ERR KEYS answers with up to %u keys, and looks for them until its timeout: that is "
             "not enough for this database. Use SCAN, which lists them step by step",
             SCAN_KEYS_MAX);
         return;
@@ -302,7 +351,7 @@ static void finish_keys(struct scan *scan)
 
 void run_keys(struct command *command)
 {
-    struct scan *scan = begin(command, finish_keys);
+    struct scan *scan = begin(command, count_roots(command), finish_keys);
     if (scan == NULL)
         return;
     scan->keys_wanted = SCAN_KEYS_MAX;
@@ -317,16 +366,16 @@ void run_keys(struct command *command)
 static void finish_dbsize(struct scan *scan)
 {
     struct reply *reply = &scan->command->reply;
-    if (scan->piece.cursor == 0)
+    if (scan->unended == 0)
         reply_number(reply, (int64_t)scan->keys);
     else
-        reply_error(reply, "ERR DBSIZE counts keys for about a second: that is not enough for this "
+        reply_error(reply, "ERR DBSIZE counts keys until its timeout: that is not enough for this "
                            "database. \"torc count\" takes its time and counts all");
 }
 
 void run_dbsize(struct command *command)
 {
-    struct scan *scan = begin(command, finish_dbsize);
+    struct scan *scan = begin(command, count_roots(command), finish_dbsize);
     if (scan == NULL)
         return;
     scan->piece.count = true;
@@ -340,25 +389,21 @@ static void finish_randomkey(struct scan *scan)
     struct reply *reply = &scan->command->reply;
     if (scan->keys != 0)
         reply_move(reply, &scan->found);
-    else if (scan->piece.cursor == 0)
+    else if (scan->unended == 0)
         reply_null(reply);
     else
-        reply_error(reply, "ERR RANDOMKEY found no key within about a second. Use SCAN");
+        reply_error(reply, "ERR RANDOMKEY found no key until its timeout. Use SCAN");
 }
 
 /* Answers with a key behind a random cursor. */
 void run_randomkey(struct command *command)
 {
-    const struct connection *connection = command->connection;
-    const struct torc_bucket_info bucket = connection_bucket(connection);
-    const uint32_t partitions = bucket.partitions - bucket.divisions;
-    struct scan *scan = begin(command, finish_randomkey);
+    struct scan *scan = begin(command, 1, finish_randomkey);
     if (scan == NULL)
         return;
-    const uint64_t count = connection->door->counters.commands + command->deadline_ns;
-    const uint64_t random = XXH3_64bits(&count, sizeof count);
-    if (partitions != 0)
-        scan->piece.cursor = random % (partitions * TORC_SCAN_PARTITION);
+    const uint64_t count = command->connection->door->counters.commands + command->deadline_ns;
+    scan->strand->cursor =
+        XXH3_64bits(&count, sizeof count) % (count_roots(command) * TORC_SCAN_PARTITION);
     scan->keys_wanted = 1;
     scan->takes_one = scan->wraps = true;
     ask(command);
