@@ -14,9 +14,13 @@
 #tls_certificate: /etc/torc/tls/chain.pem
 #tls_key: /etc/torc/tls/key.pem
 
-# A MULTI is one transaction. One that is too large for that, such as one of more than 1,024 keys, runs command by
-# command, since many programs send their pipelines so. Others may then see it half done. With atomic it is refused.
-exec: split
+# A MULTI is one transaction. One that cannot be that is refused: one of more than 1,024 keys, or one of several keys
+# before "torc upgrade finish". With split it runs command by command instead, and others may see it half done.
+#exec: split
+
+# A command waits so long for the cluster, so that a slow failover is a pause and no error: workers of job queues
+# exit on errors. If clients repeat a command after a timeout of their own, set a shorter time than theirs.
+timeout: 10s
 
 # FLUSHDB and FLUSHALL delete the keys that the client may write, as in Redis.
 flush: true

@@ -337,7 +337,7 @@ static void test_scripts(void **state)
             "-ERR value is not an integer or out of range"},
         {"GET n", "$1\r\n2"},
         {"EVAL \"return redis.pcall('incr', KEYS[1], 1, 2).err\" 1 n",
-            "$48\r\nERR wrong number of arguments for 'incr' command"},
+            "$58\r\nERR Wrong number of args calling Redis command from script"},
         {"EVAL \"return redis.call('get', 'other')\" 1 n", "$-1"},
         {"EVAL \"return redis.call('get', 'n')\" 0", "$1\r\n2"},
         {"EVAL \"return #KEYS\" 2 a b", ":2"},

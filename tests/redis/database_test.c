@@ -62,6 +62,19 @@ static void check_nothing_runs(struct table *table, const char *error)
     check(table, "SELECT 0\r\nMGET key:0\r\nDBSIZE\r\n", "+OK\r\n*1\r\n$1\r\nv\r\n:1\r\n");
 }
 
+static void test_copy_and_move_create_their_database(void **state)
+{
+    (void)state;
+    struct table *table = lay();
+    check(table, "SET k v\r\nSET l v\r\nSET m v\r\nCOPY k c REPLACE DB 2\r\nMOVE l 3\r\n",
+        "+OK\r\n+OK\r\n+OK\r\n:1\r\n:1\r\n");
+    check(table, "MULTI\r\nMOVE m 4\r\nCOPY k db DB 5\r\nEXEC\r\n",
+        "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:1\r\n:1\r\n");
+    check_start(table, "MOVE k 16\r\n", "-ERR DB index is out of range");
+    check(table, "KEYS *\r\nSELECT 3\r\nKEYS *\r\n", "*1\r\n$1\r\nk\r\n+OK\r\n*1\r\n$1\r\nl\r\n");
+    clear(table);
+}
+
 static void test_commands_fail_with_their_database(void **state)
 {
     (void)state;
@@ -180,6 +193,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_select_waits_for_the_first_ring),
         cmocka_unit_test(test_databases_exist_from_their_first_use),
+        cmocka_unit_test(test_copy_and_move_create_their_database),
         cmocka_unit_test(test_commands_fail_with_their_database),
         cmocka_unit_test(test_a_select_in_a_transaction_or_script),
         cmocka_unit_test(test_flush_empties_its_databases_and_no_other),

@@ -28,9 +28,11 @@ DUMPS = {b"string": "GET K", b"hash": "HGETALL K", b"list": "LRANGE K 0 -1", b"s
          b"zset": "ZRANGE K 0 -1 WITHSCORES", b"stream": "XRANGE K - +", b"none": "EXISTS K"}
 # Errors that say the same in other words.
 OTHER_WORDS = re.compile(rb"ERR (string exceeds maximum allowed size|the value would have).*")
-OUT_OF_TIME = re.compile(rb"TRYAGAIN|ERR .*about a second")
+OUT_OF_TIME = re.compile(rb"TRYAGAIN|ERR .*until its timeout")
 UNORDERED = set(b"HKEYS HVALS KEYS SDIFF SINTER SMEMBERS SPOP SUNION".split())
 RANDOM = set(b"HRANDFIELD SRANDMEMBER ZRANDMEMBER".split())
+# They may stand only at the end of a MULTI.
+LISTINGS = set(b"DBSIZE KEYS RANDOMKEY SCAN".split())
 # They describe the server, so only the type of the reply is compared.
 OWN = set(b"CLUSTER COMMAND CONFIG INFO RANDOMKEY SLOWLOG TIME WAIT".split())
 # What a clock may add to a reply while the test is stalled.
@@ -290,8 +292,7 @@ class Comparison:
         deck += [(shape, mode) for shape in shapes(SERVER) for mode in ("alone", "multi")]
         hands: dict[str, list[Command]] = {"multi": [], "script": []}
         with self.pair(2 + seed % 2) as pair:
-            for command in ("SELECT 1", "SELECT 0", "FLUSHALL"):    # COPY and MOVE do not create a database
-                pair.alone(spell(command))
+            pair.alone([b"FLUSHALL"])
             if pair.is_old:     # its scripts have no blocking commands
                 deck = [card for card in deck if card[1] != "script" or spell(card[0])[0] not in TIMEOUT_AT]
             dice.shuffle(deck)
@@ -304,11 +305,13 @@ class Comparison:
                 else:
                     hands[mode].append(command)
                 for held, hand in hands.items():
-                    if hand and (left == 1 or (held == mode and dice.random() < 0.35)):
+                    if hand and (left == 1 or (held == mode and (dice.random() < 0.35 or command[0] in LISTINGS))):
                         getattr(pair, held)(hand)
                         hand.clear()
                 if left % 100 == 1:
                     pair.compare_data([key.encode() for key in [*ALL_KEYS, "lex", "exact"]])
+            pair.alone([b"SELECT", b"1"])     # of COPY and MOVE
+            pair.compare_data([key.encode() for key in ALL_KEYS])
         for dialogue in shapes(DIALOGUES):
             with self.pair(2 + seed % 2) as pair:
                 for shape in dialogue.split(";"):

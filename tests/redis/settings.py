@@ -12,6 +12,8 @@ from pathlib import Path
 # The file, options, the exit status, and a part of what is said.
 CASES = [
     ("port: 7000\norder: key\nmemory: 1GiB\n", [], 0, "the settings are valid"),
+    ("timeout: 10s\nexec: split\n", [], 0, "valid"),
+    ("timeout: 10ms\n", [], 1, "timeout: \"10ms\" is not valid"),
     ("port: 70000\n", [], 1, "redis.yaml:1:7: port: \"70000\" is not valid; expected a whole number from 0 to 65535"),
     ("port: 70000\n", ["--port", "7000"], 1, "redis.yaml:1:7"),
     ("seed: a\npasword: x\n", [], 1, "redis.yaml:2:1: pasword: unknown key; did you mean password?"),

@@ -255,6 +255,81 @@ static void test_scripts_on_a_busy_key_take_turns(void **state)
     clear(table);
 }
 
+/* The lane takes five times as long as a command may. A client that has left gets no more time. */
+static void test_a_long_lane_that_moves_has_no_timeouts(void **state)
+{
+    (void)state;
+    struct connection *others[200];
+    struct table *table = lay();
+    for (size_t i = 0; i < COUNT(others); i++)
+        say_on(table, others[i] = another(table), "APPEND k x\r\n");
+    connection_finish(others[150]);
+    while (others[199]->first != NULL) {
+        table->door.now_ns += DOOR_ANSWER_NS / 80;
+        played_step(false);
+        door_step(&table->door);
+    }
+    for (size_t i = 0; i < COUNT(others); i++)
+        assert_int_equal(others[i]->out.bytes[0], i == 150 ? '-' : ':');
+    check(table, "STRLEN k\r\n", ":199\r\n");
+    /* One that does not move ends in time. */
+    for (size_t i = 0; i < COUNT(others); i++)
+        say_on(table, others[i], i != 150 ? "APPEND k x\r\n" : "");
+    table->door.now_ns += DOOR_ANSWER_NS;
+    door_step(&table->door);
+    assert_null(others[199]->first);
+    settle(table);
+    for (size_t i = 0; i < COUNT(others); i++)
+        leave(table, others[i]);
+    clear(table);
+}
+
+/* So no list meets the holds of another. Readers take their turn together. */
+static void test_commands_on_several_keys_take_turns(void **state)
+{
+    (void)state;
+    static const char *const requests[] = {"MSET a 1 b 1\r\n",
+        "MULTI\r\nINCR b\r\nINCR c\r\nEXEC\r\n", "MGET x c\r\n",
+        "MULTI\r\nGET c\r\nGET y\r\nEXEC\r\n", "EXISTS b c\r\n", "DEL c d\r\n"};
+    static const uint32_t together[] = {1, 1, 3, 1, 0};
+    struct connection *others[COUNT(requests)];
+    struct table *table = lay();
+    for (size_t i = 0; i < COUNT(others); i++)
+        say_on(table, others[i] = another(table), requests[i]);
+    for (size_t i = 0; i < COUNT(together); i++) {
+        assert_int_equal(played_step(true), together[i]);
+        door_step(&table->door);
+    }
+    for (size_t i = 0; i < COUNT(others); i++)
+        leave(table, others[i]);
+    clear(table);
+}
+
+static void test_a_script_scans_the_keys_of_its_own_lane(void **state)
+{
+    (void)state;
+    struct table *table = lay();
+    check(table, "MSET a 1 b 1\r\n", "+OK\r\n");
+    check(table,
+        "EVAL \"redis.call('incr', 'a') return #redis.call('scan', 0, 'type', 'string')[2]\" 0\r\n",
+        ":2\r\n");
+    clear(table);
+}
+
+static void test_exec_behind_a_failed_watch_has_no_effect(void **state)
+{
+    (void)state;
+    struct table *table = lay();
+    played_trouble(TORC_REFUSED, TORC_STATUS_TIMED_OUT, 1);
+    check_start(table, "WATCH k\r\nGET k\r\n", "-TRYAGAIN");
+    check(table, "MULTI\r\nINCR k\r\nEXEC\r\n", "+OK\r\n+QUEUED\r\n*-1\r\n");
+    /* This client has seen the error before it went on. */
+    played_trouble(TORC_REFUSED, TORC_STATUS_TIMED_OUT, 1);
+    check_start(table, "WATCH k\r\n", "-TRYAGAIN");
+    check(table, "MULTI\r\nINCR k\r\nEXEC\r\n", "+OK\r\n+QUEUED\r\n*1\r\n:1\r\n");
+    clear(table);
+}
+
 static void test_plain_writes_do_not_starve_a_transaction(void **state)
 {
     (void)state;
@@ -327,7 +402,73 @@ static void test_a_refusal_in_a_pipeline_is_that_of_one_command(void **state)
     clear(table);
 }
 
+static void test_a_pipeline_keeps_time_for_its_single_commands(void **state)
+{
+    (void)state;
+    static const char pipeline[] = "INCR a\r\nINCR a\r\nINCR a\r\nINCR a\r\n";
+    struct table *table = lay();
+    table->settings.answer_ns = 8 * (uint64_t)DOOR_ANSWER_NS;
+    played_trouble(TORC_REFUSED, TORC_STATUS_HELD, 1);
+    say(table, pipeline);
+    assert_true(played_list_timeout_ns() > DOOR_ANSWER_NS);
+    table->door.now_ns += played_list_timeout_ns();
+    check(table, "", ":1\r\n:2\r\n:3\r\n:4\r\n");
+    /* A list that may have taken effect gets the rest of the time, and is not sent again. */
+    played_settling();
+    played_trouble(TORC_OUTCOME_UNKNOWN, TORC_STATUS_TIMED_OUT, 1);
+    check(table, pipeline, "");
+    played_decide();
+    check(table, "", ":5\r\n:6\r\n:7\r\n:8\r\n");
+    clear(table);
+}
+
 /* ---- limits ---- */
+
+/* Returns a request with so many words behind `head`. */
+static const char *with_words(const char *head, unsigned head_words, unsigned count)
+{
+    size_t used = 0;
+    ADD("*%u\r\n%s", head_words + count, head);
+    for (unsigned i = 0; i < count; i++)
+        ADD("$5\r\n%05u\r\n", i);
+    return text;
+}
+
+static void test_many_keys_before_an_upgrade_is_finished_and_in_a_full_partition(void **state)
+{
+    (void)state;
+    struct table *table = lay();
+    played_lists(false);
+    check(table, with_words("$4\r\nMSET\r\n", 1, 10000), "+OK\r\n");
+    played_lists(true);
+    table->door.lists_ns = 0;
+    played_trouble(TORC_REFUSED, TORC_STATUS_FULL, 1);
+    check(table, with_words("$3\r\nDEL\r\n", 1, 10000), ":5000\r\n");
+    clear(table);
+}
+
+static void test_rename_of_a_large_collection_is_refused_by_name(void **state)
+{
+    (void)state;
+    struct table *table = lay();
+    check(table, with_words("$5\r\nRPUSH\r\n$1\r\na\r\n", 2, TORC_LIST_ELEMENTS_MAX), ":1280\r\n");
+    check(table, "RENAME a b\r\nRPUSH b x\r\n", "+OK\r\n:1281\r\n");
+    check_start(table, "RENAME b a\r\n", "-ERR 'RENAME' writes the collection again");
+    check(table, "LLEN a\r\nLLEN b\r\n", ":0\r\n:1281\r\n");
+    clear(table);
+}
+
+/* OOM would promise that nothing was popped. */
+static void test_a_pop_without_memory_for_its_answer(void **state)
+{
+    (void)state;
+    struct table *table = lay();
+    check(table, with_words("$5\r\nRPUSH\r\n$1\r\na\r\n", 2, 1000), ":1000\r\n");
+    say(table, "LPOP a 1000\r\n");
+    table->door.budget.max = 0;
+    check_start(table, "", "-UNKNOWN it may have taken effect");
+    clear(table);
+}
 
 static void queue_writes(struct table *table, const char *command, unsigned count)
 {
@@ -401,10 +542,18 @@ int main(void)
         cmocka_unit_test(test_a_write_comes_before_or_after_a_transaction),
         cmocka_unit_test(test_watch_on_several_keys_and_databases),
         cmocka_unit_test(test_scripts_on_a_busy_key_take_turns),
+        cmocka_unit_test(test_a_long_lane_that_moves_has_no_timeouts),
+        cmocka_unit_test(test_commands_on_several_keys_take_turns),
+        cmocka_unit_test(test_a_script_scans_the_keys_of_its_own_lane),
+        cmocka_unit_test(test_exec_behind_a_failed_watch_has_no_effect),
         cmocka_unit_test(test_plain_writes_do_not_starve_a_transaction),
         cmocka_unit_test(test_an_entry_keeps_the_id_that_a_script_was_told),
         cmocka_unit_test(test_round_trips),
         cmocka_unit_test(test_a_refusal_in_a_pipeline_is_that_of_one_command),
+        cmocka_unit_test(test_a_pipeline_keeps_time_for_its_single_commands),
+        cmocka_unit_test(test_many_keys_before_an_upgrade_is_finished_and_in_a_full_partition),
+        cmocka_unit_test(test_rename_of_a_large_collection_is_refused_by_name),
+        cmocka_unit_test(test_a_pop_without_memory_for_its_answer),
         cmocka_unit_test(test_a_transaction_beyond_the_limits_changes_nothing),
         cmocka_unit_test(test_the_longest_value_with_a_condition),
         cmocka_unit_test(test_a_split_multi_takes_as_long_as_it_needs),

@@ -23,6 +23,8 @@ enum command_flag {
     COMMAND_EACH_KEY = 256,
     /* It sends lists by itself, so a MULTI could not make it atomic with other commands. */
     COMMAND_NO_MULTI = 4096,
+    /* It may name a second database, which has to exist before it runs: database_missing. */
+    COMMAND_TWO_DATABASES = 8192,
 };
 
 /* What clients see of them. */

@@ -252,7 +252,7 @@ static struct command *add_command(struct connection *connection)
         return NULL;
     *command = (struct command){.connection = connection,
         .arrived_ns = door->now_ns,
-        .deadline_ns = door->now_ns + DOOR_ANSWER_NS};
+        .deadline_ns = door->now_ns + door_answer_ns(door)};
     command->reply.buffer.budget = command->task_memory.budget = &door->budget;
     *connection->last = command;
     connection->last = &command->next;
@@ -468,19 +468,25 @@ void connection_answered(struct command *command)
     command->state = COMMAND_DONE;
     if ((command->kind->flags & COMMAND_LONG) != 0)
         for (struct command *i = connection->waiting; i != NULL; i = i->next)
-            i->deadline_ns = connection->door->now_ns + DOOR_ANSWER_NS;
+            i->deadline_ns = connection->door->now_ns + door_answer_ns(connection->door);
     count_ended(connection, is_write(command));
 }
 
 /* ---- answers ---- */
 
 /* Moves the reply to what is sent. False: there is no memory until the client has taken more. */
-static bool send_reply(struct connection *connection, struct reply *reply)
+static bool send_reply(struct connection *connection, struct command *command)
 {
+    const struct command_kind *kind = command->kind;
+    struct reply *reply = &command->reply;
     struct buffer *out = &connection->out;
     if (reply->is_cut) {
         reply_rewind(reply, 0);
-        reply_error(reply, "OOM torc-redis has no memory left for this answer");
+        if (kind != NULL && ((kind->flags & COMMAND_WRITE) != 0 || kind->run == run_exec))
+            reply_error(reply, "UNKNOWN it may have taken effect, but torc-redis has no memory "
+                               "left for the answer");
+        else
+            reply_error(reply, "OOM torc-redis has no memory left for this answer");
     }
     if (connection->is_lost)
         return true;
@@ -528,7 +534,7 @@ static bool end_commands(struct connection *connection)
         const struct reply *reply = &command->reply;
         const bool has_failed =
             reply->is_cut || (reply->buffer.used != 0 && *reply->buffer.bytes == '-');
-        if (!send_reply(connection, &command->reply))
+        if (!send_reply(connection, command))
             break;
         info_count_command(command, has_failed);
         connection->first = command->next;

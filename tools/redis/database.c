@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "tools/redis/commands.h"
 #include "tools/redis/connection.h"
@@ -112,6 +113,8 @@ static void fail(struct command *command)
 {
     if (command->kind->run == run_exec)
         transaction_abort(command->connection);
+    else if (command->kind->run == run_watch)
+        transaction_watch_failed(command);
     connection_answered(command);
 }
 
@@ -123,7 +126,8 @@ static void await_database(struct command *command)
     const int database = command->database;
     const uint64_t now_ns = connection->door->now_ns;
     const bool is_late = now_ns >= command->deadline_ns;
-    const bool has_looked = now_ns + DOOR_ANSWER_NS - LOOK_NS >= command->deadline_ns;
+    const bool has_looked =
+        now_ns + door_answer_ns(connection->door) - LOOK_NS >= command->deadline_ns;
     const char *why = why_refused(&login->databases, database);
     struct torc_bucket_info first;
     const bool has_ring = database_describe(login, 0, &first);
@@ -174,6 +178,21 @@ int database_number(struct word word, struct reply *reply)
     return DATABASE_NONE;
 }
 
+int database_missing(
+    struct login *login, const struct command_kind *kind, const struct words *words)
+{
+    uint32_t at = kind->run == run_select ? 1 : 0;
+    uint16_t bucket;
+    if ((kind->flags & COMMAND_TWO_DATABASES) != 0) {
+        at = kind->arity > 0 ? 2 : 0; /* MOVE key N, or COPY from to ... DB N */
+        for (uint32_t i = 4; i < words->count; i++)
+            at = word_is(word_at(words, i - 1), "db") ? i : at;
+    }
+    const int database = at != 0 ? database_number(word_at(words, at), NULL) : DATABASE_NONE;
+    return database == DATABASE_NONE || database_find(login, database, &bucket) ? DATABASE_NONE
+                                                                                : database;
+}
+
 bool database_named(struct login *login, struct word word, struct reply *reply, uint16_t *bucket)
 {
     const int database = database_number(word, reply);
@@ -213,10 +232,16 @@ bool database_enter(struct command *command)
         return true;
     if (command->kind->run == run_select && !select_database(command))
         return false;
-    if (database_find(connection->login, connection->database, &command->bucket))
-        return true;
-    if (connection->database != DATABASE_NONE) {
-        database_await(command, connection->database);
+    int missing = connection->database;
+    if (database_find(connection->login, connection->database, &command->bucket)) {
+        if (TORC_LIKELY((command->kind->flags & COMMAND_TWO_DATABASES) == 0))
+            return true;
+        missing = database_missing(connection->login, command->kind, &command->words);
+        if (missing == DATABASE_NONE)
+            return true;
+    }
+    if (missing != DATABASE_NONE) {
+        database_await(command, missing);
         return false;
     }
     reply_error(&command->reply,

@@ -17,6 +17,7 @@
 #define DATABASE_NONE     (-1) /* the client may believe that it has selected another one */
 
 struct command;
+struct command_kind;
 struct connection;
 struct login;
 
@@ -46,6 +47,11 @@ void database_await(struct command *command, int database);
 
 /* Reads the number of a database. DATABASE_NONE, after an error to `reply` unless that is NULL. */
 int database_number(struct word word, struct reply *reply);
+
+/* Returns the database that a SELECT, COPY or MOVE names, if it does not exist; else DATABASE_NONE.
+ */
+int database_missing(
+    struct login *login, const struct command_kind *kind, const struct words *words);
 
 /* Finds the bucket of the database with this number. False, after an error. */
 bool database_named(struct login *login, struct word word, struct reply *reply, uint16_t *bucket);

@@ -22,8 +22,8 @@
 #include "tools/redis/pubsub.h"
 #include "tools/redis/sandbox.h"
 
-/* A command is answered after this time at the latest: clients repeat what is not answered, some
- * of them after 2 s. */
+/* The default of the setting `timeout`: clients repeat what is not answered, some of them after
+ * 2 s. */
 #define DOOR_ANSWER_NS 1300000000u
 
 #define DOOR_REDIS_VERSION "7.2.4" /* whose commands and answers these are */
@@ -42,6 +42,7 @@ enum door_exec {
 struct door_settings {
     enum door_order order;
     enum door_exec exec;
+    uint64_t answer_ns;     /* that a command waits for the cluster; 0: DOOR_ANSWER_NS */
     bool may_flush;         /* FLUSHDB and FLUSHALL work */
     bool needs_login;       /* also without a password */
     const char *password;   /* of the user "default"; "": none */
@@ -95,6 +96,7 @@ struct door {
     uint64_t random;
     uint64_t lists_ns;                      /* the cluster is believed to take no lists before */
     uint8_t reply_types[COMMAND_KINDS_MAX]; /* the last that scripts got, for their guesses */
+    bool has_logged_parts;                  /* that a write was too large for one transaction */
     struct lanes lanes;
     struct blocking blocking;
     struct pubsub pubsub;
@@ -126,6 +128,11 @@ void door_wait(struct command *command, void (*resume)(struct command *command))
 /* Calls sandbox_run, and counts its time in `scripts_ns`. */
 enum sandbox_result door_run_script(
     struct door *door, const struct sandbox_script *script, struct reply *reply);
+
+static inline uint64_t door_answer_ns(const struct door *door)
+{
+    return door->settings->answer_ns != 0 ? door->settings->answer_ns : DOOR_ANSWER_NS;
+}
 
 /* True if the cluster has lately refused a list, since its upgrade is not finished. */
 static inline bool door_lacks_lists(const struct door *door)

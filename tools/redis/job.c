@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tools/redis/job.h"
 
+#include <inttypes.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <xxhash.h>
@@ -164,9 +165,15 @@ bool job_may_guess(struct job *job)
     return true;
 }
 
+/* True if the job is a command such as DEL, whose keys can be treated one by one without lists. */
+static bool may_divide(const struct job *job)
+{
+    return job->is_alone && (job->command->kind->flags & COMMAND_EACH_KEY) != 0;
+}
+
 static unsigned mode_of(const struct job *job)
 {
-    if (job->lacks_lists || job->needs_results)
+    if ((job->lacks_lists && !may_divide(job)) || job->needs_results)
         return 0;
     return STEP_MAY_DEFER | (job->is_alone ? STEP_MAY_PART : 0u);
 }
@@ -212,8 +219,14 @@ static enum step_result run_step(struct job *job, struct step *step)
 
 /* ---- lanes ---- */
 
+/* A client that has closed its connection may have sent the command again, so it gets no more time.
+ */
 static void resume(struct command *command)
 {
+    const uint64_t renewed_ns = command->job->turn.deadline_ns;
+    if (renewed_ns > command->deadline_ns && renewed_ns > command->connection->door->now_ns &&
+        !command->connection->has_finished)
+        command_extend(command);
     job_resume(command->job);
 }
 
@@ -221,6 +234,11 @@ static void turn_begins(struct lane_turn *turn)
 {
     struct job *job = (struct job *)(void *)((char *)turn - offsetof(struct job, turn));
     door_wait(job->command, resume);
+}
+
+static bool may_lose(const struct job *job)
+{
+    return job->may_write || job->draft.has_writes || job->conflicts != 0;
 }
 
 /* False: the job waits. It then begins again, since its time is that of its turn. */
@@ -231,21 +249,27 @@ static bool has_turn(struct job *job)
         return true;
     for (const struct draft_key *key = job->draft.keys; key != NULL; key = key->next)
         lanes_name(&job->turn, key->name.bucket, key->name.key);
+    job->turn.only_reads = !may_lose(job);
     job->turn.begin = turn_begins;
     job->turn.deadline_ns = job->command->deadline_ns;
     job->is_stale = !lanes_join(lanes, &job->turn);
     return !job->is_stale;
 }
 
-/* True if a commit that has read nothing would starve the jobs in its lanes: by its holds, or by
- * making one lose again. */
+/* True if a commit would starve others or be starved: by its holds, by theirs, or by making a job
+ * lose again. */
 static bool must_queue(const struct job *job)
 {
     const struct lanes *lanes = &door_of(job)->lanes;
-    bool must = job->needs_turn;
-    if (job->draft.has_writes && (job->draft.key_count > 1 || lanes->insisting != 0))
-        for (const struct draft_key *key = job->draft.keys; key != NULL && !must; key = key->next)
-            must = lanes_have(lanes, key->name.bucket, key->name.key);
+    const struct draft *draft = &job->draft;
+    bool must = job->needs_turn ||
+                (draft->has_writes && draft->key_count > 1 && !MUTANT(blind_writes_pass_lanes));
+    for (const struct draft_key *key = draft->keys; key != NULL && !must; key = key->next)
+        if (draft->has_writes)
+            must = lanes->insisting != 0 && lanes_have(lanes, key->name.bucket, key->name.key);
+        else
+            must =
+                draft->key_count > 1 && lanes_have_writer(lanes, key->name.bucket, key->name.key);
     return must;
 }
 
@@ -254,6 +278,8 @@ static bool must_queue(const struct job *job)
 static void conflict(struct job *job)
 {
     job->is_stale = true;
+    if (job->turn.only_reads) /* it joins again, for a turn of its own */
+        lanes_leave(&door_of(job)->lanes, &job->turn);
     if (++job->conflicts >= CONFLICTS_PATIENT && job->turn.has_joined)
         lanes_insist(&door_of(job)->lanes, &job->turn);
 }
@@ -356,6 +382,17 @@ static void ask(struct job *job)
 
 /* ---- the commit ---- */
 
+static void log_parts(const struct job *job)
+{
+    if (!job->may_write || door_of(job)->has_logged_parts)
+        return;
+    door_of(job)->has_logged_parts = true;
+    (void)fprintf(stderr,
+        "torc-redis: client %" PRIu64 " sent a %s that is too large for one transaction, so it "
+                                      "takes effect in parts. This is logged once\n",
+        job->command->connection->id, job->command->kind->name);
+}
+
 static void take_commit(struct job *job, const struct torc_done *done)
 {
     for (uint32_t i = 0; i < job->commit.count; i++)
@@ -368,6 +405,7 @@ static void take_commit(struct job *job, const struct torc_done *done)
         end(job, JOB_DONE);
         return;
     }
+    log_parts(job);
     job->checkpoint = (struct job_checkpoint){job->step->plan, job->step->reply.buffer.used};
     job->has_parts = job->is_stale = true;
     command_extend(job->command);
@@ -402,6 +440,7 @@ static void commit(struct job *job)
             .action = job->commit.action,
             .count = job->commit.count,
             .flags = job->is_alone ? 0 : TORC_LIST_NO_VERSIONS,
+            .may_divide = may_divide(job) && job->commit.expected == 0,
             .ended = committed,
             .context = job};
         task_submit(&command->task);
@@ -439,12 +478,11 @@ static void work(struct job *job)
     }
     if (job->has_ended || result == STEP_PAUSES)
         return;
-    const bool may_lose = job->may_write || draft->has_writes || job->conflicts != 0;
     if (draft->lacks_memory)
         refuse(job, JOB_FAILED, ERROR_NO_MEMORY);
     else if (is_too_large(job))
         refuse(job, JOB_TOO_LARGE, ERROR_TOO_LARGE);
-    else if ((result == STEP_ASKS ? may_lose : !job->has_parts && must_queue(job)) &&
+    else if ((result == STEP_ASKS ? may_lose(job) : !job->has_parts && must_queue(job)) &&
              !has_turn(job))
         return;
     else if (result == STEP_ASKS)
@@ -467,6 +505,9 @@ void job_resume(struct job *job)
     job->is_working = false;
     if (!job->has_ended)
         return;
-    lanes_leave(&door_of(job)->lanes, &job->turn);
+    struct door *door = door_of(job);
+    if (job->outcome == JOB_DONE || job->outcome == JOB_WATCH_BROKEN)
+        lanes_advance(&job->turn, door->now_ns + door_answer_ns(door));
+    lanes_leave(&door->lanes, &job->turn);
     job->ended(job);
 }

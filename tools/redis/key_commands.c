@@ -6,7 +6,6 @@
 
 #include "tools/redis/commands.h"
 #include "tools/redis/connection.h"
-#include "tools/redis/errors.h"
 
 #define USAGE_SAMPLES 16u /* elements */
 
@@ -152,8 +151,14 @@ static enum plan_next run_transfer(struct plan *plan, struct transfer *transfer)
         return PLAN_REPLIED;
     if (transfer->look->type == TORC_TYPE_STRING)
         return write_copy(plan, transfer, &plan->done[1]);
-    if (transfer->look->number > TORC_LIST_ELEMENTS_MAX)
-        return plan_refuse(plan, ERROR_TOO_LARGE);
+    if (transfer->look->number > TORC_LIST_ELEMENTS_MAX) {
+        reply_error(plan->reply,
+            "ERR '%.*s' writes the collection again in one transaction, which takes %u elements; "
+            "this %s has %lld, and was not changed",
+            WORD_UP_TO(plan_word(plan, 0), 16), TORC_LIST_ELEMENTS_MAX,
+            key_type_name(transfer->look->type), (long long)transfer->look->number);
+        return PLAN_REPLIED;
+    }
     plan_add(plan, TORC_DO_RANGE, transfer->look->type, plan_word(plan, 1))->last_number = -1;
     return PLAN_MORE;
 }
@@ -259,13 +264,14 @@ static enum plan_next plan_memory(struct plan *plan)
 #define EACH_KEY(flags) ((flags) | COMMAND_EACH_KEY), 1, -1, 1
 
 const struct command_kind key_kinds[] = {
-    {"copy", -3, COMMAND_WRITE, 1, 2, 1, "generic", "copies a key", .plan = plan_copy_key},
+    {"copy", -3, COMMAND_WRITE | COMMAND_TWO_DATABASES, 1, 2, 1, "generic", "copies a key",
+        .plan = plan_copy_key},
     {"del", -2, EACH_KEY(COMMAND_WRITE), "generic", "deletes keys", .plan = plan_del},
     {"exists", -2, EACH_KEY(KEYS_READ), "generic", "counts keys that exist", .plan = plan_exists},
     {"memory", -2, COMMAND_READONLY | COMMAND_MORE_KEYS, 0, 0, 0, "server",
         "USAGE tells how much a replica of a key takes", .plan = plan_memory},
-    {"move", 3, KEYS_UPDATE, 1, 1, 1, "generic", "moves a key to another database",
-        .plan = plan_move},
+    {"move", 3, KEYS_UPDATE | COMMAND_TWO_DATABASES, 1, 1, 1, "generic",
+        "moves a key to another database", .plan = plan_move},
     {"rename", 3, COMMAND_WRITE, 1, 2, 1, "generic", "gives a key another name",
         .plan = plan_rename},
     {"renamenx", 3, KEYS_UPDATE, 1, 2, 1, "generic", "gives a key a name that no other has",

@@ -170,6 +170,7 @@ static int run(const struct redis_settings *settings, struct tls *tls, struct sa
     char seeds[SEEDS_MAX * TORC_ADDRESS_TEXT_BYTES], error[ERROR_BYTES];
     struct door_settings door = {.order = (enum door_order)settings->order,
         .exec = (enum door_exec)settings->exec,
+        .answer_ns = settings->timeout,
         .may_flush = settings->flush != 0,
         .needs_login = settings->login != 0,
         .password = settings->password,

@@ -16,7 +16,8 @@
 static bool may_join(const struct command *command)
 {
     return command != NULL && command->kind != NULL && command->kind->plan != NULL &&
-           command->kind->run == NULL && !command->is_single;
+           command->kind->run == NULL && !command->is_single &&
+           (command->kind->flags & COMMAND_TWO_DATABASES) == 0;
 }
 
 /* Reads alone run together anyway. */
@@ -51,8 +52,9 @@ static void ended(struct task *task, const struct torc_acted *acted)
     struct command *first = task->command;
     struct connection *connection = first->connection;
     const struct torc_done *done = acted->done;
-    const bool repeats = acted->outcome == TORC_REFUSED &&
-                         connection->door->now_ns < first->deadline_ns &&
+    const bool has_no_effect =
+        acted->outcome == TORC_REFUSED || (acted->outcome != TORC_DONE && !task->writes);
+    const bool repeats = has_no_effect && connection->door->now_ns < first->deadline_ns &&
                          !MUTANT(pipeline_shares_refusal);
     task->context = connection->waiting;
     if (acted->outcome != TORC_DONE && !repeats)
@@ -110,6 +112,9 @@ bool pipeline_begin(struct connection *connection)
         return false;
     first->task = (struct task){
         .command = first, .action = action, .flags = TORC_LIST_NO_VERSIONS, .ended = ended};
+    /* If one key is unavailable, the commands before it still have half of their time. */
+    if (!MUTANT(list_takes_all_time))
+        first->task.give_up_ns = connection->door->now_ns / 2 + first->deadline_ns / 2;
     for (struct command *i = first; i != end; i = i->next) {
         if (i->plan.actions != 0)
             memcpy(action + first->task.count, i->plan.action, i->plan.actions * sizeof *action);

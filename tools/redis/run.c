@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "engine/base/assert.h"
+#include "engine/base/mutant.h"
 #include "tools/redis/commands.h"
 #include "tools/redis/connection.h"
 #include "tools/redis/errors.h"
@@ -73,6 +74,7 @@ void command_last_round(struct command *command, const struct torc_done *done)
         info_count_reads(command->connection->door, done, command->plan.count);
     const enum plan_next next = plan_call(&command->plan, command->function);
     TORC_ASSERT(next == PLAN_REPLIED);
+    command->reply.is_cut |= command->plan.lacks_memory;
 }
 
 /* `task->context` is set if the cluster was believed to take lists. */
@@ -97,14 +99,19 @@ static void task_ended(struct task *task, const struct torc_acted *acted)
 }
 
 /* True if the command would make a transaction lose again that has lost several times; or if it has
- * several keys, and would keep meeting the holds of transactions that wait for the first. */
+ * several keys, and takes holds or would meet those of others. A SCAN may be a part of the script
+ * that it would wait for. */
 static bool must_queue(const struct command *command)
 {
     const struct lanes *lanes = &command->connection->door->lanes;
-    const struct torc_action *first = command->plan.action;
-    return ((TORC_UNLIKELY(lanes->insisting != 0) && plan_writes(&command->plan)) ||
-               (command->task.count > 1 && command->task.may_divide)) &&
-           lanes_have(lanes, first->bucket, first->key);
+    const struct torc_action *action = command->plan.action;
+    if (TORC_LIKELY(command->task.count == 1 || !command->task.may_divide))
+        return TORC_UNLIKELY(lanes->insisting != 0) && plan_writes(&command->plan) &&
+               lanes_have(lanes, action->bucket, action->key);
+    bool must = plan_writes(&command->plan) && !MUTANT(blind_writes_pass_lanes);
+    for (uint32_t i = 0; i < command->task.count && !must && command->scan == NULL; i++)
+        must = lanes_have_writer(lanes, action[i].bucket, action[i].key);
+    return must && command->task.count <= TORC_LIST_KEYS_MAX;
 }
 
 void command_plan(struct command *command, enum plan_next (*function)(struct plan *plan),
@@ -145,7 +152,7 @@ void command_drop_job(struct command *command)
 void command_extend(struct command *command)
 {
     const struct connection *connection = command->connection;
-    command->deadline_ns = connection->door->now_ns + DOOR_ANSWER_NS;
+    command->deadline_ns = connection->door->now_ns + door_answer_ns(connection->door);
     for (struct command *i = connection->waiting; i != NULL; i = i->next)
         i->deadline_ns = command->deadline_ns;
 }

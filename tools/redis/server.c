@@ -21,7 +21,7 @@
 #define SECOND_NS       UINT64_C(1000000000)
 #define RESUME_NS       10000000u  /* between two turns while a command waits in the door */
 #define REST_NS         100000000u /* the same while anything else has a time limit */
-#define STOP_NS         (2 * SECOND_NS)
+#define STOP_NS         700000000u /* for clients to take the last answers */
 
 /* The two lowest bits of an event's data. A peer's data is its pointer; that of the others has
  * their descriptor above these bits. */
@@ -85,7 +85,7 @@ static bool accept_from(struct server *server, const struct listener *listener)
 static void begin_to_stop(struct server *server)
 {
     server->is_stopping = true;
-    server->stop_ns = server->door.now_ns + STOP_NS;
+    server->stop_ns = server->door.now_ns + door_answer_ns(&server->door) + STOP_NS;
     watch(server, EPOLL_CTL_DEL, server->stop, 0, SOURCE_STOP);
     listen_close(server->listeners);
     for (struct connection *i = server->door.connections; i != NULL; i = i->next)
@@ -194,7 +194,7 @@ static void close_all(struct server *server)
         i->is_ending = true;
         peer_lose(i->owner);
     }
-    door->now_ns += DOOR_ANSWER_NS; /* too late for all that has not begun */
+    door->now_ns += door_answer_ns(door); /* too late for all that has not begun */
     door_step(door);
     logins_stop(door);
     peers_settle(&server->peers);

@@ -68,6 +68,10 @@ static const struct setting settings_table[] = {
         "what to do with a MULTI that cannot be one transaction, since it is too large or an "
         "upgrade "
         "is not finished: atomic refuses it; split runs it command by command"},
+    {{"timeout", OUT(timeout), CONFIG_DURATION, 1000000000, UINT64_C(60000000000), NULL, "1300ms"},
+        "TIME",
+        "how long a command waits for the cluster. Keep it below the timeout of clients that "
+        "repeat commands"},
     {{"flush", OUT(flush), CONFIG_SWITCH, 0, 0, NULL, "false"}, "BOOL",
         "true: FLUSHDB and FLUSHALL delete keys"},
     {{"cluster", OUT(cluster), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, ""}, "HOST:PORT,...",
@@ -188,9 +192,7 @@ static struct cli_row rows[ROWS + 1] = {
     [ROW_CHECK] = {
         "--check", NULL, "only check the settings; status 0 if they are valid", 0, NULL}};
 
-static char notes[4096] =
-    "There are no lists, hashes, sets, streams or Pub/Sub: subscribe is known only because a "
-    "client library sends it when it connects.\n\nCommands:";
+static char notes[4096] = "Commands:";
 
 static const struct cli_verb verb = {.usage = "[--seed ADDRESS[:PORT],...] [OPTIONS]",
     .what = "lets Redis clients use a torc cluster",

@@ -34,6 +34,7 @@ struct redis_settings {
     uint64_t flush;          /* 1: allowed */
     uint64_t order;          /* enum door_order */
     uint64_t exec;           /* 1: split */
+    uint64_t timeout;        /* ns */
     uint64_t clients;
     uint64_t memory; /* bytes */
 };

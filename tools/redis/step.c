@@ -45,6 +45,7 @@ void step_committed(struct step *step)
     if (step->next == PLAN_LAST) {
         step->next = plan_call(plan, step->function);
         TORC_ASSERT(step->next == PLAN_REPLIED);
+        step->reply.is_cut |= plan->lacks_memory;
     }
 }
 

@@ -168,11 +168,23 @@ static bool only_deletes(const struct task *task)
     return true;
 }
 
+/* True if the outcome is unknown at give_up_ns, and the list has got the rest of the time. */
+static bool goes_on(struct task *task, const struct torc_acted *acted)
+{
+    const struct connection *connection = task->command->connection;
+    const uint64_t now_ns = connection->door->now_ns, deadline_ns = task->command->deadline_ns;
+    if (task->give_up_ns == 0 || acted->outcome != TORC_OUTCOME_UNKNOWN || !task->writes ||
+        now_ns >= deadline_ns)
+        return false;
+    task->give_up_ns = 0;
+    return torc_client_settle(connection->login->client, deadline_ns - now_ns) == 0;
+}
+
 static void acted(void *context, const struct torc_acted *acted)
 {
     struct task *task = context;
     const struct torc_result result = {.outcome = acted->outcome, .status = acted->status};
-    if (is_settling(task, &result))
+    if (is_settling(task, &result) || goes_on(task, acted))
         return;
     struct door *door = task->command->connection->door;
     const bool is_refused = acted->outcome == TORC_REFUSED;
@@ -207,7 +219,8 @@ static int submit_list(struct task *task, uint64_t timeout_ns)
 static bool try_to_submit(struct task *task)
 {
     struct door *door = task->command->connection->door;
-    const uint64_t deadline_ns = task->command->deadline_ns;
+    const uint64_t deadline_ns =
+        task->give_up_ns != 0 ? task->give_up_ns : task->command->deadline_ns;
     task->is_held = unsettled_holds(task->command, task->action, task->count);
     if (deadline_ns <= door->now_ns) {
         refuse(task, TORC_STATUS_TIMED_OUT);

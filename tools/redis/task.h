@@ -22,6 +22,9 @@ struct task {
     uint32_t flags; /* enum torc_list_flag */
     /* If the list cannot run as a whole, each action may run by itself, in any order. */
     bool may_divide;
+    /* If not 0: it is refused at this time, which is before the command's deadline. Only a write
+     * whose outcome is unknown then goes on. */
+    uint64_t give_up_ns;
     void (*ended)(struct task *task, const struct torc_acted *acted);
     void *context;
 

@@ -28,6 +28,7 @@ static struct transaction *transaction_of(struct connection *connection)
 
 static void free_watched(struct transaction *transaction)
 {
+    transaction->lacks_watch = false;
     while (transaction->watched != NULL) {
         struct watched *watched = transaction->watched;
         transaction->watched = watched->next;
@@ -179,17 +180,28 @@ static bool add_watched(struct command *command, struct word key, uint64_t versi
     return true;
 }
 
+void transaction_watch_failed(const struct command *watch)
+{
+    if (watch->next == NULL || MUTANT(failed_watch_forgotten))
+        return;
+    struct transaction *transaction = transaction_of(watch->connection);
+    if (transaction != NULL)
+        transaction->lacks_watch = true;
+}
+
 static void watch_planned(struct command *command)
 {
     const struct watching *watching = PLAN_STATE(&command->plan, struct watching);
-    for (uint32_t i = 1; i < command->words.count && watching->is_whole; i++) {
-        if (!add_watched(command, word_at(&command->words, i), watching->version[i - 1])) {
-            command_refuse(command, "OOM torc-redis has no memory left to watch keys");
-            return;
-        }
+    bool is_whole = watching->is_whole;
+    for (uint32_t i = 1; i < command->words.count && is_whole; i++) {
+        is_whole = add_watched(command, word_at(&command->words, i), watching->version[i - 1]);
+        if (!is_whole)
+            reply_error(&command->reply, "OOM torc-redis has no memory left to watch keys");
     }
-    if (watching->is_whole)
+    if (is_whole)
         answer_ok(command);
+    else
+        transaction_watch_failed(command);
     connection_answered(command);
 }
 
@@ -338,20 +350,15 @@ static uint32_t count_steps(const struct transaction *transaction, const struct 
     return steps;
 }
 
-/* Returns a database that one of the steps selects and that does not exist; else DATABASE_NONE. */
+/* Returns a database that one of the steps names and that does not exist; else DATABASE_NONE. */
 static int missing_database(
     struct login *login, const struct transaction *transaction, uint32_t steps)
 {
     const struct queued *queued = transaction->first;
-    for (uint32_t i = 0; i < steps && transaction->has_select; i++, queued = queued->next) {
-        uint16_t bucket;
-        const int database = queued->kind->run == run_select
-                                 ? database_number(word_at(&queued->words, 1), NULL)
-                                 : DATABASE_NONE;
-        if (database != DATABASE_NONE && !database_find(login, database, &bucket))
-            return database;
-    }
-    return DATABASE_NONE;
+    int missing = DATABASE_NONE;
+    for (uint32_t i = 0; i < steps && missing == DATABASE_NONE; i++, queued = queued->next)
+        missing = database_missing(login, queued->kind, &queued->words);
+    return missing;
 }
 
 static void begin_job(struct command *exec, uint32_t steps)
@@ -387,6 +394,9 @@ void run_exec(struct command *exec)
     exec->transaction = transaction;
     if (transaction->is_broken) {
         refuse(exec, "EXECABORT Transaction discarded because of previous errors.");
+    } else if (transaction->lacks_watch) {
+        reply_null_array(&exec->reply);
+        connection_answered(exec);
     } else if ((steps == 0 && transaction->watched == NULL) ||
                (stranger != NULL && may_split(connection, transaction))) {
         split(exec);

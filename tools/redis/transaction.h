@@ -29,8 +29,9 @@ struct watched {
 /* Of a connection from the first WATCH or MULTI on, then of the command EXEC. */
 struct transaction {
     struct buffer_budget *budget;
-    bool is_open;   /* MULTI came: commands are queued */
-    bool is_broken; /* one of them was refused: EXEC will be, too */
+    bool is_open;     /* MULTI came: commands are queued */
+    bool is_broken;   /* one of them was refused: EXEC will be, too */
+    bool lacks_watch; /* a WATCH has failed unseen: EXEC answers with null */
     bool has_select;
     struct queued *first, **last;
     uint32_t count;
@@ -45,6 +46,10 @@ bool transaction_queue(struct command *command);
 
 /* A command of the MULTI was refused. */
 void transaction_break(struct connection *connection);
+
+/* Call before a WATCH is answered with an error. If its client has sent further commands without
+ * waiting for that, it relies on the guard, so its next EXEC has no effect. */
+void transaction_watch_failed(const struct command *watch);
 
 /* Frees the connection's transaction, if it has one. */
 void transaction_discard(struct connection *connection);

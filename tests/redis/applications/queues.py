@@ -25,7 +25,7 @@ class Queue:
     """A worker and a producer."""
 
     def __init__(self, port: int, worker: subprocess.Popen, producer: subprocess.Popen) -> None:
-        self.client, self.worker, self.producer, self.added = Client(port), worker, producer, 0
+        self.client, self.worker, self.producer, self.added = Client(port, PATIENCE_S), worker, producer, 0
 
     def add(self, count: int) -> None:
         """Returns at once."""
