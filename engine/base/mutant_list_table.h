@@ -16,12 +16,16 @@
     X(table_overwrites_claim, "D4: a write takes a unique value that is claimed")                  \
     X(table_drops_any_claim, "D4: during a build, a write deletes the claim of another document")  \
     X(table_trusts_missing_claim, "D4: a lookup finds nothing in an index that was removed")       \
+    X(table_frees_unique_at_once, "D4: a removed index allows duplicates while clients use it")    \
+    X(table_claims_stay_firm, "D4: a delete in a full partition leaves a claim that is not loose") \
+    X(table_drops_loose_claim, "D4: a write takes a loose claim from a document that has it")      \
     X(table_without_guard, "D5: two upserts with one query both insert")                           \
     X(table_trusts_index, "D6: a search does not check the conditions")                            \
     X(table_trusts_cut_values, "D6: values that are cut off count as ordered by _id")              \
     X(table_changes_unmatched, "D7: an update of many does not check a changed document again")    \
     X(table_updates_twice, "D7: an update of many meets a document again")                         \
     X(table_reads_outside_tx, "D8: a query in a transaction is not checked at the commit")         \
+    X(table_publishes_alone, "D10: a backup may have a description and shards that do not fit")    \
     X(table_in_any_bucket, "D9: a table is created in a bucket that evicts")                       \
     X(table_lost_shard_is_empty, "D9: a missing shard counts as empty")
 
