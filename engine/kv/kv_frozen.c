@@ -22,7 +22,6 @@
  */
 #include "engine/kv/kv_frozen.h"
 
-#include "engine/kv/kv_scan_changes.h"
 #include "engine/wire/wire.h"
 
 #define KV_FROZEN_LOOKS      512u /* home buckets and unchanged items that one read looks at */
@@ -332,7 +331,8 @@ struct kv_reader {
     uint32_t free_bytes;
     uint32_t looks;
     const struct torc_command *scan; /* NULL: all is read, to restore it elsewhere */
-    uint32_t keys;                   /* that a scan found */
+    struct kv_view view;
+    uint32_t keys; /* that a scan found */
 };
 
 static void kv_found_add(struct kv_found *found, struct kv_reader *reader, uint32_t number)
@@ -424,14 +424,18 @@ static bool kv_reader_write(struct kv_reader *reader, const struct kv_item *item
     return position->from == item->value_bytes;
 }
 
-/* True if the position is within an item that does not exist. */
+/* True if the position is within an item that does not exist, or that the scan may not show. */
 static bool kv_reader_astray(const struct kv_reader *reader, const struct kv_found *found)
 {
     const struct kv_position *position = &reader->position;
     if (position->from == 0)
         return false;
-    return found->count == 0 || found->written[0] != position->written ||
-           position->from >= kv_item_at(reader->kv, found->item[0])->value_bytes;
+    if (found->count == 0 || found->written[0] != position->written)
+        return true;
+    const struct kv_item *item = kv_item_at(reader->kv, found->item[0]);
+    return position->from >= item->value_bytes ||
+           (reader->scan != NULL && !MUTANT(cursor_probes_any_item) &&
+               !kv_scan_shows(reader->kv, reader->scan, reader->view, item));
 }
 
 /* Writes an item as the scan wants it, or skips it. False if not all of it fits. */
@@ -442,7 +446,7 @@ static bool kv_reader_give(struct kv_reader *reader, const struct kv_item *item)
     const bool first = reader->position.from == 0;
     bool whole = true;
     reader->looks++;
-    if (!kv_scan_asks_for(reader->kv, reader->scan, item))
+    if (!kv_scan_shows(reader->kv, reader->scan, reader->view, item))
         return true;
     if (wanted == TORC_SCAN_RECORDS || kv_scan_is_of_items(wanted)) {
         whole = kv_reader_write(reader, item);
@@ -579,13 +583,14 @@ int kv_frozen_read(struct torc_service *service, uint32_t vnode, const struct to
 }
 
 int kv_frozen_scan(struct kv_store *kv, uint32_t vnode, const struct torc_command *scan,
-    uint8_t *out, uint32_t out_bytes, struct torc_scan_frozen_head *head)
+    struct kv_view view, uint8_t *out, uint32_t out_bytes, struct torc_scan_frozen_head *head)
 {
     struct torc_scan_frozen frozen;
     memcpy(&frozen, scan->key, sizeof frozen);
     struct kv_reader reader = {.out = out,
         .free_bytes = out_bytes,
         .scan = scan,
+        .view = view,
         .looks = KV_FROZEN_LOOKS - KV_FROZEN_SCAN_LOOKS};
     struct torc_frozen_piece piece = {0};
     const int result = kv_reader_start(&reader, kv, vnode, &frozen.from, &piece);

@@ -6,6 +6,7 @@
 #ifndef KV_KV_FROZEN_H
 #define KV_KV_FROZEN_H
 
+#include "engine/kv/kv_scan_changes.h"
 #include "engine/kv/kv_store.h"
 
 /* ---- frozen snapshots: the calls of include/torc/service.h, and what commands do ---- */
@@ -67,14 +68,14 @@ struct kv_counts kv_frozen_counts(struct kv_store *kv, uint32_t vnode);
 void kv_scan(struct kv_store *kv, uint32_t vnode, const struct torc_command *command, uint8_t *out,
     uint32_t out_bytes, struct torc_answer *answer);
 
-/* Is the item's key one that the scan asks for, by its bucket, its prefix and its expiry? */
-bool kv_scan_asks_for(
-    const struct kv_store *kv, const struct torc_command *scan, const struct kv_item *item);
+/* True if the item is in the view, and the scan asks for it by its bucket, prefix and expiry. */
+bool kv_scan_shows(const struct kv_store *kv, const struct torc_command *scan, struct kv_view view,
+    const struct kv_item *item);
 
 /* A piece of the vnode's snapshot, as a frozen scan wants it. Returns its bytes behind the head, or
  * an error as of frozen_read. */
 int kv_frozen_scan(struct kv_store *kv, uint32_t vnode, const struct torc_command *scan,
-    uint8_t *out, uint32_t out_bytes, struct torc_scan_frozen_head *head);
+    struct kv_view view, uint8_t *out, uint32_t out_bytes, struct torc_scan_frozen_head *head);
 
 /* ---- whole states ---- */
 

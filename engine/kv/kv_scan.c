@@ -89,7 +89,7 @@ static bool kv_scan_shows_kind(const struct torc_command *scan, enum kv_kind kin
            MUTANT(scan_of_hidden);
 }
 
-bool kv_scan_asks_for(
+static bool kv_scan_asks_for(
     const struct kv_store *kv, const struct torc_command *scan, const struct kv_item *item)
 {
     uint8_t buffer[TORC_KEY_BYTES_MAX];
@@ -108,6 +108,15 @@ bool kv_scan_asks_for(
         return false;
     return scan->value_bytes == 0 ||
            memcmp(kv_item_key(kv, item, buffer), scan->value, scan->value_bytes) == 0;
+}
+
+bool kv_scan_shows(const struct kv_store *kv, const struct torc_command *scan, struct kv_view view,
+    const struct kv_item *item)
+{
+    bool is_visible = view.buckets == 0 || MUTANT(items_of_any_bucket);
+    for (uint32_t i = 0; i < view.buckets; i++)
+        is_visible |= view.bucket[i] == item->bucket;
+    return is_visible && kv_scan_asks_for(kv, scan, item);
 }
 
 static bool kv_scan_before(const struct kv_scan_item *one, const struct kv_scan_item *other)
@@ -270,9 +279,8 @@ static void kv_scan_place(struct kv_scan *scan, uint32_t offset)
             return;
 }
 
-/* Reads a piece of a frozen scan. The engine has frozen the vnode. */
-static void kv_scan_frozen(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
-    uint8_t *out, uint32_t out_bytes, struct torc_answer *answer)
+void kv_scan_frozen(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
+    struct kv_view view, uint8_t *out, uint32_t out_bytes, struct torc_answer *answer)
 {
     const uint8_t wanted = command->key[0];
     struct torc_scan_frozen_head head;
@@ -280,8 +288,13 @@ static void kv_scan_frozen(struct kv_store *kv, uint32_t vnode, const struct tor
     if (wanted < TORC_SCAN_KEYS || wanted > KV_SCAN_CHANGES || command->argument != 0 ||
         out_bytes < sizeof head + TORC_FROZEN_BYTES_MIN)
         return;
+    struct torc_scan_frozen question;
+    struct torc_command scan = *command;
+    scan.key = memcpy(&question, command->key, sizeof question);
+    if (!view.has_changes && !MUTANT(account_sees_removals))
+        kv_since_write(&question, 0);
     const int bytes = kv_frozen_scan(
-        kv, vnode, command, out + sizeof head, out_bytes - (uint32_t)sizeof head, &head);
+        kv, vnode, &scan, view, out + sizeof head, out_bytes - (uint32_t)sizeof head, &head);
     if (bytes < 0) {
         answer->status = bytes == -TORC_ENOMEM ? TORC_STATUS_MISMATCH : TORC_STATUS_INVALID;
         return;
@@ -297,7 +310,8 @@ void kv_scan(struct kv_store *kv, uint32_t vnode, const struct torc_command *com
     const uint32_t offset = (uint32_t)command->argument;
     struct torc_scan_head head;
     if (kv_scan_is_frozen(command)) {
-        kv_scan_frozen(kv, vnode, command, out, out_bytes, answer);
+        kv_scan_frozen(
+            kv, vnode, command, (struct kv_view){.has_changes = true}, out, out_bytes, answer);
         return;
     }
     answer->status = TORC_STATUS_INVALID;

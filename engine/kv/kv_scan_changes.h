@@ -12,6 +12,9 @@
  *
  * The question has room for only the lower 40 bits of `since`. The store takes the latest version
  * that ends with them, so a reader must compare the moment's `since` with its own.
+ *
+ * A home bucket does not know whose key it has lost. So a reader who may not see all keys always
+ * gets all of its own items.
  */
 #ifndef KV_KV_SCAN_CHANGES_H
 #define KV_KV_SCAN_CHANGES_H
@@ -21,6 +24,18 @@
 #include "engine/kv/kv.h"
 
 #define KV_SCAN_CHANGES (KV_SCAN_ITEMS + 1u)
+
+/* What the reader of a frozen scan may see. */
+struct kv_view {
+    const uint16_t *bucket;
+    uint32_t buckets; /* 0: all */
+    bool has_changes; /* else `since` counts as 0 */
+};
+
+/* Reads a piece of a frozen scan, as the service's `read` does with a view of everything. Neither
+ * the piece nor its cursor tells of an item outside the view. */
+void kv_scan_frozen(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
+    struct kv_view view, uint8_t *out, uint32_t out_bytes, struct torc_answer *answer);
 
 static inline bool kv_scan_is_of_items(uint8_t wanted)
 {

@@ -8,7 +8,9 @@
 
 #include "engine/cluster/state.h"
 #include "engine/control/control.h"
-#include "engine/kv/kv.h"
+#include "engine/kv/kv_scan_changes.h"
+#include "engine/kv/kv_store.h"
+#include "engine/node/internal.h"
 #include "engine/node/protect.h"
 #include "tests/harness/group.h"
 #include "tests/harness/guests.h"
@@ -175,6 +177,19 @@ static void a_frozen_scan_belongs_to_its_account(void **state)
     world_destroy(world);
 }
 
+static const struct wire_reply *scan_in(
+    struct world *world, const struct account *account, const struct torc_scan_frozen *asked)
+{
+    send_request(world, account->id,
+        (struct wire_request){.operation = WIRE_OP_SCAN,
+            .bucket = account->bucket[0],
+            .session = wire_no_session(account->id),
+            .number = 1,
+            .key_bytes = sizeof *asked},
+        asked);
+    return await(world);
+}
+
 static void a_scan_of_items_has_only_the_buckets_of_its_account(void **state)
 {
     (void)state;
@@ -190,21 +205,17 @@ static void a_scan_of_items_has_only_the_buckets_of_its_account(void **state)
     world_run(world, 20 * MS);
     account = *account_named(&world_newest(world)->accounts, "one");
     assert_true(hand_open(&hand, 0, 1));
-    assert_int_equal(hand_do(&hand, 0, WIRE_OP_PUT, "theirs", "1", 0).status, TORC_STATUS_OK);
+    const uint64_t theirs = hand_do(&hand, 0, WIRE_OP_PUT, "theirs", "1234", 0).version;
+    assert_int_equal(hand_do(&hand, 0, WIRE_OP_PUT, "gone", "1", 0).status, TORC_STATUS_OK);
+    assert_int_equal(hand_do(&hand, 0, WIRE_OP_DELETE, "gone", "", 0).status, TORC_STATUS_OK);
     hand.bucket = account.bucket[0];
     assert_int_equal(hand_do(&hand, 0, WIRE_OP_PUT, "own", "2", 0).status, TORC_STATUS_OK);
-    struct torc_scan_frozen asked = {.wanted = KV_SCAN_ITEMS, .all_buckets = 1};
+    struct torc_scan_frozen asked = {.wanted = KV_SCAN_CHANGES, .all_buckets = 1};
     struct torc_scan_frozen_head head = {0};
     uint32_t keys = 0, bytes = 0;
-    for (uint64_t number = 1; head.ended == 0; number++) {
-        send_request(world, account.id,
-            (struct wire_request){.operation = WIRE_OP_SCAN,
-                .bucket = hand.bucket,
-                .session = wire_no_session(account.id),
-                .number = number,
-                .key_bytes = sizeof asked},
-            &asked);
-        const struct wire_reply *reply = await(world);
+    kv_since_write(&asked, theirs - 1);
+    while (head.ended == 0) {
+        const struct wire_reply *reply = scan_in(world, &account, &asked);
         assert_int_equal(reply->status, TORC_STATUS_OK);
         memcpy(&head, reply + 1, sizeof head);
         asked.snapshot = reply->version;
@@ -212,8 +223,18 @@ static void a_scan_of_items_has_only_the_buckets_of_its_account(void **state)
         keys += head.keys;
         bytes += reply->bytes - (uint32_t)sizeof head;
     }
-    assert_int_equal(keys, 1);
-    assert_int_equal(bytes, sizeof(struct kv_record) + strlen("own2"));
+    assert_int_equal(keys, 1); /* behind the moment, and without the home bucket that lost a key */
+    assert_int_equal(bytes, 2 * sizeof(struct kv_record) + sizeof theirs + strlen("own2"));
+
+    /* A cursor within the other bucket's value is as wrong as one within no value. */
+    const struct kv_store *kv = world_node(world, 1)->worker[0]->vnodes.services.store;
+    const struct kv_position within = {.home = kv_home_number(kv, ring_hash_in(0, "theirs", 6)),
+        .written = theirs << (64 - KV_INDEX_SHIFT),
+        .from = 1};
+    world_run(world, 3 * S);
+    asked.snapshot = 0;
+    memcpy(&asked.from, &within, sizeof within);
+    assert_int_equal(scan_in(world, &account, &asked)->status, TORC_STATUS_INVALID);
     world_destroy(world);
 }
 

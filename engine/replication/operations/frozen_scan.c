@@ -79,46 +79,26 @@ static struct vnode_frozen *scan_named(
     return frozen->scan_account == account || MUTANT(frozen_scan_of_any_account) ? frozen : NULL;
 }
 
-/* Removes the items of buckets that the account lacks from a piece. Returns its new length. */
-static uint32_t keep_own_items(const struct account *account, uint8_t *piece, uint32_t bytes)
-{
-    struct torc_scan_frozen_head head;
-    struct kv_record record;
-    uint32_t kept = sizeof head;
-    memcpy(&head, piece, sizeof head);
-    head.keys = 0;
-    for (uint32_t at = kept, length; bytes - at >= sizeof record; at += length) {
-        memcpy(&record, piece + at, sizeof record);
-        const uint32_t key_bytes = record.key_bytes & KV_KEY_BITS;
-        const uint32_t expiry_bytes = (record.key_bytes & KV_EXPIRES) != 0 ? sizeof(uint64_t) : 0;
-        length = (uint32_t)sizeof record + (record.from == 0 ? expiry_bytes + key_bytes : 0) +
-                 record.bytes;
-        if (length > bytes - at)
-            break;
-        if (key_bytes != 0 && (account == NULL || !account_has_bucket(account, record.bucket)))
-            continue;
-        memmove(piece + kept, piece + at, length);
-        kept += length;
-        head.keys += key_bytes != 0 && record.from == 0 &&
-                     (record.key_bytes & KV_KIND_BITS) >> KV_KIND_SHIFT != KV_KIND_PAGE;
-    }
-    memcpy(piece, &head, sizeof head);
-    return kept;
-}
-
 /* Reads a piece. An account may ask for the items of all buckets, so that its own are of one
  * moment. */
 static struct torc_answer scan_read(const struct vnode_set *set, const struct vnode_frozen *frozen,
     const struct torc_command *command, uint8_t *out, uint32_t capacity)
 {
     struct torc_answer answer = {0};
-    set->service->ops->read(set->service, frozen->vnode, command, out, capacity, &answer);
-    if (answer.status != TORC_STATUS_OK || frozen->scan_account == 0 ||
-        !kv_scan_is_of_items(command->key[0]) ||
-        answer.bytes < sizeof(struct torc_scan_frozen_head) || MUTANT(items_of_any_bucket))
-        return answer;
     const struct account *account = account_find(&set->ring->accounts, frozen->scan_account);
-    answer.total = answer.bytes = keep_own_items(account, out, answer.bytes);
+    if (frozen->scan_account == 0 || !kv_scan_is_of_items(command->key[0])) {
+        set->service->ops->read(set->service, frozen->vnode, command, out, capacity, &answer);
+        return answer;
+    }
+    if (account == NULL || set->services.store == NULL)
+        return (struct torc_answer){.status = TORC_STATUS_FORBIDDEN};
+    uint16_t bucket[ACCOUNT_BUCKETS];
+    memcpy(bucket, (const uint8_t *)account + offsetof(struct account, bucket), sizeof bucket);
+    const struct kv_view view = {.bucket = bucket,
+        .buckets = account->buckets,
+        .has_changes = (account->buckets == 0 && account->prefixes == 0) ||
+                       (account->rights & ACCOUNT_ADMIN) != 0};
+    kv_scan_frozen(set->services.store, frozen->vnode, command, view, out, capacity, &answer);
     return answer;
 }
 
