@@ -19,6 +19,11 @@
     X(kept_expiry_renewed, "a PUT that keeps the expiry gives an old key its bucket's time")       \
     X(eviction_gives_up, "C4: a cache is FULL if three samples have no key that may go")           \
     X(eviction_searches_all, "C4: eviction searches all pages of a list's own collection")         \
+    X(eviction_unbounded, "C4: one entry searches any number of items for keys to evict")          \
+    X(buried_pages_unused, "C4: a full vnode refuses to replace a collection with pages")          \
+    X(reused_pages_stay, "C4: a write counts on the pages of remains, and frees none")             \
+    X(remains_are_overdue, "C6: remains count as a key that should have expired")                  \
+    X(remains_hide_expiry, "C6: an expiry is overlooked while there are remains")                  \
     X(own_collection_stays, "C4: a cache is FULL if the list's own collection fills it")           \
     X(buried_pages_written, "C6: a list writes pages of a collection that it has deleted")         \
     X(remains_not_counted, "C6: a list does not count the blocks of remains")                      \

@@ -17,6 +17,9 @@
     X(changes_without_removals, "a scan of changes does not say that keys were removed")           \
     X(changes_without_expired, "a scan of changes leaves out a changed key that has expired")      \
     X(items_of_any_bucket, "an account's scan of items has the keys of other buckets")             \
+    X(account_sees_removals, "a scan of changes tells an account of others' removed keys")         \
+    X(cursor_probes_any_item, "a cursor within another bucket's item tells that it exists")        \
+    X(element_fills_list, "an element may be so long that no restore can write it")                \
     X(salvage_without_ends, "a backup of stopped nodes lacks the held part of a transaction")      \
     X(cursor_divides_hash, "a cursor ends between names with the same hash")                       \
     X(tree_work_unbounded, "a list may visit any number of pages")                                 \

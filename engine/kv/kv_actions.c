@@ -36,7 +36,7 @@ static uint16_t kv_commit(
             return TORC_STATUS_HELD;
         growth += kv_draft_growth(draft, key);
     }
-    if (!kv_draft_make_room(draft, growth, command) && !MUTANT(list_beyond_quota)) {
+    if (!kv_draft_reserve(draft, growth, command) && !MUTANT(list_beyond_quota)) {
         acting->outcome->blocks = (uint32_t)growth;
         return TORC_STATUS_FULL;
     }

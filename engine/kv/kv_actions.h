@@ -48,6 +48,10 @@ void kv_ask(
 /* In the flags of any read, also of a plain one: a held key shows its old value (T12). */
 #define KV_READS_LOCALLY 0x80u
 
+/* As torc_service_ops.due, but remains do not count, since no read shows them. While there are
+ * remains, it may be earlier than the first key's expiry. */
+uint64_t kv_keys_due(const struct kv_store *kv, uint32_t vnode);
+
 /* ---- for the resolver ---- */
 
 struct kv_doubts {

@@ -7,9 +7,8 @@
 
 #include "engine/kv/kv_in_place.h"
 
-#define KV_INDEX_ONE   (UINT64_C(1) << KV_INDEX_SHIFT)
-#define KV_INDEXES     65536u
-#define KV_INDEXES_OWN 16384u /* are left for the writes of a list, after it has made room */
+#define KV_INDEX_ONE (UINT64_C(1) << KV_INDEX_SHIFT)
+#define KV_INDEXES   65536u
 
 /* ---- serials ---- */
 

@@ -75,6 +75,7 @@ struct kv_root_facts kv_item_facts(const struct kv_store *kv, const struct kv_it
 /* C1: returns the serial for another write of an entry. Index 0 is for the key of a plain write. */
 uint64_t kv_serial_next(struct kv_store *kv, uint32_t vnode, uint64_t sequence);
 /* False once an entry has used so many that it may only finish what it has begun. */
+#define KV_INDEXES_OWN 16384u /* are left for that */
 bool kv_has_serials(const struct kv_store *kv, uint32_t vnode, uint64_t sequence);
 
 /* Count an item that enters or leaves the index. Its blocks are left to the caller. */
@@ -157,6 +158,10 @@ void kv_bury(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, struct
 /* The same, and reports the change. */
 void kv_remove_key(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, struct kv_slot slot,
     uint64_t sequence, enum kv_cause cause);
+
+/* Returns how many blocks the remains of a collection would free, but at most `wanted`. */
+uint32_t kv_collection_blocks(
+    struct kv_store *kv, uint32_t vnode, const struct kv_item *root, uint32_t wanted);
 
 /* Removes the next key whose time is over, or cuts a page from remains. Returns the work, where a
  * key counts 1; 0: nothing is due. */

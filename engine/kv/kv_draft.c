@@ -4,6 +4,10 @@
 #include "engine/kv/kv_in_place.h"
 
 #define KV_FRESH_BITS 16u /* of a page's number; above them is the version of its first entry */
+/* Of draft->reused: more than the longest string takes. Each may cost a serial. */
+#define KV_REUSED_MAX 10240u
+static_assert(
+    KV_REUSED_MAX + KV_DRAFT_PAGES + 2 * TORC_LIST_KEYS_MAX + 2 <= KV_INDEXES_OWN, "serials");
 
 static uint32_t kv_slot_after(uint32_t slot)
 {
@@ -289,7 +293,7 @@ struct kv_draft *kv_draft_begin(
     draft->time_ms = time_ms;
     draft->due_ms = 0;
     draft->only_reads = draft->may_evict_own = draft->is_void = false;
-    draft->messages = draft->bytes = draft->fresh = 0;
+    draft->messages = draft->bytes = draft->fresh = draft->reused = 0;
     kv_draft_budget(draft);
     return draft;
 }
@@ -380,6 +384,25 @@ bool kv_draft_make_room(struct kv_draft *draft, int64_t growth, const struct tor
     return false;
 }
 
+bool kv_draft_reserve(struct kv_draft *draft, int64_t growth, const struct torc_command *command)
+{
+    struct kv_store *kv = draft->of.kv;
+    const struct kv_vnode *owner = &kv->vnode[draft->of.vnode];
+    if (TORC_LIKELY(kv_has_room(owner, growth)))
+        return true;
+    const uint64_t room = owner->quota > owner->blocks_used ? owner->quota - owner->blocks_used : 0;
+    const uint64_t lacking = (uint64_t)growth - room;
+    /* Without a time, a key of the draft could be due before the remains. */
+    const uint32_t wanted = draft->time_ms < KV_REMAINS_EXPIRY || MUTANT(buried_pages_unused) ? 0
+                            : lacking < KV_REUSED_MAX ? (uint32_t)lacking
+                                                      : KV_REUSED_MAX;
+    for (struct kv_draft_key *key = draft->key + 1; key <= draft->key + draft->keys; key++)
+        if (key->buries && draft->reused < wanted)
+            draft->reused +=
+                kv_collection_blocks(kv, draft->of.vnode, key->item, wanted - draft->reused);
+    return kv_draft_make_room(draft, growth - draft->reused, command);
+}
+
 /* ---- writing ---- */
 
 /* The pool has no more blocks than the quotas, so what shrinks is written first. */
@@ -447,9 +470,21 @@ static void kv_key_write(struct kv_draft *draft, struct kv_draft_key *key)
     kv_changed(kv, vnode, key->item, draft->sequence, KV_WRITTEN);
 }
 
+/* Frees the blocks that kv_draft_reserve has counted on. The collections are remains by now. */
+static void kv_reuse_remains(const struct kv_draft *draft)
+{
+    struct kv_store *kv = draft->of.kv;
+    const uint32_t vnode = draft->of.vnode;
+    const uint64_t blocks = kv->vnode[vnode].blocks_used - draft->reused;
+    while (kv->vnode[vnode].blocks_used > blocks && kv->hidden[vnode].remains != 0)
+        (void)kv_end_one(kv, vnode, KV_REMAINS_EXPIRY, draft->sequence);
+}
+
 void kv_draft_write(struct kv_draft *draft)
 {
     for (enum kv_pass pass = KV_SHRINKING; pass <= KV_GROWING; pass++) {
+        if (pass == KV_GROWING && !MUTANT(reused_pages_stay))
+            kv_reuse_remains(draft);
         for (struct kv_draft_key *key = draft->key + 1; key <= draft->key + draft->keys; key++) {
             if (!key->changed)
                 continue;
@@ -486,7 +521,7 @@ static bool kv_collection_try(struct kv_store *kv, uint32_t vnode,
         kv_answer(answer, TORC_STATUS_NOT_FOUND, 0);
         return true;
     }
-    if (!kv_draft_make_room(draft, kv_draft_growth(draft, key), command)) {
+    if (!kv_draft_reserve(draft, kv_draft_growth(draft, key), command)) {
         kv_answer(answer, TORC_STATUS_FULL, version);
         return !draft->is_void;
     }

@@ -77,6 +77,7 @@ struct kv_draft {
     bool is_void;       /* and has done so */
     uint32_t keys, pages, messages, bytes; /* that are in use */
     uint32_t fresh;                        /* numbers that new pages have got */
+    uint32_t reused; /* blocks that its writes take from the collections that it buries */
     struct kv_draft_key key[1 + TORC_LIST_KEYS_MAX];
     struct kv_draft_page page[1 + KV_DRAFT_PAGES];
     struct kv_draft_message message[1 + TORC_LIST_ACTIONS_MAX];
@@ -118,6 +119,10 @@ int64_t kv_draft_growth(const struct kv_draft *draft, const struct kv_draft_key 
 /* Frees memory of other keys until the vnode has room for so many more blocks. False: FULL;
  * or the draft is void, and the actions must run again. */
 bool kv_draft_make_room(struct kv_draft *draft, int64_t growth, const struct torc_command *command);
+
+/* The same before kv_draft_write, which can also use the pages of the collections that it buries.
+ */
+bool kv_draft_reserve(struct kv_draft *draft, int64_t growth, const struct torc_command *command);
 
 /* Writes all changes. The vnode must have room for them, and none of these keys may be held. */
 void kv_draft_write(struct kv_draft *draft);

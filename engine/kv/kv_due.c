@@ -13,7 +13,8 @@
  * on all members after the same entry.
  */
 #include "engine/base/mutant.h"
-#include "engine/kv/kv_store.h"
+#include "engine/kv/kv_actions.h"
+#include "engine/kv/kv_change.h"
 
 static bool kv_due_before(const struct kv_due *one, const struct kv_due *other)
 {
@@ -63,10 +64,25 @@ __attribute__((noinline)) void kv_due_look(struct kv_store *kv, const struct kv_
     kv_due_set(kv, home, next);
 }
 
+/* Remains win the tournament, and hide the first key. So its expiry is noted before they enter. */
+static __attribute__((noinline)) void kv_due_hide(struct kv_store *kv, uint32_t vnode)
+{
+    const uint64_t first_ms = kv_due_next(kv, vnode, NULL).expiry;
+    if (first_ms != KV_REMAINS_EXPIRY)
+        kv->hidden[vnode].keys_due_ms = first_ms != 0 ? first_ms : UINT64_MAX;
+}
+
 void kv_due_add(
     struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, const struct kv_item *item)
 {
     const struct kv_due due = {.expiry = kv_item_expiry(item), .serial = item->serial};
+    if (TORC_UNLIKELY(
+            due.expiry < kv->hidden[vnode].keys_due_ms || due.expiry == KV_REMAINS_EXPIRY)) {
+        if (kv_item_kind(item) == KV_KIND_REMAINS)
+            kv_due_hide(kv, vnode);
+        else if (!MUTANT(remains_hide_expiry))
+            kv->hidden[vnode].keys_due_ms = due.expiry;
+    }
     if (kv->expiring[vnode]++ == 0)
         kv->expiring_vnodes++;
     if (due.expiry < kv->due_floor[vnode] && !MUTANT(due_floor_stays))
@@ -105,4 +121,12 @@ struct kv_due kv_due_next(const struct kv_store *kv, uint32_t vnode, struct kv_b
             *home = &kv->home[number];
     }
     return next;
+}
+
+uint64_t kv_keys_due(const struct kv_store *kv, uint32_t vnode)
+{
+    const struct kv_hidden *hidden = &kv->hidden[vnode];
+    if (hidden->remains == 0 || MUTANT(remains_are_overdue))
+        return kv->expiring[vnode] != 0 ? kv_due_next(kv, vnode, NULL).expiry : 0;
+    return kv->expiring[vnode] != hidden->remains ? hidden->keys_due_ms : 0;
 }

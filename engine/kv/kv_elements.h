@@ -92,6 +92,10 @@ struct kv_root_facts kv_root_facts(const uint8_t *root, uint32_t bytes);
  */
 bool kv_remains_cut(struct kv_pages *pages);
 
+/* Adds up the blocks that cuts would free of a collection whose key has so many bytes. Stops at
+ * `wanted`, and at a damaged page. Only `read` is called. */
+uint32_t kv_remains_blocks(struct kv_pages *pages, uint32_t key_bytes, uint32_t wanted);
+
 /*
  * For tools and tests; the work has no bound, and only `read` is called. Visits all elements in the
  * order of RANGE, with the names and values that RANGE returns. They are valid during the call of

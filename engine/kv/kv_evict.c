@@ -16,7 +16,8 @@
  *
  * A page stands for its owner (C6), so a large collection is found often enough. A held key stays
  * (T17), and so do the keys of the write. If three samples find nothing else, the write gives up a
- * collection of its own (kv_draft.c). Without one, the sample grows until it has a key that may go.
+ * collection of its own (kv_draft.c). Without one, the sample grows until it has a key that may go,
+ * or until the entry has looked at so many items that it gives up.
  *
  * An exact order by age would need an update at each write. And reads are not in the log, so the
  * key that was read longest ago is not known to all members.
@@ -24,11 +25,12 @@
 #include "engine/base/mutant.h"
 #include "engine/kv/kv_change.h"
 
-#define KV_SAMPLE_KEYS  8u   /* expected in a sample, at least */
-#define KV_SAMPLE_GROW  3u   /* the next range is 2^3 times as large */
-#define KV_SAMPLE_TRIES 3u   /* of a short search; the last sample has up to 2,048 items */
-#define KV_ANY_SEGMENT  255u /* the sample has all of them */
-#define KV_SPOTS        32u  /* items that are loaded at a time */
+#define KV_SAMPLE_KEYS  8u     /* expected in a sample, at least */
+#define KV_SAMPLE_GROW  3u     /* the next range is 2^3 times as large */
+#define KV_SAMPLE_TRIES 3u     /* of a short search; the last sample has up to 2,048 items */
+#define KV_ANY_SEGMENT  255u   /* the sample has all of them */
+#define KV_SAMPLE_LOOKS 65536u /* items in the larger samples of one entry, at most */
+#define KV_SPOTS        32u    /* items that are loaded at a time */
 
 struct kv_sample {
     uint64_t first, last; /* range of spreads, both included */
@@ -150,11 +152,24 @@ static bool kv_searches_on(const struct kv_store *kv, uint32_t vnode, struct kv_
     return kv->vnode[vnode].keys - hidden->items - hidden->held > (need.except != 0);
 }
 
-/* Finds one that was written long ago. False: the vnode has no key that may go. */
-static bool kv_search_old(
-    struct kv_search *search, uint32_t vnode, uint64_t sequence, struct kv_need need)
+/* Counts a larger sample with so many expected items. False: the entry may not take it. A vnode
+ * with only strings has no such limit, as at level 0. */
+static bool kv_may_look(struct kv_store *kv, uint32_t vnode, uint64_t sequence, uint64_t items)
 {
-    const uint64_t keys = search->kv->vnode[vnode].keys;
+    struct kv_evictions *evictions = &kv->evictions[vnode];
+    if (kv->hidden[vnode].items == 0 || MUTANT(eviction_unbounded))
+        return true;
+    evictions->looks = items + (evictions->sequence == sequence ? evictions->looks : 0);
+    evictions->sequence = sequence;
+    return evictions->looks <= KV_SAMPLE_LOOKS;
+}
+
+/* Finds one that was written long ago. False: none was found that may go. */
+static bool kv_search_old(
+    struct kv_store *kv, struct kv_search *search, uint64_t sequence, struct kv_need need)
+{
+    const uint32_t vnode = search->vnode;
+    const uint64_t keys = kv->vnode[vnode].keys;
     const uint64_t draw = kv_draw(sequence, keys);
     /* There are 2^bits ranges, so that a sample has KV_SAMPLE_KEYS or more. */
     const uint64_t samples = keys / (KV_SAMPLE_KEYS * KV_SEGMENTS_MAX);
@@ -169,7 +184,7 @@ static bool kv_search_old(
         kv_search_run(search, vnode);
         if (search->oldest != NULL)
             return true;
-        if (tries == KV_SAMPLE_TRIES && !kv_searches_on(search->kv, vnode, need))
+        if (tries == KV_SAMPLE_TRIES && !kv_searches_on(kv, vnode, need))
             return false;
         if (segment != KV_ANY_SEGMENT)
             segment = KV_ANY_SEGMENT;
@@ -177,6 +192,8 @@ static bool kv_search_old(
             return false;
         else
             bits -= bits < KV_SAMPLE_GROW ? bits : KV_SAMPLE_GROW;
+        if (!kv_may_look(kv, vnode, sequence, keys >> bits))
+            return false;
     }
 }
 
@@ -208,7 +225,7 @@ bool kv_evict_one(struct kv_store *kv, uint32_t vnode, uint64_t sequence, struct
     if (!by_age && due.expiry != 0 && due.serial != need.except) {
         const struct kv_slot slot = kv_slot_of(kv, home, due.serial);
         search.oldest = kv_item_at(kv, slot.bucket->block[slot.index]);
-    } else if (!kv_search_old(&search, vnode, sequence, need)) {
+    } else if (!kv_search_old(kv, &search, sequence, need)) {
         return false;
     }
     kv_evict_item(kv, vnode, search.oldest, sequence);

@@ -22,6 +22,7 @@ struct kv_remains {
     struct kv_pages_of of;
     uint64_t suffix;
     uint64_t sequence;
+    const struct kv_item *root; /* of a collection that is not buried yet; else NULL */
 };
 
 /* Names a page, or as KV_ROOT the remains themselves. Returns the item, or NULL. */
@@ -38,7 +39,10 @@ static uint32_t kv_remains_read(
 {
     struct kv_remains *remains = (struct kv_remains *)pages;
     struct torc_command name;
-    return kv_page_copy(remains->of.kv, kv_remains_find(remains, number, &name), out, capacity);
+    const struct kv_item *item = number == KV_ROOT && remains->root != NULL
+                                     ? remains->root
+                                     : kv_remains_find(remains, number, &name);
+    return kv_page_copy(remains->of.kv, item, out, capacity);
 }
 
 static bool kv_remains_write(
@@ -86,9 +90,18 @@ static __attribute__((noinline)) void kv_cut(
     remains.pages = (struct kv_pages){
         .read = kv_remains_read, .write = kv_remains_write, .drop = kv_remains_drop};
     remains.sequence = sequence;
+    remains.root = NULL;
     kv_pages_of_item(&remains.of, kv, vnode, item);
     memcpy(&remains.suffix, remains.of.key + remains.of.owner_bytes, sizeof remains.suffix);
     (void)kv_remains_cut(&remains.pages);
+}
+
+uint32_t kv_collection_blocks(
+    struct kv_store *kv, uint32_t vnode, const struct kv_item *root, uint32_t wanted)
+{
+    struct kv_remains remains = {.pages.read = kv_remains_read, .root = root};
+    kv_pages_of_item(&remains.of, kv, vnode, root);
+    return kv_remains_blocks(&remains.pages, remains.of.owner_bytes, wanted);
 }
 
 static __attribute__((noinline)) void kv_bury_collection(struct kv_store *kv, uint32_t vnode,

@@ -313,6 +313,7 @@ bool kv_clear(struct torc_service *service, uint32_t vnode, uint32_t budget)
     }
     TORC_ASSERT(owner->keys == 0 && kv->hidden[vnode].items == 0 && restoring->dropping == 0);
     kv->hidden[vnode] = (struct kv_hidden){0};
+    kv->evictions[vnode].sequence = 0;
     kv_due_clear(kv, vnode);
     kv_segments_clear(kv, vnode);
     restoring->cleared = 0;

@@ -117,7 +117,8 @@ struct kv_counts {
 /* The hidden items of a vnode. */
 struct kv_hidden {
     struct kv_counts counts;
-    uint64_t serial; /* the last one that kv_serial_next returned */
+    uint64_t serial;      /* the last one that kv_serial_next returned */
+    uint64_t keys_due_ms; /* while there are remains: no key expires earlier */
     uint32_t items, remains, holds;
     uint32_t held;                /* strings and collections with KV_HELD */
     uint32_t committed, prepared; /* commit records */
@@ -128,7 +129,9 @@ struct kv_hidden {
 
 /* Eviction in a vnode. */
 struct kv_evictions {
-    uint64_t keys; /* evicted in total */
+    uint64_t keys;     /* evicted in total */
+    uint64_t sequence; /* the last entry that needed a larger sample, */
+    uint64_t looks;    /* and how many items these samples were expected to have */
     bool on;
     bool by_age; /* else keys with an expiry go first */
 };

@@ -3,6 +3,7 @@
  * Collections as a whole: what a root says, the end of remains, and walks over all elements.
  */
 #include "engine/base/mutant.h"
+#include "engine/kv/kv.h"
 #include "engine/kv/kv_collection.h"
 
 struct kv_root_facts kv_root_facts(const uint8_t *root, uint32_t bytes)
@@ -61,6 +62,37 @@ bool kv_remains_cut(struct kv_pages *pages)
             return false;
         }
     }
+}
+
+uint32_t kv_remains_blocks(struct kv_pages *pages, uint32_t key_bytes, uint32_t wanted)
+{
+    struct kv_page page[KV_LEVELS];
+    uint32_t bytes = pages->read(pages, KV_ROOT, (uint8_t *)page, KV_ROOT_BYTES);
+    if (kv_page_check(page, bytes) == UINT64_MAX)
+        return 0;
+    uint32_t own[KV_LEVELS] = {kv_blocks(key_bytes, bytes)}, blocks = 0;
+    for (uint32_t levels = 1; levels != 0 && blocks < wanted;) {
+        struct kv_page *here = &page[levels - 1];
+        const uint32_t slot = last_reference(here);
+        if (slot == here->slots) { /* a page goes after all that it refers to */
+            blocks += own[--levels];
+            continue;
+        }
+        const uint64_t number = kv_slot_ref(here, slot)->number;
+        kv_page_remove(here, slot, here->slots - slot);
+        bytes = pages->read(
+            pages, number, (uint8_t *)(here + 1), here->height != 0 ? KV_PAGE_BYTES : 0);
+        if (bytes == KV_NO_PAGE ||
+            (here->height != 0 &&
+                (bytes > KV_PAGE_BYTES || kv_page_check(here + 1, bytes) == UINT64_MAX ||
+                    here[1].height + 1 != here->height)))
+            break;
+        if (here->height != 0)
+            own[levels++] = kv_blocks(key_bytes + KV_PAGE_SUFFIX_BYTES, bytes);
+        else
+            blocks += kv_blocks(key_bytes + KV_PAGE_SUFFIX_BYTES, bytes);
+    }
+    return blocks < wanted ? blocks : wanted;
 }
 
 /* ---- walks ---- */

@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "engine/base/mutant.h"
+
 /* ---- fields ---- */
 
 uint8_t *wire_bytes_put(struct wire_writer *writer, const void *data, size_t bytes)
@@ -246,6 +248,10 @@ static bool is_missing(struct torc_bytes bytes)
     return bytes.data == NULL && bytes.bytes != 0;
 }
 
+/* Of an element's value. Any element fits a list with its name and a condition, as torc restore
+ * sends it. */
+#define ELEMENT_BYTES_MAX (TORC_VALUE_BYTES_MAX - 256u)
+
 enum torc_status wire_action_fault(const struct torc_action *action)
 {
     const struct verb_rule *rule = rule_of(action->verb);
@@ -258,8 +264,10 @@ enum torc_status wire_action_fault(const struct torc_action *action)
     const size_t key_max = action->type != 0 ? TORC_LIST_KEY_BYTES_MAX : TORC_KEY_BYTES_MAX;
     const size_t name_max =
         TORC_NAME_BYTES_MAX + ((action->flags & TORC_BY_SCORE) != 0 ? TORC_SCORE_BYTES : 0);
+    const size_t value_max =
+        action->type != 0 && !MUTANT(element_fills_list) ? ELEMENT_BYTES_MAX : TORC_VALUE_BYTES_MAX;
     return action->key.bytes > key_max || action->name.bytes > name_max ||
-                   action->last.bytes > name_max || action->value.bytes > TORC_VALUE_BYTES_MAX
+                   action->last.bytes > name_max || action->value.bytes > value_max
                ? TORC_STATUS_TOO_LARGE
                : TORC_STATUS_OK;
 }

@@ -5,6 +5,7 @@
  * entry does not arrive, or a node is not sure of the time, calls that could show the key wait.
  */
 #include "engine/base/mutant.h"
+#include "engine/kv/kv_actions.h"
 #include "engine/replication/head.h"
 #include "engine/replication/lists/lists.h"
 
@@ -22,11 +23,20 @@ bool vnode_may_append_unasked(struct vnode_set *set, uint32_t vnode)
     return vnode_takes_writes(set, vnode, 0) && vnode_may_append(set, vnode);
 }
 
-/* The cluster time at which the vnode's next key expires; UINT64_MAX: none does. */
-static uint64_t due_of(const struct vnode_set *set, uint32_t vnode)
+/* The cluster time from which the vnode needs an entry; UINT64_MAX: it needs none. */
+static uint64_t entry_due_of(const struct vnode_set *set, uint32_t vnode)
 {
     const struct torc_service_ops *ops = set->service->ops;
     const uint64_t due_ms = ops->due != NULL ? ops->due(set->service, vnode) : 0;
+    return due_ms != 0 ? vnode_cluster_time(set, vnode, due_ms) : UINT64_MAX;
+}
+
+/* The cluster time at which its next key expires. Remains need entries, too, but delay no call. */
+static uint64_t due_of(const struct vnode_set *set, uint32_t vnode)
+{
+    if (set->services.store == NULL)
+        return entry_due_of(set, vnode);
+    const uint64_t due_ms = kv_keys_due(set->services.store, vnode);
     return due_ms != 0 ? vnode_cluster_time(set, vnode, due_ms) : UINT64_MAX;
 }
 
@@ -79,10 +89,10 @@ static void look_at_all(struct vnode_set *set)
     for (uint32_t i = 0; i < set->chains.vnodes; i++) {
         if (set->vnode[i].use != VNODE_IN_CHAIN || set->vnode[i].join != VNODE_JOIN_NONE)
             continue;
-        const uint64_t due_ms = due_of(set, i);
+        const uint64_t due_ms = entry_due_of(set, i);
         const bool acts = set->time_ms != 0 && chain_is_head(&set->chains.chain[i]);
         const uint64_t next_ms = acts ? head_look(set, i, due_ms) : due_ms;
-        const uint64_t soonest_ms = set->clock.is_sure ? due_ms : due_with_log(set, i);
+        const uint64_t soonest_ms = set->clock.is_sure ? due_of(set, i) : due_with_log(set, i);
         look_ms = next_ms < look_ms ? next_ms : look_ms;
         first_ms = soonest_ms < first_ms ? soonest_ms : first_ms;
     }

@@ -49,6 +49,8 @@ static inline void audit_item(
     audit->serial[audit->items++] = item->serial;
     audit->blocks += kv_item_blocks(item);
     audit->timed += kv_item_is_timed(item);
+    if (kv_item_is_timed(item) && kind != KV_KIND_REMAINS)
+        TORC_ASSERT(kv_keys_due(kv, vnode) - 1 < kv_item_expiry(item));
     audit->pages += kind == KV_KIND_PAGE;
     audit->hidden.items += kv_item_is_hidden(item);
     audit->hidden.remains += kind == KV_KIND_REMAINS;

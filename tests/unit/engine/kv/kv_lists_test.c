@@ -44,16 +44,69 @@ static void a_list_may_move_all_memory_from_one_key_to_another(void **state)
     lists_free(&lists);
 }
 
-static void a_replaced_collection_needs_room_for_its_remains(void **state)
+/* With one page for each long value, and with a tree of three levels. */
+static void a_full_vnode_gives_a_write_the_pages_that_it_replaces(void **state)
 {
     (void)state;
-    struct lists lists = lists_create(1, 100);
-    lists_grow(&lists, "list", 50);
-    assert_true(kv_limit(lists.store.service, 0, used(&lists)));
-    assert_int_equal(lists_plain(&lists, KV_PUT, "list", 1), TORC_STATUS_FULL);
-    assert_int_equal(
-        lists_commit(&lists, ACTIONS(lists_verb(TORC_DO_DELETE, "list"))), TORC_STATUS_OK);
-    assert_int_equal(lists_plain(&lists, KV_PUT, "list", 5000), TORC_STATUS_OK);
+    for (uint32_t turn = 0; turn < 4; turn++) {
+        struct lists lists = lists_create(1, 1000);
+        if (turn % 2 == 0)
+            lists_grow(&lists, "list", 900);
+        while (used(&lists) < 900)
+            assert_int_equal(
+                lists_commit(&lists, ACTIONS(lists_push("list", 9000))), TORC_STATUS_OK);
+        const uint64_t blocks = used(&lists);
+        const size_t fits = KV_SMALL_BYTES - strlen("list") + (blocks - 1) * KV_BLOCK_PAYLOAD;
+        assert_true(kv_limit(lists.store.service, 0, blocks));
+        assert_int_equal(lists_plain(&lists, KV_PUT, "list", fits + 1), TORC_STATUS_FULL);
+        assert_int_equal(lists_hold(&lists, 1, ACTIONS(lists_put("list", 1))), TORC_STATUS_FULL);
+        assert_int_equal(lists_look(&lists, "list").type, TORC_TYPE_LIST);
+        if (turn < 2) {
+            assert_int_equal(lists_plain(&lists, KV_PUT, "list", fits), TORC_STATUS_OK);
+            assert_int_equal(used(&lists), blocks);
+        } else {
+            assert_int_equal(
+                lists_commit(&lists, ACTIONS(lists_verb(TORC_DO_DELETE, "list"),
+                                         lists_push("list", 300), lists_put("more", 1))),
+                TORC_STATUS_OK);
+            assert_in_range(used(&lists), blocks - 100, blocks);
+        }
+        lists_free(&lists);
+    }
+}
+
+static void remains_are_no_key_that_is_due(void **state)
+{
+    (void)state;
+    struct lists lists = lists_create(1, 1000);
+    struct torc_action put = lists_put("late", 1);
+    lists_grow(&lists, "list", 900);
+    assert_int_equal(lists_plain(&lists, KV_DELETE, "list", 0), TORC_STATUS_OK);
+    assert_int_equal(kv_keys_due(lists.store.kv, 0), 0);
+    for (uint64_t in_ms = 500; in_ms >= 400; in_ms -= 100) {
+        put.expiry = TORC_EXPIRY_IN(in_ms);
+        assert_int_equal(lists_commit(&lists, &put, 1), TORC_STATUS_OK);
+        assert_int_equal(kv_keys_due(lists.store.kv, 0), lists.time_ms + in_ms);
+    }
+    assert_int_equal(kv_ops.due(lists.store.service, 0), KV_REMAINS_EXPIRY);
+    lists_free(&lists);
+}
+
+/* As torc restore writes it: with its id, behind a condition, and in any bucket. */
+static void the_longest_element_can_be_written_again(void **state)
+{
+    (void)state;
+    struct torc_action action[2] = {
+        lists_verb(TORC_DO_EXPECT, "key"), lists_push("key", TORC_VALUE_BYTES_MAX)};
+    struct lists lists = lists_create(1, 10000);
+    while (wire_action_fault(&action[1]) != TORC_STATUS_OK)
+        action[1].value.bytes--;
+    assert_int_equal(lists_commit(&lists, &action[1], 1), TORC_STATUS_OK);
+    action[0].flags = TORC_IF_PRESENT;
+    action[0].bucket = action[1].bucket = UINT16_MAX;
+    action[1].flags = TORC_MUST;
+    action[1].name = lists_bytes(TORC_NAME_BYTES_MAX);
+    (void)lists_part(lists_writer(&lists), WIRE_OP_COMMIT, &(struct wire_part){0}, action, 2);
     lists_free(&lists);
 }
 
@@ -256,12 +309,34 @@ static void a_cache_finds_its_few_keys_beside_a_held_collection(void **state)
     lists_free(&lists);
 }
 
+/* Each of the few keys takes a long search. A write that is repeated continues the work. */
+static void an_entry_gives_up_a_long_search_for_keys_to_evict(void **state)
+{
+    (void)state;
+    struct lists lists = cache_with_huge_collection();
+    char key[16];
+    assert_int_equal(
+        lists_hold(&lists, 1, ACTIONS(lists_verb(TORC_DO_LOOK, "huge"))), TORC_STATUS_OK);
+    for (uint32_t i = 0; used(&lists) < HUGE + 100; i++) {
+        snprintf(key, sizeof key, "key%u", i);
+        assert_int_equal(lists_plain(&lists, KV_PUT, key, 1), TORC_STATUS_OK);
+    }
+    const size_t bytes = (kv_keys(lists.store.kv, 0) - 2) * KV_BLOCK_PAYLOAD;
+    uint32_t refusals = 0;
+    while (lists_plain(&lists, KV_PUT, "long", bytes) == TORC_STATUS_FULL)
+        assert_true(++refusals < 10);
+    assert_true(refusals > 0 && lists.outcome.status == TORC_STATUS_OK);
+    lists_free(&lists);
+}
+
 TEST_GROUP(kv_lists)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_put_that_keeps_the_expiry_gives_one_to_a_new_key),
         cmocka_unit_test(a_list_may_move_all_memory_from_one_key_to_another),
-        cmocka_unit_test(a_replaced_collection_needs_room_for_its_remains),
+        cmocka_unit_test(a_full_vnode_gives_a_write_the_pages_that_it_replaces),
+        cmocka_unit_test(remains_are_no_key_that_is_due),
+        cmocka_unit_test(the_longest_element_can_be_written_again),
         cmocka_unit_test(a_list_beyond_a_limit_changes_nothing),
         cmocka_unit_test(a_list_may_add_a_thousand_jobs),
         cmocka_unit_test(a_home_bucket_may_lose_a_key_while_a_delta_reads_it),
@@ -271,6 +346,7 @@ TEST_GROUP(kv_lists)
         cmocka_unit_test(a_huge_collection_is_evicted_in_steps),
         cmocka_unit_test(a_write_evicts_its_own_collection_if_that_fills_the_cache),
         cmocka_unit_test(a_cache_finds_its_few_keys_beside_a_held_collection),
+        cmocka_unit_test(an_entry_gives_up_a_long_search_for_keys_to_evict),
     };
     return GROUP_RUN(tests);
 }

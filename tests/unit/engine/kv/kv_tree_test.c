@@ -17,7 +17,7 @@
         heap, (struct torc_action){.verb = TORC_DO_##do, .type = TORC_TYPE_##kind, __VA_ARGS__})
 #define BLOCK_BYTES 147u /* with its share of the index */
 
-static const uint8_t zeros[TORC_VALUE_BYTES_MAX];
+static const uint8_t zeros[TORC_VALUE_BYTES_MAX - 256]; /* the longest element */
 
 static void expect_bytes(struct torc_bytes got, struct torc_bytes wanted)
 {
@@ -120,7 +120,7 @@ static void names_are_found_after_inner_pages_have_merged(void **state)
 static void the_work_of_a_list_is_bounded(void **state)
 {
     (void)state;
-    struct heap *heap = filled(TORC_TYPE_LIST, 12, TORC_VALUE_BYTES_MAX);
+    struct heap *heap = filled(TORC_TYPE_LIST, 12, sizeof zeros);
     struct torc_done done = ACT(
         heap, FIND, LIST, .flags = TORC_COUNTS, .last_number = -1, .value = {zeros, sizeof zeros});
     assert_int_equal(done.status, TORC_STATUS_TOO_LARGE);
