@@ -212,7 +212,10 @@ static const struct serial_step *step_at(const struct graph *graph, uint32_t key
 {
     const struct serial_history *history = graph->history;
     const uint32_t number = history->number[history->step[graph->longest[key]].first + rank];
-    return &history->step[append_of(graph, key, number)->step];
+    const struct append *append = append_of(graph, key, number);
+    if (append == NULL)
+        abort(); /* the longest read has been checked */
+    return &history->step[append->step];
 }
 
 /* Returns the first append of a key, or one of a higher key. */
