@@ -169,6 +169,7 @@ void ring_image_write(const struct ring *ring, uint8_t *out)
     head.epoch = ring->epoch;
     head.claim = ring->claim;
     head.level = ring->level;
+    head.generation = ring->generation;
     head.session_window = ring->class[0].session_window;
     head.sessions = ring->class[0].sessions;
     head.window = ring->class[0].window;
@@ -282,6 +283,7 @@ static bool open_head(const uint8_t *bytes, size_t count, struct image *image)
         .members = head->members,
         .classes = head->classes,
         .level = head->level,
+        .generation = head->generation,
         .claim = head->claim == TORC_CLAIM_BLOCKS ? TORC_CLAIM_BLOCKS : TORC_CLAIM_SPREAD};
     return open_classes(image) && open_buckets(image) && ring_shape_fault(&image->shape) == NULL &&
            image_bytes(&image->layout, image->shape.class, head->classes) == count &&

@@ -42,7 +42,8 @@ struct RING_PACKED ring_image_head {
     uint16_t bucket_bytes;
     uint16_t partition_bytes; /* without its replicas */
     uint16_t level;           /* the cluster's */
-    uint8_t reserved[6];
+    uint8_t reserved[2];
+    uint32_t generation; /* as in struct ring */
 };
 static_assert(sizeof(struct ring_image_head) == 64, "image head");
 

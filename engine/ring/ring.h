@@ -236,6 +236,7 @@ struct ring {
     uint16_t buckets;
     uint16_t buckets_gone; /* of these, how many were removed */
     uint16_t level; /* the cluster's (engine/wire/level.h); a client may see one above LEVEL_MAX */
+    uint32_t generation; /* of Raft: tells clusters with the same id apart; 0: not known */
     /* A ring read from an image has 0 in these two. */
     uint16_t sessions_max; /* that every member has memory for in each vnode; 0: not known */
     uint32_t *quota;       /* [partitions] the chain's own quota in blocks; 0: that of its class */

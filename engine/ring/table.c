@@ -63,6 +63,7 @@ struct ring *ring_shape_lay(const struct ring_shape *shape, void *memory)
     ring->members = shape->members;
     ring->claim = shape->claim;
     ring->level = shape->level;
+    ring->generation = shape->generation;
     ring->bytes = bytes;
     ring->buckets = shape->buckets;
     ring->bucket[0] = (struct ring_bucket){.name = RING_BUCKET_FIRST_NAME};

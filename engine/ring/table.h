@@ -18,6 +18,7 @@ struct ring_shape {
     uint16_t buckets; /* at least 1 */
     uint16_t account_slots;
     uint16_t level;
+    uint32_t generation;
     struct ring_class class[RING_CLASSES_MAX];
 };
 
