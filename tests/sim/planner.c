@@ -138,12 +138,13 @@ static void note_queued(void *context, const struct transfer_queued *transfer)
 }
 
 /* True if a transfer waits, for memory for example, or a chain for a member that has its data, or
- * the leader for a member's report of what its disk kept, or a drain for a second copy. */
+ * the leader for a member's report of what its disk kept, or a drain for a second copy, or a chain
+ * for the end of its division (D5). */
 static bool is_held_up(struct membership *leader)
 {
     bool waits = capacity_quota_will_fall(leader);
     for (uint32_t p = 0; p < leader->state.places; p++)
-        waits |= state_full_up(&leader->state, p) == 0;
+        waits |= state_full_up(&leader->state, p) == 0 || state_is_halving(&leader->state, p);
     for (uint16_t i = 0; i < leader->state.slots && leader->plan.progress.rotations > 0; i++)
         for (uint16_t c = 0; c < leader->state.classes && leader->state.member[i].state == STATE_UP;
              c++)
