@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "engine/base/mutant.h"
 #include "engine/client/core.h"
 #include "engine/client/lists.h"
 #include "engine/ring/range.h"
@@ -57,7 +58,6 @@ int client_watch_init(struct client_watch *watch, struct client_core *core,
         .event = event,
         .context = context,
         .timeout_ns = wanted->timeout_ns,
-        .clusters = core->counters.clusters_followed,
         .flags = wanted->flags,
         .bucket = wanted->bucket,
         .part = (struct watch_part *)(watch + 1),
@@ -79,8 +79,6 @@ void client_watch_restart(struct client_watch *watch)
     watch->calls_fresh = watch->calls_busy = 0;
     watch->calls_unused = WATCH_NONE;
     watch->has_begun = false;
-    if (watch->core->counters.clusters_followed < watch->clusters)
-        watch->clusters = watch->core->counters.clusters_followed;
 }
 
 /* ---- parts ---- */
@@ -178,6 +176,9 @@ static enum torc_status ring_fault(const struct client_watch *watch)
         return TORC_STATUS_UPGRADE;
     if (bucket == NULL || bucket->state != RING_BUCKET_SERVES)
         return TORC_STATUS_NO_BUCKET;
+    const char *service = ring->class[bucket->class].service;
+    if (service[0] != 0 && strcmp(service, "kv") != 0)
+        return TORC_STATUS_NO_SERVICE;
     const bool needs_feed = (watch->flags & TORC_WATCH_MESSAGES) == 0;
     return needs_feed && !ring_bucket_has_feed(bucket) ? TORC_STATUS_NO_SERVICE : TORC_STATUS_OK;
 }
@@ -432,13 +433,15 @@ static void interrupt(struct client_watch *watch)
 uint64_t client_watch_step(struct client_watch *watch)
 {
     const struct client_core *core = watch->core;
-    if (watch->has_ended || watch->clusters != core->counters.clusters_followed) {
+    /* A cluster that was created again has the same id, and uses the same epochs and versions. */
+    const uint32_t generation = core->ring != NULL ? core->ring->generation : watch->generation;
+    if (watch->has_ended || (generation != watch->generation && !MUTANT(watch_in_any_cluster))) {
         watch->has_begun = false;
         interrupt(watch);
         if (watch->has_ended || watch->calls_busy != 0)
             return watch->calls_busy != 0 ? core->now_ns : UINT64_MAX;
         client_watch_restart(watch);
-        watch->clusters = core->counters.clusters_followed;
+        watch->generation = generation;
         watch->roots = 0;
     }
     if (core->now_ns >= watch->resume_ns) {

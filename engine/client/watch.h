@@ -28,6 +28,7 @@ struct watch_part {
     uint16_t skip;
     uint8_t back;    /* the member to ask, counted from the tail */
     uint8_t too_old; /* bit of each such member that lacks events */
+    bool has_moved;  /* since the last of these said so */
     bool has_gap;    /* it begins again, and that is still to be reported */
     bool is_slow;    /* its last call got no answer */
 };
@@ -59,7 +60,7 @@ struct client_watch {
     uint64_t lacks_ns;    /* with lacks_ring: since when */
     uint64_t lacks_rings; /* answers with a ring until then */
     uint64_t resume_ns;   /* of the paused parts; UINT64_MAX: there are none */
-    uint64_t clusters;    /* that the core had followed when the positions were checked */
+    uint32_t generation;  /* of the cluster that the positions are of, as in struct ring */
     uint32_t flags;       /* enum torc_watch_flag */
     uint32_t roots;       /* of the class that the ranges are of; 0: there are none yet */
     uint16_t bucket;

@@ -106,6 +106,7 @@ static void advance(struct watch_part *part, uint64_t version)
         return;
     part->version = version;
     part->skip = 0;
+    part->has_moved = true;
 }
 
 /* Nodes know only the beginning of a very long key. */
@@ -136,13 +137,16 @@ static bool take_part(struct client_watch *watch, uint32_t number,
     if (section->state == WIRE_SECTION_LATER || part->epoch == 0)
         return false;
     if (section->state == WIRE_SECTION_TOO_OLD) {
+        if (part->has_moved) /* the others lacked earlier events, and may have these */
+            part->too_old = 0;
+        part->has_moved = false;
         part->too_old |= MUTANT(watch_asks_one_member) ? UINT8_MAX : (uint8_t)(1u << part->back);
         return true;
     }
+    part->epoch = section->epoch; /* no event is of a later one */
     take_events(watch, part, events);
     if (watch->has_ended)
         return true;
-    part->epoch = section->epoch;
     if (section->state != WIRE_SECTION_DIVIDED) {
         advance(part, section->version);
         if (section->state == WIRE_SECTION_COMPLETE && part->too_old != 0)

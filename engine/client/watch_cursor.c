@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The cursor of a watch as text: "w", then numbers. They are the roots, the count of parts, then
- * range, epoch, version and skip of each part, and a checksum of all these and of what is watched.
- * A character has five bits of a number, the lowest first, and says whether more follow.
+ * The cursor of a watch as text: "w", then numbers. They are the cluster's generation, the roots,
+ * the count of parts, then range, epoch, version and skip of each part, and a checksum of all these
+ * and of what is watched. A character has five bits of a number, the lowest first, and says whether
+ * more follow.
  */
 #include <string.h>
 
@@ -76,6 +77,7 @@ size_t client_watch_cursor(const struct client_watch *watch, char *text, size_t 
     struct writer writer = {.text = text, .capacity = bytes, .check = first_check(watch)};
     if (watch->parts != 0 && watch->starting == 0) {
         put_character(&writer, 'w');
+        put_number(&writer, watch->generation);
         put_number(&writer, watch->roots);
         put_number(&writer, watch->parts);
         for (uint32_t i = 0; i < watch->parts; i++) {
@@ -94,6 +96,7 @@ size_t client_watch_cursor(const struct client_watch *watch, char *text, size_t 
 bool client_watch_cursor_read(struct client_watch *watch, const char *text)
 {
     struct reader reader = {.at = text + 1, .is_sound = *text == 'w', .check = first_check(watch)};
+    watch->generation = (uint32_t)take_number(&reader, UINT32_MAX);
     watch->roots = (uint32_t)take_number(&reader, TORC_PARTITIONS_MAX);
     watch->parts = (uint32_t)take_number(&reader, watch->parts_max);
     for (uint32_t i = 0; i < watch->parts && reader.is_sound; i++) {

@@ -226,9 +226,9 @@ static bool range_take(struct taking *taking, struct span span)
             taking->acting->done->more = true;
             break;
         }
-        if (!pick_put(taking, &pick))
+        if (!(MUTANT(pop_hides_element) && has(taking, TORC_REMOVES)) && !pick_put(taking, &pick))
             return false;
-        if (has(taking, TORC_REMOVES)) {
+        if (has(taking, TORC_REMOVES) && !MUTANT(pop_leaves_element)) {
             if (!kv_element_remove(taking->tree, &element))
                 return false;
             span_close_up(taking, &span);

@@ -202,6 +202,7 @@ void vnode_leave_chain(struct vnode_set *set, uint32_t vnode)
     struct vnode *state = &set->vnode[vnode];
     struct chain *chain = &set->chains.chain[vnode];
     TORC_ASSERT(state->use != VNODE_FREE && state->use != VNODE_CLEARING);
+    watches_leave(set, vnode);
     vnode_division_left(set, vnode);
     vnode_send_on(set, vnode);
     vnode_end_epoch(set, vnode, NULL);

@@ -36,8 +36,8 @@ enum torc_event_kind {
     /* Events may have been missed. The watch goes on, and gets all that takes effect from now on.
      */
     TORC_EVENT_GAP = 17,
-    /* The last one. `status` says why: NO_BUCKET; NO_SERVICE, the bucket has no feed; FORBIDDEN;
-     * UPGRADE; TIMED_OUT; STOPPED, the client was closed. */
+    /* The last one. `status` says why: NO_BUCKET; NO_SERVICE, the bucket has no feed, or has a
+     * service; FORBIDDEN; UPGRADE; TIMED_OUT; STOPPED, the client was closed. */
     TORC_EVENT_END = 18,
 };
 

@@ -5,7 +5,7 @@ cluster_groups = [
   'divide', 'divide_disk', 'drops', 'durable', 'evict',
   'evict_order', 'isolated', 'join',
   'kept', 'large', 'lending', 'level', 'liar', 'limits', 'hidden_items', 'lists', 'lists_accounts', 'live', 'loss', 'member', 'members_max', 'mtu', 'nat', 'order', 'path', 'plan', 'protect', 'questions', 'recovery', 'resolver', 'restored', 'round_trip', 'salvage', 'service', 'services',
-  'session', 'settings', 'settle', 'size', 'stop', 'storm', 'time', 'transfers', 'wait', 'watch',
+  'session', 'settings', 'settle', 'size', 'stop', 'storm', 'time', 'transfers', 'wait', 'watch', 'watch_gap',
 ]
 cluster_sources = []
 foreach name : cluster_groups

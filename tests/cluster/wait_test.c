@@ -142,11 +142,56 @@ static void a_read_of_a_held_key_is_told_when_the_hold_ends(void **state)
     finish();
 }
 
+static void count_change(void *context, const struct client_result *result)
+{
+    *(unsigned *)context += result->outcome == TORC_DONE;
+}
+
+static void reads_that_find_no_room_among_the_waiters_poll(void **state)
+{
+    (void)state;
+    enum { ROOM = 64, CLIENTS = 10, WAITS = CLIENTS * 8 };
+    static const uint64_t absent = 0;
+    struct caller *callers[CLIENTS];
+    unsigned changes = 0;
+    world = divide_world(
+        (struct world_config){.lease_ns = 200 * MS, .places = 1, .class.kv_blocks = 100});
+    writer = caller_create(world, 1, 0);
+    waiter = caller_create(world, 2, 0);
+    for (unsigned i = 0; i < CLIENTS; i++)
+        callers[i] = caller_create(world, 3 + i, 0);
+    for (unsigned i = 0; i < WAITS; i++) {
+        assert_int_equal(client_core_submit(callers[i % CLIENTS]->core,
+                             &(struct client_call){.operation = WIRE_OP_WAIT,
+                                 .key = "k",
+                                 .key_bytes = 1,
+                                 .value = &absent,
+                                 .value_bytes = sizeof absent,
+                                 .deadline_ns = UINT64_MAX,
+                                 .done = count_change,
+                                 .context = &changes}),
+            0);
+        caller_wake(callers[i % CLIENTS]);
+    }
+    world_run(world, 20 * MS);
+    assert_int_equal(waiters_of_tail(), ROOM);
+    put("k");
+    world_run(world, 10 * MS);
+    assert_int_equal(changes, ROOM);
+    world_run(world, 150 * MS);
+    assert_int_equal(changes, WAITS);
+    assert_int_equal(waiters_of_tail(), 0);
+    finish();
+    for (unsigned i = 0; i < CLIENTS; i++)
+        caller_destroy(callers[i]);
+}
+
 TEST_GROUP(wait)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_wait_ends_when_its_key_changes),
         cmocka_unit_test(a_wait_in_vain_has_one_waiter_and_leaves_none),
+        cmocka_unit_test(reads_that_find_no_room_among_the_waiters_poll),
         cmocka_unit_test(a_lost_hint_costs_only_time),
         cmocka_unit_test(a_wait_outlasts_a_failure_and_a_division),
         cmocka_unit_test(a_read_of_a_held_key_is_told_when_the_hold_ends),

@@ -1,130 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * C9: a watch gets each event once and in order, or is told of a gap.
+ * C9: a watch gets each event once and in order.
  */
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "engine/cluster/state.h"
-#include "tests/harness/divide.h"
-#include "tests/harness/follower.h"
-#include "tests/harness/group.h"
-#include "tests/harness/upgrade.h"
-
-#define MS     TALE_MS
-#define KEYS   8u
-#define SMALL  1000u /* blocks of a partition whose feed has 16 KiB */
-#define PREFIX TORC_WATCH_PREFIX
-
-/* Write number n puts n under the key "k" and n % KEYS. */
-static struct scene {
-    struct world *world;
-    struct caller *writer;
-    struct follower *follower;
-    unsigned writes;
-    uint64_t version[FOLLOWER_EVENTS_MAX];
-} scene;
-
-static uint8_t large[60000];
-
-static void open_world(struct world_config config)
-{
-    config.class.kv_blocks = config.class.kv_blocks != 0 ? config.class.kv_blocks : 10000;
-    config.lease_ns = config.lease_ns != 0 ? config.lease_ns : 200 * MS;
-    scene = (struct scene){.world = divide_world(config)};
-    scene.writer = caller_create(scene.world, 1, 0);
-    scene.writer->timeout_ns = 20000 * MS;
-    for (size_t i = 0; i < sizeof large; i++)
-        large[i] = (uint8_t)(i * 131 >> 5);
-}
-
-static struct follower *follow(const char *key, uint32_t flags)
-{
-    return scene.follower = follower_create(caller_create(scene.world, 2, 0), key, flags);
-}
-
-static struct follower *start(struct world_config config, const char *key, uint32_t flags)
-{
-    open_world(config);
-    assert_int_equal(follower_feed(scene.world, true), TORC_STATUS_OK);
-    assert_true(follow(key, flags)->is_ready);
-    return scene.follower;
-}
-
-static void finish(void)
-{
-    world_destroy(scene.world);
-    caller_destroy(scene.writer);
-    follower_destroy(scene.follower);
-}
-
-static void act(struct torc_action action)
-{
-    assert_int_equal(caller_list(scene.writer, WIRE_OP_COMMIT, &action, 1), TORC_STATUS_OK);
-}
-
-static void put_other(size_t bytes)
-{
-    act((struct torc_action){.verb = TORC_DO_PUT, .key = TORC_TEXT("x"), .value = {large, bytes}});
-}
-
-static void publish(const char *key, size_t bytes)
-{
-    act((struct torc_action){
-        .verb = TORC_DO_PUBLISH, .key = caller_text(key), .value = {large, bytes}});
-}
-
-static void write_some(unsigned count)
-{
-    char key[16], value[16];
-    for (; count != 0; count--) {
-        snprintf(key, sizeof key, "k%u", scene.writes % KEYS);
-        snprintf(value, sizeof value, "%u", scene.writes);
-        assert_int_equal(caller_plain(scene.writer, WIRE_OP_PUT, key, value), TORC_STATUS_OK);
-        scene.version[scene.writes++] = scene.writer->result.version;
-    }
-}
-
-/* Asserts that the watch gets each write once, and those of a key in their order. */
-static void has_all(void)
-{
-    const struct follower *follower = scene.follower;
-    unsigned seen[KEYS] = {0};
-    char value[16];
-    follower_await(scene.follower, scene.writes);
-    world_run(scene.world, 10 * MS);
-    assert_int_equal(follower->gaps, 0);
-    assert_int_equal(follower->events, scene.writes);
-    for (unsigned i = 0; i < follower->events; i++) {
-        const unsigned key = (unsigned)(follower->event[i].key[1] - '0');
-        const unsigned write = seen[key]++ * KEYS + key;
-        const int bytes = snprintf(value, sizeof value, "%u", write);
-        assert_int_equal(follower->event[i].version, scene.version[write]);
-        assert_int_equal(follower->event[i].value_hash, ring_hash_in(0, value, (size_t)bytes));
-    }
-}
-
-/* Resumes the watch. Asserts that it reports a gap, and then goes on. */
-static void resumes_with_gap(void)
-{
-    struct follower *follower = scene.follower;
-    follower_resume(follower);
-    world_run(scene.world, 3000 * MS);
-    assert_int_not_equal(follower->gaps, 0);
-    const unsigned events = follower->events;
-    write_some(1);
-    follower_await(follower, events + 1);
-    assert_int_equal(follower->event[events].version, scene.version[scene.writes - 1]);
-}
-
-static void restart(unsigned id)
-{
-    world_kill(scene.world, id);
-    world_run(scene.world, 500 * MS);
-    world_start(scene.world, id);
-    durable_whole(scene.world);
-}
+#include "tests/cluster/watch_fixture.h"
 
 /* ---- events ---- */
 
@@ -222,6 +100,77 @@ static void a_transaction_has_events_only_if_it_commits(void **state)
     finish();
 }
 
+static void a_copy_follows_evictions(void **state)
+{
+    (void)state;
+    enum { QUOTA = 50, PUTS = 3 * QUOTA };
+    const struct ring_bucket bucket = {
+        .name = RING_BUCKET_FIRST_NAME, .eviction = RING_EVICTION_ON};
+    struct wire_admin word = {
+        .verb = WIRE_VERB_BUCKET, .first = WIRE_BUCKET_CHANGE, .last = WIRE_BUCKET_EVICTION};
+    struct follower *follower = start((struct world_config){.class.kv_blocks = QUOTA}, "k", PREFIX);
+    bool has[PUTS] = {false};
+    char key[16];
+    memcpy(word.bucket, &bucket, sizeof bucket);
+    assert_int_equal(operator_ask(scene.world, &word).status, TORC_STATUS_OK);
+    world_run(scene.world, 500 * MS);
+    for (unsigned i = 0; i < PUTS; i++) {
+        snprintf(key, sizeof key, "k%u", i);
+        assert_int_equal(caller_plain(scene.writer, WIRE_OP_PUT, key, "v"), TORC_STATUS_OK);
+    }
+    follower_await(follower, 2 * PUTS - QUOTA);
+    assert_int_equal(follower->gaps, 0);
+    for (unsigned i = 0; i < follower->events; i++) {
+        bool *had = &has[strtoul(follower->event[i].key + 1, NULL, 10)];
+        assert_int_equal(follower->event[i].kind, *had ? TORC_EVENT_EVICTION : TORC_EVENT_PUT);
+        *had = !*had;
+    }
+    for (unsigned i = 0; i < PUTS; i++) {
+        snprintf(key, sizeof key, "k%u", i);
+        caller_finds(scene.writer, key, has[i] ? "v" : NULL);
+    }
+    finish();
+}
+
+/* Each partition has one version with many events of others. */
+static void one_read_passes_a_bounded_number_of_events(void **state)
+{
+    (void)state;
+    enum { PARTITIONS = 12, MESSAGES = 500 };
+    static struct torc_action list[MESSAGES];
+    struct wire_position position[PARTITIONS];
+    char key[16];
+    open_world((struct world_config){.partitions = PARTITIONS});
+    struct follower *follower = follow("k", PREFIX | TORC_WATCH_MESSAGES);
+    struct client_core *core = scene.writer->core;
+    for (uint32_t i = 0, n = 0; i < PARTITIONS; i++) {
+        const struct watch_part *part = &follower->watch->part[i];
+        do
+            snprintf(key, sizeof key, "x%u", n++);
+        while (client_core_place(core, 0, caller_text(key)) != i);
+        for (unsigned j = 0; j < MESSAGES; j++)
+            list[j] = (struct torc_action){.verb = TORC_DO_PUBLISH, .key = caller_text(key)};
+        assert_int_equal(caller_list(scene.writer, WIRE_OP_COMMIT, list, MESSAGES), TORC_STATUS_OK);
+        position[i] = (struct wire_position){
+            .range = part->range, .epoch = part->epoch, .word = scene.writer->result.version - 1};
+    }
+    world_run(scene.world, 10 * MS);
+    assert_int_equal(caller_events(scene.writer, (struct torc_bytes){position, sizeof position},
+                         caller_text("k"), WIRE_EVENTS_MESSAGES),
+        TORC_STATUS_OK);
+    const struct client_result *result = &scene.writer->result;
+    const struct wire_section *last =
+        (const struct wire_section *)(result->value + result->value_bytes) - 1;
+    assert_int_equal(last->position, 1024 / MESSAGES);
+    for (unsigned i = 0; i < KEYS; i++) { /* no position starves */
+        snprintf(key, sizeof key, "k%u", i);
+        publish(key, 1);
+    }
+    follower_await(follower, KEYS);
+    assert_int_equal(follower->gaps, 0);
+    finish();
+}
+
 /* ---- no gap ---- */
 
 static void a_watch_goes_on_through_failures_and_joins(void **state)
@@ -258,6 +207,24 @@ static void a_member_that_has_joined_leaves_older_events_to_the_others(void **st
     restart(tail);
     assert_int_equal(divide_member(scene.world, 0, 2), tail);
     write_some(10);
+    follower_resume(follower);
+    has_all();
+    finish();
+}
+
+/* After the restart of a head, the others leave and join again, so that it is the head once more.
+ */
+static void members_that_join_again_keep_their_earlier_events(void **state)
+{
+    (void)state;
+    struct follower *follower =
+        start((struct world_config){.partitions = 6, .class.kv_blocks = SMALL / 6}, "k", PREFIX);
+    write_some(400); /* the feeds are full */
+    has_all();
+    follower_stop(follower);
+    write_some(100);
+    restart(2);
+    write_some(50);
     follower_resume(follower);
     has_all();
     finish();
@@ -305,6 +272,24 @@ static void a_watch_follows_both_halves_of_a_division(void **state)
     finish();
 }
 
+static void a_division_that_a_later_head_ends_is_no_gap(void **state)
+{
+    (void)state;
+    start((struct world_config){.nodes = 4, .spare = 8}, "k", PREFIX);
+    write_some(20);
+    const unsigned head = divide_member(scene.world, 0, 0);
+    struct tale_loss loss = {.from = head, .type = WIRE_FRAME_FORWARD, .count = UINT32_MAX};
+    divide_until_pause(scene.world);
+    world_lose_if(scene.world, tale_lose, &loss);
+    world_run(scene.world, 10 * MS);
+    world_kill(scene.world, head);
+    world_run(scene.world, 2000 * MS);
+    write_some(20);
+    assert_int_equal(world_ring(scene.world)->partitions, 2);
+    has_all();
+    finish();
+}
+
 static void the_watch_of_a_key_follows_it_to_the_child(void **state)
 {
     (void)state;
@@ -339,134 +324,6 @@ static void a_watch_that_has_all_outlasts_a_restart_from_disk(void **state)
     finish();
 }
 
-/* ---- gaps ---- */
-
-static void events_that_were_dropped_are_a_gap(void **state)
-{
-    (void)state;
-    follower_stop(start((struct world_config){.class.kv_blocks = SMALL}, "k", PREFIX));
-    write_some(1);
-    for (unsigned i = 0; i < 100; i++)
-        put_other(1000);
-    resumes_with_gap();
-    finish();
-}
-
-static void a_message_that_is_too_long_for_the_feed_is_a_gap(void **state)
-{
-    (void)state;
-    follower_stop(start((struct world_config){.class.kv_blocks = SMALL}, "k", PREFIX));
-    publish("k", sizeof large);
-    resumes_with_gap();
-    finish();
-}
-
-static void a_time_without_a_feed_is_a_gap(void **state)
-{
-    (void)state;
-    struct follower *follower = start((struct world_config){0}, "k", PREFIX);
-    assert_int_equal(follower_feed(scene.world, false), TORC_STATUS_OK);
-    follower_await(follower, 1);
-    assert_int_equal(follower->end, TORC_STATUS_NO_SERVICE);
-    follower_stop(follower);
-    write_some(1);
-    assert_int_equal(follower_feed(scene.world, true), TORC_STATUS_OK);
-    follower->end = TORC_STATUS_OK;
-    resumes_with_gap();
-    finish();
-}
-
-static void a_partition_that_was_lost_is_a_gap(void **state)
-{
-    (void)state;
-    struct follower *follower =
-        start((struct world_config){.class.on_loss = RING_ON_LOSS_EMPTY}, "k", PREFIX);
-    write_some(3);
-    has_all();
-    follower_stop(follower);
-    durable_down_and_up(scene.world, 3);
-    caller_destroy(scene.writer);
-    scene.writer = caller_create(scene.world, 3, 0);
-    write_some(20); /* the versions pass that of the cursor */
-    resumes_with_gap();
-    finish();
-}
-
-/* ---- refusals ---- */
-
-static uint16_t add_account(void)
-{
-    const struct {
-        struct wire_admin admin;
-        struct account account;
-    } add = {{.request = 1, .verb = WIRE_VERB_ACCOUNT, .first = WIRE_ACCOUNT_ADD},
-        {.salt = 1, .rights = ACCOUNT_READ, .name = "me", .prefixes = 1, .prefix = {{2, "k1"}}}};
-    const unsigned leader = world_leader(scene.world);
-    uint8_t packet[WIRE_PACKET_BYTES];
-    struct wire_builder builder;
-    wire_start(&builder, packet, sizeof packet,
-        &(struct wire_packet){.type = WIRE_ADMIN,
-            .sender_incarnation = 5,
-            .receiver_incarnation = world_incarnation(scene.world, leader)});
-    memcpy(wire_add(&builder, WIRE_FRAME_ADMIN, sizeof add) + 1, &add.admin.frame + 1,
-        sizeof add - sizeof add.admin.frame);
-    world_send(scene.world, world_client_address(0), world_address(leader, 0), packet,
-        wire_seal(&builder, WORLD_CLUSTER));
-    world_run(scene.world, 200 * MS);
-    return account_named(&world_newest(scene.world)->accounts, "me")->id;
-}
-
-static void an_account_gets_only_its_own_events(void **state)
-{
-    (void)state;
-    open_world((struct world_config){0});
-    assert_int_equal(follower_feed(scene.world, true), TORC_STATUS_OK);
-    const uint16_t id = add_account();
-    struct follower *foreign = follower_create(caller_create(scene.world, 3, id), "k2", PREFIX);
-    assert_int_equal(foreign->end, TORC_STATUS_FORBIDDEN);
-    scene.follower = follower_create(caller_create(scene.world, 2, id), "", PREFIX);
-    write_some(KEYS);
-    world_run(scene.world, 10 * MS);
-    assert_int_equal(scene.follower->events, 1);
-    assert_string_equal(scene.follower->event[0].key, "k1");
-    finish();
-    follower_destroy(foreign);
-}
-
-static void feeds_and_watches_need_the_upgrade(void **state)
-{
-    (void)state;
-    open_world((struct world_config){.older = 7});
-    assert_int_equal(follower_feed(scene.world, true), TORC_STATUS_UPGRADE);
-    assert_int_equal(follower_feed(scene.world, false), TORC_STATUS_UPGRADE);
-    assert_int_equal(follow("k", TORC_WATCH_MESSAGES)->end, TORC_STATUS_UPGRADE);
-    finish();
-}
-
-static void a_cursor_fits_only_its_own_watch(void **state)
-{
-    (void)state;
-    struct follower *follower = start((struct world_config){.partitions = 4}, "k", PREFIX);
-    struct client_core *core = follower->caller->core;
-    follower_stop(follower);
-    struct torc_watch wanted = follower->wanted;
-    struct client_watch *watch = calloc(1, client_watch_bytes(core, &wanted));
-    assert_int_equal(client_watch_init(watch, core, &wanted, NULL, NULL), 0);
-    for (char *at = follower->cursor; *at != 0; at++) {
-        const char was = *at;
-        for (unsigned i = 0; i < 3; i++) {
-            *at = (const char[]){was == '1' ? '2' : '1', was == '.' ? '_' : '.', 0}[i];
-            assert_true((at == follower->cursor && *at == 0) ||
-                        client_watch_init(watch, core, &wanted, NULL, NULL) == -TORC_EINVAL);
-        }
-        *at = was;
-    }
-    wanted.key = caller_text("other");
-    assert_int_equal(client_watch_init(watch, core, &wanted, NULL, NULL), -TORC_EINVAL);
-    free(watch);
-    finish();
-}
-
 TEST_GROUP(watch)
 {
     const struct CMUnitTest tests[] = {
@@ -474,20 +331,17 @@ TEST_GROUP(watch)
         cmocka_unit_test(long_messages_arrive_whole_without_a_feed),
         cmocka_unit_test(the_events_of_one_list_arrive_once_each),
         cmocka_unit_test(a_transaction_has_events_only_if_it_commits),
+        cmocka_unit_test(a_copy_follows_evictions),
+        cmocka_unit_test(one_read_passes_a_bounded_number_of_events),
         cmocka_unit_test(a_watch_goes_on_through_failures_and_joins),
         cmocka_unit_test(a_member_that_has_joined_leaves_older_events_to_the_others),
+        cmocka_unit_test(members_that_join_again_keep_their_earlier_events),
         cmocka_unit_test(an_idle_watch_outlasts_all_members),
         cmocka_unit_test(an_idle_watch_passes_the_events_of_others_in_time),
         cmocka_unit_test(a_watch_follows_both_halves_of_a_division),
+        cmocka_unit_test(a_division_that_a_later_head_ends_is_no_gap),
         cmocka_unit_test(the_watch_of_a_key_follows_it_to_the_child),
         cmocka_unit_test(a_watch_that_has_all_outlasts_a_restart_from_disk),
-        cmocka_unit_test(events_that_were_dropped_are_a_gap),
-        cmocka_unit_test(a_message_that_is_too_long_for_the_feed_is_a_gap),
-        cmocka_unit_test(a_time_without_a_feed_is_a_gap),
-        cmocka_unit_test(a_partition_that_was_lost_is_a_gap),
-        cmocka_unit_test(an_account_gets_only_its_own_events),
-        cmocka_unit_test(feeds_and_watches_need_the_upgrade),
-        cmocka_unit_test(a_cursor_fits_only_its_own_watch),
     };
     return GROUP_RUN(tests);
 }

@@ -80,6 +80,14 @@ test('fuzz-lists', fuzz_lists, args: ['-max_total_time=3', '-max_len=4096', '-ti
     meson.current_build_dir() / 'lists-found', meson.current_build_dir() / 'lists-corpus'],
   depends: lists_corpus, suite: 'fuzz', timeout: 60)
 
+fuzz_events = executable('fuzz-events',
+  files('events_fuzz.c', '../../engine/replication/feed/feed.c', '../../engine/replication/feed/feed_read.c',
+    '../../engine/client/watch.c', '../../engine/client/watch_answer.c', '../../engine/client/watch_cursor.c'),
+  dependencies: cluster_world_dep, c_args: fuzz_args, link_args: fuzz_args)
+test('fuzz-events', fuzz_events, args: ['-max_total_time=3', '-max_len=512', '-timeout=25',
+    '-rss_limit_mb=1024', '-print_final_stats=1', '-verbosity=1', '-error_exitcode=1'],
+  suite: 'fuzz', timeout: 60)
+
 disk_corpus = custom_target('disk-corpus', output: 'disk-corpus.done',
   command: [executable('make-disk-corpus', files('disk_corpus.c'), dependencies: engine_dep),
     meson.current_build_dir(), '@OUTPUT@'])

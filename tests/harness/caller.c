@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/ring/range.h"
 #include "tests/harness/group.h"
 #include "tests/harness/pages.h"
 
@@ -218,6 +219,23 @@ enum torc_status caller_verdict(
     if (caller_await(caller) == TORC_STATUS_OK)
         memcpy(verdict, caller->value, sizeof *verdict);
     return caller->result.status;
+}
+
+enum torc_status caller_events(
+    struct caller *caller, struct torc_bytes positions, struct torc_bytes prefix, uint32_t flags)
+{
+    struct client_call read = {.operation = WIRE_OP_EVENTS,
+        .key = positions.data,
+        .key_bytes = (uint16_t)positions.bytes,
+        .value = prefix.data,
+        .value_bytes = (uint32_t)prefix.bytes,
+        .level = WIRE_READ_LOCAL,
+        .argument = flags};
+    complete(caller, &read);
+    const uint32_t range = ring_range_of(&client_core_ring(caller->core)->class[0], 0);
+    if (client_core_submit_range(caller->core, &read, range) != 0)
+        return TORC_STATUS_INVALID;
+    return caller_await(caller);
 }
 
 struct torc_done caller_done(const struct caller *caller, unsigned index)

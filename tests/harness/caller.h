@@ -59,6 +59,9 @@ enum torc_status caller_end(
 enum torc_status caller_void(struct caller *caller, struct wire_tx_name name, const char *anchor);
 enum torc_status caller_verdict(
     struct caller *caller, uint32_t range, uint32_t pause_ms, struct wire_verdict *verdict);
+/* Sends EVENTS to a member of partition 0. `flags`: enum wire_events_flag. */
+enum torc_status caller_events(
+    struct caller *caller, struct torc_bytes positions, struct torc_bytes prefix, uint32_t flags);
 
 /* Returns a result of the last list. */
 struct torc_done caller_done(const struct caller *caller, unsigned index);

@@ -20,6 +20,8 @@ lab_tests = {
     c_args: '-D_GNU_SOURCE', dependencies: [libtorc_dep, net_dep, cmocka]),
   'client-transactions': executable('client-transactions', 'client_transactions_test.c', 'torcd_process.c',
     c_args: '-D_GNU_SOURCE', dependencies: [libtorc_dep, net_dep, cmocka]),
+  'client-waits': executable('client-waits', 'client_waits_test.c', 'torcd_process.c',
+    c_args: '-D_GNU_SOURCE', dependencies: [libtorc_dep, net_dep, cmocka]),
   'cluster-torcd-keys': executable('cluster-torcd-keys', 'torcd_keys_test.c', 'torcd_process.c',
     c_args: '-D_GNU_SOURCE', dependencies: [libtorc_dep, net_dep, cmocka]),
   'client-xa': executable('client-xa', 'xa_test.c', 'torcd_process.c', c_args: '-D_GNU_SOURCE',

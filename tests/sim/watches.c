@@ -13,6 +13,7 @@
 #define USERS       4u
 #define NUMBERS_MAX 4096u
 #define LONG_BYTES  3000u
+#define LIST_MAX    3u /* messages of one list, which share a version */
 #define FINISH_NS   (120000 * MS)
 #define PREFIX      CREW_WORKLOAD_PREFIX "v/"
 #define QUEUE       CREW_WORKLOAD_PREFIX "queue"
@@ -35,10 +36,10 @@ struct user {
     uint64_t next_ns;
     struct client_watch *watch; /* or NULL */
     char cursor[16384];
-    uint64_t watch_ns;       /* no watch begins before */
-    uint64_t since_ns;       /* of READY or the last GAP; 0: it is not ready */
-    uint32_t checked[USERS]; /* the numbers of each writer below it need no further look */
-    uint32_t numbers;
+    uint64_t watch_ns;        /* no watch begins before */
+    uint64_t since_ns;        /* of READY or the last GAP; 0: it is not ready */
+    uint32_t checked[USERS];  /* the numbers of each writer below it need no further look */
+    uint32_t numbers, listed; /* all that it has written, and those of its last list */
     struct numbered numbered[NUMBERS_MAX];
 };
 
@@ -187,38 +188,49 @@ static void acted(void *context, const struct torc_acted *acted)
         take_pop(user, acted);
         return;
     }
-    struct numbered *one = &user->numbered[user->numbers - 1];
-    one->outcome = acted->outcome;
-    if (one->seen != 0 && one->outcome == TORC_REFUSED)
-        complain(user->all, "took effect, and was refused", user->index,
-            (struct token){user->index, user->numbers - 1});
+    for (uint32_t i = user->numbers - user->listed; i < user->numbers; i++) {
+        user->numbered[i].outcome = acted->outcome;
+        if (user->numbered[i].seen != 0 && acted->outcome == TORC_REFUSED)
+            complain(user->all, "took effect, and was refused", user->index,
+                (struct token){user->index, i});
+    }
+}
+
+/* Returns an action that writes the user's next number, with its bytes in `value`. */
+static struct torc_action next_write(struct user *user, struct torc_bytes key, uint8_t *value)
+{
+    struct watching *all = user->all;
+    const bool is_long = user->deed != DEED_PUT && prng_below(&all->prng, 8) == 0;
+    const struct torc_bytes bytes = {value, is_long ? LONG_BYTES : sizeof(struct token)};
+    memcpy(value, &(struct token){user->index, user->numbers}, sizeof(struct token));
+    user->numbered[user->numbers++] =
+        (struct numbered){.begun_ns = world_now_ns(all->world), .deed = user->deed};
+    if (user->deed == DEED_PUSH)
+        return (struct torc_action){.verb = TORC_DO_INSERT,
+            .type = TORC_TYPE_LIST,
+            .key = TORC_TEXT(QUEUE),
+            .value = bytes,
+            .number = -1};
+    return (struct torc_action){
+        .verb = user->deed == DEED_PUT ? TORC_DO_PUT : TORC_DO_PUBLISH, .key = key, .value = bytes};
 }
 
 static bool begin_list(struct user *user, struct client_acts *acts)
 {
     struct watching *all = user->all;
-    const uint64_t now_ns = world_now_ns(all->world);
-    uint8_t value[LONG_BYTES] = {0};
+    uint8_t value[LIST_MAX][LONG_BYTES] = {0};
+    struct torc_action action[LIST_MAX] = {{.verb = TORC_DO_RANGE,
+        .type = TORC_TYPE_LIST,
+        .flags = TORC_REMOVES,
+        .key = TORC_TEXT(QUEUE)}};
     char key[16];
     snprintf(key, sizeof key, PREFIX "%u", user->index);
-    memcpy(value, &(struct token){user->index, user->numbers}, sizeof(struct token));
-    const bool is_long = user->deed != DEED_PUT && prng_below(&all->prng, 8) == 0;
-    struct torc_action action = {.verb = user->deed == DEED_PUT ? TORC_DO_PUT : TORC_DO_PUBLISH,
-        .key = {key, strlen(key)},
-        .value = {value, is_long ? sizeof value : sizeof(struct token)}};
-    if (user->deed == DEED_PUSH)
-        action = (struct torc_action){.verb = TORC_DO_INSERT, .value = action.value, .number = -1};
-    if (user->deed == DEED_POP)
-        action = (struct torc_action){.verb = TORC_DO_RANGE, .flags = TORC_REMOVES};
-    else
-        user->numbered[user->numbers++] = (struct numbered){.begun_ns = now_ns, .deed = user->deed};
-    if (action.key.bytes == 0) {
-        action.type = TORC_TYPE_LIST;
-        action.key = (struct torc_bytes)TORC_TEXT(QUEUE);
-    }
+    user->listed = user->deed == DEED_PUBLISH && prng_below(&all->prng, 4) == 0 ? LIST_MAX : 1;
+    for (uint32_t i = 0; i < user->listed && user->deed != DEED_POP; i++)
+        action[i] = next_write(user, (struct torc_bytes){key, strlen(key)}, value[i]);
     return client_acts_submit(
-               acts, &(struct client_list_call){.list = {.action = &action, .count = 1},
-                         .deadline_ns = now_ns + all->deadline_ns,
+               acts, &(struct client_list_call){.list = {.action = action, .count = user->listed},
+                         .deadline_ns = world_now_ns(all->world) + all->deadline_ns,
                          .done = acted,
                          .context = user}) == 0;
 }
@@ -271,7 +283,7 @@ static void begin_deed(struct user *user, struct client_acts *acts, const struct
         user->deed = DEED_WAIT;
         user->may_wait = false;
         user->is_busy = begin_wait(user, acts->core);
-    } else if (user->numbers < NUMBERS_MAX || user->deed == DEED_POP) {
+    } else if (user->numbers + LIST_MAX <= NUMBERS_MAX || user->deed == DEED_POP) {
         user->is_busy = begin_list(user, acts);
     }
 }

@@ -16,6 +16,7 @@ void feed_create(struct feed *feed, struct arena *arena, uint32_t vnodes, uint32
     *feed = (struct feed){.capacity = capacity, .oldest = capacity, .end = capacity};
     feed->buffer = ARENA_ARRAY(arena, uint8_t, capacity);
     feed->of = ARENA_ARRAY(arena, struct feed_vnode, vnodes);
+    feed->past = ARENA_ARRAY(arena, struct feed_past, vnodes);
 }
 
 static uint32_t bytes_until_wrap(const struct feed *feed, uint64_t offset)
@@ -118,9 +119,8 @@ void feed_forget(struct feed *feed, uint32_t vnode, uint64_t version)
     of->floor = version;
 }
 
-uint64_t feed_seek(const struct feed *feed, uint32_t vnode, uint64_t version)
+uint64_t feed_seek(const struct feed *feed, const struct feed_vnode *of, uint64_t version)
 {
-    const struct feed_vnode *of = &feed->of[vnode];
     uint64_t found = FEED_NONE;
     for (uint64_t at = of->last; at != FEED_NONE && feed_at(feed, at)->wire.version > version;) {
         const struct feed_event *event = feed_at(feed, at);
@@ -131,4 +131,17 @@ uint64_t feed_seek(const struct feed *feed, uint32_t vnode, uint64_t version)
                  : back(of, at, event->previous);
     }
     return found;
+}
+
+bool feed_seek_past(
+    const struct feed *feed, const struct feed_past *past, uint64_t version, uint64_t *offset)
+{
+    struct feed_vnode kept = past->of;
+    const bool is_whole = kept.first == FEED_NONE || kept.first >= feed->oldest;
+    if (!is_whole && kept.last < feed->oldest)
+        return false;
+    kept.first = is_whole ? kept.first : feed->oldest;
+    *offset = feed_seek(feed, &kept, version);
+    return is_whole || *offset == FEED_NONE || MUTANT(past_drops_silently) ||
+           back(&kept, *offset, feed_at(feed, *offset)->previous) != FEED_NONE;
 }

@@ -47,11 +47,19 @@ struct feed_vnode {
     struct feed_division division[FEED_DIVISIONS]; /* the last ones, oldest first */
 };
 
+/* What a vnode had when it left its chain. It does not follow the dropping of its events. */
+struct feed_past {
+    struct feed_vnode of;
+    uint64_t version, epoch; /* its last ones; version 0: none */
+    uint32_t partition;      /* as of chain_partition_word */
+};
+
 struct feed {
     uint8_t *buffer;
-    uint32_t capacity;     /* a power of 2 */
-    uint64_t oldest, end;  /* offsets */
-    struct feed_vnode *of; /* [vnodes] */
+    uint32_t capacity;      /* a power of 2 */
+    uint64_t oldest, end;   /* offsets */
+    struct feed_vnode *of;  /* [vnodes] */
+    struct feed_past *past; /* [vnodes], by a hash of the partition */
 };
 
 /* Takes the memory from the arena, unless that only counts. */
@@ -64,7 +72,11 @@ void feed_append(struct feed *feed, const struct kv_event *change);
 void feed_forget(struct feed *feed, uint32_t vnode, uint64_t version);
 
 /* Returns the offset of the vnode's first event after that version, or FEED_NONE. */
-uint64_t feed_seek(const struct feed *feed, uint32_t vnode, uint64_t version);
+uint64_t feed_seek(const struct feed *feed, const struct feed_vnode *of, uint64_t version);
+
+/* The same in a past, into *offset. False: an event after that version may have been dropped. */
+bool feed_seek_past(
+    const struct feed *feed, const struct feed_past *past, uint64_t version, uint64_t *offset);
 
 static inline struct feed_event *feed_at(const struct feed *feed, uint64_t offset)
 {

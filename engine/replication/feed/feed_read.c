@@ -11,7 +11,9 @@
 #include "engine/ring/range.h"
 #include "engine/seal/account.h"
 
-#define PASSED_MAX 1024u /* events of others that one read passes, but for those of one version */
+/* Events that one read passes without sending them. A position cannot stand among those of others
+ * within a version, so the last position of a read may pass up to FEED_RUN_MAX more. */
+#define PASSED_MAX 1024u
 
 struct reading {
     struct vnode_set *set;
@@ -20,7 +22,7 @@ struct reading {
     struct torc_bytes prefix;
     uint16_t bucket;
     uint32_t flags;                    /* enum wire_events_flag */
-    uint32_t passed;                   /* events of others */
+    uint32_t passed;                   /* events of others, and those that the reader has */
     uint64_t vnodes;                   /* as in struct waiter */
     const struct feed_event *too_long; /* the first event of the answer, if it fits no packet */
     uint32_t used, max;
@@ -80,6 +82,7 @@ static void put_events(struct reading *reading, uint64_t offset,
                 continue;
         } else if (version == skipped && skip != 0) {
             skip--;
+            reading->passed++;
             continue;
         } else if (put_event(reading, event)) {
             section->events++;
@@ -93,24 +96,62 @@ static void put_events(struct reading *reading, uint64_t offset,
     }
 }
 
-/* True if the member may lack an event after that position. */
-static bool is_too_old(
-    const struct reading *reading, uint32_t vnode, const struct wire_position *position)
+/* True if the last entry that the reader has seen may be another one than the member has under this
+ * version. A chain that resumes from a damaged log uses versions again, in a later epoch. */
+static bool is_of_lost_entry(
+    const struct vnode_set *set, uint32_t vnode, const struct wire_position *position)
 {
-    const struct vnode_set *set = reading->set;
     const struct chain *chain = &set->chains.chain[vnode];
-    const struct feed_vnode *of = &set->watches->feed.of[vnode];
-    const uint64_t version = position->word & WIRE_POSITION_VERSION;
+    const struct epoch_history *history = &set->chains.cold[vnode].history;
+    const uint64_t seen =
+        (position->word & WIRE_POSITION_VERSION) + (position->word > WIRE_POSITION_VERSION);
+    if (seen > watches_version(set, vnode))
+        return chain->applied == chain->log.last;
+    if (seen <= chain->ahead || MUTANT(watch_outlives_damage))
+        return false;
+    /* If versions were skipped since, this is an earlier entry, whose epoch is no higher. */
+    const uint64_t epoch = history_epoch(history, seen - chain->ahead);
+    return epoch > position->epoch || (epoch == 0 && history->count == WIRE_HISTORY_MAX);
+}
+
+/* True if the position is of a history that was lost. */
+static bool is_lost(
+    const struct vnode_set *set, uint32_t vnode, const struct wire_position *position)
+{
+    const uint64_t epoch = set->chains.chain[vnode].epoch;
+    return !MUTANT(watch_outlives_loss) &&
+           (position->epoch < set->watches->feed.of[vnode].born ||
+               wire_epoch_recoveries(position->epoch) != wire_epoch_recoveries(epoch) ||
+               is_of_lost_entry(set, vnode, position));
+}
+
+/* True if `of` has each event of the reader after that version. */
+static bool reaches_back(
+    const struct reading *reading, const struct feed_vnode *of, uint64_t version)
+{
     const uint64_t changes_floor =
         reading->bucket == of->added_bucket ? of->added_version : of->changes_floor;
-    if (version < of->floor ||
-        (version < changes_floor && (reading->flags & WIRE_EVENTS_MESSAGES) == 0))
-        return true;
-    /* The position is of a history that was lost. */
-    return !MUTANT(watch_outlives_loss) &&
-           (position->epoch < of->born ||
-               wire_epoch_recoveries(position->epoch) != wire_epoch_recoveries(chain->epoch) ||
-               (version > watches_version(set, vnode) && chain->applied == chain->log.last));
+    return version >= of->floor &&
+           (version >= changes_floor || (reading->flags & WIRE_EVENTS_MESSAGES) != 0);
+}
+
+/* Appends events from before the member left the chain and joined again. False: it has none that
+ * follow the position. */
+static bool read_past(struct reading *reading, uint32_t vnode, const struct wire_position *position,
+    struct wire_section *section)
+{
+    const struct feed_past *past = watches_past(reading->set, vnode);
+    const uint64_t version = position->word & WIRE_POSITION_VERSION;
+    uint64_t first;
+    if (past == NULL || version >= past->version || position->epoch > past->epoch ||
+        !reaches_back(reading, &past->of, version) ||
+        !feed_seek_past(&reading->set->watches->feed, past, version, &first))
+        return false;
+    section->state = WIRE_SECTION_MORE;
+    section->epoch = past->epoch;
+    section->version = past->version;
+    put_events(reading, first, position, section);
+    return true;
 }
 
 /* Returns the vnode that has the events of a range, or VNODE_NONE. */
@@ -169,20 +210,25 @@ static bool read_position(
     reading->vnodes |= UINT64_C(1) << vnode % 64;
     if (position->epoch == 0)
         return true;
-    if (is_too_old(reading, vnode, position) ||
-        (is_divided && !MUTANT(watch_misses_child) &&
-            !end_at_division(&feed->of[vnode], version, section))) {
+    const struct feed_vnode *of = &feed->of[vnode];
+    const bool is_known = !is_lost(set, vnode, position),
+               has_all = reaches_back(reading, of, version);
+    if (is_known && !has_all && !is_divided && read_past(reading, vnode, position, section))
+        return true;
+    if (!is_known || !has_all ||
+        (is_divided && !MUTANT(watch_misses_child) && !end_at_division(of, version, section))) {
         section->state = WIRE_SECTION_TOO_OLD;
         COUNT(set->counters->events_too_old);
         return true;
     }
-    const uint64_t first = feed_seek(feed, vnode, version);
+    const uint64_t first = feed_seek(feed, of, version);
     put_events(reading, first, position, section);
-    if (section->events != 0 || section->state != WIRE_SECTION_COMPLETE)
+    if (section->events != 0 || section->state != WIRE_SECTION_COMPLETE ||
+        reading->passed > PASSED_MAX)
         return true;
     /* An idle position must move on before events of others are dropped, or members replaced. */
     return section->version > version &&
-           (version < feed->of[vnode].changed ||
+           (version < of->changed ||
                (first != FEED_NONE && feed->end - first > feed->capacity / 8));
 }
 
@@ -278,6 +324,8 @@ static void read_positions(struct reading *reading, const struct torc_command *c
         reading->used += sizeof *section;
         if (!read_position(reading, &position[i], section))
             reading->used -= sizeof *section;
+        if (reading->passed > PASSED_MAX && !MUTANT(events_pass_all))
+            return; /* the reader puts the other positions first next time */
     }
 }
 

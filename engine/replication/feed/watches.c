@@ -111,6 +111,33 @@ void watches_chain_changed(struct vnode_set *set, uint32_t vnode)
         of->changed = watches_version(set, vnode);
 }
 
+static struct feed_past *past_of(const struct vnode_set *set, const struct chain *chain)
+{
+    const uint32_t spread = chain->class * 7919u + chain->partition;
+    return &set->watches->feed.past[spread % set->chains.vnodes];
+}
+
+/* To even out heads, all members of a chain may leave and join again within milliseconds. */
+void watches_leave(struct vnode_set *set, uint32_t vnode)
+{
+    const struct chain *chain = &set->chains.chain[vnode];
+    const struct vnode *state = &set->vnode[vnode];
+    if (state->use != VNODE_IN_CHAIN || state->join != VNODE_JOIN_NONE || !set->watches->has_ring ||
+        MUTANT(leaver_forgets_events))
+        return;
+    *past_of(set, chain) = (struct feed_past){.of = set->watches->feed.of[vnode],
+        .version = watches_version(set, vnode),
+        .epoch = chain->epoch,
+        .partition = chain_partition_word(chain)};
+}
+
+const struct feed_past *watches_past(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct chain *chain = &set->chains.chain[vnode];
+    const struct feed_past *past = past_of(set, chain);
+    return past->partition == chain_partition_word(chain) ? past : NULL;
+}
+
 void watches_divided(struct vnode_set *set, uint32_t parent, uint32_t child, uint64_t epoch)
 {
     struct feed_vnode *of = &set->watches->feed.of[parent];
@@ -118,7 +145,10 @@ void watches_divided(struct vnode_set *set, uint32_t parent, uint32_t child, uin
     if (of->division[0].version > of->floor)
         of->floor = of->division[0].version;
     memmove(of->division, of->division + 1, (FEED_DIVISIONS - 1) * sizeof *of->division);
-    of->division[FEED_DIVISIONS - 1] = (struct feed_division){.version = version, .epoch = epoch};
+    /* A later head may have appended DIVIDE. No position is older than its last entry. */
+    const uint64_t newest = history_newest(&set->chains.cold[parent].history);
+    of->division[FEED_DIVISIONS - 1] =
+        (struct feed_division){.version = version, .epoch = newest > epoch ? newest : epoch};
     watches_restart(set, child, version);
     set->watches->feed.of[child].born = epoch;
 }
@@ -128,6 +158,8 @@ static void add_bucket(struct vnode_set *set, const struct ring_bucket *bucket)
 {
     for (uint32_t i = 0; i < set->chains.vnodes && !MUTANT(new_feed_claims_past); i++) {
         struct feed_vnode *of = &set->watches->feed.of[i];
+        if (!MUTANT(past_claims_new_feed))
+            set->watches->feed.past[i].version = 0;
         if (set->chains.chain[i].class != bucket->class)
             continue;
         of->changes_floor = of->added_version;
@@ -228,7 +260,8 @@ void watches_read_wait(struct vnode_set *set, uint32_t vnode, const struct vnode
     look.value_bytes = 0;
     struct torc_service *store = kv_service(set->services.store);
     store->ops->read(store, vnode, &look, none, 0, &answer);
-    if (answer.status != TORC_STATUS_HELD && answer.version != known)
+    if (answer.status != TORC_STATUS_HELD &&
+        (answer.version != known || MUTANT(wait_ends_unchanged)))
         vnode_reply(set, caller, answer.status, answer.version, 0);
     else
         watches_delay(set, &waiter, command->bucket,

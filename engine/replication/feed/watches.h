@@ -35,6 +35,10 @@ void watches_follow_ring(struct vnode_set *set);
 void watches_restart(struct vnode_set *set, uint32_t vnode, uint64_t version);
 /* Call when the vnode has a new chain epoch. */
 void watches_chain_changed(struct vnode_set *set, uint32_t vnode);
+/* Call before the vnode leaves its chain. */
+void watches_leave(struct vnode_set *set, uint32_t vnode);
+/* Returns what the worker had of the vnode's partition when it left that last; or NULL. */
+const struct feed_past *watches_past(const struct vnode_set *set, uint32_t vnode);
 /* Call when the child has inherited the parent's numbers. */
 void watches_divided(struct vnode_set *set, uint32_t parent, uint32_t child, uint64_t epoch);
 

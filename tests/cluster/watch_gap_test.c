@@ -1,0 +1,226 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * C9: a watch that cannot get each event is told of a gap, or is refused.
+ */
+#include "tests/cluster/watch_fixture.h"
+
+/* ---- gaps ---- */
+
+static void events_that_were_dropped_are_a_gap(void **state)
+{
+    (void)state;
+    follower_stop(start((struct world_config){.class.kv_blocks = SMALL}, "k", PREFIX));
+    write_some(1);
+    for (unsigned i = 0; i < 100; i++)
+        put_other(1000);
+    resumes_with_gap();
+    finish();
+}
+
+/* Stops the watch of one key. A restart makes all members of only some chains join again. */
+static void stop_watch_of(unsigned number)
+{
+    static char key[8];
+    snprintf(key, sizeof key, "k%u", number);
+    follower_stop(
+        start((struct world_config){.partitions = 6, .class.kv_blocks = SMALL / 6}, key, 0));
+}
+
+static void ends_with_gap(void)
+{
+    follower_resume(scene.follower);
+    follower_await(scene.follower, 1);
+    assert_int_equal(scene.follower->gaps, 1);
+    finish();
+}
+
+static void earlier_events_that_were_dropped_are_a_gap(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < KEYS / 2; i++) {
+        stop_watch_of(i);
+        write_some(200);
+        restart(2);
+        write_some(240);
+        ends_with_gap();
+    }
+}
+
+static void a_message_that_is_too_long_for_the_feed_is_a_gap(void **state)
+{
+    (void)state;
+    follower_stop(start((struct world_config){.class.kv_blocks = SMALL}, "k", PREFIX));
+    publish("k", sizeof large);
+    resumes_with_gap();
+    finish();
+}
+
+static void a_time_without_a_feed_is_a_gap(void **state)
+{
+    (void)state;
+    struct follower *follower = start((struct world_config){0}, "k", PREFIX);
+    assert_int_equal(follower_feed(scene.world, false), TORC_STATUS_OK);
+    follower_await(follower, 1);
+    assert_int_equal(follower->end, TORC_STATUS_NO_SERVICE);
+    follower_stop(follower);
+    write_some(1);
+    assert_int_equal(follower_feed(scene.world, true), TORC_STATUS_OK);
+    follower->end = TORC_STATUS_OK;
+    resumes_with_gap();
+    finish();
+}
+
+static void earlier_events_do_not_hide_a_time_without_a_feed(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < KEYS / 2; i++) {
+        stop_watch_of(i);
+        assert_int_equal(follower_feed(scene.world, false), TORC_STATUS_OK);
+        write_some(KEYS);
+        restart(2);
+        assert_int_equal(follower_feed(scene.world, true), TORC_STATUS_OK);
+        ends_with_gap();
+    }
+}
+
+static void a_partition_that_was_lost_is_a_gap(void **state)
+{
+    (void)state;
+    struct follower *follower =
+        start((struct world_config){.class.on_loss = RING_ON_LOSS_EMPTY}, "k", PREFIX);
+    write_some(3);
+    has_all();
+    follower_stop(follower);
+    durable_down_and_up(scene.world, 3);
+    caller_destroy(scene.writer);
+    scene.writer = caller_create(scene.world, 3, 0);
+    write_some(20); /* the versions pass that of the cursor */
+    resumes_with_gap();
+    finish();
+}
+
+/* The cursor is one of entries that no member has any more, as after a resume from a damaged log.
+ */
+static void versions_that_were_used_again_are_a_gap(void **state)
+{
+    (void)state;
+    struct follower *follower = start((struct world_config){0}, "k", PREFIX);
+    write_some(3);
+    has_all();
+    follower->watch->part[0].version += 10;
+    follower_stop(follower);
+    restart(divide_member(scene.world, 0, 0));
+    write_some(20);
+    resumes_with_gap();
+    finish();
+}
+
+static void a_cursor_of_an_earlier_cluster_is_a_gap(void **state)
+{
+    (void)state;
+    char cursor[sizeof scene.follower->cursor];
+    start((struct world_config){.seed = 1}, "k", PREFIX);
+    write_some(10);
+    has_all();
+    follower_stop(scene.follower);
+    memcpy(cursor, scene.follower->cursor, sizeof cursor);
+    finish();
+    follower_stop(start((struct world_config){.seed = 2}, "k", PREFIX));
+    memcpy(scene.follower->cursor, cursor, sizeof cursor);
+    write_some(20);
+    resumes_with_gap();
+    finish();
+}
+
+/* ---- refusals ---- */
+
+static uint16_t add_account(void)
+{
+    const struct {
+        struct wire_admin admin;
+        struct account account;
+    } add = {{.request = 1, .verb = WIRE_VERB_ACCOUNT, .first = WIRE_ACCOUNT_ADD},
+        {.salt = 1, .rights = ACCOUNT_READ, .name = "me", .prefixes = 1, .prefix = {{2, "k1"}}}};
+    const unsigned leader = world_leader(scene.world);
+    uint8_t packet[WIRE_PACKET_BYTES];
+    struct wire_builder builder;
+    wire_start(&builder, packet, sizeof packet,
+        &(struct wire_packet){.type = WIRE_ADMIN,
+            .sender_incarnation = 5,
+            .receiver_incarnation = world_incarnation(scene.world, leader)});
+    memcpy(wire_add(&builder, WIRE_FRAME_ADMIN, sizeof add) + 1, &add.admin.frame + 1,
+        sizeof add - sizeof add.admin.frame);
+    world_send(scene.world, world_client_address(0), world_address(leader, 0), packet,
+        wire_seal(&builder, WORLD_CLUSTER));
+    world_run(scene.world, 200 * MS);
+    return account_named(&world_newest(scene.world)->accounts, "me")->id;
+}
+
+static void an_account_gets_only_its_own_events(void **state)
+{
+    (void)state;
+    open_world((struct world_config){0});
+    assert_int_equal(follower_feed(scene.world, true), TORC_STATUS_OK);
+    const uint16_t id = add_account();
+    struct follower *foreign = follower_create(caller_create(scene.world, 3, id), "k2", PREFIX);
+    assert_int_equal(foreign->end, TORC_STATUS_FORBIDDEN);
+    scene.follower = follower_create(caller_create(scene.world, 2, id), "", PREFIX);
+    write_some(KEYS);
+    world_run(scene.world, 10 * MS);
+    assert_int_equal(scene.follower->events, 1);
+    assert_string_equal(scene.follower->event[0].key, "k1");
+    finish();
+    follower_destroy(foreign);
+}
+
+static void feeds_and_watches_need_the_upgrade(void **state)
+{
+    (void)state;
+    open_world((struct world_config){.older = 7});
+    assert_int_equal(follower_feed(scene.world, true), TORC_STATUS_UPGRADE);
+    assert_int_equal(follower_feed(scene.world, false), TORC_STATUS_UPGRADE);
+    assert_int_equal(follow("k", TORC_WATCH_MESSAGES)->end, TORC_STATUS_UPGRADE);
+    finish();
+}
+
+static void a_cursor_fits_only_its_own_watch(void **state)
+{
+    (void)state;
+    struct follower *follower = start((struct world_config){.partitions = 4}, "k", PREFIX);
+    struct client_core *core = follower->caller->core;
+    follower_stop(follower);
+    struct torc_watch wanted = follower->wanted;
+    struct client_watch *watch = calloc(1, client_watch_bytes(core, &wanted));
+    assert_int_equal(client_watch_init(watch, core, &wanted, NULL, NULL), 0);
+    for (char *at = follower->cursor; *at != 0; at++) {
+        const char was = *at;
+        for (unsigned i = 0; i < 3; i++) {
+            *at = (const char[]){was == '1' ? '2' : '1', was == '.' ? '_' : '.', 0}[i];
+            assert_true((at == follower->cursor && *at == 0) ||
+                        client_watch_init(watch, core, &wanted, NULL, NULL) == -TORC_EINVAL);
+        }
+        *at = was;
+    }
+    wanted.key = caller_text("other");
+    assert_int_equal(client_watch_init(watch, core, &wanted, NULL, NULL), -TORC_EINVAL);
+    free(watch);
+    finish();
+}
+
+TEST_GROUP(watch_gap)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(events_that_were_dropped_are_a_gap),
+        cmocka_unit_test(earlier_events_that_were_dropped_are_a_gap),
+        cmocka_unit_test(a_message_that_is_too_long_for_the_feed_is_a_gap),
+        cmocka_unit_test(a_time_without_a_feed_is_a_gap),
+        cmocka_unit_test(earlier_events_do_not_hide_a_time_without_a_feed),
+        cmocka_unit_test(a_partition_that_was_lost_is_a_gap),
+        cmocka_unit_test(versions_that_were_used_again_are_a_gap),
+        cmocka_unit_test(a_cursor_of_an_earlier_cluster_is_a_gap),
+        cmocka_unit_test(an_account_gets_only_its_own_events),
+        cmocka_unit_test(feeds_and_watches_need_the_upgrade),
+        cmocka_unit_test(a_cursor_fits_only_its_own_watch),
+    };
+    return GROUP_RUN(tests);
+}
