@@ -35,6 +35,8 @@ test('lab-like-redis', own_net, args: [files('lab_like_redis'), '--seeds', '2'],
   depends: [torcd, torc, torc_redis], suite: ['cluster', 'lab'], timeout: 240)
 test('lab-redis-queue', files('lab_applications'), args: ['--debian', '--rounds', '1', '--jobs', '100', 'celery'],
   env: lab_env, depends: [torcd, torc, torc_redis], suite: ['cluster', 'lab'], timeout: 240)
+test('lab-redis-waiting', own_net, args: files('lab_waiting'), env: lab_env, depends: [torcd, torc, torc_redis],
+  suite: ['cluster', 'lab'], timeout: 240)
 test('lab-doors', own_net, args: files('lab_doors'), env: lab_env, depends: [torcd, torc, torc_redis],
   suite: ['cluster', 'lab'], timeout: 120)
 test('lab-redis-sockets', own_net, args: files('lab_sockets'), env: lab_env, suite: ['cluster', 'lab'], timeout: 120,

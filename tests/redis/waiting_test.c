@@ -4,6 +4,7 @@
  * world. The door gets a step only when it asks for one, or a packet comes.
  */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "tests/harness/divide.h"
 #include "tests/harness/memory_fixture.h"
@@ -11,7 +12,7 @@
 #include "tools/redis/connection.h"
 
 #define MS    TALE_MS
-#define USERS 5u
+#define USERS 9u
 
 static struct sandbox sandbox = {.limit_ns = 1000 * MS, .patience_ns = 20000 * MS};
 static const struct door_settings settings = {
@@ -198,6 +199,43 @@ static void no_element_is_lost_when_a_connection_closes(void **state)
     assert_true(put_back > 0);
 }
 
+/* A lock as a list with one element: a client that never got it must not give it back. */
+static void commands_behind_an_abandoned_one_do_not_run(void **state)
+{
+    (void)state;
+    blocks(1, "BLPOP lock 0\r\nRPUSH lock 1");
+    connection_finish(user[1]);
+    HEARS(1, "*-1");
+    assert_true(connection_is_over(user[1]));
+    CHECK(0, "EXISTS lock", ":0");
+}
+
+static bool is_of_door(
+    void *context, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
+{
+    (void)context, (void)to, (void)packet, (void)bytes;
+    return from.ip == world_client_address(1).ip;
+}
+
+/* Both pops take effect long after their deadline. One client is still there, the other is not. */
+static void no_element_is_lost_in_a_long_outage(void **state)
+{
+    (void)state;
+    CHECK(0, "RPUSH q 1 2", ":2");
+    CHECK(0, "RPUSH r 3 4", ":2");
+    world_lose_if(world, is_of_door, NULL);
+    blocks(1, "BLPOP q 1");
+    blocks(2, "BLPOP r 1");
+    run(11000 * MS);
+    connection_lose(user[2]);
+    HAS(ask(3, "LPOP q"), "-TRYAGAIN");
+    world_lose_if(world, NULL, NULL);
+    assert_string_equal(heard(1, 3000 * MS), "*2 $1 q $1 1");
+    run(1000 * MS);
+    CHECK(0, "LRANGE q 0 -1", "*1 $1 2");
+    CHECK(0, "LRANGE r 0 -1", "*2 $1 3 $1 4");
+}
+
 static void each_element_is_popped_once_while_nodes_fail(void **state)
 {
     (void)state;
@@ -291,6 +329,21 @@ static void a_subscriber_that_does_not_read_is_closed(void **state)
     assert_int_equal(taken / 20000, 56);
 }
 
+static void many_that_do_not_read_leave_memory_for_one_that_does(void **state)
+{
+    (void)state;
+    for (unsigned i = 1; i < USERS; i++)
+        CHECK(i, "SUBSCRIBE c", "*3 $9 subscribe $1 c :1");
+    for (unsigned i = 0; i < 30; i++) {
+        publish_long(20000);
+        run(5 * MS);
+        assert_true(door.budget.used < settings.memory_max / 4 * 3);
+        assert_true(user[1]->out.used > 20000);
+        connection_taken(user[1], user[1]->out.used);
+    }
+    assert_int_not_equal(door.pubsub.closed, 0);
+}
+
 static void a_subscriber_that_has_missed_a_message_is_closed(void **state)
 {
     (void)state;
@@ -329,11 +382,38 @@ static void info_describes_data_and_commands(void **state)
     HAS(heard(0, 120 * MS), "db0:keys=3,");
 }
 
+static void info_has_the_expiries_of_each_database(void **state)
+{
+    (void)state;
+    char line[64];
+    for (unsigned i = 0; i < 1600; i++) {
+        snprintf(line, sizeof line, "SET k%u v%s", i, i % 4 == 0 ? " EX 1000" : "");
+        say(0, line);
+        if (i % 50 == 49) {
+            run(10 * MS);
+            connection_taken(user[0], user[0]->out.used);
+        }
+    }
+    run(1000 * MS);
+    const char *const start = "db0:keys=1600,expires=";
+    const char *figures = strstr(ask(0, "INFO keyspace"), start);
+    assert_non_null(figures);
+    assert_in_range(strtoul(figures + strlen(start), NULL, 10), 350, 450);
+    HAS(figures, ",avg_ttl=99");
+    CHECK(0, "SELECT 2", "+OK");
+    CHECK(0, "MSET a 1 b 2", "+OK");
+    CHECK(0, "RPUSH q 1", ":1");
+    CHECK(0, "EXPIRE q 50", ":1");
+    run(1100 * MS);
+    figures = ask(0, "INFO keyspace");
+    HAS(figures, start);
+    HAS(figures, "db2:keys=3,expires=1,avg_ttl=48");
+}
+
 static void clients_are_listed_and_killed(void **state)
 {
     (void)state;
-    CHECK(1,
-        "CLIENT SETNAME a-name-that-has-more-than-the-sixty-three-bytes-of-a-host-name-label",
+    CHECK(1, "CLIENT SETNAME a-name-that-has-more-than-the-sixty-three-bytes-of-a-host-name-label",
         "+OK");
     CHECK(1, "CLIENT SETINFO lib-name mine", "+OK");
     CHECK(2, "SUBSCRIBE c", "*3 $9 subscribe $1 c :1");
@@ -347,7 +427,7 @@ static void clients_are_listed_and_killed(void **state)
     CHECK(0, "CLIENT KILL 10.0.0.1:1", "-ERR No such client");
     CHECK(0, "CLIENT KILL TYPE pubsub", ":1");
     assert_true(connection_is_over(user[2]));
-    CHECK(0, "CLIENT KILL USER default", ":3");
+    CHECK(0, "CLIENT KILL USER default", ":7");
     CHECK(0, "CLIENT KILL ID 1 SKIPME no", ":1");
     assert_true(connection_is_over(user[0]));
 }
@@ -361,12 +441,16 @@ int main(int count, char **values)
         TEST(sorted_sets_and_streams_wake_their_waiters),
         TEST(a_wait_ends_at_its_timeout_or_by_another_client),
         TEST(no_element_is_lost_when_a_connection_closes),
+        TEST(commands_behind_an_abandoned_one_do_not_run),
+        TEST(no_element_is_lost_in_a_long_outage),
         TEST(each_element_is_popped_once_while_nodes_fail),
         TEST(messages_reach_channels_and_patterns),
         TEST(a_subscriber_outlasts_a_node),
         TEST(a_subscriber_that_does_not_read_is_closed),
+        TEST(many_that_do_not_read_leave_memory_for_one_that_does),
         TEST(a_subscriber_that_has_missed_a_message_is_closed),
         TEST(info_describes_data_and_commands),
+        TEST(info_has_the_expiries_of_each_database),
         TEST(clients_are_listed_and_killed),
     };
     sandbox_enter(count, values);

@@ -18,7 +18,8 @@
 #include "tools/redis/commands.h"
 #include "tools/redis/connection.h"
 
-/* An element is lost if the outcome of its pop stays unknown, so an attempt outlasts a failover. */
+/* An attempt outlasts a failover. A pop that was sent may take effect at any later time, so its
+ * command waits beyond this until the outcome is known. */
 #define ATTEMPT_NS     UINT64_C(10000000000)
 #define AT_ONCE_NS     UINT64_C(100000000) /* a client that has only finished sending still reads */
 #define TIMEOUTS_NS    UINT64_C(2000000)   /* between two searches for timeouts, at least */
@@ -32,7 +33,9 @@ static struct door *door_of(const struct blocked *blocked)
 static void run_plan(struct blocked *blocked, enum plan_next (*function)(struct plan *plan),
     void (*ended)(struct command *command))
 {
-    blocked->command->deadline_ns = door_of(blocked)->now_ns + ATTEMPT_NS;
+    const struct door *door = door_of(blocked);
+    blocked->command->deadline_ns =
+        door->now_ns + (door_answer_ns(door) > ATTEMPT_NS ? door_answer_ns(door) : ATTEMPT_NS);
     command_plan(blocked->command, function, ended);
 }
 
@@ -71,8 +74,22 @@ static void answer_error(struct blocked *blocked, const char *error)
     answer(blocked);
 }
 
+/* Commands behind a blocked one rely on its having been served. As in Redis, they do not run once
+ * their client has left. */
+static void drop_later_commands(struct connection *connection)
+{
+    for (; connection->waiting != NULL; connection->waiting = connection->waiting->next) {
+        reply_rewind(&connection->waiting->reply, 0);
+        connection->waiting->kind = NULL;
+        connection->waiting->state = COMMAND_DONE;
+    }
+    connection->is_ending = true;
+}
+
 static void answer_nothing(struct blocked *blocked)
 {
+    if (blocked->command->connection->has_finished && !MUTANT(runs_behind_abandoned))
+        drop_later_commands(blocked->command->connection);
     if (blocked->is_unblocked_with_error) {
         answer_error(blocked, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
         return;
@@ -184,6 +201,8 @@ static void attempted(struct command *command)
     /* As in Redis, a key that gets another type wakes nobody. */
     const bool ignores_type =
         blocked->is_queued && !blocked->form.moves && blocked->form.type != TORC_TYPE_STREAM;
+    if (reply_begins(reply, "-UNKNOWN") && is_abandoned(blocked) && !blocked->form.moves)
+        report_loss(blocked);
     if (reply_begins(reply, "*-1") || reply_begins(reply, "$-1") || reply_begins(reply, "_") ||
         (ignores_type && reply_begins(reply, "-WRONGTYPE")))
         found_nothing(blocked);
@@ -310,7 +329,8 @@ static void release(struct command *command)
     budget_return(command->reply.buffer.budget, blocked, bytes_of(blocked->form.keys));
 }
 
-static const struct command_hooks hooks = {.cancel = cancel, .release = release};
+static const struct command_hooks hooks = {
+    .cancel = cancel, .release = release, .awaits_outcome = true};
 
 void run_blocking(struct command *command)
 {

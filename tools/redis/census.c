@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tools/redis/census.h"
 
+#include <torc/actions.h>
 #include <torc/scan.h>
 
 #include <stdlib.h>
@@ -13,7 +14,9 @@
     UINT64_C(100000000) /* from the beginning of a round; then INFO has old figures                \
                          */
 #define ANSWER_NS   UINT64_C(2000000000)
-#define PAUSE_TIMES 20u /* as long as a round took */
+#define PAUSE_TIMES 20u   /* as long as a round took */
+#define SAMPLE_KEYS 1000u /* of a database, whose expiries are read */
+#define LOOKS_MAX   256u  /* of one piece */
 
 static bool begin_round(struct census *census, struct census_round *round)
 {
@@ -64,37 +67,80 @@ static bool is_alone(const struct census *census, const struct torc_bucket_info 
 
 static void count(struct census *census);
 
-static void next_database(struct census *census)
+static void begin_database(struct census *census, int database)
 {
-    census->database++;
+    census->database = database;
     census->cursor = census->counted = 0;
+    census->has_ended = false;
+    census->sampled = (struct census_sample){0};
+}
+
+/* A key that is held or has gone is no part of the sample. */
+static void looked(void *context, const struct torc_acted *acted)
+{
+    struct census *census = context;
+    struct census_sample *sample = &census->sampled;
+    const uint64_t now_ms = census->door->now_ms;
+    for (size_t i = 0; i < acted->count && acted->outcome == TORC_DONE; i++) {
+        const struct torc_done *done = &acted->done[i];
+        if (done->status != TORC_STATUS_OK)
+            continue;
+        sample->keys++;
+        sample->expiring += done->expiry_ms != 0;
+        sample->ttl_ms += done->expiry_ms > now_ms ? (double)(done->expiry_ms - now_ms) : 0;
+    }
+    count(census);
+}
+
+/* Asks for the expiries of a piece's keys. False: `looked` does not follow. */
+static bool look_at(struct census *census, const struct torc_scanned *piece)
+{
+    struct torc_action look[LOOKS_MAX];
+    struct torc_list list = {.action = look, .timeout_ns = ANSWER_NS};
+    uint16_t bucket;
+    if (!database_find(census->login, census->database, &bucket))
+        return false;
+    for (struct torc_scanned_key key = {0};
+         list.count < LOOKS_MAX && torc_scanned_next(piece, &key);)
+        if (key.key_bytes <= TORC_LIST_KEY_BYTES_MAX)
+            look[list.count++] = (struct torc_action){
+                .verb = TORC_DO_LOOK, .bucket = bucket, .key = {key.key, key.key_bytes}};
+    return list.count != 0 && torc_client_act(census->login->client, &list, looked, census) == 0;
 }
 
 static void counted(void *context, const struct torc_scanned *piece)
 {
     struct census *census = context;
-    if (piece->result.outcome != TORC_DONE && piece->result.status != TORC_STATUS_FORBIDDEN) {
+    const bool is_done = piece->result.outcome == TORC_DONE;
+    if (!is_done && piece->result.status != TORC_STATUS_FORBIDDEN) {
         end_round(census, &census->counting);
         return;
     }
     census->counted += piece->keys;
     census->cursor = piece->cursor;
-    if (piece->result.outcome != TORC_DONE || piece->cursor == 0) {
-        census->keys[census->database] = census->counted;
-        next_database(census);
-    }
-    count(census);
+    census->has_ended = !is_done || piece->cursor == 0;
+    if (!is_done || !census->samples || !look_at(census, piece))
+        count(census);
 }
 
 static void count(struct census *census)
 {
     struct login *login = census->login;
     struct torc_bucket_info bucket;
-    while (census->database < DATABASES &&
-           (!database_describe(login, census->database, &bucket) || is_alone(census, &bucket)))
-        next_database(census);
-    const struct torc_scan scan = {
-        .cursor = census->cursor, .level = TORC_READ_LOCAL, .count = true, .timeout_ns = ANSWER_NS};
+    for (; census->database < DATABASES; begin_database(census, census->database + 1)) {
+        census->samples = census->counted < SAMPLE_KEYS;
+        if (!database_describe(login, census->database, &bucket))
+            continue;
+        if (!census->has_ended && (census->samples || !is_alone(census, &bucket)))
+            break;
+        if (census->has_ended)
+            census->keys[census->database] = census->counted;
+        census->sample[census->database] = census->sampled;
+    }
+    const struct torc_scan scan = {.cursor = census->cursor,
+        .level = TORC_READ_LOCAL,
+        .count = !census->samples,
+        .timeout_ns = ANSWER_NS};
     if (census->database == DATABASES ||
         torc_client_use(login->client, census->database != 0 ? bucket.id : 0) != 0 ||
         torc_client_scan(login->client, &scan, counted, census) != 0)
@@ -114,8 +160,7 @@ bool census_refresh(struct door *door, struct login *login, bool wants_keys)
         torc_client_usage(login->client, ANSWER_NS, answered, census) != 0)
         end_round(census, &census->asking);
     if (wants_keys && begin_round(census, &census->counting)) {
-        census->database = 0;
-        census->cursor = census->counted = 0;
+        begin_database(census, 0);
         count(census);
     }
     return is_worth_waiting(census, &census->asking) ||
@@ -142,11 +187,19 @@ bool census_memory(struct login *login, struct torc_group_usage *sum)
     return true;
 }
 
-uint64_t census_keys(struct login *login, int database)
+struct census_keyspace census_keyspace(struct login *login, int database)
 {
     const struct census *census = login->census;
+    struct census_keyspace figures = {0};
     struct torc_bucket_info bucket;
     if (census == NULL || !database_describe(login, database, &bucket))
-        return 0;
-    return is_alone(census, &bucket) ? census->group[bucket.group].keys : census->keys[database];
+        return figures;
+    const struct census_sample *sample = &census->sample[database];
+    figures.keys =
+        is_alone(census, &bucket) ? census->group[bucket.group].keys : census->keys[database];
+    if (sample->expiring != 0) {
+        figures.expires = (figures.keys * sample->expiring + sample->keys / 2) / sample->keys;
+        figures.ttl_ms = (uint64_t)(sample->ttl_ms / sample->expiring);
+    }
+    return figures;
 }

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * What INFO says about the data. Nodes know the keys and bytes of each group of partitions, and are
- * asked for these. A database that shares its group is counted by a scan. Both happen only after an
- * INFO, and take a small share of the time however often that comes.
+ * asked for these. A database that shares its group is counted by a scan. Expiries are those of
+ * the first keys that a scan finds. All this happens only after an INFO, and takes a small share of
+ * the time however often that comes.
  *
  * Context: the thread of the event loop.
  */
@@ -22,6 +23,12 @@ struct census_round {
     bool is_running;
 };
 
+/* Some keys of a database. */
+struct census_sample {
+    uint32_t keys, expiring;
+    double ttl_ms; /* the sum of those that expire */
+};
+
 /* Of one login, since accounts see different keys. */
 struct census {
     struct door *door;
@@ -34,7 +41,11 @@ struct census {
 
     int database; /* that is counted */
     uint64_t cursor, counted;
+    bool has_ended; /* its scan */
+    bool samples;   /* the piece under way has keys, and not only their number */
+    struct census_sample sampled;
     uint64_t keys[DATABASES];
+    struct census_sample sample[DATABASES];
 };
 
 /* Asks for figures that are old. True: they are about to come, and worth waiting for. */
@@ -43,7 +54,11 @@ bool census_refresh(struct door *door, struct login *login, bool wants_keys);
 /* The sum over the groups that have a database. False: it is not known. */
 bool census_memory(struct login *login, struct torc_group_usage *sum);
 
-/* The last count of a database's keys; 0 also if there is none. */
-uint64_t census_keys(struct login *login, int database);
+struct census_keyspace {
+    uint64_t keys, expires, ttl_ms; /* the last one is a mean */
+};
+
+/* The last figures of a database; 0 also if there are none. */
+struct census_keyspace census_keyspace(struct login *login, int database);
 
 #endif

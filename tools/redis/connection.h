@@ -37,6 +37,8 @@ struct command_hooks {
     void (*cancel)(struct command *command);
     /* Frees command->own. The command is answered, and its connection may be gone. */
     void (*release)(struct command *command);
+    /* A write whose outcome is unknown at its deadline ends only once it is settled. */
+    bool awaits_outcome;
 };
 
 /* A state that changes what a connection may do, such as that of a subscriber. */

@@ -145,13 +145,13 @@ static void write_cluster(struct info *info)
     number(info, "cluster_enabled", info->door->settings->cluster.count != 0);
 }
 
-/* Parsers insist on the fields about expiries, which the nodes do not count. */
 static void write_keyspace(struct info *info)
 {
     for (int i = 0; i < DATABASES; i++) {
-        const uint64_t keys = census_keys(info->connection->login, i);
-        if (keys != 0)
-            line(info, "db%d:keys=%" PRIu64 ",expires=0,avg_ttl=0", i, keys);
+        const struct census_keyspace of = census_keyspace(info->connection->login, i);
+        if (of.keys != 0)
+            line(info, "db%d:keys=%" PRIu64 ",expires=%" PRIu64 ",avg_ttl=%" PRIu64, i, of.keys,
+                of.expires, of.ttl_ms);
     }
 }
 

@@ -350,6 +350,8 @@ void peer_serve(struct peer *peer, uint32_t events)
             peer_lose(peer);
         else if ((events & EPOLLIN) != 0)
             (void)receive(peer);
+        else if ((events & EPOLLRDHUP) != 0 && blocking_is_waiting(peer->connection))
+            connection_finish(peer->connection);
         connection_touch(peer->connection);
         return;
     case PEER_LEAVING: {
@@ -394,8 +396,13 @@ static void settle(struct peer *peer)
     if (!connection_is_over(connection)) {
         enter(peer, peer->phase); /* it may have logged in or out */
         const bool is_blocked = connection->sent != connection->out.used && !peer->holds;
+        /* A client may leave while its pipeline waits behind a blocking command. */
+        const uint32_t leaves =
+            blocking_is_waiting(connection) && !connection->has_finished && !is_blocked
+                ? (uint32_t)EPOLLRDHUP
+                : 0;
         if (peer->phase == PEER_SERVING)
-            watch(peer, (connection_wants_bytes(connection) ? (uint32_t)EPOLLIN : 0) |
+            watch(peer, (connection_wants_bytes(connection) ? (uint32_t)EPOLLIN : leaves) |
                             (is_blocked ? (uint32_t)EPOLLOUT : 0));
         peer->peers->has_stalled |= peer->events == EPOLLOUT;
         return;

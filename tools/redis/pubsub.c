@@ -190,12 +190,25 @@ static void condemn(struct subscriber *subscriber, const char *fault)
     LIST_INSERT_HEAD(&subscriber->connection->door->pubsub.faulty, subscriber, listed);
 }
 
+/* While half of the memory is in use, those who have not taken the messages of earlier turns share
+ * an eighth. Otherwise a few of them would leave none for the others. */
+static size_t unread_max(const struct subscriber *subscriber)
+{
+    const struct door *door = subscriber->connection->door;
+    const size_t memory = door->budget.max;
+    if (door->budget.used >= memory / 2 && subscriber->read_ns != door->now_ns &&
+        !MUTANT(subscribers_take_all))
+        return memory / 8 / door->pubsub.subscribers;
+    return memory / 4 < UNREAD_MAX ? memory / 4 : UNREAD_MAX;
+}
+
 static void push(struct subscriber *subscriber, struct reply *message)
 {
     struct connection *connection = subscriber->connection;
     struct buffer *out = &connection->out;
     const size_t unread = out->used - connection->sent;
-    const size_t max = out->budget->max / 4 < UNREAD_MAX ? out->budget->max / 4 : UNREAD_MAX;
+    if (unread == 0)
+        subscriber->read_ns = connection->door->now_ns;
     if (connection->sent > unread) { /* a client that is always behind never empties the buffer */
         memmove(out->bytes, out->bytes + connection->sent, unread);
         out->used = unread;
@@ -203,7 +216,8 @@ static void push(struct subscriber *subscriber, struct reply *message)
     }
     if (!message->is_cut)
         message->buffer.bytes[0] = connection->is_resp3 ? '>' : '*';
-    if ((unread > max && !MUTANT(subscriber_unbounded)) || !connection_push(connection, message))
+    if ((unread > unread_max(subscriber) && !MUTANT(subscriber_unbounded)) ||
+        !connection_push(connection, message))
         condemn(subscriber, "it does not read its messages");
 }
 

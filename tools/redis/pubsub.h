@@ -52,6 +52,7 @@ struct subscriber {
     struct connection *connection;
     const char *fault; /* why it is about to be closed; or NULL */
     void *tree;        /* of tsearch: its subscriptions */
+    uint64_t read_ns;  /* the last turn in which a message found nothing unread */
     TAILQ_HEAD(, subscription) subscriptions[TOPIC_KINDS];
     uint32_t count[TOPIC_KINDS];
 };

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -38,7 +39,8 @@ static const struct config_choice logins[] = {{"optional", 0}, {"required", 1}, 
 
 static const struct setting settings_table[] = {
     {{"seed", OUT(seed), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, ""}, "ADDRESS[:PORT],...",
-        "some nodes of the cluster (the members in " HOST_CONFIG_DEFAULT ", else 127.0.0.1)"},
+        "some nodes of the cluster (TORC_SEED, else the members in " HOST_CONFIG_DEFAULT
+        ", else 127.0.0.1)"},
     {{"port", OUT(port), CONFIG_NUMBER, 0, 65535, NULL, "6379"}, "PORT",
         "TCP port for clients without TLS; 0: none"},
     {{"listen", OUT(listen), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, "127.0.0.1,-::1"},
@@ -265,6 +267,9 @@ int redis_settings_read(int argc, char **argv, struct redis_settings *settings)
     if (settings->config != NULL && !read_file(settings->config, settings))
         return EXIT_FAILURE;
     status = set_from_options(line, settings);
+    const char *seed = getenv("TORC_SEED");
+    if (status == DAEMON_RUN && settings->seed[0] == 0 && seed != NULL)
+        (void)snprintf(settings->seed, sizeof settings->seed, "%s", seed);
     if (status == DAEMON_RUN && settings->seed[0] == 0)
         host_config_seeds(HOST_CONFIG_DEFAULT, settings->seed);
     return status;

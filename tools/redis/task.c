@@ -184,7 +184,10 @@ static void acted(void *context, const struct torc_acted *acted)
 {
     struct task *task = context;
     const struct torc_result result = {.outcome = acted->outcome, .status = acted->status};
-    if (is_settling(task, &result) || goes_on(task, acted))
+    const bool awaits = task->command->hooks != NULL && task->command->hooks->awaits_outcome &&
+                        !MUTANT(pop_settled_for_nobody);
+    if ((is_settling(task, &result) && (!awaits || task->unsettled.command != NULL)) ||
+        goes_on(task, acted))
         return;
     struct door *door = task->command->connection->door;
     const bool is_refused = acted->outcome == TORC_REFUSED;
@@ -193,6 +196,8 @@ static void acted(void *context, const struct torc_acted *acted)
     else if (is_refused && acted->status == TORC_STATUS_UPGRADE)
         door->lists_ns = door->now_ns + NO_LISTS_NS;
     begin_settling(task, &result);
+    if (awaits && task->unsettled.command != NULL)
+        return;
     /* A transaction needs memory for its holds, and a full partition must still be emptied. */
     if (is_refused && acted->status == TORC_STATUS_FULL && can_divide(task) && only_deletes(task))
         divide(task);
