@@ -253,6 +253,10 @@ void state_apply(
 
 uint16_t state_slot(const struct state *state, uint32_t id)
 {
+    const uint32_t usual = id - 1; /* most clusters number their members in order */
+    if (usual < state->slots && state->member[usual].id == id &&
+        state->member[usual].state != STATE_FREE)
+        return (uint16_t)usual;
     for (uint16_t i = 0; i < state->slots; i++)
         if (state->member[i].state != STATE_FREE && state->member[i].id == id)
             return i;

@@ -17,7 +17,7 @@ void leader_begin(struct membership *m)
     TORC_ASSERT(!m->leader.leading && raft_role(m->consensus.raft) == RAFT_LEADER);
     lease_book_lead(&m->leader.leases);
     m->leader.leases_awaited = false;
-    m->leader.pace_changes = 0;
+    m->leader.pace_changes = m->leader.addresses_news = m->leader.voters_news = 0;
     m->leader.since_ns = membership_now(m);
     memset(m->leader.down_since_ns, 0, sizeof *m->leader.down_since_ns * m->config.members_max);
     m->leader.emptied_looked = false;
@@ -261,8 +261,6 @@ static bool lead_up_one(struct membership *m, uint16_t slot)
     const bool same = member->incarnation == peer->incarnation && !state_was_lost(member);
     if (address_has_changed(m, member))
         return false; /* MOVE comes first */
-    if (same && member->state == STATE_UP)
-        return false;
     if (same && !has_returned(m, slot))
         return false;
     if (!same && member->incarnation != 0 &&
@@ -280,9 +278,13 @@ static bool lead_up_one(struct membership *m, uint16_t slot)
 
 static bool lead_up(struct membership *m)
 {
-    for (uint16_t i = 0; i < m->state.slots; i++)
-        if (m->state.member[i].state != STATE_FREE && lead_up_one(m, i))
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct state_member *member = &m->state.member[i];
+        const bool is_up = member->state == STATE_UP && !state_was_lost(member) &&
+                           member->incarnation == peer_incarnation(m, member->id);
+        if (member->state != STATE_FREE && !is_up && lead_up_one(m, i))
             return true;
+    }
     return false;
 }
 

@@ -63,6 +63,8 @@ struct leader {
     uint64_t since_ns;        /* when this node began to lead */
     uint64_t handed_ns;       /* when it began to hand over; 0: it did not */
     uint64_t pace_changes;    /* changes and answers when heartbeats were last paced */
+    uint64_t addresses_news;  /* at which no member had another address or rack; 0: not known */
+    uint64_t voters_news;     /* at which Raft's members needed no change; 0: not known */
     uint64_t *down_since_ns;  /* by slot, as this leader saw it; 0: not down */
     uint64_t *emptied_ns;     /* by slot: since when a drained member holds nothing */
     bool emptied_looked;      /* this leader has filled in emptied_ns, */

@@ -339,17 +339,22 @@ static bool voters_promote(struct membership *m)
     return false;
 }
 
+static bool is_in_emptier_rack(
+    const struct state_member *member, const struct rack_votes *votes, uint16_t crowded)
+{
+    return is_usable(member) && member->rack != 0 &&
+           racks_votes_in(votes, member->rack) + 1 < racks_votes_in(votes, crowded);
+}
+
 /* True if a learner that answers could take a vote of the crowded rack into an emptier one. */
 static bool has_emptier_rack(struct membership *m, const struct rack_votes *votes, uint16_t crowded)
 {
     for (uint32_t i = 0; i < raft_member_count(m->consensus.raft); i++) {
         const uint16_t slot = substitute_slot(m, i);
-        if (slot == STATE_NO_SLOT || !is_usable(&m->state.member[slot]))
+        if (slot == STATE_NO_SLOT || !is_in_emptier_rack(&m->state.member[slot], votes, crowded))
             continue;
         const struct peer *peer = peer_of(m, &m->state.member[slot]);
-        const uint16_t rack = m->state.member[slot].rack;
-        if (rack != 0 && racks_votes_in(votes, rack) + 1 < racks_votes_in(votes, crowded) &&
-            peer != NULL && peer_is_heard(m, peer))
+        if (peer != NULL && peer_is_heard(m, peer))
             return true;
     }
     return false;
@@ -378,10 +383,34 @@ static uint32_t voter_crowded(struct membership *m)
     return chosen;
 }
 
+/* True if no change can become due by time or by an answer, but only by an entry of the log. */
+static bool is_settled(const struct membership *m)
+{
+    struct rack_votes votes;
+    if (!all_belong(m) || count_voters(m) < voters_due(m))
+        return false;
+    racks_count(m, &votes);
+    const uint16_t crowded = racks_crowded(&votes);
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        const struct state_member *member = &m->state.member[i];
+        if (member->disk == 0)
+            continue;
+        const enum raft_member_role role = role_of(m, member);
+        const bool is_absent = member->state == STATE_DOWN || is_isolated_for_its_disk(member);
+        if ((role == RAFT_NO_MEMBER && is_lasting(member)) || (role == RAFT_VOTER && is_absent) ||
+            is_in_emptier_rack(member, &votes, crowded))
+            return false;
+    }
+    return true;
+}
+
 void voters_propose(struct membership *m)
 {
-    if (!m->state.formed)
+    const uint64_t news = raft_last(m->consensus.raft) + m->consensus.applied;
+    if (!m->state.formed || m->leader.voters_news == news)
         return;
+    if (m->consensus.inflight == 0 && is_settled(m))
+        m->leader.voters_news = news;
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct state_member *member = &m->state.member[i];
         note_since(m, &m->isolation.record[i].diskless_ns, is_isolated_for_its_disk(member));

@@ -60,6 +60,7 @@ void address_resolved(struct membership *m, uint32_t id, uint32_t ip, const stru
     configured->address.ip = ip;
     configured->ipv6 = *ipv6;
     address_book_add(configured->address, ipv6);
+    m->leader.addresses_news = 0;
     if (peer != NULL && peer->incarnation == 0)
         peer->address = configured->address;
 }
@@ -306,22 +307,38 @@ static void moves_write(const struct state *state, const struct moves *moves, vo
     }
 }
 
+/* True if the member has answered at another address than the state has, however long ago. */
+static bool was_found_elsewhere(struct membership *m, const struct state_member *member)
+{
+    const struct peer *peer = peer_find(m, member->id);
+    return peer != NULL && peer->incarnation != 0 &&
+           (!address_equals(peer->address, member->address) ||
+               !ipv6_equals(&peer->ipv6, &member->ipv6));
+}
+
+/* If all members are where the state says, only a command or an answer can change that. */
 bool address_propose(struct membership *m)
 {
+    const uint64_t news = m->consensus.applied + m->counters.present_proven;
+    if (m->leader.addresses_news == news)
+        return false;
     uint8_t command[COMMAND_BYTES];
     struct moves moves = {0};
+    bool is_settled = true;
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct state_member *member = &m->state.member[i];
         if (member->state == STATE_FREE)
             continue;
         const struct command_location to = location_of(m, member), now = location_in_state(member);
-        if (memcmp(&to, &now, sizeof to) == 0 ||
-            (ip_is_handle(to.place.ip) && m->state.claimed && !may_locate(m)))
+        const bool stays = memcmp(&to, &now, sizeof to) == 0;
+        is_settled &= stays && !was_found_elsewhere(m, member);
+        if (stays || (ip_is_handle(to.place.ip) && m->state.claimed && !may_locate(m)))
             continue;
         struct moves more = moves;
         if (moves_add(m, &more, member, &to))
             moves = more;
     }
+    m->leader.addresses_news = is_settled ? news : 0;
     if (moves.count == 0)
         return false;
     moves_write(&m->state, &moves, command);

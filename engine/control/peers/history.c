@@ -204,8 +204,12 @@ bool history_refuse(struct membership *m, struct peer *peer)
 
 void history_refuse_all(struct membership *m)
 {
-    for (uint16_t i = 0; i < m->peers.count; i++)
-        (void)history_refuse(m, &m->peers.list[i]);
+    const uint32_t own = history_generation(m);
+    for (uint16_t i = 0; i < m->peers.count; i++) {
+        const struct peer_history *history = &m->peers.list[i].history;
+        if (!history->is_given || history->generation != own || history->lacks_disk)
+            (void)history_refuse(m, &m->peers.list[i]);
+    }
 }
 
 bool history_was_refused(const struct membership *m, const struct peer *peer)

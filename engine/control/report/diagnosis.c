@@ -258,6 +258,8 @@ static bool report_peers(struct membership *m, enum peer_fault said)
     bool any = false;
     for (uint16_t i = 0; i < m->peers.count; i++) {
         const struct peer *peer = &m->peers.list[i];
+        if (peer->fault == PEER_FINE && peer->foreign_ns == 0)
+            continue;
         const enum peer_fault fault = is_fenced(m, peer)             ? PEER_FENCED
                                       : history_was_refused(m, peer) ? PEER_OTHER_HISTORY
                                                                      : (enum peer_fault)peer->fault;
