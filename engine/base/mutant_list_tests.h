@@ -86,6 +86,9 @@
     X(joiner_finds_no_lender, "no quota falls for a joiner that has borrowed memory")              \
     X(reset_ignores_loans, "a chain that begins again takes memory that others have borrowed")     \
     X(short_chain_keeps_clock, "a chain that is too short for writes takes no CLOCK entry")        \
+    X(stand_in_of_any_rack, "a stand-in shares a rack with its chain although it need not")        \
+    X(stand_ins_uncounted, "the stand-ins of one command exceed a member's capacity")              \
+    X(stand_in_dropped, "a stand-in is dropped before it has the data")                            \
     X(short_chain_insists, "a replica stays missing although another member has memory for it")    \
     X(refused_join_untold, "the status does not say that a replica fits no member")                \
     X(join_ignores_use, "a chain joins a worker that has no memory for its data")                  \

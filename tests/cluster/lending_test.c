@@ -284,6 +284,123 @@ static void a_missing_replica_goes_to_the_one_member_that_has_memory(void **stat
     }
 }
 
+static struct membership *leader_of(struct world *world)
+{
+    return world_node(world, world_leader(world))->control->membership;
+}
+
+/* Puts so many keys into the next partition after `*last` that the two slots hold. */
+static struct hand fill_next(struct world *world, int *last, const uint16_t slot[2], unsigned keys)
+{
+    struct hand hand;
+    const struct state *state = world_newest(world);
+    do
+        assert_true((uint32_t)++ * last < state->places);
+    while (state_position(state, (uint32_t)*last, slot[0]) < 0 ||
+           state_position(state, (uint32_t)*last, slot[1]) < 0);
+    assert_int_equal(fill(&hand, world, (uint32_t)*last, keys), keys * VALUE_BLOCKS);
+    world_run(world, 50 * MS);
+    return hand;
+}
+
+static bool has_planned(struct world *world, uint32_t place, uint16_t slot)
+{
+    const struct plan_chain *target = &leader_of(world)->plan.target[place];
+    return target->member[0] == slot || target->member[1] == slot;
+}
+
+/* Racks have the slots 0 and 1, 2 and 3, 4 and 5. Slot 1 survives; 0 and `spare` have memory. */
+static void a_stand_in_is_in_another_rack_if_possible(void **state)
+{
+    static const struct {
+        uint16_t chain[2], full[2], spare;
+    } cases[] = {{{1, 2}, {3, 4}, 5}, {{1, 4}, {2, 5}, 3}};
+    unsigned stand_ins = 0;
+    (void)state;
+    for (unsigned i = 0; i < 2; i++) {
+        struct world *world = new_world(
+            (struct world_config){.nodes = 6, .racks = 3, .partitions = 24, .replicas = 2});
+        int large = -1, other = -1;
+        (void)fill_next(world, &large, cases[i].chain, 120);
+        (void)fill_next(world, &other, cases[i].full, 70);
+        (void)fill_next(world, &other, cases[i].full, 70);
+        struct loss loss = {(uint32_t)large, cases[i].chain[1]};
+        world_kill(world, 1u + loss.slot);
+        assert_true(world_run_until(world, is_made_good, &loss, 7000 * MS));
+        assert_true(state_position(world_newest(world), loss.place, cases[i].spare) >= 0);
+        stand_ins += !has_planned(world, loss.place, cases[i].spare);
+        world_destroy(world);
+    }
+    assert_int_not_equal(stand_ins, 0);
+}
+
+struct limit {
+    uint16_t slot;
+    uint32_t most; /* replicas that the slot has held */
+};
+
+static bool note_most(struct world *world, void *context)
+{
+    struct limit *limit = context;
+    const uint32_t held = state_replicas_of(world_newest(world), limit->slot);
+    limit->most = held > limit->most ? held : limit->most;
+    return false;
+}
+
+/* Slot 0 fails with two large partitions. Only slot 2 has memory for them, but capacity for one. */
+static void stand_ins_keep_within_the_capacity_of_their_member(void **state)
+{
+    (void)state;
+    struct world *world =
+        new_world((struct world_config){.nodes = 5, .partitions = 20, .replicas = 2});
+    int large = -1, other = -1;
+    for (unsigned i = 0; i < 2; i++) {
+        (void)fill_next(world, &large, (uint16_t[]){0, 1}, 85);
+        (void)fill_next(world, &other, (uint16_t[]){3, 4}, 70);
+    }
+    struct limit limit = {.slot = 2};
+    const uint32_t capacity = state_replicas_of(world_newest(world), limit.slot);
+    for (unsigned id = 1; id <= 5; id++)
+        world_node(world, id)->control->membership->state.member[limit.slot].capacity = capacity;
+    world_kill(world, 1);
+    (void)world_run_until(world, note_most, &limit, 6000 * MS);
+    assert_int_equal(limit.most, capacity + 1); /* a member has memory for one more */
+    world_destroy(world);
+}
+
+/* Slot 0 fails. The two members beside the survivor and `spare` lack memory, until keys go. */
+static void lose_and_free_memory(uint16_t survivor, const uint16_t full[2], uint16_t spare)
+{
+    struct world *world =
+        new_world((struct world_config){.nodes = 5, .partitions = 20, .replicas = 2});
+    struct tale_loss pieces = {.to = 1u + spare, .type = WIRE_FRAME_SNAPSHOT_PIECE, .count = ~0u};
+    int large = -1, other = -1;
+    (void)fill_next(world, &large, (uint16_t[]){0, survivor}, 100);
+    (void)fill_next(world, &other, full, 60);
+    struct hand hand = fill_next(world, &other, full, 60);
+    struct loss loss = {(uint32_t)large, 0};
+    world_lose_if(world, tale_lose, &pieces);
+    world_kill(world, 1);
+    assert_true(world_run_until(world, has_joiner, &loss.place, 7000 * MS));
+    assert_int_equal(state_joiner(world_newest(world), loss.place), spare);
+    const uint64_t epoch = world_newest(world)->chain[loss.place].epoch;
+    for (unsigned key = 0; key < 60; key++)
+        assert_int_equal(write_key(&hand, (uint32_t)other, WIRE_OP_DELETE, key), TORC_STATUS_OK);
+    world_run(world, 200 * MS);
+    assert_int_equal(world_newest(world)->chain[loss.place].epoch, epoch);
+    world_lose_if(world, NULL, NULL);
+    assert_true(world_run_until(world, is_made_good, &loss, 7000 * MS));
+    world_destroy(world);
+}
+
+static void a_stand_in_goes_on_when_the_planned_member_gets_memory(void **state)
+{
+    (void)state;
+    lose_and_free_memory(1, (uint16_t[]){2, 3}, 4);
+    lose_and_free_memory(4, (uint16_t[]){1, 2}, 3);
+    lose_and_free_memory(4, (uint16_t[]){2, 3}, 1);
+}
+
 /* Creates the bucket "cache" with two partitions, or changes the memory of each. */
 static enum torc_status ask_for_cache(struct world *world, struct load *admin, uint32_t blocks)
 {
@@ -397,6 +514,9 @@ TEST_GROUP(lending)
         cmocka_unit_test(only_a_current_report_confirms_a_quota),
         cmocka_unit_test(a_borrower_moves_only_to_a_worker_with_memory_for_its_data),
         cmocka_unit_test(a_missing_replica_goes_to_the_one_member_that_has_memory),
+        cmocka_unit_test(a_stand_in_is_in_another_rack_if_possible),
+        cmocka_unit_test(stand_ins_keep_within_the_capacity_of_their_member),
+        cmocka_unit_test(a_stand_in_goes_on_when_the_planned_member_gets_memory),
         cmocka_unit_test(a_bucket_gets_no_memory_that_a_borrower_uses),
         cmocka_unit_test(a_chain_that_begins_again_waits_for_memory_that_was_lent),
     };

@@ -44,6 +44,7 @@ struct steps {
     uint8_t command[COMMAND_BYTES];
     unsigned count;
     struct transfer_counts *counts; /* steps of the plan: joiners, those of these steps included */
+    uint32_t *held;                 /* likewise, by slot: replicas of the class that is planned */
 };
 /* Adds a step. Drops it if the command is full: it is found again in the next round. */
 void steps_add(
@@ -51,6 +52,19 @@ void steps_add(
 
 /* Proposes them. False: there are none, or Raft takes none now. */
 bool steps_propose(struct steps *steps);
+
+/* ---- joiners.c ---- */
+
+/* Counts the vnode at that place in the worker's load. Returns the worker. */
+uint8_t joiners_count_vnode(struct membership *m, uint32_t place, uint16_t slot, uint8_t worker);
+/* Chooses the member's worker for the vnode at that place, and counts it there. */
+uint8_t joiners_pick_worker(struct membership *m, uint32_t place, uint16_t slot);
+/* Fills in steps->held for the class, and returns its joiners. Call before its steps are added. */
+uint32_t joiners_begin_class(struct steps *steps, const struct ring_class *class);
+/* Adds a JOIN of the member that the plan has chosen, or of a stand-in, unless it has to wait. */
+void joiners_add(struct steps *steps, uint32_t place, uint16_t planned);
+/* True if a joiner that the plan does not want goes on as a stand-in. */
+bool joiners_stands_in(const struct steps *steps, uint32_t place, uint16_t slot);
 
 /* ---- divide.c ---- */
 

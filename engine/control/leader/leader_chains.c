@@ -191,23 +191,6 @@ static uint64_t look_at_members(
     return sum;
 }
 
-/* Blocks that a vnode at that place may hold. */
-static uint32_t blocks_at(const struct membership *m, uint32_t place)
-{
-    return state_class_of(&m->state, place)->kv_blocks;
-}
-
-/* Counts the vnode at that place in the worker's load. Returns the worker. */
-static uint8_t give(struct membership *m, uint32_t place, uint16_t slot, uint8_t worker)
-{
-    struct worker_load *load = worker_load(m, slot, worker);
-    const bool is_first = place < m->state.class[0].partitions;
-    load->vnodes++;
-    load->first += is_first;
-    load->blocks += is_first ? 0 : blocks_at(m, place);
-    return worker;
-}
-
 /* Fills in m->plan.chain and m->plan.load from the cluster state. */
 static void look_at_chains(struct membership *m)
 {
@@ -225,7 +208,7 @@ static void look_at_chains(struct membership *m)
                 out->joiner = replica[i].member;
             /* The state does not know on which worker a member that restarted has its data. */
             const bool waits = state_restarted(state, p, (int)i) && !MUTANT(halted_on_first_worker);
-            give(m, p, replica[i].member,
+            joiners_count_vnode(m, p, replica[i].member,
                 waits ? recovered_worker(m, p, replica[i].member, 0) : (uint8_t)replica[i].worker);
         }
     }
@@ -241,34 +224,6 @@ static struct plan_input plan_input_of(const struct membership *m, const struct 
         .chain = m->plan.chain + class->first};
 }
 
-/* The worker of the slot with the fewest vnodes that has memory for the one at that place, or else
- * the one with the most memory left. */
-static uint8_t pick_worker(struct membership *m, uint32_t place, uint16_t slot)
-{
-    const uint32_t blocks = blocks_at(m, place);
-    uint16_t best = 0;
-    int64_t best_left = capacity_left_of_worker(m, slot, 0);
-    for (uint16_t i = 1; i < m->state.member[slot].workers; i++) {
-        const int64_t left = capacity_left_of_worker(m, slot, (uint8_t)i);
-        const bool has_fewer = worker_load(m, slot, i)->vnodes < worker_load(m, slot, best)->vnodes;
-        if (left >= blocks && best_left >= blocks ? has_fewer : left > best_left) {
-            best = i;
-            best_left = left;
-        }
-    }
-    return give(m, place, slot, (uint8_t)best);
-}
-
-/* Where a joiner is pinned: to the worker that still has data of the partition, if that has memory
- * for one vnode more. */
-static uint8_t joiner_worker(struct membership *m, uint32_t place, uint16_t slot)
-{
-    const uint8_t kept = recovered_worker(m, place, slot, RECOVERED_NO_WORKER);
-    if (kept == RECOVERED_NO_WORKER || capacity_left_of_worker(m, slot, kept) < blocks_at(m, place))
-        return pick_worker(m, place, slot);
-    return give(m, place, slot, kept);
-}
-
 /* Chains that may start empty, each with the first of those it should have. */
 static void add_restarts(struct steps *steps)
 {
@@ -277,67 +232,9 @@ static void add_restarts(struct steps *steps)
     for (uint32_t p = 0; p < state->places && steps->count < COMMAND_STEPS_MAX; p++) {
         const struct plan_chain *target = &m->plan.target[p];
         if (state_may_restart(state, p) && target->length > 0)
-            steps_add(
-                steps, COMMAND_RESTART, p, target->member[0], pick_worker(m, p, target->member[0]));
+            steps_add(steps, COMMAND_RESTART, p, target->member[0],
+                joiners_pick_worker(m, p, target->member[0]));
     }
-}
-
-/*
- * Adds the step unless the joins of all classes together are at a limit. The plan itself gets no
- * limits below the defaults: with a small one, a step that cannot be taken yet would keep all
- * others waiting.
- */
-static void add_join(struct steps *steps, uint32_t place, uint16_t slot)
-{
-    struct membership *m = steps->m;
-    const uint16_t source = transfers_source(&m->state, place, slot);
-    struct transfer_counts *counts = steps->counts;
-    if (source == STATE_NO_SLOT || !quotas_admit_join(m, place, slot))
-        return;
-    if (transfers_limit_reached(m, counts, source, slot) != TRANSFER_MOVES &&
-        !MUTANT(count_ignored))
-        return;
-    counts->running++;
-    counts->receives[slot]++;
-    counts->sends[source]++;
-    steps_add(steps, COMMAND_JOIN, place, slot,
-        quotas_place_join(m, place, slot, joiner_worker(m, place, slot)));
-}
-
-static bool is_short(const struct state *state, uint32_t place)
-{
-    return state->chain[place].length < state_class_of(state, place)->replicas;
-}
-
-/*
- * The plan counts replicas, not their sizes. If a short chain's data does not fit the member that
- * it has chosen, any other one is better than none. Returns `planned` if there is no other.
- */
-static uint16_t member_with_memory(struct membership *m, uint32_t place, uint16_t planned)
-{
-    const struct state *state = &m->state;
-    if (!is_short(state, place) || !quotas_lack_memory(m, place, planned) ||
-        MUTANT(short_chain_insists))
-        return planned;
-    for (uint16_t i = 0; i < state->slots; i++)
-        if (m->plan.member[i].state == PLAN_USABLE && state_position(state, place, i) < 0 &&
-            !quotas_lack_memory(m, place, i) && recovered_is_reported(m, place, i) &&
-            state_replicas_of(state, i) < m->plan.member[i].capacity)
-            return i;
-    return planned;
-}
-
-/* True for a joiner that member_with_memory may have chosen. */
-static bool stands_in(const struct membership *m, uint32_t place, uint16_t slot)
-{
-    const struct plan_chain *target = &m->plan.target[place];
-    if (!is_short(&m->state, place) || m->plan.member[slot].state != PLAN_USABLE)
-        return false;
-    for (unsigned i = 0; i < target->length; i++)
-        if (state_position(&m->state, place, target->member[i]) < 0 &&
-            quotas_lack_memory(m, place, target->member[i]))
-            return true;
-    return false;
 }
 
 static void add_step(struct steps *steps, const struct plan_step *step, uint32_t place)
@@ -355,20 +252,12 @@ static void add_step(struct steps *steps, const struct plan_step *step, uint32_t
     if (step->action == PLAN_JOIN && !recovered_is_reported(m, place, step->member))
         return;
     if (step->action == PLAN_JOIN)
-        add_join(steps, place, member_with_memory(m, place, step->member));
+        joiners_add(steps, place, step->member);
     else if (state_position(&m->state, place, step->member) >= 0 && chain->leaver == 0)
         steps_add(steps, COMMAND_LEAVER, place, step->member, 0);
     else if (state_position(&m->state, place, step->member) < 0 &&
-             !stands_in(m, place, step->member))
+             !joiners_stands_in(steps, place, step->member))
         steps_add(steps, COMMAND_DROP, place, step->member, 0);
-}
-
-static uint32_t joiners_of(const struct state *state, const struct ring_class *class)
-{
-    uint32_t joiners = 0;
-    for (uint32_t p = 0; p < class->partitions; p++)
-        joiners += state->chain[class->first + p].joined;
-    return joiners;
 }
 
 /* What is left to do in one class; the limit on joins is that of the cluster. */
@@ -378,7 +267,7 @@ static void add_planned(struct steps *steps, const struct ring_class *class)
     struct plan_step step[COMMAND_STEPS_MAX];
     struct plan_progress progress;
     const struct plan_input in = plan_input_of(m, class);
-    const uint32_t elsewhere = steps->counts->running - joiners_of(&m->state, class);
+    const uint32_t elsewhere = steps->counts->running - joiners_begin_class(steps, class);
     const struct transfer_limits set = transfers_limits(m);
     const uint32_t joins = set.paused                    ? 0
                            : set.count > m->config.joins ? set.count
@@ -535,7 +424,8 @@ static bool blocks_are_stuck(const struct steps *steps)
 static bool steps_of_plan(struct membership *m)
 {
     struct transfer_counts counts;
-    struct steps steps = {.m = m, .counts = &counts};
+    uint32_t held[TORC_NODES_MAX];
+    struct steps steps = {.m = m, .counts = &counts, .held = held};
     TORC_ASSERT(m->state.claimed && m->consensus.inflight == 0);
     look_at_chains(m);
     transfers_count(&m->state, &counts);

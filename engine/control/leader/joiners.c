@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The leader's choice of a joiner's member and worker. The plan counts replicas, not their sizes.
+ * If the data of a short chain does not fit the member that the plan has chosen, another member
+ * joins as a stand-in.
+ */
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "engine/control/leader/leader.h"
+
+/* ---- workers ---- */
+
+/* Blocks that a vnode at that place may hold. */
+static uint32_t blocks_at(const struct membership *m, uint32_t place)
+{
+    return state_class_of(&m->state, place)->kv_blocks;
+}
+
+uint8_t joiners_count_vnode(struct membership *m, uint32_t place, uint16_t slot, uint8_t worker)
+{
+    struct worker_load *load = worker_load(m, slot, worker);
+    const bool is_first = place < m->state.class[0].partitions;
+    load->vnodes++;
+    load->first += is_first;
+    load->blocks += is_first ? 0 : blocks_at(m, place);
+    return worker;
+}
+
+/* The worker of the slot with the fewest vnodes that has memory for the one at that place, or else
+ * the one with the most memory left. */
+uint8_t joiners_pick_worker(struct membership *m, uint32_t place, uint16_t slot)
+{
+    const uint32_t blocks = blocks_at(m, place);
+    uint16_t best = 0;
+    int64_t best_left = capacity_left_of_worker(m, slot, 0);
+    for (uint16_t i = 1; i < m->state.member[slot].workers; i++) {
+        const int64_t left = capacity_left_of_worker(m, slot, (uint8_t)i);
+        const bool has_fewer = worker_load(m, slot, i)->vnodes < worker_load(m, slot, best)->vnodes;
+        if (left >= blocks && best_left >= blocks ? has_fewer : left > best_left) {
+            best = i;
+            best_left = left;
+        }
+    }
+    return joiners_count_vnode(m, place, slot, (uint8_t)best);
+}
+
+/* Where a joiner is pinned: to the worker that still has data of the partition, if that has memory
+ * for one vnode more. */
+static uint8_t joiner_worker(struct membership *m, uint32_t place, uint16_t slot)
+{
+    const uint8_t kept = recovered_worker(m, place, slot, RECOVERED_NO_WORKER);
+    if (kept == RECOVERED_NO_WORKER || capacity_left_of_worker(m, slot, kept) < blocks_at(m, place))
+        return joiners_pick_worker(m, place, slot);
+    return joiners_count_vnode(m, place, slot, kept);
+}
+
+/* ---- members ---- */
+
+uint32_t joiners_begin_class(struct steps *steps, const struct ring_class *class)
+{
+    const struct state *state = &steps->m->state;
+    uint32_t joiners = 0;
+    memset(steps->held, 0, sizeof *steps->held * state->slots);
+    for (uint32_t p = class->first; p < class->first + class->partitions; p++) {
+        const struct state_chain *chain = &state->chain[p];
+        joiners += chain->joined;
+        for (unsigned i = 0; i < (unsigned)chain->length + chain->joined; i++)
+            steps->held[state_replicas(state, p)[i].member]++;
+    }
+    return joiners;
+}
+
+static bool is_short(const struct state *state, uint32_t place)
+{
+    return state->chain[place].length < state_class_of(state, place)->replicas;
+}
+
+static bool has_capacity(const struct steps *steps, uint16_t slot)
+{
+    return steps->held[slot] < steps->m->plan.member[slot].capacity;
+}
+
+/* True if a full member of the chain is in the rack of the member in that slot. */
+static bool shares_rack(const struct state *state, uint32_t place, uint16_t slot)
+{
+    const uint16_t rack = state->member[slot].rack;
+    for (unsigned i = 0; i < state->chain[place].length && rack != 0; i++)
+        if (state->member[state_replicas(state, place)[i].member].rack == rack)
+            return !MUTANT(stand_in_of_any_rack);
+    return false;
+}
+
+/* Returns a member with memory for the chain's data, in another rack if possible; else `planned`.
+ */
+static uint16_t choose_stand_in(const struct steps *steps, uint32_t place, uint16_t planned)
+{
+    struct membership *m = steps->m;
+    uint16_t chosen = planned;
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        if (m->plan.member[i].state != PLAN_USABLE || state_position(&m->state, place, i) >= 0 ||
+            !has_capacity(steps, i) || quotas_lack_memory(m, place, i) ||
+            !recovered_is_reported(m, place, i))
+            continue;
+        if (!shares_rack(&m->state, place, i))
+            return i;
+        if (chosen == planned)
+            chosen = i;
+    }
+    return chosen;
+}
+
+/*
+ * The limits on joins are checked here, for all classes together. The plan itself gets no limits
+ * below the defaults: with a small one, a step that cannot be taken yet would keep all others
+ * waiting. The capacity is checked again, since the plan knows nothing of this command's stand-ins.
+ */
+void joiners_add(struct steps *steps, uint32_t place, uint16_t planned)
+{
+    struct membership *m = steps->m;
+    struct transfer_counts *counts = steps->counts;
+    const bool needs_stand_in = is_short(&m->state, place) &&
+                                quotas_lack_memory(m, place, planned) &&
+                                !MUTANT(short_chain_insists);
+    const uint16_t slot = needs_stand_in ? choose_stand_in(steps, place, planned) : planned;
+    const uint16_t source = transfers_source(&m->state, place, slot);
+    if (source == STATE_NO_SLOT || !quotas_admit_join(m, place, slot) || !has_capacity(steps, slot))
+        return;
+    if (transfers_limit_reached(m, counts, source, slot) != TRANSFER_MOVES &&
+        !MUTANT(count_ignored))
+        return;
+    counts->running++;
+    counts->receives[slot]++;
+    counts->sends[source]++;
+    steps->held[slot] += !MUTANT(stand_ins_uncounted);
+    steps_add(steps, COMMAND_JOIN, place, slot,
+        quotas_place_join(m, place, slot, joiner_worker(m, place, slot)));
+}
+
+/* The planned member may have memory by now. But its use changes all the time, and each change of
+ * joiner begins the copy again. */
+bool joiners_stands_in(const struct steps *steps, uint32_t place, uint16_t slot)
+{
+    const struct membership *m = steps->m;
+    const struct plan_member *member = &m->plan.member[slot];
+    return m->quotas.lending.has_borrower && is_short(&m->state, place) &&
+           member->state == PLAN_USABLE && steps->held[slot] <= member->capacity &&
+           !MUTANT(stand_in_dropped);
+}
