@@ -54,9 +54,12 @@ int client_list_submit(struct torc_client *client, const struct torc_list *list,
     const int status = list != NULL ? find_slot(client, callback, context, &slot) : -TORC_EINVAL;
     if (status != 0)
         return status;
+    const uint64_t now_ns = client_now_ns();
+    client->acts.now_ns = now_ns; /* the last step may be long ago, and sessions stale since */
     const struct client_list_call call = {.list = *list,
         .branch = anchor,
-        .deadline_ns = client_deadline(list->timeout_ns),
+        .deadline_ns =
+            list->timeout_ns < UINT64_MAX - now_ns ? now_ns + list->timeout_ns : UINT64_MAX,
         .done = ended,
         .context = slot};
     return take_slot(slot, client_acts_submit(&client->acts, &call));

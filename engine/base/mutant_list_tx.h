@@ -36,7 +36,22 @@
     X(tx_forgets_early, "T9: a commit record is removed together with the holds")                  \
     X(tx_unknown_hold_counts, "T10: a HOLD with an unknown outcome counts as done")                \
     X(tx_unknown_drops, "T6: a client drops its holds after a COMMIT with an unknown outcome")     \
-    X(tx_forbidden_drops, "T6: a repeated COMMIT that is FORBIDDEN counts as refused")             \
+    X(unknown_bucket_is_final, "T6: a head that lacks a later key's bucket refuses for good")      \
+    X(list_awaits_removed_bucket, "a list is repeated although a later key's bucket is gone")      \
+    X(list_keeps_bucket_ids, "a list goes to a new cluster with the ids of the old one")           \
+    X(tx_spans_clusters, "an attempt goes on in a cluster that was created again")                 \
+    X(tx_holds_without_session, "T3: a client holds keys while it waits for a session")            \
+    X(tx_pauses_too_short, "T3: pauses do not grow with the time that attempts take")              \
+    X(long_read_needs_writing, "an account that may only read cannot read many keys")              \
+    X(branch_less_durable, "T1: a branch is prepared in a less durable bucket than a key's")       \
+    X(branch_of_any_account, "T13: an account decides the branch of another one")                  \
+    X(committed_branch_rolled_back, "T13: a rollback removes a committed record")                  \
+    X(branch_bucket_removed, "T13: a bucket is removed with its prepared branches")                \
+    X(xa_prepare_commits, "XA: a prepare commits the branch")                                      \
+    X(xa_reads_unchecked, "XA: a branch without writes is not checked")                            \
+    X(xa_failed_branch_commits, "XA: a branch that has failed is prepared or committed")           \
+    X(xa_recovers_any_account, "XA: a scan returns branches that the account cannot end")          \
+    X(xa_silence_is_success, "XA: a decision without an answer counts as done")                    \
     X(tx_unordered, "T14: a client always sends all HOLDs at once")                                \
     X(tx_reads_once, "T16: a list over several partitions reads each only once")                   \
     X(tx_misses_removal, "T16: a key that came and went counts as unchanged")                      \

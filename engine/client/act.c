@@ -6,7 +6,7 @@
  *
  *   one partition   ALONE
  *   only reads      READING -> REREADING
- *   else            HOLDING -> COMMITTING -> an ending, which the caller does not wait for
+ *   else            OPENING -> HOLDING -> COMMITTING -> an ending, which the caller does not await
  */
 #include <string.h>
 #include <torc/error.h>
@@ -15,10 +15,7 @@
 #include "engine/client/core.h"
 #include "engine/client/lists.h"
 
-#define ATTEMPT_MIN_NS 100000u /* bounds of the time that an attempt is taken to need */
-#define ATTEMPT_MAX_NS 10000000u
-#define PAUSE_MAX_NS   100000000u
-#define RING_LOOK_NS   10000000u /* between two looks why there is no ring */
+#define RING_LOOK_NS 10000000u /* between two looks why there is no ring */
 
 static void advance(struct act *act);
 
@@ -159,7 +156,16 @@ static void note_voids(struct client_acts *acts, uint32_t place, uint64_t count)
 
 static bool is_holding(const struct act *act)
 {
-    return act->phase == ACT_HOLDING || act->phase == ACT_COMMITTING;
+    return act->phase == ACT_OPENING || act->phase == ACT_HOLDING || act->phase == ACT_COMMITTING;
+}
+
+/* True if a list without an effect has met a refusal that a read would not have met. */
+static bool needs_no_entry(const struct act_part *part, enum torc_status status)
+{
+    const struct act *act = part->act;
+    return !act_has_effect(act) && part->operation != WIRE_OP_LOOKUP &&
+           (status == TORC_STATUS_FULL || status == TORC_STATUS_FORBIDDEN ||
+               status == TORC_STATUS_SESSIONS_FULL);
 }
 
 /* Handles the answer to a request that cannot let the list take effect any more. */
@@ -183,41 +189,18 @@ static void part_failed(struct act_part *part, const struct client_result *resul
         fail_for_now(act, status);
     } else if (status == TORC_STATUS_MISMATCH && act->phase == ACT_REREADING) {
         fail_for_now(act, TORC_STATUS_CHANGED);
-    } else if (is_holding(act) && !act->writes &&
-               (status == TORC_STATUS_FULL || status == TORC_STATUS_FORBIDDEN)) {
+    } else if (needs_no_entry(part, status) && is_holding(act)) {
         act->only_reads = true;
         fail_for_now(act, TORC_STATUS_CHANGED);
+    } else if (needs_no_entry(part, status) && !act->reads_by_key &&
+               !MUTANT(long_read_needs_writing)) {
+        act->only_reads = act->wants_keys = true;
+        fail_for_now(act, status);
     } else {
         const size_t refused =
             act->phase == ACT_REREADING ? SIZE_MAX : action_of(act, part, number);
         fail(act, (struct act_failure){.status = status, .is_final = true, .refused = refused});
     }
-}
-
-/*
- * T3: pauses for a random time, so that lists in conflict part. The pause grows only slowly: else
- * new lists would keep overtaking those that have failed often. False: there is no time for another
- * attempt. One that met the deadline would end as unknown.
- */
-static bool pause_for_attempt(struct act *act)
-{
-    struct client_acts *acts = act->job.acts;
-    const enum torc_status status = act->failure.status;
-    uint64_t took_ns = act->began_ns != 0 ? acts->now_ns - act->began_ns : 0;
-    took_ns = took_ns < ATTEMPT_MIN_NS ? ATTEMPT_MIN_NS : took_ns;
-    took_ns = took_ns > ATTEMPT_MAX_NS ? ATTEMPT_MAX_NS : took_ns;
-    act->failures++;
-    uint64_t window_ns = took_ns * (act->failures < 8 ? act->failures : 8) + act->waited_ns / 4;
-    window_ns = window_ns > PAUSE_MAX_NS ? PAUSE_MAX_NS : window_ns;
-    const uint64_t end_ns = acts->now_ns + 4 * took_ns;
-    if (end_ns >= act->deadline_ns)
-        return false;
-    uint64_t pause_ns = client_random(acts->core) % window_ns;
-    pause_ns = pause_ns < act->deadline_ns - end_ns ? pause_ns : act->deadline_ns - end_ns;
-    act->waited_ns += pause_ns;
-    act->job.awaits_ring = status == TORC_STATUS_WRONG_PARTITION;
-    act_job_pause(&act->job, acts->now_ns + pause_ns);
-    return true;
 }
 
 /* Call when an attempt has failed, and has no call left. */
@@ -229,7 +212,7 @@ static void attempt_failed(struct act *act)
     act->conflicts += is_holding(act) && status == TORC_STATUS_HELD;
     act->changes += status == TORC_STATUS_CHANGED;
     act_unplan(act);
-    if (act->failure.is_final || act->is_settled || !pause_for_attempt(act))
+    if (act->failure.is_final || act->is_settled || !act_pause(act))
         refuse(act);
     else
         act->last_status = status;
@@ -250,7 +233,7 @@ static void keep_results(struct act_part *part, const struct client_result *resu
     part->version = result->version;
 }
 
-/* The answer to a HOLD, or to one of several reads. */
+/* The answer to a HOLD, to one of several reads, or for a session. */
 static void part_answered(void *context, const struct client_result *result)
 {
     struct act_part *part = context;
@@ -258,25 +241,13 @@ static void part_answered(void *context, const struct client_result *result)
     act_job_answered(&act->job);
     part->may_hold = act->phase == ACT_HOLDING && result->outcome != TORC_REFUSED;
     if (result->outcome == TORC_DONE) {
-        if (act->phase != ACT_REREADING)
+        if (act->phase == ACT_READING || act->phase == ACT_HOLDING)
             keep_results(part, result);
     } else if (!(MUTANT(tx_commits_unheld) && result->status == TORC_STATUS_HELD) &&
                !(MUTANT(tx_unknown_hold_counts) && part->may_hold)) {
         part_failed(part, result);
     }
     advance(act);
-}
-
-/* Nodes check an account's rights before they ask its session. So FORBIDDEN says nothing about an
- * earlier copy of the request. */
-static bool may_have_effect(const struct act *act, const struct client_result *result)
-{
-    if (result->outcome != TORC_REFUSED)
-        return act_has_effect(act);
-    const bool was_repeated = result->retries != 0 || act->is_settled ||
-                              act->job.acts->core->counters.retried_parts != act->retried_parts;
-    return result->status == TORC_STATUS_FORBIDDEN && was_repeated && act_has_effect(act) &&
-           !MUTANT(tx_forbidden_drops);
 }
 
 /* The answer to the request that decides: the only one, or the COMMIT at the anchor. */
@@ -286,7 +257,7 @@ static void decided(void *context, const struct client_result *result)
     struct act *act = part->act;
     const bool is_unknown = result->outcome != TORC_DONE;
     act_job_answered(&act->job);
-    if (is_unknown && !may_have_effect(act, result)) {
+    if (is_unknown && (result->outcome == TORC_REFUSED || !act_has_effect(act))) {
         part_failed(part, result);
         attempt_failed(act);
         return;
@@ -328,8 +299,23 @@ static int submit_part(struct act *act, struct act_part *part)
         .deadline_ns = act->deadline_ns,
         .done = act->phase == ACT_ALONE || act->phase == ACT_COMMITTING ? decided : part_answered,
         .context = part};
-    act->retried_parts = act->job.acts->core->counters.retried_parts;
     return act_job_submit(&act->job, &call);
+}
+
+/* T3: a session may be long in coming, and no key is to be held meanwhile. */
+static int open_session(struct act *act, struct act_part *part)
+{
+    const struct client_acts *acts = act->job.acts;
+    if (client_core_has_session(acts->core, act_part_place(part), acts->now_ns) ||
+        MUTANT(tx_holds_without_session))
+        return 0;
+    return act_job_submit(&act->job, &(struct client_call){.operation = WIRE_OP_SESSION_OPEN,
+                                         .key = part->key.key.data,
+                                         .key_bytes = (uint16_t)part->key.key.bytes,
+                                         .bucket = part->key.bucket,
+                                         .deadline_ns = act->deadline_ns,
+                                         .done = part_answered,
+                                         .context = part});
 }
 
 /* Submits the parts of this phase that may go now. False: the list has paused. */
@@ -341,7 +327,9 @@ static bool submit_parts(struct act *act)
             continue;
         if (holds && act->job.calls != 0 && act_is_ordered(act))
             break;
-        const int status = submit_part(act, &act->part[act->next]);
+        struct act_part *part = &act->part[act->next];
+        const int status =
+            act->phase == ACT_OPENING ? open_session(act, part) : submit_part(act, part);
         if (status == 0)
             continue;
         if (status != -TORC_EAGAIN) {
@@ -366,9 +354,28 @@ static bool reads_once(const struct act *act)
     return act->knows_versions || act->level == WIRE_READ_LOCAL || MUTANT(tx_reads_once);
 }
 
+/* True if the cluster was created again during this attempt, and gave a bucket another id. */
+static bool has_old_ids(const struct act *act)
+{
+    const struct client_core *core = act->job.acts->core;
+    for (uint32_t i = 0; i < act->keys && core->aliases != 0; i++)
+        if (client_core_bucket_id(core, act->key[i].key.bucket) != act->key[i].id)
+            return !MUTANT(tx_spans_clusters);
+    return false;
+}
+
 /* Call when all parts of a phase were answered OK. False: the list has ended. */
 static bool next_phase(struct act *act)
 {
+    if (has_old_ids(act)) {
+        fail_for_now(act, TORC_STATUS_UNKNOWN_SESSION);
+        return true;
+    }
+    if (act->phase == ACT_OPENING) {
+        act->phase = ACT_HOLDING;
+        act->next = 0;
+        return true;
+    }
     if (act->phase == ACT_HOLDING) { /* T4 */
         TORC_ASSERT(act->next == act->parts);
         act->phase = ACT_COMMITTING;
@@ -433,6 +440,7 @@ static void begin_attempt(struct act *act)
         attempt_failed(act);
     } else if (has_ring) {
         acts->counters.attempts++;
+        act->phase = act->phase == ACT_HOLDING ? ACT_OPENING : act->phase;
         advance(act);
     } else {
         const uint64_t due_ns = acts->now_ns + RING_LOOK_NS;

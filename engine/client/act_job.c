@@ -2,6 +2,7 @@
 #include "engine/client/act_job.h"
 
 #include "engine/base/assert.h"
+#include "engine/client/lists.h"
 
 static struct act_jobs *jobs_of(const struct act_job *job)
 {
@@ -51,7 +52,9 @@ void act_job_pause(struct act_job *job, uint64_t due_ns)
 
 int act_job_submit(struct act_job *job, const struct client_call *call)
 {
-    const int status = client_core_submit(job->acts->core, call);
+    const int status = call->operation == WIRE_OP_SESSION_OPEN
+                           ? client_core_open_session(job->acts->core, call)
+                           : client_core_submit(job->acts->core, call);
     job->calls += status == 0;
     job->acts->calls += status == 0;
     return status;

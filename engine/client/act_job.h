@@ -6,6 +6,7 @@
  *   act_job.c    pauses, and the end of all jobs
  *   act_plan.c   a list's keys, their partitions, and the bodies of its requests
  *   act.c        a list's attempts
+ *   act_pause.c  how long a list waits between two attempts
  *   act_end.c    what follows a decision: END for holds and records
  */
 #ifndef CLIENT_ACT_JOB_H
@@ -37,7 +38,8 @@ void act_job_add(struct client_acts *acts, struct act_job *job, const struct act
 /* Frees the job's own block. */
 void act_job_free(struct act_job *job);
 void act_job_pause(struct act_job *job, uint64_t due_ns);
-/* As client_core_submit. The call's done() must begin with act_job_answered. */
+/* As client_core_submit; SESSION_OPEN: as client_core_open_session. The call's done() must begin
+ * with act_job_answered. */
 int act_job_submit(struct act_job *job, const struct client_call *call);
 void act_job_answered(struct act_job *job);
 

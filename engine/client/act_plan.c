@@ -248,6 +248,9 @@ static enum torc_status make_parts(struct act *act)
         memmove(&order[at + 1], &order[at], (count++ - at) * sizeof *order);
         order[at] = act->key[i].order;
     }
+    act->reads_by_key = act->wants_keys;
+    if (act->reads_by_key)
+        count = act->keys;
     act->part = acts->memory.take((count + 1) * sizeof *act->part);
     if (act->part == NULL)
         return TORC_STATUS_BUSY;
@@ -255,7 +258,7 @@ static enum torc_status make_parts(struct act *act)
         act->part[act->parts] = (struct act_part){0};
     for (uint32_t i = 0; i < act->keys; i++) {
         struct act_key *key = &act->key[i];
-        key->part = (uint16_t)order_find(order, count, key->order);
+        key->part = (uint16_t)(act->reads_by_key ? i : order_find(order, count, key->order));
         struct act_part *part = &act->part[key->part];
         if (part->act == NULL)
             *part = part_of(act, key);
@@ -287,7 +290,8 @@ static enum torc_status add_branch(struct act *act)
     struct act_key key = {.key = act->branch};
     if (!locate(act->job.acts->core, &key))
         return TORC_STATUS_NO_BUCKET;
-    if (key.order >> ACT_PLACE_BITS < act->part[act->parts - 1].order >> ACT_PLACE_BITS)
+    if (key.order >> ACT_PLACE_BITS < act->part[act->parts - 1].order >> ACT_PLACE_BITS &&
+        !MUTANT(branch_less_durable))
         return TORC_STATUS_INVALID;
     act->part[act->parts++] = part_of(act, &key);
     return TORC_STATUS_OK;

@@ -46,6 +46,7 @@ enum act_phase {
     ACT_ALONE,      /* the only part runs */
     ACT_READING,    /* T16: the first read of all parts, */
     ACT_REREADING,  /* and the second */
+    ACT_OPENING,    /* the sessions that HOLDING and COMMITTING will need */
     ACT_HOLDING,    /* all parts but the anchor's */
     ACT_COMMITTING, /* the anchor's part */
     ACT_ANSWERED,   /* while it was submitted; the next step reports `failure` */
@@ -88,8 +89,7 @@ struct act {
     uint32_t next, end; /* parts of this phase that are still to be submitted */
     struct wire_tx_name name;
     bool has_record;
-    bool is_settled;        /* its outcome was reported as unknown */
-    uint64_t retried_parts; /* the core's counter when the last part was submitted */
+    bool is_settled; /* its outcome was reported as unknown */
     struct act_failure failure;
     struct act_part only;
 
@@ -97,8 +97,11 @@ struct act {
     enum torc_status last_status;
     uint32_t failures, conflicts, changes; /* all; HELD with holds; T16 */
     bool only_reads;                       /* it has tried holds for reading in vain */
+    bool wants_keys;                       /* it has tried an entry in vain, */
+    bool reads_by_key;                     /* so each key is a part of this attempt */
     bool is_submitting;
     uint64_t began_ns; /* of this attempt; 0: it is the first */
+    uint64_t took_ns;  /* the last one; 0: not known */
     uint64_t waited_ns;
 };
 
@@ -124,6 +127,10 @@ enum torc_status act_plan(struct act *act);
 
 /* T16: writes the bodies of the second read, from `result`. False: there is no memory. */
 bool act_plan_reread(struct act *act);
+
+/* Pauses after `failure`. False: there is no time for another attempt. One that met the deadline
+ * would end as unknown. */
+bool act_pause(struct act *act);
 
 /* Frees the memory of an attempt; and that of the keys. */
 void act_unplan(struct act *act);

@@ -11,6 +11,7 @@
 #include "engine/base/mutant.h"
 #include "engine/client/core.h"
 #include "engine/client/lists.h"
+#include "engine/wire/tx.h"
 
 /* ---- numbers ---- */
 
@@ -43,6 +44,24 @@ static bool keeps_id(const struct client_core *core, const struct ring *next, ui
     const struct ring_bucket *old = ring_bucket_find(core->ring->bucket, core->ring->buckets, id);
     const struct ring_bucket *new = ring_bucket_find(next->bucket, next->buckets, id);
     return old != NULL && new != NULL &&strcmp(old->name, new->name) == 0;
+}
+
+bool client_buckets_stay(
+    const struct client_core *core, const struct client_request *request, const struct ring *next)
+{
+    const uint8_t operation = request->operation;
+    const struct wire_key key = {{request->key, request->key_bytes}, request->bucket};
+    const struct torc_bytes body = {request->value, request->value_bytes};
+    struct wire_part part;
+    if (!keeps_id(core, next, request->bucket))
+        return false;
+    if ((operation != WIRE_OP_HOLD && operation != WIRE_OP_COMMIT && operation != WIRE_OP_LOOKUP) ||
+        !wire_part_open(operation, key, body, &part))
+        return true;
+    for (struct torc_action action = wire_part_first(key); wire_action_next(&part.list, &action);)
+        if (!keeps_id(core, next, action.bucket))
+            return false;
+    return true;
 }
 
 static void add_alias(struct client_core *core, uint16_t number, const struct ring_bucket *bucket)
@@ -85,7 +104,8 @@ static void end_displaced(struct client_core *core, const struct ring *next)
     for (uint32_t i = 0; i < core->config.requests; i++) {
         struct client_request *request = &core->requests[i];
         if (request->state == CLIENT_FREE || !request->bound ||
-            keeps_id(core, next, request->bucket))
+            (MUTANT(list_keeps_bucket_ids) ? keeps_id(core, next, request->bucket)
+                                           : client_buckets_stay(core, request, next)))
             continue;
         const bool is_void = request->sent && !client_is_read(request);
         client_end(core, request, 0, is_void ? TORC_STATUS_UNKNOWN_SESSION : TORC_STATUS_NO_BUCKET);

@@ -22,6 +22,13 @@
 /* As client_core_scan, for the call's operation. */
 int client_core_submit_range(struct client_core *core, struct client_call *call, uint32_t range);
 
+/* True if a write to that place would not have to open a session at now_ns. */
+bool client_core_has_session(const struct client_core *core, uint32_t place, uint64_t now_ns);
+
+/* As client_core_submit, for a call that sends nothing but what opens the session of its key's
+ * partition. It is DONE once that session is open. Its operation is not used. */
+int client_core_open_session(struct client_core *core, const struct client_call *call);
+
 /* Returns the place in the ring of a key's partition. RING_NO_PLACE: there is no ring, or it has no
  * bucket with that id. */
 uint32_t client_core_place(
@@ -30,5 +37,11 @@ uint32_t client_core_place(
 /* Turns the number of an action's bucket into its id, and adds the bucket's time to live where the
  * action may create a key and has no expiry. False: the ring has no such bucket. */
 bool client_action_bind(const struct client_core *core, struct torc_action *action);
+
+/* Within the core. True if the bucket of each key of a bound request has the same id in `next` as
+ * in the ring in use. With that ring itself: true if none of these buckets is removed. */
+struct client_request;
+bool client_buckets_stay(
+    const struct client_core *core, const struct client_request *request, const struct ring *next);
 
 #endif

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-engine_sources += files('act.c', 'act_end.c', 'act_job.c', 'act_plan.c',
+engine_sources += files('act.c', 'act_end.c', 'act_job.c', 'act_pause.c', 'act_plan.c',
   'admin.c', 'bucket.c', 'congestion.c', 'core.c', 'create.c', 'denied.c', 'divided.c',
   'fetch.c', 'fetch_late.c', 'get_fragments.c', 'head_answers.c', 'history.c',
   'jumbo.c', 'large.c', 'mtu.c', 'put_fragments.c',

@@ -11,6 +11,7 @@
  *   UNKNOWN_SESSION, anything else              unknown: it was sent, and no entry answers for it
  */
 #include "engine/base/mutant.h"
+#include "engine/client/lists.h"
 #include "engine/client/results.h"
 
 #define LEASE_WAIT_NS 1000000u
@@ -193,6 +194,11 @@ static void held(
 static __attribute__((noinline)) void not_ok(
     struct client_core *core, struct client_request *request, const struct wire_reply *reply)
 {
+    if (reply->status == TORC_STATUS_NO_BUCKET && request->has_body &&
+        !client_buckets_stay(core, request, core->ring) && !MUTANT(list_awaits_removed_bucket)) {
+        client_end(core, request, 0, TORC_STATUS_NO_BUCKET);
+        return;
+    }
     /* A list is sent only under a ring with its level, so the node's ring is old. */
     if (client_advice_on(reply->status) != CLIENT_GIVE_UP ||
         (request->has_body && reply->status == TORC_STATUS_UPGRADE)) {
@@ -233,7 +239,7 @@ static __attribute__((noinline)) void not_ok(
     case TORC_STATUS_WRONG_TYPE:
     case TORC_STATUS_INVALID:
     case TORC_STATUS_NO_SERVICE:
-    case TORC_STATUS_FORBIDDEN:
+    case TORC_STATUS_FORBIDDEN: /* an account's rights never change, so no copy took effect */
     case TORC_STATUS_UPGRADE:
         end_with(core, request, TORC_REFUSED, reply);
         return;

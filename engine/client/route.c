@@ -241,12 +241,17 @@ static void without_ring(struct client_core *core, struct client_request *reques
     client_ring_want(core);
 }
 
-/* Gives a write its number. False: it waits for its session. Without a number it keeps no slot for
- * a large value, since the writes that its session waits for may need one. */
+/* Gives a write its number. False: it waits for its session, or wanted only that. Without a number
+ * it keeps no slot for a large value, since the writes that its session waits for may need one. */
 static inline bool admit_write(struct client_core *core, struct client_request *request)
 {
     if (request->number != 0)
         return true;
+    if (TORC_UNLIKELY(request->operation == WIRE_OP_SESSION_OPEN) &&
+        client_core_has_session(core, request->partition, core->now_ns)) {
+        client_end(core, request, TORC_DONE, TORC_STATUS_OK);
+        return false;
+    }
     const bool admitted = client_session_admit(core, request);
     if (TORC_UNLIKELY(request->large != CLIENT_NO_LARGE) && request->number == 0)
         client_large_release(core, request);

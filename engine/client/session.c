@@ -17,6 +17,7 @@
  */
 #include "engine/base/mutant.h"
 #include "engine/client/core.h"
+#include "engine/client/lists.h"
 
 static void ready(struct client_core *core, struct client_session *session)
 {
@@ -100,6 +101,26 @@ bool client_session_admit(struct client_core *core, struct client_request *reque
     }
     client_park(core, request, CLIENT_SESSION);
     return false;
+}
+
+bool client_core_has_session(const struct client_core *core, uint32_t place, uint64_t now_ns)
+{
+    if (place >= core->ring->partitions)
+        return false;
+    const struct client_session *session = &core->sessions[place];
+    return session->state == CLIENT_SESSION_OPEN &&
+           now_ns - session->used_ns <= core->session_idle_ns;
+}
+
+int client_core_open_session(struct client_core *core, const struct client_call *call)
+{
+    struct client_call write = *call;
+    write.operation = WIRE_OP_END; /* any that leaves the path of usual writes */
+    const int status = client_core_submit(core, &write);
+    if (status == 0)
+        core->requests[core->submitted[(core->submitted_put - 1) & core->submitted_mask]]
+            .operation = WIRE_OP_SESSION_OPEN;
+    return status;
 }
 
 void client_dispatch_sessions(struct client_core *core)

@@ -15,6 +15,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/client/core.h"
+#include "engine/client/lists.h"
 
 #define TURN_NS 1000000000u /* in a slot, at least */
 #define POLL_NS 50000000u   /* between two looks for one */
@@ -33,9 +34,8 @@ __attribute__((noinline)) void client_report_unknown(
 /* True if the write's session or bucket has ended. Neither comes back. */
 static bool is_forgotten(const struct client_core *core, const struct client_request *request)
 {
-    const struct ring *ring = core->ring;
     return core->unknown.status == TORC_STATUS_UNKNOWN_SESSION ||
-           ring_bucket_find(ring->bucket, ring->buckets, request->bucket) == NULL;
+           !client_buckets_stay(core, request, core->ring);
 }
 
 static void move_payload(struct client_request *request, uint8_t *copy)

@@ -2,6 +2,9 @@
  *
  * Accounts in the cluster state: their commands, and their part of an image. A command may come
  * twice, or late. So it names the salt that it sets, and the account as the operator saw it.
+ *
+ * No command changes what an account may do. Clients rely on that: FORBIDDEN for one copy of a
+ * write shows that no other copy takes effect.
  */
 #include <string.h>
 

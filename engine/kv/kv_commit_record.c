@@ -148,11 +148,12 @@ uint16_t kv_branch_decide(struct kv_store *kv, uint32_t vnode, const struct wire
 {
     struct kv_commit_record record;
     kv_record_find(kv, vnode, step->key, &(struct wire_tx_name){.flags = WIRE_TX_BRANCH}, &record);
-    if (record.item == NULL || (record.head.name.account != step->name.account &&
-                                   (step->name.number & WIRE_END_ANY_ACCOUNT) == 0))
+    if (record.item == NULL ||
+        (record.head.name.account != step->name.account &&
+            (step->name.number & WIRE_END_ANY_ACCOUNT) == 0 && !MUTANT(branch_of_any_account)))
         return TORC_STATUS_NOT_FOUND;
     const bool is_committed = record.head.state == WIRE_TX_COMMITTED;
-    if (step->verb == WIRE_END_ROLLBACK && is_committed)
+    if (step->verb == WIRE_END_ROLLBACK && is_committed && !MUTANT(committed_branch_rolled_back))
         return TORC_STATUS_MISMATCH;
     const struct torc_bytes held = kv_record_held(kv, &record);
     if (step->verb == WIRE_END_ROLLBACK) {

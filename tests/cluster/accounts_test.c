@@ -379,12 +379,14 @@ static void a_late_copy_of_a_change_changes_nothing(void **state)
     first.salt = 2;
     second.salt = 3;
     second.renewals = 1;
+    second.rights = ACCOUNT_READ; /* a renewal changes no right, so FORBIDDEN is for ever */
     for (unsigned twice = 0; twice < 2; twice++)
         assert_int_equal(change(world, 0, WIRE_ACCOUNT_RENEW, first)->status, TORC_STATUS_OK);
     assert_int_equal(change(world, 0, WIRE_ACCOUNT_RENEW, second)->status, TORC_STATUS_OK);
     assert_int_equal(change(world, 0, WIRE_ACCOUNT_RENEW, first)->status, TORC_STATUS_MISMATCH);
     assert_int_equal(change(world, 0, WIRE_ACCOUNT_ADD, added)->status, TORC_STATUS_MISMATCH);
     assert_int_equal(account_find(&world_newest(world)->accounts, added.id)->salt, 3);
+    assert_int_equal(account_find(&world_newest(world)->accounts, added.id)->rights, ALL);
     assert_int_equal(change(world, 0, WIRE_ACCOUNT_REMOVE, added)->status, TORC_STATUS_OK);
     const uint16_t again = add(world, "one", ALL, 0).id;
     assert_int_not_equal(again, added.id);

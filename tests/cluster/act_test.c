@@ -330,33 +330,6 @@ static void an_unknown_list_is_settled(void **state)
     keys_are("1100");
 }
 
-/* Turns the answers to the first client into FORBIDDEN, as if its account had lost a right. */
-static uint32_t forbid(void *context, uint8_t *packet, uint32_t bytes)
-{
-    struct wire_packet *header = (struct wire_packet *)packet;
-    struct wire_reply *reply = (struct wire_reply *)(header + 1);
-    (void)context;
-    if (header->type != WIRE_REPLY || reply->frame.type != WIRE_FRAME_REPLY)
-        return bytes;
-    reply->status = TORC_STATUS_FORBIDDEN;
-    memset(reply + 1, 0, reply->bytes);
-    return wire_seal(&(struct wire_builder){packet, bytes, bytes, header->frames}, WORLD_CLUSTER);
-}
-
-static void a_forbidden_repetition_is_no_refusal(void **state)
-{
-    (void)state;
-    actor_begin_list(one, LIST(PUT(key[0], "1"), PUT(key[1], "1")));
-    lose_from_now((struct loss){
-        .client = 1, .operation = WIRE_OP_COMMIT, .partition = -1, .of_answers = true});
-    world_rewrite(world, forbid, NULL);
-    loss.operation = 0;
-    assert_int_equal(actor_await(one), TORC_STATUS_FORBIDDEN);
-    assert_int_equal(one->acted.outcome, TORC_OUTCOME_UNKNOWN);
-    world_rewrite(world, NULL, NULL);
-    keys_are("1100");
-}
-
 /* T16 */
 static void a_reader_sees_one_moment(void **state)
 {
@@ -454,6 +427,30 @@ static void no_client_starves_at_hot_keys(void **state)
     assert_in_range(fewest, all / TELLERS / 10, all);
 }
 
+/* Each packet takes up to 150 ms, as on a machine with far too much to do. There, each attempt
+ * in vain slows the others down further. */
+static void slow_attempts_get_long_pauses(void **state)
+{
+    (void)state;
+    struct tellers tellers = {.count = TELLERS};
+    unsigned all = 0;
+    for (unsigned i = 0; i < TELLERS; i++) {
+        tellers.actor[i] = actor_create(world, 3 + i, 0);
+        tellers.actor[i]->caller->timeout_ns = 600000 * MS;
+        begin_transfer(tellers.actor[i]);
+    }
+    world_faults(world, 0, 0, 0, 150 * MS);
+    world_run_until(world, keep_busy, &tellers, 30000 * MS);
+    uint64_t attempts = 0;
+    for (unsigned i = 0; i < TELLERS; i++) {
+        all += tellers.done[i];
+        attempts += tellers.actor[i]->acts.counters.attempts;
+        actor_destroy(tellers.actor[i]);
+    }
+    assert_in_range(all, 70, UINT32_MAX);
+    assert_in_range(attempts, all, 8 * all);
+}
+
 static void a_division_comes_between_hold_and_commit(void **state)
 {
     (void)state;
@@ -496,6 +493,11 @@ static void the_anchor_is_in_the_most_durable_class(void **state)
         TORC_STATUS_OK);
     assert_int_equal(caller_verdict(two->caller, 0, 0, &verdict), TORC_STATUS_OK);
     assert_int_equal(verdict.decided, 0);
+    actor_begin(one, (struct client_list_call){
+                         .list = {LIST(PUT(key[0], "2"),
+                             {.verb = TORC_DO_DELETE, .bucket = 1, .key = TORC_TEXT("k")})},
+                         .branch.key = TORC_TEXT("xid")});
+    assert_int_equal(actor_await(one), TORC_STATUS_INVALID);
     keys_are("1000");
 }
 
@@ -539,11 +541,11 @@ TEST_GROUP(act)
         TEST(an_unknown_hold_counts_as_failed),
         TEST(an_unknown_commit_keeps_its_holds),
         TEST(an_unknown_list_is_settled),
-        TEST(a_forbidden_repetition_is_no_refusal),
         TEST(a_reader_sees_one_moment),
         TEST(a_key_that_came_and_went_has_changed),
         TEST(a_reader_is_not_starved_by_a_writer),
         TEST(no_client_starves_at_hot_keys),
+        TEST(slow_attempts_get_long_pauses),
         TEST(a_division_comes_between_hold_and_commit),
         cmocka_unit_test_prestate_setup_teardown(
             the_anchor_is_in_the_most_durable_class, start, finish, &world),

@@ -3,11 +3,12 @@
  * What an account may do with lists and transactions. These worlds have no seals, so a packet is
  * from the account that its header names.
  */
+#include <stdio.h>
 #include <string.h>
 
 #include "engine/cluster/state.h"
 #include "engine/replication/lists/answers.h"
-#include "tests/harness/caller.h"
+#include "tests/harness/actor.h"
 #include "tests/harness/group.h"
 #include "tests/harness/pages.h"
 #include "tests/harness/tale.h"
@@ -108,6 +109,69 @@ static void an_account_has_only_its_own_transactions(void **state)
     finish(caller);
 }
 
+/* T13 */
+static void an_account_decides_only_its_own_branches(void **state)
+{
+    (void)state;
+    uint16_t id;
+    struct caller *caller = start(ALL, 0, &id), *owner = caller_create(caller->world, 2, 0);
+    const struct wire_tx_name branch = {.life = 1, .flags = WIRE_TX_BRANCH};
+    const struct wire_tx_name own = {.account = id}, none = {0};
+    assert_int_equal(caller_hold(owner, branch, "my/a", "my/k", "v"), TORC_STATUS_OK);
+    assert_int_equal(caller_commit(owner, branch, "my/a", "my/k"), TORC_STATUS_OK);
+    assert_int_equal(caller_end(caller, WIRE_END_ROLLBACK, own, "my/a"), TORC_STATUS_NOT_FOUND);
+    assert_int_equal(caller_end(owner, WIRE_END_COMMIT, none, "my/a"), TORC_STATUS_OK);
+    assert_int_equal(caller_end(owner, WIRE_END_ROLLBACK, none, "my/a"), TORC_STATUS_MISMATCH);
+    caller_finds(caller, "my/k", "v");
+    finish(caller);
+    caller_destroy(owner);
+}
+
+static void a_repeated_list_that_is_forbidden_is_refused(void **state)
+{
+    (void)state;
+    uint16_t id;
+    struct caller *caller = start(ALL, 0, &id);
+    struct actor *actor = actor_create(caller->world, 2, id);
+    struct torc_action put = {.verb = TORC_DO_PUT, .key = TORC_TEXT("my/k")};
+    struct tale_loss loss = {.to = TALE_CLIENT(2), .type = WIRE_FRAME_REPLY, .count = 1};
+    assert_int_equal(actor_list(actor, &put, 1), TORC_STATUS_OK);
+    world_lose_if(caller->world, tale_lose, &loss);
+    put.key = caller_text("your/k");
+    assert_int_equal(actor_list(actor, &put, 1), TORC_STATUS_FORBIDDEN);
+    assert_int_equal(actor->acted.outcome, TORC_REFUSED);
+    assert_int_equal(client_core_counters(actor->caller->core)->retries, 1);
+    actor_destroy(actor);
+    finish(caller);
+}
+
+/* Such a list fits no read, and the account may make no entry. */
+static void an_account_that_only_reads_reads_many_keys(void **state)
+{
+    (void)state;
+    static char name[200][16];
+    uint16_t id;
+    struct caller *caller = start(ACCOUNT_READ, 0, &id);
+    struct actor *reader = actor_create(caller->world, 2, id);
+    struct actor *owner = actor_create(caller->world, 3, 0);
+    struct torc_action get[200];
+    for (unsigned i = 0; i < 200; i++) {
+        snprintf(name[i], sizeof name[i], "my/key:%u", i);
+        get[i] = (struct torc_action){.verb = TORC_DO_GET, .key = caller_text(name[i])};
+    }
+    assert_int_equal(caller_plain(owner->caller, WIRE_OP_PUT, name[5], "five"), TORC_STATUS_OK);
+    assert_int_equal(actor_list(reader, get, 200), TORC_STATUS_OK);
+    assert_int_equal(reader->done[4].status, TORC_STATUS_NOT_FOUND);
+    assert_string_equal(reader->value[5], "five");
+    assert_int_equal(reader->acts.counters.rereads, 1);
+    get[150].key = caller_text("your/k");
+    assert_int_equal(actor_list(reader, get, 200), TORC_STATUS_FORBIDDEN);
+    assert_int_equal(reader->acts.counters.attempts, 4);
+    actor_destroy(reader);
+    actor_destroy(owner);
+    finish(caller);
+}
+
 static void each_action_counts_for_the_rate(void **state)
 {
     (void)state;
@@ -156,6 +220,9 @@ TEST_GROUP(lists_accounts)
         cmocka_unit_test(each_key_of_a_list_must_be_the_accounts),
         cmocka_unit_test(an_action_that_returns_a_value_needs_the_right_to_read),
         cmocka_unit_test(an_account_has_only_its_own_transactions),
+        cmocka_unit_test(an_account_decides_only_its_own_branches),
+        cmocka_unit_test(a_repeated_list_that_is_forbidden_is_refused),
+        cmocka_unit_test(an_account_that_only_reads_reads_many_keys),
         cmocka_unit_test(each_action_counts_for_the_rate),
         cmocka_unit_test(results_are_kept_for_their_account),
     };

@@ -2,8 +2,11 @@
  *
  * A client stops in the middle of a transaction over two partitions, and the nodes end it (T15).
  */
+#include <string.h>
+
 #include "engine/node/internal.h"
 #include "engine/seal/seal.h"
+#include "engine/wire/resolve.h"
 #include "tests/harness/caller.h"
 #include "tests/harness/divide.h"
 #include "tests/harness/group.h"
@@ -143,6 +146,75 @@ static void a_prepared_branch_outlives_restarts_and_divisions(void **state)
     finish(caller);
 }
 
+static void a_prepared_branch_in_memory_outlives_each_replica(void **state)
+{
+    (void)state;
+    struct caller *caller = start((struct world_config){0}, branch);
+    assert_int_equal(caller_commit(caller, branch, anchor, key), TORC_STATUS_OK);
+    for (unsigned id = 1; id <= 3; id++) { /* each joins again, from a snapshot */
+        world_kill(caller->world, id);
+        world_start(caller->world, id);
+        durable_whole(caller->world);
+    }
+    assert_int_equal(caller_plain(caller, WIRE_OP_GET, key, ""), TORC_STATUS_HELD);
+    assert_int_equal(counts(caller, 0).prepared, 1);
+    assert_int_equal(caller_end(caller, WIRE_END_COMMIT, (struct wire_tx_name){0}, anchor), 0);
+    caller_finds(caller, key, "new");
+    finish(caller);
+}
+
+/* Sends each node a frame as if from the next one, whose incarnation is `behind` too low. */
+static void send_resolve(
+    struct world *world, struct wire_resolve frame, const char *text, uint64_t behind)
+{
+    frame.key_bytes = (uint16_t)strlen(text);
+    for (unsigned to = 1; to <= 3; to++) {
+        const unsigned from = to % 3 + 1;
+        uint8_t packet[WIRE_PACKET_BYTES];
+        struct wire_builder builder;
+        wire_start(&builder, packet, sizeof packet,
+            &(struct wire_packet){.type = WIRE_CONTROL,
+                .sender = from,
+                .sender_incarnation = world_incarnation(world, from) - behind,
+                .receiver_incarnation = world_incarnation(world, to)});
+        struct wire_resolve *added = (struct wire_resolve *)wire_add(
+            &builder, WIRE_FRAME_RESOLVE, (uint32_t)sizeof frame + frame.key_bytes);
+        frame.frame = added->frame;
+        frame.to = to;
+        *added = frame;
+        memcpy(added + 1, text, frame.key_bytes);
+        world_send(world, world_address(from, 0), world_address(to, 0), packet,
+            wire_seal(&builder, WORLD_CLUSTER));
+    }
+    world_run(world, MS);
+}
+
+static void a_frame_that_makes_no_sense_changes_nothing(void **state)
+{
+    (void)state;
+    static char longest[TORC_LIST_KEY_BYTES_MAX + 2];
+    struct caller *caller = start((struct world_config){0}, name);
+    const struct wire_resolve drop = {.asker = 99, .verb = WIRE_END_DROP, .name = name};
+    struct wire_resolve wrong[] = {drop, drop, drop, drop, drop, drop, drop};
+    wrong[0].to_worker = UINT8_MAX;
+    wrong[1].bucket = 77;
+    wrong[2].verb = WIRE_END_ROLLBACK;
+    wrong[3].state = WIRE_TX_HOLDS_TO_READ;
+    wrong[4].reserved = 1;
+    wrong[5].name.flags = 2;
+    wrong[6].asker = 0; /* an answer to no question */
+    for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++)
+        send_resolve(caller->world, wrong[i], key, 0);
+    send_resolve(caller->world, drop, key, 1);
+    send_resolve(caller->world, drop, "", 0);
+    for (size_t bytes = TORC_LIST_KEY_BYTES_MAX; bytes < sizeof longest; bytes++)
+        send_resolve(caller->world, drop, memset(longest, 'k', bytes), 0);
+    assert_int_equal(counts(caller, 1).holds, 1);
+    send_resolve(caller->world, drop, key, 0);
+    assert_int_equal(counts(caller, 1).holds, 0);
+    finish(caller);
+}
+
 struct totals {
     uint64_t entries, prepared, prepared_ms;
 };
@@ -187,6 +259,8 @@ TEST_GROUP(resolver)
         cmocka_unit_test(nothing_is_left_although_nobody_asks),
         cmocka_unit_test(a_record_stays_until_its_keys_are_written),
         cmocka_unit_test(a_prepared_branch_outlives_restarts_and_divisions),
+        cmocka_unit_test(a_prepared_branch_in_memory_outlives_each_replica),
+        cmocka_unit_test(a_frame_that_makes_no_sense_changes_nothing),
         cmocka_unit_test(a_prepared_branch_is_reported_and_costs_no_entries),
     };
     return GROUP_RUN(tests);

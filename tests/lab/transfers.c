@@ -5,7 +5,8 @@
  *   transfers SEEDS CLIENTS SECONDS [check]
  *
  * SIGINT ends it early. With `check`, clients also read the sum now and then, and count their
- * transfers in a key. Prints a line of JSON. Exit status: 0; 1 a sum or a count is wrong; 2 usage.
+ * transfers in a key. Prints a line of JSON. Exit status: 0; 1 a sum or a count is wrong; 2 usage;
+ * 3 a client cannot start, or cannot read the accounts.
  */
 #include <err.h>
 #include <pthread.h>
@@ -78,7 +79,7 @@ static void audit(struct teller *teller)
     }
     const struct torc_list list = {.action = get, .count = ACCOUNTS + 1, .timeout_ns = PATIENCE_NS};
     if (torc_act(teller->client, &list, &acted) != 0)
-        errx(1, "the accounts cannot be read: %s", torc_status_text((int)acted.status));
+        errx(3, "the accounts cannot be read: %s", torc_status_text((int)acted.status));
     for (unsigned i = 0; i < ACCOUNTS; i++)
         sum += number_of(acted.done[i].value);
     const long long counted = checks ? number_of(acted.done[ACCOUNTS].value) : teller->done;
@@ -144,14 +145,14 @@ int main(int argc, char **argv)
         snprintf(account[i], sizeof account[i], "account:%u", i);
     for (unsigned i = 0; i < clients; i++) {
         if (torc_client_create(argv[1], NULL, &teller[i].client, error, sizeof error) != 0)
-            errx(1, "%s", error);
+            errx(3, "%s", error);
         teller[i].random = (unsigned)getpid() * CLIENTS_MAX + i;
         snprintf(teller[i].counter, sizeof teller[i].counter, "count:%u", teller[i].random);
     }
     const double begun_s = now_s();
     for (unsigned i = 0; i < clients; i++)
         if (pthread_create(&teller[i].thread, NULL, serve, &teller[i]) != 0)
-            errx(1, "no thread for client %u", i);
+            errx(3, "no thread for client %u", i);
     (void)sigtimedwait(&signals, NULL, &(struct timespec){ms / 1000, ms % 1000 * 1000000});
     atomic_store(&is_over, true);
     for (unsigned i = 0; i < clients; i++)

@@ -69,18 +69,26 @@ bool lists_key_is_here(const struct vnode_set *set, uint32_t vnode, struct wire_
     return ring_partition(class, &place) == set->chains.chain[vnode].partition;
 }
 
-/* Checks the keys after the request's own. The holds of a removed bucket go with it, so an END may
- * name their keys. */
-static bool other_keys_are_here(
+/*
+ * Checks the keys after the request's own. WRONG_PARTITION tells a client that no copy of its
+ * request will take effect. That is not so if the ring lacks a bucket, since the ring may be old.
+ * The holds of a removed bucket go with it, so an END may name their keys.
+ */
+static uint16_t other_keys_refusal(
     const struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
 {
     struct lists_keys keys = lists_keys_of(request);
     keys.has_first = false;
-    for (struct wire_key key; lists_keys_next(&keys, &key);)
-        if (!lists_key_is_here(set, vnode, key) &&
-            (request->operation != WIRE_OP_END || bucket_of(set->ring, key) != NULL))
-            return MUTANT(list_keys_anywhere);
-    return true;
+    for (struct wire_key key; lists_keys_next(&keys, &key);) {
+        if (lists_key_is_here(set, vnode, key) || MUTANT(list_keys_anywhere))
+            continue;
+        if (bucket_of(set->ring, key) != NULL)
+            return TORC_STATUS_WRONG_PARTITION;
+        if (request->operation != WIRE_OP_END)
+            return MUTANT(unknown_bucket_is_final) ? TORC_STATUS_WRONG_PARTITION
+                                                   : TORC_STATUS_NO_BUCKET;
+    }
+    return TORC_STATUS_OK;
 }
 
 /* ---- bodies ---- */
@@ -254,8 +262,8 @@ bool lists_admit_write(struct vnode_set *set, uint32_t vnode, const struct wire_
     const bool is_sound =
         request->argument == 0 && (request->flags == 0 || has_list_expiry(request));
     uint16_t status = is_sound ? body_refusal(set, request, caller->address) : TORC_STATUS_INVALID;
-    if (status == TORC_STATUS_OK && !other_keys_are_here(set, vnode, request))
-        status = TORC_STATUS_WRONG_PARTITION;
+    if (status == TORC_STATUS_OK)
+        status = other_keys_refusal(set, vnode, request);
     if (status != TORC_STATUS_OK)
         vnode_reply(set, caller, status, 0, 0);
     return status == TORC_STATUS_OK;

@@ -4,11 +4,15 @@
  */
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
 
+#include "engine/client/act.h"
+#include "engine/client/lists.h"
+#include "engine/wire/level.h"
 #include "tests/harness/client_fake.h"
 #include "tests/harness/group.h"
 
@@ -222,6 +226,53 @@ static void numbers_of_buckets_stay_with_their_names(void **state)
     }
 }
 
+static void note_list(void *context, const struct torc_acted *acted)
+{
+    *(enum torc_status *)context = acted->status;
+}
+
+/* Lists wait for their sessions in the old cluster. In the new one "carts" has another id, and its
+ * old one is that of "pages". */
+static void no_list_has_the_bucket_ids_of_the_old_cluster(void **state)
+{
+    static const struct ring_bucket restored[] = {
+        {.name = RING_BUCKET_FIRST_NAME}, {.id = 1, .name = "carts"}, {.id = 2, .name = "pages"}};
+    struct fake *fake = *state;
+    struct client_acts acts;
+    enum torc_status status[2] = {0};
+    char name[16];
+    unsigned nth = 0;
+    do
+        snprintf(name, sizeof name, "k%u", nth++);
+    while (client_core_place(fake->core, 2, (struct torc_bytes){name, strlen(name)}) != 0);
+    fake->spec.level = LEVEL_ACTIONS;
+    serve(fake, OLD_EPOCH + 1, OLD, 7);
+    assert_int_equal(epoch_after(fake, 100 * MS), OLD_EPOCH + 1);
+    client_acts_init(&acts, fake->core, (struct client_memory){malloc, free});
+    for (uint32_t i = 0; i < 2; i++) { /* in one partition, and in two */
+        const char *first = fake_key(fake, 0, 0), *other = fake_key(fake, i, 1);
+        const struct torc_action list[] = {{.verb = TORC_DO_PUT, .key = {first, strlen(first)}},
+            {.verb = TORC_DO_PUT, .bucket = 2, .key = {name, strlen(name)}},
+            {.verb = TORC_DO_PUT, .key = {other, strlen(other)}}};
+        const struct client_list_call call = {.list = {.action = list, .count = 3},
+            .deadline_ns = fake->now_ns + 9000 * MS,
+            .done = note_list,
+            .context = &status[i]};
+        assert_int_equal(client_acts_submit(&acts, &call), 0);
+    }
+    fake_step(fake);
+    fake->spec.bucket = restored;
+    serve(fake, 2, NEW, 7);
+    assert_int_equal(epoch_after(fake, 100 * MS), 2);
+    assert_int_equal(status[0], TORC_STATUS_NO_BUCKET);
+    fake_open_sessions(fake);
+    fake_run(fake, MS, MS / 4);
+    assert_int_equal(fake_count(fake, WIRE_OP_HOLD), 0);
+    assert_non_null(acts.paused.first); /* before an attempt with the new ids */
+    client_core_stop(fake->core);
+    client_acts_stop(&acts);
+}
+
 TEST_GROUP(client_history)
 {
     const struct CMUnitTest tests[] = {
@@ -239,6 +290,8 @@ TEST_GROUP(client_history)
             a_pause_of_the_client_is_no_silence_of_the_cluster, setup, teardown),
         cmocka_unit_test(a_stray_seed_does_not_hide_the_members),
         cmocka_unit_test_setup_teardown(numbers_of_buckets_stay_with_their_names, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            no_list_has_the_bucket_ids_of_the_old_cluster, setup, teardown),
     };
     return GROUP_RUN(tests);
 }
