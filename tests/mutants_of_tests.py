@@ -6,7 +6,7 @@ usage: mutants_of_tests.py HEADER LIST BUILD [NAME...] | --self-test
 
 HEADER is engine/base/mutant.h; the lists beside it have RAFT_MUTANTS and TEST_MUTANTS. LIST has a line for each bug: its name,
 then what sees it, the first that fails being enough: FOLDER/GROUP:TEST is a test under tests/, FOLDER/GROUP all tests
-of a file; door:NAME is tests/redis/NAME_test.c,
+of a file; door:NAME is tests/redis/NAME_test.c, xa:TEST a test of tests/lab/xa_test.c,
 storm:SEED is that case of flux_storm, live:SEED a simulated world, disk:SEED one whose data is on disk,
 scans:SEED one with a client that scans, plans:SEED one with an operator who plans, unequal:SEED one whose nodes differ,
 world:NAME that of tests/bugs/NAME.seed.
@@ -55,6 +55,9 @@ def command_of(build: str, program: str) -> list[str]:
     if kind == "door":
         in_world = os.path.join(build, "tests/redis/cluster-redis-" + seed)
         return [in_world if os.path.exists(in_world) else os.path.join(build, "tests/redis/unit-test-redis-" + seed)]
+    if kind == "xa":
+        return [str(Path(__file__).parent / "harness/own_net"), "env", f"TORCD={build}/tools/torcd",
+                os.path.join(build, "tests/lab/client-xa"), seed]
     if kind == "storm":
         return [os.path.join(build, "tests/flux/test-flux"), "flux_storm", seed]
     if kind == "world":

@@ -5,7 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "drivers/client/client_doubts.h"
 #include "drivers/client/client_host.h"
+#include "engine/base/mutant.h"
 #include "engine/placement/quota_fit.h"
 #include "engine/ring/image.h"
 #include "engine/wire/control.h"
@@ -272,6 +274,39 @@ static bool is_above_level(struct torc_client *client, const struct wire_admin *
     return true;
 }
 
+struct branch_search {
+    uint16_t bucket;
+    bool is_found;
+};
+
+static bool is_elsewhere(void *context, const struct wire_doubt *branch)
+{
+    struct branch_search *search = context;
+    search->is_found = branch->anchor.bucket == search->bucket;
+    return !search->is_found;
+}
+
+/* True, with the reason in *result, if the bucket has a prepared branch: a removal would roll it
+ * back. A bucket whose partitions do not answer can still be removed. */
+static bool has_branches(
+    struct torc_client *client, const char *name, uint64_t timeout_ns, struct torc_changed *result)
+{
+    struct branch_search search = {0};
+    if (torc_client_bucket(client, name, timeout_ns / 4, &search.bucket) != 0)
+        return false;
+    (void)client_each_doubt(client, &(struct client_doubts_call){.bucket = search.bucket,
+                                        .states = 1u << WIRE_TX_PREPARED,
+                                        .timeout_ns = timeout_ns / 4,
+                                        .visit = is_elsewhere,
+                                        .context = &search});
+    if (!search.is_found || MUTANT(branch_bucket_removed))
+        return false;
+    *result = (struct torc_changed){.status = TORC_STATUS_HELD};
+    (void)snprintf(result->text, sizeof result->text,
+        "bucket %s has prepared XA branches: end those that torc tx list shows", name);
+    return true;
+}
+
 int torc_client_bucket_change(struct torc_client *client, enum torc_bucket_verb verb,
     const struct torc_bucket_info *wanted, uint32_t fields, uint64_t timeout_ns,
     struct torc_changed *result)
@@ -283,7 +318,8 @@ int torc_client_bucket_change(struct torc_client *client, enum torc_bucket_verb 
     if (status != 0)
         return status;
     const struct wire_admin question = question_of(client, verb, wanted, fields);
-    if (is_above_level(client, &question, timeout_ns, result))
+    if (is_above_level(client, &question, timeout_ns, result) ||
+        (verb == TORC_BUCKET_REMOVE && has_branches(client, wanted->name, timeout_ns, result)))
         return -TORC_EREFUSED;
     return client_change_ask(client, &question, timeout_ns, result);
 }

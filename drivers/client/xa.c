@@ -10,6 +10,7 @@
 #include "drivers/client/client_act.h"
 #include "drivers/client/client_doubts.h"
 #include "drivers/client/client_host.h"
+#include "engine/base/mutant.h"
 
 /* A call of the switch. */
 struct call {
@@ -274,13 +275,16 @@ static int code_of(const struct torc_acted *acted)
 static int submit(const struct call *call, struct xa_branch *branch, bool prepares)
 {
     struct torc_acted acted = {.outcome = TORC_REFUSED, .refused = SIZE_MAX};
-    if (branch->has_failed)
+    if (branch->has_failed && !MUTANT(xa_failed_branch_commits))
         return failed_branch();
     if (torc_client_pending(branch->client->client) != 0)
         return xa_fail(XA_RBPROTO, "calls of the branch were still in flight at xa_end");
     const bool writes = client_tx_writes(branch->tx);
-    const struct wire_key anchor =
-        prepares && writes ? anchor_of(call, branch->client) : (struct wire_key){0};
+    if (MUTANT(xa_reads_unchecked) && prepares && !writes)
+        return XA_RDONLY;
+    const struct wire_key anchor = prepares && writes && !MUTANT(xa_prepare_commits)
+                                       ? anchor_of(call, branch->client)
+                                       : (struct wire_key){0};
     const int error =
         client_tx_prepare(branch->tx, anchor, call->resource->settings.timeout_ns, &acted);
     if (error != -TORC_EAGAIN && error != -TORC_EINUSE)
@@ -322,7 +326,7 @@ static int decide(const struct call *call, enum client_ending_verb verb)
         &(struct client_ending_call){.verb = verb, .anchor = anchor_of(call, client)},
         call->resource->settings.timeout_ns, &acted);
     xa_client_give(call->resource, client);
-    if (error == 0)
+    if (error == 0 || (MUTANT(xa_silence_is_success) && acted.status != TORC_STATUS_NOT_FOUND))
         return XA_OK;
     if (acted.outcome == TORC_REFUSED && acted.status == TORC_STATUS_NOT_FOUND)
         return unknown_branch(call);
@@ -372,7 +376,8 @@ static int keep_own(
     for (size_t i = 0; i < all->count; i++) {
         const struct client_branch *branch = &all->branch[i];
         thread->count += branch->anchor.bucket == client->bucket &&
-                         branch->account == client->client->config.account &&
+                         (branch->account == client->client->config.account ||
+                             MUTANT(xa_recovers_any_account)) &&
                          xa_anchor_read(branch->anchor.key, call->resource->settings.prefix,
                              &thread->found[thread->count]);
     }

@@ -1,19 +1,25 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The XA switch against real nodes. The test is its transaction manager.
+ * The XA switch against real nodes, with signed packets. The test is its transaction manager.
+ *
+ *   client-xa [TEST]
  */
 #include "tests/lab/torcd_process.h"
 
+#include <fcntl.h>
 #include <limits.h>
 #include <pthread.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
+#include <torc/account.h>
 #include <torc/xa.h>
 
 #define LONG_NS 30000000000ull
@@ -32,10 +38,28 @@ static int open_with(int rmid, const char *more)
     return xa->xa_open_entry(own, rmid, TMNOFLAGS);
 }
 
+/* Returns static text. */
+static const char *path_of(const char *name)
+{
+    static char path[128];
+    snprintf(path, sizeof path, "%s/%s", cluster.folder, name);
+    return path;
+}
+
+static void write_keys(const char *name, const char *lines)
+{
+    const int file = open(path_of(name), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    assert_int_equal(write(file, lines, strlen(lines)), strlen(lines));
+    close(file);
+}
+
 static int start_nodes(void **state)
 {
     (void)state;
     torcd_cluster_make(&cluster, 1, 0, "");
+    snprintf(text, sizeof text, "protect: sign\nkey 1 %064d\n", 35);
+    write_keys("keys", text);
+    setenv("TORC_KEYS", path_of("keys"), 1);
     snprintf(seed, sizeof seed, "127.0.0.1:%u", cluster.port[0]);
     for (unsigned node = 1; node <= TORCD_NODES; node++)
         torcd_start(&cluster, node);
@@ -50,6 +74,7 @@ static int end_nodes(void **state)
     (void)state;
     const int code = xa->xa_close_entry(text, RMID, TMNOFLAGS);
     torc_client_close(plain);
+    unlink(path_of("keys"));
     torcd_cluster_end(&cluster);
     return code;
 }
@@ -230,6 +255,72 @@ static void a_decision_without_an_answer_can_be_repeated(void **state)
     assert_int_equal(xa->xa_close_entry(text, 1, TMNOFLAGS), XA_OK);
 }
 
+/* ---- accounts and buckets ---- */
+
+/* Opens a resource manager as a new account, which has the keys that begin with "shop/". */
+static void open_as(int rmid, const char *name)
+{
+    struct torc_account account = {
+        .rights = TORC_RIGHT_READ | TORC_RIGHT_WRITE, .prefixes = 1, .prefix = {{5, "shop/"}}};
+    char secret[TORC_ACCOUNT_SECRET_BYTES];
+    struct torc_changed changed;
+    snprintf(account.name, sizeof account.name, "%s", name);
+    assert_int_equal(
+        torc_client_account_change(plain, TORC_ACCOUNT_ADD, &account, LONG_NS, secret, &changed),
+        0);
+    snprintf(text, sizeof text, "account %s %s\n", name, secret);
+    write_keys(name, text);
+    snprintf(text, sizeof text, "prefix=shop/xa/ keys=%s", path_of(name));
+    assert_int_equal(open_with(rmid, text), XA_OK);
+}
+
+static void a_branch_belongs_to_its_account(void **state)
+{
+    (void)state;
+    XID xid = xid_of("owned");
+    open_as(1, "one");
+    open_as(2, "two");
+    assert_int_equal(open_with(3, "prefix=shop/xa/"), XA_OK);
+    work(&xid, 1, "bank/");
+    assert_int_equal(xa->xa_prepare_entry(&xid, 1, TMNOFLAGS), XA_RBOTHER);
+    assert_string_equal(torc_xa_error(), torc_status_text(TORC_STATUS_FORBIDDEN));
+    work(&xid, 1, "shop/");
+    assert_int_equal(xa->xa_prepare_entry(&xid, 1, TMNOFLAGS), XA_OK);
+    for (int rmid = 2; rmid <= 3; rmid++) {
+        assert_int_equal(in_doubt(rmid), 0);
+        assert_int_equal(xa->xa_rollback_entry(&xid, rmid, TMNOFLAGS), XAER_NOTA);
+    }
+    assert_int_equal(in_doubt(1), 1);
+    assert_int_equal(xa->xa_commit_entry(&xid, 1, TMNOFLAGS), XA_OK);
+    keys_have("shop/", '1');
+    keys_have("bank/", '0');
+    for (int rmid = 1; rmid <= 3; rmid++)
+        assert_int_equal(xa->xa_close_entry(text, rmid, TMNOFLAGS), XA_OK);
+    unlink(path_of("one"));
+    unlink(path_of("two"));
+}
+
+static int change_orders(enum torc_bucket_verb verb)
+{
+    struct torc_changed changed;
+    return torc_client_bucket_change(
+        plain, verb, &(struct torc_bucket_info){.name = "orders"}, 0, 4 * LONG_NS, &changed);
+}
+
+static void a_bucket_with_a_branch_is_not_removed(void **state)
+{
+    (void)state;
+    XID xid = xid_of("stays");
+    assert_int_equal(change_orders(TORC_BUCKET_CREATE), 0);
+    assert_int_equal(open_with(1, "bucket=orders"), XA_OK);
+    work(&xid, 1, "o");
+    assert_int_equal(xa->xa_prepare_entry(&xid, 1, TMNOFLAGS), XA_OK);
+    assert_int_equal(change_orders(TORC_BUCKET_REMOVE), -TORC_EREFUSED);
+    assert_int_equal(xa->xa_commit_entry(&xid, 1, TMNOFLAGS), XA_OK);
+    assert_int_equal(change_orders(TORC_BUCKET_REMOVE), 0);
+    assert_int_equal(xa->xa_close_entry(text, 1, TMNOFLAGS), XA_OK);
+}
+
 /* ---- threads ---- */
 
 struct other {
@@ -403,13 +494,15 @@ static void wrong_calls_are_refused(void **state)
     assert_int_equal(xa->xa_end_entry(&xid, RMID, TMSUCCESS), XA_OK); /* xa_close frees it */
 }
 
-int main(void)
+int main(int count, char **words)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_branch_ends_as_its_manager_decides),
         cmocka_unit_test(a_prepare_checks_what_was_read),
         cmocka_unit_test(an_xid_is_prepared_once),
         cmocka_unit_test(a_scan_returns_the_xids_of_its_prefix),
+        cmocka_unit_test(a_branch_belongs_to_its_account),
+        cmocka_unit_test(a_bucket_with_a_branch_is_not_removed),
         cmocka_unit_test(a_branch_moves_between_threads),
         cmocka_unit_test(a_failed_branch_is_never_committed),
         cmocka_unit_test(branches_in_conflict_lose_no_update),
@@ -417,5 +510,7 @@ int main(void)
         cmocka_unit_test(wrong_calls_are_refused),
         cmocka_unit_test(a_decision_without_an_answer_can_be_repeated),
     };
+    if (count > 1)
+        cmocka_set_test_filter(words[1]);
     return cmocka_run_group_tests(tests, start_nodes, end_nodes);
 }

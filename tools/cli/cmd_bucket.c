@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "drivers/client/client_doubts.h"
 #include "drivers/client/client_host.h"
 #include "tools/cli/bucket_view.h"
 #include "tools/cli/cli.h"
@@ -233,45 +232,11 @@ static bool may_divide(const struct cli *cli, struct torc_client *client)
     return true;
 }
 
-struct records {
-    uint16_t bucket;
-    unsigned count;
-};
-
-static bool count_record(void *context, const struct wire_doubt *doubt)
-{
-    struct records *records = context;
-    records->count += doubt->anchor.bucket == records->bucket;
-    return true;
-}
-
-/* Without its commit record, a transaction's keys in other buckets are rolled back. A bucket whose
- * partitions do not answer can still be removed. */
-static bool may_remove(const struct cli *cli, struct torc_client *client)
-{
-    struct records records = {0};
-    if (torc_client_bucket(client, wanted.name, 0, &records.bucket) != 0)
-        return true;
-    (void)client_each_doubt(client, &(struct client_doubts_call){.bucket = records.bucket,
-                                        .states = 1u << WIRE_TX_PREPARED | 1u << WIRE_TX_COMMITTED,
-                                        .timeout_ns = cli->timeout_ns / 4,
-                                        .visit = count_record,
-                                        .context = &records});
-    if (records.count != 0)
-        cli_say(cli,
-            "bucket %s decides transactions that have not ended: stop its clients, and end the "
-            "branches that torc tx list shows",
-            wanted.name);
-    return records.count == 0;
-}
-
 static int change(const struct cli *cli, struct torc_client *client, enum torc_bucket_verb verb)
 {
     struct torc_changed result = {0};
     if (verb == TORC_BUCKET_CHANGE && (given & TORC_BUCKET_PARTITIONS) != 0 &&
         !may_divide(cli, client))
-        return CLI_NO;
-    if (verb == TORC_BUCKET_REMOVE && !may_remove(cli, client))
         return CLI_NO;
     const int code = request(cli, client, verb, &result);
     if (cli->json && code != -TORC_EINVAL) {
