@@ -10,14 +10,15 @@ from peer.row import Row
 from peer.torc import lab
 
 
-def start(group, bench, order):
+def start(group, bench, order, layout=("--kv", "256MiB")):
     """Three nodes and the door; its port."""
-    lab(bench, group, "up", "--net", "socket", "--build", bench.build, "--kv", "256MiB")
+    lab(bench, group, "up", "--net", "socket", "--build", bench.build, *layout)
     nodes = json.loads(lab(bench, group, "status", "--json"))["nodes"]
     group.foreign = [node["pid"] for node in nodes]
     seed = lab(bench, group, "exec", "sh", "-c", "echo $TORC_SEED").strip()
     port = free_port()
-    group.start(bench.build / "tools/torc-redis", "--port", port, "--seed", seed, "--order", order)
+    group.start(bench.build / "tools/torc-redis", "--port", port, "--seed", seed, "--order", order,
+                "--config", bench.source / "debian/redis.yaml")
     group.wait(lambda: ask(port, "SET k v").startswith("+OK"), "torc-redis")
     return port
 

@@ -4,6 +4,7 @@ import contextlib
 import csv
 import dataclasses
 import io
+import re
 import sys
 import time
 import types
@@ -20,12 +21,13 @@ VALUE = "12345678"
 AT_ONCE = 500       # elements of a command that fills a collection
 JOBS = {"celery": 500, "rq": 100, "sidekiq": 2500}      # per second of a round
 TORC = "torc-redis"
+FEW_PARTITIONS = ("--partitions", "4", "--kv", "512MiB")    # a collection has to fit into one
 
 
 @contextlib.contextmanager
-def opened(bench: Any, group: Group) -> Iterator[int]:
+def opened(bench: Any, group: Group, *layout: tuple[str, ...]) -> Iterator[int]:
     try:
-        yield door.start(group, bench, "connection")
+        yield door.start(group, bench, "connection", *layout)
     finally:
         group.foreign = []
         torc.lab(bench, group, "down")
@@ -49,6 +51,16 @@ def fill(port: int, command: str, element: str, count: int) -> None:
         call(port, " ".join([command, *map(element.format, range(first, min(count, first + AT_ONCE)))]))
 
 
+def used_memory(port: int) -> int:
+    """Of one replica, as the nodes count it. INFO asks them once per second, and may answer before they have."""
+    time.sleep(1.1)
+    redis.ask(port, "INFO memory")
+    time.sleep(0.3)
+    if not (found := re.search(r"used_memory:(\d+)", redis.ask(port, "INFO memory"))):
+        raise Failed("INFO lacks used_memory")
+    return int(found[1])
+
+
 def collections(bench: Any) -> Iterator[Row]:
     """The first row is SET. redis-benchmark replaces __rand_int__ by a number of 12 digits."""
     def measured(name: str, command: str, choices: int, count: int) -> Row:
@@ -62,14 +74,14 @@ def collections(bench: Any) -> Iterator[Row]:
         return row.measured(bench, measure)
 
     calls = int(50_000 * bench.seconds)
-    with Group() as group, opened(bench, group) as port:
+    with Group() as group, opened(bench, group, FEW_PARTITIONS) as port:
         yield measured("SET", f"SET k:__rand_int__ {VALUE}", 100_000, calls)
         for size in (SHORT, bench.keys):
             fill(port, f"HSET h{size}", "{:012} " + VALUE, size)
             row = measured(f"HSET, {size:,} fields", f"HSET h{size} __rand_int__ {VALUE}", size, calls)
+            before = used_memory(port)
             fill(port, f"HSET m{size}", "{:08} " + VALUE, size)
-            row.bytes_per_key = call(port, f"MEMORY USAGE m{size}") / size
-            call(port, f"DEL h{size} m{size}")
+            row.bytes_per_key = (used_memory(port) - before) / size
             yield row
         for size, lists in ((SHORT, SHORT_LISTS), (bench.keys, 1)):
             count = min(calls, size * lists // 4 // bench.rounds)
