@@ -19,7 +19,7 @@ WINDOW = 16
 SHORT, SHORT_LISTS = 1000, 100
 VALUE = "12345678"
 AT_ONCE = 500       # elements of a command that fills a collection
-JOBS = {"celery": 500, "rq": 100, "sidekiq": 2500}      # per second of a round
+JOBS = {"celery": 300, "rq": 60, "sidekiq": 2000}       # per second of a round
 TORC = "torc-redis"
 FEW_PARTITIONS = ("--partitions", "4", "--kv", "512MiB")    # a collection has to fit into one
 
@@ -73,7 +73,7 @@ def collections(bench: Any) -> Iterator[Row]:
         row = new_row(f"{TORC}, {name}", f"{redis.CONNECTIONS} x {WINDOW}", "redis-benchmark")
         return row.measured(bench, measure)
 
-    calls = int(50_000 * bench.seconds)
+    calls = int(30_000 * bench.seconds)
     with Group() as group, opened(bench, group, FEW_PARTITIONS) as port:
         yield measured("SET", f"SET k:__rand_int__ {VALUE}", 100_000, calls)
         for size in (SHORT, bench.keys):
