@@ -196,6 +196,15 @@ static void test_the_process_reaches_no_file_or_socket(void **state)
     clear(table);
 }
 
+static void test_a_declared_key_needs_the_right(void **state)
+{
+    (void)state;
+    struct table *table = lay();
+    played_trouble(TORC_REFUSED, TORC_STATUS_FORBIDDEN, 1);
+    check_script(table, "return 1", "1 k", "-NOPERM");
+    clear(table);
+}
+
 static void test_libraries(void **state)
 {
     (void)state;
@@ -415,6 +424,7 @@ int main(void)
         cmocka_unit_test(test_other_mistakes_get_an_error),
         cmocka_unit_test(test_what_scripts_can_reach),
         cmocka_unit_test(test_the_process_reaches_no_file_or_socket),
+        cmocka_unit_test(test_a_declared_key_needs_the_right),
         cmocka_unit_test(test_libraries),
         cmocka_unit_test(test_values_of_resp3),
         cmocka_unit_test(test_the_first_line_and_scripts_that_only_read),

@@ -318,6 +318,13 @@ static void take_failure(struct job *job, const struct task *task, const struct 
 
 /* ---- questions ---- */
 
+/* As in Redis, an account needs the right for each key that its script declares. */
+static bool may_blame_guess(const struct job *job, enum torc_status status)
+{
+    return job->guesses != 0 && (status != TORC_STATUS_UPGRADE || job->lacks_lists) &&
+           (status != TORC_STATUS_FORBIDDEN || !job->asks_declared);
+}
+
 static void end_asking(struct job *job)
 {
     if (--job->asking != 0)
@@ -328,9 +335,8 @@ static void end_asking(struct job *job)
         end(job, JOB_WATCH_BROKEN);
     else if (job->verdict == DRAFT_CHANGED)
         conflict(job);
-    else if (failed != NULL && job->guesses != 0 && has_time &&
-             (failed->failure.status != TORC_STATUS_UPGRADE || job->lacks_lists))
-        job->guesses_max = job->guesses / 4; /* a guess may have caused it */
+    else if (failed != NULL && has_time && may_blame_guess(job, failed->failure.status))
+        job->guesses_max = job->guesses / 4;
     else if (failed != NULL)
         take_failure(job, &failed->task, &failed->failure);
     job_resume(job);
@@ -389,7 +395,7 @@ static void log_parts(const struct job *job)
     door_of(job)->has_logged_parts = true;
     (void)fprintf(stderr,
         "torc-redis: client %" PRIu64 " sent a %s that is too large for one transaction, so it "
-                                      "takes effect in parts. This is logged once\n",
+        "takes effect in parts. This is logged once\n",
         job->command->connection->id, job->command->kind->name);
 }
 
@@ -471,6 +477,7 @@ static void work(struct job *job)
     if (job->is_stale)
         begin_again(job);
     job->guesses = 0;
+    job->asks_declared = false;
     for (; job->at < job->count && !job->has_ended && !draft->lacks_memory; job->at++) {
         result = run_step(job, &job->step[job->at]);
         if (result == STEP_ASKS || result == STEP_PAUSES || draft->is_full)

@@ -50,6 +50,7 @@ struct job {
     uint64_t random;
     uint32_t guesses_max, guesses; /* steps behind the one that asks */
     bool may_write;                /* so it takes turns */
+    bool asks_declared;            /* the questions are about the keys that a script has declared */
     bool asks_to_write;            /* that step's round has a write */
 
     /* job.c's. */

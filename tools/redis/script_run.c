@@ -293,6 +293,7 @@ static bool prefetch(struct script_run *run, const struct step *step)
             asks |= !draft_apply(&job->draft, &get, 1, DRAFT_NEEDS_RESULTS, &done, &run->memory);
     }
     job->asks_to_write = false;
+    job->asks_declared = asks;
     if (!asks)
         draft_return(&job->draft, DRAFT_GUESS);
     return asks;
