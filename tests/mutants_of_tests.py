@@ -9,7 +9,7 @@ then what sees it, the first that fails being enough: FOLDER/GROUP:TEST is a tes
 of a file; door:NAME is tests/redis/NAME_test.c, xa:TEST a test of tests/lab/xa_test.c,
 storm:SEED is that case of flux_storm, live:SEED a simulated world, disk:SEED one whose data is on disk,
 scans:SEED one with a client that scans, plans:SEED one with an operator who plans, unequal:SEED one whose nodes differ,
-world:NAME that of tests/bugs/NAME.seed.
+tables:SEED one with a table, world:NAME that of tests/bugs/NAME.seed.
 
 A bug counts as seen if the program passes without it and fails with it. A program that does not end
 sees nothing: the test needs an assertion for that bug.

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "drivers/table/call.h"
 
-#include <stdarg.h>
+#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,6 +10,7 @@
 #include "engine/wire/actions.h"
 
 #define TIMEOUT_DEFAULT_NS UINT64_C(5000000000)
+#define SPARES_MAX         256u
 
 /* ---- failures ---- */
 
@@ -20,8 +21,7 @@ void table_fail(struct table_call *call, int error, const char *format, ...)
         return;
     va_list arguments;
     va_start(arguments, format);
-    call->fault.error = error;
-    vsnprintf(call->fault.message, sizeof call->fault.message, format, arguments);
+    table_fault_format(&call->fault, error, format, arguments);
     va_end(arguments);
 }
 
@@ -181,6 +181,7 @@ static void request_send(struct table_request wanted, struct torc_action *action
         action[i].bucket = table->bucket;
         request->writes |= wire_action_writes(&action[i]) && wanted.tx == NULL;
     }
+    request->list.flags = request->writes ? TORC_LIST_NO_VERSIONS : 0;
     request->list.action = action;
     request->list.count = count;
     request->list.timeout_ns = call->given.timeout_ns;
@@ -335,11 +336,31 @@ void torc_table_close(struct torc_table *table)
         return;
     table_schema_release(table->schema);
     table_buffer_free(&table->kept);
+    for (struct table_call *call; (call = STAILQ_FIRST(&table->spare)) != NULL; free(call))
+        STAILQ_REMOVE_HEAD(&table->spare, waiting);
     free(table);
+}
+
+/* NULL: no memory. */
+static struct table_call *call_new(struct torc_table *table)
+{
+    struct table_call *call = table->spares != 0 ? STAILQ_FIRST(&table->spare) : NULL;
+    if (call != NULL) {
+        STAILQ_REMOVE_HEAD(&table->spare, waiting);
+        table->spares--;
+    } else if ((call = malloc(sizeof *call)) == NULL) {
+        return NULL;
+    }
+    memset(call, 0, offsetof(struct table_call, query.order.field));
+    call->fault.error = call->deferred.error = 0;
+    call->table = table;
+    table->users++;
+    return call;
 }
 
 static void call_free(struct table_call *call)
 {
+    struct torc_table *table = call->table;
     table_query_free(&call->query);
     json_decref(call->document);
     json_decref(call->check.examples);
@@ -351,8 +372,13 @@ static void call_free(struct table_call *call)
     table_buffer_free(&call->cursor);
     table_buffer_free(&call->scratch);
     table_schema_release(call->schema);
-    torc_table_close(call->table);
-    free(call);
+    if (table->spares < SPARES_MAX) {
+        STAILQ_INSERT_HEAD(&table->spare, call, waiting);
+        table->spares++;
+    } else {
+        free(call);
+    }
+    torc_table_close(table);
 }
 
 /* True if the call has ended. */
@@ -382,6 +408,8 @@ void table_continue(struct table_call *call)
         return;
     if (call->deferred.error != 0)
         call->fault = call->deferred;
+    if (call->given.verb == TORC_TABLE_DELETE_ONE && call->count != 0)
+        call->fault.error = 0; /* only loose claims are left */
     if (call->json.bytes == 0 && !call->extras.as_lines) {
         char number[24];
         snprintf(number, sizeof number, "%llu", (unsigned long long)call->count);
@@ -485,8 +513,9 @@ static bool call_read(struct table_call *call, const struct torc_table_call *giv
     if (given->document == NULL)
         return true;
     call->document = table_document_read(given->document, fault);
-    if (json_object_get(call->document, "_unset") != NULL &&
-        (given->verb == TORC_TABLE_INSERT_ONE || given->verb == TORC_TABLE_REPLACE_ONE))
+    if (given->verb != TORC_TABLE_INSERT_ONE && given->verb != TORC_TABLE_REPLACE_ONE)
+        return call->document != NULL && table_update_check(call->document, fault);
+    if (json_object_get(call->document, "_unset") != NULL)
         return table_fault_set(fault, -TORC_EINVAL, "only an update takes _unset");
     return call->document != NULL;
 }
@@ -496,14 +525,12 @@ int table_submit(struct torc_table *table, const struct torc_table_call *given,
 {
     if (table == NULL)
         return -TORC_EINVAL;
-    struct table_call *call = given != NULL && callback != NULL ? calloc(1, sizeof *call) : NULL;
+    struct table_call *call = given != NULL && callback != NULL ? call_new(table) : NULL;
     if (call == NULL) {
         const int error = given != NULL && callback != NULL ? -TORC_ENOMEM : -TORC_EINVAL;
         table_fault_set(&table->refusal, error, "%s", torc_strerror(error));
         return error;
     }
-    table->users++;
-    call->table = table;
     call->given = *given;
     call->given.query = call->given.document = call->given.after = NULL;
     call->given.sort = call->given.index = NULL;
@@ -557,5 +584,6 @@ int table_open(
     TAILQ_INIT(&made->sent);
     TAILQ_INIT(&made->queued);
     STAILQ_INIT(&made->ids.waiting);
+    STAILQ_INIT(&made->spare);
     return 0;
 }

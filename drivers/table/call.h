@@ -35,6 +35,8 @@ struct torc_table {
         uint64_t asked_ns;
         STAILQ_HEAD(, table_call) waiting; /* the first one has asked for a block */
     } ids;
+    STAILQ_HEAD(, table_call) spare; /* memory for further calls */
+    uint32_t spares;
     struct table_fault refusal; /* of the last submit that failed */
     struct table_buffer kept;   /* the texts of the last torc_table_run */
 };
@@ -59,6 +61,7 @@ struct table_search {
     bool more;                 /* further documents match */
     struct table_buffer bound; /* if `more`: the least key that was dropped */
     uint32_t shard;            /* of a lookup */
+    uint64_t claim_version;    /* of the claim that the lookup has followed; 0: none */
     struct table_name group;   /* of the last element */
     uint64_t examined, budget; /* elements; beyond a budget other than 0, another plan is better */
 };
@@ -69,6 +72,7 @@ struct table_walk {
     uint32_t *heap; /* the streams that have elements, by their first one */
     uint32_t streams, heaped;
     uint32_t piece;           /* elements to ask a shard for */
+    uint32_t probed;          /* elements that are wanted of the names in flight; else 0 */
     uint64_t elements, bytes; /* received */
     enum { TABLE_WALK_FILLS, TABLE_WALK_GIVES, TABLE_WALK_ENDED } phase;
 };
@@ -88,9 +92,7 @@ struct table_call {
     struct table_extras extras;
     torc_table_callback callback;
     void *context;
-    struct table_query query;
-    json_t *document;
-    struct table_fields fields; /* of an index */
+    json_t *document; /* NULL also while an insert is in flight */
     uint64_t token;
 
     struct table_schema *schema; /* changes only between steps */
@@ -103,8 +105,6 @@ struct table_call {
     uint64_t conflicts_ns; /* since when it makes no progress; 0: it does */
     STAILQ_ENTRY(table_call) waiting;
 
-    struct table_fault fault;
-    struct table_fault deferred; /* the call ends with it after its last step */
     enum torc_status status;
     uint64_t count;
     struct table_buffer json, cursor, scratch;
@@ -126,6 +126,13 @@ struct table_call {
         uint64_t documents, elements, claims, problems;
         json_t *examples;
     } check;
+    bool publishes_alone; /* a full partition has refused the transaction of D10 */
+
+    /* The rest is large and mostly unused, so a new call is zeroed only up to query.order.field. */
+    struct table_query query;
+    struct table_fields fields; /* of an index */
+    struct table_fault fault;
+    struct table_fault deferred; /* the call ends with it after its last step */
 };
 
 /* ---- call.c ---- */
@@ -212,8 +219,10 @@ table_step table_find, table_count, table_explain;
 /* The change of one document. */
 struct table_write {
     struct table_write *next;
-    json_t *old, *new; /* NULL: there is, or will be, no document */
-    uint64_t token;    /* of `old` */
+    /* NULL: there is, or will be, no document. While the list is in flight, both exist only as
+     * `old_value` and `value`, which take a fraction of the memory. */
+    json_t *old, *new;
+    struct table_buffer old_value; /* of the element of `old` */
     /* Runs if the document is no longer `old`; if `new` has an _id or unique value that is taken,
      * which `why` names. */
     void (*changed)(struct table_call *call, struct table_write *write);
@@ -224,6 +233,10 @@ struct table_write {
     struct table_buffer value;
     uint8_t unbuilt;                 /* bit i: index i is known to lack the element of `old` */
     const struct table_index *index; /* in which a value is taken; NULL: the _id is */
+    enum { TABLE_WITH_CLAIMS, TABLE_WITHOUT_CLAIMS, TABLE_LEAVING_CLAIMS } claims; /* its list */
+    /* For claim.c. `owner` is the document that has the value; NULL: the claim has gone. */
+    void (*judged)(struct table_call *call, struct table_write *write, const json_t *owner);
+    uint64_t claim_version;
     struct {
         uint8_t verb, index;
     } sent[TABLE_WRITE_ACTIONS];
@@ -231,10 +244,46 @@ struct table_write {
 
 /* D1: sends the change. If it takes effect, the call's count rises. */
 void table_write_send(struct table_call *call, struct table_write *write);
-/* Writes that two documents have the same values in a unique index. `owner` is a claim's value. */
+/* The same for a delete whose claims are loose. They are released afterwards. */
+void table_write_send_alone(struct table_call *call, struct table_write *write);
+/* Writes that two documents have the same values in a unique index. `owner` is an _id as JSON. */
 void table_duplicate_text(const struct table_index *index, const json_t *document,
     struct torc_bytes owner, char text[TABLE_MESSAGE_BYTES]);
 struct table_key table_guard_key(const struct table_call *call);
+
+/* ---- claim.c ---- */
+
+/* The value of a claim is one of these bytes, and the _id of its owner as JSON. */
+#define TABLE_CLAIM_FIRM  '='
+#define TABLE_CLAIM_LOOSE '?'
+
+static inline struct torc_bytes table_claim_owner(struct torc_bytes claim)
+{
+    return claim.bytes != 0 ? (struct torc_bytes){(const char *)claim.data + 1, claim.bytes - 1}
+                            : claim;
+}
+
+static inline bool table_claim_is_loose(struct torc_bytes claim)
+{
+    return claim.bytes != 0 && *(const char *)claim.data == TABLE_CLAIM_LOOSE;
+}
+
+/* Replaces the buffer's content by the value of a firm claim of this document. */
+void table_claim_put(struct table_buffer *buffer, const json_t *document);
+/* The following use call->scratch. */
+bool table_claim_is_of(struct table_call *call, struct torc_bytes claim, const json_t *document);
+/* Returns the name of the owner's element. */
+struct table_name table_claim_document(struct table_call *call, struct torc_bytes claim);
+
+/* Returns, or reads, the claim in write->index: of the new document, or of one that is deleted. */
+struct table_key table_write_claim(struct table_call *call, const struct table_write *write);
+void table_claim_ask(struct table_call *call, struct table_write *write, table_handler *handler);
+/* Deletes that claim, which is loose, unless its owner has the value. Then calls write->judged. */
+void table_claim_judge(
+    struct table_call *call, struct table_write *write, const struct torc_done *claim);
+/* The steps before and after table_write_send_alone; the first one calls it. */
+void table_claims_loosen(struct table_call *call, struct table_write *write);
+void table_claims_release(struct table_call *call, struct table_write *write);
 
 /* ---- change.c ---- */
 
@@ -285,6 +334,10 @@ struct torc_action table_expect_token(const struct table_key *key, struct torc_e
 /* ---- index.c ---- */
 
 table_step table_create_index, table_remove_index;
+/* D10: sends `count` actions on the description, which are followed by room for two more. These
+ * raise the first and the last shard to the revision of `schema`. */
+void table_send_description(struct table_call *call, const struct table_schema *schema,
+    struct torc_action *action, size_t count, table_handler *handler);
 /* Replaces the description, unless another client was faster, and begins again. Frees `next`. */
 void table_publish(struct table_call *call, struct table_schema *next);
 /* Raises all shards to the call's revision, for the step `then`. */

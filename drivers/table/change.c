@@ -16,10 +16,10 @@
 
 static struct table_write *write_new(struct table_call *call)
 {
-    struct table_write *write = calloc(1, sizeof *write);
+    struct table_write *write = malloc(sizeof *write);
     if (!table_has_memory(call, write != NULL))
         return NULL;
-    write->next = call->write;
+    *write = (struct table_write){.next = call->write};
     call->write = write;
     return write;
 }
@@ -31,6 +31,7 @@ void table_writes_free(struct table_call *call)
         call->write = write->next;
         json_decref(write->old);
         json_decref(write->new);
+        table_buffer_free(&write->old_value);
         table_buffer_free(&write->value);
         free(write);
     }
@@ -51,7 +52,8 @@ static void refuse_duplicate(struct table_call *call, struct table_write *write,
 
 static bool deletes(const struct table_call *call)
 {
-    return call->document == NULL;
+    return call->given.verb == TORC_TABLE_DELETE_ONE || call->given.verb == TORC_TABLE_DELETE ||
+           call->given.verb == TORC_TABLE_MAKE_EMPTY;
 }
 
 /* The last step of the verbs for one document. */
@@ -155,6 +157,17 @@ static void id_take(struct table_call *call)
 
 /* ---- insert, upsert ---- */
 
+/* True if the query matches each document that has what `write` found taken. */
+static bool matches_taker(struct table_call *call, const struct table_write *write)
+{
+    const struct table_fields *fields =
+        &(write->index != NULL ? write->index : &table_primary)->fields;
+    bool matches = call->query.conditions == fields->count;
+    for (uint32_t i = 0; matches && i < fields->count; i++)
+        matches = table_query_condition(&call->query, &fields->field[i]) != NULL;
+    return matches && table_query_matches(&call->query, write->new);
+}
+
 static void insert_taken(struct table_call *call, struct table_write *write, const char *why)
 {
     struct torc_table *table = call->table;
@@ -164,7 +177,11 @@ static void insert_taken(struct table_call *call, struct table_write *write, con
         if (table->ids.skip < (INT64_C(1) << call->collisions) - 1)
             table->ids.skip = (INT64_C(1) << call->collisions) - 1;
         call->collisions++;
+        if (call->given.verb == TORC_TABLE_INSERT_ONE)
+            json_object_del(call->document, "_id");
         call->next = call->begin;
+    } else if (call->given.verb == TORC_TABLE_UPSERT && matches_taker(call, write)) {
+        begin_again(call, write);
     } else if (call->given.verb == TORC_TABLE_UPSERT && !call->has_searched_again) {
         call->has_searched_again = true; /* another upsert may have been faster */
         call->next = call->begin;
@@ -179,10 +196,13 @@ static void insert_with(struct table_call *call, json_t *id)
     struct table_write *write = write_new(call);
     if (write == NULL)
         return;
-    const bool upserts = call->given.verb == TORC_TABLE_UPSERT;
-    json_t *base = upserts ? table_query_document(&call->query) : NULL;
-    write->new = base != NULL || !upserts ? table_document_merge(id, base, call->document) : NULL;
-    json_decref(base);
+    if (call->given.verb == TORC_TABLE_UPSERT) {
+        json_t *base = table_query_document(&call->query);
+        write->new = base != NULL ? table_document_merge(id, base, call->document) : NULL;
+        json_decref(base);
+    } else if (json_object_set_nocheck(call->document, "_id", id) == 0) {
+        write->new = json_incref(call->document);
+    }
     write->changed = begin_again;
     write->taken = insert_taken;
     call->next = one_end;
@@ -258,7 +278,10 @@ static void change_send(
     write->new = NULL;
     write->unbuilt = 0;
     write->taken = refuse_duplicate;
-    memcpy(&write->token, value.data, TABLE_TOKEN_BYTES);
+    write->old_value.bytes = 0;
+    table_buffer_add(&write->old_value, value.data, value.bytes);
+    if (!table_has_memory(call, !write->old_value.failed))
+        return;
     if (!deletes(call)) {
         json_t *id = json_object_get(document, "_id");
         const json_t *given = json_object_get(call->document, "_id");
@@ -329,6 +352,7 @@ static void many_changed(struct table_call *call, struct table_write *write)
 static void many_on(struct table_call *call)
 {
     table_writes_free(call);
+    table_progress(call, 0);
     size_t writes = 0, bytes = 0;
     for (struct torc_element element;
          writes < WRITES_MAX && bytes < WRITES_BYTES && table_walk_next(call, &element);) {

@@ -56,8 +56,10 @@ static bool entries_read(struct table_call *call, void *subject, const struct to
     for (size_t i = 1; i < acted->count; i++) {
         const struct table_subject *asked = &lane->subject[i];
         const struct torc_done *done = &acted->done[i];
+        const struct torc_bytes value =
+            done->type == TORC_TYPE_STRING ? table_claim_owner(done->value) : done->value;
         if (asked->lack != NULL &&
-            (done->status != TORC_STATUS_OK || hash_of(done->value) != asked->expected))
+            (done->status != TORC_STATUS_OK || hash_of(value) != asked->expected))
             problem(call, asked->lack, asked->index, asked->document, TABLE_NO_NAME);
     }
     call->check.documents += lane->batch;
@@ -150,7 +152,7 @@ static bool owner_read(struct table_call *call, void *subject, const struct torc
     }
     json_decref(document);
     call->check.claims++;
-    if (!is_owned)
+    if (!is_owned && !table_claim_is_loose(acted->done[3].value))
         problem(call, "a unique value has no document", NULL, TABLE_NO_NAME, *key);
     return true;
 }
@@ -159,20 +161,15 @@ static bool claim_read(struct table_call *call, void *subject, const struct torc
 {
     if (acted->outcome != TORC_DONE || acted->done->status == TORC_STATUS_NOT_FOUND)
         return acted->outcome == TORC_DONE;
-    const struct torc_bytes owner = acted->done->value;
-    json_t *id =
-        owner.bytes != 0 ? json_loadb(owner.data, owner.bytes, JSON_DECODE_ANY, NULL) : NULL;
-    call->scratch.bytes = 0;
-    table_value_put(&call->scratch, id, false);
-    json_decref(id);
-    const struct table_name name = table_document_name(table_buffer_bytes(&call->scratch));
+    const struct table_name name = table_claim_document(call, acted->done->value);
     const struct table_key key = table_shard_key(call->schema, table_shard_of(call->schema, &name));
     struct torc_action list[] = {table_action(TORC_DO_ELEMENT, &key, TABLE_REVISION_NAME),
         table_action(TORC_DO_ELEMENT, &key, table_name_bytes(&name)),
         {.verb = TORC_DO_EXPECT,
             .key = *(const struct torc_bytes *)subject,
-            .number = (int64_t)acted->done->version}};
-    table_send(call, list, 3, owner_read, subject);
+            .number = (int64_t)acted->done->version},
+        {.verb = TORC_DO_GET, .key = *(const struct torc_bytes *)subject}};
+    table_send(call, list, 4, owner_read, subject);
     return true;
 }
 

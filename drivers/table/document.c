@@ -35,25 +35,21 @@ json_t *table_object_read(
     return NULL;
 }
 
-/* True if `holds` is true for the value and for all values within it. */
-static bool holds_for_all(
-    const json_t *json, bool (*holds)(const json_t *, unsigned), unsigned depth)
+/* True if arrays and objects are nested at most `levels` deep. */
+static bool is_shallow(const json_t *json, unsigned levels)
 {
-    if (!holds(json, depth))
+    if (!json_is_array(json) && !json_is_object(json))
+        return true;
+    if (levels == 0)
         return false;
     for (size_t i = 0; i < json_array_size(json); i++)
-        if (!holds_for_all(json_array_get(json, i), holds, depth + 1))
+        if (!is_shallow(json_array_get(json, i), levels - 1))
             return false;
     json_t *object = (json_t *)json;
     for (void *at = json_object_iter(object); at != NULL; at = json_object_iter_next(object, at))
-        if (!holds_for_all(json_object_iter_value(at), holds, depth + 1))
+        if (!is_shallow(json_object_iter_value(at), levels - 1))
             return false;
     return true;
-}
-
-static bool is_shallow(const json_t *json, unsigned depth)
-{
-    return depth < TORC_TABLE_DEPTH_MAX || !(json_is_array(json) || json_is_object(json));
 }
 
 bool table_id_is_valid(const json_t *id)
@@ -82,7 +78,7 @@ static bool document_check(const json_t *json, struct table_fault *fault)
     if (!is_sound)
         return table_fault_set(
             fault, -TORC_EINVAL, "_unset must be an array with names of fields other than _id");
-    return holds_for_all(json, is_shallow, 0) ||
+    return is_shallow(json, TORC_TABLE_DEPTH_MAX) ||
            table_fault_set(fault, -TORC_ETOOBIG, "the document is nested more than %u levels deep",
                TORC_TABLE_DEPTH_MAX);
 }
@@ -97,6 +93,17 @@ json_t *table_document_read(const char *text, struct table_fault *fault)
         return json;
     json_decref(json);
     return NULL;
+}
+
+bool table_update_check(const json_t *update, struct table_fault *fault)
+{
+    static const char *const operators[] = {"$set", "$unset", "$inc", "$push"};
+    for (size_t i = 0; i < sizeof operators / sizeof *operators; i++)
+        if (json_object_get(update, operators[i]) != NULL)
+            return table_fault_set(fault, -TORC_EINVAL,
+                "an update takes no %s; write it as {\"age\": 36, \"_unset\": [\"state\"]}",
+                operators[i]);
+    return true;
 }
 
 json_t *table_document_load(struct torc_bytes value)
@@ -126,61 +133,102 @@ static unsigned digits_needed(double number)
     return digits;
 }
 
-static bool is_short(const json_t *json, unsigned depth)
+static void real_put(struct table_buffer *buffer, const json_t *json)
 {
-    (void)depth;
-    return !json_is_real(json) || digits_needed(json_real_value(json)) == DIGITS_SHORT;
-}
-
-static int dumped(const char *text, size_t bytes, void *buffer)
-{
+    char text[64];
+    const size_t bytes = json_dumpb(json, text, sizeof text,
+        JSON_ENCODE_ANY | JSON_REAL_PRECISION(digits_needed(json_real_value(json))));
+    buffer->failed |= bytes == 0 || bytes > sizeof text;
     table_buffer_add(buffer, text, bytes);
-    return 0;
 }
 
-static void dump(struct table_buffer *buffer, const json_t *json, unsigned digits)
+static void integer_put(struct table_buffer *buffer, int64_t number)
 {
-    if (json_dump_callback(json, dumped, buffer,
-            JSON_COMPACT | JSON_ENCODE_ANY | JSON_REAL_PRECISION(digits)) != 0)
+    char text[20];
+    size_t at = sizeof text;
+    uint64_t size = number < 0 ? -(uint64_t)number : (uint64_t)number;
+    do
+        text[--at] = (char)('0' + size % 10);
+    while ((size /= 10) != 0);
+    if (number < 0)
+        text[--at] = '-';
+    table_buffer_add(buffer, text + at, sizeof text - at);
+}
+
+static void string_put(struct table_buffer *buffer, const char *text, size_t bytes)
+{
+    static const char escaped[] = "\"\\\b\f\n\r\t", letters[] = "\"\\bfnrt";
+    size_t from = 0;
+    table_buffer_add(buffer, "\"", 1);
+    for (size_t i = 0; i < bytes; i++) {
+        if ((uint8_t)text[i] >= ' ' && text[i] != '"' && text[i] != '\\')
+            continue;
+        table_buffer_add(buffer, text + from, i - from);
+        from = i + 1;
+        const char *found = memchr(escaped, text[i], sizeof escaped - 1);
+        if (found != NULL) {
+            table_buffer_add(buffer, (char[]){'\\', letters[found - escaped]}, 2);
+        } else {
+            table_buffer_add_text(buffer, "\\u00");
+            table_buffer_add_hex(buffer, &text[i], 1);
+        }
+    }
+    table_buffer_add(buffer, text + from, bytes - from);
+    table_buffer_add(buffer, "\"", 1);
+}
+
+/* Appends the fields, but not `left_out`, and the closing brace. */
+static void fields_put(struct table_buffer *buffer, const json_t *json, const char *left_out)
+{
+    json_t *object = (json_t *)json;
+    bool follows = left_out != NULL;
+    for (void *at = json_object_iter(object); at != NULL; at = json_object_iter_next(object, at)) {
+        const char *key = json_object_iter_key(at);
+        if (left_out != NULL && strcmp(key, left_out) == 0)
+            continue;
+        table_buffer_add(buffer, ",", follows);
+        follows = true;
+        string_put(buffer, key, strlen(key));
+        table_buffer_add(buffer, ":", 1);
+        table_json_put(buffer, json_object_iter_value(at));
+    }
+    table_buffer_add(buffer, "}", 1);
+}
+
+/* Jansson's own output has one precision for a whole text, and with 17 digits 0.1 is
+ * 0.10000000000000001. It also takes several times as long. */
+void table_json_put(struct table_buffer *buffer, const json_t *json)
+{
+    if (json == NULL) {
         buffer->failed = true;
-}
-
-/* Jansson has one precision for a whole text, and with 17 digits 0.1 is 0.10000000000000001. */
-static void dump_each(struct table_buffer *buffer, const json_t *json)
-{
-    if (json_is_array(json)) {
-        table_buffer_add_text(buffer, "[");
-        for (size_t i = 0; i < json_array_size(json); i++) {
-            table_buffer_add_text(buffer, i > 0 ? "," : "");
-            dump_each(buffer, json_array_get(json, i));
-        }
-        table_buffer_add_text(buffer, "]");
+    } else if (json_is_string(json)) {
+        string_put(buffer, json_string_value(json), json_string_length(json));
+    } else if (json_is_integer(json)) {
+        integer_put(buffer, json_integer_value(json));
+    } else if (json_is_real(json)) {
+        real_put(buffer, json);
     } else if (json_is_object(json)) {
-        json_t *object = (json_t *)json;
-        void *first = json_object_iter(object);
-        table_buffer_add_text(buffer, "{");
-        for (void *at = first; at != NULL; at = json_object_iter_next(object, at)) {
-            json_t *key = json_string_nocheck(json_object_iter_key(at));
-            table_buffer_add_text(buffer, at != first ? "," : "");
-            dump(buffer, key, 0);
-            json_decref(key);
-            table_buffer_add_text(buffer, ":");
-            dump_each(buffer, json_object_iter_value(at));
+        table_buffer_add(buffer, "{", 1);
+        fields_put(buffer, json, NULL);
+    } else if (json_is_array(json)) {
+        table_buffer_add(buffer, "[", 1);
+        for (size_t i = 0; i < json_array_size(json); i++) {
+            table_buffer_add(buffer, ",", i > 0);
+            table_json_put(buffer, json_array_get(json, i));
         }
-        table_buffer_add_text(buffer, "}");
+        table_buffer_add(buffer, "]", 1);
     } else {
-        dump(buffer, json, json_is_real(json) ? digits_needed(json_real_value(json)) : 0);
+        table_buffer_add_text(buffer, json_is_null(json)   ? "null"
+                                      : json_is_true(json) ? "true"
+                                                           : "false");
     }
 }
 
-void table_json_put(struct table_buffer *buffer, const json_t *json)
+void table_document_put(struct table_buffer *buffer, const json_t *document)
 {
-    if (json == NULL)
-        buffer->failed = true;
-    else if (holds_for_all(json, is_short, 0))
-        dump(buffer, json, DIGITS_SHORT);
-    else
-        dump_each(buffer, json);
+    table_buffer_add_text(buffer, "{\"_id\":");
+    table_json_put(buffer, json_object_get(document, "_id"));
+    fields_put(buffer, document, "_id");
 }
 
 const char *table_json_shown(const json_t *json, char text[TABLE_SHOWN_BYTES])

@@ -19,6 +19,9 @@ json_t *table_object_read(
 /* The same for a document or an update, whose _id, _unset and depth it checks. */
 json_t *table_document_read(const char *text, struct table_fault *fault);
 
+/* Refuses the operators of other databases, which would be stored as fields. */
+bool table_update_check(const json_t *update, struct table_fault *fault);
+
 /* Parses the value of a document's element. NULL: it is damaged, or memory is short. */
 json_t *table_document_load(struct torc_bytes value);
 
@@ -31,6 +34,8 @@ static inline struct torc_bytes table_document_text(struct torc_bytes value)
 
 /* Appends JSON without white space. Each real gets no more digits than it needs. */
 void table_json_put(struct table_buffer *buffer, const json_t *json);
+/* The same, with the field _id first. */
+void table_document_put(struct table_buffer *buffer, const json_t *document);
 
 /* Writes a value for a message, shortened if it is long. Returns `text`. */
 #define TABLE_SHOWN_BYTES 100u

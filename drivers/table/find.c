@@ -197,37 +197,62 @@ static void search_walk(struct table_call *call)
 
 /* ---- by _id, or by a unique value ---- */
 
+static void lookup_ask(struct table_call *call, const struct table_index *index);
+
+/* Sets call->scratch to the query's values for the fields of an index. */
+static struct torc_bytes lookup_values(struct table_call *call, const struct table_index *index)
+{
+    call->scratch.bytes = 0;
+    for (uint32_t i = 0; i < index->fields.count; i++) {
+        const struct table_field *field = &index->fields.field[i];
+        table_encoded_put(
+            &call->scratch, table_query_pinned(&call->query, field)->point[0], field->descending);
+    }
+    return table_buffer_bytes(&call->scratch);
+}
+
+static bool has_values(
+    struct table_call *call, const struct table_index *index, const json_t *document)
+{
+    const size_t bytes = lookup_values(call, index).bytes;
+    table_values_put(&call->scratch, &index->fields, document);
+    return !call->scratch.failed && call->scratch.bytes == 2 * bytes &&
+           memcmp(call->scratch.data, call->scratch.data + bytes, bytes) == 0;
+}
+
 static bool document_read(struct table_call *call, void *subject, const struct torc_acted *acted)
 {
     const struct table_index *index = subject;
     if (acted->outcome != TORC_DONE)
         return false;
-    if (!table_revision_fits(call, call->search.shard, &acted->done[0]))
+    /* No index concerns a lookup by _id, so it needs a shard, but no revision. */
+    const struct torc_done *done = &acted->done[0];
+    if ((index->number != 0 || done->type != TORC_TYPE_MAP) &&
+        !table_revision_fits(call, call->search.shard, &acted->done[acted->count - 1]))
         return true;
-    const struct torc_bytes value = acted->done[1].value;
-    bool matches = acted->done[1].status == TORC_STATUS_OK;
-    if (matches &&
-        (index->number != 0 || call->query.conditions > 1 || value.bytes <= TABLE_TOKEN_BYTES)) {
-        json_t *document = table_load(call, value);
+    bool matches = done->status == TORC_STATUS_OK, is_owner = matches;
+    if (matches && (index->number != 0 || call->query.conditions > 1 ||
+                       done->value.bytes <= TABLE_TOKEN_BYTES)) {
+        json_t *document = table_load(call, done->value);
         matches = document != NULL && table_query_matches(&call->query, document);
+        is_owner = matches || has_values(call, index, document);
         json_decref(document);
     }
     if (matches)
-        search_keep(call, TABLE_NO_NAME, value);
-    else if (index->number != 0) /* the value may have moved to another document */
-        call->next = search_walk;
+        search_keep(call, TABLE_NO_NAME, done->value);
+    else if (index->number != 0 && !is_owner && table_may_retry(call))
+        lookup_ask(call, index); /* the value may have moved to another document */
     return true;
 }
 
 static void document_ask(
-    struct table_call *call, const struct table_index *index, struct torc_bytes id)
+    struct table_call *call, const struct table_index *index, struct table_name name)
 {
-    const struct table_name name = table_document_name(id);
     call->search.shard = table_shard_of(call->schema, &name);
     const struct table_key key = table_shard_key(call->schema, call->search.shard);
-    struct torc_action list[] = {table_action(TORC_DO_ELEMENT, &key, TABLE_REVISION_NAME),
-        table_action(TORC_DO_ELEMENT, &key, table_name_bytes(&name))};
-    table_send(call, list, 2, document_read, (void *)index);
+    struct torc_action list[] = {table_action(TORC_DO_ELEMENT, &key, table_name_bytes(&name)),
+        table_action(TORC_DO_ELEMENT, &key, TABLE_REVISION_NAME)};
+    table_send(call, list, index->number != 0 ? 2 : 1, document_read, (void *)index);
 }
 
 static bool description_seen(struct table_call *call, void *subject, const struct torc_acted *acted)
@@ -242,20 +267,29 @@ static bool claim_read(struct table_call *call, void *subject, const struct torc
 {
     if (acted->outcome != TORC_DONE)
         return false;
-    const struct torc_bytes owner = acted->done->value;
-    if (acted->done->status != TORC_STATUS_OK || owner.bytes == 0) {
-        /* No document has the value, if the index still exists. */
-        const struct table_key key = table_key(call->table->name, "");
-        struct torc_action look = table_action(TORC_DO_LOOK, &key, TABLE_NO_NAME);
-        table_send(call, &look, 1, description_seen, NULL);
+    const struct torc_done *claim = acted->done;
+    if (claim->status == TORC_STATUS_OK && claim->version != call->search.claim_version) {
+        call->search.claim_version = claim->version;
+        document_ask(call, subject, table_claim_document(call, claim->value));
         return true;
     }
-    json_t *id = json_loadb(owner.data, owner.bytes, JSON_DECODE_ANY, NULL);
-    call->scratch.bytes = 0;
-    table_value_put(&call->scratch, id, false);
-    json_decref(id);
-    document_ask(call, subject, table_buffer_bytes(&call->scratch));
+    /* No document has the value, if the index still exists. */
+    const struct table_key key = table_key(call->table->name, "");
+    struct torc_action look = table_action(TORC_DO_LOOK, &key, TABLE_NO_NAME);
+    table_send(call, &look, 1, description_seen, NULL);
     return true;
+}
+
+static void lookup_ask(struct table_call *call, const struct table_index *index)
+{
+    const struct torc_bytes values = lookup_values(call, index);
+    if (index->number == 0) {
+        document_ask(call, index, table_document_name(values));
+        return;
+    }
+    const struct table_key key = table_claim_key(call->schema, index, values);
+    struct torc_action get = table_action(TORC_DO_GET, &key, TABLE_NO_NAME);
+    table_send(call, &get, 1, claim_read, (void *)index);
 }
 
 /* A replica of a claim may be older than the index, so a local read does not use claims. */
@@ -271,26 +305,12 @@ void table_search(struct table_call *call, uint32_t wanted, table_step *then)
     call->search.wanted = wanted;
     call->next = call->search.then = then;
     const struct table_plan plan = table_plan_narrowest(call->schema, &call->query);
-    const struct table_index *index = plan.index;
-    if (!looks_up(call, &plan)) {
+    if (looks_up(call, &plan)) {
+        lookup_ask(call, plan.index);
+    } else {
         call->next = NULL;
         search_walk(call);
-        return;
     }
-    call->scratch.bytes = 0;
-    for (uint32_t i = 0; i < index->fields.count; i++) {
-        const struct table_field *field = &index->fields.field[i];
-        table_encoded_put(
-            &call->scratch, table_query_pinned(&call->query, field)->point[0], field->descending);
-    }
-    if (index->number == 0) {
-        document_ask(call, index, table_buffer_bytes(&call->scratch));
-        return;
-    }
-    const struct table_key key =
-        table_claim_key(call->schema, index, table_buffer_bytes(&call->scratch));
-    struct torc_action get = table_action(TORC_DO_GET, &key, TABLE_NO_NAME);
-    table_send(call, &get, 1, claim_read, (void *)index);
 }
 
 /* ---- find ---- */

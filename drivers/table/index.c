@@ -13,25 +13,43 @@
 
 /* ---- the description ---- */
 
+void table_send_description(struct table_call *call, const struct table_schema *schema,
+    struct torc_action *action, size_t count, table_handler *handler)
+{
+    const struct table_key key[] = {
+        table_shard_key(schema, 0), table_shard_key(schema, schema->shards - 1)};
+    uint8_t revision[TABLE_REVISION_BYTES];
+    table_schema_revision(schema, revision);
+    for (unsigned i = 0; i < 2 && !call->publishes_alone && !MUTANT(table_publishes_alone); i++) {
+        action[count] = table_action(TORC_DO_SET, &key[i], TABLE_REVISION_NAME);
+        action[count].flags = TORC_IF_PRESENT | TORC_IF_GREATER;
+        action[count++].value = (struct torc_bytes){revision, sizeof revision};
+    }
+    if (table_has_memory(call, !call->scratch.failed))
+        table_send(call, action, count, handler, NULL);
+}
+
 static bool published(struct table_call *call, void *subject, const struct torc_acted *acted)
 {
     (void)subject;
     call->is_stale = true;
-    return acted->outcome == TORC_DONE || table_refuser(acted) == 0;
+    /* A transaction needs memory, and a removal must work without any. */
+    const bool removes = call->given.verb != TORC_TABLE_CREATE_INDEX || call->deferred.error != 0;
+    call->publishes_alone = acted->status == TORC_STATUS_FULL && removes && !call->publishes_alone;
+    return acted->outcome == TORC_DONE || table_refuser(acted) == 0 || call->publishes_alone;
 }
 
 void table_publish(struct table_call *call, struct table_schema *next)
 {
     const struct table_key key = table_key(call->table->name, "");
-    struct torc_action list[] = {table_action(TORC_DO_EXPECT, &key, TABLE_NO_NAME),
+    struct torc_action list[4] = {table_action(TORC_DO_EXPECT, &key, TABLE_NO_NAME),
         table_action(TORC_DO_PUT, &key, TABLE_NO_NAME)};
     call->scratch.bytes = 0;
     table_schema_put(&call->scratch, next);
-    table_schema_release(next);
     list[0].number = (int64_t)call->schema->version;
     list[1].value = table_buffer_bytes(&call->scratch);
-    if (table_has_memory(call, !call->scratch.failed))
-        table_send(call, list, 2, published, NULL);
+    table_send_description(call, next, list, 2, published);
+    table_schema_release(next);
 }
 
 static bool raised(struct table_call *call, void *subject, const struct torc_acted *acted)
@@ -72,15 +90,13 @@ static bool owner_read(struct table_call *call, void *subject, const struct torc
     const struct torc_done *claim = &acted->done[2];
     json_t *document = table_load(call, lane->subject[0].document);
     const json_t *id = json_object_get(document, "_id");
-    call->scratch.bytes = 0;
-    table_json_put(&call->scratch, id);
     if (claim->status == TORC_STATUS_NOT_FOUND) {
         table_lane_repeat(call, lane);
-    } else if (table_compare(claim->value, table_buffer_bytes(&call->scratch)) == 0) {
+    } else if (table_claim_is_of(call, claim->value, document)) {
         table_lane_done(call, lane);
     } else if (call->deferred.error == 0 && document != NULL) {
         char text[TABLE_MESSAGE_BYTES], shown[TABLE_SHOWN_BYTES];
-        table_duplicate_text(index_of(call), document, claim->value, text);
+        table_duplicate_text(index_of(call), document, table_claim_owner(claim->value), text);
         table_fault_set(&call->deferred, -TORC_EINUSE,
             "%.340s, and so has the one with _id %s; the index was not created", text,
             table_json_shown(id, shown));
@@ -139,8 +155,7 @@ static void build_visit(struct table_call *call, struct table_lane *lane)
         list[count++].value = element.name;
         if (entry[i].claim.bytes != 0) {
             lane->subject[0].document = element.value;
-            call->scratch.bytes = 0;
-            table_json_put(&call->scratch, json_object_get(document, "_id"));
+            table_claim_put(&call->scratch, document);
             list[count] = table_action(TORC_DO_PUT, &entry[i].claim, TABLE_NO_NAME);
             list[count].flags = TORC_IF_ABSENT | TORC_MUST;
             list[count++].value = table_buffer_bytes(&call->scratch);
@@ -266,7 +281,13 @@ static void index_add(struct table_call *call)
     table_publish(call, next);
 }
 
-/* Takes the next step in the removal of call->index, or ends the call after the last one. */
+static void retired(struct table_call *call)
+{
+    publish_state(call, TABLE_REMOVING);
+}
+
+/* Takes the next step in the removal of call->index, or ends the call after the last one. A unique
+ * index allows duplicates only when no client can look up a value in it any more. */
 static void removal_step(struct table_call *call)
 {
     const struct table_index *index = index_of(call);
@@ -274,6 +295,10 @@ static void removal_step(struct table_call *call)
         table_raise_all(call, table_describe);
     else if (index->state == TABLE_REMOVING)
         table_raise_all(call, purge);
+    else if (index->state == TABLE_RETIRING)
+        table_raise_all(call, retired);
+    else if (index->state == TABLE_READY && index->unique && !MUTANT(table_frees_unique_at_once))
+        publish_state(call, TABLE_RETIRING);
     else
         publish_state(call, TABLE_REMOVING);
 }
@@ -281,7 +306,7 @@ static void removal_step(struct table_call *call)
 void table_create_index(struct table_call *call)
 {
     const struct table_index *index = index_named(call);
-    const bool is_kept = index != NULL && index->state != TABLE_REMOVING;
+    const bool is_kept = index != NULL && index->state <= TABLE_READY;
     if (is_kept && index->number == call->index && index->state == TABLE_READY)
         call->deferred.error = 0; /* the duplicate has gone, and another client has finished */
     if (call->deferred.error != 0) {
@@ -297,12 +322,12 @@ void table_create_index(struct table_call *call)
     } else {
         call->index = index->number;
         call->has_built = is_kept;
-        if (index->state == TABLE_BUILDING && MUTANT(table_builds_before_raise))
+        if (!is_kept)
+            removal_step(call);
+        else if (index->state == TABLE_BUILDING && MUTANT(table_builds_before_raise))
             build(call);
         else
-            table_raise_all(call, !is_kept                         ? purge
-                                  : index->state == TABLE_BUILDING ? build
-                                                                   : table_describe);
+            table_raise_all(call, index->state == TABLE_BUILDING ? build : table_describe);
     }
 }
 

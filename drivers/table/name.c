@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "drivers/table/name.h"
 
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -65,12 +64,21 @@ int table_compare(struct torc_bytes one, struct torc_bytes other)
     return order != 0 ? order : (one.bytes > other.bytes) - (one.bytes < other.bytes);
 }
 
+bool table_fault_format(struct table_fault *fault, int error, const char *format, va_list arguments)
+{
+    fault->error = error;
+    vsnprintf(fault->message, sizeof fault->message, format, arguments);
+    for (char *at = fault->message; *at != 0; at++)
+        if ((uint8_t)*at < ' ' || *at == 0x7f)
+            *at = '?';
+    return false;
+}
+
 bool table_fault_set(struct table_fault *fault, int error, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    fault->error = error;
-    vsnprintf(fault->message, sizeof fault->message, format, arguments);
+    table_fault_format(fault, error, format, arguments);
     va_end(arguments);
     return false;
 }

@@ -8,6 +8,7 @@
 #define TABLE_NAME_H
 
 #include <jansson.h>
+#include <stdarg.h>
 
 #include <torc/actions.h>
 #include <torc/table.h>
@@ -77,8 +78,8 @@ struct table_field {
 
 /* Of an index or an order, which may end with an additional _id. */
 struct table_fields {
-    struct table_field field[TORC_TABLE_FIELDS_MAX + 1];
     uint32_t count;
+    struct table_field field[TORC_TABLE_FIELDS_MAX + 1];
 };
 
 extern const struct table_field table_field_id;
@@ -89,7 +90,9 @@ struct table_fault {
     char message[512];
 };
 
-/* Sets the fault and returns false. */
+/* Sets the fault and returns false. Control characters become question marks. */
+__attribute__((format(printf, 3, 0))) bool table_fault_format(
+    struct table_fault *fault, int error, const char *format, va_list arguments);
 __attribute__((format(printf, 3, 4))) bool table_fault_set(
     struct table_fault *fault, int error, const char *format, ...);
 

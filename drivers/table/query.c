@@ -175,12 +175,13 @@ static bool conditions_read(struct table_query *query, const char *text, struct 
             TORC_TABLE_CONDITIONS_MAX);
     if (json_object_size(json) == 0)
         return true;
-    query->condition = calloc(json_object_size(json), sizeof *query->condition);
+    query->condition = malloc(json_object_size(json) * sizeof *query->condition);
     if (query->condition == NULL)
         return table_fault_set(fault, -TORC_ENOMEM, "out of memory");
     for (void *at = json_object_iter(json); at != NULL; at = json_object_iter_next(json, at)) {
         struct table_condition *condition = &query->condition[query->conditions++];
         const char *name = json_object_iter_key(at);
+        *condition = (struct table_condition){0};
         if (!condition_read(condition, name, json_object_iter_value(at), fault))
             return false;
         if (table_query_condition(query, &condition->field) != condition)
@@ -333,8 +334,15 @@ static bool cursor_read(struct table_query *query, const char *text, struct tabl
 bool table_query_read(
     struct table_query *query, const struct torc_table_call *call, struct table_fault *fault)
 {
-    return (call->query == NULL || conditions_read(query, call->query, fault)) &&
-           order_read(query, call->sort, fault) &&
+    if (call->query != NULL && !conditions_read(query, call->query, fault))
+        return false;
+    if (call->verb != TORC_TABLE_UPSERT) {
+        json_decref(query->json);
+        query->json = NULL;
+        for (uint32_t i = 0; i < query->conditions; i++)
+            query->condition[i].equal = NULL;
+    }
+    return order_read(query, call->sort, fault) &&
            (call->after == NULL || cursor_read(query, call->after, fault));
 }
 

@@ -15,7 +15,7 @@ struct table_bound {
 
 struct table_condition {
     struct table_field field;
-    json_t *equal;                /* the value of `eq`, or NULL */
+    json_t *equal;                /* of an upsert: the value of `eq`, or NULL */
     bool is_range;                /* else the field must have one of the `point` */
     struct table_bound low, high; /* of a range */
     struct torc_bytes *point;     /* encoded; rising */
@@ -24,16 +24,17 @@ struct table_condition {
 };
 
 struct table_query {
-    json_t *json;
+    json_t *json; /* only an upsert keeps it */
     struct table_condition *condition;
     uint32_t conditions;
-    /* Ends with _id. Has no other field for which the query names one value. */
-    struct table_fields order;
     struct table_buffer after; /* the values of `order` in the cursor; empty: none */
     struct table_buffer scratch;
+    /* Ends with _id. Has no other field for which the query names one value. */
+    struct table_fields order;
 };
 
-/* Reads `query`, `sort` and `after` into a zeroed query. Call table_query_free in any case. */
+/* Reads `query`, `sort` and `after` into a query that is zeroed up to order.field. Call
+ * table_query_free in any case. */
 bool table_query_read(
     struct table_query *query, const struct torc_table_call *call, struct table_fault *fault);
 void table_query_free(struct table_query *query);

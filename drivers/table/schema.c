@@ -13,7 +13,8 @@
 const struct table_index table_primary = {
     .fields = {.field = {{.path = "_id", .bytes = 4}}, .count = 1}, .state = TABLE_READY};
 
-static const char *const state_names[] = {"building", "ready", "removing"};
+static const char *const state_names[] = {"building", "ready", "retiring", "removing"};
+static const char *const shown_names[] = {"building", "ready", "removing", "removing"};
 
 bool table_name_is_valid(const char *name)
 {
@@ -156,7 +157,7 @@ void table_schema_release(struct table_schema *schema)
 }
 
 /* NULL: no memory. */
-static json_t *indexes_json(const struct table_schema *schema)
+static json_t *indexes_json(const struct table_schema *schema, const char *const states[])
 {
     json_t *all = json_array();
     for (uint32_t i = 0; i < schema->indexes; i++) {
@@ -164,9 +165,9 @@ static json_t *indexes_json(const struct table_schema *schema)
         struct table_buffer fields = {0};
         table_fields_put(&fields, &index->fields);
         const char *text = table_buffer_text(&fields);
-        if (json_array_append_new(all,
-                json_pack("{ss sb ss si}", "fields", *text != 0 ? text : NULL, "unique",
-                    index->unique, "state", state_names[index->state], "number", index->number))) {
+        if (json_array_append_new(
+                all, json_pack("{ss sb ss si}", "fields", *text != 0 ? text : NULL, "unique",
+                         index->unique, "state", states[index->state], "number", index->number))) {
             json_decref(all);
             all = NULL;
         }
@@ -182,16 +183,21 @@ void table_schema_put(struct table_buffer *buffer, const struct table_schema *sc
         buffer->failed |= json_array_append_new(shards, json_integer(schema->suffix[i])) != 0;
     json_t *json = json_pack("{si sI sI sb si so so}", "torc_table", TABLE_FORMAT, "incarnation",
         (json_int_t)schema->incarnation, "revision", (json_int_t)schema->revision, "removed",
-        schema->removed, "numbers", schema->numbers, "indexes", indexes_json(schema), "shards",
-        shards);
+        schema->removed, "numbers", schema->numbers, "indexes", indexes_json(schema, state_names),
+        "shards", shards);
     table_json_put(buffer, json);
     json_decref(json);
+    /* Spaces keep the text from growing in a removal, which must work in a full partition. */
+    for (uint32_t i = 0; i < schema->indexes; i++)
+        table_buffer_add_text(buffer, schema->index[i].state == TABLE_READY ? "   " : "");
+    for (uint64_t limit = 1000000000; limit > schema->revision; limit /= 10)
+        table_buffer_add_text(buffer, " ");
 }
 
 void table_schema_describe(struct table_buffer *buffer, const struct table_schema *schema)
 {
     json_t *json = json_pack("{ss si so}", "name", schema->name, "shards", schema->shards,
-        "indexes", indexes_json(schema));
+        "indexes", indexes_json(schema, shown_names));
     table_json_put(buffer, json);
     json_decref(json);
 }

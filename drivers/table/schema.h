@@ -14,7 +14,8 @@
 #define TABLE_VALUES_BYTES   80u /* of the fields' values in that name */
 #define TABLE_NUMBER_MAX     65535u
 
-enum table_index_state { TABLE_BUILDING, TABLE_READY, TABLE_REMOVING };
+/* Queries use only a ready index. Writes maintain a retiring one as if it were ready. */
+enum table_index_state { TABLE_BUILDING, TABLE_READY, TABLE_RETIRING, TABLE_REMOVING };
 
 struct table_index {
     struct table_fields fields;

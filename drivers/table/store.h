@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Tables over any store that runs lists of actions: libtorc, a simulated client, or a store in the
- * same process. docs/internals/tables.md has the rules D1 to D9.
+ * same process. docs/internals/tables.md has the rules D1 to D10.
  *
  *   name.c      values and fields as bytes    call.c    a call's requests, and the description
  *   document.c  JSON in and out               walk.c    merges the shards
@@ -9,6 +9,7 @@
  *   plan.c      chooses an index              write.c   changes one document; change.c: the verbs
  *   schema.c    the description, and keys     sweep.c   visits each shard; index.c and check.c
  *   client.c    the store of libtorc          create.c  creates and removes a table
+ *   claim.c     claims of unique values
  */
 #ifndef TABLE_STORE_H
 #define TABLE_STORE_H

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Reads the spans of a plan from each shard, piece by piece, and merges them by name (D6).
+ *
+ * If few documents are wanted from many shards, most that a shard could send would be dropped. Then
+ * the walk first *probes*: it reads only names, and asks for documents where the least names are.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -10,6 +13,7 @@
 #define PIECE_MAX        256u
 #define PIECE_BYTES      65536u
 #define WALK_BYTES       (16u << 20) /* of one piece from each shard */
+#define PROBE_SAVING     48u         /* documents that are worth another round trip */
 #define LIST_SPANS       16u
 #define LIST_SPANS_BYTES 640u /* so that the list fits one read */
 
@@ -18,6 +22,8 @@ struct table_stream {
     uint32_t span;        /* the first one that is not read to its end */
     struct table_name at; /* the last name that came from it; empty: none did */
     uint32_t asked;       /* spans of the list in flight */
+    uint32_t limit;       /* of each of them */
+    bool is_bare;         /* its elements are from the probe */
     bool asks_singly;     /* the results of several spans were too large */
     uint32_t left;        /* elements in `rest`, and `head` */
     struct table_buffer buffer;
@@ -42,7 +48,7 @@ static uint32_t span_from(const struct table_plan *plan, uint32_t span, uint32_t
     return span;
 }
 
-static void stream_ask(struct table_call *call, struct table_stream *stream);
+static void stream_ask(struct table_call *call, struct table_stream *stream, uint32_t limit);
 
 static bool stream_read(struct table_call *call, void *subject, const struct torc_acted *acted)
 {
@@ -50,7 +56,7 @@ static bool stream_read(struct table_call *call, void *subject, const struct tor
     struct table_walk *walk = &call->walk;
     if (acted->status == TORC_STATUS_TOO_LARGE && stream->asked > 1) {
         stream->asks_singly = true;
-        stream_ask(call, stream);
+        stream_ask(call, stream, stream->limit);
         return true;
     }
     if (acted->outcome != TORC_DONE)
@@ -66,11 +72,13 @@ static bool stream_read(struct table_call *call, void *subject, const struct tor
             count++;
         table_buffer_add(&stream->buffer, done->elements.data, done->elements.bytes);
         stream->left += count;
+        if (stream->is_bare && count > 0)
+            break;
         walk->elements += count;
         walk->bytes += done->elements.bytes;
         if (count > 0)
             stream->at = table_name_of(element.name);
-        if (done->more || count == walk->piece)
+        if (done->more || count == stream->limit)
             break;
         stream->span = span_from(&walk->plan, stream->span + 1, stream->shard);
         stream->at.bytes = 0;
@@ -79,26 +87,39 @@ static bool stream_read(struct table_call *call, void *subject, const struct tor
     return true;
 }
 
-static void stream_ask(struct table_call *call, struct table_stream *stream)
+static void stream_ask(struct table_call *call, struct table_stream *stream, uint32_t limit)
 {
     const struct table_plan *plan = &call->walk.plan;
+    /* After the probe it continues with its first name, since the merge has passed lesser ones. */
+    const bool has_probed = stream->is_bare && stream->left > 0;
+    if (has_probed) {
+        struct torc_bytes names = table_buffer_bytes(&stream->buffer);
+        torc_elements_next(&names, &stream->head);
+        stream->at = table_name_of(stream->head.name);
+        stream->is_bare = false;
+        stream->buffer.bytes = stream->left = 0;
+    }
     const struct table_key key = table_shard_key(call->schema, stream->shard);
     struct torc_action list[1 + LIST_SPANS];
     list[0] = table_action(TORC_DO_ELEMENT, &key, TABLE_REVISION_NAME);
     const uint32_t most = stream->asks_singly ? 1 : LIST_SPANS;
     size_t bytes = 0;
     stream->asked = 0;
+    stream->limit = limit;
     for (uint32_t span = stream->span;
          span < plan->spans && stream->asked < most && bytes < LIST_SPANS_BYTES;
          span = span_from(plan, span + 1, stream->shard)) {
         struct torc_action *range = &list[++stream->asked];
         *range = table_span_action(&key, &plan->span[span]);
         range->flags |= TORC_PARTLY | (plan->reverse ? TORC_REVERSE : 0) |
-                        (plan->index->number != 0 ? TORC_FOLLOWS : 0);
-        range->limit = call->walk.piece;
+                        (stream->is_bare               ? TORC_NO_VALUES
+                            : plan->index->number != 0 ? TORC_FOLLOWS
+                                                       : 0);
+        range->limit = limit;
         if (span == stream->span && stream->at.bytes != 0) {
             *(plan->reverse ? &range->last : &range->name) = table_name_bytes(&stream->at);
-            range->flags |= plan->reverse ? 0 : TORC_AFTER_FIRST;
+            range->flags |= plan->reverse || has_probed ? 0 : TORC_AFTER_FIRST;
+            range->flags &= plan->reverse && has_probed ? ~(uint32_t)TORC_BEFORE_LAST : ~0u;
         }
         bytes += range->name.bytes + range->last.bytes + 16;
     }
@@ -119,6 +140,9 @@ void table_walk_begin(struct table_call *call, struct table_plan plan, uint64_t 
     /* Shards are even, so this is rarely too little for one of them. */
     const uint64_t piece = 2 * wanted / shards + 4 < wanted ? 2 * wanted / shards + 4 : wanted;
     walk->piece = piece < 32 ? (uint32_t)piece : 32;
+    if (plan.index->number != 0 && walk->plan.spans == 1 && walk->plan.is_exact && wanted > 1 &&
+        walk->piece == piece && (uint64_t)shards * piece > 2 * wanted + PROBE_SAVING)
+        walk->probed = (uint32_t)wanted;
     for (uint32_t shard = 0; shard < shards; shard++) {
         const uint32_t span = span_from(&walk->plan, 0, shard);
         /* Without any span, one shard must still show that the table exists. */
@@ -127,7 +151,8 @@ void table_walk_begin(struct table_call *call, struct table_plan plan, uint64_t 
         struct table_stream *stream = &walk->stream[walk->streams++];
         stream->shard = shard;
         stream->span = span;
-        stream_ask(call, stream);
+        stream->is_bare = walk->probed != 0;
+        stream_ask(call, stream, walk->piece);
     }
 }
 
@@ -146,8 +171,8 @@ static void walk_fill(struct table_call *call)
         if (stream->left > 0)
             memmove(stream->buffer.data, stream->rest.data, stream->rest.bytes);
         stream->buffer.bytes = stream->left > 0 ? stream->rest.bytes : 0;
-        if (stream->span < walk->plan.spans && stream->left <= walk->piece / 2)
-            stream_ask(call, stream);
+        if (stream->span < walk->plan.spans && (stream->is_bare || stream->left <= walk->piece / 2))
+            stream_ask(call, stream, walk->piece);
     }
 }
 
@@ -210,12 +235,41 @@ static bool heap_advance(struct table_walk *walk)
     return true;
 }
 
+/* Asks each shard for its documents among the least names, and for one more to merge by. */
+static void probe_end(struct table_call *call)
+{
+    struct table_walk *walk = &call->walk;
+    heap_build(walk);
+    for (struct table_stream *stream = walk->stream; stream < walk->stream + walk->streams;
+         stream++)
+        stream->limit = 0;
+    for (; walk->probed > 0 && walk->heaped > 0; walk->probed--) {
+        struct table_stream *stream = &walk->stream[walk->heap[0]];
+        torc_elements_next(&stream->rest, &stream->head);
+        if (++stream->limit < stream->left)
+            head_read(stream);
+        else
+            walk->heap[0] = walk->heap[--walk->heaped];
+        heap_sift(walk, 0);
+    }
+    walk->probed = 0;
+    for (struct table_stream *stream = walk->stream; stream < walk->stream + walk->streams;
+         stream++)
+        if (stream->limit != 0)
+            stream_ask(call, stream, stream->limit + 1);
+}
+
 bool table_walk_next(struct table_call *call, struct torc_element *element)
 {
     struct table_walk *walk = &call->walk;
     if (call->fault.error != 0 || walk->phase == TABLE_WALK_ENDED)
         return false;
-    if (!(walk->phase == TABLE_WALK_FILLS ? heap_build(walk) : heap_advance(walk))) {
+    if (walk->probed != 0) {
+        probe_end(call);
+        return false;
+    }
+    if (!(walk->phase == TABLE_WALK_FILLS ? heap_build(walk) : heap_advance(walk)) ||
+        (walk->heaped > 0 && walk->stream[walk->heap[0]].is_bare)) {
         walk_fill(call);
         return false;
     }

@@ -42,7 +42,8 @@ static void document_add(struct listing *listing)
         table_expect_revision(listing->call, key, listing->revision);
     if (write->old != NULL)
         action_add(listing, TORC_DO_EXPECT_ELEMENT, key, &write->name, NO_INDEX)->value =
-            (struct torc_bytes){&write->token, MUTANT(table_ignores_token) ? 0 : TABLE_TOKEN_BYTES};
+            (struct torc_bytes){
+                write->old_value.data, MUTANT(table_ignores_token) ? 0 : TABLE_TOKEN_BYTES};
     struct torc_action *action = action_add(
         listing, write->new != NULL ? TORC_DO_SET : TORC_DO_UNSET, key, &write->name, NO_INDEX);
     action->value = table_buffer_bytes(&write->value);
@@ -96,7 +97,7 @@ static void claims_add(struct listing *listing, uint8_t i)
         return;
     struct torc_action *put = action_add(listing, TORC_DO_PUT, &listing->new[i].claim, NULL, i);
     if (listing->id.bytes == 0)
-        table_json_put(&listing->id, json_object_get(listing->write->new, "_id"));
+        table_claim_put(&listing->id, listing->write->new);
     put->value = table_buffer_bytes(&listing->id);
     put->flags = MUTANT(table_overwrites_claim) ? 0 : TORC_IF_ABSENT | TORC_MUST;
 }
@@ -162,35 +163,90 @@ static void id_taken(struct table_call *call, struct table_write *write)
 }
 
 /* The claim may have refused the list before the shard could, so it may be this document's own. */
-static bool owner_read(struct table_call *call, void *subject, const struct torc_acted *acted)
+static void value_taken(struct table_call *call, struct table_write *write, struct torc_bytes claim)
+{
+    char text[TABLE_MESSAGE_BYTES];
+    if (!table_claim_is_of(call, claim, write->new)) {
+        table_duplicate_text(write->index, write->new, table_claim_owner(claim), text);
+        write->taken(call, write, text);
+    } else if (write->old == NULL) {
+        id_taken(call, write);
+    } else {
+        write->changed(call, write);
+    }
+}
+
+static void claim_judged(struct table_call *call, struct table_write *write, const json_t *owner)
+{
+    if (owner == NULL) {
+        write->changed(call, write);
+        return;
+    }
+    struct table_buffer claim = {0};
+    table_claim_put(&claim, owner);
+    value_taken(call, write, table_buffer_bytes(&claim));
+    table_buffer_free(&claim);
+}
+
+static bool claim_read(struct table_call *call, void *subject, const struct torc_acted *acted)
 {
     struct table_write *write = subject;
     if (acted->outcome != TORC_DONE)
         return false;
-    call->scratch.bytes = 0;
-    table_json_put(&call->scratch, json_object_get(write->new, "_id"));
-    const bool is_own = table_compare(acted->done->value, table_buffer_bytes(&call->scratch)) == 0;
-    if (is_own && write->old == NULL) {
-        id_taken(call, write);
-    } else if (is_own || acted->done->status == TORC_STATUS_NOT_FOUND) {
+    write->judged = claim_judged;
+    if (acted->done->status == TORC_STATUS_NOT_FOUND)
         write->changed(call, write);
-    } else {
-        char text[TABLE_MESSAGE_BYTES];
-        table_duplicate_text(write->index, write->new, acted->done->value, text);
-        write->taken(call, write, text);
-    }
+    else if (table_claim_is_loose(acted->done->value))
+        table_claim_judge(call, write, acted->done);
+    else
+        value_taken(call, write, acted->done->value);
     return true;
+}
+
+static void documents_drop(struct table_call *call, struct table_write *write)
+{
+    if (write->new == call->document) {
+        json_decref(call->document);
+        call->document = NULL;
+    }
+    json_decref(write->old);
+    json_decref(write->new);
+    write->old = write->new = NULL;
+}
+
+/* Undoes documents_drop. False: the call has failed. */
+static bool documents_load(struct table_call *call, struct table_write *write)
+{
+    if (write->old_value.bytes != 0)
+        write->old = table_load(call, table_buffer_bytes(&write->old_value));
+    if (write->value.bytes != 0)
+        write->new = table_load(call, table_buffer_bytes(&write->value));
+    if (call->given.verb == TORC_TABLE_INSERT_ONE)
+        call->document = json_incref(write->new);
+    return call->fault.error == 0;
 }
 
 static bool write_ended(struct table_call *call, void *subject, const struct torc_acted *acted)
 {
     struct table_write *write = subject;
     const size_t refuser = table_refuser(acted);
-    if (acted->outcome == TORC_DONE) {
+    /* TOO_OLD: the list took effect, and only its results are lost. */
+    if (acted->outcome == TORC_DONE ||
+        (acted->status == TORC_STATUS_TOO_OLD && call->given.tx == NULL)) {
         call->count++;
         table_progress(call, 1);
-    } else if (refuser >= TABLE_WRITE_ACTIONS) {
+        if (write->claims == TABLE_LEAVING_CLAIMS && documents_load(call, write))
+            table_claims_release(call, write);
+        return true;
+    }
+    const bool takes_steps = acted->status == TORC_STATUS_FULL && write->value.bytes == 0 &&
+                             write->claims == TABLE_WITH_CLAIMS && call->given.tx == NULL;
+    if (refuser >= TABLE_WRITE_ACTIONS && !takes_steps)
         return false;
+    if (!documents_load(call, write))
+        return true;
+    if (takes_steps) {
+        table_claims_loosen(call, write);
     } else if (refuser == AT_REVISION) {
         table_raise(call, write->shard, shard_raised, write);
     } else if (refuser == AT_DOCUMENT && write->old == NULL) {
@@ -199,13 +255,11 @@ static bool write_ended(struct table_call *call, void *subject, const struct tor
         write->changed(call, write);
     } else if (write->sent[refuser].verb == TORC_DO_EXPECT_ELEMENT) {
         write->unbuilt ^= 1u << write->sent[refuser].index;
-        table_write_send(call, write);
+        if (table_may_retry(call))
+            table_write_send(call, write);
     } else {
         write->index = &call->schema->index[write->sent[refuser].index];
-        const struct table_entry entry =
-            table_entry_of(call->schema, write->index, write->new, &call->scratch);
-        struct torc_action get = table_action(TORC_DO_GET, &entry.claim, TABLE_NO_NAME);
-        table_send(call, &get, 1, owner_read, write);
+        table_claim_ask(call, write, claim_read);
     }
     return true;
 }
@@ -217,7 +271,7 @@ static bool value_set(struct table_call *call, struct table_write *write)
     if (write->new == NULL)
         return true;
     table_buffer_add(&write->value, &call->token, TABLE_TOKEN_BYTES);
-    table_json_put(&write->value, write->new);
+    table_document_put(&write->value, write->new);
     if (write->value.bytes <= TABLE_TOKEN_BYTES + TORC_TABLE_DOCUMENT_BYTES_MAX)
         return table_has_memory(call, !write->value.failed);
     table_fail(call, -TORC_ETOOBIG, "the document has more than %u bytes: %zu",
@@ -225,7 +279,7 @@ static bool value_set(struct table_call *call, struct table_write *write)
     return false;
 }
 
-void table_write_send(struct table_call *call, struct table_write *write)
+static void write_send(struct table_call *call, struct table_write *write)
 {
     const struct table_schema *schema = call->schema;
     if (!value_set(call, write))
@@ -244,10 +298,26 @@ void table_write_send(struct table_call *call, struct table_write *write)
     document_add(&listing);
     for (uint32_t i = 0; i < schema->indexes; i++)
         elements_add(&listing, (uint8_t)i);
-    for (uint32_t i = 0; i < schema->indexes; i++)
+    const size_t on_shard = listing.count;
+    for (uint32_t i = 0; i < schema->indexes && write->claims == TABLE_WITH_CLAIMS; i++)
         claims_add(&listing, (uint8_t)i);
+    if (listing.count == on_shard && write->claims == TABLE_WITH_CLAIMS)
+        write->claims = TABLE_WITHOUT_CLAIMS;
     guard_add(&listing);
     if (table_has_memory(call, !call->scratch.failed && !listing.id.failed))
         table_send(call, listing.action, listing.count, write_ended, write);
     table_buffer_free(&listing.id);
+    documents_drop(call, write);
+}
+
+void table_write_send(struct table_call *call, struct table_write *write)
+{
+    write->claims = TABLE_WITH_CLAIMS;
+    write_send(call, write);
+}
+
+void table_write_send_alone(struct table_call *call, struct table_write *write)
+{
+    write->claims = TABLE_LEAVING_CLAIMS;
+    write_send(call, write);
 }

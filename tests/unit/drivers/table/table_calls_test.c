@@ -112,9 +112,11 @@ static void documents_are_upserted_updated_and_replaced(void **state)
 static void numbers_and_texts_come_back_as_they_were(void **state)
 {
     (void)state;
-    static const char document[] = "{'_id':-9223372036854775808,'big':9007199254740993,'r':[0.1,0."
-                                   "30000000000000004,1.0,1e300],"
-                                   "'a.b':{'\\n':'\\u0000\xc3\xa9'}}";
+    static const char document[] =
+        "{'_id':-9223372036854775808,'big':9007199254740993,'r':[0.1,0."
+        "30000000000000004,1.0,1e300],"
+        "'a.b':{'\\n':'\\u0000\xc3\xa9'},"
+        "'':[[],{},null,true,false,-1,'\\'\\\\/\\b\\f\\r\\t\\u001f\x7f']}";
     struct site *site = site_with_table(2);
     SUCCEEDS(site, CALL(CREATE_INDEX, .index = "big"));
     RETURNS(site, CALL(INSERT_ONE, .document = json("%s", document)), document);
@@ -172,7 +174,8 @@ static void a_unique_value_has_one_document(void **state)
     const uint64_t before = site->sent;
     RETURNS(site, CALL(COUNT, .query = json("{'name':'name4'}")), "1");
     RETURNS(site, CALL(COUNT, .query = json("{'name':'nobody'}")), "0");
-    assert_int_equal(site->sent - before, 4);
+    RETURNS(site, CALL(COUNT, .query = json("{'name':'name4','i':5}")), "0");
+    assert_int_equal(site->sent - before, 6);
     RETURNS(site, CALL(DELETE_ONE, .query = json("{'name':'name4'}")), "1");
     SUCCEEDS(site, CALL(INSERT_ONE, .document = json("{'name':'name4'}")));
     site_check(site, 0);
@@ -217,6 +220,38 @@ static void a_limited_find_reads_few_documents(void **state)
     site_free(site);
 }
 
+static void a_find_in_many_shards_reads_only_the_documents_that_it_needs(void **state)
+{
+    (void)state;
+    struct site *site = site_with_table(64);
+    SUCCEEDS(site, CALL(CREATE_INDEX, .index = "i"));
+    for (unsigned i = 1; i <= 400; i++)
+        SUCCEEDS(
+            site, CALL(INSERT_ONE, .document = json("{'_id':%u,'i':%u,'t':'%0500d'}", i, i, 0)));
+    struct torc_table_call find = CALL(FIND, .query = "{\"i\":{\"gt\":10}}", .limit = 5);
+    assert_in_range(work_of(site, find), 1, 30 * 500);
+    assert_string_equal(ids_found(site), "11 12 13 14 15");
+    find.sort = "-i";
+    assert_in_range(work_of(site, find), 1, 30 * 500);
+    assert_string_equal(ids_found(site), "400 399 398 397 396");
+    /* The documents go between the probe and their reading, so other shards must follow. */
+    for (uint32_t first = 400; first > 380; first -= 10) {
+        const uint64_t sent = site->sent + 64;
+        site_begin(site, 0, find);
+        while (site->sent == sent)
+            site_step(site);
+        site->client[0].is_paused = true;
+        assert_int_equal(
+            site_run(site, 1, CALL(DELETE, .query = json("{'i':{'gt':%u}}", first - 10))), 0);
+        site->client[0].is_paused = false;
+        while (site_step(site))
+            continue;
+        assert_string_equal(ids_found(site),
+            json("%u %u %u %u %u", first - 10, first - 11, first - 12, first - 13, first - 14));
+    }
+    site_free(site);
+}
+
 /* Returns `head`, `count` times `item`, and `tail`. */
 static char *repeated(const char *head, const char *item, size_t count, const char *tail)
 {
@@ -250,12 +285,14 @@ static void what_is_beyond_a_limit_is_refused_by_name(void **state)
     FAILS(site, CALL(FIND, .skip = UINT64_MAX, .limit = 2), ETOOBIG, "100000 documents");
     FAILS(site, CALL(CREATE, .shards = 10240), ETOOBIG, "1024 shards");
     FAILS(site, CALL(FIND, .query = json("{'a':{'$gt':1}}")), EINVAL, "expected eq, gt");
+    FAILS(site, CALL(FIND, .query = json("{'a\\n\\u001b':{}}")), EINVAL, "on a?? is empty");
     FAILS(site, CALL(FIND, .query = json("{'a':[1]}")), EINVAL, "array");
     FAILS(site, CALL(FIND, .query = "[]"), EINVAL, "object");
     FAILS(site, CALL(FIND, .after = "zz"), EINVAL, "cursor");
     FAILS(site, CALL(INSERT_ONE, .document = json("{'a':1,'a':2}")), EINVAL, "duplicate");
     FAILS(site, CALL(INSERT_ONE, .document = json("{'_id':1.5}")), EINVAL, "integer");
     FAILS(site, CALL(DELETE, .limit = 1), EINVAL, "no limit");
+    FAILS(site, CALL(UPDATE, .document = json("{'$set':{'a':1}}")), EINVAL, "no $set");
     FAILS(site, CALL(UPDATE), EINVAL, "document is missing");
     FAILS(site, CALL(CREATE_INDEX, .index = "a,,b"), EINVAL, "fields");
     assert_int_equal(site->sent, before);
@@ -336,6 +373,74 @@ static void a_full_store_changes_nothing(void **state)
     site_free(site);
 }
 
+static void removals_work_without_memory_for_a_transaction(void **state)
+{
+    (void)state;
+    struct site *site = site_with_table(4);
+    SUCCEEDS(site, CALL(CREATE_INDEX, .index = "name", .unique = true));
+    SUCCEEDS(site, CALL(CREATE_INDEX, .index = "i", .unique = true));
+    const uint32_t keys = site_keys(site);
+    people_insert(site, 30);
+    site->is_full = true;
+    FAILS(site, CALL(INSERT_ONE, .document = json("{'i':0}")), EREFUSED, "out of memory");
+    FAILS(site, CALL(CREATE_INDEX, .index = "state"), EREFUSED, "out of memory");
+    RETURNS(site, CALL(DELETE_ONE, .query = json("{'name':'name1'}")), "1");
+    RETURNS(site, CALL(DELETE, .query = json("{'state':'X'}")), "10");
+    site_check(site, 0);
+    SUCCEEDS(site, CALL(REMOVE_INDEX, .index = "i"));
+    RETURNS(site, CALL(MAKE_EMPTY), "19");
+    assert_int_equal(site_keys(site), keys + 1); /* the counter of ids */
+    SUCCEEDS(site, CALL(REMOVE));
+    assert_int_equal(site_keys(site), 0);
+    site_free(site);
+}
+
+static void a_description_does_not_grow_in_a_removal(void **state)
+{
+    (void)state;
+    struct table_schema *schema =
+        table_schema_new("t", 1, 1, &(struct torc_bucket_info){.hash = TORC_HASH_XXH3});
+    struct table_buffer before = {0}, after = {0};
+    schema->index[schema->indexes++] = table_primary;
+    schema->revision = 99;
+    table_schema_put(&before, schema);
+    for (enum table_index_state next = TABLE_RETIRING; next <= TABLE_REMOVING; next++) {
+        schema->revision++;
+        schema->index->state = next;
+        after.bytes = 0;
+        table_schema_put(&after, schema);
+        assert_int_equal(after.bytes, before.bytes);
+    }
+    table_buffer_free(&before);
+    table_buffer_free(&after);
+    table_schema_release(schema);
+}
+
+/* A backup has no moments on both sides of such a transaction. */
+static void each_description_is_written_by_a_transaction_over_several_partitions(void **state)
+{
+    (void)state;
+    struct site *site = site_new(1, 4000);
+    for (uint32_t shards = 2; shards < 8; shards++) {
+        SUCCEEDS(site, CALL(CREATE, .shards = shards));
+        SUCCEEDS(site, CALL(CREATE_INDEX, .index = "a", .unique = shards % 2 == 0));
+        SUCCEEDS(site, CALL(REMOVE_INDEX, .index = "a"));
+        SUCCEEDS(site, CALL(REMOVE));
+    }
+    assert_int_equal(site->descriptions_in_one_half, 0);
+    site_free(site);
+}
+
+static void a_write_whose_results_are_lost_is_done(void **state)
+{
+    (void)state;
+    struct site *site = site_with_table(2);
+    site->loses_results = true;
+    RETURNS(site, CALL(INSERT_ONE, .document = json("{'a':1,'_id':5}")), "{'_id':5,'a':1}");
+    RETURNS(site, CALL(DELETE_ONE), "1");
+    site_free(site);
+}
+
 static void a_table_needs_a_bucket_that_keeps_its_keys(void **state)
 {
     (void)state;
@@ -413,11 +518,16 @@ TEST_GROUP(table_calls)
         cmocka_unit_test(new_ids_pass_those_that_users_chose),
         cmocka_unit_test(a_unique_value_has_one_document),
         cmocka_unit_test(a_limited_find_reads_few_documents),
+        cmocka_unit_test(a_find_in_many_shards_reads_only_the_documents_that_it_needs),
         cmocka_unit_test(what_is_beyond_a_limit_is_refused_by_name),
         cmocka_unit_test(documents_of_the_largest_size_work_everywhere),
         cmocka_unit_test(calls_wait_for_room_in_the_client),
         cmocka_unit_test(a_removed_table_leaves_no_key),
         cmocka_unit_test(a_full_store_changes_nothing),
+        cmocka_unit_test(removals_work_without_memory_for_a_transaction),
+        cmocka_unit_test(a_description_does_not_grow_in_a_removal),
+        cmocka_unit_test(each_description_is_written_by_a_transaction_over_several_partitions),
+        cmocka_unit_test(a_write_whose_results_are_lost_is_done),
         cmocka_unit_test(a_table_needs_a_bucket_that_keeps_its_keys),
         cmocka_unit_test(the_check_finds_damage),
         cmocka_unit_test(all_reads_and_writes_are_part_of_the_transaction)};

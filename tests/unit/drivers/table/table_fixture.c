@@ -15,7 +15,7 @@ struct site_list {
     struct site_client *client;
     torc_acted_callback callback;
     void *context;
-    bool is_applied, is_lost, writes;
+    bool is_applied, is_lost, writes, has_several_keys;
     struct torc_acted acted;
     struct torc_done *done;
     uint8_t *results;
@@ -46,6 +46,8 @@ static struct site_list *list_new(const struct torc_list *list)
     assert_non_null(made);
     *made = (struct site_list){.writes = writes, .bytes = size.bytes, .acted.count = list->count};
     body_put(&(struct wire_writer){made->body, size.bytes, 0}, list);
+    for (size_t i = 1; i < list->count; i++)
+        made->has_several_keys |= !wire_action_same_key(&list->action[i], list->action);
     made->key = (struct wire_key){
         {memcpy(made->body + size.bytes, key.data, key.bytes), key.bytes}, list->action->bucket};
     return made;
@@ -65,13 +67,21 @@ static void list_apply(struct site *site, struct site_list *list)
             .time_ms = 1000,
             .sequence = site->sequence += list->writes}};
     struct kv_outcome outcome = {0};
-    (list->writes ? kv_act : kv_ask)(site->kv, 0, &call, &outcome);
+    if (site->is_full && list->writes && list->has_several_keys)
+        outcome.status = TORC_STATUS_FULL;
+    else
+        (list->writes ? kv_act : kv_ask)(site->kv, 0, &call, &outcome);
     list->is_applied = true;
     list->acted.status = outcome.status;
     list->acted.outcome = outcome.status == TORC_STATUS_OK ? TORC_DONE : TORC_REFUSED;
     list->acted.refused = SIZE_MAX;
     if (outcome.status != TORC_STATUS_OK) {
         list->acted.refused = (size_t)wire_refusal_read(outcome.body) - 1;
+        return;
+    }
+    if (site->loses_results && list->writes) {
+        list->acted.outcome = TORC_OUTCOME_UNKNOWN;
+        list->acted.status = TORC_STATUS_TOO_OLD;
         return;
     }
     site->result_bytes += outcome.body.bytes;
@@ -88,6 +98,20 @@ static void list_free(struct site_list *list)
     free(list->results);
     free(list->done);
     free(list);
+}
+
+static bool describes_in_one_half(const struct torc_list *list)
+{
+    unsigned halves = 0;
+    bool describes = false;
+    for (const struct torc_action *at = list->action; at < list->action + list->count; at++) {
+        const uint64_t hash = ring_hash_in(0, at->key.data, at->key.bytes);
+        const struct ring_hash placed = ring_hash_part(
+            TORC_HASH_XXH3, &(struct ring_bucket){0}, hash, at->key.data, at->key.bytes);
+        halves |= 1u << (placed.word[0] >> 31);
+        describes |= at->verb == TORC_DO_PUT && at->key.bytes == strlen("t/");
+    }
+    return describes && halves != 3;
 }
 
 static int client_act(void *context, struct torc_transaction *tx, const struct torc_list *list,
@@ -107,6 +131,7 @@ static int client_act(void *context, struct torc_transaction *tx, const struct t
     client->in_flight++;
     site->list[site->lists++] = made;
     site->sent++;
+    site->descriptions_in_one_half += describes_in_one_half(list);
     site->shard_lists_outside_tx += tx == NULL && list->action->type == TORC_TYPE_MAP;
     return 0;
 }
@@ -233,6 +258,18 @@ void site_check(struct site *site, uint64_t problems)
     SUCCEEDS(site, (struct torc_table_call){.verb = TABLE_CHECK});
     if (site->result.count != problems)
         fail_msg("%s", site->result.json);
+}
+
+void site_check_claim(struct site *site, const struct torc_bytes *key)
+{
+    assert_int_equal(
+        table_submit(site->client[0].table, &(struct torc_table_call){.verb = TABLE_CHECK},
+            &(struct table_extras){.claim = key, .claims = 1}, ended, site),
+        0);
+    while (site_step(site))
+        continue;
+    if (site->result.error != 0 || site->result.count != 0)
+        fail_msg("%s%s", site->result.message, site->result.json);
 }
 
 const char *json(const char *format, ...)

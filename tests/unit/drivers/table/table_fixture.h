@@ -32,7 +32,10 @@ struct site {
     struct site_client client[SITE_CLIENTS];
     struct site_list **list;
     size_t lists;
+    bool is_full;       /* lists that write and have several keys find no memory for holds */
+    bool loses_results; /* of lists that have written */
     /* Counters */
+    uint64_t descriptions_in_one_half; /* puts whose list has keys in only one half of the ring */
     uint64_t sent, result_bytes, shard_lists_outside_tx;
     /* Of the last call that site_run or site_begin made: */
     struct torc_table_result result;
@@ -55,6 +58,8 @@ enum torc_status site_act(struct site *site, struct torc_action action);
 uint32_t site_keys(const struct site *site);
 /* Asserts that the check finds so many problems. */
 void site_check(struct site *site, uint64_t problems);
+/* Asserts that the check has no objection to the claim with this key. */
+void site_check_claim(struct site *site, const struct torc_bytes *key);
 
 /* Returns the text with " for each ', formatted. Valid for the next few calls. */
 __attribute__((format(printf, 1, 2))) const char *json(const char *format, ...);

@@ -378,7 +378,8 @@ static void answers_equal_those_of_sqlite(void **state)
             SQLITE_OK);
         for (unsigned i = 0; i < 2; i++) {
             trial.site[i] = site_new(seed, 8000);
-            SUCCEEDS(trial.site[i], CALL(CREATE, .shards = 1 + below(&trial, 5)));
+            const uint32_t probed = i == 1 && seed % 3 == 0 ? 20 : 0;
+            SUCCEEDS(trial.site[i], CALL(CREATE, .shards = probed + 1 + below(&trial, 5)));
         }
         SUCCEEDS(trial.site[1], CALL(CREATE_INDEX, .index = "-u", .unique = true));
         for (unsigned i = 0; i < 100; i++)
