@@ -9,10 +9,13 @@
 #include <string.h>
 
 #include "drivers/table/document.h"
+#include "engine/ring/ring.h"
+#include "tools/cli/restore.h"
 #include "tools/cli/table.h"
 
 #define WINDOW       512u
 #define WINDOW_BYTES (4u << 20)
+#define ID_SLOTS     65536u
 #define SAID_MAX     5u /* failed documents that get a line */
 
 struct range {
@@ -31,7 +34,11 @@ struct import {
     size_t bytes_in_flight;
     uint64_t failed[WINDOW + 1]; /* their numbers */
     uint32_t failures, unknown;
-    int64_t highest; /* _id */
+    int64_t highest;                 /* _id */
+    int64_t first_given, last_given; /* of the ids that documents without one got; 0: none did */
+    uint64_t timeout_ns;
+    bool had_id;                /* with --overwrite: the last document */
+    bool is_busy[ID_SLOTS + 1]; /* by the slot of a document in flight */
     int status;
 };
 
@@ -40,6 +47,7 @@ struct item {
     struct import *import;
     uint64_t number, line;
     size_t bytes;
+    uint32_t slot; /* with --overwrite: 1 + a hash of its _id; else 0 */
     char *refusal; /* of the insert, while the document is being replaced */
     char text[];
 };
@@ -118,6 +126,10 @@ static void item_end(struct item *item, const struct torc_table_result *result)
     if (result->error == 0) {
         const int64_t id = strtoll(result->json + strlen("{\"_id\":"), NULL, 10);
         import->highest = id > import->highest ? id : import->highest;
+        if (item->slot == 0 && (import->first_given == 0 || id < import->first_given))
+            import->first_given = id;
+        if (item->slot == 0 && id > import->last_given)
+            import->last_given = id;
         import->imported++;
     } else {
         backup_bar_draw(&import->command->bar, 1, 1, 0);
@@ -131,6 +143,7 @@ static void item_end(struct item *item, const struct torc_table_result *result)
         if (import->status != CLI_UNKNOWN)
             import->status = table_exit_of(result) == CLI_UNKNOWN ? CLI_UNKNOWN : CLI_NO;
     }
+    import->is_busy[item->slot] = false;
     import->in_flight--;
     import->bytes_in_flight -= item->bytes;
     free(item->refusal);
@@ -141,7 +154,7 @@ static void item_submit(struct item *item, struct torc_table_call call, torc_tab
 {
     const struct table_command *command = item->import->command;
     call.document = item->text;
-    call.timeout_ns = command->cli->timeout_ns;
+    call.timeout_ns = item->import->timeout_ns;
     const int error = torc_table_submit(command->table, &call, ended, item);
     if (error != 0)
         item_end(item, &(struct torc_table_result){
@@ -155,12 +168,21 @@ static void replaced(void *context, const struct torc_table_result *result)
     item_end(item, result->error == 0 && result->count == 0 ? &refused : result);
 }
 
+/* True if this import may have given the _id to another document, which must not be replaced. */
+static bool may_be_given(const struct import *import, const json_t *id)
+{
+    const int64_t number = json_integer_value(id);
+    return number > 0 && number >= import->first_given && number <= import->last_given;
+}
+
 static void inserted(void *context, const struct torc_table_result *result)
 {
     struct item *item = context;
     const bool replaces = result->error == -TORC_EINUSE && item->import->command->overwrite;
     json_t *document = replaces ? json_loads(item->text, TABLE_JSON_FLAGS, NULL) : NULL;
-    json_t *query = replaces ? json_pack("{sO}", "_id", json_object_get(document, "_id")) : NULL;
+    json_t *id = json_object_get(document, "_id");
+    json_t *query =
+        replaces && !may_be_given(item->import, id) ? json_pack("{sO}", "_id", id) : NULL;
     char *text = query != NULL ? json_dumps(query, 0) : NULL;
     item->refusal = text != NULL ? strdup(result->message) : NULL;
     if (item->refusal != NULL)
@@ -193,6 +215,25 @@ static bool input_waits(void *context)
     return is_interrupted == 0 && import->failures == 0;
 }
 
+/* Of the documents with one _id the last must stay, so each waits for the one before. */
+static uint32_t slot_await(struct import *import, const char *text)
+{
+    json_t *document = import->command->overwrite ? json_loads(text, TABLE_JSON_FLAGS, NULL) : NULL;
+    const json_t *id = json_object_get(document, "_id");
+    struct table_buffer value = {0};
+    table_value_put(&value, id, false);
+    const uint32_t slot = id != NULL ? 1 + ring_hash_quick(value.data, value.bytes) % ID_SLOTS : 0;
+    table_buffer_free(&value);
+    json_decref(document);
+    if (import->had_id != (slot != 0)) /* so that may_be_given knows all ids */
+        wait_until(import, 0, 0);
+    import->had_id = slot != 0;
+    while (slot != 0 && import->is_busy[slot])
+        wait_until(import, import->in_flight - 1, SIZE_MAX);
+    import->is_busy[slot] = true;
+    return slot;
+}
+
 /* False: the input has ended or failed. */
 static bool document_send(struct import *import)
 {
@@ -203,13 +244,16 @@ static bool document_send(struct import *import)
     const char *text = input->is_sqlite ? table_file_next(&import->file) : table_input_next(input);
     if (text == NULL || omits)
         return text != NULL;
+    const uint32_t slot = slot_await(import, text);
+    if (import->failures != 0)
+        return false;
     const size_t bytes = strlen(text) + 1;
     struct item *item = malloc(sizeof *item + bytes);
     if (item == NULL) {
         import->status = CLI_FAIL(import->command->cli, CLI_NO, "out of memory");
         return false;
     }
-    *item = (struct item){import, import->passed + 1, input->document_line, bytes, NULL};
+    *item = (struct item){import, import->passed + 1, input->document_line, bytes, slot, NULL};
     memcpy(item->text, text, bytes);
     import->in_flight++;
     import->bytes_in_flight += bytes;
@@ -262,7 +306,7 @@ static void counter_raise(const struct import *import)
 {
     const struct table_command *command = import->command;
     const struct table_key key = table_key(command->name, "id");
-    const uint64_t timeout_ns = command->cli->timeout_ns;
+    const uint64_t timeout_ns = import->timeout_ns;
     int64_t now = 0;
     if (import->highest > 0 && import->highest < INT64_C(1) << 52 &&
         torc_add(command->client, key.data, key.bytes, 0, timeout_ns, &now, NULL) == 0 &&
@@ -287,9 +331,8 @@ static void report(struct import *import)
     if (import->status != CLI_DONE && *omit != 0)
         fprintf(stderr,
             "torc table: the import stopped after %" PRIu64
-            " documents; to continue it, repeat the "
-            "command with --omit %s\n",
-            import->imported, omit);
+            " document%s; to continue it, repeat the command with --omit %s\n",
+            import->imported, import->imported == 1 ? "" : "s", omit);
     if (cli->json) {
         json_t *json = json_pack("{sI ss?}", "count", (json_int_t)import->imported, "omit",
             import->status != CLI_DONE ? omit : NULL);
@@ -330,6 +373,8 @@ int table_run_import(struct table_command *command)
 {
     const struct cli *cli = command->cli;
     struct import import = {.command = command, .omit = command->omit != NULL ? command->omit : ""};
+    import.timeout_ns =
+        cli->timeout_ns > RESTORE_PATIENCE_NS ? cli->timeout_ns : RESTORE_PATIENCE_NS;
     const char *rest = import.omit;
     for (struct range range = {0}; range_take(&rest, &range);)
         continue;

@@ -10,6 +10,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <sqlite3.h>
 #include <stdlib.h>
 #include <string.h>
@@ -65,6 +66,15 @@ static bool database_open(struct table_file *file, const char *path, int flags)
 
 /* ---- writing ---- */
 
+static const char *volatile unfinished; /* the file that is being written */
+
+static void interrupt(int number)
+{
+    if (unfinished != NULL)
+        unlink(unfinished);
+    raise(number);
+}
+
 /* True if there is no such file, or if it is empty or an earlier export. */
 static bool may_replace(const struct cli *cli, const char *path)
 {
@@ -99,7 +109,10 @@ bool table_file_create(struct table_file *file, const struct cli *cli, const cha
         return false;
     }
     close(made);
-    file->part = part;
+    unfinished = file->part = part;
+    const struct sigaction once = {.sa_handler = interrupt, .sa_flags = SA_RESETHAND};
+    sigaction(SIGINT, &once, NULL);
+    sigaction(SIGTERM, &once, NULL);
     /* SQLite reserves these names. */
     snprintf(file->name, sizeof file->name, "%s%s",
         sqlite3_strnicmp(schema->name, "sqlite_", 7) == 0 ? "_" : "", schema->name);
@@ -191,6 +204,7 @@ bool table_file_finish(struct table_file *file, const struct table_schema *schem
         return false;
     if (rename(file->part, file->path) != 0)
         return CLI_FAIL(file->cli, false, "%s cannot be written: %s", file->path, strerror(errno));
+    unfinished = NULL;
     free(file->part);
     file->part = NULL;
     return true;
@@ -254,5 +268,6 @@ void table_file_close(struct table_file *file)
     sqlite3_close(file->database);
     if (file->part != NULL)
         unlink(file->part);
+    unfinished = NULL;
     free(file->part);
 }
