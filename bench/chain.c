@@ -51,6 +51,7 @@ static bool chain_prepare(struct chain_bench *bench)
         .keys = options->keys,
         .log_bytes = (uint64_t)options->floor_log_mib << 20};
     const uint32_t expiring = options->beside == BESIDE_EXPIRING ? options->keys / 8 + 1 : 0;
+    const uint32_t prepared = options->beside == BESIDE_PREPARED ? 4 * options->partitions : 0;
     const uint64_t added =
         options->kind == KIND_NEW ? chain_turns(options) * options->rounds * options->window : 0;
     if (added > CHAIN_ADDED_MAX ||
@@ -62,7 +63,7 @@ static bool chain_prepare(struct chain_bench *bench)
     }
     const struct cluster_config cluster = {.partitions = options->partitions,
         .keys = options->keys,
-        .more_keys = expiring + (uint32_t)added,
+        .more_keys = expiring + 2 * prepared + (uint32_t)added,
         .expiries = expiring != 0 || options->kind == KIND_EXPIRING,
         .value_bytes = options->value_bytes,
         .key_bytes = sizeof(uint64_t),
@@ -84,7 +85,8 @@ static bool chain_prepare(struct chain_bench *bench)
     load_mix(bench->load, &(struct load_mix){.reads = options->kind == KIND_GET ? 100 : 0,
                               .adds = options->kind == KIND_NEW,
                               .expires = options->kind == KIND_EXPIRING});
-    return (expiring == 0 || load_add_expiring(bench->load, expiring)) && load_fill(bench->load);
+    return (expiring == 0 || load_add_expiring(bench->load, expiring)) &&
+           load_add_prepared(bench->load, prepared) && load_fill(bench->load);
 }
 
 static int chain_compare(const void *left, const void *right)

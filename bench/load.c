@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "bench/memory.h"
+#include "engine/wire/tx.h"
 #include "tools/load/call.h"
 #include "tools/load/value.h"
 
@@ -224,6 +225,45 @@ bool load_add_expiring(struct load *load, uint32_t count)
     }
     load_drain(load);
     return load_complain(load, "adding keys that expire");
+}
+
+/* Sends a part of a branch whose anchor is its key, and waits for the answer. */
+static void load_part(struct load *load, uint8_t operation, uint64_t key)
+{
+    uint8_t body[128], held[16];
+    const struct wire_key name = {.key = {&key, sizeof key}};
+    struct wire_writer writer = {.out = body, .capacity = sizeof body};
+    struct wire_writer row = {.out = held, .capacity = sizeof held};
+    const struct torc_action put = {.verb = TORC_DO_PUT, .key = name.key};
+    wire_key_put(&row, name);
+    wire_part_put(&writer, operation,
+        &(struct wire_part){.flags = WIRE_PART_NAMED,
+            .name = {.number = key, .flags = WIRE_TX_BRANCH},
+            .anchor = name,
+            .held = {held, row.bytes}});
+    if (operation == WIRE_OP_HOLD)
+        wire_action_put(&writer, &put, &put);
+    const struct client_call wanted = {.key = &key,
+        .key_bytes = sizeof key,
+        .value = body,
+        .value_bytes = (uint32_t)writer.bytes,
+        .operation = operation,
+        .deadline_ns = load->core->now_ns + LOAD_CALL_NS,
+        .done = load_put_done,
+        .context = load_window_take(&load->window)};
+    load->failed += client_core_submit(load->core->client, &wanted) != 0;
+    while (client_core_pending(load->core->client) > 0)
+        cluster_turn(load->cluster);
+}
+
+bool load_add_prepared(struct load *load, uint32_t count)
+{
+    for (uint32_t i = 0; i < count && load->failed == 0; i++) {
+        const uint64_t key = load->keys + ++load->added;
+        load_part(load, WIRE_OP_HOLD, key);
+        load_part(load, WIRE_OP_COMMIT, key);
+    }
+    return load_complain(load, "preparing branches");
 }
 
 /* ---- the run ---- */

@@ -26,6 +26,10 @@ bool load_fill(struct load *load);
 /* Puts `count` keys with a time to live, which no other call names. Otherwise as load_fill. */
 bool load_add_expiring(struct load *load, uint32_t count);
 
+/* Prepares `count` XA branches, each with a key that no other call names. Otherwise as load_fill.
+ */
+bool load_add_prepared(struct load *load, uint32_t count);
+
 /* What to do. All 0: puts alone. */
 struct load_mix {
     uint32_t reads;             /* of 100 calls */

@@ -19,7 +19,8 @@ static const char options_help[] =
     "over DPDK's ring ports. In turns with it, it measures the floor: the same packets and copies\n"
     "without the replication protocol.\n\n"
     "  --kind KIND         overwrite, new (keys), expiring (overwrites with a time to live), get\n"
-    "  --beside WHAT       nodes also hold expiring (keys), or a bucket of a service\n"
+    "  --beside WHAT       nodes also hold expiring (keys), prepared (branches), or a bucket of a\n"
+    "                      service\n"
     "  --value BYTES       size of each value (64)\n"
     "  --batch N           requests in a packet (1)\n"
     "  --window N          puts in flight (128, or 32 full packets if that is more)\n"
@@ -128,7 +129,7 @@ static bool options_word(int option, const char *text, const char *const *words,
 static bool options_set(struct options *options, int option, const char *text)
 {
     static const char *const kinds[] = {"overwrite", "new", "expiring", "get", NULL};
-    static const char *const besides[] = {"nothing", "expiring", "service", NULL};
+    static const char *const besides[] = {"nothing", "expiring", "service", "prepared", NULL};
     double loops;
     switch (option) {
     case OPTION_VALUE:

@@ -10,7 +10,7 @@
 
 /* What the measured calls are, and what else the nodes hold. */
 enum options_kind { KIND_OVERWRITE, KIND_NEW, KIND_EXPIRING, KIND_GET };
-enum options_beside { BESIDE_NOTHING, BESIDE_EXPIRING, BESIDE_SERVICE };
+enum options_beside { BESIDE_NOTHING, BESIDE_EXPIRING, BESIDE_SERVICE, BESIDE_PREPARED };
 
 struct options {
     uint32_t kind;   /* enum options_kind */

@@ -19,7 +19,8 @@ PHASES = {"at rest": "at rest", "elects, leases": "all nodes restart", "a member
 CALLS = {"overwrite": "overwrite, 64 bytes", "value-104": "104 bytes", "value-256": "256 bytes",
          "value-1024": "1,024 bytes", "new": "new key", "expiring": "overwrite with a time to live",
          "beside-expiring": "overwrite beside keys that expire", "beside-service": "overwrite beside a service",
-         "get": "get"}
+         "beside-prepared": "overwrite beside prepared branches", "get": "get",
+         "get-beside-prepared": "get beside prepared branches"}
 DPDK = "torc, client and 3 nodes in one process on one core, DPDK ring ports"
 
 

@@ -21,6 +21,7 @@ VALUE = "12345678"
 AT_ONCE = 500       # elements of a command that fills a collection
 JOBS = {"celery": 300, "rq": 60, "sidekiq": 2000}       # per second of a round
 TORC = "torc-redis"
+WITH_INDEX = 147 / 128      # bytes that a node has for each block of its store
 FEW_PARTITIONS = ("--partitions", "4", "--kv", "512MiB")    # a collection has to fit into one
 
 
@@ -81,7 +82,7 @@ def collections(bench: Any) -> Iterator[Row]:
             row = measured(f"HSET, {size:,} fields", f"HSET h{size} __rand_int__ {VALUE}", size, calls)
             before = used_memory(port)
             fill(port, f"HSET m{size}", "{:08} " + VALUE, size)
-            row.bytes_per_key = (used_memory(port) - before) / size
+            row.bytes_per_key = (used_memory(port) - before) * WITH_INDEX / size
             yield row
         for size, lists in ((SHORT, SHORT_LISTS), (bench.keys, 1)):
             count = min(calls, size * lists // 4 // bench.rounds)

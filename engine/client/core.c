@@ -135,20 +135,17 @@ __attribute__((noinline)) void client_end(struct client_core *core, struct clien
 
 /* ---- calls ---- */
 
-static inline bool has_body(uint16_t operation)
-{
-    return (operation < WIRE_OP_PUT || operation > WIRE_OP_SCAN) && operation <= UINT8_MAX &&
-           wire_operations[operation].has_body;
-}
+/* What the caller of `submit` knows of the operation. A constant lets the compiler drop tests. */
+enum call_shape { CALL_PLAIN, CALL_WITH_BODY };
 
-static bool is_sound(const struct client_call *call)
+static bool is_sound(const struct client_call *call, enum call_shape shape)
 {
     if (call->key_bytes == 0 || call->key == NULL || call->done == NULL)
         return false;
     if (call->value_bytes != 0 && call->value == NULL)
         return false;
-    if (TORC_UNLIKELY(call->operation < WIRE_OP_PUT || call->operation > WIRE_OP_SCAN) &&
-        (!has_body(call->operation) || call->operation == WIRE_OP_ANSWER))
+    if (shape == CALL_PLAIN ? call->operation < WIRE_OP_PUT || call->operation > WIRE_OP_SCAN
+                            : call->operation == WIRE_OP_ANSWER)
         return false;
     if (!WIRE_OP_IS_READ(call->operation))
         return call->level == 0 && call->to == CLIENT_TO_ANY && call->member == 0;
@@ -156,7 +153,9 @@ static bool is_sound(const struct client_call *call)
         return false;
     if (call->operation == WIRE_OP_GET && call->value_bytes != 0)
         return false;
-    if (wire_operations[call->operation].by_range != (call->class == CLIENT_CLASS_SCAN))
+    const bool by_range = shape == CALL_PLAIN ? call->operation == WIRE_OP_SCAN
+                                              : wire_operations[call->operation].by_range;
+    if (by_range != (call->class == CLIENT_CLASS_SCAN))
         return false;
     return call->level < WIRE_READ_LEVELS && call->to <= CLIENT_TO_MEMBER &&
            (call->to == CLIENT_TO_MEMBER) == (call->member != 0) && call->argument <= UINT32_MAX;
@@ -172,7 +171,7 @@ static bool is_too_long(const struct client_call *call)
 }
 
 static void begin(const struct client_core *core, struct client_request *restrict request,
-    const struct client_call *restrict call)
+    const struct client_call *restrict call, enum call_shape shape)
 {
     uint32_t payload = (uint32_t)call->key_bytes + call->value_bytes;
     if (TORC_UNLIKELY((call->flags & WIRE_EXPIRES) != 0)) {
@@ -200,7 +199,7 @@ static void begin(const struct client_core *core, struct client_request *restric
     request->read = WIRE_OP_IS_READ(call->operation);
     request->sent = request->opening = request->routed = request->bound = request->settles = false;
     request->wants_large = payload > core->payload_max;
-    request->has_body = has_body(call->operation);
+    request->has_body = shape == CALL_WITH_BODY;
     request->state = CLIENT_SUBMITTED;
     request->tries = request->retries = request->hint = 0;
     if (WIRE_OP_IS_READ(call->operation)) {
@@ -211,9 +210,9 @@ static void begin(const struct client_core *core, struct client_request *restric
 }
 
 static inline __attribute__((always_inline)) int submit(
-    struct client_core *core, const struct client_call *restrict call)
+    struct client_core *core, const struct client_call *restrict call, enum call_shape shape)
 {
-    if (!is_sound(call))
+    if (!is_sound(call, shape))
         return -TORC_EINVAL;
     if (is_too_long(call))
         return -TORC_ETOOBIG;
@@ -226,7 +225,7 @@ static inline __attribute__((always_inline)) int submit(
     if (TORC_UNLIKELY(core->requests[index].state != CLIENT_FREE ||
                       client_timer_is_armed(&core->requests[index].timer)))
         return -TORC_EIO;
-    begin(core, &core->requests[index], call);
+    begin(core, &core->requests[index], call, shape);
     core->submitted[core->submitted_put++ & core->submitted_mask] = index;
     core->counters.calls++;
     return 0;
@@ -235,16 +234,28 @@ static inline __attribute__((always_inline)) int submit(
 static __attribute__((noinline, flatten)) int submit_any(
     struct client_core *core, const struct client_call *call)
 {
-    return submit(core, call);
+    const bool has_body = call->operation <= UINT8_MAX && wire_operations[call->operation].has_body;
+    return submit(core, call, has_body ? CALL_WITH_BODY : CALL_PLAIN);
 }
 
-/* Compiled twice, so that a write without flags skips the tests for other calls. */
+static __attribute__((noinline, flatten)) int submit_get(
+    struct client_core *core, const struct client_call *call)
+{
+    if ((call->value_bytes | call->member | call->flags | call->to) != 0)
+        return submit_any(core, call);
+    struct client_call get = *call; /* with constants, and no store can change it */
+    get.operation = WIRE_OP_GET;
+    get.value_bytes = get.member = get.flags = get.to = 0;
+    return submit(core, &get, CALL_PLAIN);
+}
+
+/* Compiled three times, so that a get and a write without flags skip the tests for other calls. */
 __attribute__((flatten)) int client_core_submit(
     struct client_core *core, const struct client_call *restrict call)
 {
     if (call->operation >= WIRE_OP_PUT && !WIRE_OP_IS_READ(call->operation) && call->flags == 0)
-        return submit(core, call);
-    return submit_any(core, call);
+        return submit(core, call, CALL_PLAIN);
+    return call->operation == WIRE_OP_GET ? submit_get(core, call) : submit_any(core, call);
 }
 
 uint32_t client_core_answering(const struct client_core *core)
