@@ -136,14 +136,16 @@ int torc_client_bucket_info(
 }
 
 /* The class that a new bucket is to lie in; all 0: the first. One that evicts shares it only if the
- * first bucket has the same policy, and it asks for no memory of its own. */
+ * first bucket has the same policy, and it asks for no memory of its own. Nor does one that asks
+ * for memory and another number of partitions, as large collections need. */
 static struct ring_image_class class_of(
     const struct torc_bucket_info *wanted, const struct ring *ring)
 {
     const struct ring_class *first = &ring->class[0];
-    const bool may_share = wanted->eviction == eviction_of(&ring->bucket[0]) &&
-                           (wanted->eviction == TORC_EVICTION_NONE || wanted->memory == 0);
     const uint32_t partitions = wanted->partitions != 0 ? wanted->partitions : first->partitions;
+    const bool may_share = wanted->eviction == eviction_of(&ring->bucket[0]) &&
+                           (wanted->memory == 0 || (wanted->eviction == TORC_EVICTION_NONE &&
+                                                       partitions == first->partitions));
     const uint64_t block = (uint64_t)QUOTA_BLOCK_BYTES * partitions;
     struct ring_image_class class = {.replicas = first->replicas,
         .hash = first->hash,

@@ -77,6 +77,12 @@ static bool class_is_missing(
     enum class_answer answer = CLASS_EXISTS; /* the question came again */
     if (same == NULL || !class_is_such(m, number, &wanted, service))
         answer = class_choose(m, &wanted, service, &number, &why);
+    if (answer == CLASS_EXISTS && same == NULL && row.kv_blocks != 0 &&
+        state_class(&m->state, number)->partitions != row.partitions) {
+        struct ring_class own = wanted;
+        own.evicts = true; /* it shares no class, just as a cache does not */
+        answer = class_choose(m, &own, service, &number, &why);
+    }
     if (answer == CLASS_EXISTS && same == NULL && row.kv_blocks != 0)
         answer = memory_choose(m, number, row.kv_blocks * row.partitions, &why);
     if (answer == CLASS_REFUSED)
