@@ -20,6 +20,18 @@
     X(account_sees_removals, "a scan of changes tells an account of others' removed keys")         \
     X(cursor_probes_any_item, "a cursor within another bucket's item tells that it exists")        \
     X(element_fills_list, "an element may be so long that no restore can write it")                \
+    X(backup_ignores_counts,                                                                       \
+        "T18: a backup counts although a transaction has committed during it")                     \
+    X(backup_ignores_records, "T18: a backup counts although an END may have been missing")        \
+    X(backup_trusts_silence, "T18: a partition that does not answer counts as deciding nothing")   \
+    X(backup_forgets_class, "T18: the counts of a class that was removed are not missed")          \
+    X(backup_changes_of_parent, "a backup takes the changes of a half for those of its parent")    \
+    X(backup_keeps_removed, "a backup has keys that a later round shows as removed")               \
+    X(backup_keeps_replaced, "a backup has the old value of a key beside the new one")             \
+    X(backup_keeps_broken_round, "a round that lacks a partition replaces the round before")       \
+    X(backup_never_pauses, "a backup lets transactions go on during its last round")               \
+    X(backup_never_rewinds, "a cluster's first transaction makes a backup incomplete")             \
+    X(restore_continues_evicted, "a restore writes the rest of a collection that was evicted")     \
     X(salvage_without_ends, "a backup of stopped nodes lacks the held part of a transaction")      \
     X(cursor_divides_hash, "a cursor ends between names with the same hash")                       \
     X(tree_work_unbounded, "a list may visit any number of pages")                                 \

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The client of lab_backup_collections.
+ * The client of the labs of backups, and of recordings.
  *
- *   collections-client SEEDS fill        writes collections of each type
- *   collections-client SEEDS transfer    runs transactions until it is killed, at most 5 minutes
+ *   collections-client SEEDS fill [BUCKET]         writes collections of each type
+ *   collections-client SEEDS transfer              runs transactions until killed, or for 5 minutes
+ *   collections-client SEEDS abandon ANCHOR KEY    commits a put of both, and sends no END
  */
 #include <err.h>
 #include <stdio.h>
@@ -13,7 +14,9 @@
 
 #include <torc/actions.h>
 
+#include "drivers/client/client_host.h"
 #include "engine/base/prng.h"
+#include "engine/wire/tx.h"
 
 #define TIMEOUT_NS UINT64_C(60000000000)
 #define BATCH      50u
@@ -131,18 +134,84 @@ static void transfer(void)
     }
 }
 
+struct answer {
+    bool has_come, is_ok;
+    uint64_t *voids;
+};
+
+static void note_result(void *context, const struct client_result *result)
+{
+    struct answer *answer = context;
+    answer->has_come = true;
+    answer->is_ok = result->status == TORC_STATUS_OK;
+    if (result->status == TORC_STATUS_VOIDED)
+        *answer->voids = wire_refusal_read((struct torc_bytes){result->value, result->value_bytes});
+    else if (!answer->is_ok && result->status != TORC_STATUS_HELD)
+        errx(1, "a part was refused: %s", torc_status_text((int)result->status));
+}
+
+static bool put_in_part(uint8_t operation, struct wire_part *part, struct torc_bytes key)
+{
+    uint8_t body[4 * TORC_KEY_BYTES_MAX];
+    struct wire_writer writer = {.out = body, .capacity = sizeof body};
+    const struct torc_action put = {.verb = TORC_DO_PUT, .key = key, .value = text("committed")};
+    uint64_t voids = part->name.voids;
+    struct answer answer = {.voids = &voids};
+    wire_part_put(&writer, operation, part);
+    wire_action_put(&writer, &put, &put);
+    const struct client_call call = {.operation = operation,
+        .key = key.data,
+        .key_bytes = (uint16_t)key.bytes,
+        .value = body,
+        .value_bytes = (uint32_t)writer.bytes,
+        .deadline_ns = client_deadline(TIMEOUT_NS),
+        .done = note_result,
+        .context = &answer};
+    if (client_core_submit(client->core, &call) != 0)
+        errx(1, "a part cannot be sent");
+    client->wake_ns = 0;
+    client_poll_until(client, &answer.has_come, UINT64_MAX);
+    part->name.voids = voids;
+    return answer.is_ok;
+}
+
+/* The resolver ends the holds of attempts that fail. */
+static void abandon(const char *anchor, const char *key)
+{
+    uint8_t held[2 * TORC_KEY_BYTES_MAX];
+    struct wire_writer row = {.out = held, .capacity = sizeof held};
+    wire_key_put(&row, (struct wire_key){.key = text(key)});
+    struct wire_part part = {.flags = WIRE_PART_NAMED,
+        .name = {.life = (uint64_t)getpid(), .number = 1},
+        .anchor.key = text(anchor),
+        .held = {held, row.bytes}};
+    alarm(60);
+    while (!put_in_part(WIRE_OP_HOLD, &part, text(key)) ||
+           !put_in_part(WIRE_OP_COMMIT, &part, text(anchor))) {
+        part.name.number++;
+        usleep(100000);
+    }
+}
+
 int main(int argc, char **argv)
 {
     char error[256];
-    if (argc != 3)
-        errx(2, "usage: collections-client SEEDS fill|transfer");
+    uint16_t bucket;
+    if (argc < 3)
+        errx(2, "usage: collections-client SEEDS fill [BUCKET] | transfer | abandon ANCHOR KEY");
     if (torc_client_create(argv[1], NULL, &client, error, sizeof error) != 0)
         errx(1, "%s", error);
     for (size_t i = 0; i < sizeof noise; i++)
         noise[i] = (uint8_t)(i * i >> 3);
     if (strcmp(argv[2], "transfer") == 0)
         transfer();
-    fill_all();
+    if (argc == 4 && (torc_client_bucket(client, argv[3], TIMEOUT_NS, &bucket) != 0 ||
+                         torc_client_use(client, bucket) != 0))
+        errx(1, "there is no bucket %s", argv[3]);
+    if (argc == 5)
+        abandon(argv[3], argv[4]);
+    else
+        fill_all();
     torc_client_close(client);
     return 0;
 }

@@ -13,6 +13,7 @@
 #include <torc/account.h>
 
 #include "drivers/client/client_host.h"
+#include "engine/base/mutant.h"
 #include "engine/ring/range.h"
 #include "engine/wire/level.h"
 #include "tools/cli/backup_counts.h"
@@ -180,7 +181,8 @@ static void renew_pause(void *context)
     if (cluster->renew_ns == 0 || cli_now_ns() < cluster->renew_ns)
         return;
     cluster->renew_ns = cli_now_ns() + RENEW_NS;
-    backup_pause(cluster->group.client, WIRE_PAUSE_MS_MAX);
+    if (!MUTANT(backup_never_pauses))
+        backup_pause(cluster->group.client, WIRE_PAUSE_MS_MAX);
 }
 
 static int read_group(struct cluster *cluster)
@@ -202,6 +204,9 @@ static int read_group(struct cluster *cluster)
         .patience_ns = has_waited ? 0 : cluster->options->wait_ns};
     if (!choose_bucket(cluster))
         return CLI_DONE;
+    /* The bucket of a service has no transactions, and tells no changes. */
+    if (cluster->is_repeated && !frozen_has_items(group->client, cluster->asked))
+        return backup_spool_repeat(cluster->spool, group->bucket[0]) ? CLI_DONE : CLI_NO;
     const struct ring_class *class = client_bucket_class(group->client, cluster->asked);
     group->bar_partitions += class->partitions - group->partitions;
     group->partitions = class->partitions;
@@ -254,8 +259,11 @@ static int read_counts(struct cluster *cluster, struct backup_counts *counts)
     const bool is_patient = counts == &cluster->after && cluster->before.silent == 0 &&
                             !cluster->has_unread && cluster->renew_ns == 0 && wait_ns > timeout_ns;
     renew_pause(cluster);
-    if (client_ring_table(cluster->group.client)->level < LEVEL_ACTIONS ||
-        backup_counts_read(counts, cluster->group.client, is_patient ? wait_ns : timeout_ns))
+    if (client_ring_table(cluster->group.client)->level < LEVEL_ACTIONS)
+        return CLI_DONE;
+    if (counts == &cluster->after)
+        backup_renew_ring(cluster->group.client, timeout_ns);
+    if (backup_counts_read(counts, cluster->group.client, is_patient ? wait_ns : timeout_ns))
         return CLI_DONE;
     return CLI_FAIL(cluster->cli, CLI_NO, "out of memory");
 }
@@ -266,7 +274,8 @@ static int read_round(struct cluster *cluster, uint64_t *bytes)
 {
     cluster->has_unread = false;
     int status = each_group(cluster, read_group);
-    const bool is_kept = !cluster->is_repeated || !cluster->has_unread;
+    const bool is_kept =
+        !cluster->is_repeated || !cluster->has_unread || MUTANT(backup_keeps_broken_round);
     *bytes = cluster->spool != NULL ? backup_spool_end_round(cluster->spool, is_kept) : 0;
     cluster->is_repeated = true;
     if (status == CLI_DONE && is_kept)
@@ -311,10 +320,13 @@ static int catch_up(struct cluster *cluster)
         cluster->account.name[0] == 0 || (cluster->account.rights & TORC_RIGHT_ADMIN) != 0;
     uint64_t bytes = UINT64_MAX;
     int status = CLI_DONE;
-    for (uint32_t i = 0; status == CLI_DONE && !cluster->is_whole &&
-                         (may_pause ? i < FREE_ROUNDS && bytes > SHORT_BYTES : i < UNPAUSED_ROUNDS);
-         i++)
+    for (uint32_t i = 0; status == CLI_DONE && !cluster->is_whole && i < UNPAUSED_ROUNDS; i++) {
+        /* A short round calls for the pause. Without one, only short rounds are worth repeating. */
+        const bool is_short = bytes <= SHORT_BYTES;
+        if (may_pause ? is_short || i == FREE_ROUNDS : !is_short && i >= FREE_ROUNDS)
+            break;
         status = repeat_round(cluster, &bytes);
+    }
     for (uint32_t i = 0; may_pause && i < PAUSES_MAX && status == CLI_DONE && !cluster->is_whole;
          i++) {
         if (i != 0)
@@ -360,7 +372,7 @@ static int read_cluster(struct cluster *cluster)
     int status = begin(cluster);
     const bool wants_whole = !cluster->options->no_pause && writer->summary.gaps == NULL;
     if (status == CLI_DONE && wants_whole && !cluster->is_whole && cluster->spool == NULL &&
-        writer->part != NULL)
+        writer->part != NULL && !MUTANT(backup_never_rewinds))
         status = backup_rewind(writer) ? begin(cluster) : CLI_NO; /* the first transaction came */
     if (status == CLI_DONE && cluster->spool != NULL && writer->summary.gaps == NULL)
         status = catch_up(cluster);

@@ -7,12 +7,22 @@
 #include "drivers/client/client_act.h"
 #include "drivers/client/client_doubts.h"
 #include "drivers/client/client_host.h"
+#include "engine/base/mutant.h"
 #include "engine/client/lists.h"
 #include "engine/ring/range.h"
 
 #define POLL_NS      UINT64_C(10000000)
+#define RING_LOOK_NS UINT64_C(200000)
 #define RECORDS_MAX  64u /* of a class that are ended at a time */
 #define ATTEMPTS_MAX 8u  /* while partitions are being divided */
+
+bool backup_has_replica(const struct ring *ring, uint32_t place)
+{
+    for (uint32_t i = 0; i < ring->chain_length[place]; i++)
+        if (ring_member_serves(ring->member[ring_chain(ring, place)[i].member].state))
+            return true;
+    return false;
+}
 
 /* Lists the partitions of the key-value store that have buckets. */
 static bool list_partitions(struct backup_counts *counts)
@@ -33,6 +43,7 @@ static bool list_partitions(struct backup_counts *counts)
                 .roots = ring_roots(class),
                 .range = ring_range_of(class, p),
                 .class = info.group,
+                .is_down = !backup_has_replica(ring, class->first + p),
                 .bucket = info.id};
     }
     return counts->partition != NULL;
@@ -70,6 +81,17 @@ static void take_verdict(void *context, const struct client_result *result)
     all->committed += partition->verdict.committed;
     all->prepared += partition->verdict.prepared;
     all->holds += partition->verdict.holds;
+}
+
+void backup_renew_ring(struct torc_client *client, uint64_t timeout_ns)
+{
+    const struct client_counters *counters = client_core_counters(client->core);
+    const uint64_t fetched = counters->rings + counters->ring_same;
+    const uint64_t until_ns = client_deadline(timeout_ns);
+    client_core_look(client->core);
+    client->wake_ns = 0;
+    while (counters->rings + counters->ring_same == fetched && client_now_ns() < until_ns)
+        client_pause(client, RING_LOOK_NS, until_ns);
 }
 
 bool backup_counts_read(
@@ -116,6 +138,18 @@ static const struct partition_counts *earlier(
     return NULL;
 }
 
+/* True if a class has gone, and with it the counts of its partitions. */
+static bool has_lost_class(const struct backup_counts *before, const struct backup_counts *after)
+{
+    bool exists[RING_CLASSES_MAX] = {false};
+    for (uint32_t i = 0; i < after->partitions; i++)
+        exists[after->partition[i].class] = true;
+    for (uint32_t i = 0; i < before->partitions; i++)
+        if (!exists[before->partition[i].class])
+            return true;
+    return false;
+}
+
 bool backup_counts_agree(const struct backup_counts *before, const struct backup_counts *after)
 {
     uint32_t from = 0;
@@ -126,13 +160,17 @@ bool backup_counts_agree(const struct backup_counts *before, const struct backup
             continue;
         if (then == NULL || then->answered != now->answered)
             return false;
-        /* A partition that is down decides nothing. What it decided earlier has left holds. */
-        if (now->answered
-                ? then->verdict.decided != now->verdict.decided || then->verdict.committed != 0
-                : before->holds != 0)
+        /* A partition that is down decides nothing, and what it decided earlier has left holds. One
+         * that is only silent may serve other clients. */
+        if (!now->answered && (before->holds != 0 || (!(then->is_down && now->is_down) &&
+                                                         !MUTANT(backup_trusts_silence))))
+            return false;
+        if (now->answered &&
+            ((then->verdict.decided != now->verdict.decided && !MUTANT(backup_ignores_counts)) ||
+                (then->verdict.committed != 0 && !MUTANT(backup_ignores_records))))
             return false;
     }
-    return true;
+    return !has_lost_class(before, after) || MUTANT(backup_forgets_class);
 }
 
 /* ---- the pause ---- */

@@ -7,6 +7,7 @@
 #ifndef TOOLS_CLI_BACKUP_COUNTS_H
 #define TOOLS_CLI_BACKUP_COUNTS_H
 
+#include "engine/ring/ring.h"
 #include "engine/wire/tx.h"
 #include "tools/cli/cli.h"
 
@@ -15,6 +16,7 @@ struct partition_counts {
     uint32_t roots, range;
     uint16_t class, bucket;
     bool answered;
+    bool is_down; /* the ring had no replica that serves */
     struct wire_verdict verdict;
 };
 
@@ -28,6 +30,12 @@ struct backup_counts {
     uint32_t silent;
     uint64_t decided, committed, prepared, holds;
 };
+
+/* False if the ring says that no replica of that place is up. */
+bool backup_has_replica(const struct ring *ring, uint32_t place);
+
+/* Fetches the ring. No answer would tell of a new class, and an anchor may be there. */
+void backup_renew_ring(struct torc_client *client, uint64_t timeout_ns);
 
 /* Asks all partitions. False: there is no memory. */
 bool backup_counts_read(

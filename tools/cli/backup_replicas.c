@@ -9,6 +9,7 @@
 
 #include "drivers/client/client_host.h"
 #include "engine/ring/range.h"
+#include "tools/cli/backup_counts.h"
 #include "tools/cli/backup_source.h"
 #include "tools/cli/collection.h"
 #include "tools/cli/item_table.h"
@@ -245,11 +246,7 @@ static bool has_replica(const struct torc_client *client, uint32_t range)
     if (bucket == NULL)
         return false;
     const struct ring_class *class = &ring->class[bucket->class];
-    const uint32_t place = class->first + ring_range_partition(class, range);
-    for (uint32_t i = 0; i < ring->chain_length[place]; i++)
-        if (ring_member_serves(ring->member[ring_chain(ring, place)[i].member].state))
-            return true;
-    return false;
+    return backup_has_replica(ring, class->first + ring_range_partition(class, range));
 }
 
 bool backup_replicas(struct backup_group *group)

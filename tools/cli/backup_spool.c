@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "engine/base/mutant.h"
 #include "engine/kv/kv_scan_changes.h"
 #include "engine/ring/range.h"
 #include "tools/cli/item_table.h"
@@ -96,15 +97,14 @@ void backup_spool_group(struct backup_spool *spool, uint32_t group, const struct
         const struct pass *pass = &spool->pass[i];
         const uint32_t partition = pass->where.number;
         if (pass->group != group || partition >= class->partitions ||
-            pass->range != ring_range_of(class, partition))
+            (pass->range != ring_range_of(class, partition) && !MUTANT(backup_changes_of_parent)))
             continue;
         spool->before[partition] = i;
         since[partition] = pass->version;
     }
 }
 
-bool backup_spool_add(struct backup_spool *spool, struct backup_partition where,
-    const struct frozen_partition *partition)
+static bool add_pass(struct backup_spool *spool, struct pass pass)
 {
     if (spool->passes == spool->capacity) {
         const uint32_t capacity = 2 * spool->capacity + 64;
@@ -114,6 +114,21 @@ bool backup_spool_add(struct backup_spool *spool, struct backup_partition where,
         spool->pass = more;
         spool->capacity = capacity;
     }
+    spool->pass[spool->passes++] = pass;
+    return true;
+}
+
+bool backup_spool_repeat(struct backup_spool *spool, uint32_t group)
+{
+    for (uint32_t i = spool->kept; i < spool->kept_end; i++)
+        if (spool->pass[i].group == group && !add_pass(spool, spool->pass[i]))
+            return false;
+    return true;
+}
+
+bool backup_spool_add(struct backup_spool *spool, struct backup_partition where,
+    const struct frozen_partition *partition)
+{
     const uint64_t at = spool->bytes;
     for (const struct frozen_chunk *chunk = partition->first; chunk != NULL; chunk = chunk->next) {
         if (!backup_write_all(spool->file, &chunk->bytes, sizeof chunk->bytes) ||
@@ -121,14 +136,27 @@ bool backup_spool_add(struct backup_spool *spool, struct backup_partition where,
             return say_failure(spool);
         spool->bytes += sizeof chunk->bytes + chunk->bytes;
     }
-    spool->pass[spool->passes++] = (struct pass){.at = at,
-        .end = spool->bytes,
-        .version = partition->version,
-        .before = partition->since != 0 ? spool->before[partition->number] : NO_PASS,
-        .group = spool->group,
-        .range = partition->range,
-        .where = where};
-    return true;
+    return add_pass(
+        spool, (struct pass){.at = at,
+                   .end = spool->bytes,
+                   .version = partition->version,
+                   .before = partition->since != 0 ? spool->before[partition->number] : NO_PASS,
+                   .group = spool->group,
+                   .range = partition->range,
+                   .where = where});
+}
+
+/* Frees the disk space before the first pass that is still needed, if the file system can. Rounds
+ * that read everything again would otherwise add up. */
+static void free_outdated(struct backup_spool *spool)
+{
+    uint64_t first = spool->bytes;
+    for (uint32_t i = spool->kept; i < spool->kept_end; i++)
+        for (uint32_t k = i; k != NO_PASS; k = spool->pass[k].before)
+            if (spool->pass[k].at < first && spool->pass[k].end != spool->pass[k].at)
+                first = spool->pass[k].at;
+    if (first != 0)
+        (void)fallocate(spool->file, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 0, (off_t)first);
 }
 
 uint64_t backup_spool_end_round(struct backup_spool *spool, bool is_kept)
@@ -138,6 +166,7 @@ uint64_t backup_spool_end_round(struct backup_spool *spool, bool is_kept)
     if (is_kept) {
         spool->kept = spool->kept_end;
         spool->kept_end = spool->passes;
+        free_outdated(spool);
     }
     spool->passes = spool->kept_end;
     return bytes;
@@ -152,10 +181,11 @@ static bool is_outdated(const struct backup_spool *spool, const struct pass *lat
     const uint64_t hash = item_hash(name);
     for (const struct pass *later = latest; later != pass; later = &spool->pass[later->before]) {
         const uint32_t home = kv_home_among(hash, later->homes);
-        if (later->complete != NULL && (later->complete[home / 8] >> home % 8 & 1) != 0)
+        if (later->complete != NULL && (later->complete[home / 8] >> home % 8 & 1) != 0 &&
+            !MUTANT(backup_keeps_removed))
             return true;
     }
-    return item_table_find(&spool->later, name) != NULL;
+    return item_table_find(&spool->later, name) != NULL && !MUTANT(backup_keeps_replaced);
 }
 
 static bool note_home(struct pass *pass, const struct kv_record *record)

@@ -22,6 +22,8 @@ void backup_spool_group(struct backup_spool *spool, uint32_t group, const struct
     uint64_t since[TORC_PARTITIONS_MAX]);
 bool backup_spool_add(struct backup_spool *spool, struct backup_partition where,
     const struct frozen_partition *partition);
+/* Instead of reading a group again: keeps its passes for this round, too. */
+bool backup_spool_repeat(struct backup_spool *spool, uint32_t group);
 
 /* Ends a round, and returns its bytes. Only one that is kept replaces the round before. */
 uint64_t backup_spool_end_round(struct backup_spool *spool, bool is_kept);

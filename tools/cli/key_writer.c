@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/mutant.h"
 #include "tools/cli/collection.h"
 
 #define FLIGHT_BYTES (UINT32_C(16) << 20)
@@ -20,7 +21,8 @@ struct written {
     uint16_t bucket;
     uint8_t type;
     bool is_open, counts;
-    uint8_t bytes[]; /* the key, and a string's value */
+    bool has_elements; /* in a list that was submitted or is being filled */
+    uint8_t bytes[];   /* the key, and a string's value */
 };
 
 static bool is_fine(const struct key_writer *writer)
@@ -138,7 +140,10 @@ static bool is_ordered(uint8_t type)
 
 static void list_ended(void *context, const struct torc_acted *acted)
 {
-    call_ended(context, (struct torc_result){.outcome = acted->outcome, .status = acted->status});
+    /* The key has expired or was evicted meanwhile, as it might have afterwards. */
+    const bool is_gone = acted->status == TORC_STATUS_MISMATCH && acted->refused == 0;
+    call_ended(context, (struct torc_result){.outcome = is_gone ? TORC_DONE : acted->outcome,
+                            .status = acted->status});
 }
 
 static struct torc_bytes copy(struct key_writer *writer, struct torc_bytes bytes)
@@ -150,8 +155,14 @@ static struct torc_bytes copy(struct key_writer *writer, struct torc_bytes bytes
     return (struct torc_bytes){to, bytes.bytes};
 }
 
+/* Only the first elements create the key. Otherwise a cache could end with a part of them. */
 static void add_action(struct key_writer *writer, struct torc_action action)
 {
+    if (writer->count == 0 && writer->open->has_elements && !MUTANT(restore_continues_evicted))
+        writer->action[writer->count++] = (struct torc_action){.verb = TORC_DO_EXPECT,
+            .flags = TORC_IF_PRESENT,
+            .key = key_of(writer->open),
+            .bucket = writer->open->bucket};
     action.key = key_of(writer->open);
     action.bucket = writer->open->bucket;
     action.name = copy(writer, action.name);
@@ -209,6 +220,7 @@ bool key_writer_add(void *context, const struct torc_element *element)
         (writer->count != 0 && writer->filled + bytes > LIST_BYTES))
         send_list(writer, false);
     add_action(writer, collection_action(type, element));
+    writer->open->has_elements = true;
     if (bytes > LIST_BYTES)
         send_list(writer, false);
     return is_fine(writer);
