@@ -22,6 +22,7 @@ struct __attribute__((packed)) small_position {
 static struct world *world;
 static struct caller *caller;
 static struct follower *follower;
+static char first_cursor[sizeof follower->cursor];
 
 static void publish_some(unsigned count)
 {
@@ -51,6 +52,12 @@ static void start(void)
     publish_some(10);
     follower = follower_create(caller_create(world, 2, 0), "k", TORC_WATCH_PREFIX);
     follower_stop(follower);
+    memcpy(first_cursor, follower->cursor, sizeof first_cursor);
+    divide_to(world, 8); /* the watch's ranges have halves */
+    follower_resume(follower);
+    world_run(world, 100 * TALE_MS); /* its client gets the ring */
+    follower_stop(follower);
+    publish_some(10);
     caller->timeout_ns = TALE_MS;
 }
 
@@ -81,7 +88,7 @@ static void ask_node(uint8_t choice, const uint8_t *data, size_t size)
     size_t count = 0;
     for (; count < size / sizeof *small && count < sizeof position / sizeof *position; count++)
         position[count] = (struct wire_position){.range = small[count].range % 16u,
-            .epoch = small[count].epoch % 32u,
+            .epoch = small[count].epoch % 64u,
             .word = small[count].version | (uint64_t)small[count].skip << WIRE_POSITION_SKIP_SHIFT};
     const struct torc_bytes key = choice < 192
                                       ? (struct torc_bytes){position, count * sizeof *position}
@@ -109,15 +116,36 @@ static bool begin_watch(const char *cursor)
     return client_watch_init(follower->watch, core, &wanted, take_event, &sum) == 0;
 }
 
-static bool has_no_call(struct world *unused, void *context)
+/* Makes sections and events of small numbers, and then changes one byte. Returns their length. */
+static size_t make_answer(const uint8_t *data, size_t size, uint8_t *answer)
 {
-    (void)unused, (void)context;
-    return follower->watch->calls_busy == 0;
+    size_t bytes = 0, at = 2;
+    while (at + 4 <= size) {
+        const struct wire_section section = {.position = data[at] % 4u,
+            .state = data[at] / 4u % 6u,
+            .events = data[at + 1] % 4u,
+            .epoch = data[at + 2],
+            .version = data[at + 3]};
+        memcpy(answer + bytes, &section, sizeof section);
+        bytes += sizeof section;
+        at += 4;
+        for (unsigned i = 0; i < section.events && at < size; i++, at++) {
+            const struct wire_event event = {
+                .version = data[at] / 2u, .value_bytes = 1, .key_bytes = 1, .kind = TORC_EVENT_PUT};
+            memcpy(answer + bytes, &event, sizeof event);
+            bytes += sizeof event;
+            answer[bytes++] = data[at] % 2 != 0 ? 'k' : 'x';
+            answer[bytes++] = 'v';
+        }
+    }
+    if (data[0] < bytes)
+        answer[data[0]] ^= data[1];
+    return bytes;
 }
 
 static void answer_watch(uint8_t choice, const uint8_t *data, size_t size)
 {
-    const bool has_begun = begin_watch(follower->cursor);
+    const bool has_begun = begin_watch(first_cursor);
     TORC_ASSERT(has_begun);
     struct client_watch *watch = follower->watch;
     struct watch_call *call = watch->call;
@@ -130,15 +158,18 @@ static void answer_watch(uint8_t choice, const uint8_t *data, size_t size)
     }
     watch->has_begun = watch->is_ready = true;
     watch->calls_fresh = watch->calls_busy = 1;
-    watch_answered(call, &(struct client_result){
-                             .outcome = TORC_DONE, .value = data, .value_bytes = (uint32_t)size});
+    uint8_t *made = malloc(size * 32); /* a byte makes at most 18 */
+    const size_t bytes = size > 2 ? make_answer(data, size, made) : 0;
+    uint8_t *answer = memcpy(malloc(bytes + (bytes == 0)), made, bytes);
+    watch_answered(
+        call, &(struct client_result){
+                  .outcome = TORC_DONE, .value = answer, .value_bytes = (uint32_t)bytes});
+    free(answer);
+    free(made);
     (void)client_watch_step(watch);
-    char cursor[sizeof follower->cursor];
-    const size_t bytes = client_watch_cursor(watch, cursor, sizeof cursor);
-    client_watch_end(watch, TORC_STATUS_OK);
-    (void)client_watch_step(watch);
-    const bool has_ended = world_run_until(world, has_no_call, NULL, 20000 * TALE_MS);
-    TORC_ASSERT(has_ended && bytes < sizeof cursor && client_watch_cursor_read(watch, cursor));
+    follower_stop(follower);
+    const bool has_cursor = begin_watch(follower->cursor);
+    TORC_ASSERT(has_cursor);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
