@@ -60,8 +60,8 @@ def command_of(build: str, program: str) -> list[str]:
         return [str(Path(__file__).parent / "harness/own_net"), "env", f"TORCD={build}/tools/torcd",
                 os.path.join(build, "tests/lab/client-xa"), seed]
     if kind == "rounds":
-        tests = Path(__file__).parent
-        return ["env", f"TORC_BUILD={build}", str(tests / "harness/own_net"), str(tests / "lab/lab_backup_rounds"), seed]
+        return [str(Path(__file__).parent / "harness/own_net"), "env", f"TORC_BUILD={build}",
+                str(Path(__file__).parent / "lab/lab_backup_rounds"), seed]
     if kind == "storm":
         return [os.path.join(build, "tests/flux/test-flux"), "flux_storm", seed]
     if kind == "world":

@@ -111,7 +111,7 @@ void kv_draft_put(struct kv_draft *draft, struct torc_bytes value, uint64_t expi
 bool kv_draft_expire(struct kv_draft *draft, uint64_t expiry_ms)
 {
     struct kv_draft_key *key = draft->current;
-    TORC_ASSERT(key->exists);
+    TORC_ASSERT(key->exists && (key->changed || key->item != NULL));
     if (!key->changed) { /* an expiry shifts the bytes of the value, so it is written again */
         uint8_t *copy = kv_draft_take(draft, key->item->value_bytes);
         if (copy == NULL)
@@ -323,6 +323,7 @@ int64_t kv_draft_growth(const struct kv_draft *draft, const struct kv_draft_key 
 {
     if (!key->changed)
         return 0;
+    TORC_ASSERT(!key->buries || key->item != NULL);
     int64_t growth = kv_value_growth(key);
     if (key->buries && !MUTANT(remains_not_counted))
         growth += kv_blocks_of(kv_item_key_bytes(key->item) + key->item->value_bytes);

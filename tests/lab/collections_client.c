@@ -19,10 +19,12 @@
 #include "engine/wire/tx.h"
 
 #define TIMEOUT_NS UINT64_C(60000000000)
+#define CENTURY_MS (UINT64_C(36500) * 86400000) /* recordings must not expire */
 #define BATCH      50u
 #define ACCOUNTS   16u
 
 static struct torc_client *client;
+static uint16_t bucket; /* that is filled */
 static uint8_t noise[300000];
 
 static struct torc_bytes text(const char *string)
@@ -53,6 +55,7 @@ static void fill(const char *key, uint8_t type, uint32_t batches)
             torc_score_write(number % 97 / 4.0, score[i]);
             action[i] = (struct torc_action){.verb = TORC_DO_SET,
                 .type = type,
+                .bucket = bucket,
                 .flags = TORC_MUST,
                 .key = text(key),
                 .name = text(name[i]),
@@ -71,7 +74,7 @@ static void fill(const char *key, uint8_t type, uint32_t batches)
 static void fill_all(void)
 {
     static const uint8_t high_id[TORC_ID_BYTES] = {0, 1};
-    for (uint8_t type = TORC_TYPE_MAP; type <= TORC_TYPE_STREAM; type++) {
+    for (uint8_t type = TORC_TYPE_MAP; type <= (uint8_t)TORC_TYPE_STREAM; type++) {
         char key[16];
         snprintf(key, sizeof key, "c:large:%u", type);
         fill(key, type, 20);
@@ -79,7 +82,7 @@ static void fill_all(void)
         fill(key, type, 1);
     }
     fill("c:removed", TORC_TYPE_MAP, 20);
-    const struct torc_action rest[] = {
+    struct torc_action rest[] = {
         {.verb = TORC_DO_DELETE, .key = TORC_TEXT("c:removed")},
         {.verb = TORC_DO_INSERT,
             .type = TORC_TYPE_LIST,
@@ -91,11 +94,15 @@ static void fill_all(void)
             .flags = TORC_NO_VALUES,
             .key = TORC_TEXT("c:empty"),
             .name = {high_id, sizeof high_id}},
-        {.verb = TORC_DO_EXPIRE, .key = TORC_TEXT("c:large:3"), .expiry = TORC_EXPIRY_IN(3600000)},
+        {.verb = TORC_DO_EXPIRE,
+            .key = TORC_TEXT("c:large:3"),
+            .expiry = TORC_EXPIRY_IN(CENTURY_MS)},
         {.verb = TORC_DO_PUT, .key = TORC_TEXT("c:string"), .value = {noise, sizeof noise}},
     };
-    for (size_t i = 0; i < sizeof rest / sizeof *rest; i++)
+    for (size_t i = 0; i < sizeof rest / sizeof *rest; i++) {
+        rest[i].bucket = bucket;
         run(&rest[i], 1);
+    }
 }
 
 /*
@@ -196,7 +203,6 @@ static void abandon(const char *anchor, const char *key)
 int main(int argc, char **argv)
 {
     char error[256];
-    uint16_t bucket;
     if (argc < 3)
         errx(2, "usage: collections-client SEEDS fill [BUCKET] | transfer | abandon ANCHOR KEY");
     if (torc_client_create(argv[1], NULL, &client, error, sizeof error) != 0)
@@ -205,8 +211,7 @@ int main(int argc, char **argv)
         noise[i] = (uint8_t)(i * i >> 3);
     if (strcmp(argv[2], "transfer") == 0)
         transfer();
-    if (argc == 4 && (torc_client_bucket(client, argv[3], TIMEOUT_NS, &bucket) != 0 ||
-                         torc_client_use(client, bucket) != 0))
+    if (argc == 4 && torc_client_bucket(client, argv[3], TIMEOUT_NS, &bucket) != 0)
         errx(1, "there is no bucket %s", argv[3]);
     if (argc == 5)
         abandon(argv[3], argv[4]);

@@ -27,14 +27,10 @@ static bool stop_at_first(void *context, const struct torc_scanned *piece)
 
 int restore_has_keys(const struct cli *cli, struct torc_client *client, uint16_t id)
 {
-    struct torc_scan scan = {.count = true, .timeout_ns = cli->timeout_ns};
+    const struct torc_scan scan = {.count = true, .timeout_ns = cli->timeout_ns};
     uint64_t keys = 0;
     (void)torc_client_use(client, id);
-    int code = torc_scan(client, &scan, stop_at_first, &keys, NULL);
-    if (code == -TORC_EREFUSED) { /* only a local scan passes a key that a branch will create */
-        scan.level = TORC_READ_LOCAL;
-        code = torc_scan(client, &scan, stop_at_first, &keys, NULL);
-    }
+    const int code = torc_scan(client, &scan, stop_at_first, &keys, NULL);
     return keys != 0 ? 1 : code;
 }
 
