@@ -17,13 +17,13 @@ from typing import Any
 
 from open_recorded import is_right
 
-BUCKET, RECORDS, GAP = 2, 3, 5
-EXPIRES = 0x800
+BUCKET, RECORDS, GAP, ITEMS = 2, 3, 5, 6
+EXPIRES, PAGE = 0x800, 0x4000
 INCOMPLETE = 5
 
 
 def read_backup(data: bytes) -> tuple[dict[tuple[str, str], list[Any]], set[int]]:
-    """Returns [version, value, expiry or None] by (bucket, key), and the kinds of all blocks."""
+    """Returns [version, value, expiry or None] by (bucket, key), and the kinds of all blocks. Leaves pages out."""
     names, keys, kinds = {}, {}, set()
     item: list[Any] = []
     while data:
@@ -33,13 +33,15 @@ def read_backup(data: bytes) -> tuple[dict[tuple[str, str], list[Any]], set[int]
         if kind == BUCKET:
             names[struct.unpack_from("<H", body)[0]] = body[32:64].rstrip(b"\0").decode()
         at = 8
-        while kind == RECORDS and at < length:
+        while kind in (RECORDS, ITEMS) and at < length:
             version, _, start, key_bytes, part, bucket = struct.unpack_from("<QIIHHH", body, at)
             at += 24
             if start == 0:
                 expiry = struct.unpack_from("<Q", body, at)[0] if key_bytes & EXPIRES else None
                 at += (8 if expiry else 0) + key_bytes % EXPIRES
-                item = keys[names[bucket], body[at - key_bytes % EXPIRES:at].decode()] = [version, "", expiry]
+                item = [version, "", expiry]
+                if not key_bytes & PAGE:
+                    keys[names[bucket], body[at - key_bytes % EXPIRES:at].decode()] = item
             item[1] += body[at:at + part].decode("latin-1")
             at += part
     return keys, kinds
@@ -66,6 +68,8 @@ def check(keys: dict[tuple[str, str], list[Any]], said: dict[str, Any]) -> None:
     for key, right in said["keys"].items():
         found = keys.get(("default", key))
         assert any(is_right(found and found[:2], each) for each in right or [None]), (key, found, right)
+    assert {key for _, key in keys if key.startswith("c:")} == set(said.get("collections", {}))
+    assert not any(("default", key) in keys for held in said.get("branches", {}).values() for key in held)
     expiries = said.get("expiries", {})
     for bucket, values in said.get("buckets", {}).items():
         saved = {key: item[1] for (name, key), item in keys.items() if name == bucket and key not in expiries}

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """A cluster of torcd processes on recorded data directories. Its members keep the addresses that their logs
 name, so only one such cluster runs on a machine at a time."""
+import hashlib
 import json
 import signal
 import socket
@@ -58,8 +59,8 @@ class Cluster:
         return ",".join(f"{ADDRESS.format(node)}:{PORT}" for node in range(1, self.nodes + 1))
 
     def start(self) -> None:
-        """All nodes; returns once every partition is served by all its replicas."""
-        for node in range(1, self.nodes + 1):
+        """All nodes that do not run; returns once every partition is served by all its replicas."""
+        for node in sorted(set(range(1, self.nodes + 1)) - set(self.running)):
             with open(self.folder / f"n{node}.log", "ab") as log:
                 self.running[node] = subprocess.Popen(
                     [self.build / "tools/torcd", "--config", self.folder / f"n{node}.yaml"], stdout=log, stderr=log)
@@ -93,6 +94,16 @@ class Cluster:
 
     def level(self) -> int:
         return json.loads(self.must("status", "--json")).get("cluster.level", 0)
+
+    def collections(self) -> dict[str, str]:
+        """A digest of each key that collections-client writes."""
+        lines = [json.loads(line) for line in self.must("scan", "--json", "--prefix", "c:").splitlines()[:-1]]
+        return {line["key"]: line["type"] + " " + hashlib.sha1(
+            json.dumps(line.get("elements", line["value_hex"]), sort_keys=True).encode()).hexdigest() for line in lines}
+
+    def settings(self, bucket: str) -> dict[str, object]:
+        shown = json.loads(self.must("bucket", "show", bucket, "--json"))
+        return {name: shown[name] for name in ("partitions", "replicas", "durability", "feed")}
 
     def kill(self) -> None:
         """All at once."""

@@ -16,6 +16,8 @@ foreach recording : [
   'level-1/three-nodes-killed',
   'level-2/three-nodes-every-feature',
   'level-2/three-nodes-killed',
+  'level-2/three-nodes-transactions',
+  'level-2/three-nodes-reshaped',
 ]
   test('recorded-' + recording.split('disk-')[-1].replace('/', '-'), own_net, args: [files('open_recorded.py'),
     meson.project_build_root(), torc_session_calls, files(recording + '.json')], depends: [torcd, torc],

@@ -70,6 +70,15 @@ def wrong_expiries(cluster: Cluster, expiries: dict[str, int | None]) -> list[st
             if abs((found[key] or 0) - (right or 0)) > EXPIRY_ERROR_MS]
 
 
+def wrong_at_level_2(cluster: Cluster, said: dict[str, Any]) -> list[str]:
+    found = {"settings": lambda: {bucket: cluster.settings(bucket) for bucket in said["settings"]},
+             "collections": cluster.collections,
+             "branches": lambda: {branch["xid"]: said["branches"].get(branch["xid"])
+                                  for branch in json.loads(cluster.must("tx", "list", "--json"))["branches"]}}
+    return [f"{name}: found {now}, recorded {said[name]}" for name, find in found.items()
+            if name in said and (now := find()) != said[name]]
+
+
 def wrong_refusals(caller: Caller, refused: list[list[Any]]) -> list[str]:
     answers = {key: caller.call("put", key, word * count) for key, word, count in refused}
     return [f"put {key}: {answer}, not FULL as before" for key, answer in answers.items() if answer[:1] != ["FULL"]]
@@ -93,7 +102,7 @@ def check(cluster: Cluster, calls: Path, said: dict[str, Any], format_1: bool) -
         return (wrong_keys(caller, said["keys"]) + wrong_retries(caller, said["writes"], format_1) +
                 wrong_refusals(caller, said["refused"]) + finish_torn(caller, said, format_1) +
                 wrong_keys(caller, said["keys"]) + wrong_buckets(cluster, said.get("buckets", {})) +
-                wrong_expiries(cluster, said.get("expiries", {})))
+                wrong_expiries(cluster, said.get("expiries", {})) + wrong_at_level_2(cluster, said))
     finally:
         caller.end()
 
@@ -118,6 +127,18 @@ def start_again(cluster: Cluster, _: dict[str, Any]) -> bool:
     return True
 
 
+def end_branches(cluster: Cluster, said: dict[str, Any]) -> bool:
+    """Each adds 1 to its keys. The first is rolled back."""
+    branches = said.get("branches", {})
+    for number, (xid, keys) in enumerate(branches.items()):
+        cluster.must("tx", "commit" if number else "rollback", xid)
+        said["keys"].update({key: [[None, "1", 1]] if number else [] for key in keys})
+        said["after_backup"] += keys
+    if branches:
+        said["branches"] = {}
+    return bool(branches)
+
+
 def restore_backup(cluster: Cluster, said: dict[str, Any]) -> bool:
     if not (cluster.folder / "backup").exists():
         return False
@@ -128,6 +149,9 @@ def restore_backup(cluster: Cluster, said: dict[str, Any]) -> bool:
     cluster.must("restore", str(cluster.folder / "backup"))
     # Restored keys have higher versions.
     said["keys"] = {key: [[None, *each[1:]] for each in values] for key, values in said["keys"].items()}
+    said["keys"].update({key: [] for key in said.get("after_backup", [])})
+    if "backup_collections" in said:
+        said["collections"] = said["backup_collections"]
     return True
 
 
@@ -138,7 +162,7 @@ def open_recording(build: Path, calls: Path, recording: Path) -> None:
             archive.extractall(folder)
         cluster = Cluster(Path(folder), build, said["nodes"], said["config"])
         try:
-            for step in (start_as_recorded, finish_upgrade, start_again, restore_backup):
+            for step in (start_as_recorded, finish_upgrade, start_again, end_branches, restore_backup):
                 if not step(cluster, said):
                     continue
                 wrong = check(cluster, calls, said, recording.name.startswith("disk-format-1-"))

@@ -8,6 +8,7 @@ BUILD is a build folder of the release to record, CALLS the program torc-session
 its protocol. Writes NAME.tar.xz and NAME.json to FOLDER, for all recordings or the named ones.
 """
 import json
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -17,7 +18,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from cluster import ADDRESS, PORT, Caller, Cluster, take_turn
+from cluster import ADDRESS, PATIENCE_S, PORT, Caller, Cluster, take_turn
 
 PUT, DELETE, CAS = 16, 17, 18
 BLOCK, SECTOR = 4096, 512
@@ -99,9 +100,9 @@ def key_of(recording: Recording, partition: int, name: str) -> str:
         recording.cluster.torc("hash", key, "--json"))["partition"] == partition)
 
 
-def every_answer(recording: Recording, partition: int) -> list[str]:
+def every_answer(recording: Recording, partition: int, suffix: str = "") -> list[str]:
     """A session whose first six requests got every answer but FULL."""
-    key, other = (key_of(recording, partition, name) for name in ("session", "deleted"))
+    key, other = (key_of(recording, partition, name + suffix) for name in ("session", "deleted"))
     session = recording.session(key)
     said = [recording.write(session, 1, PUT, 0, key, "first"), recording.write(session, 2, CAS, 1, key, "never"),
             recording.write(session, 3, CAS, recording.said["keys"][key][0][0], key, "second"),
@@ -205,12 +206,78 @@ def every_feature(recording: Recording) -> None:
     cluster.must("backup", str(cluster.folder / "backup"))
 
 
+def transactions(recording: Recording) -> None:
+    """Collections, holds and commit records, in snapshots and in entries behind them; and a backup."""
+    cluster, said = recording.cluster, recording.said
+
+    def client(program: str, *words: str) -> int:
+        return subprocess.run([cluster.build / "tests/lab" / program, *words], check=False).returncode
+
+    cluster.must("bucket", "create", "watched", "--feed")
+    said["settings"], said["branches"], said["after_backup"] = {"watched": cluster.settings("watched")}, {}, []
+    for part in ("backup", "snapshot", "entry"):
+        if part != "entry":  # lists and streams grow, and a removed collection leaves remains
+            assert client("collections-client", cluster.seeds(), "fill") == 0
+        keys = [f"prepared-{part}-{i}" for i in range(4)]
+        assert client("xa-prepare", f"seeds={cluster.seeds()} timeout_ms=60000", part, *keys) < 0
+        said["branches"][f"xa/1.{part.encode().hex()}."] = keys
+        keys = [key_of(recording, partition, f"abandoned-{part}") for partition in range(2)]
+        begun = time.monotonic()
+        assert client("collections-client", cluster.seeds(), "abandon", *keys) == 0
+        said["keys"].update({key: [[None, "committed", 1]] for key in keys})
+        if part == "backup":
+            cluster.must("backup", str(cluster.folder / "backup"))
+            said["backup_collections"] = cluster.collections()
+            continue
+        said["after_backup"] += keys
+        if part == "entry":
+            cluster.kill()
+        else:
+            cluster.must("snapshot")
+        assert time.monotonic() - begun < 1, "the resolver may have ended the transaction: record it again"
+        if part == "snapshot":
+            assert client("collections-client", cluster.seeds(), "fill") == 0
+            said["collections"] = cluster.collections()
+
+
+def reshaped(recording: Recording) -> None:
+    """A forced recovery; then divisions, changed settings, borrowed memory and sessions, around a snapshot."""
+    cluster = recording.cluster
+    for i in range(40):
+        recording.put(f"old-{i}", f"{i}.", 1 + i % 7 * 20)
+    for node in 2, 3:
+        process = cluster.running.pop(node)
+        process.kill()
+        process.wait()
+        shutil.rmtree(cluster.folder / f"d{node}")
+    deadline = time.monotonic() + PATIENCE_S
+    while "node 1 leads" not in cluster.torc("cluster", "recover", "--lost", "2,3", "--accept-loss", "--timeout", "5"):
+        assert time.monotonic() < deadline
+    cluster.start()
+    cluster.must("bucket", "create", "changed", "--hash", "sha1", "--partitions", "1", "--replicas", "2",
+                 "--durability", "memory")
+    for part, partitions, change in ("snapshot", 3, ("--durability", "disk")), ("entry", 4, ("--replicas", "3")):
+        recording.put_in_bucket("changed", part, f"changed-{part}")
+        cluster.must("bucket", "change", "changed", *change)
+        cluster.must("bucket", "change", "default", "--partitions", str(partitions))
+        cluster.start()
+        share = json.loads(cluster.must("bucket", "show", "default", "--json"))["limit"] // partitions
+        for i in range(share // 100000 + 2 if part == "snapshot" else 3):  # more than the partition's share
+            assert recording.put(key_of(recording, 0, f"large-{part}-{i}"), "borrowed..", 10000) == "OK"
+        every_answer(recording, partitions - 1, part)
+        if part == "snapshot":
+            cluster.must("snapshot")
+    recording.said["settings"] = {bucket: cluster.settings(bucket) for bucket in ("default", "changed")}
+
+
 RECORDINGS: dict[str, tuple[Callable[[Recording], None], int, int, int, int]] = {
     # nodes, workers, partitions, and partitions of other buckets
     "one-node-full-store": (full_store, 1, 1, 2, 0),
     "one-node-torn-end": (torn_end, 1, 2, 4, 0),
     "three-nodes-killed": (killed_under_load, 3, 2, 4, 0),
-    "three-nodes-every-feature": (every_feature, 3, 1, 4, 4)}
+    "three-nodes-every-feature": (every_feature, 3, 1, 4, 4),
+    "three-nodes-transactions": (transactions, 3, 1, 2, 4),
+    "three-nodes-reshaped": (reshaped, 3, 1, 2, 8)}
 
 
 # ---- files ----
