@@ -334,10 +334,10 @@ struct torc_action table_expect_token(const struct table_key *key, struct torc_e
 /* ---- index.c ---- */
 
 table_step table_create_index, table_remove_index;
-/* D10: sends `count` actions on the description, which are followed by room for two more. These
- * raise the first and the last shard to the revision of `schema`. */
+/* D10: sends one or two actions on the description, in a list that also raises the first and the
+ * last shard to the revision of `schema`. */
 void table_send_description(struct table_call *call, const struct table_schema *schema,
-    struct torc_action *action, size_t count, table_handler *handler);
+    const struct torc_action *given, size_t count, table_handler *handler);
 /* Replaces the description, unless another client was faster, and begins again. Frees `next`. */
 void table_publish(struct table_call *call, struct table_schema *next);
 /* Raises all shards to the call's revision, for the step `then`. */

@@ -42,12 +42,12 @@ static bool described(struct table_call *call, void *subject, const struct torc_
 static void description_put(struct table_call *call)
 {
     const struct table_key key = table_key(call->table->name, "");
-    struct torc_action list[3] = {table_action(TORC_DO_PUT, &key, TABLE_NO_NAME)};
+    struct torc_action put = table_action(TORC_DO_PUT, &key, TABLE_NO_NAME);
     table_schema_put(&call->scratch, call->schema);
-    list[0].flags = TORC_IF_ABSENT | TORC_MUST;
-    list[0].value = table_buffer_bytes(&call->scratch);
+    put.flags = TORC_IF_ABSENT | TORC_MUST;
+    put.value = table_buffer_bytes(&call->scratch);
     call->next = table_describe;
-    table_send_description(call, call->schema, list, 1, described);
+    table_send_description(call, call->schema, &put, 1, described);
 }
 
 /* D9. False: the call has failed. */

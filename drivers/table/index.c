@@ -14,8 +14,10 @@
 /* ---- the description ---- */
 
 void table_send_description(struct table_call *call, const struct table_schema *schema,
-    struct torc_action *action, size_t count, table_handler *handler)
+    const struct torc_action *given, size_t count, table_handler *handler)
 {
+    struct torc_action action[4];
+    memcpy(action, given, count * sizeof *action);
     const struct table_key key[] = {
         table_shard_key(schema, 0), table_shard_key(schema, schema->shards - 1)};
     uint8_t revision[TABLE_REVISION_BYTES];
@@ -42,7 +44,7 @@ static bool published(struct table_call *call, void *subject, const struct torc_
 void table_publish(struct table_call *call, struct table_schema *next)
 {
     const struct table_key key = table_key(call->table->name, "");
-    struct torc_action list[4] = {table_action(TORC_DO_EXPECT, &key, TABLE_NO_NAME),
+    struct torc_action list[] = {table_action(TORC_DO_EXPECT, &key, TABLE_NO_NAME),
         table_action(TORC_DO_PUT, &key, TABLE_NO_NAME)};
     call->scratch.bytes = 0;
     table_schema_put(&call->scratch, next);

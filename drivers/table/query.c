@@ -176,6 +176,7 @@ static bool conditions_read(struct table_query *query, const char *text, struct 
     if (json_object_size(json) == 0)
         return true;
     query->condition = malloc(json_object_size(json) * sizeof *query->condition);
+    query->conditions = 0;
     if (query->condition == NULL)
         return table_fault_set(fault, -TORC_ENOMEM, "out of memory");
     for (void *at = json_object_iter(json); at != NULL; at = json_object_iter_next(json, at)) {

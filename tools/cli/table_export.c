@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/assert.h"
 #include "tools/cli/frozen.h"
 #include "tools/cli/items.h"
 #include "tools/cli/table.h"
@@ -146,6 +147,7 @@ int table_run_export(struct table_command *command)
     struct exporter exporter = {.command = command};
     int status = command->from != NULL ? backup_file_read(&exporter) : cluster_read(&exporter);
     backup_bar_draw(&command->bar, 1, 1, 0);
+    TORC_ASSERT(status != CLI_DONE || exporter.schema != NULL);
     for (uint32_t shard = 0; status == CLI_DONE && shard < exporter.schema->shards; shard++)
         if (!exporter.has_shard[shard])
             status = CLI_FAIL(cli, CLI_NO, "the shard %s is missing, so no file was written",
