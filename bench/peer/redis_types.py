@@ -17,6 +17,7 @@ from peer.row import Row
 
 WINDOW = 16
 SHORT, SHORT_LISTS = 1000, 100
+WEIGHED_MAX = 100_000   # fields of a hash whose memory is measured
 VALUE = "12345678"
 AT_ONCE = 500       # elements of a command that fills a collection
 JOBS = {"celery": 300, "rq": 60, "sidekiq": 2000}       # per second of a round
@@ -80,9 +81,9 @@ def collections(bench: Any) -> Iterator[Row]:
         for size in (SHORT, bench.keys):
             fill(port, f"HSET h{size}", "{:012} " + VALUE, size)
             row = measured(f"HSET, {size:,} fields", f"HSET h{size} __rand_int__ {VALUE}", size, calls)
-            before = used_memory(port)
-            fill(port, f"HSET m{size}", "{:08} " + VALUE, size)
-            row.bytes_per_key = (used_memory(port) - before) * WITH_INDEX / size
+            before, fields = used_memory(port), min(size, WEIGHED_MAX)
+            fill(port, f"HSET m{size}", "{:08} " + VALUE, fields)
+            row.bytes_per_key = (used_memory(port) - before) * WITH_INDEX / fields
             yield row
         for size, lists in ((SHORT, SHORT_LISTS), (bench.keys, 1)):
             count = min(calls, size * lists // 4 // bench.rounds)
