@@ -53,8 +53,8 @@ memory:
                               # eighths of it keep the results of lists of actions
   sessions: 32MiB             # for clients that write, beyond cluster.sessions; default: enough for 2,700 in each
                               # partition, but at most 128MiB
-  partitions: 0               # default; partitions that this node can hold of buckets with other replicas, hash,
-                              # durability or service than the cluster's, or that evict; each costs about 500 KiB.
+  partitions: 0               # default; partitions that this node can hold of buckets with partitions of their own
+                              # (docs/operating/buckets.md); each costs about 500 KiB.
                               # With a data_dir the node then writes logs, as the section disk says
 
 disk:                         # used with durability: disk
