@@ -156,7 +156,9 @@ bool backup_counts_agree(const struct backup_counts *before, const struct backup
     for (uint32_t i = 0; i < after->partitions; i++) {
         const struct partition_counts *now = &after->partition[i];
         const struct partition_counts *then = earlier(before, now, &from);
-        if (now->answered && now->verdict.decided == 0)
+        /* A count that fell to 0 is of a partition that has lost its data. */
+        if (now->answered && now->verdict.decided == 0 &&
+            (then == NULL || then->verdict.decided == 0))
             continue;
         if (then == NULL || then->answered != now->answered)
             return false;

@@ -44,6 +44,13 @@ static void a_class_that_comes_or_goes_may_have_had_an_anchor(void **state)
     assert_false(backup_counts_agree(COUNTS(decided(0, 0, 7), decided(1, 0, 0)), one));
 }
 
+static void a_partition_that_lost_its_data_may_have_had_an_anchor(void **state)
+{
+    (void)state;
+    assert_true(backup_counts_agree(COUNTS(decided(0, 0, 0)), COUNTS(decided(0, 0, 0))));
+    assert_false(backup_counts_agree(COUNTS(decided(0, 0, 7)), COUNTS(decided(0, 0, 0))));
+}
+
 static void only_a_partition_that_is_down_may_be_silent(void **state)
 {
     (void)state;
@@ -64,6 +71,7 @@ TEST_GROUP(backup_counts)
         cmocka_unit_test(no_transaction_may_commit_or_await_its_end),
         cmocka_unit_test(both_halves_continue_the_count_of_their_parent),
         cmocka_unit_test(a_class_that_comes_or_goes_may_have_had_an_anchor),
+        cmocka_unit_test(a_partition_that_lost_its_data_may_have_had_an_anchor),
         cmocka_unit_test(only_a_partition_that_is_down_may_be_silent),
     };
     return GROUP_RUN(tests);
