@@ -120,17 +120,18 @@ void client_list_wake(void *context, const struct torc_acted *acted)
     struct torc_client *client = wait->client;
     wait->has_ended = true;
     wait->acted = *acted;
-    if (acted->outcome == TORC_OUTCOME_UNKNOWN) {
-        const struct torc_result result = client_result_of_list(acted);
+    if (wait->wanted != NULL && acted->count != 0) {
+        free(client->results);
+        wait->acted.done = client->results = copy_results(acted);
+        if (client->results == NULL) /* as if the nodes had lost them */
+            wait->acted = (struct torc_acted){.outcome = TORC_OUTCOME_UNKNOWN,
+                .status = TORC_STATUS_TOO_OLD,
+                .refused = SIZE_MAX};
+    }
+    if (wait->acted.outcome == TORC_OUTCOME_UNKNOWN) {
+        const struct torc_result result = client_result_of_list(&wait->acted);
         client_keep_unsettled(client, &result);
     }
-    if (wait->wanted == NULL || acted->count == 0)
-        return;
-    free(client->results);
-    wait->acted.done = client->results = copy_results(acted);
-    if (client->results == NULL) /* as if the nodes had lost them */
-        wait->acted = (struct torc_acted){
-            .outcome = TORC_OUTCOME_UNKNOWN, .status = TORC_STATUS_TOO_OLD, .refused = SIZE_MAX};
 }
 
 int client_list_await(struct client_list_wait *wait, int submitted)

@@ -60,7 +60,10 @@ int torc_client_settle(struct torc_client *client, uint64_t timeout_ns)
 /* Notes a result of the kept write, and resumes the write if that result is unknown. */
 static void take_result(struct torc_client *client, const struct torc_result *result, uint8_t *copy)
 {
+    static const struct torc_result done = {.outcome = TORC_DONE};
     struct client_unsettled *write = &client->unsettled;
+    if (result->outcome == TORC_OUTCOME_UNKNOWN && result->status == TORC_STATUS_TOO_OLD)
+        result = &done; /* a list has lost only its results */
     const int status =
         result->outcome == TORC_OUTCOME_UNKNOWN ? resume(client, copy, UINT64_MAX) : -TORC_EINVAL;
     if (status != 0)
@@ -103,7 +106,7 @@ void client_keep_unsettled(struct torc_client *client, const struct torc_result 
     write->slot = slot;
     write->is_list = client->list_slot != NULL;
     take_result(client, result, write->copy);
-    write->is_kept = write->slot != NULL || write->code == -TORC_EFORGOTTEN;
+    write->is_kept = write->slot != NULL || write->code == 0 || write->code == -TORC_EFORGOTTEN;
     slot->callback = kept_ended;
     if (write->is_list)
         slot->acted = kept_acted;

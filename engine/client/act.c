@@ -178,6 +178,8 @@ static void part_failed(struct act_part *part, const struct client_result *resul
         wire_refusal_read((struct torc_bytes){result->value, result->value_bytes});
     if (status == TORC_STATUS_STOPPED || status == TORC_STATUS_DENIED) {
         fail_finally(act, status);
+    } else if (status == TORC_STATUS_TOO_OLD) { /* to a caller it means that the list took effect */
+        fail_for_now(act, TORC_STATUS_TIMED_OUT);
     } else if (result->outcome == TORC_OUTCOME_UNKNOWN || status == TORC_STATUS_WRONG_PARTITION) {
         fail_for_now(act, status);
     } else if (status == TORC_STATUS_HELD) {

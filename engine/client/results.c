@@ -42,6 +42,9 @@ static void fetched(void *context, const struct client_result *pieces)
         result.status = (enum torc_status)fetching->status;
     } else if (pieces->outcome != TORC_DONE && !MUTANT(lost_results_refused)) {
         result.outcome = TORC_OUTCOME_UNKNOWN;
+        /* A write that is answered cannot be settled, so its caller must learn of its effect. */
+        if (!WIRE_OP_IS_READ(fetching->operation) && pieces->status != TORC_STATUS_STOPPED)
+            result.status = TORC_STATUS_TOO_OLD;
     }
     fetching->done(fetching->context, &result);
 }

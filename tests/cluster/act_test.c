@@ -313,6 +313,39 @@ static void an_unknown_commit_keeps_its_holds(void **state)
     keys_are("1100");
 }
 
+/* Lets key 1 have a value that a list's results must fetch, and loses each request for that. */
+static void lose_long_results(void)
+{
+    static char value[4000];
+    memset(value, '0', sizeof value - 1);
+    assert_int_equal(caller_plain(two->caller, WIRE_OP_PUT, key[1], value), TORC_STATUS_OK);
+    loss = (struct loss){.client = 1, .operation = WIRE_OP_ANSWER, .partition = -1};
+    one->caller->timeout_ns = 100 * MS;
+}
+
+/* C7 */
+static void a_commit_without_its_results_ends_its_holds(void **state)
+{
+    (void)state;
+    lose_long_results();
+    actor_list(one, LIST(GET(key[1]), PUT(key[1], "1"), PUT(key[2], "1")));
+    assert_int_equal(one->acted.outcome, TORC_OUTCOME_UNKNOWN);
+    assert_int_equal(one->acted.status, TORC_STATUS_TOO_OLD);
+    nothing_is_left_after(50 * MS);
+    keys_are("0110");
+}
+
+/* Callers take TOO_OLD for a sign that the list took effect. */
+static void a_hold_without_its_results_is_not_too_old(void **state)
+{
+    (void)state;
+    lose_long_results();
+    assert_int_equal(actor_list(one, LIST(PUT(key[0], "1"), GET(key[1]))), TORC_STATUS_TIMED_OUT);
+    assert_int_equal(one->acted.outcome, TORC_REFUSED);
+    nothing_is_left_after(50 * MS);
+    caller_finds(two->caller, key[0], "0");
+}
+
 static void an_unknown_list_is_settled(void **state)
 {
     (void)state;
@@ -540,6 +573,8 @@ TEST_GROUP(act)
         TEST(a_client_dies_before_an_end),
         TEST(an_unknown_hold_counts_as_failed),
         TEST(an_unknown_commit_keeps_its_holds),
+        TEST(a_commit_without_its_results_ends_its_holds),
+        TEST(a_hold_without_its_results_is_not_too_old),
         TEST(an_unknown_list_is_settled),
         TEST(a_reader_sees_one_moment),
         TEST(a_key_that_came_and_went_has_changed),

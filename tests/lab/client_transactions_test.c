@@ -244,6 +244,24 @@ static void an_unknown_commit_is_settled(void **state)
     assert_int_equal(torc_settle(client, LONG_NS, NULL), -TORC_EINVAL);
 }
 
+static void a_list_is_settled_although_its_results_are_gone(void **state)
+{
+    (void)state;
+    static char value[TORC_VALUE_BYTES_MAX - 1000];
+    const struct torc_action action[] = {{.verb = TORC_DO_GET, .key = TORC_TEXT("h1")},
+        {.verb = TORC_DO_EXPIRE, .key = TORC_TEXT("h1")}};
+    struct torc_list list = list_of(action, 2);
+    assert_int_equal(torc_put(client, "h1", 2, value, sizeof value, LONG_NS, NULL), 0);
+    signal_nodes(SIGSTOP);
+    list.timeout_ns = SHORT_NS;
+    assert_int_equal(torc_act(client, &list, NULL), -TORC_EUNKNOWN);
+    signal_nodes(SIGCONT);
+    list.timeout_ns = LONG_NS;
+    for (unsigned i = 0; i < 10; i++) /* a worker keeps 8 MiB of results */
+        assert_int_equal(torc_act(other, &list, NULL), 0);
+    assert_int_equal(torc_settle(client, LONG_NS, NULL), 0);
+}
+
 static void count_done(void *context, const struct torc_acted *acted)
 {
     *(unsigned *)context += acted->outcome == TORC_DONE;
@@ -278,6 +296,7 @@ int main(void)
         cmocka_unit_test(the_most_keys_fit_and_more_are_refused),
         cmocka_unit_test(many_commits_are_in_flight_and_a_close_frees_their_keys),
         cmocka_unit_test(an_unknown_commit_is_settled),
+        cmocka_unit_test(a_list_is_settled_although_its_results_are_gone),
     };
     return cmocka_run_group_tests(tests, start, finish);
 }
