@@ -3,8 +3,8 @@
  * Collections as a whole: what a root says, the end of remains, and walks over all elements.
  */
 #include "engine/base/mutant.h"
-#include "engine/kv/kv.h"
 #include "engine/kv/kv_collection.h"
+#include "engine/kv/kv_store.h"
 
 struct kv_root_facts kv_root_facts(const uint8_t *root, uint32_t bytes)
 {
@@ -70,7 +70,7 @@ uint32_t kv_remains_blocks(struct kv_pages *pages, uint32_t key_bytes, uint32_t 
     uint32_t bytes = pages->read(pages, KV_ROOT, (uint8_t *)page, KV_ROOT_BYTES);
     if (kv_page_check(page, bytes) == UINT64_MAX)
         return 0;
-    uint32_t own[KV_LEVELS] = {kv_blocks(key_bytes, bytes)}, blocks = 0;
+    uint32_t own[KV_LEVELS] = {kv_blocks_of(key_bytes + bytes)}, blocks = 0;
     for (uint32_t levels = 1; levels != 0 && blocks < wanted;) {
         struct kv_page *here = &page[levels - 1];
         const uint32_t slot = last_reference(here);
@@ -88,9 +88,9 @@ uint32_t kv_remains_blocks(struct kv_pages *pages, uint32_t key_bytes, uint32_t 
                     here[1].height + 1 != here->height)))
             break;
         if (here->height != 0)
-            own[levels++] = kv_blocks(key_bytes + KV_PAGE_SUFFIX_BYTES, bytes);
+            own[levels++] = kv_blocks_of(key_bytes + KV_PAGE_SUFFIX_BYTES + bytes);
         else
-            blocks += kv_blocks(key_bytes + KV_PAGE_SUFFIX_BYTES, bytes);
+            blocks += kv_blocks_of(key_bytes + KV_PAGE_SUFFIX_BYTES + bytes);
     }
     return blocks < wanted ? blocks : wanted;
 }

@@ -528,7 +528,8 @@ static void the_anchor_is_in_the_most_durable_class(void **state)
     assert_int_equal(verdict.decided, 0);
     actor_begin(one, (struct client_list_call){
                          .list = {LIST(PUT(key[0], "2"),
-                             {.verb = TORC_DO_DELETE, .bucket = 1, .key = TORC_TEXT("k")})},
+                                      {.verb = TORC_DO_DELETE, .bucket = 1, .key = TORC_TEXT("k")}),
+                             .flags = 0},
                          .branch.key = TORC_TEXT("xid")});
     assert_int_equal(actor_await(one), TORC_STATUS_INVALID);
     keys_are("1000");
@@ -540,7 +541,8 @@ static void another_client_decides_a_branch(void **state)
     struct client_ending_call end = {
         .verb = CLIENT_BRANCH_ROLLBACK, .anchor.key = TORC_TEXT("xid")};
     const struct client_list_call prepare = {
-        .list = {LIST(ADD(key[0], 1), GET(key[1]), ADD(key[2], 1))}, .branch = end.anchor};
+        .list = {LIST(ADD(key[0], 1), GET(key[1]), ADD(key[2], 1)), .flags = 0},
+        .branch = end.anchor};
     actor_begin(one, prepare);
     assert_int_equal(actor_await(one), TORC_STATUS_OK);
     assert_int_equal(actor_end(two, end), TORC_STATUS_OK);

@@ -9,11 +9,12 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "engine/kv/kv_frozen.h"
 #include "engine/kv/kv_store.h"
 #include "engine/replication/session/session.h"
 #include "engine/ring/ring.h"
 
-static uint8_t memory[(1 << 20) + TORC_VALUE_BYTES_MAX] __attribute__((aligned(64)));
+static uint8_t memory[8 << 20] __attribute__((aligned(64)));
 static uint8_t seed[1 << 16];
 static uint32_t seed_bytes;
 
