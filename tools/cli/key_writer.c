@@ -170,7 +170,7 @@ static void add_action(struct key_writer *writer, struct torc_action action)
     writer->action[writer->count++] = action;
 }
 
-/* The first list removes the old key, and the last one sets the expiry, so these two go alone. */
+/* The first list replaces the old key, and the last one sets the expiry, so these two go alone. */
 static void send_list(struct key_writer *writer, bool is_last)
 {
     struct written *written = writer->open;
@@ -216,8 +216,9 @@ bool key_writer_add(void *context, const struct torc_element *element)
     const size_t bytes = element->name.bytes + element->value.bytes;
     if (element->name.bytes > TORC_NAME_BYTES_MAX || element->value.bytes > TORC_VALUE_BYTES_MAX)
         return refuse(writer, key_of(writer->open), -TORC_ETOOBIG);
+    /* Even a long first element stays in the first list: later lists may overtake each other. */
     if (writer->count >= (is_ordered(type) ? KEY_WRITER_ELEMENTS : NAMED_MAX) ||
-        (writer->count != 0 && writer->filled + bytes > LIST_BYTES))
+        (writer->count != 0 && writer->open->has_elements && writer->filled + bytes > LIST_BYTES))
         send_list(writer, false);
     add_action(writer, collection_action(type, element));
     writer->open->has_elements = true;
