@@ -193,6 +193,8 @@ static int report(const struct script *script, const struct torc_acted *acted)
     json_decref(rows);
     if (acted->outcome == TORC_DONE)
         return CLI_DONE;
+    if (acted->outcome == TORC_OUTCOME_UNKNOWN && acted->status == TORC_STATUS_TOO_OLD)
+        return CLI_FAIL(cli, CLI_UNKNOWN, "all of it took effect, but its results are lost");
     if (acted->outcome == TORC_OUTCOME_UNKNOWN)
         return CLI_FAIL(cli, CLI_UNKNOWN, "all or nothing of it may have taken effect: %s", reason);
     if (line != 0)
