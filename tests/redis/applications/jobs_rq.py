@@ -25,6 +25,7 @@ if __name__ == "__main__":
     for line in sys.stdin:
         for number in range(*map(int, line.split())):
             if number == 1:
-                queue.enqueue_in(datetime.timedelta(seconds=0.1), "jobs_rq.job", number)
+                # RQ schedules a job before it saves it, and drops one that is due in between. Also on Redis.
+                queue.enqueue_in(datetime.timedelta(seconds=5), "jobs_rq.job", number)
             else:
                 before = queue.enqueue("jobs_rq.job", number, depends_on=before if number == 3 else None)

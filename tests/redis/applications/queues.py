@@ -32,13 +32,20 @@ class Queue:
         print(self.added, self.added + count, file=self.producer.stdin, flush=True)
         self.added += count
 
+    def missing(self) -> list[int] | str:
+        """The first jobs that have not finished."""
+        try:
+            return sorted(set(range(self.added)) - set(map(int, self.client.call("LRANGE", "finished", 0, -1))))[:10]
+        except Refused as error:
+            return f"({error})"
+
     def wait(self, count: int) -> None:
         """Until that many jobs have finished in all."""
         finished, until = 0, time.monotonic() + PATIENCE_S
         while finished < count:
             if self.worker.poll() is not None or self.producer.poll() is not None or time.monotonic() > until:
-                raise Failed(f"{finished} of {self.added} jobs have finished; exit status of the worker: "
-                             f"{self.worker.poll()}, of the producer: {self.producer.poll()}")
+                raise Failed(f"{finished} of {self.added} jobs have finished, but not {self.missing()}; exit status of "
+                             f"the worker: {self.worker.poll()}, of the producer: {self.producer.poll()}")
             time.sleep(0.01)
             with contextlib.suppress(Refused):  # a node may have failed just now
                 finished = self.client.call("LLEN", "finished")
