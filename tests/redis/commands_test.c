@@ -355,6 +355,7 @@ static void test_scripts(void **state)
             "-NOSCRIPT No matching script. Please use EVAL."},
         {"EVALSHA 098e0f0d1448c0a81dafe820f66d460eb09263da 0 x",
             "-NOSCRIPT No matching script. Please use EVAL."},
+        {"EVALSHA short x", "-NOSCRIPT No matching script. Please use EVAL."},
     };
     struct table *table = lay();
     CHECK_ALL(table, lines);

@@ -28,6 +28,9 @@ DUMPS = {b"string": "GET K", b"hash": "HGETALL K", b"list": "LRANGE K 0 -1", b"s
          b"zset": "ZRANGE K 0 -1 WITHSCORES", b"stream": "XRANGE K - +", b"none": "EXISTS K"}
 # Errors that say the same in other words.
 OTHER_WORDS = re.compile(rb"ERR (string exceeds maximum allowed size|the value would have).*")
+# Redis 7.0 gives this wrong reason for "XADD key 7-*" behind the last id of that millisecond.
+WRONG_REASON = {b"ERR Elements are too large to be stored":
+                b"ERR The ID specified in XADD is equal or smaller than the target stream top item"}
 OUT_OF_TIME = re.compile(rb"TRYAGAIN|ERR .*until its timeout")
 UNORDERED = set(b"HKEYS HVALS KEYS SDIFF SINTER SMEMBERS SPOP SUNION".split())
 RANDOM = set(b"HRANDFIELD SRANDMEMBER ZRANDMEMBER".split())
@@ -84,6 +87,7 @@ def draw(shape: str, dice: random.Random, slips: float = 0) -> Command:
     if dice.random() < slips:
         at = dice.randrange(1, len(words) + 1)
         words[at:at + dice.randrange(2)] = dice.choice([[], [], ["x"], ["BAD"]])
+        words = [word or "x" for word in words]     # any of them may be a key now, and torc has no empty one
     return [word.encode("latin-1") for word in words]
 
 
@@ -146,7 +150,7 @@ def normal(command: Command, reply: Reply, is_old: bool) -> Any:
     if name in OWN:
         return kind
     if kind == "-":
-        return kind, OTHER_WORDS.sub(b"too long", value) if is_old else value.split()[0]
+        return kind, OTHER_WORDS.sub(b"too long", WRONG_REASON.get(value, value)) if is_old else value.split()[0]
     if value is None or kind == "_":
         return kind, value
     if name in RANDOM or (name == b"XADD" and b"*" in command):

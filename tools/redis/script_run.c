@@ -229,6 +229,8 @@ static struct word call(void *context, const struct words *words, bool is_resp3)
 
 /* ---- the script ---- */
 
+#define ERROR_NO_SCRIPT "NOSCRIPT No matching script. Please use EVAL."
+
 static bool has_its_text(const struct step *step)
 {
     return strncmp(step->kind->name, "evalsha", strlen("evalsha")) != 0;
@@ -241,7 +243,7 @@ static bool find_text(struct script_run *run, struct step *step, struct word *te
     if (!has_its_text(step)) {
         const struct script *script = script_find(door_of(run), *text);
         if (script == NULL) {
-            reply_error(&step->reply, "NOSCRIPT No matching script. Please use EVAL.");
+            reply_error(&step->reply, ERROR_NO_SCRIPT);
             return false;
         }
         memcpy(run->hash, script->hash, sizeof run->hash);
@@ -256,9 +258,11 @@ static bool begin(struct script_run *run, struct step *step)
 {
     const struct words *words = step->plan.words;
     struct word text;
-    int64_t keys;
+    int64_t keys = 0;
     draft_mark(&run->job->draft, DRAFT_SCRIPT);
-    if (!word_number(word_at(words, 2), &keys))
+    if (!has_its_text(step) && word_at(words, 1).bytes != WORD_SHA1_BYTES - 1)
+        reply_error(&step->reply, ERROR_NO_SCRIPT);
+    else if (!word_number(word_at(words, 2), &keys))
         reply_error(&step->reply, ERROR_NOT_A_NUMBER);
     else if (keys < 0)
         reply_error(&step->reply, "ERR Number of keys can't be negative");
