@@ -231,7 +231,7 @@ struct torc_acted {
      * DONE with status OK: all actions ran, and `done` has their results. REFUSED: none had an
      * effect. Then the status is that of the action `refused` (an EXPECT, or one with TORC_MUST),
      * or FULL, TOO_LARGE, FORBIDDEN, HELD (transactions held a key until the deadline), and so on.
-     * UNKNOWN: all or none of them take effect.
+     * UNKNOWN: all or none of them take effect; with TOO_OLD all did, but their results are lost.
      */
     enum torc_outcome outcome;
     enum torc_status status;
@@ -252,7 +252,7 @@ typedef void (*torc_acted_callback)(void *context, const struct torc_acted *acte
  * have the results of that part.
  *
  * A callback with an UNKNOWN outcome may call torc_client_settle, as that of a put may. The list
- * then ends as its last attempt did, and makes no other.
+ * then ends as its last attempt did, and makes no other. With TOO_OLD there is nothing to settle.
  *
  * 0: submitted. -TORC_EINVAL: an action is malformed; -TORC_ETOOBIG: beyond the limits above;
  * -TORC_EAGAIN: `requests` calls are in flight; -TORC_ENOMEM. After an error there is no callback.
