@@ -259,10 +259,10 @@ static int read_counts(struct cluster *cluster, struct backup_counts *counts)
     const bool is_patient = counts == &cluster->after && cluster->before.silent == 0 &&
                             !cluster->has_unread && cluster->renew_ns == 0 && wait_ns > timeout_ns;
     renew_pause(cluster);
-    if (client_ring_table(cluster->group.client)->level < LEVEL_ACTIONS)
-        return CLI_DONE;
     if (counts == &cluster->after)
         backup_renew_ring(cluster->group.client, timeout_ns);
+    if (client_ring_table(cluster->group.client)->level < LEVEL_ACTIONS)
+        return CLI_DONE;
     if (backup_counts_read(counts, cluster->group.client, is_patient ? wait_ns : timeout_ns))
         return CLI_DONE;
     return CLI_FAIL(cluster->cli, CLI_NO, "out of memory");
