@@ -13,7 +13,8 @@
  *       &acted);
  *
  * Keys in one partition take one write, keys in several take two round trips. A list that only
- * reads makes no entry in a log. torc/tx.h has transactions that read, decide and then write.
+ * reads changes nothing, and needs no entry in a log unless it is long. torc/tx.h has transactions
+ * that read, decide and then write.
  *
  * Threads, callbacks and errors are as in torc/client.h.
  */

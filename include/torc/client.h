@@ -76,13 +76,13 @@ struct torc_client_options {
  * addresses ("[2001:db8::1]:7400") or host names; one of them must answer. A name stands for all
  * its addresses. If there are only names, they are looked up here, and one must resolve. While no
  * node answers, a thread of the library looks them up again each second. This call awaits no node:
- * the first calls fetch the ring. The client allocates memory here, for that thread, and again
- * after a fork. On an error, `error` (may be NULL) gets one line of text. -TORC_EINVAL: a seed is
- * no address, or an option is out of range; -TORC_ENOMEM; -TORC_EINUSE, -TORC_ENODEV, -TORC_EIO:
- * the socket cannot be opened, or the port has all its clients; -TORC_ENOTFOUND, -TORC_EPERM,
- * -TORC_ECONFIG: the key file is missing, not for this user to read or not safe from others, or
- * wrong; -TORC_EPERM also: `account` or `secret` does not have the form of one; -TORC_ECONFIG also:
- * OpenSSL lacks the algorithms.
+ * the first calls fetch the ring. The client allocates memory here, for that thread, again after a
+ * fork, and for lists, transactions and watches. On an error, `error` (may be NULL) gets one line
+ * of text. -TORC_EINVAL: a seed is no address, or an option is out of range; -TORC_ENOMEM;
+ * -TORC_EINUSE, -TORC_ENODEV, -TORC_EIO: the socket cannot be opened, or the port has all its
+ * clients; -TORC_ENOTFOUND, -TORC_EPERM, -TORC_ECONFIG: the key file is missing, not for this user
+ * to read or not safe from others, or wrong; -TORC_EPERM also: `account` or `secret` does not have
+ * the form of one; -TORC_ECONFIG also: OpenSSL lacks the algorithms.
  */
 int torc_client_create(const char *seeds, const struct torc_client_options *options,
     struct torc_client **client, char *error, size_t error_bytes);
