@@ -333,6 +333,18 @@ uint64_t disk_sim_next_ns(const struct torc_disk *disk)
     return next_ns;
 }
 
+uint64_t disk_sim_next_of(const struct torc_disk *disk, uint32_t stream)
+{
+    const struct sim *sim = (const struct sim *)disk;
+    uint64_t next_ns = UINT64_MAX;
+    for (uint32_t i = 0; i < sim->requests; i++) {
+        const struct sim_request *one = &sim->request[i];
+        if (one->at_ns < next_ns && (!one->done || one->asked.stream == stream))
+            next_ns = one->at_ns;
+    }
+    return next_ns;
+}
+
 static uint32_t sim_complete(
     struct torc_disk *disk, uint32_t stream, struct torc_disk_completion *completion, uint32_t max)
 {

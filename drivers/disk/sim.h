@@ -55,6 +55,8 @@ void disk_sim_mend(struct torc_disk *disk, uint64_t delay_ns);
 void disk_sim_now(struct torc_disk *disk, uint64_t now_ns);
 /* When the next request completes; UINT64_MAX: none is under way or to be fetched. */
 uint64_t disk_sim_next_ns(const struct torc_disk *disk);
+/* The same, without the completions that wait to be fetched from other streams than this one. */
+uint64_t disk_sim_next_of(const struct torc_disk *disk, uint32_t stream);
 
 /*
  * Everything under way is gone, and never completes: of each request there is, after a power cut,

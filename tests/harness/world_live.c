@@ -109,7 +109,7 @@ uint64_t world_live_request(struct world *world, const struct world_end *end)
     uint32_t count;
     while ((count = node_disk_requests(end->node, end->worker, request, LIVE_DISK_REQUESTS)) > 0)
         (void)disk->ops->submit(disk, request, count);
-    return disk_sim_next_ns(disk);
+    return disk_sim_next_of(disk, TORC_DISK_STREAM_WORKER + end->worker);
 }
 
 struct torc_disk *world_disk(struct world *world, unsigned id)
