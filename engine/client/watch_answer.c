@@ -92,7 +92,8 @@ static void take_starts(const struct watch_call *call, struct torc_bytes answer)
         part->version = section->version;
     }
     const uint64_t version = watch->is_single ? watch->part[0].version : 0;
-    if (has_gap && !MUTANT(gap_unreported))
+    /* A GAP promises all later events. Before READY, other parts have yet to begin. */
+    if (has_gap && watch->is_ready && !MUTANT(gap_unreported))
         watch_report(watch, &(struct torc_event){.kind = TORC_EVENT_GAP, .version = version});
     if (!watch->is_ready && watch->starting == 0 && !watch->has_ended) {
         watch->is_ready = true;

@@ -55,6 +55,28 @@ static void a_message_that_is_too_long_for_the_feed_is_a_gap(void **state)
     finish();
 }
 
+/* A GAP promises all later events, so it cannot come while a partition has yet to begin. */
+static void no_gap_comes_before_ready(void **state)
+{
+    (void)state;
+    struct follower *follower =
+        start((struct world_config){.partitions = 3, .class.kv_blocks = SMALL / 3}, "k", PREFIX);
+    follower_stop(follower);
+    follower->cursor[0] = 0;
+    world_cut(scene.world, WORLD_CLIENT_HOST + follower->caller->client, 1, true);
+    follower_begin(follower);
+    world_run(scene.world, 100 * MS);
+    for (unsigned i = 0; i < KEYS; i++)
+        publish((char[]){'k', (char)('0' + i), 0}, sizeof large);
+    world_run(scene.world, 10000 * MS);
+    assert_false(follower->is_ready);
+    assert_int_equal(follower->gaps, 0);
+    world_heal(scene.world);
+    world_run(scene.world, 10000 * MS);
+    assert_true(follower->is_ready);
+    finish();
+}
+
 static void a_time_without_a_feed_is_a_gap(void **state)
 {
     (void)state;
@@ -213,6 +235,7 @@ TEST_GROUP(watch_gap)
         cmocka_unit_test(events_that_were_dropped_are_a_gap),
         cmocka_unit_test(earlier_events_that_were_dropped_are_a_gap),
         cmocka_unit_test(a_message_that_is_too_long_for_the_feed_is_a_gap),
+        cmocka_unit_test(no_gap_comes_before_ready),
         cmocka_unit_test(a_time_without_a_feed_is_a_gap),
         cmocka_unit_test(earlier_events_do_not_hide_a_time_without_a_feed),
         cmocka_unit_test(a_partition_that_was_lost_is_a_gap),

@@ -54,7 +54,7 @@ static bool has_begun(struct world *world, void *context)
     return follower->is_ready || follower->end != TORC_STATUS_OK;
 }
 
-void follower_resume(struct follower *follower)
+void follower_begin(struct follower *follower)
 {
     struct client_core *core = follower->caller->core;
     follower->is_ready = false;
@@ -62,6 +62,12 @@ void follower_resume(struct follower *follower)
     follower->watch = calloc(1, client_watch_bytes(core, &follower->wanted));
     assert_int_equal(
         client_watch_init(follower->watch, core, &follower->wanted, take, follower), 0);
+    world_client(follower->caller->world, follower->caller->client, step, follower);
+}
+
+void follower_resume(struct follower *follower)
+{
+    follower_begin(follower);
     run_until(follower, has_begun, follower);
 }
 

@@ -38,6 +38,8 @@ void follower_destroy(struct follower *follower);
 /* Ends the watch and keeps its cursor; begins a new one at that cursor. */
 void follower_stop(struct follower *follower);
 void follower_resume(struct follower *follower);
+/* The same, without awaiting READY. */
+void follower_begin(struct follower *follower);
 
 /* Runs the world until the watch has so many events, or a gap, or has ended. */
 void follower_await(struct follower *follower, unsigned events);
