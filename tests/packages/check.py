@@ -67,9 +67,9 @@ def files(root: pathlib.Path, build: pathlib.Path) -> None:
 
 
 def symbols(root: pathlib.Path, build: pathlib.Path) -> None:
-    for package, library in {"libtorc0": "libtorc.so", "libtorc-dpdk0": "libtorc-dpdk.so",
-                             "libtorc-table0": "libtorc-table.so", "libtorc-node0": "libtorc-node.so"}.items():
-        shown = {line.split()[-1] for line in run("nm", "-D", "--defined-only", build / "drivers/host" / library).splitlines()}
+    for package, library in {"libtorc0": "host/libtorc.so", "libtorc-dpdk0": "host/libtorc-dpdk.so",
+                             "libtorc-table0": "table/libtorc-table.so", "libtorc-node0": "host/libtorc-node.so"}.items():
+        shown = {line.split()[-1] for line in run("nm", "-D", "--defined-only", build / "drivers" / library).splitlines()}
         listed = set(re.findall(r"^ (\w+)@Base", (root / f"debian/{package}.symbols").read_text(), re.MULTILINE))
         assert shown == listed, f"debian/{package}.symbols differs from {library} in {shown ^ listed}: new calls get " \
             f"a line \" NAME@Base VERSION\"; a call that is gone needs another soversion"

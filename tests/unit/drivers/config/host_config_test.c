@@ -415,7 +415,7 @@ static void test_the_documented_example_is_good_and_shows_every_key(void **state
     (void)state;
     struct host_config config;
     char error[HOST_ERROR_BYTES] = "";
-    char text[8192];
+    char text[16384];
     int result = host_config_load(example, &config, error);
     assert_string_equal(error, "");
     assert_int_equal(result, 0);
@@ -423,6 +423,7 @@ static void test_the_documented_example_is_good_and_shows_every_key(void **state
     FILE *file = fopen(example, "re");
     assert_non_null(file);
     text[fread(text, 1, sizeof text - 1, file)] = 0;
+    assert_true(feof(file));
     fclose(file);
     for (const struct config_section *i = config_sections; i->path != NULL; i++)
         shows_keys(text, i->fields);
