@@ -259,12 +259,12 @@ bool torc_tx_is_conflict(const struct torc_acted *acted)
 static size_t put_expects(const struct torc_transaction *tx, struct torc_action *to)
 {
     size_t count = 0;
-    for (const struct tx_key *key = tx->key; key < tx->key + tx->keys; key++)
-        if (key->is_chosen && key->is_read)
+    for (size_t i = 0; i < tx->keys; i++)
+        if (tx->key[i].is_chosen && tx->key[i].is_read)
             to[count++] = (struct torc_action){.verb = TORC_DO_EXPECT,
-                .bucket = key->key.bucket,
-                .key = key->key.key,
-                .number = (int64_t)key->version};
+                .bucket = tx->key[i].key.bucket,
+                .key = tx->key[i].key.key,
+                .number = (int64_t)tx->key[i].version};
     return count;
 }
 
