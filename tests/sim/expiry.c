@@ -9,13 +9,25 @@
 #define DAY_NS        (70 * MS_NS) /* the offset follows by steps of 50 ms, and right clocks differ */
 #define DRIFT         1000u        /* two clocks differ by one part in so many */
 
+struct listed {
+    uint64_t number;
+    const struct history_op *op;
+};
+
 struct key_check {
     const struct days *days;
     const struct history_op *op; /* [count] of one key, by their start */
     size_t count;
+    struct listed *listed; /* room for [count]: a busy key has 100,000 calls, so checks sort them */
     char *why;
     size_t bytes;
 };
+
+static int by_number(const void *one, const void *other)
+{
+    const struct listed *a = one, *b = other;
+    return (a->number > b->number) - (a->number < b->number);
+}
 
 static bool is_done(const struct history_op *op)
 {
@@ -68,60 +80,109 @@ static bool may_remove(
                days_were_blind(check->days, op->start_ns, by_ns));
 }
 
-static bool check_absence(const struct key_check *check, const struct history_op *seen)
+/* `last` is the newest write that was answered before the call began, or NULL. */
+static bool check_absence(
+    const struct key_check *check, const struct history_op *seen, const struct history_op *last)
 {
-    const struct history_op *last = NULL; /* the newest write that was answered before */
-    size_t begun = 0;
-    for (; begun < check->count && check->op[begun].start_ns <= seen->end_ns; begun++) {
-        const struct history_op *op = &check->op[begun];
-        if (writes_value(op) && is_done(op) && op->end_ns < seen->start_ns &&
-            (last == NULL || op->version > last->version))
-            last = op;
-    }
-    for (size_t i = begun; last != NULL && i-- > 0;)
-        if (may_remove(check, &check->op[i], last->version, seen->end_ns))
-            return true;
     if (last == NULL || !last->ends) /* the checker of linearizability judges the latter */
         return true;
+    size_t begun = (size_t)(seen - check->op);
+    while (begun < check->count && check->op[begun].start_ns <= seen->end_ns)
+        begun++;
+    while (begun-- > 0)
+        if (may_remove(check, &check->op[begun], last->version, seen->end_ns))
+            return true;
     snprintf(check->why, check->bytes, "key %u, put at %llu us for %u ms, was gone after %llu us",
         last->key, (unsigned long long)last->start_ns / 1000, last->ends_ms,
         (unsigned long long)(seen->end_ns - last->start_ns) / 1000);
     return false;
 }
 
+static bool check_absences(const struct key_check *check)
+{
+    const struct history_op *last = NULL;
+    size_t writes = 0, answered = 0;
+    for (const struct history_op *op = check->op; op < check->op + check->count; op++)
+        if (writes_value(op) && is_done(op))
+            check->listed[writes++] = (struct listed){op->end_ns, op};
+    qsort(check->listed, writes, sizeof *check->listed, by_number);
+    for (const struct history_op *op = check->op; op < check->op + check->count; op++) {
+        for (; answered < writes && check->listed[answered].number < op->start_ns; answered++)
+            if (last == NULL || check->listed[answered].op->version > last->version)
+                last = check->listed[answered].op;
+        if (saw_no_key(op) && !check_absence(check, op, last))
+            return false;
+    }
+    return true;
+}
+
 /* ---- never late ---- */
 
-/* True if the call found the key as the put had written it. */
-static bool saw_put(const struct history_op *op, const struct history_op *put)
+/* Returns the value that a get found, or the version that another call found. 0: none. */
+static uint64_t found_by(const struct history_op *op)
 {
     if (is_unknown(op))
-        return false;
+        return 0;
     if (op->kind == HISTORY_GET)
-        return is_done(op) && op->value == put->value;
-    const uint64_t version = op->status == TORC_STATUS_MISMATCH ? op->version
-                             : is_done(op)                      ? op->expected
-                                                                : 0;
-    return is_done(put) && version == put->version;
+        return is_done(op) ? op->value : 0;
+    return op->status == TORC_STATUS_MISMATCH ? op->version : is_done(op) ? op->expected : 0;
+}
+
+/* When the calls that found the key as a put had written it ended first, and began last. */
+struct sightings {
+    uint64_t first_end_ns, last_start_ns;
+};
+
+/* Adds the gets, or the other calls, that have found this number. */
+static void add_sightings(const struct key_check *check, const struct history_op *put,
+    uint64_t number, bool of_gets, struct sightings *seen)
+{
+    size_t low = 0;
+    for (size_t high = check->count; low < high;) {
+        const size_t middle = (low + high) / 2;
+        if (check->listed[middle].number < number)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    for (; low < check->count && check->listed[low].number == number; low++) {
+        const struct history_op *op = check->listed[low].op;
+        if (op <= put || (op->kind == HISTORY_GET) != of_gets)
+            continue;
+        if (op->end_ns < seen->first_end_ns)
+            seen->first_end_ns = op->end_ns;
+        if (op->start_ns > seen->last_start_ns &&
+            !days_were_blind(check->days, put->start_ns, op->start_ns))
+            seen->last_start_ns = op->start_ns;
+    }
 }
 
 static bool check_end(const struct key_check *check, const struct history_op *put)
 {
     /* A put without an answer has taken effect once somebody has seen it. */
-    uint64_t written_ns = is_done(put) ? put->end_ns : HISTORY_NEVER;
+    struct sightings seen = {.first_end_ns = is_done(put) ? put->end_ns : HISTORY_NEVER};
     const uint64_t life_ns = put->ends_ms * MS_NS;
-    for (const struct history_op *op = put + 1; op < check->op + check->count; op++) {
-        if (!saw_put(op, put))
-            continue;
-        written_ns = op->end_ns < written_ns ? op->end_ns : written_ns;
-        if (op->start_ns <= written_ns + life_ns + life_ns / DRIFT + EXPIRY_LATE_NS ||
-            days_were_blind(check->days, put->start_ns, op->start_ns))
-            continue;
-        snprintf(check->why, check->bytes,
-            "key %u, put at %llu us for %u ms, was still there after %llu us", put->key,
-            (unsigned long long)put->start_ns / 1000, put->ends_ms,
-            (unsigned long long)(op->start_ns - written_ns) / 1000);
-        return false;
-    }
+    add_sightings(check, put, put->value, true, &seen);
+    if (is_done(put))
+        add_sightings(check, put, put->version, false, &seen);
+    if (seen.last_start_ns == 0 ||
+        seen.last_start_ns <= seen.first_end_ns + life_ns + life_ns / DRIFT + EXPIRY_LATE_NS)
+        return true;
+    snprintf(check->why, check->bytes,
+        "key %u, put at %llu us for %u ms, was still there after %llu us", put->key,
+        (unsigned long long)put->start_ns / 1000, put->ends_ms,
+        (unsigned long long)(seen.last_start_ns - seen.first_end_ns) / 1000);
+    return false;
+}
+
+static bool check_ends(const struct key_check *check)
+{
+    for (size_t i = 0; i < check->count; i++)
+        check->listed[i] = (struct listed){found_by(&check->op[i]), &check->op[i]};
+    qsort(check->listed, check->count, sizeof *check->listed, by_number);
+    for (size_t i = 0; i < check->count; i++)
+        if (check->op[i].ends && !check_end(check, &check->op[i]))
+            return false;
     return true;
 }
 
@@ -140,17 +201,17 @@ bool expiry_check(const struct history *lives, const struct days *days, char *wh
     if (days->plan->ends == 0 || lives->count == 0)
         return true;
     struct history_op *op = malloc(lives->count * sizeof *op);
+    struct listed *listed = malloc(lives->count * sizeof *listed);
     memcpy(op, lives->op, lives->count * sizeof *op);
     qsort(op, lives->count, sizeof *op, by_key_and_start);
     bool holds = true;
     for (size_t first = 0, end = 0; holds && first < lives->count; first = end) {
         while (end < lives->count && op[end].key == op[first].key)
             end++;
-        const struct key_check check = {days, &op[first], end - first, why, bytes};
-        for (size_t i = first; holds && i < end; i++)
-            holds = (!saw_no_key(&op[i]) || check_absence(&check, &op[i])) &&
-                    (!op[i].ends || check_end(&check, &op[i]));
+        const struct key_check check = {days, &op[first], end - first, listed, why, bytes};
+        holds = check_absences(&check) && check_ends(&check);
     }
+    free(listed);
     free(op);
     return holds;
 }
