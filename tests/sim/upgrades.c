@@ -26,7 +26,7 @@ struct upgrades {
     struct judge_state *old_state;
     uint64_t ring_epoch;                       /* of the last ring that was judged */
     uint32_t knows_newer[WORLD_NODES_MAX + 1]; /* by node: bits of peers that asked for addresses */
-    bool is_jumbo_asked;
+    bool is_jumbo_asked, are_results_asked;
     char broken[200];
 };
 
@@ -106,7 +106,6 @@ static void judge_ring(struct upgrades *upgrades, const struct ring *ring)
     free(image);
 }
 
-/* Notes what only a newer release asks for: an address in a PRESENT, or jumbo fragments. */
 /* True if the sender asks for addresses, or says from a new address that it can read them. */
 static bool reads_addresses(const struct upgrades *upgrades, const struct world_heard *heard,
     const struct wire_present *present, uint32_t sender)
@@ -118,6 +117,7 @@ static bool reads_addresses(const struct upgrades *upgrades, const struct world_
                (member == NULL || member->address.ip != heard->other.ip));
 }
 
+/* Notes what only a newer release asks for: an address in a PRESENT, jumbo fragments, results. */
 static void note_question(
     struct upgrades *upgrades, const struct world_heard *heard, const struct wire_view *view)
 {
@@ -125,8 +125,10 @@ static void note_question(
     for (const uint8_t *at = view->frames; (frame = wire_next(view, &at)) != NULL;) {
         const struct wire_present *present = (const void *)frame;
         const struct wire_request *request = (const void *)(frame + 1);
-        if (frame->type == WIRE_FRAME_READ)
+        if (frame->type == WIRE_FRAME_READ) {
             upgrades->is_jumbo_asked |= request->awaited_behind > WIRE_REPLY_VALUE_MAX;
+            upgrades->are_results_asked |= request->operation == WIRE_OP_ANSWER;
+        }
         if (frame->type == WIRE_FRAME_WRITE_FRAGMENT)
             upgrades->is_jumbo_asked |= frame->flags >= WIRE_FRAGMENT_JUMBO;
         if (frame->type == WIRE_FRAME_PRESENT && view->header.sender <= WORLD_NODES_MAX &&
@@ -148,13 +150,28 @@ static bool is_jumbo(const struct wire_packet *header)
     return header->length > WIRE_LENGTH_MAX;
 }
 
+/* True for a REPLY packet that says that the results of a list are gone. */
+static bool has_lost_results(const struct wire_packet *header)
+{
+    const uint8_t *at = (const uint8_t *)(header + 1);
+    for (uint32_t i = 0; i < header->frames; i++) {
+        const struct wire_frame *frame = (const void *)at;
+        if (frame->type == WIRE_FRAME_REPLY &&
+            ((const struct wire_reply *)frame)->status == TORC_STATUS_TOO_OLD)
+            return true;
+        at += frame->length;
+    }
+    return false;
+}
+
 /* True for a packet that a node sends in a form which was asked for that way. */
 static bool was_asked_for(const struct upgrades *upgrades, const struct world_heard *heard)
 {
     const struct wire_packet *header = heard->packet;
     uint32_t peers = upgrades->knows_newer[heard->id];
     if (header->type == WIRE_REPLY)
-        return upgrades->is_jumbo_asked && is_jumbo(header);
+        return (upgrades->is_jumbo_asked && is_jumbo(header)) ||
+               (upgrades->are_results_asked && has_lost_results(header));
     if (header->type != WIRE_PRESENT || wire_present_address((const void *)(header + 1)) == NULL)
         return false;
     for (unsigned id = 1; id <= upgrades->plan->world.nodes; id++)
