@@ -213,8 +213,8 @@ static double sql_rate(enum call call, uint64_t count)
     static const char *const texts[] = {[INSERT] = "INSERT INTO t VALUES (?1, ?2)",
         [FIND_ONE] = "SELECT d FROM t WHERE id = ?1",
         [UPDATE_ONE] = "UPDATE t SET d = json_set(d, '$.age', ?3) WHERE id = ?1 RETURNING d",
-        [FIND] = "SELECT d FROM t WHERE d->>'state' = ?4 AND d->>'name' > ?5 ORDER BY d->>'name' "
-                 "LIMIT 20"};
+        [FIND] = ("SELECT d FROM t WHERE d->>'state' = ?4 AND d->>'name' > ?5 "
+                  "ORDER BY d->>'name' LIMIT 20")};
     sqlite3_stmt *statement;
     if (sqlite3_prepare_v2(database, texts[call], -1, &statement, NULL) != SQLITE_OK)
         errx(1, "%s", sqlite3_errmsg(database));

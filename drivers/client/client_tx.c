@@ -11,6 +11,7 @@
 
 #include "drivers/client/client_act.h"
 #include "drivers/client/client_host.h"
+#include "engine/base/assert.h"
 
 struct tx_key {
     struct wire_key key; /* allocated */
@@ -502,6 +503,7 @@ static void commit_ended(void *context, const struct torc_acted *acted)
     if (acted->outcome == TORC_DONE)
         own.count = tx->queued;
     const struct client_call_slot *slot = client->list_slot;
+    TORC_ASSERT(slot != NULL);
     tx->callback(tx->context, &own);
     /* After torc_client_settle this function runs again. */
     if (client->list_slot != NULL || slot->acted != commit_ended)

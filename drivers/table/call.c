@@ -174,7 +174,7 @@ static void request_send(struct table_request wanted, struct torc_action *action
     struct table_call *call = wanted.call;
     struct torc_table *table = call->table;
     struct table_request *request = call->fault.error == 0 ? malloc(sizeof *request) : NULL;
-    if (!table_has_memory(call, request != NULL))
+    if (!TABLE_HAS_MEMORY(call, request != NULL))
         return;
     *request = wanted;
     for (size_t i = 0; i < count; i++) {
@@ -200,11 +200,12 @@ static void request_send(struct table_request wanted, struct torc_action *action
 void table_send(struct table_call *call, struct torc_action *action, size_t count,
     table_handler *handler, void *subject)
 {
-    const bool is_read = !wire_action_writes(&action[count - 1]);
+    const bool leaves_tx =
+        MUTANT(table_reads_outside_tx) && !wire_action_writes(&action[count - 1]);
     request_send((struct table_request){.call = call,
                      .handler = handler,
                      .subject = subject,
-                     .tx = MUTANT(table_reads_outside_tx) && is_read ? NULL : call->given.tx,
+                     .tx = leaves_tx ? NULL : call->given.tx,
                      .list.level = call->given.level},
         action, count);
 }
@@ -386,7 +387,7 @@ static bool steps_run(struct table_call *call)
 {
     while (call->pending == 0) {
         table_step *step = call->is_stale ? description_ask : call->next;
-        table_has_memory(call, !call->scratch.failed && !call->query.scratch.failed);
+        (void)TABLE_HAS_MEMORY(call, !call->scratch.failed && !call->query.scratch.failed);
         if (call->fault.error != 0 && call->undo != NULL) {
             call->deferred = call->fault;
             call->fault.error = 0;
@@ -420,7 +421,7 @@ void table_continue(struct table_call *call)
         .json = table_buffer_text(&call->json),
         .json_bytes = call->json.bytes,
         .cursor = call->cursor.bytes != 0 ? table_buffer_text(&call->cursor) : NULL};
-    table_has_memory(call, !call->json.failed && !call->cursor.failed);
+    (void)TABLE_HAS_MEMORY(call, !call->json.failed && !call->cursor.failed);
     if (call->fault.error != 0)
         result = (struct torc_table_result){.error = call->fault.error,
             .status = call->status,

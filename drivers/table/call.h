@@ -156,13 +156,9 @@ __attribute__((format(printf, 3, 4))) void table_fail(
 /* The same for the end of a list that cannot have changed a document. */
 void table_fail_by(struct table_call *call, const struct torc_acted *acted);
 
-/* Fails for lack of memory unless `has_memory`, which it returns. */
-static inline bool table_has_memory(struct table_call *call, bool has_memory)
-{
-    if (!has_memory)
-        table_fail(call, -TORC_ENOMEM, "out of memory");
-    return has_memory;
-}
+/* Fails for lack of memory unless `has`, which it returns. A macro, for the static analyzer. */
+#define TABLE_HAS_MEMORY(call, has)                                                                \
+    ((has) || (table_fail(call, -TORC_ENOMEM, "out of memory"), false))
 
 /* Parses the value of a document's element. NULL: the call has failed. */
 json_t *table_load(struct table_call *call, struct torc_bytes value);

@@ -17,7 +17,7 @@
 static struct table_write *write_new(struct table_call *call)
 {
     struct table_write *write = malloc(sizeof *write);
-    if (!table_has_memory(call, write != NULL))
+    if (!TABLE_HAS_MEMORY(call, write != NULL))
         return NULL;
     *write = (struct table_write){.next = call->write};
     call->write = write;
@@ -206,7 +206,7 @@ static void insert_with(struct table_call *call, json_t *id)
     write->changed = begin_again;
     write->taken = insert_taken;
     call->next = one_end;
-    if (!table_has_memory(call, write->new != NULL))
+    if (!TABLE_HAS_MEMORY(call, write->new != NULL))
         return;
     if (json_equal(json_object_get(write->new, "_id"), id) && table_id_is_valid(id))
         table_write_send(call, write);
@@ -280,7 +280,7 @@ static void change_send(
     write->taken = refuse_duplicate;
     write->old_value.bytes = 0;
     table_buffer_add(&write->old_value, value.data, value.bytes);
-    if (!table_has_memory(call, !write->old_value.failed))
+    if (!TABLE_HAS_MEMORY(call, !write->old_value.failed))
         return;
     if (!deletes(call)) {
         json_t *id = json_object_get(document, "_id");
@@ -291,7 +291,7 @@ static void change_send(
                 table_json_shown(id, shown));
         write->new = table_document_merge(
             id, call->given.verb == TORC_TABLE_REPLACE_ONE ? NULL : document, call->document);
-        if (!table_has_memory(call, write->new != NULL))
+        if (!TABLE_HAS_MEMORY(call, write->new != NULL))
             return;
     }
     table_write_send(call, write);

@@ -85,7 +85,7 @@ static bool owner_read(struct table_call *call, void *subject, const struct torc
     struct table_entry entry = {0};
     if (owner != NULL && !MUTANT(table_drops_loose_claim))
         entry = table_entry_of(call->schema, write->index, owner, &call->scratch);
-    table_has_memory(call, !call->scratch.failed);
+    (void)TABLE_HAS_MEMORY(call, !call->scratch.failed);
     if (table_compare(table_key_bytes(&entry.claim), table_key_bytes(&key)) == 0)
         write->judged(call, write, owner);
     else
@@ -147,7 +147,7 @@ static bool firm_read(struct table_call *call, void *subject, const struct torc_
     table_buffer_add(&loose, (char[]){TABLE_CLAIM_LOOSE}, 1);
     table_buffer_add(&loose, table_claim_owner(value).data, table_claim_owner(value).bytes);
     write->claim_version = acted->done->version;
-    if (table_has_memory(call, !loose.failed))
+    if (TABLE_HAS_MEMORY(call, !loose.failed))
         claim_change(call, write, table_buffer_bytes(&loose), loosened);
     table_buffer_free(&loose);
     return true;

@@ -76,7 +76,7 @@ void table_create(struct table_call *call)
     call->schema =
         table_schema_new(name, call->given.shards != 0 ? call->given.shards : SHARDS_DEFAULT,
             (uint32_t)call->token, &bucket);
-    if (!table_has_memory(call, call->schema != NULL))
+    if (!TABLE_HAS_MEMORY(call, call->schema != NULL))
         return;
     uint8_t revision[TABLE_REVISION_BYTES];
     table_schema_revision(call->schema, revision);
@@ -135,7 +135,7 @@ void table_remove(struct table_call *call)
         return;
     }
     struct table_schema *next = table_schema_next(call->schema);
-    if (!table_has_memory(call, next != NULL))
+    if (!TABLE_HAS_MEMORY(call, next != NULL))
         return;
     next->removed = true;
     table_publish(call, next);

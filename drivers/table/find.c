@@ -47,13 +47,13 @@ static void search_keep(struct table_call *call, struct torc_bytes key, struct t
     if (search->matches == search->capacity) {
         const uint32_t capacity = 2 * search->capacity + 2;
         struct table_match *grown = realloc(search->match, capacity * sizeof *grown);
-        if (!table_has_memory(call, grown != NULL))
+        if (!TABLE_HAS_MEMORY(call, grown != NULL))
             return;
         search->match = grown;
         search->capacity = capacity;
     }
     uint8_t *data = malloc(key.bytes + value.bytes);
-    if (!table_has_memory(call, data != NULL))
+    if (!TABLE_HAS_MEMORY(call, data != NULL))
         return;
     if (key.bytes != 0)
         memcpy(data, key.data, key.bytes);
@@ -129,7 +129,7 @@ static void search_on(struct table_call *call)
     call->next = search_on;
     if (is_over || call->walk.phase == TABLE_WALK_ENDED) {
         search_trim(search);
-        table_has_memory(call, !search->bound.failed);
+        (void)TABLE_HAS_MEMORY(call, !search->bound.failed);
         call->next = search->then;
     }
 }
@@ -182,7 +182,7 @@ static void search_walk(struct table_call *call)
     struct table_walk *walk = &call->walk;
     table_walk_free(walk);
     walk->plan = plan;
-    if (!table_has_memory(call, table_plan_spans(&walk->plan, call->schema, &call->query)))
+    if (!TABLE_HAS_MEMORY(call, table_plan_spans(&walk->plan, call->schema, &call->query)))
         return;
     const struct table_key key = table_shard_key(call->schema, 0);
     struct torc_action list[1 + COUNT_SPANS];
@@ -405,7 +405,7 @@ void table_count(struct table_call *call)
         table_search(call, 1, count_found);
         return;
     }
-    if (!table_has_memory(call, table_plan_spans(&spanned, call->schema, &call->query))) {
+    if (!TABLE_HAS_MEMORY(call, table_plan_spans(&spanned, call->schema, &call->query))) {
         /* the call has failed */
     } else if (spanned.is_exact && spanned.spans > 0) {
         for (uint32_t shard = 0; shard < call->schema->shards; shard++)
@@ -436,7 +436,7 @@ void table_explain(struct table_call *call)
     const bool is_scan = plan.index->number == 0 && plan.points == 0 && !plan.has_range;
     call->given.verb = TORC_TABLE_FIND;
     const struct table_index *other = table_plan_ordered(call->schema, query).index;
-    table_has_memory(call, table_plan_spans(&plan, call->schema, query));
+    (void)TABLE_HAS_MEMORY(call, table_plan_spans(&plan, call->schema, query));
     uint32_t shards = is_lookup ? 1 : call->schema->shards;
     if (plan.index->number == 0 && plan.points == 1 && plan.spans < shards)
         shards = plan.spans;

@@ -27,7 +27,7 @@ void table_send_description(struct table_call *call, const struct table_schema *
         action[count].flags = TORC_IF_PRESENT | TORC_IF_GREATER;
         action[count++].value = (struct torc_bytes){revision, sizeof revision};
     }
-    if (table_has_memory(call, !call->scratch.failed))
+    if (TABLE_HAS_MEMORY(call, !call->scratch.failed))
         table_send(call, action, count, handler, NULL);
 }
 
@@ -76,7 +76,7 @@ static const struct table_index *index_of(const struct table_call *call)
 static void publish_state(struct table_call *call, enum table_index_state state)
 {
     struct table_schema *next = table_schema_next(call->schema);
-    if (!table_has_memory(call, next != NULL))
+    if (!TABLE_HAS_MEMORY(call, next != NULL))
         return;
     next->index[index_of(call) - call->schema->index].state = state;
     table_publish(call, next);
@@ -164,7 +164,7 @@ static void build_visit(struct table_call *call, struct table_lane *lane)
         }
         json_decref(document);
     }
-    if (table_has_memory(call, !call->scratch.failed))
+    if (TABLE_HAS_MEMORY(call, !call->scratch.failed))
         table_send(call, list, count, built, lane);
 }
 
@@ -236,7 +236,7 @@ void table_purge(struct table_call *call, const struct table_index *index)
 static void purge_end(struct table_call *call)
 {
     struct table_schema *next = table_schema_next(call->schema);
-    if (!table_has_memory(call, next != NULL))
+    if (!TABLE_HAS_MEMORY(call, next != NULL))
         return;
     const size_t at = (size_t)(index_of(call) - call->schema->index);
     next->indexes--;
@@ -276,7 +276,7 @@ static void index_add(struct table_call *call)
         return;
     }
     struct table_schema *next = table_schema_next(schema);
-    if (!table_has_memory(call, next != NULL))
+    if (!TABLE_HAS_MEMORY(call, next != NULL))
         return;
     next->index[next->indexes++] = (struct table_index){
         .fields = call->fields, .number = (uint16_t)++next->numbers, .unique = call->given.unique};

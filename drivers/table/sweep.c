@@ -48,7 +48,7 @@ static bool lane_read(struct table_call *call, void *subject, const struct torc_
     table_buffer_add(&lane->piece, range->elements.data, range->elements.bytes);
     lane->rest = table_buffer_bytes(&lane->piece);
     lane->is_last = !range->more && range->number < lane->limit;
-    table_has_memory(call, !lane->piece.failed);
+    (void)TABLE_HAS_MEMORY(call, !lane->piece.failed);
     lane_continue(call, lane);
     return true;
 }
@@ -73,7 +73,7 @@ void table_sweep(struct table_call *call, uint32_t job, struct table_name prefix
     if (sweep->lane == NULL || sweep->job != whole_job) {
         table_sweep_free(sweep);
         sweep->lane = calloc(schema->shards, sizeof *sweep->lane);
-        if (!table_has_memory(call, sweep->lane != NULL))
+        if (!TABLE_HAS_MEMORY(call, sweep->lane != NULL))
             return;
         for (; sweep->lanes < schema->shards; sweep->lanes++) {
             struct table_lane *lane = &sweep->lane[sweep->lanes];

@@ -83,7 +83,7 @@ static bool stream_read(struct table_call *call, void *subject, const struct tor
         stream->span = span_from(&walk->plan, stream->span + 1, stream->shard);
         stream->at.bytes = 0;
     }
-    table_has_memory(call, !stream->buffer.failed);
+    (void)TABLE_HAS_MEMORY(call, !stream->buffer.failed);
     return true;
 }
 
@@ -134,7 +134,7 @@ void table_walk_begin(struct table_call *call, struct table_plan plan, uint64_t 
     walk->plan = plan;
     walk->stream = calloc(shards, sizeof *walk->stream);
     walk->heap = calloc(shards, sizeof *walk->heap);
-    if (!table_has_memory(call, walk->stream != NULL && walk->heap != NULL &&
+    if (!TABLE_HAS_MEMORY(call, walk->stream != NULL && walk->heap != NULL &&
                                     table_plan_spans(&walk->plan, call->schema, &call->query)))
         return;
     /* Shards are even, so this is rarely too little for one of them. */

@@ -273,7 +273,7 @@ static bool value_set(struct table_call *call, struct table_write *write)
     table_buffer_add(&write->value, &call->token, TABLE_TOKEN_BYTES);
     table_document_put(&write->value, write->new);
     if (write->value.bytes <= TABLE_TOKEN_BYTES + TORC_TABLE_DOCUMENT_BYTES_MAX)
-        return table_has_memory(call, !write->value.failed);
+        return TABLE_HAS_MEMORY(call, !write->value.failed);
     table_fail(call, -TORC_ETOOBIG, "the document has more than %u bytes: %zu",
         TORC_TABLE_DOCUMENT_BYTES_MAX, write->value.bytes - TABLE_TOKEN_BYTES);
     return false;
@@ -304,7 +304,7 @@ static void write_send(struct table_call *call, struct table_write *write)
     if (listing.count == on_shard && write->claims == TABLE_WITH_CLAIMS)
         write->claims = TABLE_WITHOUT_CLAIMS;
     guard_add(&listing);
-    if (table_has_memory(call, !call->scratch.failed && !listing.id.failed))
+    if (TABLE_HAS_MEMORY(call, !call->scratch.failed && !listing.id.failed))
         table_send(call, listing.action, listing.count, write_ended, write);
     table_buffer_free(&listing.id);
     documents_drop(call, write);

@@ -276,7 +276,7 @@ static bool cursor_pick(struct taking *taking, uint32_t rank, uint32_t *hash, st
 static bool cursor_take(struct taking *taking, uint64_t *cursor)
 {
     const uint32_t limit = taking->acting->action->limit;
-    uint32_t rank, passed, group = (uint32_t)*cursor;
+    uint32_t rank = 0, passed = 0, group = (uint32_t)*cursor;
     size_t group_start = 0; /* in the result */
     if (!cursor_start(taking->tree, *cursor, &passed, &rank))
         return false;

@@ -39,7 +39,7 @@ static void part_write(
     const bool has_names = action.value.bytes != 0 && action.verb == TORC_DO_SET;
     action.key = key.key;
     wire_part_put(&body, operation, &part);
-    for (uint8_t i = 0; i < count; i++) {
+    for (unsigned i = 0; i < count; i++) {
         action.name = (struct torc_bytes){&i, has_names};
         wire_action_put(&body, &action, &first);
     }
@@ -87,7 +87,7 @@ int main(int argc, char **argv)
     (void)mkdir(path, 0777);
     (void)snprintf(path, sizeof path, "%s/lists-corpus", argv[1]);
     (void)mkdir(path, 0777);
-    for (uint8_t type = TORC_TYPE_MAP; type <= TORC_TYPE_STREAM; type++) {
+    for (uint8_t type = TORC_TYPE_MAP; type <= (uint8_t)TORC_TYPE_STREAM; type++) {
         (void)snprintf(path, sizeof path, "%s/lists-corpus/type-%u", argv[1], type);
         FILE *file = fopen(path, "wb");
         if (file == NULL)

@@ -63,7 +63,7 @@ static const char *const on_several[] = {"MSETNX K V K V", "RENAME K K", "RENAME
     "SMOVE K K V", "SUNIONSTORE K K K", "ZADD K V V", "ZINCRBY K 1 V", "ZPOPMIN K",
     "ZRANGE K 0 -1 WITHSCORES", "XADD K MAXLEN 2 * f V", "XADD K MAXLEN 1 V f V", "XRANGE K - +"};
 
-#define COUNT(array) (sizeof(array) / sizeof *(array))
+#define COUNT(array) (sizeof(array) / sizeof(__typeof__(*(array))))
 
 static uint32_t draw(uint64_t *seed, size_t below)
 {

@@ -126,7 +126,7 @@ static void counted(void *context, const struct torc_scanned *piece)
 static void count(struct census *census)
 {
     struct login *login = census->login;
-    struct torc_bucket_info bucket;
+    struct torc_bucket_info bucket = {0};
     for (; census->database < DATABASES; begin_database(census, census->database + 1)) {
         census->samples = census->counted < SAMPLE_KEYS;
         if (!database_describe(login, census->database, &bucket))

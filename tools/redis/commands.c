@@ -92,9 +92,19 @@ static const struct command_kind basic_kinds[] = {
 /* The last row of each table has no name. */
 static const struct command_kind *const families[] = {
     /* connections, the server, strings and keys */
-    basic_kinds, string_kinds, number_kinds, key_kinds, expiry_kinds,
+    basic_kinds,
+    string_kinds,
+    number_kinds,
+    key_kinds,
+    expiry_kinds,
     /* collections */
-    algebra_kinds, hash_kinds, list_kinds, pop_kinds, set_kinds, sorted_kinds, sorted_range_kinds,
+    algebra_kinds,
+    hash_kinds,
+    list_kinds,
+    pop_kinds,
+    set_kinds,
+    sorted_kinds,
+    sorted_range_kinds,
     stream_kinds,
 
     /* messages */

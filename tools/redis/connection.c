@@ -409,6 +409,11 @@ static bool begins_list(struct connection *connection)
            pipeline_begin(connection);
 }
 
+static bool answers_at_once(const struct connection *connection, const struct command_kind *kind)
+{
+    return kind->answer != NULL && (connection->running == 0 || (kind->flags & COMMAND_ALONE) == 0);
+}
+
 static void begin_commands(struct connection *connection)
 {
     while (connection->waiting != NULL && !connection->is_exclusive) {
@@ -423,14 +428,12 @@ static void begin_commands(struct connection *connection)
         } else if ((connection->mode != NULL && !connection->mode->admits(command)) ||
                    transaction_queue(command)) {
             command->state = COMMAND_DONE;
-        } else if (kind->answer == answer_info && info_must_wait(command)) {
+        } else if ((kind->answer == answer_info && info_must_wait(command)) ||
+                   (!answers_at_once(connection, kind) && begins_list(connection))) {
             continue;
-        } else if (kind->answer != NULL &&
-                   (connection->running == 0 || (kind->flags & COMMAND_ALONE) == 0)) {
+        } else if (answers_at_once(connection, kind)) {
             kind->answer(command);
             command->state = COMMAND_DONE;
-        } else if (begins_list(connection)) {
-            continue;
         } else if (kind->answer == NULL && may_begin(connection, command)) {
             command->state = COMMAND_RUNNING;
             count_begun(connection, is_write(command), (kind->flags & COMMAND_ALONE) != 0);

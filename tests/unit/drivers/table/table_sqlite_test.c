@@ -9,7 +9,7 @@
 
 #include "tests/unit/drivers/table/table_fixture.h"
 
-#define COUNT(array) ((uint32_t)(sizeof(array) / sizeof *(array)))
+#define COUNT(array) ((uint32_t)(sizeof(array) / sizeof(__typeof__(*(array)))))
 #define LONG         "0123456789012345678901234567890123456789012345678901234567890123456789012345"
 
 enum type { NOTHING, BOOLEAN, NUMBER, TEXT, CONTAINER };

@@ -186,7 +186,7 @@ static void do_void(struct model *model, struct model_key *anchor)
     uint8_t state = (anchor->committed >> name.number & 1) * WIRE_TX_COMMITTED;
     if (name.flags == WIRE_TX_BRANCH)
         state = anchor->branch == name.number ? anchor->branch_state : WIRE_TX_NEVER;
-    struct wire_record record;
+    struct wire_record record = {0};
     assert_true(outcome.status == TORC_STATUS_OK && wire_record_read(outcome.body, &record));
     assert_int_equal(record.state, state);
     assert_int_equal(record.held.bytes, state != WIRE_TX_NEVER ? 5 : 0);
@@ -247,12 +247,12 @@ static void step(struct model *model)
 {
     static const uint8_t plain[] = {KV_PUT, KV_DELETE, KV_DELETE, KV_ADD, KV_EXPIRE, KV_GET};
     struct model_key *key = &model->key[draw(model, MODEL_KEYS)];
-    const uint32_t choice = draw(model, 20);
+    uint32_t choice = draw(model, 20);
     if (key->committed != 0 && draw(model, 2) == 0)
-        do_void(model, key);
+        choice = 18;
     else if (is_in_doubt(key) && draw(model, 4) != 0)
-        do_some_end(model, key);
-    else if (choice < 11)
+        choice = 19;
+    if (choice < 11)
         do_commit(model, key->vnode, choice == 0);
     else if (choice < 14)
         do_hold(model, key->vnode);

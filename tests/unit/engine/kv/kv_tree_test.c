@@ -193,7 +193,7 @@ static void a_cursor_keeps_names_with_one_hash_together(void **state)
     for (unsigned i = 1; i < 3; i++)
         assert_int_equal(ring_hash_quick(colliding[i].data, colliding[i].bytes) >> 32,
             ring_hash_quick(colliding[0].data, colliding[0].bytes) >> 32);
-    for (uint8_t type = TORC_TYPE_HASH; type <= TORC_TYPE_SORTED; type += 3) {
+    for (uint8_t type = TORC_TYPE_HASH; type <= (uint8_t)TORC_TYPE_SORTED; type += 3) {
         struct heap *heap = filled(type, 200, 20);
         for (unsigned i = 0; i < 3; i++)
             put(heap, type, colliding[i], 20);
