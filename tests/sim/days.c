@@ -130,15 +130,22 @@ static bool was_common(const struct days *days, int64_t ahead_ms)
     return false;
 }
 
+/* A leader whose disk hangs cannot declare a silent member down, and commits its offset late. */
+static void note_absence(struct days *days, const struct membership *m)
+{
+    for (uint16_t i = 0; i < m->state.slots && days->wrong != 0; i++)
+        if (m->state.member[i].id != 0 && (m->state.member[i].state != STATE_UP ||
+                                              m->clocks.member[i].round + 1 < m->clocks.round))
+            days->needed_ns = world_now_ns(days->world) + TOLD_NS;
+}
+
 /* Without a member, the wrong clock may be needed for a majority. Then the time of day follows the
  * right clocks only as far as that one. */
 static bool stopped_short(const struct days *days, const struct state *state, int64_t ahead_ms)
 {
     const int64_t before_ms = ahead_ms - (state->day_offset_ms - days->offset_ms);
-    bool is_any_absent = false;
-    for (uint16_t i = 0; i < state->slots; i++)
-        is_any_absent |= state->member[i].id != 0 && state->member[i].state != STATE_UP;
-    return is_any_absent && days->wrong != 0 && was_common(days, ahead_ms - days->wrong_ms) &&
+    return world_now_ns(days->world) < days->needed_ns &&
+           was_common(days, ahead_ms - days->wrong_ms) &&
            (ahead_ms > before_ms) == (days->wrong_ms < 0);
 }
 
@@ -155,6 +162,7 @@ void days_follow(struct days *days, unsigned id)
     const bool is_new = m->clocks.settled_ns == membership_now(m);
     if (m->state.level < LEVEL_TIME_OFFSET || (is_new && could_not_know(days, m)))
         note_blind(days, days->seen_ns);
+    note_absence(days, m);
     if (wrong_is_no_minority(days, &m->state))
         days->outvoted_ns = now_ns + TOLD_NS;
     if (m->state.day_offset_ms != days->offset_ms && !is_new && !was_common(days, ahead_ms) &&

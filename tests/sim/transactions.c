@@ -174,6 +174,13 @@ void tx_commit(struct tx_job *job, const struct torc_action *action, size_t coun
                     .done = prepared});
 }
 
+/* A client whose ring is from before the upgrade says UPGRADE once more. */
+static bool is_unavailable(const struct transactions *all, enum torc_status status)
+{
+    return status == TORC_STATUS_NO_BUCKET ||
+           (status == TORC_STATUS_UPGRADE && fate_state(all->fate)->level < LEVEL_ACTIONS);
+}
+
 static void decided(void *context, const struct torc_acted *acted)
 {
     struct tx_job *job = context;
@@ -186,8 +193,7 @@ static void decided(void *context, const struct torc_acted *acted)
     if (acted->outcome == TORC_DONE || (is_missing && !branch->may_come)) {
         branch->may_come = false;
         end_record(job, branch->record, branch->commits ? TORC_DONE : TORC_REFUSED);
-    } else if (!job->all->is_stopped || (!is_missing && acted->status != TORC_STATUS_UPGRADE &&
-                                            acted->status != TORC_STATUS_NO_BUCKET)) {
+    } else if (!job->all->is_stopped || (!is_missing && !is_unavailable(job->all, acted->status))) {
         decide_later(job->all, branch);
     }
 }
