@@ -322,24 +322,14 @@ void disk_sim_now(struct torc_disk *disk, uint64_t now_ns)
     }
 }
 
-uint64_t disk_sim_next_ns(const struct torc_disk *disk)
-{
-    const struct sim *sim = (const struct sim *)disk;
-    uint64_t next_ns = UINT64_MAX;
-    for (uint32_t i = 0; i < sim->requests; i++) {
-        if (sim->request[i].at_ns < next_ns)
-            next_ns = sim->request[i].at_ns;
-    }
-    return next_ns;
-}
-
 uint64_t disk_sim_next_of(const struct torc_disk *disk, uint32_t stream)
 {
     const struct sim *sim = (const struct sim *)disk;
     uint64_t next_ns = UINT64_MAX;
     for (uint32_t i = 0; i < sim->requests; i++) {
         const struct sim_request *one = &sim->request[i];
-        if (one->at_ns < next_ns && (!one->done || one->asked.stream == stream))
+        const bool counts = !one->done || one->asked.stream == stream || stream == DISK_SIM_ANY;
+        if (counts && one->at_ns < next_ns)
             next_ns = one->at_ns;
     }
     return next_ns;

@@ -53,10 +53,13 @@ void disk_sim_mend(struct torc_disk *disk, uint64_t delay_ns);
 
 /* The time is now_ns: what is due may be fetched by `complete`. */
 void disk_sim_now(struct torc_disk *disk, uint64_t now_ns);
-/* When the next request completes; UINT64_MAX: none is under way or to be fetched. */
-uint64_t disk_sim_next_ns(const struct torc_disk *disk);
-/* The same, without the completions that wait to be fetched from other streams than this one. */
+#define DISK_SIM_ANY UINT32_MAX /* as a stream */
+/* When the next request completes; UINT64_MAX: none is under way or waits in `stream`. */
 uint64_t disk_sim_next_of(const struct torc_disk *disk, uint32_t stream);
+static inline uint64_t disk_sim_next_ns(const struct torc_disk *disk)
+{
+    return disk_sim_next_of(disk, DISK_SIM_ANY);
+}
 
 /*
  * Everything under way is gone, and never completes: of each request there is, after a power cut,
