@@ -299,7 +299,7 @@ static bool cursor_take(struct taking *taking, uint64_t *cursor)
                 passed = 0;
             }
             taking->acting->done->more = !is_enough && has(taking, TORC_PARTLY);
-            *cursor = (uint64_t)passed << 32 | group;
+            *cursor = passed * (UINT64_C(1) << 32) + group;
             break;
         }
         if (!pick_put(taking, &pick))
