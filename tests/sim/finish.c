@@ -265,6 +265,16 @@ static void run_until_rest(struct run *run)
     world_run(run->world, RUN_SETTLE_NS);
 }
 
+/* True if a chain that has lost its data finds no member with memory for its quota. */
+static bool run_lacks_partition(const struct run *run)
+{
+    const struct state *state = fate_state(run->fate);
+    for (uint32_t p = 0; p < state->places; p++)
+        if (state_may_restart(state, p))
+            return world_lacks_memory(run->world);
+    return false;
+}
+
 void run_finish(struct run *run)
 {
     crew_stop(run->crew);
@@ -278,6 +288,8 @@ void run_finish(struct run *run)
     run_settle(run);
     if (!world_run_until(run->world, run_idle, run, run->plan.deadline_ns + 5 * S))
         run_fail(run, "liveness", "a call has no outcome although its deadline passed");
+    if (run_lacks_partition(run))
+        return;
     tables_finish(run->tables);
     if (run->result.passed)
         transactions_finish(run->transactions);
