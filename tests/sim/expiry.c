@@ -152,7 +152,7 @@ static void add_sightings(const struct key_check *check, const struct history_op
         if (op->end_ns < seen->first_end_ns)
             seen->first_end_ns = op->end_ns;
         if (op->start_ns > seen->last_start_ns &&
-            !days_were_blind(check->days, put->start_ns, op->start_ns))
+            !days_were_blind(check->days, put->start_ns, op->end_ns))
             seen->last_start_ns = op->start_ns;
     }
 }
