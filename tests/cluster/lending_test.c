@@ -458,6 +458,29 @@ static void a_bucket_gets_no_memory_that_a_borrower_uses(void **state)
     world_destroy(world);
 }
 
+static void a_new_bucket_gets_no_memory_that_a_borrower_uses(void **state)
+{
+    (void)state;
+    struct hand hand;
+    struct world *world =
+        new_world((struct world_config){.nodes = 3, .partitions = 9, .replicas = 1, .places = 12});
+    struct load *admin = load_create(
+        world, &(struct load_config){.keys = 1, .every_ns = 1000 * MS, .deadline_ns = 1000 * MS});
+    load_pause(admin);
+    const uint32_t blocks = worker_blocks(world);
+    const uint32_t used = fill(&hand, world, 0, blocks * 9 / 20 / VALUE_BLOCKS);
+    assert_true(used > blocks * 2 / 5);
+    world_run(world, 500 * MS);
+    assert_int_equal(ask_for_cache(world, admin, blocks * 8 / 25), TORC_STATUS_INVALID);
+    assert_int_equal(ask_for_cache(world, admin, blocks / 5), TORC_STATUS_OK);
+    for (unsigned id = 1; id <= 3; id++) {
+        assert_true(vnode_limits_all_fit(set_of(world, id)));
+        assert_int_equal(set_of(world, id)->lost_slots, 0);
+    }
+    load_destroy(admin);
+    world_destroy(world);
+}
+
 /* True if the vnodes that take writes on a node have more quota than it has memory. */
 static bool has_promised_too_much(struct world *world, void *gone)
 {
@@ -518,6 +541,7 @@ TEST_GROUP(lending)
         cmocka_unit_test(stand_ins_keep_within_the_capacity_of_their_member),
         cmocka_unit_test(a_stand_in_goes_on_when_the_planned_member_gets_memory),
         cmocka_unit_test(a_bucket_gets_no_memory_that_a_borrower_uses),
+        cmocka_unit_test(a_new_bucket_gets_no_memory_that_a_borrower_uses),
         cmocka_unit_test(a_chain_that_begins_again_waits_for_memory_that_was_lent),
     };
     return GROUP_RUN(tests);

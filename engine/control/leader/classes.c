@@ -8,6 +8,9 @@
 
 #include "engine/control/leader/leader.h"
 
+static const char borrowed[] = "a large partition uses this memory on one node (see torc status): "
+                               "raise memory.kv, delete keys, or ask for less memory";
+
 bool class_is_such(const struct membership *m, uint16_t number, const struct ring_class *wanted,
     const char *service)
 {
@@ -42,6 +45,8 @@ enum class_answer class_choose(struct membership *m, const struct ring_class *wa
     if (!m->leader.leading || m->consensus.inflight != 0 || !m->state.claimed ||
         !capacity_is_known(m) || !services_are_known(m, service))
         return CLASS_PENDING;
+    if (quotas_have_borrower(m) && !quotas_are_settled(m))
+        return CLASS_PENDING; /* a new leader does not know yet what chains use */
     *why = state_class_fault(&m->state, wanted);
     if (*why == NULL && wanted->partitions + m->state.places > divide_places(m))
         *why = "a node has memory for too few partitions: give all nodes the same "
@@ -52,6 +57,8 @@ enum class_answer class_choose(struct membership *m, const struct ring_class *wa
         *why = capacity_slots_fault(m, wanted);
     if (*why == NULL)
         *why = capacity_class_fault(m, wanted);
+    if (*why == NULL && quotas_have_borrower(m) && !quotas_admit_class(m, wanted))
+        *why = borrowed;
     if (*why != NULL)
         return CLASS_REFUSED;
     struct command_class command = {.head = command_head(COMMAND_CLASS, 0),
@@ -94,8 +101,7 @@ static const char *resize_fault(
                "delete keys, or ask for less memory";
     if (blocks > class->kv_blocks && quotas_have_borrower(m) &&
         !quotas_admit_raise(m, class, changed.kv_blocks))
-        return "a large partition uses this memory on one node (see torc status): raise memory.kv, "
-               "delete keys, or ask for less memory";
+        return borrowed;
     return NULL;
 }
 

@@ -287,6 +287,8 @@ bool quotas_have_borrower(struct membership *m);
 /* Call once after that. True if the data on each worker leaves `blocks` for each vnode of a class
  * beside class 0 (Q3). */
 bool quotas_admit_raise(struct membership *m, const struct ring_class *class, uint32_t blocks);
+/* The same for a class that is about to be created. */
+bool quotas_admit_class(const struct membership *m, const struct ring_class *class);
 /* Appends lines of the status. Call it after capacity_update. */
 void quotas_tell(struct membership *m, struct text *text);
 
