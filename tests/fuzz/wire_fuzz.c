@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "engine/wire/frames.h"
+#include "engine/wire/kept.h"
 #include "engine/wire/operations.h"
 #include "tests/fuzz/wire_fuzz.h"
 
@@ -142,7 +143,7 @@ static void read_answers(const struct wire_frame *frame)
     if (frame->type == WIRE_FRAME_REPLY) {
         const struct wire_reply *reply = (const struct wire_reply *)frame;
         promise(reply->bytes <= WIRE_REPLY_VALUE_MAX);
-        promise(reply->total <= TORC_VALUE_BYTES_MAX);
+        promise(reply->total <= WIRE_KEPT_BYTES_MAX);
         promise(reply->bytes == 0 ||
                 (reply->offset < reply->total && reply->bytes <= reply->total - reply->offset));
         touch((const uint8_t *)(reply + 1), reply->bytes);
