@@ -7,7 +7,7 @@
  * A watch gets each event once. Those of one partition, and so of one key, come in the order in
  * which they took effect; those of different partitions have no order. It goes on through failures,
  * restarts and divisions. Nodes keep only recent events, in memory. If none has the next one any
- * more, the watch gets TORC_EVENT_GAP: it never skips an event silently.
+ * more, the watch gets TORC_EVENT_GAP: after READY it never skips an event silently.
  *
  * To keep a copy of keys, read them after READY and after each GAP, and apply the events whose
  * version is higher than that of the copy.
