@@ -265,6 +265,14 @@ static void run_until_rest(struct run *run)
     world_run(run->world, RUN_SETTLE_NS);
 }
 
+static void run_check_past(struct run *run)
+{
+    run_check_answers(run);
+    run_check_service(run);
+    if (weather_broken(run->weather) != NULL)
+        run_fail(run, "back-off", weather_broken(run->weather));
+}
+
 /* True if a chain that has lost its data finds no member with memory for its quota. */
 static bool run_lacks_partition(const struct run *run)
 {
@@ -288,8 +296,10 @@ void run_finish(struct run *run)
     run_settle(run);
     if (!world_run_until(run->world, run_idle, run, run->plan.deadline_ns + 5 * S))
         run_fail(run, "liveness", "a call has no outcome although its deadline passed");
-    if (run_lacks_partition(run))
+    if (run_lacks_partition(run)) {
+        run_check_past(run);
         return;
+    }
     tables_finish(run->tables);
     if (run->result.passed)
         transactions_finish(run->transactions);
@@ -310,10 +320,7 @@ void run_finish(struct run *run)
     rules_check_quiet(run->rules);
     run_look(run);
     run_check_stuck(run);
-    run_check_answers(run);
-    run_check_service(run);
-    if (weather_broken(run->weather) != NULL)
-        run_fail(run, "back-off", weather_broken(run->weather));
+    run_check_past(run);
     run_check_state(run);
     if (!run->options->no_checks)
         run_check_busy(run);

@@ -10,6 +10,7 @@
 #include "engine/client/client.h"
 #include "engine/client/scan_parts.h"
 #include "engine/kv/kv.h"
+#include "engine/wire/level.h"
 #include "tests/harness/pages.h"
 #include "tests/sim/buckets.h"
 #include "tests/sim/state.h"
@@ -129,6 +130,12 @@ static bool is_asked(const struct scans *scans, unsigned key, uint32_t place, ui
                ring_range_of(class, state_key_place(ring, &wanted) - class->first), scans->range);
 }
 
+/* A scan leaves out overdue keys that no entry has ended yet. At level 0 the time may go back. */
+static bool absence_counts(const struct scans *scans)
+{
+    return scans->plan->ends == 0 || client_core_ring(scans->core)->level >= LEVEL_TIME_OFFSET;
+}
+
 /* Whoever is not there was not there at some moment since the question. */
 static void note_missing(struct scans *scans, uint32_t next)
 {
@@ -141,7 +148,7 @@ static void note_missing(struct scans *scans, uint32_t next)
             .end_ns = world_now_ns(scans->world),
             .outcome = TORC_DONE,
             .status = TORC_STATUS_NOT_FOUND};
-        if (asked && !scans->came[key])
+        if (asked && !scans->came[key] && absence_counts(scans))
             history_add(scans->history, &missing);
         if (!asked && scans->came[key])
             break_off(scans, "it has a key of another place");
@@ -235,7 +242,8 @@ static void note_moment(struct scans *scans)
             .expected = frozen->highest, /* for scans_check */
             .crowded = true, /* a scan waits while the vnode is frozen for a joiner or its disk */
             .status = is_present ? TORC_STATUS_OK : TORC_STATUS_NOT_FOUND};
-        history_add(scans->history, &got);
+        if (is_present || absence_counts(scans))
+            history_add(scans->history, &got);
     }
     scans->moments++;
 }
