@@ -401,8 +401,8 @@ static bool kv_reader_write(struct kv_reader *reader, const struct kv_item *item
 {
     struct kv_position *position = &reader->position;
     uint32_t left = item->value_bytes - position->from;
-    const uint64_t expiry = wire_time_moved(
-        kv_item_expiry(item), reader->scan != NULL ? reader->scan->day_ahead_ms : 0);
+    uint64_t expiry = kv_item_expiry(item);
+    expiry = reader->scan != NULL ? wire_time_moved(expiry, reader->scan->day_ahead_ms) : expiry;
     uint32_t key_bytes = position->from == 0 ? kv_item_key_bytes(item) : 0;
     uint32_t expiry_bytes = position->from == 0 && expiry != 0 ? KV_EXPIRY_BYTES : 0;
     uint32_t head = (uint32_t)sizeof(struct kv_record) + expiry_bytes + key_bytes;
