@@ -11,6 +11,7 @@
 #define WRONG_MS  2000u          /* a wrong clock is at least so far off */
 #define SPREAD_MS 10             /* right clocks are at most so far off */
 #define NEAR_MS   (WRONG_MS / 2) /* a time of day that is this near to a clock comes from it */
+#define ROUNDS_NS (200 * MS_NS)  /* two rounds of the leader */
 #define TOLD_NS   (1000 * MS_NS) /* until all nodes have another time */
 
 static int64_t common_ms(const struct days *days)
@@ -130,13 +131,15 @@ static bool was_common(const struct days *days, int64_t ahead_ms)
     return false;
 }
 
-/* A leader whose disk hangs cannot declare a silent member down, and commits its offset late. */
-static void note_absence(struct days *days, const struct membership *m)
+static void note_absence(struct days *days, const struct state *state)
 {
-    for (uint16_t i = 0; i < m->state.slots && days->wrong != 0; i++)
-        if (m->state.member[i].id != 0 && (m->state.member[i].state != STATE_UP ||
-                                              m->clocks.member[i].round + 1 < m->clocks.round))
-            days->needed_ns = world_now_ns(days->world) + TOLD_NS;
+    unsigned members = 0, up = 0;
+    for (uint16_t i = 0; i < state->slots; i++) {
+        members += state->member[i].id != 0;
+        up += state->member[i].id != 0 && state->member[i].state == STATE_UP;
+    }
+    if (days->wrong != 0 && up <= members / 2 + 1 && up < members)
+        days->needed_ns = world_now_ns(days->world) + ROUNDS_NS;
 }
 
 /* Without a member, the wrong clock may be needed for a majority. Then the time of day follows the
@@ -144,8 +147,11 @@ static void note_absence(struct days *days, const struct membership *m)
 static bool stopped_short(const struct days *days, const struct state *state, int64_t ahead_ms)
 {
     const int64_t before_ms = ahead_ms - (state->day_offset_ms - days->offset_ms);
-    return world_now_ns(days->world) < days->needed_ns &&
-           was_common(days, ahead_ms - days->wrong_ms) &&
+    /* Once all has healed, the leader's last rounds still count the clocks as they were. */
+    bool is_needed = days->wrong == 0 && world_now_ns(days->world) < days->needed_ns;
+    for (uint16_t i = 0; i < state->slots && days->wrong != 0; i++)
+        is_needed |= state->member[i].id != 0 && state->member[i].state != STATE_UP;
+    return is_needed && was_common(days, ahead_ms - days->wrong_ms) &&
            (ahead_ms > before_ms) == (days->wrong_ms < 0);
 }
 
@@ -162,7 +168,7 @@ void days_follow(struct days *days, unsigned id)
     const bool is_new = m->clocks.settled_ns == membership_now(m);
     if (m->state.level < LEVEL_TIME_OFFSET || (is_new && could_not_know(days, m)))
         note_blind(days, days->seen_ns);
-    note_absence(days, m);
+    note_absence(days, &m->state);
     if (wrong_is_no_minority(days, &m->state))
         days->outvoted_ns = now_ns + TOLD_NS;
     if (m->state.day_offset_ms != days->offset_ms && !is_new && !was_common(days, ahead_ms) &&

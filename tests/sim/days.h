@@ -25,7 +25,7 @@ struct days {
     uint64_t seen_ns;
     uint64_t
         outvoted_ns;    /* until then an offset may come from a wrong clock that was no minority */
-    uint64_t needed_ns; /* or from one that was needed for a majority */
+    uint64_t needed_ns; /* or from one without which those that are up were no majority */
     int64_t offset_ms;
     bool had_day; /* its time of day was that of the majority */
 
