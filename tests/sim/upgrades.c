@@ -137,31 +137,20 @@ static void note_question(
     }
 }
 
-/* True for a REPLY packet that has a jumbo fragment, or acknowledges one. */
-static bool is_jumbo(const struct wire_packet *header)
+/* True for a REPLY packet with a jumbo fragment, the acknowledgement of one, or TOO_OLD for the
+ * results of a list, if a client has asked for such. */
+static bool reply_was_asked_for(const struct upgrades *upgrades, const struct wire_packet *header)
 {
     const uint8_t *at = (const uint8_t *)(header + 1);
+    bool is_jumbo = header->length > WIRE_LENGTH_MAX, is_too_old = false;
     for (uint32_t i = 0; i < header->frames; i++) {
         const struct wire_frame *frame = (const void *)at;
-        if (frame->type == WIRE_FRAME_FRAGMENT_ACK && frame->flags >= WIRE_FRAGMENT_JUMBO)
-            return true;
+        is_jumbo |= frame->type == WIRE_FRAME_FRAGMENT_ACK && frame->flags >= WIRE_FRAGMENT_JUMBO;
+        is_too_old |= frame->type == WIRE_FRAME_REPLY &&
+                      ((const struct wire_reply *)frame)->status == TORC_STATUS_TOO_OLD;
         at += frame->length;
     }
-    return header->length > WIRE_LENGTH_MAX;
-}
-
-/* True for a REPLY packet that says that the results of a list are gone. */
-static bool has_lost_results(const struct wire_packet *header)
-{
-    const uint8_t *at = (const uint8_t *)(header + 1);
-    for (uint32_t i = 0; i < header->frames; i++) {
-        const struct wire_frame *frame = (const void *)at;
-        if (frame->type == WIRE_FRAME_REPLY &&
-            ((const struct wire_reply *)frame)->status == TORC_STATUS_TOO_OLD)
-            return true;
-        at += frame->length;
-    }
-    return false;
+    return (is_jumbo && upgrades->is_jumbo_asked) || (is_too_old && upgrades->are_results_asked);
 }
 
 /* True for a packet that a node sends in a form which was asked for that way. */
@@ -170,8 +159,7 @@ static bool was_asked_for(const struct upgrades *upgrades, const struct world_he
     const struct wire_packet *header = heard->packet;
     uint32_t peers = upgrades->knows_newer[heard->id];
     if (header->type == WIRE_REPLY)
-        return (upgrades->is_jumbo_asked && is_jumbo(header)) ||
-               (upgrades->are_results_asked && has_lost_results(header));
+        return reply_was_asked_for(upgrades, header);
     if (header->type != WIRE_PRESENT || wire_present_address((const void *)(header + 1)) == NULL)
         return false;
     for (unsigned id = 1; id <= upgrades->plan->world.nodes; id++)
