@@ -162,7 +162,8 @@ static bool sim_sensible(struct sim *sim, const struct torc_disk_request *asked)
         if (asked->offset < TORC_DISK_BLOCK || asked->offset > file->bytes ||
             asked->bytes > file->bytes - asked->offset)
             return false;
-        return sim_blank(file->data + asked->offset, asked->bytes) || file->dead != TORC_DISK_OK;
+        return asked->offset >= file->end || sim_blank(file->data + asked->offset, asked->bytes) ||
+               file->dead != TORC_DISK_OK;
     case TORC_DISK_DELETE: /* of Raft's log one of the two copies may lack it */
         return file != NULL || asked->stream == TORC_DISK_STREAM_RAFT ||
                asked->stream == TORC_DISK_STREAM_COPY;

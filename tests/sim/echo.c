@@ -17,14 +17,17 @@
 /* One packet that wants one answer. */
 struct echo_question {
     struct torc_addr from;
-    uint8_t answer; /* the type of packet that answers it; 0: a free place */
+    uint8_t answer; /* the type of packet that answers it */
     uint32_t bytes;
     uint64_t number;
+    uint64_t serial; /* how many questions the node had got before */
 };
 
 struct echo_node {
-    struct echo_question question[ECHO_QUESTIONS];
-    unsigned next; /* where the next question goes, over the oldest */
+    uint64_t asked;
+    unsigned open;
+    /* Those without an answer, in any order. Only the last ECHO_QUESTIONS of all count. */
+    struct echo_question question[2 * ECHO_QUESTIONS];
 };
 
 /* From one worker's peer, and to it. */
@@ -63,7 +66,7 @@ void echo_destroy(struct echo *echo)
 
 void echo_restarted(struct echo *echo, unsigned id)
 {
-    memset(&echo->node[id], 0, sizeof echo->node[id]);
+    echo->node[id].open = 0;
     for (unsigned w = 0; w < echo->workers; w++)
         memset(echo->link[(id - 1) * echo->workers + w], 0, sizeof echo->link[0]);
 }
@@ -104,12 +107,24 @@ static const struct ring *echo_ring(const struct echo *echo, unsigned id)
 
 /* ---- what comes ---- */
 
+static bool is_forgotten(const struct echo_node *node, const struct echo_question *question)
+{
+    return node->asked - question->serial > ECHO_QUESTIONS;
+}
+
 static void echo_ask(
     struct echo *echo, const struct world_heard *heard, uint8_t answer, uint64_t number)
 {
     struct echo_node *node = &echo->node[heard->id];
-    node->question[node->next++ % ECHO_QUESTIONS] = (struct echo_question){
-        .from = heard->other, .answer = answer, .bytes = heard->bytes, .number = number};
+    if (node->open == 2 * ECHO_QUESTIONS)
+        for (unsigned i = node->open; i-- > 0;)
+            if (is_forgotten(node, &node->question[i]))
+                node->question[i] = node->question[--node->open];
+    node->question[node->open++] = (struct echo_question){.from = heard->other,
+        .answer = answer,
+        .bytes = heard->bytes,
+        .number = number,
+        .serial = node->asked++};
 }
 
 static uint32_t partition_of(const struct wire_frame *frame)
@@ -236,10 +251,11 @@ static void echo_answer(
     struct echo_node *node = &echo->node[heard->id];
     const char *fault = "an answer to nothing that came from there";
     struct echo_question *best = NULL;
-    for (unsigned i = 0; i < ECHO_QUESTIONS; i++) {
+    for (unsigned i = 0; i < node->open; i++) {
         struct echo_question *question = &node->question[i];
-        if (question->answer != answer || question->number != number ||
-            question->from.ip != heard->other.ip || question->from.port != heard->other.port)
+        if (question->number != number || question->answer != answer ||
+            question->from.ip != heard->other.ip || question->from.port != heard->other.port ||
+            is_forgotten(node, question))
             continue;
         /* A PRESENT may be repeated with the same nonce, and with an address behind it. So each
          * answer uses up the shortest question that covers it. */
@@ -248,7 +264,7 @@ static void echo_answer(
             best = question;
     }
     if (best != NULL)
-        best->answer = 0;
+        *best = node->question[--node->open];
     else
         echo_break(echo, heard, fault);
 }

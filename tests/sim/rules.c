@@ -34,8 +34,9 @@ struct rules_seen {
     uint64_t epoch, begun; /* epoch 0: nothing here */
     uint64_t last, committed;
     uint8_t position, length;
-    bool inherits; /* a head that may lack windows for the entries with which its epoch began */
-    uint64_t kept; /* 1 + changes of the state that had this member in the chain; 0: none seen */
+    bool inherits;    /* a head that may lack windows for the entries with which its epoch began */
+    uint64_t kept;    /* 1 + changes of the state that had this member in the chain; 0: none seen */
+    uint64_t highest; /* of the numbers in `entry` */
     struct rules_entry *entry; /* [RULES_WINDOW] at number % window */
 };
 
@@ -276,6 +277,7 @@ static void see_entries(
             .number = entry->request.number};
         if (seen->inherits && once_name(entry) != 0)
             (void)once_add(&rules->inherited, once_name(entry));
+        seen->highest = s > seen->highest ? s : seen->highest;
         rules->entries++;
     }
 }
@@ -321,7 +323,8 @@ static void check_others(struct rules *rules, unsigned id, const struct inside_v
 static void forget_entries(struct rules_seen *seen, uint64_t epoch)
 {
     struct rules_entry *entry = seen->entry;
-    memset(entry, 0, RULES_WINDOW * sizeof *entry);
+    const uint64_t used = seen->highest < RULES_WINDOW ? seen->highest + 1 : RULES_WINDOW;
+    memset(entry, 0, used * sizeof *entry);
     *seen = (struct rules_seen){.epoch = epoch, .entry = entry};
 }
 
