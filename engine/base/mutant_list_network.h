@@ -27,6 +27,8 @@
     X(jumbo_for_ever, "a client keeps sending jumbo frames that do not arrive")                    \
     X(mtu_unsearched, "a client sends packets that get lost for their length again and again")     \
     X(damage_acknowledged_twice, "the last fragment of a damaged request gets two answers")        \
+    X(probes_restart_ring,                                                                         \
+        "each search for the MTU makes a distant client begin its first ring anew")                \
     X(first_probe_stays, "a client keeps the length that let its first ring through")              \
     X(pieces_unprobed, "a link does not search for its MTU although snapshots get lost")
 

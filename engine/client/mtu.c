@@ -220,6 +220,14 @@ static void conclude(struct client_core *core)
     mtu->vain += mtu->vain < DOUBLINGS;
 }
 
+/* True until a piece of the first ring has come. From then on its length is known to pass, and
+ * another one would begin the fetch again. */
+static bool awaits_first_piece(const struct client_core *core)
+{
+    const bool has_piece = core->ring_fetch.active && !core->ring_fetch.first;
+    return core->ring == NULL && (!has_piece || MUTANT(probes_restart_ring));
+}
+
 bool client_mtu_chunk(struct client_core *core, uint64_t number)
 {
     struct client_mtu *mtu = &core->mtu;
@@ -229,7 +237,8 @@ bool client_mtu_chunk(struct client_core *core, uint64_t number)
     mtu->answered |= 1u << length;
     if (length == 0) {
         conclude(core);
-    } else if (core->ring == NULL && mtu_of[length] >= WIRE_MTU_MIN && length == longest(mtu)) {
+    } else if (awaits_first_piece(core) && mtu_of[length] >= WIRE_MTU_MIN &&
+               length == longest(mtu)) {
         /* So the ring can come. A longer probe may still be answered. */
         client_packets_are(core, client_mtu_packet_bytes(core, mtu_of[length]));
         mtu->may_lengthen |= !MUTANT(first_probe_stays);

@@ -9,6 +9,9 @@
  *
  * A client asked the next node after 25 ms at most, and dropped the answer of the one before. With
  * longer round trips it kept its first ring for ever.
+ *
+ * A new client searched for the MTU after 50 ms, and the answers began the fetch of the ring again.
+ * With longer round trips it never got a ring of several pieces.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -87,13 +90,14 @@ static void run_far_away(struct fake *fake, uint32_t ms)
     static uint64_t due_ns[256];
     fake_step(fake);
     uint32_t at = 0;
-    for (; fake->in_count != 0; at++) {
+    for (uint32_t sent = 0; sent < fake->in_count; at++) {
         assert_true(at < 256);
         if (due_ns[at] != 0)
             continue;
-        way[at] = fake->in[--fake->in_count];
+        way[at] = fake->in[sent++];
         due_ns[at] = fake->now_ns + ms * MS;
     }
+    fake->in_count = 0;
     fake->now_ns += MS;
     for (at = 0; at < 256; at++) {
         if (due_ns[at] == 0 || due_ns[at] > fake->now_ns)
@@ -128,12 +132,35 @@ static void a_distant_client_gets_a_newer_ring(void **state)
     }
 }
 
+static void a_distant_client_gets_its_first_ring(void **state)
+{
+    (void)state;
+    for (uint32_t seeds = 1; seeds <= 3; seeds++) {
+        for (uint32_t ms = 20; ms <= 520; ms += 50) {
+            struct fake *fake = fake_new();
+            fake->spec.partitions = fake->config.partitions_max;
+            fake->config.seeds = seeds;
+            fake_start(fake);
+            assert_true(fake->image_bytes > WIRE_PACKET_BYTES);
+            client_core_look(fake->core);
+            uint32_t waited = 0;
+            for (; client_core_ring(fake->core) == NULL && waited < 5000; waited++)
+                run_far_away(fake, ms);
+            assert_in_range(waited, 2 * ms, 3 * ms);
+            for (uint32_t i = 0; i < 500 + ms; i++) /* leaves nothing under way */
+                run_far_away(fake, ms);
+            fake_free(fake);
+        }
+    }
+}
+
 TEST_GROUP(ring_fetched_late)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_second_change_is_fetched_as_soon_as_the_first),
         cmocka_unit_test(refused_calls_do_not_hide_a_smaller_mtu),
         cmocka_unit_test(a_distant_client_gets_a_newer_ring),
+        cmocka_unit_test(a_distant_client_gets_its_first_ring),
     };
     return GROUP_RUN(tests);
 }
