@@ -11,8 +11,8 @@
 #define PAGES_BYTES     4096u
 #define PAGES_SHIFT_MIN 20u /* blocks are of 1 MiB and more, each twice as large as the last */
 #define PAGES_SHIFT_MAX 40u
-#define PAGES_KEPT      64u    /* blocks of a size */
-#define PAGES_TOUCHED   16384u /* of a block, in use now or before: more are given back */
+#define PAGES_KEPT      64u   /* blocks of a size */
+#define PAGES_TOUCHED   4096u /* of a block, in use now or before: more are given back */
 
 struct pages_size {
     void *free[PAGES_KEPT];
