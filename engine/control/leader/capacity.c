@@ -310,46 +310,11 @@ const char *capacity_slots_fault(struct membership *m, const struct ring_class *
     return m->capacity.fault;
 }
 
-uint64_t capacity_first_blocks(
-    const struct membership *m, const struct ring_class *class, struct ring_replica worker)
-{
-    const struct state_member *member = &m->state.member[worker.member];
-    const uint32_t usable = m->capacity.usable;
-    if (!state_is_usable(member) || usable == 0)
-        return 0;
-    /* The first chains give no member more replicas, and its workers get them in turn. */
-    const uint32_t most = (class->partitions + usable - 1) / usable * class->replicas;
-    const uint32_t replicas = most < class->partitions ? most : class->partitions;
-    return (uint64_t)((replicas + member->workers - 1 - worker.worker) / member->workers) *
-           class->kv_blocks;
-}
-
-/* With `claim: blocks`, no replica of class 0 moves to make room for another class. */
-static bool layout_takes_class(struct membership *m, const struct ring_class *class)
-{
-    for (uint16_t slot = 0; slot < m->state.slots && m->state.claim == TORC_CLAIM_BLOCKS; slot++) {
-        struct member_memory memory;
-        if (m->capacity.member[slot].workers == 0 || !capacity_of_member(m, slot, &memory))
-            continue;
-        for (uint16_t i = 0; i < m->state.member[slot].workers; i++) {
-            const struct worker_load *load = worker_load(m, slot, i);
-            const uint64_t gets = capacity_first_blocks(m, class, (struct ring_replica){slot, i});
-            const uint64_t keeps = (uint64_t)load->first * quota_floor(m->capacity.fullest);
-            if (gets != 0 && load->first != 0 && load->blocks + gets + keeps > memory.kv_blocks)
-                return false;
-        }
-    }
-    return true;
-}
-
 const char *capacity_class_fault(struct membership *m, const struct ring_class *class)
 {
-    if (!capacity_is_configured(m) || MUTANT(class_without_memory))
+    if (!capacity_is_configured(m) || takes_class(m, class, 0) || MUTANT(class_without_memory))
         return NULL;
-    const bool suits_layout = layout_takes_class(m, class);
-    if (suits_layout && takes_class(m, class, 0))
-        return NULL;
-    if (suits_layout && takes_class(m, class, 2 * TORC_PARTITIONS_MAX))
+    if (takes_class(m, class, 2 * TORC_PARTITIONS_MAX))
         return capacity_slots_fault(m, class);
     return "the nodes have too little memory for this bucket's partitions: raise memory.kv on each "
            "node, or lower --memory";

@@ -228,9 +228,6 @@ bool capacity_is_known(struct membership *m);
 /* Why another class does not fit, even with the lowest quota of class 0, and what to do, for the
  * operator; NULL: it fits. The text is valid until the next call. Only while capacity_is_known. */
 const char *capacity_class_fault(struct membership *m, const struct ring_class *class);
-/* The most blocks that the first chains of a new class take on that worker. */
-uint64_t capacity_first_blocks(
-    const struct membership *m, const struct ring_class *class, struct ring_replica worker);
 /* Such a text for nodes that lack slots for the class. */
 const char *capacity_slots_fault(struct membership *m, const struct ring_class *class);
 /* Returns how an operator restarts all nodes without losing data, as part of a sentence. */

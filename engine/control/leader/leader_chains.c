@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
+#include "engine/cluster/quota.h"
 #include "engine/control/leader/leader.h"
 
 /* By then a new leader knows which members are about to stop, and plans without them. */
@@ -158,6 +159,16 @@ static uint64_t mix(uint64_t sum, uint64_t value)
     return (sum ^ value) * 0x9e3779b97f4a7c15u;
 }
 
+/* Q3. The first layout of `claim: blocks` stays, whatever memory the members have, as long as a
+ * lower quota can make it fit. */
+static uint8_t claim_to_plan(const struct membership *m)
+{
+    const uint32_t now = m->capacity.now;
+    const bool is_overfull = capacity_is_configured(m) && now < m->state.class[0].kv_blocks &&
+                             now < quota_floor(m->capacity.fullest);
+    return is_overfull && !MUTANT(blocks_stay_overfull) ? TORC_CLAIM_SPREAD : m->state.claim;
+}
+
 /* Members for the plan; `first` is class 0 with the quota to plan for. Returns a number that
  * changes when they do; m->plan.usable changes only with those that may hold replicas, and the
  * classes. */
@@ -188,7 +199,7 @@ static uint64_t look_at_members(
         usable.members = mix(usable.members, m->state.class[i].replicas);
     }
     m->plan.usable = usable;
-    return sum;
+    return sum + (claim_to_plan(m) != m->state.claim);
 }
 
 /* Fills in m->plan.chain and m->plan.load from the cluster state. */
@@ -219,7 +230,7 @@ static struct plan_input plan_input_of(const struct membership *m, const struct 
     return (struct plan_input){.partitions = class->partitions,
         .members = m->state.slots,
         .replicas = class->replicas,
-        .claim = m->state.claim,
+        .claim = claim_to_plan(m),
         .member = m->plan.member,
         .chain = m->plan.chain + class->first};
 }
@@ -439,6 +450,7 @@ static bool steps_of_plan(struct membership *m)
     }
     m->plan.target_members = members;
     m->plan.planned_changes = m->state.changes;
+    m->plan.planned_claim = claim_to_plan(m);
     add_restarts(&steps);
     quotas_begin_plan(&steps);
     if (steps.count > 0)
@@ -483,5 +495,7 @@ bool leader_plan_chains(struct membership *m)
         return false; /* what the plan wants of the same chains would hold it up */
     if (membership_now(m) - m->leader.since_ns < PLAN_HEARTBEATS * m->config.heartbeat_ns)
         return false;
-    return m->plan.planned_changes != m->state.changes && steps_of_plan(m);
+    const bool is_planned =
+        m->plan.planned_changes == m->state.changes && m->plan.planned_claim == claim_to_plan(m);
+    return !is_planned && steps_of_plan(m);
 }

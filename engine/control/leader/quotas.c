@@ -271,12 +271,20 @@ bool quotas_admit_raise(struct membership *m, const struct ring_class *class, ui
 
 bool quotas_admit_class(const struct membership *m, const struct ring_class *class)
 {
+    const struct state *state = &m->state;
     const struct lending *lending = &m->quotas.lending;
-    for (uint16_t slot = 0; slot < m->state.slots; slot++) {
-        for (uint16_t i = 0; i < m->state.member[slot].workers; i++) {
+    const uint32_t usable = m->capacity.usable;
+    TORC_ASSERT(usable > 0);
+    /* The first chains give no member more replicas, and its workers get them in turn. */
+    const uint32_t most = ((class->partitions + usable - 1) / usable) * class->replicas;
+    const uint32_t replicas = most < class->partitions ? most : class->partitions;
+    for (uint16_t slot = 0; slot < state->slots; slot++) {
+        const uint16_t workers = state->member[slot].workers;
+        for (uint16_t i = 0; i < workers && state_is_usable(&state->member[slot]); i++) {
             const struct ring_replica replica = {slot, i};
             const struct lending_worker *worker = lending_worker(lending, replica);
-            const uint64_t gets = capacity_first_blocks(m, class, replica);
+            const uint64_t gets =
+                (uint64_t)((replicas + workers - 1 - i) / workers) * class->kv_blocks;
             if (worker->own != 0 && gets != 0 &&
                 is_overfull(lending, replica, gets + worker->used / 8))
                 return false;

@@ -91,7 +91,8 @@ struct plan_usable {
 
 /* The leader's plan of chains (leader_chains.c). */
 struct chain_plan {
-    uint64_t planned_changes; /* state.changes that it was made for */
+    uint64_t planned_changes; /* state.changes that it was made for, */
+    uint8_t planned_claim;    /* and enum torc_claim */
     uint64_t target_members;  /* a number for the members that the target was made for */
     struct plan_usable usable;
     struct plan_usable shown;   /* of a committed target; `members` 0: there is none */
