@@ -18,7 +18,6 @@
     X(park_forgets, "entries that come early are forgotten, although the packet is acknowledged")  \
     X(park_order, "entries that come early are kept in the order in which they come")              \
     X(park_drops_first, "the first parked entry is dropped instead of appended")                   \
-    X(withheld_acknowledged, "a packet that there was no room for is acknowledged")                \
     X(full_packet_skips, "the entry that does not fit into a packet any more is never sent")       \
     X(released_early, "the log releases one entry more than is committed")                         \
     X(resend_released, "a lost frame of a committed entry is built again from what the log has")   \

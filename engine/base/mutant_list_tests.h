@@ -15,6 +15,7 @@
     X(quota_without_the_dead, "the quota is raised to more than a member that is down can hold")   \
     X(request_incarnation_unchecked, "requests to a node's former life are taken")                 \
     X(link_classes_ignored, "entries that a peer withholds hold up others and commit numbers")     \
+    X(withheld_acknowledged, "a packet that there was no room for is acknowledged")                \
     X(busy_silent, "a node that has no room says nothing")                                         \
     X(reply_incarnation_unchecked, "clients believe answers of nodes' former lives")               \
     X(resent_in_new_session, "what was sent in a lost session is sent again in the next")          \

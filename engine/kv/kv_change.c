@@ -115,7 +115,7 @@ void kv_mark_free(struct kv_store *kv, uint32_t vnode, struct kv_item *item, uin
         kv_due_add(kv, vnode, kv_home(kv, vnode, hash), item);
 }
 
-/* A key and its hold have one hash. A snapshot may bring either of them first. */
+/* A key and its hold have one hash. A restore accepts them in either order. */
 static __attribute__((noinline)) void kv_meet_hold(
     struct kv_store *kv, uint32_t vnode, struct kv_item *item, uint64_t hash)
 {

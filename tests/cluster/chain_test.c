@@ -190,17 +190,18 @@ static void what_each_operation_answers(void **state)
     world_destroy(world);
 }
 
-/* Members apply both in one burst, for which they have looked up the key before. */
+/* Members apply both in one burst, for which they have looked up the key before. They come from two
+ * clients, since a put that makes its session borrow a window is never applied in place. */
 static void a_put_behind_a_delete_makes_the_key_again(void **unused)
 {
     (void)unused;
     struct world *world = tale_chain(3);
     char key[16];
-    struct hand hand = tale_hand(world, 0, key);
+    struct hand deleter = tale_hand(world, 1, key), hand = tale_hand(world, 0, key);
     assert_int_equal(hand_do(&hand, 0, WIRE_OP_PUT, key, "old", 0).status, TORC_STATUS_OK);
-    hand.awaited = hand.number + 1;
-    hand_send(&hand, 0, 0, WIRE_OP_DELETE, ++hand.number, key, NULL, 0);
+    hand_send(&deleter, 0, 0, WIRE_OP_DELETE, ++deleter.number, key, NULL, 0);
     assert_int_equal(hand_do(&hand, 0, WIRE_OP_PUT, key, "new", 0).status, TORC_STATUS_OK);
+    assert_int_equal(hand_wait(&deleter, deleter.number, TALE_MS).status, TORC_STATUS_OK);
     const struct hand_reply reply = hand_do(&hand, 0, WIRE_OP_GET, key, NULL, 0);
     assert_int_equal(reply.status, TORC_STATUS_OK);
     assert_memory_equal(reply.value, "new", 3);

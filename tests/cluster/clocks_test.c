@@ -48,6 +48,29 @@ static void a_wrong_clock_is_no_majority_while_a_member_is_down(void **state)
     }
 }
 
+/* All clocks were ahead, and only the leader's still is. Heartbeats from before come late. */
+static void a_late_heartbeat_is_no_second_wrong_clock(void **state)
+{
+    (void)state;
+    struct scene scene = in_memory(2);
+    const unsigned leader = world_leader(scene.world);
+    struct tale_kept late = {
+        .which = {.from = leader % NODES + 1, .type = WIRE_FRAME_HEARTBEAT, .count = 1}};
+    all_ahead(scene.world, DAY_MS);
+    world_lose_if(scene.world, tale_keep, &late);
+    world_run(scene.world, 500 * MS);
+    assert_in_range(world_newest(scene.world)->day_offset_ms, DAY_MS - 50, DAY_MS + 50);
+    all_ahead(scene.world, 0);
+    world_day_ahead(scene.world, leader, DAY_MS);
+    world_run(scene.world, 500 * MS);
+    for (unsigned i = 0; i < 10; i++) {
+        tale_deliver(scene.world, &late);
+        world_run(scene.world, 50 * MS);
+        assert_in_range(world_newest(scene.world)->day_offset_ms + 50, 0, 100);
+    }
+    world_destroy(scene.world);
+}
+
 static void a_lock_outlives_a_head_whose_clock_is_behind(void **state)
 {
     (void)state;
@@ -502,6 +525,7 @@ TEST_GROUP(clocks)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_wrong_clock_changes_nothing),
         cmocka_unit_test(a_wrong_clock_is_no_majority_while_a_member_is_down),
+        cmocka_unit_test(a_late_heartbeat_is_no_second_wrong_clock),
         cmocka_unit_test(a_lock_outlives_a_head_whose_clock_is_behind),
         cmocka_unit_test(a_jump_of_one_steady_clock_changes_nothing),
         cmocka_unit_test(a_clock_that_is_slewed_changes_nothing),

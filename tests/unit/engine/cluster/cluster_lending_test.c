@@ -149,18 +149,23 @@ static void one_chain_gets_half_of_a_worker_and_gives_it_back(void **state)
     bank_destroy(bank);
 }
 
+/* Only members with memory beyond the shares and the spare have anything to lend. */
 static void chains_that_fill_evenly_borrow_nothing(void **state)
 {
     (void)state;
-    struct bank *bank = bank_create(16, 3, 4);
-    for (uint32_t i = 0; i < 16 * SHARE / 50; i++) {
-        assert_true(write_blocks(bank, i % 16, 50));
-        settle(bank);
+    for (uint32_t unused = 0; unused <= SHARE; unused += SHARE) {
+        struct bank *bank = bank_create(16, 3, 4);
+        for (uint16_t i = 0; i < bank->states.state.slots; i++)
+            bank->member[i].blocks += unused;
+        for (uint32_t i = 0; i < 16 * SHARE / 50; i++) {
+            assert_true(write_blocks(bank, i % 16, 50));
+            settle(bank);
+            assert_int_equal(own_quotas(bank), 0);
+        }
+        assert_false(write_blocks(bank, 0, 1));
         assert_int_equal(own_quotas(bank), 0);
+        bank_destroy(bank);
     }
-    assert_false(write_blocks(bank, 0, 1));
-    assert_int_equal(own_quotas(bank), 0);
-    bank_destroy(bank);
 }
 
 static void each_chain_gets_its_share_in_any_order(void **state)

@@ -213,6 +213,28 @@ static void a_class_needs_memory_on_the_members(void **state)
     sim_end(sim);
 }
 
+/* A member that returns is the tail of its chains. To reorder them, the plan looks for a member
+ * that can hold a replica meanwhile, and prefers one that has none. */
+static void a_member_too_small_for_a_replica_never_holds_one(void **state)
+{
+    (void)state;
+    struct sim *sim = begin(4, alike);
+    sim->filled = 500;
+    sim_run(sim, 300 * MS);
+    for (uint32_t index = 3; index >= 2; index--) {
+        sim_kill(sim, index);
+        (void)SIM_UNTIL(sim, sim_is_down(sim, index) && !sim_holds(sim, index), 500 * MS);
+        sim->node[3].blocks = 100;
+        sim_start(sim, index);
+        const uint64_t end_ns = sim->now_ns + 500 * MS;
+        (void)CAPACITY_UNTIL(sim, sim->now_ns >= end_ns, 600 * MS);
+    }
+    assert_false(sim_is_down(sim, 3));
+    for (uint32_t p = 0; p < SIM_PARTS; p++)
+        assert_int_equal(sim_newest(sim)->chain[p].length, 3);
+    sim_end(sim);
+}
+
 TEST_GROUP(membership_capacity)
 {
     const struct CMUnitTest tests[] = {
@@ -224,6 +246,7 @@ TEST_GROUP(membership_capacity)
         cmocka_unit_test(a_drained_member_is_emptied_under_a_lower_quota),
         cmocka_unit_test(members_may_have_different_memory),
         cmocka_unit_test(a_class_needs_memory_on_the_members),
+        cmocka_unit_test(a_member_too_small_for_a_replica_never_holds_one),
     };
     return GROUP_RUN(tests);
 }

@@ -221,6 +221,34 @@ static void a_committed_record_outlasts_the_keys_of_its_bucket(void **state)
     lists_free(&lists);
 }
 
+/* The store writes a key before its hold, but it accepts records in any order. */
+static void a_key_that_is_restored_after_its_hold_is_held(void **state)
+{
+    (void)state;
+    struct lists lists = lists_create(2, 100);
+    struct kv_fixture *store = &lists.store;
+    const uint64_t since = ++store->sequence;
+    const uint32_t key_bytes = sizeof(struct kv_record) + strlen("key") + 1; /* of its record */
+    struct torc_frozen_piece piece;
+    uint8_t out[4000];
+    assert_int_equal(lists_plain(&lists, KV_PUT, "key", 1), TORC_STATUS_OK);
+    assert_int_equal(lists_hold(&lists, 1, ACTIONS(lists_put("key", 2))), TORC_STATUS_OK);
+    assert_int_equal(fixture_freeze(store, 0), 0);
+    assert_int_equal(kv_frozen_since(store->service, 0, since), 0);
+    assert_int_equal(fixture_frozen_read(store, 0, &fixture_start, out, sizeof out, &piece), 0);
+    fixture_thaw(store, 0);
+    assert_true(piece.ended);
+
+    assert_int_equal(
+        fixture_restore(store, 1, store->sequence, out + key_bytes, piece.bytes - key_bytes), 0);
+    assert_true(store->kv->hidden[1].holds == 1 && store->kv->vnode[1].keys == 1);
+    assert_int_equal(fixture_restore(store, 1, store->sequence, out, key_bytes), 0);
+    assert_int_equal(fixture_restore_end(store, 1), 0);
+    lists.vnode = 1;
+    assert_int_equal(lists_plain(&lists, KV_PUT, "key", 3), TORC_STATUS_HELD);
+    lists_free(&lists);
+}
+
 TEST_GROUP(kv_holds)
 {
     const struct CMUnitTest tests[] = {
@@ -232,6 +260,7 @@ TEST_GROUP(kv_holds)
         cmocka_unit_test(a_digest_has_the_void_count),
         cmocka_unit_test(the_formats_of_level_2_never_change),
         cmocka_unit_test(a_committed_record_outlasts_the_keys_of_its_bucket),
+        cmocka_unit_test(a_key_that_is_restored_after_its_hold_is_held),
     };
     return GROUP_RUN(tests);
 }
