@@ -87,8 +87,8 @@ static void restore_tell(struct restore *restore, uint32_t stream, uint64_t segm
 }
 
 /* host_stream_read, and tells of the progress. */
-static const void *restore_read(
-    const struct recovery_stream *stream, uint32_t position, uint64_t *bytes)
+static const void *restore_read(const struct recovery_stream *stream, enum recovery_reader reader,
+    uint32_t position, uint64_t *bytes)
 {
     struct restore *restore = stream->context;
     struct host_stream *host = &restore->host[stream->number];
@@ -98,7 +98,7 @@ static const void *restore_read(
     const bool was_kept = host->kept[position].data != NULL;
     const uint64_t began_ns = host_now_ns();
     host->keep_bytes = restore->keep_bytes;
-    const void *data = host_stream_read(&host->stream, position, bytes);
+    const void *data = host_stream_read(&host->stream, reader, position, bytes);
     restore->keep_bytes = host->keep_bytes;
     restore->read_bytes += was_kept ? 0 : *bytes;
     restore->read_ns += host_now_ns() - began_ns;

@@ -35,7 +35,7 @@ static int read_copy(struct host_stream *host, uint32_t *position,
     if (*position == host->stream.segments ||
         host->stream.segment[*position].segment != wanted->place.segment)
         return 0;
-    const void *data = host_stream_read(&host->stream, (*position)++, &copy->bytes);
+    const void *data = host_stream_read(&host->stream, RECOVERY_MAIN, (*position)++, &copy->bytes);
     copy->data = calloc(1, wanted->capacity + 1);
     if (copy->data == NULL)
         return -TORC_ENOMEM;

@@ -30,7 +30,7 @@ int host_stream_open(
     for (int i = 0; i < count; i++)
         largest = segment[i].bytes > largest ? segment[i].bytes : largest;
     host->stream.segments = (uint32_t)count;
-    host->scratch_bytes = disk_blocks(largest);
+    host->scratch_bytes = RECOVERY_READERS * disk_blocks(largest);
     void *scratch = mmap(NULL, host->scratch_bytes, PROT_READ | PROT_WRITE,
         MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     host->scratch = scratch != MAP_FAILED ? scratch : NULL;
@@ -52,8 +52,8 @@ void host_stream_rest(struct host_stream *host)
     (void)madvise(host->scratch, host->scratch_bytes, MADV_DONTNEED);
 }
 
-const void *host_stream_read(
-    const struct recovery_stream *stream, uint32_t position, uint64_t *bytes)
+const void *host_stream_read(const struct recovery_stream *stream, enum recovery_reader reader,
+    uint32_t position, uint64_t *bytes)
 {
     struct host_stream *host = stream->context;
     struct host_segment *kept = &host->kept[position];
@@ -65,7 +65,8 @@ const void *host_stream_read(
     if (capacity != 0 && capacity <= host->keep_bytes &&
         (kept->data = aligned_alloc(TORC_DISK_BLOCK, capacity)) != NULL)
         host->keep_bytes -= capacity;
-    uint8_t *data = kept->data != NULL ? kept->data : host->scratch;
+    uint8_t *scratch = host->scratch + reader * (host->scratch_bytes / RECOVERY_READERS);
+    uint8_t *data = kept->data != NULL ? kept->data : scratch;
     const int64_t read = host->disk->ops->read(
         host->disk, stream->number, &stream->segment[position], data, capacity);
     if (read < 0)

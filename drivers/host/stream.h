@@ -19,7 +19,7 @@ struct host_stream {
     struct recovery_stream stream;
     struct torc_disk *disk;
     struct host_segment *kept; /* by position */
-    uint8_t *scratch;          /* for a segment that is not kept */
+    uint8_t *scratch;          /* for a segment that is not kept, of each reader */
     uint64_t scratch_bytes;
     uint64_t keep_bytes; /* memory for further ones */
 };
@@ -32,11 +32,11 @@ int host_stream_open(
     struct host_stream *host, struct torc_disk *disk, uint32_t number, uint64_t keep_bytes);
 void host_stream_close(struct host_stream *host);
 
-/* Gives back the memory of the last segment that was read and not kept. */
+/* Gives back the memory of the last segments that were read and not kept. */
 void host_stream_rest(struct host_stream *host);
 
 /* recovery_stream.read. A segment that cannot be read counts as damaged, like unreadable blocks. */
-const void *host_stream_read(
-    const struct recovery_stream *stream, uint32_t position, uint64_t *bytes);
+const void *host_stream_read(const struct recovery_stream *stream, enum recovery_reader reader,
+    uint32_t position, uint64_t *bytes);
 
 #endif

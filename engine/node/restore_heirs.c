@@ -32,15 +32,15 @@ bool restore_follows_heir(const struct recovery_pass *pass, const struct restore
            (item->batch == vnode->heir_batch && item->offset > vnode->heir_offset);
 }
 
-int restore_for_heirs(struct node *node, const struct recovery_pass *pass, enum restore_pass which,
-    const struct restore_vnode *parent)
+int restore_for_heirs(
+    struct node *node, const struct recovery_pass *pass, const struct restore_vnode *parent)
 {
     int error = 0;
     for (uint32_t next = parent->first_heir; next != 0 && error == 0;) {
-        const struct restore_vnode *child = &node->restore->vnode[next - 1];
+        struct restore_vnode *child = &node->restore->vnode[next - 1];
         if (!child->shares && restore_follows_base(pass, child) &&
             !restore_follows_heir(pass, child) && !MUTANT(child_needs_old_parent))
-            error = restore_record(node, pass, which, child);
+            error = restore_record(node, pass, child);
         next = child->next_heir;
     }
     return error;
@@ -59,9 +59,11 @@ int restore_heir(
     if (is_born_here(pass, vnode))
         halves = (struct vnode_halves){.parent = VNODE_NONE, .child = vnode->slot};
     for (uint32_t next = vnode->first_heir; next != 0;) {
-        const struct restore_vnode *child = &node->restore->vnode[next - 1];
-        if (child->shares && is_born_here(pass, child))
+        struct restore_vnode *child = &node->restore->vnode[next - 1];
+        if (child->shares && is_born_here(pass, child)) {
+            restore_wake(node, child);
             halves.child = child->slot;
+        }
         next = child->next_heir;
     }
     return vnode_restore_heir(

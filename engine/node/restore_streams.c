@@ -1,14 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * At start, reads the streams of all workers that this node ever had, and gives each vnode to one
- * of the present workers. There are three passes:
- *
- *   LOOK     finds all damage, and the newest whole snapshot of each vnode
- *   PIECES   restores those
- *   RECORDS  replays what was written behind them
- *
- * A snapshot's pieces lie among the entries that came while it was written, and must be restored
- * before them.
+ * of the present workers. A first pass, LOOK, finds all damage, and the newest whole snapshot of
+ * each vnode. restore_replay.c restores these, and what was written behind them.
  */
 #include <string.h>
 #include <torc/error.h>
@@ -25,14 +19,6 @@ _Static_assert(JOURNAL_TORN == (int)WIRE_KEPT_TORN && JOURNAL_DAMAGED == (int)WI
     "what the disk says of a log is told as it is");
 _Static_assert(DISK_WRITER_NO_SPACE == (int)DISK_FULL && DISK_WRITER_DEAD == (int)DISK_DEAD,
     "and how it does, too");
-
-static struct restore_vnode *vnode_of(
-    const struct restore *restore, uint16_t class, uint16_t partition)
-{
-    const uint32_t index = restore_index(restore, class, partition);
-    TORC_ASSERT(index != RESTORE_NONE); /* record_sound */
-    return &restore->vnode[index];
-}
 
 /* ---- LOOK ---- */
 
@@ -72,7 +58,7 @@ static bool partition_sound(struct restore *restore, uint16_t class, uint16_t pa
     return false;
 }
 
-static bool record_sound(struct restore *restore, const struct disk_scan_item *item)
+bool restore_record_sound(struct restore *restore, const struct disk_scan_item *item)
 {
     const struct journal_head *head = item->body;
 
@@ -98,7 +84,7 @@ static void look_heir(
     struct restore *restore, const struct recovery_pass *pass, const struct restore_vnode *parent)
 {
     const struct journal_heir *heir = pass->item.body;
-    struct restore_vnode *child = vnode_of(restore, heir->head.class, heir->child);
+    struct restore_vnode *child = restore_vnode_of(restore, heir->head.class, heir->child);
     struct restore_coming from = parent->whole;
     if (heir->life >= restore->life)
         restore->life = heir->life + 1;
@@ -110,20 +96,24 @@ static void look_heir(
     child->base = from.base;
     child->stream = from.stream;
     child->segment = from.segment;
+    child->whole_at = from.whole_at;
     child->parent = 1 + (uint32_t)(parent - restore->vnode);
     child->heir_batch = pass->item.batch;
     child->heir_offset = pass->item.offset;
 }
 
-static void look_whole(struct restore_vnode *vnode, const struct journal_head *head)
+static void look_whole(struct restore_vnode *vnode, const struct recovery_pass *pass)
 {
+    const struct journal_head *head = pass->item.body;
     vnode->whole = vnode->coming;
+    vnode->whole.whole_at = recovery_place(pass);
     vnode->whole.base.places = head->place - vnode->whole.base.place;
     if (!look_newer(vnode, &vnode->whole, vnode->whole.stream))
         return;
     vnode->base = vnode->whole.base;
     vnode->stream = vnode->whole.stream;
     vnode->segment = vnode->whole.segment;
+    vnode->whole_at = vnode->whole.whole_at;
     vnode->parent = 0;
 }
 
@@ -133,7 +123,7 @@ static void look_record(struct restore *restore, const struct recovery_pass *pas
     const struct disk_scan_item *item = &pass->item;
     const uint32_t stream = pass->stream->number;
     const struct journal_head *head = item->body;
-    struct restore_vnode *vnode = vnode_of(restore, head->class, head->partition);
+    struct restore_vnode *vnode = restore_vnode_of(restore, head->class, head->partition);
     struct restore_coming *coming = &vnode->coming;
 
     if (item->kind == JOURNAL_BEGIN) {
@@ -164,7 +154,7 @@ static void look_record(struct restore *restore, const struct recovery_pass *pas
         coming->ended = coming->base.former ? piece->ends != 0 : piece->ends == JOURNAL_ENDS_ALL;
     } else if (item->kind == JOURNAL_WHOLE) {
         if (coming->stream == stream && coming->ended && head->number == coming->base.number)
-            look_whole(vnode, head);
+            look_whole(vnode, pass);
         coming->stream = 0;
     } else if (item->kind == JOURNAL_HEIR) {
         look_heir(restore, pass, vnode);
@@ -182,6 +172,32 @@ static void look_damage(struct restore *restore, const struct recovery_pass *pas
     restore->report.damaged += item->count == 0 ? 1 : item->count;
     if (item->count > 0 && !item->sound)
         restore->stream[pass->stream->number].damaged = item->batch + item->count - 1;
+}
+
+static int look_at_stream(struct restore *restore, const struct recovery_stream *stream)
+{
+    struct restore_stream *found = &restore->stream[stream->number];
+    struct recovery_pass pass;
+    int error = 0;
+    recovery_begin(&pass, stream, 0, stream->segments);
+    pass.scan.salvages = true; /* each vnode numbers its records, so a gap shows a loss */
+    while (error == 0 && recovery_next(&pass)) {
+        if (pass.item.what == DISK_SCAN_DAMAGED)
+            look_damage(restore, &pass);
+        else if (pass.item.what != DISK_SCAN_RECORD)
+            continue;
+        else if (!restore_record_sound(restore, &pass.item))
+            error = -TORC_EINVAL;
+        else
+            look_record(restore, &pass);
+    }
+    found->torn = pass.scan.torn || pass.scan.cut;
+    found->next_batch = disk_scan_next_batch(&pass.scan);
+    found->next_segment = disk_scan_next_segment(&pass.scan);
+    restore->report.segments += stream->segments;
+    restore->report.batches += pass.scan.batches;
+    restore->report.torn += found->torn;
+    return recovery_end(&pass, error, &restore->report.fault);
 }
 
 /* ---- which worker gets a vnode ---- */
@@ -233,128 +249,11 @@ static int assign_all(struct node *node)
         struct restore_stream *stream = &restore->stream[restore->vnode[p].stream];
         if (!stream->needed || restore->vnode[p].segment < stream->from)
             stream->from = restore->vnode[p].segment;
+        if (restore->vnode[p].whole_at > stream->whole_at)
+            stream->whole_at = restore->vnode[p].whole_at;
         stream->needed = true;
     }
     return 0;
-}
-
-/* ---- PIECES, RECORDS ---- */
-
-/* Places cannot show this, since a vnode that left and came back may have lower ones. */
-bool restore_follows_base(const struct recovery_pass *pass, const struct restore_vnode *vnode)
-{
-    const struct disk_scan_item *item = &pass->item;
-    if (vnode->stream != pass->stream->number || item->batch < vnode->base.batch)
-        return false;
-    return item->batch > vnode->base.batch || item->offset > vnode->base.offset;
-}
-
-/* True if a record with the vnode's name belongs to it. */
-static bool record_counts(
-    const struct node *node, const struct recovery_pass *pass, const struct restore_vnode *vnode)
-{
-    return restore_follows_base(pass, vnode) && restore_follows_heir(pass, vnode) &&
-           !restore_is_unborn(node, vnode);
-}
-
-/*
- * Compares each vnode's number of records with a PLACES record. A vnode with fewer has lost some.
- */
-static void replay_places(struct node *node, const struct recovery_pass *pass)
-{
-    const struct disk_scan_item *item = &pass->item;
-    const struct restore *restore = node->restore;
-    const struct journal_head *head = item->body;
-    const struct journal_place *place = (const struct journal_place *)(head + 1);
-    for (uint64_t i = 0; i < head->number; i++, place++) {
-        const struct restore_vnode *vnode = vnode_of(restore, place->class, place->partition);
-        if (record_counts(node, pass, vnode))
-            vnode_restore_check_count(
-                &node->worker[vnode->worker]->vnodes, vnode->slot, place->place, item->batch);
-    }
-}
-
-int restore_record(struct node *node, const struct recovery_pass *pass, enum restore_pass which,
-    const struct restore_vnode *vnode)
-{
-    const struct disk_scan_item *item = &pass->item;
-    const struct journal_head *head = item->body;
-    struct vnode_set *set = &node->worker[vnode->worker]->vnodes;
-    if (which == RESTORE_PIECES) {
-        const bool of_it =
-            item->kind == JOURNAL_PIECE && head->place - vnode->base.place < vnode->base.places;
-        if (!of_it)
-            return 0;
-        journal_restored(set->disk->journal, vnode->slot, item);
-        return vnode_restore_piece(set, vnode->slot, &vnode->base, head, item->bytes);
-    }
-    if (item->kind != JOURNAL_PIECE)
-        journal_restored(set->disk->journal, vnode->slot, item);
-    if (item->kind == JOURNAL_HEIR)
-        return restore_heir(node, pass, vnode);
-    return vnode_restore_record(set, vnode->slot, item->kind, head, item->bytes);
-}
-
-static int replay(struct node *node, const struct recovery_pass *pass, enum restore_pass which)
-{
-    const struct disk_scan_item *item = &pass->item;
-    const struct journal_head *head = item->body;
-    const struct restore_vnode *vnode = vnode_of(node->restore, head->class, head->partition);
-    if (item->kind == JOURNAL_PLACES && which == RESTORE_RECORDS)
-        replay_places(node, pass);
-    if (item->kind == JOURNAL_PLACES || item->kind == JOURNAL_LEFT) /* of its earlier slot */
-        return 0;
-    const int error = restore_for_heirs(node, pass, which, vnode);
-    if (error != 0 || !record_counts(node, pass, vnode))
-        return error;
-    return restore_record(node, pass, which, vnode);
-}
-
-/* ---- passes ---- */
-
-/* Reads a stream from a segment on. */
-static int read_stream(
-    struct node *node, const struct recovery_stream *stream, uint32_t from, enum restore_pass which)
-{
-    struct restore *restore = node->restore;
-    struct recovery_pass pass;
-    int error = 0;
-    recovery_begin(&pass, stream, from, stream->segments);
-    pass.scan.salvages = true; /* each vnode numbers its records, so a gap shows a loss */
-    while (error == 0 && recovery_next(&pass)) {
-        if (pass.item.what == DISK_SCAN_DAMAGED && which == RESTORE_LOOK)
-            look_damage(restore, &pass);
-        else if (pass.item.what != DISK_SCAN_RECORD)
-            continue;
-        else if (!record_sound(restore, &pass.item))
-            error = -TORC_EINVAL;
-        else if (which == RESTORE_LOOK)
-            look_record(restore, &pass);
-        else
-            error = replay(node, &pass, which);
-    }
-    if (which == RESTORE_LOOK) {
-        struct restore_stream *found = &restore->stream[stream->number];
-        found->torn = pass.scan.torn || pass.scan.cut;
-        found->next_batch = disk_scan_next_batch(&pass.scan);
-        found->next_segment = disk_scan_next_segment(&pass.scan);
-        restore->report.segments += stream->segments;
-        restore->report.batches += pass.scan.batches;
-        restore->report.torn += found->torn;
-    }
-    return recovery_end(&pass, error, &restore->report.fault);
-}
-
-static int read_streams(
-    struct node *node, const struct recovery_stream *stream, enum restore_pass which)
-{
-    int error = 0;
-    for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX && error == 0; i++) {
-        const struct restore_stream *found = &node->restore->stream[i];
-        if (which == RESTORE_LOOK ? stream[i].segments > 0 : found->needed)
-            error = read_stream(node, &stream[i], found->from, which);
-    }
-    return error;
 }
 
 /* ---- the end ---- */
@@ -516,18 +415,15 @@ int node_restore(struct node *node, const struct recovery_stream *stream)
     if (restore == NULL)
         return 0;
     restore->services = &node->worker[0]->vnodes.services;
-    int error = read_streams(node, stream, RESTORE_LOOK);
+    int error = 0;
+    for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX && error == 0; i++)
+        if (stream[i].segments > 0)
+            error = look_at_stream(restore, &stream[i]);
     if (error == 0)
         error = assign_all(node);
-    if (error == 0)
-        error = read_streams(node, stream, RESTORE_PIECES);
-    for (uint32_t p = 0; p < restore->partitions + restore->others && error == 0; p++) {
-        const struct restore_vnode *vnode = &restore->vnode[p];
-        if (vnode->worker != RESTORE_NOWHERE)
-            vnode_limits_wake(&node->worker[vnode->worker]->vnodes, vnode->slot);
-    }
-    if (error == 0)
-        error = read_streams(node, stream, RESTORE_RECORDS);
+    for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX && error == 0; i++)
+        if (restore->stream[i].needed)
+            error = restore_replay(node, &stream[i]);
     if (error == 0)
         error = check_revisions(node);
     if (error == 0)

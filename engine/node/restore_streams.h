@@ -5,6 +5,7 @@
 #ifndef NODE_RESTORE_STREAMS_H
 #define NODE_RESTORE_STREAMS_H
 
+#include "engine/base/assert.h"
 #include "engine/node/node.h"
 #include "engine/replication/journal/vnode_journal.h"
 
@@ -16,7 +17,8 @@
 struct restore_coming {
     struct vnode_base base;
     uint64_t pieces;
-    uint32_t stream; /* 0: none, or pieces are missing */
+    uint64_t whole_at; /* once it is whole: the recovery_place of its end */
+    uint32_t stream;   /* 0: none, or pieces are missing */
     uint32_t segment;
     bool ended; /* all pieces were there */
 };
@@ -26,7 +28,10 @@ struct restore_vnode {
     struct vnode_base base; /* the newest complete snapshot */
     uint32_t stream;        /* that has it; 0: there is none */
     uint32_t segment;       /* index of the segment in which it begins */
+    uint64_t whole_at;      /* the recovery_place at which it ends */
     uint32_t slot;
+    uint32_t next_awake;
+    bool is_awake;   /* its quota is in force */
     uint16_t worker; /* RESTORE_NOWHERE: none */
     struct restore_coming coming;
     struct restore_coming whole; /* the last one in the stream that is being read */
@@ -38,10 +43,11 @@ struct restore_vnode {
 };
 
 struct restore_stream {
-    uint32_t from;    /* first segment that is needed after LOOK */
-    bool needed;      /* any segment is needed */
-    bool torn;        /* its end was cut */
-    uint64_t damaged; /* the last batch that is lost; 0: none */
+    uint32_t from;     /* first segment that is needed after LOOK */
+    bool needed;       /* any segment is needed */
+    bool torn;         /* its end was cut */
+    uint64_t whole_at; /* where the last snapshot ends that is needed */
+    uint64_t damaged;  /* the last batch that is lost; 0: none */
     uint64_t next_batch, next_segment;
 };
 
@@ -60,6 +66,7 @@ struct restore {
     uint32_t partitions; /* of class 0 */
     uint32_t places;     /* that there is memory for */
     uint32_t others;
+    uint32_t first_awake;            /* 1 + index of a vnode; 0: none */
     uint32_t kept[TORC_WORKERS_MAX]; /* vnodes by worker */
     uint64_t life;                   /* one more than the highest found */
     /* Segments of workers that no longer exist, in runs of numbers, oldest first. They are removed
@@ -75,12 +82,21 @@ struct restore {
 /* For worker 0: gets a request to remove such a segment, if it is due. Returns 0 or 1. */
 uint32_t restore_requests(struct node *node, struct torc_disk_request *request);
 
+/* True if the record is well formed, and there is memory for the partitions that it names. */
+bool restore_record_sound(struct restore *restore, const struct disk_scan_item *item);
+
+/* ---- restore_replay.c ---- */
+
+/* Restores the vnodes whose snapshots are in this stream. Returns 0, or an error of node_restore.
+ */
+int restore_replay(struct node *node, const struct recovery_stream *stream);
 /* True if the record follows the BEGIN of the vnode's snapshot, in the same stream. */
 bool restore_follows_base(const struct recovery_pass *pass, const struct restore_vnode *vnode);
-/* Restores a record into the vnode, if it belongs to this pass. */
-enum restore_pass { RESTORE_LOOK, RESTORE_PIECES, RESTORE_RECORDS };
-int restore_record(struct node *node, const struct recovery_pass *pass, enum restore_pass which,
-    const struct restore_vnode *vnode);
+/* Restores a record into the vnode, if it is for this pass. */
+int restore_record(
+    struct node *node, const struct recovery_pass *pass, struct restore_vnode *vnode);
+/* Puts the vnode's quota in force, until the next snapshot is restored. */
+void restore_wake(struct node *node, struct restore_vnode *vnode);
 
 /* ---- restore_heirs.c ---- */
 
@@ -89,8 +105,8 @@ void restore_link_heirs(struct restore *restore);
 /* False for a record of a child that lies before its HEIR. */
 bool restore_follows_heir(const struct recovery_pass *pass, const struct restore_vnode *vnode);
 /* Restores a record of `parent` into its children that are restored without it. */
-int restore_for_heirs(struct node *node, const struct recovery_pass *pass, enum restore_pass which,
-    const struct restore_vnode *parent);
+int restore_for_heirs(
+    struct node *node, const struct recovery_pass *pass, const struct restore_vnode *parent);
 /* Restores a HEIR into the vnode, which continues as the parent or as the child. */
 int restore_heir(
     struct node *node, const struct recovery_pass *pass, const struct restore_vnode *vnode);
@@ -105,6 +121,15 @@ struct restore *restore_create(struct arena *arena, uint32_t partitions, uint32_
 /* restore_index returns a partition's index in restore->vnode, or RESTORE_NONE. */
 #define RESTORE_NONE UINT32_MAX
 uint32_t restore_index(const struct restore *restore, uint16_t class, uint16_t partition);
+
+/* Of a partition that a sound record names. */
+static inline struct restore_vnode *restore_vnode_of(
+    const struct restore *restore, uint16_t class, uint16_t partition)
+{
+    const uint32_t index = restore_index(restore, class, partition);
+    TORC_ASSERT(index != RESTORE_NONE);
+    return &restore->vnode[index];
+}
 
 /* Returns class << 16 and partition. */
 static inline uint32_t restore_name(const struct restore *restore, uint32_t index)

@@ -29,7 +29,7 @@ static bool apply_rest(struct vnode_set *set, uint32_t vnode)
         vnode_limits_wake(set, vnode);
     while (chain->committed < log_last(log, vnode) && !MUTANT(salvage_committed_only)) {
         if (!vnode_limits_replay(
-                set, wire_entry_bytes(log_entry(log, vnode, chain->committed + 1))))
+                set, vnode, wire_entry_bytes(log_entry(log, vnode, chain->committed + 1))))
             return false;
         chain->committed++;
         vnode_advance(set, vnode);

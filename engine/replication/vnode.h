@@ -395,7 +395,9 @@ bool vnode_limits_all_fit(const struct vnode_set *set);
 /* For a head: the blocks that the members of its chain may use, whatever its log has. */
 uint32_t vnode_limits_holds(const struct vnode_set *set, uint32_t vnode);
 
-/* Puts the quota of a recovered vnode in force again, after vnode_limits_rest. */
+/* For a recovered vnode in no chain: it does not grow, so it keeps only the memory that it uses. */
+void vnode_limits_rest(struct vnode_set *set, uint32_t vnode);
+/* Puts its quota in force again. */
 void vnode_limits_wake(struct vnode_set *set, uint32_t vnode);
 
 /* At a head: returns the removed bucket that has no keys in the vnode any more, or 0. */

@@ -250,11 +250,9 @@ uint64_t vnode_limits_wanted(const struct vnode_set *set, uint32_t vnode);
 void vnode_limits_former(struct vnode_set *set, uint32_t vnode);
 /* Call it when the slot is free and its state is cleared. */
 void vnode_limits_free(struct vnode_set *set, uint32_t vnode);
-/* For a recovered vnode in no chain: it does not grow, so it keeps only the memory that it uses. */
-void vnode_limits_rest(struct vnode_set *set, uint32_t vnode);
 /* True if there is memory to replay an entry of so many bytes. The node may have less memory than
  * when it wrote the entry. */
-bool vnode_limits_replay(struct vnode_set *set, uint32_t bytes);
+bool vnode_limits_replay(struct vnode_set *set, uint32_t vnode, uint32_t bytes);
 /* For a joiner: true if the worker has memory for its quota, beside those of other vnodes. */
 bool vnode_limits_admit(const struct vnode_set *set, uint32_t vnode);
 /* True if the vnode takes no write before its first LIMITS entry. */

@@ -21,7 +21,7 @@ bool recovery_next(struct recovery_pass *pass)
         pass->position = pass->next++;
         const struct torc_disk_segment *segment = &stream->segment[pass->position];
         uint64_t bytes;
-        const void *data = stream->read(stream, pass->position, &bytes);
+        const void *data = stream->read(stream, pass->reader, pass->position, &bytes);
         const enum disk_head head = disk_scan_feed(&pass->scan, segment, data, bytes,
             pass->next < stream->segments ? segment[1].first_batch : 0);
         if (head > DISK_HEAD_DAMAGED) {

@@ -16,6 +16,9 @@
 
 #include "engine/storage/scan.h"
 
+/* Two passes may be under way in a stream. */
+enum recovery_reader { RECOVERY_MAIN, RECOVERY_AHEAD, RECOVERY_READERS };
+
 /* A stream as it lies on disk. */
 struct recovery_stream {
     struct torc_disk_identity identity;
@@ -23,16 +26,18 @@ struct recovery_stream {
     uint32_t segments;
     const struct torc_disk_segment *segment; /* as the driver lists them */
     /*
-     * Returns the data of segment[position], 8-aligned and valid until the next call, and sets
-     * *bytes. That may be less than the listed size.
+     * Returns the data of segment[position], 8-aligned, and sets *bytes. That may be less than the
+     * listed size. It is valid until the next call for that reader, or for another stream.
      */
-    const void *(*read)(const struct recovery_stream *stream, uint32_t position, uint64_t *bytes);
+    const void *(*read)(const struct recovery_stream *stream, enum recovery_reader reader,
+        uint32_t position, uint64_t *bytes);
     void *context;
 };
 
 struct recovery_pass {
     const struct recovery_stream *stream;
-    struct disk_scan scan; /* its results hold when the pass has ended */
+    enum recovery_reader reader; /* MAIN, unless the caller sets it after recovery_begin */
+    struct disk_scan scan;       /* its results hold when the pass has ended */
     struct disk_scan_item item;
     uint32_t position;   /* of the item's segment */
     uint32_t next, to;   /* segments that are left */

@@ -72,6 +72,7 @@ bugs_groups = [
   'session_never_ended',
   'slots_held_by_those_who_wait',
   'snapshot_thawed_before_its_answer',
+  'snapshots_exceeded_memory',
   'starting_control_spins',
   'state_mixed_from_two',
   'status_before_command',

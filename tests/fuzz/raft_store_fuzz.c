@@ -77,9 +77,10 @@ static struct raft_store *make_store(void)
     return raft_store_create(&arena, &config);
 }
 
-static const void *read_image(
-    const struct recovery_stream *stream, uint32_t position, uint64_t *bytes)
+static const void *read_image(const struct recovery_stream *stream, enum recovery_reader reader,
+    uint32_t position, uint64_t *bytes)
 {
+    (void)reader;
     *bytes = stream->segment[position].bytes;
     return stream->context;
 }

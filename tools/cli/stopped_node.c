@@ -199,18 +199,18 @@ void stopped_node_unload(struct stopped_node *node)
 
 struct streams {
     struct host_stream host[TORC_DISK_STREAMS_MAX];
-    struct host_stream *reading; /* the only one that has a segment in memory */
+    struct host_stream *reading; /* the only one that has segments in memory */
 };
 
-static const void *read_segment(
-    const struct recovery_stream *stream, uint32_t position, uint64_t *bytes)
+static const void *read_segment(const struct recovery_stream *stream, enum recovery_reader reader,
+    uint32_t position, uint64_t *bytes)
 {
     struct streams *streams = stream->context;
     struct host_stream *host = &streams->host[stream->number];
     if (streams->reading != NULL && streams->reading != host)
         host_stream_rest(streams->reading);
     streams->reading = host;
-    return host_stream_read(&host->stream, position, bytes);
+    return host_stream_read(&host->stream, reader, position, bytes);
 }
 
 /* Returns 0, or an error as node_restore does. */

@@ -84,6 +84,8 @@ int vnode_restore_piece(struct vnode_set *set, uint32_t vnode, const struct vnod
     const struct journal_piece *piece = (const struct journal_piece *)head;
     struct epoch_history history = set->chains.cold[vnode].history;
     bytes -= (uint32_t)sizeof *piece;
+    /* A piece takes fewer blocks than it has bytes. */
+    set->replay_free_blocks -= bytes < set->replay_free_blocks ? bytes : set->replay_free_blocks;
     const int result = base->former
                            ? former_piece_restore(set, vnode, base->number, piece, bytes, &history)
                            : vnode_piece_restore(set, vnode, base->number, piece->part,
@@ -131,7 +133,7 @@ static int restore_entry(
         restore_damaged(set, vnode);
         return 0;
     }
-    if (!vnode_limits_replay(set, bytes) || !vnode_sessions_replay(set, vnode, entry))
+    if (!vnode_limits_replay(set, vnode, bytes) || !vnode_sessions_replay(set, vnode, entry))
         return -TORC_ENOMEM;
     set->disk->restored++;
     return chain_restore_entry(&set->chains, vnode, entry);

@@ -103,25 +103,21 @@ void vnode_limits_wake(struct vnode_set *set, uint32_t vnode)
     vnode_limits_set(set, vnode, set->limits[vnode]);
 }
 
-bool vnode_limits_replay(struct vnode_set *set, uint32_t bytes)
+bool vnode_limits_replay(struct vnode_set *set, uint32_t vnode, uint32_t bytes)
 {
     const uint64_t blocks = bytes / QUOTA_BLOCK_BYTES + 2;
-    if (set->replay_free_blocks < blocks) {
-        uint64_t reserved = 0, used = 0;
-        for (uint32_t i = 0; i < set->chains.vnodes; i++) {
-            if (set->vnode[i].use == VNODE_FREE)
-                continue;
-            reserved += limits_blocks(set, i);
-            used += limits_used(set, i);
-        }
-        set->replay_free_blocks = used < set->service_blocks ? set->service_blocks - used : 0;
-        if (reserved <= set->service_blocks)
-            set->replay_free_blocks += blocks; /* the service refuses as FULL what does not fit */
+    if (set->replay_free_blocks >= blocks) {
+        set->replay_free_blocks -= blocks;
+        return true;
     }
-    if (set->replay_free_blocks < blocks)
-        return false;
-    set->replay_free_blocks -= blocks;
-    return true;
+    uint64_t used = 0;
+    for (uint32_t i = 0; i < set->chains.vnodes; i++)
+        used += set->vnode[i].use != VNODE_FREE ? limits_used(set, i) : 0;
+    const uint64_t left = used < set->service_blocks ? set->service_blocks - used : 0;
+    set->replay_free_blocks = left > blocks ? left - blocks : 0;
+    /* The service refuses as FULL what exceeds the quota. */
+    const bool quota_fits = limits_blocks(set, vnode) <= limits_used(set, vnode) + left;
+    return left >= blocks || (quota_fits && !MUTANT(full_replay_refused));
 }
 
 void vnode_limits_free(struct vnode_set *set, uint32_t vnode)

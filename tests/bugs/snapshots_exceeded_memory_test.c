@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * A node did not start, for lack of memory that it had never needed. It restored all snapshots
+ * first, although one vnode had shrunk after its snapshot, and another had grown before its own.
+ */
+#include "engine/node/internal.h"
+#include "engine/replication/journal/vnode_journal.h"
+#include "tests/harness/durable.h"
+#include "tests/harness/group.h"
+#include "tests/harness/world_inside.h"
+
+#define QUOTA 100u /* blocks, and so keys */
+
+static struct vnode_set *set_of(struct world *world)
+{
+    return &world_node(world, 1)->worker[0]->vnodes;
+}
+
+static struct world *one_node(struct hand *hand, uint32_t partitions)
+{
+    struct world *world = world_create(&(struct world_config){.seed = 1,
+        .nodes = 1,
+        .replicas = 1,
+        .partitions = partitions,
+        .class = {.durability = RING_DURABILITY_DISK, .kv_blocks = QUOTA}});
+    durable_whole(world);
+    durable_open(hand, world, partitions);
+    return world;
+}
+
+static void fill_and_save(struct hand *hand, uint32_t partition, unsigned keys)
+{
+    struct vnode_set *set = set_of(hand->world);
+    const uint32_t vnode = set->by_place[partition];
+    for (unsigned key = 0; key < keys; key++)
+        durable_put(hand, partition, key, 0);
+    set->disk->vnode[vnode].inherits = true; /* so it needs a snapshot of its own */
+    vnode_disk_wants(set, vnode);
+    world_run(hand->world, 20 * TALE_MS);
+    assert_false(set->disk->vnode[vnode].inherits);
+}
+
+static void delete_all(struct hand *hand, uint32_t partition, unsigned keys)
+{
+    for (unsigned key = 0; key < keys; key++) {
+        char name[16];
+        hand_key(hand->world, partition, key, name);
+        assert_int_equal(
+            hand_do(hand, partition, WIRE_OP_DELETE, name, NULL, 0).status, TORC_STATUS_OK);
+    }
+}
+
+/* Restarts the node with memory for one quota, and returns how many keys it has. */
+static uint64_t keys_after_restart(struct world *world)
+{
+    world_run(world, 2000 * TALE_MS); /* the last commit index reaches the disk */
+    world_kill(world, 1);
+    world->node[1].config.kv_vnodes = 1;
+    world_start(world, 1);
+    const struct vnode_set *set = set_of(world);
+    assert_int_equal(set->service_blocks, QUOTA);
+    uint64_t keys = 0;
+    for (uint32_t i = 0; i < set->chains.vnodes; i++)
+        keys += set->vnode[i].use == VNODE_KEPT ? vnode_usage(set, i).keys : 0;
+    world_destroy(world);
+    return keys;
+}
+
+static void a_start_needs_only_the_memory_of_each_moment(void **unused)
+{
+    (void)unused;
+    for (uint32_t first = 0; first < 2; first++) {
+        struct hand hand[2];
+        struct world *world = one_node(hand, 2);
+        fill_and_save(&hand[first], first, 80);
+        delete_all(&hand[first], first, 70);
+        fill_and_save(&hand[1 - first], 1 - first, 80);
+        assert_int_equal(keys_after_restart(world), 90);
+    }
+}
+
+static void entries_of_a_full_partition_need_no_memory(void **unused)
+{
+    (void)unused;
+    struct hand hand;
+    struct world *world = one_node(&hand, 1);
+    fill_and_save(&hand, 0, QUOTA);
+    durable_put(&hand, 0, 0, 1);
+    assert_int_equal(keys_after_restart(world), QUOTA);
+}
+
+TEST_GROUP(snapshots_exceeded_memory)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_start_needs_only_the_memory_of_each_moment),
+        cmocka_unit_test(entries_of_a_full_partition_need_no_memory),
+    };
+    return GROUP_RUN(tests);
+}
