@@ -354,6 +354,8 @@ static struct table_call *call_new(struct torc_table *table)
     }
     memset(call, 0, offsetof(struct table_call, query.order.field));
     call->fault.error = call->deferred.error = 0;
+    call->json = table_buffer_in(call->json_room, sizeof call->json_room);
+    call->scratch = table_buffer_in(call->scratch_room, sizeof call->scratch_room);
     call->table = table;
     table->users++;
     return call;

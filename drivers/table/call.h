@@ -13,6 +13,8 @@
 #include "drivers/table/store.h"
 #include "engine/base/prng.h"
 
+#define TABLE_ROOM_BYTES 256u /* of a buffer that most calls fill; more is allocated */
+
 struct table_call;
 typedef void table_step(struct table_call *call);
 /* Gets the end of a list, also after the call has failed. False: the call fails by this end. */
@@ -55,6 +57,8 @@ static inline struct torc_bytes table_match_value(const struct table_match *matc
 struct table_search {
     table_step *then;
     struct table_match *match; /* in order, when `then` runs */
+    struct table_match only;   /* the match of a lookup, whose data is in `found` */
+    struct table_buffer found;
     uint32_t matches, capacity;
     uint32_t wanted;
     size_t bytes;
@@ -133,6 +137,8 @@ struct table_call {
     struct table_fields fields; /* of an index */
     struct table_fault fault;
     struct table_fault deferred; /* the call ends with it after its last step */
+    uint8_t json_room[TABLE_ROOM_BYTES], scratch_room[TABLE_ROOM_BYTES],
+        found_room[TABLE_ROOM_BYTES];
 };
 
 /* ---- call.c ---- */
@@ -236,6 +242,7 @@ struct table_write {
     struct {
         uint8_t verb, index;
     } sent[TABLE_WRITE_ACTIONS];
+    uint8_t old_room[TABLE_ROOM_BYTES], room[TABLE_ROOM_BYTES]; /* not zeroed */
 };
 
 /* D1: sends the change. If it takes effect, the call's count rises. */

@@ -3,6 +3,7 @@
  * The verbs that change documents: they find the old ones, compute the new ones, and begin again
  * after a conflict (D1, D5, D7).
  */
+#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -19,7 +20,10 @@ static struct table_write *write_new(struct table_call *call)
     struct table_write *write = malloc(sizeof *write);
     if (!TABLE_HAS_MEMORY(call, write != NULL))
         return NULL;
-    *write = (struct table_write){.next = call->write};
+    memset(write, 0, offsetof(struct table_write, old_room));
+    write->old_value = table_buffer_in(write->old_room, sizeof write->old_room);
+    write->value = table_buffer_in(write->room, sizeof write->room);
+    write->next = call->write;
     call->write = write;
     return write;
 }

@@ -70,9 +70,12 @@ static void search_keep(struct table_call *call, struct torc_bytes key, struct t
 
 void table_search_free(struct table_search *search)
 {
-    for (uint32_t i = 0; i < search->matches; i++)
-        free(search->match[i].data);
-    free(search->match);
+    if (search->capacity != 0) {
+        for (uint32_t i = 0; i < search->matches; i++)
+            free(search->match[i].data);
+        free(search->match);
+    }
+    table_buffer_free(&search->found);
     table_buffer_free(&search->bound);
     *search = (struct table_search){.then = search->then, .wanted = search->wanted};
 }
@@ -220,6 +223,16 @@ static bool has_values(
            memcmp(call->scratch.data, call->scratch.data + bytes, bytes) == 0;
 }
 
+static void lookup_keep(struct table_call *call, struct torc_bytes value)
+{
+    struct table_search *search = &call->search;
+    search->found = table_buffer_in(call->found_room, sizeof call->found_room);
+    table_buffer_add(&search->found, value.data, value.bytes);
+    search->only = (struct table_match){search->found.data, 0, (uint32_t)value.bytes};
+    search->match = &search->only;
+    search->matches = TABLE_HAS_MEMORY(call, !search->found.failed);
+}
+
 static bool document_read(struct table_call *call, void *subject, const struct torc_acted *acted)
 {
     const struct table_index *index = subject;
@@ -239,7 +252,7 @@ static bool document_read(struct table_call *call, void *subject, const struct t
         json_decref(document);
     }
     if (matches)
-        search_keep(call, TABLE_NO_NAME, done->value);
+        lookup_keep(call, done->value);
     else if (index->number != 0 && !is_owner && table_may_retry(call))
         lookup_ask(call, index); /* the value may have moved to another document */
     return true;

@@ -6,32 +6,25 @@
 
 /* ---- buffers ---- */
 
-void table_buffer_add(struct table_buffer *buffer, const void *data, size_t bytes)
+bool table_buffer_grow(struct table_buffer *buffer, size_t bytes)
 {
-    if (buffer->failed || bytes == 0)
-        return;
-    if (bytes > buffer->capacity - buffer->bytes) {
-        const size_t capacity = 2 * buffer->capacity + bytes + 128;
-        uint8_t *grown = realloc(buffer->data, capacity);
-        buffer->failed = grown == NULL;
-        if (grown == NULL)
-            return;
-        buffer->data = grown;
-        buffer->capacity = capacity;
-    }
-    memcpy(buffer->data + buffer->bytes, data, bytes);
-    buffer->bytes += bytes;
+    const size_t capacity = 2 * buffer->capacity + bytes + 128;
+    uint8_t *grown = realloc(buffer->is_borrowed ? NULL : buffer->data, capacity);
+    buffer->failed |= grown == NULL;
+    if (grown == NULL)
+        return false;
+    if (buffer->is_borrowed)
+        memcpy(grown, buffer->data, buffer->bytes);
+    buffer->data = grown;
+    buffer->capacity = capacity;
+    buffer->is_borrowed = false;
+    return true;
 }
 
-static void byte_add(struct table_buffer *buffer, unsigned value)
+static inline void byte_add(struct table_buffer *buffer, unsigned value)
 {
     const uint8_t byte = (uint8_t)value;
     table_buffer_add(buffer, &byte, 1);
-}
-
-void table_buffer_add_text(struct table_buffer *buffer, const char *text)
-{
-    table_buffer_add(buffer, text, strlen(text));
 }
 
 void table_buffer_add_hex(struct table_buffer *buffer, const void *data, size_t bytes)
@@ -53,7 +46,8 @@ const char *table_buffer_text(struct table_buffer *buffer)
 
 void table_buffer_free(struct table_buffer *buffer)
 {
-    free(buffer->data);
+    if (buffer->data != NULL && !buffer->is_borrowed)
+        free(buffer->data);
     *buffer = (struct table_buffer){0};
 }
 

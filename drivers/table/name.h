@@ -9,6 +9,7 @@
 
 #include <jansson.h>
 #include <stdarg.h>
+#include <string.h>
 
 #include <torc/actions.h>
 #include <torc/table.h>
@@ -18,10 +19,32 @@ struct table_buffer {
     uint8_t *data;
     size_t bytes, capacity;
     bool failed;
+    bool is_borrowed; /* `data` is not allocated */
 };
 
-void table_buffer_add(struct table_buffer *buffer, const void *data, size_t bytes);
-void table_buffer_add_text(struct table_buffer *buffer, const char *text);
+/* Returns an empty buffer that allocates nothing until it outgrows `room`. */
+static inline struct table_buffer table_buffer_in(void *room, size_t bytes)
+{
+    return (struct table_buffer){.data = room, .capacity = bytes, .is_borrowed = true};
+}
+
+/* Makes room for so many further bytes. False: the buffer has failed. */
+bool table_buffer_grow(struct table_buffer *buffer, size_t bytes);
+
+static inline void table_buffer_add(struct table_buffer *buffer, const void *data, size_t bytes)
+{
+    if (buffer->failed || bytes == 0 ||
+        (bytes > buffer->capacity - buffer->bytes && !table_buffer_grow(buffer, bytes)))
+        return;
+    memcpy(buffer->data + buffer->bytes, data, bytes);
+    buffer->bytes += bytes;
+}
+
+static inline void table_buffer_add_text(struct table_buffer *buffer, const char *text)
+{
+    table_buffer_add(buffer, text, strlen(text));
+}
+
 void table_buffer_add_hex(struct table_buffer *buffer, const void *data, size_t bytes);
 /* Returns the content with a final 0, which `bytes` does not count; "" if it has failed. */
 const char *table_buffer_text(struct table_buffer *buffer);

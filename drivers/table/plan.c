@@ -91,6 +91,8 @@ static struct table_plan plan_best(const struct table_schema *schema,
 struct table_plan table_plan_narrowest(
     const struct table_schema *schema, const struct table_query *query)
 {
+    if (table_query_pinned(query, &table_field_id) != NULL)
+        return plan_of(&table_primary, query);
     return plan_best(schema, query, 16, 1);
 }
 

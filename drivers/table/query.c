@@ -81,7 +81,9 @@ static bool points_take(
 {
     const bool has_both = operand[EQ] != NULL && operand[IN] != NULL;
     const struct torc_bytes equal = has_both ? value_take(&rest, false) : (struct torc_bytes){0};
-    struct torc_bytes *point = malloc((json_array_size(operand[IN]) + 1) * sizeof *point);
+    struct torc_bytes *point = operand[IN] != NULL
+                                   ? malloc((json_array_size(operand[IN]) + 1) * sizeof *point)
+                                   : &condition->only;
     uint32_t count = 0;
     condition->point = point;
     if (point == NULL)
@@ -92,7 +94,8 @@ static bool points_take(
             (!condition->is_range || is_within(condition, value)))
             point[count++] = value;
     }
-    qsort(point, count, sizeof *point, point_order);
+    if (count > 1)
+        qsort(point, count, sizeof *point, point_order);
     for (uint32_t i = 0; i < count; i++)
         if (i == 0 || table_compare(point[i], point[condition->points - 1]) != 0)
             point[condition->points++] = point[i];
@@ -182,7 +185,8 @@ static bool conditions_read(struct table_query *query, const char *text, struct 
     for (void *at = json_object_iter(json); at != NULL; at = json_object_iter_next(json, at)) {
         struct table_condition *condition = &query->condition[query->conditions++];
         const char *name = json_object_iter_key(at);
-        *condition = (struct table_condition){0};
+        *condition = (struct table_condition){
+            .memory = table_buffer_in(condition->room, sizeof condition->room)};
         if (!condition_read(condition, name, json_object_iter_value(at), fault))
             return false;
         if (table_query_condition(query, &condition->field) != condition)
@@ -350,7 +354,8 @@ bool table_query_read(
 void table_query_free(struct table_query *query)
 {
     for (uint32_t i = 0; i < query->conditions; i++) {
-        free(query->condition[i].point);
+        if (query->condition[i].point != &query->condition[i].only)
+            free(query->condition[i].point);
         table_buffer_free(&query->condition[i].memory);
     }
     free(query->condition);

@@ -21,6 +21,8 @@ struct table_condition {
     struct torc_bytes *point;     /* encoded; rising */
     uint32_t points;
     struct table_buffer memory;
+    struct torc_bytes only; /* `point`, unless the condition has `in` */
+    uint8_t room[48];       /* the first memory */
 };
 
 struct table_query {

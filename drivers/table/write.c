@@ -19,6 +19,7 @@ struct listing {
     struct table_entry old[TORC_TABLE_INDEXES_MAX], new[TORC_TABLE_INDEXES_MAX];
     uint8_t moved; /* bit i: the document's entry in index i changes */
     struct table_buffer id;
+    uint8_t id_room[48];
     struct torc_action action[TABLE_WRITE_ACTIONS];
     size_t count;
 };
@@ -56,13 +57,26 @@ static bool claims_differ(const struct listing *listing, uint8_t i)
                table_key_bytes(&listing->new[i].claim)) != 0;
 }
 
+/* True if an update has left the fields of the index alone: both documents then share the values.
+ */
+static bool shares_values(const struct table_write *write, const struct table_fields *fields)
+{
+    bool shares = write->old != NULL && write->new != NULL;
+    for (uint32_t i = 0; shares && i < fields->count; i++)
+        shares = table_field_get(&fields->field[i], write->old) ==
+                 table_field_get(&fields->field[i], write->new);
+    return shares;
+}
+
 static void elements_add(struct listing *listing, uint8_t i)
 {
     struct table_call *call = listing->call;
     const struct table_write *write = listing->write;
     const struct table_index *index = &call->schema->index[i];
     struct table_entry *old = &listing->old[i], *new = &listing->new[i];
-    *old = *new = (struct table_entry){0};
+    if (shares_values(write, &index->fields))
+        return;
+    old->name.bytes = old->claim.bytes = new->name.bytes = new->claim.bytes = 0;
     if (write->old != NULL)
         *old = table_entry_of(call->schema, index, write->old, &call->scratch);
     if (write->new != NULL)
@@ -285,14 +299,16 @@ static void write_send(struct table_call *call, struct table_write *write)
     if (!value_set(call, write))
         return;
     const json_t *document = write->old != NULL ? write->old : write->new;
-    write->name = table_entry_of(schema, &table_primary, document, &call->scratch).name;
+    call->scratch.bytes = 0;
+    table_value_put(&call->scratch, json_object_get(document, "_id"), false);
+    write->name = table_document_name(table_buffer_bytes(&call->scratch));
     write->shard = table_shard_of(schema, &write->name);
     struct listing listing; /* large, so only what is used gets a value */
     listing.call = call;
     listing.write = write;
     listing.shard = table_shard_key(schema, write->shard);
     listing.moved = 0;
-    listing.id = (struct table_buffer){0};
+    listing.id = table_buffer_in(listing.id_room, sizeof listing.id_room);
     listing.count = 0;
     /* The shard comes first. So it is the anchor of a transaction, and is not held. */
     document_add(&listing);
