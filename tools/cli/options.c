@@ -74,7 +74,7 @@ static int unknown_option(const struct cli *cli, const struct cli_parser *parser
 /* Checks that there is a first argument, and that it is one of the verb's words. */
 static int check_word(const struct cli *cli, const struct cli_verb *verb)
 {
-    char all[128] = "";
+    char all[256] = "";
     size_t used = 0;
     struct nearest nearest = {.typed = cli->argument[0] != NULL ? cli->argument[0] : ""};
     for (const struct cli_item *word = verb->words; word->name != NULL; word++) {
@@ -182,7 +182,8 @@ int cli_run(struct cli *cli, const struct cli_verb *verb, int count, char **valu
         cli_print_json_error(cli, status);
     free(cli->hex);
     free(arguments);
-    if (fflush(stdout) == 0 || status != CLI_DONE)
+    /* A long output bypasses the buffer, so its failure leaves nothing to flush. */
+    if ((fflush(stdout) == 0 && ferror(stdout) == 0) || status != CLI_DONE)
         return status;
     return CLI_FAIL(cli, CLI_NO, "the output could not be written to standard output");
 }
