@@ -495,6 +495,9 @@ static bool call_check(const struct torc_table_call *given, struct table_fault *
         if (!has[i] && (takes & (DOCUMENT | INDEX) & 1u << i) != 0)
             return table_fault_set(fault, -TORC_EINVAL, "the %s is missing", field_names[i]);
     }
+    const char *fields = given->sort != NULL ? given->sort : given->index;
+    if (fields != NULL && !table_blanks_check(fields, fault))
+        return false;
     if (given->tx != NULL && given->level != TORC_READ_LINEARIZABLE)
         return table_fault_set(fault, -TORC_EINVAL, "a transaction takes no read level");
     if (given->shards > TORC_TABLE_SHARDS_MAX)

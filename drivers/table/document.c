@@ -64,10 +64,13 @@ bool table_id_is_valid(const json_t *id)
 static bool document_check(const json_t *json, struct table_fault *fault)
 {
     const json_t *id = json_object_get(json, "_id"), *unset = json_object_get(json, "_unset");
+    char shown[TABLE_SHOWN_BYTES];
     if (id != NULL && !table_id_is_valid(id))
         return table_fault_set(fault,
             json_string_length(id) > TORC_TABLE_ID_BYTES_MAX ? -TORC_ETOOBIG : -TORC_EINVAL,
-            "_id must be an integer, or a text of at most %u bytes", TORC_TABLE_ID_BYTES_MAX);
+            "_id must be an integer, or a text of at most %u bytes%s; it is %s",
+            TORC_TABLE_ID_BYTES_MAX, json_is_string(id) ? " without \\u0000 and \\u0001" : "",
+            table_json_shown(id, shown));
     bool is_sound = unset == NULL || json_is_array(unset);
     for (size_t i = 0; i < json_array_size(unset); i++) {
         const json_t *item = json_array_get(unset, i);
@@ -97,12 +100,18 @@ json_t *table_document_read(const char *text, struct table_fault *fault)
 
 bool table_update_check(const json_t *update, struct table_fault *fault)
 {
-    static const char *const operators[] = {"$set", "$unset", "$inc", "$push"};
-    for (size_t i = 0; i < sizeof operators / sizeof *operators; i++)
-        if (json_object_get(update, operators[i]) != NULL)
-            return table_fault_set(fault, -TORC_EINVAL,
-                "an update takes no %s; write it as {\"age\": 36, \"_unset\": [\"state\"]}",
-                operators[i]);
+    static const char *const operators[] = {"$set", "$setOnInsert", "$unset", "$rename", "$inc",
+        "$mul", "$min", "$max", "$currentDate", "$bit", "$push", "$addToSet", "$pop", "$pull",
+        "$pullAll"};
+    json_t *object = (json_t *)update;
+    for (void *at = json_object_iter(object); at != NULL; at = json_object_iter_next(object, at)) {
+        const char *key = json_object_iter_key(at);
+        for (size_t i = 0; *key == '$' && i < sizeof operators / sizeof *operators; i++)
+            if (strcmp(key, operators[i]) == 0)
+                return table_fault_set(fault, -TORC_EINVAL,
+                    "an update takes no %s; write it as {\"age\": 36, \"_unset\": [\"state\"]}",
+                    key);
+    }
     return true;
 }
 

@@ -276,6 +276,32 @@ bool table_fields_read(const char *text, struct table_fields *fields, struct tab
     return true;
 }
 
+static bool is_sign(char byte)
+{
+    return byte == '+' || byte == '-';
+}
+
+/* True for the sign in "state -name", but not in "price - net". */
+static bool seems_separator(const char *text, const char *at)
+{
+    return *at == ',' || (is_sign(*at) && (is_sign(*text) || strchr(" +-", at[1]) == NULL));
+}
+
+bool table_blanks_check(const char *text, struct table_fault *fault)
+{
+    for (const char *at = text; *at != 0; at++) {
+        if (*at == '\\' && at[1] != 0)
+            at++;
+        else if (*at == ',')
+            at += strspn(at + 1, " ");
+        else if (*at == ' ' && seems_separator(text, at + 1))
+            return table_fault_set(fault, -TORC_EINVAL,
+                "write fields without blanks between them, such as +state-name; a backslash makes "
+                "a blank part of a name");
+    }
+    return true;
+}
+
 void table_fields_put(struct table_buffer *buffer, const struct table_fields *fields)
 {
     for (uint32_t i = 0; i < fields->count; i++) {
@@ -283,7 +309,8 @@ void table_fields_put(struct table_buffer *buffer, const struct table_fields *fi
         byte_add(buffer, field->descending ? '-' : '+');
         for (unsigned at = 0; at + 1 < field->bytes; at++) {
             const char byte = field->path[at];
-            if (byte != 0 && strchr("\\.,+-", byte) != NULL)
+            if ((byte != 0 && strchr("\\.,+-", byte) != NULL) ||
+                (byte == ' ' && at + 2 == field->bytes))
                 byte_add(buffer, '\\');
             byte_add(buffer, byte != 0 ? (uint8_t)byte : '.');
         }

@@ -122,6 +122,8 @@ __attribute__((format(printf, 3, 4))) bool table_fault_set(
 /* Read "a.b"; and "+a-b" or "a,-b". */
 bool table_field_read(const char *text, struct table_field *field, struct table_fault *fault);
 bool table_fields_read(const char *text, struct table_fields *fields, struct table_fault *fault);
+/* Refuses a user's fields with a blank between them, which would become part of a name. */
+bool table_blanks_check(const char *text, struct table_fault *fault);
 /* Appends "+a-b". */
 void table_fields_put(struct table_buffer *buffer, const struct table_fields *fields);
 

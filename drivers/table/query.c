@@ -106,6 +106,12 @@ static bool points_take(
 static bool operands_read(
     const char *name, json_t *json, json_t *operand[], struct table_fault *fault)
 {
+    if (json_is_object(json_array_get(json, 0)) &&
+        (strcmp(name + (*name == '$'), "or") == 0 || strcmp(name + (*name == '$'), "and") == 0))
+        return table_fault_set(fault, -TORC_EINVAL,
+            "a query has no %s: all its conditions must hold, and \"in\" allows several values of "
+            "a field",
+            name);
     if (!json_is_object(json))
         operand[EQ] = json;
     else if (json_object_size(json) == 0)
@@ -157,7 +163,9 @@ static bool condition_read(
             "and \"a.b\" for a nested field",
             name);
     struct torc_bytes rest = table_buffer_bytes(&condition->memory);
-    condition->equal = operand[EQ];
+    condition->equal = operand[EQ] == NULL && json_array_size(operand[IN]) == 1
+                           ? json_array_get(operand[IN], 0)
+                           : operand[EQ];
     if (condition->memory.failed)
         return table_fault_set(fault, -TORC_ENOMEM, "out of memory");
     if (!bounds_take(condition, operand, &rest))

@@ -15,7 +15,7 @@ struct table_bound {
 
 struct table_condition {
     struct table_field field;
-    json_t *equal;                /* of an upsert: the value of `eq`, or NULL */
+    json_t *equal;                /* of an upsert: the one value that it names, or NULL */
     bool is_range;                /* else the field must have one of the `point` */
     struct table_bound low, high; /* of a range */
     struct torc_bytes *point;     /* encoded; rising */

@@ -34,7 +34,7 @@ static const char *index_add(const char *fields, unsigned option)
     static struct table_fault fault;
     struct table_fields read;
     given |= option;
-    if (!table_fields_read(fields, &read, &fault))
+    if (!table_blanks_check(fields, &fault) || !table_fields_read(fields, &read, &fault))
         return fault.message;
     if (wanted.indexes == CLI_COUNT(wanted.index))
         return "a table has at most 8 indexes";
@@ -261,7 +261,7 @@ static void items_print(const struct torc_table_result *page, bool is_first)
 static void find_end(const struct cli *cli, const struct torc_table_result *last, uint64_t count)
 {
     if (!cli->json) {
-        if (last->cursor != NULL)
+        if (last->cursor != NULL && fflush(stdout) == 0 && ferror(stdout) == 0) /* none was lost */
             fprintf(stderr, "torc table: more documents match; continue with --after %s\n",
                 last->cursor);
         return;
@@ -388,6 +388,11 @@ static int word_check(const struct cli *cli, const struct word *word)
     if ((given & ~word->options) != 0)
         return CLI_FAIL(cli, CLI_USAGE, "%s takes no %s: leave it out", word->name,
             rows[__builtin_ctz(given & ~word->options)].name);
+    if ((given & (ONE | LIMIT)) == (ONE | LIMIT))
+        return CLI_FAIL(cli, CLI_USAGE, "--one takes no --limit: leave one of them out");
+    if ((given & (ONE | SORT)) == SORT && (word->run == run_update || word->run == run_delete))
+        return CLI_FAIL(cli, CLI_USAGE,
+            "%s takes --sort only with --one, since it otherwise changes all matches", word->name);
     if (arguments > 0 && !table_name_is_valid(cli->argument[1]))
         return CLI_FAIL(cli, CLI_USAGE,
             "a table's name has 1 to %u bytes of UTF-8, without a slash or control character",

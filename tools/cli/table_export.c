@@ -75,7 +75,7 @@ static int file_begin(struct exporter *exporter)
     const struct table_command *command = exporter->command;
     if (exporter->schema == NULL || exporter->schema->removed)
         return CLI_FAIL(command->cli, CLI_NO, "there is no table %s%s", command->name,
-            command->from != NULL ? " in this bucket of the backup" : "");
+            command->from != NULL ? " in this bucket of the backup; --bucket names another" : "");
     return table_file_create(&exporter->file, command->cli, command->argument[0], exporter->schema)
                ? CLI_DONE
                : CLI_NO;

@@ -279,6 +279,20 @@ static void indexes_adopt(struct table_command *command, const json_t *exported)
     }
 }
 
+/* Refuses --shards if the table exists with another number. */
+static int shards_check(const struct table_command *command, const char *description)
+{
+    json_t *table = json_loads(description, 0, NULL);
+    const json_int_t shards = json_integer_value(json_object_get(table, "shards"));
+    json_decref(table);
+    if (command->options.shards == 0 || command->options.shards == shards)
+        return CLI_DONE;
+    return CLI_FAIL(command->cli, CLI_NO,
+        "table %s exists, and its number of shards is %lld; leave out --shards, or import into a "
+        "new table",
+        command->name, shards);
+}
+
 static int table_prepare(struct table_command *command, const json_t *exported)
 {
     struct torc_table_result result;
@@ -287,7 +301,8 @@ static int table_prepare(struct table_command *command, const json_t *exported)
         create.shards = (uint32_t)json_integer_value(json_object_get(exported, "shards"));
     if (table_command_try(command, (struct torc_table_call){.verb = TORC_TABLE_DESCRIBE},
             (struct table_extras){0}, &result) == 0)
-        return table_indexes_change(command);
+        return shards_check(command, result.json) == CLI_DONE ? table_indexes_change(command)
+                                                              : CLI_NO;
     if (result.error != -TORC_ENOTFOUND)
         return CLI_FAIL(command->cli, table_exit_of(&result), "%s", result.message);
     indexes_adopt(command, exported);

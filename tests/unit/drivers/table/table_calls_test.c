@@ -105,7 +105,11 @@ static void documents_are_upserted_updated_and_replaced(void **state)
     FAILS(site, CALL(UPSERT, .query = json("{'_id':7}"), .document = json("{'_id':8}")), EINVAL,
         "same");
     RETURNS(site, CALL(UPSERT, .query = json("{'_id':'k'}"), .document = "{}"), "{'_id':'k'}");
-    RETURNS(site, CALL(MAKE_EMPTY), "2");
+    for (unsigned i = 0; i < 2; i++)
+        RETURNS(site,
+            CALL(UPSERT, .query = json("{'_id':{'in':[9]},'k':{'in':[1]}}"), .document = "{}"),
+            "{'_id':9,'k':1}");
+    RETURNS(site, CALL(MAKE_EMPTY), "3");
     site_free(site);
 }
 
@@ -125,6 +129,38 @@ static void numbers_and_texts_come_back_as_they_were(void **state)
     RETURNS(site, CALL(COUNT, .query = json("{'big':9007199254740992.0}")), "0");
     RETURNS(site, CALL(COUNT, .query = json("{'a\\\\.b.\\n':{'gt':'\\u0000'}}")), "1");
     FAILS(site, CALL(INSERT_ONE, .document = json("{'n':9223372036854775808}")), EINVAL, "64 bits");
+    site_free(site);
+}
+
+static void an_index_is_shown_as_it_may_be_written(void **state)
+{
+    (void)state;
+    static const char shown[] = "+a b\\ -c";
+    struct site *site = site_with_table(1);
+    SUCCEEDS(site, CALL(CREATE_INDEX, .index = "a b\\ , -c"));
+    json_t *table = json_loads(site->result.json, 0, NULL);
+    const json_t *index = json_array_get(json_object_get(table, "indexes"), 0);
+    assert_string_equal(json_string_value(json_object_get(index, "fields")), shown);
+    json_decref(table);
+    SUCCEEDS(site, CALL(REMOVE_INDEX, .index = shown));
+    SUCCEEDS(site, CALL(CREATE_INDEX, .index = "price - net"));
+    site_free(site);
+}
+
+/* Buffers begin in the call, and move to allocated memory. */
+static void documents_of_each_size_are_updated_and_found(void **state)
+{
+    (void)state;
+    struct site *site = site_with_table(1);
+    SUCCEEDS(site, CALL(CREATE_INDEX, .index = "t", .unique = true));
+    SUCCEEDS(site, CALL(INSERT_ONE, .document = "{}"));
+    for (int bytes = 1; bytes < (int)TABLE_ROOM_BYTES + 8; bytes++) {
+        char document[2 * TABLE_ROOM_BYTES];
+        snprintf(document, sizeof document, "{\"_id\":1,\"t\":\"%0*d\"}", bytes, bytes);
+        RETURNS(site, CALL(UPDATE_ONE, .query = json("{'_id':1}"), .document = document), document);
+        RETURNS(site, CALL(FIND_ONE, .query = json("{'t':'%0*d'}", bytes, bytes)), document);
+    }
+    site_check(site, 0);
     site_free(site);
 }
 
@@ -293,6 +329,11 @@ static void what_is_beyond_a_limit_is_refused_by_name(void **state)
     FAILS(site, CALL(INSERT_ONE, .document = json("{'_id':1.5}")), EINVAL, "integer");
     FAILS(site, CALL(DELETE, .limit = 1), EINVAL, "no limit");
     FAILS(site, CALL(UPDATE, .document = json("{'$set':{'a':1}}")), EINVAL, "no $set");
+    FAILS(site, CALL(UPDATE, .document = json("{'a':1,'$pull':{'b':1}}")), EINVAL, "no $pull");
+    FAILS(site, CALL(FIND, .query = json("{'$or':[{'a':1}]}")), EINVAL, "has no $or");
+    FAILS(site, CALL(INSERT_ONE, .document = json("{'_id':1.0}")), EINVAL, "it is 1.0");
+    FAILS(site, CALL(FIND, .sort = "state -name"), EINVAL, "blanks");
+    FAILS(site, CALL(CREATE_INDEX, .index = "+state ,name"), EINVAL, "blanks");
     FAILS(site, CALL(UPDATE), EINVAL, "document is missing");
     FAILS(site, CALL(CREATE_INDEX, .index = "a,,b"), EINVAL, "fields");
     assert_int_equal(site->sent, before);
@@ -515,6 +556,8 @@ TEST_GROUP(table_calls)
         cmocka_unit_test(results_are_the_same_with_and_without_indexes),
         cmocka_unit_test(documents_are_upserted_updated_and_replaced),
         cmocka_unit_test(numbers_and_texts_come_back_as_they_were),
+        cmocka_unit_test(an_index_is_shown_as_it_may_be_written),
+        cmocka_unit_test(documents_of_each_size_are_updated_and_found),
         cmocka_unit_test(new_ids_pass_those_that_users_chose),
         cmocka_unit_test(a_unique_value_has_one_document),
         cmocka_unit_test(a_limited_find_reads_few_documents),
