@@ -104,7 +104,7 @@ if get_option('mutants')
   test('mutants-of-tests', python, args: [files('mutants_of_tests.py', '../engine/base/mutant.h',
     'mutants_of_tests.txt'), meson.project_build_root()], depends: [test_bugs, test_cluster, test_flux, test_raft_store,
     test_unit, test_xdp, torc_sim, torcd, lab_tests['client-xa'], test_backup_counts, torc, torc_stepped,
-    collections_client] + door_tests, suite: 'mutants', timeout: 600)
+    collections_client, lab_tests['client-transactions']] + door_tests, suite: 'mutants', timeout: 600)
 else
   # What is shipped has nothing of them.
   test('sim-no-mutants', python, args: [files('sim/no_mutants.py'), nm.full_path(), engine], suite: 'sim')

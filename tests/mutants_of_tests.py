@@ -7,7 +7,7 @@ usage: mutants_of_tests.py HEADER LIST BUILD [NAME...] | --self-test
 HEADER is engine/base/mutant.h; the lists beside it have RAFT_MUTANTS and TEST_MUTANTS. LIST has a line for each bug: its name,
 then what sees it, the first that fails being enough: FOLDER/GROUP:TEST is a test under tests/, FOLDER/GROUP all tests
 of a file; door:NAME is tests/redis/NAME_test.c, xa:TEST a test of tests/lab/xa_test.c,
-rounds:CASE a case of tests/lab/lab_backup_rounds,
+client:NAME is tests/lab/client_NAME_test.c, rounds:CASE a case of tests/lab/lab_backup_rounds,
 storm:SEED is that case of flux_storm, live:SEED a simulated world, disk:SEED one whose data is on disk,
 scans:SEED one with a client that scans, plans:SEED one with an operator who plans, unequal:SEED one whose nodes differ,
 tables:SEED one with a table, world:NAME that of tests/bugs/NAME.seed.
@@ -59,6 +59,9 @@ def command_of(build: str, program: str) -> list[str]:
     if kind == "xa":
         return [str(Path(__file__).parent / "harness/own_net"), "env", f"TORCD={build}/tools/torcd",
                 os.path.join(build, "tests/lab/client-xa"), seed]
+    if kind == "client":
+        return [str(Path(__file__).parent / "harness/own_net"), "env", f"TORCD={build}/tools/torcd",
+                os.path.join(build, "tests/lab/client-" + seed)]
     if kind == "rounds":
         return [str(Path(__file__).parent / "harness/own_net"), "env", f"TORC_BUILD={build}",
                 str(Path(__file__).parent / "lab/lab_backup_rounds"), seed]

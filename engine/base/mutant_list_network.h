@@ -14,6 +14,7 @@
     X(handle_taken_over, "an IPv6 sender gets the answers of another one with its handle")         \
     X(moved_while_heard, "a copy of a member's disk takes the place of the running member")        \
     X(replaced_leader_refused, "a node that missed the replacement of a member refuses its lead")  \
+    X(replaced_candidate_refused, "a voter that missed a replacement never votes for that member") \
     X(moved_when_silent, "a silent member takes its last address back from a running one")         \
     X(address_kept, "a member that is down keeps others from its address")                         \
     X(votes_ignore_racks, "votes go to the first members, whatever their racks are")               \

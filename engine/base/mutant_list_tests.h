@@ -95,6 +95,9 @@
     X(join_ignores_use, "a chain joins a worker that has no memory for its data")                  \
     X(loans_never_end, "a chain keeps its own quota when that of its class is enough")             \
     X(loan_ends_during_join, "a loan ends while a joiner may still use it")                        \
+    X(class_ignores_use, "a new bucket gets memory that a borrower uses")                          \
+    X(class_before_use_is_known, "a new leader admits a bucket before heads have reported")        \
+    X(class_counted_by_blocks, "a small bucket is refused for replicas that it would not get")     \
     X(resize_ignores_use, "a bucket gets memory that a borrower uses")                             \
     X(never_capped, "the leader does not say that a quota cannot rise")                            \
     X(full_before_the_leader, "a write is FULL although its partition could get more memory")      \
@@ -188,6 +191,7 @@
     X(word_without_lease, "a tail gives its word without a lease")                                 \
     X(lease_ignored, "reads are answered without a lease")                                         \
     X(lease_epoch_ignored, "a lease counts whatever the worker's ring is")                         \
+    X(stopped_shown_up, "the status shows a stopped member as up until its lease ends")            \
     X(stop_unheard, "the leader does not take out who says that it is about to stop")              \
     X(stop_of_another_incarnation, "a restarted member's stop counts for its former incarnation")  \
     X(stop_leaves_one, "who stops leaves a chain even to a single other member")                   \
@@ -467,6 +471,7 @@
     X(nonce_again, "one nonce serves for all packets")                                             \
     X(digest_of_later, "a member sums up what was applied in the same burst as the mark")          \
     X(digest_of_now, "a sum of a state that is not frozen goes on behind a write")                 \
+    X(snapshot_cuts_expiry, "a snapshot changes an expiry beyond the range of times")              \
     X(digest_without_expiry, "a digest leaves out when a key ends")                                \
     X(digest_holds_on, "a digest keeps its vnode frozen while a snapshot is wanted")               \
     X(digest_starves, "a chain is compared only if its workers happen to be free at once")         \

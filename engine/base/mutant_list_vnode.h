@@ -31,6 +31,7 @@
     X(results_of_any_account, "C7: an account fetches the results of another")                     \
     X(results_of_one_member, "C7: a client asks only one member for results")                      \
     X(needed_results_overwritten, "C7: long reads overwrite each other's results")                 \
+    X(tried_list_took_effect, "a list without effect is unknown if its results find no memory")    \
     X(lost_results_refused, "C7: a write whose results are gone counts as refused")
 
 #endif
