@@ -401,7 +401,7 @@ static bool kv_reader_write(struct kv_reader *reader, const struct kv_item *item
 {
     struct kv_position *position = &reader->position;
     uint32_t left = item->value_bytes - position->from;
-    uint64_t expiry = kv_item_expiry(item);
+    uint64_t expiry = kv_item_expiry(item) & (MUTANT(snapshot_cuts_expiry) ? WIRE_TIME_MAX : ~0ull);
     expiry = reader->scan != NULL ? wire_time_moved(expiry, reader->scan->day_ahead_ms) : expiry;
     uint32_t key_bytes = position->from == 0 ? kv_item_key_bytes(item) : 0;
     uint32_t expiry_bytes = position->from == 0 && expiry != 0 ? KV_EXPIRY_BYTES : 0;

@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "tests/harness/group.h"
-#include "tests/unit/engine/kv/kv_fixture.h"
+#include "tests/unit/engine/kv/kv_frozen_fixture.h"
 
 static uint64_t digest_now(struct kv_fixture *fixture)
 {
@@ -113,6 +113,26 @@ static void a_snapshot_has_the_sum_of_its_moment_in_any_index(void **state)
     fixture_kv_free(&busy);
 }
 
+/* Also one beyond the times that requests can name. */
+static void a_copy_has_each_expiry_as_it_is(void **state)
+{
+    (void)state;
+    const uint64_t expiries[] = {5000, (UINT64_C(1) << 48) - 1, UINT64_C(1) << 48, UINT64_MAX};
+    for (size_t i = 0; i < sizeof expiries / sizeof *expiries; i++) {
+        struct kv_fixture from = fixture_kv_frozen(1, 64, 64), to = fixture_kv_frozen(1, 64, 64);
+        struct torc_command command = usual;
+        struct torc_answer answer;
+        command.expiry_ms = expiries[i];
+        from.service->ops->apply(from.service, 0, &command, &answer);
+        assert_int_equal(answer.status, TORC_STATUS_OK);
+        assert_int_equal(from.service->ops->freeze(from.service, 0, command.sequence), 0);
+        assert_int_equal(fixture_move(&from, 0, command.sequence, &to, 0), 0);
+        assert_int_equal(digest_now(&to), digest_now(&from));
+        fixture_kv_free(&from);
+        fixture_kv_free(&to);
+    }
+}
+
 static void a_step_ends_within_a_large_value(void **state)
 {
     (void)state;
@@ -143,6 +163,7 @@ TEST_GROUP(kv_digest)
         cmocka_unit_test(each_part_of_an_item_counts),
         cmocka_unit_test(a_snapshot_has_the_sum_of_its_moment_in_any_index),
         cmocka_unit_test(a_step_ends_within_a_large_value),
+        cmocka_unit_test(a_copy_has_each_expiry_as_it_is),
     };
     return GROUP_RUN(tests);
 }
