@@ -458,26 +458,71 @@ static void a_bucket_gets_no_memory_that_a_borrower_uses(void **state)
     world_destroy(world);
 }
 
+/* Asks the leader for a class of two partitions until it answers. */
+static enum class_answer ask_for_class(struct world *world, uint8_t replicas, uint32_t blocks)
+{
+    const struct ring_class wanted = {.partitions = 2,
+        .replicas = replicas,
+        .hash = TORC_HASH_SHA1,
+        .min_members = 1,
+        .kv_blocks = blocks};
+    enum class_answer answer = CLASS_PENDING;
+    for (unsigned i = 0; i < 50000 && answer == CLASS_PENDING; i++) {
+        const char *why;
+        uint16_t number;
+        if (world_leader(world) != 0)
+            answer = class_choose(world_node(world, world_leader(world))->control->membership,
+                &wanted, "kv", &number, &why);
+        world_run(world, MS / 100);
+    }
+    return answer;
+}
+
+/* Partition 0 uses nearly half of its worker. */
+static struct world *world_with_borrower(unsigned nodes)
+{
+    struct hand hand;
+    struct world *world = new_world(
+        (struct world_config){.nodes = nodes, .partitions = 9, .replicas = 1, .places = 12});
+    const uint32_t blocks = worker_blocks(world);
+    assert_true(fill(&hand, world, 0, blocks * 9 / 20 / VALUE_BLOCKS) > blocks * 2 / 5);
+    world_run(world, 500 * MS);
+    return world;
+}
+
 static void a_new_bucket_gets_no_memory_that_a_borrower_uses(void **state)
 {
     (void)state;
-    struct hand hand;
-    struct world *world =
-        new_world((struct world_config){.nodes = 3, .partitions = 9, .replicas = 1, .places = 12});
-    struct load *admin = load_create(
-        world, &(struct load_config){.keys = 1, .every_ns = 1000 * MS, .deadline_ns = 1000 * MS});
-    load_pause(admin);
-    const uint32_t blocks = worker_blocks(world);
-    const uint32_t used = fill(&hand, world, 0, blocks * 9 / 20 / VALUE_BLOCKS);
-    assert_true(used > blocks * 2 / 5);
+    struct world *world = world_with_borrower(3);
+    assert_int_equal(ask_for_class(world, 3, worker_blocks(world) * 8 / 25), CLASS_REFUSED);
+    assert_int_equal(ask_for_class(world, 3, worker_blocks(world) / 5), CLASS_EXISTS);
     world_run(world, 500 * MS);
-    assert_int_equal(ask_for_cache(world, admin, blocks * 8 / 25), TORC_STATUS_INVALID);
-    assert_int_equal(ask_for_cache(world, admin, blocks / 5), TORC_STATUS_OK);
     for (unsigned id = 1; id <= 3; id++) {
         assert_true(vnode_limits_all_fit(set_of(world, id)));
         assert_int_equal(set_of(world, id)->lost_slots, 0);
     }
-    load_destroy(admin);
+    world_destroy(world);
+}
+
+static void a_new_leader_admits_a_bucket_only_once_it_knows_the_use(void **state)
+{
+    (void)state;
+    struct world *world = world_with_borrower(3);
+    /* As after an election, it has no report of any head. */
+    quotas_begin(world_node(world, world_leader(world))->control->membership);
+    assert_int_equal(ask_for_class(world, 3, worker_blocks(world) * 8 / 25), CLASS_REFUSED);
+    world_destroy(world);
+}
+
+/* Each member gets one of the four replicas. The borrower's has no memory for two. */
+static void a_small_bucket_fits_beside_a_borrower(void **state)
+{
+    (void)state;
+    struct world *world = world_with_borrower(4);
+    assert_int_equal(ask_for_class(world, 2, worker_blocks(world) * 8 / 25), CLASS_EXISTS);
+    world_run(world, 500 * MS);
+    for (unsigned id = 1; id <= 4; id++)
+        assert_true(vnode_limits_all_fit(set_of(world, id)));
     world_destroy(world);
 }
 
@@ -543,6 +588,8 @@ TEST_GROUP(lending)
         cmocka_unit_test(a_bucket_gets_no_memory_that_a_borrower_uses),
         cmocka_unit_test(a_new_bucket_gets_no_memory_that_a_borrower_uses),
         cmocka_unit_test(a_chain_that_begins_again_waits_for_memory_that_was_lent),
+        cmocka_unit_test(a_new_leader_admits_a_bucket_only_once_it_knows_the_use),
+        cmocka_unit_test(a_small_bucket_fits_beside_a_borrower),
     };
     return GROUP_RUN(tests);
 }

@@ -6,6 +6,7 @@
  */
 #include <string.h>
 
+#include "engine/base/mutant.h"
 #include "engine/control/leader/leader.h"
 
 static const char borrowed[] = "a large partition uses this memory on one node (see torc status): "
@@ -45,7 +46,7 @@ enum class_answer class_choose(struct membership *m, const struct ring_class *wa
     if (!m->leader.leading || m->consensus.inflight != 0 || !m->state.claimed ||
         !capacity_is_known(m) || !services_are_known(m, service))
         return CLASS_PENDING;
-    if (quotas_have_borrower(m) && !quotas_are_settled(m))
+    if (quotas_have_borrower(m) && !quotas_are_settled(m) && !MUTANT(class_before_use_is_known))
         return CLASS_PENDING; /* a new leader does not know yet what chains use */
     *why = state_class_fault(&m->state, wanted);
     if (*why == NULL && wanted->partitions + m->state.places > divide_places(m))
@@ -57,7 +58,8 @@ enum class_answer class_choose(struct membership *m, const struct ring_class *wa
         *why = capacity_slots_fault(m, wanted);
     if (*why == NULL)
         *why = capacity_class_fault(m, wanted);
-    if (*why == NULL && quotas_have_borrower(m) && !quotas_admit_class(m, wanted))
+    if (*why == NULL && quotas_have_borrower(m) && !quotas_admit_class(m, wanted) &&
+        !MUTANT(class_ignores_use))
         *why = borrowed;
     if (*why != NULL)
         return CLASS_REFUSED;

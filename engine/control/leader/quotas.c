@@ -269,15 +269,24 @@ bool quotas_admit_raise(struct membership *m, const struct ring_class *class, ui
     return fits;
 }
 
+/* The most replicas of a new class that one member gets. With `claim: blocks`, a member has the
+ * partitions of `length` heads, and `rest` heads have one partition more than the others. */
+static uint32_t first_replicas(const struct membership *m, const struct ring_class *class)
+{
+    const uint32_t usable = m->capacity.usable;
+    TORC_ASSERT(usable > 0);
+    const uint32_t length = class->replicas < usable ? class->replicas : usable;
+    const uint32_t rest = class->partitions % usable;
+    if (m->state.claim == TORC_CLAIM_BLOCKS || MUTANT(class_counted_by_blocks))
+        return class->partitions / usable * length + (rest < length ? rest : length);
+    return (class->partitions * length + usable - 1) / usable;
+}
+
 bool quotas_admit_class(const struct membership *m, const struct ring_class *class)
 {
     const struct state *state = &m->state;
     const struct lending *lending = &m->quotas.lending;
-    const uint32_t usable = m->capacity.usable;
-    TORC_ASSERT(usable > 0);
-    /* The first chains give no member more replicas, and its workers get them in turn. */
-    const uint32_t most = ((class->partitions + usable - 1) / usable) * class->replicas;
-    const uint32_t replicas = most < class->partitions ? most : class->partitions;
+    const uint32_t replicas = first_replicas(m, class); /* its workers get them in turn */
     for (uint16_t slot = 0; slot < state->slots; slot++) {
         const uint16_t workers = state->member[slot].workers;
         for (uint16_t i = 0; i < workers && state_is_usable(&state->member[slot]); i++) {

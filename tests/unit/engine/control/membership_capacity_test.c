@@ -235,6 +235,114 @@ static void a_member_too_small_for_a_replica_never_holds_one(void **state)
     sim_end(sim);
 }
 
+/* ---- claim: blocks ---- */
+
+/* Two replicas. The last member has `last` blocks, and the others twice BLOCKS. */
+static struct sim *begin_by_blocks(uint32_t members, uint32_t last)
+{
+    struct sim *sim = sim_begin(members, members, members, 2);
+    for (uint32_t i = 0; i < members; i++) {
+        sim_node_init(sim, i, members);
+        sim->node[i].ring.spec.claim = TORC_CLAIM_BLOCKS;
+        sim->node[i].blocks = i == members - 1 ? last : 2 * BLOCKS;
+    }
+    for (uint32_t i = 0; i < members; i++)
+        sim_start(sim, i);
+    (void)CAPACITY_UNTIL(sim, sim_newest(sim)->claimed, 2000 * MS);
+    return sim;
+}
+
+static void fill_to(struct sim *sim, uint32_t percent)
+{
+    sim_run(sim, 300 * MS);
+    sim->filled = quota_of(sim) * percent / 100;
+    sim_run(sim, 300 * MS);
+}
+
+enum asking { NEW_CLASS, MORE_MEMORY };
+
+/* Asks for so many blocks in each vnode of class 1 until there is an answer. Returns why not. */
+static const char *ask_for(struct sim *sim, enum asking what, uint32_t blocks)
+{
+    const struct ring_class wanted = {.partitions = 4,
+        .replicas = 2,
+        .hash = TORC_HASH_SHA1,
+        .min_members = 1,
+        .kv_blocks = blocks};
+    enum class_answer answer = CLASS_PENDING;
+    const char *why = NULL;
+    uint16_t number;
+    for (unsigned ticks = 0; answer == CLASS_PENDING; ticks++) {
+        assert_true(ticks < 10000);
+        sim_tick(sim);
+        if (sim_leader(sim) == SIM_NODES)
+            continue;
+        struct membership *live = sim->node[sim_leader(sim)].control->membership;
+        answer = what == NEW_CLASS ? class_choose(live, &wanted, "kv", &number, &why)
+                                   : class_resize(live, 1, blocks * 4ull * QUOTA_BLOCK_BYTES, &why);
+    }
+    return why;
+}
+
+/* True if each member has memory for the quotas of all replicas that the plan gives it. The
+ * simulated workers would move only those of class 0. */
+static bool quotas_fit(const struct sim *sim)
+{
+    const struct membership *live = live_of(&sim->node[sim_leader(sim)]);
+    const struct state *state = &live->state;
+    uint64_t blocks[SIM_MAX] = {0};
+    if (!leader_plan_is_done(live))
+        return false;
+    for (uint32_t p = 0; p < state->places; p++)
+        for (unsigned i = 0; i < live->plan.target[p].length; i++)
+            blocks[live->plan.target[p].member[i]] += state_quota(state, p);
+    for (uint16_t slot = 0; slot < state->slots; slot++)
+        if (blocks[slot] > sim->node[state->member[slot].id - 1].blocks)
+            return false;
+    return true;
+}
+
+static void gets(struct sim *sim, enum asking what, uint32_t blocks)
+{
+    const char *why = ask_for(sim, what, blocks);
+    if (why != NULL)
+        fail_msg("%u members, %u blocks: %s", sim->members, blocks, why);
+    (void)SIM_UNTIL(sim, quotas_fit(sim), 3000 * MS);
+}
+
+/* By default a bucket gets an eighth of the memory of class 0. */
+static void half_full_blocks_leave_room_for_a_class(void **state)
+{
+    (void)state;
+    for (uint32_t members = 3; members <= 7; members += 2) {
+        struct sim *sim = begin_by_blocks(members, 2 * BLOCKS);
+        fill_to(sim, 50);
+        gets(sim, NEW_CLASS, quota_of(sim) * SIM_PARTS / 8 / 4);
+        sim_end(sim);
+    }
+}
+
+/* No quota of class 0 makes that fit on the small member, so replicas have to leave it. */
+static void full_blocks_make_room_for_a_class(void **state)
+{
+    (void)state;
+    struct sim *sim = begin_by_blocks(4, BLOCKS);
+    fill_to(sim, 85);
+    gets(sim, NEW_CLASS, BLOCKS / 5);
+    sim_end(sim);
+}
+
+static void full_blocks_make_room_for_a_class_that_grows(void **state)
+{
+    (void)state;
+    struct sim *sim = begin_by_blocks(4, BLOCKS);
+    fill_to(sim, 85);
+    gets(sim, NEW_CLASS, BLOCKS / 100);
+    assert_int_equal(state_replicas_of(sim_newest(sim), 3), 8 + 2);
+    gets(sim, MORE_MEMORY, BLOCKS / 5);
+    sim_end(sim);
+}
+
 TEST_GROUP(membership_capacity)
 {
     const struct CMUnitTest tests[] = {
@@ -247,6 +355,9 @@ TEST_GROUP(membership_capacity)
         cmocka_unit_test(members_may_have_different_memory),
         cmocka_unit_test(a_class_needs_memory_on_the_members),
         cmocka_unit_test(a_member_too_small_for_a_replica_never_holds_one),
+        cmocka_unit_test(half_full_blocks_leave_room_for_a_class),
+        cmocka_unit_test(full_blocks_make_room_for_a_class),
+        cmocka_unit_test(full_blocks_make_room_for_a_class_that_grows),
     };
     return GROUP_RUN(tests);
 }
