@@ -9,6 +9,8 @@
 #include <string.h>
 
 #include "drivers/client/client_host.h"
+#include "engine/base/mutant.h"
+#include "engine/wire/actions.h"
 
 static void ended(void *context, const struct torc_acted *acted)
 {
@@ -114,6 +116,15 @@ struct torc_result client_result_of_list(const struct torc_acted *acted)
         .outcome = acted->outcome, .status = acted->status, .version = acted->version};
 }
 
+/* True if a list that is done has changed a key, or queued a write of its transaction. */
+static bool has_effect(const struct torc_list *list)
+{
+    bool writes = false;
+    for (size_t i = 0; i < list->count; i++)
+        writes |= wire_action_writes(&list->action[i]);
+    return (writes && (list->flags & TORC_LIST_TRY) == 0) || MUTANT(tried_list_took_effect);
+}
+
 void client_list_wake(void *context, const struct torc_acted *acted)
 {
     struct client_list_wait *wait = context;
@@ -123,7 +134,12 @@ void client_list_wake(void *context, const struct torc_acted *acted)
     if (wait->wanted != NULL && acted->count != 0) {
         free(client->results);
         wait->acted.done = client->results = copy_results(acted);
-        if (client->results == NULL) /* as if the nodes had lost them */
+        wait->lacks_memory =
+            client->results == NULL && wait->list != NULL && !has_effect(wait->list);
+        if (wait->lacks_memory)
+            wait->acted = (struct torc_acted){
+                .outcome = TORC_REFUSED, .status = TORC_STATUS_BUSY, .refused = SIZE_MAX};
+        else if (client->results == NULL) /* as if the nodes had lost them */
             wait->acted = (struct torc_acted){.outcome = TORC_OUTCOME_UNKNOWN,
                 .status = TORC_STATUS_TOO_OLD,
                 .refused = SIZE_MAX};
@@ -142,13 +158,14 @@ int client_list_await(struct client_list_wait *wait, int submitted)
     if (wait->wanted != NULL)
         *wait->wanted = wait->acted;
     const struct torc_result result = client_result_of_list(&wait->acted);
-    return client_error_of(&result);
+    return wait->lacks_memory ? -TORC_ENOMEM : client_error_of(&result);
 }
 
 int client_prepare(struct torc_client *client, const struct torc_list *list, struct wire_key anchor,
     struct torc_acted *acted)
 {
     struct client_list_wait wait = {.client = client, .wanted = acted};
+    wait.list = anchor.key.bytes == 0 ? list : NULL;
     if (client == NULL || client->inside)
         return -TORC_EINVAL;
     return client_list_await(

@@ -47,9 +47,11 @@ void client_tx_drop_writes(struct torc_transaction *tx);
 /* The context of client_list_wake, which is the callback of a call that is waited for. */
 struct client_list_wait {
     struct torc_client *client;
-    struct torc_acted *wanted; /* gets the result; may be NULL */
+    struct torc_acted *wanted;    /* gets the result; may be NULL */
+    const struct torc_list *list; /* NULL: the call counts as one with an effect */
     struct torc_acted acted;
     bool has_ended;
+    bool lacks_memory; /* for the results of a list without an effect */
 };
 void client_list_wake(void *context, const struct torc_acted *acted);
 /* Waits for a call whose submission has returned `submitted`. */

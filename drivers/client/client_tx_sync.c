@@ -17,7 +17,7 @@ static bool may_wait(const struct torc_transaction *tx)
 
 int torc_tx_act(struct torc_transaction *tx, const struct torc_list *list, struct torc_acted *acted)
 {
-    struct client_list_wait wait = {.client = client_of_tx(tx), .wanted = acted};
+    struct client_list_wait wait = {.client = client_of_tx(tx), .wanted = acted, .list = list};
     if (!may_wait(tx))
         return -TORC_EINVAL;
     return client_list_await(&wait, torc_client_tx_act(tx, list, client_list_wake, &wait));

@@ -262,6 +262,41 @@ static void a_list_is_settled_although_its_results_are_gone(void **state)
     assert_int_equal(torc_settle(client, LONG_NS, NULL), 0);
 }
 
+/* The linker calls this for malloc. It fails for blocks of exactly that size. */
+static size_t refused_bytes;
+void *refusing_malloc(size_t bytes) __asm__("__wrap_malloc");
+void *real_malloc(size_t bytes) __asm__("__real_malloc");
+__attribute__((used)) void *refusing_malloc(size_t bytes)
+{
+    return refused_bytes != 0 && bytes == refused_bytes ? NULL : real_malloc(bytes);
+}
+
+static void results_without_memory_tell_whether_the_list_took_effect(void **state)
+{
+    (void)state;
+    const struct torc_action action[] = {{.verb = TORC_DO_GET, .key = TORC_TEXT("i1")},
+        {.verb = TORC_DO_DELETE, .key = TORC_TEXT("i1")}};
+    const struct torc_action reads[] = {action[0], {.verb = TORC_DO_GET, .key = TORC_TEXT("i2")}};
+    const struct torc_list reading = list_of(reads, 2);
+    struct torc_list list = list_of(action, 2);
+    struct torc_acted acted;
+    struct torc_transaction *tx = begin();
+    put("i1", "seven b");
+    refused_bytes = 2 * sizeof(struct torc_done) + 7;
+    assert_int_equal(torc_act(client, &reading, &acted), -TORC_ENOMEM);
+    assert_int_equal(torc_tx_act(tx, &reading, &acted), -TORC_ENOMEM);
+    torc_tx_rollback(tx);
+    list.flags = TORC_LIST_TRY;
+    assert_int_equal(torc_act(client, &list, &acted), -TORC_ENOMEM);
+    assert_int_equal(acted.outcome, TORC_REFUSED);
+    assert_string_equal(get(NULL, "i1"), "seven b");
+    list.flags = 0;
+    assert_int_equal(torc_act(client, &list, &acted), -TORC_EUNKNOWN);
+    assert_int_equal(acted.status, TORC_STATUS_TOO_OLD);
+    refused_bytes = 0;
+    assert_string_equal(get(NULL, "i1"), "-");
+}
+
 static void count_done(void *context, const struct torc_acted *acted)
 {
     *(unsigned *)context += acted->outcome == TORC_DONE;
@@ -297,6 +332,7 @@ int main(void)
         cmocka_unit_test(many_commits_are_in_flight_and_a_close_frees_their_keys),
         cmocka_unit_test(an_unknown_commit_is_settled),
         cmocka_unit_test(a_list_is_settled_although_its_results_are_gone),
+        cmocka_unit_test(results_without_memory_tell_whether_the_list_took_effect),
     };
     return cmocka_run_group_tests(tests, start, finish);
 }

@@ -19,7 +19,7 @@ lab_tests = {
   'client-process': executable('client-process', 'client_process_test.c', 'torcd_process.c',
     c_args: '-D_GNU_SOURCE', dependencies: [libtorc_dep, net_dep, cmocka]),
   'client-transactions': executable('client-transactions', 'client_transactions_test.c', 'torcd_process.c',
-    c_args: '-D_GNU_SOURCE', dependencies: [libtorc_dep, net_dep, cmocka]),
+    link_args: '-Wl,--wrap=malloc', c_args: '-D_GNU_SOURCE', dependencies: [libtorc_dep, net_dep, cmocka]),
   'client-waits': executable('client-waits', 'client_waits_test.c', 'torcd_process.c',
     c_args: '-D_GNU_SOURCE', dependencies: [libtorc_dep, net_dep, cmocka]),
   'cluster-torcd-keys': executable('cluster-torcd-keys', 'torcd_keys_test.c', 'torcd_process.c',
