@@ -218,6 +218,42 @@ static void a_node_that_was_away_follows_a_leader_that_was_replaced(void **state
     }
 }
 
+static bool has_leader(struct world *world, void *unused)
+{
+    (void)unused;
+    return world_leader(world) != 0;
+}
+
+/* Nodes 3, 4 and 5 are a majority, and only 3 has the newest log. */
+static void a_voter_that_was_away_votes_for_a_member_that_was_replaced(void **state)
+{
+    (void)state;
+    for (unsigned kind = 0; kind < 2; kind++) {
+        struct world *world = served(&(struct world_config){.nodes = 5, .ipv6 = true});
+        cut_four_off(world);
+        remove_three(world);
+        add_three_again(world, kind == 1 ? "other" : "n3");
+        for (unsigned id = 1; id <= 3; id++) {
+            world_cut(world, id, 5, true);
+            world_cut(world, 5, id, true);
+        }
+        world_run(world, 100 * MS);
+        world_kill(world, 1);
+        world_kill(world, 2);
+        world_run(world, 200 * MS);
+        assert_int_equal(world_leader(world), 0);
+        world_heal(world);
+        assert_true(world_run_until(world, has_leader, NULL, 5 * S));
+        assert_int_equal(world_leader(world), 3);
+        world_start(world, 1);
+        world_start(world, 2);
+        world_run(world, 200 * MS);
+        assert_true(four_is_up(world, NULL));
+        assert_int_equal(member_of(world, 4)->state, STATE_UP);
+        world_destroy(world);
+    }
+}
+
 /* ---- racks ---- */
 
 static bool votes_are_spread(struct world *world, void *unused)
@@ -300,6 +336,7 @@ TEST_GROUP(addresses)
         cmocka_unit_test(the_loss_of_any_rack_leaves_a_leader),
         cmocka_unit_test(two_racks_get_a_warning_and_votes_stay),
         cmocka_unit_test(a_rack_changes_with_the_leaders_configuration),
+        cmocka_unit_test(a_voter_that_was_away_votes_for_a_member_that_was_replaced),
     };
     return GROUP_RUN(tests);
 }

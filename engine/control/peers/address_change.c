@@ -9,7 +9,8 @@
  *   - at the member's address in the state,
  *   - at the address to which the member's name resolves,
  *   - at any address and under any name, if it leads and this node has fallen behind. The member
- *     may have been removed and added again, and only the leader can send that news; and
+ *     may have been removed and added again, and only the leader can send that news. After a long
+ *     time without a leader it need not lead, since it may need this node's vote for that; and
  *   - at any address, if it shows the disk that the state knows. While the member is up, a follower
  *     leaves this to its leader: followers seldom hear each other, so they cannot tell a member
  *     that has moved from a copy of one that runs.
@@ -23,6 +24,8 @@
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/control/peers/peers.h"
+
+#define LEADERLESS_NS 2000000000u /* longer than an election among known members takes */
 
 const struct ring_member *address_configured(const struct membership *m, uint32_t id)
 {
@@ -149,12 +152,22 @@ bool address_is_rival(const struct membership *m, const struct peer *peer,
            !MUTANT(moved_while_heard);
 }
 
+/* True if the sender may be the only one that can win an election. In generation 0, only a leader
+ * can be told from a node of another history. */
+static bool may_need_vote(const struct membership *m, const struct peer_history *history)
+{
+    return m->consensus.leaderless_ns != 0 &&
+           membership_now(m) - m->consensus.leaderless_ns > LEADERLESS_NS &&
+           history->generation != 0 && history->generation == history_generation(m) &&
+           !MUTANT(replaced_candidate_refused);
+}
+
 bool address_is_of_newer_leader(
     const struct membership *m, const struct peer *peer, const struct wire_present *present)
 {
     const struct peer_history history = history_of(present, peer->id);
-    return history.leads && present->epoch > m->state.epoch && !history_differs(m, &history) &&
-           !is_connected(m) && !MUTANT(replaced_leader_refused);
+    return (history.leads || may_need_vote(m, &history)) && present->epoch > m->state.epoch &&
+           !history_differs(m, &history) && !is_connected(m) && !MUTANT(replaced_leader_refused);
 }
 
 bool address_is_proven(const struct membership *m, const struct peer *peer,
