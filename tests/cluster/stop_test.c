@@ -8,6 +8,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -196,6 +197,48 @@ static void a_stop_counts_only_for_the_incarnation_that_asks(void **state)
     world_destroy(world);
 }
 
+static bool leader_says(struct world *world, const char *words)
+{
+    uint32_t bytes;
+    const char *text = control_status_text(world_node(world, world_leader(world))->control, &bytes);
+    return memmem(text, bytes, words, strlen(words)) != NULL;
+}
+
+/* Its lease still runs, and an operator who waits for it to be up would stop the next one. */
+static void a_member_that_has_stopped_is_not_shown_as_up(void **unused)
+{
+    (void)unused;
+    for (unsigned id = 1; id <= NODES; id++) {
+        struct world *world = served(id, false);
+        world_run(world, 300 * MS);
+        assert_false(leader_says(world, "state=down"));
+        stop(world, id);
+        assert_int_equal(state_member(world_newest(world), id)->state, STATE_UP);
+        assert_true(leader_says(world, "state=down"));
+        world_start(world, id);
+        assert_true(world_run_until(world, whole, NULL, 20000 * MS));
+        assert_false(leader_says(world, "state=down"));
+        world_destroy(world);
+    }
+}
+
+/* Each chain needs all its members, so it keeps the one that stops. */
+static void a_replica_of_a_member_that_stops_does_not_count(void **unused)
+{
+    (void)unused;
+    struct world *world = world_create(&(struct world_config){
+        .nodes = NODES, .heartbeat_ns = BEAT_NS, .lease_ns = LEASE_NS, .class.min_members = NODES});
+    assert_true(world_run_until(world, whole, NULL, 5000 * MS));
+    unsigned id = world_leader(world) % NODES + 1;
+    assert_true(leader_says(world, "chains.short 0\n"));
+    node_leave(world_node(world, id));
+    assert_true(world_run_until(world, has_left, &id, 1000 * MS));
+    assert_int_equal(node_left(world_node(world, id)), SHARED_NEEDED);
+    world_run(world, 100 * MS); /* the host answers for so long */
+    assert_true(leader_says(world, "chains.full 0\n"));
+    world_destroy(world);
+}
+
 TEST_GROUP(stop)
 {
     const struct CMUnitTest tests[] = {
@@ -204,6 +247,8 @@ TEST_GROUP(stop)
         cmocka_unit_test(a_stop_counts_only_for_the_incarnation_that_asks),
         cmocka_unit_test(all_may_stop_at_once),
         cmocka_unit_test(without_a_leader_it_ends_soon_and_says_so),
+        cmocka_unit_test(a_member_that_has_stopped_is_not_shown_as_up),
+        cmocka_unit_test(a_replica_of_a_member_that_stops_does_not_count),
     };
     return GROUP_RUN(tests);
 }

@@ -40,9 +40,18 @@ static bool has_restarted(struct membership *m, const struct state_member *membe
            !state_is_past(member, incarnation);
 }
 
+/* True if the member's process has ended, or is about to. An operator who restarts one node after
+ * the other must not take it for the new process. */
+static bool is_ending(struct membership *m, const struct state_member *member)
+{
+    return has_restarted(m, member) ||
+           (m->leader.leading && leave_is_noted(m, (uint16_t)(member - m->state.member)) &&
+               !MUTANT(stopped_shown_up));
+}
+
 static const char *state_name(struct membership *m, const struct state_member *member)
 {
-    if (member->state != STATE_UP || has_restarted(m, member))
+    if (member->state != STATE_UP || is_ending(m, member))
         return "down";
     if ((member->flags & STATE_LEAVING) != 0)
         return "leaving";
@@ -215,13 +224,13 @@ static void status_lackings(
     text_add_line(text, "chains.unlisted ", unlisted);
 }
 
-/* Members of the partition's chain that are not about to leave it for having restarted. */
-static uint32_t chain_holders(const struct state *state, uint32_t partition, const bool *restarted)
+/* Members of the partition's chain whose processes go on. */
+static uint32_t chain_holders(const struct state *state, uint32_t partition, const bool *ends)
 {
     const struct ring_replica *replica = state_replicas(state, partition);
     uint32_t holders = 0;
     for (unsigned i = 0; i < state->chain[partition].length; i++)
-        holders += !restarted[replica[i].member];
+        holders += !ends[replica[i].member];
     return holders;
 }
 
@@ -229,13 +238,13 @@ static void status_chains(struct membership *m, struct text *text)
 {
     const struct state *state = &m->state;
     uint32_t full = 0, few = 0, waiting = 0, joining = 0, leaving = 0;
-    bool restarted[TORC_NODES_MAX] = {false};
+    bool ends[TORC_NODES_MAX] = {false};
     for (uint16_t i = 0; i < state->slots; i++)
-        restarted[i] = has_restarted(m, &state->member[i]);
+        ends[i] = is_ending(m, &state->member[i]);
     for (uint32_t p = 0; p < state->places; p++) {
         const struct state_chain *chain = &state->chain[p];
         const bool serves = state_full_up(state, p) > 0;
-        const bool whole = chain_holders(state, p, restarted) >= state_class_of(state, p)->replicas;
+        const bool whole = chain_holders(state, p, ends) >= state_class_of(state, p)->replicas;
         full += serves && whole;
         few += serves && !whole;
         waiting += !serves;
