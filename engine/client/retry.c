@@ -23,7 +23,6 @@
 
 #define RING_SOON   50000u /* ns, doubled each time */
 #define BACKOFF_MAX 16u
-#define RTO_LONG_NS 4000000u /* three such timeouts, each doubled, would delay a failover */
 
 #define MTU_TRIES 2u /* tries after which long packets may be the cause: mtu.c */
 
@@ -170,7 +169,7 @@ static uint8_t timeout_weight(const struct client_path *path)
 {
     if (path->srtt_ns == 0)
         return CLIENT_SILENT;
-    return path->rto_ns >= RTO_LONG_NS && !MUTANT(long_timeouts_count_once) ? 2 : 1;
+    return path->rto_ns >= CLIENT_RTO_LONG_NS && !MUTANT(long_timeouts_count_once) ? 2 : 1;
 }
 
 static void timed_out(struct client_core *core, struct client_request *request)

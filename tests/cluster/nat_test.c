@@ -186,6 +186,35 @@ static void a_lost_answer_involves_heads_only_for_a_while(void **state)
     world_destroy(world);
 }
 
+/* Returns how often a client asks for the answers of heads, if its 21st answer is lost. */
+static uint64_t heads_asked_at(uint64_t delay_ns)
+{
+    unsigned answers = 0u - 20;
+    struct world *world = world_create(&(struct world_config){
+        .nodes = 3, .partitions = 1, .far_hosts = 1u << WORLD_CLIENT_HOST, .far_ns = delay_ns});
+    assert_true(world_serving(world, 5 * S));
+    world_lose_if(world, loses_first_answer, &answers);
+    struct load *load = load_create(world, &(struct load_config){.clients = 1,
+                                               .keys = 10,
+                                               .operations = 100,
+                                               .in_flight = 1,
+                                               .value_bytes = 8,
+                                               .deadline_ns = S});
+    assert_true(load_run(load, 10 * S));
+    assert_true(load_client_counters(load, 0)->timeouts > 0);
+    const uint64_t asked = load_client_counters(load, 0)->heads_asked;
+    load_destroy(load);
+    world_destroy(world);
+    return asked;
+}
+
+static void one_lost_answer_is_enough_if_timeouts_are_long(void **state)
+{
+    (void)state;
+    assert_int_equal(heads_asked_at(MS / 10), 0);
+    assert_int_equal(heads_asked_at(5 * MS), 1);
+}
+
 TEST_GROUP(nat)
 {
     const struct CMUnitTest tests[] = {
@@ -197,6 +226,7 @@ TEST_GROUP(nat)
         cmocka_unit_test(other_clients_get_one_answer),
         cmocka_unit_test(below_its_level_each_write_is_repeated),
         cmocka_unit_test(a_lost_answer_involves_heads_only_for_a_while),
+        cmocka_unit_test(one_lost_answer_is_enough_if_timeouts_are_long),
     };
     return GROUP_RUN(tests);
 }
