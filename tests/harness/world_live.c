@@ -263,6 +263,18 @@ static bool has_homeless_replica(const struct membership *m)
     return false;
 }
 
+/* True if a chain is short whose class fits the members no longer, as after restarts with less. */
+static bool has_unfit_chain(const struct membership *m)
+{
+    for (uint32_t p = 0; p < m->state.places; p++) {
+        const struct ring_class *class = state_class_of(&m->state, p);
+        if ((m->capacity.unfit >> class->number & 1) != 0 &&
+            m->state.chain[p].length < class->replicas)
+            return true;
+    }
+    return false;
+}
+
 bool world_lacks_memory(const struct world *world)
 {
     const unsigned leader = world_leader(world);
@@ -270,7 +282,7 @@ bool world_lacks_memory(const struct world *world)
         return false;
     const struct membership *m = world->node[leader].node->control->membership;
     return (m->capacity.lacks_ns != 0 && m->capacity.fits < quota_floor(m->capacity.fullest)) ||
-           (m->quotas.join_is_refused && has_homeless_replica(m));
+           (m->quotas.join_is_refused && has_homeless_replica(m)) || has_unfit_chain(m);
 }
 
 const struct state *world_state(const struct world *world, unsigned id)

@@ -194,6 +194,15 @@ static struct quota_fit_member fit_member_of(
         .max = member->capacity};
 }
 
+/* True if a usable member has the services of the class. */
+static bool has_able_member(struct membership *m, const struct ring_class *class)
+{
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        if (m->capacity.member[i].workers != 0 && services_suffice(m, i, class))
+            return true;
+    return false;
+}
+
 bool capacity_compute(struct membership *m, const struct state_member *members)
 {
     struct capacity *capacity = &m->capacity;
@@ -219,8 +228,11 @@ bool capacity_compute(struct membership *m, const struct state_member *members)
         if (member_is_usable(m, members, i))
             capacity->member[i] = fit_member_of(member, &memory);
     }
+    capacity->unfit = 0;
     for (uint16_t c = 1; c < m->state.classes; c++)
-        (void)take_off(m, capacity->member, &m->state.class[c], shares_of(m, c));
+        if (!take_off(m, capacity->member, &m->state.class[c], shares_of(m, c)) &&
+            has_able_member(m, &m->state.class[c]) && !MUTANT(unfit_class_untold))
+            capacity->unfit |= UINT64_C(1) << c;
     capacity->fits = quota_that_fits(m, capacity->member);
     return true;
 }

@@ -146,6 +146,7 @@ struct capacity {
     uint32_t now;    /* the largest under which every worker can hold its vnodes */
     uint32_t with_spare; /* the largest under which it can hold one vnode more */
     uint32_t fullest;    /* blocks of the fullest vnode */
+    uint64_t unfit;      /* a bit for each other class whose replicas do not all find memory */
     uint64_t lacks_ns;   /* since when the quota in force does not fit; 0: it does */
     uint64_t asked_ns;   /* since when members are asked how full they are; 0: they are not */
     char fault[STATE_TEXT];

@@ -134,9 +134,9 @@ static uint16_t chain_drains(const struct state *state, uint32_t partition)
 
 /* What may explain why a chain is not as it should be. */
 struct circumstances {
-    bool rests;     /* the plan has no step to take */
-    bool isolated;  /* some member is isolated */
-    bool no_memory; /* the members have too little for all replicas */
+    bool rests;         /* the plan has no step to take */
+    bool isolated;      /* some member is isolated */
+    uint64_t no_memory; /* a bit for each class: the members have too little for all replicas */
 };
 
 /*
@@ -162,10 +162,12 @@ static const char *chain_why(const struct state *state, uint32_t partition,
     *member = STATE_NO_SLOT;
     if (chain->leaver != 0)
         return "leaving";
-    if (chain->length < state_class_of(state, partition)->replicas)
+    const struct ring_class *class = state_class_of(state, partition);
+    const bool no_memory = (now->no_memory >> class->number & 1) != 0;
+    if (chain->length < class->replicas)
         return state_transfers_paused(state) ? "paused"
                : now->isolated               ? "severed"
-               : now->no_memory              ? "no_memory"
+               : no_memory                   ? "no_memory"
                                              : "no_member_free";
     *member = chain_drains(state, partition);
     return now->rests && *member != STATE_NO_SLOT ? "cannot_leave" : NULL;
@@ -251,10 +253,13 @@ static void status_chains(struct membership *m, struct text *text)
         joining += chain->joined;
         leaving += chain->leaver != 0;
     }
+    const bool all_lack = m->capacity.lacks_ns != 0 || m->quotas.join_is_refused;
     const struct circumstances now = {
         .rests = joining + leaving == 0 && leader_plan_is_done(m) && !state_transfers_paused(state),
         .isolated = any_isolated(state),
-        .no_memory = m->leader.leading && (m->capacity.lacks_ns != 0 || m->quotas.join_is_refused)};
+        .no_memory = !m->leader.leading ? 0
+                     : all_lack         ? UINT64_MAX
+                                        : m->capacity.unfit};
     text_add_line(text, "chains.full ", full);
     text_add_line(text, "chains.short ", few);
     text_add_line(text, "chains.waiting ", waiting);

@@ -213,6 +213,33 @@ static void a_class_needs_memory_on_the_members(void **state)
     sim_end(sim);
 }
 
+static void the_status_names_a_class_that_fits_no_longer(void **state)
+{
+    (void)state;
+    struct sim *sim = begin(3, alike);
+    const struct ring_class wanted = {.partitions = 1,
+        .replicas = 3,
+        .hash = TORC_HASH_SHA1,
+        .min_members = 1,
+        .kv_blocks = BLOCKS / 4};
+    uint16_t number;
+    const char *why;
+    sim->filled = 10;
+    sim_run(sim, 300 * MS);
+    struct membership *live = sim->node[sim_leader(sim)].control->membership;
+    assert_int_equal(class_choose(live, &wanted, "kv", &number, &why), CLASS_PENDING);
+    sim_run(sim, 300 * MS);
+    assert_true(story_says(sim, "chains.full", "17"));
+    sim_kill(sim, 2);
+    (void)SIM_UNTIL(sim, sim_is_down(sim, 2) && !sim_holds(sim, 2), 500 * MS);
+    sim->node[2].blocks = BLOCKS / 5;
+    sim_start(sim, 2);
+    sim_run(sim, 2000 * MS);
+    assert_true(story_says(sim, "chains.full", "16"));
+    assert_true(story_says(sim, "chain.", "why=no_memory class=1"));
+    sim_end(sim);
+}
+
 /* A member that returns is the tail of its chains. To reorder them, the plan looks for a member
  * that can hold a replica meanwhile, and prefers one that has none. */
 static void a_member_too_small_for_a_replica_never_holds_one(void **state)
@@ -354,6 +381,7 @@ TEST_GROUP(membership_capacity)
         cmocka_unit_test(a_drained_member_is_emptied_under_a_lower_quota),
         cmocka_unit_test(members_may_have_different_memory),
         cmocka_unit_test(a_class_needs_memory_on_the_members),
+        cmocka_unit_test(the_status_names_a_class_that_fits_no_longer),
         cmocka_unit_test(a_member_too_small_for_a_replica_never_holds_one),
         cmocka_unit_test(half_full_blocks_leave_room_for_a_class),
         cmocka_unit_test(full_blocks_make_room_for_a_class),
