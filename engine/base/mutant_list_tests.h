@@ -545,6 +545,7 @@
     X(full_replay_refused, "a start needs memory for an entry of a partition that is full")        \
     X(unfit_class_untold, "the status does not say that a bucket's partitions lack memory")        \
     X(long_timeouts_hide_nat, "a client behind NAT waits for three timeouts, however long")        \
+    X(replay_counts_too_early, "a replay with too little memory overlooks entries of its batch")   \
     X(older_key_for_ever, "who had only the older key is never tried with the newest")             \
     X(old_question_noted, "an old question says which packets its address takes")                  \
     X(snapshots_repeated, "a recorded question makes a node write snapshots again")                \

@@ -23,18 +23,11 @@ void node_salvage_begin(struct node *node, uint32_t kv_blocks)
  * tail answered. False: the worker lacks memory. */
 static bool apply_rest(struct vnode_set *set, uint32_t vnode)
 {
-    struct chain *chain = &set->chains.chain[vnode];
-    const struct log_stream *log = set->chains.log;
     if (!MUTANT(salvage_without_quota))
         vnode_limits_wake(set, vnode);
-    while (chain->committed < log_last(log, vnode) && !MUTANT(salvage_committed_only)) {
-        if (!vnode_limits_replay(
-                set, vnode, wire_entry_bytes(log_entry(log, vnode, chain->committed + 1))))
-            return false;
-        chain->committed++;
-        vnode_advance(set, vnode);
-    }
-    TORC_ASSERT(chain->applied == chain->committed);
+    if (!MUTANT(salvage_committed_only) && vnode_restore_commit(set, vnode, UINT64_MAX) != 0)
+        return false;
+    TORC_ASSERT(set->chains.chain[vnode].applied == set->chains.chain[vnode].committed);
     return true;
 }
 

@@ -250,8 +250,8 @@ uint64_t vnode_limits_wanted(const struct vnode_set *set, uint32_t vnode);
 void vnode_limits_former(struct vnode_set *set, uint32_t vnode);
 /* Call it when the slot is free and its state is cleared. */
 void vnode_limits_free(struct vnode_set *set, uint32_t vnode);
-/* True if there is memory to replay an entry of so many bytes. The node may have less memory than
- * when it wrote the entry. */
+/* True if there is memory to commit one more entry of so many bytes in a replay. The node may have
+ * less memory than when it wrote the entry. May apply those before. */
 bool vnode_limits_replay(struct vnode_set *set, uint32_t vnode, uint32_t bytes);
 /* For a joiner: true if the worker has memory for its quota, beside those of other vnodes. */
 bool vnode_limits_admit(const struct vnode_set *set, uint32_t vnode);

@@ -3,6 +3,8 @@
  * A node did not start, for lack of memory that it had never needed. It restored all snapshots
  * first, although one vnode had shrunk after its snapshot, and another had grown before its own.
  */
+#include <torc/error.h>
+
 #include "engine/node/internal.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "tests/harness/durable.h"
@@ -53,7 +55,6 @@ static void delete_all(struct hand *hand, uint32_t partition, unsigned keys)
 /* Restarts the node with memory for one quota, and returns how many keys it has. */
 static uint64_t keys_after_restart(struct world *world)
 {
-    world_run(world, 2000 * TALE_MS); /* the last commit index reaches the disk */
     world_kill(world, 1);
     world->node[1].config.kv_vnodes = 1;
     world_start(world, 1);
@@ -86,7 +87,32 @@ static void entries_of_a_full_partition_need_no_memory(void **unused)
     struct world *world = one_node(&hand, 1);
     fill_and_save(&hand, 0, QUOTA);
     durable_put(&hand, 0, 0, 1);
+    durable_put(&hand, 0, 0, 2); /* its record has the commit index */
     assert_int_equal(keys_after_restart(world), QUOTA);
+}
+
+/* The entries of a burst are committed together, and do not all fit. */
+static void too_little_memory_is_an_error(void **unused)
+{
+    (void)unused;
+    struct hand hand[2];
+    struct world *world = one_node(hand, 2);
+    fill_and_save(&hand[0], 0, QUOTA - 10);
+    char name[16];
+    for (unsigned key = 0; key < 30; key++) {
+        hand_key(world, 1, key, name);
+        hand_send(&hand[1], 0, 1, WIRE_OP_PUT, 1 + key, name, "v", 0);
+    }
+    world_run(world, 20 * TALE_MS);
+    hand_send(&hand[1], 0, 1, WIRE_OP_DELETE, 31, name, NULL, 0); /* has the commit index */
+    world_run(world, 20 * TALE_MS);
+    assert_int_equal(vnode_usage(set_of(world), set_of(world)->by_place[1]).keys, 29);
+    world_kill(world, 1);
+    world->node[1].config.kv_vnodes = 1;
+    world->restore_may_fail = true;
+    world_start(world, 1);
+    assert_int_equal(world->restore_error, -TORC_ENOMEM);
+    world_destroy(world);
 }
 
 TEST_GROUP(snapshots_exceeded_memory)
@@ -94,6 +120,7 @@ TEST_GROUP(snapshots_exceeded_memory)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_start_needs_only_the_memory_of_each_moment),
         cmocka_unit_test(entries_of_a_full_partition_need_no_memory),
+        cmocka_unit_test(too_little_memory_is_an_error),
     };
     return GROUP_RUN(tests);
 }

@@ -105,6 +105,8 @@ struct world {
     uint32_t pool_ip[WORLD_NODES_MAX + 3];   /* by place; 0: no node has had it */
     unsigned pool_last[WORLD_NODES_MAX + 3]; /* the node that had it last */
     struct torc_tx tx[WORLD_TX];             /* each the data of a blank packet of `net` */
+    bool restore_may_fail; /* else that ends the program. Such a node must not run */
+    int restore_error;     /* of the last start */
 };
 
 /* The end with that address; NULL: none. */

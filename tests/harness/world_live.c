@@ -70,7 +70,8 @@ void world_live_restore(struct world *world, struct world_node *node)
         stream[TORC_DISK_STREAM_WORKER + i] = host[i].stream;
     }
     const int error = node_restore(node->node, stream);
-    if (error != 0) {
+    world->restore_error = error;
+    if (error != 0 && !world->restore_may_fail) {
         const struct recovery_fault *fault = &node_restore_report(node->node)->fault;
         (void)fprintf(stderr, "node %u, stream %u, segment %llu: %s\n", node->config.self,
             fault->stream, (unsigned long long)fault->segment, torc_strerror(error));

@@ -164,8 +164,11 @@ static uint64_t mix(uint64_t sum, uint64_t value)
 static uint8_t claim_to_plan(const struct membership *m)
 {
     const uint32_t now = m->capacity.now;
-    const bool is_overfull = capacity_is_configured(m) && now < m->state.class[0].kv_blocks &&
-                             now < quota_floor(m->capacity.fullest);
+    bool is_overfull = capacity_is_configured(m) && now < m->state.class[0].kv_blocks &&
+                       now < quota_floor(m->capacity.fullest);
+    /* Until a restarted member has reported, all its replicas count for its first worker. */
+    for (uint32_t p = 0; is_overfull && p < m->state.places; p++)
+        is_overfull = !state_halted(&m->state, p);
     return is_overfull && !MUTANT(blocks_stay_overfull) ? TORC_CLAIM_SPREAD : m->state.claim;
 }
 

@@ -123,9 +123,9 @@ int vnode_restore_heir(struct vnode_set *set, struct vnode_halves halves,
         !wire_limits_are_sane(heir->limits[0]) || !wire_limits_are_sane(heir->limits[1]) ||
         set->services.store == NULL)
         return -TORC_EINVAL;
-    (void)vnode_restore_record(set, whole, JOURNAL_COMMITTED, &heir->head, bytes);
-    if (on_disk->gap || on_disk->ended)
-        return 0;
+    const int error = vnode_restore_record(set, whole, JOURNAL_COMMITTED, &heir->head, bytes);
+    if (error != 0 || on_disk->gap || on_disk->ended)
+        return error;
     if (set->chains.chain[whole].applied != heir->head.number ||
         log_last(set->chains.log, whole) != heir->head.number) {
         on_disk->gap = true;

@@ -95,17 +95,17 @@ int vnode_restore_piece(struct vnode_set *set, uint32_t vnode, const struct vnod
     return result;
 }
 
-/* Commits the entries up to `number`, as far as the log has them. */
-static void restore_committed(struct vnode_set *set, uint32_t vnode, uint64_t number)
+int vnode_restore_commit(struct vnode_set *set, uint32_t vnode, uint64_t number)
 {
     struct chain *chain = &set->chains.chain[vnode];
     const uint64_t last = log_last(set->chains.log, vnode);
-    if (number > last)
-        number = last;
-    if (number <= chain->committed)
-        return;
-    chain->committed = number;
+    for (; chain->committed < number && chain->committed < last; chain->committed++) {
+        const struct wire_entry *entry = log_entry(set->chains.log, vnode, chain->committed + 1);
+        if (!vnode_limits_replay(set, vnode, wire_entry_bytes(entry)))
+            return -TORC_ENOMEM;
+    }
     vnode_advance(set, vnode);
+    return 0;
 }
 
 /* Notes that a record is missing: the log ends here. */
@@ -126,14 +126,15 @@ static int restore_entry(
     if (entry == NULL || bytes < sizeof *entry || wire_entry_check(entry, bytes) != WIRE_TAKEN ||
         entry->partition != chain->partition || entry->class != chain->class)
         return -TORC_EINVAL;
-    restore_committed(set, vnode, head->number);
+    if (vnode_restore_commit(set, vnode, head->number) != 0)
+        return -TORC_ENOMEM;
     if (entry->sequence <= last)
         return 0; /* written again behind a snapshot that came later */
     if (entry->sequence != last + 1 || entry->epoch < chain->last_epoch) {
         restore_damaged(set, vnode);
         return 0;
     }
-    if (!vnode_limits_replay(set, vnode, bytes) || !vnode_sessions_replay(set, vnode, entry))
+    if (!vnode_sessions_replay(set, vnode, entry))
         return -TORC_ENOMEM;
     set->disk->restored++;
     return chain_restore_entry(&set->chains, vnode, entry);
@@ -154,8 +155,7 @@ int vnode_restore_record(struct vnode_set *set, uint32_t vnode, uint16_t kind,
     case JOURNAL_ENTRY:
         return restore_entry(set, vnode, head, bytes);
     case JOURNAL_COMMITTED:
-        restore_committed(set, vnode, head->number);
-        return 0;
+        return vnode_restore_commit(set, vnode, head->number);
     case JOURNAL_CUT:
         if (head->number < set->chains.chain[vnode].committed)
             restore_damaged(set, vnode); /* committed entries are never cut */

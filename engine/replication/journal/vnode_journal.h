@@ -135,6 +135,8 @@ int vnode_restore_piece(struct vnode_set *set, uint32_t vnode, const struct vnod
     const struct journal_head *head, uint32_t bytes);
 int vnode_restore_record(struct vnode_set *set, uint32_t vnode, uint16_t kind,
     const struct journal_head *head, uint32_t bytes);
+/* Applies the entries up to `number`, as far as the log has them. Returns 0 or -TORC_ENOMEM. */
+int vnode_restore_commit(struct vnode_set *set, uint32_t vnode, uint64_t number);
 /* A PLACES record in `batch` has this place for the vnode's last record. */
 void vnode_restore_check_count(
     struct vnode_set *set, uint32_t vnode, uint32_t place, uint64_t batch);

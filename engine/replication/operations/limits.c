@@ -110,13 +110,16 @@ bool vnode_limits_replay(struct vnode_set *set, uint32_t vnode, uint32_t bytes)
         set->replay_free_blocks -= blocks;
         return true;
     }
+    if (!MUTANT(replay_counts_too_early))
+        vnode_advance(set, vnode);
     uint64_t used = 0;
     for (uint32_t i = 0; i < set->chains.vnodes; i++)
         used += set->vnode[i].use != VNODE_FREE ? limits_used(set, i) : 0;
     const uint64_t left = used < set->service_blocks ? set->service_blocks - used : 0;
     set->replay_free_blocks = left > blocks ? left - blocks : 0;
     /* The service refuses as FULL what exceeds the quota. */
-    const bool quota_fits = limits_blocks(set, vnode) <= limits_used(set, vnode) + left;
+    const bool quota_fits =
+        used <= set->service_blocks && limits_blocks(set, vnode) <= limits_used(set, vnode) + left;
     return left >= blocks || (quota_fits && !MUTANT(full_replay_refused));
 }
 

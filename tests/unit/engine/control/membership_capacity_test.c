@@ -216,9 +216,9 @@ static void a_class_needs_memory_on_the_members(void **state)
 static void the_status_names_a_class_that_fits_no_longer(void **state)
 {
     (void)state;
-    struct sim *sim = begin(3, alike);
-    const struct ring_class wanted = {.partitions = 1,
-        .replicas = 3,
+    struct sim *sim = begin(4, alike);
+    const struct ring_class wanted = {.partitions = 2,
+        .replicas = 4,
         .hash = TORC_HASH_SHA1,
         .min_members = 1,
         .kv_blocks = BLOCKS / 4};
@@ -229,7 +229,7 @@ static void the_status_names_a_class_that_fits_no_longer(void **state)
     struct membership *live = sim->node[sim_leader(sim)].control->membership;
     assert_int_equal(class_choose(live, &wanted, "kv", &number, &why), CLASS_PENDING);
     sim_run(sim, 300 * MS);
-    assert_true(story_says(sim, "chains.full", "17"));
+    assert_true(story_says(sim, "chains.full", "18"));
     sim_kill(sim, 2);
     (void)SIM_UNTIL(sim, sim_is_down(sim, 2) && !sim_holds(sim, 2), 500 * MS);
     sim->node[2].blocks = BLOCKS / 5;
