@@ -236,7 +236,7 @@ static void the_status_names_a_class_that_fits_no_longer(void **state)
     sim_start(sim, 2);
     sim_run(sim, 2000 * MS);
     assert_true(story_says(sim, "chains.full", "16"));
-    assert_true(story_says(sim, "chain.", "why=no_memory class=1"));
+    assert_true(story_says(sim, "chain.0 has=3 of=4 why=no_memory", "class=1"));
     sim_end(sim);
 }
 
