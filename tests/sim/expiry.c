@@ -215,3 +215,26 @@ bool expiry_check(const struct history *lives, const struct days *days, char *wh
     free(op);
     return holds;
 }
+
+/* ---- scans ---- */
+
+static bool may_come_back(
+    const struct history *lives, const struct days *days, const struct history_op *seen)
+{
+    const struct key_check check = {.days = days};
+    if (!seen->of_scan || !saw_no_key(seen) || !days_were_blind(days, seen->start_ns, UINT64_MAX))
+        return false;
+    for (const struct history_op *op = lives->op; op < lives->op + lives->count; op++)
+        if (op->key == seen->key && op->ends && earliest_end_ns(&check, op) <= seen->end_ns)
+            return true;
+    return false;
+}
+
+void expiry_drop_blind_scans(struct history *lives, const struct days *days)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < lives->count; i++)
+        if (days->plan->ends == 0 || !may_come_back(lives, days, &lives->op[i]))
+            lives->op[kept++] = lives->op[i];
+    lives->count = kept;
+}

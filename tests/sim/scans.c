@@ -147,6 +147,7 @@ static void note_missing(struct scans *scans, uint32_t next)
             .start_ns = scans->asked_ns,
             .end_ns = world_now_ns(scans->world),
             .outcome = TORC_DONE,
+            .of_scan = true,
             .status = TORC_STATUS_NOT_FOUND};
         if (asked && !scans->came[key] && absence_counts(scans))
             history_add(scans->history, &missing);
@@ -240,6 +241,7 @@ static void note_moment(struct scans *scans)
             .value = is_present ? frozen->value[key] : HISTORY_NOTHING,
             .version = frozen->version[key],
             .expected = frozen->highest, /* for scans_check */
+            .of_scan = true,
             .crowded = true, /* a scan waits while the vnode is frozen for a joiner or its disk */
             .status = is_present ? TORC_STATUS_OK : TORC_STATUS_NOT_FOUND};
         if (is_present || absence_counts(scans))
