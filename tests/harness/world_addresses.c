@@ -163,7 +163,11 @@ struct torc_addr world_heard_address(const struct world *world, const struct wor
     const bool asks = heard->sent && header->type == WIRE_PRESENT && present->echo == 0;
     if (header->type == WIRE_DATA && heard->sent) {
         id = member_meant(world, heard->id, other.ip, header->receiver_incarnation);
-    } else if (header->type == WIRE_DATA || header->type == WIRE_CONTROL || asks) {
+    } else if (header->type == WIRE_DATA) { /* another node may have the address by now */
+        id = member_meant(world, heard->id, other.ip, header->sender_incarnation);
+    }
+    const bool is_unknown = header->type == WIRE_DATA && !heard->sent && id == 0;
+    if (is_unknown || header->type == WIRE_CONTROL || asks) {
         for (unsigned place = 1; place <= world->config.nodes + 2; place++)
             id = world->pool_ip[place] == other.ip ? world->pool_last[place] : id;
     }
