@@ -162,6 +162,8 @@ static void run_check_service(struct run *run)
             op->end_ns == HISTORY_NEVER || op->end_ns - op->start_ns <= longest_ns ||
             (run->few_ns != 0 && op->end_ns > run->few_ns))
             continue;
+        if (op->end_ns <= op->held_ns + longest_ns)
+            continue;
         if (op->kind != HISTORY_GET && op->met_busy &&
             op->end_ns - op->start_ns <= longest_ns + 200 * MS &&
             rules_saw_put_off(run->rules, op->start_ns, op->end_ns))

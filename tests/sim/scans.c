@@ -7,7 +7,7 @@
 
 #include <torc/service.h>
 
-#include "engine/client/client.h"
+#include "engine/client/core.h"
 #include "engine/client/scan_parts.h"
 #include "engine/kv/kv.h"
 #include "engine/wire/level.h"
@@ -40,6 +40,7 @@ struct scans {
     unsigned number; /* of the client */
     bool stopped, asks;
     uint64_t next_ns, asked_ns;
+    uint64_t held_ns; /* the end of the last pause after HELD */
     uint16_t bucket;
     uint32_t range; /* RING_NO_RANGE: the scan has ended */
     struct scan_parts *parts;
@@ -146,6 +147,7 @@ static void note_missing(struct scans *scans, uint32_t next)
             .client = (uint16_t)scans->number,
             .start_ns = scans->asked_ns,
             .end_ns = world_now_ns(scans->world),
+            .held_ns = scans->held_ns,
             .outcome = TORC_DONE,
             .of_scan = true,
             .status = TORC_STATUS_NOT_FOUND};
@@ -347,6 +349,15 @@ static void ask(struct scans *scans)
     scans->asks = client_core_scan(scans->core, &call, range_to_ask(scans)) == 0;
 }
 
+static void note_held(struct scans *scans)
+{
+    for (uint32_t i = 0; i < scans->core->config.requests; i++) {
+        const struct client_request *request = &scans->core->requests[i];
+        if (request->state == CLIENT_DELAYED && request->hint == TORC_STATUS_HELD)
+            scans->held_ns = request->due_ns;
+    }
+}
+
 static void step(void *context, struct torc_burst *burst)
 {
     struct scans *scans = context;
@@ -354,6 +365,7 @@ static void step(void *context, struct torc_burst *burst)
     if (asks && burst->now_ns >= scans->next_ns)
         ask(scans);
     client_core_step(scans->core, burst);
+    note_held(scans);
     if (!scans->stopped && !scans->asks && scans->next_ns < burst->wake_ns)
         burst->wake_ns = scans->next_ns;
 }
