@@ -8,6 +8,10 @@
 #define NETWORK_MUTANTS(X)                                                                         \
     X(head_hides_deferral, "a client behind NAT does not learn that its write was deferred")       \
     X(change_forgets_awaited, "a head forgets who awaits its answers when the chain changes")      \
+    X(long_timeouts_count_once,                                                                    \
+        "a client waits for three long timeouts before it fetches the ring")                       \
+    X(long_timeouts_hide_nat, "a client behind NAT waits for three timeouts, however long")        \
+    X(stall_hides_nat, "a new client behind NAT learns of a late commit only at its next retry")   \
     X(head_answers_all, "a head answers clients that did not ask for it")                          \
     X(head_answers_once, "a head answers only the first of the writes that wait")                  \
     X(head_answers_for_ever, "a client asks heads to answer although tails do")                    \

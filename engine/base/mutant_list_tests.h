@@ -489,8 +489,6 @@
     X(replicas_go_before_quota, "chains give up replicas though the quota is about to fall")       \
     X(kept_holds_memory, "data of repaired chains keeps its memory after a restart")               \
     X(halted_on_first_worker, "chains that wait for a log count as the first worker's")            \
-    X(long_timeouts_count_once,                                                                    \
-        "a client waits for three long timeouts before it fetches the ring")                       \
     X(plan_counts_stopping, "a commit counts on a member that is stopping")                        \
     X(turn_leaves_one_copy, "a chain of two is reordered by way of a single copy")                 \
     X(drain_to_one_taken, "a drain to one copy is accepted while a member is down")                \
@@ -544,7 +542,6 @@
     X(snapshots_restored_first, "a start needs memory for the snapshots of all times at once")     \
     X(full_replay_refused, "a start needs memory for an entry of a partition that is full")        \
     X(unfit_class_untold, "the status does not say that a bucket's partitions lack memory")        \
-    X(long_timeouts_hide_nat, "a client behind NAT waits for three timeouts, however long")        \
     X(replay_counts_too_early, "a replay with too little memory overlooks entries of its batch")   \
     X(older_key_for_ever, "who had only the older key is never tried with the newest")             \
     X(old_question_noted, "an old question says which packets its address takes")                  \

@@ -52,6 +52,7 @@ struct client_history {
 struct client_answers {
     uint8_t watched;  /* packets of tails until the watch ends; 0: answers are not watched */
     bool needs_heads; /* to answer writes */
+    bool knows_tails; /* another node than the head has answered a SESSION_OPEN */
     uint8_t missed[CLIENT_SENDERS]; /* by member: its lost answers in a row */
 };
 
@@ -311,8 +312,7 @@ void client_buckets_follow(struct client_core *core, const struct ring *ring, bo
 
 /* ---- head_answers.c ---- */
 
-/* Call when a write has timed out. */
-void client_answers_watch(struct client_core *core);
+void client_answers_timed_out(struct client_core *core, const struct client_request *write);
 /* Call for each packet of answers while they are watched, before its frames are handled. */
 void client_answers_note(struct client_core *core, const struct wire_view *view);
 /* Call when another ring is in use. */

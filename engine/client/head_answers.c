@@ -7,6 +7,9 @@
  * tail's was lost. Tails keep answering while heads do. So the client also sees when it no longer
  * needs the heads, and a wrong guess costs only packets.
  *
+ * A chain that is stalled answers no retry, so the client learns nothing while its timeouts grow.
+ * If it has never heard a tail, it then asks heads on suspicion, and gets the answer at the commit.
+ *
  * Answers are watched only after a write timed out, until WATCHED packets in a row came from tails.
  */
 #include "engine/base/address.h"
@@ -16,6 +19,8 @@
 
 #define WATCHED 64u
 #define MISSED  3u /* answers of one tail in a row, which a lossy network seldom loses */
+
+#define STALLED_NS 50000000u /* a timeout so long means that the next one costs too much */
 
 static const char not_upgraded[] =
     "answers of tails do not reach this client, as behind a NAT, so each write waits for a retry: "
@@ -28,9 +33,25 @@ static void set_flags(struct client_core *core)
         core->destinations[i].header.flags = is_on ? WIRE_HEAD_ANSWERS : 0;
 }
 
-void client_answers_watch(struct client_core *core)
+static void watch_answers(struct client_core *core)
 {
     core->answers.watched = WATCHED;
+}
+
+static void ask_heads(struct client_core *core)
+{
+    core->answers.needs_heads = true;
+    core->counters.heads_asked++;
+    set_flags(core);
+}
+
+void client_answers_timed_out(struct client_core *core, const struct client_request *write)
+{
+    watch_answers(core);
+    if (!core->answers.needs_heads && !core->answers.knows_tails &&
+        core->now_ns - write->sent_ns >= STALLED_NS && core->ring->level >= LEVEL_ADDRESSES &&
+        core->ring->chain_length[write->partition] > 1 && !MUTANT(stall_hides_nat))
+        ask_heads(core);
 }
 
 void client_answers_follow(struct client_core *core)
@@ -40,7 +61,7 @@ void client_answers_follow(struct client_core *core)
         core->answers.needs_heads |= ip_is_handle(core->ring->member[i].address.ip);
     if (!core->answers.needs_heads)
         return;
-    client_answers_watch(core);
+    watch_answers(core);
     set_flags(core);
 }
 
@@ -89,7 +110,7 @@ static void repeat_writes(struct client_core *core)
 static void tail_missed(struct client_core *core, uint32_t partition, uint8_t *missed)
 {
     const struct client_path *path = &core->destinations[core->sessions[partition].head].path[0];
-    client_answers_watch(core);
+    watch_answers(core);
     *missed += *missed < MISSED;
     if (*missed == MISSED && core->ring->level < LEVEL_ADDRESSES)
         core->trouble = not_upgraded;
@@ -97,9 +118,7 @@ static void tail_missed(struct client_core *core, uint32_t partition, uint8_t *m
     const bool is_costly = path->rto_ns >= CLIENT_RTO_LONG_NS && !MUTANT(long_timeouts_hide_nat);
     if (core->answers.needs_heads || (*missed < MISSED && path->srtt_ns != 0 && !is_costly))
         return;
-    core->answers.needs_heads = true;
-    core->counters.heads_asked++;
-    set_flags(core);
+    ask_heads(core);
     if (core->ring->level >= LEVEL_ADDRESSES)
         repeat_writes(core);
 }

@@ -187,7 +187,7 @@ static void timed_out(struct client_core *core, struct client_request *request)
         client_congested(core, destination, CONGESTION_LATE, path_of(core, request)->rto_ns);
     back_off(core, request);
     if (!client_is_read(request))
-        client_answers_watch(core);
+        client_answers_timed_out(core, request);
     if (request->tries >= MTU_TRIES && core->sent_long)
         client_mtu_suspect(core, core->ring->member[destination->member].address);
     if (request->tries < UINT8_MAX)

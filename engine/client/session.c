@@ -287,6 +287,7 @@ __attribute__((noinline)) void client_session_opened(
         return;
     }
     core->counters.sessions_opened++;
+    core->answers.knows_tails |= core->answering != core->destinations[session->head].member;
     session->hint = 0;
     session->id = id;
     session->next = session->lowest = 1;

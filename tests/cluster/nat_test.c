@@ -215,6 +215,55 @@ static void one_lost_answer_is_enough_if_timeouts_are_long(void **state)
     assert_int_equal(heads_asked_at(5 * MS), 1);
 }
 
+/* The lease is so long that the chain stays as it is. */
+static struct world *world_with_long_lease(uint32_t nat)
+{
+    struct world *world = world_create(
+        &(struct world_config){.nodes = 3, .partitions = 1, .nat = nat, .lease_ns = S});
+    assert_true(world_serving(world, 20 * S));
+    return world;
+}
+
+static void pause_tail(struct world *world, uint64_t ns)
+{
+    const struct ring *ring = world_ring(world);
+    world_pause(world, ring->member[ring_chain(ring, 0)[2].member].id, ns);
+}
+
+static void a_new_client_is_answered_as_soon_as_a_stall_ends(void **state)
+{
+    (void)state;
+    struct world *world = world_with_long_lease(1);
+    pause_tail(world, 200 * MS);
+    struct load *load = load_create(world, &(struct load_config){.clients = 1,
+                                               .keys = 1,
+                                               .operations = 1,
+                                               .in_flight = 1,
+                                               .only_puts = true,
+                                               .value_bytes = 8,
+                                               .deadline_ns = S});
+    assert_true(load_run(load, 210 * MS));
+    assert_int_equal(load_counts(load).done, 1);
+    load_destroy(load);
+    world_destroy(world);
+}
+
+static void a_stall_involves_no_heads_once_a_tail_has_answered(void **state)
+{
+    (void)state;
+    struct world *world = world_with_long_lease(0);
+    struct load *load = load_create(world,
+        &(struct load_config){.keys = 10, .value_bytes = 8, .every_ns = 10 * MS, .deadline_ns = S});
+    load_resume(load);
+    world_run(world, 50 * MS);
+    pause_tail(world, 200 * MS);
+    world_run(world, 250 * MS);
+    assert_true(load_client_counters(load, 0)->timeouts > 0);
+    assert_int_equal(load_client_counters(load, 0)->heads_asked, 0);
+    load_destroy(load);
+    world_destroy(world);
+}
+
 TEST_GROUP(nat)
 {
     const struct CMUnitTest tests[] = {
@@ -227,6 +276,8 @@ TEST_GROUP(nat)
         cmocka_unit_test(below_its_level_each_write_is_repeated),
         cmocka_unit_test(a_lost_answer_involves_heads_only_for_a_while),
         cmocka_unit_test(one_lost_answer_is_enough_if_timeouts_are_long),
+        cmocka_unit_test(a_new_client_is_answered_as_soon_as_a_stall_ends),
+        cmocka_unit_test(a_stall_involves_no_heads_once_a_tail_has_answered),
     };
     return GROUP_RUN(tests);
 }
