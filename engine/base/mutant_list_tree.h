@@ -9,6 +9,7 @@
 #define TREE_MUTANTS(X)                                                                            \
     X(page_values_unchecked, "C5: the lengths of a page's values are trusted")                     \
     X(tree_splits_in_halves, "C5: a queue leaves half-empty pages behind")                         \
+    X(blocks_scattered, "the blocks of items that grow do not follow each other in memory")        \
     X(tree_never_merges, "C5: pages that are nearly empty stay")                                   \
     X(merge_keeps_first_name, "C5: a merged inner page keeps a first name that was not compared")  \
     X(long_value_stays, "C5: a long value outlives its element")                                   \

@@ -5,8 +5,10 @@
  * a sum of terms 2^k - 1, the largest that fits first; the jump goes past the smallest term. From
  * the first block any other is then O(log n) jumps and steps away, with one more word a block.
  *
- * The pool hands out a freed chain in its former order, and fresh blocks in ascending order. So the
- * blocks of an item mostly follow each other in memory, and are prefetched on that guess.
+ * The blocks behind an item's first one mostly follow each other in memory, and are prefetched on
+ * that guess. The pool hands out a freed chain in its former order, and fresh blocks in ascending
+ * order. That fails for items that grow block by block, as pages do. So the pool keeps short runs
+ * of neighbours apart, by their length, until it has no other blocks.
  */
 #include <string.h>
 
@@ -23,14 +25,44 @@ uint32_t kv_blocks(uint32_t key_bytes, uint32_t value_bytes)
 
 /* ---- the pool ---- */
 
+/* Returns the first of so many neighbours; 0: there is no such run. */
+static uint32_t kv_run_take(struct kv_store *kv, uint32_t blocks)
+{
+    struct kv_pool *pool = &kv->blocks;
+    if (blocks < 2 || blocks > KV_RUN_MAX || MUTANT(blocks_scattered))
+        return 0;
+    const uint32_t first = kv->runs[blocks];
+    if (first != 0) {
+        kv->runs[blocks] = kv_block_at(kv, first + blocks - 1)->next;
+        return first;
+    }
+    if (pool->count - pool->fresh < blocks)
+        return 0;
+    pool->fresh += blocks;
+    return pool->fresh - blocks + 1;
+}
+
+/* Turns the shortest run into single blocks, and returns one of them. */
+static __attribute__((noinline)) uint32_t kv_run_break(struct kv_store *kv)
+{
+    uint32_t blocks = 2;
+    while (blocks < KV_RUN_MAX && kv->runs[blocks] == 0)
+        blocks++;
+    const uint32_t first = kv->runs[blocks];
+    TORC_ASSERT(first != 0); /* the quotas' sum is the pool */
+    struct kv_block *last = kv_block_at(kv, first + blocks - 1);
+    kv->runs[blocks] = last->next;
+    last->next = 0;
+    kv->blocks.unused = first + 1;
+    return first;
+}
+
 static uint32_t kv_block_take(struct kv_store *kv)
 {
     struct kv_pool *pool = &kv->blocks;
     uint32_t number = pool->unused;
-    if (number == 0) {
-        TORC_ASSERT(pool->fresh < pool->count); /* the quotas' sum is the pool */
-        return ++pool->fresh;
-    }
+    if (number == 0)
+        return TORC_LIKELY(pool->fresh < pool->count) ? ++pool->fresh : kv_run_break(kv);
     pool->unused = kv_block_at(kv, number)->next;
     __builtin_prefetch(kv_block_at(kv, pool->unused), 1); /* for the next one */
     return number;
@@ -64,8 +96,9 @@ static __attribute__((noinline)) void kv_chain_make(
     struct kv_store *kv, struct kv_item *item, uint32_t depth)
 {
     uint32_t number = (uint32_t)((struct kv_block *)item - kv->block);
+    const uint32_t run = kv_run_take(kv, depth - 1);
     for (uint32_t i = 1; i < depth; i++) { /* for now, `next` leads backwards */
-        const uint32_t taken = kv_block_take(kv);
+        const uint32_t taken = run != 0 ? run + i - 1 : kv_block_take(kv);
         kv_block_at(kv, taken)->next = number;
         number = taken;
     }
@@ -92,16 +125,22 @@ static __attribute__((noinline)) void kv_chain_make(
     }
 }
 
-/* Gives back a whole chain, in O(log n). `first` may be 0. */
-static void kv_chain_free(struct kv_store *kv, uint32_t first)
+/* Gives back the blocks behind an item's first one, in O(log n). */
+static void kv_chain_free(struct kv_store *kv, const struct kv_item *item)
 {
+    const uint32_t first = item->next;
     if (first == 0)
         return;
+    const uint32_t blocks = kv_item_blocks(item) - 1;
     struct kv_block *last = kv_block_at(kv, first);
+    uint32_t run = 1;
+    for (; blocks <= KV_RUN_MAX && last->next == first + run; run++)
+        last++;
+    uint32_t *list = run == blocks && run >= 2 ? &kv->runs[run] : &kv->blocks.unused;
     while (last->next != 0)
         last = kv_block_at(kv, last->jump != 0 ? last->jump : last->next);
-    last->next = kv->blocks.unused;
-    kv->blocks.unused = first;
+    last->next = *list;
+    *list = first;
 }
 
 /* Starts loading the block that lies so many blocks further on in memory. It need not exist. */
@@ -276,7 +315,7 @@ uint32_t kv_item_create(struct kv_store *kv, const struct torc_command *command)
 void kv_item_set(struct kv_store *kv, struct kv_item *item, const struct torc_command *command)
 {
     if (!kv_item_fits(item, command)) {
-        kv_chain_free(kv, item->next);
+        kv_chain_free(kv, item);
         kv_item_shape(kv, item, command);
     }
     kv_item_overwrite(kv, item, command);
@@ -284,7 +323,8 @@ void kv_item_set(struct kv_store *kv, struct kv_item *item, const struct torc_co
 
 void kv_item_destroy(struct kv_store *kv, uint32_t number)
 {
-    kv_chain_free(kv, number);
+    kv_chain_free(kv, kv_item_at(kv, number));
+    (void)kv_chain_shorten(kv, number);
 }
 
 bool kv_number_of(const struct kv_store *kv, const struct kv_item *item, int64_t *number)

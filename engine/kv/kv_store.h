@@ -39,6 +39,7 @@ struct kv_block {
 } __attribute__((aligned(128)));
 static_assert(sizeof(struct kv_block) == KV_BLOCK_BYTES, "block");
 #define KV_BLOCK_PAYLOAD 120u
+#define KV_RUN_MAX       10u /* blocks that the pool keeps together: enough for a page */
 
 /* The first block of an item, which is its head too. */
 struct kv_item {
@@ -226,6 +227,7 @@ struct kv_store {
     uint16_t *observers; /* per vnode */
     kv_report report;    /* or NULL */
     void *report_context;
+    uint32_t runs[KV_RUN_MAX + 1]; /* unused neighbours, by length; `next` goes through all */
 };
 
 extern const struct torc_service_ops kv_ops;

@@ -303,7 +303,7 @@ static void the_blocks_of_a_value_follow_each_other_in_memory(void **state)
     struct kv_fixture store = fixture_kv(1, 1000);
     const uint64_t key = 1, hash = fixture_hash((const uint8_t *)&key, sizeof key);
     for (uint32_t i = 0; i < 20; i++) {
-        const uint32_t bytes = 1000 + i * 7919 % 100000;
+        const uint32_t bytes = 2000 + i * 7919 % 100000;
         EXPECT(
             fixture_write(&store, 0, KV_PUT, &key, sizeof key, hash, bytes, 0), OK, store.sequence);
         const uint32_t blocks = kv_blocks(sizeof key, bytes);
@@ -313,6 +313,35 @@ static void the_blocks_of_a_value_follow_each_other_in_memory(void **state)
             EXPECT(fixture_write(&store, 0, KV_DELETE, &key, sizeof key, hash, 0, 0), OK,
                 store.sequence);
     }
+    fixture_kv_free(&store);
+}
+
+/* Pages grow block by block, each in its turn. In the end all blocks serve for small items. */
+static void values_that_grow_in_turns_keep_their_blocks_together(void **state)
+{
+    (void)state;
+    enum { KEYS = 20, QUOTA = 1200 };
+    struct kv_fixture store = fixture_kv(1, QUOTA);
+    for (uint32_t blocks = 2; blocks <= 1 + KV_RUN_MAX; blocks++) {
+        for (uint64_t key = 0; key < KEYS; key++) {
+            const struct torc_command name = {.key = (const uint8_t *)&key,
+                .key_bytes = sizeof key,
+                .hash = fixture_hash((const uint8_t *)&key, sizeof key)};
+            const uint32_t bytes = (blocks - 1) * KV_BLOCK_PAYLOAD;
+            EXPECT(fixture_write(&store, 0, KV_PUT, &key, sizeof key, name.hash, bytes, 0), OK,
+                store.sequence);
+            const uint32_t first = kv_index_find(store.kv, 0, &name, NULL)->next;
+            for (uint32_t i = 1; i < blocks; i++)
+                assert_int_equal(
+                    kv_block_at(store.kv, first + i - 1)->next, i + 1 < blocks ? first + i : 0);
+        }
+    }
+    for (uint64_t key = 0; key < QUOTA; key++) {
+        const uint64_t hash = fixture_hash((const uint8_t *)&key, sizeof key);
+        EXPECT(fixture_write(&store, 0, KV_PUT, &key, sizeof key, hash, 8, 0), OK, store.sequence);
+    }
+    assert_int_equal(kv_keys(store.kv, 0), QUOTA);
+    assert_int_equal(store.kv->blocks.unused, 0);
     fixture_kv_free(&store);
 }
 
@@ -381,6 +410,7 @@ TEST_GROUP(kv_edges)
         cmocka_unit_test(what_is_outside_the_limits_is_invalid),
         cmocka_unit_test(a_long_life_leaves_nothing_behind),
         cmocka_unit_test(the_blocks_of_a_value_follow_each_other_in_memory),
+        cmocka_unit_test(values_that_grow_in_turns_keep_their_blocks_together),
         cmocka_unit_test(a_put_that_keeps_its_blocks_takes_the_common_path),
         cmocka_unit_test(a_small_key_takes_at_most_150_bytes),
     };
