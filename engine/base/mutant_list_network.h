@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The planted bugs of addresses, racks and MTUs. They are a part of TEST_MUTANTS.
+ * The planted bugs of addresses, racks, MTUs, clocks and plans. They are a part of TEST_MUTANTS.
  */
 #ifndef BASE_MUTANT_LIST_NETWORK_H
 #define BASE_MUTANT_LIST_NETWORK_H
@@ -21,6 +21,7 @@
     X(replaced_candidate_refused, "a voter that missed a replacement never votes for that member") \
     X(moved_when_silent, "a silent member takes its last address back from a running one")         \
     X(address_kept, "a member that is down keeps others from its address")                         \
+    X(stale_offset_proposed, "an offset that was counted against an earlier one is proposed")      \
     X(votes_ignore_racks, "votes go to the first members, whatever their racks are")               \
     X(path_stays_long, "a link keeps a length of packets that its path drops")                     \
     X(probe_unawaited, "a link takes a length whose probe was not acknowledged")                   \

@@ -47,6 +47,7 @@ struct clocks {
     int64_t candidate_ms;        /* another offset, as one round found it */
     uint64_t candidate_round;
     int64_t wanted_offset_ms;
+    int64_t counted_offset_ms; /* the state's offset in `candidate_round` */
     uint64_t settled_ns;
     enum clock_source source;
     bool offset_is_wanted;

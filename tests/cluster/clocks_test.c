@@ -4,6 +4,7 @@
  */
 #include <torc/service.h>
 
+#include "drivers/disk/sim.h"
 #include "engine/control/leader/leader.h"
 #include "engine/node/internal.h"
 #include "engine/replication/vnode_internal.h"
@@ -44,6 +45,44 @@ static void a_wrong_clock_is_no_majority_while_a_member_is_down(void **state)
         world_day_ahead(scene.world, 1, ahead_ms);
         world_run(scene.world, 1000 * MS);
         new_expiries_are_right(&scene, 0);
+        world_destroy(scene.world);
+    }
+}
+
+static bool has_proposed(struct world *world, void *leader)
+{
+    return world_node(world, *(unsigned *)leader)->control->membership->consensus.inflight != 0;
+}
+
+static bool has_offset(struct world *world, void *context)
+{
+    (void)context;
+    return world_newest(world)->day_offset_ms != 0;
+}
+
+/* The right offset waits for the leader's disk. Meanwhile a member fails, and the two clocks that
+ * are left agree only on the shorter step to the wrong one. Nor does that step confirm the next
+ * round, in which the second clock is wrong for a moment. */
+static void an_offset_that_is_committed_late_is_not_taken_back(void **state)
+{
+    (void)state;
+    for (int64_t ahead_ms = -DAY_MS; ahead_ms <= DAY_MS; ahead_ms += 2 * DAY_MS) {
+        struct scene scene = in_memory(2);
+        unsigned leader = world_leader(scene.world);
+        all_ahead(scene.world, ahead_ms);
+        world_day_ahead(scene.world, leader, ahead_ms / 2);
+        disk_sim_sick(world_disk(scene.world, leader), world_now_ns(scene.world) + 750 * MS, 0);
+        assert_true(world_run_until(scene.world, has_proposed, &leader, 400 * MS));
+        world_kill(scene.world, leader % NODES + 1);
+        world_run(scene.world, 330 * MS);
+        assert_int_equal(world_newest(scene.world)->day_offset_ms, 0);
+        assert_true(world_run_until(scene.world, has_offset, NULL, 500 * MS));
+        const unsigned second = (leader + 1) % NODES + 1;
+        world_day_ahead(scene.world, second, 0);
+        world_run(scene.world, 15 * MS);
+        world_day_ahead(scene.world, second, ahead_ms);
+        world_run(scene.world, 500 * MS);
+        assert_in_range(world_newest(scene.world)->day_offset_ms - ahead_ms + 50, 0, 100);
         world_destroy(scene.world);
     }
 }
@@ -525,6 +564,7 @@ TEST_GROUP(clocks)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_wrong_clock_changes_nothing),
         cmocka_unit_test(a_wrong_clock_is_no_majority_while_a_member_is_down),
+        cmocka_unit_test(an_offset_that_is_committed_late_is_not_taken_back),
         cmocka_unit_test(a_late_heartbeat_is_no_second_wrong_clock),
         cmocka_unit_test(a_lock_outlives_a_head_whose_clock_is_behind),
         cmocka_unit_test(a_jump_of_one_steady_clock_changes_nothing),

@@ -245,16 +245,24 @@ static void settle(struct membership *m)
 
 /* ---- the time of day ---- */
 
+/* A round finds how far a majority is at least from the offset. If a command has changed the offset
+ * since, the same value may be a step back that only one clock asks for. */
+static bool count_holds(const struct membership *m)
+{
+    return m->clocks.counted_offset_ms == m->state.day_offset_ms || MUTANT(stale_offset_proposed);
+}
+
 /* A round in which clocks were set mixes old and new values, and a wrong clock between them can
  * become its median. So two rounds in a row must have the same result. */
 static void follow_day(struct membership *m, int64_t offset_ms)
 {
     struct clocks *clocks = &m->clocks;
-    const bool is_confirmed = clocks->candidate_round + 1 == clocks->round &&
+    const bool is_confirmed = clocks->candidate_round + 1 == clocks->round && count_holds(m) &&
                               offset_ms - clocks->candidate_ms <= OFFSET_STEP_MS &&
                               clocks->candidate_ms - offset_ms <= OFFSET_STEP_MS;
     clocks->candidate_ms = offset_ms;
     clocks->candidate_round = clocks->round;
+    clocks->counted_offset_ms = m->state.day_offset_ms;
     if (!is_confirmed && !MUTANT(one_round_suffices))
         return;
     if (m->state.level >= LEVEL_TIME_OFFSET && !MUTANT(time_follows_day)) {
@@ -310,7 +318,8 @@ void clock_vote_step(struct membership *m)
 
 bool clock_vote_propose(struct membership *m)
 {
-    if (!m->clocks.offset_is_wanted || m->clocks.wanted_offset_ms == m->state.day_offset_ms)
+    if (!m->clocks.offset_is_wanted || m->clocks.wanted_offset_ms == m->state.day_offset_ms ||
+        !count_holds(m))
         return false;
     const struct command_clock command = {
         .head = command_head(COMMAND_CLOCK, 0), .day_offset_ms = m->clocks.wanted_offset_ms};
