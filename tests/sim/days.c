@@ -42,6 +42,8 @@ static void draw_wrong(struct days *days)
 {
     const unsigned leader = world_leader(days->world), nodes = days->plan->world.nodes;
     const unsigned any = 1 + prng_below(&days->prng, nodes);
+    days->former[days->formers % DAYS_KEPT].ms = days->wrong_ms;
+    days->former[days->formers++ % DAYS_KEPT].until_ns = world_now_ns(days->world) + ROUNDS_NS;
     if (days->wrong != 0 && prng_below(&days->prng, 2) == 0)
         days->wrong_ms = 0;
     else
@@ -142,6 +144,13 @@ static void note_absence(struct days *days, const struct state *state)
         days->needed_ns = world_now_ns(days->world) + ROUNDS_NS;
 }
 
+/* True if the time of day has moved towards the right clocks, up to one with that error. */
+static bool stopped_at(
+    const struct days *days, int64_t before_ms, int64_t ahead_ms, int64_t error_ms)
+{
+    return was_common(days, ahead_ms - error_ms) && (ahead_ms > before_ms) == (error_ms < 0);
+}
+
 /* Without a member, the wrong clock may be needed for a majority. Then the time of day follows the
  * right clocks only as far as that one. */
 static bool stopped_short(const struct days *days, const struct state *state, int64_t ahead_ms)
@@ -151,8 +160,11 @@ static bool stopped_short(const struct days *days, const struct state *state, in
     bool is_needed = days->wrong == 0 && world_now_ns(days->world) < days->needed_ns;
     for (uint16_t i = 0; i < state->slots && days->wrong != 0; i++)
         is_needed |= state->member[i].id != 0 && state->member[i].state != STATE_UP;
-    return is_needed && was_common(days, ahead_ms - days->wrong_ms) &&
-           (ahead_ms > before_ms) == (days->wrong_ms < 0);
+    bool stopped = stopped_at(days, before_ms, ahead_ms, days->wrong_ms);
+    for (unsigned i = 0; i < DAYS_KEPT; i++)
+        stopped |= world_now_ns(days->world) < days->former[i].until_ns &&
+                   stopped_at(days, before_ms, ahead_ms, days->former[i].ms);
+    return is_needed && stopped;
 }
 
 void days_follow(struct days *days, unsigned id)

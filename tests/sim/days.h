@@ -18,6 +18,11 @@ struct days {
     uint64_t every_ns, next_ns; /* between two events, and the next one */
     unsigned wrong;             /* the node whose clock differs from the others; 0: none */
     int64_t wrong_ms;
+    struct {
+        int64_t ms;
+        uint64_t until_ns; /* when the leader's rounds no longer count it */
+    } former[DAYS_KEPT];   /* a ring of the last values of `wrong_ms` */
+    unsigned formers;
     int64_t common_ms[DAYS_KEPT]; /* how far the other clocks were ahead, the present value last */
     unsigned commons;
 
