@@ -22,6 +22,7 @@
     X(moved_when_silent, "a silent member takes its last address back from a running one")         \
     X(address_kept, "a member that is down keeps others from its address")                         \
     X(stale_offset_proposed, "an offset that was counted against an earlier one is proposed")      \
+    X(helper_without_memory, "a temporary replica is planned on a member that it does not fit")    \
     X(votes_ignore_racks, "votes go to the first members, whatever their racks are")               \
     X(path_stays_long, "a link keeps a length of packets that its path drops")                     \
     X(probe_unawaited, "a link takes a length whose probe was not acknowledged")                   \

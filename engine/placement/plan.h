@@ -107,6 +107,9 @@ struct plan_limits {
     uint32_t joins_member; /* of these at one member: as joiners, and as tails that feed one */
     uint32_t reorders;     /* chains in rotation at a time; 0: leave the order as it comes */
     uint8_t min_members;   /* of the class: no step leaves a chain with fewer full members */
+    /* Whether the member has memory for the chain's data as a temporary replica. NULL: each has. */
+    bool (*fits)(void *context, uint32_t partition, uint16_t member);
+    void *context;
 };
 
 /* The fewest full members that a rotation leaves in a chain: even heads are never worth the risk of
@@ -137,7 +140,8 @@ struct plan_progress {
  *  - For rotations of a chain without a spare member, another member joins for the time being. Only
  *    if none can, a member leaves a chain of N: one chain at a time, while no other chain is short
  *    of its target, and never below plan_rotation_minimum. A chain whose target has fewer than N
- *    members is not rotated.
+ *    members is not rotated. A chain that fits none of the members with free capacity waits, and
+ *    holds up no other chain.
  *  - A joiner that the target does not want, and no rotation needs, leaves.
  *
  * The same chains, members, target and limits give the same steps; so do steps that were asked for

@@ -119,15 +119,28 @@ static bool next_may_join(const struct next *next, const struct next_chain *chai
            next->load[chain->tail].feeding < next->limits->joins_member;
 }
 
-/* Returns a member that can join temporarily: outside the chain, with free capacity, and in the
- * fewest chains. RING_NO_MEMBER: there is none. */
+/* True if a member outside the chain has free capacity. */
+static bool next_has_outsider(const struct next *next, const struct next_chain *chain)
+{
+    for (uint16_t member = 0; member < next->in->members; member++)
+        if (next_has_capacity(next, member) && !chain_has(chain->now, member))
+            return true;
+    return false;
+}
+
+/* Returns a member that can join temporarily: outside the chain, with free capacity and memory for
+ * its data, and in the fewest chains. RING_NO_MEMBER: there is none. */
 static uint16_t next_outsider(const struct next *next, const struct next_chain *chain)
 {
+    const struct plan_limits *limits = next->limits;
     uint16_t best = RING_NO_MEMBER;
     for (uint16_t member = 0; member < next->in->members; member++) {
         if (!next_has_capacity(next, member) || chain_has(chain->now, member))
             continue;
-        if (best == RING_NO_MEMBER || next->load[member].chains < next->load[best].chains)
+        if (best != RING_NO_MEMBER && next->load[member].chains >= next->load[best].chains)
+            continue;
+        if (limits->fits == NULL || MUTANT(helper_without_memory) ||
+            limits->fits(limits->context, chain->partition, member))
             best = member;
     }
     return best;
@@ -200,11 +213,11 @@ static void next_turn(struct next *next, const struct next_chain *chain)
     if (next->turning >= next->limits->reorders)
         return;
     uint16_t outsider = next_outsider(next, chain);
-    if (outsider == RING_NO_MEMBER) {
+    if (!next_has_outsider(next, chain)) {
         if (chain->present > plan_rotation_minimum(next->limits->min_members) ||
             MUTANT(turn_leaves_one_copy))
             next_lower(next, chain, chain->rotated);
-    } else if (next_may_join(next, chain, outsider)) {
+    } else if (outsider != RING_NO_MEMBER && next_may_join(next, chain, outsider)) {
         next_emit(next, chain, PLAN_JOIN, outsider);
         next->turning++;
     }
@@ -223,7 +236,7 @@ static void next_chain_step(struct next *next, uint32_t partition)
         if (next_may_join(next, &chain, chain.missing))
             next_emit(next, &chain, PLAN_JOIN, chain.missing);
     } else if (chain.leaver != RING_NO_MEMBER) {
-        if (next_outsider(next, &chain) == RING_NO_MEMBER)
+        if (!next_has_outsider(next, &chain))
             next_lower(next, &chain, chain.leaver);
     } else if (chain.rotated != RING_NO_MEMBER) {
         next_turn(next, &chain);
@@ -240,10 +253,12 @@ static void next_unlock(struct next *next)
         bool shrinks = chain.missing == RING_NO_MEMBER && chain.present <= next->in->replicas;
         if (!shrinks && !next_wants_spare(next, &chain))
             continue;
-        uint16_t outsider = next_outsider(next, &chain);
-        if (shrinks || outsider == RING_NO_MEMBER)
+        if (shrinks || !next_has_outsider(next, &chain)) {
             next_lower(next, &chain, chain.leaver);
-        else if (next_may_join(next, &chain, outsider))
+            continue;
+        }
+        uint16_t outsider = next_outsider(next, &chain);
+        if (outsider != RING_NO_MEMBER && next_may_join(next, &chain, outsider))
             next_emit(next, &chain, PLAN_JOIN, outsider);
     }
 }

@@ -77,6 +77,7 @@ bugs_groups = [
   'state_mixed_from_two',
   'status_before_command',
   'timeouts_overrun_a_receiver',
+  'turn_blocks_others',
   'two_states_in_one_batch',
   'vote_taken_from_the_last',
   'votes_split_again',

@@ -14,68 +14,20 @@
 #include "engine/node/internal.h"
 #include "engine/replication/vnode_internal.h"
 #include "engine/ring/image.h"
+#include "tests/cluster/lending_fixture.h"
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"
 #include "tests/harness/load.h"
 #include "tests/harness/world_inside.h"
-
-#define MS           TALE_MS
-#define FIRST        100u /* blocks; each worker has that for one vnode more than there are partitions */
-#define VALUE_BLOCKS 10u
 
 static struct vnode_set *set_of(struct world *world, unsigned id)
 {
     return &world_node(world, id)->worker[0]->vnodes;
 }
 
-static struct world *new_world(struct world_config config)
-{
-    config.memory = 1;
-    config.claim = TORC_CLAIM_SPREAD;
-    config.class.kv_blocks = FIRST;
-    struct world *world = world_create(&config);
-    durable_whole(world);
-    world_run(world, 30 * MS);
-    return world;
-}
-
 static uint32_t worker_blocks(struct world *world)
 {
     return (uint32_t)set_of(world, 1)->service_blocks;
-}
-
-/* Repeats the write while it is BUSY, for up to 3 s. Returns its last status. */
-static uint16_t write_key(struct hand *hand, uint32_t partition, uint16_t operation, unsigned key)
-{
-    char name[16], value[VALUE_BLOCKS * 120 - 40] = "";
-    struct hand_reply reply = {.status = TORC_STATUS_BUSY};
-    const uint64_t number = ++hand->number, end_ns = world_now_ns(hand->world) + 3000 * MS;
-    if (operation == WIRE_OP_PUT)
-        memset(value, 'v', sizeof value - 1);
-    hand_key(hand->world, partition, key, name);
-    while (reply.status == TORC_STATUS_BUSY && world_now_ns(hand->world) < end_ns) {
-        world_run(hand->world, reply.delay_us * 1000ull);
-        hand_send(hand, 0, partition, operation, number, name, value, 0);
-        reply = hand_wait(hand, number, 100 * MS);
-        assert_true(reply.came);
-    }
-    return reply.status;
-}
-
-/* Puts up to `max` new keys, until one is FULL. Returns the blocks that they use. */
-static uint32_t fill(struct hand *hand, struct world *world, uint32_t partition, unsigned max)
-{
-    unsigned keys = 0;
-    *hand = hand_new(world, 3); /* an operator may be the first client */
-    hand->asks_head = world->config.nat != 0;
-    assert_true(hand_open(hand, partition, world_now_ns(world)));
-    for (; keys < max; keys++) {
-        const uint16_t status = write_key(hand, partition, WIRE_OP_PUT, keys);
-        if (status == TORC_STATUS_FULL)
-            break;
-        assert_int_equal(status, TORC_STATUS_OK);
-    }
-    return keys * VALUE_BLOCKS;
 }
 
 /* Every full member of the partition's chain uses so many blocks, and has the same LIMITS. */
@@ -282,11 +234,6 @@ static void a_missing_replica_goes_to_the_one_member_that_has_memory(void **stat
         check_members(world, large[turn].place, 2, 100 * VALUE_BLOCKS);
         world_destroy(world);
     }
-}
-
-static struct membership *leader_of(struct world *world)
-{
-    return world_node(world, world_leader(world))->control->membership;
 }
 
 /* Puts so many keys into the next partition after `*last` that the two slots hold. */

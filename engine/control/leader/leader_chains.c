@@ -274,6 +274,18 @@ static void add_step(struct steps *steps, const struct plan_step *step, uint32_t
         steps_add(steps, COMMAND_DROP, place, step->member, 0);
 }
 
+struct fit_context {
+    struct membership *m;
+    const struct ring_class *class;
+};
+
+/* Q3. After a refusal the leader plans again later, since the data may shrink. */
+static bool helper_fits(void *context, uint32_t partition, uint16_t slot)
+{
+    const struct fit_context *fit = context;
+    return quotas_admit_join(fit->m, fit->class->first + partition, slot);
+}
+
 /* What is left to do in one class; the limit on joins is that of the cluster. */
 static void add_planned(struct steps *steps, const struct ring_class *class)
 {
@@ -294,7 +306,9 @@ static void add_planned(struct steps *steps, const struct ring_class *class)
         .joins_member =
             set.per_node > m->config.joins_member ? set.per_node : m->config.joins_member,
         .reorders = m->state.division.goal == 0, /* the next division changes the order again */
-        .min_members = keeps ? class->replicas : copies_minimum(m, class)};
+        .min_members = keeps ? class->replicas : copies_minimum(m, class),
+        .fits = helper_fits,
+        .context = &(struct fit_context){m, class}};
     const uint32_t count = plan_next(&in, m->plan.target + class->first, &limits, m->plan.scratch,
         step, COMMAND_STEPS_MAX - steps->count, &progress);
     TORC_ASSERT(count <= COMMAND_STEPS_MAX - steps->count);

@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The plan chose a temporary replica by the number of replicas alone. If the chain's data did not
+ * fit that member, the join was refused, and no later chain ever changed its order.
+ */
+#include "tests/cluster/lending_fixture.h"
+#include "tests/harness/group.h"
+
+#define PARTITIONS 20u
+
+/* Fills two large partitions on four members. No member has memory for both. */
+static struct world *world_with_two_large(unsigned nodes, uint32_t large[2])
+{
+    struct hand hand;
+    struct world *world =
+        new_world((struct world_config){.nodes = nodes, .partitions = PARTITIONS, .replicas = 2});
+    unsigned count = 0, holders = 0;
+    for (uint32_t p = 0; p < PARTITIONS; p++) {
+        const struct ring_replica *replica = state_replicas(world_newest(world), p);
+        const unsigned both = 1u << replica[0].member | 1u << replica[1].member;
+        const unsigned keys = (holders & both) != 0 ? 4 : 100;
+        if (keys == 100) {
+            large[count++] = p;
+            holders |= both;
+        }
+        assert_int_equal(fill(&hand, world, p, keys), keys * VALUE_BLOCKS);
+    }
+    assert_int_equal(count, 2);
+    world_run(world, 50 * MS);
+    return world;
+}
+
+/* Makes the leader want the chain's tail as its head. Returns that order. */
+static struct plan_chain plan_turn(struct world *world, uint32_t place)
+{
+    struct membership *leader = leader_of(world);
+    const struct ring_replica *replica = state_replicas(&leader->state, place);
+    leader->plan.target[place].member[0] = replica[1].member;
+    leader->plan.target[place].member[1] = replica[0].member;
+    leader->plan.planned_changes = 0;
+    return leader->plan.target[place];
+}
+
+static bool has_order(struct world *world, uint32_t place, const struct plan_chain *order)
+{
+    const struct state *state = world_newest(world);
+    return state->chain[place].length == 2 && state_position(state, place, order->member[0]) == 0 &&
+           state_position(state, place, order->member[1]) == 1;
+}
+
+static void a_chain_that_fits_nowhere_holds_up_no_other(void **state)
+{
+    (void)state;
+    uint32_t large[2] = {0};
+    struct world *world = world_with_two_large(4, large);
+    const uint64_t epoch = world_newest(world)->chain[large[0]].epoch;
+    const struct plan_chain waits = plan_turn(world, large[0]);
+    const struct plan_chain small = plan_turn(world, PARTITIONS - 1);
+    world_run(world, 200 * MS);
+    assert_true(has_order(world, PARTITIONS - 1, &small));
+    assert_int_equal(world_newest(world)->chain[large[0]].epoch, epoch);
+
+    struct hand hand = hand_new(world, 3);
+    assert_true(hand_open(&hand, large[0], world_now_ns(world)));
+    for (unsigned key = 0; key < 50; key++)
+        assert_int_equal(write_key(&hand, large[0], WIRE_OP_DELETE, key), TORC_STATUS_OK);
+    world_run(world, 300 * MS);
+    assert_true(has_order(world, large[0], &waits));
+    world_destroy(world);
+}
+
+static void the_temporary_replica_goes_to_the_member_with_memory(void **state)
+{
+    (void)state;
+    uint32_t large[2] = {0};
+    struct world *world = world_with_two_large(5, large);
+    for (unsigned i = 0; i < 2; i++) {
+        const struct plan_chain order = plan_turn(world, large[i]);
+        world_run(world, 300 * MS);
+        assert_true(has_order(world, large[i], &order));
+    }
+    world_destroy(world);
+}
+
+TEST_GROUP(turn_blocks_others)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_chain_that_fits_nowhere_holds_up_no_other),
+        cmocka_unit_test(the_temporary_replica_goes_to_the_member_with_memory),
+    };
+    return GROUP_RUN(tests);
+}
