@@ -99,10 +99,46 @@ static void tell_other(struct planner *planner, const struct state *state, uint3
     }
 }
 
-static void compare(struct planner *planner, const struct state *state)
+static bool has_members(const struct state *state, uint32_t place, const struct plan_chain *shown)
 {
+    bool same = state->chain[place].length == shown->length;
+    for (unsigned i = 0; i < shown->length && same; i++)
+        same = state_position(state, place, shown->member[i]) >= 0;
+    return same;
+}
+
+/* True if members have capacity for a temporary replica of the chain, but none has the memory. */
+static bool fits_no_helper(struct membership *leader, uint32_t place)
+{
+    const struct state *state = &leader->state;
+    const struct ring_class *class = state_class_of(state, place);
+    unsigned helpers = 0, unfit = 0;
+    for (uint16_t i = 0; i < state->slots; i++) {
+        uint32_t holds = 0;
+        for (uint32_t p = class->first; p < class->first + class->partitions; p++)
+            holds += state_position(state, p, i) >= 0;
+        if (!state_is_usable(&state->member[i]) || state_position(state, place, i) >= 0 ||
+            holds >= capacity_vnodes(leader, i, class, CAPACITY_STEPS))
+            continue;
+        helpers++;
+        unfit += quotas_lack_memory(leader, place, i);
+    }
+    return helpers > 0 && unfit == helpers;
+}
+
+/* True if the chain has the members that were shown, and the leader has postponed their order. */
+static bool order_waits(struct membership *leader, uint32_t place, const struct plan_chain *shown)
+{
+    return has_members(&leader->state, place, shown) &&
+           (leader->state.division.goal != 0 || fits_no_helper(leader, place));
+}
+
+static void compare(struct planner *planner, struct membership *leader)
+{
+    const struct state *state = &leader->state;
     for (uint32_t p = 0; p < planner->committed.places && planner->broken[0] == 0; p++)
-        if (!is_as_shown(state, p, &planner->committed.chain[p]))
+        if (!is_as_shown(state, p, &planner->committed.chain[p]) &&
+            !order_waits(leader, p, &planner->committed.chain[p]))
             tell_other(planner, state, p);
     planner->committed.number = 0;
     planner->compared++;
@@ -204,7 +240,7 @@ void planner_look(struct planner *planner)
         is_outgrown(leader))
         planner->committed.number = 0;
     else if (transfers_rest(leader, &counts) && !is_held_up(leader))
-        compare(planner, state);
+        compare(planner, leader);
 }
 
 /* ---- commands ---- */
