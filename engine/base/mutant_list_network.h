@@ -36,6 +36,7 @@
     X(damage_acknowledged_twice, "the last fragment of a damaged request gets two answers")        \
     X(probes_restart_ring,                                                                         \
         "each search for the MTU makes a distant client begin its first ring anew")                \
+    X(relayed_to_placeholder, "a resolver's question goes to a member that has no address")        \
     X(first_probe_stays, "a client keeps the length that let its first ring through")              \
     X(pieces_unprobed, "a link does not search for its MTU although snapshots get lost")
 

@@ -10,7 +10,9 @@
 #include <cmocka.h>
 
 #include "engine/control/leader/leader.h"
+#include "engine/control/peers/peers.h"
 #include "engine/node/internal.h"
+#include "engine/wire/resolve.h"
 #include "tests/harness/group.h"
 #include "tests/harness/load.h"
 #include "tests/harness/tale.h"
@@ -95,6 +97,16 @@ static bool four_is_up(struct world *world, void *unused)
     return member_of(world, 4)->incarnation == world_incarnation(world, 4);
 }
 
+/* True if the leader sends a resolver's question to that member. */
+static bool is_relayed(struct world *world, uint32_t id)
+{
+    struct node *leader = world_node(world, world_leader(world));
+    const struct wire_resolve question = {.frame = {.length = sizeof question}, .to = id};
+    const uint32_t before = mailbox_used(&leader->shared.from_control);
+    relay_send(leader->control->membership, &question.frame);
+    return mailbox_used(&leader->shared.from_control) > before;
+}
+
 static void the_address_of_a_member_that_is_down_may_be_taken(void **state)
 {
     (void)state;
@@ -107,6 +119,8 @@ static void the_address_of_a_member_that_is_down_may_be_taken(void **state)
     assert_true(world_run_until(world, four_is_up, NULL, S));
     assert_int_equal(member_of(world, 4)->address.ip, ip);
     assert_true(ip_is_none(member_of(world, 5)->address.ip));
+    assert_true(is_relayed(world, 4));
+    assert_false(is_relayed(world, 5));
 
     /* Nor does the silent member get it back while both are down. */
     world_kill(world, 4);

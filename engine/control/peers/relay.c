@@ -4,6 +4,8 @@
  * links only along their chains. Followers need not have proven each other, so the cluster state
  * gives addresses and incarnations. The resolver repeats what is dropped here.
  */
+#include "engine/base/address.h"
+#include "engine/base/mutant.h"
 #include "engine/control/peers/peers.h"
 #include "engine/wire/resolve.h"
 
@@ -21,7 +23,8 @@ void relay_send(struct membership *m, const struct wire_frame *frame)
     const struct state_member *member = state_member(&m->state, resolve->to);
     if (resolve->to == own_id(m)) {
         to_own_worker(m, resolve);
-    } else if (member != NULL && member->incarnation != 0) {
+    } else if (member != NULL && member->incarnation != 0 &&
+               (!ip_is_none(member->address.ip) || MUTANT(relayed_to_placeholder))) {
         struct wire_packet header = control_header(m->control, WIRE_CONTROL);
         header.receiver_incarnation = member->incarnation;
         (void)control_send(
