@@ -258,7 +258,9 @@ static void next_unlock(struct next *next)
             continue;
         }
         uint16_t outsider = next_outsider(next, &chain);
-        if (outsider != RING_NO_MEMBER && next_may_join(next, &chain, outsider))
+        if (outsider == RING_NO_MEMBER)
+            return; /* later chains may only wait for this one: their helpers would take turns */
+        if (next_may_join(next, &chain, outsider))
             next_emit(next, &chain, PLAN_JOIN, outsider);
     }
 }
