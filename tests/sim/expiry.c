@@ -218,14 +218,27 @@ bool expiry_check(const struct history *lives, const struct days *days, char *wh
 
 /* ---- scans ---- */
 
-static bool may_come_back(
+/* True if a call after `seen` found what the put had written, and the time was lost in between. */
+static bool is_found_again(const struct history *lives, const struct days *days,
+    const struct history_op *put, const struct history_op *seen)
+{
+    for (const struct history_op *op = lives->op; op < lives->op + lives->count; op++)
+        if (op->key == put->key && op->end_ns > seen->end_ns && found_by(op) != 0 &&
+            found_by(op) == (op->kind == HISTORY_GET ? put->value : put->version) &&
+            days_were_blind(days, seen->start_ns, op->end_ns))
+            return true;
+    return false;
+}
+
+static bool came_back(
     const struct history *lives, const struct days *days, const struct history_op *seen)
 {
     const struct key_check check = {.days = days};
     if (!seen->of_scan || !saw_no_key(seen) || !days_were_blind(days, seen->start_ns, UINT64_MAX))
         return false;
     for (const struct history_op *op = lives->op; op < lives->op + lives->count; op++)
-        if (op->key == seen->key && op->ends && earliest_end_ns(&check, op) <= seen->end_ns)
+        if (op->key == seen->key && op->ends && earliest_end_ns(&check, op) <= seen->end_ns &&
+            is_found_again(lives, days, op, seen))
             return true;
     return false;
 }
@@ -234,7 +247,7 @@ void expiry_drop_blind_scans(struct history *lives, const struct days *days)
 {
     size_t kept = 0;
     for (size_t i = 0; i < lives->count; i++)
-        if (days->plan->ends == 0 || !may_come_back(lives, days, &lives->op[i]))
+        if (days->plan->ends == 0 || !came_back(lives, days, &lives->op[i]))
             lives->op[kept++] = lives->op[i];
     lives->count = kept;
 }

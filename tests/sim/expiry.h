@@ -15,7 +15,8 @@
  */
 bool expiry_check(const struct history *lives, const struct days *days, char *why, size_t bytes);
 
-/* Removes the gets of scans that may have left out a key as overdue, before the time was lost. */
+/* Removes the gets of scans that left out a key as overdue, which came back when the time was lost.
+ */
 void expiry_drop_blind_scans(struct history *lives, const struct days *days);
 
 #endif
