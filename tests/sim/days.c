@@ -133,12 +133,19 @@ static bool was_common(const struct days *days, int64_t ahead_ms)
     return false;
 }
 
+/* A member that has crashed is up until its lease ends, but its clock is not counted. */
+static bool is_absent(const struct days *days, const struct state_member *member)
+{
+    return member->id != 0 &&
+           (member->state != STATE_UP || world_node(days->world, member->id) == NULL);
+}
+
 static void note_absence(struct days *days, const struct state *state)
 {
     unsigned members = 0, up = 0;
     for (uint16_t i = 0; i < state->slots; i++) {
         members += state->member[i].id != 0;
-        up += state->member[i].id != 0 && state->member[i].state == STATE_UP;
+        up += state->member[i].id != 0 && !is_absent(days, &state->member[i]);
     }
     if (days->wrong != 0 && up <= members / 2 + 1 && up < members)
         days->needed_ns = world_now_ns(days->world) + ROUNDS_NS;
@@ -159,7 +166,7 @@ static bool stopped_short(const struct days *days, const struct state *state, in
     /* Once all has healed, the leader's last rounds still count the clocks as they were. */
     bool is_needed = days->wrong == 0 && world_now_ns(days->world) < days->needed_ns;
     for (uint16_t i = 0; i < state->slots && days->wrong != 0; i++)
-        is_needed |= state->member[i].id != 0 && state->member[i].state != STATE_UP;
+        is_needed |= is_absent(days, &state->member[i]);
     bool stopped = stopped_at(days, before_ms, ahead_ms, days->wrong_ms);
     for (unsigned i = 0; i < DAYS_KEPT; i++)
         stopped |= world_now_ns(days->world) < days->former[i].until_ns &&
