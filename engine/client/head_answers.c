@@ -20,7 +20,7 @@
 #define WATCHED 64u
 #define MISSED  3u /* answers of one tail in a row, which a lossy network seldom loses */
 
-#define STALLED_NS 50000000u /* a timeout so long means that the next one costs too much */
+#define STALLED_NS 25000000u /* a timeout so long means that the next one costs too much */
 
 static const char not_upgraded[] =
     "answers of tails do not reach this client, as behind a NAT, so each write waits for a retry: "
