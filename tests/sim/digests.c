@@ -122,7 +122,8 @@ static bool is_repaired(struct world *world, void *context)
     struct damage *damage = context;
     if (!damage->was_reported)
         follow_damage(world, damage);
-    return world_whole(world) && !is_any_damaged(world, damage);
+    /* A node that crashes meanwhile may return with less memory. */
+    return (world_whole(world) || world_lacks_memory(world)) && !is_any_damaged(world, damage);
 }
 
 /* Changes the bit, in a chain of three or more. False: no such chain has a key. */
