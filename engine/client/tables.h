@@ -113,8 +113,8 @@ struct client_session {
     uint64_t full_ns;  /* when the head last answered SESSIONS_FULL; 0: never */
 } __attribute__((aligned(64)));
 
-#define CLIENT_RTO_LONG_NS 4000000u /* three such timeouts, each doubled, would delay a failover   \
-                                     */
+/* Three such timeouts, each doubled, would delay a failover. */
+#define CLIENT_RTO_LONG_NS 4000000u
 
 /* How long a core takes to answer. */
 struct client_path {
