@@ -246,21 +246,22 @@ static void next_chain_step(struct next *next, uint32_t partition)
 /* Breaks a deadlock of members without free capacity, by a step in one chain. */
 static void next_unlock(struct next *next)
 {
+    /* A chain's data fits no helper. Later ones may wait only for it, and get one for ever. */
+    bool is_blocked = false;
     for (uint32_t i = 0; i < next->in->partitions && next->count == 0; i++) {
         struct next_chain chain = next_look(next, i);
         if (chain.present == 0 || chain.leaver == RING_NO_MEMBER)
             continue;
         bool shrinks = chain.missing == RING_NO_MEMBER && chain.present <= next->in->replicas;
-        if (!shrinks && !next_wants_spare(next, &chain))
+        if (!shrinks && (is_blocked || !next_wants_spare(next, &chain)))
             continue;
         if (shrinks || !next_has_outsider(next, &chain)) {
             next_lower(next, &chain, chain.leaver);
             continue;
         }
         uint16_t outsider = next_outsider(next, &chain);
-        if (outsider == RING_NO_MEMBER)
-            return; /* later chains may only wait for this one: their helpers would take turns */
-        if (next_may_join(next, &chain, outsider))
+        is_blocked = outsider == RING_NO_MEMBER;
+        if (!is_blocked && next_may_join(next, &chain, outsider))
             next_emit(next, &chain, PLAN_JOIN, outsider);
     }
 }
