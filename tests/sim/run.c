@@ -247,9 +247,12 @@ static void run_check_history(struct run *run)
     buckets_add_evictions(&run->plan, &lives);
     if (!expiry_check(&lives, &run->days, why, sizeof why))
         run_fail(run, "expiry", why);
-    expiry_drop_blind_scans(&lives, &run->days);
     history_add_ends(&lives);
     struct checker_verdict verdict = checker_check(&lives);
+    if (!verdict.holds) { /* only then, since it takes long */
+        expiry_drop_blind_scans(&lives, &run->days);
+        verdict = checker_check(&lives);
+    }
     if (!verdict.holds)
         run_tell_verdict(run, &lives, &verdict);
     if (!scans_check(run->scans, &lives))
