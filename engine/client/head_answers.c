@@ -114,7 +114,7 @@ static void tail_missed(struct client_core *core, uint32_t partition, uint8_t *m
     *missed += *missed < MISSED;
     if (*missed == MISSED && core->ring->level < LEVEL_ADDRESSES)
         core->trouble = not_upgraded;
-    /* One is enough if no write to this head was ever answered in time, or if each costs long. */
+    /* One miss is enough if no write to this head was answered in time, or timeouts are long. */
     const bool is_costly = path->rto_ns >= CLIENT_RTO_LONG_NS && !MUTANT(long_timeouts_hide_nat);
     if (core->answers.needs_heads || (*missed < MISSED && path->srtt_ns != 0 && !is_costly))
         return;

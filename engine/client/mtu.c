@@ -221,7 +221,7 @@ static void conclude(struct client_core *core)
 }
 
 /* True until a piece of the first ring has come. From then on its length is known to pass, and
- * another one would begin the fetch again. */
+ * a change of length would only begin the fetch again. */
 static bool awaits_first_piece(const struct client_core *core)
 {
     const bool has_piece = core->ring_fetch.active && !core->ring_fetch.first;

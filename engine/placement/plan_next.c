@@ -246,7 +246,8 @@ static void next_chain_step(struct next *next, uint32_t partition)
 /* Breaks a deadlock of members without free capacity, by a step in one chain. */
 static void next_unlock(struct next *next)
 {
-    /* A chain's data fits no helper. Later ones may wait only for it, and get one for ever. */
+    /* Set once a chain's data fits no outsider. Later chains may be waiting for that chain, so
+     * temporary replicas for them would be copied without end. They may still shrink. */
     bool is_blocked = false;
     for (uint32_t i = 0; i < next->in->partitions && next->count == 0; i++) {
         struct next_chain chain = next_look(next, i);
