@@ -55,6 +55,7 @@ static bool take_answer(const struct client_call_slot *slot, const struct client
         memcpy(&frozen, result->value, sizeof frozen);
         piece->cursor = cursor_after(slot, frozen.ended != 0 ? TORC_SCAN_PLACES : SCAN_INSIDE);
         piece->keys = frozen.keys;
+        piece->result.version = result->version;
         if (frozen.ended == 0) {
             piece->moment.snapshot = result->version;
             memcpy(piece->moment.at, &frozen.next, sizeof piece->moment.at);

@@ -26,6 +26,7 @@
     X(backup_ignores_records, "T18: a backup counts although an END may have been missing")        \
     X(backup_trusts_silence, "T18: a partition that does not answer counts as deciding nothing")   \
     X(backup_forgets_class, "T18: the counts of a class that was removed are not missed")          \
+    X(backup_mixes_histories, "a backup adds changes to keys that their chain has lost since")     \
     X(backup_changes_of_parent, "a backup takes the changes of a half for those of its parent")    \
     X(backup_keeps_removed, "a backup has keys that a later round shows as removed")               \
     X(backup_keeps_replaced, "a backup has the old value of a key beside the new one")             \

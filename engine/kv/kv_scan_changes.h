@@ -24,6 +24,7 @@
 #include "engine/kv/kv.h"
 
 #define KV_SCAN_CHANGES (KV_SCAN_ITEMS + 1u)
+#define KV_SCAN_ID_BITS 24u /* of a snapshot's id; the bits above them are the chain epoch */
 
 /* What the reader of a frozen scan may see. */
 struct kv_view {

@@ -45,7 +45,7 @@ struct cluster {
     bool has_unread;   /* in this round */
     bool is_whole;     /* the last round that was kept has only whole transactions */
     uint64_t renew_ns; /* of the pause; 0: there is none */
-    uint64_t since[TORC_PARTITIONS_MAX];
+    struct frozen_moment since[TORC_PARTITIONS_MAX];
 };
 
 /* ---- buckets ---- */

@@ -18,7 +18,7 @@
 /* In the file it is a row of chunks, each behind its length in 4 bytes. */
 struct pass {
     uint64_t at, end;
-    uint64_t version;
+    struct frozen_moment moment;
     uint32_t before; /* the pass whose changes it has; NO_PASS: it has all items */
     uint32_t group, range;
     struct backup_partition where;
@@ -89,7 +89,7 @@ void backup_spool_destroy(struct backup_spool *spool)
 /* ---- rounds ---- */
 
 void backup_spool_group(struct backup_spool *spool, uint32_t group, const struct ring_class *class,
-    uint64_t since[TORC_PARTITIONS_MAX])
+    struct frozen_moment since[TORC_PARTITIONS_MAX])
 {
     spool->group = group;
     memset(since, 0, class->partitions * sizeof *since);
@@ -100,7 +100,7 @@ void backup_spool_group(struct backup_spool *spool, uint32_t group, const struct
             (pass->range != ring_range_of(class, partition) && !MUTANT(backup_changes_of_parent)))
             continue;
         spool->before[partition] = i;
-        since[partition] = pass->version;
+        since[partition] = pass->moment;
     }
 }
 
@@ -139,7 +139,7 @@ bool backup_spool_add(struct backup_spool *spool, struct backup_partition where,
     return add_pass(
         spool, (struct pass){.at = at,
                    .end = spool->bytes,
-                   .version = partition->version,
+                   .moment = partition->moment,
                    .before = partition->since != 0 ? spool->before[partition->number] : NO_PASS,
                    .group = spool->group,
                    .range = partition->range,

@@ -19,7 +19,7 @@ void backup_spool_destroy(struct backup_spool *spool);
 
 /* Call before the partitions of a group are read. Sets since[p], for frozen_scan.since. */
 void backup_spool_group(struct backup_spool *spool, uint32_t group, const struct ring_class *class,
-    uint64_t since[TORC_PARTITIONS_MAX]);
+    struct frozen_moment since[TORC_PARTITIONS_MAX]);
 bool backup_spool_add(struct backup_spool *spool, struct backup_partition where,
     const struct frozen_partition *partition);
 /* Instead of reading a group again: keeps its passes for this round, too. */

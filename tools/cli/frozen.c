@@ -7,6 +7,8 @@
 
 #include "drivers/client/client_host.h"
 #include "drivers/client/client_scan.h"
+#include "engine/base/mutant.h"
+#include "engine/kv/kv_scan_changes.h"
 #include "engine/ring/range.h"
 #include "engine/wire/level.h"
 
@@ -24,7 +26,7 @@ struct reader {
     struct frozen_partition partition;
     struct frozen_chunk *last;
     struct torc_scan scan;
-    uint64_t since;
+    struct frozen_moment since;
     uint32_t core;          /* that it asks */
     uint64_t not_before_ns; /* after a failure */
     bool used, asks, whole, failed;
@@ -107,6 +109,7 @@ static void take_piece(void *context, const struct torc_scanned *piece)
         return;
     }
     run->heard_ns = cli_now_ns();
+    reader->partition.moment.chain_epoch = piece->result.version >> KV_SCAN_ID_BITS;
     reader->partition.keys += piece->keys;
     keep(reader, piece->result.value, piece->result.value_bytes);
     reader->scan.cursor = piece->cursor;
@@ -193,7 +196,7 @@ static void release(struct reader *reader, enum phase phase)
 }
 
 /* Reads the first record of a scan of items. False if the changes do not continue what the caller
- * has: they are since another version, or of a part of the partition. */
+ * has: they are since another version, of another chain epoch, or of a part of the partition. */
 static bool take_moment(struct reader *reader)
 {
     struct frozen_partition *partition = &reader->partition;
@@ -203,11 +206,13 @@ static bool take_moment(struct reader *reader)
     struct torc_bytes records = {partition->first->data, partition->first->bytes};
     if (item_record_next(&records, &moment) && moment.kind == KV_KIND_COUNTS &&
         moment.value.bytes == sizeof partition->since) {
-        partition->version = moment.head.version;
+        partition->moment.version = moment.head.version;
         memcpy(&partition->since, moment.value.data, sizeof partition->since);
     }
-    return partition->since == 0 ||
-           (partition->since == reader->since && partition->range != RING_NO_RANGE);
+    const bool is_same_chain = partition->moment.chain_epoch == reader->since.chain_epoch ||
+                               MUTANT(backup_mixes_histories);
+    return partition->since == 0 || (partition->since == reader->since.version && is_same_chain &&
+                                        partition->range != RING_NO_RANGE);
 }
 
 static int hand_over(struct reader *reader)
@@ -250,8 +255,8 @@ static int go_on(struct reader *reader, uint64_t now_ns)
         run->next = partition + 1;
         return CLI_DONE;
     }
-    const int code = client_scan(
-        scan->client, &reader->scan, run->has_items ? &reader->since : NULL, take_piece, reader);
+    const int code = client_scan(scan->client, &reader->scan,
+        run->has_items ? &reader->since.version : NULL, take_piece, reader);
     reader->asks = code == 0;
     if (code == 0 || code == -TORC_EAGAIN)
         return CLI_DONE;

@@ -19,14 +19,20 @@ struct frozen_chunk {
     uint8_t data[FROZEN_CHUNK_BYTES];
 };
 
+/* A chain that loses its data uses its versions again. So they compare only within a chain epoch.
+ */
+struct frozen_moment {
+    uint64_t chain_epoch, version;
+};
+
 struct frozen_partition {
     uint32_t number;
     bool is_last; /* false: it was divided meanwhile, and another part will come */
     uint64_t keys;
-    uint32_t range;             /* that it has; RING_NO_RANGE if that is a part of the partition */
-    uint64_t version;           /* of its moment, if it has items */
-    uint64_t since;             /* not 0: it has only the changes since that version */
-    struct frozen_chunk *first; /* NULL: it has no keys, or they were counted */
+    uint32_t range;              /* that it has; RING_NO_RANGE if that is a part of the partition */
+    struct frozen_moment moment; /* if it has items */
+    uint64_t since;              /* not 0: it has only the changes since that version */
+    struct frozen_chunk *first;  /* NULL: it has no keys, or they were counted */
 };
 
 /* Enough for a cluster to replace a failed node. */
@@ -37,8 +43,8 @@ struct frozen_scan {
     struct torc_client *client;
     struct torc_scan scan; /* `frozen` is set; in the client's bucket */
     /* With `scan.records`, collections come as their roots and pages. By partition, this has the
-     * versions since which changes are wanted, or 0 for all items; NULL: all are 0. */
-    const uint64_t *since;
+     * moments since which changes are wanted, or 0 for all items; NULL: all are 0. */
+    const struct frozen_moment *since;
     /* Is called at least ten times a second, unless `take` blocks; may be NULL. */
     void (*tick)(void *context);
     /* Gets each partition once. False after a line on stderr: the scan ends. */

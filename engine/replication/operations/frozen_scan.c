@@ -25,8 +25,8 @@
 
 #define SCAN_ENDED_NS UINT64_C(500000000) /* to repeat the request for the last piece */
 #define SCAN_SLOW_NS  UINT64_C(500000000) /* without a request, until others get the slot */
-#define SCAN_ID_BITS  24u                 /* of a snapshot's id; the rest is the chain epoch */
-#define SCAN_READ_NS  100000u /* long pieces make at most one read in this time, on average */
+
+#define SCAN_READ_NS 100000u /* long pieces make at most one read in this time, on average */
 
 /* Returns the snapshot for a scan's first request, also if this is a repetition. NULL: the worker
  * has no free slot now. */
@@ -56,8 +56,8 @@ static struct vnode_frozen *scan_begin(
         return NULL;
     frozen->time_ms = time_ms;
     /* An epoch has one tail, so no other member ever uses this id. */
-    frozen->id = set->chains.chain[vnode].epoch << SCAN_ID_BITS |
-                 (frozen->id & ((UINT64_C(1) << SCAN_ID_BITS) - 1));
+    frozen->id = set->chains.chain[vnode].epoch << KV_SCAN_ID_BITS |
+                 (frozen->id & ((UINT64_C(1) << KV_SCAN_ID_BITS) - 1));
     if (set->service->ops->frozen_yields != NULL)
         set->service->ops->frozen_yields(set->service, vnode);
     frozen->scan_life = life;
