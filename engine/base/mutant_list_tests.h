@@ -143,6 +143,9 @@
     X(short_kept_despite_failure,                                                                  \
         "data of short chains stays although a snapshot found no memory")                          \
     X(full_forgotten_between_scans, "a worker with many vnodes reports its full disk too seldom")  \
+    X(fetch_counts_as_stuck, "a tail repeats its entries each second while its joiner fetches")    \
+    X(fetch_begins_with_gap, "entries that a joiner ignored come again only after its snapshot")   \
+    X(fetch_keeps_gap, "a joiner that dropped fragments withholds the entries behind them")        \
     X(snapshot_not_declined, "a joiner that failed leaves its snapshot at the tail")               \
     X(withholding_is_a_pause, "a repeated acknowledgement does not restore a link's credit")       \
     X(compaction_forgets, "moving entries does not tell the index where they went")                \

@@ -66,7 +66,7 @@ enum chain_refuses {
     CHAIN_REFUSES_UNLEASED = 4,  /* it takes writes only under a lease (on_loss: empty) */
     CHAIN_REFUSES_DISK_FULL = 8, /* the disk of a later member is full: disk_full.c */
     CHAIN_REFUSES_OUTSIDE = 16,  /* it has left the chain, and keeps its data on disk */
-    CHAIN_REFUSES_NO_QUOTA = 32, /* its log has no LIMITS entry yet: limits.c */
+    CHAIN_REFUSES_NO_QUOTA = 32, /* it has no quota that fits yet: limits.c */
     CHAIN_REFUSES_DIVIDING = 64, /* it pauses for its division: divide.c */
 };
 
@@ -117,12 +117,14 @@ struct chain_cold {
     uint64_t serial;    /* of the agreement */
     uint64_t joined;    /* the joiner has all up to it */
     bool agreed;        /* on the common prefix */
+    bool fetches;       /* the joiner has requested pieces since then */
     bool heard;         /* the joiner has acknowledged something since then */
     bool counted;       /* commits wait for the joiner, until the end of the chain epoch */
     bool reported;      /* as caught up */
     uint8_t blocked_by; /* enum transfer_why: what stopped this side at its last attempt */
     /* of a joiner */
     bool whole;          /* its state is complete, so it acknowledges and applies entries */
+    bool has_gap;        /* it dropped an entry, and takes no other until it is whole */
     uint64_t advertised; /* the tail's commit index */
     /* where durability is disk: durable.c */
     uint64_t written;          /* entries up to it are in the journal; the log keeps the rest */
@@ -263,6 +265,9 @@ uint64_t chain_releasable(const struct chain_set *set, uint32_t vnode);
 /* Notes the agreement: the joiner has all entries up to `number`, or gets them by a snapshot.
  * `number` is in [released, last] of the log. */
 void chain_join_agree(struct chain_set *set, uint32_t vnode, uint64_t serial, uint64_t number);
+/* Call it for each request for pieces. A joiner that fetches acknowledges nothing, but is not
+ * stuck. Its first request shows that it takes entries now. */
+void chain_join_fetches(struct chain_set *set, uint32_t vnode);
 /* Voids the agreement with a joiner that fell behind. Not allowed once commits wait for it. */
 void chain_join_cancel(struct chain_set *set, uint32_t vnode);
 /* True, once in each chain epoch, if the joiner has caught up and may be promoted (rule 8). Commits

@@ -75,10 +75,14 @@ enum chain_result chain_park(
     struct chain_set *set, struct chain *chain, const struct wire_entry *entry);
 void chain_append_waiting(struct chain_set *set, uint32_t vnode);
 
-/* False for a joiner that has not agreed with the tail yet on what it has. */
+/* False for a joiner that has not agreed with the tail yet on what it has, or that has a gap in the
+ * entries behind its snapshot. */
 static inline bool chain_takes(const struct chain_set *set, const struct chain *chain)
 {
-    return TORC_LIKELY((chain->special & CHAIN_JOINER) == 0) || set->cold[chain->vnode].agreed;
+    if (TORC_LIKELY((chain->special & CHAIN_JOINER) == 0))
+        return true;
+    const struct chain_cold *cold = &set->cold[chain->vnode];
+    return cold->agreed && (cold->whole || !cold->has_gap);
 }
 
 /* Schedules a frame in that direction. */

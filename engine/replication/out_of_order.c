@@ -79,6 +79,19 @@ __attribute__((noinline)) enum chain_result chain_park(
     }
 }
 
+/* Drops fragments that were acknowledged. A tail repeats them for a joiner only after the snapshot,
+ * and later entries must not fill the buffers and the link until then. */
+static void chain_drop_assembly(struct chain_set *set, struct assembly *assembly)
+{
+    const uint32_t vnode = assembly->name.vnode;
+    assembly_end(&set->fragments, assembly);
+    if ((set->chain[vnode].special & CHAIN_JOINER) == 0 || set->cold[vnode].whole ||
+        MUTANT(fetch_keeps_gap))
+        return;
+    set->cold[vnode].has_gap = true;
+    chain_drop_waiting(set, vnode);
+}
+
 /* True if a reassembled entry has the right CRCs, and is the one that its fragments named. */
 static bool chain_assembled_right(
     struct chain_set *set, uint32_t vnode, const struct assembly *assembly)
@@ -125,7 +138,7 @@ enum chain_result chain_forward_fragment(struct chain_set *set, uint32_t vnode, 
         return CHAIN_TAKEN;
     if (!chain_assembled_right(set, vnode, assembly)) {
         COUNT(set->counters->drop_bad_part);
-        assembly_end(&set->fragments, assembly);
+        chain_drop_assembly(set, assembly);
         return CHAIN_WITHHELD;
     }
     chain_append_waiting(set, vnode);
@@ -139,7 +152,7 @@ void chain_scan_fragments(struct chain_set *set)
         if (assembly->used && !assembly_whole(assembly) &&
             set->now_ns - assembly->touched_ns >= CHAIN_FRAGMENT_IDLE_NS) {
             COUNT(set->counters->parts_given_up);
-            assembly_end(&set->fragments, assembly);
+            chain_drop_assembly(set, assembly);
         }
     }
 }

@@ -157,6 +157,55 @@ static void another_delta_does_not_follow_one_of_another_history(void **state)
     check_joined(flux, 0, 1);
 }
 
+static bool lose_agreement(
+    struct flux *flux, struct torc_addr from, struct torc_addr to, const struct wire_frame *frame)
+{
+    (void)flux, (void)from, (void)to;
+    return frame->type == WIRE_FRAME_JOIN_AGREED;
+}
+
+/* The joiner ignores an entry that comes before the agreement, and then fetches without an end. */
+static struct flux *with_long_fetch(uint64_t seed)
+{
+    struct flux *flux = with_one_away(seed);
+    write_one(flux, 0, WIRE_OP_PUT);
+    flux->lose = lose_agreement;
+    come_back(flux);
+    flux_run(flux, 3 * FLUX_MS);
+    write_one(flux, 0, WIRE_OP_PUT);
+    flux->lose = lose_pieces;
+    flux_run(flux, 10 * FLUX_MS);
+    return flux;
+}
+
+static void a_long_fetch_gets_each_entry_once(void **state)
+{
+    (void)state;
+    struct flux *flux = with_long_fetch(7);
+    write_one(flux, 1, WIRE_OP_PUT);
+    assert_int_equal(flux_last(flux, 2, 0), flux_last(flux, 1, 0));
+    flux_run(flux, CHAIN_STUCK_NS + 100 * FLUX_MS);
+    assert_int_equal(FLUX_COUNTER(flux, chains_resent), 0);
+    flux->lose = NULL;
+    check_joined(flux, 1, 0);
+}
+
+static void entries_behind_dropped_fragments_come_after_the_snapshot(void **state)
+{
+    (void)state;
+    struct flux *flux = with_long_fetch(8);
+    struct chain_set *chains = &flux->node[2].worker->vnodes.chains;
+    const uint64_t last = flux_last(flux, 2, 0);
+    const struct assembly_name name = {.vnode = flux_vnode(flux, 2, 0), .minor = last + 1};
+    assert_non_null(
+        assembly_start(&chains->fragments, &name, 5000, chains->now_ns - CHAIN_FRAGMENT_IDLE_NS));
+    chain_scan_fragments(chains);
+    write_one(flux, 1, WIRE_OP_PUT);
+    assert_int_equal(flux_last(flux, 2, 0), last);
+    flux->lose = NULL;
+    check_joined(flux, 1, 0);
+}
+
 TEST_GROUP(flux_delta)
 {
     const struct CMUnitTest tests[] = {
@@ -166,6 +215,8 @@ TEST_GROUP(flux_delta)
         cmocka_unit_test(a_state_of_unknown_history_is_not_built_on),
         cmocka_unit_test(a_delta_that_breaks_off_is_followed_by_another),
         cmocka_unit_test(another_delta_does_not_follow_one_of_another_history),
+        cmocka_unit_test(a_long_fetch_gets_each_entry_once),
+        cmocka_unit_test(entries_behind_dropped_fragments_come_after_the_snapshot),
     };
     return GROUP_RUN(tests);
 }

@@ -17,6 +17,14 @@
 
 /* ---- at the tail ---- */
 
+/* Sends the commit index, and all entries that the joiner is not known to have. */
+static void send_missing(struct chain_set *set, uint32_t vnode)
+{
+    set->chain[vnode].sent = set->cold[vnode].joined;
+    set->cold[vnode].fragments_sent = 0;
+    chain_schedule(set, vnode, CHAIN_DOWN, CHAIN_DUE_ADVERTISE);
+}
+
 void chain_join_agree(struct chain_set *set, uint32_t vnode, uint64_t serial, uint64_t number)
 {
     struct chain *chain = &set->chain[vnode];
@@ -26,10 +34,20 @@ void chain_join_agree(struct chain_set *set, uint32_t vnode, uint64_t serial, ui
     cold->serial = serial;
     cold->joined = number; /* the joiner has these entries, or gets them by a snapshot */
     cold->agreed = true;
-    cold->heard = false;
-    chain->sent = number;
-    cold->fragments_sent = 0;
-    chain_schedule(set, vnode, CHAIN_DOWN, CHAIN_DUE_ADVERTISE);
+    cold->heard = cold->fetches = false;
+    send_missing(set, vnode);
+}
+
+void chain_join_fetches(struct chain_set *set, uint32_t vnode)
+{
+    struct chain_cold *cold = &set->cold[vnode];
+    if (!cold->agreed || cold->heard)
+        return;
+    if (!cold->fetches && !MUTANT(fetch_begins_with_gap))
+        send_missing(set, vnode); /* the joiner ignored what was sent before it agreed */
+    cold->fetches = true;
+    if (!MUTANT(fetch_counts_as_stuck))
+        cold->scan_ns = set->now_ns;
 }
 
 void chain_join_cancel(struct chain_set *set, uint32_t vnode)
@@ -61,9 +79,7 @@ enum chain_result chain_joined(
     cold->joined = joined->number;
     if (!cold->heard) { /* the joiner ignored what was sent before it agreed */
         cold->heard = true;
-        chain->sent = joined->number;
-        cold->fragments_sent = 0;
-        chain_schedule(set, vnode, CHAIN_DOWN, CHAIN_DUE_ADVERTISE);
+        send_missing(set, vnode);
     }
     if (chain->sent < cold->joined) {
         chain->sent = cold->joined;
@@ -128,6 +144,7 @@ void chain_join_drop(struct chain_set *set, uint32_t vnode, uint64_t serial, uin
     chain->committed = number;
     cold->serial = serial;
     cold->advertised = 0;
+    cold->has_gap = false;
     cold->agreed = true;
 }
 
