@@ -9,6 +9,7 @@
 #include "engine/base/mutant_list_divide.h"
 #include "engine/base/mutant_list_network.h"
 #include "engine/base/mutant_list_redis.h"
+#include "engine/base/mutant_list_restart.h"
 #include "engine/base/mutant_list_table.h"
 #include "engine/base/mutant_list_tree.h"
 #include "engine/base/mutant_list_tx.h"
@@ -20,6 +21,7 @@
     NETWORK_MUTANTS(X)     \
     DIVIDE_MUTANTS(X)      \
     REDIS_MUTANTS(X)       \
+    RESTART_MUTANTS(X)     \
     VNODE_MUTANTS(X)       \
     ACTIONS_MUTANTS(X)     \
     TREE_MUTANTS(X)        \

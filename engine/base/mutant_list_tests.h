@@ -542,10 +542,7 @@
     X(blocks_beyond_memory,                                                                        \
         "a first chain of blocks waits for a member that has no memory to return")                 \
     X(blocks_stay_overfull, "a first layout of blocks leaves no memory for a new bucket")          \
-    X(snapshots_restored_first, "a start needs memory for the snapshots of all times at once")     \
-    X(full_replay_refused, "a start needs memory for an entry of a partition that is full")        \
     X(unfit_class_untold, "the status does not say that a bucket's partitions lack memory")        \
-    X(replay_counts_too_early, "a replay with too little memory overlooks entries of its batch")   \
     X(older_key_for_ever, "who had only the older key is never tried with the newest")             \
     X(old_question_noted, "an old question says which packets its address takes")                  \
     X(snapshots_repeated, "a recorded question makes a node write snapshots again")                \

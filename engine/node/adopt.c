@@ -407,6 +407,8 @@ static void adopt_chains(struct worker *worker, const struct ring *ring)
         worker->vnodes.lost_slots++;
     if (worker->keeps_unneeded && !MUTANT(kept_holds_memory))
         adopt_kept(worker, ring, self);
+    if (worker->vnodes.has_resumed)
+        vnode_limits_admit_resumed(&worker->vnodes);
     worker->vnodes.out_of_memory = false;
 }
 

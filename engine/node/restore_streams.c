@@ -409,6 +409,19 @@ static int check_revisions(struct node *node)
     return 0;
 }
 
+/* Q7: the entries behind the last commit index may have been answered, so they must fit, too. */
+static int check_memory(struct node *node)
+{
+    for (uint32_t i = 0; i < node->shared.workers; i++) {
+        if (vnode_limits_all_fit(&node->worker[i]->vnodes))
+            continue;
+        node->restore->report.fault =
+            (struct recovery_fault){.stream = TORC_DISK_STREAM_WORKER + i};
+        return -TORC_ENOMEM;
+    }
+    return 0;
+}
+
 int node_restore(struct node *node, const struct recovery_stream *stream)
 {
     struct restore *restore = node->restore;
@@ -426,9 +439,10 @@ int node_restore(struct node *node, const struct recovery_stream *stream)
             error = restore_replay(node, &stream[i]);
     if (error == 0)
         error = check_revisions(node);
-    if (error == 0)
-        end_all(node, stream);
-    return error;
+    if (error != 0)
+        return error;
+    end_all(node, stream);
+    return check_memory(node);
 }
 
 const struct node_restore_report *node_restore_report(const struct node *node)

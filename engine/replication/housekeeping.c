@@ -14,11 +14,13 @@ static void vnode_scan_rare(struct vnode_set *set, uint32_t vnode)
     uint64_t limits = set->limits[vnode];
     if (limits == 0 && set->disk == NULL && !set->vnode[vnode].awaits_room)
         limits = set->first_blocks[class];
+    if (set->vnode[vnode].resumes)
+        vnode_limits_admit_resumed(set);
     if (!vnode_limits_are_awaited(set, vnode))
         set->chains.chain[vnode].refuses &= (uint8_t)~CHAIN_REFUSES_NO_QUOTA;
     vnode_limits_forget_need(set, vnode);
-    const bool other_quota =
-        limits != vnode_limits_wanted(set, vnode) || set->vnode[vnode].needs != 0;
+    const bool other_quota = limits != vnode_limits_wanted(set, vnode) ||
+                             set->vnode[vnode].needs != 0 || set->vnode[vnode].resumes;
     const bool buckets = set->ring->buckets_gone != 0 || set->vnode[vnode].cleared != 0;
     set->scan_rare = other_quota || buckets ? set->chains.vnodes : set->scan_rare - 1;
     if (other_quota)

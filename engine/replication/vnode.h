@@ -58,6 +58,8 @@ struct vnode {
     bool refused_full;      /* as tail, it answered FULL since its last report */
     bool halved;            /* it lacks keys that its ring still sends here: divide.c */
     bool awaits_room;       /* its chain began on a worker that had lent its memory: limits.c */
+    bool resumes;           /* a recovered head whose quota does not fit yet: limits_restart.c */
+    bool is_former;         /* recovered from disk format 1: see vnode_limits_formed */
     uint16_t read_last;     /* of the list that begins at chain.read_first */
     uint16_t recoveries;    /* forced elections for which it has skipped versions: raise.c */
     uint64_t gave_up;       /* chain epoch in which it gave the chain up; 0: none (rule 6) */
@@ -79,7 +81,7 @@ struct vnode {
     /* limits_need.c */
     uint32_t needs;    /* the quota under which the recent writes would have fitted; 0: all did */
     uint64_t needs_ns; /* when the last one did not */
-    uint64_t waits_ns; /* when the first one did not, under the present quota */
+    uint64_t waits_ns; /* when the first one did not, under the present quota; or it resumed */
 };
 
 /* What a snapshot is for. */
@@ -210,6 +212,7 @@ struct vnode_set {
     uint32_t clear_first; /* slots that are being cleared */
     uint32_t lost_slots;  /* partitions of a ring that found no slot */
     bool crowded;         /* one of them waits until other vnodes have lower quotas */
+    bool has_resumed;     /* a recovered vnode has entered its chain: vnode_limits_admit_resumed */
     bool out_of_memory;   /* for a snapshot, although all quotas fit: some vnode exceeds its own */
     bool lends;           /* this node reports its memory, so the leader answers what vnodes need */
     uint64_t unreserved;  /* blocks beyond all quotas: vnode_limits_admit_new */
@@ -395,10 +398,12 @@ bool vnode_limits_all_fit(const struct vnode_set *set);
 /* For a head: the blocks that the members of its chain may use, whatever its log has. */
 uint32_t vnode_limits_holds(const struct vnode_set *set, uint32_t vnode);
 
-/* For a recovered vnode in no chain: it does not grow, so it keeps only the memory that it uses. */
+/* For a recovered vnode in no chain: it keeps only the memory for its data and its log. */
 void vnode_limits_rest(struct vnode_set *set, uint32_t vnode);
 /* Puts its quota in force again. */
 void vnode_limits_wake(struct vnode_set *set, uint32_t vnode);
+/* Lets those recovered heads take writes whose quotas fit now. */
+void vnode_limits_admit_resumed(struct vnode_set *set);
 
 /* At a head: returns the removed bucket that has no keys in the vnode any more, or 0. */
 uint16_t vnode_cleared(const struct vnode_set *set, uint32_t vnode);

@@ -128,7 +128,8 @@ void vnode_change(
     vnode_end_epoch(set, vnode, place);
     if (place->position != place->length)
         vnode_join_end(set, vnode);
-    state->use = VNODE_IN_CHAIN; /* or was kept on disk until now */
+    state->use = VNODE_IN_CHAIN;                        /* or was kept on disk until now */
+    state->resumes &= place->position != place->length; /* a joiner has a check of its own */
     vnode_disk_follow(set, vnode, place);
     chain_change(&set->chains, vnode, place);
     chain->refuses = vnode_refusals(set, vnode, place);
@@ -243,6 +244,7 @@ bool vnode_clear(struct vnode_set *set, uint32_t vnode)
         if (!session_clear(set->sessions, vnode, VNODE_CLEAR_BUDGET) ||
             !ops->clear(set->service, vnode, VNODE_CLEAR_BUDGET))
             return false;
+        set->vnode[vnode].is_former = false;
         vnode_limits_set(set, vnode, 0);
         set->chains.chain[vnode].ahead = set->raised[vnode] = 0;
         set->vnode[vnode].recoveries = set->services.revision[vnode] = 0;

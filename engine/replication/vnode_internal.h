@@ -246,16 +246,13 @@ uint64_t vnode_limits_blocks(const struct vnode_set *set, uint32_t vnode);
 void vnode_limits_apply(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry);
 /* Returns the argument of LIMITS that the ring wants for a vnode in a chain. */
 uint64_t vnode_limits_wanted(const struct vnode_set *set, uint32_t vnode);
-/* Sets the quota for a log of disk format 1: see vnode_limits_formed. */
-void vnode_limits_former(struct vnode_set *set, uint32_t vnode);
+/* Returns the blocks that the vnode uses, or its quota if the service cannot tell. */
+uint64_t vnode_limits_used(const struct vnode_set *set, uint32_t vnode);
 /* Call it when the slot is free and its state is cleared. */
 void vnode_limits_free(struct vnode_set *set, uint32_t vnode);
-/* True if there is memory to commit one more entry of so many bytes in a replay. The node may have
- * less memory than when it wrote the entry. May apply those before. */
-bool vnode_limits_replay(struct vnode_set *set, uint32_t vnode, uint32_t bytes);
 /* For a joiner: true if the worker has memory for its quota, beside those of other vnodes. */
 bool vnode_limits_admit(const struct vnode_set *set, uint32_t vnode);
-/* True if the vnode takes no write before its first LIMITS entry. */
+/* True if the vnode takes no write until it has a quota that fits. */
 bool vnode_limits_are_awaited(const struct vnode_set *set, uint32_t vnode);
 /* For a tail: true if its quota is at most the ring's. Its joiner gets the same quota. */
 bool vnode_limits_lowered(const struct vnode_set *set, uint32_t vnode);
@@ -265,6 +262,23 @@ bool vnode_eviction_matters(const struct vnode_set *set, uint32_t vnode);
 bool vnode_may_resize(const struct vnode_set *set, uint32_t vnode);
 /* The head appends a LIMITS entry if its ring wants another quota. */
 void vnode_limits_scan(struct vnode_set *set, uint32_t vnode);
+
+/* limits_restart.c */
+
+/* True if there is memory to commit the next entry in a replay. May apply those before. */
+bool vnode_limits_replay(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry);
+/* Returns the most blocks that the vnode uses until it has applied all entries of its log. */
+uint64_t vnode_limits_logged(const struct vnode_set *set, uint32_t vnode);
+/* True if a joiner may grow to so many blocks. Vnodes that wait count without their quotas. */
+bool vnode_limits_may_claim(const struct vnode_set *set, uint32_t vnode, uint64_t blocks);
+/* For a joiner with a complete snapshot: false if that holds more than the ring's quota, and other
+ * vnodes may come to need this memory. */
+bool vnode_limits_snapshot_fits(const struct vnode_set *set, uint32_t vnode);
+/* Call it for a recovered vnode that enters its chain. As the head, it refuses writes until
+ * vnode_limits_admit_resumed has found memory for its quota. */
+void vnode_limits_resume(struct vnode_set *set, uint32_t vnode);
+/* Returns `limits` for such a head. After a long wait, lowers its quota to what fits. */
+uint64_t vnode_limits_of_resumed(const struct vnode_set *set, uint32_t vnode, uint64_t limits);
 
 /* limits_need.c */
 

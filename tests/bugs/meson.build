@@ -56,6 +56,7 @@ bugs_groups = [
   'packet_open_at_a_new_ring',
   'parts_kept_for_ever',
   'probed_by_more_than_links',
+  'quotas_exceeded_memory',
   'raft_log_half_removed',
   'read_beyond_the_value',
   'refused_steps_forgotten',

@@ -136,15 +136,10 @@ void world_stall(struct world *world, unsigned id, uint64_t ns)
     world_due(world, id);
 }
 
-void world_start(struct world *world, unsigned id)
+static void create_node(struct world *world, unsigned id)
 {
     struct world_node *node = &world->node[id];
     const char *why = NULL;
-    world_addresses_start(world, id);
-    node->incarnation = world_random(world, 0) | 1;
-    node->config.incarnation = node->incarnation;
-    world_live_start(node);
-    world_equip(world, id);
     uint64_t bytes = node_memory_bytes(&node->config, NULL, &why);
     if (bytes == 0) {
         fprintf(stderr, "node %u: %s\n", id, why);
@@ -154,6 +149,24 @@ void world_start(struct world *world, unsigned id)
     node->memory = pages_take(bytes);
     node->node = node_create(&node->config, node->memory, bytes, &why);
     world_live_restore(world, node);
+}
+
+void world_start(struct world *world, unsigned id)
+{
+    struct world_node *node = &world->node[id];
+    world_addresses_start(world, id);
+    node->incarnation = world_random(world, 0) | 1;
+    node->config.incarnation = node->incarnation;
+    world_live_start(node);
+    world_equip(world, id);
+    create_node(world, id);
+    if (world->restore_error != 0 && node->former_quotas != 0) {
+        pages_give(node->memory, node->memory_bytes);
+        world_live_end(node);
+        world_live_start(node);
+        world_give_memory_back(world, node);
+        create_node(world, id);
+    }
     node->control_ns = world->now_ns;
     node->paused_ns = node->stalled_ns = 0;
     for (unsigned w = 0; w < world->config.workers; w++) {

@@ -68,13 +68,14 @@ struct world_config {
     const struct torc_service_type *service; /* that serves the keys; NULL: the key-value store */
     const struct torc_service_type *other;   /* that nodes have besides; NULL: none */
     unsigned lacking;                        /* bit of each node that lacks `other` */
-    unsigned older;    /* bit (id - 1) of each node that supports only level 0 at first */
-    uint32_t protect;  /* enum seal_mode of all packets; 0: there are no seals */
-    bool key_files;    /* that change all the time, from that mode on */
-    uint32_t spare;    /* quotas that each worker has memory for beside one for each partition */
-    uint32_t memory;   /* at each start a worker has memory for up to so many more quotas than there
-                          are partitions, and quotas follow; 0: quotas stay as they are */
-    uint16_t sessions; /* that each vnode has memory for; 0: they do not grow */
+    unsigned older;   /* bit (id - 1) of each node that supports only level 0 at first */
+    uint32_t protect; /* enum seal_mode of all packets; 0: there are no seals */
+    bool key_files;   /* that change all the time, from that mode on */
+    uint32_t spare;   /* quotas that each worker has memory for beside one for each partition */
+    uint32_t memory;  /* at each start a worker has memory for up to so many more quotas than there
+                         are partitions, and quotas follow; 0: quotas stay as they are */
+    bool memory_shrinks;  /* also at the start of a node that has logs on disk */
+    uint16_t sessions;    /* that each vnode has memory for; 0: they do not grow */
     bool sessions_differ; /* at each start a node has memory for a drawn number, up to that */
     bool unequal;     /* nodes differ from each other, and change when they restart: `workers` is
                          the most that one has, and `log_bytes` is a guide (world_hardware.c) */

@@ -5,6 +5,7 @@
  *
  * A node must have memory for all that its logs on disk hold, or it refuses to start. So while it
  * keeps these logs, neither the node nor any of its workers gets less memory for keys or sessions.
+ * With config.memory_shrinks it may, and gets the memory back if it refuses to start.
  */
 #include <stdlib.h>
 
@@ -107,8 +108,16 @@ void world_equip(struct world *world, unsigned id)
     const bool is_first = node->memory_bytes == 0;
     const uint32_t least =
         world->config.unequal ? change(world, id, is_first) : node->config.kv_vnodes;
+    const bool shrinks = world->config.memory_shrinks && (node->incarnation >> 8) % 2 == 0;
     if (world->config.memory != 0)
-        draw_memory(&world->config, node, least);
+        draw_memory(&world->config, node, shrinks ? 0 : least);
+    node->former_quotas = world->config.memory != 0 && node->config.kv_vnodes < least ? least : 0;
     draw_sessions(world, node);
     node->has_run = true;
+}
+
+void world_give_memory_back(struct world *world, struct world_node *node)
+{
+    draw_memory(&world->config, node, node->former_quotas);
+    node->former_quotas = 0;
 }

@@ -63,8 +63,9 @@ struct world_node {
     int64_t day_ahead_ms; /* its time of day is the world's and so much */
     /* its disk, and the log of Raft on it */
     struct torc_disk *disk;
-    bool has_run;        /* with this disk */
-    uint64_t disk_bytes; /* that it holds; 0: no limit */
+    uint32_t former_quotas; /* that each worker had memory for, if it has less now; else 0 */
+    bool has_run;           /* with this disk */
+    uint64_t disk_bytes;    /* that it holds; 0: no limit */
     struct host_storage *storage;
     struct membership_store store;
 };
@@ -163,6 +164,8 @@ struct torc_addr world_heard_address(const struct world *world, const struct wor
 unsigned world_first_workers(const struct world_config *config, unsigned id);
 /* Gives a node that is about to start its workers and its memory. */
 void world_equip(struct world *world, unsigned id);
+/* For a node that refused to start with less memory than before. */
+void world_give_memory_back(struct world *world, struct world_node *node);
 
 /* ---- world_trains.c ---- */
 

@@ -299,6 +299,7 @@ static void draw_hardware(struct plan *plan, const struct plan_options *options)
     const bool is_fresh = plan->seed >= PLAN_FRESH_SEEDS && !options->uniform;
     const bool unequal = prng_below(&prng, 4) != 0 && is_fresh;
     const bool trains = prng_below(&prng, 2) == 0 && is_fresh;
+    plan->world.memory_shrinks = plan->seed >= PLAN_SHRINK_SEEDS && is_fresh;
     plan->world.cuts_trains = trains || options->trains;
     if (unequal || options->unequal)
         draw_unequal(&prng, plan, options);

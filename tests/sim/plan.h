@@ -10,6 +10,7 @@
 #define PLAN_BUCKETS        3u
 #define PLAN_FRESH_SEEDS    10000u        /* tests record lower seeds, whose worlds must stay */
 #define PLAN_WORKLOAD_SEEDS 9500000000ull /* likewise: from here on, seeds draw workloads */
+#define PLAN_SHRINK_SEEDS   9510000000ull /* likewise: nodes on disk may restart with less memory */
 
 /* A bucket that an operator makes while the world goes on. */
 struct plan_bucket {

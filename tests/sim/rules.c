@@ -457,7 +457,7 @@ static uint64_t quota_of(const struct vnode_set *set, uint32_t vnode)
                                        : limits & WIRE_LIMITS_BLOCKS;
     const uint64_t used = vnode_usage(set, vnode).bytes / QUOTA_BLOCK_BYTES;
     if ((set->chains.chain[vnode].refuses & CHAIN_REFUSES_NO_QUOTA) != 0)
-        return used; /* it takes no write before its first LIMITS entry */
+        return used; /* it takes no write until it has a quota that fits */
     return (limits & WIRE_LIMITS_GROWS) != 0 && used > quota ? used : quota;
 }
 
@@ -471,10 +471,7 @@ static uint64_t quotas_of(const struct vnode_set *set)
     return sum;
 }
 
-/*
- * Where data is on disk a member goes on with all that it kept, and partitions that begin empty are
- * not to wait: there the quota follows, and counts in the end.
- */
+/* With on_loss: empty, partitions do not wait: the quota follows, and counts only in the end. */
 static void check_quotas(struct rules *rules, unsigned id, unsigned worker)
 {
     const struct vnode_set *set = &world_node(rules->world, id)->worker[worker]->vnodes;
@@ -521,7 +518,7 @@ void rules_check(struct rules *rules, unsigned id, unsigned worker)
     }
     if (inside_log_used(node, worker) > inside_log_capacity(node, worker))
         broken(rules, id, 0, "the log stream uses more memory than it has");
-    if (set->disk == NULL && set->ring != NULL && !ring_class_is_leased(&set->ring->class[0]) &&
+    if (set->ring != NULL && !ring_class_is_leased(&set->ring->class[0]) &&
         rules->steps++ % RULES_QUOTAS_EVERY == 0)
         check_quotas(rules, id, worker);
     TORC_ASSERT(worker < RULES_WORKERS && set->chains.links <= RULES_LINKS);

@@ -331,8 +331,13 @@ enum chain_result vnode_join_agreed(
     const bool mends = state->join == VNODE_JOIN_MEND, log = agreed->verdict == WIRE_JOIN_LOG;
     if (fetch == NULL || (state->join != VNODE_JOIN_ASK && !mends))
         return CHAIN_TAKEN; /* a repetition */
-    if (mends && (log || agreed->number < fetch->mixed.first))
-        join_with_nothing(set, vnode); /* a mixed state takes no entries and no older snapshot */
+    /* A mixed state takes no entries and no older snapshot. */
+    const bool is_mixed = mends && (log || agreed->number < fetch->mixed.first);
+    /* Q7: the entries that the joiner lacks were written under its former quota. */
+    const bool lacks_memory = log && set->limits[vnode] != 0 &&
+                              !vnode_limits_may_claim(set, vnode, vnode_limits_holds(set, vnode));
+    if (is_mixed || lacks_memory)
+        join_with_nothing(set, vnode);
     else if (log)
         join_keep(set, vnode, agreed);
     else if (agreed->verdict == WIRE_JOIN_SNAPSHOT || join_can_build(set, vnode, agreed))
@@ -446,8 +451,11 @@ static bool fetch_take(
     struct vnode_set *set, struct vnode_fetch *fetch, const struct wire_snapshot_piece *piece)
 {
     uint32_t vnode = fetch->vnode;
-    const int error = vnode_piece_restore(set, fetch->vnode, fetch->number, piece->part,
+    int error = vnode_piece_restore(set, fetch->vnode, fetch->number, piece->part,
         piece->next_part != piece->part, piece + 1, piece->bytes, &fetch->history);
+    if (error == 0 && piece->next_part == WIRE_SNAPSHOT_END &&
+        !vnode_limits_snapshot_fits(set, vnode))
+        error = -TORC_ENOMEM;
     if (error != 0) {
         COUNT(set->counters->drop_bad_snapshot);
         join_failed(set, fetch, error);

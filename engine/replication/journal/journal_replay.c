@@ -26,8 +26,7 @@ uint32_t vnode_restore_begin(
     if (vnode == VNODE_NONE)
         return VNODE_NONE;
     struct chain *chain = &set->chains.chain[vnode];
-    if (base->former)
-        vnode_limits_former(set, vnode);
+    set->vnode[vnode].is_former = base->former;
     set->vnode[vnode].use = VNODE_KEPT;
     set->vnode[vnode].empty = false;
     chain->applied = chain->committed = chain->sent = base->number;
@@ -76,6 +75,7 @@ void vnode_restore_adopt(struct vnode_set *set, uint32_t vnode)
     set->disk->kept[place] = VNODE_NONE;
     set->by_place[place] = vnode;
     vnode_limits_wake(set, vnode);
+    vnode_limits_resume(set, vnode);
 }
 
 int vnode_restore_piece(struct vnode_set *set, uint32_t vnode, const struct vnode_base *base,
@@ -101,7 +101,7 @@ int vnode_restore_commit(struct vnode_set *set, uint32_t vnode, uint64_t number)
     const uint64_t last = log_last(set->chains.log, vnode);
     for (; chain->committed < number && chain->committed < last; chain->committed++) {
         const struct wire_entry *entry = log_entry(set->chains.log, vnode, chain->committed + 1);
-        if (!vnode_limits_replay(set, vnode, wire_entry_bytes(entry)))
+        if (!vnode_limits_replay(set, vnode, entry))
             return -TORC_ENOMEM;
     }
     vnode_advance(set, vnode);

@@ -157,6 +157,8 @@ void vnode_inherit(struct vnode_set *set, uint32_t parent, uint32_t child)
     set->raised[child] = set->raised[parent];
     set->time_base[child] = set->time_base[parent];
     set->vnode[child].differs = set->vnode[parent].differs;
+    set->vnode[child].resumes = set->vnode[parent].resumes;
+    set->vnode[child].waits_ns = set->vnode[parent].waits_ns;
     if (number != 0)
         chain_set_history(&set->chains, child, &set->chains.cold[parent].history);
 }

@@ -29,6 +29,8 @@ static uint64_t limits_blocks(const struct vnode_set *set, uint32_t vnode)
 
     if (set->limits[vnode] != 0)
         return set->limits[vnode] & WIRE_LIMITS_BLOCKS;
+    if (set->vnode[vnode].is_former && set->former_blocks > first && !MUTANT(former_quota_lost))
+        return set->former_blocks;
     return first != 0 ? first : set->first_blocks[0];
 }
 
@@ -56,7 +58,7 @@ bool vnode_limits_set(struct vnode_set *set, uint32_t vnode, uint64_t limits)
 {
     const struct torc_service_ops *ops = set->service->ops;
     set->limits[vnode] = limits;
-    if (limits != 0) {
+    if (limits != 0 && !set->vnode[vnode].resumes) {
         set->chains.chain[vnode].refuses &= (uint8_t)~CHAIN_REFUSES_NO_QUOTA;
         set->vnode[vnode].awaits_room = false;
     }
@@ -81,8 +83,7 @@ void vnode_limits_apply(struct vnode_set *set, uint32_t vnode, const struct wire
         ops->evict(set->service, vnode, true, vnode_service_number(set, vnode, entry->sequence));
 }
 
-/* Returns the blocks that the vnode uses, or its quota if the service cannot tell. */
-static uint64_t limits_used(const struct vnode_set *set, uint32_t vnode)
+uint64_t vnode_limits_used(const struct vnode_set *set, uint32_t vnode)
 {
     if (set->service->ops->usage == NULL)
         return limits_blocks(set, vnode);
@@ -101,26 +102,6 @@ void vnode_limits_wake(struct vnode_set *set, uint32_t vnode)
 {
     set->vnode[vnode].rests = false;
     vnode_limits_set(set, vnode, set->limits[vnode]);
-}
-
-bool vnode_limits_replay(struct vnode_set *set, uint32_t vnode, uint32_t bytes)
-{
-    const uint64_t blocks = bytes / QUOTA_BLOCK_BYTES + 2;
-    if (set->replay_free_blocks >= blocks) {
-        set->replay_free_blocks -= blocks;
-        return true;
-    }
-    if (!MUTANT(replay_counts_too_early))
-        vnode_advance(set, vnode);
-    uint64_t used = 0;
-    for (uint32_t i = 0; i < set->chains.vnodes; i++)
-        used += set->vnode[i].use != VNODE_FREE ? limits_used(set, i) : 0;
-    const uint64_t left = used < set->service_blocks ? set->service_blocks - used : 0;
-    set->replay_free_blocks = left > blocks ? left - blocks : 0;
-    /* The service refuses as FULL what exceeds the quota. */
-    const bool quota_fits =
-        used <= set->service_blocks && limits_blocks(set, vnode) <= limits_used(set, vnode) + left;
-    return left >= blocks || (quota_fits && !MUTANT(full_replay_refused));
 }
 
 void vnode_limits_free(struct vnode_set *set, uint32_t vnode)
@@ -149,14 +130,6 @@ void vnode_limits_formed(struct vnode_set *set, uint64_t blocks)
     vnode_limits_first(set, 0, blocks);
 }
 
-void vnode_limits_former(struct vnode_set *set, uint32_t vnode)
-{
-    const struct torc_service_ops *ops = set->service->ops;
-    if (ops->limit != NULL && set->former_blocks > set->first_blocks[0] &&
-        !MUTANT(former_quota_lost))
-        (void)ops->limit(set->service, vnode, set->former_blocks);
-}
-
 bool vnode_eviction_matters(const struct vnode_set *set, uint32_t vnode)
 {
     if (TORC_LIKELY((set->limits[vnode] & WIRE_LIMITS_EVICTS) == 0) || MUTANT(evicted_is_clean))
@@ -179,18 +152,36 @@ bool vnode_may_resize(const struct vnode_set *set, uint32_t vnode)
            (refuses == 0 || (refuses == CHAIN_REFUSES_UNLEASED && set->chains.lease));
 }
 
+/* Returns the highest quota among the LIMITS entries that are not applied yet; 0: there is none. */
+static uint64_t limits_in_log(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct log_stream *log = set->chains.log;
+    uint64_t blocks = 0;
+    for (uint64_t i = set->chains.chain[vnode].applied + 1; i <= log_last(log, vnode); i++) {
+        const struct wire_request *request = &log_entry(log, vnode, i)->request;
+        if (request->operation == WIRE_OP_LIMITS &&
+            (request->argument & WIRE_LIMITS_BLOCKS) > blocks)
+            blocks = request->argument & WIRE_LIMITS_BLOCKS;
+    }
+    return blocks;
+}
+
 /* Returns the blocks that a vnode may use: its own quota or the ring's, whichever is higher, since
  * a LIMITS entry may be on its way. */
 static uint64_t limits_reserved(const struct vnode_set *set, uint32_t vnode)
 {
     if (set->vnode[vnode].rests)
-        return limits_used(set, vnode);
+        return vnode_limits_logged(set, vnode);
     const struct vnode *state = &set->vnode[vnode];
-    const uint64_t gets = state->use == VNODE_IN_CHAIN ? limits_of_ring(set, vnode) : 0;
-    uint64_t has = limits_blocks(set, vnode);
+    uint64_t gets = 0, has = limits_blocks(set, vnode);
+    if (state->use == VNODE_IN_CHAIN) { /* its log may have the quota of an earlier ring */
+        const uint64_t ring = limits_of_ring(set, vnode), logged = limits_in_log(set, vnode);
+        gets = logged > ring && !MUTANT(logged_raise_forgotten) ? logged : ring;
+    }
     if (vnode_limits_follow_use(set, vnode) ||
         (state->join != VNODE_JOIN_NONE && vnode_has_undivided_quota(set, vnode))) {
-        const uint64_t used = limits_used(set, vnode); /* it may have outgrown a lower quota */
+        const uint64_t used =
+            vnode_limits_used(set, vnode); /* it may have outgrown a lower quota */
         const bool awaits_quota =
             (state->join != VNODE_JOIN_NONE || state->awaits_room) && set->limits[vnode] == 0;
         has = awaits_quota || used > has ? used : has;
@@ -200,15 +191,9 @@ static uint64_t limits_reserved(const struct vnode_set *set, uint32_t vnode)
 
 uint32_t vnode_limits_holds(const struct vnode_set *set, uint32_t vnode)
 {
-    const struct log_stream *log = set->chains.log;
-    const uint64_t used = limits_used(set, vnode), has = limits_blocks(set, vnode);
-    uint64_t holds = used > has && !MUTANT(outgrown_counts_as_lowered) ? used : has;
-    for (uint64_t i = set->chains.chain[vnode].applied + 1; i <= log_last(log, vnode); i++) {
-        const struct wire_request *request = &log_entry(log, vnode, i)->request;
-        if (request->operation == WIRE_OP_LIMITS &&
-            (request->argument & WIRE_LIMITS_BLOCKS) > holds)
-            holds = request->argument & WIRE_LIMITS_BLOCKS;
-    }
+    const uint64_t used = vnode_limits_used(set, vnode), has = limits_blocks(set, vnode);
+    const uint64_t now = used > has && !MUTANT(outgrown_counts_as_lowered) ? used : has;
+    const uint64_t later = limits_in_log(set, vnode), holds = now > later ? now : later;
     return holds < UINT32_MAX ? (uint32_t)holds : UINT32_MAX;
 }
 
@@ -238,13 +223,14 @@ bool vnode_limits_admit(const struct vnode_set *set, uint32_t vnode)
      * for that. */
     const bool has_them = set->limits[vnode] != 0 && !set->vnode[vnode].rests &&
                           limits_blocks(set, vnode) >= blocks && !MUTANT(joiners_block_others);
-    return has_them || limits_fit(set, vnode, blocks) || MUTANT(joins_beyond_memory);
+    return (has_them && vnode_limits_may_claim(set, vnode, blocks)) ||
+           limits_fit(set, vnode, blocks) || MUTANT(joins_beyond_memory);
 }
 
 bool vnode_limits_are_awaited(const struct vnode_set *set, uint32_t vnode)
 {
-    return set->vnode[vnode].awaits_room || vnode_disk_lacks_quota(set, vnode) ||
-           vnode_has_undivided_quota(set, vnode);
+    return set->vnode[vnode].awaits_room || set->vnode[vnode].resumes ||
+           vnode_disk_lacks_quota(set, vnode) || vnode_has_undivided_quota(set, vnode);
 }
 
 bool vnode_limits_all_fit(const struct vnode_set *set)
@@ -341,7 +327,7 @@ static uint64_t limits_next(const struct vnode_set *set, uint32_t vnode)
                          limits_blocks(set, vnode) > blocks && !MUTANT(shrinks_without_evicting);
     if ((wanted & WIRE_LIMITS_EVICTS) == 0 && !shrinks)
         return wanted;
-    const uint64_t used = limits_used(set, vnode);
+    const uint64_t used = vnode_limits_used(set, vnode);
     const uint64_t step = used > LIMITS_STEP ? used - LIMITS_STEP : 0;
     const uint64_t policy = (wanted & WIRE_LIMITS_EVICTS) != 0 ? wanted : set->limits[vnode];
     return (blocks > step ? blocks : step) | (policy & WIRE_LIMITS_POLICY);
@@ -353,6 +339,8 @@ void vnode_limits_scan(struct vnode_set *set, uint32_t vnode)
         return;
     const uint64_t has = set->vnode[vnode].awaits_room ? 0 : limits_blocks(set, vnode);
     uint64_t limits = limits_next(set, vnode);
+    if (set->vnode[vnode].resumes)
+        limits = vnode_limits_of_resumed(set, vnode, limits);
     if ((limits & WIRE_LIMITS_BLOCKS) > has &&
         ((limits ^ set->limits[vnode]) & WIRE_LIMITS_GROWS) != 0 &&
         !limits_fit(set, vnode, limits & WIRE_LIMITS_BLOCKS))

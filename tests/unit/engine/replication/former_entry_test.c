@@ -129,15 +129,19 @@ static void a_log_is_replayed_with_the_higher_of_two_quotas(void **state)
     (void)state;
     static const struct torc_service_ops ops = {.limit = limit};
     static struct torc_service service = {.ops = &ops};
-    static struct vnode_set set = {.service = &service};
+    static struct vnode vnode = {.is_former = true};
+    static struct chain chain;
+    static uint64_t limits;
+    static struct vnode_set set = {
+        .service = &service, .vnode = &vnode, .chains.chain = &chain, .limits = &limits};
     static const uint64_t quotas[][3] = {{100, 200, 200}, {200, 100, 200}, {100, 0, 100}};
     for (unsigned i = 0; i < sizeof quotas / sizeof *quotas; i++) {
         set.first_blocks[0] = limited = quotas[i][0]; /* of this node's configuration */
         vnode_limits_formed(&set, quotas[i][1]);      /* of the cluster */
         if (quotas[i][1] != 0)
             assert_int_equal(set.first_blocks[0], quotas[i][1]);
-        limited = set.first_blocks[0];
-        vnode_limits_former(&set, 0);
+        vnode_limits_rest(&set, 0); /* while the snapshot of another vnode is restored */
+        vnode_limits_wake(&set, 0);
         assert_int_equal(limited, quotas[i][2]);
     }
 }

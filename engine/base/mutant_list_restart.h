@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The planted bugs of a restart with less memory (Q7). They are a part of TEST_MUTANTS.
+ */
+#ifndef BASE_MUTANT_LIST_RESTART_H
+#define BASE_MUTANT_LIST_RESTART_H
+
+#define RESTART_MUTANTS(X)                                                                         \
+    X(growth_by_length, "an entry is taken to need no more memory than its own length")            \
+    X(uncommitted_needs_no_memory, "a node starts although its last entries do not fit")           \
+    X(former_quota_serves, "a recovered head takes writes under a quota that does not fit")        \
+    X(former_quota_joins, "a recovered vnode joins under a quota that does not fit")               \
+    X(logged_raise_forgotten, "a joiner gets memory that an uncommitted LIMITS entry will need")   \
+    X(outgrown_snapshot_joins, "a snapshot beyond its quota takes memory that others will get")    \
+    X(resumed_waits_for_ever, "a recovered head takes no delete until the ring's quota fits")      \
+    X(snapshots_restored_first, "a start needs memory for the snapshots of all times at once")     \
+    X(full_replay_refused, "a start needs memory for an entry of a partition that is full")        \
+    X(replay_counts_too_early, "a replay with too little memory overlooks entries of its batch")
+
+#endif
