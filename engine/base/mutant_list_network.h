@@ -10,6 +10,7 @@
     X(change_forgets_awaited, "a head forgets who awaits its answers when the chain changes")      \
     X(long_timeouts_count_once,                                                                    \
         "a client waits for three long timeouts before it fetches the ring")                       \
+    X(ring_shuffles_writes, "a new ring changes the order of writes that wait for their session")  \
     X(long_timeouts_hide_nat, "a client behind NAT waits for three timeouts, however long")        \
     X(stall_hides_nat, "a new client behind NAT learns of a late commit only at its next retry")   \
     X(head_answers_all, "a head answers clients that did not ask for it")                          \

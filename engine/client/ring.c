@@ -126,18 +126,30 @@ static void uproot(struct client_core *core, struct client_request *request, boo
         client_park(core, request, CLIENT_UNROUTED);
 }
 
+static void uproot_or_end(
+    struct client_core *core, struct client_request *request, bool session_ends)
+{
+    const bool is_void = client_is_scan(request) || request->operation == WIRE_OP_ANSWER ||
+                         (request->sent && !client_is_read(request));
+    if (session_ends && is_void)
+        client_end(core, request, TORC_OUTCOME_UNKNOWN, TORC_STATUS_UNKNOWN_SESSION);
+    else
+        uproot(core, request, session_ends);
+}
+
+/* Writes that wait for a session keep their order, or the oldest could miss its deadline. */
 static void uproot_all(struct client_core *core, bool sessions_end)
 {
     for (uint32_t i = 0; i < core->config.requests; i++) {
         struct client_request *request = &core->requests[i];
-        if (request->state == CLIENT_FREE || request->state == CLIENT_SUBMITTED)
-            continue;
-        const bool is_void = client_is_scan(request) || request->operation == WIRE_OP_ANSWER ||
-                             (request->sent && !client_is_read(request));
-        if (sessions_end && is_void)
-            client_end(core, request, TORC_OUTCOME_UNKNOWN, TORC_STATUS_UNKNOWN_SESSION);
-        else
-            uproot(core, request, sessions_end);
+        if (request->state != CLIENT_FREE && request->state != CLIENT_SUBMITTED &&
+            (request->state != CLIENT_SESSION || MUTANT(ring_shuffles_writes)))
+            uproot_or_end(core, request, sessions_end);
+    }
+    for (uint32_t i = 0; i < core->ring->partitions; i++) {
+        const struct client_list *waiting = &core->sessions[i].waiting;
+        while (!client_list_empty(waiting))
+            uproot_or_end(core, &core->requests[waiting->first], sessions_end);
     }
 }
 

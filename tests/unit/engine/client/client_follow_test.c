@@ -91,6 +91,28 @@ static void a_session_that_was_opening_opens_at_the_new_head(void **state)
     assert_int_equal(again->request.argument, first.request.argument);
 }
 
+static void writes_that_wait_keep_their_order_in_a_new_ring(void **state)
+{
+    struct fake *fake = *state;
+    struct fake_result result[4];
+    fake_start(fake);
+    for (uint32_t i = 0; i < 4; i++) /* the next calls get these slots in reverse order */
+        assert_int_equal(
+            fake_submit(fake, WIRE_OP_GET, "key", NULL, 0, 0, (1 + i) * MS, &result[i]), 0);
+    fake_run(fake, 10 * MS, 0);
+    for (uint32_t i = 0; i < 4; i++)
+        assert_int_equal(fake_put(fake, fake_key(fake, 0, i), "v", &result[i]), 0);
+    fake_without(fake, member_of(fake, 0, 0));
+    fake_run(fake, 60 * MS, 0);
+    assert_int_equal(client_core_ring(fake->core)->epoch, 2);
+    fake_open_sessions(fake);
+    fake_forget(fake);
+    fake_step(fake);
+    assert_int_equal(fake_count(fake, WIRE_OP_PUT), 4);
+    for (uint32_t i = 0; i < 4; i++)
+        assert_string_equal((const char *)fake->frame[i].key, fake_key(fake, 0, i));
+}
+
 static void a_ring_that_leaves_a_chain_alone_leaves_its_calls_alone(void **state)
 {
     struct fake *fake = *state;
@@ -251,6 +273,8 @@ TEST_GROUP(client_follow)
             a_write_goes_to_the_new_head_as_the_request_that_it_was, setup, teardown),
         cmocka_unit_test_setup_teardown(
             a_session_that_was_opening_opens_at_the_new_head, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            writes_that_wait_keep_their_order_in_a_new_ring, setup, teardown),
         cmocka_unit_test_setup_teardown(
             a_ring_that_leaves_a_chain_alone_leaves_its_calls_alone, setup, teardown),
         cmocka_unit_test_setup_teardown(
