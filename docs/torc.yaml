@@ -26,14 +26,16 @@ cluster:                      # the same on all nodes, with members in the same 
   session_window: 64          # default; writes of one client to one partition in progress; a power of two
   session_idle: 60s           # default; a client that is idle for this long loses its session
   durability: memory          # default; disk: a write is answered when all replicas have synced it
-  membership: live            # default; static: no members will be added, so each node reserves memory only for its share
+  membership: live            # default; static: no members will be added, so each node reserves memory only for its share.
+                              # With durability: memory, a static cluster ignores data_dir
   members_max: 64             # default, or 1024 if more than 64 are listed; members that this node has memory for. The
                               # cluster's limit rises once all members have a higher number, and never falls
   voters: 3                   # 1, 3, 5 or 7: how many members elect the leader; default: 1, 3 or 5, by the number of members
   on_loss: wait               # default; empty: a partition that lost all its replicas starts empty; not with durability: disk
   min_members: 1              # default; partitions with fewer replicas refuse writes
   heartbeat: 40ms             # default: a tenth of lease; after 10 to 20 without a leader, another one is elected
-  lease: 400ms                # default, or 10ms with idle: poll; a member that is silent for this long is replaced
+  lease: 400ms                # default, or 10ms with idle: poll; a member that is silent for this long is replaced.
+                              # If only heartbeat is set, the lease is ten heartbeats
   voter_away: 1m              # default; a voter that is down for this long is replaced by another member
   data_away: 3s               # default; a member that data does not reach, or whose disk hangs, for this long is isolated
   form: auto                  # default; never: nodes with an empty data_dir form no new cluster; set it once the cluster exists
@@ -83,7 +85,7 @@ net:
     prefix: 24                # default; bits of the subnet
     gateway: 10.77.0.254      # default: none; router to other subnets; with prefix: 32, to all addresses
     vlan: 0                   # default: untagged; or 1 to 4094
-    descriptors: 1024         # default; packets that each receive queue holds, if the card has so many
+    descriptors: 1024         # default; packets that each receive queue holds, if the card has so many; a power of two
 
 tls:                          # default: none; with it, `http` accepts only HTTPS. The files are read again when they change
   certificate: /etc/torc/tls/chain.pem  # certificates as PEM, the node's first
