@@ -151,7 +151,7 @@ static void applied_command(struct membership *m, const struct raft_entry *entry
 static void look_at_shape(struct membership *m)
 {
     static const char larger[] =
-        "the cluster was created with other partitions or replicas, which cannot be changed: set "
+        "the cluster was created with other partitions or replicas: set "
         "cluster.partitions of this node back, and cluster.replicas";
     if (!m->state.formed && m->counters.commands > 0)
         memcpy(m->consensus.misfit, larger, sizeof larger);
