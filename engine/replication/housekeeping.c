@@ -14,8 +14,7 @@ static void vnode_scan_rare(struct vnode_set *set, uint32_t vnode)
     uint64_t limits = set->limits[vnode];
     if (limits == 0 && set->disk == NULL && !set->vnode[vnode].awaits_room)
         limits = set->first_blocks[class];
-    if (set->vnode[vnode].resumes)
-        vnode_limits_admit_resumed(set);
+    set->has_resumed |= set->vnode[vnode].resumes;
     if (!vnode_limits_are_awaited(set, vnode))
         set->chains.chain[vnode].refuses &= (uint8_t)~CHAIN_REFUSES_NO_QUOTA;
     vnode_limits_forget_need(set, vnode);
@@ -73,4 +72,6 @@ void vnode_scan(struct vnode_set *set, uint32_t count)
             vnode_disk_full_scan(set, vnode);
         vnode_report(set, vnode);
     }
+    if (TORC_UNLIKELY(set->has_resumed))
+        vnode_limits_admit_resumed(set);
 }

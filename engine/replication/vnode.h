@@ -212,7 +212,7 @@ struct vnode_set {
     uint32_t clear_first; /* slots that are being cleared */
     uint32_t lost_slots;  /* partitions of a ring that found no slot */
     bool crowded;         /* one of them waits until other vnodes have lower quotas */
-    bool has_resumed;     /* a recovered vnode has entered its chain: vnode_limits_admit_resumed */
+    bool has_resumed;     /* a recovered head waits for vnode_limits_admit_resumed */
     bool out_of_memory;   /* for a snapshot, although all quotas fit: some vnode exceeds its own */
     bool lends;           /* this node reports its memory, so the leader answers what vnodes need */
     uint64_t unreserved;  /* blocks beyond all quotas: vnode_limits_admit_new */

@@ -250,11 +250,16 @@ uint64_t vnode_limits_wanted(const struct vnode_set *set, uint32_t vnode);
 uint64_t vnode_limits_used(const struct vnode_set *set, uint32_t vnode);
 /* Call it when the slot is free and its state is cleared. */
 void vnode_limits_free(struct vnode_set *set, uint32_t vnode);
+/* True if the vnode has the higher quota of its log of disk format 1, which other nodes lack. */
+bool vnode_has_former_quota(const struct vnode_set *set, uint32_t vnode);
+/* For a joiner: returns the highest quota of its old state and its log; 0: it has none. */
+uint64_t vnode_limits_brought(const struct vnode_set *set, uint32_t vnode);
 /* For a joiner: true if the worker has memory for its quota, beside those of other vnodes. */
 bool vnode_limits_admit(const struct vnode_set *set, uint32_t vnode);
 /* True if the vnode takes no write until it has a quota that fits. */
 bool vnode_limits_are_awaited(const struct vnode_set *set, uint32_t vnode);
-/* For a tail: true if its quota is at most the ring's. Its joiner gets the same quota. */
+/* For a tail: true if its quota, and each one in its log, is at most the ring's. Its joiner gets
+ * the same quotas. */
 bool vnode_limits_lowered(const struct vnode_set *set, uint32_t vnode);
 /* True if an entry that is not applied yet may evict a key. */
 bool vnode_eviction_matters(const struct vnode_set *set, uint32_t vnode);
@@ -265,13 +270,13 @@ void vnode_limits_scan(struct vnode_set *set, uint32_t vnode);
 
 /* limits_restart.c */
 
-/* True if there is memory to commit the next entry in a replay. May apply those before. */
-bool vnode_limits_replay(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry);
+/* Commits the next entry of a replay, and may apply it. False: it might find no memory. */
+bool vnode_limits_replay(struct vnode_set *set, uint32_t vnode);
 /* Returns the most blocks that the vnode uses until it has applied all entries of its log. */
 uint64_t vnode_limits_logged(const struct vnode_set *set, uint32_t vnode);
 /* True if a joiner may grow to so many blocks. Vnodes that wait count without their quotas. */
 bool vnode_limits_may_claim(const struct vnode_set *set, uint32_t vnode, uint64_t blocks);
-/* For a joiner with a complete snapshot: false if that holds more than the ring's quota, and other
+/* For a joiner: false if its snapshot so far holds more than the ring's quota, and other
  * vnodes may come to need this memory. */
 bool vnode_limits_snapshot_fits(const struct vnode_set *set, uint32_t vnode);
 /* Call it for a recovered vnode that enters its chain. As the head, it refuses writes until

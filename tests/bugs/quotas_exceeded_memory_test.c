@@ -158,6 +158,27 @@ static void a_higher_quota_counts_before_it_is_committed(void **unused)
     vnode_append_own(set, set->by_place[0], &raise);
     assert_int_equal(vnode_limits_blocks(set, set->by_place[0]), FIRST);
     assert_false(vnode_limits_all_fit(set));
+    assert_false(vnode_limits_lowered(set, set->by_place[0]));
+    world_destroy(world);
+}
+
+/* Partition 1 has a low quota, but will get that of the ring. */
+static void a_snapshot_leaves_memory_for_the_quotas_of_the_ring(void **unused)
+{
+    (void)unused;
+    struct hand hand[PARTITIONS];
+    struct world *world = with_fixed_quota(hand, 3, FIRST);
+    const struct ring *ring = world_ring(world);
+    const unsigned tail = ring->member[ring_chain(ring, 1)[2].member].id;
+    struct vnode_set *set = &world_node(world, tail)->worker[0]->vnodes;
+    vnode_limits_set(set, set->by_place[1], 1);
+    for (unsigned key = 0; key <= FIRST / VALUE_BLOCKS; key++) {
+        assert_true(vnode_limits_snapshot_fits(set, set->by_place[0]));
+        vnode_limits_set(set, set->by_place[0], FIRST + VALUE_BLOCKS);
+        (void)write_key(&hand[0], 0, WIRE_OP_PUT, key);
+        world_run(world, MS);
+    }
+    assert_false(vnode_limits_snapshot_fits(set, set->by_place[0]));
     world_destroy(world);
 }
 
@@ -170,6 +191,7 @@ TEST_GROUP(quotas_exceeded_memory)
         cmocka_unit_test(a_start_needs_memory_for_the_last_entries),
         cmocka_unit_test(a_value_needs_more_memory_than_its_length),
         cmocka_unit_test(a_higher_quota_counts_before_it_is_committed),
+        cmocka_unit_test(a_snapshot_leaves_memory_for_the_quotas_of_the_ring),
     };
     return GROUP_RUN(tests);
 }

@@ -3,6 +3,7 @@
  * A node did not start, for lack of memory that it had never needed. It restored all snapshots
  * first, although one vnode had shrunk after its snapshot, and another had grown before its own.
  */
+#include <string.h>
 #include <torc/error.h>
 
 #include "engine/node/internal.h"
@@ -97,21 +98,24 @@ static void too_little_memory_is_an_error(void **unused)
     (void)unused;
     struct hand hand[2];
     struct world *world = one_node(hand, 2);
-    fill_and_save(&hand[0], 0, QUOTA - 10);
-    char name[16];
-    for (unsigned key = 0; key < 30; key++) {
+    fill_and_save(&hand[0], 0, QUOTA - 25);
+    char name[16], value[1100] = ""; /* ten blocks */
+    memset(value, 'v', sizeof value - 1);
+    for (unsigned key = 0; key < 9; key++) {
         hand_key(world, 1, key, name);
-        hand_send(&hand[1], 0, 1, WIRE_OP_PUT, 1 + key, name, "v", 0);
+        hand_send(&hand[1], 0, 1, WIRE_OP_PUT, 1 + key, name, value, 0);
     }
     world_run(world, 20 * TALE_MS);
-    hand_send(&hand[1], 0, 1, WIRE_OP_DELETE, 31, name, NULL, 0); /* has the commit index */
+    hand_send(&hand[1], 0, 1, WIRE_OP_DELETE, 10, name, NULL, 0); /* has the commit index */
     world_run(world, 20 * TALE_MS);
-    assert_int_equal(vnode_usage(set_of(world), set_of(world)->by_place[1]).keys, 29);
+    assert_int_equal(vnode_usage(set_of(world), set_of(world)->by_place[1]).keys, 8);
     world_kill(world, 1);
     world->node[1].config.kv_vnodes = 1;
     world->restore_may_fail = true;
     world_start(world, 1);
     assert_int_equal(world->restore_error, -TORC_ENOMEM);
+    const struct vnode_set *set = set_of(world);
+    assert_true((vnode_usage(set, 0).bytes + vnode_usage(set, 1).bytes) / KV_BLOCK_BYTES <= QUOTA);
     world_destroy(world);
 }
 

@@ -419,7 +419,9 @@ enum chain_result vnode_snapshot_ask(
         join_cancel(set, vnode);
         return CHAIN_TAKEN;
     }
-    chain_join_fetches(&set->chains, vnode);
+    /* A joiner of release 0.1 needs the periodic repetition if it has dropped fragments. */
+    if (set->ring->level >= LEVEL_LONG_FETCHES)
+        chain_join_fetches(&set->chains, vnode);
     memcpy(&frozen->owed_cursor, ask->cursor, sizeof frozen->owed_cursor);
     frozen->owed_part = ask->part;
     frozen->owed = ask->pieces < VNODE_FETCH_PIECES_MAX ? ask->pieces : VNODE_FETCH_PIECES_MAX;

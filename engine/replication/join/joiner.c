@@ -334,9 +334,9 @@ enum chain_result vnode_join_agreed(
     /* A mixed state takes no entries and no older snapshot. */
     const bool is_mixed = mends && (log || agreed->number < fetch->mixed.first);
     /* Q7: the entries that the joiner lacks were written under its former quota. */
-    const bool lacks_memory = log && set->limits[vnode] != 0 &&
-                              !vnode_limits_may_claim(set, vnode, vnode_limits_holds(set, vnode));
-    if (is_mixed || lacks_memory)
+    const bool lacks_memory =
+        log && !vnode_limits_may_claim(set, vnode, vnode_limits_brought(set, vnode));
+    if (is_mixed || lacks_memory || (log && vnode_has_former_quota(set, vnode)))
         join_with_nothing(set, vnode);
     else if (log)
         join_keep(set, vnode, agreed);
@@ -453,8 +453,7 @@ static bool fetch_take(
     uint32_t vnode = fetch->vnode;
     int error = vnode_piece_restore(set, fetch->vnode, fetch->number, piece->part,
         piece->next_part != piece->part, piece + 1, piece->bytes, &fetch->history);
-    if (error == 0 && piece->next_part == WIRE_SNAPSHOT_END &&
-        !vnode_limits_snapshot_fits(set, vnode))
+    if (error == 0 && !vnode_limits_snapshot_fits(set, vnode))
         error = -TORC_ENOMEM;
     if (error != 0) {
         COUNT(set->counters->drop_bad_snapshot);

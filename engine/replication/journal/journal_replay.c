@@ -97,13 +97,11 @@ int vnode_restore_piece(struct vnode_set *set, uint32_t vnode, const struct vnod
 
 int vnode_restore_commit(struct vnode_set *set, uint32_t vnode, uint64_t number)
 {
-    struct chain *chain = &set->chains.chain[vnode];
+    const struct chain *chain = &set->chains.chain[vnode];
     const uint64_t last = log_last(set->chains.log, vnode);
-    for (; chain->committed < number && chain->committed < last; chain->committed++) {
-        const struct wire_entry *entry = log_entry(set->chains.log, vnode, chain->committed + 1);
-        if (!vnode_limits_replay(set, vnode, entry))
+    while (chain->committed < number && chain->committed < last)
+        if (!vnode_limits_replay(set, vnode))
             return -TORC_ENOMEM;
-    }
     vnode_advance(set, vnode);
     return 0;
 }

@@ -18,6 +18,12 @@
 
 #define LIMITS_STEP 1024u /* blocks that one entry evicts at most, but for the last key: 0.5 ms */
 
+bool vnode_has_former_quota(const struct vnode_set *set, uint32_t vnode)
+{
+    return set->vnode[vnode].is_former && set->limits[vnode] == 0 &&
+           set->former_blocks > set->first_blocks[0] && !MUTANT(former_quota_lost);
+}
+
 /*
  * Returns the vnode's quota in blocks: that of its last LIMITS entry, or else the one with which
  * its class began. Before there is a ring, only that of class 0 is known. It serves for other
@@ -29,7 +35,7 @@ static uint64_t limits_blocks(const struct vnode_set *set, uint32_t vnode)
 
     if (set->limits[vnode] != 0)
         return set->limits[vnode] & WIRE_LIMITS_BLOCKS;
-    if (set->vnode[vnode].is_former && set->former_blocks > first && !MUTANT(former_quota_lost))
+    if (vnode_has_former_quota(set, vnode))
         return set->former_blocks;
     return first != 0 ? first : set->first_blocks[0];
 }
@@ -166,6 +172,14 @@ static uint64_t limits_in_log(const struct vnode_set *set, uint32_t vnode)
     return blocks;
 }
 
+uint64_t vnode_limits_brought(const struct vnode_set *set, uint32_t vnode)
+{
+    const bool has_own = set->limits[vnode] != 0 || vnode_has_former_quota(set, vnode);
+    const uint64_t has = has_own ? limits_blocks(set, vnode) : 0,
+                   logged = limits_in_log(set, vnode);
+    return logged > has && !MUTANT(logged_raise_blocks_joins) ? logged : has;
+}
+
 /* Returns the blocks that a vnode may use: its own quota or the ring's, whichever is higher, since
  * a LIMITS entry may be on its way. */
 static uint64_t limits_reserved(const struct vnode_set *set, uint32_t vnode)
@@ -221,8 +235,8 @@ bool vnode_limits_admit(const struct vnode_set *set, uint32_t vnode)
     const uint64_t blocks = limits_of_ring(set, vnode);
     /* A vnode that came back with a higher quota frees memory once it has joined. Others may wait
      * for that. */
-    const bool has_them = set->limits[vnode] != 0 && !set->vnode[vnode].rests &&
-                          limits_blocks(set, vnode) >= blocks && !MUTANT(joiners_block_others);
+    const bool has_them = !set->vnode[vnode].rests && vnode_limits_brought(set, vnode) >= blocks &&
+                          !MUTANT(joiners_block_others);
     return (has_them && vnode_limits_may_claim(set, vnode, blocks)) ||
            limits_fit(set, vnode, blocks) || MUTANT(joins_beyond_memory);
 }
@@ -230,7 +244,8 @@ bool vnode_limits_admit(const struct vnode_set *set, uint32_t vnode)
 bool vnode_limits_are_awaited(const struct vnode_set *set, uint32_t vnode)
 {
     return set->vnode[vnode].awaits_room || set->vnode[vnode].resumes ||
-           vnode_disk_lacks_quota(set, vnode) || vnode_has_undivided_quota(set, vnode);
+           vnode_has_former_quota(set, vnode) || vnode_disk_lacks_quota(set, vnode) ||
+           vnode_has_undivided_quota(set, vnode);
 }
 
 bool vnode_limits_all_fit(const struct vnode_set *set)
@@ -300,7 +315,10 @@ bool vnode_limits_admit_empty(struct vnode_set *set, uint32_t place)
 bool vnode_limits_lowered(const struct vnode_set *set, uint32_t vnode)
 {
     const uint64_t blocks = set->ring != NULL ? limits_of_ring(set, vnode) : 0;
-    return blocks == 0 || set->service->ops->limit == NULL || limits_blocks(set, vnode) <= blocks;
+    if (blocks == 0 || set->service->ops->limit == NULL)
+        return true;
+    return limits_blocks(set, vnode) <= blocks &&
+           (limits_in_log(set, vnode) <= blocks || MUTANT(logged_raise_reaches_joiner));
 }
 
 uint64_t vnode_limits_wanted(const struct vnode_set *set, uint32_t vnode)

@@ -9,7 +9,8 @@
 #include "engine/kv/kv_draft.h"
 #include "engine/replication/vnode_internal.h"
 
-#define RESUME_WAIT_NS 2000000000u /* for lower quotas from the leader */
+#define RESUME_WAIT_NS      2000000000u /* for lower quotas from the leader */
+#define REPLAY_BURST_BLOCKS 64u         /* entries that need no more are applied in bursts */
 
 /* ---- entries ---- */
 
@@ -27,10 +28,11 @@ static uint64_t growth_of(
         return items * (kv_blocks(TORC_KEY_BYTES_MAX, 0) + 2) +
                kv_blocks(0, 2 * (KV_DRAFT_BYTES + bytes));
     }
-    if (operation >= WIRE_OP_PUT && set->services.store != NULL &&
-        !services_is_store(&set->services, vnode))
-        return kv_blocks(TORC_KEY_BYTES_MAX, TORC_VALUE_BYTES_MAX) + 1; /* a service's record */
-    return kv_blocks(0, bytes) + 1;
+    if (operation < WIRE_OP_PUT || services_is_store(&set->services, vnode))
+        return kv_blocks(0, bytes) + 1;
+    /* A service writes one record, unless it has memory of its own. */
+    return set->services.store != NULL ? kv_blocks(TORC_KEY_BYTES_MAX, TORC_VALUE_BYTES_MAX) + 1
+                                       : UINT32_MAX;
 }
 
 static uint64_t blocks_unused(const struct vnode_set *set)
@@ -41,22 +43,34 @@ static uint64_t blocks_unused(const struct vnode_set *set)
     return used < set->service_blocks ? set->service_blocks - used : 0;
 }
 
-bool vnode_limits_replay(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry)
+/* Applies the next entry alone, so that it counts with what it takes, and not with its bound. */
+static bool replay_exactly(struct vnode_set *set, uint32_t vnode, uint64_t bound)
 {
-    uint64_t blocks = growth_of(set, vnode, entry);
-    if (blocks > set->replay_free_blocks || blocks > vnode_limits_blocks(set, vnode)) {
-        if (!MUTANT(replay_counts_too_early))
-            vnode_advance(set, vnode);
-        const uint64_t used = vnode_limits_used(set, vnode);
-        const uint64_t quota = vnode_limits_blocks(set, vnode);
-        if (used + blocks > quota && !MUTANT(full_replay_refused))
-            blocks = quota > used ? quota - used : 0; /* the service refuses more as FULL */
-    }
-    if (blocks > set->replay_free_blocks)
+    if (!MUTANT(replay_counts_too_early))
+        vnode_advance(set, vnode);
+    const uint64_t used = vnode_limits_used(set, vnode), quota = vnode_limits_blocks(set, vnode);
+    if (used + bound > quota && !MUTANT(full_replay_refused))
+        bound = quota > used ? quota - used : 0; /* the service refuses more as FULL */
+    if (bound > set->replay_free_blocks)
         set->replay_free_blocks = blocks_unused(set);
-    if (blocks > set->replay_free_blocks)
+    if (bound > set->replay_free_blocks)
         return false;
-    set->replay_free_blocks -= blocks;
+    set->chains.chain[vnode].committed++;
+    vnode_advance(set, vnode);
+    const uint64_t had = used + set->replay_free_blocks, uses = vnode_limits_used(set, vnode);
+    set->replay_free_blocks = had > uses ? had - uses : 0;
+    return true;
+}
+
+bool vnode_limits_replay(struct vnode_set *set, uint32_t vnode)
+{
+    struct chain *chain = &set->chains.chain[vnode];
+    const uint64_t bound =
+        growth_of(set, vnode, log_entry(set->chains.log, vnode, chain->committed + 1));
+    if (bound > set->replay_free_blocks || bound > REPLAY_BURST_BLOCKS)
+        return replay_exactly(set, vnode, bound);
+    set->replay_free_blocks -= bound;
+    chain->committed++;
     return true;
 }
 
@@ -81,8 +95,10 @@ static uint64_t claim_of(const struct vnode_set *set, uint32_t vnode)
     const struct vnode *state = &set->vnode[vnode];
     const bool is_joiner = state->join != VNODE_JOIN_NONE;
     if (state->rests || state->use == VNODE_CLEARING || state->resumes || state->awaits_room ||
-        (is_joiner && vnode_fetch_of(set, vnode) == NULL))
-        return vnode_limits_logged(set, vnode);
+        (is_joiner && vnode_fetch_of(set, vnode) == NULL)) {
+        const uint64_t logged = vnode_limits_logged(set, vnode);
+        return logged == 0 && state->resumes ? 1 : logged; /* no quota is lower */
+    }
     const uint64_t own =
         is_joiner ? vnode_limits_logged(set, vnode) : vnode_limits_holds(set, vnode);
     if (chain_is_head(&set->chains.chain[vnode]))
@@ -108,11 +124,12 @@ bool vnode_limits_may_claim(const struct vnode_set *set, uint32_t vnode, uint64_
 
 bool vnode_limits_snapshot_fits(const struct vnode_set *set, uint32_t vnode)
 {
-    if (set->ring == NULL || set->service->ops->limit == NULL || MUTANT(outgrown_snapshot_joins))
+    if (set->ring == NULL || set->service->ops->limit == NULL || set->service->ops->usage == NULL ||
+        MUTANT(outgrown_snapshot_joins))
         return true;
-    const uint64_t holds = vnode_limits_holds(set, vnode);
-    return set->limits[vnode] == 0 || holds <= ring_quota(set->ring, set->vnode[vnode].place) ||
-           holds <= blocks_unclaimed(set, vnode);
+    const uint64_t used = vnode_limits_used(set, vnode);
+    return used <= ring_quota(set->ring, set->vnode[vnode].place) ||
+           used <= blocks_unclaimed(set, vnode);
 }
 
 void vnode_limits_resume(struct vnode_set *set, uint32_t vnode)
@@ -145,7 +162,5 @@ uint64_t vnode_limits_of_resumed(const struct vnode_set *set, uint32_t vnode, ui
         MUTANT(resumed_waits_for_ever))
         return limits;
     const uint64_t fits = claim_of(set, vnode) + blocks_unclaimed(set, VNODE_NONE);
-    if (fits >= (limits & WIRE_LIMITS_BLOCKS))
-        return limits;
-    return (limits & ~WIRE_LIMITS_BLOCKS) | (fits != 0 ? fits : 1);
+    return fits < (limits & WIRE_LIMITS_BLOCKS) ? (limits & ~WIRE_LIMITS_BLOCKS) | fits : limits;
 }

@@ -143,6 +143,7 @@ static void a_log_is_replayed_with_the_higher_of_two_quotas(void **state)
         vnode_limits_rest(&set, 0); /* while the snapshot of another vnode is restored */
         vnode_limits_wake(&set, 0);
         assert_int_equal(limited, quotas[i][2]);
+        assert_int_equal(vnode_limits_are_awaited(&set, 0), limited > set.first_blocks[0]);
     }
 }
 
