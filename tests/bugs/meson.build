@@ -59,6 +59,7 @@ bugs_groups = [
   'quotas_exceeded_memory',
   'raft_log_half_removed',
   'read_beyond_the_value',
+  'removed_member_isolated',
   'refused_steps_forgotten',
   'removed_twice',
   'repair_replays_the_log',

@@ -256,9 +256,18 @@ static bool isolate(struct membership *m, uint16_t slot, enum command_why why)
     return true;
 }
 
+/* Returns the slot that was chosen, unless its member has gone down or was removed since. */
+static uint16_t if_still_up(const struct membership *m, uint16_t slot)
+{
+    const bool is_up = slot < m->state.slots && m->state.member[slot].state == STATE_UP;
+    return is_up || MUTANT(removed_is_isolated) ? slot : STATE_NO_SLOT;
+}
+
 bool isolated_propose(struct membership *m)
 {
     struct isolation *isolation = &m->isolation;
+    isolation->next = if_still_up(m, isolation->next);
+    isolation->back = if_still_up(m, isolation->back);
     const uint16_t waits = restarts_update(m);
     if (waits != STATE_NO_SLOT) /* it holds nothing, so no lease has to end */
         return isolate(m, waits, COMMAND_WHY_RESTARTS);
