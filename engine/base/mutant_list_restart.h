@@ -13,6 +13,7 @@
     X(logged_raise_forgotten, "a joiner gets memory that an uncommitted LIMITS entry will need")   \
     X(logged_raise_reaches_joiner, "a joiner gets a higher quota than it has reserved")            \
     X(logged_raise_blocks_joins, "joiners wait for the memory of quotas in their own old logs")    \
+    X(joiners_keep_first_quota, "joiners that wait keep more memory than their chains have")       \
     X(outgrown_snapshot_joins, "a snapshot beyond its quota takes memory that others will get")    \
     X(resumed_waits_for_ever, "a recovered head takes no delete until the ring's quota fits")      \
     X(snapshots_restored_first, "a start needs memory for the snapshots of all times at once")     \

@@ -261,6 +261,10 @@ bool vnode_limits_are_awaited(const struct vnode_set *set, uint32_t vnode);
 /* For a tail: true if its quota, and each one in its log, is at most the ring's. Its joiner gets
  * the same quotas. */
 bool vnode_limits_lowered(const struct vnode_set *set, uint32_t vnode);
+/* For an empty joiner that waits: gives up a first quota that is higher than the ring's. The
+ * service keeps each quota free, so such joiners would leave no memory for each other's snapshots.
+ */
+void vnode_limits_yield(struct vnode_set *set, uint32_t vnode);
 /* True if an entry that is not applied yet may evict a key. */
 bool vnode_eviction_matters(const struct vnode_set *set, uint32_t vnode);
 /* True if this is a head that may append entries which change how much memory the vnode needs. */

@@ -213,9 +213,7 @@ static void join_ask(struct vnode_set *set, uint32_t vnode)
 {
     struct chain_cold *cold = &set->chains.cold[vnode];
     struct vnode_datagram datagram;
-    /* The service keeps each quota free, so joiners that wait would leave none for the others. */
-    if (set->vnode[vnode].empty && vnode_has_undivided_quota(set, vnode))
-        (void)set->service->ops->limit(set->service, vnode, 1);
+    vnode_limits_yield(set, vnode);
     if (set->chains.now_ns < set->vnode[vnode].join_retry_ns && !MUTANT(failed_join_at_once)) {
         join_at(set, vnode, set->vnode[vnode].join_retry_ns);
         return; /* the next snapshot is likely to fail like the last one */
@@ -259,7 +257,7 @@ static void join_keep(struct vnode_set *set, uint32_t vnode, const struct wire_j
         COUNT(set->counters->drop_bad_sync);
         return;
     }
-    if (set->vnode[vnode].empty) /* join_ask may have lowered its quota */
+    if (set->vnode[vnode].empty) /* vnode_limits_yield may have lowered its quota */
         vnode_limits_set(set, vnode, set->limits[vnode]);
     set->vnode[vnode].empty = false;
     bool cut = agreed->number < log_last(set->chains.log, vnode);

@@ -321,6 +321,13 @@ bool vnode_limits_lowered(const struct vnode_set *set, uint32_t vnode)
            (limits_in_log(set, vnode) <= blocks || MUTANT(logged_raise_reaches_joiner));
 }
 
+void vnode_limits_yield(struct vnode_set *set, uint32_t vnode)
+{
+    if (set->vnode[vnode].empty && !vnode_limits_lowered(set, vnode) &&
+        !MUTANT(joiners_keep_first_quota))
+        (void)set->service->ops->limit(set->service, vnode, 1);
+}
+
 uint64_t vnode_limits_wanted(const struct vnode_set *set, uint32_t vnode)
 {
     const struct ring_class *class = vnode_class(set, vnode);
