@@ -22,6 +22,7 @@ bugs_groups = [
   'dropped_joiner_fetches',
   'empty_voter_forgotten',
   'epoch_for_each_frame',
+  'failed_leader_leads_on',
   'failing_join_stops_its_source',
   'full_disk_ends_sessions',
   'full_disk_forgotten',

@@ -15,7 +15,7 @@ static void a_choice_ends_with_its_member(void **unused)
     const uint16_t slot = state_slot(sim_newest(sim), 4);
     assert_int_equal(sim_ask(sim, WIRE_VERB_REMOVE, 4, 0), TORC_STATUS_OK);
     (void)SIM_UNTIL(sim, sim_member(sim, 3) == NULL, 2000 * MS);
-    struct membership *leader = (struct membership *)live_of(&sim->node[sim_leader(sim)]);
+    struct membership *leader = sim->node[sim_leader(sim)].control->membership;
     leader->isolation.next = leader->isolation.back = slot;
     leader->isolation.look_ns = UINT64_MAX; /* it does not choose again */
     sim_run(sim, 100 * MS);
