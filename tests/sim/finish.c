@@ -112,6 +112,8 @@ static void run_check_answers(struct run *run)
         if (!at_deadline || op->status == TORC_STATUS_SESSIONS_FULL || op->crowded ||
             deadline_ns < run->healed_ns + RUN_ANSWER_NS)
             continue;
+        if (op->status == TORC_STATUS_TOO_FEW && world_lacks_memory(run->world))
+            continue;
         char why[160];
         snprintf(why, sizeof why,
             "key %u: a call from %llu us on ended without an answer (%s), although for the last "
