@@ -13,6 +13,8 @@
     X(ring_shuffles_writes, "a new ring changes the order of writes that wait for their session")  \
     X(removed_is_isolated, "the leader isolates a member that was removed after it was chosen")    \
     X(failed_node_leads, "a leader whose disk has failed still reports as the leader")             \
+    X(moved_leader_unsought, "a learner does not look up the name of a leader that has moved")     \
+    X(gaps_double_timeout, "a joiner doubles its timeout although pieces behind a lost one come")  \
     X(long_timeouts_hide_nat, "a client behind NAT waits for three timeouts, however long")        \
     X(stall_hides_nat, "a new client behind NAT learns of a late commit only at its next retry")   \
     X(head_answers_all, "a head answers clients that did not ask for it")                          \

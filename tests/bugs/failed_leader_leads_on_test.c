@@ -12,7 +12,10 @@ static void a_node_that_has_failed_is_no_leader(void **unused)
     struct sim *sim = sim_begin(1, 3, 3, 2);
     sim_boot(sim);
     (void)SIM_UNTIL(sim, sim_balanced(sim, 2), 2000 * MS);
-    struct membership *failed = sim->node[sim_leader(sim)].control->membership;
+    const uint32_t leader = sim_leader(sim);
+    struct membership *failed = sim->node[leader].control->membership;
+    sim_kill(sim, (leader + 1) % 3); /* the fixture compares the nodes that run */
+    sim_kill(sim, (leader + 2) % 3);
     consensus_fail(failed, FAULT_STORAGE);
     sim_run(sim, 10 * MS);
     assert_int_equal(consensus_leader_id(failed), 0);

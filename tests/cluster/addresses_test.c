@@ -182,6 +182,15 @@ static void remove_three(struct world *world)
     assert_null(member_of(world, 3));
 }
 
+static void make_leader(struct world *world, unsigned id)
+{
+    for (unsigned i = 0; i < 50 && world_leader(world) != id; i++) {
+        tale_operate(world, &(struct wire_admin){.verb = WIRE_VERB_TRANSFER, .id = id});
+        world_run(world, 100 * MS);
+    }
+    assert_int_equal(world_leader(world), id);
+}
+
 /* With another disk and address; it then leads. */
 static void add_three_again(struct world *world, const char *name)
 {
@@ -196,13 +205,9 @@ static void add_three_again(struct world *world, const char *name)
     add.port = member->address.port;
     world_start(world, 3);
     tale_operate(world, &add);
-    for (unsigned i = 0; i < 50 && world_leader(world) != 3; i++) {
-        tale_operate(world, &(struct wire_admin){.verb = WIRE_VERB_TRANSFER, .id = 3});
-        world_run(world, 100 * MS);
-    }
+    make_leader(world, 3);
     assert_non_null(member_of(world, 3));
     assert_int_equal(member_of(world, 3)->state, STATE_UP);
-    assert_int_equal(world_leader(world), 3);
 }
 
 static void cut_four_off(struct world *world)
@@ -228,6 +233,28 @@ static void a_node_that_was_away_follows_a_leader_that_was_replaced(void **state
         world_heal(world);
         all_are_found(world, 5);
         assert_int_equal(world_leader(world), 3);
+        world_destroy(world);
+    }
+}
+
+/* Node 4 has no vote, so it remembers a leader that has become a follower. With names it is of the
+ * older release, which believes no address in a PRESENT. */
+static void a_learner_that_was_away_follows_a_leader_that_has_moved(void **state)
+{
+    (void)state;
+    for (unsigned names = 0; names < 2; names++) {
+        struct world *world = served(&(struct world_config){
+            .nodes = 5, .voters = 3, .ipv6 = !names, .names = names, .older = names << 3});
+        make_leader(world, 1);
+        cut_four_off(world);
+        remove_three(world);
+        world_kill(world, 5);
+        world_move(world, 5, 6);
+        world_start(world, 5);
+        make_leader(world, 5);
+        world_heal(world);
+        world_run(world, 1000 * MS);
+        assert_int_equal(member_of(world, 4)->state, STATE_UP);
         world_destroy(world);
     }
 }
@@ -347,6 +374,7 @@ TEST_GROUP(addresses)
         cmocka_unit_test(all_members_may_swap_their_addresses),
         cmocka_unit_test(a_command_finds_a_cluster_that_has_moved),
         cmocka_unit_test(a_node_that_was_away_follows_a_leader_that_was_replaced),
+        cmocka_unit_test(a_learner_that_was_away_follows_a_leader_that_has_moved),
         cmocka_unit_test(the_loss_of_any_rack_leaves_a_leader),
         cmocka_unit_test(two_racks_get_a_warning_and_votes_stay),
         cmocka_unit_test(a_rack_changes_with_the_leaders_configuration),

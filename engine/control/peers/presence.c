@@ -262,7 +262,8 @@ static void ask(struct membership *m, struct peer *peer)
     bool sent = count == 0; /* a peer without an address counts as silent */
     for (unsigned i = 0; i < count; i++)
         sent |= present_send(m, peer, to[i], true, NULL);
-    if (peer->claimed.port != 0 && !address_is_expected(m, peer, peer->claimed))
+    if (peer->claimed.port != 0 && !ip_is_none(peer->claimed.ip) &&
+        !address_is_expected(m, peer, peer->claimed))
         sent |= present_send(m, peer, peer->claimed, true, NULL);
     peer->claimed.port = 0;
     if (sent && peer->nonce_ns == 0)
@@ -500,6 +501,10 @@ void presence_receive(struct membership *m, const struct wire_view *view, struct
         return;
     }
     enum peer_fault fault = fault_of(m, peer, view, from);
+    /* Ask where the member was. If it is silent there, its name is looked up again. */
+    if (fault == PEER_OTHER_ADDRESS && !is_connected(m) && peer->claimed.port == 0 &&
+        !MUTANT(moved_leader_unsought))
+        peer->claimed = peer->address;
     if (fault == PEER_OTHER_ADDRESS && awaits_address(m, peer, view, from))
         return;
     enum peer_fault refusal = refusal_of(present, fault);
