@@ -258,9 +258,9 @@ uint64_t vnode_limits_brought(const struct vnode_set *set, uint32_t vnode);
 bool vnode_limits_admit(const struct vnode_set *set, uint32_t vnode);
 /* True if the vnode takes no write until it has a quota that fits. */
 bool vnode_limits_are_awaited(const struct vnode_set *set, uint32_t vnode);
-/* For a tail: true if its quota, and each one in its log, is at most the ring's. Its joiner gets
- * the same quotas. */
-bool vnode_limits_lowered(const struct vnode_set *set, uint32_t vnode);
+/* For a tail: true if its quota, and each one behind entry `after`, is at most the ring's. Its
+ * joiner gets the same quotas. */
+bool vnode_limits_lowered(const struct vnode_set *set, uint32_t vnode, uint64_t after);
 /* For an empty joiner that waits: gives up a first quota that is higher than the ring's. The
  * service keeps each quota free, so such joiners would leave no memory for each other's snapshots.
  */

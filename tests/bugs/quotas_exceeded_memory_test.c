@@ -158,7 +158,8 @@ static void a_higher_quota_counts_before_it_is_committed(void **unused)
     vnode_append_own(set, set->by_place[0], &raise);
     assert_int_equal(vnode_limits_blocks(set, set->by_place[0]), FIRST);
     assert_false(vnode_limits_all_fit(set));
-    assert_false(vnode_limits_lowered(set, set->by_place[0]));
+    const uint64_t before = set->chains.chain[set->by_place[0]].applied;
+    assert_false(vnode_limits_lowered(set, set->by_place[0], before));
     world_destroy(world);
 }
 

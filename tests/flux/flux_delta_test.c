@@ -207,6 +207,27 @@ static void entries_behind_dropped_fragments_come_after_the_snapshot(void **stat
     check_joined(flux, 1, 0);
 }
 
+static bool lose_first_piece(
+    struct flux *flux, struct torc_addr from, struct torc_addr to, const struct wire_frame *frame)
+{
+    (void)flux, (void)from, (void)to;
+    return frame->type == WIRE_FRAME_SNAPSHOT_PIECE &&
+           ((const struct wire_snapshot_piece *)frame)->part == WIRE_SNAPSHOT_HISTORY;
+}
+
+static void pieces_behind_a_lost_one_keep_the_timeout_short(void **state)
+{
+    (void)state;
+    struct flux *flux = with_one_away(9);
+    write_one(flux, 0, WIRE_OP_PUT);
+    flux->lose = lose_first_piece;
+    come_back(flux);
+    flux_run(flux, 4 * FLUX_MS);
+    assert_in_range(flux->node[2].worker->vnodes.fetch[0].wait_ns, 1, 2ull * VNODE_FETCH_WAIT_NS);
+    flux->lose = NULL;
+    check_joined(flux, 1, 0);
+}
+
 TEST_GROUP(flux_delta)
 {
     const struct CMUnitTest tests[] = {
@@ -218,6 +239,7 @@ TEST_GROUP(flux_delta)
         cmocka_unit_test(another_delta_does_not_follow_one_of_another_history),
         cmocka_unit_test(a_long_fetch_gets_each_entry_once),
         cmocka_unit_test(entries_behind_dropped_fragments_come_after_the_snapshot),
+        cmocka_unit_test(pieces_behind_a_lost_one_keep_the_timeout_short),
     };
     return GROUP_RUN(tests);
 }

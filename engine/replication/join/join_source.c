@@ -268,7 +268,8 @@ static void join_answer(struct vnode_set *set, uint32_t vnode, const struct wire
     if (join_common(set, vnode, ask, &common) && common >= log_released(log, vnode) &&
         log_last(log, vnode) - common <= (log->mask + 1) / 2 &&
         !vnode_digest_wants_snapshot(set, vnode, common) &&
-        vnode_sessions_fit_since(set, vnode, common) && !vnode_log_divides(set, vnode, common)) {
+        vnode_limits_lowered(set, vnode, common) && vnode_sessions_fit_since(set, vnode, common) &&
+        !vnode_log_divides(set, vnode, common)) {
         chain_join_agree(chains, vnode, ask->serial, common);
         join_send(set, vnode, WIRE_JOIN_LOG, common, 0);
         return;
@@ -311,8 +312,8 @@ enum chain_result vnode_join_ask(
             join_send(set, vnode, WIRE_JOIN_LOG, cold->joined, 0);
         return CHAIN_TAKEN;
     }
-    const bool fits =
-        vnode_limits_lowered(set, vnode) && vnode_sessions_fit_since(set, vnode, chain->applied);
+    const bool fits = vnode_limits_lowered(set, vnode, chain->applied) &&
+                      vnode_sessions_fit_since(set, vnode, chain->applied);
     cold->blocked_by = fits ? TRANSFER_MOVES : TRANSFER_QUOTA;
     if (cold->blocked_by != TRANSFER_MOVES)
         return CHAIN_TAKEN; /* the joiner asks again */

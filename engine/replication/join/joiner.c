@@ -369,6 +369,8 @@ static void early_keep(
         i++;
     if (i == VNODE_FETCH_PIECES || piece->bytes > WIRE_SNAPSHOT_BYTES_MAX)
         return; /* it will be requested again */
+    if (!MUTANT(gaps_double_timeout))
+        fetch->wait_ns = VNODE_FETCH_WAIT_NS; /* the tail answers */
     early[i].used = 1;
     memcpy(early[i].frame, piece, sizeof *piece + piece->bytes);
     /* Within a round trip of the last request, this piece may still answer the one before. */

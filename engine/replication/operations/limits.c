@@ -158,18 +158,24 @@ bool vnode_may_resize(const struct vnode_set *set, uint32_t vnode)
            (refuses == 0 || (refuses == CHAIN_REFUSES_UNLEASED && set->chains.lease));
 }
 
-/* Returns the highest quota among the LIMITS entries that are not applied yet; 0: there is none. */
-static uint64_t limits_in_log(const struct vnode_set *set, uint32_t vnode)
+/* Returns the highest quota among the LIMITS entries behind entry `after`; 0: there is none. */
+static uint64_t limits_since(const struct vnode_set *set, uint32_t vnode, uint64_t after)
 {
     const struct log_stream *log = set->chains.log;
     uint64_t blocks = 0;
-    for (uint64_t i = set->chains.chain[vnode].applied + 1; i <= log_last(log, vnode); i++) {
+    for (uint64_t i = after + 1; i <= log_last(log, vnode); i++) {
         const struct wire_request *request = &log_entry(log, vnode, i)->request;
         if (request->operation == WIRE_OP_LIMITS &&
             (request->argument & WIRE_LIMITS_BLOCKS) > blocks)
             blocks = request->argument & WIRE_LIMITS_BLOCKS;
     }
     return blocks;
+}
+
+/* The same for the entries that are not applied yet. */
+static uint64_t limits_in_log(const struct vnode_set *set, uint32_t vnode)
+{
+    return limits_since(set, vnode, set->chains.chain[vnode].applied);
 }
 
 uint64_t vnode_limits_brought(const struct vnode_set *set, uint32_t vnode)
@@ -312,18 +318,19 @@ bool vnode_limits_admit_empty(struct vnode_set *set, uint32_t place)
     return vnode_limits_admit_new(set, first > ring ? first : ring);
 }
 
-bool vnode_limits_lowered(const struct vnode_set *set, uint32_t vnode)
+bool vnode_limits_lowered(const struct vnode_set *set, uint32_t vnode, uint64_t after)
 {
     const uint64_t blocks = set->ring != NULL ? limits_of_ring(set, vnode) : 0;
     if (blocks == 0 || set->service->ops->limit == NULL)
         return true;
     return limits_blocks(set, vnode) <= blocks &&
-           (limits_in_log(set, vnode) <= blocks || MUTANT(logged_raise_reaches_joiner));
+           (limits_since(set, vnode, after) <= blocks || MUTANT(logged_raise_reaches_joiner));
 }
 
 void vnode_limits_yield(struct vnode_set *set, uint32_t vnode)
 {
-    if (set->vnode[vnode].empty && !vnode_limits_lowered(set, vnode) &&
+    if (set->vnode[vnode].empty &&
+        !vnode_limits_lowered(set, vnode, log_last(set->chains.log, vnode)) &&
         !MUTANT(joiners_keep_first_quota))
         (void)set->service->ops->limit(set->service, vnode, 1);
 }
