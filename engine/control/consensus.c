@@ -150,9 +150,8 @@ static void applied_command(struct membership *m, const struct raft_entry *entry
  * or replicas than this node has memory for, the first command was refused. */
 static void look_at_shape(struct membership *m)
 {
-    static const char larger[] =
-        "the cluster was created with other partitions or replicas: set "
-        "cluster.partitions of this node back, and cluster.replicas";
+    static const char larger[] = "the cluster was created with other partitions or replicas: set "
+                                 "cluster.partitions of this node back, and cluster.replicas";
     if (!m->state.formed && m->counters.commands > 0)
         memcpy(m->consensus.misfit, larger, sizeof larger);
     else if (!m->state.formed ||
