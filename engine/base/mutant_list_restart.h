@@ -9,6 +9,8 @@
     X(growth_by_length, "an entry is taken to need no more memory than its own length")            \
     X(uncommitted_needs_no_memory, "a node starts although its last entries do not fit")           \
     X(former_quota_serves, "a recovered head takes writes under a quota that does not fit")        \
+    X(former_log_given, "a joiner applies entries of disk format 1 under a lower quota")           \
+    X(former_quota_not_saved, "a snapshot lacks the quota of a log of disk format 1")              \
     X(former_quota_joins, "a recovered vnode joins under a quota that does not fit")               \
     X(logged_raise_forgotten, "a joiner gets memory that an uncommitted LIMITS entry will need")   \
     X(logged_raise_reaches_joiner, "a joiner gets a higher quota than it has reserved")            \

@@ -78,6 +78,7 @@ struct vnode {
     uint16_t cleared;          /* bucket that was cleared last; 0: none */
     uint16_t clearing;         /* bucket that is being cleared */
     uint64_t cleared_at;       /* number of the last CLEAR entry for `cleared` */
+    uint64_t former_last;      /* last entry that was applied under the quota of disk format 1 */
     /* limits_need.c */
     uint32_t needs;    /* the quota under which the recent writes would have fitted; 0: all did */
     uint64_t needs_ns; /* when the last one did not */

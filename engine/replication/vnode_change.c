@@ -245,6 +245,7 @@ bool vnode_clear(struct vnode_set *set, uint32_t vnode)
             !ops->clear(set->service, vnode, VNODE_CLEAR_BUDGET))
             return false;
         set->vnode[vnode].is_former = false;
+        set->vnode[vnode].former_last = 0;
         vnode_limits_set(set, vnode, 0);
         set->chains.chain[vnode].ahead = set->raised[vnode] = 0;
         set->vnode[vnode].recoveries = set->services.revision[vnode] = 0;

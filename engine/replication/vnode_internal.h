@@ -252,6 +252,11 @@ uint64_t vnode_limits_used(const struct vnode_set *set, uint32_t vnode);
 void vnode_limits_free(struct vnode_set *set, uint32_t vnode);
 /* True if the vnode has the higher quota of its log of disk format 1, which other nodes lack. */
 bool vnode_has_former_quota(const struct vnode_set *set, uint32_t vnode);
+/* For a tail: false if an entry behind `after` needs that quota, so that a joiner cannot apply it.
+ */
+bool vnode_limits_are_known_since(const struct vnode_set *set, uint32_t vnode, uint64_t after);
+/* Returns the argument of LIMITS under which the entries behind a snapshot are to be applied. */
+uint64_t vnode_limits_of_snapshot(const struct vnode_set *set, uint32_t vnode);
 /* For a joiner: returns the highest quota of its old state and its log; 0: it has none. */
 uint64_t vnode_limits_brought(const struct vnode_set *set, uint32_t vnode);
 /* For a joiner: true if the worker has memory for its quota, beside those of other vnodes. */

@@ -117,7 +117,7 @@ struct vnode_frozen *vnode_frozen_begin(
         .number = number,
         .touched_ns = set->chains.now_ns,
         .history = set->chains.cold[vnode].history,
-        .limits = set->limits[vnode],
+        .limits = vnode_limits_of_snapshot(set, vnode),
         .time_ms = set->chains.chain[vnode].time_ms,
         .ahead = set->chains.chain[vnode].ahead,
         .raised = set->raised[vnode],
@@ -269,6 +269,7 @@ static void join_answer(struct vnode_set *set, uint32_t vnode, const struct wire
         log_last(log, vnode) - common <= (log->mask + 1) / 2 &&
         !vnode_digest_wants_snapshot(set, vnode, common) &&
         vnode_limits_lowered(set, vnode, common) && vnode_sessions_fit_since(set, vnode, common) &&
+        vnode_limits_are_known_since(set, vnode, ask->applied) &&
         !vnode_log_divides(set, vnode, common)) {
         chain_join_agree(chains, vnode, ask->serial, common);
         join_send(set, vnode, WIRE_JOIN_LOG, common, 0);

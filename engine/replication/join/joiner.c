@@ -293,6 +293,7 @@ static void join_begin_fetch(
     vnode_disk_void(set, vnode);
     chain->applied = agreed->number; /* nothing is applied before the snapshot is complete */
     state->join = VNODE_JOIN_EMPTY;
+    state->is_former = false; /* the snapshot brings the tail's quota */
     join_at(set, vnode, set->chains.now_ns);
 }
 

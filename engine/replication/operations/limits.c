@@ -24,6 +24,18 @@ bool vnode_has_former_quota(const struct vnode_set *set, uint32_t vnode)
            set->former_blocks > set->first_blocks[0] && !MUTANT(former_quota_lost);
 }
 
+bool vnode_limits_are_known_since(const struct vnode_set *set, uint32_t vnode, uint64_t after)
+{
+    return (!vnode_has_former_quota(set, vnode) && after >= set->vnode[vnode].former_last) ||
+           MUTANT(former_log_given);
+}
+
+uint64_t vnode_limits_of_snapshot(const struct vnode_set *set, uint32_t vnode)
+{
+    const bool is_former = vnode_has_former_quota(set, vnode) && !MUTANT(former_quota_not_saved);
+    return is_former ? set->former_blocks : set->limits[vnode];
+}
+
 /*
  * Returns the vnode's quota in blocks: that of its last LIMITS entry, or else the one with which
  * its class began. Before there is a ring, only that of class 0 is known. It serves for other
@@ -84,6 +96,8 @@ void vnode_limits_apply(struct vnode_set *set, uint32_t vnode, const struct wire
     const struct torc_service_ops *ops = set->service->ops;
     if ((entry->request.argument & WIRE_LIMITS_BLOCKS) > limits_blocks(set, vnode))
         set->vnode[vnode].waits_ns = set->chains.now_ns;
+    if (vnode_has_former_quota(set, vnode))
+        set->vnode[vnode].former_last = entry->sequence - 1;
     vnode_limits_set(set, vnode, entry->request.argument);
     if ((entry->request.argument & WIRE_LIMITS_EVICTS) != 0 && ops->evict != NULL)
         ops->evict(set->service, vnode, true, vnode_service_number(set, vnode, entry->sequence));

@@ -147,6 +147,27 @@ static void a_log_is_replayed_with_the_higher_of_two_quotas(void **state)
     }
 }
 
+static void only_a_snapshot_passes_the_higher_quota_on(void **state)
+{
+    (void)state;
+    static const struct torc_service_ops ops = {.limit = limit};
+    static struct torc_service service = {.ops = &ops};
+    static struct vnode vnode = {.is_former = true};
+    static struct chain chain;
+    static uint64_t limits;
+    static struct vnode_set set = {
+        .service = &service, .vnode = &vnode, .chains.chain = &chain, .limits = &limits};
+    set.first_blocks[0] = 200;
+    vnode_limits_formed(&set, 100);
+    assert_false(vnode_limits_are_known_since(&set, 0, 7));
+    assert_int_equal(vnode_limits_of_snapshot(&set, 0), 200);
+
+    vnode_limits_apply(&set, 0, &(struct wire_entry){.sequence = 8, .request.argument = 100});
+    assert_false(vnode_limits_are_known_since(&set, 0, 6));
+    assert_true(vnode_limits_are_known_since(&set, 0, 7));
+    assert_int_equal(vnode_limits_of_snapshot(&set, 0), 100);
+}
+
 TEST_GROUP(former_entry)
 {
     const struct CMUnitTest tests[] = {
@@ -155,6 +176,7 @@ TEST_GROUP(former_entry)
         cmocka_unit_test(operations_that_it_did_not_know_do_nothing),
         cmocka_unit_test(what_is_damaged_is_not_mended),
         cmocka_unit_test(a_log_is_replayed_with_the_higher_of_two_quotas),
+        cmocka_unit_test(only_a_snapshot_passes_the_higher_quota_on),
     };
     return GROUP_RUN(tests);
 }
