@@ -21,8 +21,8 @@ static void a_repair_is_a_snapshot_however_short_the_log(void **state)
     struct hand hand;
     struct world *world = durable_small(19, &hand, 1);
     const unsigned tail = tamper_member(world, 0, 2);
-    uint64_t version = 0;
-    *tamper_byte(tamper_replica(world, tail, 0), &version) ^= 1;
+    uint64_t serial = 0;
+    *tamper_byte(tamper_replica(world, tail, 0), &serial) ^= 1;
     tale_operate(world, &(struct wire_admin){.verb = WIRE_VERB_COMPARE});
     world_run(world, 200 * TALE_MS);
     durable_whole(world);

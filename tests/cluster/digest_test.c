@@ -25,7 +25,7 @@ struct scene {
     struct world *world;
     struct hand hand;
     unsigned victim;
-    uint64_t version;
+    uint64_t serial;
     uint8_t right;
 };
 
@@ -47,7 +47,7 @@ static struct scene scene_of(struct world_config config)
 static void damage(struct scene *scene, unsigned position)
 {
     scene->victim = tamper_member(scene->world, 0, position);
-    uint8_t *byte = tamper_byte(tamper_replica(scene->world, scene->victim, 0), &scene->version);
+    uint8_t *byte = tamper_byte(tamper_replica(scene->world, scene->victim, 0), &scene->serial);
     assert_non_null(byte);
     scene->right = *byte;
     *byte ^= 4;
@@ -59,7 +59,7 @@ static void check_repaired(struct scene *scene)
     durable_whole(scene->world);
     for (unsigned i = 0; i < world_ring(scene->world)->chain_length[0]; i++) {
         const unsigned id = tamper_member(scene->world, 0, i);
-        const uint8_t *byte = tamper_byte(tamper_replica(scene->world, id, 0), &scene->version);
+        const uint8_t *byte = tamper_byte(tamper_replica(scene->world, id, 0), &scene->serial);
         assert_non_null(byte);
         assert_int_equal(*byte, scene->right);
     }

@@ -17,23 +17,22 @@ struct replica tamper_replica(struct world *world, unsigned id, uint32_t place)
 }
 
 static uint8_t *bucket_byte(
-    const struct kv_store *kv, const struct kv_bucket *bucket, uint64_t *version)
+    const struct kv_store *kv, const struct kv_bucket *bucket, uint64_t *serial)
 {
     for (; bucket != NULL; bucket = kv_bucket_next(kv, bucket)) {
         for (uint32_t i = 0; i < KV_BUCKET_SLOTS && bucket->tag[i] != 0; i++) {
             struct kv_item *item = kv_item_at(kv, bucket->block[i]);
             if (item->value_bytes == 0 || kv_item_expires(item) ||
-                item->key_bytes >= KV_ITEM_PAYLOAD ||
-                (*version != 0 && kv_item_version(item) != *version))
+                item->key_bytes >= KV_ITEM_PAYLOAD || (*serial != 0 && item->serial != *serial))
                 continue;
-            *version = kv_item_version(item);
+            *serial = item->serial;
             return &item->bytes[item->key_bytes];
         }
     }
     return NULL;
 }
 
-uint8_t *tamper_byte(struct replica replica, uint64_t *version)
+uint8_t *tamper_byte(struct replica replica, uint64_t *serial)
 {
     const struct vnode_set *set = replica.set;
     const struct kv_store *kv = set->services.store != NULL
@@ -42,7 +41,7 @@ uint8_t *tamper_byte(struct replica replica, uint64_t *version)
     uint8_t *byte = NULL;
     for (uint32_t home = 0; home < kv->homes && byte == NULL; home++)
         for (uint32_t i = 0; i < kv_home_parts(kv, replica.vnode, home) && byte == NULL; i++)
-            byte = bucket_byte(kv, kv_home_part(kv, replica.vnode, home, i), version);
+            byte = bucket_byte(kv, kv_home_part(kv, replica.vnode, home, i), serial);
     return byte;
 }
 

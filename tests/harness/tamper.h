@@ -16,10 +16,10 @@ struct replica {
 struct replica tamper_replica(struct world *world, unsigned id, uint32_t place);
 
 /*
- * The first byte of the value that has *version. If that is 0, chooses a key without an expiry and
- * sets *version. NULL: there is none.
+ * The first byte of the value that has *serial. If that is 0, chooses a key without an expiry and
+ * sets *serial. NULL: there is none. A version would not do: the keys of one entry share it.
  */
-uint8_t *tamper_byte(struct replica replica, uint64_t *version);
+uint8_t *tamper_byte(struct replica replica, uint64_t *serial);
 
 /* The node of the chain's full member at that position, by the newest ring. */
 unsigned tamper_member(const struct world *world, uint32_t place, unsigned position);

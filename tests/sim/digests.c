@@ -51,7 +51,7 @@ void sim_digests_follow(struct sim_digests *digests, struct world *world, unsign
 
 struct damage {
     struct sim_digests *digests;
-    uint64_t version;  /* of the key */
+    uint64_t serial;   /* of the key */
     uint8_t right;     /* the first byte of its value */
     bool was_reported; /* a replica has said that it differs */
     unsigned nodes;
@@ -62,7 +62,7 @@ struct damage {
 static bool is_damaged(struct world *world, struct damage *damage, unsigned id)
 {
     const struct replica replica = tamper_replica(world, id, damage->digests->place);
-    const uint8_t *byte = replica.set != NULL ? tamper_byte(replica, &damage->version) : NULL;
+    const uint8_t *byte = replica.set != NULL ? tamper_byte(replica, &damage->serial) : NULL;
     return byte != NULL && *byte != damage->right;
 }
 
@@ -138,7 +138,7 @@ static bool damage_begin(struct world *world, struct damage *damage, struct prng
             continue;
         const unsigned id = tamper_member(world, place, prng_below(prng, length));
         const struct replica replica = tamper_replica(world, id, place);
-        uint8_t *byte = replica.set != NULL ? tamper_byte(replica, &damage->version) : NULL;
+        uint8_t *byte = replica.set != NULL ? tamper_byte(replica, &damage->serial) : NULL;
         if (byte == NULL)
             continue;
         damage->digests->victim = id;
