@@ -7,6 +7,7 @@
 
 #include "engine/base/mutant_list_actions.h"
 #include "engine/base/mutant_list_divide.h"
+#include "engine/base/mutant_list_liveness.h"
 #include "engine/base/mutant_list_network.h"
 #include "engine/base/mutant_list_redis.h"
 #include "engine/base/mutant_list_restart.h"
@@ -20,6 +21,7 @@
 #define FEATURE_MUTANTS(X) \
     NETWORK_MUTANTS(X)     \
     DIVIDE_MUTANTS(X)      \
+    LIVENESS_MUTANTS(X)    \
     REDIS_MUTANTS(X)       \
     RESTART_MUTANTS(X)     \
     VNODE_MUTANTS(X)       \

@@ -79,6 +79,42 @@ bool restore_record_sound(struct restore *restore, const struct disk_scan_item *
     return head->number == count;
 }
 
+static void look_life(struct restore *restore, const struct recovery_pass *pass, uint64_t life)
+{
+    struct restore_stream *stream = &restore->stream[pass->stream->number];
+    if (life >= restore->life)
+        restore->life = life + 1;
+    stream->life = life;
+    stream->life_segment = 1 + pass->position;
+}
+
+/* Notes that the stream still had the partition when the pass's record was written. */
+static void look_present(
+    struct restore *restore, const struct recovery_pass *pass, uint16_t class, uint16_t partition)
+{
+    struct restore_vnode *vnode = restore_vnode_of(restore, class, partition);
+    if (vnode->stream == pass->stream->number)
+        vnode->life = restore->stream[vnode->stream].life;
+}
+
+/* Dates the record's vnodes, and the damage before it. Only BEGIN and HEIR have a boot count. It
+ * holds for their whole segment, since each start begins a new one. */
+static void look_dates(struct restore *restore, const struct recovery_pass *pass)
+{
+    struct restore_stream *stream = &restore->stream[pass->stream->number];
+    const struct journal_head *head = pass->item.body;
+    const bool is_dated = stream->life_segment == 1 + pass->position || MUTANT(damage_dated_early);
+    if (stream->damaged_life == UINT64_MAX && is_dated && pass->item.batch >= stream->damaged)
+        stream->damaged_life = stream->life;
+    if (pass->item.kind != JOURNAL_PLACES) {
+        look_present(restore, pass, head->class, head->partition);
+        return;
+    }
+    const struct journal_place *place = (const struct journal_place *)(head + 1);
+    for (uint64_t i = 0; i < head->number; i++)
+        look_present(restore, pass, place[i].class, place[i].partition);
+}
+
 /* The child builds on the parent's snapshot, until it has one of its own. */
 static void look_heir(
     struct restore *restore, const struct recovery_pass *pass, const struct restore_vnode *parent)
@@ -86,14 +122,14 @@ static void look_heir(
     const struct journal_heir *heir = pass->item.body;
     struct restore_vnode *child = restore_vnode_of(restore, heir->head.class, heir->child);
     struct restore_coming from = parent->whole;
-    if (heir->life >= restore->life)
-        restore->life = heir->life + 1;
+    look_life(restore, pass, heir->life);
     from.base.life = heir->life;
     from.base.epoch = heir->epoch;
     from.base.begun = heir->begun;
     if (from.stream != pass->stream->number || !look_newer(child, &from, from.stream))
         return;
     child->base = from.base;
+    child->life = heir->life;
     child->stream = from.stream;
     child->segment = from.segment;
     child->whole_at = from.whole_at;
@@ -129,8 +165,7 @@ static void look_record(struct restore *restore, const struct recovery_pass *pas
     if (item->kind == JOURNAL_BEGIN) {
         const struct journal_begin *begin = item->body;
 
-        if (begin->life >= restore->life)
-            restore->life = begin->life + 1;
+        look_life(restore, pass, begin->life);
         *coming = (struct restore_coming){.stream = stream,
             .segment = pass->position,
             .base = {.life = begin->life,
@@ -162,6 +197,7 @@ static void look_record(struct restore *restore, const struct recovery_pass *pas
                vnode->base.epoch <= head->number) {
         vnode->stream = 0; /* with a newer epoch, the vnode came back before LEFT was written */
     }
+    look_dates(restore, pass);
 }
 
 static void look_damage(struct restore *restore, const struct recovery_pass *pass)
@@ -170,8 +206,11 @@ static void look_damage(struct restore *restore, const struct recovery_pass *pas
     if (restore->report.damaged == 0)
         restore->report.fault = recovery_fault_here(pass);
     restore->report.damaged += item->count == 0 ? 1 : item->count;
-    if (item->count > 0 && !item->sound)
-        restore->stream[pass->stream->number].damaged = item->batch + item->count - 1;
+    if (item->count == 0 || item->sound)
+        return;
+    struct restore_stream *stream = &restore->stream[pass->stream->number];
+    stream->damaged = item->batch + item->count - 1;
+    stream->damaged_life = UINT64_MAX;
 }
 
 static int look_at_stream(struct restore *restore, const struct recovery_stream *stream)
@@ -258,11 +297,24 @@ static int assign_all(struct node *node)
 
 /* ---- the end ---- */
 
-/* True if a batch was lost in a stream other than `except`. 0 excepts none. */
-static bool end_damaged(const struct restore *restore, uint32_t except)
+/* True if a batch was lost in any stream. */
+static bool end_damaged(const struct restore *restore)
 {
     for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX; i++)
-        if (i != except && restore->stream[i].damaged > 0)
+        if (restore->stream[i].damaged > 0)
+            return true;
+    return false;
+}
+
+/* True if the vnode may have moved to another stream at a later start, and lost its snapshot there.
+ * `ended`: its last records follow an ANEW, so it may have been elsewhere before them. */
+static bool end_may_have_moved(
+    const struct restore *restore, const struct restore_vnode *vnode, bool ended)
+{
+    const uint64_t life = ended ? vnode->base.life : vnode->life;
+    for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX; i++)
+        if (i != vnode->stream && restore->stream[i].damaged > 0 &&
+            (restore->stream[i].damaged_life > life || MUTANT(old_damage_spreads)))
             return true;
     return false;
 }
@@ -277,7 +329,7 @@ static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
          * No snapshot of the partition is whole. A lost batch may have held the record that
          * completed one, so the member cannot claim that it never had the partition.
          */
-        if (end_damaged(node->restore, 0) && !MUTANT(lost_snapshot_unmissed))
+        if (end_damaged(restore) && !MUTANT(lost_snapshot_unmissed))
             node->shared.kept[kept].suspect = JOURNAL_DAMAGED;
         return;
     }
@@ -293,9 +345,10 @@ static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
     const bool behind =
         stream->damaged > 0 && (in_it || began_anew || journal->batch < stream->damaged);
     /* the log of a worker that no longer exists may be older than what another stream lost */
-    const bool former = !same_stream && !MUTANT(former_believed);
+    const bool outdated = !same_stream && !MUTANT(former_believed) &&
+                          end_may_have_moved(restore, vnode, set->disk->vnode[vnode->slot].ended);
     const bool is_unborn = restore_is_unborn(node, vnode);
-    const bool damaged = behind || is_unborn || (former && end_damaged(restore, vnode->stream));
+    const bool damaged = behind || is_unborn || outdated;
     const uint8_t suspect = (stream->torn ? JOURNAL_TORN : 0) | (damaged ? JOURNAL_DAMAGED : 0);
     if (behind && journal->batch < stream->damaged)
         journal->batch = stream->damaged; /* the lost batch may have had its records */
@@ -374,7 +427,7 @@ static void end_all(struct node *node, const struct recovery_stream *stream)
         end_vnode(node, restore->partitions + restore->order[i], restore->partitions + i);
     node->shared.kept_name = restore->sorted;
     node->shared.kept_others = restore->others;
-    if (end_damaged(restore, 0))
+    if (end_damaged(restore))
         node->shared.kept_else = JOURNAL_DAMAGED;
     for (uint32_t i = 0; i < node->shared.workers; i++)
         node->shared.worker[i].elsewhere = node->worker[i]->vnodes.disk->journal->elsewhere;

@@ -29,6 +29,7 @@ struct restore_vnode {
     uint32_t stream;        /* that has it; 0: there is none */
     uint32_t segment;       /* index of the segment in which it begins */
     uint64_t whole_at;      /* the recovery_place at which it ends */
+    uint64_t life;          /* it was still in that stream at this boot count */
     uint32_t slot;
     uint32_t next_awake;
     bool is_awake;   /* its quota is in force */
@@ -43,11 +44,14 @@ struct restore_vnode {
 };
 
 struct restore_stream {
-    uint32_t from;     /* first segment that is needed after LOOK */
-    bool needed;       /* any segment is needed */
-    bool torn;         /* its end was cut */
-    uint64_t whole_at; /* where the last snapshot ends that is needed */
-    uint64_t damaged;  /* the last batch that is lost; 0: none */
+    uint32_t from;         /* first segment that is needed after LOOK */
+    bool needed;           /* any segment is needed */
+    bool torn;             /* its end was cut */
+    uint64_t whole_at;     /* where the last snapshot ends that is needed */
+    uint64_t damaged;      /* the last batch that is lost; 0: none */
+    uint64_t damaged_life; /* it was written at this boot count or before; UINT64_MAX: unknown */
+    uint64_t life;         /* the last boot count that LOOK has read, */
+    uint32_t life_segment; /* and 1 + the index of its segment; 0: none */
     uint64_t next_batch, next_segment;
 };
 

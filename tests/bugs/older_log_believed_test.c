@@ -97,9 +97,64 @@ static void what_may_be_newer_and_is_damaged_is_missed(void **state)
     world_destroy(world);
 }
 
+/* One node with two workers, each with one partition. Gets the partition of the second. */
+static struct world *two_streams(struct hand *hand, uint32_t *second)
+{
+    struct world *world = world_create(&(struct world_config){.seed = 22,
+        .nodes = 1,
+        .workers = 2,
+        .partitions = 2,
+        .class = {.replicas = 1, .durability = RING_DURABILITY_DISK}});
+    durable_whole(world);
+    durable_open(hand, world, 2);
+    *second = ring_chain(world_ring(world), 1)[0].worker;
+    assert_int_equal(ring_chain(world_ring(world), *second)[0].worker, 1);
+    for (unsigned i = 0; i < 6; i++)
+        durable_put(&hand[i % 2], i % 2, 1, i / 2);
+    world_kill(world, 1);
+    world_workers(world, 1, 1);
+    return world;
+}
+
+/* The damaged batch was written while the second worker still had its partition. */
+static void older_damage_in_another_stream_does_not_count(void **state)
+{
+    (void)state;
+    struct hand hand[2];
+    uint32_t second;
+    struct world *world = two_streams(hand, &second);
+    assert_true(scar_records(world, 1, TORC_DISK_STREAM_WORKER, JOURNAL_WHOLE, 1 - second) > 0);
+    world_start(world, 1);
+    const struct shared_kept *kept = ((const struct shared *)world_node(world, 1))->kept;
+    assert_true((kept[1 - second].suspect & WIRE_KEPT_DAMAGED) != 0);
+    assert_int_equal(kept[second].suspect, 0);
+    world_run(world, 500 * MS);
+    durable_is_there(&hand[second], second, 1, 2);
+    world_destroy(world);
+}
+
+/* The only record with the second start's boot count is lost. */
+static void damage_without_a_date_counts(void **state)
+{
+    (void)state;
+    struct hand hand[2];
+    uint32_t second;
+    struct world *world = two_streams(hand, &second);
+    world_start(world, 1);
+    while (scar_records(world, 1, TORC_DISK_STREAM_WORKER, JOURNAL_BEGIN, second) == 0)
+        world_run(world, MS / 100);
+    world_kill(world, 1);
+    world_start(world, 1);
+    const struct shared_kept *kept = &((const struct shared *)world_node(world, 1))->kept[second];
+    assert_true(kept->is_present);
+    assert_true((kept->suspect & WIRE_KEPT_DAMAGED) != 0);
+    world_destroy(world);
+}
+
 TEST_GROUP(older_log_believed)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_may_be_newer_and_is_damaged_is_missed)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(what_may_be_newer_and_is_damaged_is_missed),
+        cmocka_unit_test(older_damage_in_another_stream_does_not_count),
+        cmocka_unit_test(damage_without_a_date_counts)};
     return GROUP_RUN(tests);
 }

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The planted bugs of rules that keep a call or a chain from waiting needlessly. They are a part of
+ * TEST_MUTANTS.
+ */
+#ifndef BASE_MUTANT_LIST_LIVENESS_H
+#define BASE_MUTANT_LIST_LIVENESS_H
+
+#define LIVENESS_MUTANTS(X)                                                                        \
+    X(old_damage_spreads, "a former worker's log is suspect for older damage in another stream")   \
+    X(damage_dated_early, "a lost batch is dated by a record of an earlier segment")
+
+#endif
