@@ -8,6 +8,7 @@
 
 #define LIVENESS_MUTANTS(X)                                                                        \
     X(old_damage_spreads, "a former worker's log is suspect for older damage in another stream")   \
-    X(damage_dated_early, "a lost batch is dated by a record of an earlier segment")
+    X(damage_dated_early, "a lost batch is dated by a record of an earlier segment")               \
+    X(newest_retry_first, "a retry overtakes the retries that wait for the window")
 
 #endif

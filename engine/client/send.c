@@ -282,17 +282,42 @@ static bool place(struct client_core *core, struct client_request *request,
     return true;
 }
 
+/*
+ * Moves a retry from the end of the queue ahead of the calls that were never sent, since its
+ * deadline is nearer. It stays behind other retries: the head may refuse it until one of those has
+ * been answered.
+ */
+static void advance_retry(struct client_core *core, struct client_request *request,
+    struct client_destination *destination)
+{
+    struct client_list *pending = &destination->pending;
+    const uint32_t index = client_index(core, request);
+    const struct client_request *last = &core->requests[destination->last_retry];
+    const bool last_waits = last != request && last->state == CLIENT_PENDING && last->sent &&
+                            last->destination == request->destination;
+    uint32_t next = last_waits ? last->link.next : pending->first;
+    while (next != index && core->requests[next].sent)
+        next = core->requests[next].link.next;
+    if (MUTANT(newest_retry_first))
+        next = pending->first;
+    destination->last_retry = index;
+    if (next == index)
+        return;
+    client_remove(core, pending, request);
+    request->link = (struct client_link){.next = next, .prev = core->requests[next].link.prev};
+    core->requests[next].link.prev = index;
+    if (request->link.prev == CLIENT_NONE)
+        pending->first = index;
+    else
+        core->requests[request->link.prev].link.next = index;
+}
+
 static __attribute__((noinline)) void wait_for(struct client_core *core,
     struct client_request *request, struct client_destination *destination)
 {
     client_park(core, request, CLIENT_PENDING);
-    struct client_list *pending = &destination->pending;
-    /* A retry goes first: it has had its turn, and its deadline is nearer. */
-    if (request->sent && request->link.prev != CLIENT_NONE && !MUTANT(retry_queues_again)) {
-        client_remove(core, pending, request);
-        request->link = (struct client_link){.next = pending->first, .prev = CLIENT_NONE};
-        pending->first = core->requests[pending->first].link.prev = client_index(core, request);
-    }
+    if (request->sent && !MUTANT(retry_queues_again))
+        advance_retry(core, request, destination);
     if (core->burst->tx_used >= core->burst->tx_count)
         client_destination_ready(core, destination);
 }

@@ -131,16 +131,17 @@ struct client_destination {
     struct wire_packet header; /* of every packet there, but for its number */
     struct torc_addr address;
     uint16_t member, worker;
-    uint32_t timeouts; /* in a row; one of a path that was never measured counts as CLIENT_SILENT */
-    uint64_t incarnation; /* 0: its node was not heard of yet */
-    uint64_t busy;        /* bit i: a packet of slot i is in flight */
-    struct client_list pending;
+    uint32_t last_retry;        /* the request that was last queued as one; it may have left */
+    uint64_t incarnation;       /* 0: its node was not heard of yet */
+    uint64_t busy;              /* bit i: a packet of slot i is in flight */
+    struct client_list pending; /* retries first, then calls that were never sent */
     struct wire_builder builder;
-    struct torc_tx *tx;           /* the packet being filled, or NULL */
-    uint32_t fragments;           /* of large values in flight */
-    uint8_t slot;                 /* of the packet being filled */
-    bool ready;                   /* on core->ready_destination */
-    bool opened;                  /* on core->open_destination */
+    struct torc_tx *tx; /* the packet being filled, or NULL */
+    uint32_t fragments; /* of large values in flight */
+    uint8_t slot;       /* of the packet being filled */
+    bool ready;         /* on core->ready_destination */
+    bool opened;        /* on core->open_destination */
+    uint8_t timeouts; /* in a row; one of a path that was never measured counts as CLIENT_SILENT */
     struct congestion congestion; /* limits `busy` and `fragments` together */
     uint64_t shrunk_until_ns;     /* it does not shrink again before */
     struct client_path path[2];   /* of writes, which wait for a chain and its disks; of reads */

@@ -67,6 +67,7 @@ bugs_groups = [
   'replicas_went_before_the_quota',
   'request_from_port_0',
   'reset_comes_late',
+  'retry_starved_by_retries',
   'ring_asked_of_the_dead',
   'ring_asked_of_the_restarted',
   'ring_fetched_late',
