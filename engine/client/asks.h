@@ -22,8 +22,9 @@ struct client_fetch {
     uint64_t nonce;        /* upper half of the packet numbers; the lower is 0 */
     uint32_t packet_bytes; /* length of requests, and so of answers */
     uint64_t generation;
-    uint64_t due_ns;  /* when to repeat the request */
-    uint64_t slow_ns; /* added to timeouts: the round trip of a first piece that came late */
+    uint64_t due_ns;         /* when to repeat the request */
+    uint64_t slow_ns;        /* added to timeouts: the round trip of a first piece that came late */
+    uint64_t timeout_max_ns; /* by the round trip of the ring's first piece; else UINT64_MAX */
     uint64_t deadline_ns;
     uint32_t total;
     uint32_t piece; /* bytes of every piece but the last */

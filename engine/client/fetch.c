@@ -97,8 +97,17 @@ static void restart(struct client_core *core, struct client_fetch *fetch)
     fetch->first = true;
     fetch->tries = 0;
     fetch->slow_ns = 0;
+    fetch->timeout_max_ns = UINT64_MAX;
     fetch->nonce = client_random(core) << 32;
     fetch->due_ns = core->now_ns;
+}
+
+static void await_answer(const struct client_core *core, struct client_fetch *fetch, uint64_t ns)
+{
+    ns += fetch->slow_ns;
+    if (!fetch->first && ns > fetch->timeout_max_ns && !MUTANT(pieces_awaited_long))
+        ns = fetch->timeout_max_ns;
+    fetch->due_ns = core->now_ns + ns;
 }
 
 void client_fetch_again(struct client_core *core)
@@ -306,8 +315,7 @@ static void ring_overdue(struct client_core *core)
         next_candidate(core);
     fetch->tries++;
     fetch->next = 0;
-    fetch->due_ns = core->now_ns + (core->version_refused ? REFUSED_RETRY : answer_after(core));
-    fetch->due_ns += fetch->slow_ns;
+    await_answer(core, fetch, core->version_refused ? REFUSED_RETRY : answer_after(core));
     if (fetch->first)
         client_question_note(core);
     ask(core, fetch, CLIENT_FETCH_WINDOW);
@@ -419,7 +427,7 @@ static bool take_piece(
     memcpy(fetch->buffer + chunk->offset, chunk + 1, chunk->bytes);
     fetch->got[piece] = 1;
     fetch->tries = 0;
-    fetch->due_ns = core->now_ns + core->config.fetch_retry_ns + fetch->slow_ns;
+    await_answer(core, fetch, core->config.fetch_retry_ns);
     return ++fetch->have == fetch->pieces;
 }
 

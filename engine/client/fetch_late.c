@@ -3,6 +3,9 @@
  * Late answers about the ring. A client asks the next node after 10 to 25 ms, since the first may
  * have failed. If its round trips are longer, each answer is for a question that it has given up.
  * So it remembers the questions of a fetch, and goes on with the node that answers first.
+ *
+ * That answer's round trip also bounds the timeout of the other pieces, so the client soon leaves a
+ * node that fails in between.
  */
 #include "engine/base/mutant.h"
 #include "engine/client/core.h"
@@ -31,10 +34,13 @@ void client_question_resume(struct client_core *core, uint64_t number)
     struct client_fetch *fetch = &core->ring_fetch;
     const struct client_question *question =
         fetch->active && fetch->first ? find(&core->ring_questions, number) : NULL;
-    if (question == NULL || question->nonce == fetch->nonce || MUTANT(late_ring_dropped))
+    if (question == NULL)
         return;
     const uint64_t round_trip_ns = core->now_ns - question->asked_ns;
     const uint64_t max_ns = core->config.rto_max_ns;
+    fetch->timeout_max_ns = core->config.ring_poll_ns + 2 * round_trip_ns;
+    if (question->nonce == fetch->nonce || MUTANT(late_ring_dropped))
+        return;
     /* That question did not time out: it made way for one to a node that has a newer ring. */
     if (round_trip_ns < core->config.ring_poll_ns)
         return;
