@@ -64,7 +64,7 @@ local structs = {
         {36, 2, "status"}, {38, 2, "bytes"} },
     sync = { bytes = 32, {16, 8, "last"}, {24, 8, "committed"} },
     synced = { bytes = 24, {16, 8, "last"} },
-    join_ask = { bytes = 48, {16, 8, "serial"}, {24, 8, "last"}, {32, 8, "applied"}, {40, 4, "marks"} },
+    join_ask = { bytes = 48, {16, 8, "serial"}, {24, 8, "last"}, {32, 8, "applied"}, {40, 4, "marks"}, {44, 4, "quota"} },
     join_agreed = { bytes = 48, {16, 8, "serial"}, {24, 8, "number"}, {32, 8, "snapshot"},
         {40, 4, "verdict"} },
     snapshot_ask = { bytes = 48, {16, 8, "snapshot"}, {24, 16, "cursor"}, {40, 2, "part"},

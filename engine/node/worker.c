@@ -394,7 +394,6 @@ static void worker_read_ring(struct worker *worker)
     worker->vnodes.ring = worker->ring;
     if (TORC_LIKELY(worker->ring == NULL || worker->ring->revision == worker->revision))
         return;
-    vnode_limits_note_ring(&worker->vnodes, worker->ring->class[0].kv_blocks);
     for (uint16_t i = 0; i < worker->ring->classes; i++) {
         vnode_limits_first(&worker->vnodes, i, worker->ring->class[i].kv_first);
         worker->vnodes.served_by[i] =
@@ -403,6 +402,7 @@ static void worker_read_ring(struct worker *worker)
     worker_read_bandwidth(worker);
     watches_follow_ring(&worker->vnodes);
     worker_adopt(worker, worker->ring);
+    vnode_limits_note_ring(&worker->vnodes);
     __atomic_store_n(&worker->side->adopted, worker->revision, __ATOMIC_RELEASE);
 }
 

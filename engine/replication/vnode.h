@@ -79,6 +79,9 @@ struct vnode {
     uint16_t clearing;         /* bucket that is being cleared */
     uint64_t cleared_at;       /* number of the last CLEAR entry for `cleared` */
     uint64_t former_last;      /* last entry that was applied under the quota of disk format 1 */
+    /* limits_late.c */
+    uint64_t expects_ns; /* until when */
+    uint32_t expects;    /* the highest quota of a ring that no entry has brought yet; 0: none */
     /* limits_need.c */
     uint32_t needs;    /* the quota under which the recent writes would have fitted; 0: all did */
     uint64_t needs_ns; /* when the last one did not */
@@ -245,8 +248,7 @@ struct vnode_set {
     struct wire_time_base *time_base;        /* [vnodes] */
     uint64_t first_blocks[RING_CLASSES_MAX]; /* quota of a vnode of each class until then */
     uint8_t served_by[RING_CLASSES_MAX];     /* by class: services_number */
-    uint64_t ring_blocks;                    /* quota of class 0 in the last ring */
-    uint64_t highest_blocks;       /* quota of class 0 that a LIMITS entry on its way may have */
+    uint32_t quotas_crc;                     /* of the quotas of the last ring */
     uint64_t former_blocks;        /* quota of class 0 for logs of disk format 1; 0: not known */
     uint64_t service_blocks;       /* memory for all vnodes together */
     uint64_t replay_free_blocks;   /* free blocks during recovery, as last counted */
@@ -373,8 +375,8 @@ void vnode_slots_init(struct vnode_set *set, uint32_t vnodes);
 /* Sets the quota that vnodes of a class have before their first LIMITS entry. It comes from the
  * ring, since the configurations of nodes may differ. 0: the ring does not know it. */
 void vnode_limits_first(struct vnode_set *set, uint16_t class, uint64_t blocks);
-/* Call for each new ring, with the quota of its class 0. */
-void vnode_limits_note_ring(struct vnode_set *set, uint64_t blocks);
+/* Call for each new ring, once it is adopted. */
+void vnode_limits_note_ring(struct vnode_set *set);
 
 /*
  * The same for class 0, before recovery. A log of disk format 1 does not record its quota, which

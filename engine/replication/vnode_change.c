@@ -153,6 +153,7 @@ void vnode_change(
     chain->made_ms =
         last > chain->applied ? wire_entry_time(log_entry(log, vnode, last)) : chain->time_ms;
     vnode_due_at(set, 0); /* it may be the head now */
+    vnode_limits_expect(set, vnode);
     vnode_fill_in_flight(set, vnode);
     watches_chain_changed(set, vnode);
     vnode_report(set, vnode);

@@ -266,6 +266,8 @@ bool vnode_limits_are_awaited(const struct vnode_set *set, uint32_t vnode);
 /* For a tail: true if its quota, and each one behind entry `after`, is at most the ring's. Its
  * joiner gets the same quotas. */
 bool vnode_limits_lowered(const struct vnode_set *set, uint32_t vnode, uint64_t after);
+/* Returns the quota that a JOIN_ASK names under this worker's ring; 0: none. */
+uint32_t vnode_limits_of_ask(const struct vnode_set *set, uint32_t vnode);
 /* For an empty joiner that waits: gives up a first quota that is higher than the ring's. The
  * service keeps each quota free, so such joiners would leave no memory for each other's snapshots.
  */
@@ -276,6 +278,15 @@ bool vnode_eviction_matters(const struct vnode_set *set, uint32_t vnode);
 bool vnode_may_resize(const struct vnode_set *set, uint32_t vnode);
 /* The head appends a LIMITS entry if its ring wants another quota. */
 void vnode_limits_scan(struct vnode_set *set, uint32_t vnode);
+
+/* limits_late.c */
+
+/* Returns the highest quota that a LIMITS entry on its way may have; 0: none is expected. */
+uint64_t vnode_limits_expected(const struct vnode_set *set, uint32_t vnode);
+/* Call when the vnode's chain has changed. */
+void vnode_limits_expect(struct vnode_set *set, uint32_t vnode);
+/* Call when a LIMITS entry was applied. */
+void vnode_limits_arrived(struct vnode_set *set, uint32_t vnode);
 
 /* limits_restart.c */
 

@@ -99,8 +99,6 @@ bool wire_history_is_sound(const struct wire_epoch_start *start, uint32_t count,
 static enum wire_drop check_join_ask(const struct wire_frame *frame)
 {
     const struct wire_join_ask *ask = (const struct wire_join_ask *)frame;
-    if (ask->reserved != 0)
-        return WIRE_DROP_bad_flags;
     if (ask->serial == 0 || ask->applied > ask->last || ask->marks > WIRE_HISTORY_MAX)
         return WIRE_DROP_bad_request;
     const uint32_t used =

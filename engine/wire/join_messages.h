@@ -38,7 +38,7 @@ struct WIRE_PACKED wire_join_ask {
     uint64_t last;
     uint64_t applied; /* at most last */
     uint32_t marks;   /* epochs in its history, 0..WIRE_HISTORY_MAX; both of their numbers grow */
-    uint32_t reserved;
+    uint32_t quota;   /* blocks that the joiner has memory for; 0 below LEVEL_OWN_QUOTAS */
     /* struct wire_epoch_start[marks] */
 };
 static_assert(sizeof(struct wire_join_ask) == 48, "join ask");

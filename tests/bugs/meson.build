@@ -59,6 +59,7 @@ bugs_groups = [
   'probed_by_more_than_links',
   'quotas_exceeded_memory',
   'raft_log_half_removed',
+  'raise_came_late',
   'read_beyond_the_value',
   'removed_member_isolated',
   'refused_steps_forgotten',

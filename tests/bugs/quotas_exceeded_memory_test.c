@@ -5,6 +5,7 @@
  */
 #include <torc/error.h>
 
+#include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/vnode_internal.h"
 #include "tests/cluster/lending_fixture.h"
 #include "tests/harness/group.h"
@@ -126,6 +127,28 @@ static void a_start_needs_memory_for_the_last_entries(void **unused)
     world_destroy(world);
 }
 
+/* Partition 1 writes the first snapshot, as after a join. The keys nearly fill the worker, so
+ * there is no memory for an entry of partition 0 that seems uncommitted. */
+static void a_first_snapshot_follows_the_commits_that_made_room(void **unused)
+{
+    (void)unused;
+    struct hand hand[PARTITIONS];
+    struct world *world = with_fixed_quota(hand, 1, FIRST);
+    struct vnode_set *set = &world_node(world, 1)->worker[0]->vnodes;
+    for (unsigned key = 0; key < FIRST / VALUE_BLOCKS - 2; key++)
+        assert_int_equal(write_key(&hand[1], 1, WIRE_OP_PUT, key), TORC_STATUS_OK);
+    for (int i = 0; i < 2; i++)
+        assert_int_equal(write_key(&hand[0], 0, WIRE_OP_PUT, 0), TORC_STATUS_OK);
+    vnode_disk_void(set, set->by_place[1]);
+    vnode_disk_wants(set, set->by_place[1]);
+    end_wake(world, world_end(world, world_address(1, 0)), world_now_ns(world));
+    world_run(world, 50 * MS);
+    assert_true(set->disk->vnode[set->by_place[1]].has_snapshot);
+    world_kill(world, 1);
+    assert_int_equal(start_with(world, 1), 0);
+    world_destroy(world);
+}
+
 /* Each value has the bytes of 235 blocks, and needs 251. */
 static void a_value_needs_more_memory_than_its_length(void **unused)
 {
@@ -190,6 +213,7 @@ TEST_GROUP(quotas_exceeded_memory)
         cmocka_unit_test(a_head_lowers_a_quota_that_the_leader_keeps),
         cmocka_unit_test(a_node_joins_only_the_chains_whose_quotas_fit),
         cmocka_unit_test(a_start_needs_memory_for_the_last_entries),
+        cmocka_unit_test(a_first_snapshot_follows_the_commits_that_made_room),
         cmocka_unit_test(a_value_needs_more_memory_than_its_length),
         cmocka_unit_test(a_higher_quota_counts_before_it_is_committed),
         cmocka_unit_test(a_snapshot_leaves_memory_for_the_quotas_of_the_ring),

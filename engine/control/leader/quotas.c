@@ -47,6 +47,10 @@ void quotas_note(struct membership *m, uint32_t id, const struct wire_fact *fact
     if (place >= state->class[0].partitions || state_is_halving(state, place) ||
         state_position(state, place, state_slot(state, id)) != 0)
         return;
+    /* A report from before a division counts both halves. */
+    const uint64_t epoch = state->epoch - (uint16_t)(state->epoch - usage.epoch);
+    if (epoch < m->leader.division.placed_epoch && !MUTANT(usage_from_before_division))
+        return;
     struct lending_use *use = &m->quotas.lending.use[place];
     const uint32_t quota = state_quota(state, place);
     const struct lending_use before = *use;

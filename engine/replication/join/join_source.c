@@ -313,7 +313,10 @@ enum chain_result vnode_join_ask(
             join_send(set, vnode, WIRE_JOIN_LOG, cold->joined, 0);
         return CHAIN_TAKEN;
     }
-    const bool fits = vnode_limits_lowered(set, vnode, chain->applied) &&
+    /* Q8: the joiner may have a newer ring, with a lower quota. */
+    const bool is_reserved = ask->quota == 0 || ask->quota >= vnode_limits_of_ask(set, vnode) ||
+                             MUTANT(joiners_quota_ignored);
+    const bool fits = is_reserved && vnode_limits_lowered(set, vnode, chain->applied) &&
                       vnode_sessions_fit_since(set, vnode, chain->applied);
     cold->blocked_by = fits ? TRANSFER_MOVES : TRANSFER_QUOTA;
     if (cold->blocked_by != TRANSFER_MOVES)

@@ -245,7 +245,7 @@ static void join_ask(struct vnode_set *set, uint32_t vnode)
     ask->last = log_last(set->chains.log, vnode);
     ask->applied = set->chains.chain[vnode].applied;
     ask->marks = epochs;
-    ask->reserved = 0;
+    ask->quota = vnode_limits_of_ask(set, vnode);
     memcpy(ask + 1, cold->history.start, epochs * sizeof(struct wire_epoch_start));
     vnode_datagram_send(set, &datagram);
 }

@@ -189,6 +189,9 @@ void vnode_save_step(struct vnode_set *set)
             const uint32_t vnode = save_next(set);
             if (vnode == VNODE_NONE)
                 return;
+            /* A new vnode may have the memory that other vnodes freed by their last entries. */
+            if (!set->disk->vnode[vnode].has_snapshot && !MUTANT(snapshot_before_commits))
+                (void)vnode_disk_all_committed(set); /* without a buffer, nothing begins either */
             if (!save_begin(set, vnode)) {
                 if (set->disk->unbased !=
                     0) { /* it may be frozen for its joiner: others go first */

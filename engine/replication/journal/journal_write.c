@@ -101,8 +101,7 @@ static bool written_cut(struct vnode_set *set, uint32_t vnode)
     return true;
 }
 
-/* Writes the commit indexes that have grown. False: there is no buffer for all of them. */
-static bool written_all_committed(struct vnode_set *set)
+bool vnode_disk_all_committed(struct vnode_set *set)
 {
     struct vnode_disk *disk = set->disk;
 
@@ -228,7 +227,7 @@ void vnode_disk_write(struct vnode_set *set, uint64_t *wake_ns)
             *wake_ns = disk->retry_ns;
     }
     if (set->chains.unwritten != CHAIN_NO_ITEM && !journal_full(disk->journal) &&
-        written_all_committed(set))
+        vnode_disk_all_committed(set))
         written_entries(set);
     vnode_save_step(set);
     if ((disk->save.frozen != NULL || disk->unbased > 0) &&

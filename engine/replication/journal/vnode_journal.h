@@ -177,6 +177,8 @@ bool vnode_disk_note(
     struct vnode_set *set, uint32_t vnode, enum journal_kind kind, uint64_t number);
 /* Writes the vnode's new entries. False: there is no buffer for all of them. */
 bool vnode_disk_entries(struct vnode_set *set, uint32_t vnode);
+/* Writes the commit indexes that have grown. False: there is no buffer for all of them. */
+bool vnode_disk_all_committed(struct vnode_set *set);
 /* Writes a bounded number of bytes of snapshots. */
 void vnode_save_step(struct vnode_set *set);
 void vnode_save_end(struct vnode_set *set, uint32_t vnode);

@@ -99,6 +99,7 @@ void vnode_limits_apply(struct vnode_set *set, uint32_t vnode, const struct wire
     if (vnode_has_former_quota(set, vnode))
         set->vnode[vnode].former_last = entry->sequence - 1;
     vnode_limits_set(set, vnode, entry->request.argument);
+    vnode_limits_arrived(set, vnode);
     if ((entry->request.argument & WIRE_LIMITS_EVICTS) != 0 && ops->evict != NULL)
         ops->evict(set->service, vnode, true, vnode_service_number(set, vnode, entry->sequence));
 }
@@ -248,6 +249,18 @@ static bool limits_fit(const struct vnode_set *set, uint32_t vnode, uint64_t blo
            MUTANT(limit_beyond_memory);
 }
 
+/* Q8: returns the blocks that the other vnodes may get beyond limits_reserved. */
+static uint64_t limits_on_their_way(const struct vnode_set *set, uint32_t except)
+{
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < set->chains.vnodes; i++) {
+        const uint64_t expected = i != except ? vnode_limits_expected(set, i) : 0;
+        const uint64_t reserved = expected != 0 ? limits_reserved(set, i) : 0;
+        sum += expected > reserved ? expected - reserved : 0;
+    }
+    return sum;
+}
+
 bool vnode_limits_admit(const struct vnode_set *set, uint32_t vnode)
 {
     if (set->ring == NULL || set->service->ops->limit == NULL)
@@ -257,8 +270,9 @@ bool vnode_limits_admit(const struct vnode_set *set, uint32_t vnode)
      * for that. */
     const bool has_them = !set->vnode[vnode].rests && vnode_limits_brought(set, vnode) >= blocks &&
                           !MUTANT(joiners_block_others);
-    return (has_them && vnode_limits_may_claim(set, vnode, blocks)) ||
-           limits_fit(set, vnode, blocks) || MUTANT(joins_beyond_memory);
+    const uint64_t late = MUTANT(joiner_takes_late_raise) ? 0 : limits_on_their_way(set, vnode);
+    return (has_them && vnode_limits_may_claim(set, vnode, blocks + late)) ||
+           limits_fit(set, vnode, blocks + late) || MUTANT(joins_beyond_memory);
 }
 
 bool vnode_limits_are_awaited(const struct vnode_set *set, uint32_t vnode)
@@ -277,45 +291,13 @@ bool vnode_limits_all_fit(const struct vnode_set *set)
     return sum <= set->service_blocks;
 }
 
-/* Returns the blocks that vnodes of class 0 may get beyond limits_reserved. One that has not
- * reached the ring's quota may still get the higher one of an earlier ring, by an entry on its way.
- */
-static uint64_t limits_on_their_way(const struct vnode_set *set)
-{
-    uint64_t sum = 0;
-    for (uint32_t i = 0; i < set->chains.vnodes && !MUTANT(earlier_raise_forgotten); i++) {
-        if (set->vnode[i].use != VNODE_IN_CHAIN || set->chains.chain[i].class != 0 ||
-            limits_blocks(set, i) >= limits_of_ring(set, i))
-            continue;
-        const uint64_t reserved = limits_reserved(set, i);
-        sum += set->highest_blocks > reserved ? set->highest_blocks - reserved : 0;
-    }
-    return sum;
-}
-
-/* True if a vnode of class 0 has a lower quota than the last ring. */
-static bool limits_lag(const struct vnode_set *set)
-{
-    for (uint32_t i = 0; i < set->chains.vnodes; i++)
-        if (set->vnode[i].use == VNODE_IN_CHAIN && set->chains.chain[i].class == 0 &&
-            limits_blocks(set, i) < set->ring_blocks)
-            return true;
-    return false;
-}
-
-void vnode_limits_note_ring(struct vnode_set *set, uint64_t blocks)
-{
-    if (blocks >= set->highest_blocks || !limits_lag(set))
-        set->highest_blocks = blocks;
-    set->ring_blocks = blocks;
-}
-
 bool vnode_limits_admit_new(struct vnode_set *set, uint64_t blocks)
 {
     if (set->service->ops->limit == NULL || MUTANT(class_begins_beyond_memory))
         return true;
     if (set->unreserved == VNODE_UNRESERVED_UNKNOWN) {
-        const uint64_t reserved = limits_of_others(set, VNODE_NONE) + limits_on_their_way(set);
+        const uint64_t reserved =
+            limits_of_others(set, VNODE_NONE) + limits_on_their_way(set, VNODE_NONE);
         set->unreserved = reserved < set->service_blocks ? set->service_blocks - reserved : 0;
     }
     if (set->unreserved < blocks)
@@ -338,7 +320,14 @@ bool vnode_limits_lowered(const struct vnode_set *set, uint32_t vnode, uint64_t 
     if (blocks == 0 || set->service->ops->limit == NULL)
         return true;
     return limits_blocks(set, vnode) <= blocks &&
+           (vnode_limits_expected(set, vnode) <= blocks || MUTANT(late_raise_reaches_joiner)) &&
            (limits_since(set, vnode, after) <= blocks || MUTANT(logged_raise_reaches_joiner));
+}
+
+uint32_t vnode_limits_of_ask(const struct vnode_set *set, uint32_t vnode)
+{
+    const bool tells = set->ring != NULL && set->ring->level >= LEVEL_OWN_QUOTAS;
+    return tells && set->service->ops->limit != NULL ? (uint32_t)limits_of_ring(set, vnode) : 0;
 }
 
 void vnode_limits_yield(struct vnode_set *set, uint32_t vnode)

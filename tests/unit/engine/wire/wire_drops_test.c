@@ -136,7 +136,6 @@ static const struct breach breaches[] = {
     {"join that applied more", SAMPLE_JOIN_ASK,  BODY(wire_join_ask, applied), 71, MEND_PACKET, BECAUSE(bad_request)},
     {"join with more marks",   SAMPLE_JOIN_ASK,  BODY(wire_join_ask, marks), 17, MEND_PACKET,  BECAUSE(bad_request)},
     {"join with a mark less",  SAMPLE_JOIN_ASK,  BODY(wire_join_ask, marks), 1,  MEND_PACKET,  BECAUSE(bad_frame_length)},
-    {"join of flags",          SAMPLE_JOIN_ASK,  BODY(wire_join_ask, reserved), 1, MEND_PACKET, BECAUSE(bad_flags)},
     {"mark of no epoch",       SAMPLE_JOIN_ASK,  48 + 48, 8,     0,              MEND_PACKET,  BECAUSE(bad_request)},
     {"marks out of order",     SAMPLE_JOIN_ASK,  48 + 64, 8,     2,              MEND_PACKET,  BECAUSE(bad_request)},
     {"marks of one number",    SAMPLE_JOIN_ASK,  48 + 72, 8,     1,              MEND_PACKET,  BECAUSE(bad_request)},

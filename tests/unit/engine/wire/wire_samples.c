@@ -261,7 +261,7 @@ static void add_join_ask(struct wire_builder *builder)
     frame->last = 70;
     frame->applied = 66;
     frame->marks = marks;
-    frame->reserved = 0;
+    frame->quota = 0;
     mark[0] = (struct wire_epoch_start){.epoch = 2, .first = 1};
     mark[1] = (struct wire_epoch_start){.epoch = 7, .first = 41};
 }
