@@ -306,7 +306,8 @@ int table_run_check(struct table_command *command)
         report_print(report);
     if (status == CLI_DONE && number_of(report, "problems") != 0)
         status = CLI_FAIL(command->cli, CLI_NO,
-            "documents and indexes disagree; export the table, remove it, and import the file");
+            "documents and indexes disagree; export the table, remove it, delete its leftover "
+            "keys (torc delete --prefix NAME/), and import the file");
     json_decref(table);
     json_decref(report);
     return status;
