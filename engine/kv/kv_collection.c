@@ -99,7 +99,7 @@ bool kv_element_find(
         return false;
     if (*found && kv_type_of(tree) == TORC_TYPE_SORTED) {
         const struct kv_value score = kv_tree_value(tree);
-        if (score.number != 0 || score.bytes != TORC_SCORE_BYTES)
+        if (score.data == NULL || score.bytes != TORC_SCORE_BYTES)
             return kv_tree_fail(tree, TORC_STATUS_DAMAGED);
         whole = kv_name_by_score(score.data, name);
         if (!slot_find(tree, &whole))

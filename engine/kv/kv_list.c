@@ -290,6 +290,8 @@ static bool kv_step_run(struct kv_step *step, bool follows_ok, struct wire_write
         return kv_refuse(step, TORC_STATUS_HELD);
     if (step->key->item != NULL)
         step->done.version = kv_item_version(step->key->item);
+    else
+        TORC_ASSERT(step->key->changed || !step->key->exists);
     draft->run.out_bytes = results->capacity - results->bytes - WIRE_DONE_HEAD_MAX;
     if (!kv_do(step, kv_has(step, TORC_THEN) && (before != step->key || !follows_ok)) ||
         (step->done.status != TORC_STATUS_OK && kv_has(step, TORC_MUST)))

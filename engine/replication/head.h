@@ -20,6 +20,7 @@ static inline uint64_t *chain_refuses(
 {
     if (TORC_LIKELY(chain_log_accepts(set, chain, bytes)))
         return NULL;
+    TORC_ASSERT(set->counters != NULL);
     return log_window_full(set->log, &chain->log) ? &set->counters->busy_window
                                                   : &set->counters->busy_log;
 }

@@ -8,6 +8,7 @@
  * Several files, of loads on one machine, are taken as one history. Exit status: 0 it is; 1 it is
  * not, and the calls that cannot be ordered are printed; 2 usage, or a file that is no history.
  */
+#include <assert.h>
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -194,6 +195,7 @@ static int report(const struct reading *reading, const struct checker_verdict *v
     }
     printf("not linearizable: key %s: %s\n", key_name(reading, verdict->key), verdict->why);
     for (unsigned i = 0; i < verdict->ops; i++) {
+        assert(verdict->op[i] < reading->history.count);
         const struct history_op *op = &reading->history.op[verdict->op[i]];
         printf("  call %zu: client %u, %s, %" PRIu64 " to %" PRIu64 " ns, value %016" PRIx64
                ", version %" PRIu64 ", %s\n",

@@ -407,6 +407,8 @@ static bool check(struct graph *graph)
         if (is_read(history, &history->step[i]) && !place_read(graph, &history->step[i]))
             return false;
     add_real_time(graph);
+    if (graph->edges == 0)
+        return true;
     const uint32_t node = find_cycle(graph);
     return node == NONE || tell_cycle(graph, node);
 }

@@ -213,6 +213,7 @@ static void take_frame(struct vnode_set *set, const struct wire_resolve *frame)
 static void send_if_due(struct vnode_set *set, struct resolver_job *job)
 {
     const struct ring *ring = set->ring;
+    TORC_ASSERT(ring != NULL); /* no job begins without one */
     if (set->chains.now_ns >= job->due_ns) {
         const struct wire_key key = key_asked(job);
         job->is_active = job->pause_ns <= PAUSE_LAST_NS &&

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/assert.h"
 #include "tests/unit/drivers/table/table_fixture.h"
 
 #define COUNT(array) ((uint32_t)(sizeof(array) / sizeof(__typeof__(*(array)))))
@@ -332,6 +333,7 @@ static void index_draw(struct trial *trial)
     uint32_t field[3];
     for (uint32_t i = 0, count = fields_draw(trial, 1 + below(trial, 3), field); i < count; i++)
         *index = sqlite3_mprintf("%z%c%s", *index, "+-"[below(trial, 2)], fields[field[i]]);
+    TORC_ASSERT(*index != NULL);
     if (strcmp(*index, "-u") == 0)
         **index = '+';
     assert_int_equal(site_run(trial->site[1], 1, CALL(CREATE_INDEX, .index = *index)), 0);

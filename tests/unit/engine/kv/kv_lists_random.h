@@ -101,7 +101,8 @@ static void expect_answer(struct model *model, struct kv_outcome outcome, uint16
         return;
     }
     assert_int_equal(outcome.body.bytes, results->bytes);
-    assert_true(memcmp(outcome.body.data, results->out, results->bytes) == 0);
+    assert_true(
+        outcome.body.data != NULL && memcmp(outcome.body.data, results->out, results->bytes) == 0);
 }
 
 /* Compares a key with the model; `whole`: also its value. */

@@ -136,7 +136,7 @@ static void a_class_is_divided_by_what_members_can_hold(void **state)
             .members = (uint16_t)(1 + prng_below(&prng, 4)),
             .member = member};
         const uint32_t blocks = 1 + (uint32_t)prng_below(&prng, 4);
-        uint32_t vnodes[4], max[4];
+        uint32_t vnodes[4], max[4] = {0};
         for (unsigned i = 0; i < in.members; i++) {
             member[i] = one_worker((uint32_t)prng_below(&prng, 30));
             member[i].workers = (uint16_t)prng_below(&prng, 3);
