@@ -11,6 +11,7 @@
 #include "engine/base/mutant_list_network.h"
 #include "engine/base/mutant_list_redis.h"
 #include "engine/base/mutant_list_restart.h"
+#include "engine/base/mutant_list_stall.h"
 #include "engine/base/mutant_list_table.h"
 #include "engine/base/mutant_list_tree.h"
 #include "engine/base/mutant_list_tx.h"
@@ -24,6 +25,7 @@
     LIVENESS_MUTANTS(X)    \
     REDIS_MUTANTS(X)       \
     RESTART_MUTANTS(X)     \
+    STALL_MUTANTS(X)       \
     VNODE_MUTANTS(X)       \
     ACTIONS_MUTANTS(X)     \
     TREE_MUTANTS(X)        \
