@@ -109,6 +109,9 @@ struct plan_limits {
     uint8_t min_members;   /* of the class: no step leaves a chain with fewer full members */
     /* Whether the member has memory for the chain's data as a temporary replica. NULL: each has. */
     bool (*fits)(void *context, uint32_t partition, uint16_t member);
+    /* Whether the chain takes no joiner for now. NULL: each takes one. Joiners of such a chain, or
+     * of one whose full members are gone, count against no limit. */
+    bool (*is_held)(void *context, uint32_t partition);
     void *context;
 };
 

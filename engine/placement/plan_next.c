@@ -25,10 +25,11 @@ struct next {
     struct plan_step *step;
     uint32_t steps_max;
     uint32_t count;
-    uint32_t joining; /* chains with a joiner, those of these steps included */
+    uint32_t joining; /* joins that count against the limits, those of these steps included */
     uint32_t turning; /* chains in rotation */
     uint32_t turns;   /* of those, seen so far: the first ones go on */
     bool lowered;     /* a chain is below what its target has, or a step makes it so */
+    bool postponed;   /* a join waits, since its chain is held */
     int whole;        /* length of a chain if capacities suffice */
     struct plan_progress progress;
 };
@@ -97,11 +98,23 @@ static struct next_chain next_look(const struct next *next, uint32_t partition)
     return chain;
 }
 
+static bool next_is_held(const struct next *next, uint32_t partition)
+{
+    const struct plan_limits *limits = next->limits;
+    return limits->is_held != NULL && limits->is_held(limits->context, partition) &&
+           !MUTANT(held_chain_counts);
+}
+
 static void next_emit(
     struct next *next, const struct next_chain *chain, enum plan_action action, uint16_t member)
 {
     if (next->count == next->steps_max)
         return;
+    if (action == PLAN_JOIN && next_is_held(next, chain->partition)) {
+        next->load[member].chains++; /* the capacity stays reserved */
+        next->postponed = true;
+        return;
+    }
     next->step[next->count++] = (struct plan_step){
         .partition = chain->partition, .member = member, .action = (uint8_t)action};
     if (action != PLAN_JOIN)
@@ -249,7 +262,7 @@ static void next_unlock(struct next *next)
     /* Set once a chain's data fits no outsider. Later chains may be waiting for that chain, so
      * temporary replicas for them would be copied without end. They may still shrink. */
     bool is_blocked = false;
-    for (uint32_t i = 0; i < next->in->partitions && next->count == 0; i++) {
+    for (uint32_t i = 0; i < next->in->partitions && next->count == 0 && !next->postponed; i++) {
         struct next_chain chain = next_look(next, i);
         if (chain.present == 0 || chain.leaver == RING_NO_MEMBER)
             continue;
@@ -286,8 +299,10 @@ static void next_count_chain(struct next *next, uint32_t partition)
     if (now->joiner == RING_NO_MEMBER)
         return;
     TORC_ASSERT(now->joiner < next->in->members);
-    next->joining++;
     next->load[now->joiner].chains++;
+    if ((present == 0 && !MUTANT(sourceless_join_counts)) || next_is_held(next, partition))
+        return;
+    next->joining++;
     next->load[now->joiner].receiving++;
     if (tail != RING_NO_MEMBER)
         next->load[tail].feeding++;
@@ -346,7 +361,7 @@ uint32_t plan_next(const struct plan_input *in, const struct plan_chain *target,
                 next_chain_step(&next, i);
         }
     }
-    if (next.count == 0 && next.joining == 0)
+    if (next.count == 0 && next.progress.joining == 0)
         next_unlock(&next);
     if (progress != NULL)
         *progress = next.progress;

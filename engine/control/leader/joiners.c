@@ -64,7 +64,7 @@ uint32_t joiners_begin_class(struct steps *steps, const struct ring_class *class
     memset(steps->held, 0, sizeof *steps->held * state->slots);
     for (uint32_t p = class->first; p < class->first + class->partitions; p++) {
         const struct state_chain *chain = &state->chain[p];
-        joiners += chain->joined;
+        joiners += chain->joined != 0 && state_full_up(state, p) != 0;
         for (unsigned i = 0; i < (unsigned)chain->length + chain->joined; i++)
             steps->held[state_replicas(state, p)[i].member]++;
     }
@@ -135,6 +135,24 @@ void joiners_add(struct steps *steps, uint32_t place, uint16_t planned)
     steps->held[slot] += !MUTANT(stand_ins_uncounted);
     steps_add(steps, COMMAND_JOIN, place, slot,
         quotas_place_join(m, place, slot, joiner_worker(m, place, slot)));
+}
+
+/* Q6. A chain of class 0 can begin with a lower quota. Any other needs its whole quota, and cannot
+ * move before it has begun. */
+void joiners_add_first(struct steps *steps, uint32_t place, uint16_t planned)
+{
+    struct membership *m = steps->m;
+    if (place < m->state.class[0].partitions || MUTANT(bucket_restarts_without_memory)) {
+        steps_add(steps, COMMAND_RESTART, place, planned, joiners_pick_worker(m, place, planned));
+        return;
+    }
+    const uint16_t slot =
+        quotas_lack_memory(m, place, planned) ? choose_stand_in(steps, place, planned) : planned;
+    if (!quotas_admit_join(m, place, slot))
+        return;
+    steps->held[slot]++;
+    steps_add(steps, COMMAND_RESTART, place, slot,
+        quotas_place_join(m, place, slot, joiners_pick_worker(m, place, slot)));
 }
 
 /* The planned member may have memory by now. But its use changes all the time, and each change of

@@ -59,10 +59,13 @@ bool steps_propose(struct steps *steps);
 uint8_t joiners_count_vnode(struct membership *m, uint32_t place, uint16_t slot, uint8_t worker);
 /* Chooses the member's worker for the vnode at that place, and counts it there. */
 uint8_t joiners_pick_worker(struct membership *m, uint32_t place, uint16_t slot);
-/* Fills in steps->held for the class, and returns its joiners. Call before its steps are added. */
+/* Fills in steps->held for the class, and returns its joiners that have a source. Call before its
+ * steps are added. */
 uint32_t joiners_begin_class(struct steps *steps, const struct ring_class *class);
 /* Adds a JOIN of the member that the plan has chosen, or of a stand-in, unless it has to wait. */
 void joiners_add(struct steps *steps, uint32_t place, uint16_t planned);
+/* Likewise, adds the RESTART of an empty chain, unless no member has memory for it. */
+void joiners_add_first(struct steps *steps, uint32_t place, uint16_t planned);
 /* True if a joiner that the plan does not want goes on as a stand-in. */
 bool joiners_stands_in(const struct steps *steps, uint32_t place, uint16_t slot);
 

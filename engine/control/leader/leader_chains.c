@@ -238,29 +238,21 @@ static struct plan_input plan_input_of(const struct membership *m, const struct 
         .chain = m->plan.chain + class->first};
 }
 
-/* Chains that may start empty, each with the first of those it should have. */
-static void add_restarts(struct steps *steps)
+/* True if the chain takes no planned step: it waits for a log, for its division (D5), or for a
+ * replica that differs to leave. */
+static bool is_held(const struct membership *m, uint32_t place)
 {
-    struct membership *m = steps->m;
-    const struct state *state = &m->state;
-    for (uint32_t p = 0; p < state->places && steps->count < COMMAND_STEPS_MAX; p++) {
-        const struct plan_chain *target = &m->plan.target[p];
-        if (state_may_restart(state, p) && target->length > 0)
-            steps_add(steps, COMMAND_RESTART, p, target->member[0],
-                joiners_pick_worker(m, p, target->member[0]));
-    }
+    return state_halted(&m->state, place) ||
+           (state_is_halving(&m->state, place) && !MUTANT(join_during_division)) ||
+           digests_hold(m, place);
 }
 
 static void add_step(struct steps *steps, const struct plan_step *step, uint32_t place)
 {
     struct membership *m = steps->m;
     const struct state_chain *chain = &m->state.chain[place];
-    if (state_halted(&m->state, place))
-        return; /* it waits for a log */
-    if (state_is_halving(&m->state, place) && !MUTANT(join_during_division))
-        return; /* D5 */
-    if (digests_hold(m, place))
-        return; /* the replica that differs leaves first */
+    if (is_held(m, place))
+        return;
     if (step->action == PLAN_LEAVE && leave_is_noted(m, step->member))
         return; /* leave.c decides which chains it leaves */
     if (step->action == PLAN_JOIN && !recovered_is_reported(m, place, step->member))
@@ -286,6 +278,12 @@ static bool helper_fits(void *context, uint32_t partition, uint16_t slot)
     return quotas_admit_join(fit->m, fit->class->first + partition, slot);
 }
 
+static bool partition_is_held(void *context, uint32_t partition)
+{
+    const struct fit_context *fit = context;
+    return is_held(fit->m, fit->class->first + partition);
+}
+
 /* What is left to do in one class; the limit on joins is that of the cluster. */
 static void add_planned(struct steps *steps, const struct ring_class *class)
 {
@@ -293,7 +291,7 @@ static void add_planned(struct steps *steps, const struct ring_class *class)
     struct plan_step step[COMMAND_STEPS_MAX];
     struct plan_progress progress;
     const struct plan_input in = plan_input_of(m, class);
-    const uint32_t elsewhere = steps->counts->running - joiners_begin_class(steps, class);
+    const uint32_t elsewhere = transfers_active(steps->counts) - joiners_begin_class(steps, class);
     const struct transfer_limits set = transfers_limits(m);
     const uint32_t joins = set.paused                    ? 0
                            : set.count > m->config.joins ? set.count
@@ -308,6 +306,7 @@ static void add_planned(struct steps *steps, const struct ring_class *class)
         .reorders = m->state.division.goal == 0, /* the next division changes the order again */
         .min_members = keeps ? class->replicas : copies_minimum(m, class),
         .fits = helper_fits,
+        .is_held = partition_is_held,
         .context = &(struct fit_context){m, class}};
     const uint32_t count = plan_next(&in, m->plan.target + class->first, &limits, m->plan.scratch,
         step, COMMAND_STEPS_MAX - steps->count, &progress);
@@ -329,6 +328,18 @@ static void look_at_capacities(
     for (uint16_t i = 0; i < m->state.slots; i++)
         if (m->state.member[i].state != STATE_FREE)
             m->plan.member[i].capacity = capacity_vnodes(m, i, class, what);
+}
+
+/* Chains that may start empty, each with the first member of its target, or with a stand-in. */
+static void add_restarts(struct steps *steps, const struct ring_class *class)
+{
+    struct membership *m = steps->m;
+    const uint32_t end = class->first + class->partitions;
+    look_at_capacities(m, class, CAPACITY_STEPS);
+    (void)joiners_begin_class(steps, class);
+    for (uint32_t p = class->first; p < end && steps->count < COMMAND_STEPS_MAX; p++)
+        if (state_may_restart(&m->state, p) && m->plan.target[p].length > 0)
+            joiners_add_first(steps, p, m->plan.target[p].member[0]);
 }
 
 /* Leaves the members that stay in the chain in their order, and puts the others behind them.
@@ -468,8 +479,9 @@ static bool steps_of_plan(struct membership *m)
     m->plan.target_members = members;
     m->plan.planned_changes = m->state.changes;
     m->plan.planned_claim = claim_to_plan(m);
-    add_restarts(&steps);
     quotas_begin_plan(&steps);
+    for (uint16_t i = 0; i < m->state.classes; i++)
+        add_restarts(&steps, &m->state.class[i]);
     if (steps.count > 0)
         return steps_propose(&steps);
     add_classes(&steps);
