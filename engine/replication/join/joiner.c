@@ -209,6 +209,23 @@ static bool join_pauses(struct vnode_set *set, uint32_t vnode)
     return pauses;
 }
 
+/* True if the tail is down, which may last. The joiner then leaves its fetch to others: at once if
+ * it has copied nothing, else when no other fetch is free. */
+static bool join_awaits_source(struct vnode_set *set, uint32_t vnode)
+{
+    const uint32_t link = set->chains.chain[vnode].link[CHAIN_UP];
+    if (link == CHAIN_NO_LINK || !set->chains.link[link].dead ||
+        MUTANT(sourceless_join_keeps_fetch))
+        return false;
+    set->chains.cold[vnode].blocked_by = TRANSFER_NODE_SILENT;
+    join_at(set, vnode, set->chains.now_ns + JOIN_ASK_NS);
+    if (set->vnode[vnode].join == VNODE_JOIN_ASK)
+        fetch_end(set, vnode);
+    else if (vnode_fetch_of(set, VNODE_NONE) == NULL)
+        join_with_nothing(set, vnode);
+    return true;
+}
+
 static void join_ask(struct vnode_set *set, uint32_t vnode)
 {
     struct chain_cold *cold = &set->chains.cold[vnode];
@@ -232,7 +249,7 @@ static void join_ask(struct vnode_set *set, uint32_t vnode)
             fetch_end(set, vnode);
         return;
     }
-    if (!fetch_reserve(set, vnode) || !has_memory)
+    if (join_awaits_source(set, vnode) || !fetch_reserve(set, vnode) || !has_memory)
         return;
     cold->blocked_by = TRANSFER_MOVES;
     uint32_t epochs = cold->history.count;
@@ -506,6 +523,8 @@ static void fetch_timer(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
     TORC_ASSERT(fetch != NULL);
+    if (join_awaits_source(set, vnode))
+        return;
     if (fetch->asked_ns != 0)
         join_pace_congested(fetch);
     if (fetch->asked_ns != 0 && join_is_limited(set) && set->join_paid_ns > set->chains.now_ns) {
