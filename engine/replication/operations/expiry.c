@@ -73,8 +73,10 @@ static uint64_t head_look(struct vnode_set *set, uint32_t vnode, uint64_t due_ms
     const uint64_t at_ms = due_ms > next_ms ? due_ms : next_ms;
     if (at_ms > set->time_ms)
         return at_ms;
-    if ((under_way && chain->made_ms >= due_ms) || !vnode_may_append_unasked(set, vnode) ||
-        MUTANT(time_never_added))
+    /* A chain that is too short for writes still answers reads, which may wait for this entry. */
+    const uint8_t ignored = MUTANT(short_chain_keeps_expired) ? 0 : CHAIN_REFUSES_TOO_FEW;
+    if ((under_way && chain->made_ms >= due_ms) || !vnode_takes_writes(set, vnode, ignored) ||
+        !vnode_may_append(set, vnode) || MUTANT(time_never_added))
         return again_ms;
     struct wire_request request = {.length = sizeof request, .operation = WIRE_OP_TIME};
     vnode_append_own(set, vnode, &request);
