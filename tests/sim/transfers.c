@@ -263,6 +263,23 @@ static bool network_is_sound(const struct plan *plan)
            plan->cut_every_ns + plan->sever_every_ns + plan->clock_every_ns == 0;
 }
 
+/* True while the tail searches for the MTU of the path to its joiner, which drops its packets. */
+static bool exceeds_path_mtu(
+    const struct transfer_rules *rules, uint32_t place, struct ring_replica tail)
+{
+    const struct state *state = fate_state(rules->fate);
+    const struct node *node = world_node(rules->world, state->member[tail.member].id);
+    const uint32_t mtu = rules->world->config.path_mtu;
+    if (mtu == 0 || node == NULL || tail.worker >= node->control->shared->workers)
+        return false;
+    const struct vnode_set *set = &node->worker[tail.worker]->vnodes;
+    const uint32_t vnode = vnode_of(set, state, place);
+    const uint32_t link =
+        vnode != VNODE_NONE ? set->chains.chain[vnode].link[CHAIN_DOWN] : CHAIN_NO_LINK;
+    return link != CHAIN_NO_LINK && set->chains.link[link].is_probed &&
+           set->chains.link[link].packet_bytes + WIRE_IP_UDP_BYTES > mtu;
+}
+
 static void look_at_running(struct transfer_rules *rules, const struct state *state, uint32_t place)
 {
     struct watched *watched = &rules->chain[place];
@@ -276,7 +293,8 @@ static void look_at_running(struct transfer_rules *rules, const struct state *st
     if (mark != watched->mark)
         *watched = (struct watched){
             .mark = mark, .moved_ns = now_ns, .named_ns = now_ns, .leaver = watched->leaver};
-    if (why != TRANSFER_MOVES && (why != TRANSFER_NO_ANSWER || !network_is_sound(rules->plan)))
+    const bool loses = !network_is_sound(rules->plan) || exceeds_path_mtu(rules, place, tail[0]);
+    if (why != TRANSFER_MOVES && (why != TRANSFER_NO_ANSWER || loses))
         watched->named_ns = now_ns;
     if (now_ns - watched->named_ns > UNNAMED_NS + 6 * rules->plan->world.far_ns)
         broken(rules,
