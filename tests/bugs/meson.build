@@ -75,6 +75,8 @@ bugs_groups = [
   'ring_pieces_overtaken',
   'session_heard_of_from_the_tail',
   'session_never_ended',
+  'short_chain_keeps_expired',
+  'short_chain_stalls',
   'slots_held_by_those_who_wait',
   'snapshot_thawed_before_its_answer',
   'snapshots_exceeded_memory',
