@@ -10,6 +10,8 @@
     X(sourceless_join_counts, "joins whose source is down keep others from beginning")             \
     X(sourceless_join_keeps_fetch, "joiners whose source is down keep others from fetching")       \
     X(held_chain_counts, "a chain that takes no joiner keeps other joins from beginning")          \
+    X(unfit_join_counts, "a chain that fits no member keeps smaller ones from being repaired")     \
+    X(replan_unnamed, "a join that fits since keys were deleted waits without a reason")           \
     X(bucket_restarts_without_memory, "a bucket's empty chain begins on a member that is full")    \
     X(short_chain_keeps_expired, "no key expires in a chain below min_members")
 

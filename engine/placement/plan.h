@@ -107,7 +107,7 @@ struct plan_limits {
     uint32_t joins_member; /* of these at one member: as joiners, and as tails that feed one */
     uint32_t reorders;     /* chains in rotation at a time; 0: leave the order as it comes */
     uint8_t min_members;   /* of the class: no step leaves a chain with fewer full members */
-    /* Whether the member has memory for the chain's data as a temporary replica. NULL: each has. */
+    /* Whether the member has memory for the chain's data. NULL: each has. */
     bool (*fits)(void *context, uint32_t partition, uint16_t member);
     /* Whether the chain takes no joiner for now. NULL: each takes one. Joiners of such a chain, or
      * of one whose full members are gone, count against no limit. */

@@ -29,7 +29,7 @@ struct next {
     uint32_t turning; /* chains in rotation */
     uint32_t turns;   /* of those, seen so far: the first ones go on */
     bool lowered;     /* a chain is below what its target has, or a step makes it so */
-    bool postponed;   /* a join waits, since its chain is held */
+    bool postponed;   /* a join waits, since its chain is held or lacks memory */
     int whole;        /* length of a chain if capacities suffice */
     struct plan_progress progress;
 };
@@ -236,6 +236,22 @@ static void next_turn(struct next *next, const struct next_chain *chain)
     }
 }
 
+/* For a chain that lacks a member of its target. A join for which there is no memory takes nothing
+ * of the limits. The caller may give a short chain's join to another member. */
+static void next_fill(struct next *next, const struct next_chain *chain)
+{
+    const struct plan_limits *limits = next->limits;
+    if (!next_may_join(next, chain, chain->missing))
+        return;
+    const bool is_short = chain->present < next->in->replicas;
+    if (limits->fits == NULL || MUTANT(unfit_join_counts) ||
+        limits->fits(limits->context, chain->partition, chain->missing) ||
+        (is_short && next_outsider(next, chain) != RING_NO_MEMBER))
+        next_emit(next, chain, PLAN_JOIN, chain->missing);
+    else
+        next->postponed = true;
+}
+
 static void next_chain_step(struct next *next, uint32_t partition)
 {
     struct next_chain chain = next_look(next, partition);
@@ -246,8 +262,7 @@ static void next_chain_step(struct next *next, uint32_t partition)
     } else if (chain.now->joiner != RING_NO_MEMBER) {
         return;
     } else if (chain.missing != RING_NO_MEMBER) {
-        if (next_may_join(next, &chain, chain.missing))
-            next_emit(next, &chain, PLAN_JOIN, chain.missing);
+        next_fill(next, &chain);
     } else if (chain.leaver != RING_NO_MEMBER) {
         if (!next_has_outsider(next, &chain))
             next_lower(next, &chain, chain.leaver);

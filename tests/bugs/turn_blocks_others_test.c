@@ -82,11 +82,39 @@ static void the_temporary_replica_goes_to_the_member_with_memory(void **state)
     world_destroy(world);
 }
 
+static bool only_the_second_fits(void *unused, uint32_t partition, uint16_t member)
+{
+    (void)unused, (void)member;
+    return partition == 1;
+}
+
+static void a_repair_that_fits_nowhere_holds_up_no_other(void **unused)
+{
+    (void)unused;
+    const struct plan_member usable = {.state = PLAN_USABLE, .capacity = 2};
+    const struct plan_chain alone = {.length = 1, .joiner = RING_NO_MEMBER};
+    const struct plan_chain both = {.length = 2, .member = {0, 1}, .joiner = RING_NO_MEMBER};
+    const struct plan_input in = {.partitions = 2,
+        .members = 2,
+        .replicas = 2,
+        .member = (struct plan_member[]){usable, usable},
+        .chain = (struct plan_chain[]){alone, alone}};
+    const struct plan_limits limits = {.joins = 1, .joins_member = 1, .fits = only_the_second_fits};
+    struct plan_step step[2];
+    _Alignas(4096) static uint8_t scratch[1 << 20];
+    assert_true(plan_scratch_bytes(2, 2) <= sizeof scratch);
+    const struct plan_chain target[] = {both, both};
+    assert_int_equal(plan_next(&in, target, &limits, scratch, step, 2, NULL), 1);
+    assert_int_equal(step[0].action, PLAN_JOIN);
+    assert_int_equal(step[0].partition, 1);
+}
+
 TEST_GROUP(turn_blocks_others)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_chain_that_fits_nowhere_holds_up_no_other),
         cmocka_unit_test(the_temporary_replica_goes_to_the_member_with_memory),
+        cmocka_unit_test(a_repair_that_fits_nowhere_holds_up_no_other),
     };
     return GROUP_RUN(tests);
 }

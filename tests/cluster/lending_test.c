@@ -164,6 +164,18 @@ static bool holds_none(struct world *world, void *context)
     return state_replicas_of(world_newest(world), *(uint16_t *)context) == 0;
 }
 
+static void has_a_reason(void *unused, const struct transfer_queued *transfer)
+{
+    (void)unused;
+    assert_int_not_equal(transfer->why, TRANSFER_MOVES);
+}
+
+static void check_queue(void *world, unsigned id)
+{
+    if (id == world_leader(world))
+        transfers_walk_queue(leader_of(world), has_a_reason, NULL);
+}
+
 static void a_borrower_moves_only_to_a_worker_with_memory_for_its_data(void **state)
 {
     (void)state;
@@ -187,6 +199,7 @@ static void a_borrower_moves_only_to_a_worker_with_memory_for_its_data(void **st
     assert_false(world_run_until(world, has_joiner, &last, 200 * MS));
     assert_true(
         world_node(world, world_leader(world))->control->membership->quotas.join_is_refused);
+    world_watch_control(world, check_queue, world);
     assert_true(hand_open(&hand, last, 1));
     for (unsigned key = 0; key < 20; key++)
         assert_int_equal(write_key(&hand, last, WIRE_OP_DELETE, key), TORC_STATUS_OK);

@@ -59,6 +59,7 @@ void quotas_note(struct membership *m, uint32_t id, const struct wire_fact *fact
     /* Q2: under an earlier ring, the head has compared with another quota. */
     if (usage.epoch == (uint16_t)state->epoch || MUTANT(usage_of_any_epoch))
         use->holds = usage.holds_more != 0 ? LENDING_UNKNOWN : quota;
+    m->quotas.has_shrunk |= use->used < before.used;
     m->quotas.has_news |= memcmp(use, &before, sizeof before) != 0;
     m->quotas.is_wanted |= use->needs != 0 || lending_is_crowded(use->used, quota);
 }
@@ -185,7 +186,7 @@ void quotas_begin_plan(struct steps *steps)
     struct membership *m = steps->m;
     const struct state *state = &m->state;
     struct lending *lending = &m->quotas.lending;
-    lending->has_borrower = m->quotas.join_is_refused = false;
+    lending->has_borrower = m->quotas.join_is_refused = m->quotas.has_shrunk = false;
     if (!quotas_follow_use(m))
         return;
     follow_state(m);

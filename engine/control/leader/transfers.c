@@ -180,7 +180,8 @@ static enum transfer_why why_queued(struct queue *queue, const struct transfer_q
         return TRANSFER_NO_MEMORY;
     if (!recovered_is_reported(m, transfer->place, to))
         return TRANSFER_NO_REPORT;
-    if (!leader_plan_is_done(m))
+    const bool replans = m->quotas.joins_wait && m->quotas.has_shrunk && !MUTANT(replan_unnamed);
+    if (!leader_plan_is_done(m) || replans)
         return TRANSFER_LEADER;
     return is_any_unreported(m, transfer->place) ? TRANSFER_NO_REPORT : TRANSFER_MOVES;
 }

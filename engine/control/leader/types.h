@@ -162,6 +162,7 @@ struct quotas {
     bool has_own;         /* a chain has a quota of its own */
     bool is_wanted;       /* a chain may ask for memory, or is capped */
     bool joins_wait;      /* whether a join can begin or go on depends on what chains use */
+    bool has_shrunk;      /* a chain uses less than at the last plan */
     bool join_is_refused; /* the last plan had a join whose data fits no worker of its member */
 };
 
