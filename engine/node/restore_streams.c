@@ -20,6 +20,12 @@ _Static_assert(JOURNAL_TORN == (int)WIRE_KEPT_TORN && JOURNAL_DAMAGED == (int)WI
 _Static_assert(DISK_WRITER_NO_SPACE == (int)DISK_FULL && DISK_WRITER_DEAD == (int)DISK_DEAD,
     "and how it does, too");
 
+static uint64_t stream_bit(uint32_t stream)
+{
+    _Static_assert(TORC_DISK_STREAMS_MAX - TORC_DISK_STREAM_WORKER <= 64, "one bit per worker");
+    return UINT64_C(1) << (stream - TORC_DISK_STREAM_WORKER);
+}
+
 /* ---- LOOK ---- */
 
 /* True if this snapshot replaces the vnode's newest one. Within a stream the later one counts.
@@ -115,6 +121,43 @@ static void look_dates(struct restore *restore, const struct recovery_pass *pass
         look_present(restore, pass, place[i].class, place[i].partition);
 }
 
+/* Notes a record of the vnode that is an orphan unless it follows the record at `before`. */
+static void look_follows(struct restore_vnode *vnode, uint32_t stream, uint32_t before)
+{
+    if (vnode->trail.stream != stream || vnode->trail.place != before)
+        vnode->orphans |= stream_bit(stream);
+    if (vnode->trail.stream != stream)
+        vnode->trail = (struct restore_trail){.stream = stream};
+}
+
+/* Finds orphans: records that continue no whole snapshot of their stream. */
+static void look_orphans(struct restore *restore, const struct recovery_pass *pass)
+{
+    const uint32_t stream = pass->stream->number;
+    const struct journal_head *head = pass->item.body;
+    if (pass->item.kind == JOURNAL_PLACES) {
+        const struct journal_place *place = (const struct journal_place *)(head + 1);
+        for (uint64_t i = 0; i < head->number; i++, place++)
+            look_follows(
+                restore_vnode_of(restore, place->class, place->partition), stream, place->place);
+        return;
+    }
+    struct restore_vnode *vnode = restore_vnode_of(restore, head->class, head->partition);
+    if (pass->item.kind == JOURNAL_LEFT) {
+        if (vnode->trail.epoch <= head->number) { /* else it came back before LEFT was written */
+            vnode->orphans &= ~stream_bit(stream);
+            vnode->trail.stream = 0;
+        }
+        return;
+    }
+    look_follows(vnode, stream, head->place - 1);
+    vnode->trail.place = head->place;
+    if (pass->item.kind == JOURNAL_ANEW)
+        vnode->orphans |= stream_bit(stream);
+    else if (pass->item.kind == JOURNAL_BEGIN)
+        vnode->trail.epoch = ((const struct journal_begin *)head)->epoch;
+}
+
 /* The child builds on the parent's snapshot, until it has one of its own. */
 static void look_heir(
     struct restore *restore, const struct recovery_pass *pass, const struct restore_vnode *parent)
@@ -141,6 +184,7 @@ static void look_heir(
 static void look_whole(struct restore_vnode *vnode, const struct recovery_pass *pass)
 {
     const struct journal_head *head = pass->item.body;
+    vnode->orphans &= ~stream_bit(pass->stream->number);
     vnode->whole = vnode->coming;
     vnode->whole.whole_at = recovery_place(pass);
     vnode->whole.base.places = head->place - vnode->whole.base.place;
@@ -162,6 +206,7 @@ static void look_record(struct restore *restore, const struct recovery_pass *pas
     struct restore_vnode *vnode = restore_vnode_of(restore, head->class, head->partition);
     struct restore_coming *coming = &vnode->coming;
 
+    look_orphans(restore, pass);
     if (item->kind == JOURNAL_BEGIN) {
         const struct journal_begin *begin = item->body;
 
@@ -306,17 +351,33 @@ static bool end_damaged(const struct restore *restore)
     return false;
 }
 
-/* True if the vnode may have moved to another stream at a later start, and lost its snapshot there.
+/* True if the vnode may have moved to another stream, and lost its snapshot there. Orphans
+ * there are a sign of that. If its worker no longer exists, damage of a later start is enough.
  * `ended`: its last records follow an ANEW, so it may have been elsewhere before them. */
 static bool end_may_have_moved(
-    const struct restore *restore, const struct restore_vnode *vnode, bool ended)
+    const struct restore *restore, const struct restore_vnode *vnode, bool same_stream, bool ended)
 {
     const uint64_t life = ended ? vnode->base.life : vnode->life;
-    for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX; i++)
-        if (i != vnode->stream && restore->stream[i].damaged > 0 &&
-            (restore->stream[i].damaged_life > life || MUTANT(old_damage_spreads)))
+    for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX; i++) {
+        const struct restore_stream *other = &restore->stream[i];
+        if (i == vnode->stream || other->damaged == 0)
+            continue;
+        if ((vnode->orphans & stream_bit(i)) != 0 && other->damaged_life >= life &&
+            !MUTANT(orphans_ignored))
             return true;
+        if (!same_stream && (other->damaged_life > life || MUTANT(old_damage_spreads)))
+            return true;
+    }
     return false;
+}
+
+/* Writes a DOUBT behind a complete log, since the other stream may free its damaged segment. */
+static void end_outdated(struct vnode_set *set, uint32_t slot, uint8_t suspect)
+{
+    const struct vnode_on_disk *on_disk = &set->disk->vnode[slot];
+    if (!on_disk->gap && !on_disk->ended && (on_disk->suspect & JOURNAL_DAMAGED) == 0 &&
+        !MUTANT(outdated_forgotten))
+        (void)vnode_disk_note(set, slot, JOURNAL_DOUBT, on_disk->suspect | suspect);
 }
 
 /* Ends the recovery of a vnode. `kept` is its index in shared.kept. */
@@ -344,15 +405,17 @@ static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
                             stream->damaged >= vnode->base.batch && !MUTANT(anew_hides_damage);
     const bool behind =
         stream->damaged > 0 && (in_it || began_anew || journal->batch < stream->damaged);
-    /* the log of a worker that no longer exists may be older than what another stream lost */
-    const bool outdated = !same_stream && !MUTANT(former_believed) &&
-                          end_may_have_moved(restore, vnode, set->disk->vnode[vnode->slot].ended);
+    const bool outdated =
+        !MUTANT(former_believed) &&
+        end_may_have_moved(restore, vnode, same_stream, set->disk->vnode[vnode->slot].ended);
     const bool is_unborn = restore_is_unborn(node, vnode);
     const bool damaged = behind || is_unborn || outdated;
     const uint8_t suspect = (stream->torn ? JOURNAL_TORN : 0) | (damaged ? JOURNAL_DAMAGED : 0);
     if (behind && journal->batch < stream->damaged)
         journal->batch = stream->damaged; /* the lost batch may have had its records */
     set->chains.chain[vnode->slot].partition = (uint16_t)restore_name(restore, index);
+    if (outdated && same_stream && !behind && !is_unborn)
+        end_outdated(set, vnode->slot, suspect);
     vnode_restore_end(set, vnode->slot, &vnode->base, same_stream, suspect);
     node->shared.kept[kept] = (struct shared_kept){.last = log_last(set->chains.log, vnode->slot),
         .begun = set->chains.cold[vnode->slot].begun,

@@ -23,6 +23,13 @@ struct restore_coming {
     bool ended; /* all pieces were there */
 };
 
+/* A partition's last records in the stream that is being read. */
+struct restore_trail {
+    uint32_t stream;
+    uint32_t place;
+    uint64_t epoch; /* of the last BEGIN */
+};
+
 /* By partition. */
 struct restore_vnode {
     struct vnode_base base; /* the newest complete snapshot */
@@ -32,8 +39,10 @@ struct restore_vnode {
     uint64_t life;          /* it was still in that stream at this boot count */
     uint32_t slot;
     uint32_t next_awake;
-    bool is_awake;   /* its quota is in force */
-    uint16_t worker; /* RESTORE_NOWHERE: none */
+    bool is_awake;    /* its quota is in force */
+    uint16_t worker;  /* RESTORE_NOWHERE: none */
+    uint64_t orphans; /* bit i: its last records of worker i continue no whole snapshot */
+    struct restore_trail trail;
     struct restore_coming coming;
     struct restore_coming whole; /* the last one in the stream that is being read */
     /* A child without a snapshot has its parent's as `base`. Indexes are + 1; 0: none. */

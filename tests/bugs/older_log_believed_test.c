@@ -151,10 +151,115 @@ static void damage_without_a_date_counts(void **state)
     world_destroy(world);
 }
 
+static uint32_t suspect_of(struct world *world, uint32_t partition)
+{
+    const struct shared_kept *kept =
+        &((const struct shared *)world_node(world, 1))->kept[partition];
+    assert_true(kept->is_present);
+    return kept->suspect;
+}
+
+/* True if the first worker has such a record. The second flip undoes the first. */
+static bool has_record(struct world *world, uint16_t kind, uint32_t partition)
+{
+    (void)scar_records(world, 1, TORC_DISK_STREAM_WORKER, kind, partition);
+    return scar_records(world, 1, TORC_DISK_STREAM_WORKER, kind, partition) > 0;
+}
+
+/* The partition moves to the first worker. The second one returns before its stream is removed. */
+static struct world *moved(struct hand *hand, uint32_t *second)
+{
+    struct world *world = two_streams(hand, second);
+    world_start(world, 1);
+    while (!has_record(world, JOURNAL_WHOLE, *second))
+        world_run(world, MS / 100);
+    world_run(world, 5 * MS);
+    world_kill(world, 1);
+    world_workers(world, 1, 2);
+    return world;
+}
+
+static void a_worker_that_returns_has_an_outdated_log(void **state)
+{
+    (void)state;
+    struct hand hand[2];
+    uint32_t second;
+    struct world *world = moved(hand, &second);
+    world_start(world, 1);
+    durable_whole(world);
+    durable_put(&hand[second], second, 1, 77);
+    world_run(world, 1200 * MS);
+    world_kill(world, 1);
+    assert_true(scar_records(world, 1, TORC_DISK_STREAM_WORKER, JOURNAL_WHOLE, second) > 0);
+    world_start(world, 1);
+    if (suspect_of(world, second) == 0) {
+        durable_whole(world);
+        durable_is_there(&hand[second], second, 1, 77);
+    }
+    assert_int_equal(suspect_of(world, second), WIRE_KEPT_DAMAGED);
+    assert_int_equal(suspect_of(world, 1 - second), 0);
+    world_run(world, 200 * MS);
+    assert_int_equal(scar_records(world, 1, TORC_DISK_STREAM_WORKER + 1, JOURNAL_DOUBT, second), 1);
+    world_destroy(world);
+}
+
+static void a_move_shows_without_any_record_of_its_snapshot(void **state)
+{
+    (void)state;
+    static const uint16_t lost[] = {
+        JOURNAL_ANEW, JOURNAL_BEGIN, JOURNAL_PIECE, JOURNAL_ENTRY, JOURNAL_WHOLE};
+    struct hand hand[2];
+    uint32_t second;
+    struct world *world = moved(hand, &second);
+    for (size_t i = 0; i < sizeof lost / sizeof *lost; i++)
+        (void)scar_records(world, 1, TORC_DISK_STREAM_WORKER, lost[i], second);
+    (void)scar_records(world, 1, TORC_DISK_STREAM_WORKER, JOURNAL_PLACES, 0);
+    world_start(world, 1);
+    assert_int_equal(suspect_of(world, second), WIRE_KEPT_DAMAGED);
+    world_destroy(world);
+}
+
+static void damage_to_the_outdated_log_does_not_count(void **state)
+{
+    (void)state;
+    struct hand hand[2];
+    uint32_t second;
+    struct world *world = moved(hand, &second);
+    assert_true(scar_records(world, 1, TORC_DISK_STREAM_WORKER + 1, JOURNAL_WHOLE, second) > 0);
+    world_start(world, 1);
+    assert_int_equal(suspect_of(world, 0) | suspect_of(world, 1), 0);
+    world_destroy(world);
+}
+
+/* All records of the move are lost. Those behind them have no boot count. */
+static void a_former_log_is_suspect_without_orphans(void **state)
+{
+    (void)state;
+    struct hand hand[2];
+    uint32_t second;
+    struct world *world = moved(hand, &second);
+    world_start(world, 1);
+    durable_whole(world);
+    for (unsigned i = 0; i < 3; i++)
+        durable_put(&hand[1 - second], 1 - second, 1, i);
+    world_kill(world, 1);
+    for (uint16_t kind = JOURNAL_BEGIN; kind <= JOURNAL_ANEW; kind++)
+        (void)scar_records(
+            world, 1, TORC_DISK_STREAM_WORKER, kind, kind == JOURNAL_PLACES ? 0 : second);
+    world_workers(world, 1, 1);
+    world_start(world, 1);
+    assert_int_equal(suspect_of(world, second), WIRE_KEPT_DAMAGED);
+    world_destroy(world);
+}
+
 TEST_GROUP(older_log_believed)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(what_may_be_newer_and_is_damaged_is_missed),
         cmocka_unit_test(older_damage_in_another_stream_does_not_count),
-        cmocka_unit_test(damage_without_a_date_counts)};
+        cmocka_unit_test(damage_without_a_date_counts),
+        cmocka_unit_test(a_worker_that_returns_has_an_outdated_log),
+        cmocka_unit_test(a_move_shows_without_any_record_of_its_snapshot),
+        cmocka_unit_test(damage_to_the_outdated_log_does_not_count),
+        cmocka_unit_test(a_former_log_is_suspect_without_orphans)};
     return GROUP_RUN(tests);
 }

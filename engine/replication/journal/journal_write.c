@@ -67,6 +67,9 @@ void vnode_disk_synced(struct vnode_set *set)
         struct vnode_on_disk *on_disk = &disk->vnode[vnode];
         if (on_disk->whole != 0 && on_disk->whole <= disk_writer_synced(disk->journal->writer)) {
             on_disk->whole = 0;
+            /* If the snapshot's batches are lost, this record shows that the vnode has moved. */
+            if (disk->journal->vnode[vnode].elsewhere && !MUTANT(move_in_one_batch))
+                (void)vnode_disk_note(set, vnode, JOURNAL_COMMITTED, on_disk->committed);
             journal_snapshot_whole(disk->journal, vnode);
         }
         chain_mark_durable(&set->chains, vnode, number);
