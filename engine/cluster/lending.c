@@ -66,7 +66,7 @@ static void look_at_chain(struct lending *lending, uint32_t place)
         struct lending_worker *worker = lending_worker(lending, replica[i]);
         worker->left -= quota;
         worker->spare -= is_first ? share : quota;
-        worker->used += is_first ? lending->use[place].used : quota;
+        worker->used += is_first ? lending_floor(&lending->use[place]) : quota;
         if (!is_first)
             continue;
         worker->own += state->chain[place].quota != 0;

@@ -110,7 +110,7 @@ struct plan_limits {
     /* Whether the member has memory for the chain's data. NULL: each has. */
     bool (*fits)(void *context, uint32_t partition, uint16_t member);
     /* Whether the chain takes no joiner for now. NULL: each takes one. Joiners of such a chain, or
-     * of one whose full members are gone, count against no limit. */
+     * of one whose full members are gone, count against none of these limits. */
     bool (*is_held)(void *context, uint32_t partition);
     void *context;
 };

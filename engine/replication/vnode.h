@@ -82,6 +82,7 @@ struct vnode {
     /* limits_late.c */
     uint64_t expects_ns; /* until when */
     uint32_t expects;    /* the highest quota of a ring that no entry has brought yet; 0: none */
+    bool fell_early;     /* an entry has lowered the quota, and no ring has had that one since */
     /* limits_need.c */
     uint32_t needs;    /* the quota under which the recent writes would have fitted; 0: all did */
     uint64_t needs_ns; /* when the last one did not */

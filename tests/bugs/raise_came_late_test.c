@@ -65,6 +65,20 @@ static void joins_go_on_if_the_head_never_raised_it(void **unused)
     world_destroy(world);
 }
 
+static void joins_go_on_if_the_entry_came_before_its_ring(void **unused)
+{
+    (void)unused;
+    struct world *world = new_world((struct world_config){.nodes = 3, .partitions = 2});
+    struct vnode_set *head = set_at(world, 0, 0), *tail = set_at(world, 0, 2);
+    show_quota(head, 0, FIRST / 2);
+    head->scan_rare = head->chains.vnodes;
+    world_run(world, 100 * MS);
+    assert_int_equal(vnode_limits_blocks(tail, tail->by_place[0]), FIRST / 2);
+    show_quota(tail, 0, FIRST / 2);
+    assert_true(feeds_joiners(tail));
+    world_destroy(world);
+}
+
 static bool all_have_joiners(struct world *world, void *unused)
 {
     (void)unused;
@@ -102,6 +116,21 @@ static void a_tail_waits_for_the_ring_of_its_joiner(void **unused)
     world_destroy(world);
 }
 
+/* The store keeps each quota free, so it would have no memory for the snapshots of other joiners.
+ */
+static void a_waiting_joiner_keeps_no_more_than_its_chain_has(void **unused)
+{
+    (void)unused;
+    struct tale_loss loss;
+    struct world *world = new_world((struct world_config){.nodes = 3, .partitions = 1});
+    struct vnode_set *joiner = hold_joiners(world, &loss);
+    show_quota(joiner, 0, FIRST / 2);
+    world_run(world, 20 * MS);
+    assert_in_range(
+        vnode_usage(joiner, joiner->by_place[0]).quota / QUOTA_BLOCK_BYTES, 1, FIRST / 2);
+    world_destroy(world);
+}
+
 /* The leader would raise the quota of the parent to cover keys that its child has now. */
 static void a_report_from_before_a_division_is_ignored(void **unused)
 {
@@ -127,7 +156,9 @@ TEST_GROUP(raise_came_late)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(joins_wait_for_the_entry_that_lowers_the_quota),
         cmocka_unit_test(joins_go_on_if_the_head_never_raised_it),
+        cmocka_unit_test(joins_go_on_if_the_entry_came_before_its_ring),
         cmocka_unit_test(a_tail_waits_for_the_ring_of_its_joiner),
+        cmocka_unit_test(a_waiting_joiner_keeps_no_more_than_its_chain_has),
         cmocka_unit_test(a_report_from_before_a_division_is_ignored),
     };
     return GROUP_RUN(tests);

@@ -281,6 +281,24 @@ static void a_reset_bucket_waits_until_a_member_has_memory(void **unused)
     }
 }
 
+/* No quota falls to 0, so the joiner would wait for ever. */
+static void a_join_leaves_a_block_for_each_empty_chain(void **unused)
+{
+    enum { EMPTY = 8 };
+    (void)unused;
+    struct hand hand;
+    struct world *world = new_world((struct world_config){.nodes = 3, .partitions = 1 + EMPTY});
+    const uint32_t used = fill(&hand, world, 0, 20);
+    world_run(world, 100 * MS);
+    struct membership *m = leader_of(world);
+    assert_true(quotas_have_borrower(m));
+    m->quotas.lending.member[0].blocks = 2 * used + EMPTY;
+    assert_false(quotas_lack_memory(m, 0, 0));
+    m->quotas.lending.member[0].blocks--;
+    assert_true(quotas_lack_memory(m, 0, 0));
+    world_destroy(world);
+}
+
 TEST_GROUP(short_chain_stalls)
 {
     const struct CMUnitTest tests[] = {
@@ -290,6 +308,7 @@ TEST_GROUP(short_chain_stalls)
         cmocka_unit_test(chains_that_take_no_joiner_hold_up_no_others),
         cmocka_unit_test(a_bucket_begins_again_on_a_member_with_memory),
         cmocka_unit_test(a_reset_bucket_waits_until_a_member_has_memory),
+        cmocka_unit_test(a_join_leaves_a_block_for_each_empty_chain),
     };
     return GROUP_RUN(tests);
 }

@@ -195,8 +195,8 @@ static uint64_t segments_gone(struct world *world, unsigned id)
     return segment[count - 1].segment - (uint64_t)count;
 }
 
-/* A segment that stayed would leave a hole behind it. That counts as a loss, which casts doubt on
- * the logs of former workers: their chains would wait for an operator. */
+/* A segment that stayed would leave a hole behind it. That counts as a loss, which may cast doubt
+ * on the logs of former workers: their chains would wait for an operator. */
 static void a_failed_removal_is_no_damage(void **state)
 {
     (void)state;
@@ -217,6 +217,7 @@ static void a_failed_removal_is_no_damage(void **state)
     for (unsigned id = 1; id <= 3; id++) {
         world_workers(world, id, 1);
         start_with_all_partitions(world, id, 4);
+        assert_int_equal(node_restore_report(world_node(world, id))->damaged, 0);
         const struct shared *shared = (const struct shared *)world_node(world, id);
         for (uint32_t p = 0; p < 4; p++)
             assert_int_equal(shared->kept[p].suspect & WIRE_KEPT_DAMAGED, 0);

@@ -39,12 +39,24 @@ static void wish_told(void *context, unsigned id, unsigned worker)
     class->kv_blocks = wish->blocks;
     class->evicts = wish->evicts;
     target->vnodes.scan_revision = 0; /* as with a new ring */
+    vnode_limits_note_ring(&target->vnodes);
+}
+
+/* Changes a new ring before a worker takes its first quota for a raise. */
+static void wish_published(void *context, unsigned id)
+{
+    const struct wish *wish = context;
+    struct worker *worker = world_node(wish->world, id)->worker[0];
+    struct ring *ring = (struct ring *)(uintptr_t)ring_read(&worker->shared->ring);
+    if (ring != NULL && ring->revision != worker->revision)
+        ring->class[0].kv_blocks = wish->blocks;
 }
 
 static void wish_make(struct wish *wish, struct world *world)
 {
     *wish = (struct wish){.world = world, .blocks = FIRST};
     world_watch(world, wish_told, wish);
+    world_watch_control(world, wish_published, wish);
 }
 
 /* `spare`: quotas that members have memory for, beside one for each partition. */

@@ -200,7 +200,7 @@ void quotas_begin_plan(struct steps *steps)
         plan_again_later(m);
         if (worker->left >= 0 || !is_overfull(lending, joiner, 0))
             continue;
-        worker->used -= lending->use[p].used;
+        worker->used -= lending_floor(&lending->use[p]);
         steps_add(steps, COMMAND_DROP, p, joiner.member, 0);
     }
 }
@@ -208,7 +208,7 @@ void quotas_begin_plan(struct steps *steps)
 /* Blocks that the chain at that place takes at least. */
 static uint32_t weight_of(const struct membership *m, uint32_t place)
 {
-    return place < m->state.class[0].partitions ? m->quotas.lending.use[place].used
+    return place < m->state.class[0].partitions ? lending_floor(&m->quotas.lending.use[place])
                                                 : state_quota(&m->state, place);
 }
 

@@ -94,8 +94,12 @@ bool vnode_limits_set(struct vnode_set *set, uint32_t vnode, uint64_t limits)
 void vnode_limits_apply(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry)
 {
     const struct torc_service_ops *ops = set->service->ops;
-    if ((entry->request.argument & WIRE_LIMITS_BLOCKS) > limits_blocks(set, vnode))
+    const uint64_t blocks = entry->request.argument & WIRE_LIMITS_BLOCKS;
+    const uint64_t had = limits_blocks(set, vnode);
+    if (blocks > had)
         set->vnode[vnode].waits_ns = set->chains.now_ns;
+    if (blocks != had && !MUTANT(early_fall_is_a_raise))
+        set->vnode[vnode].fell_early = set->ring != NULL && blocks < had;
     if (vnode_has_former_quota(set, vnode))
         set->vnode[vnode].former_last = entry->sequence - 1;
     vnode_limits_set(set, vnode, entry->request.argument);

@@ -27,6 +27,10 @@ void vnode_limits_expect(struct vnode_set *set, uint32_t vnode)
     if (set->ring == NULL || state->use != VNODE_IN_CHAIN)
         return;
     const uint32_t quota = ring_quota(set->ring, state->place);
+    if (state->fell_early && vnode_limits_blocks(set, vnode) == quota) {
+        state->fell_early = false; /* the entry came before its ring */
+        state->expects = 0;
+    }
     const bool is_new = state->join != VNODE_JOIN_NONE && !set->chains.cold[vnode].agreed;
     const uint64_t expected = vnode_limits_expected(set, vnode);
     const uint64_t has = vnode_limits_blocks(set, vnode);
