@@ -13,6 +13,7 @@
     X(unfit_join_counts, "a chain that fits no member keeps smaller ones from being repaired")     \
     X(replan_unnamed, "a join that fits since keys were deleted waits without a reason")           \
     X(empty_chain_needs_nothing, "a join begins that lacks the blocks of empty chains")            \
+    X(stand_in_needs_share, "a chain stays short although a member has memory for its data")       \
     X(bucket_restarts_without_memory, "a bucket's empty chain begins on a member that is full")    \
     X(short_chain_keeps_expired, "no key expires in a chain below min_members")
 

@@ -109,6 +109,8 @@ struct plan_limits {
     uint8_t min_members;   /* of the class: no step leaves a chain with fewer full members */
     /* Whether the member has memory for the chain's data. NULL: each has. */
     bool (*fits)(void *context, uint32_t partition, uint16_t member);
+    /* Whether the caller finds a member for a join that its own member cannot take. NULL: never. */
+    bool (*has_stand_in)(void *context, uint32_t partition);
     /* Whether the chain takes no joiner for now. NULL: each takes one. Joiners of such a chain, or
      * of one whose full members are gone, count against none of these limits. */
     bool (*is_held)(void *context, uint32_t partition);

@@ -125,11 +125,17 @@ static void next_emit(
     next->joining++;
 }
 
-static bool next_may_join(const struct next *next, const struct next_chain *chain, uint16_t member)
+static bool next_is_within_limits(
+    const struct next *next, const struct next_chain *chain, uint16_t member)
 {
-    return next->joining < next->limits->joins && next_has_capacity(next, member) &&
+    return next->joining < next->limits->joins &&
            next->load[member].receiving < next->limits->joins_member &&
            next->load[chain->tail].feeding < next->limits->joins_member;
+}
+
+static bool next_may_join(const struct next *next, const struct next_chain *chain, uint16_t member)
+{
+    return next_has_capacity(next, member) && next_is_within_limits(next, chain, member);
 }
 
 /* True if a member outside the chain has free capacity. */
@@ -237,19 +243,21 @@ static void next_turn(struct next *next, const struct next_chain *chain)
 }
 
 /* For a chain that lacks a member of its target. A join for which there is no memory takes nothing
- * of the limits. The caller may give a short chain's join to another member. */
+ * of the limits. */
 static void next_fill(struct next *next, const struct next_chain *chain)
 {
     const struct plan_limits *limits = next->limits;
-    if (!next_may_join(next, chain, chain->missing))
+    const bool has_capacity = next_has_capacity(next, chain->missing);
+    if (!next_is_within_limits(next, chain, chain->missing))
         return;
-    const bool is_short = chain->present < next->in->replicas;
-    if (limits->fits == NULL || MUTANT(unfit_join_counts) ||
-        limits->fits(limits->context, chain->partition, chain->missing) ||
-        (is_short && next_outsider(next, chain) != RING_NO_MEMBER))
+    const bool fits =
+        has_capacity && (limits->fits == NULL || MUTANT(unfit_join_counts) ||
+                            limits->fits(limits->context, chain->partition, chain->missing));
+    if (fits ||
+        (limits->has_stand_in != NULL && limits->has_stand_in(limits->context, chain->partition)))
         next_emit(next, chain, PLAN_JOIN, chain->missing);
     else
-        next->postponed = true;
+        next->postponed |= has_capacity;
 }
 
 static void next_chain_step(struct next *next, uint32_t partition)

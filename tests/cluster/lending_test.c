@@ -328,6 +328,32 @@ static void stand_ins_keep_within_the_capacity_of_their_member(void **state)
     world_destroy(world);
 }
 
+static bool all_are_made_good(struct world *world, void *unused)
+{
+    (void)unused;
+    for (uint32_t p = 0; p < world_newest(world)->places; p++)
+        if (!is_made_good(world, &(struct loss){p, 0}))
+            return false;
+    return true;
+}
+
+/* The same without a capacity. Slot 2 then holds more replicas than it has equal shares for. */
+static void stand_ins_need_memory_only_for_their_data(void **state)
+{
+    (void)state;
+    struct world *world =
+        new_world((struct world_config){.nodes = 5, .partitions = 60, .replicas = 2});
+    int large = 39, other = -1; /* the small partitions are repaired first */
+    for (unsigned i = 0; i < 4; i++) {
+        (void)fill_next(world, &large, (uint16_t[]){0, 1}, 125);
+        (void)fill_next(world, &other, (uint16_t[]){3, 4}, 125);
+    }
+    world_kill(world, 1);
+    assert_true(world_run_until(world, all_are_made_good, NULL, 7000 * MS));
+    check_members(world, (uint32_t)large, 2, 125 * VALUE_BLOCKS);
+    world_destroy(world);
+}
+
 /* Slot 0 fails. The two members beside the survivor and `spare` lack memory, until keys go. */
 static void lose_and_free_memory(uint16_t survivor, const uint16_t full[2], uint16_t spare)
 {
@@ -544,6 +570,7 @@ TEST_GROUP(lending)
         cmocka_unit_test(a_missing_replica_goes_to_the_one_member_that_has_memory),
         cmocka_unit_test(a_stand_in_is_in_another_rack_if_possible),
         cmocka_unit_test(stand_ins_keep_within_the_capacity_of_their_member),
+        cmocka_unit_test(stand_ins_need_memory_only_for_their_data),
         cmocka_unit_test(a_stand_in_goes_on_when_the_planned_member_gets_memory),
         cmocka_unit_test(a_bucket_gets_no_memory_that_a_borrower_uses),
         cmocka_unit_test(a_new_bucket_gets_no_memory_that_a_borrower_uses),

@@ -76,9 +76,16 @@ static bool is_short(const struct state *state, uint32_t place)
     return state->chain[place].length < state_class_of(state, place)->replicas;
 }
 
-static bool has_capacity(const struct steps *steps, uint16_t slot)
+/* The most vnodes of the chain's class that a stand-in may hold. In class 0 its data has to fit,
+ * but not an equal share for each vnode: they lend what it needs. */
+static uint32_t stand_in_capacity(const struct membership *m, uint32_t place, uint16_t slot)
 {
-    return steps->held[slot] < steps->m->plan.member[slot].capacity;
+    const uint32_t planned = m->plan.member[slot].capacity,
+                   partitions = m->state.class[0].partitions;
+    if (place >= partitions || planned == 0 || MUTANT(stand_in_needs_share))
+        return planned;
+    const uint32_t by_slots = quota_fit_capacity(&m->capacity.member[slot], partitions, 1);
+    return by_slots > planned ? by_slots : planned;
 }
 
 /* True if a full member of the chain is in the rack of the member in that slot. */
@@ -91,23 +98,31 @@ static bool shares_rack(const struct state *state, uint32_t place, uint16_t slot
     return false;
 }
 
-/* Returns a member with memory for the chain's data, in another rack if possible; else `planned`.
- */
-static uint16_t choose_stand_in(const struct steps *steps, uint32_t place, uint16_t planned)
+/* Returns a member with memory for the chain's data, in another rack if possible; else `none`. */
+static uint16_t choose_stand_in(const struct steps *steps, uint32_t place, uint16_t none)
 {
     struct membership *m = steps->m;
-    uint16_t chosen = planned;
+    uint16_t chosen = none;
     for (uint16_t i = 0; i < m->state.slots; i++) {
         if (m->plan.member[i].state != PLAN_USABLE || state_position(&m->state, place, i) >= 0 ||
-            !has_capacity(steps, i) || quotas_lack_memory(m, place, i) ||
+            steps->held[i] >= stand_in_capacity(m, place, i) || quotas_lack_memory(m, place, i) ||
             !recovered_is_reported(m, place, i))
             continue;
         if (!shares_rack(&m->state, place, i))
             return i;
-        if (chosen == planned)
+        if (chosen == none)
             chosen = i;
     }
     return chosen;
+}
+
+uint16_t joiners_stand_in(const struct steps *steps, uint32_t place)
+{
+    const struct membership *m = steps->m;
+    if (!m->quotas.lending.has_borrower || !is_short(&m->state, place) ||
+        MUTANT(short_chain_insists))
+        return STATE_NO_SLOT;
+    return choose_stand_in(steps, place, STATE_NO_SLOT);
 }
 
 /*
@@ -119,12 +134,12 @@ void joiners_add(struct steps *steps, uint32_t place, uint16_t planned)
 {
     struct membership *m = steps->m;
     struct transfer_counts *counts = steps->counts;
-    const bool needs_stand_in = is_short(&m->state, place) &&
-                                quotas_lack_memory(m, place, planned) &&
-                                !MUTANT(short_chain_insists);
-    const uint16_t slot = needs_stand_in ? choose_stand_in(steps, place, planned) : planned;
+    const bool fits = quotas_admit_join(m, place, planned) &&
+                      m->plan.member[planned].state == PLAN_USABLE &&
+                      steps->held[planned] < m->plan.member[planned].capacity;
+    const uint16_t slot = fits ? planned : joiners_stand_in(steps, place);
     const uint16_t source = transfers_source(&m->state, place, slot);
-    if (source == STATE_NO_SLOT || !quotas_admit_join(m, place, slot) || !has_capacity(steps, slot))
+    if (slot == STATE_NO_SLOT || source == STATE_NO_SLOT)
         return;
     if (transfers_limit_reached(m, counts, source, slot) != TRANSFER_MOVES &&
         !MUTANT(count_ignored))
@@ -162,6 +177,6 @@ bool joiners_stands_in(const struct steps *steps, uint32_t place, uint16_t slot)
     const struct membership *m = steps->m;
     const struct plan_member *member = &m->plan.member[slot];
     return m->quotas.lending.has_borrower && is_short(&m->state, place) &&
-           member->state == PLAN_USABLE && steps->held[slot] <= member->capacity &&
+           member->state == PLAN_USABLE && steps->held[slot] <= stand_in_capacity(m, place, slot) &&
            !MUTANT(stand_in_dropped);
 }

@@ -62,6 +62,8 @@ uint8_t joiners_pick_worker(struct membership *m, uint32_t place, uint16_t slot)
 /* Fills in steps->held for the class, and returns its joiners that have a source. Call before its
  * steps are added. */
 uint32_t joiners_begin_class(struct steps *steps, const struct ring_class *class);
+/* Q3: returns a member that can repair a short chain while memory is lent, or STATE_NO_SLOT. */
+uint16_t joiners_stand_in(const struct steps *steps, uint32_t place);
 /* Adds a JOIN of the member that the plan has chosen, or of a stand-in, unless it has to wait. */
 void joiners_add(struct steps *steps, uint32_t place, uint16_t planned);
 /* Likewise, adds the RESTART of an empty chain, unless no member has memory for it. */

@@ -269,6 +269,7 @@ static void add_step(struct steps *steps, const struct plan_step *step, uint32_t
 struct fit_context {
     struct membership *m;
     const struct ring_class *class;
+    const struct steps *steps;
 };
 
 /* Q3. After a refusal the leader plans again later, since the data may shrink. */
@@ -276,6 +277,12 @@ static bool helper_fits(void *context, uint32_t partition, uint16_t slot)
 {
     const struct fit_context *fit = context;
     return quotas_admit_join(fit->m, fit->class->first + partition, slot);
+}
+
+static bool partition_has_stand_in(void *context, uint32_t partition)
+{
+    const struct fit_context *fit = context;
+    return joiners_stand_in(fit->steps, fit->class->first + partition) != STATE_NO_SLOT;
 }
 
 static bool partition_is_held(void *context, uint32_t partition)
@@ -306,8 +313,9 @@ static void add_planned(struct steps *steps, const struct ring_class *class)
         .reorders = m->state.division.goal == 0, /* the next division changes the order again */
         .min_members = keeps ? class->replicas : copies_minimum(m, class),
         .fits = helper_fits,
+        .has_stand_in = partition_has_stand_in,
         .is_held = partition_is_held,
-        .context = &(struct fit_context){m, class}};
+        .context = &(struct fit_context){m, class, steps}};
     const uint32_t count = plan_next(&in, m->plan.target + class->first, &limits, m->plan.scratch,
         step, COMMAND_STEPS_MAX - steps->count, &progress);
     TORC_ASSERT(count <= COMMAND_STEPS_MAX - steps->count);
