@@ -98,20 +98,24 @@ static bool shares_rack(const struct state *state, uint32_t place, uint16_t slot
     return false;
 }
 
-/* Returns a member with memory for the chain's data, in another rack if possible; else `none`. */
+/* Returns a member with memory for the chain's data, or `none`. It prefers another rack, and then
+ * the fewest running joins. */
 static uint16_t choose_stand_in(const struct steps *steps, uint32_t place, uint16_t none)
 {
     struct membership *m = steps->m;
     uint16_t chosen = none;
-    for (uint16_t i = 0; i < m->state.slots; i++) {
+    uint64_t least = UINT64_MAX;
+    for (uint16_t i = 0; i < m->state.slots && least != 0; i++) {
         if (m->plan.member[i].state != PLAN_USABLE || state_position(&m->state, place, i) >= 0 ||
             steps->held[i] >= stand_in_capacity(m, place, i) || quotas_lack_memory(m, place, i) ||
             !recovered_is_reported(m, place, i))
             continue;
-        if (!shares_rack(&m->state, place, i))
-            return i;
-        if (chosen == none)
+        const uint64_t cost =
+            (uint64_t)shares_rack(&m->state, place, i) << 32 | steps->counts->receives[i];
+        if (cost < least) {
+            least = cost;
             chosen = i;
+        }
     }
     return chosen;
 }
@@ -122,7 +126,9 @@ uint16_t joiners_stand_in(const struct steps *steps, uint32_t place)
     if (!m->quotas.lending.has_borrower || !is_short(&m->state, place) ||
         MUTANT(short_chain_insists))
         return STATE_NO_SLOT;
-    return choose_stand_in(steps, place, STATE_NO_SLOT);
+    quotas_plan_again_later(steps->m);
+    return quotas_fit_nowhere(m, place) ? STATE_NO_SLOT
+                                        : choose_stand_in(steps, place, STATE_NO_SLOT);
 }
 
 /*

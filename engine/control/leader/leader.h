@@ -281,6 +281,10 @@ bool quotas_are_settled(struct membership *m);
 uint32_t quotas_mean_use(struct membership *m);
 /* Call before joins are planned. Adds steps that drop joiners whose data no longer fits. */
 void quotas_begin_plan(struct steps *steps);
+/* Asks for another plan soon, since the use changes without any change of the state. */
+void quotas_plan_again_later(struct membership *m);
+/* True if no worker at all had memory for the chain's data when the plan began. Takes no search. */
+bool quotas_fit_nowhere(const struct membership *m, uint32_t place);
 /* True if no worker of the member has memory for the chain's data, whatever others lend. */
 bool quotas_lack_memory(const struct membership *m, uint32_t place, uint16_t slot);
 /* The opposite. If it returns false, the leader plans again later. */

@@ -168,8 +168,7 @@ uint32_t quotas_mean_use(struct membership *m)
 
 /* ---- joins ---- */
 
-/* Looks again later, since the use changes without any change of the state. */
-static void plan_again_later(struct membership *m)
+void quotas_plan_again_later(struct membership *m)
 {
     if (!m->quotas.joins_wait)
         m->quotas.replan_ns = membership_now(m) + REPLAN_HEARTBEATS * m->config.heartbeat_ns;
@@ -179,6 +178,22 @@ static void plan_again_later(struct membership *m)
 static bool is_overfull(const struct lending *lending, struct ring_replica replica, uint64_t more)
 {
     return lending_worker(lending, replica)->used + more > lending->member[replica.member].blocks;
+}
+
+/* Returns the most blocks that the data leaves on any worker of a usable member. */
+static uint64_t most_unused(const struct membership *m)
+{
+    const struct lending *lending = &m->quotas.lending;
+    uint64_t most = 0;
+    for (uint16_t slot = 0; slot < m->state.slots; slot++) {
+        const struct state_member *member = &m->state.member[slot];
+        for (uint16_t i = 0; i < member->workers && state_is_usable(member); i++) {
+            const uint64_t used = lending_worker(lending, (struct ring_replica){slot, i})->used;
+            if (used + most < lending->member[slot].blocks)
+                most = lending->member[slot].blocks - used;
+        }
+    }
+    return most;
 }
 
 void quotas_begin_plan(struct steps *steps)
@@ -197,12 +212,13 @@ void quotas_begin_plan(struct steps *steps)
             continue;
         const struct ring_replica joiner = state_replicas(state, p)[state->chain[p].length];
         struct lending_worker *worker = lending_worker(lending, joiner);
-        plan_again_later(m);
+        quotas_plan_again_later(m);
         if (worker->left >= 0 || !is_overfull(lending, joiner, 0))
             continue;
         worker->used -= lending_floor(&lending->use[p]);
         steps_add(steps, COMMAND_DROP, p, joiner.member, 0);
     }
+    m->quotas.most_unused = lending->has_borrower ? most_unused(m) : UINT64_MAX;
 }
 
 /* Blocks that the chain at that place takes at least. */
@@ -210,6 +226,11 @@ static uint32_t weight_of(const struct membership *m, uint32_t place)
 {
     return place < m->state.class[0].partitions ? lending_floor(&m->quotas.lending.use[place])
                                                 : state_quota(&m->state, place);
+}
+
+bool quotas_fit_nowhere(const struct membership *m, uint32_t place)
+{
+    return weight_of(m, place) > m->quotas.most_unused;
 }
 
 bool quotas_lack_memory(const struct membership *m, uint32_t place, uint16_t slot)
@@ -226,7 +247,7 @@ bool quotas_admit_join(struct membership *m, uint32_t place, uint16_t slot)
     if (!quotas_lack_memory(m, place, slot))
         return true;
     m->quotas.join_is_refused = !MUTANT(refused_join_untold);
-    plan_again_later(m);
+    quotas_plan_again_later(m);
     return false;
 }
 

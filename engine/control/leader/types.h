@@ -158,6 +158,7 @@ struct quotas {
     uint64_t changes;     /* state.changes when the quotas were last read */
     uint64_t look_ns;     /* reports alone cause no decision before then */
     uint64_t replan_ns;   /* when `joins_wait` causes another plan */
+    uint64_t most_unused; /* blocks of any one worker, when the last plan began */
     bool has_news;        /* something has changed since the last decision */
     bool has_own;         /* a chain has a quota of its own */
     bool is_wanted;       /* a chain may ask for memory, or is capped */
