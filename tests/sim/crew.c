@@ -114,13 +114,13 @@ static bool will_pass(const struct plan *plan, enum torc_status status)
     }
 }
 
-/* Had the head no room for the client's session until so shortly before now? */
-static bool call_was_crowded(const struct crew_client *client, const struct history_op *op)
+/* Notes when the head last had no room for the client's session. */
+static void note_crowded(const struct crew_client *client, struct history_op *op)
 {
     const struct client_core *core = client->core;
     const struct crew *crew = client->crew;
     if (op->kind == HISTORY_GET || core->ring == NULL)
-        return false;
+        return;
     const unsigned key = op->key % crew->plan->keys;
     const struct state_key wanted = {
         .name = crew->key[key].name, .bucket = buckets_id(crew->plan, key)};
@@ -128,7 +128,8 @@ static bool call_was_crowded(const struct crew_client *client, const struct hist
     const struct client_session *session = &core->sessions[place != RING_NO_PLACE ? place : 0];
     /* The calls that have waited for the session may take a round trip each. */
     const uint64_t needs_ns = CREW_SESSION_NS + 2 * crew->plan->world.far_ns * CLIENT_SESSION_MAX;
-    return session->full_ns != 0 && session->full_ns + needs_ns > world_now_ns(crew->world);
+    op->full_ns = session->full_ns;
+    op->crowded = session->full_ns != 0 && session->full_ns + needs_ns > world_now_ns(crew->world);
 }
 
 static void call_done(void *context, const struct client_result *result)
@@ -159,7 +160,7 @@ static void call_done(void *context, const struct client_result *result)
                         ? value_number(crew, result->value, result->value_bytes)
                         : HISTORY_NOTHING;
     op->met_busy = client->core->counters.busy != call->busy_before;
-    op->crowded = call_was_crowded(client, op);
+    note_crowded(client, op);
     if (result->version != 0)
         crew->key[op->key % crew->plan->keys].version = result->version;
     if (call->final && result->status == TORC_STATUS_NO_BUCKET) { /* it fetches the ring now */

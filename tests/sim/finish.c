@@ -166,9 +166,10 @@ static void run_check_service(struct run *run)
             continue;
         if (op->end_ns <= op->held_ns + longest_ns)
             continue;
+        const uint64_t from_ns = op->full_ns > op->start_ns ? op->full_ns : op->start_ns;
         if (op->kind != HISTORY_GET && op->met_busy &&
-            op->end_ns - op->start_ns <= longest_ns + 200 * MS &&
-            rules_saw_put_off(run->rules, op->start_ns, op->end_ns))
+            op->end_ns <= from_ns + longest_ns + 200 * MS &&
+            rules_saw_put_off(run->rules, from_ns, op->end_ns))
             continue;
         char why[160];
         snprintf(why, sizeof why, "key %u: a call from %llu us on took %llu us", op->key,

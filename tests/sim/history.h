@@ -24,6 +24,7 @@ struct history_op {
     uint64_t start_ns; /* world time at which it was submitted */
     uint64_t end_ns;   /* and ended */
     uint64_t held_ns;  /* a scan: when it last asked again after HELD; 0: never */
+    uint64_t full_ns;  /* a write: when its session last found no room; 0: never */
     uint64_t value;    /* put, cas: written; get: found (HISTORY_NOTHING: not found) */
     uint64_t version;  /* the answer's: put, cas, get done; cas mismatch: the one found; 0: none */
     uint64_t expected; /* cas: the version it asked for; 0: no such key. delete: likewise; 0: any */
