@@ -18,6 +18,7 @@
     X(late_raise_reaches_joiner, "a tail begins a join while a higher quota is on its way")        \
     X(raise_expected_for_ever, "joins wait for a LIMITS entry that no head has appended")          \
     X(early_fall_is_a_raise, "joins wait after a lower quota that came before its ring")           \
+    X(new_cache_is_full, "a new bucket that evicts takes writes before it can evict")              \
     X(joiners_quota_ignored, "a tail with an older ring gives a joiner a higher quota")            \
     X(usage_from_before_division, "the leader covers keys that have moved to another partition")   \
     X(snapshot_before_commits, "a log has a new vnode, but not the commits that made room for it") \

@@ -356,7 +356,9 @@ static void worker_scan(struct worker *worker, uint64_t now_ns)
         log_moved_bytes(worker->vnodes.chains.log), __ATOMIC_RELAXED);
     worker->next_scan_ns = now_ns + worker_scan_pause_ns(&worker->vnodes);
     worker_read_bandwidth(worker);
-    vnode_scan(&worker->vnodes, WORKER_SCAN_VNODES);
+    vnode_scan(
+        &worker->vnodes, worker->scans_all ? worker->vnodes.chains.vnodes : WORKER_SCAN_VNODES);
+    worker->scans_all = false;
     worker_scan_transactions(worker);
     watches_tidy(&worker->vnodes);
     worker_share_credit(worker);
@@ -388,6 +390,20 @@ static void worker_read_lease(struct worker *worker, uint64_t clock_ns)
         epoch && clock_ns < worker->lease.until_ns && worker->lease.serial != worker->lease_void;
 }
 
+/* A vnode evicts only after a LIMITS entry, which the scan appends. A small new cache could be full
+ * before its turn. */
+static void worker_read_caches(struct worker *worker)
+{
+    uint64_t caches = 0;
+    for (uint16_t i = 0; i < worker->ring->classes; i++)
+        caches |= (uint64_t)worker->ring->class[i].evicts << i;
+    if ((caches & ~worker->caches) != 0 && !MUTANT(new_cache_is_full)) {
+        worker->scans_all = true;
+        worker->next_scan_ns = 0;
+    }
+    worker->caches = caches;
+}
+
 static void worker_read_ring(struct worker *worker)
 {
     worker->ring = ring_read(&worker->shared->ring);
@@ -400,6 +416,7 @@ static void worker_read_ring(struct worker *worker)
             services_number(&worker->vnodes.services, worker->ring->class[i].service);
     }
     worker_read_bandwidth(worker);
+    worker_read_caches(worker);
     watches_follow_ring(&worker->vnodes);
     worker_adopt(worker, worker->ring);
     vnode_limits_note_ring(&worker->vnodes);

@@ -102,6 +102,8 @@ struct worker {
     uint64_t loop_ns;  /* when the last loop began */
     uint64_t renewing; /* the last request for snapshots (shared.renew) that was begun */
     uint64_t next_scan_ns;
+    uint64_t caches;                /* bit i: class i evicts */
+    bool scans_all;                 /* the next scan visits every vnode */
     struct worker_silence *silence; /* [links_max] */
     struct worker_path *path;       /* [links_max] */
     uint32_t *silent;               /* [members] being made for shared_worker.silent */

@@ -47,6 +47,7 @@ bugs_groups = [
   'link_to_absent_worker',
   'log_window_of_one',
   'no_link_for_a_successor',
+  'new_cache_was_full',
   'older_log_believed',
   'one_copy_spoke_for_both',
   'one_request_a_packet',

@@ -12,8 +12,11 @@
 #include <cmocka.h>
 
 #include "engine/control/leader/leader.h"
+#include "engine/kv/kv.h"
 #include "engine/node/internal.h"
+#include "engine/ring/image.h"
 #include "tests/harness/durable.h"
+#include "tests/harness/load.h"
 #include "tests/harness/world_inside.h"
 
 #define MS           TALE_MS
@@ -70,6 +73,27 @@ static inline uint32_t fill(
 static inline struct membership *leader_of(struct world *world)
 {
     return world_node(world, world_leader(world))->control->membership;
+}
+
+/* Creates the bucket "cache" with two partitions, or changes the memory of each. */
+static inline enum torc_status ask_for_cache(
+    struct world *world, struct load *admin, uint32_t blocks)
+{
+    const bool exists = world_ring(world)->buckets > 1;
+    const struct ring_bucket bucket = {.name = "cache",
+        .eviction = exists ? 0 : RING_EVICTION_ON,
+        .memory = exists ? 2 * blocks * KV_BLOCK_BYTES : 0};
+    const struct ring_image_class class = {
+        .partitions = 2, .replicas = 3, .hash = TORC_HASH_XXH3, .kv_blocks = blocks};
+    struct wire_admin word = {.verb = WIRE_VERB_BUCKET,
+        .first = exists ? WIRE_BUCKET_CHANGE : WIRE_BUCKET_CREATE,
+        .last = exists ? WIRE_BUCKET_MEMORY : 0};
+    memcpy(word.bucket, &bucket, sizeof bucket);
+    if (!exists)
+        memcpy(word.class, &class, sizeof class);
+    const enum torc_status status = load_admin(admin, &word);
+    world_run(world, 500 * MS);
+    return status;
 }
 
 #endif

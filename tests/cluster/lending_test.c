@@ -387,26 +387,6 @@ static void a_stand_in_goes_on_when_the_planned_member_gets_memory(void **state)
     lose_and_free_memory(4, (uint16_t[]){2, 3}, 1);
 }
 
-/* Creates the bucket "cache" with two partitions, or changes the memory of each. */
-static enum torc_status ask_for_cache(struct world *world, struct load *admin, uint32_t blocks)
-{
-    const bool exists = world_ring(world)->buckets > 1;
-    const struct ring_bucket bucket = {.name = "cache",
-        .eviction = exists ? 0 : RING_EVICTION_ON,
-        .memory = exists ? 2 * blocks * KV_BLOCK_BYTES : 0};
-    const struct ring_image_class class = {
-        .partitions = 2, .replicas = 3, .hash = TORC_HASH_XXH3, .kv_blocks = blocks};
-    struct wire_admin word = {.verb = WIRE_VERB_BUCKET,
-        .first = exists ? WIRE_BUCKET_CHANGE : WIRE_BUCKET_CREATE,
-        .last = exists ? WIRE_BUCKET_MEMORY : 0};
-    memcpy(word.bucket, &bucket, sizeof bucket);
-    if (!exists)
-        memcpy(word.class, &class, sizeof class);
-    const enum torc_status status = load_admin(admin, &word);
-    world_run(world, 500 * MS);
-    return status;
-}
-
 static uint16_t head_of(struct world *world, uint32_t place)
 {
     return ring_chain(world_ring(world), place)[0].member;
