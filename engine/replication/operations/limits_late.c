@@ -34,12 +34,12 @@ void vnode_limits_expect(struct vnode_set *set, uint32_t vnode)
     const bool is_new = state->join != VNODE_JOIN_NONE && !set->chains.cold[vnode].agreed;
     const uint64_t expected = vnode_limits_expected(set, vnode);
     const uint64_t has = vnode_limits_blocks(set, vnode);
-    if (chain_is_head(&set->chains.chain[vnode]) || state->halved) {
-        state->expects = 0; /* its log has all entries under that quota */
-    } else if (is_new || (quota >= expected && quota > has)) {
+    /* The log of a head has every entry, and so has that of a vnode that was divided. */
+    const bool knows = chain_is_head(&set->chains.chain[vnode]) || state->halved;
+    if (!knows && (is_new || (quota >= expected && quota > has))) {
         state->expects = quota;
         state->expects_ns = UINT64_MAX;
-    } else if (state->join == VNODE_JOIN_NONE && has >= expected) {
+    } else if (knows || (state->join == VNODE_JOIN_NONE && has >= expected)) {
         state->expects = 0;
     } else if (quota < expected && state->expects_ns == UINT64_MAX) {
         state->expects_ns = set->chains.now_ns + LATE_WAIT_NS;
