@@ -148,7 +148,7 @@ enum wire_fact_what {
     WIRE_FACT_PREPARED =
         12, /* the sender obeys the stage of settings that began in `chain_epoch` */
 };
-/* Why a recovered log may lack acknowledged entries: bits of wire_fact.doubt. */
+/* Why a recovered log may lack acknowledged entries: bits of wire_fact.suspect. */
 enum wire_kept_suspect {
     WIRE_KEPT_TORN = 1,    /* the end of its log was cut */
     WIRE_KEPT_DAMAGED = 2, /* some of it could not be read */

@@ -88,7 +88,7 @@ enum wire_packet_type {
     WIRE_PRESENT = 9, /* control to control: a node's identity */
     WIRE_ADMIN = 10,  /* anyone to a node's control: change something */
     WIRE_ANSWER = 11, /* the answer: never longer than its request */
-    /* Reserved for packets that prove their sender; refused until then. */
+    /* Reserved, up to WHO: receivers refuse them. */
     WIRE_KNOCK = 12,
     WIRE_WELCOME = 13,
     WIRE_WHO = 14,
@@ -154,7 +154,7 @@ enum wire_frame_type {
     WIRE_FRAME_DURABLE = 32,   /* down the chain: on disk up to a number, here and before */
     WIRE_FRAME_DISK_FULL = 33, /* up the chain: the sender's disk is full */
     WIRE_FRAME_PROBE = 34,     /* zeros; only its acknowledgement matters */
-    /* Reserved for packets that prove their sender; refused until then. */
+    /* Reserved, up to WHO: receivers refuse them. */
     WIRE_FRAME_KNOCK = 35,
     WIRE_FRAME_WELCOME = 36,
     WIRE_FRAME_COOKIE = 37,
@@ -210,8 +210,7 @@ enum wire_operation {
     WIRE_OP_DIGEST = 5,        /* reserved */
     WIRE_OP_DIVIDE = 6,        /* written by the head: members divide here. Argument: its epoch */
     WIRE_OP_LIMITS = 7,        /* written by the head: another quota of the vnode. Argument: blocks,
-                                  not 0, and perhaps WIRE_LIMITS_POLICY; the other upper bits
-                                  are kept for a version of the service */
+                                  not 0, and perhaps WIRE_LIMITS_POLICY and WIRE_LIMITS_GROWS */
     WIRE_OP_HOLD = 8,          /* with 9 to 11: lists of actions and transactions, in tx.h */
     WIRE_OP_COMMIT = 9,
     WIRE_OP_VOID = 10,
