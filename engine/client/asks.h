@@ -56,6 +56,8 @@ struct client_mtu {
     uint32_t answered;       /* bitmap of lengths */
     uint32_t rounds;         /* of probes so far */
     uint64_t due_ns;         /* of the next round */
+    struct torc_addr first;  /* the seed whose silence began the search */
+    uint64_t first_ns;       /* when that gets a short probe; UINT64_MAX: never */
     bool may_lengthen;       /* the search may end with longer packets than before */
     uint64_t next_ns;        /* no member is searched again before */
     uint64_t searched;       /* bitmap of the members that were, by their index modulo 64 */

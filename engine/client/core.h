@@ -540,7 +540,7 @@ void client_mtu_next_seed(struct client_core *core);
 void client_mtu_step(struct client_core *core);
 uint64_t client_mtu_due(const struct client_core *core); /* UINT64_MAX: no search is under way */
 /* True if the CHUNK of that number answers a probe of the search. */
-bool client_mtu_chunk(struct client_core *core, uint64_t number);
+bool client_mtu_chunk(struct client_core *core, uint64_t number, enum torc_status status);
 /* Returns the packet length by what the current search knows so far; at most the present one. */
 uint32_t client_mtu_passes(const struct client_core *core);
 

@@ -559,7 +559,7 @@ void client_chunk(
     }
     if (!is_hint)
         client_accepted(core);
-    if (!is_hint && client_mtu_chunk(core, number))
+    if (!is_hint && client_mtu_chunk(core, number, chunk->status))
         return;
     if (chunk->kind == WIRE_INFO_RING && chunk->status == TORC_STATUS_OK && chunk->offset == 0)
         client_question_resume(core, number);

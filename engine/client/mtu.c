@@ -31,6 +31,9 @@ static const uint16_t mtu_of[] = {
     WIRE_MTU_FULL, 1460, 1450, 1420, 1400, 1340, WIRE_MTU_MIN, 1200, 1000, 576};
 #define LENGTHS ((uint32_t)(sizeof mtu_of / sizeof mtu_of[0]))
 
+#define FIRST_SEED_PROBE LENGTHS /* its number; other probes have the index of their length */
+#define FIRST_SEED_SHARE 4u      /* it is sent after this share of the next seed's timeout */
+
 /* ---- another length ---- */
 
 /* Sends writes in fragments if they no longer fit a packet, and makes fragments shorter. */
@@ -114,6 +117,7 @@ static void search(struct client_core *core, struct torc_addr node)
     mtu->answered = 0;
     mtu->rounds = 0;
     mtu->due_ns = core->now_ns;
+    mtu->first_ns = UINT64_MAX;
     core->counters.mtu_searches++;
 }
 
@@ -140,6 +144,10 @@ void client_mtu_suspect(struct client_core *core, struct torc_addr node)
     mtu->searched |= bit;
     search(core, node);
     mtu->may_lengthen = false;
+    if (core->ring == NULL && core->config.seeds > 1 && !MUTANT(search_stays_with_the_dead)) {
+        mtu->first = node;
+        mtu->first_ns = core->now_ns + core->config.fetch_retry_ns / FIRST_SEED_SHARE;
+    }
 }
 
 void client_mtu_look(struct client_core *core, struct torc_addr node)
@@ -165,27 +173,30 @@ uint32_t client_mtu_passes(const struct client_core *core)
     return passes < core->packet_bytes ? passes : core->packet_bytes;
 }
 
+static bool probe(struct client_core *core, struct torc_addr to, uint32_t number, uint32_t mtu)
+{
+    const struct wire_info info = {.kind = WIRE_INFO_RING};
+    const struct wire_packet header = {.type = WIRE_INFO,
+        .sender = core->config.account,
+        .sender_worker = core->config.instance,
+        .sender_incarnation = core->life,
+        .number = core->mtu.nonce | CLIENT_INFO_LEVEL | number};
+    return client_ask_control(core, &header, &info, client_mtu_packet_bytes(core, mtu), to);
+}
+
 /* Sends a probe of each length that is not known to pass. The shortest goes first: a socket joins a
  * packet and a shorter one behind it (GSO), and a bridge passes such a pair whatever its MTU. */
 static void ask(struct client_core *core)
 {
     struct client_mtu *mtu = &core->mtu;
-    const struct wire_info info = {.kind = WIRE_INFO_RING};
     const uint32_t end = longest(mtu);
     if (core->ring == NULL)
         mtu->to = core->ring_fetch.to; /* the seed that is asked for the ring, in its turn */
     else if (mtu->rounds > 1 && mtu->answered == 0)
         mtu->to = client_draw_member(core); /* the first may be down */
-    for (uint32_t i = end; i-- > 0;) {
-        const struct wire_packet header = {.type = WIRE_INFO,
-            .sender = core->config.account,
-            .sender_worker = core->config.instance,
-            .sender_incarnation = core->life,
-            .number = mtu->nonce | CLIENT_INFO_LEVEL | i};
-        if (!client_ask_control(
-                core, &header, &info, client_mtu_packet_bytes(core, mtu_of[i]), mtu->to))
+    for (uint32_t i = end; i-- > 0;)
+        if (!probe(core, mtu->to, i, mtu_of[i]))
             return;
-    }
 }
 
 void client_mtu_next_seed(struct client_core *core)
@@ -228,12 +239,46 @@ static bool awaits_first_piece(const struct client_core *core)
     return core->ring == NULL && (!has_piece || MUTANT(probes_restart_ring));
 }
 
-bool client_mtu_chunk(struct client_core *core, uint64_t number)
+static bool seeds_are_silent(const struct client_core *core)
+{
+    return awaits_first_piece(core) && core->ring_fetch.active && core->mtu.answered == 0;
+}
+
+/* The next seed may be down, and the first one only behind a tunnel. A short packet tells. */
+static void probe_first_seed(struct client_core *core)
+{
+    core->mtu.first_ns = UINT64_MAX;
+    if (seeds_are_silent(core))
+        probe(core, core->mtu.first, FIRST_SEED_PROBE, WIRE_MTU_MIN);
+}
+
+/* Ends the wait for the present seed, whose late answer still counts, and makes the first one the
+ * next in turn, if it still is a seed. */
+static void return_to_first_seed(struct client_core *core)
+{
+    const struct client_config *config = &core->config;
+    const struct torc_addr first = core->mtu.first;
+    TORC_ASSERT(core->ring == NULL);
+    core->mtu.first = (struct torc_addr){0}; /* a duplicate of its answer changes nothing */
+    for (uint32_t i = 0; i < config->seeds; i++) {
+        if (config->seed[i].ip == first.ip && config->seed[i].port == first.port) {
+            core->seed_next = (i + config->seeds - 1) % config->seeds;
+            core->ring_fetch.due_ns = core->now_ns;
+        }
+    }
+}
+
+bool client_mtu_chunk(struct client_core *core, uint64_t number, enum torc_status status)
 {
     struct client_mtu *mtu = &core->mtu;
     const uint32_t length = (uint32_t)number ^ CLIENT_INFO_LEVEL;
-    if (!mtu->searching || number >> 32 != mtu->nonce >> 32 || length >= LENGTHS)
+    if (!mtu->searching || number >> 32 != mtu->nonce >> 32 || length > FIRST_SEED_PROBE)
         return false;
+    if (length == FIRST_SEED_PROBE) {
+        if (status == TORC_STATUS_OK && core->ring_fetch.tries != 0 && seeds_are_silent(core))
+            return_to_first_seed(core);
+        return true;
+    }
     mtu->answered |= 1u << length;
     if (length == 0) {
         conclude(core);
@@ -248,7 +293,10 @@ bool client_mtu_chunk(struct client_core *core, uint64_t number)
 
 uint64_t client_mtu_due(const struct client_core *core)
 {
-    return core->mtu.searching ? core->mtu.due_ns : UINT64_MAX;
+    const struct client_mtu *mtu = &core->mtu;
+    if (!mtu->searching)
+        return UINT64_MAX;
+    return mtu->first_ns < mtu->due_ns ? mtu->first_ns : mtu->due_ns;
 }
 
 void client_mtu_step(struct client_core *core)
@@ -261,7 +309,11 @@ void client_mtu_step(struct client_core *core)
         mtu->longer_ns = core->now_ns + LONGER_NS;
         search(core, client_draw_member(core));
     }
-    if (TORC_LIKELY(!mtu->searching) || core->now_ns < mtu->due_ns)
+    if (TORC_LIKELY(!mtu->searching))
+        return;
+    if (core->now_ns >= mtu->first_ns)
+        probe_first_seed(core);
+    if (core->now_ns < mtu->due_ns)
         return;
     if (mtu->rounds == ROUNDS) {
         conclude(core);

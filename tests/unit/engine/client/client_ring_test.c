@@ -82,8 +82,14 @@ static void silent_seeds_are_passed_over(void **state)
     fake->silent_about_ring = true;
     fake_run(fake, 30 * MS, 0);
     const struct torc_addr first = fake->info_to;
-    fake_run(fake, 60 * MS, 0);
+    fake_run(fake, 25 * MS, 0);
+    const struct torc_addr second = fake->info_to;
+    assert_int_not_equal(second.port, first.port);
+    fake_run(fake, 15 * MS, 0);
+    assert_int_equal(fake->info_to.port, first.port); /* a short probe */
+    fake_run(fake, 35 * MS, 0);
     assert_int_not_equal(fake->info_to.port, first.port);
+    assert_int_not_equal(fake->info_to.port, second.port);
     fake->silent_about_ring = false;
     fake_run(fake, 60 * MS, 0);
     assert_non_null(client_core_ring(fake->core));
@@ -221,10 +227,62 @@ static void a_dead_seed_costs_a_new_client_behind_a_tunnel_one_pause(void **stat
         fake->harm = lose_what_is_long;
         fake->gone = 1u << dead;
         fake_start(fake);
+        fake_run(fake, fake->config.fetch_retry_ns * 5 / 4 + 2 * MS, MS / 10);
+        assert_non_null(client_core_ring(fake->core));
+        fake_free(fake);
+    }
+}
+
+static void two_dead_seeds_cost_it_two_pauses(void **state)
+{
+    (void)state;
+    for (uint32_t dead = 0; dead < FAKE_MEMBERS; dead++) {
+        struct fake *fake = fake_new();
+        fake->harm = lose_what_is_long;
+        fake->gone = 1u << dead | 1u << (dead + 1) % FAKE_MEMBERS;
+        fake_start(fake);
         fake_run(fake, 2 * fake->config.fetch_retry_ns + 2 * MS, MS / 10);
         assert_non_null(client_core_ring(fake->core));
         fake_free(fake);
     }
+}
+
+static struct fake_packet held;
+
+/* Holds the first answer back, and loses the others. */
+static bool hold_first_answer(struct fake *fake, struct fake_packet *packet)
+{
+    (void)fake;
+    const bool is_answer = ((const struct wire_packet *)packet->data)->type == WIRE_CHUNK;
+    if (is_answer && held.bytes == 0)
+        held = *packet;
+    return is_answer;
+}
+
+static bool pass_one_answer(struct fake *fake, struct fake_packet *packet)
+{
+    if (((const struct wire_packet *)packet->data)->type == WIRE_CHUNK)
+        fake->harm = hold_first_answer;
+    return false;
+}
+
+static void a_late_ring_counts_after_the_return_to_the_first_seed(void **state)
+{
+    struct fake *fake = *state;
+    fake_start(fake);
+    fake->silent_about_ring = true;
+    fake_run(fake, 30 * MS, 0);
+    fake->silent_about_ring = false;
+    fake->harm = hold_first_answer; /* the second seed's ring */
+    fake_run(fake, 25 * MS, 0);
+    fake->harm = pass_one_answer; /* to the short probe */
+    fake_run(fake, 15 * MS, 0);
+    assert_null(client_core_ring(fake->core));
+    assert_int_not_equal(fake->info_to.port, held.address.port);
+    fake->harm = NULL;
+    fake_inject(fake, held.data, held.bytes, held.address);
+    fake_run(fake, 5 * MS, 0);
+    assert_non_null(client_core_ring(fake->core));
 }
 
 /* The search takes 400 ms, since packets may be merely lost. Calls need not wait for its end. */
@@ -350,12 +408,15 @@ TEST_GROUP(client_ring)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_dead_seed_costs_a_new_client_behind_a_tunnel_one_pause),
+        cmocka_unit_test(two_dead_seeds_cost_it_two_pauses),
         cmocka_unit_test_setup_teardown(an_image_of_many_pieces_is_put_together, setup, teardown),
         cmocka_unit_test_setup_teardown(
             half_of_all_packets_lost_or_damaged_only_delay_the_ring, setup, teardown),
         cmocka_unit_test_setup_teardown(
             a_generation_that_goes_away_is_fetched_anew, setup, teardown),
         cmocka_unit_test_setup_teardown(silent_seeds_are_passed_over, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_late_ring_counts_after_the_return_to_the_first_seed, setup, teardown),
         cmocka_unit_test_setup_teardown(
             nodes_without_a_ring_are_asked_again_and_named, setup, teardown),
         cmocka_unit_test_setup_teardown(
