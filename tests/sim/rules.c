@@ -221,14 +221,32 @@ static bool may_be_deferred(struct rules *rules, unsigned id, const struct insid
            !session_answered(vnode->table, session, entry->number, &answer);
 }
 
+/* True if the request took effect with a later entry. A member that was paused may be the first to
+ * show an entry, which the others have committed and released within one step. */
+static bool took_effect_later(
+    const struct rules *rules, const struct rules_ghost *ghost, const struct rules_entry *entry)
+{
+    for (uint64_t s = entry->sequence + 1; s < ghost->capacity; s++)
+        if (once_has(&rules->once, mix(entry->request, s) | 1))
+            return true;
+    return false;
+}
+
 /* True if the request had an entry before that was not deferred, and its head had to know that. */
 static bool is_repeated(struct rules *rules, unsigned id, const struct inside_vnode *vnode,
     const struct rules_entry *entry)
 {
-    if (once_has(&rules->once, entry->request))
-        return !once_has(&rules->inherited, entry->request);
-    if (!rules->defers || !may_be_deferred(rules, id, vnode, entry))
-        (void)once_add(&rules->once, entry->request);
+    const bool is_deferred = rules->defers && may_be_deferred(rules, id, vnode, entry);
+    if (once_has(&rules->once, entry->request)) {
+        const struct rules_ghost *ghost = &rules->ghost[row_of_inside(rules, vnode)];
+        return !once_has(&rules->inherited, entry->request) &&
+               !(is_deferred && took_effect_later(rules, ghost, entry));
+    }
+    if (is_deferred)
+        return false;
+    (void)once_add(&rules->once, entry->request);
+    if (rules->defers)
+        (void)once_add(&rules->once, mix(entry->request, entry->sequence) | 1);
     return false;
 }
 
