@@ -28,7 +28,8 @@ from pathlib import Path
 
 NO_SUCH_MUTANT = 99
 CPU_S, WALL_S = 300, 1800  # a program that needs more does not end
-MORE_CPU = 5  # nor does one that needs so many times what it needs without the bug, and 10 s
+MORE_CPU = 5  # nor does one that needs so many times what it needs without the bug, and SPARE_S
+SPARE_S = 60  # a simulated world waits a virtual minute before it reports a lack of progress
 LIVE_MINUTES = "0.05"
 PASSES, HANGS, NEEDS_ROOT = "", "does not end", "exit 77"
 
@@ -118,7 +119,7 @@ class Hunt:
             if without != PASSES:
                 notes.append(f"{program} fails without it, too ({without})")
                 continue
-            how, _ = outcome(command_of(self.build, program), name, 10 + int(MORE_CPU * cpu_s))
+            how, _ = outcome(command_of(self.build, program), name, SPARE_S + int(MORE_CPU * cpu_s))
             if how not in (PASSES, HANGS):
                 said = "" if program.endswith(how) else f" ({how})"
                 return f"{name:34} seen by {program}{said} in {time.monotonic() - start:.1f} s", True
