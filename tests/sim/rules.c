@@ -221,13 +221,19 @@ static bool may_be_deferred(struct rules *rules, unsigned id, const struct insid
            !session_answered(vnode->table, session, entry->number, &answer);
 }
 
+/* The name in `once` which records that the entry's request took effect at that sequence. */
+static uint64_t name_at(const struct rules_entry *entry, uint64_t sequence)
+{
+    return mix(entry->request, sequence) | 1;
+}
+
 /* True if the request took effect with a later entry. A member that was paused may be the first to
  * show an entry, which the others have committed and released within one step. */
 static bool took_effect_later(
     const struct rules *rules, const struct rules_ghost *ghost, const struct rules_entry *entry)
 {
     for (uint64_t s = entry->sequence + 1; s < ghost->capacity; s++)
-        if (once_has(&rules->once, mix(entry->request, s) | 1))
+        if (once_has(&rules->once, name_at(entry, s)))
             return true;
     return false;
 }
@@ -246,7 +252,7 @@ static bool is_repeated(struct rules *rules, unsigned id, const struct inside_vn
         return false;
     (void)once_add(&rules->once, entry->request);
     if (rules->defers)
-        (void)once_add(&rules->once, mix(entry->request, entry->sequence) | 1);
+        (void)once_add(&rules->once, name_at(entry, entry->sequence));
     return false;
 }
 
