@@ -31,8 +31,9 @@ static const uint16_t mtu_of[] = {
     WIRE_MTU_FULL, 1460, 1450, 1420, 1400, 1340, WIRE_MTU_MIN, 1200, 1000, 576};
 #define LENGTHS ((uint32_t)(sizeof mtu_of / sizeof mtu_of[0]))
 
+/* The short probe to the seed whose silence began the search. */
 #define FIRST_SEED_PROBE LENGTHS /* its number; other probes have the index of their length */
-#define FIRST_SEED_SHARE 4u      /* it is sent after this share of the next seed's timeout */
+#define FIRST_SEED_SHARE 4u      /* it is sent after this share of fetch_retry_ns */
 
 /* ---- another length ---- */
 
