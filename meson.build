@@ -46,6 +46,7 @@ root = include_directories('.')
 
 subdir('include/torc')
 subdir('engine')
+subdir('lib')
 subdir('drivers')
 if not is_whole
   subdir_done()

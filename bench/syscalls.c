@@ -20,10 +20,10 @@
 #include <unistd.h>
 
 #include "bench/lockstep.h"
-#include "drivers/client/client_host.h"
 #include "drivers/host/worker.h"
 #include "drivers/net/socket/socket.h"
 #include "engine/shared/publish.h"
+#include "lib/client/client_host.h"
 
 #define NODES      3u
 #define LOOPBACK   0x7f000001u

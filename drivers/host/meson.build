@@ -63,7 +63,7 @@ libtorc_node_dep = declare_dependency(link_with: libtorc_node,
 import('pkgconfig').generate(libtorc_node, name: 'torc-node', filebase: 'torc-node',
   description: 'A node of the torc replication engine, to embed')
 
-# libtorc (../client), shared and static; the engine's parts that it needs are inside. Programs look for
+# libtorc (lib/client), shared and static; the engine's parts that it needs are inside. Programs look for
 # it in this folder of the build. Our own link the internal archive, which shows all names.
 libtorc_deps = [engine_deps, crypt_deps, threads, dl]
 libtorc_internal = static_library('torc_client', client_sources, c_args: '-D_GNU_SOURCE', pic: true,

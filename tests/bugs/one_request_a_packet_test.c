@@ -9,8 +9,8 @@
 
 #include <cmocka.h>
 
-#include "drivers/client/client_host.h"
 #include "engine/client/core.h"
+#include "lib/client/client_host.h"
 #include "tests/harness/group.h"
 
 static void requests_share_packets(void **state)

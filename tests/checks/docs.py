@@ -20,7 +20,7 @@ from collections.abc import Iterator
 
 LINK = re.compile(r"(?<!!)\[[^\]]*\]\(([^)\s]+)\)")
 RULE = re.compile(r"\brules? (\d+)(?:(?:, | and | to )(\d+))*", re.I)
-SOURCES = ("include", "engine", "drivers", "tests")
+SOURCES = ("include", "engine", "drivers", "lib", "tests")
 
 
 def pages(root: pathlib.Path) -> list[pathlib.Path]:
@@ -92,7 +92,7 @@ def broken_code(root: pathlib.Path) -> Iterator[str]:
 def broken_messages(root: pathlib.Path) -> Iterator[str]:
     """Messages stand in the first column; "..." is what differs."""
     page = (root / "docs/operating/troubleshooting.md").read_text().partition("## Messages\n")[2]
-    sources = "".join(path.read_text(errors="replace") for top in ("include", "engine", "drivers", "tools")
+    sources = "".join(path.read_text(errors="replace") for top in ("include", "engine", "drivers", "lib", "tools")
                       for path in sorted((root / top).rglob("*.[ch]")))
     sources = re.sub(r'"\s*\\?\s*\n\s*"', "", sources)  # literals on several lines
     for first in re.findall(r"^\| (.*?) \|", page.partition("\n## ")[0], re.M):

@@ -43,7 +43,7 @@ def needs_dpdk(path):
 def jobs(root, dpdk, cc, cxx):
     c_flags = ["-std=gnu17", *WARNINGS]
     with_dpdk = c_flags + (dpdk_flags() if dpdk else [])
-    for top in ("include", "engine", "drivers"):
+    for top in ("include", "engine", "drivers", "lib"):
         for path in sorted((root / top).rglob("*.h")):
             if needs_dpdk(path) and not dpdk:
                 continue

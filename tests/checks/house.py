@@ -12,7 +12,7 @@ import re
 import sys
 import tempfile
 
-TOPS = ("include", "engine", "drivers", "tools", "bench", "tests", "examples")
+TOPS = ("include", "engine", "drivers", "lib", "tools", "bench", "tests", "examples")
 LINES_MAX = 600
 FUNCTION_LINES_MAX = 80
 

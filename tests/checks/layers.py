@@ -4,7 +4,8 @@
 
     node -> {control, replication, client} -> {cluster, raft, services} -> {placement, shared, kv}
     -> {link, ring} -> {storage, seal} -> wire -> base
-    drivers -> {include, engine/base}; drivers/{host, client, config, keys, table} -> engine
+    drivers -> {include, engine/base}; drivers/{host, config, keys} -> engine
+    lib -> {engine, drivers}
     tools, bench, tests -> all
 
 A file includes only what stands to the right, or in its own folder and its subfolders.
@@ -28,7 +29,7 @@ RANK = {"base": 0, "wire": 1, "storage": 2, "seal": 2, "ring": 3, "link": 3, "pl
 WORKER = {"link", "replication"}
 CONTROL = {"raft", "cluster", "control"}
 # They drive the engine, or share its formats.
-HOSTS = ("drivers/host/", "drivers/client/", "drivers/config/", "drivers/keys/", "drivers/table/")
+HOSTS = ("drivers/host/", "drivers/config/", "drivers/keys/")
 
 # (folder, file it may include): why. Keep it short; each line is a debt.
 EXCEPTIONS = {}
@@ -57,7 +58,7 @@ RCU_HEADER = re.compile(r"(urcu|urcu[-/].*|sanitizer/tsan_interface)\.h")
 INCLUDE = re.compile(r'^\s*#\s*include\s*(?:"([^"]+)"|<([^>]+)>)', re.M)
 NOT_CODE = re.compile(r'/\*.*?\*/|"(?:\\.|[^"\\\n])*"', re.S)
 DECLARED = re.compile(r"^[a-z][^(\n]*?(\w+)\(", re.M)
-TOPS = ("include", "engine", "drivers", "tools", "bench", "tests")
+TOPS = ("include", "engine", "drivers", "lib", "tools", "bench", "tests")
 
 
 def engine_folder(path):
@@ -105,6 +106,8 @@ def quoted(source, target):
         return "public headers include only public headers"
     if mine == "drivers":
         return driver(source, target)
+    if mine == "lib" and top not in ("lib", "drivers", "engine"):
+        return f"libraries include nothing of {top}"
     return None
 
 
@@ -170,7 +173,7 @@ def check_control(control):
 def check(root):
     root = pathlib.Path(root)
     found, files = [], 0
-    for top in ("include", "engine", "drivers"):
+    for top in ("include", "engine", "drivers", "lib"):
         for path in sorted((root / top).rglob("*.[ch]")):
             files += 1
             found += check_file(root, path)
@@ -209,6 +212,8 @@ PLANTED_BAD = [
     ("drivers/net/a.c", '#include "engine/wire/wire.h"'),
     ("drivers/net/a.c", '#include "drivers/config/config.h"'),
     ("drivers/host/a.c", '#include "tools/torcd.h"'),
+    ("drivers/host/a.c", '#include "lib/client/port.h"'),
+    ("lib/table/a.c", '#include "tools/cli/cli.h"'),
     ("include/torc/a.h", '#include "engine/base/arena.h"'),
     ("include/torc/a.h", "#include <sys/uio.h>"),
 ]

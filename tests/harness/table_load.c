@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "drivers/table/call.h"
 #include "engine/base/assert.h"
+#include "lib/table/call.h"
 
 #define CHURNED 12u /* documents that come and go */
 #define VALUES  24u /* of the unique field; the fixed documents have the first ones */

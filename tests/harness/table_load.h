@@ -12,9 +12,9 @@
 #ifndef HARNESS_TABLE_LOAD_H
 #define HARNESS_TABLE_LOAD_H
 
-#include "drivers/table/schema.h"
-#include "drivers/table/store.h"
 #include "engine/base/prng.h"
+#include "lib/table/schema.h"
+#include "lib/table/store.h"
 
 #define TABLE_LOAD_CLIENTS 16u
 #define TABLE_LOAD_FIXED   6u /* documents that are never deleted */

@@ -18,8 +18,8 @@
 
 #include <torc/account.h>
 
-#include "drivers/client/client_host.h"
 #include "engine/client/core.h"
+#include "lib/client/client_host.h"
 
 #define SECOND   1000000000ull
 #define DIGITS   "11111111111111111111111111111111"

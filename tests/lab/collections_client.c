@@ -14,9 +14,9 @@
 
 #include <torc/actions.h>
 
-#include "drivers/client/client_host.h"
 #include "engine/base/prng.h"
 #include "engine/wire/tx.h"
+#include "lib/client/client_host.h"
 
 #define TIMEOUT_NS UINT64_C(60000000000)
 #define CENTURY_MS (UINT64_C(36500) * 86400000) /* recordings must not expire */

@@ -5,7 +5,7 @@
 #include <sys/types.h>
 #include <time.h>
 
-#include "drivers/client/client_host.h"
+#include "lib/client/client_host.h"
 #include "tests/harness/memory_fixture.h"
 
 #define SECOND_NS UINT64_C(1000000000)

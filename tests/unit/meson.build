@@ -11,7 +11,7 @@ unit_folders = {
     'host_steer', 'host_storage', 'host_trace'],
   'drivers/net': ['net_dpdk_advice', 'net_dpdk_device', 'net_dpdk_rss', 'net_dpdk_sweep', 'net_frame_build',
     'net_frame_parse', 'net_neighbours', 'net_socket', 'net_train'],
-  'drivers/table': ['table_calls', 'table_races', 'table_sqlite'],
+  'lib/table': ['table_calls', 'table_races', 'table_sqlite'],
   'engine/base': ['base_address', 'base_histogram', 'base_mailbox', 'base_parts'],
   'engine/client': ['client_admin', 'client_bucket', 'client_call', 'client_follow', 'client_history',
     'client_large', 'client_level', 'client_read',
@@ -45,7 +45,7 @@ unit_folders = {
 unit_disk_groups = ['disk_answers', 'disk_driver', 'disk_spare', 'disk_unreadable'] # run with each driver
 # These compute so much themselves that optimising them takes less time than it saves.
 unit_busy_groups = ['kv_limit', 'link_model', 'ring_chains', 'ring_plan_flow', 'ring_plan_seconds', 'ring_plan_walk']
-unit_sources = files('drivers/config/host_names.c', 'drivers/table/table_fixture.c')
+unit_sources = files('drivers/config/host_names.c', 'lib/table/table_fixture.c')
 unit_busy_sources = []
 unit_groups = []
 foreach folder, names : unit_folders + {'drivers/disk': unit_disk_groups}

@@ -12,10 +12,10 @@
 
 #include <torc/account.h>
 
-#include "drivers/client/client_host.h"
 #include "engine/base/mutant.h"
 #include "engine/ring/range.h"
 #include "engine/wire/level.h"
+#include "lib/client/client_host.h"
 #include "tools/cli/backup_counts.h"
 #include "tools/cli/backup_source.h"
 #include "tools/cli/backup_spool.h"

@@ -4,12 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "drivers/client/client_act.h"
-#include "drivers/client/client_doubts.h"
-#include "drivers/client/client_host.h"
 #include "engine/base/mutant.h"
 #include "engine/client/lists.h"
 #include "engine/ring/range.h"
+#include "lib/client/client_act.h"
+#include "lib/client/client_doubts.h"
+#include "lib/client/client_host.h"
 
 #define POLL_NS      UINT64_C(10000000)
 #define RING_LOOK_NS UINT64_C(200000)

@@ -8,10 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "drivers/client/client_host.h"
 #include "engine/kv/kv.h"
 #include "engine/services/service.h"
 #include "engine/storage/journal.h"
+#include "lib/client/client_host.h"
 #include "tools/cli/backup_source.h"
 #include "tools/cli/item_table.h"
 #include "tools/cli/stopped_node.h"

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "drivers/client/client_host.h"
 #include "engine/ring/range.h"
+#include "lib/client/client_host.h"
 #include "tools/cli/backup_counts.h"
 #include "tools/cli/backup_source.h"
 #include "tools/cli/collection.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "drivers/client/client_host.h"
+#include "lib/client/client_host.h"
 #include "tools/cli/bench.h"
 
 /* Opens the port of device `number`. What to exit with, after a line on stderr. */

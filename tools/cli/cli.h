@@ -175,7 +175,7 @@ struct torc_client *cli_connect(const struct cli *cli, int *status);
 struct torc_client *cli_connect_admin(const struct cli *cli, int *status);
 /* Returns the line that a failed cli_connect printed; NULL if no node answered at all. */
 const char *cli_connect_error(void);
-/* cli_connect with options that the public header lacks (drivers/client/client_host.h). */
+/* cli_connect with options that the public header lacks (lib/client/client_host.h). */
 struct client_extras;
 struct torc_client *cli_connect_with(
     const struct cli *cli, const struct client_extras *extras, int *status);

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "drivers/client/client_host.h"
+#include "lib/client/client_host.h"
 #include "tools/cli/bucket_view.h"
 #include "tools/cli/cli.h"
 #include "tools/cli/partition.h"

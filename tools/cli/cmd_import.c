@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "drivers/client/client_host.h"
 #include "engine/wire/level.h"
+#include "lib/client/client_host.h"
 #include "tools/cli/frozen.h"
 #include "tools/cli/item_table.h"
 #include "tools/cli/key_writer.h"

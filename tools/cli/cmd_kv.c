@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "drivers/client/client_host.h"
+#include "lib/client/client_host.h"
 #include "tools/cli/collection.h"
 
 enum kv_verb { KV_PUT, KV_GET, KV_DEL, KV_CAS, KV_ADD, KV_EXPIRE, KV_TTL };

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "drivers/client/client_host.h"
+#include "lib/client/client_host.h"
 #include "tools/cli/change.h"
 #include "tools/cli/partition.h"
 

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "drivers/client/client_host.h"
 #include "engine/ring/range.h"
+#include "lib/client/client_host.h"
 #include "tools/cli/load.h"
 
 #define WATCH_NS 500000000u /* between two checks whether to end */

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "drivers/client/client_host.h"
 #include "engine/ring/range.h"
+#include "lib/client/client_host.h"
 #include "tools/cli/scan.h"
 #include "tools/cli/scan_ahead.h"
 

@@ -7,8 +7,8 @@
 
 #include <torc/account.h>
 
-#include "drivers/client/client_act.h"
-#include "drivers/client/client_doubts.h"
+#include "lib/client/client_act.h"
+#include "lib/client/client_doubts.h"
 #include "tools/cli/status.h"
 #include "tools/cli/tx_run.h"
 

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "drivers/client/client_host.h"
+#include "lib/client/client_host.h"
 #include "tools/cli/cli.h"
 
 #define POLL_NS UINT64_C(100000000)

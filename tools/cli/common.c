@@ -9,8 +9,8 @@
 
 #include <torc/account.h>
 
-#include "drivers/client/client_host.h"
 #include "drivers/config/printable.h"
+#include "lib/client/client_host.h"
 #include "tools/cli/cli.h"
 
 /* What this process has printed so far. With --json, every failure prints an object. */

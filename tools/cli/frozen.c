@@ -5,12 +5,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "drivers/client/client_host.h"
-#include "drivers/client/client_scan.h"
 #include "engine/base/mutant.h"
 #include "engine/kv/kv_scan_changes.h"
 #include "engine/ring/range.h"
 #include "engine/wire/level.h"
+#include "lib/client/client_host.h"
+#include "lib/client/client_scan.h"
 
 #define READERS_MAX  16u
 #define AGAIN_MAX    40u /* times that one partition is begun anew */

@@ -10,8 +10,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "drivers/client/client_host.h"
 #include "engine/wire/level.h"
+#include "lib/client/client_host.h"
 #include "tools/cli/change.h"
 #include "tools/common/status_json.h"
 

@@ -10,9 +10,9 @@
 
 #include <torc/scan.h>
 
-#include "drivers/client/client_host.h"
 #include "engine/ring/range.h"
 #include "engine/wire/level.h"
+#include "lib/client/client_host.h"
 #include "tools/cli/key_writer.h"
 #include "tools/cli/restore.h"
 

@@ -5,7 +5,7 @@
  */
 #include <string.h>
 
-#include "drivers/client/client_host.h"
+#include "lib/client/client_host.h"
 #include "tools/cli/restore.h"
 
 /* ---- the cluster's buckets ---- */

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "drivers/client/client_host.h"
+#include "lib/client/client_host.h"
 #include "tools/cli/cli.h"
 
 static struct ring *build(const struct cli *cli, const struct ring_member *member, void **memory)

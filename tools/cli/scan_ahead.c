@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "drivers/client/client_host.h"
 #include "engine/ring/range.h"
+#include "lib/client/client_host.h"
 #include "tools/cli/cli.h"
 
 #define AHEAD_BYTES_MAX (UINT64_C(64) << 20) /* of keys that wait */

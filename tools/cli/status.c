@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "drivers/client/client_host.h"
 #include "engine/base/text.h"
+#include "lib/client/client_host.h"
 #include "tools/common/status_json.h"
 
 #define TRIED_NAMED 8u /* addresses that a message lists */

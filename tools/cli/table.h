@@ -11,8 +11,8 @@
 
 #include <iconv.h>
 
-#include "drivers/table/client.h"
-#include "drivers/table/schema.h"
+#include "lib/table/client.h"
+#include "lib/table/schema.h"
 #include "tools/cli/backup.h"
 
 struct table_command {

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "drivers/table/document.h"
 #include "engine/ring/ring.h"
+#include "lib/table/document.h"
 #include "tools/cli/restore.h"
 #include "tools/cli/table.h"
 

@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "drivers/table/document.h"
+#include "lib/table/document.h"
 #include "tools/cli/table.h"
 
 #define READ_BYTES   65536u

@@ -17,7 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "drivers/table/document.h"
+#include "lib/table/document.h"
 #include "tools/cli/table.h"
 
 #define APPLICATION_ID 0x746f7263 /* "torc", at byte 68 of the file */

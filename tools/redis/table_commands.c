@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "drivers/table/name.h"
-#include "drivers/table/store.h"
 #include "engine/base/assert.h"
+#include "lib/table/name.h"
+#include "lib/table/store.h"
 #include "tools/redis/commands.h"
 #include "tools/redis/connection.h"
 #include "tools/redis/errors.h"

@@ -17,7 +17,7 @@ import re
 import sys
 from pathlib import Path
 
-TOPS = ("engine", "drivers", "tools", "bench", "tests", "include")
+TOPS = ("engine", "drivers", "lib", "tools", "bench", "tests", "include")
 INCLUDE = re.compile(r'^\s*#\s*include\s+[<"]([^>"]+)[>"]', re.M)
 
 

@@ -1,0 +1,460 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The XA switch. No lock is held while a thread waits for the cluster.
+ */
+#include "lib/client/xa_resource.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "lib/client/client_act.h"
+#include "lib/client/client_doubts.h"
+#include "lib/client/client_host.h"
+
+/* A call of the switch. */
+struct call {
+    struct xa_thread *thread;
+    struct xa_resource *resource;
+    struct xa_anchor anchor;
+};
+
+static int check_flags(long flags, long allowed)
+{
+    xa_error_clear();
+    if ((flags & TMASYNC) != 0)
+        return xa_fail(XAER_ASYNC, "torc has no asynchronous XA calls");
+    return (flags & ~allowed) == 0 ? XA_OK : xa_fail(XAER_INVAL, "invalid flags %#lx", flags);
+}
+
+static int enter(struct call *call, int rmid, long flags, long allowed)
+{
+    const int code = check_flags(flags, allowed);
+    if (code != XA_OK)
+        return code;
+    call->thread = xa_thread_find(rmid);
+    if (call->thread == NULL) {
+        xa_fail(0, "this thread has not opened rmid %d", rmid);
+        return XAER_PROTO;
+    }
+    call->resource = call->thread->resource;
+    return XA_OK;
+}
+
+static int enter_with(struct call *call, const XID *xid, int rmid, long flags, long allowed)
+{
+    const int code = enter(call, rmid, flags, allowed);
+    if (code != XA_OK || xa_anchor_write(&call->anchor, call->resource->settings.prefix, xid))
+        return code;
+    return xa_fail(XAER_INVAL, "the XID is null or malformed");
+}
+
+static int unknown_branch(const struct call *call)
+{
+    return xa_fail(XAER_NOTA, "there is no branch %s", call->anchor.text);
+}
+
+static int failed_branch(void)
+{
+    return xa_fail(XA_RBROLLBACK, "the branch has failed, and can only be rolled back");
+}
+
+/* Call it with the lock. Returns the link to the call's branch, which has NULL if there is none. */
+static struct xa_branch **link_of(const struct call *call)
+{
+    struct xa_branch **link = &call->resource->branches;
+    while (*link != NULL && strcmp((*link)->anchor.text, call->anchor.text) != 0)
+        link = &(*link)->next;
+    return link;
+}
+
+/* ---- opening ---- */
+
+/* NOLINTNEXTLINE(readability-non-const-parameter): the standard's type */
+static int xa_open(char *text, int rmid, long flags)
+{
+    const int code = check_flags(flags, TMNOFLAGS);
+    return code != XA_OK ? code : xa_thread_open(text, rmid);
+}
+
+/* NOLINTNEXTLINE(readability-non-const-parameter): the standard's type */
+static int xa_close(char *text, int rmid, long flags)
+{
+    const int code = check_flags(flags, TMNOFLAGS);
+    struct xa_thread *thread = xa_thread_find(rmid);
+    (void)text;
+    if (code != XA_OK || thread == NULL)
+        return code;
+    if (thread->branch != NULL)
+        return xa_fail(XAER_PROTO, "this thread is associated with a branch");
+    xa_thread_close(thread);
+    return XA_OK;
+}
+
+/* ---- associations ---- */
+
+static void free_branch(struct xa_resource *resource, struct xa_branch *branch)
+{
+    torc_tx_rollback(branch->tx);
+    xa_client_give(resource, branch->client);
+    free(branch);
+}
+
+static int begin_branch(const struct call *call)
+{
+    struct xa_resource *resource = call->resource;
+    struct xa_client *client = xa_client_take(resource);
+    if (client == NULL)
+        return XAER_RMFAIL;
+    struct xa_branch *branch = calloc(1, sizeof *branch);
+    if (branch == NULL || torc_client_use(client->client, client->bucket) != 0 ||
+        torc_tx_begin(client->client, &branch->tx) != 0) {
+        xa_client_give(resource, client);
+        free(branch);
+        return xa_fail(XAER_RMERR, "%s", torc_strerror(TORC_ENOMEM));
+    }
+    branch->client = client;
+    branch->anchor = call->anchor;
+    branch->is_active = true;
+    pthread_mutex_lock(&resource->lock);
+    struct xa_branch **link = link_of(call);
+    const bool is_new = *link == NULL;
+    if (is_new)
+        call->thread->branch = *link = branch;
+    pthread_mutex_unlock(&resource->lock);
+    if (is_new)
+        return XA_OK;
+    free_branch(resource, branch);
+    return xa_fail(XAER_DUPID, "the branch %s exists already", call->anchor.text);
+}
+
+/* Joins or resumes. Call it with the lock. */
+static int associate(const struct call *call, long flags)
+{
+    struct xa_branch *branch;
+    while ((branch = *link_of(call)) != NULL && branch->is_active) {
+        if ((flags & TMNOWAIT) != 0)
+            return xa_fail(XA_RETRY, "another thread is associated with the branch");
+        pthread_cond_wait(&call->resource->released, &call->resource->lock);
+    }
+    if (branch == NULL)
+        return unknown_branch(call);
+    if (branch->is_ending || ((flags & TMRESUME) != 0 && branch->suspended == 0))
+        return xa_fail(XAER_PROTO, branch->is_ending ? "the branch is being prepared or committed"
+                                                     : "the branch is not suspended");
+    branch->suspended -= (flags & TMRESUME) != 0;
+    if (branch->has_failed)
+        return failed_branch();
+    branch->is_active = true;
+    call->thread->branch = branch;
+    return XA_OK;
+}
+
+static int xa_start(XID *xid, int rmid, long flags)
+{
+    struct call call;
+    int code =
+        enter_with(&call, xid, rmid, flags, TMNOWAIT | ((flags & TMJOIN) != 0 ? TMJOIN : TMRESUME));
+    if (code != XA_OK)
+        return code;
+    if (call.thread->branch != NULL)
+        return xa_fail(XAER_PROTO, "this thread is associated with a branch");
+    if ((flags & (TMJOIN | TMRESUME)) == 0)
+        return begin_branch(&call);
+    pthread_mutex_lock(&call.resource->lock);
+    code = associate(&call, flags);
+    pthread_mutex_unlock(&call.resource->lock);
+    return code;
+}
+
+/* Ends or suspends this thread's association, or ends a suspended one. Call it with the lock. */
+static int dissociate(const struct call *call, long flags)
+{
+    struct xa_branch *branch = *link_of(call);
+    const bool suspends = (flags & TMSUSPEND) != 0;
+    if (branch == NULL)
+        return unknown_branch(call);
+    if (call->thread->branch == branch) {
+        call->thread->branch = NULL;
+        branch->is_active = false;
+        pthread_cond_broadcast(&call->resource->released);
+    } else if (!suspends && branch->suspended != 0) {
+        branch->suspended--;
+    } else {
+        return xa_fail(XAER_PROTO, "this thread is not associated with the branch");
+    }
+    if (branch->has_failed)
+        return failed_branch();
+    branch->suspended += suspends;
+    branch->has_failed = flags == TMFAIL;
+    return XA_OK;
+}
+
+static int xa_end(XID *xid, int rmid, long flags)
+{
+    struct call call;
+    int code = enter_with(&call, xid, rmid, flags, TMSUCCESS | TMFAIL | TMSUSPEND | TMMIGRATE);
+    if (code != XA_OK)
+        return code;
+    if (flags != TMSUCCESS && flags != TMFAIL && (flags & ~TMMIGRATE) != TMSUSPEND)
+        return xa_fail(XAER_INVAL, "expected one of TMSUCCESS, TMFAIL and TMSUSPEND");
+    pthread_mutex_lock(&call.resource->lock);
+    code = dissociate(&call, flags);
+    pthread_mutex_unlock(&call.resource->lock);
+    return code;
+}
+
+int torc_xa_current(int rmid, struct torc_transaction **tx, struct torc_client **client)
+{
+    const struct xa_thread *thread = xa_thread_find(rmid);
+    if (thread == NULL || thread->branch == NULL)
+        return -TORC_ENOTFOUND;
+    if (tx != NULL)
+        *tx = thread->branch->tx;
+    if (client != NULL)
+        *client = thread->branch->client->client;
+    return 0;
+}
+
+/* ---- branches of this process ---- */
+
+/* Reserves the branch for this call. XAER_NOTA: this process has none. */
+static int claim(const struct call *call, bool rolls_back, struct xa_branch **claimed)
+{
+    pthread_mutex_lock(&call->resource->lock);
+    struct xa_branch *branch = *link_of(call);
+    const bool is_busy = branch != NULL && (branch->is_active || branch->is_ending ||
+                                               (branch->suspended != 0 && !rolls_back));
+    if (branch != NULL && !is_busy)
+        branch->is_ending = true;
+    pthread_mutex_unlock(&call->resource->lock);
+    *claimed = is_busy ? NULL : branch;
+    if (is_busy)
+        return xa_fail(XAER_PROTO, "the branch is in use: call xa_end first");
+    return branch != NULL ? XA_OK : XAER_NOTA;
+}
+
+static void remove_branch(const struct call *call, struct xa_branch *branch)
+{
+    pthread_mutex_lock(&call->resource->lock);
+    *link_of(call) = branch->next;
+    pthread_mutex_unlock(&call->resource->lock);
+    free_branch(call->resource, branch);
+}
+
+static struct wire_key anchor_of(const struct call *call, const struct xa_client *client)
+{
+    return (struct wire_key){{call->anchor.text, strlen(call->anchor.text)}, client->bucket};
+}
+
+/* Returns the XA code of a prepare, or of a commit in one phase, that was submitted. */
+static int code_of(const struct torc_acted *acted)
+{
+    const char *reason = torc_status_text(acted->status);
+    /* With TOO_OLD it took effect, and only its results are lost. */
+    if (acted->outcome == TORC_DONE ||
+        (acted->outcome == TORC_OUTCOME_UNKNOWN && acted->status == TORC_STATUS_TOO_OLD))
+        return XA_OK;
+    if (acted->outcome == TORC_OUTCOME_UNKNOWN)
+        return xa_fail(XAER_RMFAIL, "the outcome is not known: %s", reason);
+    if (torc_tx_is_conflict(acted))
+        return xa_fail(XA_RBTRANSIENT, "a key that was read has changed, or the XID is in use");
+    if (acted->status == TORC_STATUS_HELD || acted->status == TORC_STATUS_VOIDED ||
+        acted->status == TORC_STATUS_CHANGED)
+        return xa_fail(XA_RBTRANSIENT, "%s", reason);
+    if (acted->status == TORC_STATUS_TIMED_OUT)
+        return xa_fail(XA_RBTIMEOUT, "%s", reason);
+    if (acted->status == TORC_STATUS_INVALID && acted->refused == SIZE_MAX)
+        return xa_fail(
+            XA_RBOTHER, "the bucket of xa_open may be less durable than a key's: %s", reason);
+    return xa_fail(acted->refused != SIZE_MAX && acted->status != TORC_STATUS_FULL ? XA_RBINTEGRITY
+                                                                                   : XA_RBOTHER,
+        "%s", reason);
+}
+
+static int submit(const struct call *call, struct xa_branch *branch, bool prepares)
+{
+    struct torc_acted acted = {.outcome = TORC_REFUSED, .refused = SIZE_MAX};
+    if (branch->has_failed && !MUTANT(xa_failed_branch_commits))
+        return failed_branch();
+    if (torc_client_pending(branch->client->client) != 0)
+        return xa_fail(XA_RBPROTO, "calls of the branch were still in flight at xa_end");
+    const bool writes = client_tx_writes(branch->tx);
+    if (MUTANT(xa_reads_unchecked) && prepares && !writes)
+        return XA_RDONLY;
+    const struct wire_key anchor = prepares && writes && !MUTANT(xa_prepare_commits)
+                                       ? anchor_of(call, branch->client)
+                                       : (struct wire_key){0};
+    const int error =
+        client_tx_prepare(branch->tx, anchor, call->resource->settings.timeout_ns, &acted);
+    if (error != -TORC_EAGAIN && error != -TORC_EINUSE)
+        branch->tx = NULL;
+    if (error != 0 && acted.status == TORC_STATUS_OK)
+        return xa_fail(XA_RBOTHER, "%s", torc_strerror(error));
+    const int code = code_of(&acted);
+    return code == XA_OK && prepares && !writes ? XA_RDONLY : code;
+}
+
+/* Prepares a branch of this process, or commits it in one phase. */
+static int complete(const struct call *call, bool prepares)
+{
+    struct xa_branch *branch;
+    int code = claim(call, false, &branch);
+    if (branch == NULL)
+        return code == XAER_NOTA ? unknown_branch(call) : code;
+    code = submit(call, branch, prepares);
+    remove_branch(call, branch);
+    return code;
+}
+
+static int xa_prepare(XID *xid, int rmid, long flags)
+{
+    struct call call;
+    const int code = enter_with(&call, xid, rmid, flags, TMNOFLAGS);
+    return code != XA_OK ? code : complete(&call, true);
+}
+
+/* ---- prepared branches ---- */
+
+static int decide(const struct call *call, enum client_ending_verb verb)
+{
+    struct torc_acted acted = {.outcome = TORC_OUTCOME_UNKNOWN};
+    struct xa_client *client = xa_client_take(call->resource);
+    if (client == NULL)
+        return XAER_RMFAIL;
+    const int error = client_end_transaction(client->client,
+        &(struct client_ending_call){.verb = verb, .anchor = anchor_of(call, client)},
+        call->resource->settings.timeout_ns, &acted);
+    xa_client_give(call->resource, client);
+    if (error == 0 || (MUTANT(xa_silence_is_success) && acted.status != TORC_STATUS_NOT_FOUND))
+        return XA_OK;
+    if (acted.outcome == TORC_REFUSED && acted.status == TORC_STATUS_NOT_FOUND)
+        return unknown_branch(call);
+    if (acted.outcome == TORC_REFUSED && acted.status == TORC_STATUS_MISMATCH)
+        return xa_fail(XA_HEURCOM, "the branch %s is committed", call->anchor.text);
+    /* XAER_RMERR would tell the manager that the branch is rolled back. */
+    return xa_fail(XAER_RMFAIL, "%s",
+        acted.status != TORC_STATUS_OK ? torc_status_text(acted.status) : torc_strerror(error));
+}
+
+static int xa_commit(XID *xid, int rmid, long flags)
+{
+    struct call call;
+    const int code = enter_with(&call, xid, rmid, flags, TMONEPHASE | TMNOWAIT);
+    if (code != XA_OK)
+        return code;
+    if ((flags & TMONEPHASE) != 0)
+        return complete(&call, false);
+    pthread_mutex_lock(&call.resource->lock);
+    const bool is_here = *link_of(&call) != NULL;
+    pthread_mutex_unlock(&call.resource->lock);
+    return is_here ? xa_fail(XAER_PROTO, "the branch is not prepared")
+                   : decide(&call, CLIENT_BRANCH_COMMIT);
+}
+
+static int xa_rollback(XID *xid, int rmid, long flags)
+{
+    struct call call;
+    struct xa_branch *branch;
+    int code = enter_with(&call, xid, rmid, flags, TMNOFLAGS);
+    if (code != XA_OK)
+        return code;
+    code = claim(&call, true, &branch);
+    if (branch != NULL)
+        remove_branch(&call, branch);
+    return code == XAER_NOTA ? decide(&call, CLIENT_BRANCH_ROLLBACK) : code;
+}
+
+/* Keeps the XIDs of the branches that this resource manager could end. */
+static int keep_own(
+    const struct call *call, const struct xa_client *client, const struct client_branches *all)
+{
+    struct xa_thread *thread = call->thread;
+    thread->found = calloc(all->count + 1, sizeof *thread->found);
+    if (thread->found == NULL)
+        return xa_fail(XAER_RMERR, "%s", torc_strerror(TORC_ENOMEM));
+    for (size_t i = 0; i < all->count; i++) {
+        const struct client_branch *branch = &all->branch[i];
+        thread->count += branch->anchor.bucket == client->bucket &&
+                         (branch->account == client->client->config.account ||
+                             MUTANT(xa_recovers_any_account)) &&
+                         xa_anchor_read(branch->anchor.key, call->resource->settings.prefix,
+                             &thread->found[thread->count]);
+    }
+    return XA_OK;
+}
+
+static void end_scan(struct xa_thread *thread)
+{
+    free(thread->found);
+    thread->found = NULL;
+    thread->count = thread->returned = 0;
+}
+
+static int begin_scan(const struct call *call)
+{
+    struct client_branches all = {0};
+    struct xa_client *client = xa_client_take(call->resource);
+    end_scan(call->thread);
+    if (client == NULL)
+        return XAER_RMFAIL;
+    const enum torc_status status = client_branches_find(
+        client->client, client->bucket, call->resource->settings.timeout_ns, &all);
+    const int code = status == TORC_STATUS_OK
+                         ? keep_own(call, client, &all)
+                         : xa_fail(XAER_RMFAIL, "%s", torc_status_text(status));
+    client_branches_free(&all);
+    xa_client_give(call->resource, client);
+    return code;
+}
+
+static int xa_recover(XID *xids, long count, int rmid, long flags)
+{
+    struct call call;
+    int code = enter(&call, rmid, flags, TMSTARTRSCAN | TMENDRSCAN);
+    if (code == XA_OK && (count < 0 || (xids == NULL && count != 0)))
+        return xa_fail(XAER_INVAL, "there is no room for XIDs");
+    if (code == XA_OK && (flags & TMSTARTRSCAN) != 0)
+        code = begin_scan(&call);
+    if (code != XA_OK)
+        return code;
+    struct xa_thread *thread = call.thread;
+    if (thread->found == NULL)
+        return xa_fail(XAER_INVAL, "no recovery scan is open: use TMSTARTRSCAN");
+    int given = 0;
+    while (given < count && thread->returned < thread->count)
+        xids[given++] = thread->found[thread->returned++];
+    if ((flags & TMENDRSCAN) != 0)
+        end_scan(thread);
+    return given;
+}
+
+/* torc keeps nothing of a branch that has ended. */
+static int xa_forget(XID *xid, int rmid, long flags)
+{
+    struct call call;
+    const int code = enter_with(&call, xid, rmid, flags, TMNOFLAGS);
+    return code != XA_OK ? code : unknown_branch(&call);
+}
+
+/* NOLINTNEXTLINE(readability-non-const-parameter): the standard's type */
+static int xa_complete(int *handle, int *result, int rmid, long flags)
+{
+    (void)handle, (void)result, (void)rmid, (void)flags;
+    return xa_fail(XAER_PROTO, "torc has no asynchronous XA calls");
+}
+
+const struct xa_switch_t torc_xa_switch = {
+    .name = "torc",
+    .flags = TMNOFLAGS,
+    .xa_open_entry = xa_open,
+    .xa_close_entry = xa_close,
+    .xa_start_entry = xa_start,
+    .xa_end_entry = xa_end,
+    .xa_rollback_entry = xa_rollback,
+    .xa_prepare_entry = xa_prepare,
+    .xa_commit_entry = xa_commit,
+    .xa_recover_entry = xa_recover,
+    .xa_forget_entry = xa_forget,
+    .xa_complete_entry = xa_complete,
+};

@@ -1,0 +1,195 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Loose claims (D4). A list over several partitions needs memory, so in a full partition a delete
+ * takes three steps that need none: it marks the document's claims as loose, deletes the document,
+ * and deletes the claims. A loose claim counts only while its document has the value. Once it does
+ * not count, it never counts again, since a document gets a value only with a new claim.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "lib/table/call.h"
+
+/* ---- the value ---- */
+
+void table_claim_put(struct table_buffer *buffer, const json_t *document)
+{
+    buffer->bytes = 0;
+    table_buffer_add(buffer, (char[]){TABLE_CLAIM_FIRM}, 1);
+    table_json_put(buffer, json_object_get(document, "_id"));
+}
+
+bool table_claim_is_of(struct table_call *call, struct torc_bytes claim, const json_t *document)
+{
+    table_claim_put(&call->scratch, document);
+    return table_compare(table_claim_owner(claim),
+               table_claim_owner(table_buffer_bytes(&call->scratch))) == 0;
+}
+
+struct table_name table_claim_document(struct table_call *call, struct torc_bytes claim)
+{
+    const struct torc_bytes owner = table_claim_owner(claim);
+    json_t *id =
+        owner.bytes != 0 ? json_loadb(owner.data, owner.bytes, JSON_DECODE_ANY, NULL) : NULL;
+    call->scratch.bytes = 0;
+    table_value_put(&call->scratch, id, false);
+    json_decref(id);
+    return table_document_name(table_buffer_bytes(&call->scratch));
+}
+
+/* ---- one claim of a write ---- */
+
+struct table_key table_write_claim(struct table_call *call, const struct table_write *write)
+{
+    const json_t *document = write->new != NULL ? write->new : write->old;
+    return table_entry_of(call->schema, write->index, document, &call->scratch).claim;
+}
+
+void table_claim_ask(struct table_call *call, struct table_write *write, table_handler *handler)
+{
+    const struct table_key key = table_write_claim(call, write);
+    struct torc_action get = table_action(TORC_DO_GET, &key, TABLE_NO_NAME);
+    table_send(call, &get, 1, handler, write);
+}
+
+/* Puts `value`, or deletes the claim if that is empty, unless the claim has changed. */
+static void claim_change(struct table_call *call, struct table_write *write,
+    struct torc_bytes value, table_handler *handler)
+{
+    const struct table_key key = table_write_claim(call, write);
+    struct torc_action list[] = {table_action(TORC_DO_EXPECT, &key, TABLE_NO_NAME),
+        table_action(value.bytes != 0 ? TORC_DO_PUT : TORC_DO_DELETE, &key, TABLE_NO_NAME)};
+    list[0].number = (int64_t)write->claim_version;
+    list[1].value = value;
+    table_send(call, list, 2, handler, write);
+}
+
+static bool claim_deleted(struct table_call *call, void *subject, const struct torc_acted *acted)
+{
+    struct table_write *write = subject;
+    if (acted->outcome != TORC_DONE && table_refuser(acted) != 0)
+        return false;
+    write->judged(call, write, NULL);
+    return true;
+}
+
+static bool owner_read(struct table_call *call, void *subject, const struct torc_acted *acted)
+{
+    struct table_write *write = subject;
+    if (acted->outcome != TORC_DONE)
+        return false;
+    const struct table_key key = table_write_claim(call, write);
+    json_t *owner =
+        acted->done->status == TORC_STATUS_OK ? table_load(call, acted->done->value) : NULL;
+    struct table_entry entry = {0};
+    if (owner != NULL && !MUTANT(table_drops_loose_claim))
+        entry = table_entry_of(call->schema, write->index, owner, &call->scratch);
+    (void)TABLE_HAS_MEMORY(call, !call->scratch.failed);
+    if (table_compare(table_key_bytes(&entry.claim), table_key_bytes(&key)) == 0)
+        write->judged(call, write, owner);
+    else
+        claim_change(call, write, TABLE_NO_NAME, claim_deleted);
+    json_decref(owner);
+    return true;
+}
+
+void table_claim_judge(
+    struct table_call *call, struct table_write *write, const struct torc_done *claim)
+{
+    const struct table_name name = table_claim_document(call, claim->value);
+    const struct table_key key = table_shard_key(call->schema, table_shard_of(call->schema, &name));
+    struct torc_action read = table_action(TORC_DO_ELEMENT, &key, table_name_bytes(&name));
+    write->claim_version = claim->version;
+    table_send(call, &read, 1, owner_read, write);
+}
+
+/* ---- a delete in steps ---- */
+
+/* Moves write->index to the next index in which the old document has a claim. False: none. */
+static bool index_next(struct table_call *call, struct table_write *write)
+{
+    const struct table_schema *schema = call->schema;
+    write->index = write->index != NULL ? write->index + 1 : schema->index;
+    while (
+        write->index < schema->index + schema->indexes && table_write_claim(call, write).bytes == 0)
+        write->index++;
+    return write->index < schema->index + schema->indexes;
+}
+
+static void loosen_next(struct table_call *call, struct table_write *write);
+
+static bool loosened(struct table_call *call, void *subject, const struct torc_acted *acted)
+{
+    struct table_write *write = subject;
+    if (acted->outcome == TORC_DONE)
+        loosen_next(call, write);
+    else if (table_refuser(acted) == 0)
+        write->changed(call, write);
+    return acted->outcome == TORC_DONE || table_refuser(acted) == 0;
+}
+
+static bool firm_read(struct table_call *call, void *subject, const struct torc_acted *acted)
+{
+    struct table_write *write = subject;
+    if (acted->outcome != TORC_DONE)
+        return false;
+    const struct torc_bytes value = acted->done->value;
+    const bool is_own = table_claim_is_of(call, value, write->old);
+    /* A build that gives the document its claim meanwhile must refuse the delete. */
+    const unsigned bit = 1u << (write->index - call->schema->index);
+    write->unbuilt = (uint8_t)(is_own ? write->unbuilt & ~bit : write->unbuilt | bit);
+    if (!is_own || MUTANT(table_claims_stay_firm)) {
+        loosen_next(call, write);
+        return true;
+    }
+    struct table_buffer loose = {0};
+    table_buffer_add(&loose, (char[]){TABLE_CLAIM_LOOSE}, 1);
+    table_buffer_add(&loose, table_claim_owner(value).data, table_claim_owner(value).bytes);
+    write->claim_version = acted->done->version;
+    if (TABLE_HAS_MEMORY(call, !loose.failed))
+        claim_change(call, write, table_buffer_bytes(&loose), loosened);
+    table_buffer_free(&loose);
+    return true;
+}
+
+static void loosen_next(struct table_call *call, struct table_write *write)
+{
+    if (index_next(call, write))
+        table_claim_ask(call, write, firm_read);
+    else
+        table_write_send_alone(call, write);
+}
+
+void table_claims_loosen(struct table_call *call, struct table_write *write)
+{
+    write->index = NULL;
+    loosen_next(call, write);
+}
+
+static void release_next(struct table_call *call, struct table_write *write, const json_t *owner);
+
+static bool loose_read(struct table_call *call, void *subject, const struct torc_acted *acted)
+{
+    if (acted->outcome != TORC_DONE)
+        return false;
+    if (table_claim_is_loose(acted->done->value))
+        table_claim_judge(call, subject, acted->done);
+    else
+        release_next(call, subject, NULL);
+    return true;
+}
+
+static void release_next(struct table_call *call, struct table_write *write, const json_t *owner)
+{
+    (void)owner;
+    if (index_next(call, write))
+        table_claim_ask(call, write, loose_read);
+}
+
+void table_claims_release(struct table_call *call, struct table_write *write)
+{
+    write->index = NULL;
+    write->judged = release_next;
+    release_next(call, write, NULL);
+}

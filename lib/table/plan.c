@@ -1,0 +1,264 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "lib/table/plan.h"
+
+#include <stdlib.h>
+
+#include "engine/base/mutant.h"
+
+const struct table_span table_documents = {{1, {'d'}}, {1, {'e'}}, TABLE_ALL_SHARDS};
+
+/* ---- the index ---- */
+
+/* The names of a secondary index end with _id, in the direction of its last field. */
+static uint32_t key_fields(const struct table_index *index)
+{
+    return index->fields.count + (index->number != 0);
+}
+
+static struct table_field key_field(const struct table_index *index, uint32_t at)
+{
+    if (at < index->fields.count)
+        return index->fields.field[at];
+    struct table_field id = table_field_id;
+    id.descending = index->fields.field[at - 1].descending;
+    return id;
+}
+
+static struct table_plan plan_of(const struct table_index *index, const struct table_query *query)
+{
+    struct table_plan plan = {.index = index};
+    for (uint64_t spans = 1; plan.points < index->fields.count; plan.points++) {
+        const struct table_condition *condition =
+            table_query_condition(query, &index->fields.field[plan.points]);
+        plan.has_range = condition != NULL && condition->is_range;
+        if (condition == NULL || plan.has_range || (spans *= condition->points) > TORC_TABLE_IN_MAX)
+            break;
+    }
+    const struct table_fields *order = &query->order;
+    for (; plan.grouping < key_fields(index) && plan.leads < order->count; plan.grouping++) {
+        const struct table_field field = key_field(index, plan.grouping);
+        const struct table_field *next = &order->field[plan.leads];
+        const bool reverse = field.descending != next->descending;
+        if (table_field_is(&field, next) && (plan.leads == 0 || reverse == plan.reverse)) {
+            plan.reverse = reverse;
+            plan.leads++;
+        } else if (table_query_pinned(query, &field) == NULL) {
+            break;
+        }
+    }
+    return plan;
+}
+
+bool table_plan_is_lookup(const struct table_plan *plan, const struct table_query *query)
+{
+    const struct table_index *index = plan->index;
+    bool is_lookup = index->unique || index->number == 0;
+    for (uint32_t i = 0; is_lookup && i < index->fields.count; i++) {
+        const struct table_condition *pinned = table_query_pinned(query, &index->fields.field[i]);
+        is_lookup = pinned != NULL && *(const uint8_t *)pinned->point[0].data != TABLE_TAG_NULL;
+    }
+    return is_lookup;
+}
+
+static uint32_t narrowness(const struct table_plan *plan, const struct table_query *query)
+{
+    if (plan->index->number == 0 && plan->points == 1)
+        return 15;
+    return table_plan_is_lookup(plan, query) ? 14 : 2 * plan->points + plan->has_range;
+}
+
+/* Each measure is below 16. */
+static struct table_plan plan_best(const struct table_schema *schema,
+    const struct table_query *query, uint32_t narrowness_weight, uint32_t order_weight)
+{
+    struct table_plan best = plan_of(&table_primary, query);
+    uint32_t most = narrowness(&best, query) * narrowness_weight;
+    most += (best.leads == query->order.count ? 15 : best.leads) * order_weight;
+    for (uint32_t i = 0; i < schema->indexes; i++) {
+        if (schema->index[i].state != TABLE_READY && !MUTANT(table_uses_building_index))
+            continue;
+        const struct table_plan plan = plan_of(&schema->index[i], query);
+        const uint32_t score = narrowness(&plan, query) * narrowness_weight +
+                               (plan.leads == query->order.count ? 15 : plan.leads) * order_weight;
+        if (score > most) {
+            most = score;
+            best = plan;
+        }
+    }
+    return best;
+}
+
+struct table_plan table_plan_narrowest(
+    const struct table_schema *schema, const struct table_query *query)
+{
+    if (table_query_pinned(query, &table_field_id) != NULL)
+        return plan_of(&table_primary, query);
+    return plan_best(schema, query, 16, 1);
+}
+
+struct table_plan table_plan_ordered(
+    const struct table_schema *schema, const struct table_query *query)
+{
+    return plan_best(schema, query, 1, 16);
+}
+
+/* ---- spans ---- */
+
+struct spanning {
+    struct table_plan *plan;
+    const struct table_schema *schema;
+    const struct table_query *query;
+    struct table_buffer name;
+    size_t name_max;        /* names have no more of the values */
+    struct table_span seek; /* what the cursor leaves */
+};
+
+enum edge { EDGE_BEFORE, EDGE_BEYOND };
+
+/* Returns the edge of the names that begin with spanning->name. If names are cut off before its
+ * end, returns the `outer` edge. */
+static struct table_name edge_of(struct spanning *spanning, enum edge edge, enum edge outer)
+{
+    struct torc_bytes prefix = table_buffer_bytes(&spanning->name);
+    if (prefix.bytes > spanning->name_max) {
+        prefix.bytes = spanning->name_max;
+        spanning->plan->is_exact = false;
+        edge = outer;
+    }
+    return edge == EDGE_BEYOND ? table_name_beyond(prefix) : table_name_of(prefix);
+}
+
+static bool is_below(const struct table_name *one, const struct table_name *other)
+{
+    return table_compare(table_name_bytes(one), table_name_bytes(other)) < 0;
+}
+
+static void span_add(struct spanning *spanning)
+{
+    struct table_plan *plan = spanning->plan;
+    struct table_bound low = {.inclusive = true}, high = low;
+    bool descending = false;
+    if (plan->has_range) {
+        const struct table_field *field = &plan->index->fields.field[plan->points];
+        const struct table_condition *condition = table_query_condition(spanning->query, field);
+        descending = field->descending;
+        low = descending ? condition->high : condition->low;
+        high = descending ? condition->low : condition->high;
+    }
+    struct table_span span = {.shard = TABLE_ALL_SHARDS};
+    const size_t prefix = spanning->name.bytes;
+    table_encoded_put(&spanning->name, low.value, descending);
+    span.from = edge_of(spanning, low.inclusive ? EDGE_BEFORE : EDGE_BEYOND, EDGE_BEFORE);
+    spanning->name.bytes = prefix;
+    table_encoded_put(&spanning->name, high.value, descending);
+    span.to = edge_of(spanning, high.inclusive ? EDGE_BEYOND : EDGE_BEFORE, EDGE_BEYOND);
+    if (plan->index->number == 0 && plan->points == 1)
+        span.shard = table_shard_of(spanning->schema, &span.from);
+    if (is_below(&span.from, &spanning->seek.from))
+        span.from = spanning->seek.from;
+    if (is_below(&spanning->seek.to, &span.to))
+        span.to = spanning->seek.to;
+    if (!is_below(&span.from, &span.to))
+        return;
+    spanning->seek.from = span.to; /* values that are cut off may give the same span again */
+    plan->span[plan->spans++] = span;
+}
+
+/* Adds the spans for each value of field `at` and those after it, in the order of the names. */
+static void spans_add(struct spanning *spanning, uint32_t at)
+{
+    if (at == spanning->plan->points) {
+        span_add(spanning);
+        return;
+    }
+    const struct table_field *field = &spanning->plan->index->fields.field[at];
+    const struct table_condition *condition = table_query_condition(spanning->query, field);
+    const size_t prefix = spanning->name.bytes;
+    for (uint32_t i = 0; i < condition->points; i++) {
+        spanning->name.bytes = prefix;
+        table_encoded_put(&spanning->name,
+            condition->point[field->descending ? condition->points - 1 - i : i], field->descending);
+        spans_add(spanning, at + 1);
+    }
+}
+
+/* Leaves out the groups before that of the cursor. */
+static void seek_set(struct spanning *spanning)
+{
+    const struct table_plan *plan = spanning->plan;
+    const struct table_query *query = spanning->query;
+    const uint8_t *after = query->after.data, *end = after + query->after.bytes;
+    const struct table_field *next = query->order.field;
+    for (uint32_t i = 0; i < plan->grouping && spanning->name.bytes <= spanning->name_max; i++) {
+        const struct table_field field = key_field(plan->index, i);
+        if (next < query->order.field + plan->leads && table_field_is(&field, next)) {
+            struct torc_bytes value = {after, (size_t)(end - after)};
+            value.bytes = table_value_bytes(value, next++->descending);
+            after += value.bytes;
+            table_encoded_put(&spanning->name, value, plan->reverse);
+        } else {
+            table_encoded_put(
+                &spanning->name, table_query_pinned(query, &field)->point[0], field.descending);
+        }
+        if (i == plan->index->fields.count) /* _id is never cut off */
+            spanning->name_max = TORC_NAME_BYTES_MAX;
+    }
+    if (plan->reverse)
+        spanning->seek.to = edge_of(spanning, EDGE_BEYOND, EDGE_BEYOND);
+    else
+        spanning->seek.from = edge_of(spanning, EDGE_BEFORE, EDGE_BEFORE);
+}
+
+bool table_plan_spans(
+    struct table_plan *plan, const struct table_schema *schema, const struct table_query *query)
+{
+    const struct table_name prefix = table_index_prefix(plan->index);
+    struct spanning spanning = {.plan = plan,
+        .schema = schema,
+        .query = query,
+        .name_max = prefix.bytes + TABLE_VALUES_BYTES,
+        .seek = {.from = prefix, .to = table_name_beyond(table_name_bytes(&prefix))}};
+    size_t spans = 1;
+    for (uint32_t i = 0; i < plan->points; i++)
+        spans *= table_query_condition(query, &plan->index->fields.field[i])->points;
+    plan->span = malloc((spans + 1) * sizeof *plan->span);
+    plan->spans = 0;
+    if (plan->span == NULL)
+        return false;
+    table_buffer_add(&spanning.name, prefix.data, prefix.bytes);
+    if (query->after.bytes != 0)
+        seek_set(&spanning);
+    spanning.name.bytes = spanning.name.failed ? 0 : prefix.bytes;
+    spanning.name_max = prefix.bytes + TABLE_VALUES_BYTES;
+    plan->is_exact = plan->points + plan->has_range == query->conditions;
+    spans_add(&spanning, 0);
+    for (uint32_t i = 0; plan->reverse && i < plan->spans / 2; i++) {
+        const struct table_span first = plan->span[i];
+        plan->span[i] = plan->span[plan->spans - 1 - i];
+        plan->span[plan->spans - 1 - i] = first;
+    }
+    const bool failed = spanning.name.failed;
+    table_buffer_free(&spanning.name);
+    return !failed;
+}
+
+size_t table_plan_group(const struct table_plan *plan, struct torc_bytes name)
+{
+    const struct table_index *index = plan->index;
+    if (index->number == 0)
+        return plan->grouping == 1 ? name.bytes : 1;
+    const size_t cut = TABLE_INDEX_HEAD + TABLE_VALUES_BYTES;
+    const size_t end = name.bytes < cut ? name.bytes : cut;
+    size_t at = TABLE_INDEX_HEAD;
+    for (uint32_t i = 0; i < plan->grouping; i++) {
+        if (i == index->fields.count)
+            return name.bytes;
+        const size_t bytes =
+            table_value_bytes((struct torc_bytes){(const uint8_t *)name.data + at, end - at},
+                index->fields.field[i].descending);
+        if (bytes == 0)
+            return MUTANT(table_trusts_cut_values) ? name.bytes : end;
+        at += bytes;
+    }
+    return at;
+}

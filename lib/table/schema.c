@@ -1,0 +1,327 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "lib/table/schema.h"
+
+#include <openssl/sha.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/ring/ring.h"
+#include "lib/table/document.h"
+
+#define CLAIM_VALUES_MAX 48u /* longer values are replaced by their hash */
+
+const struct table_index table_primary = {
+    .fields = {.field = {{.path = "_id", .bytes = 4}}, .count = 1}, .state = TABLE_READY};
+
+static const char *const state_names[] = {"building", "ready", "retiring", "removing"};
+static const char *const shown_names[] = {"building", "ready", "removing", "removing"};
+
+bool table_name_is_valid(const char *name)
+{
+    size_t bytes = 0;
+    while (bytes <= TORC_TABLE_NAME_BYTES_MAX && (uint8_t)name[bytes] >= ' ' &&
+           name[bytes] != '/' && name[bytes] != 0x7f)
+        bytes++;
+    if (bytes == 0 || bytes > TORC_TABLE_NAME_BYTES_MAX || name[bytes] != 0)
+        return false;
+    json_t *valid = json_string(name);
+    json_decref(valid);
+    return valid != NULL;
+}
+
+static struct table_schema *schema_allocate(const char *name, size_t shards)
+{
+    struct table_schema *schema = calloc(1, sizeof *schema + shards * sizeof *schema->suffix);
+    if (schema == NULL)
+        return NULL;
+    schema->users = 1;
+    schema->shards = (uint32_t)shards;
+    snprintf(schema->name, sizeof schema->name, "%s", name);
+    return schema;
+}
+
+/* Returns which of `shares` equal parts of the ring has the key. */
+static uint32_t share_of(
+    const struct torc_bucket_info *info, const struct table_key *key, uint32_t shares)
+{
+    const struct ring_bucket bucket = {
+        .id = info->id, .part = (uint8_t)info->part, .delimiter = (uint8_t)info->delimiter};
+    const struct ring_hash hash = ring_hash_part(
+        info->hash, &bucket, ring_hash_in(info->id, key->data, key->bytes), key->data, key->bytes);
+    return (uint32_t)((uint64_t)hash.word[0] * shares >> 32);
+}
+
+struct table_schema *table_schema_new(
+    const char *name, uint32_t shards, uint32_t incarnation, const struct torc_bucket_info *bucket)
+{
+    struct table_schema *schema = schema_allocate(name, shards);
+    if (schema == NULL)
+        return NULL;
+    schema->incarnation = incarnation;
+    schema->revision = 1;
+    /* The suffixes begin at the incarnation, so that no two tables use the same keys. A bucket that
+     * hashes only a part of the key may never fill all shares: any suffix then takes the rest. */
+    uint32_t suffix = incarnation % 4000000000u, left = shards;
+    for (uint32_t tries = 0; tries < 64 * shards && left > 0; tries++) {
+        const struct table_key key = table_key_numbered(name, "s/", ++suffix);
+        uint32_t *slot = &schema->suffix[share_of(bucket, &key, shards)];
+        left -= *slot == 0;
+        if (*slot == 0)
+            *slot = suffix;
+    }
+    for (uint32_t i = 0; i < shards; i++)
+        if (schema->suffix[i] == 0)
+            schema->suffix[i] = ++suffix;
+    return schema;
+}
+
+static bool index_read(json_t *json, struct table_index *index)
+{
+    const char *fields, *state;
+    int number, unique;
+    struct table_fault fault;
+    if (json_unpack(json, "{si ss sb ss}", "number", &number, "fields", &fields, "unique", &unique,
+            "state", &state) != 0 ||
+        number < 1 || number > (int)TABLE_NUMBER_MAX ||
+        !table_fields_read(fields, &index->fields, &fault))
+        return false;
+    index->number = (uint16_t)number;
+    index->unique = unique != 0;
+    for (index->state = TABLE_BUILDING; strcmp(state, state_names[index->state]) != 0;
+         index->state++)
+        if (index->state == TABLE_REMOVING)
+            return false;
+    return true;
+}
+
+static struct table_schema *schema_unpack(const char *name, json_t *json)
+{
+    json_int_t incarnation, revision;
+    json_t *indexes, *shards;
+    int removed, numbers;
+    if (json_unpack(json, "{sI sI sb si so so}", "incarnation", &incarnation, "revision", &revision,
+            "removed", &removed, "numbers", &numbers, "indexes", &indexes, "shards",
+            &shards) != 0 ||
+        json_array_size(indexes) > TORC_TABLE_INDEXES_MAX || json_array_size(shards) == 0 ||
+        json_array_size(shards) > TORC_TABLE_SHARDS_MAX)
+        return NULL;
+    struct table_schema *schema = schema_allocate(name, json_array_size(shards));
+    if (schema == NULL)
+        return NULL;
+    schema->incarnation = (uint32_t)incarnation;
+    schema->revision = (uint64_t)revision;
+    schema->removed = removed != 0;
+    schema->numbers = (uint32_t)numbers;
+    for (uint32_t i = 0; i < schema->shards; i++)
+        schema->suffix[i] = (uint32_t)json_integer_value(json_array_get(shards, i));
+    for (; schema->indexes < json_array_size(indexes); schema->indexes++) {
+        if (!index_read(
+                json_array_get(indexes, schema->indexes), &schema->index[schema->indexes])) {
+            free(schema);
+            return NULL;
+        }
+    }
+    return schema;
+}
+
+struct table_schema *table_schema_read(
+    const char *name, struct torc_bytes text, struct table_fault *fault)
+{
+    json_t *json = text.bytes != 0 ? json_loadb(text.data, text.bytes, 0, NULL) : NULL;
+    const json_int_t format = json_integer_value(json_object_get(json, "torc_table"));
+    struct table_schema *schema = format == TABLE_FORMAT ? schema_unpack(name, json) : NULL;
+    json_decref(json);
+    if (format > TABLE_FORMAT)
+        table_fault_set(fault, -TORC_EVERSION, "table %s needs a newer release of torc", name);
+    else if (schema == NULL)
+        table_fault_set(fault, -TORC_EIO, "the key %s/ is not the description of a table", name);
+    return schema;
+}
+
+struct table_schema *table_schema_next(const struct table_schema *schema)
+{
+    const size_t bytes = sizeof *schema + schema->shards * sizeof *schema->suffix;
+    struct table_schema *next = malloc(bytes);
+    if (next == NULL)
+        return NULL;
+    memcpy(next, schema, bytes);
+    next->users = 1;
+    next->revision++;
+    return next;
+}
+
+void table_schema_release(struct table_schema *schema)
+{
+    if (schema != NULL && --schema->users == 0)
+        free(schema);
+}
+
+/* NULL: no memory. */
+static json_t *indexes_json(const struct table_schema *schema, const char *const states[])
+{
+    json_t *all = json_array();
+    for (uint32_t i = 0; i < schema->indexes; i++) {
+        const struct table_index *index = &schema->index[i];
+        struct table_buffer fields = {0};
+        table_fields_put(&fields, &index->fields);
+        const char *text = table_buffer_text(&fields);
+        if (json_array_append_new(
+                all, json_pack("{ss sb ss si}", "fields", *text != 0 ? text : NULL, "unique",
+                         index->unique, "state", states[index->state], "number", index->number))) {
+            json_decref(all);
+            all = NULL;
+        }
+        table_buffer_free(&fields);
+    }
+    return all;
+}
+
+void table_schema_put(struct table_buffer *buffer, const struct table_schema *schema)
+{
+    json_t *shards = json_array();
+    for (uint32_t i = 0; i < schema->shards; i++)
+        buffer->failed |= json_array_append_new(shards, json_integer(schema->suffix[i])) != 0;
+    json_t *json = json_pack("{si sI sI sb si so so}", "torc_table", TABLE_FORMAT, "incarnation",
+        (json_int_t)schema->incarnation, "revision", (json_int_t)schema->revision, "removed",
+        schema->removed, "numbers", schema->numbers, "indexes", indexes_json(schema, state_names),
+        "shards", shards);
+    table_json_put(buffer, json);
+    json_decref(json);
+    /* Spaces keep the text from growing in a removal, which must work in a full partition. */
+    for (uint32_t i = 0; i < schema->indexes; i++)
+        table_buffer_add_text(buffer, schema->index[i].state == TABLE_READY ? "   " : "");
+    for (uint64_t limit = 1000000000; limit > schema->revision; limit /= 10)
+        table_buffer_add_text(buffer, " ");
+}
+
+void table_schema_describe(struct table_buffer *buffer, const struct table_schema *schema)
+{
+    json_t *json = json_pack("{ss si so}", "name", schema->name, "shards", schema->shards,
+        "indexes", indexes_json(schema, shown_names));
+    table_json_put(buffer, json);
+    json_decref(json);
+}
+
+const struct table_index *table_schema_index(const struct table_schema *schema, uint16_t number)
+{
+    for (uint32_t i = 0; i < schema->indexes; i++)
+        if (schema->index[i].number == number)
+            return &schema->index[i];
+    return NULL;
+}
+
+void table_schema_revision(const struct table_schema *schema, uint8_t out[TABLE_REVISION_BYTES])
+{
+    for (unsigned i = 0; i < TABLE_REVISION_BYTES; i++)
+        out[i] = (uint8_t)(schema->revision >> 8 * (TABLE_REVISION_BYTES - 1 - i));
+}
+
+/* ---- keys ---- */
+
+static void key_add(struct table_key *key, const void *data, size_t bytes)
+{
+    TORC_ASSERT(key->bytes + bytes < sizeof key->data);
+    memcpy(key->data + key->bytes, data, bytes);
+    key->bytes += (uint8_t)bytes;
+}
+
+static void key_add_number(struct table_key *key, uint32_t number)
+{
+    char digits[10];
+    size_t at = sizeof digits;
+    do
+        digits[--at] = (char)('0' + number % 10);
+    while ((number /= 10) != 0);
+    key_add(key, digits + at, sizeof digits - at);
+}
+
+struct table_key table_key(const char *name, const char *rest)
+{
+    struct table_key key = {0};
+    key_add(&key, name, strlen(name));
+    key_add(&key, "/", 1);
+    key_add(&key, rest, strlen(rest));
+    return key;
+}
+
+struct table_key table_key_numbered(const char *name, const char *rest, uint32_t number)
+{
+    struct table_key key = table_key(name, rest);
+    key_add_number(&key, number);
+    return key;
+}
+
+struct table_key table_shard_key(const struct table_schema *schema, uint32_t shard)
+{
+    return table_key_numbered(schema->name, "s/", schema->suffix[shard]);
+}
+
+struct table_key table_claim_key(
+    const struct table_schema *schema, const struct table_index *index, struct torc_bytes values)
+{
+    struct table_key key = table_key_numbered(schema->name, "u/", schema->incarnation);
+    key_add(&key, ".", 1);
+    key_add_number(&key, index->number);
+    key_add(&key, values.bytes <= CLAIM_VALUES_MAX ? "/" : "#", 1);
+    uint8_t hash[SHA256_DIGEST_LENGTH];
+    if (values.bytes > CLAIM_VALUES_MAX) {
+        SHA256(values.data, values.bytes, hash);
+        values = (struct torc_bytes){hash, sizeof hash};
+    }
+    if (values.bytes != 0)
+        key_add(&key, values.data, values.bytes);
+    return key;
+}
+
+/* ---- names ---- */
+
+struct table_name table_index_prefix(const struct table_index *index)
+{
+    if (index->number == 0)
+        return (struct table_name){1, {'d'}};
+    return (struct table_name){
+        TABLE_INDEX_HEAD, {'i', (uint8_t)(index->number >> 8), (uint8_t)index->number}};
+}
+
+struct table_name table_document_name(struct torc_bytes id)
+{
+    struct table_name name = {1, {'d'}};
+    const size_t bytes = id.bytes < TABLE_VALUES_BYTES ? id.bytes : TABLE_VALUES_BYTES;
+    if (bytes != 0)
+        memcpy(name.data + 1, id.data, bytes);
+    name.bytes += (uint8_t)bytes;
+    return name;
+}
+
+uint32_t table_shard_of(const struct table_schema *schema, const struct table_name *document)
+{
+    return (
+        uint32_t)((ring_hash_quick(document->data, document->bytes) >> 32) * schema->shards >> 32);
+}
+
+struct table_entry table_entry_of(const struct table_schema *schema,
+    const struct table_index *index, const json_t *document, struct table_buffer *scratch)
+{
+    struct table_entry entry = {.name = table_index_prefix(index)};
+    const struct table_fields *fields = &index->fields;
+    scratch->bytes = 0;
+    table_buffer_add(scratch, entry.name.data, entry.name.bytes);
+    table_values_put(scratch, fields, document);
+    bool claims = index->unique && !scratch->failed;
+    for (uint32_t i = 0; claims && i < fields->count; i++) {
+        const json_t *value = table_field_get(&fields->field[i], document);
+        claims = json_is_string(value) || json_is_number(value) || json_is_boolean(value);
+    }
+    if (claims)
+        entry.claim = table_claim_key(schema, index,
+            (struct torc_bytes){
+                scratch->data + entry.name.bytes, scratch->bytes - entry.name.bytes});
+    if (index->number != 0) {
+        if (scratch->bytes > TABLE_INDEX_HEAD + TABLE_VALUES_BYTES)
+            scratch->bytes = TABLE_INDEX_HEAD + TABLE_VALUES_BYTES;
+        table_value_put(
+            scratch, json_object_get(document, "_id"), fields->field[fields->count - 1].descending);
+    }
+    entry.name = table_name_of(table_buffer_bytes(scratch));
+    return entry;
+}
