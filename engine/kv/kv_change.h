@@ -8,8 +8,8 @@
 #ifndef KV_KV_CHANGE_H
 #define KV_KV_CHANGE_H
 
-#include "engine/kv/kv_elements.h"
 #include "engine/kv/kv_frozen.h"
+#include "engine/kv/tree/kv_elements.h"
 #include "engine/wire/tx.h"
 
 /* ---- hidden items ---- */

@@ -13,8 +13,8 @@
 #ifndef KV_KV_DRAFT_H
 #define KV_KV_DRAFT_H
 
-#include "engine/kv/kv_actions.h"
 #include "engine/kv/kv_change.h"
+#include "engine/kv/tx/kv_actions.h"
 
 #define KV_DRAFT_PAGES 2048u /* that are written or dropped */
 /* Of roots, pages, sums, and strings that get another expiry. Other values stay in the request. */

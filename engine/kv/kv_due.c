@@ -13,8 +13,8 @@
  * on all members after the same entry.
  */
 #include "engine/base/mutant.h"
-#include "engine/kv/kv_actions.h"
 #include "engine/kv/kv_change.h"
+#include "engine/kv/tx/kv_actions.h"
 
 static bool kv_due_before(const struct kv_due *one, const struct kv_due *other)
 {

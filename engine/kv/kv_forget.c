@@ -4,8 +4,8 @@
  * home buckets, so a key's hash decides when it goes, not where it lies. Hidden items
  * go by their own hashes, so a collection leaves no remains.
  */
-#include "engine/kv/kv_actions.h"
 #include "engine/kv/kv_change.h"
+#include "engine/kv/tx/kv_actions.h"
 
 static bool kv_spares(struct kv_store *kv, uint32_t vnode, const struct kv_item *item)
 {

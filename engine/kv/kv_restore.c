@@ -7,8 +7,8 @@
  * together in its final blocks, and enters the index with its last byte.
  */
 #include "engine/kv/kv_change.h"
-#include "engine/kv/kv_elements.h"
 #include "engine/kv/kv_frozen.h"
+#include "engine/kv/tree/kv_elements.h"
 
 /* ---- restore ---- */
 

@@ -3,7 +3,7 @@
  * The log on disk, as the host sees it: nothing where durability is `memory`.
  */
 #include "engine/node/internal.h"
-#include "engine/node/restore_streams.h"
+#include "engine/node/recovery/restore_streams.h"
 #include "engine/replication/journal/vnode_journal.h"
 
 uint32_t node_disk_requests(

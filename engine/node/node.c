@@ -7,7 +7,7 @@
 #include "engine/control/report/health.h"
 #include "engine/kv/kv.h"
 #include "engine/node/internal.h"
-#include "engine/node/restore_streams.h"
+#include "engine/node/recovery/restore_streams.h"
 #include "engine/services/service.h"
 #include "engine/storage/journal.h"
 

@@ -8,7 +8,7 @@
 
 #include <torc/tx.h>
 
-#include "engine/client/act.h"
+#include "engine/client/tx/act.h"
 
 /* As torc_act, for an XA branch under that anchor (struct client_list_call). */
 int client_prepare(struct torc_client *client, const struct torc_list *list, struct wire_key anchor,

@@ -15,8 +15,8 @@
 #include "drivers/keys/keys.h"
 #include "drivers/keys/seal.h"
 #include "engine/base/assert.h"
-#include "engine/client/act.h"
 #include "engine/client/client.h"
+#include "engine/client/tx/act.h"
 
 /* A question of a scan. It is asked again if its range was divided. */
 struct client_scan_call {

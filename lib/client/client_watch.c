@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Watches and waits: the memory and the callbacks around engine/client/watch.h.
+ * Watches and waits: the memory and the callbacks around engine/client/watch/watch.h.
  */
 #include <torc/watch.h>
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/client/watch.h"
+#include "engine/client/watch/watch.h"
 #include "lib/client/client_host.h"
 
 struct torc_watcher {

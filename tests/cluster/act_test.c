@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "engine/client/act_plan.h"
+#include "engine/client/tx/act_plan.h"
 #include "engine/ring/image.h"
 #include "tests/harness/actor.h"
 #include "tests/harness/divide.h"

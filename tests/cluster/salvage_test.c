@@ -2,7 +2,7 @@
  *
  * What a backup reads from the logs of a stopped node.
  */
-#include "engine/node/salvage.h"
+#include "engine/node/recovery/salvage.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -82,7 +82,7 @@ test('fuzz-lists', fuzz_lists, args: ['-max_total_time=3', '-max_len=4096', '-ti
 
 fuzz_events = executable('fuzz-events',
   files('events_fuzz.c', '../../engine/replication/feed/feed.c', '../../engine/replication/feed/feed_read.c',
-    '../../engine/client/watch.c', '../../engine/client/watch_answer.c', '../../engine/client/watch_cursor.c'),
+    '../../engine/client/watch/watch.c', '../../engine/client/watch/watch_answer.c', '../../engine/client/watch/watch_cursor.c'),
   dependencies: cluster_world_dep, c_args: fuzz_args, link_args: fuzz_args)
 test('fuzz-events', fuzz_events, args: ['-max_total_time=3', '-max_len=512', '-timeout=25',
     '-rss_limit_mb=1024', '-print_final_stats=1', '-verbosity=1', '-error_exitcode=1'],

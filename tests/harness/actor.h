@@ -5,7 +5,7 @@
 #ifndef TESTS_HARNESS_ACTOR_H
 #define TESTS_HARNESS_ACTOR_H
 
-#include "engine/client/act.h"
+#include "engine/client/tx/act.h"
 #include "tests/harness/caller.h"
 #include "tests/harness/doubts.h"
 

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "engine/kv/kv_actions.h"
+#include "engine/kv/tx/kv_actions.h"
 #include "engine/node/internal.h"
 
 /* What a search is to fill in; it may be empty. */

@@ -5,7 +5,7 @@
 #ifndef TESTS_HARNESS_FOLLOWER_H
 #define TESTS_HARNESS_FOLLOWER_H
 
-#include "engine/client/watch.h"
+#include "engine/client/watch/watch.h"
 #include "tests/harness/caller.h"
 
 #define FOLLOWER_EVENTS_MAX 4096u

@@ -3,7 +3,7 @@
 
 #include <torc/service.h>
 
-#include "engine/kv/kv_actions.h"
+#include "engine/kv/tx/kv_actions.h"
 #include "tests/unit/engine/kv/kv_fixture.h"
 
 #define BUCKETS     20u

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/client/act.h"
 #include "engine/client/core.h"
+#include "engine/client/tx/act.h"
 #include "tests/harness/guests.h"
 #include "tests/harness/pages.h"
 #include "tests/sim/buckets.h"

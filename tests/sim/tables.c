@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <sys/queue.h>
 
-#include "engine/client/act.h"
+#include "engine/client/tx/act.h"
 #include "tests/harness/table_load.h"
 
 #define HANDLES     6u   /* they are dealt out among the clients */

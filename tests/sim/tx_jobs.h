@@ -5,7 +5,7 @@
 #ifndef TESTS_SIM_TX_JOBS_H
 #define TESTS_SIM_TX_JOBS_H
 
-#include "engine/client/act.h"
+#include "engine/client/tx/act.h"
 #include "tests/sim/serial.h"
 #include "tests/sim/transactions.h"
 

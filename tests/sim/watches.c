@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/client/act.h"
-#include "engine/client/watch.h"
+#include "engine/client/tx/act.h"
+#include "engine/client/watch/watch.h"
 #include "engine/cluster/state.h"
 
 #define MS          UINT64_C(1000000)

@@ -6,7 +6,7 @@
 #ifndef TOOLS_CLI_ITEM_TABLE_H
 #define TOOLS_CLI_ITEM_TABLE_H
 
-#include "engine/kv/kv_elements.h"
+#include "engine/kv/tree/kv_elements.h"
 
 struct item_name {
     struct torc_bytes key; /* of a page: with its number */

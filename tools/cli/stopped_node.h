@@ -9,7 +9,7 @@
 #define TOOLS_CLI_STOPPED_NODE_H
 
 #include "engine/cluster/state.h"
-#include "engine/node/salvage.h"
+#include "engine/node/recovery/salvage.h"
 #include "tools/cli/cli.h"
 
 struct stopped_replica {

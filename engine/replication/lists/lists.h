@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Lists of actions and transactions in a vnode. The store executes them (engine/kv/kv_actions.h).
+ * Lists of actions and transactions in a vnode. The store executes them
+ * (engine/kv/tx/kv_actions.h).
  *
  *   lists_admit.c   checks a whole request: its body, and each key's partition and account
  *   lists_apply.c   HOLD, COMMIT, VOID and END: sessions, and the results that members keep

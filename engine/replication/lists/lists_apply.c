@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "engine/base/prng.h"
-#include "engine/kv/kv_actions.h"
+#include "engine/kv/tx/kv_actions.h"
 #include "engine/replication/apply.h"
 #include "engine/replication/lists/lists.h"
 

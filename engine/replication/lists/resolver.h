@@ -15,7 +15,7 @@
 #define LISTS_RESOLVER_H
 
 #include "engine/base/mailbox.h"
-#include "engine/kv/kv_actions.h"
+#include "engine/kv/tx/kv_actions.h"
 #include "engine/wire/resolve.h"
 
 struct vnode_set;

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
-#include "engine/kv/kv_actions.h"
+#include "engine/kv/tx/kv_actions.h"
 #include "engine/replication/head.h"
 #include "engine/replication/lists/lists.h"
 

@@ -5,7 +5,7 @@
  * entry does not arrive, or a node is not sure of the time, calls that could show the key wait.
  */
 #include "engine/base/mutant.h"
-#include "engine/kv/kv_actions.h"
+#include "engine/kv/tx/kv_actions.h"
 #include "engine/replication/head.h"
 #include "engine/replication/lists/lists.h"
 

@@ -8,7 +8,7 @@
  * them, and so long the bucket is not cleared.
  */
 #include "engine/base/mutant.h"
-#include "engine/kv/kv_actions.h"
+#include "engine/kv/tx/kv_actions.h"
 #include "engine/replication/vnode_internal.h"
 
 #define CLEAR_BLOCKS 4096u /* of the vnode's memory that one entry searches, at most */

@@ -10,8 +10,8 @@
 
 #include <cmocka.h>
 
-#include "engine/client/act.h"
 #include "engine/client/lists.h"
+#include "engine/client/tx/act.h"
 #include "engine/wire/level.h"
 #include "tests/harness/client_fake.h"
 #include "tests/harness/group.h"

@@ -10,8 +10,8 @@
 #include <string.h>
 
 #include "engine/base/assert.h"
-#include "engine/kv/kv_elements.h"
 #include "engine/kv/kv_store.h"
+#include "engine/kv/tree/kv_elements.h"
 
 #define HEAP_KEY_BYTES 16u
 #define HEAP_UNDO_MAX  16384u

@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "engine/base/prng.h"
-#include "engine/kv/kv_page.h"
+#include "engine/kv/tree/kv_page.h"
 #include "engine/ring/ring.h"
 #include "tests/harness/group.h"
 #include "tests/unit/engine/kv/kv_pages_fixture.h"

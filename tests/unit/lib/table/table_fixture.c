@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/kv/kv_actions.h"
+#include "engine/kv/tx/kv_actions.h"
 #include "engine/ring/ring.h"
 #include "engine/wire/tx.h"
 #include "tests/harness/memory_fixture.h"

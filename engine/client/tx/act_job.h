@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * What the files behind act.h share. A job is a list, a decision or an ending. It is one block of
+ * memory, and is either running, with calls in the core, or paused, without any.
+ *
+ *   act_job.c    pauses, and the end of all jobs
+ *   act_plan.c   a list's keys, their partitions, and the bodies of its requests
+ *   act.c        a list's attempts
+ *   act_pause.c  how long a list waits between two attempts
+ *   act_end.c    what follows a decision: END for holds and records
+ */
+#ifndef CLIENT_TX_ACT_JOB_H
+#define CLIENT_TX_ACT_JOB_H
+
+#include "engine/client/tx/act.h"
+
+struct act_job_kind {
+    void (*resume)(struct act_job *job); /* after a pause */
+    void (*stop)(struct act_job *job);   /* tells the caller, and frees the job */
+    void (*free)(struct act_job *job);
+};
+
+struct act_job {
+    const struct act_job_kind *kind;
+    struct client_acts *acts;
+    struct act_job *next, *before;
+    uint64_t due_ns;
+    uint32_t calls; /* in the core */
+    bool is_paused;
+    bool awaits_ring; /* a new ring ends the pause */
+};
+
+#define ACT_CROWDED_NS 200000u /* pause of a job that found no room in the core */
+
+/* ---- act_job.c ---- */
+
+void act_job_add(struct client_acts *acts, struct act_job *job, const struct act_job_kind *kind);
+/* Frees the job's own block. */
+void act_job_free(struct act_job *job);
+void act_job_pause(struct act_job *job, uint64_t due_ns);
+/* As client_core_submit; SESSION_OPEN: as client_core_open_session. The call's done() must begin
+ * with act_job_answered. */
+int act_job_submit(struct act_job *job, const struct client_call *call);
+void act_job_answered(struct act_job *job);
+
+/* ---- act_end.c ---- */
+
+struct act_ending;
+
+/* Returns an ending with room for so many steps and bytes of keys. NULL: there is no memory, and
+ * the resolver will do its work. The calls below take NULL. */
+struct act_ending *act_ending_new(struct client_acts *acts, uint32_t steps, size_t key_bytes);
+/* Copies a step, whose bucket is an id. */
+void act_ending_add(struct act_ending *ending, const struct wire_end_step *step);
+/* T9: the record under `anchor` is removed after all steps. That takes the room of one step. */
+void act_ending_forgets(
+    struct act_ending *ending, const struct wire_tx_name *name, struct wire_key anchor);
+/* Sends the steps. The ending frees itself. */
+void act_ending_start(struct act_ending *ending);
+
+#endif

@@ -1,0 +1,465 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "engine/client/tx/act_plan.h"
+
+#include <string.h>
+#include <torc/error.h>
+
+#include "engine/client/core.h"
+#include "engine/client/lists.h"
+
+#define ACTION_HEAD_MAX 64u /* of an action without its bytes */
+#define CHANGES_MAX     2u  /* T16: failed second reads after which a list takes holds */
+
+static bool has_expiry(const struct torc_action *action)
+{
+    return action->expiry != TORC_EXPIRY_NEVER && action->expiry != TORC_EXPIRY_KEPT;
+}
+
+static uint8_t version_flags(const struct act *act)
+{
+    return (act->flags & TORC_LIST_NO_VERSIONS) != 0 ? WIRE_PART_NO_VERSIONS : 0;
+}
+
+/* Lets a part without a name change nothing. If it is too long for a read, it becomes an entry. */
+static void make_read(struct act_part *part)
+{
+    const bool fits = part->key.key.bytes + part->body.bytes <= TORC_KEY_BYTES_MAX;
+    part->operation = fits ? WIRE_OP_LOOKUP : WIRE_OP_COMMIT;
+    part->body.out[0] |= fits ? 0 : WIRE_PART_TRY;
+}
+
+/* ---- keys ---- */
+
+/* Finds the different keys. 0, -TORC_ENOMEM or -TORC_ETOOBIG. */
+static int find_keys(struct client_acts *acts, struct act *act)
+{
+    const uint32_t most = act->count < TORC_LIST_KEYS_MAX ? act->count : TORC_LIST_KEYS_MAX;
+    uint16_t table[2 * TORC_LIST_KEYS_MAX]; /* 1 + index into act->key */
+    uint32_t slots = 2;
+    act->key = acts->memory.take(most * sizeof *act->key + act->count * sizeof *act->key_of);
+    if (act->key == NULL)
+        return -TORC_ENOMEM;
+    act->key_of = (uint16_t *)(act->key + most);
+    while (slots < 2 * most)
+        slots *= 2;
+    memset(table, 0, slots * sizeof *table);
+    struct torc_bytes list = act->source;
+    struct torc_action action = wire_part_first(act->first);
+    for (uint16_t i = 0; wire_action_next(&list, &action); i++) {
+        const struct wire_key key = wire_key_of(&action);
+        uint64_t at = ring_hash_in(key.bucket, key.key.data, key.key.bytes) & (slots - 1);
+        while (table[at] != 0 && !wire_key_equals(act->key[table[at] - 1].key, key))
+            at = (at + 1) & (slots - 1);
+        if (table[at] == 0 && act->keys == most)
+            return -TORC_ETOOBIG;
+        if (table[at] == 0) {
+            act->key[act->keys++] = (struct act_key){.key = key, .first = i};
+            table[at] = (uint16_t)act->keys;
+        }
+        act->key_of[i] = table[at] - 1;
+        act->key[act->key_of[i]].writes |= wire_action_writes(&action);
+    }
+    return 0;
+}
+
+void act_free_keys(struct client_acts *acts, struct act *act)
+{
+    if (act->key != NULL)
+        acts->memory.give(act->key);
+    act->key = NULL;
+}
+
+/* ---- the copy ---- */
+
+/* What one pass over a list finds. */
+struct survey {
+    size_t bytes;   /* of the copy, at most */
+    size_t runs;    /* of actions with the same key */
+    size_t longest; /* key */
+    uint32_t place; /* of all keys, if binding changes no action; else RING_NO_PLACE */
+    bool writes, expires, knows_versions;
+};
+
+static void survey_place(const struct client_core *core, const struct torc_action *action,
+    bool is_new_key, struct survey *survey)
+{
+    struct torc_action bound = *action;
+    if (!client_action_bind(core, &bound) || bound.bucket != action->bucket ||
+        bound.expiry != action->expiry) {
+        survey->place = RING_NO_PLACE;
+    } else if (is_new_key) {
+        const uint32_t place = client_core_place(core, action->bucket, action->key);
+        survey->place = survey->runs == 1 || place == survey->place ? place : RING_NO_PLACE;
+    }
+}
+
+static int survey_list(
+    const struct client_core *core, const struct client_list_call *call, struct survey *survey)
+{
+    const bool is_plain = core->ring != NULL && call->branch.key.bytes == 0;
+    *survey = (struct survey){.place = is_plain ? 0 : RING_NO_PLACE, .knows_versions = true};
+    for (size_t i = 0; i < call->list.count; i++) {
+        const struct torc_action *action = &call->list.action[i];
+        const enum torc_status fault = wire_action_fault(action);
+        if (fault != TORC_STATUS_OK)
+            return fault == TORC_STATUS_TOO_LARGE ? -TORC_ETOOBIG : -TORC_EINVAL;
+        const bool is_new_key = i == 0 || !wire_action_same_key(action, action - 1);
+        survey->runs += is_new_key;
+        survey->bytes += ACTION_HEAD_MAX + (is_new_key ? action->key.bytes : 0) +
+                         action->name.bytes + action->last.bytes + action->value.bytes;
+        survey->longest = action->key.bytes > survey->longest ? action->key.bytes : survey->longest;
+        survey->writes = survey->writes || wire_action_writes(action);
+        survey->expires = survey->expires || has_expiry(action);
+        survey->knows_versions = survey->knows_versions && action->verb == TORC_DO_EXPECT &&
+                                 action->number != 0 && (action->flags & TORC_IF_PRESENT) == 0;
+        if (survey->place != RING_NO_PLACE)
+            survey_place(core, action, is_new_key, survey);
+    }
+    const bool has_several = survey->runs > 1 || call->branch.key.bytes != 0;
+    return has_several && survey->longest > TORC_LIST_KEY_BYTES_MAX ? -TORC_ETOOBIG : 0;
+}
+
+static int call_fault(const struct client_list_call *call)
+{
+    const struct torc_list *list = &call->list;
+    const uint64_t reserved =
+        list->reserved[0] | list->reserved[1] | list->reserved[2] | list->reserved[3];
+    if (list->action == NULL || list->count == 0 || call->done == NULL || reserved != 0 ||
+        (list->flags & ~(uint32_t)(TORC_LIST_TRY | TORC_LIST_NO_VERSIONS)) != 0 ||
+        (unsigned)list->level >= WIRE_READ_LEVELS)
+        return -TORC_EINVAL;
+    return list->count > TORC_LIST_ACTIONS_MAX || call->branch.key.bytes > TORC_LIST_KEY_BYTES_MAX
+               ? -TORC_ETOOBIG
+               : 0;
+}
+
+static struct wire_key copy_key(struct wire_writer *writer, struct wire_key key)
+{
+    key.key.data = wire_bytes_put(writer, key.key.data, key.key.bytes);
+    return key;
+}
+
+/* The copy is the body of the only part. */
+static void plan_as_it_is(struct act *act, const struct survey *survey, uint8_t *body)
+{
+    act->only = (struct act_part){.act = act,
+        .order = survey->place,
+        .key = act->first,
+        .body = {.out = body, .bytes = 1 + act->source.bytes},
+        .operation = WIRE_OP_COMMIT,
+        .expires = survey->expires};
+    *body = version_flags(act);
+    if (!act_has_effect(act))
+        make_read(&act->only);
+    act->part = &act->only;
+    act->parts = act->end = 1;
+    act->phase = ACT_ALONE;
+}
+
+int act_copy(struct client_acts *acts, const struct client_list_call *call, struct act **made)
+{
+    const struct torc_list *list = &call->list;
+    struct survey survey;
+    int status = call_fault(call);
+    if (status != 0 || (status = survey_list(acts->core, call, &survey)) != 0)
+        return status;
+    const size_t bytes = survey.bytes + call->branch.key.bytes;
+    struct act *act = acts->memory.take(sizeof *act + list->count * sizeof *act->result + bytes);
+    if (act == NULL)
+        return -TORC_ENOMEM;
+    *act = (struct act){.done = call->done,
+        .context = call->context,
+        .deadline_ns = call->deadline_ns,
+        .count = (uint32_t)list->count,
+        .flags = list->flags,
+        .level = (uint8_t)list->level,
+        .writes = survey.writes,
+        .knows_versions = survey.knows_versions,
+        .result = (struct torc_done *)(act + 1)};
+    struct wire_writer writer = {.out = (uint8_t *)(act->result + list->count), .capacity = bytes};
+    if (act_has_effect(act))
+        act->branch = copy_key(&writer, call->branch);
+    act->first = copy_key(&writer, wire_key_of(list->action));
+    uint8_t *body = writer.out + writer.bytes++;
+    for (size_t i = 0; i < list->count; i++)
+        wire_action_put(&writer, &list->action[i], &list->action[i - (i != 0)]);
+    act->source = (struct torc_bytes){body + 1, (size_t)(writer.out + writer.bytes - body) - 1};
+    if (survey.place != RING_NO_PLACE && survey.runs <= TORC_LIST_KEYS_MAX &&
+        act->source.bytes < TORC_VALUE_BYTES_MAX)
+        plan_as_it_is(act, &survey, body);
+    else
+        status = find_keys(acts, act);
+    if (status != 0) {
+        act_free_keys(acts, act);
+        acts->memory.give(act);
+        return status;
+    }
+    *made = act;
+    return 0;
+}
+
+/* ---- parts ---- */
+
+/* Gives a key the id of its bucket and the order of its partition. False: no such bucket. */
+static bool locate(const struct client_core *core, struct act_key *key)
+{
+    const struct ring_bucket *bucket = client_core_bucket(core, key->key.bucket);
+    if (bucket == NULL)
+        return false;
+    const struct ring_class *class = &core->ring->class[bucket->class];
+    const uint32_t durability = class->durability == RING_DURABILITY_DISK ? 2
+                                : class->on_loss == RING_ON_LOSS_WAIT     ? 1
+                                                                          : 0;
+    key->id = bucket->id;
+    key->order = (MUTANT(tx_anchor_least_durable) ? 2 - durability : durability) << ACT_PLACE_BITS |
+                 client_core_place(core, bucket->id, key->key.key);
+    return true;
+}
+
+/* Returns the index of the first of the rising orders that is not below `wanted`. */
+static uint32_t order_find(const uint32_t *order, uint32_t count, uint32_t wanted)
+{
+    uint32_t low = 0;
+    while (low < count) {
+        const uint32_t middle = (low + count) / 2;
+        if (order[middle] < wanted)
+            low = middle + 1;
+        else
+            count = middle;
+    }
+    return low;
+}
+
+static struct act_part part_of(struct act *act, const struct act_key *key)
+{
+    return (struct act_part){.act = act, .order = key->order, .key = key->key, .id = key->id};
+}
+
+static enum torc_status make_parts(struct act *act)
+{
+    const struct client_acts *acts = act->job.acts;
+    uint32_t order[TORC_LIST_KEYS_MAX], count = 0;
+    for (uint32_t i = 0; i < act->keys; i++) {
+        if (!locate(acts->core, &act->key[i]))
+            return TORC_STATUS_NO_BUCKET;
+        const uint32_t at = order_find(order, count, act->key[i].order);
+        if (at < count && order[at] == act->key[i].order)
+            continue;
+        memmove(&order[at + 1], &order[at], (count++ - at) * sizeof *order);
+        order[at] = act->key[i].order;
+    }
+    act->reads_by_key = act->wants_keys;
+    if (act->reads_by_key)
+        count = act->keys;
+    act->part = acts->memory.take((count + 1) * sizeof *act->part);
+    if (act->part == NULL)
+        return TORC_STATUS_BUSY;
+    for (; act->parts < count; act->parts++)
+        act->part[act->parts] = (struct act_part){0};
+    for (uint32_t i = 0; i < act->keys; i++) {
+        struct act_key *key = &act->key[i];
+        key->part = (uint16_t)(act->reads_by_key ? i : order_find(order, count, key->order));
+        struct act_part *part = &act->part[key->part];
+        if (part->act == NULL)
+            *part = part_of(act, key);
+        part->writes = part->writes || key->writes;
+    }
+    return TORC_STATUS_OK;
+}
+
+/* T1, T14. The anchor needs no hold, so a busy partition is best; then the first one written. */
+static uint32_t choose_anchor(const struct act *act)
+{
+    const uint32_t last = act->parts - 1, durability = act->part[last].order >> ACT_PLACE_BITS;
+    uint32_t written = act->parts;
+    if (act_is_ordered(act))
+        return last;
+    for (const struct act_key *key = act->key; key < act->key + act->keys; key++) {
+        if (key->order >> ACT_PLACE_BITS != durability)
+            continue;
+        if (act_part_place(&act->part[key->part]) + 1 == act->job.acts->hot_place)
+            return key->part;
+        if (key->writes && written == act->parts)
+            written = key->part;
+    }
+    return written < act->parts ? written : last;
+}
+
+static enum torc_status add_branch(struct act *act)
+{
+    struct act_key key = {.key = act->branch};
+    if (!locate(act->job.acts->core, &key))
+        return TORC_STATUS_NO_BUCKET;
+    if (key.order >> ACT_PLACE_BITS < act->part[act->parts - 1].order >> ACT_PLACE_BITS &&
+        !MUTANT(branch_less_durable))
+        return TORC_STATUS_INVALID;
+    act->part[act->parts++] = part_of(act, &key);
+    return TORC_STATUS_OK;
+}
+
+/* T1, T5, T10: each attempt has a name of its own. */
+static void name_attempt(struct act *act)
+{
+    struct client_acts *acts = act->job.acts;
+    const uint32_t place = act_part_place(&act->part[act->anchor]);
+    act->name = (struct wire_tx_name){.life = acts->core->life,
+        .number = MUTANT(tx_name_reused) ? 1 : ++acts->number,
+        .account = acts->core->config.account,
+        .flags = act->branch.key.bytes != 0 ? WIRE_TX_BRANCH : 0,
+        .voids = place < acts->places ? acts->voids[place] : 0};
+}
+
+/* ---- bodies ---- */
+
+static struct wire_key bound_key(const struct act_part *part)
+{
+    return (struct wire_key){part->key.key, part->id};
+}
+
+static void put_head(struct act_part *part, const struct wire_part *head)
+{
+    wire_part_put(&part->body, part->operation, head);
+    part->before = bound_key(part);
+    part->expires = false;
+}
+
+static void put_action(struct act_part *part, const struct torc_action *action)
+{
+    const struct torc_action before = wire_part_first(part->before);
+    wire_action_put(&part->body, action, &before);
+    part->before = wire_key_of(action);
+    part->expires = part->expires || has_expiry(action);
+}
+
+static void write_actions(struct act *act, struct torc_bytes held)
+{
+    const bool is_named = act->phase == ACT_HOLDING;
+    const struct wire_part head = {.flags = (act->phase == ACT_READING ? 0 : version_flags(act)) |
+                                            (is_named ? WIRE_PART_NAMED : 0),
+        .name = act->name,
+        .anchor = bound_key(&act->part[act->anchor]),
+        .held = held};
+    for (uint32_t i = 0; i < act->parts; i++) {
+        act->part[i].operation = is_named && i != act->anchor ? WIRE_OP_HOLD : WIRE_OP_COMMIT;
+        put_head(&act->part[i], &head);
+    }
+    struct torc_bytes list = act->source;
+    struct torc_action action = wire_part_first(act->first);
+    for (uint32_t i = 0; wire_action_next(&list, &action); i++) {
+        struct torc_action bound = action;
+        (void)client_action_bind(act->job.acts->core, &bound);
+        put_action(&act->part[act->key[act->key_of[i]].part], &bound);
+    }
+}
+
+static void write_expects(struct act *act, struct torc_bytes unused)
+{
+    (void)unused;
+    for (uint32_t i = 0; i < act->parts; i++) {
+        const struct wire_part head = {
+            .flags = WIRE_PART_NO_VERSIONS | (MUTANT(tx_misses_removal) ? 0 : WIRE_PART_SINCE),
+            .since = act->part[i].version};
+        put_head(&act->part[i], &head);
+    }
+    for (const struct act_key *key = act->key; key < act->key + act->keys; key++)
+        put_action(&act->part[key->part], &(struct torc_action){.verb = TORC_DO_EXPECT,
+                                              .bucket = key->id,
+                                              .key = key->key.key,
+                                              .number = (int64_t)act->result[key->first].version});
+}
+
+/* The row of the held keys that END may write. A branch's record has all keys, since its client
+ * will not be there to end the others. */
+static void write_held(const struct act *act, struct wire_writer *writer)
+{
+    if (act->phase != ACT_HOLDING)
+        return;
+    for (const struct act_key *key = act->key; key < act->key + act->keys; key++)
+        if (key->part != act->anchor && (key->writes || act->branch.key.bytes != 0))
+            wire_key_put(writer, (struct wire_key){key->key.key, key->id});
+}
+
+/* Calls `write` twice: to measure the bodies, and to fill them in. */
+static enum torc_status make_bodies(
+    struct act *act, void (*write)(struct act *act, struct torc_bytes held))
+{
+    const struct client_memory *memory = &act->job.acts->memory;
+    struct wire_writer held = {0};
+    write_held(act, &held);
+    size_t bytes = held.bytes;
+    act->has_record = bytes != 0;
+    for (uint32_t i = 0; i < act->parts; i++)
+        act->part[i].body = (struct wire_writer){0};
+    write(act, (struct torc_bytes){NULL, held.bytes});
+    for (uint32_t i = 0; i < act->parts; i++) {
+        if (act->part[i].body.bytes > TORC_VALUE_BYTES_MAX)
+            return TORC_STATUS_TOO_LARGE;
+        bytes += act->part[i].body.bytes;
+    }
+    if (act->bodies != NULL)
+        memory->give(act->bodies);
+    act->bodies = memory->take(bytes);
+    if (act->bodies == NULL)
+        return TORC_STATUS_BUSY;
+    held = (struct wire_writer){.out = act->bodies, .capacity = held.bytes};
+    write_held(act, &held);
+    uint8_t *next = held.out + held.bytes;
+    for (uint32_t i = 0; i < act->parts; i++) {
+        act->part[i].body = (struct wire_writer){.out = next, .capacity = act->part[i].body.bytes};
+        next += act->part[i].body.capacity;
+    }
+    write(act, (struct torc_bytes){held.out, held.bytes});
+    for (uint32_t i = 0; i < act->parts && act->phase != ACT_HOLDING && !act_has_effect(act); i++)
+        make_read(&act->part[i]);
+    act->next = 0;
+    act->end = act->parts;
+    return TORC_STATUS_OK;
+}
+
+static enum act_phase first_phase(const struct act *act)
+{
+    if (act->parts == 1)
+        return ACT_ALONE;
+    if (act_has_effect(act))
+        return ACT_HOLDING;
+    const bool holds = act->changes >= CHANGES_MAX && !act->writes && !act->only_reads;
+    return holds && !MUTANT(tx_reads_for_ever) ? ACT_HOLDING : ACT_READING;
+}
+
+enum torc_status act_plan(struct act *act)
+{
+    if (act->key == NULL && find_keys(act->job.acts, act) != 0)
+        return TORC_STATUS_BUSY;
+    enum torc_status status = make_parts(act);
+    if (status == TORC_STATUS_OK && act->branch.key.bytes != 0)
+        status = add_branch(act);
+    if (status != TORC_STATUS_OK)
+        return status;
+    act->anchor = act->branch.key.bytes != 0 ? act->parts - 1 : choose_anchor(act);
+    act->phase = first_phase(act);
+    if (act->phase == ACT_HOLDING)
+        name_attempt(act);
+    return make_bodies(act, write_actions);
+}
+
+bool act_plan_reread(struct act *act)
+{
+    act->phase = ACT_REREADING;
+    return make_bodies(act, write_expects) == TORC_STATUS_OK;
+}
+
+void act_unplan(struct act *act)
+{
+    const struct client_memory *memory = &act->job.acts->memory;
+    for (uint32_t i = 0; i < act->parts; i++)
+        if (act->part[i].results != NULL)
+            memory->give(act->part[i].results);
+    if (act->part != NULL && act->part != &act->only)
+        memory->give(act->part);
+    if (act->bodies != NULL)
+        memory->give(act->bodies);
+    act->part = NULL;
+    act->bodies = NULL;
+    act->parts = 0;
+    act->phase = ACT_PAUSED;
+}

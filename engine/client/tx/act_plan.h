@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * A list of actions in the client. It is copied once, with the program's numbers of buckets. Each
+ * attempt divides it into parts by the ring in use.
+ */
+#ifndef CLIENT_TX_ACT_PLAN_H
+#define CLIENT_TX_ACT_PLAN_H
+
+#include "engine/base/mutant.h"
+#include "engine/client/tx/act_job.h"
+
+/* One of the different keys of a list. */
+struct act_key {
+    struct wire_key key; /* with the number of its bucket */
+    uint16_t id;         /* of that bucket */
+    uint16_t part;
+    uint16_t first; /* index of its first action */
+    bool writes;
+    uint32_t order; /* of its part */
+};
+
+/* The request for one partition. */
+struct act_part {
+    struct act *act;
+    uint32_t order;         /* T14: durability, and below it the place in the ring */
+    struct wire_key key;    /* of the request, with the number of its bucket */
+    struct wire_key before; /* while the body is written: of the last action, with the id */
+    uint16_t id;            /* of the request's bucket */
+    struct wire_writer body;
+    uint8_t operation;
+    bool writes, expires;
+    bool may_hold;    /* its HOLD may have taken effect */
+    uint8_t *results; /* allocated, unless the list has one part */
+    struct torc_bytes unread;
+    uint64_t version; /* of the answer */
+};
+#define ACT_PLACE_BITS 16u
+
+static inline uint32_t act_part_place(const struct act_part *part)
+{
+    return part->order & ((1u << ACT_PLACE_BITS) - 1);
+}
+
+enum act_phase {
+    ACT_PAUSED,     /* before an attempt */
+    ACT_ALONE,      /* the only part runs */
+    ACT_READING,    /* T16: the first read of all parts, */
+    ACT_REREADING,  /* and the second */
+    ACT_OPENING,    /* the sessions that HOLDING and COMMITTING will need */
+    ACT_HOLDING,    /* all parts but the anchor's */
+    ACT_COMMITTING, /* the anchor's part */
+    ACT_ANSWERED,   /* while it was submitted; the next step reports `failure` */
+    ACT_REPORTED,
+};
+
+/* Why an attempt has failed. */
+struct act_failure {
+    enum torc_status status; /* OK: it has not */
+    bool is_final;           /* another attempt would not help */
+    size_t refused;
+};
+
+struct act {
+    struct act_job job;
+    torc_acted_callback done;
+    void *context;
+    uint64_t deadline_ns;
+
+    /* The list. */
+    struct wire_key first;    /* key of its first action */
+    struct torc_bytes source; /* the actions, after wire_part_first(first); a byte is free before */
+    struct wire_key branch;
+    uint32_t count, flags;
+    uint8_t level;
+    bool writes;              /* an action does, even if the list is only tried */
+    bool knows_versions;      /* each action is an EXPECT of a key that exists */
+    struct torc_done *result; /* [count] */
+
+    /* Its keys. NULL until an attempt needs them. */
+    struct act_key *key;
+    uint16_t *key_of; /* [count] */
+    uint32_t keys;
+
+    /* The attempt. */
+    enum act_phase phase;
+    struct act_part *part; /* `only`, or allocated; by rising order, then a branch's anchor */
+    uint8_t *bodies;       /* allocated, or NULL */
+    uint32_t parts, anchor;
+    uint32_t next, end; /* parts of this phase that are still to be submitted */
+    struct wire_tx_name name;
+    bool has_record;
+    bool is_settled; /* its outcome was reported as unknown */
+    struct act_failure failure;
+    struct act_part only;
+
+    /* Earlier attempts. */
+    enum torc_status last_status;
+    uint32_t failures, conflicts, changes; /* all; HELD with holds; T16 */
+    bool only_reads;                       /* it has tried holds for reading in vain */
+    bool wants_keys;                       /* it has tried an entry in vain, */
+    bool reads_by_key;                     /* so each key is a part of this attempt */
+    bool is_submitting;
+    uint64_t began_ns; /* of this attempt; 0: it is the first */
+    uint64_t took_ns;  /* the last one; 0: not known */
+    uint64_t waited_ns;
+};
+
+/* True if the list is to change something. */
+static inline bool act_has_effect(const struct act *act)
+{
+    return act->writes && (act->flags & TORC_LIST_TRY) == 0;
+}
+
+/* T14 */
+static inline bool act_is_ordered(const struct act *act)
+{
+    return act->conflicts >= 2 && !MUTANT(tx_unordered);
+}
+
+/* Checks and copies a call. If the list can go to one partition as it is, it is planned, and in
+ * phase ALONE. Returns as client_acts_submit does. The job is not added yet. */
+int act_copy(struct client_acts *acts, const struct client_list_call *call, struct act **made);
+
+/* Divides the list, and writes the bodies of its first phase. The core must have a ring. Returns
+ * OK, BUSY if there is no memory, or why the list is refused. */
+enum torc_status act_plan(struct act *act);
+
+/* T16: writes the bodies of the second read, from `result`. False: there is no memory. */
+bool act_plan_reread(struct act *act);
+
+/* Pauses after `failure`. False: there is no time for another attempt. One that met the deadline
+ * would end as unknown. */
+bool act_pause(struct act *act);
+
+/* Frees the memory of an attempt; and that of the keys. */
+void act_unplan(struct act *act);
+void act_free_keys(struct client_acts *acts, struct act *act);
+
+#endif

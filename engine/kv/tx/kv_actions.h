@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * What replication calls for lists of actions and transactions. The bodies of requests and answers
+ * are those of engine/wire/tx.h. docs/internals/collections.md and transactions.md have the rules.
+ *
+ * The store checks that a body is sound. The caller checks partitions, buckets and rights. Both
+ * counts of a vnode (T19) are state of the store: its snapshots, digests and divisions have them.
+ *
+ * Context: the worker that owns the vnodes.
+ */
+#ifndef KV_TX_KV_ACTIONS_H
+#define KV_TX_KV_ACTIONS_H
+
+#include "engine/kv/kv.h"
+#include "engine/wire/tx.h"
+
+/* Of an answer to DOUBTS. A hold fits, with all its holders and the longest keys. */
+#define KV_DOUBTS_BYTES_MAX 36864u
+
+struct kv_call {
+    /* As for any operation, with its times. `value` is the body; `expiry_ms` is not used. */
+    struct torc_command command;
+    uint32_t account;   /* DOUBTS: only those of this account; 0: all */
+    uint32_t margin_ms; /* is added to relative expiries */
+    uint32_t out_bytes; /* DOUBTS: of the answer, unless one hold needs more */
+};
+
+struct kv_outcome {
+    uint16_t status;
+    uint64_t version;       /* with OK: `sequence` of the command; else 0 */
+    struct torc_bytes body; /* valid until the next call of the store */
+    uint64_t due_ms;        /* the first expiry that an entry has set or resumed; 0: none */
+    uint32_t blocks;        /* FULL: how many more the entry needs than the vnode uses */
+    /* HELD: the key. It points into the request. */
+    struct torc_bytes key;
+    uint16_t bucket;
+};
+
+/* Applies a committed COMMIT, HOLD, VOID or END. After FULL the entry may be applied again. */
+void kv_act(
+    struct kv_store *kv, uint32_t vnode, const struct kv_call *call, struct kv_outcome *outcome);
+
+/* Answers a LOOKUP, VERDICT or DOUBTS, and changes nothing. `command.sequence` is the version of
+ * the last applied entry. */
+void kv_ask(
+    struct kv_store *kv, uint32_t vnode, const struct kv_call *call, struct kv_outcome *outcome);
+
+/* In the flags of any read, also of a plain one: a held key shows its old value (T12). */
+#define KV_READS_LOCALLY 0x80u
+
+/* As torc_service_ops.due, but remains do not count, since no read shows them. While there are
+ * remains, it may be earlier than the first key's expiry. */
+uint64_t kv_keys_due(const struct kv_store *kv, uint32_t vnode);
+
+/* ---- for the resolver ---- */
+
+struct kv_doubts {
+    uint32_t holds;    /* held keys */
+    uint32_t records;  /* commit records */
+    uint32_t prepared; /* of those */
+    uint64_t items;    /* that a walk looks at, with the pages of collections */
+};
+struct kv_doubts kv_doubts_of(const struct kv_store *kv, uint32_t vnode);
+
+/* Call it right after a plain read or a scan was HELD. The key is valid until the next kv_act or
+ * kv_ask. */
+struct wire_key kv_held_key(const struct kv_store *kv, const struct torc_command *read);
+
+/* Finds the transaction that has held the command's key the longest. The command needs its times.
+ * What these two return is valid until the next call of the store. False: there is none. */
+bool kv_hold_of(
+    struct kv_store *kv, uint32_t vnode, const struct torc_command *at, struct wire_doubt *oldest);
+
+/* Finds the commit record of a transaction. The command's key is the anchor. */
+bool kv_record_of(struct kv_store *kv, uint32_t vnode, const struct torc_command *at,
+    const struct wire_tx_name *name, struct wire_record *record);
+
+/* ---- removed buckets ---- */
+
+/* T9: `forget` spares committed records, which the resolver still needs. This says what has become
+ * of them, since `forget` last began with the first share. */
+enum kv_spared {
+    KV_SPARED_NONE,
+    KV_SPARED_WAIT,  /* at least one is still there */
+    KV_SPARED_AGAIN, /* one has gone: another round shows whether it was the last */
+};
+enum kv_spared kv_spared(const struct kv_store *kv, uint32_t vnode);
+
+#endif

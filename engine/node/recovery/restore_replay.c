@@ -1,0 +1,180 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Restores the snapshots that LOOK has found in a stream, and replays the records behind them.
+ *
+ * A snapshot's pieces lie among the entries that came while it was written, and must be restored
+ * before them. So a second pass goes ahead for the pieces, but only when the main pass has reached
+ * their snapshot. The vnodes then need no more memory together than they did at that time. All
+ * snapshots at once may not fit: one vnode may have shrunk after its own, and another grown.
+ */
+#include <torc/error.h>
+
+#include "engine/base/mutant.h"
+#include "engine/node/internal.h"
+#include "engine/node/recovery/restore_streams.h"
+
+/* ---- whose record it is ---- */
+
+/* Places cannot show this, since a vnode that left and came back may have lower ones. */
+bool restore_follows_base(const struct recovery_pass *pass, const struct restore_vnode *vnode)
+{
+    const struct disk_scan_item *item = &pass->item;
+    if (vnode->stream != pass->stream->number || item->batch < vnode->base.batch)
+        return false;
+    return item->batch > vnode->base.batch || item->offset > vnode->base.offset;
+}
+
+/* True if a record with the vnode's name belongs to it. */
+static bool record_counts(
+    const struct node *node, const struct recovery_pass *pass, const struct restore_vnode *vnode)
+{
+    return restore_follows_base(pass, vnode) && restore_follows_heir(pass, vnode) &&
+           !restore_is_unborn(node, vnode);
+}
+
+/*
+ * Compares each vnode's number of records with a PLACES record. A vnode with fewer has lost some.
+ */
+static void replay_places(struct node *node, const struct recovery_pass *pass)
+{
+    const struct disk_scan_item *item = &pass->item;
+    const struct restore *restore = node->restore;
+    const struct journal_head *head = item->body;
+    const struct journal_place *place = (const struct journal_place *)(head + 1);
+    for (uint64_t i = 0; i < head->number; i++, place++) {
+        const struct restore_vnode *vnode =
+            restore_vnode_of(restore, place->class, place->partition);
+        if (record_counts(node, pass, vnode))
+            vnode_restore_check_count(
+                &node->worker[vnode->worker]->vnodes, vnode->slot, place->place, item->batch);
+    }
+}
+
+/* ---- memory ---- */
+
+void restore_wake(struct node *node, struct restore_vnode *vnode)
+{
+    struct restore *restore = node->restore;
+    if (vnode->is_awake)
+        return;
+    vnode->is_awake = true;
+    vnode->next_awake = restore->first_awake;
+    restore->first_awake = 1 + (uint32_t)(vnode - restore->vnode);
+    vnode_limits_wake(&node->worker[vnode->worker]->vnodes, vnode->slot);
+}
+
+/* A snapshot may use all memory that the other vnodes do not, whatever their quotas. */
+static void rest_all(struct node *node)
+{
+    struct restore *restore = node->restore;
+    while (restore->first_awake != 0) {
+        struct restore_vnode *vnode = &restore->vnode[restore->first_awake - 1];
+        restore->first_awake = vnode->next_awake;
+        vnode->is_awake = false;
+        vnode_limits_rest(&node->worker[vnode->worker]->vnodes, vnode->slot);
+    }
+}
+
+/* ---- records ---- */
+
+int restore_record(struct node *node, const struct recovery_pass *pass, struct restore_vnode *vnode)
+{
+    const struct disk_scan_item *item = &pass->item;
+    const struct journal_head *head = item->body;
+    struct vnode_set *set = &node->worker[vnode->worker]->vnodes;
+    if (pass->reader == RECOVERY_AHEAD) {
+        const bool of_it = item->kind == JOURNAL_PIECE && recovery_place(pass) < vnode->whole_at &&
+                           head->place - vnode->base.place < vnode->base.places;
+        if (!of_it)
+            return 0;
+        journal_restored(set->disk->journal, vnode->slot, item);
+        return vnode_restore_piece(set, vnode->slot, &vnode->base, head, item->bytes);
+    }
+    if (item->kind != JOURNAL_PIECE) {
+        restore_wake(node, vnode);
+        journal_restored(set->disk->journal, vnode->slot, item);
+    }
+    if (item->kind == JOURNAL_HEIR)
+        return restore_heir(node, pass, vnode);
+    return vnode_restore_record(set, vnode->slot, item->kind, head, item->bytes);
+}
+
+/* Gives the pass's record to the vnodes that it belongs to. */
+static int replay(struct node *node, const struct recovery_pass *pass)
+{
+    const struct disk_scan_item *item = &pass->item;
+    const struct journal_head *head = item->body;
+    struct restore_vnode *vnode = restore_vnode_of(node->restore, head->class, head->partition);
+    if (item->kind == JOURNAL_PLACES && pass->reader == RECOVERY_MAIN)
+        replay_places(node, pass);
+    if (item->kind == JOURNAL_PLACES || item->kind == JOURNAL_LEFT) /* of its earlier slot */
+        return 0;
+    const int error = restore_for_heirs(node, pass, vnode);
+    if (error != 0 || !record_counts(node, pass, vnode))
+        return error;
+    return restore_record(node, pass, vnode);
+}
+
+/* ---- the two passes ---- */
+
+/* False at the end, and for a record that is not sound, which sets *error. */
+static bool next_record(struct restore *restore, struct recovery_pass *pass, int *error)
+{
+    while (recovery_next(pass)) {
+        if (pass->item.what != DISK_SCAN_RECORD)
+            continue;
+        if (restore_record_sound(restore, &pass->item))
+            return true;
+        *error = -TORC_EINVAL;
+        break;
+    }
+    return false;
+}
+
+/* Restores all pieces that lie before a place. */
+static int pieces_before(struct node *node, struct recovery_pass *ahead, uint64_t place)
+{
+    int error = 0;
+    if (recovery_place(ahead) >= place)
+        return 0;
+    rest_all(node);
+    while (error == 0 && recovery_place(ahead) < place && next_record(node->restore, ahead, &error))
+        error = replay(node, ahead);
+    return recovery_end(ahead, error, &node->restore->report.fault);
+}
+
+/* Returns where the snapshots end that the pass's record may build on; 0: it needs none. */
+static uint64_t needed_by(const struct restore *restore, const struct recovery_pass *pass)
+{
+    const struct journal_head *head = pass->item.body;
+    if (MUTANT(snapshots_restored_first))
+        return restore->stream[pass->stream->number].whole_at;
+    const struct restore_vnode *vnode = restore_vnode_of(restore, head->class, head->partition);
+    uint64_t place = restore_follows_base(pass, vnode) ? vnode->whole_at : 0;
+    for (uint32_t next = vnode->first_heir; next != 0; next = restore->vnode[next - 1].next_heir) {
+        const struct restore_vnode *child = &restore->vnode[next - 1];
+        if (restore_follows_base(pass, child) && child->whole_at > place)
+            place = child->whole_at;
+    }
+    return place;
+}
+
+int restore_replay(struct node *node, const struct recovery_stream *stream)
+{
+    struct restore *restore = node->restore;
+    const struct restore_stream *found = &restore->stream[stream->number];
+    struct recovery_pass pass, ahead;
+    recovery_begin(&pass, stream, found->from, stream->segments);
+    recovery_begin(&ahead, stream, found->from, stream->segments);
+    pass.scan.salvages = ahead.scan.salvages = true;
+    ahead.reader = RECOVERY_AHEAD;
+    int error = 0;
+    while (error == 0 && next_record(restore, &pass, &error)) {
+        error = pieces_before(node, &ahead, needed_by(restore, &pass));
+        if (error != 0)
+            return error;
+        error = replay(node, &pass);
+    }
+    error = recovery_end(&pass, error, &restore->report.fault);
+    return error != 0 ? error : pieces_before(node, &ahead, found->whole_at);
+}

@@ -1,0 +1,568 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * At start, reads the streams of all workers that this node ever had, and gives each vnode to one
+ * of the present workers. A first pass, LOOK, finds all damage, and the newest whole snapshot of
+ * each vnode. restore_replay.c restores these, and what was written behind them.
+ */
+#include <string.h>
+#include <torc/error.h>
+
+#include "engine/base/assert.h"
+#include "engine/base/mutant.h"
+#include "engine/base/text.h"
+#include "engine/node/internal.h"
+#include "engine/node/recovery/restore_streams.h"
+#include "engine/services/table.h"
+#include "engine/services/user.h"
+
+_Static_assert(JOURNAL_TORN == (int)WIRE_KEPT_TORN && JOURNAL_DAMAGED == (int)WIRE_KEPT_DAMAGED,
+    "what the disk says of a log is told as it is");
+_Static_assert(DISK_WRITER_NO_SPACE == (int)DISK_FULL && DISK_WRITER_DEAD == (int)DISK_DEAD,
+    "and how it does, too");
+
+static uint64_t stream_bit(uint32_t stream)
+{
+    _Static_assert(TORC_DISK_STREAMS_MAX - TORC_DISK_STREAM_WORKER <= 64, "one bit per worker");
+    return UINT64_C(1) << (stream - TORC_DISK_STREAM_WORKER);
+}
+
+/* ---- LOOK ---- */
+
+/* True if this snapshot replaces the vnode's newest one. Within a stream the later one counts.
+ * Between streams, that of the later start counts, then that of the later chain epoch. */
+static bool look_newer(
+    const struct restore_vnode *vnode, const struct restore_coming *coming, uint32_t stream)
+{
+    const struct vnode_base *base = &vnode->base;
+    if (vnode->stream == 0 || vnode->stream == stream)
+        return true;
+    if (coming->base.life != base->life)
+        return coming->base.life > base->life;
+    return coming->base.epoch > base->epoch;
+}
+
+/* The number of the service that has the vnode's keys. One that this node lacks is an error only if
+ * the snapshot counts (assign_all). */
+static uint8_t served_by(struct restore *restore, const struct journal_begin *begin, uint32_t bytes)
+{
+    const struct journal_begin_served *served = (const struct journal_begin_served *)begin;
+    if (bytes < sizeof *served || memchr(served->service, 0, sizeof served->service) == NULL)
+        return services_number(restore->services, "");
+    const uint8_t number = services_number(restore->services, served->service);
+    if (number == SERVICE_NONE)
+        memcpy(restore->report.service, served->service, sizeof served->service);
+    return number;
+}
+
+/* True if there is memory for the partition. Each one exists that a record names. */
+static bool partition_sound(struct restore *restore, uint16_t class, uint16_t partition)
+{
+    if (restore_index(restore, class, partition) != RESTORE_NONE ||
+        restore_index_add(restore, class, partition))
+        return true;
+    restore->report.partition = class == 0 ? partition : 0;
+    return false;
+}
+
+bool restore_record_sound(struct restore *restore, const struct disk_scan_item *item)
+{
+    const struct journal_head *head = item->body;
+
+    if (!journal_record_is_known(item->kind, item->body, item->bytes) ||
+        !partition_sound(restore, head->class, head->partition))
+        return false;
+    if (item->kind == JOURNAL_HEIR) {
+        const uint16_t child = ((const struct journal_heir *)head)->child;
+        return child > head->partition && partition_sound(restore, head->class, child);
+    }
+    if (item->kind != JOURNAL_PLACES)
+        return true;
+    const struct journal_place *place = (const struct journal_place *)(head + 1);
+    const uint32_t count = (item->bytes - (uint32_t)sizeof *head) / (uint32_t)sizeof *place;
+    for (uint32_t i = 0; i < count; i++)
+        if (!partition_sound(restore, place[i].class, place[i].partition))
+            return false;
+    return head->number == count;
+}
+
+static void look_life(struct restore *restore, const struct recovery_pass *pass, uint64_t life)
+{
+    struct restore_stream *stream = &restore->stream[pass->stream->number];
+    if (life >= restore->life)
+        restore->life = life + 1;
+    stream->life = life;
+    stream->life_segment = 1 + pass->position;
+}
+
+/* Notes that the stream still had the partition when the pass's record was written. */
+static void look_present(
+    struct restore *restore, const struct recovery_pass *pass, uint16_t class, uint16_t partition)
+{
+    struct restore_vnode *vnode = restore_vnode_of(restore, class, partition);
+    if (vnode->stream == pass->stream->number)
+        vnode->life = restore->stream[vnode->stream].life;
+}
+
+/* Dates the record's vnodes, and the damage before it. Only BEGIN and HEIR have a boot count. It
+ * holds for their whole segment, since each start begins a new one. */
+static void look_dates(struct restore *restore, const struct recovery_pass *pass)
+{
+    struct restore_stream *stream = &restore->stream[pass->stream->number];
+    const struct journal_head *head = pass->item.body;
+    const bool is_dated = stream->life_segment == 1 + pass->position || MUTANT(damage_dated_early);
+    if (stream->damaged_life == UINT64_MAX && is_dated && pass->item.batch >= stream->damaged)
+        stream->damaged_life = stream->life;
+    if (pass->item.kind != JOURNAL_PLACES) {
+        look_present(restore, pass, head->class, head->partition);
+        return;
+    }
+    const struct journal_place *place = (const struct journal_place *)(head + 1);
+    for (uint64_t i = 0; i < head->number; i++)
+        look_present(restore, pass, place[i].class, place[i].partition);
+}
+
+/* Notes a record of the vnode that is an orphan unless it follows the record at `before`. */
+static void look_follows(struct restore_vnode *vnode, uint32_t stream, uint32_t before)
+{
+    if (vnode->trail.stream != stream || vnode->trail.place != before)
+        vnode->orphans |= stream_bit(stream);
+    if (vnode->trail.stream != stream)
+        vnode->trail = (struct restore_trail){.stream = stream};
+}
+
+/* Finds orphans: records that continue no whole snapshot of their stream. */
+static void look_orphans(struct restore *restore, const struct recovery_pass *pass)
+{
+    const uint32_t stream = pass->stream->number;
+    const struct journal_head *head = pass->item.body;
+    if (pass->item.kind == JOURNAL_PLACES) {
+        const struct journal_place *place = (const struct journal_place *)(head + 1);
+        for (uint64_t i = 0; i < head->number; i++, place++)
+            look_follows(
+                restore_vnode_of(restore, place->class, place->partition), stream, place->place);
+        return;
+    }
+    struct restore_vnode *vnode = restore_vnode_of(restore, head->class, head->partition);
+    if (pass->item.kind == JOURNAL_LEFT) {
+        if (vnode->trail.epoch <= head->number) { /* else it came back before LEFT was written */
+            vnode->orphans &= ~stream_bit(stream);
+            vnode->trail.stream = 0;
+        }
+        return;
+    }
+    look_follows(vnode, stream, head->place - 1);
+    vnode->trail.place = head->place;
+    if (pass->item.kind == JOURNAL_ANEW)
+        vnode->orphans |= stream_bit(stream);
+    else if (pass->item.kind == JOURNAL_BEGIN)
+        vnode->trail.epoch = ((const struct journal_begin *)head)->epoch;
+}
+
+/* The child builds on the parent's snapshot, until it has one of its own. */
+static void look_heir(
+    struct restore *restore, const struct recovery_pass *pass, const struct restore_vnode *parent)
+{
+    const struct journal_heir *heir = pass->item.body;
+    struct restore_vnode *child = restore_vnode_of(restore, heir->head.class, heir->child);
+    struct restore_coming from = parent->whole;
+    look_life(restore, pass, heir->life);
+    from.base.life = heir->life;
+    from.base.epoch = heir->epoch;
+    from.base.begun = heir->begun;
+    if (from.stream != pass->stream->number || !look_newer(child, &from, from.stream))
+        return;
+    child->base = from.base;
+    child->life = heir->life;
+    child->stream = from.stream;
+    child->segment = from.segment;
+    child->whole_at = from.whole_at;
+    child->parent = 1 + (uint32_t)(parent - restore->vnode);
+    child->heir_batch = pass->item.batch;
+    child->heir_offset = pass->item.offset;
+}
+
+static void look_whole(struct restore_vnode *vnode, const struct recovery_pass *pass)
+{
+    const struct journal_head *head = pass->item.body;
+    vnode->orphans &= ~stream_bit(pass->stream->number);
+    vnode->whole = vnode->coming;
+    vnode->whole.whole_at = recovery_place(pass);
+    vnode->whole.base.places = head->place - vnode->whole.base.place;
+    if (!look_newer(vnode, &vnode->whole, vnode->whole.stream))
+        return;
+    vnode->base = vnode->whole.base;
+    vnode->stream = vnode->whole.stream;
+    vnode->segment = vnode->whole.segment;
+    vnode->whole_at = vnode->whole.whole_at;
+    vnode->parent = 0;
+}
+
+/* Follows the records of snapshots, to find the newest complete one of each vnode. */
+static void look_record(struct restore *restore, const struct recovery_pass *pass)
+{
+    const struct disk_scan_item *item = &pass->item;
+    const uint32_t stream = pass->stream->number;
+    const struct journal_head *head = item->body;
+    struct restore_vnode *vnode = restore_vnode_of(restore, head->class, head->partition);
+    struct restore_coming *coming = &vnode->coming;
+
+    look_orphans(restore, pass);
+    if (item->kind == JOURNAL_BEGIN) {
+        const struct journal_begin *begin = item->body;
+
+        look_life(restore, pass, begin->life);
+        *coming = (struct restore_coming){.stream = stream,
+            .segment = pass->position,
+            .base = {.life = begin->life,
+                .epoch = begin->epoch,
+                .begun = begin->begun,
+                .number = head->number,
+                .batch = item->batch,
+                .offset = item->offset,
+                .place = head->place,
+                .class = head->class,
+                .served_by = served_by(restore, begin, item->bytes)}};
+    } else if (item->kind == JOURNAL_PIECE) {
+        const struct journal_piece *piece = item->body;
+
+        if (coming->stream != stream || head->number != coming->pieces) {
+            coming->stream = 0;
+            return;
+        }
+        coming->pieces++;
+        coming->base.former = piece->part == WIRE_SNAPSHOT_FORMER;
+        coming->ended = coming->base.former ? piece->ends != 0 : piece->ends == JOURNAL_ENDS_ALL;
+    } else if (item->kind == JOURNAL_WHOLE) {
+        if (coming->stream == stream && coming->ended && head->number == coming->base.number)
+            look_whole(vnode, pass);
+        coming->stream = 0;
+    } else if (item->kind == JOURNAL_HEIR) {
+        look_heir(restore, pass, vnode);
+    } else if (item->kind == JOURNAL_LEFT && vnode->stream == stream &&
+               vnode->base.epoch <= head->number) {
+        vnode->stream = 0; /* with a newer epoch, the vnode came back before LEFT was written */
+    }
+    look_dates(restore, pass);
+}
+
+static void look_damage(struct restore *restore, const struct recovery_pass *pass)
+{
+    const struct disk_scan_item *item = &pass->item;
+    if (restore->report.damaged == 0)
+        restore->report.fault = recovery_fault_here(pass);
+    restore->report.damaged += item->count == 0 ? 1 : item->count;
+    if (item->count == 0 || item->sound)
+        return;
+    struct restore_stream *stream = &restore->stream[pass->stream->number];
+    stream->damaged = item->batch + item->count - 1;
+    stream->damaged_life = UINT64_MAX;
+}
+
+static int look_at_stream(struct restore *restore, const struct recovery_stream *stream)
+{
+    struct restore_stream *found = &restore->stream[stream->number];
+    struct recovery_pass pass;
+    int error = 0;
+    recovery_begin(&pass, stream, 0, stream->segments);
+    pass.scan.salvages = true; /* each vnode numbers its records, so a gap shows a loss */
+    while (error == 0 && recovery_next(&pass)) {
+        if (pass.item.what == DISK_SCAN_DAMAGED)
+            look_damage(restore, &pass);
+        else if (pass.item.what != DISK_SCAN_RECORD)
+            continue;
+        else if (!restore_record_sound(restore, &pass.item))
+            error = -TORC_EINVAL;
+        else
+            look_record(restore, &pass);
+    }
+    found->torn = pass.scan.torn || pass.scan.cut;
+    found->next_batch = disk_scan_next_batch(&pass.scan);
+    found->next_segment = disk_scan_next_segment(&pass.scan);
+    restore->report.segments += stream->segments;
+    restore->report.batches += pass.scan.batches;
+    restore->report.torn += found->torn;
+    return recovery_end(&pass, error, &restore->report.fault);
+}
+
+/* ---- which worker gets a vnode ---- */
+
+/* Gives the vnode to the worker of its stream, or else to the one with the fewest vnodes. */
+static bool assign(struct node *node, uint32_t index)
+{
+    const struct restore *restore = node->restore;
+    struct restore_vnode *vnode = &restore->vnode[index];
+    const bool is_copy = vnode->parent != 0 && !vnode->shares; /* of the parent, until HEIR */
+    const uint32_t partition = restore_name(restore, is_copy ? vnode->parent - 1 : index);
+    struct vnode_base base = vnode->base;
+    const uint32_t own = vnode->stream - TORC_DISK_STREAM_WORKER;
+    uint32_t best = own;
+    if (vnode->shares) {
+        best = restore->vnode[vnode->parent - 1].worker;
+    } else if (own >= node->shared.workers) {
+        best = 0;
+        for (uint32_t i = 1; i < node->shared.workers; i++)
+            if (node->restore->kept[i] < node->restore->kept[best])
+                best = i;
+    }
+    if (vnode->parent != 0)
+        base.begun = 0; /* until HEIR, it is a replica of no chain */
+    vnode->slot = vnode_restore_begin(&node->worker[best]->vnodes, (uint16_t)partition, &base);
+    if (vnode->slot == VNODE_NONE)
+        return false;
+    vnode->worker = (uint16_t)best;
+    node->restore->kept[best]++;
+    node->restore->report.vnodes++;
+    return true;
+}
+
+static int assign_all(struct node *node)
+{
+    struct restore *restore = node->restore;
+    const uint32_t count = restore->partitions + restore->others;
+    restore_link_heirs(restore);
+    for (uint32_t i = 0; i < 2 * count; i++) { /* children that share go after their parents */
+        const uint32_t p = i < count ? i : i - count;
+        if (restore->vnode[p].stream == 0 || restore->vnode[p].shares != (i >= count))
+            continue;
+        if (restore->vnode[p].base.served_by == SERVICE_NONE)
+            return -TORC_ENOTFOUND;
+        if (!assign(node, p)) {
+            restore->report.fault = (struct recovery_fault){.stream = restore->vnode[p].stream};
+            return -TORC_ENOMEM;
+        }
+        struct restore_stream *stream = &restore->stream[restore->vnode[p].stream];
+        if (!stream->needed || restore->vnode[p].segment < stream->from)
+            stream->from = restore->vnode[p].segment;
+        if (restore->vnode[p].whole_at > stream->whole_at)
+            stream->whole_at = restore->vnode[p].whole_at;
+        stream->needed = true;
+    }
+    return 0;
+}
+
+/* ---- the end ---- */
+
+/* True if a batch was lost in any stream. */
+static bool end_damaged(const struct restore *restore)
+{
+    for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX; i++)
+        if (restore->stream[i].damaged > 0)
+            return true;
+    return false;
+}
+
+/* True if the vnode may have moved to another stream, and lost its snapshot there. Orphans
+ * there are a sign of that. If its worker no longer exists, damage of a later start is enough.
+ * `ended`: its last records follow an ANEW, so it may have been elsewhere before them. */
+static bool end_may_have_moved(
+    const struct restore *restore, const struct restore_vnode *vnode, bool same_stream, bool ended)
+{
+    const uint64_t life = ended ? vnode->base.life : vnode->life;
+    for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX; i++) {
+        const struct restore_stream *other = &restore->stream[i];
+        if (i == vnode->stream || other->damaged == 0)
+            continue;
+        if ((vnode->orphans & stream_bit(i)) != 0 && other->damaged_life >= life &&
+            !MUTANT(orphans_ignored))
+            return true;
+        if (!same_stream && (other->damaged_life > life || MUTANT(old_damage_spreads)))
+            return true;
+    }
+    return false;
+}
+
+/* Writes a DOUBT behind a complete log, since the other stream may free its damaged segment. */
+static void end_outdated(struct vnode_set *set, uint32_t slot, uint8_t suspect)
+{
+    const struct vnode_on_disk *on_disk = &set->disk->vnode[slot];
+    if (!on_disk->gap && !on_disk->ended && (on_disk->suspect & JOURNAL_DAMAGED) == 0 &&
+        !MUTANT(outdated_forgotten))
+        (void)vnode_disk_note(set, slot, JOURNAL_DOUBT, on_disk->suspect | suspect);
+}
+
+/* Ends the recovery of a vnode. `kept` is its index in shared.kept. */
+static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
+{
+    struct restore *restore = node->restore;
+    const struct restore_vnode *vnode = &restore->vnode[index];
+    if (vnode->worker == RESTORE_NOWHERE) {
+        /*
+         * No snapshot of the partition is whole. A lost batch may have held the record that
+         * completed one, so the member cannot claim that it never had the partition.
+         */
+        if (end_damaged(restore) && !MUTANT(lost_snapshot_unmissed))
+            node->shared.kept[kept].suspect = JOURNAL_DAMAGED;
+        return;
+    }
+    const struct restore_stream *stream = &restore->stream[vnode->stream];
+    struct vnode_set *set = &node->worker[vnode->worker]->vnodes;
+    const bool same_stream = vnode->stream == TORC_DISK_STREAM_WORKER + vnode->worker;
+    struct journal_vnode *journal = &set->disk->journal->vnode[vnode->slot];
+    /* A vnode whose last record is from the damaged batch may have had one more there. */
+    const bool in_it = journal->batch == stream->damaged && !MUTANT(salvaged_proves);
+    /* Records behind an ANEW prove nothing: the lost batch may have completed that snapshot. */
+    const bool began_anew = set->disk->vnode[vnode->slot].ended &&
+                            stream->damaged >= vnode->base.batch && !MUTANT(anew_hides_damage);
+    const bool behind =
+        stream->damaged > 0 && (in_it || began_anew || journal->batch < stream->damaged);
+    const bool outdated =
+        !MUTANT(former_believed) &&
+        end_may_have_moved(restore, vnode, same_stream, set->disk->vnode[vnode->slot].ended);
+    const bool is_unborn = restore_is_unborn(node, vnode);
+    const bool damaged = behind || is_unborn || outdated;
+    const uint8_t suspect = (stream->torn ? JOURNAL_TORN : 0) | (damaged ? JOURNAL_DAMAGED : 0);
+    if (behind && journal->batch < stream->damaged)
+        journal->batch = stream->damaged; /* the lost batch may have had its records */
+    set->chains.chain[vnode->slot].partition = (uint16_t)restore_name(restore, index);
+    if (outdated && same_stream && !behind && !is_unborn)
+        end_outdated(set, vnode->slot, suspect);
+    vnode_restore_end(set, vnode->slot, &vnode->base, same_stream, suspect);
+    node->shared.kept[kept] = (struct shared_kept){.last = log_last(set->chains.log, vnode->slot),
+        .begun = set->chains.cold[vnode->slot].begun,
+        .is_present = !is_unborn,
+        .worker = vnode->worker,
+        .suspect = set->disk->vnode[vnode->slot].suspect & (JOURNAL_TORN | JOURNAL_DAMAGED)};
+    set->disk->vnode[vnode->slot].kept = kept;
+    restore->report.vnodes_damaged +=
+        (set->disk->vnode[vnode->slot].suspect & JOURNAL_DAMAGED) != 0;
+}
+
+/* Notes the segments of a worker that no longer exists, to remove them later. */
+static void end_stream(struct restore *restore, const struct recovery_stream *stream)
+{
+    for (uint32_t i = 0; i < stream->segments; i++) {
+        const uint64_t segment = stream->segment[i].segment;
+        struct restore_former *run = &restore->former[restore->formers];
+        if (i > 0 && run[-1].last + 1 == segment)
+            run[-1].last = segment;
+        else if (restore->formers == RESTORE_FORMER_MAX)
+            return;
+        else
+            restore->former[restore->formers++] =
+                (struct restore_former){stream->number, segment, segment};
+    }
+}
+
+/* True if a vnode is on disk only in the stream of a worker that no longer exists. */
+static bool former_needed(const struct node *node)
+{
+    for (uint32_t i = 0; i < node->shared.workers; i++)
+        if (__atomic_load_n(&node->shared.worker[i].elsewhere, __ATOMIC_RELAXED) != 0)
+            return !MUTANT(former_log_removed);
+    return false;
+}
+
+uint32_t restore_requests(struct node *node, struct torc_disk_request *request)
+{
+    struct restore *restore = node->restore;
+    const uint64_t now_ns = node->worker[0]->vnodes.chains.now_ns;
+    if (TORC_LIKELY(restore->removed == restore->formers) || now_ns < restore->remove_ns)
+        return 0;
+    restore->remove_ns = now_ns + RESTORE_REMOVE_NS;
+    if (former_needed(node))
+        return 0;
+    struct restore_former *run = &restore->former[restore->removed];
+    *request = (struct torc_disk_request){
+        .what = TORC_DISK_DELETE, .stream = run->stream, .segment = run->segment};
+    restore->removed += run->segment++ == run->last;
+    return 1;
+}
+
+/* Hands what was found to the journals, and to control. */
+static void end_all(struct node *node, const struct recovery_stream *stream)
+{
+    struct restore *restore = node->restore;
+    for (uint32_t i = 0; i < node->shared.workers; i++) {
+        struct vnode_disk *disk = node->worker[i]->vnodes.disk;
+        const struct recovery_stream *own = &stream[TORC_DISK_STREAM_WORKER + i];
+        const struct restore_stream *found = &restore->stream[TORC_DISK_STREAM_WORKER + i];
+        disk->journal->life = restore->life;
+        if (own->segments > 0)
+            journal_begin(
+                disk->journal, found->next_batch, found->next_segment, own->segment, own->segments);
+        restore->report.entries += disk->restored;
+        node->worker[i]->side->counters.disk_restored = disk->restored;
+    }
+    restore_index_sort(restore);
+    for (uint32_t p = 0; p < restore->partitions; p++)
+        end_vnode(node, p, p);
+    for (uint32_t i = 0; i < restore->others; i++)
+        end_vnode(node, restore->partitions + restore->order[i], restore->partitions + i);
+    node->shared.kept_name = restore->sorted;
+    node->shared.kept_others = restore->others;
+    if (end_damaged(restore))
+        node->shared.kept_else = JOURNAL_DAMAGED;
+    for (uint32_t i = 0; i < node->shared.workers; i++)
+        node->shared.worker[i].elsewhere = node->worker[i]->vnodes.disk->journal->elsewhere;
+    for (uint32_t i = TORC_DISK_STREAM_WORKER + node->shared.workers; i < TORC_DISK_STREAMS_MAX;
+         i++)
+        end_stream(restore, &stream[i]);
+    node->worker[0]->side->counters.disk_damaged = restore->report.damaged;
+}
+
+/* A service that lacks the revision of a vnode's entries has replayed them with other results. */
+static int check_revisions(struct node *node)
+{
+    struct restore *restore = node->restore;
+    for (uint32_t p = 0; p < restore->partitions + restore->others; p++) {
+        const struct restore_vnode *vnode = &restore->vnode[p];
+        if (vnode->worker == RESTORE_NOWHERE)
+            continue;
+        const struct services *services = &node->worker[vnode->worker]->vnodes.services;
+        const uint16_t revision = services->revision[vnode->slot];
+        if (services_is_store(services, vnode->slot))
+            continue;
+        struct torc_service *service = services->of_vnode[vnode->slot];
+        const uint16_t newest = services->store == NULL
+                                    ? user_service_of(service)->range.newest
+                                    : ((const struct record_service *)service)->type->revision;
+        if (revision > newest) {
+            text_print(restore->report.service, sizeof restore->report.service, "%s (revision %u)",
+                service->ops->name, revision);
+            return -TORC_ENOTFOUND;
+        }
+    }
+    return 0;
+}
+
+/* Q7: the entries behind the last commit index may have been answered, so they must fit, too. */
+static int check_memory(struct node *node)
+{
+    for (uint32_t i = 0; i < node->shared.workers; i++) {
+        if (vnode_limits_all_fit(&node->worker[i]->vnodes))
+            continue;
+        node->restore->report.fault =
+            (struct recovery_fault){.stream = TORC_DISK_STREAM_WORKER + i};
+        return -TORC_ENOMEM;
+    }
+    return 0;
+}
+
+int node_restore(struct node *node, const struct recovery_stream *stream)
+{
+    struct restore *restore = node->restore;
+    if (restore == NULL)
+        return 0;
+    restore->services = &node->worker[0]->vnodes.services;
+    int error = 0;
+    for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX && error == 0; i++)
+        if (stream[i].segments > 0)
+            error = look_at_stream(restore, &stream[i]);
+    if (error == 0)
+        error = assign_all(node);
+    for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX && error == 0; i++)
+        if (restore->stream[i].needed)
+            error = restore_replay(node, &stream[i]);
+    if (error == 0)
+        error = check_revisions(node);
+    if (error != 0)
+        return error;
+    end_all(node, stream);
+    return check_memory(node);
+}
+
+const struct node_restore_report *node_restore_report(const struct node *node)
+{
+    static const struct node_restore_report nothing;
+    return node->restore != NULL ? &node->restore->report : &nothing;
+}

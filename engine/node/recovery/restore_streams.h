@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * What a node remembers while it restores its vnodes: see restore_streams.c.
+ */
+#ifndef NODE_RECOVERY_RESTORE_STREAMS_H
+#define NODE_RECOVERY_RESTORE_STREAMS_H
+
+#include "engine/base/assert.h"
+#include "engine/node/node.h"
+#include "engine/replication/journal/vnode_journal.h"
+
+#define RESTORE_NOWHERE    UINT16_MAX
+#define RESTORE_FORMER_MAX 256u
+#define RESTORE_REMOVE_NS  10000000u /* between two removals, since writes share the disk */
+
+/* A snapshot whose end was not seen yet. */
+struct restore_coming {
+    struct vnode_base base;
+    uint64_t pieces;
+    uint64_t whole_at; /* once it is whole: the recovery_place of its end */
+    uint32_t stream;   /* 0: none, or pieces are missing */
+    uint32_t segment;
+    bool ended; /* all pieces were there */
+};
+
+/* A partition's last records in the stream that is being read. */
+struct restore_trail {
+    uint32_t stream;
+    uint32_t place;
+    uint64_t epoch; /* of the last BEGIN */
+};
+
+/* By partition. */
+struct restore_vnode {
+    struct vnode_base base; /* the newest complete snapshot */
+    uint32_t stream;        /* that has it; 0: there is none */
+    uint32_t segment;       /* index of the segment in which it begins */
+    uint64_t whole_at;      /* the recovery_place at which it ends */
+    uint64_t life;          /* it was still in that stream at this boot count */
+    uint32_t slot;
+    uint32_t next_awake;
+    bool is_awake;    /* its quota is in force */
+    uint16_t worker;  /* RESTORE_NOWHERE: none */
+    uint64_t orphans; /* bit i: its last records of worker i continue no whole snapshot */
+    struct restore_trail trail;
+    struct restore_coming coming;
+    struct restore_coming whole; /* the last one in the stream that is being read */
+    /* A child without a snapshot has its parent's as `base`. Indexes are + 1; 0: none. */
+    uint32_t parent;
+    uint32_t first_heir, next_heir;   /* the children that build on this vnode's records */
+    uint64_t heir_batch, heir_offset; /* where its HEIR is */
+    bool shares;                      /* the parent builds on the same snapshot */
+};
+
+struct restore_stream {
+    uint32_t from;         /* first segment that is needed after LOOK */
+    bool needed;           /* any segment is needed */
+    bool torn;             /* its end was cut */
+    uint64_t whole_at;     /* where the last snapshot ends that is needed */
+    uint64_t damaged;      /* the last batch that is lost; 0: none */
+    uint64_t damaged_life; /* it was written at this boot count or before; UINT64_MAX: unknown */
+    uint64_t life;         /* the last boot count that LOOK has read, */
+    uint32_t life_segment; /* and 1 + the index of its segment; 0: none */
+    uint64_t next_batch, next_segment;
+};
+
+struct restore {
+    struct node_restore_report report;
+    struct restore_stream stream[TORC_DISK_STREAMS_MAX];
+    const struct services *services; /* of any worker, since all have the same services */
+    /* [places] Class 0 by partition, then other classes in the order in which they were found.
+     * Their numbers of partitions are not known before there is a ring. */
+    struct restore_vnode *vnode;
+    uint32_t *name;      /* [places] of the others: class << 16 and partition */
+    uint32_t *order;     /* [places] restore_index_sort: the others by rising name, */
+    uint32_t *sorted;    /* [places] and these names */
+    uint32_t *found;     /* [found_last + 1] hash table of names: 1 + number among the others */
+    uint32_t found_last; /* a power of 2, less 1 */
+    uint32_t partitions; /* of class 0 */
+    uint32_t places;     /* that there is memory for */
+    uint32_t others;
+    uint32_t first_awake;            /* 1 + index of a vnode; 0: none */
+    uint32_t kept[TORC_WORKERS_MAX]; /* vnodes by worker */
+    uint64_t life;                   /* one more than the highest found */
+    /* Segments of workers that no longer exist, in runs of numbers, oldest first. They are removed
+     * once all their vnodes have snapshots in other streams. */
+    struct restore_former {
+        uint32_t stream;
+        uint64_t segment, last;
+    } former[RESTORE_FORMER_MAX]; /* further ones wait for the next start */
+    uint32_t formers, removed;    /* runs; those that are gone */
+    uint64_t remove_ns;           /* not before */
+};
+
+/* For worker 0: gets a request to remove such a segment, if it is due. Returns 0 or 1. */
+uint32_t restore_requests(struct node *node, struct torc_disk_request *request);
+
+/* True if the record is well formed, and there is memory for the partitions that it names. */
+bool restore_record_sound(struct restore *restore, const struct disk_scan_item *item);
+
+/* ---- restore_replay.c ---- */
+
+/* Restores the vnodes whose snapshots are in this stream. Returns 0, or an error of node_restore.
+ */
+int restore_replay(struct node *node, const struct recovery_stream *stream);
+/* True if the record follows the BEGIN of the vnode's snapshot, in the same stream. */
+bool restore_follows_base(const struct recovery_pass *pass, const struct restore_vnode *vnode);
+/* Restores a record into the vnode, if it is for this pass. */
+int restore_record(
+    struct node *node, const struct recovery_pass *pass, struct restore_vnode *vnode);
+/* Puts the vnode's quota in force, until the next snapshot is restored. */
+void restore_wake(struct node *node, struct restore_vnode *vnode);
+
+/* ---- restore_heirs.c ---- */
+
+/* After LOOK: lists each child without a snapshot at its parent. */
+void restore_link_heirs(struct restore *restore);
+/* False for a record of a child that lies before its HEIR. */
+bool restore_follows_heir(const struct recovery_pass *pass, const struct restore_vnode *vnode);
+/* Restores a record of `parent` into its children that are restored without it. */
+int restore_for_heirs(
+    struct node *node, const struct recovery_pass *pass, const struct restore_vnode *parent);
+/* Restores a HEIR into the vnode, which continues as the parent or as the child. */
+int restore_heir(
+    struct node *node, const struct recovery_pass *pass, const struct restore_vnode *vnode);
+/* True if the vnode is a child, and its HEIR was not reached. */
+bool restore_is_unborn(const struct node *node, const struct restore_vnode *vnode);
+
+/* ---- restore_partitions.c ---- */
+
+/* NULL when the arena only counts. */
+struct restore *restore_create(struct arena *arena, uint32_t partitions, uint32_t places);
+
+/* restore_index returns a partition's index in restore->vnode, or RESTORE_NONE. */
+#define RESTORE_NONE UINT32_MAX
+uint32_t restore_index(const struct restore *restore, uint16_t class, uint16_t partition);
+
+/* Of a partition that a sound record names. */
+static inline struct restore_vnode *restore_vnode_of(
+    const struct restore *restore, uint16_t class, uint16_t partition)
+{
+    const uint32_t index = restore_index(restore, class, partition);
+    TORC_ASSERT(index != RESTORE_NONE);
+    return &restore->vnode[index];
+}
+
+/* Returns class << 16 and partition. */
+static inline uint32_t restore_name(const struct restore *restore, uint32_t index)
+{
+    return index < restore->partitions ? index : restore->name[index - restore->partitions];
+}
+
+/* Adds a partition that was not found before. False: there are too many. */
+bool restore_index_add(struct restore *restore, uint16_t class, uint16_t partition);
+
+/* Fills in `order` and `sorted`. Call it when all partitions were found. */
+void restore_index_sort(struct restore *restore);
+
+#endif
