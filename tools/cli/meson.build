@@ -9,20 +9,34 @@ cli_dep = declare_dependency(link_with: cli_parts, include_directories: [include
   dependencies: [libtorc_dep, host_config_dep, options_dep, load_generator_dep])
 # All but main.
 hiredis = dependency('hiredis', include_type: 'system')
-torc_verbs = static_library('torc_verbs',
-  files('backup_cluster.c', 'backup_directories.c', 'backup_read.c', 'backup_replicas.c', 'backup_summary.c',
-  'backup_counts.c', 'backup_spool.c', 'collection_read.c', 'collection_view.c', 'item_table.c', 'items.c', 'key_writer.c',
-  'cmd_import.c', 'redis_source.c', 'redis_url.c',
-  'backup_write.c', 'restore_buckets.c', 'stopped_node.c',
-  'bench_clients.c', 'bench_options.c', 'bench_report.c', 'bench_trial.c', 'bucket_view.c',
-  'change.c', 'check_device.c', 'check_facts.c', 'check_host.c', 'check_net.c', 'check_xdp.c', 'cmd_account.c', 'cmd_backup.c',
-  'cmd_bench.c', 'cmd_bucket.c', 'cmd_call.c', 'cmd_check.c', 'cmd_cluster.c', 'cmd_compare.c', 'cmd_key.c', 'cmd_kv.c',
-  'cmd_partition.c', 'cmd_tx.c', 'tx_run.c',
-  'cmd_load.c', 'cmd_log.c', 'cmd_member.c', 'cmd_ring.c', 'cmd_scan.c', 'cmd_snapshot.c', 'cmd_stats.c',
-  'cmd_status.c', 'cmd_transfers.c', 'cmd_upgrade.c', 'cmd_watch.c', 'differences.c', 'frozen.c', 'load_mix.c', 'log.c', 'log_raft.c', 'log_records.c',
-  'log_worker.c', 'plan.c', 'recover.c', 'restore.c', 'ring_view.c', 'scan_ahead.c', 'scan_frozen.c', 'stats_view.c', 'status.c', 'status_view.c',
-  'cmd_table.c', 'table_admin.c', 'table_export.c', 'table_import.c', 'table_input.c', 'table_sqlite.c',
-  'transfers.c', 'transfers_view.c'),
+torc_verbs = static_library('torc_verbs', files(
+  # the cluster and its members
+  'admin/bucket_view.c', 'admin/change.c', 'admin/cmd_account.c', 'admin/cmd_bucket.c', 'admin/cmd_cluster.c',
+  'admin/cmd_compare.c', 'admin/cmd_member.c', 'admin/cmd_partition.c', 'admin/cmd_ring.c', 'admin/cmd_snapshot.c',
+  'admin/cmd_stats.c', 'admin/cmd_status.c', 'admin/cmd_transfers.c', 'admin/cmd_upgrade.c', 'admin/differences.c',
+  'admin/plan.c', 'admin/recover.c', 'admin/ring_view.c', 'admin/stats_view.c', 'admin/status.c',
+  'admin/status_view.c', 'admin/transfers.c', 'admin/transfers_view.c',
+  # backup and restore
+  'backup/backup_cluster.c', 'backup/backup_counts.c', 'backup/backup_directories.c', 'backup/backup_read.c',
+  'backup/backup_replicas.c', 'backup/backup_spool.c', 'backup/backup_summary.c', 'backup/backup_write.c',
+  'backup/cmd_backup.c', 'backup/frozen.c', 'backup/item_table.c', 'backup/items.c', 'backup/key_writer.c',
+  'backup/restore.c', 'backup/restore_buckets.c', 'backup/stopped_node.c',
+  # loads
+  'bench/bench_clients.c', 'bench/bench_options.c', 'bench/bench_report.c', 'bench/bench_trial.c',
+  'bench/cmd_bench.c', 'bench/cmd_load.c', 'bench/load_mix.c',
+  # keys, transactions and watches
+  'data/cmd_call.c', 'data/cmd_kv.c', 'data/cmd_scan.c', 'data/cmd_tx.c', 'data/cmd_watch.c',
+  'data/collection_read.c', 'data/collection_view.c', 'data/scan_ahead.c', 'data/scan_frozen.c', 'data/tx_run.c',
+  # this host and its files
+  'host/check_device.c', 'host/check_facts.c', 'host/check_host.c', 'host/check_net.c', 'host/check_xdp.c',
+  'host/cmd_check.c', 'host/cmd_key.c', 'host/cmd_log.c', 'host/log.c', 'host/log_raft.c', 'host/log_records.c',
+  'host/log_worker.c',
+  # copies of a Redis
+  'import/cmd_import.c', 'import/redis_source.c', 'import/redis_url.c',
+  # tables
+  'table/cmd_table.c', 'table/table_admin.c', 'table/table_export.c', 'table/table_import.c', 'table/table_input.c',
+  'table/table_sqlite.c',
+  ),
   c_args: '-D_GNU_SOURCE',
   include_directories: [include, root],
   dependencies: [cli_dep, hiredis, redis_layout_dep, status_json_dep, host_config_dep, host_storage_dep, net_frame_dep, disk_posix_dep,

@@ -3,7 +3,7 @@
  * T18: which counts before and after a round show that it has only whole transactions.
  */
 #include "tests/harness/group.h"
-#include "tools/cli/backup_counts.h"
+#include "tools/cli/backup/backup_counts.h"
 
 #define COUNTS(...)                                                                                \
     (&(struct backup_counts){.partition = (struct partition_counts[]){__VA_ARGS__},                \

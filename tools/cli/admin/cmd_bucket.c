@@ -1,0 +1,372 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * bucket: lists, creates, changes and removes buckets.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/client/client_host.h"
+#include "tools/cli/admin/bucket_view.h"
+#include "tools/cli/admin/partition.h"
+#include "tools/cli/cli.h"
+
+/* What the options say; one command runs in a process. */
+static struct torc_bucket_info wanted;
+static uint32_t given;           /* enum torc_bucket_field */
+static const char *last_option;  /* the name of the last option given, or NULL */
+static const char *fixed_option; /* the same among the options that only create takes */
+
+/* ---- options ---- */
+
+static const char *parse_part(struct cli *cli, const char *value)
+{
+    (void)cli;
+    if (strcmp(value, "all") == 0 || strcmp(value, "tag") == 0) {
+        wanted.part = *value == 'a' ? TORC_PART_ALL : TORC_PART_TAG;
+        return NULL;
+    }
+    static const char delimiter[] = "delimiter:";
+    const size_t bytes = sizeof delimiter - 1;
+    if (strncmp(value, delimiter, bytes) != 0 || strlen(value) != bytes + 1)
+        return "must be all, tag, or delimiter: and one character, such as delimiter:/";
+    wanted.part = TORC_PART_DELIMITER;
+    wanted.delimiter = value[bytes];
+    return NULL;
+}
+
+CLI_TAKE_WORD(parse_read, wanted.read, cli_level_names)
+CLI_TAKE_WORD(parse_evict, wanted.eviction, bucket_eviction_names)
+CLI_TAKE_WORD(parse_hash, wanted.hash, cli_hash_names)
+CLI_TAKE_WORD(parse_durability, wanted.durability, bucket_durability_names)
+CLI_TAKE_NUMBER(parse_replicas, wanted.replicas, 1, TORC_REPLICAS_MAX)
+CLI_TAKE_NUMBER(parse_partitions, wanted.partitions, 1, TORC_PARTITIONS_MAX)
+
+static const char *parse_ttl(struct cli *cli, const char *value)
+{
+    uint64_t us = 0;
+    (void)cli;
+    if (strcmp(value, "never") != 0 && !cli_lifetime_us(value, &us))
+        return "must be a time of up to 1000 years, in seconds or with a unit, such as 90, 10m or "
+               "30d, or never";
+    wanted.ttl_ms = (us + 999) / 1000;
+    return NULL;
+}
+
+static const char *parse_memory(struct cli *cli, const char *value)
+{
+    (void)cli;
+    return cli_take_bytes(value, UINT64_C(1) << 60, &wanted.memory);
+}
+
+static const char *parse_service(struct cli *cli, const char *value)
+{
+    (void)cli;
+    if (value[0] == 0 || strlen(value) >= sizeof wanted.service)
+        return "must be the name of a service, with 1 to 31 characters";
+    memcpy(wanted.service, value, strlen(value) + 1);
+    return NULL;
+}
+
+/* Defines the `take` of --name. `field`: its enum torc_bucket_field; 0 if it cannot change. */
+#define SETTING(name, field)                                                                       \
+    static const char *take_##name(struct cli *cli, const char *value)                             \
+    {                                                                                              \
+        given |= (field);                                                                          \
+        last_option = "--" #name;                                                                  \
+        if ((field) == 0)                                                                          \
+            fixed_option = last_option;                                                            \
+        return parse_##name(cli, value);                                                           \
+    }
+
+SETTING(replicas, TORC_BUCKET_REPLICAS)
+SETTING(hash, 0)
+SETTING(durability, TORC_BUCKET_DURABILITY)
+SETTING(service, 0)
+SETTING(partitions, TORC_BUCKET_PARTITIONS)
+SETTING(part, 0)
+SETTING(read, TORC_BUCKET_READ)
+SETTING(ttl, TORC_BUCKET_TTL)
+SETTING(evict, TORC_BUCKET_EVICTION)
+SETTING(memory, TORC_BUCKET_MEMORY)
+CLI_TAKE(take_feed, (given |= TORC_BUCKET_FEED, last_option = "--feed", wanted.feed = true))
+CLI_TAKE(take_no_feed, (given |= TORC_BUCKET_FEED, last_option = "--no-feed", wanted.feed = false))
+
+#define CHANGE_ONLY   (TORC_BUCKET_LOSS_WAIT | TORC_BUCKET_LOSS_EMPTY | TORC_BUCKET_SHARED)
+#define OF_PARTITIONS (CHANGE_ONLY | TORC_BUCKET_REPLICAS | TORC_BUCKET_DURABILITY)
+
+static const char *take_on_loss(struct cli *cli, const char *value)
+{
+    (void)cli;
+    if (strcmp(value, "wait") != 0 && strcmp(value, "empty") != 0)
+        return "must be wait or empty";
+    given &= ~(uint32_t)(TORC_BUCKET_LOSS_WAIT | TORC_BUCKET_LOSS_EMPTY);
+    given |= *value == 'w' ? TORC_BUCKET_LOSS_WAIT : TORC_BUCKET_LOSS_EMPTY;
+    last_option = "--on-loss";
+    return NULL;
+}
+
+static const char *take_shared(struct cli *cli, const char *value)
+{
+    (void)cli, (void)value;
+    given |= TORC_BUCKET_SHARED;
+    last_option = "--shared";
+    return NULL;
+}
+
+static const char *take_force(struct cli *cli, const char *value)
+{
+    (void)value;
+    cli->force = true;
+    return NULL;
+}
+
+static const struct cli_row rows[] = {
+    {"--replicas", "N", "replicas of each key (the cluster's setting)", 0, take_replicas},
+    {"--hash", "xxh3|sha1", "create: the hash function for its keys (the cluster's setting)", 0,
+        take_hash},
+    {"--durability", "memory|disk",
+        "whether writes are on disk before they are answered (the cluster's setting)", 0,
+        take_durability},
+    {"--on-loss", "wait|empty",
+        "change: whether a partition whose replicas all lost their data waits for an operator, or "
+        "begins empty",
+        0, take_on_loss},
+    {"--shared", NULL,
+        "change: lets --replicas, --durability and --on-loss apply to all buckets that share the "
+        "partitions",
+        0, take_shared},
+    {"--service", "NAME",
+        "create: the service that runs commands on its keys; kv is the key-value store (the "
+        "cluster's setting)",
+        0, take_service},
+    {"--partitions", "Q",
+        "create: number of partitions, if the bucket gets partitions of its own (the cluster's "
+        "setting). change: divides the partitions, for all buckets that share them, until there "
+        "are "
+        "so many; their present number stops that",
+        0, take_partitions},
+    {"--force", NULL, "change --partitions: " PARTITION_FORCE_HELP, 0, take_force},
+    {"--part", "all|tag|delimiter:C",
+        "create: the part of a key that is hashed to choose its partition: all of it, the text in "
+        "{braces} as in Redis Cluster, or the text before the first character C (all)",
+        0, take_part},
+    {"--read", "linearizable|tail|local",
+        "how new the value of a get without --level must be; see torc help get (linearizable)", 0,
+        take_read},
+    {"--ttl", "TIME",
+        "keys expire this long after they were written, such as 10m or 30d; 0 or never: they stay "
+        "(never)",
+        0, take_ttl},
+    {"--evict", "oldest|expiring-first|none",
+        "like maxmemory-policy in Redis: when memory is full, oldest removes the keys that were "
+        "written longest ago; expiring-first removes keys with a time to live before all others; "
+        "none refuses writes (none)",
+        0, take_evict},
+    {"--feed", NULL, "nodes keep its recent changes, for torc watch", 0, take_feed},
+    {"--no-feed", NULL, "they do not (the default)", 0, take_no_feed},
+    {"--memory", "SIZE",
+        "memory limit of a bucket that has partitions of its own (an eighth of the default "
+        "bucket's memory)",
+        0, take_memory},
+    {0}};
+
+/* ---- list, show ---- */
+
+/* Prints the bucket `name` with its use of memory, or all buckets if `name` is NULL. */
+static int show(const struct cli *cli, struct torc_client *client, const char *name)
+{
+    struct torc_bucket_info bucket, shown = {0};
+    json_t *all = json_array();
+    uint32_t found = 0;
+    if (!cli->json)
+        bucket_print_head();
+    for (uint32_t i = 0; torc_client_bucket_info(client, i, &bucket) == 0; i++) {
+        if (name != NULL && strcmp(name, bucket.name) != 0)
+            continue;
+        found++;
+        shown = bucket;
+        if (cli->json)
+            json_array_append_new(all, bucket_json(&bucket));
+        else
+            bucket_print_row(&bucket);
+    }
+    if (name != NULL && found == 1)
+        bucket_print_usage(cli, client, &shown, cli->json ? json_array_get(all, 0) : NULL);
+    if (cli->json && name != NULL && found == 1)
+        cli_print_json(json_incref(json_array_get(all, 0)));
+    else if (cli->json)
+        cli_print_json(json_pack("{s:O}", "buckets", all));
+    json_decref(all);
+    return CLI_DONE;
+}
+
+/* ---- create, change, remove ---- */
+
+/* In release 0.1, --evict oldest gave the policy expiring-first. A command from then must still
+ * work before the upgrade is finished, and where it creates an existing bucket again. */
+static int request(const struct cli *cli, struct torc_client *client, enum torc_bucket_verb verb,
+    struct torc_changed *result)
+{
+    const uint32_t fields = verb == TORC_BUCKET_CHANGE ? given : given & TORC_BUCKET_FEED;
+    int code = torc_client_bucket_change(client, verb, &wanted, fields, cli->timeout_ns, result);
+    const bool exists = verb == TORC_BUCKET_CREATE && result->status == TORC_STATUS_MISMATCH;
+    if (code != -TORC_EREFUSED || wanted.eviction != TORC_EVICTION_BY_AGE ||
+        (result->status != TORC_STATUS_UPGRADE && !exists))
+        return code;
+    wanted.eviction = TORC_EVICTION_EXPIRING_FIRST;
+    code = torc_client_bucket_change(client, verb, &wanted, fields, cli->timeout_ns, result);
+    if (code == 0)
+        cli_say(cli,
+            "bucket %s evicts keys with a time to live first; to evict by age alone, run %storc "
+            "bucket change %s --evict oldest",
+            wanted.name, exists ? "" : "torc upgrade finish, then ", wanted.name);
+    return code;
+}
+
+static bool may_divide(const struct cli *cli, struct torc_client *client)
+{
+    struct torc_bucket_info bucket;
+    for (uint32_t i = 0; torc_client_bucket_info(client, i, &bucket) == 0; i++)
+        if (strcmp(bucket.name, wanted.name) == 0 && bucket.partitions < wanted.partitions)
+            return partition_may_divide(cli, client, client_bucket_class(client, bucket.id));
+    return true;
+}
+
+static int change(const struct cli *cli, struct torc_client *client, enum torc_bucket_verb verb)
+{
+    struct torc_changed result = {0};
+    if (verb == TORC_BUCKET_CHANGE && (given & TORC_BUCKET_PARTITIONS) != 0 &&
+        !may_divide(cli, client))
+        return CLI_NO;
+    const int code = request(cli, client, verb, &result);
+    if (cli->json && code != -TORC_EINVAL) {
+        json_t *json = json_object();
+        cli_set_text(json, "name", wanted.name);
+        cli_set_text(json, "status", torc_status_name((int)result.status));
+        cli_set_text(json, "text", result.text);
+        cli_print_json(json);
+    }
+    if (code == 0) {
+        if (!cli->json && result.text[0] != 0)
+            printf("%s\n", result.text);
+        if (!cli->json && verb == TORC_BUCKET_CHANGE && (given & TORC_BUCKET_PARTITIONS) != 0)
+            puts("torc transfers --watch shows the divisions until they have ended");
+        else if (!cli->json && verb == TORC_BUCKET_CHANGE && (given & OF_PARTITIONS) != 0)
+            puts("the change has begun; torc status shows it until it has ended");
+        return CLI_DONE;
+    }
+    if (code == -TORC_ETIMEDOUT)
+        return CLI_FAIL(cli, CLI_UNKNOWN,
+            "no leader answered in time; torc bucket list shows whether it took effect, "
+            "and the command can be repeated safely");
+    return CLI_FAIL(cli, CLI_NO, "%s", result.text[0] != 0 ? result.text : torc_strerror(code));
+}
+
+/* Parses "create NAME", "change NAME" or "remove NAME". CLI_USAGE after a line on stderr. */
+static int take_words(const struct cli *cli, enum torc_bucket_verb *verb)
+{
+    static const char *const words[] = {[TORC_BUCKET_CREATE] = "create",
+        [TORC_BUCKET_CHANGE] = "change",
+        [TORC_BUCKET_REMOVE] = "remove"};
+    *verb = TORC_BUCKET_CREATE;
+    while (*verb <= TORC_BUCKET_REMOVE && strcmp(cli->argument[0], words[*verb]) != 0)
+        (*verb)++;
+    const char *fault = NULL;
+    if (*verb > TORC_BUCKET_REMOVE)
+        fault = cli->arguments == 2 ? "list takes no name" : "the name of the bucket is missing";
+    else if (cli->arguments != 2)
+        fault = "the name of the bucket is missing";
+    else if (strlen(cli->argument[1]) >= sizeof wanted.name || *cli->argument[1] == 0)
+        fault = "a bucket's name must have 1 to 31 characters";
+    else if (*verb == TORC_BUCKET_CHANGE && fixed_option != NULL)
+        return CLI_FAIL(cli, CLI_USAGE,
+            "%s cannot change: create another bucket, and copy the keys", fixed_option);
+    else if (*verb == TORC_BUCKET_CHANGE && (given & ~(uint32_t)TORC_BUCKET_SHARED) == 0)
+        fault = "nothing to change: torc help bucket lists the options";
+    else if (*verb == TORC_BUCKET_CHANGE && (given & TORC_BUCKET_PARTITIONS) != 0 &&
+             (given & ~(uint32_t)TORC_BUCKET_SHARED) != TORC_BUCKET_PARTITIONS)
+        return CLI_FAIL(cli, CLI_USAGE, "--partitions needs a command without other settings");
+    else if (*verb == TORC_BUCKET_CHANGE && (given & OF_PARTITIONS) != 0 &&
+             (given & ~(uint32_t)OF_PARTITIONS) != 0)
+        return CLI_FAIL(cli, CLI_USAGE,
+            "--replicas, --durability and --on-loss need a command without other settings");
+    else if (*verb == TORC_BUCKET_CREATE && (given & CHANGE_ONLY) != 0)
+        return CLI_FAIL(cli, CLI_USAGE, "--on-loss and --shared are only for torc bucket change");
+    if (fault == NULL) {
+        memcpy(wanted.name, cli->argument[1], strlen(cli->argument[1]));
+        return CLI_DONE;
+    }
+    return CLI_FAIL(cli, CLI_USAGE,
+        "%s; usage: torc bucket list | show NAME | create NAME | change NAME | remove NAME", fault);
+}
+
+static int run_bucket(struct cli *cli)
+{
+    const char *word = cli->argument[0];
+    const bool lists = strcmp(word, "list") == 0 && cli->arguments == 1;
+    const bool shows = strcmp(word, "show") == 0 && cli->arguments == 2;
+    enum torc_bucket_verb verb = TORC_BUCKET_CREATE;
+    int status = lists || shows ? CLI_DONE : take_words(cli, &verb);
+    if (status == CLI_DONE && last_option != NULL && (lists || shows || verb == TORC_BUCKET_REMOVE))
+        return CLI_FAIL(cli, CLI_USAGE, "%s takes no %s: leave it out", word, last_option);
+    if (shows)
+        cli->bucket = cli->argument[1]; /* cli_connect fails if it does not exist */
+    struct torc_client *client = status == CLI_DONE ? cli_connect(cli, &status) : NULL;
+    if (client == NULL)
+        return status;
+    status = lists || shows ? show(cli, client, shows ? cli->argument[1] : NULL)
+                            : change(cli, client, verb);
+    torc_client_close(client);
+    return status;
+}
+
+const struct cli_verb cli_verbs_bucket[] = {
+    {.name = "bucket",
+        .usage = "list\nshow NAME\ncreate NAME [--part PART] [--evict oldest] [--memory SIZE]\n"
+                 "change NAME --read LEVEL\nremove NAME",
+        .what = "manage buckets: named key spaces, each with its own settings",
+        .more =
+            "A bucket is a separate key space, like a database in Redis. Commands such as put and "
+            "get take --bucket NAME. Without it they use the bucket named default, which every "
+            "cluster has.\n\nBuckets with the same service, replicas, hash and durability share "
+            "partitions and their memory. A bucket with other settings gets partitions of its own, "
+            "and so does a bucket that evicts, or that is created with --memory and another number "
+            "of "
+            "--partitions than the cluster has. Other commands call such a set of "
+            "partitions a class or group. Nodes must reserve room for them: raise "
+            "memory.partitions in the configuration of each node. If the default bucket evicts "
+            "keys itself, other buckets with the same --evict share its memory, unless they are "
+            "created with --memory.",
+        .words = CLI_ITEMS({"list", "shows all buckets"}, {"show", "shows one, and how full it is"},
+            {"create", "makes a bucket; the options marked \"create:\" cannot change later"},
+            {"change", "changes a bucket while it is in use. Buckets that share memory must "
+                       "all evict keys, or none: so create a cache with --evict from the start. A "
+                       "change between oldest and expiring-first applies to all of them"},
+            {"remove", "removes a bucket with all its keys; its name can be used again"}),
+        .fields = CLI_ITEMS({"buckets", "list: one object for each, as show prints it"},
+            {"name, id", "the bucket; an id is never used again"},
+            {"group", "buckets with the same number share partitions and their memory; torc ring "
+                      "calls it class"},
+            {"part, read, ttl_ms, memory, evict_policy",
+                "as --part, --read, --ttl, --memory and --evict; 0: no limit"},
+            {"feed", "true if it has --feed"},
+            {"evict", "oldest if the bucket evicts keys, by either policy; else none"},
+            {"keys, used, limit, evicted",
+                "show: keys, their bytes, what they may use, and keys that were evicted, of all "
+                "buckets that share these partitions; replicas not counted"},
+            {"service, partitions, replicas, hash, durability", "as the options of these names"},
+            {"status, text", "create, change, remove: OK or why not, and an explanation"}),
+        .examples = CLI_ITEMS({"bucket create sessions --read local", "makes a bucket"},
+            {"bucket create cache --evict oldest --memory 4GiB", "makes a cache"},
+            {"bucket change default --durability disk", "moves the default bucket to disk"},
+            {"bucket change default --partitions 128", "divides its partitions"},
+            {"put user1 on --bucket sessions", "stores a value in it"},
+            {"bucket create pages --service visits",
+                "makes a bucket whose keys your service visits handles"}),
+        .also = "buckets namespace database",
+        .options = CLI_CLUSTER,
+        .own = rows,
+        .arguments_min = 1,
+        .arguments_max = 2,
+        .run = run_bucket},
+    {0}};

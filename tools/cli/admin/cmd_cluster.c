@@ -1,0 +1,219 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * cluster: changes of members that are staged, planned, and carried out together.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/cli/admin/change.h"
+#include "tools/cli/admin/plan.h"
+#include "tools/cli/admin/recover.h"
+
+/* ---- staging ---- */
+
+/* Asks for one change, and prints the answer. Returns the exit status. */
+static int stage(const struct cli *cli, struct torc_client *client, const struct torc_change *what)
+{
+    struct torc_changed result = {0};
+    char why[STATUS_TEXT_BYTES];
+    const int code = change_ask(cli, client, what, &result, why);
+    if (cli->json && code != -TORC_EINVAL)
+        cli_print_json_line(change_json(what, &result, why));
+    return change_exit(cli, code, &result, why);
+}
+
+/* Stages that node `leaves` is drained or removed, then that node `joins` is added. 0: none. */
+static int stage_all(const struct cli *cli, uint32_t joins, uint32_t leaves, enum torc_verb how)
+{
+    struct torc_change join = {0};
+    int exit = CLI_DONE;
+    if (joins != 0 && !change_new_member(cli, TORC_PLAN_ADD, joins, &join))
+        return CLI_USAGE;
+    struct torc_client *client = change_connect(cli, &exit);
+    if (client == NULL)
+        return exit;
+    if (leaves != 0)
+        exit = stage(cli, client, &(struct torc_change){.verb = how, .node = leaves});
+    if (joins != 0 && exit == CLI_DONE) {
+        exit = stage(cli, client, &join);
+        if (leaves != 0 && exit != CLI_DONE)
+            cli_say(cli, "node %u is staged to leave; to keep it: torc cluster join %u", leaves,
+                leaves);
+    }
+    torc_client_close(client);
+    if (exit != CLI_DONE || cli->json)
+        return exit;
+    if (joins != 0 && cli->address.port != 0)
+        printf("start torcd on node %u now, if it does not run yet, with \"node: %u\" in its "
+               "configuration: it gets no data before the commit\n",
+            joins, joins);
+    puts("staged; torc cluster plan shows what it would do");
+    return exit;
+}
+
+/* ---- the plan ---- */
+
+/* Prints the plan that there is now, and returns the exit status. */
+static int show(const struct cli *cli, struct torc_client *client)
+{
+    int exit = CLI_DONE;
+    json_t *plan = plan_ask(cli, client, &exit);
+    if (plan == NULL)
+        return exit;
+    exit = plan_is_sound(plan) ? CLI_DONE : CLI_NO;
+    if (cli->json) {
+        cli_print_json(plan);
+        return exit;
+    }
+    plan_print(plan);
+    json_decref(plan);
+    return exit;
+}
+
+static int run_plan(const struct cli *cli)
+{
+    int exit = CLI_DONE;
+    struct torc_client *client = cli_connect_admin(cli, &exit);
+    if (client == NULL)
+        return exit;
+    exit = show(cli, client);
+    torc_client_close(client);
+    return exit;
+}
+
+/* Commits or clears what is staged. A refused commit shows the present plan. */
+static int conclude(const struct cli *cli, const struct torc_change *what, const char *success)
+{
+    int exit = CLI_DONE;
+    struct torc_client *client = change_connect(cli, &exit);
+    if (client == NULL)
+        return exit;
+    exit = stage(cli, client, what);
+    if (exit == CLI_DONE && !cli->json)
+        puts(success);
+    else if (exit == CLI_NO && !cli->json && what->verb == TORC_PLAN_COMMIT)
+        (void)show(cli, client);
+    torc_client_close(client);
+    return exit;
+}
+
+static int run_commit(const struct cli *cli)
+{
+    const char *text = cli->arguments == 2 ? cli->argument[1] : "";
+    const struct torc_change what = {.verb = TORC_PLAN_COMMIT,
+        .first = (uint32_t)strtoul(text, NULL, 16),
+        .flags = change_flags(cli)};
+    if (strlen(text) != 8 || strspn(text, "0123456789abcdefABCDEF") != 8 || what.first == 0)
+        return CLI_FAIL(cli, CLI_USAGE,
+            "commit: expected the number of a plan, such as 1a2b3c4d: torc cluster plan shows the "
+            "plan and its number");
+    return conclude(
+        cli, &what, "committed: to follow the copies until they are done:  torc transfers --watch");
+}
+
+/* ---- the verb ---- */
+
+static int run_cluster(struct cli *cli)
+{
+    static const struct {
+        const char *name;
+        int nodes; /* that follow */
+    } words[] = {{"join", 1}, {"leave", 1}, {"remove", 1}, {"replace", 2}};
+    const char *word = cli->argument[0];
+    uint32_t node[2] = {0};
+    if (strcmp(word, "recover") != 0 && recover_has_options(cli))
+        return CLI_FAIL(cli, CLI_USAGE, "--lost and --accept-loss are only for recover");
+    if (strcmp(word, "commit") == 0 && cli->arguments <= 2)
+        return run_commit(cli);
+    if (cli->force)
+        return CLI_FAIL(cli, CLI_USAGE, "--force is only for commit: leave it out");
+    if (strcmp(word, "recover") == 0 && cli->arguments == 1)
+        return recover_run(cli);
+    if (strcmp(word, "plan") == 0 && cli->arguments == 1)
+        return run_plan(cli);
+    if (strcmp(word, "clear") == 0 && cli->arguments == 1)
+        return conclude(
+            cli, &(struct torc_change){.verb = TORC_PLAN_CLEAR}, "nothing is staged any more");
+    for (size_t i = 0; i < CLI_COUNT(words); i++) {
+        if (strcmp(word, words[i].name) != 0 || cli->arguments != 1 + words[i].nodes)
+            continue;
+        for (int j = 0; j < words[i].nodes; j++)
+            if (!cli_node(cli, cli->argument[1 + j], &node[j]))
+                return CLI_USAGE;
+        if (i == 0)
+            return stage_all(cli, node[0], 0, TORC_PLAN_ADD);
+        return stage_all(cli, node[1], node[0], i == 1 ? TORC_PLAN_DRAIN : TORC_PLAN_REMOVE);
+    }
+    return CLI_FAIL(cli, CLI_USAGE,
+        "expected join N, leave N, remove N, replace N M, plan, commit NUMBER, clear or recover");
+}
+
+const struct cli_verb cli_verbs_cluster[] = {
+    {.name = "cluster",
+        .usage = "join N --address ADDRESS[:PORT]\nleave N\nremove N\nreplace N M --address "
+                 "ADDRESS[:PORT]\nplan\ncommit NUMBER [--force]\nclear\nrecover [--lost NODES] "
+                 "[--accept-loss]",
+        .what = "add and remove several nodes in one planned step, or recover without lost ones",
+        .more = "First stage the changes: they are only queued, as after MULTI in Redis. Then look "
+                "at the "
+                "plan, and commit it. No data moves before the "
+                "commit, and then it moves once, not once for each node that comes or goes. "
+                "Every operator sees what is staged. torc member changes one node, without a "
+                "plan.\n\nrecover is for a cluster that has no leader, since most voters are lost "
+                "for good. No surviving node has to restart, and the command can be repeated after "
+                "any failure. --seed must name a node that runs.",
+        .words = CLI_ITEMS(
+            {"join", "stages a change: node N gets data; --address, --name, --workers, --rack and "
+                     "--capacity "
+                     "describe it, as for torc member add. Start its torcd before the plan"},
+            {"leave",
+                "stages a change: node N hands over its data and stays a member without data"},
+            {"remove",
+                "stages a change: node N hands over its data and is then no longer a member"},
+            {"replace", "stages two changes: node M joins and node N is removed"},
+            {"plan", "shows which replicas are copied, how much data that is, how long it takes, "
+                     "and what each node holds before and after"},
+            {"commit", "carries out the plan with that number. If the plan has changed meanwhile, "
+                       "nothing is done, and the new plan is shown. While a member is down, a plan "
+                       "that leaves one copy needs --force"},
+            {"clear", "drops what is staged; nodes that were to join are no longer members"},
+            {"recover",
+                "shows what survives and what may be lost. With --accept-loss, the survivors elect "
+                "a leader without the lost members, which may return only with an empty data_dir"}),
+        .fields = CLI_ITEMS({"plan", "plan: its number, for commit"},
+            {"fault", "plan: why it cannot be committed; null: it can"},
+            {"plan.may_force", "plan: present and true if --force overrules the fault"},
+            {"staged", "plan: node, name, what (add, return, drain, remove), up"},
+            {"nodes", "plan: node, before, after, heads_before, heads_after (replicas and heads), "
+                      "in_bytes, out_bytes, ms"},
+            {"transfers", "plan: partition, class (if not 0), from, to, bytes, ms"},
+            {"plan.transfers, plan.unlisted, plan.bytes, plan.ms, plan.measured, plan.short",
+                "plan: all transfers, those that the list leaves out, their bytes and time, "
+                "whether the time is based on measured copies, and partitions that will have too "
+                "few "
+                "replicas"},
+            {"survivors, lost, recovered", "recover: ids of nodes; true after --accept-loss"},
+            {"members", "recover: node, name, address, fate (survives, silent, empty, failed or "
+                        "other_history)"},
+            {"epoch, level, safe_until_ms", "recover: of the newest state, which `node` has; the "
+                                            "time since 1970 up to which writes are safe, or null"},
+            {"partitions.served, partitions.on_disk, partitions.lost",
+                "recover: how many have a running replica, only a log, or nothing"},
+            {"partitions.start_empty, lost_partitions, served",
+                "recover: the lost ones that on_loss starts empty; the first 64 lost ones "
+                "(partition, "
+                "class); how many were served when the command ended"},
+            {"node, status, text",
+                "all others: the node, OK or the reason of the refusal, and an explanation"}),
+        .examples = CLI_ITEMS({"cluster join 4 --address 10.0.0.4", "then start torcd there"},
+            {"cluster plan", "shows the plan and its number"},
+            {"cluster commit 1a2b3c4d", "carries it out"},
+            {"cluster recover --lost 2,3", "reports what is left without nodes 2 and 3"}),
+        .also = "plan stage commit leave replace recover quorum",
+        .options = CLI_CLUSTER | CLI_MEMBER | CLI_FORCE,
+        .own = recover_rows,
+        .arguments_min = 1,
+        .arguments_max = 3,
+        .run = run_cluster},
+    {0}};

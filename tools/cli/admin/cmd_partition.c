@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * partition: divides one partition, or resets lost ones.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/client/client_host.h"
+#include "tools/cli/admin/change.h"
+#include "tools/cli/admin/partition.h"
+
+#define OLD_CLIENT_MS 600000 /* a client that was not seen for so long counts as gone */
+
+/* False after a line on stderr. */
+static bool has_no_old_client(const struct cli *cli, struct torc_client *client, uint32_t id)
+{
+    int code = 0;
+    json_t *own = status_ask_node(client, id, cli->timeout_ns / 8, &code);
+    const bool has_one = json_object_get(own, "node.old_client") != NULL &&
+                         status_number(own, "node.old_client_ms") < OLD_CLIENT_MS;
+    if (has_one)
+        cli_say(cli,
+            "the client at %s has an older libtorc, and could no longer use these partitions: "
+            "upgrade all clients that torc upgrade shows, then add --force",
+            status_text(own, "node.old_client"));
+    json_decref(own);
+    return !has_one;
+}
+
+bool partition_may_divide(
+    const struct cli *cli, struct torc_client *client, const struct ring_class *class)
+{
+    if (cli->force || class == NULL || class->divisions != 0)
+        return true;
+    for (uint16_t i = 0; i < client_ring_table(client)->members; i++) {
+        const struct ring_member *member = &client_ring_table(client)->member[i];
+        if (ring_member_serves(member->state) && !has_no_old_client(cli, client, member->id))
+            return false;
+    }
+    return true;
+}
+
+/* "7", or "2.7" for a partition of class 2. */
+static bool read_partition(const char *text, struct wire_admin *question)
+{
+    const char *dot = strchr(text, '.');
+    char *end = NULL;
+    if (*text < '0' || *text > '9' || (dot != NULL && (dot[1] < '0' || dot[1] > '9')))
+        return false;
+    const unsigned long class = dot != NULL ? strtoul(text, &end, 10) : 0;
+    if (end != dot)
+        return false;
+    const unsigned long partition = strtoul(dot != NULL ? dot + 1 : text, &end, 10);
+    question->id = (uint32_t) class;
+    question->first = (uint32_t)partition;
+    return *end == 0 && class < RING_CLASSES_MAX && partition < TORC_PARTITIONS_MAX;
+}
+
+static int divide(const struct cli *cli, struct torc_client *client, struct wire_admin *question)
+{
+    struct torc_changed result = {0};
+    const struct ring *ring = client_ring_table(client);
+    if (question->id >= ring->classes || question->first >= ring->class[question->id].partitions)
+        return CLI_FAIL(
+            cli, CLI_NO, "the cluster has no such partition: torc ring shows those that it has");
+    if (ring->level < LEVEL_DIVISION)
+        return CLI_FAIL(cli, CLI_NO, "%s", torc_status_text(TORC_STATUS_UPGRADE));
+    const uint32_t child = ring->class[question->id].partitions;
+    question->last = child + 1;
+    if (!partition_may_divide(cli, client, &ring->class[question->id]))
+        return CLI_NO;
+    const int code = client_change_ask(client, question, cli->timeout_ns, &result);
+    if (cli->json)
+        cli_print_json(json_pack("{s:I, s:s, s:s}", "child", (json_int_t)child, "status",
+            torc_status_name((int)result.status), "text", result.text));
+    if (code == -TORC_ETIMEDOUT)
+        return CLI_FAIL(cli, CLI_UNKNOWN,
+            "no leader answered in time; torc transfers and torc ring show whether it took effect");
+    if (code != 0)
+        return CLI_FAIL(cli, CLI_NO, "%s", result.text[0] != 0 ? result.text : torc_strerror(code));
+    if (!cli->json)
+        printf("partition %u gives half of its hashes to the new partition %u; torc transfers "
+               "--watch shows that until it has ended\n",
+            question->first, child);
+    return CLI_DONE;
+}
+
+static int run_partition(struct cli *cli)
+{
+    int status = CLI_DONE;
+    struct wire_admin question = {.verb = WIRE_VERB_DIVIDE};
+    const bool resets = strcmp(cli->argument[0], "reset") == 0;
+    if (resets ? cli->force : cli->accept_loss)
+        return CLI_FAIL(cli, CLI_USAGE, "%s takes no %s: leave it out", cli->argument[0],
+            resets ? "--force" : "--accept-loss");
+    if (resets)
+        return partition_reset(cli);
+    if (!read_partition(cli->argument[1], &question))
+        return CLI_FAIL(cli, CLI_USAGE, "%s: expected the index of a partition, such as 7 or 2.7",
+            cli->argument[1]);
+    struct torc_client *client = cli_connect(cli, &status);
+    if (client == NULL)
+        return status;
+    status = divide(cli, client, &question);
+    torc_client_close(client);
+    return status;
+}
+
+static const char *take_force(struct cli *cli, const char *value)
+{
+    (void)value;
+    cli->force = true;
+    return NULL;
+}
+
+static const struct cli_row rows[] = {
+    {"--force", NULL, "divide: " PARTITION_FORCE_HELP, 0, take_force}, {0}};
+
+const struct cli_verb cli_verbs_partition[] = {
+    {.name = "partition",
+        .usage = "divide P\nreset P|P-Q|all --accept-loss",
+        .what = "divide a partition, or give up the lost data of partitions",
+        .more = "P is the number of a partition, P-Q a range. For divide, 2.7 is partition 7 of "
+                "class 2, as torc ring lists them. To divide all partitions of a bucket, use torc "
+                "bucket change NAME --partitions N.",
+        .words = CLI_ITEMS(
+            {"divide", "P keeps the lower half of its hashes, and a new partition gets the upper "
+                       "half. No key is copied. P pauses for about 0.1 s per million keys, and all "
+                       "others keep serving. Partitions cannot be united again"},
+            {"reset", "a partition that has lost all its replicas is not served: it waits for a "
+                      "node that has its data. If no such node will return, this lets it start "
+                      "again without that data. torc status lists these partitions. A partition "
+                      "stays as it is if a running node has its data"}),
+        .fields = CLI_ITEMS({"child", "divide: the index of the new partition"},
+            {"node", "reset: 0"}, {"status, text", "OK or why not, and an explanation"}),
+        .examples = CLI_ITEMS({"partition divide 7", "partition 7 becomes two"},
+            {"partition reset 3-7 --accept-loss",
+                "partitions 3 to 7 start empty if no running node has their data"}),
+        .also = "partitions reset divide split resize reshard",
+        .options = CLI_CLUSTER | CLI_RESET,
+        .own = rows,
+        .arguments_min = 2,
+        .arguments_max = 2,
+        .run = run_partition},
+    {0}};

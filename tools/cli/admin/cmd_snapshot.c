@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * snapshot: makes nodes write snapshots, so that they can remove old segments of their logs.
+ */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include <torc/error.h>
+
+#include "engine/control/control.h"
+#include "tools/cli/admin/stats_view.h"
+#include "tools/cli/admin/status.h"
+
+#define POLL_NS  100000000u
+/* For this long after a request, the node's cached statistics may lack the request. */
+#define STALE_NS (2 * CONTROL_STATS_FRESH_NS)
+
+struct snapshot {
+    struct torc_member_info member;
+    const char *failure; /* why it failed; NULL: it did not */
+    uint64_t number;     /* of the request */
+    uint64_t asked_ns;   /* when the node's answer to the request arrived */
+    bool asked, done;
+};
+
+/* Asks the node for its progress. True if the snapshot is done or has failed. */
+static bool has_ended(struct torc_client *client, struct snapshot *one, uint64_t timeout_ns)
+{
+    int code;
+    if (one->done || one->failure != NULL)
+        return true;
+    const bool is_fresh = cli_now_ns() - one->asked_ns >= STALE_NS;
+    json_t *stats = stats_ask(client, one->member.id, timeout_ns, &code);
+    one->done = code >= 0 && (uint64_t)status_number(stats, "node.snapshots_done") >= one->number;
+    if (code >= 0 && is_fresh &&
+        (uint64_t)status_number(stats, "node.snapshots_asked") < one->number)
+        one->failure = "it restarted meanwhile: repeat the command";
+    json_decref(stats);
+    return one->done || one->failure != NULL;
+}
+
+static void await(
+    struct torc_client *client, struct snapshot *list, uint32_t count, uint64_t until_ns)
+{
+    for (;; cli_sleep_ns(POLL_NS)) {
+        bool all = true;
+        for (uint32_t i = 0; i < count; i++) {
+            const uint64_t now_ns = cli_now_ns();
+            all &= now_ns < until_ns && has_ended(client, &list[i], until_ns - now_ns);
+        }
+        if (all || cli_now_ns() >= until_ns)
+            return;
+    }
+}
+
+static void ask(struct torc_client *client, struct snapshot *one, uint64_t timeout_ns)
+{
+    const int status = torc_client_snapshot(client, one->member.id, timeout_ns, &one->number);
+    one->asked = status == 0;
+    one->asked_ns = cli_now_ns();
+    if (status == -TORC_EREFUSED)
+        one->failure =
+            "it keeps nothing on disk (durability: memory); torc backup FILE saves the data";
+    else if (status != 0)
+        one->failure = torc_strerror(status);
+}
+
+static void print_json(const struct snapshot *list, uint32_t count)
+{
+    json_t *json = json_object(), *nodes = json_array();
+    for (uint32_t i = 0; i < count; i++) {
+        json_t *one = json_object();
+        cli_set_number(one, "node", list[i].member.id);
+        cli_set_text(one, "name", list[i].member.name);
+        json_object_set_new(one, "asked", json_boolean(list[i].asked));
+        json_object_set_new(one, "done", json_boolean(list[i].done));
+        cli_set_text(one, "trouble", list[i].failure);
+        json_array_append_new(nodes, one);
+    }
+    json_object_set_new(json, "nodes", nodes);
+    cli_print_json(json);
+}
+
+static int report(const struct cli *cli, const struct snapshot *list, uint32_t count)
+{
+    int status = CLI_DONE;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct snapshot *one = &list[i];
+        if (one->failure != NULL) {
+            cli_say(cli, "node %u (%s): %s", one->member.id, one->member.name, one->failure);
+            status = CLI_NO;
+        } else if (!one->done) {
+            cli_say(cli, "node %u (%s) has not finished yet; it continues in the background",
+                one->member.id, one->member.name);
+            status = status == CLI_DONE ? CLI_UNKNOWN : status;
+        } else if (!cli->json) {
+            printf(
+                "node %u (%s): all snapshots are written anew\n", one->member.id, one->member.name);
+        }
+    }
+    if (cli->json)
+        print_json(list, count);
+    return status;
+}
+
+static int run_snapshot(struct cli *cli)
+{
+    int status = CLI_DONE;
+    uint32_t count = 0;
+    struct torc_member_info member;
+    const uint64_t until_ns = cli_now_ns() + cli->timeout_ns;
+    struct torc_client *client = cli_connect_admin(cli, &status);
+    if (client == NULL)
+        return status;
+    struct snapshot *list = calloc(TORC_NODES_MAX, sizeof *list);
+    for (uint32_t i = 0; list != NULL && torc_client_member(client, i, &member) == 0; i++)
+        if (member.id != 0 && (cli->node == 0 || cli->node == member.id))
+            list[count++].member = member;
+    if (count == 0)
+        cli_say(cli, "the cluster has no node %" PRIu64 "; torc member list shows its nodes",
+            cli->node);
+    /* a node that is down must not take the others' time */
+    for (uint32_t i = 0; i < count; i++)
+        ask(client, &list[i], cli->timeout_ns / (2 * count));
+    await(client, list, count, until_ns);
+    status = count == 0 ? CLI_NO : report(cli, list, count);
+    free(list);
+    torc_client_close(client);
+    return status;
+}
+
+const struct cli_verb cli_verbs_snapshot[] = {
+    {.name = "snapshot",
+        .usage = "[--node N]",
+        .what = "make nodes write snapshots and remove old logs from their disks",
+        .more = "Like BGREWRITEAOF in Redis, for clusters with durability: disk. For a copy of the "
+                "data, use torc backup.\n\nEach node writes snapshots of all its partitions in the "
+                "background. It then "
+                "removes the log segments that are older than the snapshots that it keeps "
+                "(disk.snapshots_kept). Reads and writes do not wait for this. The command waits "
+                "for up to "
+                "--timeout; the nodes continue after that. Nodes also do this by themselves before "
+                "their logs reach the size that disk.log sets.",
+        .exits = CLI_ITEMS({"0", "done"}, {"1", "refused, or not reached"},
+            {"2", "the command line is wrong"},
+            {"3", "not finished yet; it continues in the background"},
+            {"4", "the cluster cannot be reached"}),
+        .fields = CLI_ITEMS({"nodes", "node, name, asked, done, trouble"}),
+        .also = "compact snapshots backup",
+        .options = CLI_CLUSTER | CLI_NODE,
+        .run = run_snapshot},
+    {0}};

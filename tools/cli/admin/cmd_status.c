@@ -1,0 +1,247 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * status: the state of the cluster, for people, for programs and for monitoring.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "tools/cli/admin/status.h"
+
+#define LEADER_PAUSE_NS 50000000u /* between two searches for the leader */
+
+json_t *status_ask_leader(const struct cli *cli, struct torc_client *client,
+    json_t *(*ask)(struct torc_client *client, uint32_t leader, uint64_t timeout_ns), int *exit)
+{
+    const uint64_t until_ns = cli_now_ns() + cli->timeout_ns;
+    for (;;) {
+        struct status status = status_ask(client, cli->timeout_ns);
+        const uint32_t leader = (uint32_t)status_number(status.json, "cluster.leader");
+        json_t *answer =
+            status.leads ? ask(client, leader, cli->timeout_ns / 2 + LEADER_PAUSE_NS) : NULL;
+        const bool ends = answer == NULL && cli_now_ns() >= until_ns;
+        if (ends && status_check(cli, &status, exit)) {
+            char why[STATUS_TEXT_BYTES];
+            status_no_leader(&status, why);
+            cli_say(cli, "%s", status.leads ? "the leader did not answer in time: try again" : why);
+            *exit = CLI_NO;
+        }
+        status_free(&status);
+        if (answer != NULL || ends)
+            return answer;
+        cli_sleep_ns(LEADER_PAUSE_NS);
+    }
+}
+
+/* ---- for monitoring ---- */
+
+/* Exit statuses as monitoring plugins have them. */
+enum health { HEALTHY = 0, DEGRADED = 1, NOT_SERVING = 2 };
+
+static const char *const words[] = {
+    [HEALTHY] = "OK",
+    [DEGRADED] = "WARNING",
+    [NOT_SERVING] = "CRITICAL",
+};
+
+static long long members_up(const struct status *status)
+{
+    size_t i;
+    json_t *member;
+    long long up = 0;
+    json_array_foreach(json_object_get(status->json, "members"), i, member)
+    {
+        const char *state = status_text(member, "state");
+        const bool silent = status_lists(status->silent, status_number(member, "node"));
+        up += !silent && strcmp(state, "down") != 0 && strcmp(state, "severed") != 0;
+    }
+    return up;
+}
+
+/* True if a chain refuses writes because it has fewer members than min_members. */
+static bool refuses_writes(const json_t *status)
+{
+    size_t i;
+    json_t *chain;
+    json_array_foreach(json_object_get(status, "chains"), i, chain)
+    {
+        if (json_object_get(chain, "writes") != NULL)
+            return true;
+    }
+    return false;
+}
+
+/* Nodes of release 0.1 count no full partitions, but name their fullest. */
+static long long full_partitions(const json_t *status)
+{
+    const json_t *store = json_object_get(status, "store");
+    const long long full = status_number(store, "full_partitions");
+    return full > 0 ? full : status_number(store, "fullest_percent") >= 100;
+}
+
+/* Prints the line for monitoring systems, and returns its exit status. */
+static enum health check(const struct status *status)
+{
+    const json_t *json = status->json;
+    const long long up = members_up(status);
+    const long long all = (long long)json_array_size(json_object_get(json, "members"));
+    const long long few = status_number(json, "chains.short");
+    const long long waiting = status_number(json, "chains.waiting");
+    const long long first = status_number(json, "cluster.partitions");
+    const long long counted = status_number(json, "chains.full") + few + waiting;
+    const long long partitions = counted > first ? counted : first; /* of all classes */
+    const long long full = full_partitions(json);
+    const bool is_split = status_number(json, "cluster.foreign_nodes") > 0;
+    const bool is_in_doubt =
+        status_number(json_object_get(json, "store"), "prepared_oldest_s") >= STATUS_IN_DOUBT_S;
+    char text[STATUS_TEXT_BYTES] = "";
+    enum health health = HEALTHY;
+    if (few > 0 || up < all || status_unrepaired(json) > 0 || is_split || is_in_doubt)
+        health = DEGRADED;
+    if (!status->leads || waiting > 0 || refuses_writes(json) || full > 0)
+        health = NOT_SERVING;
+    if (!status->leads)
+        status_no_leader(status, text);
+    else
+        snprintf(text, sizeof text,
+            "%lld of %lld members up; of %lld partitions %lld short of replicas, %lld not "
+            "served%s%s",
+            up, all, partitions, few, waiting,
+            refuses_writes(json) ? "; some refuse writes: fewer replicas than min_members" : "",
+            status_unrepaired(json) > 0 ? "; replicas differ: see torc status" : "");
+    printf("%s: %s", words[health], text);
+    if (full > 0)
+        printf("; %lld full, so writes are refused: raise memory.kv, add a node, or delete keys",
+            full);
+    if (is_in_doubt)
+        fputs("; an XA branch has been prepared for over an hour: see torc tx list", stdout);
+    if (is_split && status->leads)
+        fputs("; " STATUS_TWO_HISTORIES, stdout);
+    printf(
+        " | members=%lld;;;0;%lld short=%lld;;;0;%lld waiting=%lld;;;0;%lld full=%lld;;;0;%lld\n",
+        up, all, few, partitions, waiting, partitions, full, partitions);
+    return health;
+}
+
+/* ---- the verb ---- */
+
+int status_show(const struct cli *cli, void (*print)(const struct status *status))
+{
+    int exit = CLI_DONE;
+    struct torc_client *client = cli_connect_admin(cli, &exit);
+    if (client == NULL)
+        return exit;
+    struct status status = status_ask(client, cli->timeout_ns);
+    if (status.json != NULL && print == status_print)
+        status_ask_stores(&status, client, cli->timeout_ns);
+    if (status_check(cli, &status, &exit)) {
+        if (cli->json)
+            cli_print_json(json_incref(status.json));
+        else
+            print(&status);
+        exit = status.leads ? CLI_DONE : CLI_NO;
+    }
+    status_free(&status);
+    torc_client_close(client);
+    return exit;
+}
+
+static int run_check(const struct cli *cli)
+{
+    int exit = CLI_DONE;
+    struct torc_client *client = cli_connect_admin(cli, &exit);
+    const char *cause = client == NULL ? cli_connect_error() : NULL;
+    if (client != NULL) {
+        struct status status = status_ask(client, cli->timeout_ns);
+        if (status.leads)
+            status_ask_stores(&status, client, cli->timeout_ns);
+        const bool known = status_check(cli, &status, &exit);
+        const enum health health = known ? check(&status) : NOT_SERVING;
+        status_free(&status);
+        torc_client_close(client);
+        if (known)
+            return (int)health;
+    }
+    printf("%s: %s\n", words[NOT_SERVING], cause != NULL ? cause : "no member answers");
+    return (int)NOT_SERVING;
+}
+
+static int run_status(struct cli *cli)
+{
+    if (!cli->check)
+        return status_show(cli, status_print);
+    if (!cli->json)
+        return run_check(cli);
+    return CLI_FAIL(cli, CLI_USAGE, "--check and --json cannot be combined");
+}
+
+const struct cli_verb cli_verbs_status[] = {
+    {.name = "status",
+        .usage = "[--check]",
+        .what = "show members, leader, and partitions that lack a replica",
+        .more =
+            "The first line counts partitions. A fully replicated partition has all its replicas. "
+            "One that is short of replicas is still served, unless it has fewer than "
+            "cluster.min_members. An unavailable one has no running replica. A replica is joining "
+            "while it is copied to a node, and leaving while a node gives it up. The epoch grows "
+            "with each change of the ring, and the term with each election of a leader.\n\n"
+            "The table has a row for each node: how many replicas it holds, and of how many "
+            "partitions it is the head (accepts writes) or the tail (answers them). Voters elect "
+            "the leader. lease is the time left until the node is replaced, if it stops answering "
+            "now. "
+            "store is the memory for keys and values.\n\n"
+            "Each partition that lacks a replica is listed with the reason and what to do. "
+            "Partitions \"of class 1\" and higher belong to buckets with partitions of their own "
+            "(torc help bucket).\n\n"
+            "--check prints one line for monitoring systems, in the format of Nagios plugins. It "
+            "exits with 0 if all members are up and all partitions have all "
+            "replicas; 1 if something is missing, replicas differ or an XA branch has been "
+            "prepared for an hour, but everything is served; "
+            "2 if there is no leader, no answer, or a partition that refuses reads or writes, also "
+            "because it is full.",
+        .exits =
+            CLI_ITEMS({"0", "a leader answered"}, {"1", "members answer, but there is no leader"},
+                {"2", "the command line is wrong"}, {"4", "the cluster cannot be reached"}),
+        .fields = CLI_ITEMS({"cluster.*, chains.*, node.*, live.*",
+                                "figures of the cluster and of the node that answered"},
+            {"members",
+                "node, name, address, workers, rack, state, role, replicas, heads, tails, joining, "
+                "lease_us (null if no leader reported it), safe_to_stop, vote_needed, "
+                "level_max (the highest level that it supports, if that is known). Only if "
+                "there is a reason: unheard_by (nodes that receive no data from this one, such as "
+                "\"1,3\"), isolated (why: data, disk or restarts), back_ms (time until it gets its "
+                "partitions back), early_deaths (how often it went down soon after it had received "
+                "its partitions), disk_ms (how long a slow disk takes for a sync), disk_needed "
+                "(the disk is slow, but the member cannot be isolated), clock_ahead_ms or "
+                "clock_behind_ms (how far its clock is from the others', if more than 100), "
+                "lacks_service (of some bucket, so that it gets no partitions of that bucket), "
+                "excluded (why it is down although it runs: unsigned, other_key, older_release, "
+                "other_revision, other_address, other_history, members_max or fenced), copy_needed "
+                "(its drain "
+                "waits, so as not "
+                "to leave "
+                "one copy)"},
+            {"chains",
+                "partitions that lack a replica or are changing: partition, has, of, why, member"},
+            {"chains.unlisted", "how many such partitions the list leaves out"},
+            {"digests.*",
+                "comparisons of replicas: partitions by their last outcome, as torc compare names "
+                "them; compared (partitions) and differed (replicas) since the leader started"},
+            {"differences", "the last 16 partitions whose replicas differed: partition, class, "
+                            "outcome, nodes (that differ), age_s, replicas (node:state:keys of "
+                            "each, such as \"1:a:500,2:b:499\")"},
+            {"store", "memory for keys and values, of the cluster (each partition counts once) and "
+                      "of each member (all its replicas): keys, bytes, quota, fullest_percent, "
+                      "fullest_partition, full_partitions, refused (writes refused as FULL), "
+                      "prepared (XA branches), prepared_oldest_s; "
+                      "complete: true if all "
+                      "members answered; null: unknown"},
+            {"longest_round_trip", "between two members, without time in queues: us, from, to"},
+            {"round_trip.*", "the longest one of the node that answered, and its timers"},
+            {"buckets", "the first 16: bucket, name, class, partitions, replicas"},
+            {"silent", "nodes that do not answer; only if there is no leader"}),
+        .examples = CLI_ITEMS({"status --seed 10.0.0.1,10.0.0.2", "asks one of the two nodes"},
+            {"status --check --timeout 2", "the line for a monitoring system"}),
+        .also = "stat state health info ping top",
+        .options = CLI_CLUSTER | CLI_CHECK,
+        .run = run_status},
+    {0}};

@@ -1,0 +1,247 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "tools/cli/admin/status.h"
+
+#include <string.h>
+
+#include "engine/base/text.h"
+#include "lib/client/client_host.h"
+#include "tools/common/status_json.h"
+
+#define TRIED_NAMED 8u /* addresses that a message lists */
+
+long long status_number(const json_t *json, const char *name)
+{
+    return (long long)json_integer_value(json_object_get(json, name));
+}
+
+const char *status_text(const json_t *json, const char *name)
+{
+    const char *text = json_string_value(json_object_get(json, name));
+    return text != NULL ? text : "-";
+}
+
+const json_t *status_member(const struct status *status, uint32_t node)
+{
+    size_t i;
+    json_t *member;
+    json_array_foreach(json_object_get(status->json, "members"), i, member)
+    {
+        if (status_number(member, "node") == (long long)node)
+            return member;
+    }
+    return NULL;
+}
+
+bool status_lists(const json_t *list, long long node)
+{
+    size_t i;
+    json_t *one;
+    json_array_foreach(list, i, one)
+    {
+        if (json_integer_value(one) == node)
+            return true;
+    }
+    return false;
+}
+
+/* ---- asking ---- */
+
+json_t *status_ask_node(struct torc_client *client, uint32_t node, uint64_t patience_ns, int *code)
+{
+    char *text = cli_ask(torc_client_status, client, node, patience_ns, code);
+    /* A node that this ring lacks may be in the next one. */
+    if (*code == -TORC_ENOTFOUND && client_ring_look(client, client_now_ns() + patience_ns))
+        text = cli_ask(torc_client_status, client, node, patience_ns, code);
+    return text != NULL ? status_json(text) : NULL;
+}
+
+/* False for the status of a non-member, and of a node that restarted without its state. */
+static bool is_formed(const json_t *json)
+{
+    return json_array_size(json_object_get(json, "members")) > 0;
+}
+
+static bool is_better(const json_t *json, const json_t *than)
+{
+    const bool leader = status_number(json, "cluster.leader") != 0;
+    if (than == NULL || is_formed(json) != is_formed(than))
+        return than == NULL || is_formed(json);
+    if (leader != (status_number(than, "cluster.leader") != 0))
+        return leader;
+    return status_number(json, "cluster.epoch") > status_number(than, "cluster.epoch");
+}
+
+static void ask_one(
+    struct status *status, struct torc_client *client, uint32_t node, uint64_t patience_ns)
+{
+    int code = 0;
+    json_t *json = status_ask_node(client, node, patience_ns, &code);
+    if (code == -TORC_ETIMEDOUT)
+        json_array_append_new(status->silent, cli_json_u64(node));
+    if (json == NULL)
+        return;
+    if (!is_formed(json))
+        json_array_append_new(status->forgot, cli_json_u64(node));
+    status->leads = is_formed(json) && status_number(json, "cluster.leader") == (long long)node;
+    if (!status->leads && !is_better(json, status->json)) {
+        json_decref(json);
+        return;
+    }
+    json_decref(status->json);
+    status->json = json;
+}
+
+/* Returns how long to wait for one node, so that all `left` nodes are asked in time. */
+static uint64_t patience(uint64_t timeout_ns, uint64_t until_ns, uint32_t left)
+{
+    const uint64_t now_ns = cli_now_ns(), min_ns = timeout_ns / 64, max_ns = timeout_ns / 8;
+    const uint64_t share_ns = now_ns < until_ns ? (until_ns - now_ns) / left : 0;
+    return share_ns < min_ns ? min_ns : share_ns < max_ns ? share_ns : max_ns;
+}
+
+struct status status_ask(struct torc_client *client, uint64_t timeout_ns)
+{
+    struct status status = {.silent = json_array(), .forgot = json_array(), .tried = json_array()};
+    const uint64_t until_ns = cli_now_ns() + timeout_ns;
+    struct torc_ring_info ring = {0};
+    struct torc_member_info member;
+    (void)torc_client_ring(client, timeout_ns, &ring);
+    for (uint32_t i = 0; !status.leads && torc_client_member(client, i, &member) == 0; i++) {
+        const uint32_t left = ring.members > i ? ring.members - i : 1;
+        if (member.id == 0 || member.id == status.leader)
+            continue;
+        json_array_append_new(status.tried, json_string(address_text(member.address).text));
+        ask_one(&status, client, member.id, patience(timeout_ns, until_ns, left));
+        const uint32_t leader = (uint32_t)status_number(status.json, "cluster.leader");
+        if (status.leads || leader == 0 || leader == status.leader ||
+            status_lists(status.silent, leader))
+            continue;
+        status.leader = leader;
+        ask_one(&status, client, leader, timeout_ns / 4); /* it has the most to do */
+    }
+    json_t *members = json_object_get(status.json, "members");
+    if (status.leads)
+        json_array_clear(status.silent); /* not all were asked */
+    else                                 /* without a leader, safe_to_stop is outdated */
+        for (size_t i = 0; i < json_array_size(members); i++)
+            json_object_set_new(json_array_get(members, i), "safe_to_stop", json_false());
+    if (status.json != NULL)
+        json_object_set(status.json, "silent", status.silent);
+    return status;
+}
+
+/* ---- how full the stores are ---- */
+
+static void copy_field(json_t *to, const char *name, json_t *from, const char *key)
+{
+    json_object_set(to, name, json_object_get(from, key));
+}
+
+/* `prefix`: "store." for all replicas of a node, "store.head_" for what is only its own. */
+static json_t *store_json(json_t *node, const char *prefix)
+{
+    static const char *const sums[] = {"keys", "bytes", "quota"};
+    static const char *const others[] = {"fullest_percent", "fullest_partition", "full_partitions",
+        "refused", "prepared", "prepared_oldest_s"};
+    char key[64];
+    json_t *store = json_object();
+    for (size_t i = 0; i < CLI_COUNT(sums); i++) {
+        snprintf(key, sizeof key, "%s%s", prefix, sums[i]);
+        copy_field(store, sums[i], node, key);
+    }
+    for (size_t i = 0; i < CLI_COUNT(others); i++) {
+        snprintf(key, sizeof key, "store.%s", others[i]);
+        copy_field(store, others[i], node, key);
+    }
+    return store;
+}
+
+static void add_store(json_t *sum, json_t *store)
+{
+    static const char *const added[] = {
+        "keys", "bytes", "quota", "full_partitions", "refused", "prepared"};
+    for (size_t i = 0; i < CLI_COUNT(added); i++)
+        json_object_set_new(sum, added[i],
+            json_integer(status_number(sum, added[i]) + status_number(store, added[i])));
+    if (status_number(store, "prepared_oldest_s") >= status_number(sum, "prepared_oldest_s"))
+        copy_field(sum, "prepared_oldest_s", store, "prepared_oldest_s");
+    if (json_object_get(sum, "fullest_percent") != NULL &&
+        status_number(sum, "fullest_percent") >= status_number(store, "fullest_percent"))
+        return;
+    copy_field(sum, "fullest_percent", store, "fullest_percent");
+    copy_field(sum, "fullest_partition", store, "fullest_partition");
+}
+
+/* Keeps the node's longest round trip in the status, unless another node has a longer one. */
+static void note_round_trip(json_t *status, json_t *node, uint32_t id)
+{
+    if (status_number(node, "round_trip.us") <=
+        status_number(json_object_get(status, "longest_round_trip"), "us"))
+        return;
+    json_t *longest = json_object();
+    copy_field(longest, "us", node, "round_trip.us");
+    json_object_set_new(longest, "from", cli_json_u64(id));
+    copy_field(longest, "to", node, "round_trip.to");
+    json_object_set_new(status, "longest_round_trip", longest);
+}
+
+void status_ask_stores(const struct status *status, struct torc_client *client, uint64_t timeout_ns)
+{
+    const uint64_t until_ns = cli_now_ns() + timeout_ns;
+    json_t *members = json_object_get(status->json, "members"), *member;
+    json_t *sum = json_object();
+    uint32_t left = (uint32_t)json_array_size(members);
+    bool complete = true, any = false;
+    size_t i;
+    json_array_foreach(members, i, member)
+    {
+        const uint32_t id = (uint32_t)status_number(member, "node");
+        const bool down =
+            strcmp(status_text(member, "state"), "down") == 0 || status_lists(status->silent, id);
+        int code = 0;
+        json_t *node = down ? NULL
+                            : status_ask_node(client, id,
+                                  patience(timeout_ns, until_ns, left - (uint32_t)i), &code);
+        const bool known = json_object_get(node, "store.quota") != NULL;
+        json_object_set_new(member, "store", known ? store_json(node, "store.") : json_null());
+        if (known) {
+            json_t *own = store_json(node, "store.head_");
+            add_store(sum, own);
+            json_decref(own);
+        }
+        note_round_trip(status->json, node, id);
+        any |= known;
+        complete &= known;
+        json_decref(node);
+    }
+    json_object_set_new(sum, "complete", json_boolean(complete));
+    json_object_set_new(status->json, "store", any ? json_incref(sum) : json_null());
+    json_decref(sum);
+}
+
+void status_free(struct status *status)
+{
+    json_decref(status->json);
+    json_decref(status->silent);
+    json_decref(status->forgot);
+    json_decref(status->tried);
+    *status = (struct status){0};
+}
+
+bool status_check(const struct cli *cli, const struct status *status, int *exit)
+{
+    char tried[STATUS_TEXT_BYTES];
+    struct text text;
+    if (status->json != NULL)
+        return true;
+    text_init(&text, tried, sizeof tried);
+    for (size_t i = 0; i < json_array_size(status->tried) && i <= TRIED_NAMED; i++)
+        text_format(&text, "%s%s", i > 0 ? ", " : "",
+            i < TRIED_NAMED ? json_string_value(json_array_get(status->tried, i)) : "...");
+    cli_say(cli,
+        "none of the %zu members that were asked answered, at %s: start them. If they run, these "
+        "addresses must be reachable from here: a forwarded port is not enough",
+        json_array_size(status->silent), tried);
+    *exit = CLI_UNREACHABLE;
+    return false;
+}

@@ -1,0 +1,561 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The status of a cluster for a person.
+ */
+#include <stdarg.h>
+#include <string.h>
+
+#include "tools/cli/admin/status.h"
+
+#define NAMED_MAX 8u /* nodes that a sentence lists */
+
+/* ---- why there is no leader ---- */
+
+struct line {
+    char *text;
+    size_t used;
+};
+
+__attribute__((format(printf, 2, 3))) static void add(struct line *line, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    const int more =
+        vsnprintf(line->text + line->used, STATUS_TEXT_BYTES - line->used, format, arguments);
+    va_end(arguments);
+    line->used += more > 0 ? (size_t)more : 0;
+    if (line->used >= STATUS_TEXT_BYTES)
+        line->used = STATUS_TEXT_BYTES - 1;
+}
+
+/* "node 3", "nodes 1, 2 and 3" */
+static void add_nodes(struct line *line, const json_t *nodes)
+{
+    const size_t count = json_array_size(nodes), shown = count < NAMED_MAX ? count : NAMED_MAX;
+    add(line, count == 1 ? "node" : "nodes");
+    for (size_t i = 0; i < shown; i++)
+        add(line, "%s%lld",
+            i == 0                             ? " "
+            : i + 1 == shown && shown == count ? " and "
+                                               : ", ",
+            (long long)json_integer_value(json_array_get(nodes, i)));
+    if (count > shown)
+        add(line, " and %zu more", count - shown);
+}
+
+/* Returns the nodes of `list` that are voters, and the number of all voters in *voters. */
+static json_t *voters_among(const struct status *status, const json_t *list, size_t *voters)
+{
+    size_t i;
+    json_t *member, *found = json_array();
+    *voters = 0;
+    json_array_foreach(json_object_get(status->json, "members"), i, member)
+    {
+        const char *role = status_text(member, "role");
+        if (strcmp(role, "voter") != 0 && strcmp(role, "leader") != 0)
+            continue;
+        ++*voters;
+        if (status_lists(list, status_number(member, "node")))
+            json_array_append(found, json_object_get(member, "node"));
+    }
+    return found;
+}
+
+/* For the case that no node that answers knows any member. */
+static void add_unformed(struct line *line, const struct status *status)
+{
+    add(line,
+        "no leader is known, and the nodes that answer do not know the cluster's state yet; ");
+    if (json_array_size(status->silent) == 0) {
+        add(line, "the cluster starts once its first voters reach each other: their logs name what "
+                  "prevents that");
+        return;
+    }
+    add_nodes(line, status->silent);
+    add(line, json_array_size(status->silent) == 1 ? " does not answer: start it"
+                                                   : " do not answer: start them");
+}
+
+/* The command that recovers without the members that do not answer, or have lost their state. */
+static void add_recover(struct line *line, const struct status *status)
+{
+    json_t *lost = json_array(), *member;
+    size_t i;
+    json_array_foreach(json_object_get(status->json, "members"), i, member)
+    {
+        const long long node = status_number(member, "node");
+        if (status_lists(status->silent, node) || status_lists(status->forgot, node) ||
+            json_object_get(member, "excluded") != NULL)
+            json_array_append(lost, json_object_get(member, "node"));
+    }
+    add(line, "torc cluster recover");
+    for (i = 0; i < json_array_size(lost) && json_array_size(lost) <= NAMED_MAX; i++)
+        add(line, "%s%lld", i == 0 ? " --lost " : ",",
+            (long long)json_integer_value(json_array_get(lost, i)));
+    json_decref(lost);
+}
+
+void status_no_leader(const struct status *status, char text[STATUS_TEXT_BYTES])
+{
+    struct line line = {.text = text};
+    size_t voters = 0;
+    json_t *silent = voters_among(status, status->silent, &voters);
+    json_t *forgot = voters_among(status, status->forgot, &voters);
+    const size_t needed = voters / 2 + 1, away = json_array_size(silent);
+    const size_t votes = voters - json_array_size(forgot);
+    text[0] = 0;
+    if (status_number(status->json, "cluster.foreign_nodes") > 0) {
+        add(&line, "no leader is known: " STATUS_TWO_HISTORIES ". If the old data_dirs are lost: ");
+        add_recover(&line, status);
+    } else if (json_object_get(status->json, "node.recovering") != NULL) {
+        add(&line, "no leader is known: a forced election has begun. If it does not end, repeat ");
+        add_recover(&line, status);
+    } else if (voters == 0) {
+        add_unformed(&line, status);
+    } else {
+        add(&line, "no leader is known: ");
+        if (json_array_size(forgot) > 0) {
+            add_nodes(&line, forgot);
+            add(&line, " restarted without the Raft log that %s voted with; ",
+                json_array_size(forgot) == 1 ? "it" : "they");
+        }
+        if (away > 0) {
+            add_nodes(&line, silent);
+            add(&line,
+                away == 1 ? ", which votes, does not answer; " : ", which vote, do not answer; ");
+        }
+        if (votes < needed)
+            add(&line,
+                "%zu of %zu voters are needed, and only %zu can still vote. To see what survives: ",
+                needed, voters, votes);
+        else if (votes - away < needed)
+            add(&line, "start %s: %zu of %zu voters are needed. If too many are lost for good: ",
+                away == 1 ? "it" : "them", needed, voters);
+        else
+            add(&line, "enough voters answer, so one of them should lead soon: ask again");
+        if (votes - away < needed || votes < needed)
+            add_recover(&line, status);
+    }
+    json_decref(silent);
+    json_decref(forgot);
+}
+
+/* ---- all ---- */
+
+/* Why a member is isolated, and when it gets its partitions back, as far as the leader said. */
+static void print_health(const json_t *member)
+{
+    const char *isolated = status_text(member, "isolated");
+    const long long disk_ms = status_number(member, "disk_ms");
+    const long long early = status_number(member, "early_deaths");
+    const json_t *back = json_object_get(member, "back_ms");
+    char when[80] = "";
+    if (json_is_integer(back))
+        snprintf(when, sizeof when, "; it gets its partitions back in %lld s if it stays healthy",
+            ((long long)json_integer_value(back) + 999) / 1000);
+    if (strcmp(isolated, "disk") == 0)
+        printf("%6s  isolated: its disk hangs or is much slower than the disks of the others (%lld "
+               "ms for a sync): check the disk%s\n",
+            "", disk_ms, when);
+    else if (json_is_true(json_object_get(member, "disk_needed")))
+        printf("%6s  its disk hangs or is much slower than the disks of the others (%lld ms for a "
+               "sync) and delays writes; too few others hold its partitions to isolate it: check "
+               "the disk, or add members\n",
+            "", disk_ms);
+    if (strcmp(isolated, "restarts") == 0)
+        printf("%6s  isolated: it went down %lld time%s soon after it had received its partitions: "
+               "read in its log why%s\n",
+            "", early, early == 1 ? "" : "s", when);
+    else if (strcmp(isolated, "data") == 0 && when[0] != 0)
+        printf("%6s  isolated%s\n", "", when);
+}
+
+static void print_clock(const json_t *member)
+{
+    const long long ahead = status_number(member, "clock_ahead_ms");
+    const long long behind = status_number(member, "clock_behind_ms");
+    if (ahead + behind != 0)
+        printf("%6s  its clock is %lld ms %s the others': set it by NTP. It changes nothing "
+               "while most clocks are right\n",
+            "", ahead + behind, ahead != 0 ? "ahead of" : "behind");
+}
+
+/* Why a member is down although it runs. */
+static const struct cli_item exclusions[] = {
+    {"unsigned", "it runs, but does not sign its packets: copy the key file to it"},
+    {"other_address", "a node with its id runs at another address, but lacks its data_dir: check "
+                      "DNS if it has a host name; else remove and add it"},
+    {"other_history", "it runs, but has the data of another cluster of this name"},
+    {"fenced", "it runs, but has the data from before a forced recovery: stop it, empty its "
+               "data_dir, and start it again"},
+    {"other_key", "it runs, but has another key: compare torc key show there and on another node"},
+    {"members_max", "it runs, but needs the cluster.members_max of the other nodes"},
+    {"other_revision", "it runs, but its service cannot act as the revision in force: install "
+                       "the shared object of the others, or one with more earlier_revisions"},
+    {"older_release", "it runs, but its release does not support the cluster's level: upgrade it"},
+    {0},
+};
+
+static void print_member(const struct status *status, const json_t *member)
+{
+    const bool silent = status_lists(status->silent, status_number(member, "node"));
+    const json_t *lease = json_object_get(member, "lease_us");
+    char lease_text[24] = "-";
+    if (json_is_integer(lease))
+        snprintf(lease_text, sizeof lease_text, "%.1f ms", (double)json_integer_value(lease) / 1e3);
+    printf("%6lld  %-14s %-21s %-9s %-8s %9lld %6lld %6lld %8lld  %s%s\n",
+        status_number(member, "node"), status_text(member, "name"), status_text(member, "address"),
+        silent ? "no answer" : status_text(member, "state"), status_text(member, "role"),
+        status_number(member, "replicas"), status_number(member, "heads"),
+        status_number(member, "tails"), status_number(member, "joining"), lease_text,
+        json_is_true(json_object_get(member, "safe_to_stop"))  ? "  safe to stop"
+        : json_is_true(json_object_get(member, "vote_needed")) ? "  its vote is needed"
+                                                               : "");
+    if (json_object_get(member, "excluded") != NULL)
+        printf("%6s  %s\n", "", status_explain(exclusions, status_text(member, "excluded")));
+    else if (json_object_get(member, "unheard_by") != NULL && silent)
+        printf("%6s  it does not answer: check that its torcd runs, then the network\n", "");
+    else if (json_object_get(member, "unheard_by") != NULL)
+        printf("%6s  data packets do not pass between it and node %s: check firewall, MTU and "
+               "cabling\n",
+            "", status_text(member, "unheard_by"));
+    if (json_is_true(json_object_get(member, "copy_needed")))
+        printf(
+            "%6s  its drain waits, since a member is down or isolated and one copy would be left: "
+            "bring that member back, add a node, or torc member drain %lld --force\n",
+            "", status_number(member, "node"));
+    print_health(member);
+    print_clock(member);
+    if (json_object_get(member, "lacks_service") != NULL)
+        printf(
+            "%6s  lacks the service %s or its revision, so it gets no partitions of buckets with "
+            "it: add the shared object to services in its configuration, and restart it\n",
+            "", status_text(member, "lacks_service"));
+}
+
+void status_print_members(const struct status *status)
+{
+    size_t i;
+    json_t *member;
+    printf("%6s  %-14s %-21s %-9s %-8s %9s %6s %6s %8s  %s\n", "node", "name", "address", "state",
+        "role", "replicas", "heads", "tails", "joining", "lease");
+    json_array_foreach(json_object_get(status->json, "members"), i, member)
+        print_member(status, member);
+}
+
+/* Why a chain lacks a replica or is changing. */
+static const struct cli_item chain_whys[] = {
+    {"waits_for_reset", "all nodes that held its data have lost it: torc partition reset "
+                        "NUMBER --accept-loss starts it empty"},
+    {"starts_empty", "starts empty, as an operator ordered"},
+    {"waits_for_member", "waits for the last node that holds its data, which is down: start it"},
+    {"waits_for_log", "all its replicas restarted: it waits for one with a complete log, or "
+                      "for all of them; if all logs are damaged, torc partition reset "
+                      "NUMBER --accept-loss continues with the longest log"},
+    {"joining", "a replica is being copied to a node: see torc transfers"},
+    {"leaving", "a replica is leaving a node"},
+    {"severed", "a node that should hold a replica is isolated: see above"},
+    {"paused", "transfers are paused: torc transfers resume"},
+    {"no_member_free", "no other node is up and has capacity: start or add one"},
+    {"no_memory", "the other nodes have too little memory.kv for one more replica: add a node, or "
+                  "delete keys"},
+    {"cannot_leave", "a drained node cannot leave it, as no other node is up and has capacity: "
+                     "start or add one"},
+    {0},
+};
+
+const char *status_explain(const struct cli_item *item, const char *name)
+{
+    for (; item->name != NULL; item++)
+        if (strcmp(item->name, name) == 0)
+            return item->text;
+    return name;
+}
+
+/* True if two chains lack as many replicas, for the same reason. */
+static bool lack_the_same(const json_t *a, const json_t *b)
+{
+    static const char *const fields[] = {"has", "of", "why", "member", "writes", "class"};
+    for (size_t i = 0; i < CLI_COUNT(fields); i++) {
+        const json_t *one = json_object_get(a, fields[i]), *other = json_object_get(b, fields[i]);
+        if (one != other && !json_equal(one, other))
+            return false;
+    }
+    return true;
+}
+
+/* The id of the first member that is down although it runs, or 0. */
+static long long first_excluded(const json_t *status)
+{
+    size_t i;
+    json_t *member;
+    json_array_foreach(json_object_get(status, "members"), i, member)
+    {
+        if (json_object_get(member, "excluded") != NULL)
+            return status_number(member, "node");
+    }
+    return 0;
+}
+
+/* "partition 3", "partitions 0 to 255" */
+static void print_chain(const json_t *status, const json_t *chain, long long last)
+{
+    const char *why = status_text(chain, "why");
+    const long long excluded = strcmp(why, "no_member_free") == 0 ? first_excluded(status) : 0;
+    const long long first = status_number(chain, "partition");
+    if (first == last)
+        printf("partition %lld", first);
+    else
+        printf("partitions %lld to %lld", first, last);
+    if (status_number(chain, "class") != 0)
+        printf(" of class %lld", status_number(chain, "class"));
+    if (strcmp(why, "waits_for_member") == 0 || strcmp(why, "waits_for_log") == 0)
+        printf(": 0 of %lld replicas serve: ", status_number(chain, "of"));
+    else
+        printf(
+            ": %lld of %lld replicas: ", status_number(chain, "has"), status_number(chain, "of"));
+    if (excluded != 0)
+        printf("no other node is up and has capacity: see above why node %lld is down", excluded);
+    else
+        fputs(status_explain(chain_whys, why), stdout);
+    if (status_number(chain, "member") != 0)
+        printf(" (node %lld)", status_number(chain, "member"));
+    if (json_object_get(chain, "writes") != NULL)
+        printf("; writes are refused: fewer replicas than min_members");
+    putchar('\n');
+}
+
+static void print_chains(const json_t *status)
+{
+    const json_t *chains = json_object_get(status, "chains");
+    const size_t count = json_array_size(chains);
+    for (size_t i = 0, next; i < count; i = next) {
+        const json_t *first = json_array_get(chains, i);
+        long long last = status_number(first, "partition");
+        for (next = i + 1; next < count; next++, last++) {
+            const json_t *chain = json_array_get(chains, next);
+            if (status_number(chain, "partition") != last + 1 || !lack_the_same(first, chain))
+                break;
+        }
+        print_chain(status, first, last);
+    }
+    if (status_number(status, "chains.unlisted") > 0)
+        printf("... and %lld partitions more\n", status_number(status, "chains.unlisted"));
+}
+
+const char *status_partition(const json_t *row, char text[48])
+{
+    const long long class = status_number(row, "class"), number = status_number(row, "partition");
+    if (class != 0)
+        snprintf(text, 48, "%lld.%lld", class, number);
+    else
+        snprintf(text, 48, "%lld", number);
+    return text;
+}
+
+const char *status_size(long long bytes, char text[32])
+{
+    static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB"};
+    double size = (double)bytes;
+    size_t unit = 0;
+    for (; size >= 1024 && unit + 1 < CLI_COUNT(units); unit++)
+        size /= 1024;
+    snprintf(text, 32, unit == 0 ? "%.0f %s" : "%.1f %s", size, units[unit]);
+    return text;
+}
+
+const char *status_time(long long ms, char text[32])
+{
+    if (ms < 100)
+        snprintf(text, 32, "%s", ms == 0 ? "-" : "< 0.1 s");
+    else if (ms < 10000)
+        snprintf(text, 32, "%.1f s", (double)ms / 1e3);
+    else if (ms < 120000)
+        snprintf(text, 32, "%lld s", ms / 1000);
+    else if (ms < 7200000)
+        snprintf(text, 32, "%lld min", ms / 60000);
+    else
+        snprintf(text, 32, "%.1f h", (double)ms / 3.6e6);
+    return text;
+}
+
+static void print_store(const char *whose, const json_t *store)
+{
+    char used[32], quota[32];
+    if (!json_is_object(store))
+        return;
+    const long long keys = status_number(store, "keys"), refused = status_number(store, "refused");
+    const long long percent = status_number(store, "fullest_percent");
+    const bool is_complete = !json_is_false(json_object_get(store, "complete"));
+    printf("%s: %s%lld key%s, %s of %s", whose, is_complete ? "" : "at least ", keys,
+        keys == 1 ? "" : "s", status_size(status_number(store, "bytes"), used),
+        status_size(status_number(store, "quota"), quota));
+    if (percent > 0 || keys == 0) /* partitions that evict do not count */
+        printf("; fullest partition: %lld at %lld %%", status_number(store, "fullest_partition"),
+            percent);
+    if (refused > 0)
+        printf("; %lld write%s refused as FULL (out of memory)", refused, refused == 1 ? "" : "s");
+    puts(is_complete ? "" : " (some members did not answer and are not counted)");
+}
+
+static void print_borrowers(const json_t *status)
+{
+    char share[32], largest[32], limit[32];
+    const long long count = status_number(status, "memory.borrowers");
+    if (count <= 0)
+        return;
+    printf("  %lld partition%s more than the equal share of %s; partition %lld has %s, and the "
+           "limit is %s\n",
+        count, count == 1 ? " has" : "s have",
+        status_size(status_number(status, "memory.partition"), share),
+        status_number(status, "memory.largest_partition"),
+        status_size(status_number(status, "memory.largest_quota"), largest),
+        status_size(status_number(status, "memory.partition_limit"), limit));
+}
+
+/* The cluster counts each partition once, a node each replica that it has. */
+static void print_stores(const json_t *status)
+{
+    size_t i;
+    json_t *member;
+    char whose[32];
+    if (!json_is_object(json_object_get(status, "store")))
+        return;
+    putchar('\n');
+    print_store("store", json_object_get(status, "store"));
+    print_borrowers(status);
+    if (json_is_false(json_object_get(status, "memory.survives_loss")))
+        puts("  after the loss of one node the others could not hold all replicas: add a node, or "
+             "delete keys");
+    json_array_foreach(json_object_get(status, "members"), i, member)
+    {
+        snprintf(whose, sizeof whose, "  node %lld", status_number(member, "node"));
+        print_store(whose, json_object_get(member, "store"));
+    }
+}
+
+static void print_round_trip(const json_t *status)
+{
+    const json_t *longest = json_object_get(status, "longest_round_trip");
+    const long long us = status_number(longest, "us");
+    const long long heartbeat_us = status_number(status, "round_trip.heartbeat_us");
+    const long long lease_us = status_number(status, "round_trip.lease_us");
+    if (us == 0)
+        return;
+    printf("\nlongest round trip: %.2f ms, between nodes %lld and %lld\n", (double)us / 1e3,
+        status_number(longest, "from"), status_number(longest, "to"));
+    if (lease_us != 0 && (2 * heartbeat_us < us || lease_us < 10 * us))
+        printf("warning: members may be taken for failed at this round trip: set cluster.heartbeat "
+               "to at least %lld ms, and cluster.lease to at least %lld ms\n",
+            (us / 2 + 999) / 1000, (10 * us + 999) / 1000);
+}
+
+static void print_branches(const json_t *store)
+{
+    const long long count = status_number(store, "prepared");
+    const long long oldest_s = status_number(store, "prepared_oldest_s");
+    char time[32];
+    if (oldest_s >= STATUS_IN_DOUBT_S)
+        printf("warning: an XA branch has been prepared for %s, and holds its keys (%lld in all): "
+               "start its transaction manager, or see torc tx list\n",
+            status_time(oldest_s * 1000, time), count);
+}
+
+/* What the first line does not show, and nobody should overlook. */
+static void print_warnings(const struct status *status)
+{
+    const json_t *json = status->json;
+    const long long full = status_number(json_object_get(json, "store"), "full_partitions");
+    const char *protect = status_text(json, "cluster.protect");
+    if (status->leads && status_number(json, "cluster.foreign_nodes") > 0)
+        puts("warning: " STATUS_TWO_HISTORIES);
+    if (full > 0)
+        printf("warning: %lld partition%s full, and writes are refused: raise memory.kv, add a "
+               "node, or delete keys\n",
+            full, full == 1 ? " is" : "s are");
+    print_branches(json_object_get(json, "store"));
+    if (json_object_get(json, "node.unapplied") != NULL)
+        printf("warning: a setting of the configuration is not in force: run torc bucket change "
+               "default %s, or edit the files\n",
+            status_text(json, "node.unapplied"));
+    const long long rack = status_number(json, "cluster.critical_rack");
+    if (rack != 0) {
+        char number[24];
+        snprintf(number, sizeof number, "%lld", rack);
+        printf("warning: the loss of rack %s would leave no majority of voters: run members in "
+               "three racks, and at least three voters\n",
+            json_is_string(json_object_get(json, "cluster.critical_rack_name"))
+                ? status_text(json, "cluster.critical_rack_name")
+                : number);
+    }
+    if (strcmp(protect, "none") == 0 || strcmp(protect, "offer") == 0)
+        puts("warning: unsigned packets are accepted, so whoever reaches the nodes can read and "
+             "change all data: torc help key");
+}
+
+static void print_changes(const json_t *json)
+{
+    size_t i;
+    const json_t *row;
+    json_array_foreach(json_object_get(json, "changes"), i, row)
+    {
+        printf("\nbucket %s is changing to %lld replicas, durability %s, on_loss %s",
+            status_text(row, "name"), status_number(row, "replicas"),
+            status_text(row, "durability"), status_text(row, "on_loss"));
+        if (status_number(row, "awaits") != 0)
+            printf("; it waits for node %lld", status_number(row, "awaits"));
+        putchar('\n');
+    }
+}
+
+void status_print(const struct status *status)
+{
+    const json_t *json = status->json;
+    if (status_number(json, "node.removed") != 0) {
+        printf("this node was removed from the cluster at epoch %lld, and no member that it knew "
+               "answers; --seed names others\n",
+            status_number(json, "node.removed"));
+        return;
+    }
+    char leader[32] = "no leader";
+    if (status->leads) {
+        snprintf(leader, sizeof leader, "leader %lld", status_number(json, "cluster.leader"));
+    } else {
+        char why[STATUS_TEXT_BYTES];
+        status_no_leader(status, why);
+        puts(why);
+        if (json_array_size(json_object_get(json, "members")) == 0)
+            return;
+        puts("the last known state, from when there was a leader:\n");
+    }
+    const long long all = status_number(json, "chains.full") + status_number(json, "chains.short") +
+                          status_number(json, "chains.waiting");
+    printf("epoch %lld, %s (term %lld); ", status_number(json, "cluster.epoch"), leader,
+        status_number(json, "cluster.term"));
+    if (all > status_number(json, "cluster.partitions"))
+        printf("%lld partitions in all buckets: ", all);
+    else
+        printf("%lld partitions of %lld replicas: ", status_number(json, "cluster.partitions"),
+            status_number(json, "cluster.replicas"));
+    printf("%lld fully replicated, %lld short of replicas, %lld unavailable; %lld replicas "
+           "joining, %lld leaving\n",
+        status_number(json, "chains.full"), status_number(json, "chains.short"),
+        status_number(json, "chains.waiting"), status_number(json, "chains.joining"),
+        status_number(json, "chains.leaving"));
+    print_warnings(status);
+    putchar('\n');
+    status_print_members(status);
+    print_stores(json);
+    print_round_trip(json);
+    status_print_comparisons(json);
+    if (json_array_size(json_object_get(json, "chains")) > 0)
+        putchar('\n');
+    print_chains(json);
+    print_changes(json);
+    if (json_object_get(json, "cluster.level_ready") != NULL)
+        puts("\nall nodes run the new release: torc upgrade finish turns its features on");
+    if (json_object_get(json, "cluster.revision_ready") != NULL)
+        puts("\nall nodes have a new revision of a service: torc upgrade finish turns it on");
+    if (json_object_get(json, "cluster.transfers") != NULL)
+        puts("\ntransfers are paused, so no lost replica is replaced: torc transfers resume");
+}

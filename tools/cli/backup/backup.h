@@ -1,0 +1,242 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Backup files, as docs/reference/storage.md describes them: written block by block, and read to
+ * verify or restore them.
+ *
+ *   head | bucket ... | records or gap ... | end
+ */
+#ifndef CLI_BACKUP_BACKUP_H
+#define CLI_BACKUP_BACKUP_H
+
+#include <assert.h>
+
+#include <torc/scan.h>
+
+#include "engine/wire/messages.h"
+#include "tools/cli/backup/items.h"
+
+#define BACKUP_MAGIC    "TORCBKUP" /* 8 bytes, with which each block begins */
+#define BACKUP_VERSION  1u
+#define BACKUP_BODY_MAX (UINT32_C(1) << 20)
+
+enum backup_kind {
+    BACKUP_HEAD = 1,    /* struct backup_head */
+    BACKUP_BUCKET = 2,  /* struct backup_bucket */
+    BACKUP_RECORDS = 3, /* struct backup_partition, then records as frozen scans have them */
+    BACKUP_END = 4,     /* struct backup_end */
+    BACKUP_GAP = 5, /* struct backup_gap. Releases without this kind refuse an incomplete backup */
+    /* As RECORDS, with roots or pages. Releases without this kind would restore them as strings */
+    BACKUP_ITEMS = 6,
+};
+
+/* Little-endian, packed; what is reserved is 0. */
+struct WIRE_PACKED backup_block {
+    uint8_t magic[8];
+    uint32_t crc; /* CRC32C of all behind it, the body included */
+    uint16_t version;
+    uint16_t kind;  /* enum backup_kind */
+    uint32_t bytes; /* of the body */
+    uint32_t reserved;
+    uint64_t number; /* from 0, in the file */
+};
+static_assert(sizeof(struct backup_block) == 32, "block");
+
+enum backup_flags {
+    BACKUP_SOME_BUCKETS = 1, /* chosen by --bucket, or by an account */
+    BACKUP_SOME_KEYS = 2,    /* chosen by a prefix */
+    BACKUP_OF_DIRECTORIES = 4,
+};
+
+struct WIRE_PACKED backup_head {
+    uint64_t cluster;
+    uint64_t begun_ms; /* since 1970 */
+    uint8_t flags;     /* enum backup_flags */
+    uint8_t reserved[15];
+};
+
+/* Settings in which a bucket differs from the first one. A restore takes all others from the
+ * cluster. */
+enum backup_differs {
+    BACKUP_REPLICAS = 1,
+    BACKUP_HASH = 2,
+    BACKUP_DURABILITY = 4,
+    BACKUP_SERVICE = 8,
+    BACKUP_FEED = 16, /* it has one, whether or not the first bucket does */
+};
+
+struct WIRE_PACKED backup_bucket {
+    uint16_t id;
+    uint8_t part; /* enum torc_part */
+    uint8_t delimiter;
+    uint8_t read;       /* enum torc_read_level */
+    uint8_t durability; /* enum torc_durability */
+    uint8_t hash;       /* enum torc_hash */
+    uint8_t differs;    /* enum backup_differs */
+    uint32_t partitions;
+    uint16_t replicas;
+    uint8_t eviction; /* enum torc_eviction, but at most 1, for releases that know no more */
+    uint8_t policy;   /* enum torc_eviction if that is above 1; else 0 */
+    uint64_t ttl_ms;
+    uint64_t memory;
+    char name[32];
+    char service[32];
+};
+static_assert(sizeof(struct backup_bucket) == 96, "bucket");
+
+struct WIRE_PACKED backup_partition {
+    uint16_t bucket; /* one of those that have the partition */
+    uint16_t reserved;
+    uint32_t number;
+};
+
+/* Why partitions are not in the file as they were at one moment of the backup. */
+enum backup_reason {
+    BACKUP_FINE = 0,
+    /* Keys are missing. */
+    BACKUP_UNREACHABLE = 1,
+    BACKUP_NO_REPLICA = 2,
+    BACKUP_IN_MEMORY = 3,
+    BACKUP_NO_SERVICE = 4,
+    /* From here on, keys may be old. */
+    BACKUP_UNCONFIRMED = 128,
+    BACKUP_NO_EXPIRIES = 129,
+    BACKUP_BEHIND = 130,
+    BACKUP_DAMAGED = 131,
+    BACKUP_TORN = 132,
+};
+
+/* Two lists of uint16_t follow: ids of buckets that share partitions, and rising numbers of these.
+ */
+struct WIRE_PACKED backup_gap {
+    uint8_t reason; /* enum backup_reason */
+    uint8_t reserved;
+    uint16_t buckets;
+    uint32_t partitions;
+};
+
+struct WIRE_PACKED backup_end {
+    uint64_t keys;
+    uint64_t value_bytes;
+    uint64_t highest; /* version of any key */
+    uint64_t ended_ms;
+    uint64_t partitions;
+    uint8_t is_torn; /* 1: it may have parts of transactions */
+    uint8_t reserved[23];
+};
+
+/* ---- backup_summary.c: what a file has ---- */
+
+/* Begin with all bytes 0, and call backup_summary_free at the end. */
+struct backup_summary {
+    struct backup_head head;
+    struct backup_end end;               /* as the file states it */
+    uint64_t keys, value_bytes, highest; /* of the records so far */
+    uint64_t collections;
+    uint32_t buckets;
+    struct backup_bucket bucket[RING_BUCKETS_MAX];
+    uint16_t index[UINT16_MAX + 1]; /* by id: 1 + index in `bucket`; 0: not in the file */
+    json_t *gaps;                   /* as --json prints them; NULL: the backup is complete */
+};
+
+/* Adds the next block. False: it is malformed, or of an unknown kind. */
+bool backup_summary_add(
+    struct backup_summary *summary, uint16_t kind, const uint8_t *body, uint32_t bytes);
+void backup_summary_free(struct backup_summary *summary);
+
+/* Prints a line on stderr for each gap. */
+void backup_say_gaps(const struct cli *cli, const struct backup_summary *summary);
+/* Sets the fields that say what the backup lacks. */
+void backup_set_gaps(json_t *json, const struct backup_summary *summary);
+/* Returns "", or which keys were chosen, after "; ". */
+const char *backup_selection_text(const struct backup_summary *summary);
+
+/* ---- backup_write.c ---- */
+
+/* Functions that return false have printed a line on stderr. */
+struct backup_writer {
+    const struct cli *cli;
+    char *path;    /* of the file, behind all symbolic links; NULL: standard output */
+    char *part;    /* PATH.part, until the file is finished */
+    bool diverted; /* `path` got a suffix, since an incomplete backup replaces no file */
+    int file;
+    uint64_t blocks, bytes;
+    uint64_t partitions; /* that were read; the caller counts them */
+    struct backup_summary summary;
+    bool is_torn;      /* the caller sets it */
+    bool has_items;    /* the next block has roots or pages */
+    uint32_t buffered; /* bytes of the next block of records */
+    uint8_t body[BACKUP_BODY_MAX / 4];
+};
+
+/* *writer must be all 0. "-" is standard output. Call backup_destroy in any case. */
+bool backup_create(struct backup_writer *writer, const struct cli *cli, const char *path);
+bool backup_write_head(struct backup_writer *writer, uint64_t cluster, uint8_t flags);
+/* `first` is the cluster's bucket 0. */
+bool backup_write_bucket(struct backup_writer *writer, const struct torc_bucket_info *bucket,
+    const struct torc_bucket_info *first);
+/* Adds records of a frozen scan, but none of buckets that the file does not describe. */
+bool backup_write_records(struct backup_writer *writer, struct backup_partition partition,
+    const uint8_t *records, uint32_t bytes);
+/* Adds one item with its whole value. */
+bool backup_write_key(struct backup_writer *writer, uint32_t partition,
+    const struct torc_scanned_record *key, enum kv_kind kind);
+/* Says that a node has sent malformed records. Returns false. */
+bool backup_say_foreign(const struct backup_writer *writer);
+/* Empties a file, to write it again. Not for standard output. */
+bool backup_rewind(struct backup_writer *writer);
+/* Notes the gaps of buckets that share partitions. `reason` has an enum backup_reason for each. */
+bool backup_write_gaps(struct backup_writer *writer, const uint16_t *bucket, uint32_t buckets,
+    const uint8_t *reason, uint32_t partitions);
+/* Ends and syncs the file, and gives it its name. */
+bool backup_finish(struct backup_writer *writer);
+/* Removes the file, unless it was finished. */
+void backup_destroy(struct backup_writer *writer);
+
+/* Returns the checksum of a block. */
+uint32_t backup_crc(const struct backup_block *block, const void *body);
+/* False, with errno: not all bytes were written. */
+bool backup_write_all(int file, const void *bytes, size_t count);
+
+/* ---- backup_read.c ---- */
+
+struct backup_reader {
+    const struct cli *cli;
+    const char *path;
+    int file;
+    uint64_t bytes;  /* of the file */
+    uint64_t at;     /* of the next block */
+    uint64_t blocks; /* read so far */
+    bool ended;      /* the last one was the end */
+    struct backup_block block;
+    uint8_t *body; /* of the block that was read last: BACKUP_BODY_MAX */
+};
+
+/* "-" is standard input. A pipe is copied to a temporary file first. False after a line on stderr.
+ */
+bool backup_open(struct backup_reader *reader, const struct cli *cli, const char *path);
+/* Reads and checks the next block. False: there is none behind the end, or a line on stderr says
+ * what is wrong with the file, and where; then `ended` is false. */
+bool backup_read(struct backup_reader *reader);
+void backup_close(struct backup_reader *reader);
+
+/* Reads all of it. False after a line on stderr. Leaves the reader at the beginning. */
+bool backup_check(struct backup_reader *reader, struct backup_summary *summary);
+/* Reads all keys of a file that was checked, and leaves the reader at the beginning. False after a
+ * line on stderr. */
+bool backup_each_key(struct backup_reader *reader, stored_take *take, void *context);
+
+/* ---- backup_summary.c: progress and times, for people ---- */
+
+/* A progress bar on the terminal, drawn at most ten times a second. `done` == `all` erases it. */
+struct backup_bar {
+    uint64_t begun_ns, drawn_ns;
+    bool shown;
+    const char *unit; /* of the count beside the bar */
+};
+struct backup_bar backup_bar_begin(const struct cli *cli);
+void backup_bar_draw(struct backup_bar *bar, uint64_t done, uint64_t all, uint64_t keys);
+
+/* "2026-12-21 22:31:02 UTC" */
+void backup_time_text(uint64_t ms, char text[32]);
+
+#endif

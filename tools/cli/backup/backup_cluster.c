@@ -1,0 +1,417 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Backs up a running cluster by frozen scans. Partitions that these cannot read are left to
+ * backup_replicas.c.
+ *
+ * T18: if transactions over several partitions commit meanwhile, the backup reads rounds of changes
+ * until one is short. Then it pauses these transactions, and reads a last round.
+ */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <torc/account.h>
+
+#include "engine/base/mutant.h"
+#include "engine/ring/range.h"
+#include "engine/wire/level.h"
+#include "lib/client/client_host.h"
+#include "tools/cli/backup/backup_counts.h"
+#include "tools/cli/backup/backup_source.h"
+#include "tools/cli/backup/backup_spool.h"
+
+#define FREE_ROUNDS     3u  /* of changes before a pause, at most */
+#define UNPAUSED_ROUNDS 16u /* of an account that may not pause */
+#define PAUSED_ROUNDS   3u  /* in one pause */
+#define PAUSES_MAX      4u
+#define SHORT_BYTES     (UINT64_C(1) << 20) /* of a round, after which the pause begins */
+#define RENEW_NS        (WIRE_PAUSE_MS_MAX * UINT64_C(1000000) / 3)
+#define QUIET_NS        UINT64_C(1000000000) /* for transactions to end in a pause */
+#define QUIET_LOOK_NS   UINT64_C(5000000)
+#define BREAK_NS        UINT64_C(1000000000) /* between two pauses */
+
+struct cluster {
+    const struct cli *cli;
+    const struct backup_options *options;
+    struct torc_account account;      /* of the client; all 0 if it has none */
+    uint16_t class[RING_BUCKETS_MAX]; /* of each bucket of the file */
+    uint16_t asked;                   /* the bucket that the scan names */
+    struct backup_group group;
+
+    struct backup_spool *spool; /* NULL: records go to the file at once */
+    uint64_t spooled_keys;
+    struct backup_counts before, after;
+    bool is_repeated;  /* the round is not the first */
+    bool has_unread;   /* in this round */
+    bool is_whole;     /* the last round that was kept has only whole transactions */
+    uint64_t renew_ns; /* of the pause; 0: there is none */
+    struct frozen_moment since[TORC_PARTITIONS_MAX];
+};
+
+/* ---- buckets ---- */
+
+/* Finds out what the client's account may read, if it has one. Returns the exit status. */
+static int learn_account(struct cluster *cluster)
+{
+    const struct cli *cli = cluster->cli;
+    const struct torc_account *account = &cluster->account;
+    const int code = torc_client_account(cluster->group.client, cli->timeout_ns, &cluster->account);
+    if (code == -TORC_ENOTFOUND)
+        return CLI_DONE;
+    if (code != 0)
+        return CLI_FAIL(
+            cli, CLI_UNREACHABLE, "the account cannot be looked up: %s", torc_strerror(code));
+    if ((account->rights & TORC_RIGHT_READ) == 0 ||
+        (account->prefixes > 1 && *cluster->options->prefix == 0))
+        return CLI_FAIL(cli, CLI_NO,
+            "account %s cannot make a backup: that needs the read right, and at most one prefix, "
+            "or --prefix",
+            account->name);
+    if (account->prefixes != 0 || account->buckets != 0)
+        cli_say(cli, "the backup has only the keys that account %s may read", account->name);
+    return CLI_DONE;
+}
+
+static bool may_read(const struct torc_account *account, uint16_t bucket)
+{
+    for (uint32_t i = 0; i < account->buckets; i++)
+        if (account->bucket[i] == bucket)
+            return true;
+    return account->buckets == 0;
+}
+
+/* An account with only some buckets may read several at once only by a scan of items. */
+static bool reads_alone(const struct cluster *cluster, uint16_t bucket)
+{
+    return cluster->account.buckets != 0 && !frozen_has_items(cluster->group.client, bucket);
+}
+
+/* True if the client may read each bucket that the options name. */
+static bool check_buckets(const struct cluster *cluster)
+{
+    const struct backup_list *names = &cluster->options->buckets;
+    for (uint32_t i = 0; i < names->count; i++) {
+        uint16_t id;
+        if (!cli_find_bucket(cluster->cli, cluster->group.client, names->item[i], &id))
+            return false;
+        if (!may_read(&cluster->account, id))
+            return CLI_FAIL(cluster->cli, false, "account %s may not read bucket %s",
+                cluster->account.name, names->item[i]);
+    }
+    return true;
+}
+
+static bool write_buckets(struct cluster *cluster)
+{
+    struct backup_group *group = &cluster->group;
+    const struct ring *ring = client_ring_table(group->client);
+    struct torc_bucket_info first, info;
+    bool counted[RING_CLASSES_MAX] = {false};
+    const uint8_t flags = backup_flags_of(cluster->options) |
+                          (cluster->account.buckets != 0 ? BACKUP_SOME_BUCKETS : 0) |
+                          (cluster->account.prefixes != 0 ? BACKUP_SOME_KEYS : 0);
+    if (!backup_write_head(group->writer, ring->cluster, flags))
+        return false;
+    (void)torc_client_bucket_info(group->client, 0, &first);
+    group->bar_partitions = 0;
+    for (uint32_t i = 0; torc_client_bucket_info(group->client, i, &info) == 0; i++) {
+        if (ring->bucket[i].state != RING_BUCKET_SERVES || !may_read(&cluster->account, info.id) ||
+            !backup_has_bucket(cluster->options, info.name))
+            continue;
+        if (!counted[info.group] || reads_alone(cluster, info.id))
+            group->bar_partitions += info.partitions;
+        counted[info.group] = true;
+        cluster->class[group->writer->summary.buckets] = info.group;
+        if (!backup_write_bucket(group->writer, &info, &first))
+            return false;
+    }
+    return true;
+}
+
+/* ---- keys ---- */
+
+static bool take_partition(void *context, const struct frozen_partition *partition)
+{
+    struct cluster *cluster = context;
+    struct backup_group *group = &cluster->group;
+    const struct backup_partition where = {.bucket = cluster->asked, .number = partition->number};
+    if (cluster->spool != NULL && !backup_spool_add(cluster->spool, where, partition))
+        return false;
+    for (const struct frozen_chunk *chunk = partition->first;
+         chunk != NULL && cluster->spool == NULL; chunk = chunk->next)
+        if (!backup_write_records(group->writer, where, chunk->data, chunk->bytes))
+            return false;
+    if (cluster->is_repeated)
+        return true;
+    group->writer->partitions += partition->is_last;
+    cluster->spooled_keys += cluster->spool != NULL ? partition->keys : 0;
+    backup_bar_draw(&group->bar, group->writer->partitions, group->bar_partitions,
+        group->writer->summary.keys + cluster->spooled_keys);
+    return true;
+}
+
+static void note_unread(void *context, uint32_t partition, uint32_t rest)
+{
+    struct cluster *cluster = context;
+    cluster->has_unread = true;
+    cluster->group.rest[partition] = rest;
+    cluster->group.reason[partition] = BACKUP_UNREACHABLE;
+}
+
+/* Lets the client use a bucket of the group that was not removed. False: there is none. */
+static bool choose_bucket(void *context)
+{
+    struct cluster *cluster = context;
+    const struct backup_group *group = &cluster->group;
+    const struct ring *ring = client_ring_table(group->client);
+    for (uint32_t i = 0; i < group->buckets; i++) {
+        const struct ring_bucket *bucket =
+            ring_bucket_find(ring->bucket, ring->buckets, group->bucket[i]);
+        if (bucket != NULL && bucket->state == RING_BUCKET_SERVES) {
+            cluster->asked = bucket->id;
+            return torc_client_use(group->client, bucket->id) == 0;
+        }
+    }
+    return false;
+}
+
+static void renew_pause(void *context)
+{
+    struct cluster *cluster = context;
+    if (cluster->renew_ns == 0 || cli_now_ns() < cluster->renew_ns)
+        return;
+    cluster->renew_ns = cli_now_ns() + RENEW_NS;
+    if (!MUTANT(backup_never_pauses))
+        backup_pause(cluster->group.client, WIRE_PAUSE_MS_MAX);
+}
+
+static int read_group(struct cluster *cluster)
+{
+    struct backup_group *group = &cluster->group;
+    const bool has_waited = group->writer->summary.gaps != NULL || cluster->renew_ns != 0;
+    struct frozen_scan scan = {.cli = cluster->cli,
+        .client = group->client,
+        .scan = {.prefix = group->prefix,
+            .prefix_bytes = strlen(group->prefix),
+            .records = true,
+            .all_buckets = group->buckets > 1},
+        .since = cluster->spool != NULL ? cluster->since : NULL,
+        .tick = renew_pause,
+        .take = take_partition,
+        .removed = choose_bucket,
+        .unread = note_unread,
+        .context = cluster,
+        .patience_ns = has_waited ? 0 : cluster->options->wait_ns};
+    if (!choose_bucket(cluster))
+        return CLI_DONE;
+    /* The bucket of a service has no transactions, and tells no changes. */
+    if (cluster->is_repeated && !frozen_has_items(group->client, cluster->asked))
+        return backup_spool_repeat(cluster->spool, group->bucket[0]) ? CLI_DONE : CLI_NO;
+    const struct ring_class *class = client_bucket_class(group->client, cluster->asked);
+    group->bar_partitions += class->partitions - group->partitions;
+    group->partitions = class->partitions;
+    group->roots = ring_roots(class);
+    for (uint32_t p = 0; p < class->partitions; p++)
+        group->range[p] = ring_range_of(class, p);
+    memset(group->reason, BACKUP_FINE, group->partitions);
+    if (cluster->spool != NULL)
+        backup_spool_group(cluster->spool, group->bucket[0], class, cluster->since);
+    const int status = frozen_run(&scan);
+    if (status != CLI_DONE || cluster->is_repeated)
+        return status;
+    return backup_replicas(group) && backup_write_gaps(group->writer, group->bucket, group->buckets,
+                                         group->reason, group->partitions)
+               ? CLI_DONE
+               : CLI_NO;
+}
+
+/* Calls `visit` for each group: the buckets of a class, or a bucket that is read alone. */
+static int each_group(struct cluster *cluster, int (*visit)(struct cluster *))
+{
+    struct backup_group *group = &cluster->group;
+    const struct backup_summary *file = &group->writer->summary;
+    bool grouped[RING_BUCKETS_MAX] = {false};
+    int status = CLI_DONE;
+    for (uint32_t first = 0; first < file->buckets && status == CLI_DONE; first++) {
+        if (grouped[first])
+            continue;
+        const uint32_t end =
+            reads_alone(cluster, file->bucket[first].id) ? first + 1 : file->buckets;
+        group->buckets = 0;
+        group->partitions = file->bucket[first].partitions;
+        for (uint32_t i = first; i < end; i++) {
+            if (cluster->class[i] != cluster->class[first])
+                continue;
+            grouped[i] = true;
+            group->bucket[group->buckets++] = file->bucket[i].id;
+        }
+        status = visit(cluster);
+    }
+    return status;
+}
+
+/* ---- whole transactions ---- */
+
+static int read_counts(struct cluster *cluster, struct backup_counts *counts)
+{
+    const uint64_t timeout_ns = cluster->cli->timeout_ns, wait_ns = cluster->options->wait_ns;
+    /* Partitions that have answered before are worth the wait. */
+    const bool is_patient = counts == &cluster->after && cluster->before.silent == 0 &&
+                            !cluster->has_unread && cluster->renew_ns == 0 && wait_ns > timeout_ns;
+    renew_pause(cluster);
+    if (counts == &cluster->after)
+        backup_renew_ring(cluster->group.client, timeout_ns);
+    if (client_ring_table(cluster->group.client)->level < LEVEL_ACTIONS)
+        return CLI_DONE;
+    if (backup_counts_read(counts, cluster->group.client, is_patient ? wait_ns : timeout_ns))
+        return CLI_DONE;
+    return CLI_FAIL(cluster->cli, CLI_NO, "out of memory");
+}
+
+/* Reads all groups, and then the counts again. A repeated round that lacks a partition is dropped.
+ * Sets *bytes to what the round has added to the spool. */
+static int read_round(struct cluster *cluster, uint64_t *bytes)
+{
+    cluster->has_unread = false;
+    int status = each_group(cluster, read_group);
+    const bool is_kept =
+        !cluster->is_repeated || !cluster->has_unread || MUTANT(backup_keeps_broken_round);
+    *bytes = cluster->spool != NULL ? backup_spool_end_round(cluster->spool, is_kept) : 0;
+    cluster->is_repeated = true;
+    if (status == CLI_DONE && is_kept)
+        status = read_counts(cluster, &cluster->after);
+    cluster->is_whole = is_kept && backup_counts_agree(&cluster->before, &cluster->after);
+    return status;
+}
+
+static int repeat_round(struct cluster *cluster, uint64_t *bytes)
+{
+    const uint64_t until_ns = cli_now_ns() + (cluster->renew_ns != 0 ? QUIET_NS : 0);
+    int status;
+    while ((status = read_counts(cluster, &cluster->before)) == CLI_DONE &&
+           cluster->before.committed != 0 && cli_now_ns() < until_ns)
+        client_pause(cluster->group.client, QUIET_LOOK_NS, UINT64_MAX);
+    if (cluster->renew_ns != 0 && cluster->before.committed != 0) {
+        backup_end_committed(&cluster->before, cluster->cli->timeout_ns);
+        return status;
+    }
+    return status == CLI_DONE ? read_round(cluster, bytes) : status;
+}
+
+static int read_in_pause(struct cluster *cluster)
+{
+    struct torc_client *client = cluster->group.client;
+    int status = CLI_DONE;
+    uint64_t bytes;
+    cluster->renew_ns = 1;
+    for (uint32_t i = 0; i < PAUSED_ROUNDS && status == CLI_DONE && !cluster->is_whole; i++)
+        status = repeat_round(cluster, &bytes);
+    cluster->renew_ns = 0;
+    backup_pause(client, 1);
+    while (torc_client_pending(client) > 0)
+        torc_client_poll(client, QUIET_LOOK_NS);
+    return status;
+}
+
+/* Reads rounds of changes until one has only whole transactions, or gives up. */
+static int catch_up(struct cluster *cluster)
+{
+    const bool may_pause =
+        cluster->account.name[0] == 0 || (cluster->account.rights & TORC_RIGHT_ADMIN) != 0;
+    uint64_t bytes = UINT64_MAX;
+    int status = CLI_DONE;
+    for (uint32_t i = 0; status == CLI_DONE && !cluster->is_whole && i < UNPAUSED_ROUNDS; i++) {
+        /* A short round calls for the pause. Without one, only short rounds are worth repeating. */
+        const bool is_short = bytes <= SHORT_BYTES;
+        if (may_pause ? is_short || i == FREE_ROUNDS : !is_short && i >= FREE_ROUNDS)
+            break;
+        status = repeat_round(cluster, &bytes);
+    }
+    for (uint32_t i = 0; may_pause && i < PAUSES_MAX && status == CLI_DONE && !cluster->is_whole;
+         i++) {
+        if (i != 0)
+            client_pause(cluster->group.client, BREAK_NS, UINT64_MAX);
+        status = read_in_pause(cluster);
+    }
+    if (status == CLI_DONE && !cluster->is_whole && !may_pause)
+        cli_say(cluster->cli, "account %s cannot pause transactions: that needs the admin right",
+            cluster->account.name);
+    return status;
+}
+
+static int note_torn(struct cluster *cluster)
+{
+    struct backup_group *group = &cluster->group;
+    memset(group->reason, BACKUP_TORN, group->partitions);
+    return backup_write_gaps(
+               group->writer, group->bucket, group->buckets, group->reason, group->partitions)
+               ? CLI_DONE
+               : CLI_NO;
+}
+
+/* Writes the head, and reads the first round. Rounds need a spool, which costs a second copy. So it
+ * is used only in a cluster that may have had a transaction over several partitions. */
+static int begin(struct cluster *cluster)
+{
+    const struct backup_counts *counts = &cluster->before;
+    uint64_t bytes;
+    const int status = read_counts(cluster, &cluster->before);
+    if (status != CLI_DONE || !write_buckets(cluster))
+        return CLI_NO;
+    if (!cluster->options->no_pause &&
+        (counts->decided != 0 || counts->holds != 0 || counts->silent != 0) &&
+        (cluster->spool = backup_spool_create(cluster->group.writer)) == NULL)
+        return CLI_NO;
+    cluster->is_repeated = false;
+    return read_round(cluster, &bytes);
+}
+
+static int read_cluster(struct cluster *cluster)
+{
+    struct backup_writer *writer = cluster->group.writer;
+    int status = begin(cluster);
+    const bool wants_whole = !cluster->options->no_pause && writer->summary.gaps == NULL;
+    if (status == CLI_DONE && wants_whole && !cluster->is_whole && cluster->spool == NULL &&
+        writer->part != NULL && !MUTANT(backup_never_rewinds))
+        status = backup_rewind(writer) ? begin(cluster) : CLI_NO; /* the first transaction came */
+    if (status == CLI_DONE && cluster->spool != NULL && writer->summary.gaps == NULL)
+        status = catch_up(cluster);
+    if (status == CLI_DONE && cluster->spool != NULL && !backup_spool_write(cluster->spool))
+        status = CLI_NO;
+    if (status == CLI_DONE && wants_whole && !cluster->is_whole)
+        status = each_group(cluster, note_torn);
+    /* Keys that were read one by one, or not at all, may be a part of any transaction. */
+    const bool may_have_any = cluster->before.decided != 0 || cluster->before.silent != 0;
+    writer->is_torn = !cluster->is_whole || (writer->summary.gaps != NULL && may_have_any);
+    if (status == CLI_DONE && cluster->after.prepared != 0)
+        cli_say(cluster->cli,
+            "%" PRIu64 " prepared XA branches are not in the backup; torc tx list shows them",
+            cluster->after.prepared);
+    return status;
+}
+
+int backup_cluster(struct backup_writer *writer, const struct backup_options *options)
+{
+    int status;
+    struct cluster *cluster = calloc(1, sizeof *cluster);
+    if (cluster == NULL)
+        return CLI_FAIL(writer->cli, CLI_NO, "out of memory");
+    struct backup_group *group = &cluster->group;
+    cluster->cli = writer->cli;
+    cluster->options = options;
+    group->writer = writer;
+    group->prefix = options->prefix;
+    group->bar = backup_bar_begin(writer->cli);
+    group->client = cli_connect(writer->cli, &status);
+    if (status == CLI_DONE)
+        status = learn_account(cluster);
+    if (status == CLI_DONE)
+        status = check_buckets(cluster) ? read_cluster(cluster) : CLI_NO;
+    backup_bar_draw(&group->bar, 1, 1, 0);
+    torc_client_close(group->client);
+    backup_spool_destroy(cluster->spool);
+    backup_counts_free(&cluster->before);
+    backup_counts_free(&cluster->after);
+    free(cluster);
+    return status;
+}

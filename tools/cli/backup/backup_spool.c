@@ -1,0 +1,252 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "tools/cli/backup/backup_spool.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "engine/base/mutant.h"
+#include "engine/kv/kv_scan_changes.h"
+#include "engine/ring/range.h"
+#include "tools/cli/backup/item_table.h"
+
+#define NO_PASS UINT32_MAX
+
+/* In the file it is a row of chunks, each behind its length in 4 bytes. */
+struct pass {
+    uint64_t at, end;
+    struct frozen_moment moment;
+    uint32_t before; /* the pass whose changes it has; NO_PASS: it has all items */
+    uint32_t group, range;
+    struct backup_partition where;
+    /* While it is merged: a bit for each home bucket of which it has all items. */
+    uint8_t *complete;
+    uint32_t homes;
+};
+
+struct backup_spool {
+    struct backup_writer *writer;
+    int file;
+    char path[PATH_MAX];
+    uint64_t bytes, round_at;
+    struct pass *pass;
+    uint32_t passes, capacity;
+    uint32_t kept, kept_end; /* the passes of the last round that was kept */
+    uint32_t group;
+    uint32_t before[TORC_PARTITIONS_MAX]; /* the kept pass of each partition of the group */
+
+    struct item_table later; /* the items of the passes that were merged so far, without values */
+    bool skips;              /* the parts of the present item */
+    uint8_t chunk[FROZEN_CHUNK_BYTES];
+};
+
+static bool say_failure(const struct backup_spool *spool)
+{
+    return CLI_FAIL(spool->writer->cli, false,
+        "the temporary file %s cannot be used: %s. With transactions, a backup needs its size once "
+        "more%s",
+        spool->path, strerror(errno),
+        spool->writer->path == NULL ? "; TMPDIR chooses another folder" : "");
+}
+
+struct backup_spool *backup_spool_create(struct backup_writer *writer)
+{
+    const char *folder = getenv("TMPDIR");
+    struct backup_spool *spool = calloc(1, sizeof *spool);
+    if (spool == NULL)
+        return CLI_FAIL(writer->cli, NULL, "out of memory");
+    spool->writer = writer;
+    if (writer->path != NULL)
+        snprintf(spool->path, sizeof spool->path, "%s.XXXXXX", writer->path);
+    else
+        snprintf(spool->path, sizeof spool->path, "%s/torc-XXXXXX",
+            folder != NULL ? folder : "/var/tmp");
+    spool->file = mkostemp(spool->path, O_CLOEXEC);
+    if (spool->file >= 0) {
+        unlink(spool->path);
+        return spool;
+    }
+    say_failure(spool);
+    free(spool);
+    return NULL;
+}
+
+void backup_spool_destroy(struct backup_spool *spool)
+{
+    if (spool == NULL)
+        return;
+    close(spool->file);
+    for (uint32_t i = 0; i < spool->passes; i++)
+        free(spool->pass[i].complete);
+    free(spool->pass);
+    item_table_clear(&spool->later);
+    free(spool);
+}
+
+/* ---- rounds ---- */
+
+void backup_spool_group(struct backup_spool *spool, uint32_t group, const struct ring_class *class,
+    struct frozen_moment since[TORC_PARTITIONS_MAX])
+{
+    spool->group = group;
+    memset(since, 0, class->partitions * sizeof *since);
+    for (uint32_t i = spool->kept; i < spool->kept_end; i++) {
+        const struct pass *pass = &spool->pass[i];
+        const uint32_t partition = pass->where.number;
+        if (pass->group != group || partition >= class->partitions ||
+            (pass->range != ring_range_of(class, partition) && !MUTANT(backup_changes_of_parent)))
+            continue;
+        spool->before[partition] = i;
+        since[partition] = pass->moment;
+    }
+}
+
+static bool add_pass(struct backup_spool *spool, struct pass pass)
+{
+    if (spool->passes == spool->capacity) {
+        const uint32_t capacity = 2 * spool->capacity + 64;
+        struct pass *more = reallocarray(spool->pass, capacity, sizeof *more);
+        if (more == NULL)
+            return CLI_FAIL(spool->writer->cli, false, "out of memory");
+        spool->pass = more;
+        spool->capacity = capacity;
+    }
+    spool->pass[spool->passes++] = pass;
+    return true;
+}
+
+bool backup_spool_repeat(struct backup_spool *spool, uint32_t group)
+{
+    for (uint32_t i = spool->kept; i < spool->kept_end; i++)
+        if (spool->pass[i].group == group && !add_pass(spool, spool->pass[i]))
+            return false;
+    return true;
+}
+
+bool backup_spool_add(struct backup_spool *spool, struct backup_partition where,
+    const struct frozen_partition *partition)
+{
+    const uint64_t at = spool->bytes;
+    for (const struct frozen_chunk *chunk = partition->first; chunk != NULL; chunk = chunk->next) {
+        if (!backup_write_all(spool->file, &chunk->bytes, sizeof chunk->bytes) ||
+            !backup_write_all(spool->file, chunk->data, chunk->bytes))
+            return say_failure(spool);
+        spool->bytes += sizeof chunk->bytes + chunk->bytes;
+    }
+    return add_pass(
+        spool, (struct pass){.at = at,
+                   .end = spool->bytes,
+                   .moment = partition->moment,
+                   .before = partition->since != 0 ? spool->before[partition->number] : NO_PASS,
+                   .group = spool->group,
+                   .range = partition->range,
+                   .where = where});
+}
+
+/* Frees the disk space before the first pass that is still needed, if the file system can. Rounds
+ * that read everything again would otherwise add up. */
+static void free_outdated(struct backup_spool *spool)
+{
+    uint64_t first = spool->bytes;
+    for (uint32_t i = spool->kept; i < spool->kept_end; i++)
+        for (uint32_t k = i; k != NO_PASS; k = spool->pass[k].before)
+            if (spool->pass[k].at < first && spool->pass[k].end != spool->pass[k].at)
+                first = spool->pass[k].at;
+    if (first != 0)
+        (void)fallocate(spool->file, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 0, (off_t)first);
+}
+
+uint64_t backup_spool_end_round(struct backup_spool *spool, bool is_kept)
+{
+    const uint64_t bytes = spool->bytes - spool->round_at;
+    spool->round_at = spool->bytes;
+    if (is_kept) {
+        spool->kept = spool->kept_end;
+        spool->kept_end = spool->passes;
+        free_outdated(spool);
+    }
+    spool->passes = spool->kept_end;
+    return bytes;
+}
+
+/* ---- the merge: the latest pass first ---- */
+
+/* True if a later pass than this one has the item, or shows that it was removed. */
+static bool is_outdated(const struct backup_spool *spool, const struct pass *latest,
+    const struct pass *pass, struct item_name name)
+{
+    const uint64_t hash = item_hash(name);
+    for (const struct pass *later = latest; later != pass; later = &spool->pass[later->before]) {
+        const uint32_t home = kv_home_among(hash, later->homes);
+        if (later->complete != NULL && (later->complete[home / 8] >> home % 8 & 1) != 0 &&
+            !MUTANT(backup_keeps_removed))
+            return true;
+    }
+    return item_table_find(&spool->later, name) != NULL && !MUTANT(backup_keeps_replaced);
+}
+
+static bool note_home(struct pass *pass, const struct kv_record *record)
+{
+    if (pass->complete == NULL) {
+        pass->homes = record->value_bytes;
+        pass->complete = calloc(pass->homes / 8 + 1, 1);
+    }
+    if (pass->complete != NULL && record->from < pass->homes)
+        pass->complete[record->from / 8] |= (uint8_t)(1u << record->from % 8);
+    return pass->complete != NULL;
+}
+
+static bool merge_record(struct backup_spool *spool, const struct pass *latest, struct pass *pass,
+    const struct item_record *record)
+{
+    const struct item_name name = {record->key, record->head.bucket, record->kind == KV_KIND_PAGE};
+    const struct cli *cli = spool->writer->cli;
+    if (!record->is_item)
+        return record->kind == KV_KIND_COUNTS || note_home(pass, &record->head) ||
+               CLI_FAIL(cli, false, "out of memory");
+    if (record->head.from == 0) {
+        spool->skips = is_outdated(spool, latest, pass, name);
+        if (!spool->skips && pass->before != NO_PASS &&
+            item_table_add(&spool->later, name, 0) == NULL)
+            return CLI_FAIL(cli, false, "out of memory");
+    }
+    return spool->skips || backup_write_records(spool->writer, latest->where, record->whole.data,
+                               (uint32_t)record->whole.bytes);
+}
+
+static bool merge_pass(struct backup_spool *spool, const struct pass *latest, struct pass *pass)
+{
+    uint32_t bytes;
+    for (uint64_t at = pass->at; at < pass->end; at += sizeof bytes + bytes) {
+        errno = EIO;
+        if (pread(spool->file, &bytes, sizeof bytes, (off_t)at) != sizeof bytes ||
+            bytes > sizeof spool->chunk ||
+            pread(spool->file, spool->chunk, bytes, (off_t)(at + sizeof bytes)) != bytes)
+            return say_failure(spool);
+        struct torc_bytes records = {spool->chunk, bytes};
+        for (struct item_record record; item_record_next(&records, &record);)
+            if (!merge_record(spool, latest, pass, &record))
+                return false;
+        if (records.bytes != 0)
+            return backup_say_foreign(spool->writer);
+    }
+    return true;
+}
+
+bool backup_spool_write(struct backup_spool *spool)
+{
+    struct backup_bar bar = backup_bar_begin(spool->writer->cli);
+    bool fine = true;
+    for (uint32_t i = spool->kept; i < spool->kept_end && fine; i++) {
+        for (uint32_t k = i; k != NO_PASS && fine; k = spool->pass[k].before)
+            fine = merge_pass(spool, &spool->pass[i], &spool->pass[k]);
+        item_table_clear(&spool->later);
+        backup_bar_draw(
+            &bar, i - spool->kept, spool->kept_end - spool->kept, spool->writer->summary.keys);
+    }
+    backup_bar_draw(&bar, 1, 1, 0);
+    return fine;
+}

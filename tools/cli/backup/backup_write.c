@@ -1,0 +1,386 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Writes a backup file. Only a complete backup replaces a file, and only one that is a backup.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "engine/kv/kv.h"
+#include "engine/wire/crc.h"
+#include "tools/cli/backup/backup.h"
+
+#define CRC_FROM   offsetof(struct backup_block, version)
+#define LINKS_MAX  40u    /* symbolic links in a row, as in Linux */
+#define PART_BYTES 32768u /* of a value, in one record */
+
+/* ---- the file ---- */
+
+bool backup_write_all(int file, const void *bytes, size_t count)
+{
+    for (size_t done = 0; done < count;) {
+        const ssize_t written = write(file, (const uint8_t *)bytes + done, count - done);
+        if (written < 0 && errno != EINTR)
+            return false;
+        done += written > 0 ? (size_t)written : 0;
+    }
+    return true;
+}
+
+static bool say_unwritten(const struct backup_writer *writer)
+{
+    const char *path = writer->part != NULL ? writer->part : "standard output";
+    cli_say(writer->cli, "%s cannot be written: %s%s", path, strerror(errno),
+        errno == ENOSPC ? "; free some space, or write to another disk. No backup was written"
+                        : "");
+    return false;
+}
+
+/* Returns the file that a path leads to, which need not exist. NULL, with errno: there is none. */
+static char *follow_links(const char *path)
+{
+    char *followed = strdup(path);
+    for (unsigned links = 0; followed != NULL && links < LINKS_MAX; links++) {
+        char target[PATH_MAX], *next = NULL;
+        const ssize_t length = readlink(followed, target, sizeof target);
+        if (length <= 0)
+            return followed;
+        const char *slash = target[0] == '/' ? NULL : strrchr(followed, '/');
+        const int folder = slash != NULL ? (int)(slash - followed) + 1 : 0;
+        if (asprintf(&next, "%.*s%.*s", folder, followed, (int)length, target) < 0)
+            next = NULL;
+        free(followed);
+        followed = next;
+    }
+    errno = followed != NULL ? ELOOP : ENOMEM;
+    free(followed);
+    return NULL;
+}
+
+/* True if there is no such file, or if it is empty or begins like a backup. */
+static bool may_replace(const struct cli *cli, const char *path)
+{
+    struct stat status;
+    char magic[sizeof BACKUP_MAGIC - 1];
+    if (stat(path, &status) != 0)
+        return true;
+    if (!S_ISREG(status.st_mode))
+        return CLI_FAIL(cli, false,
+            "%s exists and is not a regular file; name a file, or - for standard output", path);
+    const int file = open(path, O_RDONLY | O_CLOEXEC);
+    const ssize_t count = file >= 0 ? read(file, magic, sizeof magic) : -1;
+    if (count < 0)
+        cli_say(cli, "%s exists and cannot be read: %s; name another file", path, strerror(errno));
+    if (file >= 0)
+        close(file);
+    if (count > 0 && (count != sizeof magic || memcmp(magic, BACKUP_MAGIC, sizeof magic) != 0))
+        return CLI_FAIL(cli, false,
+            "%s exists and is not a torc backup, so it is not replaced; name another file, or "
+            "remove it",
+            path);
+    return count >= 0;
+}
+
+/* True if this process has the file to itself. Another backup may have renamed it meanwhile. */
+static bool lock(int file, const char *path)
+{
+    struct stat opened, named;
+    return flock(file, LOCK_EX | LOCK_NB) == 0 && fstat(file, &opened) == 0 &&
+           lstat(path, &named) == 0 && opened.st_ino == named.st_ino;
+}
+
+bool backup_create(struct backup_writer *writer, const struct cli *cli, const char *path)
+{
+    char *part = NULL;
+    writer->cli = cli;
+    writer->file = STDOUT_FILENO;
+    if (strcmp(path, "-") == 0 && isatty(STDOUT_FILENO) != 0)
+        return CLI_FAIL(cli, false,
+            "a backup is binary and standard output is a terminal: add > FILE, or pipe it to a "
+            "program");
+    if (strcmp(path, "-") == 0)
+        return true;
+    if (!may_replace(cli, path))
+        return false;
+    writer->path = follow_links(path);
+    if (writer->path == NULL || asprintf(&part, "%s.part", writer->path) < 0)
+        return CLI_FAIL(cli, false, "%s cannot be written: %s", path, strerror(errno));
+    if (!may_replace(cli, part)) {
+        free(part);
+        return false;
+    }
+    writer->file = open(part, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (writer->file >= 0 && lock(writer->file, part)) {
+        writer->part = part;
+        return ftruncate(writer->file, 0) == 0 || say_unwritten(writer);
+    }
+    if (writer->file < 0) {
+        cli_say(cli, "%s cannot be written: %s", part, strerror(errno));
+    } else {
+        cli_say(cli, "%s: another torc backup is writing this file", part);
+        close(writer->file);
+    }
+    free(part);
+    return false;
+}
+
+/* Syncs the folder of a file, which makes the file's new name durable. */
+static bool sync_folder(const char *path)
+{
+    char *copy = strdup(path);
+    if (copy == NULL)
+        return false;
+    const int folder = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const bool synced = folder >= 0 && fsync(folder) == 0;
+    if (folder >= 0)
+        close(folder);
+    free(copy);
+    return synced;
+}
+
+/* If the file has content, changes the path to the first of PATH.incomplete, PATH.incomplete.2, ...
+ * that does not exist. An earlier incomplete backup may have what this one lacks. */
+static bool divert(struct backup_writer *writer)
+{
+    struct stat status;
+    if (lstat(writer->path, &status) != 0 || status.st_size == 0)
+        return true;
+    for (unsigned number = 1;; number++) {
+        char *other = NULL;
+        if ((number == 1 ? asprintf(&other, "%s.incomplete", writer->path)
+                         : asprintf(&other, "%s.incomplete.%u", writer->path, number)) < 0)
+            return false;
+        if (lstat(other, &status) != 0) {
+            free(writer->path);
+            writer->path = other;
+            writer->diverted = true;
+            return true;
+        }
+        free(other);
+    }
+}
+
+void backup_destroy(struct backup_writer *writer)
+{
+    if (writer->part != NULL) {
+        unlink(writer->part);
+        close(writer->file);
+    }
+    free(writer->part);
+    free(writer->path);
+    backup_summary_free(&writer->summary);
+}
+
+bool backup_rewind(struct backup_writer *writer)
+{
+    backup_summary_free(&writer->summary);
+    memset(&writer->summary, 0, sizeof writer->summary);
+    writer->blocks = writer->bytes = writer->partitions = writer->buffered = 0;
+    writer->has_items = false;
+    return (ftruncate(writer->file, 0) == 0 && lseek(writer->file, 0, SEEK_SET) == 0) ||
+           say_unwritten(writer);
+}
+
+/* ---- blocks ---- */
+
+bool backup_say_foreign(const struct backup_writer *writer)
+{
+    return CLI_FAIL(writer->cli, false,
+        "a node's records are not those of the key-value store; no backup was written");
+}
+
+uint32_t backup_crc(const struct backup_block *block, const void *body)
+{
+    const uint32_t crc =
+        wire_crc_run(WIRE_CRC_START, (const uint8_t *)block + CRC_FROM, sizeof *block - CRC_FROM);
+    return block->bytes != 0 ? wire_crc_run(crc, body, block->bytes) : crc;
+}
+
+static bool write_block(
+    struct backup_writer *writer, enum backup_kind kind, const void *body, uint32_t bytes)
+{
+    struct backup_block block = {.version = BACKUP_VERSION,
+        .kind = (uint16_t)kind,
+        .bytes = bytes,
+        .number = writer->blocks++};
+    if (!backup_summary_add(&writer->summary, block.kind, body, bytes))
+        return backup_say_foreign(writer);
+    memcpy(block.magic, BACKUP_MAGIC, sizeof block.magic);
+    block.crc = backup_crc(&block, body);
+    writer->bytes += sizeof block + bytes;
+    return (backup_write_all(writer->file, &block, sizeof block) &&
+               backup_write_all(writer->file, body, bytes)) ||
+           say_unwritten(writer);
+}
+
+static bool flush(struct backup_writer *writer)
+{
+    const uint32_t bytes = writer->buffered;
+    const enum backup_kind kind = writer->has_items ? BACKUP_ITEMS : BACKUP_RECORDS;
+    writer->buffered = 0;
+    writer->has_items = false;
+    return bytes == 0 || write_block(writer, kind, writer->body, bytes);
+}
+
+bool backup_write_head(struct backup_writer *writer, uint64_t cluster, uint8_t flags)
+{
+    const struct backup_head head = {.cluster = cluster, .begun_ms = cli_wall_ms(), .flags = flags};
+    return write_block(writer, BACKUP_HEAD, &head, sizeof head);
+}
+
+/* enum backup_differs */
+static uint8_t differs(const struct torc_bucket_info *first, const struct torc_bucket_info *bucket)
+{
+    uint8_t bits = 0;
+    if (bucket->replicas != first->replicas)
+        bits |= BACKUP_REPLICAS;
+    if (bucket->hash != first->hash)
+        bits |= BACKUP_HASH;
+    if (bucket->durability != first->durability)
+        bits |= BACKUP_DURABILITY;
+    if (strcmp(bucket->service, first->service) != 0)
+        bits |= BACKUP_SERVICE;
+    if (bucket->feed)
+        bits |= BACKUP_FEED;
+    return bits;
+}
+
+bool backup_write_bucket(struct backup_writer *writer, const struct torc_bucket_info *bucket,
+    const struct torc_bucket_info *first)
+{
+    struct backup_bucket block = {.id = bucket->id,
+        .part = (uint8_t)bucket->part,
+        .delimiter = (uint8_t)bucket->delimiter,
+        .read = (uint8_t)bucket->read,
+        .durability = (uint8_t)bucket->durability,
+        .hash = (uint8_t)bucket->hash,
+        .differs = differs(first, bucket),
+        .eviction = bucket->eviction != TORC_EVICTION_NONE,
+        .policy = bucket->eviction > TORC_EVICTION_EXPIRING_FIRST ? (uint8_t)bucket->eviction : 0,
+        .partitions = bucket->partitions,
+        .replicas = bucket->replicas,
+        .ttl_ms = bucket->ttl_ms,
+        .memory = bucket->memory};
+    memcpy(block.name, bucket->name, sizeof block.name);
+    memcpy(block.service, bucket->service, sizeof block.service);
+    return write_block(writer, BACKUP_BUCKET, &block, sizeof block);
+}
+
+/* Returns space for a record in the next block, or NULL after a line on stderr. */
+static uint8_t *reserve(
+    struct backup_writer *writer, struct backup_partition partition, size_t bytes)
+{
+    const bool continues = memcmp(writer->body, &partition, sizeof partition) == 0 &&
+                           bytes <= sizeof writer->body - writer->buffered;
+    if (!continues && !flush(writer))
+        return NULL;
+    if (writer->buffered == 0) {
+        memcpy(writer->body, &partition, sizeof partition);
+        writer->buffered = sizeof partition;
+    }
+    writer->buffered += (uint32_t)bytes;
+    return writer->body + writer->buffered - bytes;
+}
+
+bool backup_write_records(struct backup_writer *writer, struct backup_partition partition,
+    const uint8_t *records, uint32_t bytes)
+{
+    struct torc_bytes rest = {records, bytes};
+    for (struct item_record record; item_record_next(&rest, &record);) {
+        if (!record.is_item || writer->summary.index[record.head.bucket] == 0)
+            continue;
+        uint8_t *to = reserve(writer, partition, record.whole.bytes);
+        if (to == NULL)
+            return false;
+        memcpy(to, record.whole.data, record.whole.bytes);
+        writer->has_items |= record.kind != KV_KIND_STRING;
+    }
+    return rest.bytes == 0 || backup_say_foreign(writer);
+}
+
+bool backup_write_key(struct backup_writer *writer, uint32_t partition,
+    const struct torc_scanned_record *key, enum kv_kind kind)
+{
+    const struct backup_partition where = {.bucket = key->bucket, .number = partition};
+    struct kv_record record = {.version = key->version,
+        .value_bytes = key->value_bytes,
+        .key_bytes = (uint16_t)(key->key_bytes | (key->expiry_ms != 0 ? KV_EXPIRES : 0) |
+                                (unsigned)kind << KV_KIND_SHIFT),
+        .bucket = key->bucket};
+    size_t expiry_bytes = key->expiry_ms != 0 ? sizeof key->expiry_ms : 0;
+    size_t key_bytes = key->key_bytes;
+    do {
+        const uint32_t left = key->value_bytes - record.from;
+        record.bytes = (uint16_t)(left < PART_BYTES ? left : PART_BYTES);
+        uint8_t *to =
+            reserve(writer, where, sizeof record + expiry_bytes + key_bytes + record.bytes);
+        if (to == NULL)
+            return false;
+        writer->has_items |= kind != KV_KIND_STRING;
+        to = mempcpy(to, &record, sizeof record);
+        to = mempcpy(to, &key->expiry_ms, expiry_bytes);
+        to = mempcpy(to, key->key, key_bytes);
+        memcpy(to, (const uint8_t *)key->value + record.from, record.bytes);
+        record.from += record.bytes;
+        expiry_bytes = key_bytes = 0; /* only the first record has them */
+    } while (record.from < key->value_bytes);
+    return true;
+}
+
+bool backup_write_gaps(struct backup_writer *writer, const uint16_t *bucket, uint32_t buckets,
+    const uint8_t *reason, uint32_t partitions)
+{
+    static_assert(
+        sizeof(struct backup_gap) + sizeof(uint16_t) * (RING_BUCKETS_MAX + TORC_PARTITIONS_MAX) <=
+            sizeof writer->body,
+        "one block for each reason");
+    bool occurs[UINT8_MAX + 1] = {false};
+    bool fine = flush(writer);
+    for (uint32_t p = 0; p < partitions; p++)
+        occurs[reason[p]] = true;
+    for (unsigned which = BACKUP_FINE + 1; which <= UINT8_MAX && fine; which++) {
+        if (!occurs[which])
+            continue;
+        struct backup_gap gap = {.reason = (uint8_t)which, .buckets = (uint16_t)buckets};
+        uint8_t *to = mempcpy(writer->body + sizeof gap, bucket, buckets * sizeof *bucket);
+        for (uint32_t p = 0; p < partitions; p++) {
+            if (reason[p] != which)
+                continue;
+            to = mempcpy(to, &(uint16_t){(uint16_t)p}, sizeof(uint16_t));
+            gap.partitions++;
+        }
+        memcpy(writer->body, &gap, sizeof gap);
+        fine = write_block(writer, BACKUP_GAP, writer->body, (uint32_t)(to - writer->body));
+    }
+    return fine;
+}
+
+bool backup_finish(struct backup_writer *writer)
+{
+    const struct backup_summary *summary = &writer->summary;
+    if (!flush(writer))
+        return false;
+    const struct backup_end end = {.keys = summary->keys,
+        .value_bytes = summary->value_bytes,
+        .highest = summary->highest,
+        .ended_ms = cli_wall_ms(),
+        .partitions = writer->partitions,
+        .is_torn = writer->is_torn};
+    if (!write_block(writer, BACKUP_END, &end, sizeof end))
+        return false;
+    if (writer->part == NULL)
+        return true;
+    if (fsync(writer->file) != 0 || (summary->gaps != NULL && !divert(writer)) ||
+        rename(writer->part, writer->path) != 0 || !sync_folder(writer->path))
+        return say_unwritten(writer);
+    close(writer->file);
+    free(writer->part);
+    writer->part = NULL;
+    return true;
+}

@@ -1,0 +1,324 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * backup, and the options of restore.
+ */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "drivers/config/units.h"
+#include "tools/cli/backup/backup_source.h"
+#include "tools/cli/backup/frozen.h"
+#include "tools/cli/backup/restore.h"
+
+static struct backup_options chosen;
+static bool has_wait;
+
+uint8_t backup_flags_of(const struct backup_options *options)
+{
+    return (options->buckets.count != 0 ? BACKUP_SOME_BUCKETS : 0) |
+           (*options->prefix != 0 ? BACKUP_SOME_KEYS : 0) |
+           (options->directories.count != 0 ? BACKUP_OF_DIRECTORIES : 0);
+}
+
+bool backup_has_bucket(const struct backup_options *options, const char *name)
+{
+    for (uint32_t i = 0; i < options->buckets.count; i++)
+        if (strcmp(options->buckets.item[i], name) == 0)
+            return true;
+    return options->buckets.count == 0;
+}
+
+/* ---- the report ---- */
+
+struct report {
+    FILE *to; /* stderr if the backup itself goes to standard output */
+    const char *path, *what;
+    uint64_t bytes;
+    const struct backup_summary *summary;
+};
+
+static void print_text(const struct report *report)
+{
+    const struct backup_summary *summary = report->summary;
+    char begun[32], ended[32];
+    backup_time_text(summary->head.begun_ms, begun);
+    backup_time_text(summary->end.ended_ms, ended);
+    cli_print_word(report->to, report->path, strlen(report->path));
+    fprintf(report->to, ": %s%s, %" PRIu64 " keys in %u buckets, %" PRIu64 " bytes; ", report->what,
+        summary->gaps != NULL ? " but INCOMPLETE" : "", summary->keys, summary->buckets,
+        report->bytes);
+    if ((summary->head.flags & BACKUP_OF_DIRECTORIES) != 0)
+        fprintf(report->to, "read from the data directories of stopped nodes at %s", begun);
+    else
+        fprintf(report->to, "%s between %s and %s",
+            summary->gaps != NULL ? "read" : "each partition as it was at one moment", begun,
+            ended);
+    fprintf(report->to, "%s\n", backup_selection_text(summary));
+}
+
+static void print_json(const struct report *report)
+{
+    const struct backup_summary *summary = report->summary;
+    json_t *json = json_object();
+    cli_set_text(json, "file", report->path);
+    cli_set_number(json, "keys", summary->keys);
+    cli_set_number(json, "buckets", summary->buckets);
+    cli_set_number(json, "bytes", report->bytes);
+    cli_set_number(json, "cluster", summary->head.cluster);
+    cli_set_number(json, "begun_ms", summary->head.begun_ms);
+    cli_set_number(json, "ended_ms", summary->end.ended_ms);
+    cli_set_number(json, "highest_version", summary->highest);
+    backup_set_gaps(json, summary);
+    if (report->to == stdout) {
+        cli_print_json(json);
+        return;
+    }
+    cli_dump_json(report->to, json, JSON_COMPACT | JSON_PRESERVE_ORDER);
+    fputc('\n', report->to);
+    json_decref(json);
+}
+
+/* Returns the exit status. */
+static int print_report(const struct cli *cli, const struct report *report)
+{
+    backup_say_gaps(cli, report->summary);
+    if (cli->json)
+        print_json(report);
+    else
+        print_text(report);
+    return report->summary->gaps != NULL ? CLI_INCOMPLETE : CLI_DONE;
+}
+
+/* ---- the verb ---- */
+
+static int verify(const struct cli *cli, const char *path)
+{
+    struct backup_reader reader;
+    int status = CLI_NO;
+    if (!backup_open(&reader, cli, path))
+        return status;
+    struct backup_summary *summary = calloc(1, sizeof *summary);
+    if (summary != NULL && backup_check(&reader, summary))
+        status = print_report(cli, &(struct report){.to = stdout,
+                                       .path = path,
+                                       .what = summary->gaps != NULL ? "undamaged" : "whole",
+                                       .bytes = reader.bytes,
+                                       .summary = summary});
+    if (summary != NULL)
+        backup_summary_free(summary);
+    free(summary);
+    backup_close(&reader);
+    return status;
+}
+
+static int write_file(struct backup_writer *writer, const char *path)
+{
+    const struct cli *cli = writer->cli;
+    const bool is_offline = chosen.directories.count != 0;
+    const int status =
+        is_offline ? backup_directories(writer, &chosen) : backup_cluster(writer, &chosen);
+    if (status == CLI_UNREACHABLE && !cli->json)
+        cli_say(cli, "if the cluster cannot run again, stop its nodes, and read their disks with "
+                     "--data-dir");
+    if (status != CLI_DONE)
+        return status;
+    if (writer->partitions == 0 && writer->summary.gaps != NULL) {
+        backup_say_gaps(cli, &writer->summary);
+        return CLI_FAIL(cli, is_offline ? CLI_NO : CLI_UNREACHABLE,
+            "no partition can be read, so no backup was written%s",
+            is_offline ? "" : "; --data-dir reads the disks of stopped nodes");
+    }
+    if (!backup_finish(writer))
+        return CLI_NO;
+    const bool is_file = writer->path != NULL;
+    if (writer->diverted)
+        cli_say(cli, "%s stays as it is, since an incomplete backup replaces no file", path);
+    return print_report(cli, &(struct report){.to = is_file ? stdout : stderr,
+                                 .path = is_file && writer->diverted ? writer->path : path,
+                                 .what = "written",
+                                 .bytes = writer->bytes,
+                                 .summary = &writer->summary});
+}
+
+/* Returns what is wrong with the options together, or NULL. */
+static const char *wrong_options(const struct cli *cli)
+{
+    if (cli->verify && (backup_flags_of(&chosen) != 0 || chosen.services.count != 0 || has_wait))
+        return "--verify checks the whole file: leave out the options that choose keys";
+    if (chosen.services.count != 0 && chosen.directories.count == 0)
+        return "--service is only for --data-dir: running nodes have their services";
+    return NULL;
+}
+
+static int run_backup(struct cli *cli)
+{
+    const char *path = cli->argument[0];
+    chosen.prefix = cli->prefix != NULL ? cli->prefix : "";
+    chosen.wait_ns = has_wait ? chosen.wait_ns : FROZEN_PATIENCE_NS;
+    if (wrong_options(cli) != NULL)
+        return CLI_FAIL(cli, CLI_USAGE, "%s", wrong_options(cli));
+    if (strlen(chosen.prefix) > TORC_SCAN_FROZEN_PREFIX_BYTES_MAX)
+        return CLI_FAIL(
+            cli, CLI_USAGE, "a prefix has at most %u bytes", TORC_SCAN_FROZEN_PREFIX_BYTES_MAX);
+    if (cli->verify)
+        return verify(cli, path);
+    struct backup_writer *writer = calloc(1, sizeof *writer);
+    if (writer == NULL)
+        return CLI_FAIL(cli, CLI_NO, "out of memory");
+    const int status = backup_create(writer, cli, path) ? write_file(writer, path) : CLI_NO;
+    if (writer->path == NULL && writer->blocks != 0)
+        cli->json = false; /* no error may follow the backup on standard output */
+    if (status == CLI_DONE && writer->summary.keys == 0 && strchr(chosen.prefix, '*') != NULL)
+        cli_say(cli, "no key begins with %s; a * in a prefix is no wildcard: leave it out",
+            chosen.prefix);
+    backup_destroy(writer);
+    free(writer);
+    return status;
+}
+
+/* ---- options and help ---- */
+
+CLI_TAKE(take_verify, cli->verify = true)
+CLI_TAKE(take_no_pause, chosen.no_pause = true)
+CLI_TAKE(take_overwrite, cli->overwrite = true)
+
+static const char *add_to(struct backup_list *list, const char *value)
+{
+    if (list->count == CLI_COUNT(list->item))
+        return "this option is given too often";
+    list->item[list->count++] = value;
+    return NULL;
+}
+
+static const char *take_bucket(struct cli *cli, const char *value)
+{
+    (void)cli;
+    return add_to(&chosen.buckets, value);
+}
+
+static const char *take_directory(struct cli *cli, const char *value)
+{
+    (void)cli;
+    return add_to(&chosen.directories, value);
+}
+
+static const char *take_service(struct cli *cli, const char *value)
+{
+    (void)cli;
+    return add_to(&chosen.services, value);
+}
+
+static const char *take_prefix(struct cli *cli, const char *value)
+{
+    if (cli->prefix != NULL)
+        return "a backup has one prefix; write a file for each";
+    cli->prefix = value;
+    return NULL;
+}
+
+static const char *take_wait(struct cli *cli, const char *value)
+{
+    (void)cli;
+    has_wait = true;
+    return units_duration(value, 1000000000, &chosen.wait_ns)
+               ? NULL
+               : "must be a time, in seconds or with a unit, such as 0, 10 or 5m";
+}
+
+static const struct cli_row backup_rows[] = {
+    {"--verify", NULL, "check an existing backup instead of writing one; no cluster is needed", 0,
+        take_verify},
+    {"--bucket", "NAME", "only this bucket; may be repeated (all buckets)", 0, take_bucket},
+    {"--prefix", "TEXT", "only keys that begin with TEXT", 0, take_prefix},
+    {"--wait", "TIME",
+        "how long to wait for partitions that do not answer, but at least the timeout (30 seconds)",
+        0, take_wait},
+    {"--no-pause", NULL,
+        "read each partition once, and never delay transactions; the file may have parts of them",
+        0, take_no_pause},
+    {"--data-dir", "DIR",
+        "read the data directory of a stopped node instead of a cluster; repeat it for each "
+        "directory that is left",
+        0, take_directory},
+    {"--service", "FILE",
+        "with --data-dir: the shared object of a bucket's service; may be repeated", 0,
+        take_service},
+    {0}};
+static const struct cli_row restore_rows[] = {
+    {"--overwrite", NULL,
+        "restore even if the cluster has keys: keys in the file are replaced, all others stay", 0,
+        take_overwrite},
+    {0}};
+
+static const struct cli_item exits[] = {{"0", "done"},
+    {"1", "refused or failed; the message says why"}, {"2", "the command line is wrong"},
+    {"4", "the cluster cannot be reached"},
+    {"5", "done, but the backup is incomplete: it lacks keys, or may have old ones"}, {0}};
+
+#define GAP_FIELDS                                                                                 \
+    {"complete", "false if the backup has gaps"},                                                  \
+        {"gaps", "each has buckets, partitions, of (how many partitions these buckets have), "     \
+                 "keys (missing or old), reason and text"},                                        \
+        {"whole_transactions", "false if it may have parts of transactions"},                      \
+    {                                                                                              \
+        "selection", "true if options or an account chose only some buckets or keys"               \
+    }
+
+const struct cli_verb cli_verbs_backup[] = {
+    {.name = "backup",
+        .usage = "FILE\nFILE --data-dir DIR...\n--verify FILE",
+        .what = "write all keys to a backup file, or check such a file",
+        .more = "Clients can read and write during the backup. Each partition is saved as it was "
+                "at one moment, but different partitions are saved at different moments. No "
+                "transaction is saved in part: if necessary, those over several partitions wait "
+                "while the last changes are read, which needs the admin right. The file "
+                "is called FILE.part until it is written and synced, and then replaces FILE, if "
+                "that is a backup or empty.\n\n"
+                "If partitions are lost, or the cluster has no leader, all that can be read is "
+                "saved, and the rest is listed. Such an incomplete backup replaces no file: if "
+                "FILE exists, it is called FILE.incomplete.\n\n"
+                "If FILE is -, the backup goes to standard output and the report to standard "
+                "error; with --verify, it is read from standard input.",
+        .exits = exits,
+        .fields = CLI_ITEMS({"file, bytes", "the file, and its length"},
+            {"keys, buckets", "how many the file contains"},
+            {"cluster", "id of the cluster that was backed up"},
+            {"begun_ms, ended_ms", "when it was written, in milliseconds since 1970"},
+            {"highest_version", "the highest version of any key in the file"}, GAP_FIELDS),
+        .examples = CLI_ITEMS({"backup monday.torc", "writes monday.torc"},
+            {"backup --verify monday.torc", "checks that the file is complete and undamaged"},
+            {"backup carts.torc --bucket carts", "saves one bucket"},
+            {"backup rescued.torc --data-dir /var/lib/torc", "saves what a stopped node has"},
+            {"backup - | ssh store 'cat > monday.torc'", "writes it on another host"}),
+        .also = "dump export save",
+        .options = CLI_CLUSTER,
+        .own = backup_rows,
+        .arguments_min = 1,
+        .arguments_max = 1,
+        .run = run_backup},
+    {.name = "restore",
+        .usage = "FILE",
+        .what = "put all keys of a backup into a cluster",
+        .more = "The cluster may have any number of nodes and partitions, and must have no keys, "
+                "unless --overwrite is given. Buckets that it lacks are created, and the bucket "
+                "default gets its settings back if it is still unused. Keys keep their expiry, and "
+                "get new versions, which are higher than all in the backup. Nothing is written "
+                "before the whole file was checked.\n\n"
+                "If it is interrupted, torc restore --overwrite FILE begins again. FILE may be a "
+                "pipe, or - for standard input.",
+        .exits = exits,
+        .fields = CLI_ITEMS({"keys", "how many were restored"},
+            {"ended", "keys that had expired and were not restored"},
+            {"buckets_created", "names of buckets that the cluster lacked"},
+            {"buckets_changed", "names of buckets that got their settings back"},
+            {"buckets_differing", "names of buckets whose settings are not those of the backup"},
+            GAP_FIELDS),
+        .examples = CLI_ITEMS({"restore monday.torc", "fills an empty cluster"}),
+        .also = "load undump",
+        .options = CLI_CLUSTER,
+        .own = restore_rows,
+        .arguments_min = 1,
+        .arguments_max = 1,
+        .run = run_restore},
+    {0}};

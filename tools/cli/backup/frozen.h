@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Frozen scans of whole buckets, for verbs: each partition comes complete, as it was at one moment.
+ * If the cluster drops the snapshot of a partition, the partition is read again before the caller
+ * gets it. A worker keeps one snapshot for clients, so each worker serves one reader at a time.
+ */
+#ifndef CLI_BACKUP_FROZEN_H
+#define CLI_BACKUP_FROZEN_H
+
+#include <torc/scan.h>
+
+#include "tools/cli/backup/items.h"
+
+/* What pieces of a scan had, one behind the other. */
+#define FROZEN_CHUNK_BYTES 262144u
+struct frozen_chunk {
+    struct frozen_chunk *next;
+    uint32_t bytes;
+    uint8_t data[FROZEN_CHUNK_BYTES];
+};
+
+/* A chain that loses its data uses its versions again. So they compare only within a chain epoch.
+ */
+struct frozen_moment {
+    uint64_t chain_epoch, version;
+};
+
+struct frozen_partition {
+    uint32_t number;
+    bool is_last; /* false: it was divided meanwhile, and another part will come */
+    uint64_t keys;
+    uint32_t range;              /* that it has; RING_NO_RANGE if that is a part of the partition */
+    struct frozen_moment moment; /* if it has items */
+    uint64_t since;              /* not 0: it has only the changes since that version */
+    struct frozen_chunk *first;  /* NULL: it has no keys, or they were counted */
+};
+
+/* Enough for a cluster to replace a failed node. */
+#define FROZEN_PATIENCE_NS UINT64_C(30000000000)
+
+struct frozen_scan {
+    const struct cli *cli;
+    struct torc_client *client;
+    struct torc_scan scan; /* `frozen` is set; in the client's bucket */
+    /* With `scan.records`, collections come as their roots and pages. By partition, this has the
+     * moments since which changes are wanted, or 0 for all items; NULL: all are 0. */
+    const struct frozen_moment *since;
+    /* Is called at least ten times a second, unless `take` blocks; may be NULL. */
+    void (*tick)(void *context);
+    /* Gets each partition once. False after a line on stderr: the scan ends. */
+    bool (*take)(void *context, const struct frozen_partition *partition);
+    /* The client's bucket was removed: lets it use another one with the same partitions. False: all
+     * are gone, and the scan ends well. NULL: the scan fails. */
+    bool (*removed)(void *context);
+    /* Gets each partition that cannot be read, after all others, and the range with which its
+     * unread part begins. NULL: then the scan fails. */
+    void (*unread)(void *context, uint32_t partition, uint32_t rest);
+    void *context;
+    /* How long no piece may come before the remaining partitions are given up. At least the
+     * timeout of one call counts. */
+    uint64_t patience_ns;
+    uint32_t partitions, done; /* filled in by frozen_run */
+};
+
+/* Reads all partitions. CLI_DONE, or the exit status after a line on stderr. */
+int frozen_run(struct frozen_scan *scan);
+
+/* The same for whole keys. It sets `scan.records`, `take` and `context`. */
+int frozen_each_key(struct frozen_scan *scan, stored_take *take, void *context);
+
+/* True if the bucket may have collections and transactions. */
+bool frozen_has_items(const struct torc_client *client, uint16_t bucket);
+
+#endif

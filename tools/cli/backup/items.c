@@ -1,0 +1,202 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "tools/cli/backup/items.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "drivers/config/printable.h"
+#include "tools/cli/backup/item_table.h"
+
+struct items {
+    const struct cli *cli;
+    stored_take *take;
+    void *context;
+    struct item_table table; /* roots and pages */
+
+    /* The item whose value is being joined. That of a string is in `bytes`. */
+    struct item_record first;
+    uint8_t *value; /* NULL: no value lacks its end */
+    uint32_t filled;
+    uint8_t key[TORC_KEY_BYTES_MAX];
+    uint8_t bytes[TORC_VALUE_BYTES_MAX]; /* also the scratch of walks */
+};
+
+/* ---- records ---- */
+
+bool item_record_next(struct torc_bytes *records, struct item_record *record)
+{
+    const uint8_t *at = records->data;
+    struct kv_record head;
+    if (records->bytes < sizeof head)
+        return false;
+    memcpy(&head, at, sizeof head);
+    const bool has_expiry = head.from == 0 && (head.key_bytes & KV_EXPIRES) != 0;
+    const size_t expiry_bytes = has_expiry ? sizeof record->expiry_ms : 0;
+    const size_t key_bytes = head.from == 0 ? head.key_bytes & KV_KEY_BITS : 0;
+    const size_t bytes = sizeof head + expiry_bytes + key_bytes + head.bytes;
+    const bool is_item = (head.key_bytes & KV_KEY_BITS) != 0;
+    if (records->bytes < bytes || key_bytes > TORC_KEY_BYTES_MAX ||
+        (is_item && (head.value_bytes > TORC_VALUE_BYTES_MAX ||
+                        (uint64_t)head.from + head.bytes > head.value_bytes)))
+        return false;
+    const uint8_t *key = at + sizeof head + expiry_bytes;
+    *record = (struct item_record){.head = head,
+        .kind = (head.key_bytes & KV_KIND_BITS) >> KV_KIND_SHIFT,
+        .is_item = is_item,
+        .key = {key, key_bytes},
+        .value = {key + key_bytes, head.bytes},
+        .whole = {at, bytes}};
+    memcpy(&record->expiry_ms, at + sizeof head, expiry_bytes);
+    *records = (struct torc_bytes){at + bytes, records->bytes - bytes};
+    return true;
+}
+
+/* ---- collections ---- */
+
+const char *stored_key_text(struct torc_bytes key, char text[STORED_KEY_TEXT_BYTES])
+{
+    char start[STORED_KEY_TEXT_BYTES / 2];
+    const size_t bytes = key.bytes < sizeof start ? key.bytes : sizeof start - 1;
+    for (size_t i = 0; i < bytes; i++) {
+        const char byte = ((const char *)key.data)[i];
+        start[i] = (char)(byte != 0 ? byte : '?');
+    }
+    start[bytes] = 0;
+    return printable_line(start, text, STORED_KEY_TEXT_BYTES);
+}
+
+static bool say_damaged(const struct items *items, struct torc_bytes key)
+{
+    char text[STORED_KEY_TEXT_BYTES];
+    return CLI_FAIL(items->cli, false, "the collection %s is damaged: a page is missing or wrong",
+        stored_key_text(key, text));
+}
+
+struct walk {
+    stored_visit *visit;
+    void *context;
+    bool is_stopped;
+};
+
+static bool visit_element(void *context, const struct torc_element *element)
+{
+    struct walk *walk = context;
+    walk->is_stopped = !walk->visit(walk->context, element);
+    return !walk->is_stopped;
+}
+
+bool stored_key_walk(const struct stored_key *key, stored_visit *visit, void *context)
+{
+    struct items *items = key->items;
+    struct walk walk = {.visit = visit, .context = context};
+    struct table_pages pages;
+    table_pages_open(&pages, &items->table, key->bucket, key->key);
+    if (kv_elements_walk(&pages.pages, items->bytes, visit_element, &walk))
+        return true;
+    return !walk.is_stopped && say_damaged(items, key->key);
+}
+
+static bool take_collection(struct items *items, const struct table_item *root)
+{
+    const struct kv_root_facts facts =
+        kv_root_facts(table_item_value(root).data, root->value_bytes);
+    const struct stored_key key = {.key = {root->bytes, root->key_bytes},
+        .value = {facts.last_id, facts.type == TORC_TYPE_STREAM ? sizeof facts.last_id : 0},
+        .version = root->version,
+        .expiry_ms = root->expiry_ms,
+        .elements = facts.elements,
+        .bucket = root->bucket,
+        .type = facts.type,
+        .items = items};
+    return facts.type != TORC_TYPE_NONE ? items->take(items->context, &key)
+                                        : say_damaged(items, key.key);
+}
+
+/* ---- partitions ---- */
+
+struct items *items_create(const struct cli *cli, stored_take *take, void *context)
+{
+    struct items *items = calloc(1, sizeof *items);
+    if (items == NULL)
+        return CLI_FAIL(cli, NULL, "out of memory");
+    items->cli = cli;
+    items->take = take;
+    items->context = context;
+    return items;
+}
+
+void items_destroy(struct items *items)
+{
+    if (items != NULL)
+        item_table_clear(&items->table);
+    free(items);
+}
+
+static bool say_malformed(const struct items *items)
+{
+    return CLI_FAIL(items->cli, false, "a record is malformed, or parts of a value are missing");
+}
+
+static bool begin_value(struct items *items, const struct item_record *record)
+{
+    items->first = *record;
+    items->filled = 0;
+    if (record->kind == KV_KIND_STRING) {
+        items->first.key.data = memcpy(items->key, record->key.data, record->key.bytes);
+        items->value = items->bytes;
+        return true;
+    }
+    if (record->kind != KV_KIND_COLLECTION && record->kind != KV_KIND_PAGE)
+        return say_malformed(items);
+    const struct item_name name = {record->key, record->head.bucket, record->kind == KV_KIND_PAGE};
+    struct table_item *item = item_table_add(&items->table, name, record->head.value_bytes);
+    if (item == NULL)
+        return CLI_FAIL(items->cli, false, "out of memory");
+    item->version = record->head.version;
+    item->expiry_ms = record->expiry_ms;
+    items->value = item->bytes + item->key_bytes;
+    return true;
+}
+
+static bool add_record(struct items *items, const struct item_record *record)
+{
+    const struct item_record *first = &items->first;
+    if ((record->head.from == 0) != (items->value == NULL))
+        return say_malformed(items);
+    if (record->head.from == 0 && !begin_value(items, record))
+        return false;
+    if (record->head.from != items->filled || record->head.value_bytes != first->head.value_bytes)
+        return say_malformed(items);
+    memcpy(items->value + items->filled, record->value.data, record->value.bytes);
+    items->filled += record->head.bytes;
+    if (items->filled != first->head.value_bytes)
+        return true;
+    items->value = NULL;
+    return first->kind != KV_KIND_STRING ||
+           items->take(items->context, &(struct stored_key){.key = first->key,
+                                           .value = {items->bytes, items->filled},
+                                           .version = first->head.version,
+                                           .expiry_ms = first->expiry_ms,
+                                           .bucket = first->head.bucket,
+                                           .type = TORC_TYPE_STRING,
+                                           .items = items});
+}
+
+bool items_add(struct items *items, struct torc_bytes records)
+{
+    for (struct item_record record; item_record_next(&records, &record);)
+        if (record.is_item && !add_record(items, &record))
+            return false;
+    return records.bytes == 0 || say_malformed(items);
+}
+
+bool items_end(struct items *items)
+{
+    bool fine = items->value == NULL || say_malformed(items);
+    for (const struct table_item *item = NULL;
+         fine && (item = item_table_next(&items->table, item)) != NULL;)
+        fine = item->is_page || take_collection(items, item);
+    item_table_clear(&items->table);
+    items->value = NULL;
+    return fine;
+}

@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Turns records (engine/kv/kv.h), as frozen scans and backups have them, into whole keys. It joins
+ * the parts of long values, and finds the pages of each collection. Strings are handed on at once.
+ * The collections of one partition stay in memory until that partition ends.
+ *
+ * frozen_each_key (frozen.h) and backup_each_key (backup.h) are the usual ways to use it.
+ */
+#ifndef CLI_BACKUP_ITEMS_H
+#define CLI_BACKUP_ITEMS_H
+
+#include <torc/actions.h>
+
+#include "engine/kv/kv.h"
+#include "tools/cli/cli.h"
+
+/* A key with all that it holds. It is valid during the call that gets it, and may have expired. */
+struct stored_key {
+    struct torc_bytes key;
+    struct torc_bytes value; /* of a string; of a stream: its highest id */
+    uint64_t version;
+    uint64_t expiry_ms; /* since 1970; 0: none */
+    uint32_t elements;
+    uint16_t bucket; /* id, in the cluster that the records are from */
+    uint8_t type;    /* enum torc_type */
+    struct items *items;
+};
+
+/* Each returns false after a line on stderr, which ends the reading. */
+typedef bool stored_take(void *context, const struct stored_key *key);
+typedef bool stored_visit(void *context, const struct torc_element *element);
+
+/* Visits the elements of a collection in their order. False after a line on stderr. */
+bool stored_key_walk(const struct stored_key *key, stored_visit *visit, void *context);
+
+/* Returns the start of a key as text for a message. It may be in `text`. */
+#define STORED_KEY_TEXT_BYTES 200u
+const char *stored_key_text(struct torc_bytes key, char text[STORED_KEY_TEXT_BYTES]);
+
+/* ---- records ---- */
+
+struct item_record {
+    struct kv_record head;
+    uint8_t kind;            /* enum kv_kind */
+    bool is_item;            /* else it has no key: a home bucket, or the moment of a scan */
+    uint64_t expiry_ms;      /* these two only in the first part of an item */
+    struct torc_bytes key;   /* of a page: with its number */
+    struct torc_bytes value; /* this part of it */
+    struct torc_bytes whole; /* the record as it is stored */
+};
+
+/* Takes the first record. False: there is none, or it is malformed. */
+bool item_record_next(struct torc_bytes *records, struct item_record *record);
+
+/* ---- partitions ---- */
+
+/* Functions that return NULL or false have printed a line on stderr. */
+struct items *items_create(const struct cli *cli, stored_take *take, void *context);
+void items_destroy(struct items *items);
+
+bool items_add(struct items *items, struct torc_bytes records);
+/* Hands on the partition's collections, and forgets the partition. */
+bool items_end(struct items *items);
+
+#endif

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Writes whole keys to a cluster, many at a time, for restore and import. Each replaces a key of
+ * any type. A large collection takes several lists, so others may see a part of it.
+ *
+ * The functions copy what they get. They return false once a key has failed.
+ */
+#ifndef CLI_BACKUP_KEY_WRITER_H
+#define CLI_BACKUP_KEY_WRITER_H
+
+#include "tools/cli/backup/items.h"
+
+#define KEY_WRITER_ELEMENTS 256u /* in one list, at most */
+
+/* The caller sets the first three fields, and the others to 0. */
+struct key_writer {
+    struct torc_client *client;
+    uint64_t timeout_ns;
+    uint64_t used_up; /* not 0: strings are records of a backup, whose versions end here */
+
+    uint64_t keys;              /* that were written completely */
+    struct torc_result failure; /* of the first key that failed */
+    const char *why;            /* if libtorc or the allocator refused it; else NULL */
+    char failed_key[STORED_KEY_TEXT_BYTES];
+
+    size_t bytes; /* in flight */
+    /* The collection that is being written, and its next list. */
+    struct written *open;
+    size_t count, filled;
+    struct torc_action action[KEY_WRITER_ELEMENTS + 3];
+    uint8_t room[TORC_VALUE_BYTES_MAX + TORC_NAME_BYTES_MAX + TORC_ID_BYTES];
+};
+
+/* `key->bucket` is an id of the cluster. Writes a string. */
+bool key_writer_put(struct key_writer *writer, const struct stored_key *key);
+
+/* A collection: begin, its elements in their order, end. Call `end` in any case. It reads the
+ * expiry and a stream's highest id from `key`, which may be NULL to remove the key instead. */
+bool key_writer_begin(struct key_writer *writer, const struct stored_key *key);
+bool key_writer_add(void *writer, const struct torc_element *element);
+bool key_writer_end(struct key_writer *writer, const struct stored_key *key);
+
+/* Waits for all writes. */
+bool key_writer_settle(struct key_writer *writer);
+/* Returns why the first key has failed. */
+const char *key_writer_reason(const struct key_writer *writer);
+
+#endif

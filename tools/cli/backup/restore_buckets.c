@@ -1,0 +1,242 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Restores buckets. One that the cluster lacks is created. One that exists keeps its settings, and
+ * differences are reported. The exception is an unused `default`, which exists in every cluster.
+ */
+#include <string.h>
+
+#include "lib/client/client_host.h"
+#include "tools/cli/backup/restore.h"
+
+/* ---- the cluster's buckets ---- */
+
+static bool find(
+    const struct restore_buckets *buckets, const char *name, struct torc_bucket_info *info)
+{
+    for (uint32_t i = 0; torc_client_bucket_info(buckets->client, i, info) == 0; i++)
+        if (strcmp(info->name, name) == 0)
+            return true;
+    return false;
+}
+
+static bool stop_at_first(void *context, const struct torc_scanned *piece)
+{
+    *(uint64_t *)context += piece->keys;
+    return piece->keys == 0;
+}
+
+int restore_has_keys(const struct cli *cli, struct torc_client *client, uint16_t id)
+{
+    const struct torc_scan scan = {.count = true, .timeout_ns = cli->timeout_ns};
+    uint64_t keys = 0;
+    (void)torc_client_use(client, id);
+    const int code = torc_scan(client, &scan, stop_at_first, &keys, NULL);
+    return keys != 0 ? 1 : code;
+}
+
+static bool is_in_file(const struct backup_summary *file, const char *name)
+{
+    for (uint32_t i = 0; i < file->buckets; i++)
+        if (strcmp(file->bucket[i].name, name) == 0)
+            return true;
+    return false;
+}
+
+/* CLI_DONE if no bucket has a key. For a backup of chosen buckets, only these count. */
+static int check_empty(const struct restore_buckets *buckets)
+{
+    const bool only_chosen = (buckets->file->head.flags & BACKUP_SOME_BUCKETS) != 0;
+    struct torc_bucket_info info;
+    for (uint32_t i = 0; torc_client_bucket_info(buckets->client, i, &info) == 0; i++) {
+        if (only_chosen && !is_in_file(buckets->file, info.name))
+            continue;
+        const int code = restore_has_keys(buckets->cli, buckets->client, info.id);
+        if (code > 0)
+            return CLI_FAIL(buckets->cli, CLI_NO,
+                "bucket %s has keys: restore into an empty cluster, or let keys of the file "
+                "replace those of the cluster with --overwrite",
+                info.name);
+        if (code != 0 && code != -TORC_EREFUSED)
+            return CLI_FAIL(buckets->cli, CLI_UNREACHABLE, "bucket %s cannot be read: %s",
+                info.name, torc_strerror(code));
+    }
+    return CLI_DONE;
+}
+
+/* ---- settings ---- */
+
+/* Returns the settings with which to create the bucket. Those that are 0 come from the cluster. */
+static struct torc_bucket_info settings_of(
+    const struct backup_summary *file, const struct backup_bucket *bucket)
+{
+    struct torc_bucket_info wanted = {.part = (enum torc_part)bucket->part,
+        .delimiter = (char)bucket->delimiter,
+        .feed = (bucket->differs & BACKUP_FEED) != 0,
+        .read = (enum torc_read_level)bucket->read,
+        .ttl_ms = bucket->ttl_ms,
+        .eviction = (enum torc_eviction)(bucket->policy != 0 ? bucket->policy : bucket->eviction),
+        .memory = bucket->memory};
+    memcpy(wanted.name, bucket->name, sizeof wanted.name);
+    /* A file without `default` does not say how many partitions its cluster had. */
+    if (file->index[0] == 0 || bucket->partitions != file->bucket[file->index[0] - 1].partitions)
+        wanted.partitions = bucket->partitions;
+    if ((bucket->differs & BACKUP_REPLICAS) != 0)
+        wanted.replicas = bucket->replicas;
+    if ((bucket->differs & BACKUP_HASH) != 0)
+        wanted.hash = (enum torc_hash)bucket->hash;
+    if ((bucket->differs & BACKUP_DURABILITY) != 0)
+        wanted.durability = (enum torc_durability)bucket->durability;
+    if ((bucket->differs & BACKUP_SERVICE) != 0)
+        memcpy(wanted.service, bucket->service, sizeof wanted.service);
+    return wanted;
+}
+
+/* Returns the fields that differ, of those that a change can set: enum torc_bucket_field. */
+static uint32_t changed_fields(
+    const struct torc_bucket_info *one, const struct torc_bucket_info *other)
+{
+    return (one->read != other->read ? TORC_BUCKET_READ : 0u) |
+           (one->ttl_ms != other->ttl_ms ? TORC_BUCKET_TTL : 0u) |
+           (one->feed != other->feed ? TORC_BUCKET_FEED : 0u) |
+           (one->eviction != other->eviction ? TORC_BUCKET_EVICTION : 0u);
+}
+
+/* Reports the settings in which the cluster's bucket differs from that of the file. */
+static void compare(const struct restore_buckets *buckets, const struct backup_bucket *bucket,
+    const struct torc_bucket_info *has)
+{
+    const struct torc_bucket_info wanted = settings_of(buckets->file, bucket);
+    const uint32_t fields = changed_fields(&wanted, has);
+    const struct {
+        const char *option;
+        bool differs;
+    } settings[] = {{"--part", wanted.part != has->part || wanted.delimiter != has->delimiter},
+        {"--read", (fields & TORC_BUCKET_READ) != 0}, {"--ttl", (fields & TORC_BUCKET_TTL) != 0},
+        {"--evict", (fields & TORC_BUCKET_EVICTION) != 0},
+        {"--feed", (fields & TORC_BUCKET_FEED) != 0},
+        {"--memory", has->memory < wanted.memory && has->group != 0},
+        {"--partitions",
+            wanted.partitions != 0 && wanted.partitions != has->partitions && has->group != 0},
+        {"--replicas", wanted.replicas != 0 && wanted.replicas != has->replicas},
+        {"--durability", wanted.durability != 0 && wanted.durability != has->durability},
+        {"--service", strcmp(bucket->service, has->service) != 0}};
+    char list[CLI_LIST_BYTES];
+    json_t *options = json_array();
+    for (size_t i = 0; i < CLI_COUNT(settings); i++)
+        if (settings[i].differs)
+            json_array_append_new(options, json_string(settings[i].option));
+    if (json_array_size(options) != 0) {
+        cli_say(buckets->cli,
+            "bucket %s differs from the backup in %s: torc bucket show %s has "
+            "its settings",
+            has->name, cli_list_text(options, list), has->name);
+        json_array_append_new(buckets->differing, json_string(has->name));
+    }
+    json_decref(options);
+}
+
+/* Asks the leader. A cluster below the level of the eviction policy gets expiring-first, and
+ * no feed. */
+static int request(const struct restore_buckets *buckets, enum torc_bucket_verb verb,
+    struct torc_bucket_info *wanted, uint32_t fields, struct torc_changed *result)
+{
+    const uint64_t timeout_ns = buckets->cli->timeout_ns;
+    if (verb == TORC_BUCKET_CREATE)
+        fields |= TORC_BUCKET_FEED;
+    const int code =
+        torc_client_bucket_change(buckets->client, verb, wanted, fields, timeout_ns, result);
+    if (code != -TORC_EREFUSED || result->status != TORC_STATUS_UPGRADE)
+        return code;
+    if (wanted->eviction == TORC_EVICTION_BY_AGE &&
+        client_ring_table(buckets->client)->level < LEVEL_EVICTION_POLICY)
+        wanted->eviction = TORC_EVICTION_EXPIRING_FIRST;
+    wanted->feed = false;
+    fields &= ~(uint32_t)TORC_BUCKET_FEED;
+    return torc_client_bucket_change(buckets->client, verb, wanted, fields, timeout_ns, result);
+}
+
+/* Waits until the client's ring has the bucket with these settings. Later calls depend on it. */
+static bool await(const struct restore_buckets *buckets, const struct torc_bucket_info *wanted,
+    struct torc_bucket_info *has)
+{
+    const uint64_t until_ns = client_deadline(RESTORE_PATIENCE_NS);
+    while (!find(buckets, wanted->name, has) || changed_fields(wanted, has) != 0)
+        if (!client_ring_look(buckets->client, until_ns))
+            return CLI_FAIL(buckets->cli, false,
+                "no node serves the new bucket %s yet; torc status says why", wanted->name);
+    return true;
+}
+
+/* Creates the bucket. If its own partitions do not fit, it gets as many as the cluster has. */
+static int request_any_partitions(const struct restore_buckets *buckets,
+    struct torc_bucket_info *wanted, struct torc_changed *result)
+{
+    const uint32_t own = wanted->partitions;
+    int code = request(buckets, TORC_BUCKET_CREATE, wanted, 0, result);
+    if (code == -TORC_EREFUSED && own > client_ring_table(buckets->client)->class[0].partitions) {
+        wanted->partitions = 0;
+        code = request(buckets, TORC_BUCKET_CREATE, wanted, 0, result);
+        wanted->partitions = own;
+    }
+    return code;
+}
+
+static bool create(const struct restore_buckets *buckets, struct torc_bucket_info *wanted,
+    struct torc_bucket_info *has)
+{
+    struct torc_changed result = {0};
+    int code = request_any_partitions(buckets, wanted, &result);
+    if (code == -TORC_EREFUSED && wanted->memory != 0) {
+        /* The cluster lacks that much memory, or the bucket would share it. The leader decides. */
+        wanted->memory = 0;
+        code = request_any_partitions(buckets, wanted, &result);
+    }
+    if (code != 0)
+        return CLI_FAIL(buckets->cli, false,
+            "bucket %s cannot be created: %s. Create it as you want it with torc bucket create, "
+            "and repeat the command",
+            wanted->name, result.text[0] != 0 ? result.text : torc_strerror(code));
+    json_array_append_new(buckets->created, json_string(wanted->name));
+    if (!buckets->cli->json)
+        printf("created bucket %s\n", wanted->name);
+    return await(buckets, wanted, has);
+}
+
+/* Gives `default` the settings of the file, unless it has keys or settings of its own. A refusal
+ * does not stop the restore. */
+static bool change_default(const struct restore_buckets *buckets, struct torc_bucket_info *wanted,
+    struct torc_bucket_info *has)
+{
+    static const struct torc_bucket_info initial;
+    struct torc_changed result = {0};
+    const uint32_t fields = changed_fields(wanted, has);
+    if (fields == 0 || changed_fields(&initial, has) != 0 ||
+        (buckets->cli->overwrite && restore_has_keys(buckets->cli, buckets->client, has->id) != 0))
+        return true;
+    const int code = request(buckets, TORC_BUCKET_CHANGE, wanted, fields, &result);
+    if (code != 0) {
+        cli_say(buckets->cli, "the settings of bucket %s cannot be restored: %s", has->name,
+            result.text[0] != 0 ? result.text : torc_strerror(code));
+        return code == -TORC_EREFUSED;
+    }
+    json_array_append_new(buckets->changed, json_string(has->name));
+    if (!buckets->cli->json)
+        printf("restored the settings of bucket %s\n", has->name);
+    return await(buckets, wanted, has);
+}
+
+int restore_buckets(struct restore_buckets *buckets)
+{
+    const int status = buckets->cli->overwrite ? CLI_DONE : check_empty(buckets);
+    for (uint32_t i = 0; i < buckets->file->buckets && status == CLI_DONE; i++) {
+        const struct backup_bucket *bucket = &buckets->file->bucket[i];
+        struct torc_bucket_info wanted = settings_of(buckets->file, bucket), has;
+        if (!find(buckets, wanted.name, &has)
+                ? !create(buckets, &wanted, &has)
+                : has.id == 0 && !change_default(buckets, &wanted, &has))
+            return CLI_NO;
+        compare(buckets, bucket, &has);
+        buckets->id[i] = has.id;
+    }
+    return status;
+}

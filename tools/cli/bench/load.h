@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The verb load.
+ *
+ *   cmd_load.c      every key put once, then read back
+ *   load_mix.c      calls of all kinds upon few keys, for a time
+ */
+#ifndef CLI_BENCH_LOAD_H
+#define CLI_BENCH_LOAD_H
+
+#include "tools/cli/cli.h"
+#include "tools/load/run.h"
+
+struct load_cleaned {
+    uint64_t deleted; /* keys that were there */
+    uint64_t left;    /* keys that may still be there */
+};
+
+int load_mix(struct cli *cli);
+
+/* Runs the job and adds to *result. False after a line on stderr: no memory. */
+bool load_run_job(const struct cli *cli, const struct load_job *job,
+    struct torc_client *const *client, uint32_t clients, struct load_result *result);
+
+/* With --clean deletes the keys of a load; else does nothing. False after a line on stderr: some
+ * are left. */
+bool load_clean_up(const struct cli *cli, struct torc_client *client, const char *prefix,
+    uint64_t keys, struct load_cleaned *cleaned);
+json_t *load_cleaned_json(const struct cli *cli, const struct load_cleaned *cleaned);
+
+/* Says on stderr that a signal ended the load, if one did. */
+void load_say_interrupted(const struct cli *cli);
+
+#endif

@@ -1,0 +1,210 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * tx: runs a transaction; lists prepared XA branches, and ends them in place of their transaction
+ * manager.
+ */
+#include <string.h>
+
+#include <torc/account.h>
+
+#include "lib/client/client_act.h"
+#include "lib/client/client_doubts.h"
+#include "tools/cli/admin/status.h"
+#include "tools/cli/data/tx_run.h"
+
+/* ---- list ---- */
+
+/* False: there is no bucket with that number. */
+static bool find_bucket(struct torc_client *client, uint16_t id, struct torc_bucket_info *bucket)
+{
+    for (uint32_t i = 0; torc_client_bucket_info(client, i, bucket) == 0; i++)
+        if (bucket->id == id)
+            return true;
+    return false;
+}
+
+/* Asks each group of buckets once, through a bucket that the account may use. */
+static enum torc_status find_branches(
+    const struct cli *cli, struct torc_client *client, struct client_branches *branches)
+{
+    bool is_asked[RING_CLASSES_MAX] = {false};
+    enum torc_status last = TORC_STATUS_NO_SERVICE;
+    struct torc_bucket_info bucket;
+    for (uint32_t i = 0; torc_client_bucket_info(client, i, &bucket) == 0; i++) {
+        if (is_asked[bucket.group] ||
+            (cli->bucket != NULL && strcmp(bucket.name, cli->bucket) != 0))
+            continue;
+        const enum torc_status status =
+            client_branches_find(client, bucket.id, cli->timeout_ns, branches);
+        if (status != TORC_STATUS_OK && status != TORC_STATUS_FORBIDDEN &&
+            status != TORC_STATUS_NO_SERVICE)
+            return status;
+        is_asked[bucket.group] = status != TORC_STATUS_FORBIDDEN;
+        last = last != TORC_STATUS_OK ? status : last;
+    }
+    return last;
+}
+
+static json_t *row_of(const struct client_branch *branch, const char *bucket)
+{
+    const uint64_t now_ms = cli_wall_ms(), since_ms = branch->since_ms;
+    json_t *row = json_object();
+    cli_set_bytes(row, "xid", branch->anchor.key.data, branch->anchor.key.bytes);
+    cli_set_text(row, "bucket", bucket);
+    cli_set_number(row, "account", branch->account);
+    cli_set_number(row, "keys", branch->keys);
+    json_object_set_new(row, "age_ms",
+        since_ms != 0 ? cli_json_u64(now_ms > since_ms ? now_ms - since_ms : 0) : json_null());
+    return row;
+}
+
+static void print_row(const json_t *row, struct torc_bytes xid)
+{
+    char time[32];
+    printf("%-9s %5lld %7lld  %-14s ", status_time(status_number(row, "age_ms"), time),
+        status_number(row, "keys"), status_number(row, "account"), status_text(row, "bucket"));
+    cli_print_word(stdout, xid.data, xid.bytes);
+    putchar('\n');
+}
+
+static void print_branches(
+    const struct cli *cli, struct torc_client *client, const struct client_branches *branches)
+{
+    json_t *rows = json_array();
+    for (size_t i = 0; i < branches->count; i++) {
+        const struct client_branch *branch = &branches->branch[i];
+        struct torc_bucket_info bucket;
+        if (!find_bucket(client, branch->anchor.bucket, &bucket) ||
+            (cli->bucket != NULL && strcmp(bucket.name, cli->bucket) != 0))
+            continue;
+        json_t *row = row_of(branch, bucket.name);
+        if (!cli->json && json_array_size(rows) == 0)
+            printf("%-9s %5s %7s  %-14s %s\n", "age", "keys", "account", "bucket", "xid");
+        if (!cli->json)
+            print_row(row, branch->anchor.key);
+        json_array_append_new(rows, row);
+    }
+    if (cli->json)
+        cli_print_json(json_pack("{s:O}", "branches", rows));
+    else if (json_array_size(rows) == 0)
+        puts("no branch is prepared");
+    json_decref(rows);
+}
+
+static int list(const struct cli *cli, struct torc_client *client)
+{
+    struct client_branches branches = {0};
+    const enum torc_status status = find_branches(cli, client, &branches);
+    if (status == TORC_STATUS_OK)
+        print_branches(cli, client, &branches);
+    client_branches_free(&branches);
+    if (status == TORC_STATUS_OK)
+        return CLI_DONE;
+    const bool is_silent = status == TORC_STATUS_TIMED_OUT || cli_waited_for(status) != NULL;
+    return CLI_FAIL(cli, is_silent ? CLI_UNREACHABLE : CLI_NO, "%s", cli_reason(status));
+}
+
+/* ---- commit, rollback ---- */
+
+static int explain(const struct cli *cli, const struct torc_acted *acted, int code)
+{
+    if (acted->outcome == TORC_OUTCOME_UNKNOWN)
+        return CLI_FAIL(cli, CLI_UNKNOWN, "the outcome is not known, so repeat the command: %s",
+            cli_reason(acted->status));
+    if (acted->status == TORC_STATUS_NOT_FOUND)
+        return CLI_FAIL(cli, CLI_NO, "bucket %s has no such branch: torc tx list shows them",
+            cli->bucket != NULL ? cli->bucket : "default");
+    if (acted->status == TORC_STATUS_MISMATCH)
+        return CLI_FAIL(cli, CLI_NO, "the branch is committed");
+    return CLI_FAIL(cli, CLI_NO, "%s",
+        acted->status != TORC_STATUS_OK ? cli_reason(acted->status) : torc_strerror(code));
+}
+
+static int decide(const struct cli *cli, struct torc_client *client, bool commits)
+{
+    struct torc_account account;
+    struct torc_acted acted = {.outcome = TORC_REFUSED};
+    struct client_ending_call call = {
+        .verb = commits ? CLIENT_BRANCH_COMMIT : CLIENT_BRANCH_ROLLBACK,
+        .any_account = torc_client_account(client, cli->timeout_ns, &account) != 0 ||
+                       (account.rights & TORC_RIGHT_ADMIN) != 0,
+        .anchor.key = {cli->argument[1], strlen(cli->argument[1])}};
+    if (cli->bucket != NULL && !cli_find_bucket(cli, client, cli->bucket, &call.anchor.bucket))
+        return CLI_NO;
+    const int code = client_end_transaction(client, &call, cli->timeout_ns, &acted);
+    if (code != 0)
+        return explain(cli, &acted, code);
+    /* The nodes release the keys that are left. */
+    (void)client_await_endings(client, cli->timeout_ns);
+    const char *state = commits ? "committed" : "rolled back";
+    if (cli->json)
+        cli_print_json(json_pack("{s:s}", "state", state));
+    else
+        puts(state);
+    return CLI_DONE;
+}
+
+/* ---- the verb ---- */
+
+static int run_tx(struct cli *cli)
+{
+    const char *word = cli->argument[0];
+    const bool lists = strcmp(word, "list") == 0, commits = strcmp(word, "commit") == 0;
+    int exit = CLI_DONE;
+    if (strcmp(word, "run") == 0)
+        return cli->arguments == 2
+                   ? tx_run(cli, cli->argument[1])
+                   : CLI_FAIL(cli, CLI_USAGE, "run needs a FILE, or - for the standard input");
+    if (!lists && !commits && strcmp(word, "rollback") != 0)
+        return CLI_FAIL(cli, CLI_USAGE, "%s: expected run, list, commit or rollback", word);
+    if (lists && cli->arguments != 1)
+        return CLI_FAIL(cli, CLI_USAGE, "list takes no argument");
+    if (!lists && (cli->arguments != 2 || strlen(cli->argument[1]) - 1 >= TORC_LIST_KEY_BYTES_MAX))
+        return CLI_FAIL(cli, CLI_USAGE, "%s needs an XID, as torc tx list shows it", word);
+    struct torc_client *client = cli_connect(cli, &exit);
+    if (client == NULL)
+        return exit;
+    exit = lists ? list(cli, client) : decide(cli, client, commits);
+    torc_client_close(client);
+    return exit;
+}
+
+const struct cli_verb cli_verbs_tx[] = {
+    {.name = "tx",
+        .usage = "run FILE\n"
+                 "list\n"
+                 "commit|rollback XID",
+        .what = "run, show and end transactions",
+        .more =
+            "Each line of FILE is one action: get KEY, put KEY VALUE [TTL], delete KEY, add KEY "
+            "NUMBER, expire KEY TTL, or expect KEY VERSION (0: the key is missing). A line "
+            "bucket NAME holds for those below. A word in quotes is a JSON string. All actions "
+            "take effect at one moment, or none does.\n\n"
+            "A prepared XA branch holds its keys until its transaction manager decides. End "
+            "one here only if that manager will not return, and as its other resources ended: "
+            "torc keeps no trace of the branch. An account without the admin right sees and "
+            "ends only its own branches. docs/using/xa.md has the rules.",
+        .words =
+            CLI_ITEMS({"run", "run the lines of a file as one transaction; -: the standard input"},
+                {"list", "show the prepared branches of all buckets, the oldest first"},
+                {"commit", "let the writes of a prepared branch take effect"},
+                {"rollback", "drop them"}),
+        .exits = CLI_ITEMS({"0", "done"}, {"1", "refused, or there is no such branch"},
+            {"2", "the command line or the file is wrong"}, {"3", "the outcome is not known"},
+            {"4", "the cluster cannot be reached"}),
+        .fields = CLI_ITEMS({"outcome", "run: \"done\", \"refused\" or \"unknown\""},
+            {"status", "run: why"}, {"line", "run: of the action that refused, or null"},
+            {"results", "run: line, key, key_hex, status, version (before); of a get value and "
+                        "value_hex; of an add number"},
+            {"branches", "list: xid, xid_hex, bucket, account (its id; 0: none), "
+                         "keys (that it holds), age_ms (null: not known)"},
+            {"state", "commit, rollback: \"committed\" or \"rolled back\""}),
+        .examples = CLI_ITEMS({"tx run transfer.txt", "all its lines, or none"},
+            {"tx list", "which branches are in doubt"},
+            {"tx rollback xa/1.6162.63 --bucket orders", "releases the keys of one"}),
+        .also = "transaction transactions xa prepared",
+        .options = CLI_CLUSTER | CLI_BUCKET,
+        .arguments_min = 1,
+        .arguments_max = 2,
+        .run = run_tx},
+    {0}};

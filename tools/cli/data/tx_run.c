@@ -1,0 +1,240 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "tools/cli/data/tx_run.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <torc/actions.h>
+
+#include "engine/wire/actions.h"
+
+#define SCRIPT_BYTES_MAX (64u << 20)
+
+static const struct command {
+    const char *name, *usage;
+    uint8_t verb; /* 0: it names the bucket of the following lines */
+    uint8_t words_min, words_max;
+} commands[] = {{"get", "KEY", TORC_DO_GET, 2, 2}, {"put", "KEY VALUE [TTL]", TORC_DO_PUT, 3, 4},
+    {"delete", "KEY", TORC_DO_DELETE, 2, 2}, {"add", "KEY NUMBER", TORC_DO_ADD, 3, 3},
+    {"expire", "KEY TTL", TORC_DO_EXPIRE, 3, 3}, {"expect", "KEY VERSION", TORC_DO_EXPECT, 3, 3},
+    {"bucket", "NAME", 0, 2, 2}};
+
+struct script {
+    const struct cli *cli;
+    json_t *words;   /* an array of strings for each line */
+    json_t *buckets; /* for each action the name of its bucket, or null */
+    json_t *bucket;  /* of the next action */
+    size_t count;
+    struct torc_action action[TORC_LIST_ACTIONS_MAX];
+    size_t line[TORC_LIST_ACTIONS_MAX];
+};
+
+/* ---- the file ---- */
+
+/* Appends the words of a line. Returns what is wrong with it, or NULL. */
+static const char *split(const char *at, const char *end, json_t *words)
+{
+    while (at < end && (*at != '#' || json_array_size(words) != 0)) {
+        json_error_t error;
+        size_t bytes = 0;
+        while (at + bytes < end && strchr(" \t\r", at[bytes]) == NULL)
+            bytes++;
+        if (*at == '"') {
+            json_t *word = json_loadb(at, (size_t)(end - at),
+                JSON_DECODE_ANY | JSON_DISABLE_EOF_CHECK | JSON_ALLOW_NUL, &error);
+            if (json_array_append_new(words, word) != 0)
+                return "a word in quotes must be a JSON string";
+            bytes = (size_t)error.position;
+        } else if (bytes != 0) {
+            json_array_append_new(words, json_stringn_nocheck(at, bytes));
+        }
+        at += bytes;
+        if (at < end && (*at == 0 || strchr(" \t\r", *at++) == NULL))
+            return "words must be separated by spaces";
+    }
+    return NULL;
+}
+
+static struct torc_bytes word_at(const json_t *words, size_t index)
+{
+    const json_t *word = json_array_get(words, index);
+    return (struct torc_bytes){json_string_value(word), json_string_length(word)};
+}
+
+static const char *take_arguments(const json_t *words, struct torc_action *action)
+{
+    const char *third = word_at(words, 2).data, *fourth = word_at(words, 3).data;
+    uint64_t version = 0;
+    const char *fault = NULL;
+    if (action->verb == TORC_DO_PUT) {
+        action->value = word_at(words, 2);
+        fault = fourth != NULL ? cli_take_expiry(fourth, &action->expiry) : NULL;
+    } else if (action->verb == TORC_DO_ADD) {
+        action->flags = TORC_MUST;
+        fault = cli_take_signed(third, &action->number);
+    } else if (action->verb == TORC_DO_EXPIRE) {
+        fault = cli_take_expiry(third, &action->expiry);
+    } else if (action->verb == TORC_DO_EXPECT) {
+        fault = cli_take_number(third, 0, INT64_MAX, &version);
+        action->number = (int64_t)version;
+    }
+    if (fault == NULL && action->key.bytes - 1 >= TORC_LIST_KEY_BYTES_MAX)
+        return "a key has 1 to 1000 bytes";
+    return fault == NULL && wire_action_fault(action) != TORC_STATUS_OK ? "the value is too long"
+                                                                        : fault;
+}
+
+/* False after a line on stderr. */
+static bool take_line(struct script *script, const char *at, const char *end)
+{
+    const struct command *command = commands;
+    json_t *words = json_array();
+    json_array_append_new(script->words, words);
+    const size_t line = json_array_size(script->words);
+    const char *fault = split(at, end, words);
+    const size_t count = json_array_size(words);
+    if (fault != NULL || count == 0)
+        return fault == NULL || CLI_FAIL(script->cli, false, "line %zu: %s", line, fault);
+    while (strcmp(command->name, word_at(words, 0).data) != 0)
+        if (++command == commands + CLI_COUNT(commands))
+            return CLI_FAIL(script->cli, false,
+                "line %zu: expected get, put, delete, add, expire, expect or bucket", line);
+    if (count < command->words_min || count > command->words_max)
+        return CLI_FAIL(
+            script->cli, false, "line %zu: expected %s %s", line, command->name, command->usage);
+    if (command->verb == 0) {
+        json_decref(script->bucket);
+        script->bucket = json_incref(json_array_get(words, 1));
+        return true;
+    }
+    if (script->count == TORC_LIST_ACTIONS_MAX)
+        return CLI_FAIL(script->cli, false, "line %zu: a transaction has at most %u actions", line,
+            TORC_LIST_ACTIONS_MAX);
+    struct torc_action *action = &script->action[script->count];
+    *action = (struct torc_action){.verb = command->verb, .key = word_at(words, 1)};
+    script->line[script->count++] = line;
+    json_array_append(script->buckets, script->bucket);
+    fault = take_arguments(words, action);
+    return fault == NULL || CLI_FAIL(script->cli, false, "line %zu: %s", line, fault);
+}
+
+static bool read_script(struct script *script, const char *path)
+{
+    FILE *file = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
+    char *text = file != NULL ? malloc(SCRIPT_BYTES_MAX + 1) : NULL;
+    const size_t bytes = text != NULL ? fread(text, 1, SCRIPT_BYTES_MAX + 1, file) : 0;
+    bool is_sound = text != NULL && !ferror(file) && bytes <= SCRIPT_BYTES_MAX;
+    if (!is_sound)
+        cli_say(script->cli, "%s: %s", path,
+            bytes > SCRIPT_BYTES_MAX ? "it is longer than 64 MiB" : strerror(errno));
+    for (size_t at = 0; is_sound && at < bytes;) {
+        const char *end = memchr(text + at, '\n', bytes - at);
+        end = end != NULL ? end : text + bytes;
+        is_sound = take_line(script, text + at, end);
+        at = (size_t)(end - text) + 1;
+    }
+    free(text);
+    if (file != NULL && file != stdin)
+        fclose(file);
+    return is_sound &&
+           (script->count != 0 || CLI_FAIL(script->cli, false, "%s has no action", path));
+}
+
+/* ---- the transaction ---- */
+
+static json_t *row_of(const struct script *script, size_t index, const struct torc_done *done)
+{
+    const struct torc_action *action = &script->action[index];
+    json_t *row = json_object();
+    cli_set_number(row, "line", script->line[index]);
+    cli_set_bytes(row, "key", action->key.data, action->key.bytes);
+    cli_set_text(row, "status", torc_status_name(done->status));
+    cli_set_number(row, "version", done->version);
+    if (action->verb == TORC_DO_GET && done->status == TORC_STATUS_OK)
+        cli_set_bytes(
+            row, "value", done->value.bytes != 0 ? done->value.data : "", done->value.bytes);
+    if (action->verb == TORC_DO_ADD)
+        json_object_set_new(row, "number", json_integer(done->number));
+    return row;
+}
+
+static void print_result(const struct torc_action *action, const struct torc_done *done)
+{
+    if (action->verb != TORC_DO_GET && action->verb != TORC_DO_ADD)
+        return;
+    cli_print_word(stdout, action->key.data, action->key.bytes);
+    putchar(' ');
+    if (done->status != TORC_STATUS_OK)
+        printf("(%s)", torc_status_text(done->status));
+    else if (action->verb == TORC_DO_ADD)
+        printf("%lld", (long long)done->number);
+    else if (done->value.bytes != 0)
+        cli_print_value(done->value.data, done->value.bytes);
+    putchar('\n');
+}
+
+static int report(const struct script *script, const struct torc_acted *acted)
+{
+    const struct cli *cli = script->cli;
+    const size_t line = acted->refused < script->count ? script->line[acted->refused] : 0;
+    const char *reason = cli_reason(acted->status);
+    json_t *rows = json_array();
+    for (size_t i = 0; i < acted->count; i++) {
+        if (cli->json)
+            json_array_append_new(rows, row_of(script, i, &acted->done[i]));
+        else
+            print_result(&script->action[i], &acted->done[i]);
+    }
+    if (cli->json)
+        cli_print_json(json_pack("{s:s, s:s, s:o, s:O}", "outcome",
+            cli_outcome_name(acted->outcome), "status", torc_status_name(acted->status), "line",
+            line != 0 ? cli_json_u64(line) : json_null(), "results", rows));
+    json_decref(rows);
+    if (acted->outcome == TORC_DONE)
+        return CLI_DONE;
+    if (acted->outcome == TORC_OUTCOME_UNKNOWN && acted->status == TORC_STATUS_TOO_OLD)
+        return CLI_FAIL(cli, CLI_UNKNOWN, "all of it took effect, but its results are lost");
+    if (acted->outcome == TORC_OUTCOME_UNKNOWN)
+        return CLI_FAIL(cli, CLI_UNKNOWN, "all or nothing of it may have taken effect: %s", reason);
+    if (line != 0)
+        return CLI_FAIL(cli, CLI_NO, "line %zu: %s; nothing was changed", line, reason);
+    return CLI_FAIL(cli, acted->status == TORC_STATUS_TIMED_OUT ? CLI_UNREACHABLE : CLI_NO,
+        "%s; nothing was changed", reason);
+}
+
+static int run_script(struct script *script, struct torc_client *client)
+{
+    const struct cli *cli = script->cli;
+    struct torc_acted acted = {0};
+    for (size_t i = 0; i < script->count; i++) {
+        const char *bucket = json_string_value(json_array_get(script->buckets, i));
+        if (bucket != NULL && !cli_find_bucket(cli, client, bucket, &script->action[i].bucket))
+            return CLI_NO;
+    }
+    const struct torc_list list = {
+        .action = script->action, .count = script->count, .timeout_ns = cli->timeout_ns};
+    const int code = torc_act(client, &list, &acted);
+    if (code == -TORC_ETOOBIG)
+        return CLI_FAIL(cli, CLI_USAGE, "a transaction has at most %u keys", TORC_LIST_KEYS_MAX);
+    return acted.outcome != 0 ? report(script, &acted)
+                              : CLI_FAIL(cli, CLI_NO, "%s", torc_strerror(code));
+}
+
+int tx_run(const struct cli *cli, const char *path)
+{
+    static struct script script;
+    int exit = CLI_USAGE;
+    script.cli = cli;
+    script.words = json_array();
+    script.buckets = json_array();
+    script.bucket = cli->bucket != NULL ? json_string_nocheck(cli->bucket) : json_null();
+    struct torc_client *client = read_script(&script, path) ? cli_connect(cli, &exit) : NULL;
+    if (client != NULL)
+        exit = run_script(&script, client);
+    torc_client_close(client);
+    json_decref(script.words);
+    json_decref(script.buckets);
+    json_decref(script.bucket);
+    return exit;
+}

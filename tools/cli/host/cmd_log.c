@@ -1,0 +1,220 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * log: what a data directory holds, and whether all of it is well.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "tools/cli/admin/status.h"
+#include "tools/cli/host/log.h"
+
+/* ---- verify ---- */
+
+struct verify {
+    const struct cli *cli;
+    json_t *list;
+    uint64_t segments, batches, records, damaged;
+};
+
+/* An absent head is no damage: a crash leaves the last segment without one. */
+static bool is_damaged(const struct log_segment *segment)
+{
+    return segment->unreadable || segment->damaged > 0 ||
+           (segment->head != DISK_HEAD_FINE && segment->head != DISK_HEAD_ABSENT);
+}
+
+static void verdict(const struct log_segment *segment, char *text, size_t bytes)
+{
+    if (segment->unreadable)
+        snprintf(text, bytes, "cannot be read");
+    else if (segment->head > DISK_HEAD_DAMAGED)
+        snprintf(text, bytes, "%s", disk_head_text(segment->head));
+    else if (segment->damaged > 0)
+        snprintf(text, bytes,
+            "damaged: %" PRIu64 " lost, the first at byte %" PRIu64 " (%s %" PRIu64 ")",
+            segment->damaged, segment->damaged_offset,
+            segment->damaged_offset == 0 ? "its head; batch" : "batch", segment->damaged_batch);
+    else if (segment->torn_batch > 0)
+        snprintf(text, bytes,
+            "fine; ends at byte %" PRIu64 ": a crash came before batch %" PRIu64 " was synced",
+            segment->torn_offset, segment->torn_batch);
+    else
+        snprintf(text, bytes, "fine");
+}
+
+static void verify_segment(void *context, const struct log_segment *segment)
+{
+    struct verify *verify = context;
+    char stream[32], text[160];
+    const bool wrong = is_damaged(segment);
+    log_stream_name(segment->stream, stream, sizeof stream);
+    verdict(segment, text, sizeof text);
+    verify->segments++;
+    verify->batches += segment->batches;
+    verify->records += segment->records;
+    verify->damaged += wrong ? 1 : 0;
+    if (!verify->cli->json) {
+        printf("%-9s segment %-6" PRIu64 " %8" PRIu64 " batches %10" PRIu64 " records %12" PRIu64
+               " bytes  %s\n",
+            stream, segment->listed.segment, segment->batches, segment->records,
+            segment->used_bytes, text);
+        return;
+    }
+    json_t *one = json_object();
+    cli_set_text(one, "stream", stream);
+    cli_set_number(one, "segment", segment->listed.segment);
+    cli_set_number(one, "first_batch", segment->listed.first_batch);
+    cli_set_number(one, "batches", segment->batches);
+    cli_set_number(one, "records", segment->records);
+    cli_set_number(one, "used_bytes", segment->used_bytes);
+    cli_set_number(one, "file_bytes", segment->listed.bytes);
+    cli_set_number(one, "lost_batches", segment->damaged);
+    json_object_set_new(one, "torn", json_boolean(segment->torn_batch > 0));
+    json_object_set_new(one, "fine", json_boolean(!wrong));
+    cli_set_text(one, "text", text);
+    json_array_append_new(verify->list, one);
+}
+
+/* Prints the totals, and whether anything is damaged or missing. */
+static void print_verdict(const struct verify *verify, const struct log_reader *reader)
+{
+    printf("node %" PRIu32 ": %" PRIu64 " segments, %" PRIu64 " batches, %" PRIu64 " records: ",
+        reader->identity.node, verify->segments, verify->batches, verify->records);
+    if (verify->damaged > 0)
+        printf("%" PRIu64 " segment%s damaged\n", verify->damaged,
+            verify->damaged == 1 ? " is" : "s are");
+    else
+        puts(reader->raft_whole ? "all is well" : "something is missing");
+    if (reader->raft_why[0] != 0)
+        puts(reader->raft_why);
+}
+
+static int log_verify(const struct cli *cli, const char *path)
+{
+    struct verify verify = {.cli = cli, .list = json_array()};
+    struct log_reader reader = {.context = &verify, .segment = verify_segment};
+    const int status = log_read(cli, path, &reader);
+    if (status != CLI_DONE) {
+        json_decref(verify.list);
+        return status;
+    }
+    const bool fine = verify.damaged == 0 && reader.raft_whole;
+    if (cli->json) {
+        json_t *json = json_object();
+        cli_set_number(json, "cluster", reader.identity.cluster);
+        cli_set_number(json, "node", reader.identity.node);
+        json_object_set_new(json, "fine", json_boolean(fine));
+        cli_set_text(json, "raft", reader.raft_why);
+        json_object_set_new(json, "segments", verify.list);
+        cli_print_json(json);
+    } else {
+        json_decref(verify.list);
+        print_verdict(&verify, &reader);
+    }
+    return fine ? CLI_DONE : CLI_NO;
+}
+
+/* ---- show ---- */
+
+struct show {
+    const struct cli *cli;
+    int64_t partition; /* -1: all */
+};
+
+/* "worker 0 batch 7 at 8240: entry partition 3 sequence 17 ..." */
+static void print_record(const json_t *json)
+{
+    const char *name;
+    json_t *value;
+    printf("%s segment %lld batch %lld at %lld: %s", status_text(json, "stream"),
+        status_number(json, "segment"), status_number(json, "batch"), status_number(json, "at"),
+        status_text(json, "kind"));
+    bool is_own = false; /* the fields after "kind" depend on the kind */
+    json_object_foreach((json_t *)json, name, value)
+    {
+        if (is_own)
+            printf(" %s ", name);
+        if (is_own && json_is_string(value))
+            cli_print_word(stdout, json_string_value(value), json_string_length(value));
+        else if (is_own)
+            printf("%lld", (long long)json_integer_value(value));
+        is_own = is_own || strcmp(name, "kind") == 0;
+    }
+    putchar('\n');
+}
+
+static void show_record(void *context, uint32_t stream, const struct disk_scan_item *item)
+{
+    const struct show *show = context;
+    if (stream == TORC_DISK_STREAM_COPY) /* the same once more */
+        return;
+    json_t *json = log_record_json(stream, item);
+    const json_t *partition = json_object_get(json, "partition");
+    const bool wanted = show->partition < 0 ||
+                        (partition != NULL && json_integer_value(partition) == show->partition);
+    if (wanted && show->cli->json) {
+        cli_print_json_line(json_incref(json));
+    } else if (wanted) {
+        print_record(json);
+    }
+    json_decref(json);
+}
+
+static void show_segment(void *context, const struct log_segment *segment)
+{
+    const struct show *show = context;
+    char stream[32], text[160];
+    if (is_damaged(segment)) {
+        log_stream_name(segment->stream, stream, sizeof stream);
+        verdict(segment, text, sizeof text);
+        cli_say(show->cli, "%s segment %" PRIu64 " %s", stream, segment->listed.segment, text);
+    }
+}
+
+static int log_show(const struct cli *cli, const char *path, const char *partition)
+{
+    uint64_t index = 0;
+    if (partition != NULL && cli_take_number(partition, 0, TORC_PARTITIONS_MAX - 1, &index) != NULL)
+        return CLI_FAIL(cli, CLI_USAGE, "%s: expected the index of a partition, from 0 to %u",
+            partition, TORC_PARTITIONS_MAX - 1);
+    struct show show = {.cli = cli, .partition = partition != NULL ? (int64_t)index : -1};
+    struct log_reader reader = {.context = &show, .record = show_record, .segment = show_segment};
+    return log_read(cli, path, &reader);
+}
+
+static int run_log(struct cli *cli)
+{
+    const char *verb = cli->argument[0];
+    if (strcmp(verb, "verify") == 0 && cli->arguments == 2)
+        return log_verify(cli, cli->argument[1]);
+    if (strcmp(verb, "show") == 0 && cli->arguments >= 2)
+        return log_show(cli, cli->argument[1], cli->arguments == 3 ? cli->argument[2] : NULL);
+    return CLI_FAIL(cli, CLI_USAGE, "usage: torc log verify DIR | show DIR [PARTITION]");
+}
+
+const struct cli_verb cli_verbs_log[] = {
+    {.name = "log",
+        .usage = "verify DIR\nshow DIR [PARTITION]",
+        .what = "check or print the logs in the data directory of a stopped node",
+        .more = "The files are only read; DIR can also be a copy. If a crash cut the last write "
+                "short, this is no damage: that write had not been acknowledged.",
+        .words = CLI_ITEMS({"verify", "reads every byte and reports the state of each log segment"},
+            {"show", "prints each record, or only the records of PARTITION"}),
+        .exits = CLI_ITEMS({"0", "all is well"}, {"1", "something is damaged"},
+            {"2", "the command line is wrong, or DIR is not a data directory"}),
+        .fields = CLI_ITEMS(
+            {"cluster, node",
+                "verify: the owner of the directory; a cluster number above 2^63 is a string"},
+            {"fine", "verify: true if nothing is damaged"},
+            {"raft", "verify: what a start of the node would report about the Raft log"},
+            {"segments", "verify: stream, segment, first_batch, batches, records, used_bytes, "
+                         "file_bytes, lost_batches, torn, fine, text"},
+            {"...", "show: one object a line for each record"}),
+        .examples = CLI_ITEMS({"log verify /var/lib/torc", "after a disk error"}),
+        .also = "logs wal journal",
+        .options = CLI_JSON,
+        .arguments_min = 2,
+        .arguments_max = 3,
+        .run = run_log},
+    {0}};

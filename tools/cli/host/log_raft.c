@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Reads the Raft log of a data directory as its node would.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "drivers/host/storage.h"
+#include "tools/cli/host/log.h"
+
+#define RAFT_STATE_MAX                                                                             \
+    (64u << 20) /* the largest state of a cluster: only what is used is touched */
+
+int log_raft_read(struct torc_disk *disk, struct log_raft *log)
+{
+    const struct raft_config config = {.id = 1, .snapshot_bytes = RAFT_STATE_MAX};
+    struct arena arena;
+    arena_init(&arena, NULL, 0);
+    (void)raft_create(&arena, &config);
+    const size_t bytes = arena.used + ARENA_ALIGN;
+    *log = (struct log_raft){.memory = calloc(1, bytes), .why = "no memory"};
+    struct host_storage *storage = log->memory != NULL ? host_storage_create(disk) : NULL;
+    if (storage == NULL)
+        return -TORC_ENOMEM;
+    const size_t skip = -(uintptr_t)log->memory % ARENA_ALIGN;
+    arena_init(&arena, (uint8_t *)log->memory + skip, bytes - skip);
+    log->raft = raft_create(&arena, &config);
+    const int result = host_storage_restore(storage, log->raft);
+    snprintf(log->why, sizeof log->why, "%s", host_storage_why(storage));
+    host_storage_destroy(storage);
+    return result;
+}

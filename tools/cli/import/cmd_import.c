@@ -1,0 +1,434 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * import: copies the databases of a running Redis. To verify one, it reads the bucket by a frozen
+ * scan and the database once more, and compares a digest of each key.
+ */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/wire/level.h"
+#include "lib/client/client_host.h"
+#include "tools/cli/backup/frozen.h"
+#include "tools/cli/backup/item_table.h"
+#include "tools/cli/backup/key_writer.h"
+#include "tools/cli/backup/restore.h"
+#include "tools/cli/import/redis_source.h"
+
+#define NAMED_MAX        10u   /* keys that are named on stderr, of each kind */
+#define EXPIRY_WITHIN_MS 1000u /* two expiries count as equal */
+
+/* What is known of a key of the present database. */
+struct WIRE_PACKED known {
+    uint64_t digest, expiry_ms; /* in torc */
+    bool is_copied, is_lost, is_in_torc, is_compared;
+};
+
+struct import {
+    const struct cli *cli;
+    struct torc_client *client;
+    struct redis_source source;
+    struct torc_bucket_info bucket[REDIS_DATABASES]; /* without a name: it is not copied */
+    uint32_t database;
+    struct item_table keys; /* values: struct known */
+    struct backup_bar bar;
+    uint64_t steps, steps_all; /* each key is one, and another one if it is verified */
+    uint64_t lost, groups, differing;
+    struct key_writer writer;
+};
+
+static bool skips_verifying;
+
+/* Returns NULL after a line on stderr. */
+static struct known *known_of(struct import *import, struct torc_bytes key)
+{
+    /* A key that is too long is lost anyway, and its start is enough to say so once. */
+    const struct item_name name = {
+        .key = {key.data, key.bytes < UINT16_MAX ? key.bytes : UINT16_MAX}};
+    struct table_item *item = item_table_find(&import->keys, name);
+    if (item == NULL) {
+        item = item_table_add(&import->keys, name, sizeof(struct known));
+        if (item == NULL)
+            return CLI_FAIL(import->cli, NULL, "out of memory");
+        memset(item->bytes + item->key_bytes, 0, sizeof(struct known));
+    }
+    return (struct known *)(item->bytes + item->key_bytes);
+}
+
+static void say_key(struct import *import, uint64_t *count, struct torc_bytes key, const char *what,
+    const char *why)
+{
+    char text[STORED_KEY_TEXT_BYTES];
+    if (++*count > NAMED_MAX)
+        return;
+    backup_bar_draw(&import->bar, 1, 1, 0);
+    cli_say(import->cli, "database %u: key \"%s\" %s%s", import->database,
+        stored_key_text(key, text), what, why);
+}
+
+static void step(struct import *import)
+{
+    import->steps += import->steps + 1 < import->steps_all;
+    backup_bar_draw(&import->bar, import->steps, import->steps_all + 1, import->writer.keys);
+}
+
+/* ---- buckets ---- */
+
+static bool find_bucket(const struct import *import, struct torc_bucket_info *bucket)
+{
+    struct torc_bucket_info has;
+    for (uint32_t i = 0; torc_client_bucket_info(import->client, i, &has) == 0; i++) {
+        if (strcmp(has.name, bucket->name) == 0) {
+            *bucket = has;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Creates a bucket as torc-redis does: with the eviction of the first one. */
+static bool create_bucket(const struct import *import, struct torc_bucket_info *bucket)
+{
+    const uint64_t until_ns = client_deadline(RESTORE_PATIENCE_NS);
+    struct torc_bucket_info first;
+    struct torc_changed result = {0};
+    (void)torc_client_bucket_info(import->client, 0, &first);
+    bucket->eviction = first.eviction;
+    const int code = torc_client_bucket_change(
+        import->client, TORC_BUCKET_CREATE, bucket, 0, import->cli->timeout_ns, &result);
+    if (code != 0)
+        return CLI_FAIL(import->cli, false, "bucket %s cannot be created: %s", bucket->name,
+            result.text[0] != 0 ? result.text : torc_strerror(code));
+    while (!find_bucket(import, bucket))
+        if (!client_ring_look(import->client, until_ns))
+            return CLI_FAIL(import->cli, false,
+                "no node serves the new bucket %s yet; torc status says why", bucket->name);
+    if (!import->cli->json)
+        printf("created bucket %s\n", bucket->name);
+    return true;
+}
+
+/* Names the bucket of each database that is copied. Returns the exit status. */
+static int choose_buckets(struct import *import, int chosen)
+{
+    const struct cli *cli = import->cli;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < REDIS_DATABASES; i++) {
+        struct torc_bucket_info *bucket = &import->bucket[i];
+        if (chosen != REDIS_ANY ? i != (uint32_t)chosen : import->source.keys[i] == 0)
+            continue;
+        if (cli->bucket != NULL || i == 0)
+            snprintf(bucket->name, sizeof bucket->name, "%s",
+                cli->bucket != NULL ? cli->bucket : "default");
+        else
+            snprintf(bucket->name, sizeof bucket->name, "redis-%u", i);
+        if (++count > 1 && cli->bucket != NULL)
+            return CLI_FAIL(cli, CLI_USAGE,
+                "several databases have keys, and --bucket takes one: add its number, as in "
+                "redis://HOST/%u",
+                i);
+        const int code = !cli->overwrite && find_bucket(import, bucket)
+                             ? restore_has_keys(cli, import->client, bucket->id)
+                             : 0;
+        if (code > 0)
+            return CLI_FAIL(cli, CLI_NO,
+                "bucket %s has keys: add --overwrite to replace those that Redis has, too",
+                bucket->name);
+        if (code != 0)
+            return CLI_FAIL(cli, code == -TORC_EREFUSED ? CLI_NO : CLI_UNREACHABLE,
+                "bucket %s cannot be read: %s", bucket->name, torc_strerror(code));
+        import->steps_all += import->source.keys[i] * (skips_verifying ? 1 : 2);
+    }
+    if (chosen == REDIS_ANY && import->source.has_high_database)
+        return CLI_FAIL(cli, CLI_NO,
+            "a database above %u has keys, which cannot be copied; name each of the others, as in "
+            "redis://HOST/0",
+            REDIS_DATABASES - 1);
+    return CLI_DONE;
+}
+
+/* ---- copying ---- */
+
+static bool copy_collection(struct import *import, struct redis_key *key)
+{
+    struct key_writer *writer = &import->writer;
+    const bool is_read =
+        key_writer_begin(writer, &key->stored) && redis_key_walk(key, key_writer_add, writer);
+    if (is_read && key->lost == NULL && key->has_groups)
+        say_key(
+            import, &import->groups, key->stored.key, "is copied without its consumer groups", "");
+    return key_writer_end(writer, is_read && key->lost == NULL ? &key->stored : NULL) && is_read;
+}
+
+static bool copy_key(void *context, struct redis_key *key)
+{
+    struct import *import = context;
+    struct known *known = known_of(import, key->stored.key);
+    if (known == NULL || known->is_copied)
+        return known != NULL;
+    known->is_copied = true;
+    key->stored.bucket = import->bucket[import->database].id;
+    step(import);
+    if (key->lost == NULL &&
+        !(key->stored.type == TORC_TYPE_STRING ? key_writer_put(&import->writer, &key->stored)
+                                               : copy_collection(import, key)))
+        return false;
+    known->is_lost = key->lost != NULL;
+    if (known->is_lost)
+        say_key(import, &import->lost, key->stored.key, "is not copied: ", key->lost);
+    return true;
+}
+
+/* ---- verifying ---- */
+
+struct digest {
+    uint64_t sum;
+    uint8_t type;
+};
+
+static uint64_t mix(uint64_t one, struct torc_bytes bytes)
+{
+    const uint64_t both[] = {one, ring_hash_quick(bytes.bytes != 0 ? bytes.data : "", bytes.bytes)};
+    return ring_hash_quick(both, sizeof both);
+}
+
+/* The order counts only in a list. In all other types the names decide it. */
+static bool digest_add(void *context, const struct torc_element *element)
+{
+    struct digest *digest = context;
+    digest->sum +=
+        mix(mix(digest->type == TORC_TYPE_LIST ? digest->sum : 0, element->name), element->value);
+    return true;
+}
+
+static uint64_t digest_end(struct digest digest, const struct stored_key *key)
+{
+    return mix(digest.sum + digest.type, key->value);
+}
+
+static bool note_stored(void *context, const struct stored_key *key)
+{
+    struct known *known = known_of(context, key->key);
+    struct digest digest = {.type = key->type};
+    if (known == NULL ||
+        (key->type != TORC_TYPE_STRING && !stored_key_walk(key, digest_add, &digest)))
+        return false;
+    known->digest = digest_end(digest, key);
+    known->expiry_ms = key->expiry_ms;
+    known->is_in_torc = true;
+    return true;
+}
+
+static bool has_expired(const struct import *import, uint64_t expiry_ms)
+{
+    return expiry_ms != 0 &&
+           expiry_ms <= cli_wall_ms() + import->source.slack_ms + EXPIRY_WITHIN_MS;
+}
+
+/* Returns how a key of Redis differs in torc, or NULL. */
+static const char *difference(const struct import *import, const struct known *known,
+    const struct stored_key *key, uint64_t digest)
+{
+    const uint64_t one = known->expiry_ms, other = key->expiry_ms;
+    if (!known->is_in_torc)
+        return has_expired(import, other) ? NULL : "torc lacks it";
+    if (known->digest != digest)
+        return has_expired(import, other) ? NULL : "it has other contents";
+    if (other == 0 && import->bucket[import->database].ttl_ms != 0)
+        return NULL;
+    const uint64_t apart_ms = one > other ? one - other : other - one;
+    return apart_ms > import->source.slack_ms + EXPIRY_WITHIN_MS ? "it has another expiry" : NULL;
+}
+
+static bool compare_key(void *context, struct redis_key *key)
+{
+    struct import *import = context;
+    struct known *known = known_of(import, key->stored.key);
+    struct digest digest = {.type = key->stored.type};
+    if (known == NULL || known->is_compared)
+        return known != NULL;
+    known->is_compared = true;
+    step(import);
+    if (known->is_lost)
+        return true;
+    if (key->lost == NULL && digest.type != TORC_TYPE_STRING &&
+        !redis_key_walk(key, digest_add, &digest))
+        return false;
+    const char *why = key->lost != NULL ? key->lost
+                                        : difference(import, known, &key->stored,
+                                              digest_end(digest, &key->stored));
+    if (why != NULL)
+        say_key(import, &import->differing, key->stored.key, "differs: ", why);
+    return true;
+}
+
+static int status_of_source(const struct import *import)
+{
+    return import->source.status != CLI_DONE ? import->source.status : CLI_NO;
+}
+
+static int verify(struct import *import)
+{
+    struct frozen_scan scan = {
+        .cli = import->cli, .client = import->client, .patience_ns = FROZEN_PATIENCE_NS};
+    (void)torc_client_use(import->client, import->bucket[import->database].id);
+    const int status = frozen_each_key(&scan, note_stored, import);
+    if (status != CLI_DONE)
+        return status;
+    if (!redis_each_key(&import->source, import->database, compare_key, import))
+        return status_of_source(import);
+    for (const struct table_item *item = NULL;
+         (item = item_table_next(&import->keys, item)) != NULL;) {
+        const struct known *known = table_item_value(item).data;
+        if (known->is_copied && known->is_in_torc && !known->is_compared &&
+            !has_expired(import, known->expiry_ms))
+            say_key(import, &import->differing, (struct torc_bytes){item->bytes, item->key_bytes},
+                "differs: ", "Redis no longer has it");
+    }
+    return CLI_DONE;
+}
+
+/* ---- the verb ---- */
+
+static int import_database(struct import *import)
+{
+    struct key_writer *writer = &import->writer;
+    struct torc_bucket_info *bucket = &import->bucket[import->database];
+    if (!find_bucket(import, bucket) && !create_bucket(import, bucket))
+        return CLI_NO;
+    const bool is_read = redis_each_key(&import->source, import->database, copy_key, import);
+    if (key_writer_settle(writer))
+        return !is_read ? status_of_source(import) : skips_verifying ? CLI_DONE : verify(import);
+    backup_bar_draw(&import->bar, 1, 1, 0);
+    return CLI_FAIL(import->cli,
+        writer->failure.status == TORC_STATUS_TIMED_OUT ? CLI_UNREACHABLE : CLI_NO,
+        "stopped after %" PRIu64
+        " keys, at %s in database %u: %s; torc import --overwrite begins again",
+        writer->keys, writer->failed_key, import->database, key_writer_reason(writer));
+}
+
+static int report(const struct import *import, json_t *databases)
+{
+    const bool is_verified = !skips_verifying && import->differing == 0;
+    if (import->differing != 0)
+        cli_say(import->cli, "stop the programs that write to Redis or to these buckets, and "
+                             "repeat the command with --overwrite");
+    if (import->cli->json) {
+        json_t *json = json_object();
+        cli_set_number(json, "keys", import->writer.keys);
+        json_object_set(json, "databases", databases);
+        cli_set_number(json, "not_copied", import->lost);
+        cli_set_number(json, "without_groups", import->groups);
+        cli_set_number(json, "differing", import->differing);
+        json_object_set_new(json, "verified", json_boolean(is_verified));
+        cli_print_json(json);
+    } else {
+        printf("imported %" PRIu64 " keys from %zu databases%s", import->writer.keys,
+            json_array_size(databases), is_verified ? ", and verified them" : "");
+        if (import->lost != 0)
+            printf("; %" PRIu64 " others were NOT copied", import->lost);
+        if (import->groups != 0)
+            printf("; %" PRIu64 " streams lack their consumer groups", import->groups);
+        if (import->differing != 0)
+            printf("; %" PRIu64 " keys DIFFER", import->differing);
+        putchar('\n');
+    }
+    return import->lost + import->groups + import->differing != 0 ? CLI_INCOMPLETE : CLI_DONE;
+}
+
+static int import_all(struct import *import, int chosen)
+{
+    const struct cli *cli = import->cli;
+    if (client_ring_table(import->client)->level < LEVEL_ACTIONS)
+        return CLI_FAIL(cli, CLI_NO,
+            "this cluster cannot store collections yet: run torc upgrade finish, and repeat the "
+            "command");
+    int status = choose_buckets(import, chosen);
+    if (status == CLI_DONE && import->source.is_cluster)
+        cli_say(cli, "this is one node of a Redis Cluster: import each of its other masters with "
+                     "--overwrite");
+    json_t *databases = json_array();
+    import->writer.client = import->client;
+    import->writer.timeout_ns =
+        cli->timeout_ns > RESTORE_PATIENCE_NS ? cli->timeout_ns : RESTORE_PATIENCE_NS;
+    import->bar = backup_bar_begin(cli);
+    for (uint32_t i = 0; i < REDIS_DATABASES && status == CLI_DONE; i++) {
+        const uint64_t before = import->writer.keys;
+        if (import->bucket[i].name[0] == 0)
+            continue;
+        import->database = i;
+        status = import_database(import);
+        item_table_clear(&import->keys);
+        backup_bar_draw(&import->bar, 1, 1, 0);
+        json_array_append_new(databases,
+            json_pack("{sI ss sI}", "database", (json_int_t)i, "bucket", import->bucket[i].name,
+                "keys", (json_int_t)(import->writer.keys - before)));
+    }
+    if (status == CLI_DONE)
+        status = report(import, databases);
+    json_decref(databases);
+    return status;
+}
+
+static int run_import(struct cli *cli)
+{
+    struct redis_url url;
+    const char *wrong = redis_url_parse(cli->argument[0], &url),
+               *password = getenv("REDISCLI_AUTH");
+    if (wrong != NULL)
+        return CLI_FAIL(cli, CLI_USAGE, "%s", wrong);
+    if (*url.password == 0 && password != NULL)
+        snprintf(url.password, sizeof url.password, "%s", password);
+    struct import *import = calloc(1, sizeof *import);
+    if (import == NULL)
+        return CLI_FAIL(cli, CLI_NO, "out of memory");
+    import->cli = cli;
+    int status =
+        redis_source_open(&import->source, cli, &url) ? CLI_DONE : status_of_source(import);
+    if (status == CLI_DONE && (import->client = cli_connect(cli, &status)) != NULL)
+        status = import_all(import, url.database);
+    torc_client_close(import->client);
+    redis_source_close(&import->source);
+    free(import);
+    return status;
+}
+
+CLI_TAKE(take_overwrite, cli->overwrite = true)
+CLI_TAKE(take_no_verify, skips_verifying = true)
+
+static const struct cli_row import_rows[] = {
+    {"--overwrite", NULL,
+        "import even if a bucket has keys: those that Redis has are replaced, all others stay", 0,
+        take_overwrite},
+    {"--no-verify", NULL, "do not read both sides again to compare them", 0, take_no_verify}, {0}};
+
+const struct cli_verb cli_verbs_import[] = {
+    {.name = "import",
+        .usage = "redis://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE]",
+        .what = "copy the keys of a running Redis, and verify the copy",
+        .more =
+            "It copies strings, hashes, lists, sets, sorted sets and streams with their expiries, "
+            "and changes nothing in Redis. Without DATABASE it copies all. Database 0 goes to the "
+            "bucket default and database N to redis-N, where torc-redis finds them. The password "
+            "may be in REDISCLI_AUTH instead, where other users of this machine cannot see it.\n\n"
+            "Stop the programs that write to Redis first. Keys that change during the copy are "
+            "reported as different.",
+        .exits = CLI_ITEMS({"0", "done"}, {"1", "refused or failed; the message says why"},
+            {"2", "the command line is wrong"}, {"4", "Redis or the cluster cannot be reached"},
+            {"5", "done, but something was not copied, or differs"}),
+        .fields = CLI_ITEMS({"keys", "how many were copied"},
+            {"databases", "each has database, bucket and keys"},
+            {"not_copied", "keys that are too large, or of a type that torc lacks"},
+            {"without_groups", "streams that were copied without their consumer groups"},
+            {"differing", "keys that differed when they were compared"},
+            {"verified", "true if the copied keys were compared, and none differed"}),
+        .examples = CLI_ITEMS({"import redis://10.0.0.9", "copies all databases"},
+            {"import redis://10.0.0.9:6380/2 --bucket jobs",
+                "copies database 2 to the bucket jobs"}),
+        .also = "migrate",
+        .options = CLI_CLUSTER | CLI_BUCKET,
+        .own = import_rows,
+        .arguments_min = 1,
+        .arguments_max = 1,
+        .run = run_import},
+    {0}};

@@ -1,0 +1,435 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The keys of one SCAN take three more round trips together: for their types, their first pieces,
+ * and their expiries. Only a large collection or a stream takes further ones.
+ */
+#include "tools/cli/import/redis_source.h"
+
+#include <errno.h>
+#include <hiredis.h>
+#include <inttypes.h>
+#include <math.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "drivers/config/printable.h"
+#include "tools/cli/backup/item_table.h"
+#include "tools/common/redis_layout.h"
+
+#define SCAN_KEYS       128
+#define PIECE_ELEMENTS  256
+#define PATIENCE_S      30
+#define LIST_OVERHEAD   256u /* bytes of a list with one element, besides key, name and value */
+#define POSITION_BYTES  48u  /* a cursor, a rank or an id as text */
+/* A key that lives longer, 1,000 years, gets no expiry. */
+#define LIFETIME_MS_MAX (UINT64_C(1000) * 365 * 86400 * 1000)
+
+/* ---- commands ---- */
+
+static bool fail(struct redis_source *source, int status, const char *what, const char *why)
+{
+    char line[256];
+    if (source->status == CLI_DONE)
+        cli_say(source->cli, "Redis at %s %s: %s", source->name, what,
+            printable_line(why, line, sizeof line));
+    source->status = status;
+    return false;
+}
+
+static void request(struct redis_source *source, const char *format, ...)
+{
+    va_list words;
+    va_start(words, format);
+    if (redisvAppendCommand(source->redis, format, words) != REDIS_OK)
+        fail(source, CLI_NO, "cannot be asked", source->redis->errstr);
+    va_end(words);
+}
+
+static bool is_error(const redisReply *reply, const char *start)
+{
+    return reply->type == REDIS_REPLY_ERROR && strncmp(reply->str, start, strlen(start)) == 0;
+}
+
+/* Returns the next reply, which has that type, or is an error about a key that has changed. */
+static redisReply *receive(struct redis_source *source, int type)
+{
+    void *received = NULL;
+    if (source->status != CLI_DONE)
+        return NULL;
+    if (redisGetReply(source->redis, &received) != REDIS_OK) {
+        const bool is_late = source->redis->err == REDIS_ERR_IO && errno == EAGAIN;
+        fail(source, CLI_UNREACHABLE, "does not answer",
+            is_late ? "the time is over" : source->redis->errstr);
+        return NULL;
+    }
+    redisReply *reply = received;
+    if (reply->type == type || is_error(reply, "WRONGTYPE") || is_error(reply, "ERR no such key"))
+        return reply;
+    if (is_error(reply, "NOAUTH"))
+        fail(source, CLI_NO, "needs a password",
+            "set REDISCLI_AUTH, or write redis://:PASSWORD@HOST");
+    else
+        fail(source, CLI_NO, "refuses",
+            reply->type == REDIS_REPLY_ERROR ? reply->str : "its reply is not that of Redis");
+    freeReplyObject(reply);
+    return NULL;
+}
+
+static bool receive_ok(struct redis_source *source)
+{
+    redisReply *reply = receive(source, REDIS_REPLY_STATUS);
+    freeReplyObject(reply);
+    return reply != NULL;
+}
+
+/* Returns a part of an array if it has that type, or NULL. */
+static const redisReply *part_of(const redisReply *array, size_t index, int type)
+{
+    const bool exists =
+        array != NULL && array->type == REDIS_REPLY_ARRAY && index < array->elements;
+    return exists && array->element[index]->type == type ? array->element[index] : NULL;
+}
+
+/* Returns a string of an array. Its bytes end with a zero. It is empty if there is none. */
+static struct torc_bytes text_of(const redisReply *array, size_t index)
+{
+    const redisReply *text = part_of(array, index, REDIS_REPLY_STRING);
+    return text != NULL ? (struct torc_bytes){text->str, text->len} : (struct torc_bytes){"", 0};
+}
+
+/* ---- the server ---- */
+
+static bool read_info(struct redis_source *source)
+{
+    request(source, "INFO");
+    redisReply *reply = receive(source, REDIS_REPLY_STRING);
+    if (reply == NULL)
+        return false;
+    source->is_cluster = strstr(reply->str, "\ncluster_enabled:1") != NULL;
+    for (char *line = reply->str; (line = strstr(line, "\ndb")) != NULL;) {
+        const unsigned long database = strtoul(line + strlen("\ndb"), &line, 10);
+        if (strncmp(line, ":keys=", strlen(":keys=")) != 0)
+            continue;
+        if (database < REDIS_DATABASES)
+            source->keys[database] = strtoull(line + strlen(":keys="), NULL, 10);
+        else
+            source->has_high_database = true;
+    }
+    freeReplyObject(reply);
+    return true;
+}
+
+bool redis_source_open(
+    struct redis_source *source, const struct cli *cli, const struct redis_url *url)
+{
+    const uint64_t timeout_us = cli->timeout_ns / 1000;
+    const struct timeval timeout = {
+        (time_t)(timeout_us / 1000000), (suseconds_t)(timeout_us % 1000000)};
+    char name[sizeof source->name];
+    *source = (struct redis_source){.cli = cli};
+    snprintf(name, sizeof name, strchr(url->host, ':') != NULL ? "[%s]:%u" : "%s:%u", url->host,
+        url->port);
+    printable_line(name, source->name, sizeof source->name);
+    signal(SIGPIPE, SIG_IGN);
+    source->redis = redisConnectWithTimeout(url->host, url->port, timeout);
+    if (source->redis == NULL || source->redis->err != 0)
+        return fail(source, CLI_UNREACHABLE, "cannot be reached",
+            source->redis != NULL ? source->redis->errstr : "out of memory");
+    redisSetTimeout(source->redis, timeout);
+    if (*url->user != 0)
+        request(source, "AUTH %s %s", url->user, url->password);
+    else if (*url->password != 0)
+        request(source, "AUTH %s", url->password);
+    if (((*url->user != 0 || *url->password != 0) && !receive_ok(source)) || !read_info(source))
+        return false;
+    if (timeout.tv_sec < PATIENCE_S)
+        redisSetTimeout(source->redis, (struct timeval){.tv_sec = PATIENCE_S});
+    return true;
+}
+
+void redis_source_close(struct redis_source *source)
+{
+    redisFree(source->redis);
+    source->redis = NULL;
+}
+
+/* ---- elements ---- */
+
+struct walk {
+    struct redis_key *key;
+    stored_visit *visit;
+    void *context;
+    struct item_table names;       /* a scan may return an element twice */
+    uint64_t elements;             /* of a list, so far */
+    char position[POSITION_BYTES]; /* of the next piece; "": there is none */
+    uint8_t *value;                /* TORC_VALUE_BYTES_MAX */
+};
+
+static void request_piece(const struct redis_key *key, const char *position)
+{
+    static const char *const scans[] = {
+        [TORC_TYPE_HASH] = "HSCAN", [TORC_TYPE_SET] = "SSCAN", [TORC_TYPE_SORTED] = "ZSCAN"};
+    const struct torc_bytes name = key->stored.key;
+    const uint8_t type = key->stored.type;
+    if (type == TORC_TYPE_STRING)
+        request(key->source, "GETRANGE %b 0 %u", name.data, name.bytes, TORC_VALUE_BYTES_MAX);
+    else if (type == TORC_TYPE_LIST)
+        request(key->source, "LRANGE %b %s %llu", name.data, name.bytes, position,
+            strtoull(position, NULL, 10) + PIECE_ELEMENTS - 1);
+    else if (type == TORC_TYPE_STREAM)
+        request(key->source, "XRANGE %b %s + COUNT %d", name.data, name.bytes, position,
+            PIECE_ELEMENTS);
+    else
+        request(key->source, "%s %b %s COUNT %d", scans[type], name.data, name.bytes, position,
+            PIECE_ELEMENTS);
+}
+
+/* True if an element of so many bytes can be written. Otherwise the key is lost. */
+static bool fits(const struct walk *walk, size_t bytes)
+{
+    if (bytes + walk->key->stored.key.bytes + LIST_OVERHEAD > TORC_VALUE_BYTES_MAX)
+        walk->key->lost = "one of its elements has about 1 MiB or more";
+    return walk->key->lost == NULL;
+}
+
+static bool visit_member(struct walk *walk, struct redis_member member)
+{
+    const enum torc_type type = (enum torc_type)walk->key->stored.type;
+    uint8_t name[TORC_NAME_BYTES_MAX], score[TORC_SCORE_BYTES];
+    if (type == TORC_TYPE_SORTED) {
+        const double number = strtod(member.payload.data, NULL);
+        torc_score_write(isnan(number) ? 0 : number, score);
+        member.payload = (struct torc_bytes){score, sizeof score};
+    }
+    if (!fits(walk, member.text.bytes + member.payload.bytes))
+        return true;
+    const struct torc_element element = {
+        redis_name(member.text, name), redis_value(type, member, walk->value)};
+    if (item_table_find(&walk->names, (struct item_name){.key = element.name}) != NULL)
+        return true;
+    if (item_table_add(&walk->names, (struct item_name){.key = element.name}, 0) == NULL)
+        return CLI_FAIL(walk->key->source->cli, false, "out of memory");
+    return walk->visit(walk->context, &element);
+}
+
+static bool visit_members(struct walk *walk, const redisReply *piece)
+{
+    const redisReply *words = part_of(piece, 1, REDIS_REPLY_ARRAY);
+    const size_t step = walk->key->stored.type == TORC_TYPE_SET ? 1 : 2;
+    const char *cursor = text_of(piece, 0).data;
+    if (strcmp(cursor, "0") != 0)
+        snprintf(walk->position, sizeof walk->position, "%s", cursor);
+    for (size_t i = 0; words != NULL && i < words->elements; i += step)
+        if (!visit_member(walk, (struct redis_member){text_of(words, i),
+                                    text_of(words, step == 2 ? i + 1 : SIZE_MAX)}))
+            return false;
+    return true;
+}
+
+static bool visit_list(struct walk *walk, const redisReply *piece)
+{
+    walk->elements += piece->elements;
+    if (piece->elements == PIECE_ELEMENTS)
+        snprintf(walk->position, sizeof walk->position, "%" PRIu64, walk->elements);
+    for (size_t i = 0; i < piece->elements && fits(walk, text_of(piece, i).bytes); i++)
+        if (!walk->visit(walk->context, &(struct torc_element){.value = text_of(piece, i)}))
+            return false;
+    return true;
+}
+
+static struct redis_id id_of(const char *text)
+{
+    char *dash;
+    const uint64_t ms = strtoull(text, &dash, 10);
+    return (struct redis_id){ms, *dash == '-' ? strtoull(dash + 1, NULL, 10) : 0};
+}
+
+static bool visit_entries(struct walk *walk, const redisReply *piece)
+{
+    struct redis_id id = {0};
+    for (size_t i = 0; i < piece->elements; i++) {
+        const redisReply *fields = part_of(piece->element[i], 1, REDIS_REPLY_ARRAY);
+        uint8_t *end = walk->value;
+        for (size_t k = 0; fields != NULL && k < fields->elements; k++) {
+            if (!fits(walk,
+                    (size_t)(end - walk->value) + REDIS_LENGTH_BYTES + text_of(fields, k).bytes))
+                return true;
+            end = redis_entry_add(end, text_of(fields, k));
+        }
+        id = id_of(text_of(piece->element[i], 0).data);
+        redis_id_write(id, walk->key->last_id);
+        const struct torc_element element = {
+            {walk->key->last_id, TORC_ID_BYTES}, {walk->value, (size_t)(end - walk->value)}};
+        if (!walk->visit(walk->context, &element))
+            return false;
+    }
+    id.ms += ++id.count == 0;
+    if (piece->elements == PIECE_ELEMENTS && (id.ms | id.count) != 0)
+        snprintf(walk->position, sizeof walk->position, "%" PRIu64 "-%" PRIu64, id.ms, id.count);
+    return true;
+}
+
+/* Reads the highest id of a stream, which may be above that of its last entry. */
+static bool read_stream_info(struct redis_key *key)
+{
+    request(key->source, "XINFO STREAM %b", key->stored.key.data, key->stored.key.bytes);
+    redisReply *info = receive(key->source, REDIS_REPLY_ARRAY);
+    for (size_t i = 0; info != NULL && i < info->elements; i += 2) {
+        const redisReply *number = part_of(info, i + 1, REDIS_REPLY_INTEGER);
+        uint8_t id[TORC_ID_BYTES];
+        redis_id_write(id_of(text_of(info, i + 1).data), id);
+        if (strcmp(text_of(info, i).data, "last-generated-id") == 0 &&
+            memcmp(id, key->last_id, sizeof id) > 0)
+            memcpy(key->last_id, id, sizeof id);
+        if (strcmp(text_of(info, i).data, "groups") == 0 && number != NULL)
+            key->has_groups = number->integer != 0;
+    }
+    key->stored.value = (struct torc_bytes){key->last_id, sizeof key->last_id};
+    freeReplyObject(info);
+    return info != NULL;
+}
+
+bool redis_key_walk(struct redis_key *key, stored_visit *visit, void *context)
+{
+    static uint8_t value[TORC_VALUE_BYTES_MAX];
+    const uint8_t type = key->stored.type;
+    struct walk walk = {.key = key, .visit = visit, .context = context, .value = value};
+    bool fine = true;
+    for (bool more = true; fine && more;) {
+        walk.position[0] = 0;
+        fine = (type == TORC_TYPE_LIST     ? visit_list
+                : type == TORC_TYPE_STREAM ? visit_entries
+                                           : visit_members)(&walk, key->piece);
+        more = fine && walk.position[0] != 0 && key->lost == NULL;
+        if (more) {
+            freeReplyObject(key->piece);
+            request_piece(key, walk.position);
+            key->piece = receive(key->source, REDIS_REPLY_ARRAY);
+            fine = key->piece != NULL;
+        }
+    }
+    item_table_clear(&walk.names);
+    return fine && (type != TORC_TYPE_STREAM || read_stream_info(key));
+}
+
+/* ---- keys ---- */
+
+/* Sets the type, which stays NONE for a key that is gone or lost. */
+static void take_type(struct redis_key *key, const char *name)
+{
+    static const char *const names[] = {[TORC_TYPE_NONE] = "none",
+        [TORC_TYPE_STRING] = "string",
+        [TORC_TYPE_HASH] = "hash",
+        [TORC_TYPE_SET] = "set",
+        [TORC_TYPE_LIST] = "list",
+        [TORC_TYPE_SORTED] = "zset",
+        [TORC_TYPE_STREAM] = "stream"};
+    const size_t bytes = key->stored.key.bytes;
+    char shown[32];
+    size_t type;
+    if (cli_take_word(name, names, CLI_COUNT(names), &type) != NULL) {
+        snprintf(key->why, sizeof key->why, "torc has no type %s",
+            printable_line(name, shown, sizeof shown));
+        key->lost = key->why;
+    } else if (bytes == 0 ||
+               bytes > (type == TORC_TYPE_STRING ? TORC_KEY_BYTES_MAX : TORC_LIST_KEY_BYTES_MAX)) {
+        key->lost = "a key has 1 to 1,024 bytes, and that of a collection up to 1,000";
+    } else {
+        key->stored.type = (uint8_t)type;
+    }
+}
+
+static void read_types(struct redis_source *source, struct redis_key *key, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        request(source, "TYPE %b", key[i].stored.key.data, key[i].stored.key.bytes);
+    for (size_t i = 0; i < count; i++) {
+        redisReply *reply = receive(source, REDIS_REPLY_STATUS);
+        if (reply != NULL)
+            take_type(&key[i], reply->str);
+        freeReplyObject(reply);
+    }
+}
+
+static void read_first_pieces(struct redis_source *source, struct redis_key *key, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (key[i].stored.type != TORC_TYPE_NONE)
+            request_piece(&key[i], key[i].stored.type == TORC_TYPE_STREAM ? "-" : "0");
+    for (size_t i = 0; i < count; i++) {
+        struct stored_key *stored = &key[i].stored;
+        const bool is_string = stored->type == TORC_TYPE_STRING;
+        if (stored->type != TORC_TYPE_NONE)
+            key[i].piece = receive(source, is_string ? REDIS_REPLY_STRING : REDIS_REPLY_ARRAY);
+        if (key[i].piece == NULL || key[i].piece->type == REDIS_REPLY_ERROR)
+            stored->type = TORC_TYPE_NONE;
+        else if (is_string && key[i].piece->len > TORC_VALUE_BYTES_MAX)
+            key[i].lost = "its value has more than 1 MiB";
+        else if (is_string)
+            stored->value = (struct torc_bytes){key[i].piece->str, key[i].piece->len};
+    }
+}
+
+/* These come last, since they also show that a key still exists. */
+static void read_expiries(struct redis_source *source, struct redis_key *key, size_t count)
+{
+    const uint64_t asked_ms = cli_wall_ms();
+    for (size_t i = 0; i < count; i++)
+        request(source, "PTTL %b", key[i].stored.key.data, key[i].stored.key.bytes);
+    for (size_t i = 0; i < count; i++) {
+        redisReply *reply = receive(source, REDIS_REPLY_INTEGER);
+        if (reply == NULL || reply->integer < -1)
+            key[i].stored.type = TORC_TYPE_NONE;
+        else if (reply->integer >= 0 && (uint64_t)reply->integer <= LIFETIME_MS_MAX)
+            key[i].stored.expiry_ms = asked_ms + (uint64_t)reply->integer;
+        freeReplyObject(reply);
+    }
+    const uint64_t now_ms = cli_wall_ms();
+    if (now_ms > asked_ms + source->slack_ms)
+        source->slack_ms = now_ms - asked_ms;
+}
+
+static bool read_keys(
+    struct redis_source *source, const redisReply *names, redis_take *take, void *context)
+{
+    const size_t count = names->elements;
+    struct redis_key *key = calloc(count + 1, sizeof *key);
+    if (key == NULL)
+        return CLI_FAIL(source->cli, false, "out of memory");
+    for (size_t i = 0; i < count; i++)
+        key[i] = (struct redis_key){.stored.key = text_of(names, i), .source = source};
+    read_types(source, key, count);
+    read_first_pieces(source, key, count);
+    read_expiries(source, key, count);
+    bool fine = source->status == CLI_DONE;
+    for (size_t i = 0; i < count; i++) {
+        if (fine && (key[i].stored.type != TORC_TYPE_NONE || key[i].lost != NULL))
+            fine = take(context, &key[i]);
+        freeReplyObject(key[i].piece);
+    }
+    free(key);
+    return fine;
+}
+
+bool redis_each_key(struct redis_source *source, uint32_t database, redis_take *take, void *context)
+{
+    char cursor[POSITION_BYTES] = "0";
+    bool fine = true;
+    if (database != source->database) {
+        request(source, "SELECT %u", database);
+        fine = receive_ok(source);
+        source->database = database;
+    }
+    for (bool more = true; fine && more; more = strcmp(cursor, "0") != 0) {
+        request(source, "SCAN %s COUNT %d", cursor, SCAN_KEYS);
+        redisReply *reply = receive(source, REDIS_REPLY_ARRAY);
+        const redisReply *names = part_of(reply, 1, REDIS_REPLY_ARRAY);
+        snprintf(cursor, sizeof cursor, "%s", (const char *)text_of(reply, 0).data);
+        fine = names != NULL ? read_keys(source, names, take, context)
+                             : fail(source, CLI_NO, "refuses", "its reply is not that of Redis");
+        freeReplyObject(reply);
+    }
+    return fine;
+}

@@ -1,0 +1,501 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * torc table: its words and options, and the calls on documents.
+ */
+#include <inttypes.h>
+#include <string.h>
+
+#include "tools/cli/table/table.h"
+
+/* ---- options ---- */
+
+enum {
+    ONE = 1 << 0,
+    SORT = 1 << 1,
+    SKIP = 1 << 2,
+    LIMIT = 1 << 3,
+    AFTER = 1 << 4,
+    READ = 1 << 5,
+    INDEX = 1 << 6,
+    UNIQUE = 1 << 7,
+    DROP = 1 << 8,
+    SHARDS = 1 << 9,
+    OMIT = 1 << 10,
+    OVERWRITE = 1 << 11,
+    FROM = 1 << 12,
+    FINDING = ONE | SORT | SKIP | LIMIT | AFTER | READ,
+};
+
+static struct table_command wanted;
+static unsigned given; /* bit i: rows[i] */
+
+static const char *index_add(const char *fields, unsigned option)
+{
+    static struct table_fault fault;
+    struct table_fields read;
+    given |= option;
+    if (!table_blanks_check(fields, &fault) || !table_fields_read(fields, &read, &fault))
+        return fault.message;
+    if (wanted.indexes == CLI_COUNT(wanted.index))
+        return "a table has at most 8 indexes";
+    wanted.index[wanted.indexes++] =
+        (struct table_index_option){fields, option == INDEX    ? TABLE_INDEX_PLAIN
+                                            : option == UNIQUE ? TABLE_INDEX_UNIQUE
+                                                               : TABLE_INDEX_DROP};
+    return NULL;
+}
+
+#define TAKE(name, option, result)                                                                 \
+    static const char *name(struct cli *cli, const char *value)                                    \
+    {                                                                                              \
+        (void)cli, (void)value;                                                                    \
+        given |= option;                                                                           \
+        return result;                                                                             \
+    }
+
+static uint64_t shards;
+static size_t level;
+TAKE(take_one, ONE, (wanted.one = true, NULL))
+TAKE(take_sort, SORT, (wanted.options.sort = value, NULL))
+TAKE(take_skip, SKIP, cli_take_number(value, 0, INT64_MAX, &wanted.options.skip))
+TAKE(take_limit, LIMIT, cli_take_number(value, 1, INT64_MAX, &wanted.options.limit))
+TAKE(take_after, AFTER, (wanted.options.after = value, NULL))
+TAKE(take_read, READ, cli_take_word(value, cli_level_names, CLI_COUNT(cli_level_names), &level))
+TAKE(take_index, INDEX, index_add(value, INDEX))
+TAKE(take_unique, UNIQUE, index_add(value, UNIQUE))
+TAKE(take_drop, DROP, index_add(value, DROP))
+TAKE(take_shards, SHARDS, cli_take_number(value, 1, TORC_TABLE_SHARDS_MAX, &shards))
+TAKE(take_omit, OMIT, (wanted.omit = value, NULL))
+TAKE(take_overwrite, OVERWRITE, (wanted.overwrite = true, NULL))
+TAKE(take_from, FROM, (wanted.from = value, NULL))
+
+static const struct cli_row rows[] = {
+    {"--one", NULL, "find, update, delete: only the first document that matches", 0, take_one},
+    {"--sort", "FIELDS", "the order of the documents (by the fields with a range, then by _id)", 0,
+        take_sort},
+    {"--skip", "N", "find: pass the first N documents", 0, take_skip},
+    {"--limit", "N", "find: at most N documents (all)", 0, take_limit},
+    {"--after", "CURSOR", "find: continue a find that ended at its limit", 0, take_after},
+    {"--read", "linearizable|tail|local",
+        "find, count: how new the documents must be; see torc help get (linearizable)", 0,
+        take_read},
+    {"--index", "FIELDS", "create, index, import: add an index; may be repeated", 0, take_index},
+    {"--unique", "FIELDS", "the same for an index in which no two documents may be equal", 0,
+        take_unique},
+    {"--drop", "FIELDS", "index: remove an index", 0, take_drop},
+    {"--shards", "N",
+        "create, import: parts of the table. Each must fit one partition, and a query by an index "
+        "asks all of them (64)",
+        0, take_shards},
+    {"--omit", "RANGES",
+        "import: leave out these documents, such as 1-500,502. An import that stops prints them", 0,
+        take_omit},
+    {"--overwrite", NULL, "import: replace documents with the same _id", 0, take_overwrite},
+    {"--from", "BACKUP", "export: read a backup file, and no cluster", 0, take_from}, {0}};
+
+/* ---- calls ---- */
+
+static void bar_draw(void *context)
+{
+    struct table_command *command = context;
+    if (command->done < command->all)
+        backup_bar_draw(&command->bar, command->done, command->all, command->done);
+}
+
+int table_command_try(struct table_command *command, struct torc_table_call call,
+    struct table_extras extras, struct torc_table_result *result)
+{
+    call.timeout_ns = command->cli->timeout_ns;
+    extras.progress = &command->done;
+    const int error = table_run(command->table, &call, &extras, bar_draw, command, result);
+    if (command->all != 0)
+        backup_bar_draw(&command->bar, 1, 1, 0);
+    command->done = command->all = 0;
+    return error;
+}
+
+int table_exit_of(const struct torc_table_result *result)
+{
+    switch (result->error) {
+    case 0:
+        return CLI_DONE;
+    case -TORC_EINVAL:
+        return CLI_USAGE;
+    case -TORC_EUNKNOWN:
+    case -TORC_ETIMEDOUT:
+        return CLI_UNKNOWN;
+    default:
+        return CLI_NO;
+    }
+}
+
+static int say_failure(const struct table_command *command, const struct torc_table_result *result)
+{
+    const char *advice =
+        result->error == -TORC_ENOTFOUND && strncmp(result->message, "there", 5) == 0
+            ? "; torc table list shows the tables of a bucket"
+            : "";
+    if (result->count == 0)
+        return CLI_FAIL(command->cli, table_exit_of(result), "%s%s", result->message, advice);
+    return CLI_FAIL(command->cli, table_exit_of(result),
+        "%s; %" PRIu64 " documents were changed before", result->message, result->count);
+}
+
+int table_command_call(
+    struct table_command *command, struct torc_table_call call, struct torc_table_result *result)
+{
+    if (table_command_try(command, call, (struct table_extras){0}, result) != 0)
+        return say_failure(command, result);
+    return CLI_DONE;
+}
+
+/* Prints the result of a call that returns a document or a count. */
+static int run_call(struct table_command *command, struct torc_table_call call)
+{
+    const struct cli *cli = command->cli;
+    struct torc_table_result result;
+    const int status = table_command_call(command, call, &result);
+    if (status != CLI_DONE)
+        return status;
+    const bool has_document = *result.json == '{' || *result.json == 'n';
+    if (cli->json) {
+        cli_print_json_text("{", 1);
+        printf("\"count\":%" PRIu64 "%s", result.count, has_document ? ",\"document\":" : "");
+        cli_print_json_text(result.json, has_document ? result.json_bytes : 0);
+        puts("}");
+    } else if (*result.json != 'n') {
+        cli_print_json_text(result.json, result.json_bytes);
+        putchar('\n');
+    }
+    if (result.count == 0 && (has_document || command->one))
+        return CLI_FAIL(cli, CLI_NO, "no document matches");
+    return CLI_DONE;
+}
+
+/* Runs a call whose document is the last argument, or "-". */
+static int run_with_document(struct table_command *command, enum torc_table_verb verb)
+{
+    const bool has_query = command->argument[1] != NULL;
+    struct torc_table_call call = command->options;
+    call.verb = verb;
+    call.query = has_query ? command->argument[0] : NULL;
+    call.document = command->argument[has_query];
+    if (strcmp(call.document, "-") != 0)
+        return run_call(command, call);
+    struct table_input input;
+    struct table_buffer document = {0};
+    const char *text =
+        table_input_open(&input, command->cli, "-") ? table_input_next(&input) : NULL;
+    table_buffer_add_text(&document, text != NULL ? text : "");
+    call.document = table_buffer_text(&document);
+    int status = CLI_NO;
+    if (text != NULL && table_input_next(&input) == NULL && !input.has_failed)
+        status = run_call(command, call);
+    else if (!input.has_failed)
+        cli_say(
+            command->cli, "expected one document on standard input; torc table import takes many");
+    table_buffer_free(&document);
+    table_input_close(&input);
+    return status;
+}
+
+static int run_insert(struct table_command *command)
+{
+    return run_with_document(
+        command, command->argument[1] != NULL ? TORC_TABLE_UPSERT : TORC_TABLE_INSERT_ONE);
+}
+
+static int run_update(struct table_command *command)
+{
+    return run_with_document(command, command->one ? TORC_TABLE_UPDATE_ONE : TORC_TABLE_UPDATE);
+}
+
+static int run_replace(struct table_command *command)
+{
+    return run_with_document(command, TORC_TABLE_REPLACE_ONE);
+}
+
+static struct torc_table_call with_query(
+    const struct table_command *command, enum torc_table_verb verb)
+{
+    struct torc_table_call call = command->options;
+    call.verb = verb;
+    call.query = command->argument[0];
+    return call;
+}
+
+static int run_delete(struct table_command *command)
+{
+    return run_call(
+        command, with_query(command, command->one ? TORC_TABLE_DELETE_ONE : TORC_TABLE_DELETE));
+}
+
+static int run_empty(struct table_command *command)
+{
+    return run_call(command, with_query(command, TORC_TABLE_MAKE_EMPTY));
+}
+
+static int run_count(struct table_command *command)
+{
+    return run_call(command, with_query(command, TORC_TABLE_COUNT));
+}
+
+static int run_remove(struct table_command *command)
+{
+    struct torc_table_result result;
+    const int status = table_command_call(command, with_query(command, TORC_TABLE_REMOVE), &result);
+    if (status == CLI_DONE && command->cli->json)
+        cli_print_json(json_pack("{ss}", "name", command->name));
+    return status;
+}
+
+/* Prints lines as the items of an array. */
+static void items_print(const struct torc_table_result *page, bool is_first)
+{
+    for (const char *line = page->json, *end; (end = strchr(line, '\n')) != NULL; line = end + 1) {
+        fputs(is_first && line == page->json ? "\n" : ",\n", stdout);
+        cli_print_json_text(line, (size_t)(end - line));
+    }
+}
+
+static void find_end(const struct cli *cli, const struct torc_table_result *last, uint64_t count)
+{
+    if (!cli->json) {
+        if (last->cursor != NULL && fflush(stdout) == 0 && ferror(stdout) == 0) /* none was lost */
+            fprintf(stderr, "torc table: more documents match; continue with --after %s\n",
+                last->cursor);
+        return;
+    }
+    json_t *rest = json_pack("{sI ss?}", "count", (json_int_t)count, "cursor", last->cursor);
+    if (last->error != 0)
+        cli_set_text(rest, "error", last->message);
+    fputs("],\n", stdout);
+    cli_dump_json(stdout, rest, JSON_COMPACT | JSON_EMBED);
+    puts("}");
+    json_decref(rest);
+}
+
+/* Reads page by page, so that any number of documents may match. */
+static int run_find(struct table_command *command)
+{
+    if (command->one)
+        return run_call(command, with_query(command, TORC_TABLE_FIND_ONE));
+    const struct cli *cli = command->cli;
+    struct torc_table_call call = with_query(command, TORC_TABLE_FIND);
+    const uint64_t limit = call.limit != 0 ? call.limit : UINT64_MAX;
+    struct torc_table_result page;
+    uint64_t count = 0;
+    do {
+        const uint64_t room =
+            call.skip < TORC_TABLE_FOUND_MAX ? TORC_TABLE_FOUND_MAX - call.skip : 1;
+        call.limit = limit - count < room ? limit - count : room;
+        if (table_command_try(command, call, (struct table_extras){.as_lines = true}, &page) != 0)
+            break;
+        if (!cli->json) {
+            cli_print_json_text(page.json, page.json_bytes);
+        } else {
+            cli_print_json_text("{\"documents\":[", count == 0 ? 14 : 0);
+            items_print(&page, count == 0);
+        }
+        count += page.count;
+        call.skip = 0;
+        call.after = page.cursor;
+    } while (page.cursor != NULL && count < limit && ferror(stdout) == 0);
+    if (page.error == 0 || count != 0)
+        find_end(cli, &page, count);
+    return page.error != 0 ? say_failure(command, &page) : CLI_DONE;
+}
+
+static void plan_print(const json_t *plan)
+{
+    const char *index = json_string_value(json_object_get(plan, "index"));
+    const char *other = json_string_value(json_object_get(plan, "alternative"));
+    const char *order = json_string_value(json_object_get(plan, "order"));
+    const char *sorts = json_string_value(json_object_get(plan, "sorts"));
+    fputs("index:   ", stdout);
+    if (index != NULL)
+        cli_print_word(stdout, index, strlen(index));
+    else
+        fputs("none: documents are read in the order of _id", stdout);
+    if (other != NULL) {
+        fputs("; if many documents match, ", stdout);
+        cli_print_word(stdout, other, strlen(other));
+        fputs(", which gives the order", stdout);
+    }
+    if (json_is_true(json_object_get(plan, "lookup")))
+        printf("\nreads:   one document\n");
+    else
+        printf("\nreads:   %lld range(s) in %lld shard(s)\n",
+            json_integer_value(json_object_get(plan, "ranges")),
+            json_integer_value(json_object_get(plan, "shards")));
+    printf("filters: %s\norder:   ",
+        json_is_true(json_object_get(plan, "filters")) ? "yes, in the client" : "no");
+    cli_print_word(stdout, order, strlen(order));
+    printf("; the client sorts %s\n", sorts);
+}
+
+static int run_explain(struct table_command *command)
+{
+    struct torc_table_call call = with_query(command, TORC_TABLE_EXPLAIN);
+    struct torc_table_result result;
+    if (call.limit == 0 && call.skip < TORC_TABLE_FOUND_MAX)
+        call.limit = command->one ? 1 : TORC_TABLE_FOUND_MAX - call.skip;
+    const int status = table_command_call(command, call, &result);
+    json_t *plan = status == CLI_DONE ? json_loads(result.json, 0, NULL) : NULL;
+    if (plan != NULL && command->cli->json)
+        cli_print_json(json_incref(plan));
+    else if (plan != NULL)
+        plan_print(plan);
+    json_decref(plan);
+    return status;
+}
+
+/* ---- the words ---- */
+
+static const struct word {
+    const char *name, *arguments;
+    int least, most; /* arguments */
+    unsigned options;
+    int (*run)(struct table_command *command);
+} words[] = {
+    {"list", "", 0, 0, 0, table_run_list},
+    {"create", " NAME", 1, 1, INDEX | UNIQUE | SHARDS, table_run_create},
+    {"show", " NAME", 1, 1, 0, table_run_show},
+    {"index", " NAME [FIELDS]", 1, 2, INDEX | UNIQUE | DROP, table_run_index},
+    {"insert", " NAME [QUERY] DOCUMENT", 2, 3, 0, run_insert},
+    {"upsert", " NAME QUERY DOCUMENT", 3, 3, 0, run_insert},
+    {"find", " NAME [QUERY]", 1, 2, FINDING, run_find},
+    {"count", " NAME [QUERY]", 1, 2, READ, run_count},
+    {"explain", " NAME [QUERY]", 1, 2, FINDING, run_explain},
+    {"update", " NAME QUERY DOCUMENT", 3, 3, ONE | SORT, run_update},
+    {"replace", " NAME QUERY DOCUMENT", 3, 3, ONE | SORT, run_replace},
+    {"delete", " NAME QUERY", 2, 2, ONE | SORT, run_delete},
+    {"empty", " NAME", 1, 1, 0, run_empty},
+    {"remove", " NAME", 1, 1, 0, run_remove},
+    {"check", " NAME", 1, 1, 0, table_run_check},
+    {"import", " NAME FILE", 2, 2, INDEX | UNIQUE | SHARDS | OMIT | OVERWRITE, table_run_import},
+    {"export", " NAME FILE", 2, 2, FROM, table_run_export},
+};
+
+static int word_check(const struct cli *cli, const struct word *word)
+{
+    const int arguments = cli->arguments - 1;
+    if (arguments < word->least || arguments > word->most)
+        return CLI_FAIL(cli, CLI_USAGE, "%s; usage: torc table %s%s",
+            arguments < word->least ? "an argument is missing"
+                                    : "too many arguments (put JSON in single quotes)",
+            word->name, word->arguments);
+    if ((given & ~word->options) != 0)
+        return CLI_FAIL(cli, CLI_USAGE, "%s takes no %s: leave it out", word->name,
+            rows[__builtin_ctz(given & ~word->options)].name);
+    if ((given & (ONE | LIMIT)) == (ONE | LIMIT))
+        return CLI_FAIL(cli, CLI_USAGE, "--one takes no --limit: leave one of them out");
+    if ((given & (ONE | SORT)) == SORT && (word->run == run_update || word->run == run_delete))
+        return CLI_FAIL(cli, CLI_USAGE,
+            "%s takes --sort only with --one, since it otherwise changes all matches", word->name);
+    if (arguments > 0 && !table_name_is_valid(cli->argument[1]))
+        return CLI_FAIL(cli, CLI_USAGE,
+            "a table's name has 1 to %u bytes of UTF-8, without a slash or control character",
+            TORC_TABLE_NAME_BYTES_MAX);
+    const bool is_index = word->run == table_run_index && arguments == 2;
+    const char *fault = is_index ? index_add(cli->argument[2], INDEX) : NULL;
+    return fault == NULL ? CLI_DONE : CLI_FAIL(cli, CLI_USAGE, "%s: %s", cli->argument[2], fault);
+}
+
+static int run_table(struct cli *cli)
+{
+    const struct word *word = words;
+    while (strcmp(word->name, cli->argument[0]) != 0)
+        word++;
+    int status = word_check(cli, word);
+    if (status != CLI_DONE)
+        return status;
+    struct table_command *command = &wanted;
+    command->cli = cli;
+    command->name = cli->argument[1];
+    command->argument = command->name != NULL ? cli->argument + 2 : NULL;
+    command->options.level = (enum torc_read_level)level;
+    command->options.shards = (uint32_t)shards;
+    command->bar = backup_bar_begin(cli);
+    command->bar.unit = "documents";
+    if (command->from != NULL)
+        return word->run(command);
+    command->client = cli_connect(cli, &status);
+    if (command->client == NULL)
+        return status;
+    if (cli->bucket != NULL &&
+        !cli_find_bucket(cli, command->client, cli->bucket, &command->bucket))
+        status = CLI_NO;
+    else if (command->name != NULL &&
+             torc_table_open(command->client, command->bucket, command->name, &command->table) != 0)
+        status = CLI_FAIL(cli, CLI_NO, "out of memory");
+    else
+        status = word->run(command);
+    torc_table_close(command->table);
+    torc_client_close(command->client);
+    return status;
+}
+
+const struct cli_verb cli_verbs_table[] = {
+    {.name = "table",
+        .usage = "list\ncreate NAME [--index FIELDS] [--unique FIELDS] [--shards N]\n"
+                 "index NAME [--index FIELDS] [--unique FIELDS] [--drop FIELDS]\n"
+                 "insert NAME DOCUMENT\nfind|count|explain NAME [QUERY]\n"
+                 "update|replace|upsert NAME QUERY DOCUMENT\ndelete NAME QUERY [--one]\n"
+                 "show|check|empty|remove NAME\nimport NAME FILE\nexport NAME FILE [--from BACKUP]",
+        .what = "store JSON documents in tables, with indexes and queries",
+        .more =
+            "A DOCUMENT is a JSON object of up to 512 KiB, or - to read one from standard input. "
+            "Its field _id is an integer or a short text, and is given to it if it has none.\n\n"
+            "A QUERY is a JSON object whose conditions must all hold; {} matches every document. "
+            "A condition is a value, or an object with eq, gt, gte, lt, lte or in. \"a.b\" names a "
+            "nested field, and a missing field counts as null.\n\n"
+            "FIELDS are written as +state-name or state,-name: ascending by state, then descending "
+            "by name. An index also serves queries on its first fields alone. Indexes change the "
+            "speed of a query, never its result.",
+        .words = CLI_ITEMS({"list", "shows the tables of a bucket"}, {"create", "makes a table"},
+            {"show", "shows its indexes and counts its documents"},
+            {"index", "adds or removes indexes while clients write. Without options, it finishes "
+                      "those that were interrupted"},
+            {"insert", "stores a document, and prints it with its _id; with a QUERY, as upsert"},
+            {"upsert", "updates the first document that matches, or else inserts one"},
+            {"find", "prints the documents that match, one per line"},
+            {"count", "prints their number"}, {"explain", "shows which index a find would use"},
+            {"update", "sets fields in the documents that match, and removes those in the array "
+                       "\"_unset\". Prints their number; with --one, the document"},
+            {"replace", "replaces all fields of the first document that matches"},
+            {"delete", "deletes the documents that match, and prints their number"},
+            {"empty", "deletes all documents"}, {"remove", "removes the table"},
+            {"check", "compares documents and indexes, also while clients write"},
+            {"import",
+                "inserts the documents of a FILE, or of - for standard input: lines of "
+                "JSON, a JSON array, or an exported file. Creates the table if it is missing"},
+            {"export", "writes an SQLite file with the columns _id and document"}),
+        .fields = CLI_ITEMS({"count", "documents that were found, changed, imported or exported"},
+            {"document", "calls on one document: that document, or null"},
+            {"documents, cursor", "find: an array; the CURSOR for --after, or null"},
+            {"tables", "list: one object for each, as show prints it but without count"},
+            {"name, shards, indexes",
+                "create, show, index: the table; each index has fields, unique, state and number"},
+            {"index, alternative", "explain: the index that is read, or null; one that is read if "
+                                   "many documents match"},
+            {"lookup, shards, ranges, filters, order, sorts", "explain: the work of the find"},
+            {"documents, elements, claims, problems, examples",
+                "check: how many documents, index elements and unique values were compared, how "
+                "many disagree, and the first of these"},
+            {"omit", "import: the RANGES with which to continue, or null"},
+            {"file", "export: the file"}),
+        .examples = CLI_ITEMS({"table create users --index +state-name --unique email",
+                                  "makes a table with two indexes"},
+            {"table insert users '{\"name\": \"Ada\", \"state\": \"uk\"}'", "stores a document"},
+            {"table find users '{\"state\": \"uk\"}' --sort -name --limit 20", "finds some"},
+            {"table update users '{\"_id\": 1}' '{\"age\": 36}' --one", "changes one"},
+            {"table import users users.jsonl", "inserts many"},
+            {"table export users users.db", "writes a file for sqlite3"}),
+        .also = "tables collection find insert query sql",
+        .options = CLI_CLUSTER | CLI_BUCKET,
+        .own = rows,
+        .arguments_min = 1,
+        .arguments_max = 64,
+        .run = run_table},
+    {0}};

@@ -1,0 +1,121 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * torc table.
+ *
+ *   cmd_table.c     the words, and calls on documents   table_import.c   files into a table
+ *   table_admin.c   list, indexes, check                table_input.c    documents from JSON files
+ *   table_export.c  a table into an SQLite file         table_sqlite.c   the format of that file
+ */
+#ifndef CLI_TABLE_TABLE_H
+#define CLI_TABLE_TABLE_H
+
+#include <iconv.h>
+
+#include "lib/table/client.h"
+#include "lib/table/schema.h"
+#include "tools/cli/backup/backup.h"
+
+struct table_command {
+    const struct cli *cli;
+    struct torc_client *client; /* NULL in an export from a backup */
+    uint16_t bucket;
+    const char *name;
+    struct torc_table *table;
+    const char *const *argument; /* behind the name; ends with NULL */
+
+    struct torc_table_call options; /* sort, skip, limit, after, level, shards */
+    bool one, overwrite;
+    const char *from, *omit;
+    uint32_t indexes;
+    struct table_index_option {
+        const char *fields;
+        enum { TABLE_INDEX_PLAIN, TABLE_INDEX_UNIQUE, TABLE_INDEX_DROP } kind;
+    } index[2 * TORC_TABLE_INDEXES_MAX];
+
+    struct backup_bar bar;
+    uint64_t done, all; /* what the bar shows; all 0: there is none */
+};
+
+/* ---- cmd_table.c ---- */
+
+/* Runs a call and draws the bar. Prints nothing else. */
+int table_command_try(struct table_command *command, struct torc_table_call call,
+    struct table_extras extras, struct torc_table_result *result);
+/* The same. Returns the exit status, after a line on stderr unless that is CLI_DONE. */
+int table_command_call(
+    struct table_command *command, struct torc_table_call call, struct torc_table_result *result);
+/* Returns the exit status for a result. */
+int table_exit_of(const struct torc_table_result *result);
+
+/* ---- table_admin.c ---- */
+
+/* Each returns the exit status. */
+int table_run_list(struct table_command *command);
+int table_run_create(struct table_command *command);
+int table_run_index(struct table_command *command);
+int table_run_show(struct table_command *command);
+int table_run_check(struct table_command *command);
+int table_run_import(struct table_command *command);
+int table_run_export(struct table_command *command);
+/* Creates and drops the indexes that the options name. */
+int table_indexes_change(struct table_command *command);
+
+/* ---- table_input.c ---- */
+
+/* A file of JSON documents: one after the other, or in an array. Functions that fail have printed a
+ * line on stderr. */
+struct table_input {
+    const struct cli *cli;
+    const char *path;
+    int file;
+    uint64_t size, taken; /* bytes of the file, 0 if unknown; that were read */
+    bool is_sqlite;       /* it has no text */
+    /* Called before a read that may block. False: stop reading. */
+    bool (*waits)(void *context);
+    void *context;
+
+    struct table_buffer raw, text, document; /* not converted yet; UTF-8; the last one */
+    size_t at;                               /* in `text` */
+    uint64_t line, document_line;            /* of `at`; where the last document began */
+    iconv_t converter;
+    bool converts, has_ended, has_failed, follows_return;
+    enum { INPUT_OUTSIDE, INPUT_WANTS_ITEM, INPUT_WANTS_COMMA } place;
+};
+
+/* "-" is standard input. Call table_input_close in any case. */
+bool table_input_open(struct table_input *input, const struct cli *cli, const char *path);
+/* Returns the next document, valid until the next call. NULL: the end, or input->has_failed. */
+const char *table_input_next(struct table_input *input);
+/* Passes the next document, or its line if it is broken. False as NULL above. */
+bool table_input_pass(struct table_input *input);
+void table_input_close(struct table_input *input);
+
+/* ---- table_sqlite.c ---- */
+
+/* An exported file. Functions that fail have printed a line on stderr. Begin with all bytes 0, and
+ * call table_file_close in any case. */
+struct table_file {
+    const struct cli *cli;
+    const char *path;
+    char *part; /* the name of a file that is being written */
+    struct sqlite3 *database;
+    struct sqlite3_stmt *statement;
+    char name[TORC_TABLE_NAME_BYTES_MAX + 2]; /* of the SQL table */
+    bool has_failed;
+};
+
+bool table_file_create(struct table_file *file, const struct cli *cli, const char *path,
+    const struct table_schema *schema);
+/* `value` is that of a document's element. */
+bool table_file_add(struct table_file *file, struct torc_bytes value);
+/* Creates the indexes, and gives the file its name. */
+bool table_file_finish(struct table_file *file, const struct table_schema *schema);
+
+/* Returns the table's description, which the caller frees, or NULL. */
+json_t *table_file_open(
+    struct table_file *file, const struct cli *cli, const char *path, uint64_t *documents);
+/* As table_input_next. */
+const char *table_file_next(struct table_file *file);
+void table_file_close(struct table_file *file);
+
+#endif

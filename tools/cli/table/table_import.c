@@ -1,0 +1,412 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * torc table import. Documents are numbered from 1 in the order of the file. An import that stops
+ * prints the numbers of those that are in the table, so that the next one can leave them out.
+ */
+#include <inttypes.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/ring/ring.h"
+#include "lib/table/document.h"
+#include "tools/cli/backup/restore.h"
+#include "tools/cli/table/table.h"
+
+#define WINDOW       512u
+#define WINDOW_BYTES (4u << 20)
+#define ID_SLOTS     65536u
+#define SAID_MAX     5u /* failed documents that get a line */
+
+struct range {
+    uint64_t first, last;
+};
+
+struct import {
+    struct table_command *command;
+    struct table_input input;
+    struct table_file file; /* if input.is_sqlite */
+    uint64_t documents;     /* of that file */
+    const char *omit;       /* what is left of --omit, behind `omitted` */
+    struct range omitted;
+    uint64_t passed, imported; /* documents that were sent or omitted; that were written */
+    uint32_t in_flight;
+    size_t bytes_in_flight;
+    uint64_t failed[WINDOW + 1]; /* their numbers */
+    uint32_t failures, unknown;
+    int64_t highest;                 /* _id */
+    int64_t first_given, last_given; /* of the ids that documents without one got; 0: none did */
+    uint64_t timeout_ns;
+    bool had_id;                /* with --overwrite: the last document */
+    bool is_busy[ID_SLOTS + 1]; /* by the slot of a document in flight */
+    int status;
+};
+
+/* A document in flight. */
+struct item {
+    struct import *import;
+    uint64_t number, line;
+    size_t bytes;
+    uint32_t slot; /* with --overwrite: 1 + a hash of its _id; else 0 */
+    char *refusal; /* of the insert, while the document is being replaced */
+    char text[];
+};
+
+static volatile sig_atomic_t is_interrupted;
+
+static void interrupt(int number)
+{
+    (void)number;
+    is_interrupted = 1;
+}
+
+/* ---- ranges ---- */
+
+/* Takes the next range, which must be above *range. False: there is none, or it is malformed. */
+static bool range_take(const char **text, struct range *range)
+{
+    char *end;
+    const uint64_t before = range->last;
+    if (**text < '0' || **text > '9')
+        return false;
+    range->first = range->last = strtoull(*text, &end, 10);
+    if (*end == '-' && end[1] >= '0' && end[1] <= '9')
+        range->last = strtoull(end + 1, &end, 10);
+    if (range->first <= before || range->last < range->first || (*end != 0 && *end != ','))
+        return false;
+    *text = end + (*end == ',');
+    return true;
+}
+
+static bool is_omitted(struct import *import, uint64_t number)
+{
+    while (number > import->omitted.last && range_take(&import->omit, &import->omitted))
+        continue;
+    return number >= import->omitted.first && number <= import->omitted.last;
+}
+
+static void range_put(struct table_buffer *text, uint64_t first, uint64_t last)
+{
+    char range[48];
+    snprintf(
+        range, sizeof range, "%s%" PRIu64 "-%" PRIu64, text->bytes != 0 ? "," : "", first, last);
+    if (first == last)
+        *strchr(range, '-') = 0;
+    if (first <= last)
+        table_buffer_add_text(text, range);
+}
+
+static int number_order(const void *one, const void *other)
+{
+    return (*(const uint64_t *)one > *(const uint64_t *)other) -
+           (*(const uint64_t *)one < *(const uint64_t *)other);
+}
+
+/* Appends the documents that are imported or omitted. */
+static void done_put(struct import *import, struct table_buffer *text)
+{
+    uint64_t first = 1;
+    qsort(import->failed, import->failures, sizeof *import->failed, number_order);
+    for (uint32_t i = 0; i < import->failures; first = import->failed[i++] + 1)
+        range_put(text, first, import->failed[i] - 1);
+    range_put(text, first, import->passed);
+    do {
+        const struct range *rest = &import->omitted;
+        range_put(
+            text, rest->first > import->passed ? rest->first : import->passed + 1, rest->last);
+    } while (range_take(&import->omit, &import->omitted));
+}
+
+/* ---- documents ---- */
+
+static void item_end(struct item *item, const struct torc_table_result *result)
+{
+    struct import *import = item->import;
+    const struct cli *cli = import->command->cli;
+    if (result->error == 0) {
+        const int64_t id = strtoll(result->json + strlen("{\"_id\":"), NULL, 10);
+        import->highest = id > import->highest ? id : import->highest;
+        if (item->slot == 0 && (import->first_given == 0 || id < import->first_given))
+            import->first_given = id;
+        if (item->slot == 0 && id > import->last_given)
+            import->last_given = id;
+        import->imported++;
+    } else {
+        backup_bar_draw(&import->command->bar, 1, 1, 0);
+        if (import->failures < SAID_MAX && item->line != 0)
+            cli_say(cli, "%s:%" PRIu64 ": %s", import->input.path, item->line, result->message);
+        else if (import->failures < SAID_MAX)
+            cli_say(
+                cli, "%s: row %" PRIu64 ": %s", import->input.path, item->number, result->message);
+        import->failed[import->failures++] = item->number;
+        import->unknown += result->error == -TORC_EUNKNOWN;
+        if (import->status != CLI_UNKNOWN)
+            import->status = table_exit_of(result) == CLI_UNKNOWN ? CLI_UNKNOWN : CLI_NO;
+    }
+    import->is_busy[item->slot] = false;
+    import->in_flight--;
+    import->bytes_in_flight -= item->bytes;
+    free(item->refusal);
+    free(item);
+}
+
+static void item_submit(struct item *item, struct torc_table_call call, torc_table_callback ended)
+{
+    const struct table_command *command = item->import->command;
+    call.document = item->text;
+    call.timeout_ns = item->import->timeout_ns;
+    const int error = torc_table_submit(command->table, &call, ended, item);
+    if (error != 0)
+        item_end(item, &(struct torc_table_result){
+                           .error = error, .message = torc_table_message(command->table)});
+}
+
+static void replaced(void *context, const struct torc_table_result *result)
+{
+    struct item *item = context;
+    const struct torc_table_result refused = {.error = -TORC_EINUSE, .message = item->refusal};
+    item_end(item, result->error == 0 && result->count == 0 ? &refused : result);
+}
+
+/* True if this import may have given the _id to another document, which must not be replaced. */
+static bool may_be_given(const struct import *import, const json_t *id)
+{
+    const int64_t number = json_integer_value(id);
+    return number > 0 && number >= import->first_given && number <= import->last_given;
+}
+
+static void inserted(void *context, const struct torc_table_result *result)
+{
+    struct item *item = context;
+    const bool replaces = result->error == -TORC_EINUSE && item->import->command->overwrite;
+    json_t *document = replaces ? json_loads(item->text, TABLE_JSON_FLAGS, NULL) : NULL;
+    json_t *id = json_object_get(document, "_id");
+    json_t *query =
+        replaces && !may_be_given(item->import, id) ? json_pack("{sO}", "_id", id) : NULL;
+    char *text = query != NULL ? json_dumps(query, 0) : NULL;
+    item->refusal = text != NULL ? strdup(result->message) : NULL;
+    if (item->refusal != NULL)
+        item_submit(item, (struct torc_table_call){.verb = TORC_TABLE_REPLACE_ONE, .query = text},
+            replaced);
+    else
+        item_end(item, result);
+    free(text);
+    json_decref(query);
+    json_decref(document);
+}
+
+static void wait_until(struct import *import, uint32_t in_flight, size_t bytes)
+{
+    while (import->in_flight > in_flight || import->bytes_in_flight > bytes) {
+        torc_client_poll(import->command->client, 100000000);
+        const struct table_input *input = &import->input;
+        const uint64_t all = input->is_sqlite ? import->documents : input->size;
+        const uint64_t done = input->is_sqlite ? import->passed : input->taken;
+        if (import->failures == 0)
+            backup_bar_draw(&import->command->bar, all != 0 ? done : 0, all + 1, import->imported);
+    }
+}
+
+/* Writes in flight would time out while the program waits for its input. */
+static bool input_waits(void *context)
+{
+    struct import *import = context;
+    wait_until(import, 0, 0);
+    return is_interrupted == 0 && import->failures == 0;
+}
+
+/* Of the documents with one _id the last must stay, so each waits for the one before. */
+static uint32_t slot_await(struct import *import, const char *text)
+{
+    json_t *document = import->command->overwrite ? json_loads(text, TABLE_JSON_FLAGS, NULL) : NULL;
+    const json_t *id = json_object_get(document, "_id");
+    struct table_buffer value = {0};
+    table_value_put(&value, id, false);
+    const uint32_t slot = id != NULL ? 1 + ring_hash_quick(value.data, value.bytes) % ID_SLOTS : 0;
+    table_buffer_free(&value);
+    json_decref(document);
+    if (import->had_id != (slot != 0)) /* so that may_be_given knows all ids */
+        wait_until(import, 0, 0);
+    import->had_id = slot != 0;
+    while (slot != 0 && import->is_busy[slot])
+        wait_until(import, import->in_flight - 1, SIZE_MAX);
+    import->is_busy[slot] = true;
+    return slot;
+}
+
+/* False: the input has ended or failed. */
+static bool document_send(struct import *import)
+{
+    struct table_input *input = &import->input;
+    const bool omits = is_omitted(import, import->passed + 1);
+    if (omits && !input->is_sqlite)
+        return table_input_pass(input);
+    const char *text = input->is_sqlite ? table_file_next(&import->file) : table_input_next(input);
+    if (text == NULL || omits)
+        return text != NULL;
+    const uint32_t slot = slot_await(import, text);
+    if (import->failures != 0)
+        return false;
+    const size_t bytes = strlen(text) + 1;
+    struct item *item = malloc(sizeof *item + bytes);
+    if (item == NULL) {
+        import->status = CLI_FAIL(import->command->cli, CLI_NO, "out of memory");
+        return false;
+    }
+    *item = (struct item){import, import->passed + 1, input->document_line, bytes, slot, NULL};
+    memcpy(item->text, text, bytes);
+    import->in_flight++;
+    import->bytes_in_flight += bytes;
+    item_submit(item, (struct torc_table_call){.verb = TORC_TABLE_INSERT_ONE}, inserted);
+    return true;
+}
+
+/* ---- the table ---- */
+
+/* Adds the indexes of an exported table to those of the options. */
+static void indexes_adopt(struct table_command *command, const json_t *exported)
+{
+    const json_t *indexes = json_object_get(exported, "indexes");
+    for (size_t i = 0; i < json_array_size(indexes) && command->indexes < CLI_COUNT(command->index);
+         i++) {
+        const char *fields, *state;
+        int unique;
+        if (json_unpack(json_array_get(indexes, i), "{ss sb ss}", "fields", &fields, "unique",
+                &unique, "state", &state) == 0 &&
+            strcmp(state, "ready") == 0)
+            command->index[command->indexes++] = (struct table_index_option){
+                fields, unique ? TABLE_INDEX_UNIQUE : TABLE_INDEX_PLAIN};
+    }
+}
+
+/* Refuses --shards if the table exists with another number. */
+static int shards_check(const struct table_command *command, const char *description)
+{
+    json_t *table = json_loads(description, 0, NULL);
+    const json_int_t shards = json_integer_value(json_object_get(table, "shards"));
+    json_decref(table);
+    if (command->options.shards == 0 || command->options.shards == shards)
+        return CLI_DONE;
+    return CLI_FAIL(command->cli, CLI_NO,
+        "table %s exists, and its number of shards is %lld; leave out --shards, or import into a "
+        "new table",
+        command->name, shards);
+}
+
+static int table_prepare(struct table_command *command, const json_t *exported)
+{
+    struct torc_table_result result;
+    struct torc_table_call create = {.verb = TORC_TABLE_CREATE, .shards = command->options.shards};
+    if (create.shards == 0)
+        create.shards = (uint32_t)json_integer_value(json_object_get(exported, "shards"));
+    if (table_command_try(command, (struct torc_table_call){.verb = TORC_TABLE_DESCRIBE},
+            (struct table_extras){0}, &result) == 0)
+        return shards_check(command, result.json) == CLI_DONE ? table_indexes_change(command)
+                                                              : CLI_NO;
+    if (result.error != -TORC_ENOTFOUND)
+        return CLI_FAIL(command->cli, table_exit_of(&result), "%s", result.message);
+    indexes_adopt(command, exported);
+    int status = table_command_call(command, create, &result);
+    if (status == CLI_DONE)
+        status = table_indexes_change(command);
+    /* With the description at hand, documents get their ids in the order of the file. */
+    if (status == CLI_DONE)
+        status = table_command_call(
+            command, (struct torc_table_call){.verb = TORC_TABLE_DESCRIBE}, &result);
+    return status;
+}
+
+/* Lets new ids begin above the imported ones. Inserts would pass them, too, but leave wide gaps. */
+static void counter_raise(const struct import *import)
+{
+    const struct table_command *command = import->command;
+    const struct table_key key = table_key(command->name, "id");
+    const uint64_t timeout_ns = import->timeout_ns;
+    int64_t now = 0;
+    if (import->highest > 0 && import->highest < INT64_C(1) << 52 &&
+        torc_add(command->client, key.data, key.bytes, 0, timeout_ns, &now, NULL) == 0 &&
+        now >= 0 && now < import->highest)
+        torc_add(
+            command->client, key.data, key.bytes, import->highest - now, timeout_ns, NULL, NULL);
+}
+
+static void report(struct import *import)
+{
+    const struct cli *cli = import->command->cli;
+    struct table_buffer done = {0};
+    done_put(import, &done);
+    const char *omit = table_buffer_text(&done);
+    if (import->failures > SAID_MAX)
+        fprintf(stderr, "torc table: %u more documents failed\n", import->failures - SAID_MAX);
+    if (import->unknown != 0)
+        fprintf(stderr,
+            "torc table: %u documents may be in the table. Continue with --overwrite; those "
+            "without an _id may then be there twice\n",
+            import->unknown);
+    if (import->status != CLI_DONE && *omit != 0)
+        fprintf(stderr,
+            "torc table: the import stopped after %" PRIu64
+            " document%s; to continue it, repeat the command with --omit %s\n",
+            import->imported, import->imported == 1 ? "" : "s", omit);
+    if (cli->json) {
+        json_t *json = json_pack("{sI ss?}", "count", (json_int_t)import->imported, "omit",
+            import->status != CLI_DONE ? omit : NULL);
+        if (import->status != CLI_DONE)
+            cli_set_text(json, "error", cli_connect_error());
+        cli_print_json(json);
+    } else if (import->status == CLI_DONE) {
+        printf("%" PRIu64 " document%s imported\n", import->imported,
+            import->imported == 1 ? "" : "s");
+    }
+    table_buffer_free(&done);
+}
+
+static void documents_import(struct import *import)
+{
+    const struct sigaction once = {.sa_handler = interrupt, .sa_flags = SA_RESETHAND};
+    sigaction(SIGINT, &once, NULL);
+    sigaction(SIGTERM, &once, NULL);
+    import->input.waits = input_waits;
+    import->input.context = import;
+    while (import->failures == 0 && is_interrupted == 0 && document_send(import)) {
+        import->passed++;
+        if (import->in_flight == WINDOW || import->bytes_in_flight > WINDOW_BYTES)
+            wait_until(import, WINDOW / 2, WINDOW_BYTES / 2);
+    }
+    wait_until(import, 0, 0);
+    backup_bar_draw(&import->command->bar, 1, 1, 0);
+    if (import->status == CLI_DONE && is_interrupted != 0)
+        import->status = CLI_FAIL(import->command->cli, CLI_NO, "interrupted");
+    if (import->status == CLI_DONE && (import->input.has_failed || import->file.has_failed))
+        import->status = CLI_NO;
+    if (import->status != CLI_UNKNOWN)
+        counter_raise(import);
+    report(import);
+}
+
+int table_run_import(struct table_command *command)
+{
+    const struct cli *cli = command->cli;
+    struct import import = {.command = command, .omit = command->omit != NULL ? command->omit : ""};
+    import.timeout_ns =
+        cli->timeout_ns > RESTORE_PATIENCE_NS ? cli->timeout_ns : RESTORE_PATIENCE_NS;
+    const char *rest = import.omit;
+    for (struct range range = {0}; range_take(&rest, &range);)
+        continue;
+    if (*rest != 0)
+        return CLI_FAIL(cli, CLI_USAGE, "--omit: expected rising ranges from 1, such as 1-500,502");
+    json_t *exported = NULL;
+    import.status = table_input_open(&import.input, cli, command->argument[0]) ? CLI_DONE : CLI_NO;
+    if (import.status == CLI_DONE && import.input.is_sqlite) {
+        exported = table_file_open(&import.file, cli, command->argument[0], &import.documents);
+        import.status = exported != NULL ? CLI_DONE : CLI_NO;
+    }
+    if (import.status == CLI_DONE)
+        import.status = table_prepare(command, exported);
+    if (import.status == CLI_DONE)
+        documents_import(&import);
+    json_decref(exported);
+    table_file_close(&import.file);
+    table_input_close(&import.input);
+    return import.status;
+}
