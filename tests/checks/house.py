@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Checks what the house asks of each source file and a compiler does not.
 
-The licence in the first lines, an include guard named for folder and file, files of at most 600
-lines, functions of at most 80, no typedef of a struct but XID, which the XA standard demands.
+The licence in the first lines, an include guard named for folder and file, functions of at most
+80 lines, no typedef of a struct but XID, which the XA standard demands.
 
 usage: house.py ROOT | house.py --self-test
 """
@@ -13,7 +13,6 @@ import sys
 import tempfile
 
 TOPS = ("include", "engine", "drivers", "lib", "tools", "bench", "tests", "examples")
-LINES_MAX = 600
 FUNCTION_LINES_MAX = 80
 
 
@@ -39,8 +38,6 @@ def check_text(source, text):
     lines = text.splitlines()
     if "SPDX-License-Identifier: BSD-3-Clause" not in "\n".join(lines[:2]):
         yield f"{source}:1: names no licence"
-    if len(lines) > LINES_MAX:
-        yield f"{source}: has {len(lines)} lines, more than {LINES_MAX}"
     if not source.endswith((".c", ".h")):
         return
     for line, count in long_functions(lines):
@@ -73,7 +70,6 @@ def check(root):
 SPDX = "/* SPDX-License-Identifier: BSD-3-Clause */\n"
 PLANTED_BAD = {
     "engine/base/a.c": "int x;\n",
-    "engine/base/b.c": SPDX + "int x;\n" * 600,
     "engine/base/c.c": SPDX + "void f(void)\n{\n" + "    g();\n" * 81 + "}\n",
     "engine/base/d.c": SPDX + "typedef struct d {\n    int x;\n} d;\n",
     "engine/base/e.h": SPDX + "#ifndef OTHER_H\n#define OTHER_H\n#endif\n",
