@@ -8,10 +8,6 @@
 #   guard    counts instructions, alike on every machine: under gcc, beside others
 #   house    looks at the sources: once
 cmocka_as_is = dependency('cmocka')
-if get_option('mutants')
-  # Every test obeys TORC_MUTANT.
-  cmocka_as_is = declare_dependency(dependencies: cmocka_as_is, sources: files('mutant_on.c'))
-endif
 # Tests are compiled to be built fast, not to run fast. What they test, and the simulator, keep their optimisation.
 cmocka = declare_dependency(dependencies: cmocka_as_is, compile_args: '-O1')
 subdir('harness')
@@ -97,14 +93,11 @@ test('sim-seeds', python, args: [sim_replay, 'seeds', torc_sim, meson.current_so
   suite: 'sim', timeout: 300)
 test('sim-soak', python, args: [meson.project_source_root() / 'tools/soak', '0.0006', '--sim', torc_sim,
   '--keep', meson.current_build_dir()], suite: 'sim', timeout: 60)
+test('mutants-listed', python, args: [files('mutants.py'), '--check'], suite: ['unit', 'house'])
 if get_option('mutants')
-  test('sim-mutants', torc_sim, args: ['--mutant', 'all'], suite: 'mutants', timeout: 300)
   test('cluster-live-joins', test_cluster, args: 'live:writers_do_not_notice_who_joins', suite: 'mutants', timeout: 120)
-  test('mutants-counted', python, args: [files('mutants_of_tests.py'), '--self-test'], suite: 'mutants')
-  test('mutants-of-tests', python, args: [files('mutants_of_tests.py', '../engine/base/mutant.h',
-    'mutants_of_tests.txt'), meson.project_build_root()], depends: [test_bugs, test_cluster, test_flux, test_raft_store,
-    test_unit, test_xdp, torc_sim, torcd, lab_tests['client-xa'], test_backup_counts, torc, torc_stepped,
-    collections_client, lab_tests['client-transactions']] + door_tests, suite: 'mutants', timeout: 600)
+  test('mutants', python, args: [files('mutants.py'), meson.project_build_root()], suite: 'mutants', timeout: 3600,
+    is_parallel: false)
 else
   # What is shipped has nothing of them.
   test('sim-no-mutants', python, args: [files('sim/no_mutants.py'), nm.full_path(), engine], suite: 'sim')

@@ -54,7 +54,7 @@ def broken_links(root: pathlib.Path) -> Iterator[str]:
 
 def broken_rules(root: pathlib.Path) -> Iterator[str]:
     concepts = (root / "docs/internals/rules.md").read_text()
-    planted = set(re.findall(r"X\((\w+),", "".join(p.read_text() for p in root.glob("engine/base/mutant*.h"))))
+    planted = set(re.findall(r"^\w+", (root / "tests/mutants.txt").read_text(), re.M))
     rows = re.findall(r"^\| \[(\d+)\. [^|]*\|([^|]*)\|([^|]*)\|$", concepts, re.M)
     for number, files, bugs in rows:
         for name in re.findall(r"`([^`]+)`", files):
@@ -141,7 +141,7 @@ def self_test() -> int:
             "docs/reference/performance.md": "| 1,286 |\n",
             "docs/internals/rules.md": "# Words\n| [1. One](#words) | `engine/a.c`, `engine/b.c` "
                                        "| `known`, `unknown` |\n",
-            "engine/base/mutant.h": 'X(known, "")\n',
+            "tests/mutants.txt": "known sim:1\n",
             "engine/a.c": "/* rule 1 */ /* rules 1 and 7 */\nint a_step(void);\n",
             "docs/internals/architecture.md": "| [a](../../engine/a.c) | `a_step`, `a_gone` |\n",
             "docs/using/client.md": "```c\n    a();\n```\n```c\n    b();\n```\n",

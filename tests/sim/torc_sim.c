@@ -12,9 +12,9 @@
 #include <string.h>
 #include <time.h>
 
+#include "engine/base/mutant.h"
 #include "engine/seal/keys.h"
 #include "tests/harness/story.h"
-#include "tests/sim/mutants.h"
 #include "tests/sim/run.h"
 
 #define STORY_LINES 30u
@@ -23,7 +23,7 @@ struct options {
     uint64_t seed, seeds;
     struct run_options run;
     const char *mutant, *protect;
-    bool json, trace, search;
+    bool json, trace;
     double minutes;
 };
 
@@ -33,7 +33,7 @@ static void usage(FILE *out)
         "usage: torc-sim --seed N [--seeds K] [--nodes M] [--minutes V] [--disk] [--scans]\n"
         "                [--digests] [--plans] [--unequal] [--trains] [--uniform] [--trace] "
         "[--json]\n"
-        "                [--topology] [--protect HOW] [--mutant NAME|all|list [--search]] "
+        "                [--topology] [--protect HOW] [--mutant NAME] "
         "[--benchmark]\n"
         "\n"
         "  --seed N      the world to run; the same seed is the same world everywhere\n"
@@ -69,9 +69,6 @@ static void usage(FILE *out)
         "  --trace       tell every frame and event\n"
         "  --json        one JSON object a line\n"
         "  --mutant NAME run with that planted bug (a build with -Dmutants=true)\n"
-        "     all        show that each is caught, by its recorded seed; --search looks for "
-        "one,\n                from seed 1 to K (10,000)\n"
-        "     list       name them\n"
         "  --benchmark   three nodes, 1,000 calls a virtual second, no faults: how fast is it?\n",
         out);
 }
@@ -314,7 +311,6 @@ enum {
     OPTION_TRACE,
     OPTION_JSON,
     OPTION_MUTANT,
-    OPTION_SEARCH,
     OPTION_BENCHMARK,
     OPTION_LIVE,
     OPTION_DISK,
@@ -456,9 +452,6 @@ static int take_option(struct options *options, int option, const char *text)
     case OPTION_MUTANT:
         options->mutant = text;
         return 0;
-    case OPTION_SEARCH:
-        options->search = true;
-        return 0;
     case OPTION_BENCHMARK:
         options->run.plan.benchmark = options->run.no_checks = true;
         return 0;
@@ -474,22 +467,6 @@ static int take_option(struct options *options, int option, const char *text)
     }
 }
 
-static int run_mutant(const struct options *options)
-{
-    const char *name = options->mutant;
-    uint64_t max = options->seeds > 1 ? options->seeds : MUTANTS_SEEDS_MAX;
-    if (strcmp(name, "list") == 0)
-        return mutants_list();
-    if (strcmp(name, "all") == 0)
-        return mutants_all(NULL, options->search ? max : 0, options->run.plan.minutes_ns);
-    if (!mutants_choose(name))
-        return bad(name, "no such mutant in this build: --mutant list names them; "
-                         "meson setup -Dmutants=true builds them in");
-    if (options->search)
-        return mutants_all(name, max, options->run.plan.minutes_ns);
-    return run_all(options);
-}
-
 /* Worlds take and free the same again and again: what was touched once stays. */
 static void keep_memory(void)
 {
@@ -503,19 +480,18 @@ int main(int argc, char **argv)
         {"seeds", 1, NULL, OPTION_SEEDS}, {"nodes", 1, NULL, OPTION_NODES},
         {"minutes", 1, NULL, OPTION_MINUTES}, {"trace", 0, NULL, OPTION_TRACE},
         {"json", 0, NULL, OPTION_JSON}, {"mutant", 1, NULL, OPTION_MUTANT},
-        {"search", 0, NULL, OPTION_SEARCH}, {"benchmark", 0, NULL, OPTION_BENCHMARK},
-        {"live", 0, NULL, OPTION_LIVE}, {"disk", 0, NULL, OPTION_DISK},
-        {"transactions", 0, NULL, OPTION_TRANSACTIONS}, {"history", 1, NULL, OPTION_HISTORY},
-        {"scans", 0, NULL, OPTION_SCANS}, {"plans", 0, NULL, OPTION_PLANS},
-        {"protect", 1, NULL, OPTION_PROTECT}, {"digests", 0, NULL, OPTION_DIGESTS},
-        {"crowds", 0, NULL, OPTION_CROWDS}, {"skew", 0, NULL, OPTION_SKEW},
-        {"settings", 0, NULL, OPTION_SETTINGS}, {"divides", 0, NULL, OPTION_DIVIDES},
-        {"upgrades", 0, NULL, OPTION_UPGRADES}, {"unequal", 0, NULL, OPTION_UNEQUAL},
-        {"trains", 0, NULL, OPTION_TRAINS}, {"topology", 0, NULL, OPTION_TOPOLOGY},
-        {"uniform", 0, NULL, OPTION_UNIFORM}, {"recover", 0, NULL, OPTION_RECOVER},
-        {"addresses", 0, NULL, OPTION_ADDRESSES}, {"help", 0, NULL, OPTION_HELP},
-        {"tables", 0, NULL, OPTION_TABLES}, {"watches", 0, NULL, OPTION_WATCHES},
-        {NULL, 0, NULL, 0}};
+        {"benchmark", 0, NULL, OPTION_BENCHMARK}, {"live", 0, NULL, OPTION_LIVE},
+        {"disk", 0, NULL, OPTION_DISK}, {"transactions", 0, NULL, OPTION_TRANSACTIONS},
+        {"history", 1, NULL, OPTION_HISTORY}, {"scans", 0, NULL, OPTION_SCANS},
+        {"plans", 0, NULL, OPTION_PLANS}, {"protect", 1, NULL, OPTION_PROTECT},
+        {"digests", 0, NULL, OPTION_DIGESTS}, {"crowds", 0, NULL, OPTION_CROWDS},
+        {"skew", 0, NULL, OPTION_SKEW}, {"settings", 0, NULL, OPTION_SETTINGS},
+        {"divides", 0, NULL, OPTION_DIVIDES}, {"upgrades", 0, NULL, OPTION_UPGRADES},
+        {"unequal", 0, NULL, OPTION_UNEQUAL}, {"trains", 0, NULL, OPTION_TRAINS},
+        {"topology", 0, NULL, OPTION_TOPOLOGY}, {"uniform", 0, NULL, OPTION_UNIFORM},
+        {"recover", 0, NULL, OPTION_RECOVER}, {"addresses", 0, NULL, OPTION_ADDRESSES},
+        {"help", 0, NULL, OPTION_HELP}, {"tables", 0, NULL, OPTION_TABLES},
+        {"watches", 0, NULL, OPTION_WATCHES}, {NULL, 0, NULL, 0}};
     struct options options = {.seed = 1, .seeds = 1, .minutes = 1};
     int option;
     keep_memory();
@@ -526,5 +502,8 @@ int main(int argc, char **argv)
     }
     if (optind < argc)
         return bad(argv[optind], "an argument that means nothing here");
-    return options.mutant != NULL ? run_mutant(&options) : run_all(&options);
+    if (options.mutant != NULL && !mutant_switch_on(options.mutant))
+        return bad(options.mutant, "no such mutant in this build: tests/mutants.txt names them; "
+                                   "meson setup -Dmutants=true builds them in");
+    return run_all(&options);
 }

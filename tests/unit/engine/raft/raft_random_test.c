@@ -22,7 +22,7 @@
 
 #include <torc/error.h>
 
-#include "engine/base/mutant_list.h"
+#include "engine/base/mutant.h"
 #include "tests/harness/group.h"
 #include "tests/harness/raft_disk.h"
 #include "tests/harness/raft_sim.h"
@@ -204,7 +204,7 @@ static void run_all(uint64_t seeds, uint64_t first)
  * that needs more shows nothing. Worlds run in a process of their own, since a broken promise ends
  * it.
  */
-static uint64_t seen_by(enum mutant mutant, uint64_t seeds)
+static uint64_t seen_by(const char *mutant, uint64_t seeds)
 {
     const struct itimerval limit = {.it_value.tv_sec = 60};
     int status;
@@ -213,7 +213,8 @@ static uint64_t seen_by(enum mutant mutant, uint64_t seeds)
     promise(NULL, seed != MAP_FAILED, "no memory");
     const pid_t child = fork();
     if (child == 0) {
-        mutant_switch_on(mutant);
+        if (!mutant_switch_on(mutant))
+            _exit(0);
         setitimer(ITIMER_PROF, &limit, NULL);
         fclose(stderr);
         for (*seed = 1; *seed <= seeds; ++*seed)
@@ -229,16 +230,14 @@ static uint64_t seen_by(enum mutant mutant, uint64_t seeds)
 
 static int see_all(void)
 {
-#define NAME(name, what) #name,
-    static const char *const names[] = {RAFT_MUTANTS(NAME)};
+    /* Random worlds reach the others too seldom: raft_pitfall_test sees them. */
+    static const char *const names[] = {"raft_vote_undurable", "raft_votes_twice",
+        "raft_vote_for_shorter_log", "raft_minority_elects", "raft_previous_unchecked",
+        "raft_ack_undurable", "raft_commit_received"};
     int unseen = 0;
     uint64_t last = 1;
     for (uint32_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        const enum mutant mutant = (enum mutant)(MUTANT_COUNT + 1 + i);
-        /* From here on random worlds are too seldom what it takes: raft_pitfall_test sees them. */
-        if (mutant == MUTANT_raft_old_term_commits)
-            break;
-        const uint64_t seed = seen_by(mutant, 2000);
+        const uint64_t seed = seen_by(names[i], 2000);
         printf("%-32s %s by seed %" PRIu64 "\n", names[i], seed > 0 ? "seen" : "NOT SEEN", seed);
         unseen += seed == 0;
         last = seed > last ? seed : last;
