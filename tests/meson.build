@@ -15,7 +15,7 @@ subdir('checks')
 subdir('unit')
 # Here, and not in its folder, so that it is build/tests/torc-check-history.
 torc_check_history = executable('torc-check-history', 'sim/check_history.c', 'sim/checker.c',
-  'sim/history.c', 'sim/serial.c', c_args: '-D_GNU_SOURCE', dependencies: [engine_dep, jansson])
+  'sim/history.c', 'sim/serial.c', 'harness/excuses.c', c_args: '-D_GNU_SOURCE', dependencies: [engine_dep, jansson])
 subdir('cluster')
 subdir('lab')
 door_tests = [] # that see planted bugs

@@ -7,7 +7,7 @@ file and planted bug in the table of rules (docs/internals/rules.md) exists. Eve
 sources is in that table. Every function in a table of docs/internals/architecture.md is in a source file that
 its row links. The C code in docs/using/client.md is in an example, which a test compiles and runs. Every
 message that docs/operating/troubleshooting.md explains is in the sources. README.md has no figure that
-docs/reference/performance.md lacks.
+docs/reference/performance.md lacks. The simulator lists, counts and documents the same excuses.
 
 usage: docs.py ROOT | docs.py --self-test
 """
@@ -120,9 +120,22 @@ def broken_figures(root: pathlib.Path) -> Iterator[str]:
             yield f"README.md: docs/reference/performance.md does not have the figure {cell}"
 
 
+def broken_excuses(root: pathlib.Path) -> Iterator[str]:
+    listed = set(re.findall(r"^ +X\((\w+)\)", (root / "tests/harness/excuses.h").read_text(), re.M))
+    sources = "".join(path.read_text() for top in ("sim", "harness") for path in root.glob(f"tests/{top}/*.c"))
+    table = (root / "docs/internals/simulator.md").read_text().partition("### Excuses\n")[2].partition("\n#")[0]
+    rows = {name.strip("`") for name in re.findall(r"^\| (.*?) \|", table, re.M)[1:]}
+    for name in sorted(listed - set(re.findall(r"EXCUSED\(\s*(\w+),", sources))):
+        yield f"tests/harness/excuses.h: no check uses the excuse {name}"
+    for name in sorted(listed - rows):
+        yield f"docs/internals/simulator.md: the excuse {name} has no row"
+    for name in sorted(rows - listed):
+        yield f"docs/internals/simulator.md: tests/harness/excuses.h does not list {name}"
+
+
 def complain(root: pathlib.Path) -> list[str]:
     return [*broken_links(root), *broken_rules(root), *broken_functions(root), *broken_code(root),
-            *broken_messages(root), *broken_commands(root), *broken_figures(root)]
+            *broken_messages(root), *broken_commands(root), *broken_figures(root), *broken_excuses(root)]
 
 
 def check(root: pathlib.Path) -> int:
@@ -150,6 +163,9 @@ def self_test() -> int:
                                                  "## Repair\n| `c` | d |\n",
             "CONTRIBUTING.md": "```\ntools/a.c --all\n```\n",
             "tools/a.c": 'say("disk %d "\n    "is full");\n',
+            "tests/harness/excuses.h": "    X(unused)\n    X(hidden)\n",
+            "tests/sim/a.c": "EXCUSED(hidden, true)\n",
+            "docs/internals/simulator.md": "### Excuses\n| Name |\n| `unused` |\n| `stale` |\n",
         }.items():
             (root / name).parent.mkdir(parents=True, exist_ok=True)
             (root / name).write_text(text)
@@ -157,7 +173,7 @@ def self_test() -> int:
     wanted = ("gone.md leads to no file", "has no such heading", "no file engine/b.c",
               "no planted bug unknown", "has no rule 7", "a_gone is in no file", "code: b();",
               "message disk is lost", "a.c cannot be executed",
-              "the figure 2.97")
+              "the figure 2.97", "uses the excuse unused", "hidden has no row", "does not list stale")
     if len(found) == len(wanted) and all(w in f for w, f in zip(wanted, found)):
         return 0
     print("wanted:", *wanted, "found:", *found, sep="\n  ")

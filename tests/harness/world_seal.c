@@ -9,6 +9,7 @@
 #include "drivers/crypt/crypt.h"
 #include "engine/base/prng.h"
 #include "engine/node/protect.h"
+#include "tests/harness/excuses.h"
 #include "tests/harness/forger.h"
 #include "tests/harness/world_inside.h"
 
@@ -211,7 +212,7 @@ static void look_at_taken(
     const uint64_t by = mark_of(whole->data, whole->bytes, one->seal->config.life + end->worker);
     if (!numbers_has(&seals->sent, mark_of(whole->data, whole->bytes, 0)))
         broken(seals, "a packet counts that nobody signed", end);
-    if (numbers_has(&seals->counted, by) && !repeats)
+    if (numbers_has(&seals->counted, by) && !EXCUSED(question_repeated, repeats))
         broken(seals, "a signed packet counts twice", end);
     numbers_add(&seals->counted, by);
 }

@@ -22,6 +22,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/harness/excuses.h"
+
 #define NOWHERE UINT64_MAX
 
 struct ranked {
@@ -233,7 +235,7 @@ static uint64_t absent_rank(const struct checked *key, uint64_t min, const struc
     uint64_t base = now == NULL ? 0 : now->rank;
     if (now == NULL || now->op->kind == HISTORY_DELETE)
         return min > base + 1 ? min : base + 1;
-    if (key->unknown_delete_ns <= op->end_ns)
+    if (EXCUSED(unknown_delete, key->unknown_delete_ns <= op->end_ns))
         return min > base + 3 ? min : base + 3;
     while (next < key->writes && key->by_version[next]->op->kind != HISTORY_DELETE)
         next++;

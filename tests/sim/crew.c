@@ -7,6 +7,7 @@
 
 #include "engine/client/core.h"
 #include "engine/client/tx/act.h"
+#include "tests/harness/excuses.h"
 #include "tests/harness/guests.h"
 #include "tests/harness/pages.h"
 #include "tests/sim/buckets.h"
@@ -108,7 +109,7 @@ static bool will_pass(const struct plan *plan, enum torc_status status)
     case TORC_STATUS_NO_SPACE:
         return true;
     case TORC_STATUS_SESSIONS_FULL:
-        return plan->world.sessions == 0;
+        return !EXCUSED(sessions_refused, plan->world.sessions != 0);
     default:
         return false;
     }

@@ -5,6 +5,7 @@
 
 #include "engine/control/leader/leader.h"
 #include "engine/node/internal.h"
+#include "tests/harness/excuses.h"
 
 #define MS_NS     UINT64_C(1000000)
 #define DAY_MS    86400000u
@@ -191,7 +192,8 @@ void days_follow(struct days *days, unsigned id)
     if (wrong_is_no_minority(days, &m->state))
         days->outvoted_ns = now_ns + TOLD_NS;
     if (m->state.day_offset_ms != days->offset_ms && !is_new && !was_common(days, ahead_ms) &&
-        !stopped_short(days, &m->state, ahead_ms) && now_ns >= days->outvoted_ns &&
+        !EXCUSED(clock_stopped_short, stopped_short(days, &m->state, ahead_ms)) &&
+        !EXCUSED(wrong_clock_majority, now_ns < days->outvoted_ns) &&
         !days_were_blind(days, now_ns, now_ns) && days->broken[0] == 0)
         snprintf(days->broken, sizeof days->broken,
             "the cluster's time of day is %lld ms ahead, which no majority of clocks ever was",

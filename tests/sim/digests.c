@@ -5,6 +5,7 @@
 #include "engine/control/control.h"
 #include "engine/control/leader/leader.h"
 #include "engine/node/internal.h"
+#include "tests/harness/excuses.h"
 #include "tests/harness/tamper.h"
 
 #define MS             1000000ull
@@ -99,7 +100,9 @@ static void follow_damage(struct world *world, struct damage *damage)
     struct sim_digests *digests = damage->digests;
     const uint64_t epoch = world_ring(world)->chain_epoch[digests->place];
     for (unsigned id = 1; id <= damage->nodes && epoch != damage->epoch; id++)
-        digests->wrong |= (uint32_t)is_damaged(world, damage, id) << id;
+        if ((digests->wrong >> id & 1) == 0 &&
+            EXCUSED(damage_copied, is_damaged(world, damage, id)))
+            digests->wrong |= 1u << id;
     damage->epoch = epoch;
     trust_if_undecided(world, digests);
 }

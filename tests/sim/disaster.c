@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/node/internal.h"
+#include "tests/harness/excuses.h"
 #include "tests/sim/run_internal.h"
 
 #define ATTEMPTS    30u  /* of the operator */
@@ -397,7 +398,7 @@ void disaster_judge(struct run *run)
     judge_versions(run);
     for (size_t i = 0; i < history->count; i++) {
         struct history_op op = history->op[i];
-        if (is_in_doubt(&run->disaster, &op)) {
+        if (EXCUSED(call_on_lost_side, is_in_doubt(&run->disaster, &op))) {
             if (op.kind == HISTORY_GET)
                 continue;
             op.outcome = 0;

@@ -8,6 +8,7 @@
 #include "engine/wire/control.h"
 #include "engine/wire/events.h"
 #include "engine/wire/level.h"
+#include "tests/harness/excuses.h"
 #include "tests/sim/asked.h"
 #include "tests/sim/run.h"
 
@@ -281,7 +282,7 @@ static void echo_chain_changed(
     if (at == RING_NO_PLACE)
         return; /* the only nodes with a newer ring are down */
     const uint64_t epoch = ring->chain_epoch[at];
-    if (epoch > place->epoch)
+    if (EXCUSED(replies_after_change, epoch > place->epoch))
         place->replies += 2;
     place->epoch = epoch;
 }

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/harness/excuses.h"
+
 #define MS_NS         UINT64_C(1000000)
 #define RESOLUTION_NS (2 * MS_NS) /* times are whole ms */
 #define DAY_NS        (70 * MS_NS) /* the offset follows by steps of 50 ms, and right clocks differ */
@@ -77,7 +79,7 @@ static bool may_remove(
         return may_follow;
     return op->ends && may_follow &&
            (earliest_end_ns(check, op) <= by_ns ||
-               days_were_blind(check->days, op->start_ns, by_ns));
+               EXCUSED(time_lost, days_were_blind(check->days, op->start_ns, by_ns)));
 }
 
 /* `last` is the newest write that was answered before the call began, or NULL. */
@@ -152,7 +154,7 @@ static void add_sightings(const struct key_check *check, const struct history_op
         if (op->end_ns < seen->first_end_ns)
             seen->first_end_ns = op->end_ns;
         if (op->start_ns > seen->last_start_ns &&
-            !days_were_blind(check->days, put->start_ns, op->end_ns))
+            !EXCUSED(time_lost, days_were_blind(check->days, put->start_ns, op->end_ns)))
             seen->last_start_ns = op->start_ns;
     }
 }
@@ -247,7 +249,7 @@ void expiry_drop_blind_scans(struct history *lives, const struct days *days)
 {
     size_t kept = 0;
     for (size_t i = 0; i < lives->count; i++)
-        if (days->plan->ends == 0 || !came_back(lives, days, &lives->op[i]))
+        if (days->plan->ends == 0 || !EXCUSED(scan_by_clock, came_back(lives, days, &lives->op[i])))
             lives->op[kept++] = lives->op[i];
     lives->count = kept;
 }

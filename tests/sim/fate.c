@@ -8,6 +8,7 @@
 
 #include "engine/node/internal.h"
 #include "engine/ring/range.h"
+#include "tests/harness/excuses.h"
 #include "tests/sim/changes.h"
 #include "tests/sim/plan.h"
 #include "tests/sim/run.h"
@@ -192,12 +193,12 @@ static void look_at_leaver(struct fate *fate, uint32_t place)
         &state->member[state_replicas(state, place)[state->chain[place].leaver - 1].member];
     char name[STORY_NAME_BYTES];
     if (state_full_up(state, place) > 2 || state_class_of(state, place)->replicas < 2 ||
-        asked_to_go(fate, leaver))
+        EXCUSED(one_copy_left, asked_to_go(fate, leaver)))
         return;
     if ((leaver->flags & STATE_DRAINING) != 0 && is_any_absent(state))
         broken(fate, "partition %s: the drain of member %u leaves one copy (rule 16)",
             fate_partition(fate, place, name), leaver->id);
-    if (state_is_usable(leaver) && !fate->is_memory_short)
+    if (state_is_usable(leaver) && !EXCUSED(one_copy_left, fate->is_memory_short))
         broken(fate, "partition %s: member %u leaves one copy, only for balance (rule 16)",
             fate_partition(fate, place, name), leaver->id);
 }
@@ -374,7 +375,7 @@ void fate_follow(struct fate *fate, unsigned id)
     }
     if (recoveries < fate->recoveries || live->consensus.applied <= fate->applied)
         return;
-    if (raft_first(live->consensus.raft) > fate->applied + 1) {
+    if (EXCUSED(commands_unseen, raft_first(live->consensus.raft) > fate->applied + 1)) {
         copy(fate, live);
         return;
     }
@@ -459,7 +460,7 @@ struct history fate_split(
         uint32_t p = fate->losses > 0 ? keys->place(keys->context, key) : 0;
         uint32_t first = life_at(fate, p, op.start_ns), last = life_at(fate, p, end_ns);
         op.key = first * keys->keys + key;
-        if (first == last)
+        if (!EXCUSED(call_during_loss, first != last))
             history_add(&out, &op);
         for (uint32_t life = first; first != last && life <= last; life++)
             add_maybe(&out, &op, life * keys->keys + key);

@@ -5,6 +5,7 @@
  */
 #include "engine/control/leader/leader.h"
 #include "engine/node/internal.h"
+#include "tests/harness/excuses.h"
 #include "tests/sim/buckets.h"
 #include "tests/sim/expiry.h"
 #include "tests/sim/run_internal.h"
@@ -94,8 +95,14 @@ static uint64_t run_parts_dropped(const struct run *run)
 
 static void run_check_stuck(struct run *run)
 {
-    if (run_stuck(run) > run->stuck && run_parts_dropped(run) == 0)
+    if (run_stuck(run) > run->stuck && !EXCUSED(parts_dropped, run_parts_dropped(run) != 0))
         run_fail(run, "forgotten", "a chain was stuck although everything had healed");
+}
+
+static bool is_crowded(const struct history_op *op)
+{
+    return op->of_scan ? EXCUSED(frozen_scan_waits, op->crowded)
+                       : EXCUSED(waits_for_session, op->crowded);
 }
 
 /*
@@ -109,10 +116,11 @@ static void run_check_answers(struct run *run)
         uint64_t deadline_ns = op->start_ns + run->plan.deadline_ns;
         bool at_deadline =
             op->outcome != TORC_DONE && op->end_ns != HISTORY_NEVER && op->end_ns >= deadline_ns;
-        if (!at_deadline || op->status == TORC_STATUS_SESSIONS_FULL || op->crowded ||
-            deadline_ns < run->healed_ns + RUN_ANSWER_NS)
+        if (!at_deadline || deadline_ns < run->healed_ns + RUN_ANSWER_NS || is_crowded(op) ||
+            EXCUSED(waits_for_session, op->status == TORC_STATUS_SESSIONS_FULL))
             continue;
-        if (op->status == TORC_STATUS_TOO_FEW && world_lacks_memory(run->world))
+        if (op->status == TORC_STATUS_TOO_FEW &&
+            EXCUSED(memory_outgrown, world_lacks_memory(run->world)))
             continue;
         char why[160];
         snprintf(why, sizeof why,
@@ -158,18 +166,20 @@ static uint64_t run_longest_call_ns(const struct plan *plan)
 static void run_check_service(struct run *run)
 {
     const uint64_t longest_ns = run_longest_call_ns(&run->plan);
-    for (size_t i = 0; i < run->history.count && longest_ns != 0; i++) {
+    if (EXCUSED(calls_unbounded, longest_ns == 0))
+        return;
+    for (size_t i = 0; i < run->history.count; i++) {
         const struct history_op *op = &run->history.op[i];
-        if (run->whole_ns == 0 || op->start_ns < run->whole_ns + RUN_KNOWN_NS || op->crowded ||
+        if (run->whole_ns == 0 || op->start_ns < run->whole_ns + RUN_KNOWN_NS ||
             op->end_ns == HISTORY_NEVER || op->end_ns - op->start_ns <= longest_ns ||
-            (run->few_ns != 0 && op->end_ns > run->few_ns))
+            is_crowded(op) || EXCUSED(too_few_voters, run->few_ns != 0 && op->end_ns > run->few_ns))
             continue;
-        if (op->end_ns <= op->held_ns + longest_ns)
+        if (EXCUSED(scan_held, op->end_ns <= op->held_ns + longest_ns))
             continue;
         const uint64_t from_ns = op->full_ns > op->start_ns ? op->full_ns : op->start_ns;
         if (op->kind != HISTORY_GET && op->met_busy &&
             op->end_ns <= from_ns + longest_ns + 200 * MS &&
-            rules_saw_put_off(run->rules, from_ns, op->end_ns))
+            EXCUSED(write_put_off, rules_saw_put_off(run->rules, from_ns, op->end_ns)))
             continue;
         char why[160];
         snprintf(why, sizeof why, "key %u: a call from %llu us on took %llu us", op->key,
@@ -186,7 +196,8 @@ static void run_check_state(struct run *run)
     struct state_key key;
     for (unsigned i = 0; (key.name = crew_key(run->crew, i)) != NULL; i++) {
         key.bucket = buckets_id(&run->plan, i);
-        if (key.bucket >= fate_state(run->fate)->buckets && admin_is_crowded(run->admin))
+        if (key.bucket >= fate_state(run->fate)->buckets &&
+            EXCUSED(memory_outgrown, admin_is_crowded(run->admin)))
             continue;
         if (!state_same(run->world, &key, why, sizeof why))
             run_fail(run, "state", why);
@@ -220,7 +231,7 @@ static void run_heal(struct run *run)
     const bool serves = world_serving(run->world, 30 * S);
     const bool is_whole = serves && world_run_until(run->world, run_whole, run, 30 * S);
     /* Clients may have written more than there is memory for in all replicas. */
-    if (!is_whole && !world_lacks_memory(run->world))
+    if (!is_whole && !EXCUSED(memory_outgrown, world_lacks_memory(run->world)))
         fail_whole(run, serves ? "after everything healed the chains are not whole and balanced"
                                : "after everything healed the cluster does not serve");
     run->healed_ns = world_now_ns(run->world);
@@ -264,7 +275,7 @@ static bool run_rests(struct world *world, void *context)
 static void run_until_rest(struct run *run)
 {
     const bool is_adopted = world_now_ns(run->world) >= fate_changed_ns(run->fate) + RUN_ADOPTED_NS;
-    if (is_adopted && run_rests(run->world, run))
+    if (!EXCUSED(late_change, !is_adopted || !run_rests(run->world, run)))
         return;
     (void)world_run_until(run->world, run_rests, run, 5 * S);
     world_run(run->world, RUN_SETTLE_NS);
@@ -301,7 +312,7 @@ void run_finish(struct run *run)
     run_settle(run);
     if (!world_run_until(run->world, run_idle, run, run->plan.deadline_ns + 5 * S))
         run_fail(run, "liveness", "a call has no outcome although its deadline passed");
-    if (run_lacks_partition(run)) {
+    if (EXCUSED(reset_without_memory, run_lacks_partition(run))) {
         run_check_past(run);
         return;
     }

@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "tests/harness/excuses.h"
+
 void history_init(struct history *history)
 {
     *history = (struct history){0};
@@ -35,7 +37,7 @@ void history_add_ends(struct history *lives)
             .key = op->key,
             .start_ns = op->start_ns,
             .end_ns = HISTORY_NEVER};
-        if (op->ends && op->outcome != TORC_REFUSED)
+        if (EXCUSED(expiring_key, op->ends && op->outcome != TORC_REFUSED))
             history_add(lives, &end);
     }
 }

@@ -11,6 +11,7 @@
 #include "engine/control/admin/admin.h"
 #include "engine/control/leader/leader.h"
 #include "engine/node/internal.h"
+#include "tests/harness/excuses.h"
 #include "tests/harness/pages.h"
 
 #define PLANNER_DEADLINE_NS 400000000u
@@ -130,7 +131,8 @@ static bool fits_no_helper(struct membership *leader, uint32_t place)
 static bool order_waits(struct membership *leader, uint32_t place, const struct plan_chain *shown)
 {
     return has_members(&leader->state, place, shown) &&
-           (leader->state.division.goal != 0 || fits_no_helper(leader, place));
+           (EXCUSED(order_during_division, leader->state.division.goal != 0) ||
+               EXCUSED(order_without_memory, fits_no_helper(leader, place)));
 }
 
 static void compare(struct planner *planner, struct membership *leader)
@@ -163,7 +165,8 @@ static void look_at_state(struct planner *planner, const struct state *state)
         planner->members = members_number(state);
     }
     planner->was_staged = is_staged;
-    if (members_number(state) != planner->members)
+    if (planner->committed.number != 0 &&
+        EXCUSED(plan_outdated, members_number(state) != planner->members))
         planner->committed.number = 0;
 }
 
@@ -236,10 +239,10 @@ void planner_look(struct planner *planner)
     if (leader == NULL || leader->state.changes != state->changes)
         return;
     transfers_count(state, &counts);
-    if (raft_term(leader->consensus.raft) != planner->committed.term || is_any_stopping(leader) ||
-        is_outgrown(leader))
+    if (EXCUSED(plan_outdated, raft_term(leader->consensus.raft) != planner->committed.term ||
+                                   is_any_stopping(leader) || is_outgrown(leader)))
         planner->committed.number = 0;
-    else if (transfers_rest(leader, &counts) && !is_held_up(leader))
+    else if (transfers_rest(leader, &counts) && !EXCUSED(plan_held_up, is_held_up(leader)))
         compare(planner, leader);
 }
 

@@ -10,6 +10,7 @@
 #include "engine/node/internal.h"
 #include "engine/placement/quota_fit.h"
 #include "engine/replication/session/session_table.h"
+#include "tests/harness/excuses.h"
 #include "tests/harness/pages.h"
 #include "tests/sim/fate.h"
 #include "tests/sim/once.h"
@@ -245,10 +246,10 @@ static bool is_repeated(struct rules *rules, unsigned id, const struct inside_vn
     const bool is_deferred = rules->defers && may_be_deferred(rules, id, vnode, entry);
     if (once_has(&rules->once, entry->request)) {
         const struct rules_ghost *ghost = &rules->ghost[row_of_inside(rules, vnode)];
-        return !once_has(&rules->inherited, entry->request) &&
+        return !EXCUSED(inherited_request, once_has(&rules->inherited, entry->request)) &&
                !(is_deferred && took_effect_later(rules, ghost, entry));
     }
-    if (is_deferred)
+    if (EXCUSED(deferred_request, is_deferred))
         return false;
     (void)once_add(&rules->once, entry->request);
     if (rules->defers)
@@ -262,7 +263,7 @@ static void commit_entry(struct rules *rules, unsigned id, const struct inside_v
 {
     const uint32_t row = row_of_inside(rules, vnode);
     struct rules_ghost *ghost = &rules->ghost[row];
-    if (entry.sequence != s)
+    if (EXCUSED(entry_unseen, entry.sequence != s))
         return; /* it was released before it was seen, or a later entry has taken its slot */
     if (s >= ghost->capacity) {
         uint64_t capacity = s * 2 + 64;
@@ -380,7 +381,8 @@ static void check_vnode(
     struct rules_ghost *ghost = &rules->ghost[row_of_inside(rules, vnode)];
     if (begun > ghost->begun)
         ghost_anew(ghost, begun);
-    if (begun < ghost->begun) { /* has not heard that its chain is none any more */
+    if (EXCUSED(stale_member,
+            begun < ghost->begun)) { /* has not heard that its chain is none any more */
         forget_entries(seen, 0);
         return;
     }
@@ -450,7 +452,7 @@ static void check_lease(
     struct rules_seen *seen = seen_of(rules, row, id);
     uint64_t now = fate_state(rules->fate)->changes + 1;
     if (seen->kept == now || !set->chains.lease || !is_full(seen) ||
-        set->vnode[i].gave_up == seen->epoch)
+        EXCUSED(stale_member, set->vnode[i].gave_up == seen->epoch))
         return;
     if (fate_is_full(rules->fate, state_place_of(fate_state(rules->fate), rules->name[row]), id)) {
         seen->kept = now;

@@ -285,6 +285,7 @@ static void run_count(struct run *run)
     }
     result->calls = run->history.count;
     result->hash = hash;
+    result->excused = excuses_take();
     result->packets = net_sim_counters(world_net(run->world))->sent;
     result->entries = rules_entries(run->rules);
     result->virtual_ns = world_now_ns(run->world);

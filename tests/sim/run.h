@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
+#include "tests/harness/excuses.h"
 #include "tests/sim/plan.h"
 #include "tests/sim/transactions.h"
 #include "tests/sim/watches.h"
@@ -36,6 +37,7 @@ struct run_result {
     uint64_t table_calls;        /* 0: no table was checked */
     struct watching_counts watched;
     uint64_t divisions;
+    struct excuse_counts excused;
     struct transactions_counts transactions;
     uint64_t plans, stalls; /* plans compared with their results; transfers that stood still */
     uint64_t trains;        /* that were cut into their packets */

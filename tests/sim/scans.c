@@ -11,6 +11,7 @@
 #include "engine/client/scan_parts.h"
 #include "engine/kv/kv.h"
 #include "engine/wire/level.h"
+#include "tests/harness/excuses.h"
 #include "tests/harness/pages.h"
 #include "tests/sim/buckets.h"
 #include "tests/sim/state.h"
@@ -134,7 +135,8 @@ static bool is_asked(const struct scans *scans, unsigned key, uint32_t place, ui
 /* A scan leaves out overdue keys that no entry has ended yet. At level 0 the time may go back. */
 static bool absence_counts(const struct scans *scans)
 {
-    return scans->plan->ends == 0 || client_core_ring(scans->core)->level >= LEVEL_TIME_OFFSET;
+    return scans->plan->ends == 0 ||
+           !EXCUSED(scan_by_clock, client_core_ring(scans->core)->level < LEVEL_TIME_OFFSET);
 }
 
 /* Whoever is not there was not there at some moment since the question. */
@@ -289,7 +291,7 @@ static void done(void *context, const struct client_result *result)
     struct scans *scans = context;
     scans->asks = false;
     scans->next_ns = world_now_ns(scans->world) + SCANS_PAUSE_NS;
-    if (result->outcome != TORC_DONE)
+    if (EXCUSED(scan_piece_failed, result->outcome != TORC_DONE))
         freeze_anew(scans);
     else if (scans->is_frozen)
         take_frozen(scans, result);

@@ -6,6 +6,7 @@
 #include <sys/queue.h>
 
 #include "engine/client/tx/act.h"
+#include "tests/harness/excuses.h"
 #include "tests/harness/table_load.h"
 
 #define HANDLES     6u   /* they are dealt out among the clients */
@@ -143,7 +144,7 @@ static uint64_t step(void *context, unsigned client, struct client_acts *acts)
         snprintf(tables->broken, sizeof tables->broken, "%s", tables->load->failure);
     if (tables->has_ended || tables->is_stopped != tables->is_healed)
         return due_ns;
-    if (is_void(tables)) {
+    if (EXCUSED(table_after_loss, is_void(tables))) {
         const bool waits = fate_recoveries(tables->fate) != 0 || tables->number >= TABLES_MAX;
         if (tables->load->busy != 0 || (waits && !tables->is_healed))
             return now_ns + tables->pause_ns;

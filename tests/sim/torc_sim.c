@@ -116,7 +116,10 @@ static void print_json(uint64_t seed, const struct run_result *r)
         seed, r->passed ? "true" : "false", r->hash, r->calls, r->done, r->refused, r->unknown,
         r->never, r->packets, r->virtual_ns, r->invariant);
     print_json_text(r->why);
-    fputs("\"}\n", stdout);
+    fputs("\", \"excuses\": {", stdout);
+    for (enum excuse i = 0; i < EXCUSES; i++)
+        printf("%s\"%s\": %" PRIu64, i != 0 ? ", " : "", excuse_name(i), r->excused.uses[i]);
+    fputs("}}\n", stdout);
 }
 
 /* Is a line of the story about that partition, or about all? ` p7 `, or ` -- ` for events. */
@@ -227,6 +230,26 @@ static void print_failure(uint64_t seed, const struct options *options, const st
     printf(" --trace\n");
 }
 
+struct excuse_total {
+    uint64_t uses, runs;
+};
+
+static void add_excuses(struct excuse_total total[EXCUSES], const struct excuse_counts *run)
+{
+    for (enum excuse i = 0; i < EXCUSES; i++) {
+        total[i].uses += run->uses[i];
+        total[i].runs += run->uses[i] != 0;
+    }
+}
+
+static void print_excuses(const struct excuse_total total[EXCUSES])
+{
+    for (enum excuse i = 0; i < EXCUSES; i++)
+        if (total[i].uses != 0)
+            printf("excused: %-24s %9" PRIu64 " times in %" PRIu64 " runs\n", excuse_name(i),
+                total[i].uses, total[i].runs);
+}
+
 static int run_all(const struct options *options)
 {
     uint64_t failures = 0, calls = 0, virtual_ns = 0, hash = 0, pieces = 0, moments = 0;
@@ -235,10 +258,12 @@ static int run_all(const struct options *options)
     struct watching_counts watched = {0};
     uint64_t plans = 0, stalls = 0, trains = 0, divisions = 0;
     struct transactions_counts judged = {0};
+    struct excuse_total excused[EXCUSES] = {0};
     double begin_s = clock_s(CLOCK_MONOTONIC), begin_cpu_s = clock_s(CLOCK_PROCESS_CPUTIME_ID);
     for (uint64_t i = 0; i < options->seeds; i++) {
         struct run_result r = run_seed(options->seed + i, &options->run);
         failures += !r.passed;
+        add_excuses(excused, &r.excused);
         calls += r.calls;
         virtual_ns += r.virtual_ns;
         hash = hash * 31 + r.hash;
@@ -268,38 +293,40 @@ static int run_all(const struct options *options)
     }
     double s = clock_s(CLOCK_MONOTONIC) - begin_s;
     double cpu_s = clock_s(CLOCK_PROCESS_CPUTIME_ID) - begin_cpu_s;
-    if (!options->json && options->run.plan.scans)
+    if (options->json)
+        return failures > 0 ? 1 : 0;
+    print_excuses(excused);
+    if (options->run.plan.scans)
         printf("%" PRIu64 " pieces of scans, %" PRIu64 " partitions at one moment each\n", pieces,
             moments);
-    if (!options->json && options->run.plan.transactions)
+    if (options->run.plan.transactions)
         printf("%" PRIu64 " lists, %" PRIu64 " sums, %" PRIu64 " branches, %" PRIu64
                " whole backups\n",
             judged.lists, judged.audits, judged.branches, judged.backups);
-    if (!options->json && options->run.plan.digests)
+    if (options->run.plan.digests)
         printf("%" PRIu64 " comparisons of chains, %" PRIu64 " damaged replicas repaired\n",
             compared, repaired);
-    if (!options->json && options->run.plan.upgrades)
+    if (options->run.plan.upgrades)
         printf("%" PRIu64 " clusters were upgraded under load\n", upgraded);
-    if (!options->json && options->run.plan.tables)
+    if (options->run.plan.tables)
         printf("%" PRIu64 " tables were checked after %" PRIu64 " calls\n", tables, table_calls);
-    if (!options->json && options->run.plan.watches)
+    if (options->run.plan.watches)
         printf("%" PRIu64 " events, %" PRIu64 " gaps, %" PRIu64 " pops\n", watched.events,
             watched.gaps, watched.pops);
-    if (!options->json && options->run.plan.recover)
+    if (options->run.plan.recover)
         printf("%" PRIu64 " clusters were recovered by a forced election\n", recovered);
-    if (!options->json && options->run.plan.plans)
+    if (options->run.plan.plans)
         printf("%" PRIu64 " plans compared with their results, %" PRIu64 " transfers stood still\n",
             plans, stalls);
-    if (!options->json && options->run.plan.divides)
+    if (options->run.plan.divides)
         printf("%" PRIu64 " partitions were divided\n", divisions);
-    if (!options->json && options->run.plan.trains)
+    if (options->run.plan.trains)
         printf("%" PRIu64 " trains were cut\n", trains);
-    if (!options->json)
-        printf("%" PRIu64 " seeds from %" PRIu64 ": %" PRIu64 " failed; %" PRIu64
-               " calls, %.0f virtual s in %.2f s (%.0f times real time, %.0f times that of its "
-               "core), hash %016" PRIx64 "\n",
-            options->seeds, options->seed, failures, calls, (double)virtual_ns / 1e9, s,
-            (double)virtual_ns / 1e9 / s, (double)virtual_ns / 1e9 / cpu_s, hash);
+    printf("%" PRIu64 " seeds from %" PRIu64 ": %" PRIu64 " failed; %" PRIu64
+           " calls, %.0f virtual s in %.2f s (%.0f times real time, %.0f times that of its "
+           "core), hash %016" PRIx64 "\n",
+        options->seeds, options->seed, failures, calls, (double)virtual_ns / 1e9, s,
+        (double)virtual_ns / 1e9 / s, (double)virtual_ns / 1e9 / cpu_s, hash);
     return failures > 0 ? 1 : 0;
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "tests/harness/doubts.h"
+#include "tests/harness/excuses.h"
 #include "tests/sim/buckets.h"
 #include "tests/sim/tx_jobs.h"
 
@@ -92,12 +93,13 @@ bool tx_ended(struct tx_job *job, enum torc_outcome outcome, enum torc_status st
         tx_break(all, "a call of client %u ended after its deadline", job->client);
     if (is_absurd(job, status))
         tx_break(all, "a call of client %u ended as %s", job->client, torc_status_name(status));
-    if (job->is_final && outcome != TORC_DONE && status != TORC_STATUS_UPGRADE &&
-        status != TORC_STATUS_NO_BUCKET)
+    if (job->is_final && outcome != TORC_DONE &&
+        !EXCUSED(
+            last_read_refused, status == TORC_STATUS_UPGRADE || status == TORC_STATUS_NO_BUCKET))
         tx_break(all, "a read ended as %s although everything healed", torc_status_name(status));
     job->is_busy = false;
     end_record(job, job->record, outcome);
-    return outcome == TORC_DONE && tx_is_judged(job);
+    return outcome == TORC_DONE && !EXCUSED(transaction_after_loss, !tx_is_judged(job));
 }
 
 static void list_ended(void *context, const struct torc_acted *acted)

@@ -7,6 +7,7 @@
 
 #include "engine/control/leader/leader.h"
 #include "engine/node/internal.h"
+#include "tests/harness/excuses.h"
 #include "tests/harness/tamper.h"
 #include "tests/harness/world_inside.h"
 #include "tests/sim/divides.h"
@@ -70,7 +71,7 @@ static uint32_t limit_of(uint16_t encoded, const struct state *state)
 
 static bool grew_beyond(uint32_t before, uint32_t now, uint32_t limit_before, uint32_t limit)
 {
-    return now > before && now > limit && now > limit_before;
+    return now > before && now > limit && !EXCUSED(transfer_beyond_limit, now <= limit_before);
 }
 
 /* True if the chain's leaver stops, or was found to differ from the others. */
@@ -109,7 +110,7 @@ static void look_at_counts(struct transfer_rules *rules, const struct state *sta
         const struct state_chain *chain = &state->chain[p];
         if (limits.paused && rules->limits.paused && chain->leaver != 0 &&
             rules->chain[p].leaver == 0 && chain->length <= state_class_of(state, p)->replicas &&
-            !must_leave(rules, state, p))
+            !EXCUSED(transfer_beyond_limit, must_leave(rules, state, p)))
             broken(rules, "partition %s loses a replica by plan while transfers are paused",
                 fate_partition(rules->fate, p, name));
         rules->chain[p].leaver = chain->leaver;
@@ -293,7 +294,8 @@ static void look_at_running(struct transfer_rules *rules, const struct state *st
     if (mark != watched->mark)
         *watched = (struct watched){
             .mark = mark, .moved_ns = now_ns, .named_ns = now_ns, .leaver = watched->leaver};
-    const bool loses = !network_is_sound(rules->plan) || exceeds_path_mtu(rules, place, tail[0]);
+    const bool loses = !network_is_sound(rules->plan) ||
+                       EXCUSED(transfer_seeks_mtu, exceeds_path_mtu(rules, place, tail[0]));
     if (why != TRANSFER_MOVES && (why != TRANSFER_NO_ANSWER || loses))
         watched->named_ns = now_ns;
     if (now_ns - watched->named_ns > UNNAMED_NS + 6 * rules->plan->world.far_ns)

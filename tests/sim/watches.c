@@ -8,6 +8,7 @@
 #include "engine/client/tx/act.h"
 #include "engine/client/watch/watch.h"
 #include "engine/cluster/state.h"
+#include "tests/harness/excuses.h"
 
 #define MS          UINT64_C(1000000)
 #define USERS       4u
@@ -65,7 +66,7 @@ struct token {
 
 static void complain(struct watching *all, const char *what, unsigned user, struct token token)
 {
-    if (all->broken[0] == 0 && fate_recoveries(all->fate) == 0)
+    if (all->broken[0] == 0 && !EXCUSED(watch_after_loss, fate_recoveries(all->fate) != 0))
         snprintf(all->broken, sizeof all->broken, "client %u: number %u of client %u %s", user,
             token.number, token.writer, what);
 }

@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The cases that the simulator's checks pass over, and how often they did. Each has a row with its
+ * reason in docs/internals/simulator.md.
+ */
+#ifndef TESTS_HARNESS_EXCUSES_H
+#define TESTS_HARNESS_EXCUSES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define EXCUSE_LIST(X)                                                                             \
+    X(call_during_loss)                                                                            \
+    X(call_on_lost_side)                                                                           \
+    X(unknown_delete)                                                                              \
+    X(evicted_key)                                                                                 \
+    X(expiring_key)                                                                                \
+    X(transaction_after_loss)                                                                      \
+    X(last_read_refused)                                                                           \
+    X(time_lost)                                                                                   \
+    X(clock_stopped_short)                                                                         \
+    X(wrong_clock_majority)                                                                        \
+    X(scan_by_clock)                                                                               \
+    X(scan_piece_failed)                                                                           \
+    X(table_after_loss)                                                                            \
+    X(watch_after_loss)                                                                            \
+    X(sessions_refused)                                                                            \
+    X(repeated_command)                                                                            \
+    X(question_repeated)                                                                           \
+    X(replies_after_change)                                                                        \
+    X(entry_unseen)                                                                                \
+    X(stale_member)                                                                                \
+    X(deferred_request)                                                                            \
+    X(inherited_request)                                                                           \
+    X(earlier_credit)                                                                              \
+    X(commands_unseen)                                                                             \
+    X(one_copy_left)                                                                               \
+    X(damage_copied)                                                                               \
+    X(plan_outdated)                                                                               \
+    X(plan_held_up)                                                                                \
+    X(order_during_division)                                                                       \
+    X(order_without_memory)                                                                        \
+    X(transfer_beyond_limit)                                                                       \
+    X(transfer_seeks_mtu)                                                                          \
+    X(calls_unbounded)                                                                             \
+    X(write_put_off)                                                                               \
+    X(scan_held)                                                                                   \
+    X(too_few_voters)                                                                              \
+    X(waits_for_session)                                                                           \
+    X(frozen_scan_waits)                                                                           \
+    X(memory_outgrown)                                                                             \
+    X(reset_without_memory)                                                                        \
+    X(late_change)                                                                                 \
+    X(parts_dropped)
+
+#define EXCUSE_NUMBER(name) EXCUSE_##name,
+enum excuse { EXCUSE_LIST(EXCUSE_NUMBER) EXCUSES };
+
+struct excuse_counts {
+    uint64_t uses[EXCUSES];
+};
+
+/* Returns the condition, and counts a use if it is true. Put it last in a check, so that it counts
+ * only where it decides. */
+#define EXCUSED(name, condition) ((condition) && excuse_use(EXCUSE_##name))
+
+/* Counts one use. Returns true. */
+bool excuse_use(enum excuse excuse);
+
+/* Returns the uses in this process since the last call. */
+struct excuse_counts excuses_take(void);
+
+const char *excuse_name(enum excuse excuse);
+
+#endif
