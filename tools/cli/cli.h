@@ -33,73 +33,49 @@ enum cli_exit {
 
 #define CLI_COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
-/* Options, as bits: which ones a verb takes. */
+/* Shared options, as bits: which ones a verb takes. */
 enum cli_option {
     CLI_JSON = 1 << 0,
     CLI_SEED = 1 << 1,
     CLI_TIMEOUT = 1 << 2,
     CLI_HEX = 1 << 3,
-    CLI_NODES = 1 << 4, /* and --partitions, --replicas, --hash, --claim */
-    CLI_KEYS = 1 << 5,  /* --verify, --clean, --timeline, ...: torc load alone */
-    CLI_CONFIG = 1 << 6,
-    CLI_LEVEL = 1 << 7,
-    CLI_MEMBER = 1 << 8, /* --address, --name, --workers, --rack, --capacity */
-    CLI_RESET = 1 << 9,
-    CLI_WATCH = 1 << 10,
-    CLI_LOAD = 1 << 11, /* --keys, --value, --window, --history, ...: torc load and torc bench */
-    CLI_NODE = 1 << 12,
-    CLI_RAW = 1 << 13,
-    CLI_CHECK = 1 << 14,
-    CLI_BUCKET = 1 << 15,
-    CLI_OFF = 1 << 16,
-    CLI_FORCE = 1 << 24,
+    CLI_LEVEL = 1 << 4,
+    CLI_WATCH = 1 << 5,
+    CLI_RAW = 1 << 6,
+    CLI_BUCKET = 1 << 7,
     CLI_CLUSTER = CLI_JSON | CLI_SEED | CLI_TIMEOUT,
 };
 
-/* The parsed command line. */
+/* The parsed command line. An option of one verb or family is stored in that verb's file. */
 struct cli {
     const char *verb;
-    int variant; /* as in struct cli_verb */
-    bool json, help, verify, clean, progress, raw, check, no_fill;
+    const char *subcommand; /* NULL: none. It is not among the arguments */
+    int variant;            /* of the subcommand, or else of the verb */
+    bool json, help, raw, watch, force, overwrite;
     const char *seed;
     const char *keys_file; /* that packets are signed with; "": none */
-    const char *config;    /* a file */
     const char *bucket;    /* its name; NULL: the first */
+    const char *prefix;    /* NULL: not given */
     uint64_t timeout_ns;
-    uint8_t *hex; /* the key that --hex gave; NULL: none */
+    uint64_t window; /* calls that each client must be able to have in progress */
+    uint8_t *hex;    /* the key that --hex gave; NULL: none */
     size_t hex_bytes;
-    uint64_t version;                 /* that the key must have; 0: any */
-    uint64_t expiry;                  /* of the key, as the client library takes it */
-    bool has_ttl;                     /* --ttl was given */
-    int level;                        /* enum torc_read_level */
-    bool has_level;                   /* false: gets go by their bucket */
-    struct torc_addr address;         /* of a member to add; port 0: none was given */
-    const char *name;                 /* NULL: none */
-    uint64_t workers, rack, capacity; /* 0: not given */
-    bool off, force, accept_loss, watch;
-    bool frozen, overwrite;
-    uint64_t node;  /* 0: all */
-    uint64_t nodes; /* 0: ask a cluster */
-    uint64_t partitions, replicas;
-    uint64_t hash, claim; /* enum torc_hash, enum torc_claim */
-    uint64_t keys, value_bytes, window;
-    uint64_t seconds_ns, reads, clients; /* of a mixed load; seconds_ns 0: none */
-    const char *prefix;                  /* NULL: by default */
-    uint64_t cursor, keys_max;           /* of a scan; keys_max 0: all keys */
-    const char *history, *timeline;      /* files to write, or NULL */
-    const char **argument;
+    int level;             /* enum torc_read_level */
+    bool has_level;        /* false: gets go by their bucket */
+    const char **argument; /* ends with NULL */
     int arguments;
     const char **literal; /* the first argument behind "--", or one past the last */
 };
 
-/* Defines the `take` of an option that is one assignment, which may name `cli` and `value`. */
-#define CLI_TAKE(name, assignment)                                                                 \
+/* Defines the `take` of an option by an expression of `cli` and `value`: the error, or NULL. */
+#define CLI_PARSE(name, expression)                                                                \
     static const char *name(struct cli *cli, const char *value)                                    \
     {                                                                                              \
         (void)cli, (void)value;                                                                    \
-        assignment;                                                                                \
-        return NULL;                                                                               \
+        return expression;                                                                         \
     }
+/* The same for an assignment, which cannot fail. */
+#define CLI_TAKE(name, assignment) CLI_PARSE(name, ((assignment), NULL))
 /* Defines the `take` of an option that stores a number from `low` to `high` in `field`. */
 #define CLI_TAKE_NUMBER(name, field, low, high)                                                    \
     static const char *name(struct cli *cli, const char *value)                                    \
@@ -126,9 +102,7 @@ extern const struct cli_verb cli_verbs_kv[], cli_verbs_status[], cli_verbs_ring[
     cli_verbs_snapshot[], cli_verbs_compare[], cli_verbs_bench[], cli_verbs_call[],
     cli_verbs_bucket[], cli_verbs_partition[], cli_verbs_cluster[], cli_verbs_transfers[],
     cli_verbs_scan[], cli_verbs_watch[], cli_verbs_backup[], cli_verbs_import[], cli_verbs_key[],
-    cli_verbs_account[], cli_verbs_upgrade[], cli_verbs_tx[];
-
-extern const struct cli_verb cli_verbs_table[];
+    cli_verbs_account[], cli_verbs_upgrade[], cli_verbs_tx[], cli_verbs_table[];
 
 /* ---- options.c ---- */
 
@@ -140,8 +114,8 @@ extern const struct cli_item cli_exits[], cli_exits_read[], cli_exits_show[];
 /* Parses arguments into *cli, and runs the verb or prints its help. Returns the exit status. */
 int cli_run(struct cli *cli, const struct cli_verb *verb, int count, char **values);
 
-/* Returns how many of the values are leading options and their values. */
-int cli_options_before(int count, char **values);
+/* True if `word` is one of `words`, which are separated by spaces. Case does not matter. */
+bool cli_is_among(const char *words, const char *word);
 
 /* ---- values.c ---- */
 
@@ -173,6 +147,9 @@ __attribute__((format(printf, 2, 3))) void cli_say(const struct cli *cli, const 
 struct torc_client *cli_connect(const struct cli *cli, int *status);
 /* The same for verbs that an account may use only with the admin right. */
 struct torc_client *cli_connect_admin(const struct cli *cli, int *status);
+/* Connects, calls `work`, and closes the client. Returns the exit status. */
+int cli_with_client(
+    const struct cli *cli, int (*work)(const struct cli *cli, struct torc_client *client));
 /* Returns the line that a failed cli_connect printed; NULL if no node answered at all. */
 const char *cli_connect_error(void);
 /* cli_connect with options that the public header lacks (lib/client/client_host.h). */
@@ -272,6 +249,8 @@ struct cli_ring {
     void *memory;
     struct torc_client *client;
 };
+/* --nodes and the other options of a computed ring. */
+extern const struct cli_row cli_ring_rows[];
 /* CLI_DONE, or the exit status after one line on stderr. */
 int cli_ring_open(const struct cli *cli, struct cli_ring *view);
 void cli_ring_close(struct cli_ring *view);

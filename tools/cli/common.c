@@ -93,6 +93,17 @@ bool cli_find_bucket(
     return false;
 }
 
+int cli_with_client(
+    const struct cli *cli, int (*work)(const struct cli *cli, struct torc_client *client))
+{
+    int status = CLI_DONE;
+    struct torc_client *client = cli_connect(cli, &status);
+    if (client != NULL)
+        status = work(cli, client);
+    torc_client_close(client);
+    return status;
+}
+
 struct torc_client *cli_connect_with(
     const struct cli *cli, const struct client_extras *extras, int *status)
 {

@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include <torc/version.h>
 
@@ -13,25 +12,36 @@
 #include "drivers/config/printable.h"
 #include "tools/cli/cli.h"
 
-static const struct cli_verb *const families[] = {cli_verbs_kv, cli_verbs_scan, cli_verbs_watch,
-    cli_verbs_table, cli_verbs_backup, cli_verbs_import, cli_verbs_call, cli_verbs_tx,
-    cli_verbs_status, cli_verbs_member, cli_verbs_cluster, cli_verbs_transfers, cli_verbs_upgrade,
-    cli_verbs_bucket, cli_verbs_partition, cli_verbs_ring, cli_verbs_stats, cli_verbs_load,
-    cli_verbs_bench, cli_verbs_check, cli_verbs_log, cli_verbs_snapshot, cli_verbs_compare,
-    cli_verbs_key, cli_verbs_account};
-
-/* True if `word` is one of `words`, which are separated by spaces. */
-static bool is_among(const char *words, const char *word)
-{
-    const size_t length = strlen(word);
-    for (; words != NULL && *words != 0; words += strspn(words, " ")) {
-        const size_t next = strcspn(words, " ");
-        if (next == length && strncasecmp(words, word, length) == 0)
-            return true;
-        words += next;
-    }
-    return false;
-}
+static const struct {
+    const char *heading; /* in --help; NULL: that of the row before */
+    const struct cli_verb *verbs;
+} families[] = {
+    {"Keys", cli_verbs_kv},
+    {NULL, cli_verbs_scan},
+    {"Transactions, tables, messages and services", cli_verbs_tx},
+    {NULL, cli_verbs_table},
+    {NULL, cli_verbs_watch},
+    {NULL, cli_verbs_call},
+    {"Backup and migration", cli_verbs_backup},
+    {NULL, cli_verbs_import},
+    {"Monitoring", cli_verbs_status},
+    {NULL, cli_verbs_stats},
+    {NULL, cli_verbs_ring},
+    {"Administration", cli_verbs_bucket},
+    {NULL, cli_verbs_member},
+    {NULL, cli_verbs_cluster},
+    {NULL, cli_verbs_transfers},
+    {NULL, cli_verbs_partition},
+    {NULL, cli_verbs_compare},
+    {NULL, cli_verbs_snapshot},
+    {NULL, cli_verbs_upgrade},
+    {"Security", cli_verbs_key},
+    {NULL, cli_verbs_account},
+    {"This host", cli_verbs_check},
+    {NULL, cli_verbs_log},
+    {"Benchmarks", cli_verbs_load},
+    {NULL, cli_verbs_bench},
+};
 
 /* NULL after a line on stderr: there is no such verb. `before` is the word before it, or "". */
 static const struct cli_verb *find(const char *name, const char *before)
@@ -39,10 +49,10 @@ static const struct cli_verb *find(const char *name, const char *before)
     struct nearest nearest = {.typed = name};
     const char *meant = NULL;
     for (unsigned i = 0; i < CLI_COUNT(families); i++) {
-        for (const struct cli_verb *verb = families[i]; verb->name != NULL; verb++) {
+        for (const struct cli_verb *verb = families[i].verbs; verb->name != NULL; verb++) {
             if (strcmp(verb->name, name) == 0)
                 return verb;
-            if (is_among(verb->also, name))
+            if (cli_is_among(verb->also, name))
                 meant = verb->name;
             nearest_try(&nearest, verb->name);
         }
@@ -68,11 +78,14 @@ static void usage(FILE *to)
           "selects its partition (like a hash slot of Redis Cluster). Each partition has a\n"
           "chain of replicas on several nodes: the first, its head, accepts writes, and the\n"
           "last, its tail, answers them. The ring is the table of all chains. The nodes are\n"
-          "the cluster's members; they elect a leader, which replaces failed nodes.\n\n",
+          "the cluster's members; they elect a leader, which replaces failed nodes.\n",
         to);
-    for (unsigned i = 0; i < CLI_COUNT(families); i++)
-        for (const struct cli_verb *verb = families[i]; verb->name != NULL; verb++)
+    for (unsigned i = 0; i < CLI_COUNT(families); i++) {
+        if (families[i].heading != NULL)
+            fprintf(to, "\n%s:\n", families[i].heading);
+        for (const struct cli_verb *verb = families[i].verbs; verb->name != NULL; verb++)
             fprintf(to, "  %-10s %s\n", verb->name, verb->what);
+    }
     fputs("\n"
           "torc help VERB shows its options and examples. Words after -- are never options.\n"
           "\n"
@@ -122,7 +135,7 @@ static int help(const char *name)
     } else if (strcmp(name, "--json") == 0) {
         json_t *verbs = json_array();
         for (unsigned i = 0; i < CLI_COUNT(families); i++)
-            for (const struct cli_verb *verb = families[i]; verb->name != NULL; verb++)
+            for (const struct cli_verb *verb = families[i].verbs; verb->name != NULL; verb++)
                 json_array_append_new(verbs, cli_describe(&cli_torc, verb));
         cli_print_json(
             json_pack("{so so}", "verbs", verbs, "exits", cli_describe_items(cli_exits)));
@@ -135,11 +148,40 @@ static int help(const char *name)
     return CLI_DONE;
 }
 
+/* Returns the index of the first value that is no option of `verb`, nor the value of one. */
+static int skip_options(const struct cli_verb *verb, int count, char **values)
+{
+    struct cli_parser parser = {
+        .program = &cli_torc, .verb = verb, .next = values, .end = values + count};
+    for (enum cli_token token; (token = cli_next(&parser)) != CLI_TOKEN_END;)
+        if (token == CLI_TOKEN_ARGUMENT || token == CLI_TOKEN_UNKNOWN)
+            return (int)(parser.next - 1 - values);
+    return count;
+}
+
+/* Returns the index of the verb, or `count`. Only a verb knows which options take a value. */
+static int verb_index(int count, char **values)
+{
+    for (unsigned i = 0; i < CLI_COUNT(families); i++) {
+        for (const struct cli_verb *verb = families[i].verbs; verb->name != NULL; verb++) {
+            const int at = skip_options(verb, count, values);
+            if (at < count && strcmp(values[at], verb->name) == 0)
+                return at;
+        }
+    }
+    /* "help" or a mistake: pass unknown options too, to name what is wrong */
+    const struct cli_verb any = {.options = ~0u};
+    int at = 0;
+    while ((at += skip_options(&any, count - at, values + at)) < count && *values[at] == '-')
+        at++;
+    return at;
+}
+
 int main(int count, char **values)
 {
     count--;
     values++;
-    const int at = cli_options_before(count, values);
+    const int at = verb_index(count, values);
     if (at == count)
         return no_verb(count, values);
     if (strcmp(values[at], "help") == 0)

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "drivers/config/config.h"
@@ -45,15 +46,16 @@ static const struct cli_item of_redis_cli[] = {{"-h", "; for a host, use --seed 
 const struct cli_program cli_torc = {
     .name = "torc", .shared = cli_rows, .instead = of_redis_cli, .exits = cli_exits};
 
-int cli_options_before(int count, char **values)
+bool cli_is_among(const char *words, const char *word)
 {
-    const struct cli_verb any = {.options = ~0u};
-    struct cli_parser parser = {
-        .program = &cli_torc, .verb = &any, .next = values, .end = values + count};
-    for (enum cli_token token; (token = cli_next(&parser)) != CLI_TOKEN_END;)
-        if (token == CLI_TOKEN_ARGUMENT)
-            return (int)(parser.next - 1 - values);
-    return count;
+    const size_t length = strlen(word);
+    for (; words != NULL && *words != 0; words += strspn(words, " ")) {
+        const size_t next = strcspn(words, " ");
+        if (next == length && strncasecmp(words, word, length) == 0)
+            return true;
+        words += next;
+    }
+    return false;
 }
 
 /* ---- what is wrong ---- */
@@ -71,19 +73,20 @@ static int unknown_option(const struct cli *cli, const struct cli_parser *parser
     return CLI_USAGE;
 }
 
-/* Checks that there is a first argument, and that it is one of the verb's words. */
-static int check_word(const struct cli *cli, const struct cli_verb *verb)
+/* Returns the row that the first argument names. NULL after a line on stderr. */
+static const struct cli_subcommand *find_subcommand(
+    const struct cli *cli, const struct cli_verb *verb)
 {
     char all[256] = "";
     size_t used = 0;
     struct nearest nearest = {.typed = cli->argument[0] != NULL ? cli->argument[0] : ""};
-    for (const struct cli_item *word = verb->words; word->name != NULL; word++) {
-        if (strcmp(word->name, nearest.typed) == 0)
-            return CLI_DONE;
-        nearest_try(&nearest, word->name);
-        const char *separator = used == 0 ? "" : word[1].name == NULL ? " or " : ", ";
+    for (const struct cli_subcommand *sub = verb->subcommands; sub->name != NULL; sub++) {
+        if (strcmp(sub->name, nearest.typed) == 0)
+            return sub;
+        nearest_try(&nearest, sub->name);
+        const char *separator = used == 0 ? "" : sub[1].name == NULL ? " or " : ", ";
         if (used < sizeof all)
-            used += (size_t)snprintf(all + used, sizeof all - used, "%s%s", separator, word->name);
+            used += (size_t)snprintf(all + used, sizeof all - used, "%s%s", separator, sub->name);
     }
     if (cli->argument[0] == NULL)
         cli_say(cli, "an argument is missing: expected %s", all);
@@ -91,22 +94,63 @@ static int check_word(const struct cli *cli, const struct cli_verb *verb)
         cli_say(cli, "%s: did you mean torc %s %s?", nearest.typed, verb->name, nearest.word);
     else
         cli_say(cli, "%s: expected %s", nearest.typed, all);
-    return CLI_USAGE;
+    return NULL;
 }
 
-static int check_arguments(const struct cli *cli, const struct cli_verb *verb)
+/* Refuses the options of other subcommands than `chosen`, which may be NULL. */
+static int check_options(const struct cli *cli, const struct cli_verb *verb,
+    const struct cli_subcommand *chosen, const char *const *given)
+{
+    for (; *given != NULL; given++) {
+        if (chosen != NULL && cli_is_among(chosen->options, *given))
+            continue;
+        for (const struct cli_subcommand *sub = verb->subcommands; sub != NULL && sub->name != NULL;
+             sub++)
+            if (cli_is_among(sub->options, *given))
+                return CLI_FAIL(cli, CLI_USAGE, "%s takes no %s: it is an option of torc %s %s",
+                    chosen != NULL ? chosen->name : verb->name, *given, verb->name, sub->name);
+    }
+    return CLI_DONE;
+}
+
+static int check_arguments(
+    const struct cli *cli, const struct cli_verb *verb, const struct cli_subcommand *sub)
 {
     const int given = cli->arguments + (cli->hex != NULL);
-    if (cli->help)
+    int min = verb->arguments_min, max = verb->arguments_max;
+    for (const char *at = sub != NULL ? sub->usage : ""; *at != 0 && at[*at == '['] != '-';
+         at += strspn(at, " ")) {
+        min += *at != '[';
+        max++;
+        at += strcspn(at, " ");
+    }
+    if (given >= min && given <= max)
         return CLI_DONE;
-    const bool needs_word = cli->argument[0] != NULL || verb->arguments_min > 0;
-    if (verb->words != NULL && needs_word && check_word(cli, verb) != CLI_DONE)
-        return CLI_USAGE;
-    if (given >= verb->arguments_min && given <= verb->arguments_max)
-        return CLI_DONE;
-    return CLI_FAIL(cli, CLI_USAGE, "%s; usage: torc %s %.*s",
-        given < verb->arguments_min ? "an argument is missing" : "too many arguments", verb->name,
+    const char *fault =
+        given < min ? "an argument is missing" : "too many arguments (quote text that has spaces)";
+    if (sub != NULL)
+        return CLI_FAIL(
+            cli, CLI_USAGE, "%s; usage: torc %s %s %s", fault, verb->name, sub->name, sub->usage);
+    return CLI_FAIL(cli, CLI_USAGE, "%s; usage: torc %s %.*s", fault, verb->name,
         (int)strcspn(verb->usage, "\n"), verb->usage);
+}
+
+/* Checks the command line against the verb or its subcommand, and runs that. */
+static int dispatch(struct cli *cli, const struct cli_verb *verb, const char *const *given)
+{
+    const struct cli_subcommand *sub = NULL;
+    if (verb->subcommands != NULL && (cli->arguments > 0 || verb->run == NULL)) {
+        sub = find_subcommand(cli, verb);
+        if (sub == NULL)
+            return CLI_USAGE;
+        cli->subcommand = *cli->argument++;
+        cli->arguments--;
+        cli->variant = sub->variant;
+    }
+    if (check_arguments(cli, verb, sub) != CLI_DONE ||
+        check_options(cli, verb, sub, given) != CLI_DONE)
+        return CLI_USAGE;
+    return sub != NULL ? sub->run(cli) : verb->run(cli);
 }
 
 /* ---- the loop ---- */
@@ -132,19 +176,12 @@ static void defaults(struct cli *cli)
     const bool has_keys = access(CLI_KEYS_DEFAULT, R_OK) == 0;
     cli->keys_file = keys != NULL ? keys : has_keys ? CLI_KEYS_DEFAULT : "";
     cli->timeout_ns = 5000000000u;
-    cli->partitions = 64;
-    cli->hash = TORC_HASH_XXH3;
-    cli->claim = TORC_CLAIM_SPREAD;
-    cli->keys = 100000;
-    cli->value_bytes = 64;
     cli->window = 256;
-    cli->reads = 50;
-    cli->clients = 1;
-    cli->config = HOST_CONFIG_DEFAULT;
 }
 
-/* 0, or CLI_USAGE after one line on stderr. */
-static int parse(struct cli *cli, const struct cli_verb *verb, int count, char **values)
+/* Lists the names of the options in `given`. 0, or CLI_USAGE after one line on stderr. */
+static int parse(
+    struct cli *cli, const struct cli_verb *verb, int count, char **values, const char **given)
 {
     struct cli_parser parser = {
         .program = &cli_torc, .verb = verb, .next = values, .end = values + count};
@@ -154,21 +191,25 @@ static int parse(struct cli *cli, const struct cli_verb *verb, int count, char *
             cli->argument[cli->arguments++] = parser.value;
         else if (take_option(cli, &parser, token) != CLI_DONE)
             return CLI_USAGE;
+        else
+            *given++ = parser.row->name;
     }
     cli->literal = cli->argument + cli->arguments;
     while (parser.next < parser.end)
         cli->argument[cli->arguments++] = *parser.next++;
-    return check_arguments(cli, verb);
+    return CLI_DONE;
 }
 
 int cli_run(struct cli *cli, const struct cli_verb *verb, int count, char **values)
 {
     const char **arguments = calloc((size_t)count + 1, sizeof *arguments);
+    const char **given = calloc((size_t)count + 1, sizeof *given);
     defaults(cli);
     cli->verb = verb->name;
     cli->variant = verb->variant;
     cli->argument = arguments; /* verbs move it on */
-    int status = arguments == NULL ? CLI_NO : parse(cli, verb, count, values);
+    int status =
+        arguments == NULL || given == NULL ? CLI_NO : parse(cli, verb, count, values, given);
     if (cli->seed == NULL && (verb->options & CLI_SEED) != 0) {
         static char seeds[HOST_SEEDS_BYTES];
         host_config_seeds(HOST_CONFIG_DEFAULT, seeds);
@@ -177,10 +218,11 @@ int cli_run(struct cli *cli, const struct cli_verb *verb, int count, char **valu
     if (status == CLI_DONE && cli->help)
         cli_help(&cli_torc, verb);
     else if (status == CLI_DONE)
-        status = verb->run(cli);
+        status = dispatch(cli, verb, given);
     if (cli->json)
         cli_print_json_error(cli, status);
     free(cli->hex);
+    free(given);
     free(arguments);
     /* A long output bypasses the buffer, so its failure leaves nothing to flush. */
     if ((fflush(stdout) == 0 && ferror(stdout) == 0) || status != CLI_DONE)

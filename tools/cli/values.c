@@ -7,20 +7,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "drivers/config/config.h"
-#include "drivers/config/endpoint.h"
 #include "drivers/config/units.h"
 #include "engine/base/text.h"
 #include "engine/ring/bucket.h"
-#include "engine/ring/naming.h"
 #include "tools/cli/cli.h"
 
 const char *const cli_level_names[] = {[TORC_READ_LINEARIZABLE] = "linearizable",
     [TORC_READ_TAIL] = "tail",
     [TORC_READ_LOCAL] = "local"};
 const char *const cli_hash_names[] = {[TORC_HASH_XXH3] = "xxh3", [TORC_HASH_SHA1] = "sha1"};
-static const char *const claim_names[] = {
-    [TORC_CLAIM_SPREAD] = "spread", [TORC_CLAIM_BLOCKS] = "blocks"};
 
 /* ---- parsers ---- */
 
@@ -116,36 +111,10 @@ const char *cli_take_expiry(const char *text, uint64_t *out)
 
 CLI_TAKE(take_json, cli->json = true)
 CLI_TAKE(take_help, cli->help = true)
-CLI_TAKE(take_progress, cli->progress = true)
-CLI_TAKE(take_verify, cli->verify = true)
-CLI_TAKE(take_no_fill, cli->no_fill = true)
-CLI_TAKE(take_clean, cli->clean = true)
 CLI_TAKE(take_raw, cli->raw = true)
-CLI_TAKE(take_check, cli->check = true)
-CLI_TAKE(take_off, cli->off = true)
-CLI_TAKE(take_force, cli->force = true)
-CLI_TAKE(take_accept_loss, cli->accept_loss = true)
 CLI_TAKE(take_watch, cli->watch = true)
-
 CLI_TAKE(take_seed, cli->seed = value)
-CLI_TAKE(take_history, cli->history = value)
-CLI_TAKE(take_timeline, cli->timeline = value)
 CLI_TAKE(take_bucket, cli->bucket = value)
-CLI_TAKE(take_config, cli->config = value)
-
-CLI_TAKE_NUMBER(take_reads, cli->reads, 0, 100)
-CLI_TAKE_NUMBER(take_clients, cli->clients, 1, 64)
-CLI_TAKE_NUMBER(take_nodes, cli->nodes, 1, TORC_NODES_MAX)
-CLI_TAKE_NUMBER(take_partitions, cli->partitions, 1, TORC_PARTITIONS_MAX)
-CLI_TAKE_NUMBER(take_replicas, cli->replicas, 1, TORC_REPLICAS_MAX)
-CLI_TAKE_NUMBER(take_keys, cli->keys, 1, 1000000000)
-CLI_TAKE_NUMBER(take_window, cli->window, 1, 65536)
-CLI_TAKE_NUMBER(take_workers, cli->workers, 1, TORC_WORKERS_MAX)
-CLI_TAKE_NUMBER(take_capacity, cli->capacity, 1, UINT32_MAX)
-CLI_TAKE_NUMBER(take_node, cli->node, 1, UINT32_MAX)
-
-CLI_TAKE_WORD(take_hash, cli->hash, cli_hash_names)
-CLI_TAKE_WORD(take_claim, cli->claim, claim_names)
 
 static const char *take_level(struct cli *cli, const char *value)
 {
@@ -171,51 +140,7 @@ static const char *take_hex(struct cli *cli, const char *value)
     return NULL;
 }
 
-static const char *take_timeout(struct cli *cli, const char *value)
-{
-    return cli_take_seconds(value, &cli->timeout_ns);
-}
-
-static const char *take_seconds(struct cli *cli, const char *value)
-{
-    return cli_take_seconds(value, &cli->seconds_ns);
-}
-
-static const char *take_value(struct cli *cli, const char *value)
-{
-    return cli_take_bytes(value, TORC_VALUE_BYTES_MAX, &cli->value_bytes);
-}
-
-static const char *take_address(struct cli *cli, const char *value)
-{
-    static char why[ENDPOINT_ERROR_BYTES];
-    return torc_address_read(value, &cli->address, why, sizeof why) != 0 ? why : NULL;
-}
-
-static const char *take_rack(struct cli *cli, const char *value)
-{
-    uint16_t rack;
-    if (!ring_rack_read(value, &rack))
-        return "must be a whole number from 0 to 65535, or a name such as zone-a";
-    cli->rack = rack;
-    return NULL;
-}
-
-static const char *take_name(struct cli *cli, const char *value)
-{
-    if (*value == 0 || strlen(value) >= TORC_MEMBER_NAME_BYTES)
-        return "must have 1 to 31 characters";
-    cli->name = value;
-    return NULL;
-}
-
-static const char *take_prefix(struct cli *cli, const char *value)
-{
-    if (strlen(value) > 64)
-        return "must have at most 64 characters";
-    cli->prefix = value;
-    return NULL;
-}
+CLI_PARSE(take_timeout, cli_take_seconds(value, &cli->timeout_ns))
 
 /* ---- the table ---- */
 
@@ -230,38 +155,6 @@ const struct cli_row cli_rows[] = {
         take_timeout},
     {"--hex", "DIGITS", "the key in hexadecimal digits, instead of KEY", CLI_HEX, take_hex},
     {"--raw", NULL, "print only the value, without a newline", CLI_RAW, take_raw},
-    {"--check", NULL, "print one line and exit, like a Nagios plugin", CLI_CHECK, take_check},
-    {"--nodes", "N", "compute a ring of nodes 1 to N, without a cluster", CLI_NODES, take_nodes},
-    {"--partitions", "Q", "with --nodes: number of partitions (64)", CLI_NODES, take_partitions},
-    {"--replicas", "N", "with --nodes: replicas of each partition (3, or the number of nodes)",
-        CLI_NODES, take_replicas},
-    {"--hash", "xxh3|sha1", "with --nodes: the hash of keys (xxh3)", CLI_NODES, take_hash},
-    {"--claim", "spread|blocks",
-        "with --nodes: spread mixes the partitions of the nodes; blocks gives each node "
-        "consecutive partitions (spread)",
-        CLI_NODES, take_claim},
-    {"--keys", "N", "number of keys (100000)", CLI_LOAD, take_keys},
-    {"--value", "BYTES", "size of each value; a unit may follow, as in 4KiB (64)", CLI_LOAD,
-        take_value},
-    {"--window", "W", "calls in progress at a time, like a pipeline in Redis (256)", CLI_LOAD,
-        take_window},
-    {"--prefix", "TEXT",
-        "what the keys begin with (\"load:\" or \"bench:\"; load --seconds uses a new prefix for "
-        "each run)",
-        CLI_LOAD, take_prefix},
-    {"--history", "FILE", "write a line of JSON for each call", CLI_LOAD, take_history},
-    {"--seconds", "S", "run a mixed load for this long", CLI_KEYS, take_seconds},
-    {"--reads", "PERCENT", "gets among 100 calls of a mixed load (50)", CLI_LOAD, take_reads},
-    {"--clients", "N", "clients of a mixed load, each with its own --window (1)", CLI_LOAD,
-        take_clients},
-    {"--timeline", "FILE",
-        "with --seconds: write the number of calls that ended in each millisecond", CLI_KEYS,
-        take_timeline},
-    {"--verify", NULL, "read all keys back and compare every byte", CLI_KEYS, take_verify},
-    {"--no-fill", NULL, "do not write all keys first", CLI_LOAD, take_no_fill},
-    {"--clean", NULL, "delete the keys afterwards", CLI_KEYS, take_clean},
-    {"--progress", NULL, "show the progress even if stderr is not a terminal", CLI_LOAD,
-        take_progress},
     {"--bucket", "NAME", "the bucket (key space) to use (the bucket named default)", CLI_BUCKET,
         take_bucket},
     {"--level", "linearizable|tail|local",
@@ -269,26 +162,6 @@ const struct cli_row cli_rows[] = {
         "(linearizable)",
         CLI_LEVEL, take_level},
     {"--watch", NULL, "continue to print changes until interrupted", CLI_WATCH, take_watch},
-    {"--address", "ADDRESS[:PORT]",
-        "where the node listens; each further worker takes the next port (port 7400)", CLI_MEMBER,
-        take_address},
-    {"--name", "TEXT", "the node's name (n and its number, such as n4)", CLI_MEMBER, take_name},
-    {"--workers", "N", "number of its worker threads, as in its configuration (1)", CLI_MEMBER,
-        take_workers},
-    {"--rack", "RACK",
-        "name or number of its rack; replicas of a partition go to different racks; 0: unknown (0)",
-        CLI_MEMBER, take_rack},
-    {"--capacity", "N", "maximum number of replicas on the node (all partitions)", CLI_MEMBER,
-        take_capacity},
-    {"--node", "N", "only this node (all nodes)", CLI_NODE, take_node},
-    {"--off", NULL, "drain: end the drain, so that the node receives replicas again", CLI_OFF,
-        take_off},
-    {"--force", NULL, "drain, remove, commit: go on although a member is down and one copy is left",
-        CLI_FORCE, take_force},
-    {"--accept-loss", NULL, "confirm that you give up the data that no running node has", CLI_RESET,
-        take_accept_loss},
-    {"--config", "FILE", "the node's configuration (" HOST_CONFIG_DEFAULT ")", CLI_CONFIG,
-        take_config},
     {"--help", NULL, "this text", ~0u, take_help},
     {0},
 };

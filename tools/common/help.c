@@ -75,9 +75,32 @@ static void print_list(const char *title, const struct cli_item *item)
 
 /* ---- the parts ---- */
 
+const char *cli_usage(const struct cli_verb *verb)
+{
+    static char all[2048];
+    snprintf(all, sizeof all, "%s", verb->usage != NULL ? verb->usage : "");
+    for (const struct cli_subcommand *sub = verb->subcommands; sub != NULL && sub->name != NULL;
+         sub++) {
+        const size_t used = strlen(all);
+        snprintf(all + used, sizeof all - used, "%s%s%s%s",
+            used > 0 || verb->usage != NULL ? "\n" : "", sub->name, *sub->usage != 0 ? " " : "",
+            sub->usage);
+    }
+    return all;
+}
+
+static void print_subcommands(const struct cli_subcommand *sub)
+{
+    size_t column = 0;
+    for (const struct cli_subcommand *i = sub; i->name != NULL; i++)
+        column = column_for(column, i->name);
+    for (putchar('\n'); sub->name != NULL; sub++)
+        print_item(stdout, sub->name, sub->what, column);
+}
+
 static void print_usage(const struct cli_program *program, const struct cli_verb *verb)
 {
-    const char *form = verb->usage;
+    const char *form = cli_usage(verb);
     for (const char *title = "usage:"; title != NULL; title = *form != 0 ? "      " : NULL) {
         const size_t length = strcspn(form, "\n");
         printf("%s %s", title, program->name);
@@ -124,10 +147,8 @@ void cli_help(const struct cli_program *program, const struct cli_verb *verb)
     print_usage(program, verb);
     printf("\n%c%s.\n", toupper((unsigned char)verb->what[0]), verb->what + 1);
     print_text(verb->more);
-    if (verb->words != NULL) {
-        putchar('\n');
-        cli_print_items(stdout, verb->words);
-    }
+    if (verb->subcommands != NULL)
+        print_subcommands(verb->subcommands);
     print_options(program, verb);
     print_text(verb->notes);
     print_list("Exit status", verb->exits != NULL ? verb->exits : program->exits);

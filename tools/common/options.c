@@ -11,6 +11,9 @@ const struct cli_row *cli_option_at(
     for (const struct cli_row *row = verb->own; row != NULL && row->name != NULL; row++)
         if (index-- == 0)
             return row;
+    for (const struct cli_row *row = verb->family; row != NULL && row->name != NULL; row++)
+        if (index-- == 0)
+            return row;
     for (const struct cli_row *row = program->shared; row->name != NULL; row++)
         if ((row->bit & verb->options) != 0 && index-- == 0)
             return row;

@@ -37,6 +37,18 @@ struct cli_item {
         }                                                                                          \
     }
 
+/* A subcommand: the first argument of a verb. A table of them ends with a row of zeros. */
+struct cli_subcommand {
+    const char *name;
+    /* Its arguments, in brackets if optional, then any options. The arguments are counted here. */
+    const char *usage;
+    /* Separated by spaces. An option that no row of the verb names is accepted by all of them. */
+    const char *options;
+    int (*run)(struct cli *cli);
+    int variant; /* tells apart the rows that share one `run` */
+    const char *what;
+};
+
 /*
  * A verb. Its help, its section of the manual and its completion are made from this table. Texts
  * are paragraphs with an empty line between two, and are wrapped when they are printed. A daemon
@@ -44,20 +56,21 @@ struct cli_item {
  */
 struct cli_verb {
     const char *name;
-    const char *usage;               /* behind "torc NAME ": a line for each form */
-    const char *what;                /* one line, for the list of verbs */
-    const char *more;                /* NULL: `what` says it all */
-    const char *notes;               /* NULL, or text behind the options */
-    const struct cli_item *words;    /* what its first argument may be; NULL: anything */
-    const struct cli_item *exits;    /* its exit statuses; NULL: those of all verbs */
-    const struct cli_item *fields;   /* of the object that --json prints */
-    const struct cli_item *examples; /* the command without "torc ", and what it does */
-    const char *also;                /* NULL, or words that people type for it: "set store" */
-    unsigned options;                /* enum cli_option */
-    const struct cli_row *own;       /* options that no other verb has; NULL: none */
+    const char *usage; /* behind "torc NAME ": a line for each form; NULL: only subcommands */
+    const char *what;  /* one line, for the list of verbs */
+    const char *more;  /* NULL: `what` says it all */
+    const char *notes; /* NULL, or text behind the options */
+    const struct cli_subcommand *subcommands; /* NULL: none */
+    const struct cli_item *exits;             /* its exit statuses; NULL: those of all verbs */
+    const struct cli_item *fields;            /* of the object that --json prints */
+    const struct cli_item *examples;          /* the command without "torc ", and what it does */
+    const char *also;             /* NULL, or words that people type for it: "set store" */
+    unsigned options;             /* enum cli_option */
+    const struct cli_row *own;    /* options that no other verb has; NULL: none */
+    const struct cli_row *family; /* options that it shares with related verbs; NULL: none */
     int arguments_min, arguments_max;
-    int (*run)(struct cli *cli);
-    int variant; /* tells apart the verbs that share one `run` */
+    int (*run)(struct cli *cli); /* NULL: it needs a subcommand */
+    int variant;                 /* tells apart the verbs that share one `run` */
 };
 
 /* The forms of an option that a program accepts besides --name VALUE and --name=VALUE. */
@@ -115,6 +128,8 @@ const char *cli_meant(const struct cli_parser *parser);
 
 /* ---- help.c ---- */
 
+/* Returns all forms of a verb, one per line. The text is valid until the next call. */
+const char *cli_usage(const struct cli_verb *verb);
 void cli_help(const struct cli_program *program, const struct cli_verb *verb);
 void cli_print_items(FILE *to, const struct cli_item *item);
 

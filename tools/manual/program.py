@@ -73,6 +73,11 @@ def items(rows: list[dict[str, str]]) -> list[Item]:
     return [Item(row["name"], row["text"]) for row in rows]
 
 
+def subcommands(rows: list[dict[str, str]]) -> list[Item]:
+    return [Item(row["name"], row["text"] + (f" ({', '.join(row['options'].split())})" if row["options"] else ""))
+            for row in rows]
+
+
 def options(rows: list[dict[str, Any]]) -> list[Option]:
     return [Option(row["name"], row["value"], row["text"], row.get("letter")) for row in rows]
 
@@ -81,8 +86,9 @@ def read_verbs(path: str) -> Program:
     """Of torc."""
     told = json.loads(run(path, "help", "--json"))
     verbs = [
-        Verb(row["name"], row["usage"].split("\n"), row["what"], (row["more"] or "").split("\n\n"), items(row["words"]),
-             options(row["options"]), items(row["exits"]), items(row["fields"]), items(row["examples"]))
+        Verb(row["name"], row["usage"].split("\n"), row["what"], (row["more"] or "").split("\n\n"),
+             subcommands(row["words"]), options(row["options"]), items(row["exits"]), items(row["fields"]),
+             items(row["examples"]))
         for row in told["verbs"]
     ]
     return Program("torc", run(path, "--version").split()[1], ["[OPTIONS] VERB [ARGUMENTS] [OPTIONS]"], [],

@@ -115,11 +115,11 @@ def wrong_usage():
     fails(2, "unknown option --level", "put", "k", "v", "--level", "tail")
     fails(2, "expected list, add, remove or drain", "member", "kick", "3")
     fails(2, "expected join, leave, remove", "cluster", "kick", "3")
-    fails(2, "expected join N, leave N, remove N", "cluster", "replace", "3")
+    fails(2, "missing; usage: torc cluster replace N M", "cluster", "replace", "3")
     fails(2, "x: expected the number of a node", "cluster", "leave", "x")
-    for number in [], ["0"], ["1a2b3c4"], ["1a2b3c4g"], ["00000000"]:
+    for number in [""], ["0"], ["1a2b3c4"], ["1a2b3c4g"], ["00000000"]:
         fails(2, "expected the number of a plan, such as 1a2b3c4d", "cluster", "commit", *number)
-    fails(2, "the number of the node is missing", "member", "remove")
+    fails(2, "missing; usage: torc member remove N", "member", "remove")
     fails(2, "x: expected the number of a node", "member", "drain", "x")
     fails(2, "0: expected the number of a node", "member", "remove", "0")
     fails(2, "--address ADDRESS[:PORT] says where", "member", "add", "4")
@@ -132,10 +132,10 @@ def wrong_usage():
         fails(2, "letters, digits, dots", "member", "add", "4", "--address", "10.0.0.4:7400", "--name", name)
     for address in ["0.0.0.0", "0.1.2.3", "224.0.0.1", "255.255.255.255"]:
         fails(2, "not the address of a host", "member", "add", "4", "--address", f"{address}:7400")
-    fails(2, "--off is only for drain", "member", "remove", "4", "--off")
+    fails(2, "remove takes no --off: it is an option of torc member drain", "member", "remove", "4", "--off")
     for option, value in [("--address", "10.0.0.4"), ("--name", "n"), ("--workers", "2"), ("--rack", "1"),
                           ("--capacity", "9")]:
-        fails(2, f"{option} is only for add", "member", "drain", "4", option, value)
+        fails(2, f"drain takes no {option}", "member", "drain", "4", option, value)
     fails(2, "past 65535", "member", "add", "4", "--address", "10.0.0.4:65535", "--workers", "2")
     fails(2, "add --accept-loss", "partition", "reset", "3")
     fails(2, "move: expected divide or reset", "partition", "move", "3")
@@ -185,6 +185,11 @@ def options_stand_anywhere():
         same(f"{arguments}", (done.returncode, done.stdout, done.stderr), (0, there.stdout, ""))
     same("--version", run("--version").stdout.startswith("torc "), True)
     same("options alone", run("--json").returncode, 2)
+    fails(2, "--ttl get: must be", "--ttl", "get", "put", "k", "v")
+    fails(2, "usage: torc account add", "--read", "account", "add")
+    fails(2, "usage: torc bucket create", "--read", "tail", "bucket", "create")
+    fails(2, "transfers takes no --count", "--count", "3", "transfers")
+    fails(2, "too many arguments", "log", "show", "a", "1", "2")
 
 
 def numbers_out_of_range():

@@ -1,8 +1,57 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tools/cli/admin/change.h"
 
+#include <string.h>
+
+#include "drivers/config/endpoint.h"
 #include "engine/base/address_book.h"
 #include "engine/ring/naming.h"
+
+static struct torc_change member = {.workers = 1}; /* as the options describe it */
+
+CLI_TAKE(take_force, cli->force = true)
+CLI_TAKE_NUMBER(take_capacity, member.capacity, 1, UINT32_MAX)
+CLI_TAKE_NUMBER(take_workers, member.workers, 1, TORC_WORKERS_MAX)
+
+static const char *take_address(struct cli *cli, const char *value)
+{
+    static char why[ENDPOINT_ERROR_BYTES];
+    (void)cli;
+    return torc_address_read(value, &member.address, why, sizeof why) != 0 ? why : NULL;
+}
+
+static const char *take_name(struct cli *cli, const char *value)
+{
+    (void)cli;
+    if (*value == 0 || strlen(value) >= TORC_MEMBER_NAME_BYTES)
+        return "must have 1 to 31 characters";
+    member.name = value;
+    return NULL;
+}
+
+static const char *take_rack(struct cli *cli, const char *value)
+{
+    (void)cli;
+    if (!ring_rack_read(value, &member.rack))
+        return "must be a whole number from 0 to 65535, or a name such as zone-a";
+    return NULL;
+}
+
+const struct cli_row change_rows[] = {
+    {"--address", "ADDRESS[:PORT]",
+        "where the node listens; each further worker takes the next port (port 7400)", 0,
+        take_address},
+    {"--name", "TEXT", "the node's name (n and its number, such as n4)", 0, take_name},
+    {"--workers", "N", "number of its worker threads, as in its configuration (1)", 0,
+        take_workers},
+    {"--rack", "RACK",
+        "name or number of its rack; replicas of a partition go to different racks; 0: unknown (0)",
+        0, take_rack},
+    {"--capacity", "N", "maximum number of replicas on the node (all partitions)", 0,
+        take_capacity},
+    {"--force", NULL, "drain, remove, commit: go on although a member is down and one copy is left",
+        0, take_force},
+    {0}};
 
 json_t *change_json(
     const struct torc_change *change, const struct torc_changed *result, const char *why)
@@ -66,21 +115,17 @@ struct torc_client *change_connect(const struct cli *cli, int *exit)
 bool change_new_member(
     const struct cli *cli, enum torc_verb verb, uint32_t node, struct torc_change *what)
 {
-    *what = (struct torc_change){.verb = verb,
-        .node = node,
-        .address = cli->address,
-        .workers = cli->workers != 0 ? (uint16_t)cli->workers : 1,
-        .rack = (uint16_t)cli->rack,
-        .capacity = (uint32_t)cli->capacity,
-        .name = cli->name}; /* NULL: the leader knows which name it has, or had */
-    if (cli->address.port == 0)
+    *what = member;
+    what->verb = verb;
+    what->node = node;
+    if (member.address.port == 0)
         return true;
     struct ipv6 ipv6 = {0};
     if (ip_is_handle(what->address.ip))
         (void)address_book_find(what->address, &ipv6);
-    const char *fault =
-        ring_naming_fault(cli->name != NULL ? cli->name : "n", what->address, &ipv6, what->workers);
+    const char *fault = ring_naming_fault(
+        member.name != NULL ? member.name : "n", what->address, &ipv6, what->workers);
     if (fault != NULL)
-        cli_say(cli, "%s %u: %s", cli->argument[0], node, fault);
+        cli_say(cli, "%s %u: %s", cli->subcommand, node, fault);
     return fault == NULL;
 }

@@ -7,6 +7,9 @@
 
 #include "tools/cli/admin/status.h"
 
+/* --force, and the options that describe a new member. */
+extern const struct cli_row change_rows[];
+
 /* A client, if a member answers. NULL after a line on stderr, with the exit status in *exit. */
 struct torc_client *change_connect(const struct cli *cli, int *exit);
 

@@ -190,8 +190,9 @@ static int hand_out(const struct cli *cli, const char *secret)
     return written ? CLI_DONE : CLI_NO;
 }
 
-static int change(const struct cli *cli, struct torc_client *client, enum torc_account_verb verb)
+static int change(const struct cli *cli, struct torc_client *client)
 {
+    const enum torc_account_verb verb = (enum torc_account_verb)cli->variant;
     char secret[TORC_ACCOUNT_SECRET_BYTES] = "";
     struct torc_changed result = {0};
     int status = CLI_DONE;
@@ -221,61 +222,38 @@ static int change(const struct cli *cli, struct torc_client *client, enum torc_a
 
 /* ---- the command line ---- */
 
-/* Returns the verb of a word; 0 for "list". */
-static enum torc_account_verb verb_of(const char *word)
+static int run_list(struct cli *cli)
 {
-    static const char *const words[] = {[TORC_ACCOUNT_ADD] = "add",
-        [TORC_ACCOUNT_RENEW] = "renew",
-        [TORC_ACCOUNT_REMOVE] = "remove",
-        [TORC_ACCOUNT_SECRET] = "secret"};
-    enum torc_account_verb verb = TORC_ACCOUNT_SECRET;
-    while (verb != 0 && strcmp(word, words[verb]) != 0)
-        verb--;
-    return verb;
+    return cli_with_client(cli, list);
 }
 
-/* Returns what is wrong with the arguments and options of a verb, or NULL. */
-static const char *usage_fault(const struct cli *cli, enum torc_account_verb verb)
+static int run_change(struct cli *cli)
 {
-    const struct torc_account *account = &wanted.account;
-    if (verb != TORC_ACCOUNT_ADD &&
-        (account->rights | account->prefixes | account->buckets | account->rate) != 0)
-        return "only add takes rights and limits: to change them, remove the account and add it "
-               "again";
-    if (wanted.file != NULL && (verb == 0 || verb == TORC_ACCOUNT_REMOVE))
-        return "--file belongs to add, renew and secret";
-    if (verb == 0)
-        return cli->arguments > 1 ? "list takes no name" : NULL;
-    if (cli->arguments < 2)
-        return "the account's name is missing";
-    if (verb == TORC_ACCOUNT_ADD && account->rights == 0)
-        return "say what the account may do: --read, --write, --admin";
-    return account_name_fault(cli->argument[1]);
-}
-
-static int run_account(struct cli *cli)
-{
-    const enum torc_account_verb verb = verb_of(cli->argument[0]);
-    const char *fault = usage_fault(cli, verb);
-    int status;
+    const char *fault = account_name_fault(cli->argument[0]);
+    if (cli->variant == TORC_ACCOUNT_ADD && wanted.account.rights == 0)
+        fault = "say what the account may do: --read, --write, --admin";
     if (fault != NULL)
         return CLI_FAIL(cli, CLI_USAGE, "%s", fault);
-    if (verb != 0)
-        snprintf(wanted.account.name, sizeof wanted.account.name, "%s", cli->argument[1]);
-    struct torc_client *client = cli_connect(cli, &status);
-    if (client == NULL)
-        return status;
-    status = verb == 0 ? list(cli, client) : change(cli, client, verb);
-    torc_client_close(client);
-    return status;
+    snprintf(wanted.account.name, sizeof wanted.account.name, "%s", cli->argument[0]);
+    return cli_with_client(cli, change);
 }
+
+static const struct cli_subcommand subcommands[] = {
+    {"add", "NAME [--read] [--write] [--admin] [--prefix TEXT]",
+        "--read --write --admin --prefix --bucket --rate --file", run_change, TORC_ACCOUNT_ADD,
+        "make an account, and print its file"},
+    {"list", "", "", run_list, 0,
+        "show the accounts; one without the admin right sees only itself"},
+    {"renew", "NAME", "--file", run_change, TORC_ACCOUNT_RENEW,
+        "give an account a new secret and print its file; the former one is refused"},
+    {"secret", "NAME", "--file", run_change, TORC_ACCOUNT_SECRET,
+        "print an account's file again, for the newest key of the key file"},
+    {"remove", "NAME", "", run_change, TORC_ACCOUNT_REMOVE,
+        "remove an account; its keys and values stay"},
+    {0}};
 
 const struct cli_verb cli_verbs_account[] = {
     {.name = "account",
-        .usage =
-            "add NAME [--read] [--write] [--admin] [--prefix TEXT] [--bucket NAME] [--rate N]\n"
-            "list\n"
-            "renew|secret|remove NAME",
         .what = "give clients their own secrets, rights and key prefixes",
         .more =
             "An account is like a user in the ACLs of Redis. A client with an account does not "
@@ -285,11 +263,7 @@ const struct cli_verb cli_verbs_account[] = {
             "the cluster's key file (torc help key). A change is in force on all nodes that are up "
             "when the command ends. Accounts keep nobody out until the nodes' key files say "
             "protect: sign or encrypt. docs/operating/security.md has the rules.",
-        .words = CLI_ITEMS({"add", "make an account, and print its file"},
-            {"list", "show the accounts; one without the admin right sees only itself"},
-            {"renew", "give an account a new secret and print its file; the former one is refused"},
-            {"secret", "print an account's file again, for the newest key of the key file"},
-            {"remove", "remove an account; its keys and values stay"}),
+        .subcommands = subcommands,
         .exits = CLI_ITEMS({"0", "done"}, {"1", "refused, or there is no such account"},
             {"2", "the command line is wrong"}, {"3", "no leader answered: it may have been done"},
             {"4", "the cluster does not answer"}),
@@ -305,9 +279,6 @@ const struct cli_verb cli_verbs_account[] = {
             {"account list", "who may do what"}),
         .also = "accounts user users acl password login",
         .options = CLI_CLUSTER,
-        .own = account_rows,
-        .arguments_min = 1,
-        .arguments_max = 2,
-        .run = run_account},
+        .own = account_rows},
     {0},
 };

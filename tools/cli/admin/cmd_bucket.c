@@ -13,8 +13,7 @@
 /* What the options say; one command runs in a process. */
 static struct torc_bucket_info wanted;
 static uint32_t given;           /* enum torc_bucket_field */
-static const char *last_option;  /* the name of the last option given, or NULL */
-static const char *fixed_option; /* the same among the options that only create takes */
+static const char *fixed_option; /* the last one given that only create takes, or NULL */
 
 /* ---- options ---- */
 
@@ -52,11 +51,7 @@ static const char *parse_ttl(struct cli *cli, const char *value)
     return NULL;
 }
 
-static const char *parse_memory(struct cli *cli, const char *value)
-{
-    (void)cli;
-    return cli_take_bytes(value, UINT64_C(1) << 60, &wanted.memory);
-}
+CLI_PARSE(parse_memory, cli_take_bytes(value, UINT64_C(1) << 60, &wanted.memory))
 
 static const char *parse_service(struct cli *cli, const char *value)
 {
@@ -72,9 +67,8 @@ static const char *parse_service(struct cli *cli, const char *value)
     static const char *take_##name(struct cli *cli, const char *value)                             \
     {                                                                                              \
         given |= (field);                                                                          \
-        last_option = "--" #name;                                                                  \
         if ((field) == 0)                                                                          \
-            fixed_option = last_option;                                                            \
+            fixed_option = "--" #name;                                                             \
         return parse_##name(cli, value);                                                           \
     }
 
@@ -88,11 +82,12 @@ SETTING(read, TORC_BUCKET_READ)
 SETTING(ttl, TORC_BUCKET_TTL)
 SETTING(evict, TORC_BUCKET_EVICTION)
 SETTING(memory, TORC_BUCKET_MEMORY)
-CLI_TAKE(take_feed, (given |= TORC_BUCKET_FEED, last_option = "--feed", wanted.feed = true))
-CLI_TAKE(take_no_feed, (given |= TORC_BUCKET_FEED, last_option = "--no-feed", wanted.feed = false))
+CLI_TAKE(take_feed, (given |= TORC_BUCKET_FEED, wanted.feed = true))
+CLI_TAKE(take_no_feed, (given |= TORC_BUCKET_FEED, wanted.feed = false))
 
-#define CHANGE_ONLY   (TORC_BUCKET_LOSS_WAIT | TORC_BUCKET_LOSS_EMPTY | TORC_BUCKET_SHARED)
-#define OF_PARTITIONS (CHANGE_ONLY | TORC_BUCKET_REPLICAS | TORC_BUCKET_DURABILITY)
+#define OF_PARTITIONS                                                                              \
+    (TORC_BUCKET_LOSS_WAIT | TORC_BUCKET_LOSS_EMPTY | TORC_BUCKET_SHARED | TORC_BUCKET_REPLICAS |  \
+        TORC_BUCKET_DURABILITY)
 
 static const char *take_on_loss(struct cli *cli, const char *value)
 {
@@ -101,24 +96,11 @@ static const char *take_on_loss(struct cli *cli, const char *value)
         return "must be wait or empty";
     given &= ~(uint32_t)(TORC_BUCKET_LOSS_WAIT | TORC_BUCKET_LOSS_EMPTY);
     given |= *value == 'w' ? TORC_BUCKET_LOSS_WAIT : TORC_BUCKET_LOSS_EMPTY;
-    last_option = "--on-loss";
     return NULL;
 }
 
-static const char *take_shared(struct cli *cli, const char *value)
-{
-    (void)cli, (void)value;
-    given |= TORC_BUCKET_SHARED;
-    last_option = "--shared";
-    return NULL;
-}
-
-static const char *take_force(struct cli *cli, const char *value)
-{
-    (void)value;
-    cli->force = true;
-    return NULL;
-}
+CLI_TAKE(take_shared, given |= TORC_BUCKET_SHARED)
+CLI_TAKE(take_force, cli->force = true)
 
 static const struct cli_row rows[] = {
     {"--replicas", "N", "replicas of each key (the cluster's setting)", 0, take_replicas},
@@ -172,9 +154,10 @@ static const struct cli_row rows[] = {
 
 /* ---- list, show ---- */
 
-/* Prints the bucket `name` with its use of memory, or all buckets if `name` is NULL. */
-static int show(const struct cli *cli, struct torc_client *client, const char *name)
+/* Prints the named bucket with its use of memory, or else all buckets. */
+static int show(const struct cli *cli, struct torc_client *client)
 {
+    const char *name = cli->bucket;
     struct torc_bucket_info bucket, shown = {0};
     json_t *all = json_array();
     uint32_t found = 0;
@@ -232,8 +215,9 @@ static bool may_divide(const struct cli *cli, struct torc_client *client)
     return true;
 }
 
-static int change(const struct cli *cli, struct torc_client *client, enum torc_bucket_verb verb)
+static int change(const struct cli *cli, struct torc_client *client)
 {
+    const enum torc_bucket_verb verb = (enum torc_bucket_verb)cli->variant;
     struct torc_changed result = {0};
     if (verb == TORC_BUCKET_CHANGE && (given & TORC_BUCKET_PARTITIONS) != 0 &&
         !may_divide(cli, client))
@@ -262,68 +246,55 @@ static int change(const struct cli *cli, struct torc_client *client, enum torc_b
     return CLI_FAIL(cli, CLI_NO, "%s", result.text[0] != 0 ? result.text : torc_strerror(code));
 }
 
-/* Parses "create NAME", "change NAME" or "remove NAME". CLI_USAGE after a line on stderr. */
-static int take_words(const struct cli *cli, enum torc_bucket_verb *verb)
+static int run_show(struct cli *cli)
 {
-    static const char *const words[] = {[TORC_BUCKET_CREATE] = "create",
-        [TORC_BUCKET_CHANGE] = "change",
-        [TORC_BUCKET_REMOVE] = "remove"};
-    *verb = TORC_BUCKET_CREATE;
-    while (*verb <= TORC_BUCKET_REMOVE && strcmp(cli->argument[0], words[*verb]) != 0)
-        (*verb)++;
-    const char *fault = NULL;
-    if (*verb > TORC_BUCKET_REMOVE)
-        fault = cli->arguments == 2 ? "list takes no name" : "the name of the bucket is missing";
-    else if (cli->arguments != 2)
-        fault = "the name of the bucket is missing";
-    else if (strlen(cli->argument[1]) >= sizeof wanted.name || *cli->argument[1] == 0)
-        fault = "a bucket's name must have 1 to 31 characters";
-    else if (*verb == TORC_BUCKET_CHANGE && fixed_option != NULL)
-        return CLI_FAIL(cli, CLI_USAGE,
-            "%s cannot change: create another bucket, and copy the keys", fixed_option);
-    else if (*verb == TORC_BUCKET_CHANGE && (given & ~(uint32_t)TORC_BUCKET_SHARED) == 0)
-        fault = "nothing to change: torc help bucket lists the options";
-    else if (*verb == TORC_BUCKET_CHANGE && (given & TORC_BUCKET_PARTITIONS) != 0 &&
-             (given & ~(uint32_t)TORC_BUCKET_SHARED) != TORC_BUCKET_PARTITIONS)
-        return CLI_FAIL(cli, CLI_USAGE, "--partitions needs a command without other settings");
-    else if (*verb == TORC_BUCKET_CHANGE && (given & OF_PARTITIONS) != 0 &&
-             (given & ~(uint32_t)OF_PARTITIONS) != 0)
-        return CLI_FAIL(cli, CLI_USAGE,
-            "--replicas, --durability and --on-loss need a command without other settings");
-    else if (*verb == TORC_BUCKET_CREATE && (given & CHANGE_ONLY) != 0)
-        return CLI_FAIL(cli, CLI_USAGE, "--on-loss and --shared are only for torc bucket change");
-    if (fault == NULL) {
-        memcpy(wanted.name, cli->argument[1], strlen(cli->argument[1]));
-        return CLI_DONE;
-    }
-    return CLI_FAIL(cli, CLI_USAGE,
-        "%s; usage: torc bucket list | show NAME | create NAME | change NAME | remove NAME", fault);
+    cli->bucket = cli->argument[0]; /* cli_connect fails if it does not exist */
+    return cli_with_client(cli, show);
 }
 
-static int run_bucket(struct cli *cli)
+static int run_request(struct cli *cli)
 {
-    const char *word = cli->argument[0];
-    const bool lists = strcmp(word, "list") == 0 && cli->arguments == 1;
-    const bool shows = strcmp(word, "show") == 0 && cli->arguments == 2;
-    enum torc_bucket_verb verb = TORC_BUCKET_CREATE;
-    int status = lists || shows ? CLI_DONE : take_words(cli, &verb);
-    if (status == CLI_DONE && last_option != NULL && (lists || shows || verb == TORC_BUCKET_REMOVE))
-        return CLI_FAIL(cli, CLI_USAGE, "%s takes no %s: leave it out", word, last_option);
-    if (shows)
-        cli->bucket = cli->argument[1]; /* cli_connect fails if it does not exist */
-    struct torc_client *client = status == CLI_DONE ? cli_connect(cli, &status) : NULL;
-    if (client == NULL)
-        return status;
-    status = lists || shows ? show(cli, client, shows ? cli->argument[1] : NULL)
-                            : change(cli, client, verb);
-    torc_client_close(client);
-    return status;
+    if (strlen(cli->argument[0]) >= sizeof wanted.name || *cli->argument[0] == 0)
+        return CLI_FAIL(cli, CLI_USAGE, "a bucket's name must have 1 to 31 characters");
+    memcpy(wanted.name, cli->argument[0], strlen(cli->argument[0]));
+    return cli_with_client(cli, change);
 }
+
+static int run_change(struct cli *cli)
+{
+    const uint32_t settings = given & ~(uint32_t)TORC_BUCKET_SHARED;
+    if (fixed_option != NULL)
+        return CLI_FAIL(cli, CLI_USAGE,
+            "%s cannot change: create another bucket, and copy the keys", fixed_option);
+    if (settings == 0)
+        return CLI_FAIL(cli, CLI_USAGE, "nothing to change: torc help bucket lists the options");
+    if ((given & TORC_BUCKET_PARTITIONS) != 0 && settings != TORC_BUCKET_PARTITIONS)
+        return CLI_FAIL(cli, CLI_USAGE, "--partitions needs a command without other settings");
+    if ((given & OF_PARTITIONS) != 0 && (given & ~(uint32_t)OF_PARTITIONS) != 0)
+        return CLI_FAIL(cli, CLI_USAGE,
+            "--replicas, --durability and --on-loss need a command without other settings");
+    return run_request(cli);
+}
+
+#define SETTINGS                                                                                   \
+    "--replicas --hash --durability --service --partitions --part --read --ttl --evict --feed "    \
+    "--no-feed --memory"
+
+static const struct cli_subcommand subcommands[] = {
+    {"list", "", "", run_show, 0, "shows all buckets"},
+    {"show", "NAME", "", run_show, 0, "shows one, and how full it is"},
+    {"create", "NAME [--part PART] [--evict oldest] [--memory SIZE]", SETTINGS, run_request,
+        TORC_BUCKET_CREATE, "makes a bucket; the options marked \"create:\" cannot change later"},
+    {"change", "NAME --read LEVEL", SETTINGS " --on-loss --shared", run_change, TORC_BUCKET_CHANGE,
+        "changes a bucket while it is in use. Buckets that share memory must "
+        "all evict keys, or none: so create a cache with --evict from the start. A "
+        "change between oldest and expiring-first applies to all of them"},
+    {"remove", "NAME", "", run_request, TORC_BUCKET_REMOVE,
+        "removes a bucket with all its keys; its name can be used again"},
+    {0}};
 
 const struct cli_verb cli_verbs_bucket[] = {
     {.name = "bucket",
-        .usage = "list\nshow NAME\ncreate NAME [--part PART] [--evict oldest] [--memory SIZE]\n"
-                 "change NAME --read LEVEL\nremove NAME",
         .what = "manage buckets: named key spaces, each with its own settings",
         .more =
             "A bucket is a separate key space, like a database in Redis. Commands such as put and "
@@ -337,12 +308,7 @@ const struct cli_verb cli_verbs_bucket[] = {
             "memory.partitions in the configuration of each node. If the default bucket evicts "
             "keys itself, other buckets with the same --evict share its memory, unless they are "
             "created with --memory.",
-        .words = CLI_ITEMS({"list", "shows all buckets"}, {"show", "shows one, and how full it is"},
-            {"create", "makes a bucket; the options marked \"create:\" cannot change later"},
-            {"change", "changes a bucket while it is in use. Buckets that share memory must "
-                       "all evict keys, or none: so create a cache with --evict from the start. A "
-                       "change between oldest and expiring-first applies to all of them"},
-            {"remove", "removes a bucket with all its keys; its name can be used again"}),
+        .subcommands = subcommands,
         .fields = CLI_ITEMS({"buckets", "list: one object for each, as show prints it"},
             {"name, id", "the bucket; an id is never used again"},
             {"group", "buckets with the same number share partitions and their memory; torc ring "
@@ -365,8 +331,5 @@ const struct cli_verb cli_verbs_bucket[] = {
                 "makes a bucket whose keys your service visits handles"}),
         .also = "buckets namespace database",
         .options = CLI_CLUSTER,
-        .own = rows,
-        .arguments_min = 1,
-        .arguments_max = 2,
-        .run = run_bucket},
+        .own = rows},
     {0}};

@@ -44,7 +44,7 @@ static int stage_all(const struct cli *cli, uint32_t joins, uint32_t leaves, enu
     torc_client_close(client);
     if (exit != CLI_DONE || cli->json)
         return exit;
-    if (joins != 0 && cli->address.port != 0)
+    if (join.address.port != 0)
         printf("start torcd on node %u now, if it does not run yet, with \"node: %u\" in its "
                "configuration: it gets no data before the commit\n",
             joins, joins);
@@ -71,7 +71,7 @@ static int show(const struct cli *cli, struct torc_client *client)
     return exit;
 }
 
-static int run_plan(const struct cli *cli)
+static int run_plan(struct cli *cli)
 {
     int exit = CLI_DONE;
     struct torc_client *client = cli_connect_admin(cli, &exit);
@@ -98,9 +98,9 @@ static int conclude(const struct cli *cli, const struct torc_change *what, const
     return exit;
 }
 
-static int run_commit(const struct cli *cli)
+static int run_commit(struct cli *cli)
 {
-    const char *text = cli->arguments == 2 ? cli->argument[1] : "";
+    const char *text = cli->argument[0];
     const struct torc_change what = {.verb = TORC_PLAN_COMMIT,
         .first = (uint32_t)strtoul(text, NULL, 16),
         .flags = change_flags(cli)};
@@ -114,46 +114,50 @@ static int run_commit(const struct cli *cli)
 
 /* ---- the verb ---- */
 
-static int run_cluster(struct cli *cli)
+static int run_clear(struct cli *cli)
 {
-    static const struct {
-        const char *name;
-        int nodes; /* that follow */
-    } words[] = {{"join", 1}, {"leave", 1}, {"remove", 1}, {"replace", 2}};
-    const char *word = cli->argument[0];
-    uint32_t node[2] = {0};
-    if (strcmp(word, "recover") != 0 && recover_has_options(cli))
-        return CLI_FAIL(cli, CLI_USAGE, "--lost and --accept-loss are only for recover");
-    if (strcmp(word, "commit") == 0 && cli->arguments <= 2)
-        return run_commit(cli);
-    if (cli->force)
-        return CLI_FAIL(cli, CLI_USAGE, "--force is only for commit: leave it out");
-    if (strcmp(word, "recover") == 0 && cli->arguments == 1)
-        return recover_run(cli);
-    if (strcmp(word, "plan") == 0 && cli->arguments == 1)
-        return run_plan(cli);
-    if (strcmp(word, "clear") == 0 && cli->arguments == 1)
-        return conclude(
-            cli, &(struct torc_change){.verb = TORC_PLAN_CLEAR}, "nothing is staged any more");
-    for (size_t i = 0; i < CLI_COUNT(words); i++) {
-        if (strcmp(word, words[i].name) != 0 || cli->arguments != 1 + words[i].nodes)
-            continue;
-        for (int j = 0; j < words[i].nodes; j++)
-            if (!cli_node(cli, cli->argument[1 + j], &node[j]))
-                return CLI_USAGE;
-        if (i == 0)
-            return stage_all(cli, node[0], 0, TORC_PLAN_ADD);
-        return stage_all(cli, node[1], node[0], i == 1 ? TORC_PLAN_DRAIN : TORC_PLAN_REMOVE);
-    }
-    return CLI_FAIL(cli, CLI_USAGE,
-        "expected join N, leave N, remove N, replace N M, plan, commit NUMBER, clear or recover");
+    return conclude(
+        cli, &(struct torc_change){.verb = TORC_PLAN_CLEAR}, "nothing is staged any more");
 }
+
+static int run_stage(struct cli *cli)
+{
+    const enum torc_verb how = (enum torc_verb)cli->variant;
+    uint32_t node[2] = {0};
+    for (int i = 0; i < cli->arguments; i++)
+        if (!cli_node(cli, cli->argument[i], &node[i]))
+            return CLI_USAGE;
+    return how == TORC_PLAN_ADD ? stage_all(cli, node[0], 0, how)
+                                : stage_all(cli, node[1], node[0], how);
+}
+
+static const struct cli_subcommand subcommands[] = {
+    {"join", "N --address ADDRESS[:PORT]", "", run_stage, TORC_PLAN_ADD,
+        "stages a change: node N gets data; --address, --name, --workers, --rack and "
+        "--capacity "
+        "describe it, as for torc member add. Start its torcd before the plan"},
+    {"leave", "N", "", run_stage, TORC_PLAN_DRAIN,
+        "stages a change: node N hands over its data and stays a member without data"},
+    {"remove", "N", "", run_stage, TORC_PLAN_REMOVE,
+        "stages a change: node N hands over its data and is then no longer a member"},
+    {"replace", "N M --address ADDRESS[:PORT]", "", run_stage, TORC_PLAN_REMOVE,
+        "stages two changes: node M joins and node N is removed"},
+    {"plan", "", "", run_plan, 0,
+        "shows which replicas are copied, how much data that is, how long it takes, "
+        "and what each node holds before and after"},
+    {"commit", "NUMBER [--force]", "--force", run_commit, 0,
+        "carries out the plan with that number. If the plan has changed meanwhile, "
+        "nothing is done, and the new plan is shown. While a member is down, a plan "
+        "that leaves one copy needs --force"},
+    {"clear", "", "", run_clear, 0,
+        "drops what is staged; nodes that were to join are no longer members"},
+    {"recover", "[--lost NODES] [--accept-loss]", "--lost --accept-loss", recover_run, 0,
+        "shows what survives and what may be lost. With --accept-loss, the survivors elect "
+        "a leader without the lost members, which may return only with an empty data_dir"},
+    {0}};
 
 const struct cli_verb cli_verbs_cluster[] = {
     {.name = "cluster",
-        .usage = "join N --address ADDRESS[:PORT]\nleave N\nremove N\nreplace N M --address "
-                 "ADDRESS[:PORT]\nplan\ncommit NUMBER [--force]\nclear\nrecover [--lost NODES] "
-                 "[--accept-loss]",
         .what = "add and remove several nodes in one planned step, or recover without lost ones",
         .more = "First stage the changes: they are only queued, as after MULTI in Redis. Then look "
                 "at the "
@@ -163,24 +167,7 @@ const struct cli_verb cli_verbs_cluster[] = {
                 "plan.\n\nrecover is for a cluster that has no leader, since most voters are lost "
                 "for good. No surviving node has to restart, and the command can be repeated after "
                 "any failure. --seed must name a node that runs.",
-        .words = CLI_ITEMS(
-            {"join", "stages a change: node N gets data; --address, --name, --workers, --rack and "
-                     "--capacity "
-                     "describe it, as for torc member add. Start its torcd before the plan"},
-            {"leave",
-                "stages a change: node N hands over its data and stays a member without data"},
-            {"remove",
-                "stages a change: node N hands over its data and is then no longer a member"},
-            {"replace", "stages two changes: node M joins and node N is removed"},
-            {"plan", "shows which replicas are copied, how much data that is, how long it takes, "
-                     "and what each node holds before and after"},
-            {"commit", "carries out the plan with that number. If the plan has changed meanwhile, "
-                       "nothing is done, and the new plan is shown. While a member is down, a plan "
-                       "that leaves one copy needs --force"},
-            {"clear", "drops what is staged; nodes that were to join are no longer members"},
-            {"recover",
-                "shows what survives and what may be lost. With --accept-loss, the survivors elect "
-                "a leader without the lost members, which may return only with an empty data_dir"}),
+        .subcommands = subcommands,
         .fields = CLI_ITEMS({"plan", "plan: its number, for commit"},
             {"fault", "plan: why it cannot be committed; null: it can"},
             {"plan.may_force", "plan: present and true if --force overrules the fault"},
@@ -211,9 +198,7 @@ const struct cli_verb cli_verbs_cluster[] = {
             {"cluster commit 1a2b3c4d", "carries it out"},
             {"cluster recover --lost 2,3", "reports what is left without nodes 2 and 3"}),
         .also = "plan stage commit leave replace recover quorum",
-        .options = CLI_CLUSTER | CLI_MEMBER | CLI_FORCE,
-        .own = recover_rows,
-        .arguments_min = 1,
-        .arguments_max = 3,
-        .run = run_cluster},
+        .options = CLI_CLUSTER,
+        .family = change_rows,
+        .own = recover_rows},
     {0}};

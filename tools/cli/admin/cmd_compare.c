@@ -9,6 +9,8 @@
 
 #include "tools/cli/admin/change.h"
 
+static uint32_t trusted; /* the node of --trust; 0: none */
+
 #define POLL_NS 100000000u
 
 /* Reads a number below `limit`, and moves *text behind it. False: there is none. */
@@ -116,12 +118,12 @@ static int follow(const struct cli *cli, struct torc_client *client, const struc
 static int run_compare(struct cli *cli)
 {
     int exit = CLI_DONE;
-    struct torc_change what = {.verb = TORC_PARTITION_COMPARE, .node = (uint32_t)cli->node};
+    struct torc_change what = {.verb = TORC_PARTITION_COMPARE, .node = trusted};
     const char *range = cli->arguments > 0 ? cli->argument[0] : "all";
     if (!read_range(range, &what))
         return CLI_FAIL(cli, CLI_USAGE,
             "%s: expected the index of a partition, a range such as 3-7, or all", range);
-    if (cli->node != 0 && cli->arguments == 0)
+    if (trusted != 0 && cli->arguments == 0)
         return CLI_FAIL(cli, CLI_USAGE,
             "--trust replaces the other replicas if they differ: name the partitions, or "
             "write all");
@@ -133,7 +135,7 @@ static int run_compare(struct cli *cli)
     return exit;
 }
 
-CLI_TAKE_NUMBER(take_trust, cli->node, 1, UINT32_MAX)
+CLI_TAKE_NUMBER(take_trust, trusted, 1, UINT32_MAX)
 
 static const struct cli_row compare_rows[] = {
     {"--trust", "N", "take the replicas of node N as correct, whatever the majority has", 0,

@@ -64,7 +64,7 @@ static void print_given_up(
     if (what->first == what->last)
         printf("partition %u is reset", what->first);
     else
-        printf("%u partitions of %s are reset", result->lost_count, cli->argument[1]);
+        printf("%u partitions of %s are reset", result->lost_count, cli->argument[0]);
     puts(": data that no running node has is lost");
 }
 
@@ -250,7 +250,7 @@ static void print_drained(const struct drain *drain)
             drain->copies, drain->copies == 1 ? "copy" : "copies", drain->of);
 }
 
-static int member_drain(const struct cli *cli, uint32_t node)
+static int drain_and_wait(const struct cli *cli, uint32_t node)
 {
     struct drain drain = {
         .what = {.verb = TORC_MEMBER_DRAIN, .node = node, .flags = change_flags(cli)}, .left = -1};
@@ -280,51 +280,44 @@ static int member_drain(const struct cli *cli, uint32_t node)
     return drain.safe ? CLI_DONE : CLI_NO;
 }
 
-/* Returns the name of a given option that describes a new member, or NULL. */
-static const char *option_of_add(const struct cli *cli)
+static bool ends_drain;
+
+CLI_TAKE(take_off, ends_drain = true)
+
+static const struct cli_row rows[] = {
+    {"--off", NULL, "drain: end the drain, so that the node receives replicas again", 0, take_off},
+    {0}};
+
+static int run_list(struct cli *cli)
 {
-    if (cli->address.port != 0)
-        return "--address";
-    if (cli->name != NULL)
-        return "--name";
-    if (cli->workers != 0)
-        return "--workers";
-    if (cli->rack != 0)
-        return "--rack";
-    return cli->capacity != 0 ? "--capacity" : NULL;
+    return status_show(cli, status_print_members);
 }
 
-static int run_member(struct cli *cli)
+static int run_add(struct cli *cli)
 {
-    const char *verb = cli->argument[0];
+    struct torc_change what;
     uint32_t node = 0;
-    if (*verb != 'd' && cli->off)
-        return CLI_FAIL(cli, CLI_USAGE, "--off is only for drain: leave it out");
-    if (cli->force && (*verb == 'a' || *verb == 'l' || cli->off))
-        return CLI_FAIL(cli, CLI_USAGE, "--force is only for drain and remove: leave it out");
-    if (*verb != 'a' && option_of_add(cli) != NULL)
-        return CLI_FAIL(cli, CLI_USAGE, "%s is only for add: leave it out", option_of_add(cli));
-    if (strcmp(verb, "list") == 0 && cli->arguments == 1)
-        return status_show(cli, status_print_members);
-    if (*verb == 'l' || cli->arguments != 2)
-        return CLI_FAIL(cli, CLI_USAGE, "%s; usage: torc member list | add N | remove N | drain N",
-            *verb != 'l' ? "the number of the node is missing" : "list takes no argument");
-    if (!cli_node(cli, cli->argument[1], &node))
+    if (!cli_node(cli, cli->argument[0], &node) ||
+        !change_new_member(cli, TORC_MEMBER_ADD, node, &what))
         return CLI_USAGE;
-    if (*verb == 'd' && !cli->off)
-        return member_drain(cli, node);
-    struct torc_change what = {.verb = *verb == 'd' ? TORC_MEMBER_DRAIN : TORC_MEMBER_REMOVE,
-        .node = node,
-        .off = cli->off,
-        .flags = change_flags(cli)};
-    if (*verb == 'a' && cli->address.port == 0)
+    if (what.address.port == 0)
         return CLI_FAIL(cli, CLI_USAGE,
             "add %u: the address is missing: --address ADDRESS[:PORT] says where the node will "
             "listen",
             node);
-    if (*verb == 'a' && !change_new_member(cli, TORC_MEMBER_ADD, node, &what))
-        return CLI_USAGE;
     return connect_and_change(cli, &what);
+}
+
+static int run_leave(struct cli *cli)
+{
+    struct torc_change what = {
+        .verb = (enum torc_verb)cli->variant, .off = ends_drain, .flags = change_flags(cli)};
+    if (cli->force && ends_drain)
+        return CLI_FAIL(cli, CLI_USAGE, "--off takes no --force: leave it out");
+    if (!cli_node(cli, cli->argument[0], &what.node))
+        return CLI_USAGE;
+    return what.verb == TORC_MEMBER_DRAIN && !ends_drain ? drain_and_wait(cli, what.node)
+                                                         : connect_and_change(cli, &what);
 }
 
 /* ---- partition ---- */
@@ -350,13 +343,13 @@ static bool range(const struct cli *cli, const char *text, struct torc_change *w
 int partition_reset(struct cli *cli)
 {
     struct torc_change what = {.verb = TORC_PARTITION_RESET};
-    if (!range(cli, cli->argument[1], &what))
+    if (!range(cli, cli->argument[0], &what))
         return CLI_USAGE;
-    if (!cli->accept_loss)
+    if (!cli->force)
         return CLI_FAIL(cli, CLI_USAGE,
             "this gives up all data of partition %s that no running node has; to confirm, add "
             "--accept-loss",
-            cli->argument[1]);
+            cli->argument[0]);
     return connect_and_change(cli, &what);
 }
 
@@ -369,10 +362,21 @@ int partition_reset(struct cli *cli)
             "how many partitions were lost, or would have been, and the first of them"             \
     }
 
+static const struct cli_subcommand subcommands[] = {
+    {"list", "", "", run_list, 0, "shows the members, as torc status does"},
+    {"add", "N --address ADDRESS[:PORT]", "--address --name --workers --rack --capacity", run_add,
+        0,
+        "makes node N a member, so that its torcd can join, or cancels its removal; --name "
+        "(by default the name it had), --workers, --rack and --capacity describe it"},
+    {"remove", "N [--force]", "--force", run_leave, TORC_MEMBER_REMOVE,
+        "moves the data of node N to others and then removes it; returns at once"},
+    {"drain", "N [--off] [--force]", "--off --force", run_leave, TORC_MEMBER_DRAIN,
+        "moves the data of node N to others and waits, up to --timeout, until the "
+        "node is safe to stop; --off ends the drain"},
+    {0}};
+
 const struct cli_verb cli_verbs_member[] = {
     {.name = "member",
-        .usage =
-            "list\nadd N --address ADDRESS[:PORT]\nremove N [--force]\ndrain N [--off] [--force]",
         .what = "list, add, drain and remove members of the cluster",
         .more =
             "A member is a node that belongs to the cluster; N is the number in its configuration "
@@ -380,13 +384,7 @@ const struct cli_verb cli_verbs_member[] = {
             "While a member is down or isolated, drain and remove are refused if they would leave "
             "partitions with one copy, and those that are under way wait. --force overrules that "
             "for all drains and removals that are under way, until the leader changes.",
-        .words = CLI_ITEMS({"list", "shows the members, as torc status does"},
-            {"add",
-                "makes node N a member, so that its torcd can join, or cancels its removal; --name "
-                "(by default the name it had), --workers, --rack and --capacity describe it"},
-            {"remove", "moves the data of node N to others and then removes it; returns at once"},
-            {"drain", "moves the data of node N to others and waits, up to --timeout, until the "
-                      "node is safe to stop; --off ends the drain"}),
+        .subcommands = subcommands,
         .fields =
             CLI_ITEMS(CHANGE_FIELDS, {"safe_to_stop", "drain: true if the node can be stopped"},
                 {"replicas", "drain: replicas that the node still holds; null: unknown"},
@@ -394,8 +392,7 @@ const struct cli_verb cli_verbs_member[] = {
         .examples = CLI_ITEMS({"member add 4 --address 10.0.0.4", "then start torcd there"},
             {"member drain 2 --timeout 5m", "before maintenance; afterwards with --off"}),
         .also = "members node nodes peers join",
-        .options = CLI_CLUSTER | CLI_MEMBER | CLI_OFF | CLI_FORCE,
-        .arguments_min = 1,
-        .arguments_max = 2,
-        .run = run_member},
+        .options = CLI_CLUSTER,
+        .own = rows,
+        .family = change_rows},
     {0}};

@@ -85,19 +85,13 @@ static int divide(const struct cli *cli, struct torc_client *client, struct wire
     return CLI_DONE;
 }
 
-static int run_partition(struct cli *cli)
+static int run_divide(struct cli *cli)
 {
     int status = CLI_DONE;
     struct wire_admin question = {.verb = WIRE_VERB_DIVIDE};
-    const bool resets = strcmp(cli->argument[0], "reset") == 0;
-    if (resets ? cli->force : cli->accept_loss)
-        return CLI_FAIL(cli, CLI_USAGE, "%s takes no %s: leave it out", cli->argument[0],
-            resets ? "--force" : "--accept-loss");
-    if (resets)
-        return partition_reset(cli);
-    if (!read_partition(cli->argument[1], &question))
+    if (!read_partition(cli->argument[0], &question))
         return CLI_FAIL(cli, CLI_USAGE, "%s: expected the index of a partition, such as 7 or 2.7",
-            cli->argument[1]);
+            cli->argument[0]);
     struct torc_client *client = cli_connect(cli, &status);
     if (client == NULL)
         return status;
@@ -106,40 +100,39 @@ static int run_partition(struct cli *cli)
     return status;
 }
 
-static const char *take_force(struct cli *cli, const char *value)
-{
-    (void)value;
-    cli->force = true;
-    return NULL;
-}
+CLI_TAKE(take_force, cli->force = true)
 
 static const struct cli_row rows[] = {
-    {"--force", NULL, "divide: " PARTITION_FORCE_HELP, 0, take_force}, {0}};
+    {"--force", NULL, "divide: " PARTITION_FORCE_HELP, 0, take_force},
+    {"--accept-loss", NULL, "reset: confirm that you give up the data that no running node has", 0,
+        take_force},
+    {0}};
+
+static const struct cli_subcommand subcommands[] = {
+    {"divide", "P", "--force", run_divide, 0,
+        "P keeps the lower half of its hashes, and a new partition gets the upper "
+        "half. No key is copied. P pauses for about 0.1 s per million keys, and all "
+        "others keep serving. Partitions cannot be united again"},
+    {"reset", "P|P-Q|all --accept-loss", "--accept-loss", partition_reset, 0,
+        "a partition that has lost all its replicas is not served: it waits for a "
+        "node that has its data. If no such node will return, this lets it start "
+        "again without that data. torc status lists these partitions. A partition "
+        "stays as it is if a running node has its data"},
+    {0}};
 
 const struct cli_verb cli_verbs_partition[] = {
     {.name = "partition",
-        .usage = "divide P\nreset P|P-Q|all --accept-loss",
         .what = "divide a partition, or give up the lost data of partitions",
         .more = "P is the number of a partition, P-Q a range. For divide, 2.7 is partition 7 of "
                 "class 2, as torc ring lists them. To divide all partitions of a bucket, use torc "
                 "bucket change NAME --partitions N.",
-        .words = CLI_ITEMS(
-            {"divide", "P keeps the lower half of its hashes, and a new partition gets the upper "
-                       "half. No key is copied. P pauses for about 0.1 s per million keys, and all "
-                       "others keep serving. Partitions cannot be united again"},
-            {"reset", "a partition that has lost all its replicas is not served: it waits for a "
-                      "node that has its data. If no such node will return, this lets it start "
-                      "again without that data. torc status lists these partitions. A partition "
-                      "stays as it is if a running node has its data"}),
+        .subcommands = subcommands,
         .fields = CLI_ITEMS({"child", "divide: the index of the new partition"},
             {"node", "reset: 0"}, {"status, text", "OK or why not, and an explanation"}),
         .examples = CLI_ITEMS({"partition divide 7", "partition 7 becomes two"},
             {"partition reset 3-7 --accept-loss",
                 "partitions 3 to 7 start empty if no running node has their data"}),
         .also = "partitions reset divide split resize reshard",
-        .options = CLI_CLUSTER | CLI_RESET,
-        .own = rows,
-        .arguments_min = 2,
-        .arguments_max = 2,
-        .run = run_partition},
+        .options = CLI_CLUSTER,
+        .own = rows},
     {0}};

@@ -252,9 +252,6 @@ static int watch(const struct cli *cli, struct cli_ring *view)
 static int run_ring(struct cli *cli)
 {
     struct cli_ring view;
-    if (cli->watch && cli->nodes != 0)
-        return CLI_FAIL(
-            cli, CLI_USAGE, "--watch: a computed ring does not change; leave out --nodes");
     int status = cli_ring_open(cli, &view);
     if (status == CLI_DONE && cli->json && cli->watch)
         cli_print_json_line(ring_json(view.ring));
@@ -490,7 +487,8 @@ const struct cli_verb cli_verbs_ring[] = {
         .examples = CLI_ITEMS({"ring", "the ring of the cluster"},
             {"ring --nodes 5 --partitions 12", "a computed ring"}),
         .also = "topology shards chains",
-        .options = CLI_CLUSTER | CLI_NODES | CLI_WATCH,
+        .options = CLI_CLUSTER | CLI_WATCH,
+        .family = cli_ring_rows,
         .run = run_ring},
     {.name = "hash",
         .usage = "KEY [--nodes N ...]\n--hex DIGITS [--nodes N ...]",
@@ -499,7 +497,8 @@ const struct cli_verb cli_verbs_ring[] = {
         .exits = cli_exits_show,
         .fields = CLI_ITEMS(LOCATED_FIELDS),
         .examples = CLI_ITEMS({"hash greeting", "like CLUSTER KEYSLOT in Redis"}),
-        .options = CLI_CLUSTER | CLI_NODES | CLI_HEX | CLI_BUCKET,
+        .options = CLI_CLUSTER | CLI_HEX | CLI_BUCKET,
+        .family = cli_ring_rows,
         .arguments_min = 1,
         .arguments_max = 1,
         .run = run_located,
@@ -513,7 +512,8 @@ const struct cli_verb cli_verbs_ring[] = {
             LOCATED_FIELDS, {"chain", "the replicas, beginning with the head: node, name, address, "
                                       "workers, state (ok: up), incarnation, role, worker"}),
         .also = "replica where locate",
-        .options = CLI_CLUSTER | CLI_NODES | CLI_HEX | CLI_BUCKET,
+        .options = CLI_CLUSTER | CLI_HEX | CLI_BUCKET,
+        .family = cli_ring_rows,
         .arguments_min = 1,
         .arguments_max = 1,
         .run = run_located,
@@ -524,7 +524,8 @@ const struct cli_verb cli_verbs_ring[] = {
         .exits = cli_exits_show,
         .fields = CLI_ITEMS(MEMBER_FIELDS,
             {"owned, replicas, heads, tails, joining", "number of partitions in each role"}),
-        .options = CLI_CLUSTER | CLI_NODES,
+        .options = CLI_CLUSTER,
+        .family = cli_ring_rows,
         .arguments_min = 1,
         .arguments_max = 1,
         .run = run_peer},

@@ -11,6 +11,8 @@
 #include "tools/cli/admin/stats_view.h"
 #include "tools/cli/admin/status.h"
 
+static uint64_t only_node; /* 0: all */
+
 #define POLL_NS  100000000u
 /* For this long after a request, the node's cached statistics may lack the request. */
 #define STALE_NS (2 * CONTROL_STATS_FRESH_NS)
@@ -114,11 +116,11 @@ static int run_snapshot(struct cli *cli)
         return status;
     struct snapshot *list = calloc(TORC_NODES_MAX, sizeof *list);
     for (uint32_t i = 0; list != NULL && torc_client_member(client, i, &member) == 0; i++)
-        if (member.id != 0 && (cli->node == 0 || cli->node == member.id))
+        if (member.id != 0 && (only_node == 0 || only_node == member.id))
             list[count++].member = member;
     if (count == 0)
         cli_say(cli, "the cluster has no node %" PRIu64 "; torc member list shows its nodes",
-            cli->node);
+            only_node);
     /* a node that is down must not take the others' time */
     for (uint32_t i = 0; i < count; i++)
         ask(client, &list[i], cli->timeout_ns / (2 * count));
@@ -128,6 +130,11 @@ static int run_snapshot(struct cli *cli)
     torc_client_close(client);
     return status;
 }
+
+CLI_TAKE_NUMBER(take_node, only_node, 1, UINT32_MAX)
+
+static const struct cli_row rows[] = {
+    {"--node", "N", "only this node (all nodes)", 0, take_node}, {0}};
 
 const struct cli_verb cli_verbs_snapshot[] = {
     {.name = "snapshot",
@@ -147,6 +154,7 @@ const struct cli_verb cli_verbs_snapshot[] = {
             {"4", "the cluster cannot be reached"}),
         .fields = CLI_ITEMS({"nodes", "node, name, asked, done, trouble"}),
         .also = "compact snapshots backup",
-        .options = CLI_CLUSTER | CLI_NODE,
+        .options = CLI_CLUSTER,
+        .own = rows,
         .run = run_snapshot},
     {0}};

@@ -7,6 +7,8 @@
 
 #include "tools/cli/admin/status.h"
 
+static bool is_check;
+
 #define LEADER_PAUSE_NS 50000000u /* between two searches for the leader */
 
 json_t *status_ask_leader(const struct cli *cli, struct torc_client *client,
@@ -167,12 +169,17 @@ static int run_check(const struct cli *cli)
 
 static int run_status(struct cli *cli)
 {
-    if (!cli->check)
+    if (!is_check)
         return status_show(cli, status_print);
     if (!cli->json)
         return run_check(cli);
     return CLI_FAIL(cli, CLI_USAGE, "--check and --json cannot be combined");
 }
+
+CLI_TAKE(take_check, is_check = true)
+
+static const struct cli_row rows[] = {
+    {"--check", NULL, "print one line and exit, like a Nagios plugin", 0, take_check}, {0}};
 
 const struct cli_verb cli_verbs_status[] = {
     {.name = "status",
@@ -242,6 +249,7 @@ const struct cli_verb cli_verbs_status[] = {
         .examples = CLI_ITEMS({"status --seed 10.0.0.1,10.0.0.2", "asks one of the two nodes"},
             {"status --check --timeout 2", "the line for a monitoring system"}),
         .also = "stat state health info ping top",
-        .options = CLI_CLUSTER | CLI_CHECK,
+        .options = CLI_CLUSTER,
+        .own = rows,
         .run = run_status},
     {0}};

@@ -25,17 +25,8 @@ static const char *take_limit(const char *value, enum torc_transfer_field field,
     return "must be a number from 0 to 1024, or default";
 }
 
-static const char *take_count(struct cli *cli, const char *value)
-{
-    (void)cli;
-    return take_limit(value, TORC_TRANSFERS_COUNT, &wanted.count);
-}
-
-static const char *take_per_node(struct cli *cli, const char *value)
-{
-    (void)cli;
-    return take_limit(value, TORC_TRANSFERS_PER_NODE, &wanted.per_node);
-}
+CLI_PARSE(take_count, take_limit(value, TORC_TRANSFERS_COUNT, &wanted.count))
+CLI_PARSE(take_per_node, take_limit(value, TORC_TRANSFERS_PER_NODE, &wanted.per_node))
 
 static const char *take_bandwidth(struct cli *cli, const char *value)
 {
@@ -115,27 +106,27 @@ static int limit(const struct cli *cli, struct torc_client *client)
 
 static int run_transfers(struct cli *cli)
 {
-    const char *word = cli->arguments > 0 ? cli->argument[0] : "";
-    int exit = CLI_DONE;
-    if ((strcmp(word, "limit") == 0) != (wanted.fields != 0))
+    wanted.fields |= (uint32_t)cli->variant;
+    if (cli->subcommand != NULL && wanted.fields == 0)
         return CLI_FAIL(cli, CLI_USAGE,
             "to change a limit: torc transfers limit with --count N, --per-node N or "
             "--bandwidth SIZE");
-    if (strcmp(word, "pause") == 0)
-        wanted.fields = TORC_TRANSFERS_PAUSE;
-    if (strcmp(word, "resume") == 0)
-        wanted.fields = TORC_TRANSFERS_RESUME;
-    struct torc_client *client = cli_connect(cli, &exit);
-    if (client == NULL)
-        return exit;
-    exit = wanted.fields != 0 ? limit(cli, client) : show(cli, client);
-    torc_client_close(client);
-    return exit;
+    return cli_with_client(cli, wanted.fields != 0 ? limit : show);
 }
+
+static const struct cli_subcommand subcommands[] = {
+    {"limit", "[--count N] [--per-node N] [--bandwidth SIZE]", "--count --per-node --bandwidth",
+        run_transfers, 0,
+        "changes the limits that the options name; the value default resets a limit"},
+    {"pause", "", "", run_transfers, TORC_TRANSFERS_PAUSE,
+        "stops all transfers, and keeps the limits"},
+    {"resume", "", "", run_transfers, TORC_TRANSFERS_RESUME,
+        "ends a pause; limits that are 0 get their defaults back"},
+    {0}};
 
 const struct cli_verb cli_verbs_transfers[] = {
     {.name = "transfers",
-        .usage = "[--watch]\nlimit [--count N] [--per-node N] [--bandwidth SIZE]\npause\nresume",
+        .usage = "[--watch]",
         .what = "show the replicas that are being copied; limit or pause that",
         .more =
             "A transfer copies one replica of a partition to a node: after a change of members, "
@@ -146,10 +137,7 @@ const struct cli_verb cli_verbs_transfers[] = {
             "changed. They also hold for repairs after a failure. A limit of 0 pauses transfers. "
             "If a number is lowered, transfers that run are completed. After a pause of more than "
             "two seconds, replicas that were partly copied begin again.",
-        .words = CLI_ITEMS(
-            {"limit", "changes the limits that the options name; the value default resets a limit"},
-            {"pause", "stops all transfers, and keeps the limits"},
-            {"resume", "ends a pause; limits that are 0 get their defaults back"}),
+        .subcommands = subcommands,
         .fields = CLI_ITEMS(
             {"finished", "true if no transfer runs or waits, and no partition changes"},
             {"done, done_bytes",
@@ -173,6 +161,5 @@ const struct cli_verb cli_verbs_transfers[] = {
         .also = "transfer handoff rebalance progress throttle pause resume",
         .options = CLI_CLUSTER,
         .own = rows,
-        .arguments_max = 1,
         .run = run_transfers},
     {0}};

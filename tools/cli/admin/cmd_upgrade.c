@@ -263,13 +263,11 @@ static int finish(const struct cli *cli, struct torc_client *client, const json_
 static int run_upgrade(struct cli *cli)
 {
     int exit = CLI_DONE;
-    if (cli->arguments > 0 && strcmp(cli->argument[0], "finish") != 0)
-        return CLI_FAIL(cli, CLI_USAGE, "%s: expected finish, or nothing", cli->argument[0]);
     struct torc_client *client = cli_connect_admin(cli, &exit);
     if (client == NULL)
         return exit;
     json_t *survey = survey_ask(cli, client, &exit);
-    if (survey != NULL && cli->arguments > 0)
+    if (survey != NULL && cli->subcommand != NULL)
         exit = finish(cli, client, survey);
     else if (survey != NULL && cli->json)
         cli_print_json(json_incref(survey));
@@ -280,9 +278,13 @@ static int run_upgrade(struct cli *cli)
     return exit;
 }
 
+static const struct cli_subcommand subcommands[] = {
+    {"finish", "", "", run_upgrade, 0, "raise the level to the highest that all nodes support"},
+    {0}};
+
 const struct cli_verb cli_verbs_upgrade[] = {
     {.name = "upgrade",
-        .usage = "[finish]",
+        .usage = "",
         .what = "show how far an upgrade is, or finish it",
         .more = "Install the new release on one node after the other, and wait for torc status "
                 "--check in between. The cluster serves meanwhile. It stays at its level, which "
@@ -292,7 +294,7 @@ const struct cli_verb cli_verbs_upgrade[] = {
                 "release. Afterwards there is no way back but a backup from before. Programs with "
                 "an older libtorc go on working.\n\nIn the same way, finish turns on a new "
                 "revision of a service that all nodes have.",
-        .words = CLI_ITEMS({"finish", "raise the level to the highest that all nodes support"}),
+        .subcommands = subcommands,
         .exits = CLI_ITEMS({"0", "done"}, {"1", "refused, or there is no leader"},
             {"2", "the command line is wrong"},
             {"3", "the level may have been raised: repeat the command"},
@@ -309,6 +311,5 @@ const struct cli_verb cli_verbs_upgrade[] = {
             {"upgrade finish", "raises the level"}),
         .also = "update level finalize downgrade",
         .options = CLI_CLUSTER,
-        .arguments_max = 1,
         .run = run_upgrade},
     {0}};

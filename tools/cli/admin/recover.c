@@ -20,6 +20,7 @@
 #define PROBED_MAX    8u    /* silent members that are asked from here, too */
 #define LATE_MS       1000u /* that a report may be old when it is printed */
 
+static bool accepts_loss;
 static const char *named_lost; /* the value of --lost; NULL: none */
 
 /* Takes "7" or "7-9" from a list, and the comma behind it. False: the list is malformed. */
@@ -52,7 +53,7 @@ static const char *take_lost(struct cli *cli, const char *value)
     return NULL;
 }
 
-CLI_TAKE(take_accept_loss, cli->accept_loss = true)
+CLI_TAKE(take_accept_loss, accepts_loss = true)
 
 const struct cli_row recover_rows[] = {
     {"--lost", "NODES", "recover: the members that will not return with their data, such as 2,3", 0,
@@ -60,11 +61,6 @@ const struct cli_row recover_rows[] = {
     {"--accept-loss", NULL, "recover: go on without these members, and what only they have", 0,
         take_accept_loss},
     {0}};
-
-bool recover_has_options(const struct cli *cli)
-{
-    return named_lost != NULL || cli->accept_loss;
-}
 
 /* ---- asking ---- */
 
@@ -405,19 +401,20 @@ static int conclude(const struct cli *cli, const struct asked *asked)
     json_object_set_new(report, "safe_until_ms",
         safe_ms != 0 ? json_integer((json_int_t)cli_wall_ms() - safe_ms - LATE_MS) : json_null());
     list_members(report);
-    if ((recover_has_options(cli) && !lost_are_named(cli, report)) || !silent_are_gone(cli, report))
+    if (((named_lost != NULL || accepts_loss) && !lost_are_named(cli, report)) ||
+        !silent_are_gone(cli, report))
         return CLI_NO;
     if (!cli->json)
         print_report(report);
-    const int exit = cli->accept_loss ? accept_loss(cli, asked) : CLI_DONE;
+    const int exit = accepts_loss ? accept_loss(cli, asked) : CLI_DONE;
     if (cli->json && exit == CLI_DONE)
-        print_json(report, cli->accept_loss);
-    else if (!cli->accept_loss)
+        print_json(report, accepts_loss);
+    else if (!accepts_loss)
         print_next(report);
     return exit;
 }
 
-int recover_run(const struct cli *cli)
+int recover_run(struct cli *cli)
 {
     struct asked asked = {0};
     int exit = find_report(cli, &asked);

@@ -10,10 +10,7 @@
 /* Its options, for the verb `cluster`. */
 extern const struct cli_row recover_rows[];
 
-/* True if the command line has one of them. */
-bool recover_has_options(const struct cli *cli);
-
 /* Returns the exit status. */
-int recover_run(const struct cli *cli);
+int recover_run(struct cli *cli);
 
 #endif

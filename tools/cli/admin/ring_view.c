@@ -8,16 +8,42 @@
 #include "lib/client/client_host.h"
 #include "tools/cli/cli.h"
 
+static struct {
+    uint64_t nodes; /* 0: ask a cluster */
+    uint64_t partitions, replicas, hash, claim;
+} wanted = {.partitions = 64, .hash = TORC_HASH_XXH3, .claim = TORC_CLAIM_SPREAD};
+
+static const char *const claim_names[] = {
+    [TORC_CLAIM_SPREAD] = "spread", [TORC_CLAIM_BLOCKS] = "blocks"};
+
+CLI_TAKE_WORD(take_claim, wanted.claim, claim_names)
+CLI_TAKE_WORD(take_hash, wanted.hash, cli_hash_names)
+CLI_TAKE_NUMBER(take_replicas, wanted.replicas, 1, TORC_REPLICAS_MAX)
+CLI_TAKE_NUMBER(take_partitions, wanted.partitions, 1, TORC_PARTITIONS_MAX)
+CLI_TAKE_NUMBER(take_nodes, wanted.nodes, 1, TORC_NODES_MAX)
+
+const struct cli_row cli_ring_rows[] = {
+    {"--nodes", "N", "compute a ring of nodes 1 to N, without a cluster", 0, take_nodes},
+    {"--partitions", "Q", "with --nodes: number of partitions (64)", 0, take_partitions},
+    {"--replicas", "N", "with --nodes: replicas of each partition (3, or the number of nodes)", 0,
+        take_replicas},
+    {"--hash", "xxh3|sha1", "with --nodes: the hash of keys (xxh3)", 0, take_hash},
+    {"--claim", "spread|blocks",
+        "with --nodes: spread mixes the partitions of the nodes; blocks gives each node "
+        "consecutive partitions (spread)",
+        0, take_claim},
+    {0}};
+
 static struct ring *build(const struct cli *cli, const struct ring_member *member, void **memory)
 {
-    const uint64_t default_replicas = cli->nodes < 3 ? cli->nodes : 3;
+    const uint64_t default_replicas = wanted.nodes < 3 ? wanted.nodes : 3;
     const struct ring_spec spec = {.cluster = 1,
         .epoch = 1,
-        .partitions = (uint32_t)cli->partitions,
-        .replicas = (uint16_t)(cli->replicas != 0 ? cli->replicas : default_replicas),
-        .members = (uint16_t)cli->nodes,
-        .hash = (uint8_t)cli->hash,
-        .claim = (uint8_t)cli->claim,
+        .partitions = (uint32_t)wanted.partitions,
+        .replicas = (uint16_t)(wanted.replicas != 0 ? wanted.replicas : default_replicas),
+        .members = (uint16_t)wanted.nodes,
+        .hash = (uint8_t)wanted.hash,
+        .claim = (uint8_t)wanted.claim,
         .class = {.session_window = 1, .sessions = 1, .window = 1},
         .member = member};
     const size_t bytes = ring_bytes(&spec);
@@ -36,10 +62,10 @@ static struct ring *build(const struct cli *cli, const struct ring_member *membe
 
 static int compute(const struct cli *cli, struct cli_ring *view)
 {
-    struct ring_member *member = calloc(cli->nodes, sizeof *member);
+    struct ring_member *member = calloc(wanted.nodes, sizeof *member);
     if (member == NULL)
         return CLI_NO;
-    for (uint32_t i = 0; i < cli->nodes; i++) {
+    for (uint32_t i = 0; i < wanted.nodes; i++) {
         member[i].id = i + 1;
         member[i].workers = 1;
         snprintf(member[i].name, sizeof member[i].name, "n%u", i + 1);
@@ -53,7 +79,10 @@ int cli_ring_open(const struct cli *cli, struct cli_ring *view)
 {
     int status = CLI_DONE;
     *view = (struct cli_ring){0};
-    if (cli->nodes != 0)
+    if (cli->watch && wanted.nodes != 0)
+        return CLI_FAIL(
+            cli, CLI_USAGE, "--watch: a computed ring does not change; leave out --nodes");
+    if (wanted.nodes != 0)
         return compute(cli, view);
     view->client = cli_connect(cli, &status);
     if (view->client != NULL)

@@ -12,7 +12,7 @@
 #include "tools/cli/backup/restore.h"
 
 static struct backup_options chosen;
-static bool has_wait;
+static bool has_wait, verifies;
 
 uint8_t backup_flags_of(const struct backup_options *options)
 {
@@ -142,9 +142,9 @@ static int write_file(struct backup_writer *writer, const char *path)
 }
 
 /* Returns what is wrong with the options together, or NULL. */
-static const char *wrong_options(const struct cli *cli)
+static const char *wrong_options(void)
 {
-    if (cli->verify && (backup_flags_of(&chosen) != 0 || chosen.services.count != 0 || has_wait))
+    if (verifies && (backup_flags_of(&chosen) != 0 || chosen.services.count != 0 || has_wait))
         return "--verify checks the whole file: leave out the options that choose keys";
     if (chosen.services.count != 0 && chosen.directories.count == 0)
         return "--service is only for --data-dir: running nodes have their services";
@@ -156,12 +156,12 @@ static int run_backup(struct cli *cli)
     const char *path = cli->argument[0];
     chosen.prefix = cli->prefix != NULL ? cli->prefix : "";
     chosen.wait_ns = has_wait ? chosen.wait_ns : FROZEN_PATIENCE_NS;
-    if (wrong_options(cli) != NULL)
-        return CLI_FAIL(cli, CLI_USAGE, "%s", wrong_options(cli));
+    if (wrong_options() != NULL)
+        return CLI_FAIL(cli, CLI_USAGE, "%s", wrong_options());
     if (strlen(chosen.prefix) > TORC_SCAN_FROZEN_PREFIX_BYTES_MAX)
         return CLI_FAIL(
             cli, CLI_USAGE, "a prefix has at most %u bytes", TORC_SCAN_FROZEN_PREFIX_BYTES_MAX);
-    if (cli->verify)
+    if (verifies)
         return verify(cli, path);
     struct backup_writer *writer = calloc(1, sizeof *writer);
     if (writer == NULL)
@@ -179,7 +179,7 @@ static int run_backup(struct cli *cli)
 
 /* ---- options and help ---- */
 
-CLI_TAKE(take_verify, cli->verify = true)
+CLI_TAKE(take_verify, verifies = true)
 CLI_TAKE(take_no_pause, chosen.no_pause = true)
 CLI_TAKE(take_overwrite, cli->overwrite = true)
 
@@ -191,23 +191,9 @@ static const char *add_to(struct backup_list *list, const char *value)
     return NULL;
 }
 
-static const char *take_bucket(struct cli *cli, const char *value)
-{
-    (void)cli;
-    return add_to(&chosen.buckets, value);
-}
-
-static const char *take_directory(struct cli *cli, const char *value)
-{
-    (void)cli;
-    return add_to(&chosen.directories, value);
-}
-
-static const char *take_service(struct cli *cli, const char *value)
-{
-    (void)cli;
-    return add_to(&chosen.services, value);
-}
+CLI_PARSE(take_bucket, add_to(&chosen.buckets, value))
+CLI_PARSE(take_directory, add_to(&chosen.directories, value))
+CLI_PARSE(take_service, add_to(&chosen.services, value))
 
 static const char *take_prefix(struct cli *cli, const char *value)
 {

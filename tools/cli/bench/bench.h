@@ -13,16 +13,15 @@
 
 #include <torc/port.h>
 
-#include "tools/cli/cli.h"
-#include "tools/load/run.h"
+#include "tools/cli/bench/load.h"
 
 #define BENCH_TRIALS_MAX  128u
 #define BENCH_DEVICES_MAX 16u
 #define BENCH_SERVERS_MAX 16u
 
 struct bench_options {
-    struct cli *cli; /* options that torc load has, too */
-    uint64_t rate;   /* calls a second; 0: a closed loop */
+    struct cli *cli;
+    uint64_t rate; /* calls a second; 0: a closed loop */
     enum load_pace pace;
     enum load_distribution distribution;
     double exponent;

@@ -29,7 +29,7 @@ static int open_port(struct bench *bench, uint32_t number, uint32_t clients)
 int bench_connect(struct bench *bench)
 {
     const struct bench_options *options = bench->options;
-    const uint32_t clients = (uint32_t)options->cli->clients;
+    const uint32_t clients = (uint32_t)load_options.clients;
     const uint32_t ports = options->devices > 1 ? options->devices : 1;
     const uint32_t each = strcmp(options->net, "xdp") == 0 ? clients : 1;
     int status = CLI_DONE;

@@ -17,15 +17,8 @@ static struct bench_options *all(struct cli *cli)
     return &given;
 }
 
-static const char *take_seconds(struct cli *cli, const char *value)
-{
-    return cli_take_seconds(value, &cli->seconds_ns);
-}
-
-static const char *take_rate(struct cli *cli, const char *value)
-{
-    return cli_take_number(value, 1, 1000000000, &all(cli)->rate);
-}
+CLI_PARSE(take_seconds, cli_take_seconds(value, &load_options.seconds_ns))
+CLI_PARSE(take_rate, cli_take_number(value, 1, 1000000000, &all(cli)->rate))
 
 static const char *take_arrivals(struct cli *cli, const char *value)
 {
@@ -56,15 +49,8 @@ static const char *take_skew(struct cli *cli, const char *value)
     return "must be a number, more than 0 and at most 10, such as 0.99";
 }
 
-static const char *take_batch(struct cli *cli, const char *value)
-{
-    return cli_take_number(value, 1, 64, &all(cli)->batch);
-}
-
-static const char *take_threads(struct cli *cli, const char *value)
-{
-    return cli_take_number(value, 1, 64, &all(cli)->threads);
-}
+CLI_PARSE(take_batch, cli_take_number(value, 1, 64, &all(cli)->batch))
+CLI_PARSE(take_threads, cli_take_number(value, 1, 64, &all(cli)->threads))
 
 static const char *take_warmup(struct cli *cli, const char *value)
 {
@@ -74,41 +60,12 @@ static const char *take_warmup(struct cli *cli, const char *value)
     return NULL;
 }
 
-static const char *take_spin(struct cli *cli, const char *value)
-{
-    (void)value;
-    all(cli)->spin = true;
-    return NULL;
-}
-
-static const char *take_together(struct cli *cli, const char *value)
-{
-    (void)value;
-    all(cli)->together = true;
-    return NULL;
-}
-
-static const char *take_search(struct cli *cli, const char *value)
-{
-    return cli_take_number(value, 1, 1000000000, &all(cli)->search_us);
-}
-
-static const char *take_steps(struct cli *cli, const char *value)
-{
-    return cli_take_number(value, 2, BENCH_TRIALS_MAX - 1, &all(cli)->steps);
-}
-
-static const char *take_latency_svg(struct cli *cli, const char *value)
-{
-    all(cli)->latency_svg = value;
-    return NULL;
-}
-
-static const char *take_curve_svg(struct cli *cli, const char *value)
-{
-    all(cli)->curve_svg = value;
-    return NULL;
-}
+CLI_TAKE(take_spin, all(cli)->spin = true)
+CLI_TAKE(take_together, all(cli)->together = true)
+CLI_PARSE(take_search, cli_take_number(value, 1, 1000000000, &all(cli)->search_us))
+CLI_PARSE(take_steps, cli_take_number(value, 2, BENCH_TRIALS_MAX - 1, &all(cli)->steps))
+CLI_TAKE(take_latency_svg, all(cli)->latency_svg = value)
+CLI_TAKE(take_curve_svg, all(cli)->curve_svg = value)
 
 /* "812,815,818" */
 static const char *take_servers(struct cli *cli, const char *value)
@@ -134,12 +91,7 @@ static const char *take_net(struct cli *cli, const char *value)
     return is_known ? NULL : "must be socket, xdp or dpdk";
 }
 
-static const char *take_hugepages(struct cli *cli, const char *value)
-{
-    (void)value;
-    all(cli)->hugepages = true;
-    return NULL;
-}
+CLI_TAKE(take_hugepages, all(cli)->hugepages = true)
 
 static const char *take_device(struct cli *cli, const char *value)
 {
@@ -227,17 +179,17 @@ const struct cli_row bench_rows[] = {
 const struct bench_options *bench_options_of(struct cli *cli)
 {
     struct bench_options *options = all(cli);
-    if (cli->seconds_ns == 0)
-        cli->seconds_ns = SECONDS_NS;
+    if (load_options.seconds_ns == 0)
+        load_options.seconds_ns = SECONDS_NS;
     if (options->net == NULL)
         options->net = options->devices != 0 ? "dpdk" : "socket";
     const bool is_dpdk = strcmp(options->net, "dpdk") == 0,
                is_socket = strcmp(options->net, "socket") == 0;
     if (is_dpdk && options->devices != 0)
-        cli->clients = options->devices;
-    if (options->threads > cli->clients)
+        load_options.clients = options->devices;
+    if (options->threads > load_options.clients)
         cli_say(cli, "--threads %llu: more than the %llu clients; raise --clients",
-            (unsigned long long)options->threads, (unsigned long long)cli->clients);
+            (unsigned long long)options->threads, (unsigned long long)load_options.clients);
     else if (is_dpdk && options->devices != 0 && options->ip == 0)
         cli_say(cli,
             "--device: needs --address as well, an address that no interface of the kernel has");
@@ -255,7 +207,7 @@ const struct bench_options *bench_options_of(struct cli *cli)
         cli_say(cli, "--steps chooses its rates itself: leave out --rate");
     else if (options->curve_svg != NULL && options->search_us == 0 && options->steps == 0)
         cli_say(cli, "--curve-svg needs several rates: add --steps or --search");
-    else if (cli->history != NULL && cli->value_bytes < LOAD_NUMBER_MIN)
+    else if (load_options.history != NULL && load_options.value_bytes < LOAD_NUMBER_MIN)
         cli_say(cli,
             "--history: needs --value of at least %u, so that each value identifies its write",
             LOAD_NUMBER_MIN);

@@ -67,12 +67,12 @@ static void print_json(const struct bench *bench)
     json_t *json = json_object(), *trials = json_array();
     for (unsigned i = 0; i < bench->trials; i++)
         json_array_append_new(trials, trial_json(&bench->trial[i]));
-    json_object_set_new(json, "keys", cli_json_u64(cli->keys));
-    json_object_set_new(json, "value_bytes", cli_json_u64(cli->value_bytes));
+    json_object_set_new(json, "keys", cli_json_u64(load_options.keys));
+    json_object_set_new(json, "value_bytes", cli_json_u64(load_options.value_bytes));
     json_object_set_new(json, "window", cli_json_u64(cli->window));
-    json_object_set_new(json, "clients", cli_json_u64(cli->clients));
+    json_object_set_new(json, "clients", cli_json_u64(load_options.clients));
     json_object_set_new(json, "threads", cli_json_u64(options->threads));
-    json_object_set_new(json, "reads", cli_json_u64(cli->reads));
+    json_object_set_new(json, "reads", cli_json_u64(load_options.reads));
     json_object_set_new(json, "distribution", json_string(distribution[options->distribution]));
     json_object_set_new(
         json, "arrivals", json_string(options->pace == LOAD_POISSON ? "poisson" : "constant"));
@@ -109,7 +109,7 @@ static bool plot_latencies(const struct bench *bench, const char *path)
     snprintf(title, sizeof title,
         "torc: latency at %.0f calls a second, values of %" PRIu64 " bytes",
         bench->trial[bench->best < bench->trials ? bench->best : bench->trials - 1].reached,
-        cli->value_bytes);
+        load_options.value_bytes);
     plot_latency(file, title, &all);
     return cli_file_close(cli, path, file);
 }

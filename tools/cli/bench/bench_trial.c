@@ -97,9 +97,8 @@ static bool prepare(
 static void show(const struct bench *bench, const struct bench_thread *thread, const char *what,
     uint64_t begun_ns, uint64_t *last)
 {
-    const struct cli *cli = bench->options->cli;
     uint64_t ended = 0;
-    if (!cli->progress && !isatty(STDERR_FILENO))
+    if (!load_options.progress && !isatty(STDERR_FILENO))
         return;
     for (uint64_t i = 0; i < bench->options->threads; i++)
         ended += load_run_ended(thread[i].run);
@@ -127,7 +126,7 @@ static struct bench_cpu wait_for_all(
             show(bench, thread, what, begun, &last);
         } while (thread[i].runs && pthread_timedjoin_np(thread[i].thread, NULL, &until) != 0);
     }
-    if (bench->options->cli->progress || isatty(STDERR_FILENO))
+    if (load_options.progress || isatty(STDERR_FILENO))
         fprintf(stderr, "\r%78s\r", "");
     const struct bench_cpu after = cpu_now(bench, thread);
     return (struct bench_cpu){after.own_ns - before.own_ns, after.servers_ns - before.servers_ns,
@@ -169,15 +168,17 @@ static struct load_job job_of(const struct bench *bench)
 {
     const struct bench_options *options = bench->options;
     const struct cli *cli = options->cli;
-    const struct load_plan plan = {.keys = cli->keys,
+    const struct load_plan plan = {.keys = load_options.keys,
         .prefix = bench->prefix,
         .distribution = options->distribution,
         .exponent = options->exponent,
-        .shares = {.gets = (uint32_t)cli->reads, .puts = 100 - (uint32_t)cli->reads},
-        .sizes = {.min = (uint32_t)cli->value_bytes, .max = (uint32_t)cli->value_bytes},
+        .shares = {.gets = (uint32_t)load_options.reads,
+            .puts = 100 - (uint32_t)load_options.reads},
+        .sizes = {.min = (uint32_t)load_options.value_bytes,
+            .max = (uint32_t)load_options.value_bytes},
         .window = (uint32_t)cli->window,
         .together = options->together,
-        .duration_ns = cli->seconds_ns,
+        .duration_ns = load_options.seconds_ns,
         .warmup_ns = options->warmup_ns};
     return (struct load_job){.plan = plan,
         .level = (enum torc_read_level)cli->level,

@@ -72,7 +72,7 @@ static bool steps(struct bench *bench)
 static bool measure(struct bench *bench)
 {
     const struct bench_options *options = bench->options;
-    if (!options->cli->no_fill && !bench_fill(bench))
+    if (!load_options.no_fill && !bench_fill(bench))
         return false;
     if (options->search_us != 0)
         return search(bench);
@@ -120,10 +120,10 @@ static int run_bench(struct cli *cli)
     bench->values = bench->random >> 33; /* other runs' values have other numbers */
     snprintf(
         bench->prefix, sizeof bench->prefix, "%s", cli->prefix != NULL ? cli->prefix : "bench:");
-    if (cli_file_open(cli, cli->history, &bench->history))
+    if (cli_file_open(cli, load_options.history, &bench->history))
         status = run(bench);
     bench_disconnect(bench);
-    if (!cli_file_close(cli, cli->history, bench->history) && status == CLI_DONE)
+    if (!cli_file_close(cli, load_options.history, bench->history) && status == CLI_DONE)
         status = CLI_NO;
     free(bench);
     return status;
@@ -150,7 +150,8 @@ const struct cli_verb cli_verbs_bench[] = {
             {"bench --net xdp --device eth1 --spin", "without the kernel's network stack"},
             {"bench --search 2000", "the highest rate with a p99 of up to 2 ms"}),
         .also = "benchmark stress measure",
-        .options = CLI_CLUSTER | CLI_LOAD | CLI_LEVEL,
+        .options = CLI_CLUSTER | CLI_LEVEL,
+        .family = load_rows,
         .own = bench_rows,
         .run = run_bench},
     {0}};

@@ -98,11 +98,10 @@ static bool run_pass(struct load *load, enum load_kind kind, struct load_result 
 
 static bool run_all(struct load *load)
 {
-    const struct cli *cli = load->cli;
-    if (!cli->no_fill && !run_pass(load, LOAD_PUT, &load->put))
+    if (!load_options.no_fill && !run_pass(load, LOAD_PUT, &load->put))
         return false;
     load->written = load->ended;
-    if (!cli->verify || load_interrupted() || is_hopeless(load, &load->put))
+    if (!load_options.verify || load_interrupted() || is_hopeless(load, &load->put))
         return true;
     return run_pass(load, LOAD_GET, &load->get);
 }
@@ -112,7 +111,7 @@ static bool run_all(struct load *load)
 bool load_clean_up(const struct cli *cli, struct torc_client *client, const char *prefix,
     uint64_t keys, struct load_cleaned *cleaned)
 {
-    if (!cli->clean)
+    if (!load_options.clean)
         return true;
     /* It ends early at a further signal, or when a whole window has failed. */
     const struct load_job job = {.plan = {.keys = keys,
@@ -138,9 +137,9 @@ bool load_clean_up(const struct cli *cli, struct torc_client *client, const char
     return false;
 }
 
-json_t *load_cleaned_json(const struct cli *cli, const struct load_cleaned *cleaned)
+json_t *load_cleaned_json(const struct load_cleaned *cleaned)
 {
-    if (!cli->clean)
+    if (!load_options.clean)
         return json_null();
     json_t *json = json_object();
     json_object_set_new(json, "deleted", cli_json_u64(cleaned->deleted));
@@ -158,21 +157,21 @@ static void print_json(const struct load *load)
 {
     const struct cli *cli = load->cli;
     json_t *json = json_object();
-    json_object_set_new(json, "keys", cli_json_u64(cli->keys));
-    json_object_set_new(json, "value_bytes", cli_json_u64(cli->value_bytes));
+    json_object_set_new(json, "keys", cli_json_u64(load_options.keys));
+    json_object_set_new(json, "value_bytes", cli_json_u64(load_options.value_bytes));
     json_object_set_new(json, "window", cli_json_u64(cli->window));
     json_object_set_new(json, "clients", cli_json_u64(1));
+    json_object_set_new(json, "put",
+        load_options.no_fill ? json_null() : load_pass_json(&load->put.pass[LOAD_PUT]));
     json_object_set_new(
-        json, "put", cli->no_fill ? json_null() : load_pass_json(&load->put.pass[LOAD_PUT]));
-    json_object_set_new(
-        json, "get", cli->verify ? load_pass_json(&load->get.pass[LOAD_GET]) : json_null());
+        json, "get", load_options.verify ? load_pass_json(&load->get.pass[LOAD_GET]) : json_null());
     json_object_set_new(json, "cas", json_null());
     json_object_set_new(json, "delete", json_null());
     json_object_set_new(json, "longest_gap_ms", json_null());
     json_object_set_new(json, "longest_gap_at_ns", json_null());
-    json_object_set_new(json, "lost", cli->verify ? cli_json_u64(load->lost) : json_null());
+    json_object_set_new(json, "lost", load_options.verify ? cli_json_u64(load->lost) : json_null());
     json_object_set_new(json, "interrupted", json_boolean(load_interrupted()));
-    json_object_set_new(json, "cleaned", load_cleaned_json(cli, &load->cleaned));
+    json_object_set_new(json, "cleaned", load_cleaned_json(&load->cleaned));
     cli_print_json(json);
 }
 
@@ -191,7 +190,7 @@ static int report(struct load *load)
     const struct cli *cli = load->cli;
     const struct load_pass *put = &load->put.pass[LOAD_PUT], *get = &load->get.pass[LOAD_GET];
     const uint64_t failures = put->refused + get->refused + get->not_found + get->wrong;
-    if (!cli->json && !cli->no_fill)
+    if (!cli->json && !load_options.no_fill)
         load_pass_print(put);
     if (!cli->json && get->name != NULL)
         load_pass_print(get);
@@ -234,20 +233,21 @@ static int load_all(const struct cli *cli)
     if (load == NULL)
         return CLI_NO;
     load->cli = cli;
-    load->drawn = cli->progress || (!cli->json && isatty(STDERR_FILENO));
-    load->acknowledged = calloc(cli->keys / 8 + 1, 1);
+    load->drawn = load_options.progress || (!cli->json && isatty(STDERR_FILENO));
+    load->acknowledged = calloc(load_options.keys / 8 + 1, 1);
     load->job = (struct load_job){.timeout_ns = cli->timeout_ns, .ended = ended, .context = load};
-    load->job.plan = (struct load_plan){.keys = cli->keys,
+    load->job.plan = (struct load_plan){.keys = load_options.keys,
         .prefix = cli->prefix != NULL ? cli->prefix : "load:",
         .distribution = LOAD_SEQUENTIAL,
-        .sizes = {.min = (uint32_t)cli->value_bytes, .max = (uint32_t)cli->value_bytes},
+        .sizes = {.min = (uint32_t)load_options.value_bytes,
+            .max = (uint32_t)load_options.value_bytes},
         .value_by_key = true,
         .window = (uint32_t)cli->window,
-        .calls = cli->keys,
+        .calls = load_options.keys,
         .give_up = cli->window};
-    if (load->acknowledged != NULL && cli_file_open(cli, cli->history, &load->job.history))
+    if (load->acknowledged != NULL && cli_file_open(cli, load_options.history, &load->job.history))
         status = connect_and_run(load);
-    if (!cli_file_close(cli, cli->history, load->job.history) && status == CLI_DONE)
+    if (!cli_file_close(cli, load_options.history, load->job.history) && status == CLI_DONE)
         status = CLI_NO;
     free(load->acknowledged);
     free(load);
@@ -256,13 +256,60 @@ static int load_all(const struct cli *cli)
 
 static int run_load(struct cli *cli)
 {
-    if (cli->seconds_ns != 0)
+    if (load_options.seconds_ns != 0)
         return load_mix(cli);
-    if (!cli->no_fill || cli->verify)
+    if (!load_options.no_fill || load_options.verify)
         return load_all(cli);
     cli_say(cli, "--no-fill: nothing to do; add --verify to read the keys");
     return CLI_USAGE;
 }
+
+struct load_options load_options = {.keys = 100000, .value_bytes = 64, .reads = 50, .clients = 1};
+
+CLI_TAKE(take_progress, load_options.progress = true)
+CLI_TAKE(take_no_fill, load_options.no_fill = true)
+CLI_TAKE_NUMBER(take_clients, load_options.clients, 1, 64)
+CLI_TAKE_NUMBER(take_reads, load_options.reads, 0, 100)
+CLI_TAKE(take_history, load_options.history = value)
+CLI_TAKE_NUMBER(take_window, cli->window, 1, 65536)
+CLI_TAKE_NUMBER(take_keys, load_options.keys, 1, 1000000000)
+CLI_PARSE(take_value, cli_take_bytes(value, TORC_VALUE_BYTES_MAX, &load_options.value_bytes))
+
+static const char *take_prefix(struct cli *cli, const char *value)
+{
+    if (strlen(value) > 64)
+        return "must have at most 64 characters";
+    cli->prefix = value;
+    return NULL;
+}
+
+const struct cli_row load_rows[] = {{"--keys", "N", "number of keys (100000)", 0, take_keys},
+    {"--value", "BYTES", "size of each value; a unit may follow, as in 4KiB (64)", 0, take_value},
+    {"--window", "W", "calls in progress at a time, like a pipeline in Redis (256)", 0,
+        take_window},
+    {"--prefix", "TEXT",
+        "what the keys begin with (\"load:\" or \"bench:\"; load --seconds uses a new prefix for "
+        "each run)",
+        0, take_prefix},
+    {"--history", "FILE", "write a line of JSON for each call", 0, take_history},
+    {"--reads", "PERCENT", "gets among 100 calls of a mixed load (50)", 0, take_reads},
+    {"--clients", "N", "clients of a mixed load, each with its own --window (1)", 0, take_clients},
+    {"--no-fill", NULL, "do not write all keys first", 0, take_no_fill},
+    {"--progress", NULL, "show the progress even if stderr is not a terminal", 0, take_progress},
+    {0}};
+
+CLI_TAKE(take_clean, load_options.clean = true)
+CLI_TAKE(take_verify, load_options.verify = true)
+CLI_TAKE(take_timeline, load_options.timeline = value)
+CLI_PARSE(take_seconds, cli_take_seconds(value, &load_options.seconds_ns))
+
+static const struct cli_row rows[] = {
+    {"--seconds", "S", "run a mixed load for this long", 0, take_seconds},
+    {"--timeline", "FILE",
+        "with --seconds: write the number of calls that ended in each millisecond", 0,
+        take_timeline},
+    {"--verify", NULL, "read all keys back and compare every byte", 0, take_verify},
+    {"--clean", NULL, "delete the keys afterwards", 0, take_clean}, {0}};
 
 const struct cli_verb cli_verbs_load[] = {
     {.name = "load",
@@ -296,6 +343,8 @@ const struct cli_verb cli_verbs_load[] = {
             {"load --verify --clean", "writes, reads back and deletes 100,000 keys"},
             {"load --seconds 60 --keys 1000 --clients 8", "mixed calls of 8 clients for a minute"}),
         .also = "fill",
-        .options = CLI_CLUSTER | CLI_LOAD | CLI_KEYS | CLI_BUCKET,
+        .options = CLI_CLUSTER | CLI_BUCKET,
+        .own = rows,
+        .family = load_rows,
         .run = run_load},
     {0}};

@@ -11,6 +11,15 @@
 #include "tools/cli/cli.h"
 #include "tools/load/run.h"
 
+/* The options of load, most of which bench has too. */
+extern struct load_options {
+    uint64_t keys, value_bytes;
+    uint64_t seconds_ns, reads, clients; /* of a mixed load; seconds_ns 0: none */
+    const char *history, *timeline;      /* files to write, or NULL */
+    bool verify, clean, progress, no_fill;
+} load_options;
+extern const struct cli_row load_rows[];
+
 struct load_cleaned {
     uint64_t deleted; /* keys that were there */
     uint64_t left;    /* keys that may still be there */
@@ -26,7 +35,7 @@ bool load_run_job(const struct cli *cli, const struct load_job *job,
  * are left. */
 bool load_clean_up(const struct cli *cli, struct torc_client *client, const char *prefix,
     uint64_t keys, struct load_cleaned *cleaned);
-json_t *load_cleaned_json(const struct cli *cli, const struct load_cleaned *cleaned);
+json_t *load_cleaned_json(const struct load_cleaned *cleaned);
 
 /* Says on stderr that a signal ended the load, if one did. */
 void load_say_interrupted(const struct cli *cli);

@@ -113,7 +113,7 @@ static void ended(
 static bool run(struct mix *mix)
 {
     return load_run_job(
-        mix->cli, &mix->job, mix->client, (uint32_t)mix->cli->clients, &mix->result);
+        mix->cli, &mix->job, mix->client, (uint32_t)load_options.clients, &mix->result);
 }
 
 static bool run_all(struct mix *mix)
@@ -121,7 +121,7 @@ static bool run_all(struct mix *mix)
     mix->begun_ns = mix->last_done_ns = load_now_ns();
     if (!run(mix))
         return false;
-    if (!mix->cli->verify || load_interrupted())
+    if (!load_options.verify || load_interrupted())
         return true;
     mix->job.plan.distribution = LOAD_SEQUENTIAL;
     mix->job.plan.shares = (struct load_shares){.gets = 1};
@@ -137,17 +137,17 @@ static void print_json(const struct mix *mix)
 {
     const struct cli *cli = mix->cli;
     json_t *json = json_object();
-    json_object_set_new(json, "keys", cli_json_u64(cli->keys));
-    json_object_set_new(json, "value_bytes", cli_json_u64(cli->value_bytes));
+    json_object_set_new(json, "keys", cli_json_u64(load_options.keys));
+    json_object_set_new(json, "value_bytes", cli_json_u64(load_options.value_bytes));
     json_object_set_new(json, "window", cli_json_u64(cli->window));
-    json_object_set_new(json, "clients", cli_json_u64(cli->clients));
+    json_object_set_new(json, "clients", cli_json_u64(load_options.clients));
     for (unsigned i = 0; i < LOAD_KINDS; i++)
         json_object_set_new(json, mix->result.pass[i].name, load_pass_json(&mix->result.pass[i]));
     json_object_set_new(json, "longest_gap_ms", json_real((double)mix->gap_ns / 1e6));
     json_object_set_new(json, "longest_gap_at_ns", cli_json_u64(mix->gap_at_ns));
     json_object_set_new(json, "lost", mix->verified ? cli_json_u64(mix->lost) : json_null());
     json_object_set_new(json, "interrupted", json_boolean(load_interrupted()));
-    json_object_set_new(json, "cleaned", load_cleaned_json(cli, &mix->cleaned));
+    json_object_set_new(json, "cleaned", load_cleaned_json(&mix->cleaned));
     cli_print_json(json);
 }
 
@@ -197,28 +197,29 @@ static bool prepare(struct mix *mix)
         snprintf(
             mix->prefix, sizeof mix->prefix, "mix:%08" PRIx32 ":", (uint32_t)(random[1] >> 32));
     /* Of 32 writes, one is a delete and two are a cas. */
-    const uint32_t reads = (uint32_t)cli->reads, writes = 100 - reads;
-    mix->job.plan = (struct load_plan){.keys = cli->keys,
+    const uint32_t reads = (uint32_t)load_options.reads, writes = 100 - reads;
+    mix->job.plan = (struct load_plan){.keys = load_options.keys,
         .prefix = mix->prefix,
         .distribution = LOAD_UNIFORM,
         .shares = {.gets = 32 * reads, .deletes = writes, .cas = 2 * writes, .puts = 29 * writes},
-        .sizes = {.min = (uint32_t)cli->value_bytes, .max = (uint32_t)cli->value_bytes},
+        .sizes = {.min = (uint32_t)load_options.value_bytes,
+            .max = (uint32_t)load_options.value_bytes},
         .first_value = (random[1] & 0x7fffffffu) << 32,
         .window = (uint32_t)cli->window,
-        .duration_ns = cli->seconds_ns,
+        .duration_ns = load_options.seconds_ns,
         .random = random[0]};
-    mix->client = calloc(cli->clients, sizeof(struct torc_client *));
-    if (cli->timeline != NULL)
+    mix->client = calloc(load_options.clients, sizeof(struct torc_client *));
+    if (load_options.timeline != NULL)
         mix->slot = calloc(SLOTS_MAX, sizeof *mix->slot);
-    if (cli->verify)
-        mix->key = calloc(cli->keys, sizeof *mix->key);
-    return mix->client != NULL && (cli->timeline == NULL || mix->slot != NULL) &&
-           (!cli->verify || mix->key != NULL);
+    if (load_options.verify)
+        mix->key = calloc(load_options.keys, sizeof *mix->key);
+    return mix->client != NULL && (load_options.timeline == NULL || mix->slot != NULL) &&
+           (!load_options.verify || mix->key != NULL);
 }
 
 static void release(struct mix *mix)
 {
-    for (uint32_t i = 0; mix->client != NULL && i < mix->cli->clients; i++)
+    for (uint32_t i = 0; mix->client != NULL && i < load_options.clients; i++)
         torc_client_close(mix->client[i]);
     free(mix->client);
     free(mix->slot);
@@ -229,7 +230,7 @@ static void release(struct mix *mix)
 static int connect_all(struct mix *mix)
 {
     int status = CLI_DONE;
-    for (uint32_t i = 0; i < mix->cli->clients && status == CLI_DONE; i++)
+    for (uint32_t i = 0; i < load_options.clients && status == CLI_DONE; i++)
         mix->client[i] = cli_connect(mix->cli, &status);
     return status;
 }
@@ -237,11 +238,11 @@ static int connect_all(struct mix *mix)
 int load_mix(struct cli *cli)
 {
     int status = CLI_NO;
-    if (cli->value_bytes < LOAD_NUMBER_MIN) {
+    if (load_options.value_bytes < LOAD_NUMBER_MIN) {
         cli_say(cli,
             "--value %" PRIu64
             ": with --seconds, each value identifies its write, which takes at least %u bytes",
-            cli->value_bytes, LOAD_NUMBER_MIN);
+            load_options.value_bytes, LOAD_NUMBER_MIN);
         return CLI_USAGE;
     }
     struct mix *mix = calloc(1, sizeof *mix);
@@ -249,15 +250,15 @@ int load_mix(struct cli *cli)
         return CLI_NO;
     mix->cli = cli;
     mix->job = (struct load_job){.timeout_ns = cli->timeout_ns, .ended = ended, .context = mix};
-    if (cli_file_open(cli, cli->history, &mix->job.history) &&
-        cli_file_open(cli, cli->timeline, &mix->timeline) && prepare(mix) &&
+    if (cli_file_open(cli, load_options.history, &mix->job.history) &&
+        cli_file_open(cli, load_options.timeline, &mix->timeline) && prepare(mix) &&
         (status = connect_all(mix)) == CLI_DONE) {
         load_catch_signals();
         status = run_all(mix) ? report(mix) : CLI_NO;
     }
-    if (!cli_file_close(cli, cli->history, mix->job.history) && status == CLI_DONE)
+    if (!cli_file_close(cli, load_options.history, mix->job.history) && status == CLI_DONE)
         status = CLI_NO;
-    if (!cli_file_close(cli, cli->timeline, mix->timeline) && status == CLI_DONE)
+    if (!cli_file_close(cli, load_options.timeline, mix->timeline) && status == CLI_DONE)
         status = CLI_NO;
     release(mix);
     return status;

@@ -10,6 +10,12 @@
 
 enum kv_verb { KV_PUT, KV_GET, KV_DEL, KV_CAS, KV_ADD, KV_EXPIRE, KV_TTL };
 
+static struct {
+    uint64_t version; /* that the key must have; 0: any */
+    uint64_t expiry;  /* as the client library takes it */
+    bool has_ttl;
+} wanted;
+
 struct call {
     struct cli *cli;
     enum kv_verb verb;
@@ -54,7 +60,7 @@ static int take_arguments(struct call *call)
     case KV_PUT:
         return take_value(call);
     case KV_CAS:
-        if (cli_take_number(text, 0, UINT64_MAX, &cli->version) != NULL) {
+        if (cli_take_number(text, 0, UINT64_MAX, &wanted.version) != NULL) {
             why = "the version must be a number, as torc get --json shows it; 0 means that the key "
                   "must not exist";
             break;
@@ -65,7 +71,7 @@ static int take_arguments(struct call *call)
         why = cli_take_signed(text, &call->number);
         break;
     case KV_EXPIRE:
-        why = cli_take_expiry(text, &cli->expiry);
+        why = cli_take_expiry(text, &wanted.expiry);
         break;
     default:
         break;
@@ -84,9 +90,9 @@ static int cas_with_expiry(struct torc_client *client, struct call *call)
         .key_bytes = call->key_bytes,
         .value = value_buffer,
         .value_bytes = call->value_bytes,
-        .argument = cli->version,
+        .argument = wanted.version,
         .timeout_ns = cli->timeout_ns,
-        .expiry = cli->expiry};
+        .expiry = wanted.expiry};
     if (cli->bucket != NULL) /* cli_connect has found it */
         (void)torc_client_bucket(client, cli->bucket, cli->timeout_ns, &cas.bucket);
     const int code = torc_call(client, &cas, NULL, 0, &called);
@@ -128,22 +134,22 @@ static int send_call(struct torc_client *client, struct call *call)
     switch (call->verb) {
     case KV_PUT:
         return torc_put_until(
-            client, key, bytes, value_buffer, call->value_bytes, cli->expiry, timeout_ns, result);
+            client, key, bytes, value_buffer, call->value_bytes, wanted.expiry, timeout_ns, result);
     case KV_GET:
         return get(client, call);
     case KV_DEL:
-        if (cli->version != 0)
-            return torc_delete_if(client, key, bytes, cli->version, timeout_ns, result);
+        if (wanted.version != 0)
+            return torc_delete_if(client, key, bytes, wanted.version, timeout_ns, result);
         return torc_delete(client, key, bytes, timeout_ns, result);
     case KV_CAS:
-        if (cli->expiry != 0)
+        if (wanted.expiry != 0)
             return cas_with_expiry(client, call);
-        return torc_cas(
-            client, key, bytes, value_buffer, call->value_bytes, cli->version, timeout_ns, result);
+        return torc_cas(client, key, bytes, value_buffer, call->value_bytes, wanted.version,
+            timeout_ns, result);
     case KV_ADD:
         return torc_add(client, key, bytes, call->number, timeout_ns, &call->sum, result);
     case KV_EXPIRE:
-        return torc_expire(client, key, bytes, cli->expiry, timeout_ns, result);
+        return torc_expire(client, key, bytes, wanted.expiry, timeout_ns, result);
     case KV_TTL:
         break;
     }
@@ -284,7 +290,7 @@ static int run_kv(struct cli *cli)
     call.key = cli_key(cli, &call.key_bytes);
     int status = call.key == NULL ? CLI_USAGE : take_arguments(&call);
     struct torc_client *client = status == CLI_DONE ? cli_connect(cli, &status) : NULL;
-    const bool wants_never = cli->has_ttl && cli->expiry == TORC_EXPIRY_NEVER;
+    const bool wants_never = wanted.has_ttl && wanted.expiry == TORC_EXPIRY_NEVER;
     if (client != NULL && wants_never && bucket_has_ttl(cli, client))
         status = CLI_FAIL(cli, CLI_NO,
             "--ttl never: each write gets the ttl of this bucket; write without --ttl, then run "
@@ -312,11 +318,7 @@ static int run_kv(struct cli *cli)
     "VALUE has up to 1 MiB. A single - reads it from the standard input. After --, - is a value "  \
     "like any other, and so is a value that begins with -."
 
-static const char *take_ttl(struct cli *cli, const char *value)
-{
-    cli->has_ttl = true;
-    return cli_take_expiry(value, &cli->expiry);
-}
+CLI_PARSE(take_ttl, (wanted.has_ttl = true, cli_take_expiry(value, &wanted.expiry)))
 
 static const struct cli_row put_rows[] = {
     {"--ttl", "TIME",
@@ -325,7 +327,7 @@ static const struct cli_row put_rows[] = {
         0, take_ttl},
     {0}};
 
-CLI_TAKE_NUMBER(take_version, cli->version, 1, UINT64_MAX)
+CLI_TAKE_NUMBER(take_version, wanted.version, 1, UINT64_MAX)
 
 static const struct cli_row del_rows[] = {
     {"--version", "VERSION", "delete the key only if it still has this version", 0, take_version},

@@ -13,6 +13,11 @@
 #include "tools/cli/data/scan.h"
 #include "tools/cli/data/scan_ahead.h"
 
+static struct {
+    uint64_t cursor, keys_max; /* keys_max 0: all keys */
+    bool frozen;
+} wanted;
+
 struct walk {
     struct cli *cli;
     struct torc_client *client;
@@ -224,7 +229,10 @@ static int run_scan(struct cli *cli)
 {
     const char *prefix = cli->prefix != NULL ? cli->prefix : "";
     int status = CLI_USAGE;
-    if (cli->frozen)
+    if (wanted.frozen && (wanted.cursor != 0 || wanted.keys_max != 0))
+        return CLI_FAIL(
+            cli, CLI_USAGE, "--frozen reads all partitions at once: leave out --from and --max");
+    if (wanted.frozen)
         return scan_frozen(cli);
     if (strlen(prefix) > TORC_SCAN_PREFIX_BYTES_MAX)
         return CLI_FAIL(
@@ -234,7 +242,7 @@ static int run_scan(struct cli *cli)
     if (client != NULL) {
         walk->cli = cli;
         walk->client = client;
-        walk->scan = (struct torc_scan){.cursor = cli->cursor,
+        walk->scan = (struct torc_scan){.cursor = wanted.cursor,
             .prefix = prefix,
             .prefix_bytes = strlen(prefix),
             .level = (enum torc_read_level)cli->level,
@@ -242,11 +250,11 @@ static int run_scan(struct cli *cli)
             .timeout_ns = cli->timeout_ns};
         /* With --max, what is read ahead would be printed beyond it. */
         walk->ahead =
-            scan_ahead_create(client, &walk->scan, cli->keys_max == 0 ? SCAN_AHEAD_MAX : 1);
+            scan_ahead_create(client, &walk->scan, wanted.keys_max == 0 ? SCAN_AHEAD_MAX : 1);
         do
             status = walk_on(walk);
         while (status == CLI_DONE && walk->scan.cursor != 0 &&
-               (cli->keys_max == 0 || walk->done < cli->keys_max));
+               (wanted.keys_max == 0 || walk->done < wanted.keys_max));
         if (status == CLI_DONE)
             scan_print_end(cli, walk->done, walk->scan.cursor);
     }
@@ -269,9 +277,9 @@ static int run_delete(struct cli *cli)
 /* ---- options and help ---- */
 
 CLI_TAKE(take_prefix, cli->prefix = value)
-CLI_TAKE(take_frozen, cli->frozen = true)
-CLI_TAKE_NUMBER(take_cursor, cli->cursor, 0, (UINT64_C(1) << 53) - 1)
-CLI_TAKE_NUMBER(take_max, cli->keys_max, 1, UINT64_MAX)
+CLI_TAKE(take_frozen, wanted.frozen = true)
+CLI_TAKE_NUMBER(take_cursor, wanted.cursor, 0, (UINT64_C(1) << 53) - 1)
+CLI_TAKE_NUMBER(take_max, wanted.keys_max, 1, UINT64_MAX)
 
 #define FROZEN_ROW                                                                                 \
     {                                                                                              \

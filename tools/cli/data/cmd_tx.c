@@ -120,15 +120,16 @@ static int explain(const struct cli *cli, const struct torc_acted *acted, int co
         acted->status != TORC_STATUS_OK ? cli_reason(acted->status) : torc_strerror(code));
 }
 
-static int decide(const struct cli *cli, struct torc_client *client, bool commits)
+static int decide(const struct cli *cli, struct torc_client *client)
 {
+    const bool commits = cli->variant == CLIENT_BRANCH_COMMIT;
     struct torc_account account;
     struct torc_acted acted = {.outcome = TORC_REFUSED};
     struct client_ending_call call = {
         .verb = commits ? CLIENT_BRANCH_COMMIT : CLIENT_BRANCH_ROLLBACK,
         .any_account = torc_client_account(client, cli->timeout_ns, &account) != 0 ||
                        (account.rights & TORC_RIGHT_ADMIN) != 0,
-        .anchor.key = {cli->argument[1], strlen(cli->argument[1])}};
+        .anchor.key = {cli->argument[0], strlen(cli->argument[0])}};
     if (cli->bucket != NULL && !cli_find_bucket(cli, client, cli->bucket, &call.anchor.bucket))
         return CLI_NO;
     const int code = client_end_transaction(client, &call, cli->timeout_ns, &acted);
@@ -146,34 +147,34 @@ static int decide(const struct cli *cli, struct torc_client *client, bool commit
 
 /* ---- the verb ---- */
 
-static int run_tx(struct cli *cli)
+static int run_file(struct cli *cli)
 {
-    const char *word = cli->argument[0];
-    const bool lists = strcmp(word, "list") == 0, commits = strcmp(word, "commit") == 0;
-    int exit = CLI_DONE;
-    if (strcmp(word, "run") == 0)
-        return cli->arguments == 2
-                   ? tx_run(cli, cli->argument[1])
-                   : CLI_FAIL(cli, CLI_USAGE, "run needs a FILE, or - for the standard input");
-    if (!lists && !commits && strcmp(word, "rollback") != 0)
-        return CLI_FAIL(cli, CLI_USAGE, "%s: expected run, list, commit or rollback", word);
-    if (lists && cli->arguments != 1)
-        return CLI_FAIL(cli, CLI_USAGE, "list takes no argument");
-    if (!lists && (cli->arguments != 2 || strlen(cli->argument[1]) - 1 >= TORC_LIST_KEY_BYTES_MAX))
-        return CLI_FAIL(cli, CLI_USAGE, "%s needs an XID, as torc tx list shows it", word);
-    struct torc_client *client = cli_connect(cli, &exit);
-    if (client == NULL)
-        return exit;
-    exit = lists ? list(cli, client) : decide(cli, client, commits);
-    torc_client_close(client);
-    return exit;
+    return tx_run(cli, cli->argument[0]);
 }
+
+static int run_list(struct cli *cli)
+{
+    return cli_with_client(cli, list);
+}
+
+static int run_decide(struct cli *cli)
+{
+    if (strlen(cli->argument[0]) - 1 >= TORC_LIST_KEY_BYTES_MAX)
+        return CLI_FAIL(
+            cli, CLI_USAGE, "%s needs an XID, as torc tx list shows it", cli->subcommand);
+    return cli_with_client(cli, decide);
+}
+
+static const struct cli_subcommand subcommands[] = {
+    {"run", "FILE", "", run_file, 0,
+        "run the lines of a file as one transaction; -: the standard input"},
+    {"list", "", "", run_list, 0, "show the prepared branches of all buckets, the oldest first"},
+    {"commit", "XID", "", run_decide, CLIENT_BRANCH_COMMIT,
+        "let the writes of a prepared branch take effect"},
+    {"rollback", "XID", "", run_decide, CLIENT_BRANCH_ROLLBACK, "drop them"}, {0}};
 
 const struct cli_verb cli_verbs_tx[] = {
     {.name = "tx",
-        .usage = "run FILE\n"
-                 "list\n"
-                 "commit|rollback XID",
         .what = "run, show and end transactions",
         .more =
             "Each line of FILE is one action: get KEY, put KEY VALUE [TTL], delete KEY, add KEY "
@@ -184,11 +185,7 @@ const struct cli_verb cli_verbs_tx[] = {
             "one here only if that manager will not return, and as its other resources ended: "
             "torc keeps no trace of the branch. An account without the admin right sees and "
             "ends only its own branches. docs/using/xa.md has the rules.",
-        .words =
-            CLI_ITEMS({"run", "run the lines of a file as one transaction; -: the standard input"},
-                {"list", "show the prepared branches of all buckets, the oldest first"},
-                {"commit", "let the writes of a prepared branch take effect"},
-                {"rollback", "drop them"}),
+        .subcommands = subcommands,
         .exits = CLI_ITEMS({"0", "done"}, {"1", "refused, or there is no such branch"},
             {"2", "the command line or the file is wrong"}, {"3", "the outcome is not known"},
             {"4", "the cluster cannot be reached"}),
@@ -203,8 +200,5 @@ const struct cli_verb cli_verbs_tx[] = {
             {"tx list", "which branches are in doubt"},
             {"tx rollback xa/1.6162.63 --bucket orders", "releases the keys of one"}),
         .also = "transaction transactions xa prepared",
-        .options = CLI_CLUSTER | CLI_BUCKET,
-        .arguments_min = 1,
-        .arguments_max = 2,
-        .run = run_tx},
+        .options = CLI_CLUSTER | CLI_BUCKET},
     {0}};

@@ -50,9 +50,6 @@ int scan_frozen(struct cli *cli)
 {
     const char *prefix = cli->prefix != NULL ? cli->prefix : "";
     int status = CLI_USAGE;
-    if (cli->cursor != 0 || cli->keys_max != 0)
-        return CLI_FAIL(
-            cli, CLI_USAGE, "--frozen reads all partitions at once: leave out --from and --max");
     if (strlen(prefix) > TORC_SCAN_FROZEN_PREFIX_BYTES_MAX)
         return CLI_FAIL(cli, CLI_USAGE, "with --frozen, a prefix has at most %u bytes",
             TORC_SCAN_FROZEN_PREFIX_BYTES_MAX);

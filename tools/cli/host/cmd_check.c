@@ -9,6 +9,8 @@
 #include "tools/cli/cli.h"
 #include "tools/cli/host/check.h"
 
+static const char *config_path = HOST_CONFIG_DEFAULT;
+
 static const char *const states[] = {
     [CHECK_OK] = "ok",
     [CHECK_MISSING] = "missing",
@@ -24,7 +26,7 @@ static unsigned count(const struct check *check, enum check_state state)
     return found;
 }
 
-static void print_json(const struct cli *cli, const struct check *check)
+static void print_json(const struct check *check)
 {
     json_t *json = json_object(), *lines = json_array();
     for (unsigned i = 0; i < check->lines; i++) {
@@ -36,7 +38,7 @@ static void print_json(const struct cli *cli, const struct check *check)
         cli_set_text(one, "command", line->command[0] != 0 ? line->command : NULL);
         json_array_append_new(lines, one);
     }
-    cli_set_text(json, "config", cli->config);
+    cli_set_text(json, "config", config_path);
     cli_set_number(json, "node", check->self->id);
     cli_set_text(json, "name", check->self->name);
     cli_set_text(json, "driver", check->config->driver->name);
@@ -66,8 +68,8 @@ static int run_check(struct cli *cli)
     char error[HOST_ERROR_BYTES];
     struct host_config config;
     if (cli->arguments > 0)
-        cli->config = cli->argument[0];
-    const int code = host_config_load(cli->config, &config, error);
+        config_path = cli->argument[0];
+    const int code = host_config_load(config_path, &config, error);
     if (code != 0)
         return CLI_FAIL(cli, CLI_USAGE, "%s", error);
     int status = CLI_NO;
@@ -82,7 +84,7 @@ static int run_check(struct cli *cli)
         check_host(check);
         check_net(check);
         if (cli->json)
-            print_json(cli, check);
+            print_json(check);
         else
             print_lines(check);
         status = count(check, CHECK_MISSING) == 0 ? CLI_DONE : CLI_NO;
@@ -91,6 +93,12 @@ static int run_check(struct cli *cli)
     host_config_free(&config);
     return status;
 }
+
+CLI_TAKE(take_config, config_path = value)
+
+static const struct cli_row rows[] = {
+    {"--config", "FILE", "the node's configuration (" HOST_CONFIG_DEFAULT ")", 0, take_config},
+    {0}};
 
 const struct cli_verb cli_verbs_check[] = {
     {.name = "check",
@@ -108,7 +116,8 @@ const struct cli_verb cli_verbs_check[] = {
                        "(that corrects it, or null)"}),
         .examples = CLI_ITEMS({"check torc.yaml", "before the first start on a host"}),
         .also = "doctor lint validate verify",
-        .options = CLI_JSON | CLI_CONFIG,
+        .options = CLI_JSON,
+        .own = rows,
         .arguments_max = 1,
         .run = run_check},
     {0}};

@@ -16,6 +16,8 @@
 #include "drivers/keys/keys.h"
 #include "tools/cli/cli.h"
 
+enum { KEY_NEW, KEY_SHOW, KEY_CHECK };
+
 #define FILE_BYTES 8192u
 
 static const char first_lines[] =
@@ -168,7 +170,7 @@ static void print(const struct cli *cli, const struct seal_policy *policy)
     }
     json_t *json = json_pack(
         "{s:s, s:o}", "protect", seal_mode_name((enum seal_mode)policy->mode), "keys", keys);
-    if (strcmp(cli->argument[0], "check") == 0)
+    if (cli->variant == KEY_CHECK)
         json_object_set_new(json, "warning", json_pack("s?", warning_of_check(policy)));
     cli_print_json(json);
 }
@@ -203,19 +205,26 @@ static int check(struct cli *cli, const char *path, const struct seal_policy *po
 
 static int run_key(struct cli *cli)
 {
-    const char *path = cli->arguments > 1 ? cli->argument[1] : CLI_KEYS_DEFAULT;
-    if (strcmp(cli->argument[0], "new") == 0)
+    const char *path = cli->arguments > 0 ? cli->argument[0] : CLI_KEYS_DEFAULT;
+    if (cli->variant == KEY_NEW)
         return make(cli, path);
     struct seal_policy policy;
     const int status = show(cli, path, &policy);
-    if (status != CLI_DONE || strcmp(cli->argument[0], "show") == 0)
+    if (status != CLI_DONE || cli->variant == KEY_SHOW)
         return status;
     return check(cli, path, &policy);
 }
 
+static const struct cli_subcommand subcommands[] = {
+    {"new", "[FILE]", "", run_key, KEY_NEW, "make the file, or add the next key to it"},
+    {"show", "[FILE]", "", run_key, KEY_SHOW,
+        "print the file's protect setting, and a fingerprint of each key"},
+    {"check", "[FILE]", "", run_key, KEY_CHECK,
+        "the same, and ask the cluster whether it accepts these signatures"},
+    {0}};
+
 const struct cli_verb cli_verbs_key[] = {
     {.name = "key",
-        .usage = "new|show|check [FILE]",
         .what = "create and check the secret key file that signs packets",
         .more = "This is the cluster's shared secret; it has nothing to do with the keys of your "
                 "data.\n\nFILE is " CLI_KEYS_DEFAULT
@@ -226,9 +235,7 @@ const struct cli_verb cli_verbs_key[] = {
                 "docs/operating/security.md says what signatures protect, and how a running "
                 "cluster gets "
                 "them.",
-        .words = CLI_ITEMS({"new", "make the file, or add the next key to it"},
-            {"show", "print the file's protect setting, and a fingerprint of each key"},
-            {"check", "the same, and ask the cluster whether it accepts these signatures"}),
+        .subcommands = subcommands,
         .exits =
             CLI_ITEMS({"0", "done"}, {"1", "the file is missing, wrong, or open to other users"},
                 {"2", "the command line is wrong"}, {"4", "check: the cluster does not answer"}),
@@ -240,9 +247,6 @@ const struct cli_verb cli_verbs_key[] = {
             {"key check --seed n1", "checks that n1 accepts packets signed with this file"}),
         .also = "keys secret sign encrypt protect auth",
         .options = CLI_CLUSTER,
-        .own = key_rows,
-        .arguments_min = 1,
-        .arguments_max = 2,
-        .run = run_key},
+        .own = key_rows},
     {0},
 };

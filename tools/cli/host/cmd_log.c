@@ -90,11 +90,11 @@ static void print_verdict(const struct verify *verify, const struct log_reader *
         puts(reader->raft_why);
 }
 
-static int log_verify(const struct cli *cli, const char *path)
+static int log_verify(struct cli *cli)
 {
     struct verify verify = {.cli = cli, .list = json_array()};
     struct log_reader reader = {.context = &verify, .segment = verify_segment};
-    const int status = log_read(cli, path, &reader);
+    const int status = log_read(cli, cli->argument[0], &reader);
     if (status != CLI_DONE) {
         json_decref(verify.list);
         return status;
@@ -172,35 +172,31 @@ static void show_segment(void *context, const struct log_segment *segment)
     }
 }
 
-static int log_show(const struct cli *cli, const char *path, const char *partition)
+static int log_show(struct cli *cli)
 {
+    const char *partition = cli->argument[1];
     uint64_t index = 0;
     if (partition != NULL && cli_take_number(partition, 0, TORC_PARTITIONS_MAX - 1, &index) != NULL)
         return CLI_FAIL(cli, CLI_USAGE, "%s: expected the index of a partition, from 0 to %u",
             partition, TORC_PARTITIONS_MAX - 1);
     struct show show = {.cli = cli, .partition = partition != NULL ? (int64_t)index : -1};
     struct log_reader reader = {.context = &show, .record = show_record, .segment = show_segment};
-    return log_read(cli, path, &reader);
+    return log_read(cli, cli->argument[0], &reader);
 }
 
-static int run_log(struct cli *cli)
-{
-    const char *verb = cli->argument[0];
-    if (strcmp(verb, "verify") == 0 && cli->arguments == 2)
-        return log_verify(cli, cli->argument[1]);
-    if (strcmp(verb, "show") == 0 && cli->arguments >= 2)
-        return log_show(cli, cli->argument[1], cli->arguments == 3 ? cli->argument[2] : NULL);
-    return CLI_FAIL(cli, CLI_USAGE, "usage: torc log verify DIR | show DIR [PARTITION]");
-}
+static const struct cli_subcommand subcommands[] = {
+    {"verify", "DIR", "", log_verify, 0,
+        "reads every byte and reports the state of each log segment"},
+    {"show", "DIR [PARTITION]", "", log_show, 0,
+        "prints each record, or only the records of PARTITION"},
+    {0}};
 
 const struct cli_verb cli_verbs_log[] = {
     {.name = "log",
-        .usage = "verify DIR\nshow DIR [PARTITION]",
         .what = "check or print the logs in the data directory of a stopped node",
         .more = "The files are only read; DIR can also be a copy. If a crash cut the last write "
                 "short, this is no damage: that write had not been acknowledged.",
-        .words = CLI_ITEMS({"verify", "reads every byte and reports the state of each log segment"},
-            {"show", "prints each record, or only the records of PARTITION"}),
+        .subcommands = subcommands,
         .exits = CLI_ITEMS({"0", "all is well"}, {"1", "something is damaged"},
             {"2", "the command line is wrong, or DIR is not a data directory"}),
         .fields = CLI_ITEMS(
@@ -213,8 +209,5 @@ const struct cli_verb cli_verbs_log[] = {
             {"...", "show: one object a line for each record"}),
         .examples = CLI_ITEMS({"log verify /var/lib/torc", "after a disk error"}),
         .also = "logs wal journal",
-        .options = CLI_JSON,
-        .arguments_min = 2,
-        .arguments_max = 3,
-        .run = run_log},
+        .options = CLI_JSON},
     {0}};

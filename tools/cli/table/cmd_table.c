@@ -9,65 +9,33 @@
 
 /* ---- options ---- */
 
-enum {
-    ONE = 1 << 0,
-    SORT = 1 << 1,
-    SKIP = 1 << 2,
-    LIMIT = 1 << 3,
-    AFTER = 1 << 4,
-    READ = 1 << 5,
-    INDEX = 1 << 6,
-    UNIQUE = 1 << 7,
-    DROP = 1 << 8,
-    SHARDS = 1 << 9,
-    OMIT = 1 << 10,
-    OVERWRITE = 1 << 11,
-    FROM = 1 << 12,
-    FINDING = ONE | SORT | SKIP | LIMIT | AFTER | READ,
-};
-
 static struct table_command wanted;
-static unsigned given; /* bit i: rows[i] */
 
-static const char *index_add(const char *fields, unsigned option)
+static const char *index_add(const char *fields, enum table_index_change kind)
 {
     static struct table_fault fault;
     struct table_fields read;
-    given |= option;
     if (!table_blanks_check(fields, &fault) || !table_fields_read(fields, &read, &fault))
         return fault.message;
     if (wanted.indexes == CLI_COUNT(wanted.index))
         return "a table has at most 8 indexes";
-    wanted.index[wanted.indexes++] =
-        (struct table_index_option){fields, option == INDEX    ? TABLE_INDEX_PLAIN
-                                            : option == UNIQUE ? TABLE_INDEX_UNIQUE
-                                                               : TABLE_INDEX_DROP};
+    wanted.index[wanted.indexes++] = (struct table_index_option){fields, kind};
     return NULL;
 }
 
-#define TAKE(name, option, result)                                                                 \
-    static const char *name(struct cli *cli, const char *value)                                    \
-    {                                                                                              \
-        (void)cli, (void)value;                                                                    \
-        given |= option;                                                                           \
-        return result;                                                                             \
-    }
-
-static uint64_t shards;
-static size_t level;
-TAKE(take_one, ONE, (wanted.one = true, NULL))
-TAKE(take_sort, SORT, (wanted.options.sort = value, NULL))
-TAKE(take_skip, SKIP, cli_take_number(value, 0, INT64_MAX, &wanted.options.skip))
-TAKE(take_limit, LIMIT, cli_take_number(value, 1, INT64_MAX, &wanted.options.limit))
-TAKE(take_after, AFTER, (wanted.options.after = value, NULL))
-TAKE(take_read, READ, cli_take_word(value, cli_level_names, CLI_COUNT(cli_level_names), &level))
-TAKE(take_index, INDEX, index_add(value, INDEX))
-TAKE(take_unique, UNIQUE, index_add(value, UNIQUE))
-TAKE(take_drop, DROP, index_add(value, DROP))
-TAKE(take_shards, SHARDS, cli_take_number(value, 1, TORC_TABLE_SHARDS_MAX, &shards))
-TAKE(take_omit, OMIT, (wanted.omit = value, NULL))
-TAKE(take_overwrite, OVERWRITE, (wanted.overwrite = true, NULL))
-TAKE(take_from, FROM, (wanted.from = value, NULL))
+CLI_TAKE(take_one, wanted.one = true)
+CLI_TAKE(take_sort, wanted.options.sort = value)
+CLI_PARSE(take_skip, cli_take_number(value, 0, INT64_MAX, &wanted.options.skip))
+CLI_PARSE(take_limit, cli_take_number(value, 1, INT64_MAX, &wanted.options.limit))
+CLI_TAKE(take_after, wanted.options.after = value)
+CLI_TAKE_WORD(take_read, wanted.options.level, cli_level_names)
+CLI_PARSE(take_index, index_add(value, TABLE_INDEX_PLAIN))
+CLI_PARSE(take_unique, index_add(value, TABLE_INDEX_UNIQUE))
+CLI_PARSE(take_drop, index_add(value, TABLE_INDEX_DROP))
+CLI_TAKE_NUMBER(take_shards, wanted.options.shards, 1, TORC_TABLE_SHARDS_MAX)
+CLI_TAKE(take_omit, wanted.omit = value)
+CLI_TAKE(take_overwrite, wanted.overwrite = true)
+CLI_TAKE(take_from, wanted.from = value)
 
 static const struct cli_row rows[] = {
     {"--one", NULL, "find, update, delete: only the first document that matches", 0, take_one},
@@ -350,76 +318,34 @@ static int run_explain(struct table_command *command)
     return status;
 }
 
-/* ---- the words ---- */
+/* ---- subcommands ---- */
 
-static const struct word {
-    const char *name, *arguments;
-    int least, most; /* arguments */
-    unsigned options;
-    int (*run)(struct table_command *command);
-} words[] = {
-    {"list", "", 0, 0, 0, table_run_list},
-    {"create", " NAME", 1, 1, INDEX | UNIQUE | SHARDS, table_run_create},
-    {"show", " NAME", 1, 1, 0, table_run_show},
-    {"index", " NAME [FIELDS]", 1, 2, INDEX | UNIQUE | DROP, table_run_index},
-    {"insert", " NAME [QUERY] DOCUMENT", 2, 3, 0, run_insert},
-    {"upsert", " NAME QUERY DOCUMENT", 3, 3, 0, run_insert},
-    {"find", " NAME [QUERY]", 1, 2, FINDING, run_find},
-    {"count", " NAME [QUERY]", 1, 2, READ, run_count},
-    {"explain", " NAME [QUERY]", 1, 2, FINDING, run_explain},
-    {"update", " NAME QUERY DOCUMENT", 3, 3, ONE | SORT, run_update},
-    {"replace", " NAME QUERY DOCUMENT", 3, 3, ONE | SORT, run_replace},
-    {"delete", " NAME QUERY", 2, 2, ONE | SORT, run_delete},
-    {"empty", " NAME", 1, 1, 0, run_empty},
-    {"remove", " NAME", 1, 1, 0, run_remove},
-    {"check", " NAME", 1, 1, 0, table_run_check},
-    {"import", " NAME FILE", 2, 2, INDEX | UNIQUE | SHARDS | OMIT | OVERWRITE, table_run_import},
-    {"export", " NAME FILE", 2, 2, FROM, table_run_export},
-};
-
-static int word_check(const struct cli *cli, const struct word *word)
+/* Checks what the table of subcommands cannot, opens the table, and calls `run`. */
+static int with_table(struct cli *cli, int (*run)(struct table_command *command))
 {
-    const int arguments = cli->arguments - 1;
-    if (arguments < word->least || arguments > word->most)
-        return CLI_FAIL(cli, CLI_USAGE, "%s; usage: torc table %s%s",
-            arguments < word->least ? "an argument is missing"
-                                    : "too many arguments (put JSON in single quotes)",
-            word->name, word->arguments);
-    if ((given & ~word->options) != 0)
-        return CLI_FAIL(cli, CLI_USAGE, "%s takes no %s: leave it out", word->name,
-            rows[__builtin_ctz(given & ~word->options)].name);
-    if ((given & (ONE | LIMIT)) == (ONE | LIMIT))
+    struct table_command *command = &wanted;
+    int status = CLI_DONE;
+    command->cli = cli;
+    command->name = cli->argument[0];
+    command->argument = cli->argument + 1;
+    if (command->one && command->options.limit != 0)
         return CLI_FAIL(cli, CLI_USAGE, "--one takes no --limit: leave one of them out");
-    if ((given & (ONE | SORT)) == SORT && (word->run == run_update || word->run == run_delete))
+    if (!command->one && command->options.sort != NULL && (run == run_update || run == run_delete))
         return CLI_FAIL(cli, CLI_USAGE,
-            "%s takes --sort only with --one, since it otherwise changes all matches", word->name);
-    if (arguments > 0 && !table_name_is_valid(cli->argument[1]))
+            "%s takes --sort only with --one, since it otherwise changes all matches",
+            cli->subcommand);
+    if (command->name != NULL && !table_name_is_valid(command->name))
         return CLI_FAIL(cli, CLI_USAGE,
             "a table's name has 1 to %u bytes of UTF-8, without a slash or control character",
             TORC_TABLE_NAME_BYTES_MAX);
-    const bool is_index = word->run == table_run_index && arguments == 2;
-    const char *fault = is_index ? index_add(cli->argument[2], INDEX) : NULL;
-    return fault == NULL ? CLI_DONE : CLI_FAIL(cli, CLI_USAGE, "%s: %s", cli->argument[2], fault);
-}
-
-static int run_table(struct cli *cli)
-{
-    const struct word *word = words;
-    while (strcmp(word->name, cli->argument[0]) != 0)
-        word++;
-    int status = word_check(cli, word);
-    if (status != CLI_DONE)
-        return status;
-    struct table_command *command = &wanted;
-    command->cli = cli;
-    command->name = cli->argument[1];
-    command->argument = command->name != NULL ? cli->argument + 2 : NULL;
-    command->options.level = (enum torc_read_level)level;
-    command->options.shards = (uint32_t)shards;
+    const bool has_index = run == table_run_index && cli->arguments == 2;
+    const char *fault = has_index ? index_add(cli->argument[1], TABLE_INDEX_PLAIN) : NULL;
+    if (fault != NULL)
+        return CLI_FAIL(cli, CLI_USAGE, "%s: %s", cli->argument[1], fault);
     command->bar = backup_bar_begin(cli);
     command->bar.unit = "documents";
     if (command->from != NULL)
-        return word->run(command);
+        return run(command);
     command->client = cli_connect(cli, &status);
     if (command->client == NULL)
         return status;
@@ -430,19 +356,71 @@ static int run_table(struct cli *cli)
              torc_table_open(command->client, command->bucket, command->name, &command->table) != 0)
         status = CLI_FAIL(cli, CLI_NO, "out of memory");
     else
-        status = word->run(command);
+        status = run(command);
     torc_table_close(command->table);
     torc_client_close(command->client);
     return status;
 }
 
+#define WITH_TABLE(name, run)                                                                      \
+    static int name(struct cli *cli)                                                               \
+    {                                                                                              \
+        return with_table(cli, run);                                                               \
+    }
+WITH_TABLE(on_list, table_run_list)
+WITH_TABLE(on_create, table_run_create)
+WITH_TABLE(on_show, table_run_show)
+WITH_TABLE(on_index, table_run_index)
+WITH_TABLE(on_insert, run_insert)
+WITH_TABLE(on_find, run_find)
+WITH_TABLE(on_count, run_count)
+WITH_TABLE(on_explain, run_explain)
+WITH_TABLE(on_update, run_update)
+WITH_TABLE(on_replace, run_replace)
+WITH_TABLE(on_delete, run_delete)
+WITH_TABLE(on_empty, run_empty)
+WITH_TABLE(on_remove, run_remove)
+WITH_TABLE(on_check, table_run_check)
+WITH_TABLE(on_import, table_run_import)
+WITH_TABLE(on_export, table_run_export)
+
+static const struct cli_subcommand subcommands[] = {
+    {"list", "", "", on_list, 0, "shows the tables of a bucket"},
+    {"create", "NAME [--index FIELDS] [--unique FIELDS] [--shards N]", "--index --unique --shards",
+        on_create, 0, "makes a table"},
+    {"show", "NAME", "", on_show, 0, "shows its indexes and counts its documents"},
+    {"index", "NAME [FIELDS] [--unique FIELDS] [--drop FIELDS]", "--index --unique --drop",
+        on_index, 0,
+        "adds or removes indexes while clients write. Without options, it finishes "
+        "those that were interrupted"},
+    {"insert", "NAME [QUERY] DOCUMENT", "", on_insert, 0,
+        "stores a document, and prints it with its _id; with a QUERY, as upsert"},
+    {"upsert", "NAME QUERY DOCUMENT", "", on_insert, 0,
+        "updates the first document that matches, or else inserts one"},
+    {"find", "NAME [QUERY]", "--one --sort --skip --limit --after --read", on_find, 0,
+        "prints the documents that match, one per line"},
+    {"count", "NAME [QUERY]", "--read", on_count, 0, "prints their number"},
+    {"explain", "NAME [QUERY]", "--one --sort --skip --limit --after --read", on_explain, 0,
+        "shows which index a find would use"},
+    {"update", "NAME QUERY DOCUMENT", "--one --sort", on_update, 0,
+        "sets fields in the documents that match, and removes those in the array "
+        "\"_unset\". Prints their number; with --one, the document"},
+    {"replace", "NAME QUERY DOCUMENT", "--one --sort", on_replace, 0,
+        "replaces all fields of the first document that matches"},
+    {"delete", "NAME QUERY [--one]", "--one --sort", on_delete, 0,
+        "deletes the documents that match, and prints their number"},
+    {"empty", "NAME", "", on_empty, 0, "deletes all documents"},
+    {"remove", "NAME", "", on_remove, 0, "removes the table"},
+    {"check", "NAME", "", on_check, 0, "compares documents and indexes, also while clients write"},
+    {"import", "NAME FILE", "--index --unique --shards --omit --overwrite", on_import, 0,
+        "inserts the documents of a FILE, or of - for standard input: lines of "
+        "JSON, a JSON array, or an exported file. Creates the table if it is missing"},
+    {"export", "NAME FILE [--from BACKUP]", "--from", on_export, 0,
+        "writes an SQLite file with the columns _id and document"},
+    {0}};
+
 const struct cli_verb cli_verbs_table[] = {
     {.name = "table",
-        .usage = "list\ncreate NAME [--index FIELDS] [--unique FIELDS] [--shards N]\n"
-                 "index NAME [--index FIELDS] [--unique FIELDS] [--drop FIELDS]\n"
-                 "insert NAME DOCUMENT\nfind|count|explain NAME [QUERY]\n"
-                 "update|replace|upsert NAME QUERY DOCUMENT\ndelete NAME QUERY [--one]\n"
-                 "show|check|empty|remove NAME\nimport NAME FILE\nexport NAME FILE [--from BACKUP]",
         .what = "store JSON documents in tables, with indexes and queries",
         .more =
             "A DOCUMENT is a JSON object of up to 512 KiB, or - to read one from standard input. "
@@ -453,24 +431,7 @@ const struct cli_verb cli_verbs_table[] = {
             "FIELDS are written as +state-name or state,-name: ascending by state, then descending "
             "by name. An index also serves queries on its first fields alone. Indexes change the "
             "speed of a query, never its result.",
-        .words = CLI_ITEMS({"list", "shows the tables of a bucket"}, {"create", "makes a table"},
-            {"show", "shows its indexes and counts its documents"},
-            {"index", "adds or removes indexes while clients write. Without options, it finishes "
-                      "those that were interrupted"},
-            {"insert", "stores a document, and prints it with its _id; with a QUERY, as upsert"},
-            {"upsert", "updates the first document that matches, or else inserts one"},
-            {"find", "prints the documents that match, one per line"},
-            {"count", "prints their number"}, {"explain", "shows which index a find would use"},
-            {"update", "sets fields in the documents that match, and removes those in the array "
-                       "\"_unset\". Prints their number; with --one, the document"},
-            {"replace", "replaces all fields of the first document that matches"},
-            {"delete", "deletes the documents that match, and prints their number"},
-            {"empty", "deletes all documents"}, {"remove", "removes the table"},
-            {"check", "compares documents and indexes, also while clients write"},
-            {"import",
-                "inserts the documents of a FILE, or of - for standard input: lines of "
-                "JSON, a JSON array, or an exported file. Creates the table if it is missing"},
-            {"export", "writes an SQLite file with the columns _id and document"}),
+        .subcommands = subcommands,
         .fields = CLI_ITEMS({"count", "documents that were found, changed, imported or exported"},
             {"document", "calls on one document: that document, or null"},
             {"documents, cursor", "find: an array; the CURSOR for --after, or null"},
@@ -494,8 +455,5 @@ const struct cli_verb cli_verbs_table[] = {
             {"table export users users.db", "writes a file for sqlite3"}),
         .also = "tables collection find insert query sql",
         .options = CLI_CLUSTER | CLI_BUCKET,
-        .own = rows,
-        .arguments_min = 1,
-        .arguments_max = 64,
-        .run = run_table},
+        .own = rows},
     {0}};

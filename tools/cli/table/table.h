@@ -29,7 +29,7 @@ struct table_command {
     uint32_t indexes;
     struct table_index_option {
         const char *fields;
-        enum { TABLE_INDEX_PLAIN, TABLE_INDEX_UNIQUE, TABLE_INDEX_DROP } kind;
+        enum table_index_change { TABLE_INDEX_PLAIN, TABLE_INDEX_UNIQUE, TABLE_INDEX_DROP } kind;
     } index[2 * TORC_TABLE_INDEXES_MAX];
 
     struct backup_bar bar;
