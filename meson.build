@@ -48,6 +48,7 @@ subdir('include/torc')
 subdir('engine')
 subdir('lib')
 subdir('drivers')
+subdir('lib/backup')
 if not is_whole
   subdir_done()
 endif

@@ -6,11 +6,11 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include "tools/cli/backup/frozen.h"
+#include "lib/backup/frozen.h"
 
 static int stepped_run(struct frozen_scan *scan);
 #define frozen_run stepped_run
-#include "tools/cli/backup/backup_cluster.c" /* NOLINT(bugprone-suspicious-include) */
+#include "lib/backup/backup_cluster.c" /* NOLINT(bugprone-suspicious-include) */
 #undef frozen_run
 
 static int stepped_run(struct frozen_scan *scan)

@@ -9,7 +9,7 @@ cli_dep = declare_dependency(link_with: cli_parts, include_directories: [include
   dependencies: [libtorc_dep, host_config_dep, options_dep, load_generator_dep])
 # All but main.
 hiredis = dependency('hiredis', include_type: 'system')
-torc_verbs = static_library('torc_verbs', files(
+torc_verbs = static_library('torc_verbs', backup_sources, files(
   # the cluster and its members
   'admin/bucket_view.c', 'admin/change.c', 'admin/cmd_account.c', 'admin/cmd_bucket.c', 'admin/cmd_cluster.c',
   'admin/cmd_compare.c', 'admin/cmd_member.c', 'admin/cmd_partition.c', 'admin/cmd_ring.c', 'admin/cmd_snapshot.c',
@@ -17,19 +17,16 @@ torc_verbs = static_library('torc_verbs', files(
   'admin/plan.c', 'admin/recover.c', 'admin/ring_view.c', 'admin/stats_view.c', 'admin/status.c',
   'admin/status_view.c', 'admin/transfers.c', 'admin/transfers_view.c',
   # backup and restore
-  'backup/backup_cluster.c', 'backup/backup_counts.c', 'backup/backup_directories.c', 'backup/backup_read.c',
-  'backup/backup_replicas.c', 'backup/backup_spool.c', 'backup/backup_summary.c', 'backup/backup_write.c',
-  'backup/cmd_backup.c', 'backup/frozen.c', 'backup/item_table.c', 'backup/items.c', 'backup/key_writer.c',
-  'backup/restore.c', 'backup/restore_buckets.c', 'backup/stopped_node.c',
+  'backup/cmd_backup.c',
   # loads
   'bench/bench_clients.c', 'bench/bench_options.c', 'bench/bench_report.c', 'bench/bench_trial.c',
   'bench/cmd_bench.c', 'bench/cmd_load.c', 'bench/load_mix.c',
   # keys, transactions and watches
   'data/cmd_call.c', 'data/cmd_kv.c', 'data/cmd_scan.c', 'data/cmd_tx.c', 'data/cmd_watch.c',
-  'data/collection_read.c', 'data/collection_view.c', 'data/scan_ahead.c', 'data/scan_frozen.c', 'data/tx_run.c',
+  'data/collection_view.c', 'data/scan_ahead.c', 'data/scan_frozen.c', 'data/tx_run.c',
   # this host and its files
   'host/check_device.c', 'host/check_facts.c', 'host/check_host.c', 'host/check_net.c', 'host/check_xdp.c',
-  'host/cmd_check.c', 'host/cmd_key.c', 'host/cmd_log.c', 'host/log.c', 'host/log_raft.c', 'host/log_records.c',
+  'host/cmd_check.c', 'host/cmd_key.c', 'host/cmd_log.c', 'host/log.c', 'host/log_records.c',
   'host/log_worker.c',
   # copies of a Redis
   'import/cmd_import.c', 'import/redis_source.c', 'import/redis_url.c',

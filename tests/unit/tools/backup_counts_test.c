@@ -2,8 +2,8 @@
  *
  * T18: which counts before and after a round show that it has only whole transactions.
  */
+#include "lib/backup/backup_counts.h"
 #include "tests/harness/group.h"
-#include "tools/cli/backup/backup_counts.h"
 
 #define COUNTS(...)                                                                                \
     (&(struct backup_counts){.partition = (struct partition_counts[]){__VA_ARGS__},                \

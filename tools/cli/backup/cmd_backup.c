@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "drivers/config/units.h"
-#include "tools/cli/backup/backup_source.h"
-#include "tools/cli/backup/frozen.h"
-#include "tools/cli/backup/restore.h"
+#include "lib/backup/backup_source.h"
+#include "lib/backup/frozen.h"
+#include "lib/backup/restore.h"
 
 static struct backup_options chosen;
 static bool has_wait, verifies;

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tools/cli/backup/frozen.h"
+#include "lib/backup/frozen.h"
 #include "tools/cli/data/scan.h"
 
 struct print {

@@ -8,11 +8,11 @@
 #include <string.h>
 
 #include "engine/wire/level.h"
+#include "lib/backup/frozen.h"
+#include "lib/backup/item_table.h"
+#include "lib/backup/key_writer.h"
+#include "lib/backup/restore.h"
 #include "lib/client/client_host.h"
-#include "tools/cli/backup/frozen.h"
-#include "tools/cli/backup/item_table.h"
-#include "tools/cli/backup/key_writer.h"
-#include "tools/cli/backup/restore.h"
 #include "tools/cli/import/redis_source.h"
 
 #define NAMED_MAX        10u   /* keys that are named on stderr, of each kind */

@@ -15,7 +15,7 @@
 #include <string.h>
 
 #include "drivers/config/printable.h"
-#include "tools/cli/backup/item_table.h"
+#include "lib/backup/item_table.h"
 #include "tools/common/redis_layout.h"
 
 #define SCAN_KEYS       128

@@ -8,7 +8,7 @@
 #ifndef CLI_IMPORT_REDIS_SOURCE_H
 #define CLI_IMPORT_REDIS_SOURCE_H
 
-#include "tools/cli/backup/items.h"
+#include "lib/backup/items.h"
 
 #define REDIS_DATABASES  256u /* that torc-redis can serve */
 #define REDIS_ANY        (-1)

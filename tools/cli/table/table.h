@@ -11,9 +11,9 @@
 
 #include <iconv.h>
 
+#include "lib/backup/backup.h"
 #include "lib/table/client.h"
 #include "lib/table/schema.h"
-#include "tools/cli/backup/backup.h"
 
 struct table_command {
     const struct cli *cli;

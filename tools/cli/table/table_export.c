@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "engine/base/assert.h"
-#include "tools/cli/backup/frozen.h"
-#include "tools/cli/backup/items.h"
+#include "lib/backup/frozen.h"
+#include "lib/backup/items.h"
 #include "tools/cli/table/table.h"
 
 struct exporter {

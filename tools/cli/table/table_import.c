@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "engine/ring/ring.h"
+#include "lib/backup/restore.h"
 #include "lib/table/document.h"
-#include "tools/cli/backup/restore.h"
 #include "tools/cli/table/table.h"
 
 #define WINDOW       512u

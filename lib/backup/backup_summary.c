@@ -9,7 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "tools/cli/backup/backup.h"
+#include "lib/backup/backup.h"
 
 #define BAR_CELLS 30u
 #define BAR_NS    UINT64_C(100000000)

@@ -11,10 +11,10 @@
 #include "engine/kv/kv.h"
 #include "engine/services/service.h"
 #include "engine/storage/journal.h"
+#include "lib/backup/backup_source.h"
+#include "lib/backup/item_table.h"
+#include "lib/backup/stopped_node.h"
 #include "lib/client/client_host.h"
-#include "tools/cli/backup/backup_source.h"
-#include "tools/cli/backup/item_table.h"
-#include "tools/cli/backup/stopped_node.h"
 
 struct directories {
     const struct cli *cli;

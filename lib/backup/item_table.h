@@ -3,8 +3,8 @@
  * Copies of items in memory, found by bucket and key. A page and a key may have the same bytes, and
  * are two items.
  */
-#ifndef CLI_BACKUP_ITEM_TABLE_H
-#define CLI_BACKUP_ITEM_TABLE_H
+#ifndef BACKUP_ITEM_TABLE_H
+#define BACKUP_ITEM_TABLE_H
 
 #include "engine/kv/tree/kv_elements.h"
 

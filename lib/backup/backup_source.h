@@ -2,10 +2,10 @@
  *
  * Where the keys of a backup come from: a running cluster, or data directories.
  */
-#ifndef CLI_BACKUP_BACKUP_SOURCE_H
-#define CLI_BACKUP_BACKUP_SOURCE_H
+#ifndef BACKUP_BACKUP_SOURCE_H
+#define BACKUP_BACKUP_SOURCE_H
 
-#include "tools/cli/backup/backup.h"
+#include "lib/backup/backup.h"
 
 /* The values of an option that may be repeated. */
 struct backup_list {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-#include "tools/cli/backup/item_table.h"
+#include "lib/backup/item_table.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -6,8 +6,8 @@
  *
  * frozen_each_key (frozen.h) and backup_each_key (backup.h) are the usual ways to use it.
  */
-#ifndef CLI_BACKUP_ITEMS_H
-#define CLI_BACKUP_ITEMS_H
+#ifndef BACKUP_ITEMS_H
+#define BACKUP_ITEMS_H
 
 #include <torc/actions.h>
 

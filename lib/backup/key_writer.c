@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-#include "tools/cli/backup/key_writer.h"
+#include "lib/backup/key_writer.h"
 
 #include <stdlib.h>
 #include <string.h>

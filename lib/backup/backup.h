@@ -5,15 +5,15 @@
  *
  *   head | bucket ... | records or gap ... | end
  */
-#ifndef CLI_BACKUP_BACKUP_H
-#define CLI_BACKUP_BACKUP_H
+#ifndef BACKUP_BACKUP_H
+#define BACKUP_BACKUP_H
 
 #include <assert.h>
 
 #include <torc/scan.h>
 
 #include "engine/wire/messages.h"
-#include "tools/cli/backup/items.h"
+#include "lib/backup/items.h"
 
 #define BACKUP_MAGIC    "TORCBKUP" /* 8 bytes, with which each block begins */
 #define BACKUP_VERSION  1u

@@ -4,8 +4,8 @@
  * transactions; and the pause that lets them stand still. An anchor may be in any partition, also
  * in one that the backup does not save.
  */
-#ifndef CLI_BACKUP_BACKUP_COUNTS_H
-#define CLI_BACKUP_BACKUP_COUNTS_H
+#ifndef BACKUP_BACKUP_COUNTS_H
+#define BACKUP_BACKUP_COUNTS_H
 
 #include "engine/ring/ring.h"
 #include "engine/wire/tx.h"

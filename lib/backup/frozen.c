@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-#include "tools/cli/backup/frozen.h"
+#include "lib/backup/frozen.h"
 
 #include <stdlib.h>
 #include <string.h>

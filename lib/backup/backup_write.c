@@ -14,7 +14,7 @@
 
 #include "engine/kv/kv.h"
 #include "engine/wire/crc.h"
-#include "tools/cli/backup/backup.h"
+#include "lib/backup/backup.h"
 
 #define CRC_FROM   offsetof(struct backup_block, version)
 #define LINKS_MAX  40u    /* symbolic links in a row, as in Linux */

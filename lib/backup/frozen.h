@@ -4,12 +4,12 @@
  * If the cluster drops the snapshot of a partition, the partition is read again before the caller
  * gets it. A worker keeps one snapshot for clients, so each worker serves one reader at a time.
  */
-#ifndef CLI_BACKUP_FROZEN_H
-#define CLI_BACKUP_FROZEN_H
+#ifndef BACKUP_FROZEN_H
+#define BACKUP_FROZEN_H
 
 #include <torc/scan.h>
 
-#include "tools/cli/backup/items.h"
+#include "lib/backup/items.h"
 
 /* What pieces of a scan had, one behind the other. */
 #define FROZEN_CHUNK_BYTES 262144u

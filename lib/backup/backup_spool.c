@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-#include "tools/cli/backup/backup_spool.h"
+#include "lib/backup/backup_spool.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -11,7 +11,7 @@
 #include "engine/base/mutant.h"
 #include "engine/kv/kv_scan_changes.h"
 #include "engine/ring/range.h"
-#include "tools/cli/backup/item_table.h"
+#include "lib/backup/item_table.h"
 
 #define NO_PASS UINT32_MAX
 

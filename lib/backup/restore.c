@@ -12,9 +12,9 @@
 
 #include "engine/ring/range.h"
 #include "engine/wire/level.h"
+#include "lib/backup/key_writer.h"
+#include "lib/backup/restore.h"
 #include "lib/client/client_host.h"
-#include "tools/cli/backup/key_writer.h"
-#include "tools/cli/backup/restore.h"
 
 /* Programs may remember versions that were given between the backup and the loss of the cluster. So
  * versions begin this far above the file's highest. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-#include "tools/cli/backup/backup_counts.h"
+#include "lib/backup/backup_counts.h"
 
 #include <stdlib.h>
 #include <string.h>

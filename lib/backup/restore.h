@@ -2,10 +2,10 @@
  *
  * The verb restore: its buckets (restore_buckets.c), and then its keys (restore.c).
  */
-#ifndef CLI_BACKUP_RESTORE_H
-#define CLI_BACKUP_RESTORE_H
+#ifndef BACKUP_RESTORE_H
+#define BACKUP_RESTORE_H
 
-#include "tools/cli/backup/backup.h"
+#include "lib/backup/backup.h"
 
 #define RESTORE_PATIENCE_NS UINT64_C(30000000000) /* for each step: a node may fail meanwhile */
 

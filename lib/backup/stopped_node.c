@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-#include "tools/cli/backup/stopped_node.h"
+#include "lib/backup/stopped_node.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

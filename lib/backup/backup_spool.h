@@ -6,11 +6,11 @@
  *
  * Functions that return false or NULL have printed a line on stderr.
  */
-#ifndef CLI_BACKUP_BACKUP_SPOOL_H
-#define CLI_BACKUP_BACKUP_SPOOL_H
+#ifndef BACKUP_BACKUP_SPOOL_H
+#define BACKUP_BACKUP_SPOOL_H
 
-#include "tools/cli/backup/backup.h"
-#include "tools/cli/backup/frozen.h"
+#include "lib/backup/backup.h"
+#include "lib/backup/frozen.h"
 
 struct backup_spool;
 

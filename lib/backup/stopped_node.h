@@ -5,8 +5,8 @@
  *
  * Functions that return false have printed a line on stderr.
  */
-#ifndef CLI_BACKUP_STOPPED_NODE_H
-#define CLI_BACKUP_STOPPED_NODE_H
+#ifndef BACKUP_STOPPED_NODE_H
+#define BACKUP_STOPPED_NODE_H
 
 #include "engine/cluster/state.h"
 #include "engine/node/recovery/salvage.h"

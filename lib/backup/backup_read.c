@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "tools/cli/backup/backup.h"
+#include "lib/backup/backup.h"
 
 #define COPY_BYTES 65536u
 

@@ -5,8 +5,8 @@
  */
 #include <string.h>
 
+#include "lib/backup/restore.h"
 #include "lib/client/client_host.h"
-#include "tools/cli/backup/restore.h"
 
 /* ---- the cluster's buckets ---- */
 

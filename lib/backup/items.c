@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-#include "tools/cli/backup/items.h"
+#include "lib/backup/items.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "drivers/config/printable.h"
-#include "tools/cli/backup/item_table.h"
+#include "lib/backup/item_table.h"
 
 struct items {
     const struct cli *cli;

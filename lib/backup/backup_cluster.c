@@ -15,10 +15,10 @@
 #include "engine/base/mutant.h"
 #include "engine/ring/range.h"
 #include "engine/wire/level.h"
+#include "lib/backup/backup_counts.h"
+#include "lib/backup/backup_source.h"
+#include "lib/backup/backup_spool.h"
 #include "lib/client/client_host.h"
-#include "tools/cli/backup/backup_counts.h"
-#include "tools/cli/backup/backup_source.h"
-#include "tools/cli/backup/backup_spool.h"
 
 #define FREE_ROUNDS     3u  /* of changes before a pause, at most */
 #define UNPAUSED_ROUNDS 16u /* of an account that may not pause */

@@ -5,10 +5,10 @@
  *
  * The functions copy what they get. They return false once a key has failed.
  */
-#ifndef CLI_BACKUP_KEY_WRITER_H
-#define CLI_BACKUP_KEY_WRITER_H
+#ifndef BACKUP_KEY_WRITER_H
+#define BACKUP_KEY_WRITER_H
 
-#include "tools/cli/backup/items.h"
+#include "lib/backup/items.h"
 
 #define KEY_WRITER_ELEMENTS 256u /* in one list, at most */
 

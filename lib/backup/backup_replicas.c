@@ -8,10 +8,10 @@
 #include <string.h>
 
 #include "engine/ring/range.h"
+#include "lib/backup/backup_counts.h"
+#include "lib/backup/backup_source.h"
+#include "lib/backup/item_table.h"
 #include "lib/client/client_host.h"
-#include "tools/cli/backup/backup_counts.h"
-#include "tools/cli/backup/backup_source.h"
-#include "tools/cli/backup/item_table.h"
 #include "tools/cli/data/collection.h"
 
 #define ROUNDS_MAX 16u /* of calls for a key that keeps changing; then the last answers count */
