@@ -9,9 +9,11 @@
 #define BACKUP_BACKUP_H
 
 #include <assert.h>
+#include <limits.h>
 
 #include <torc/scan.h>
 
+#include "engine/ring/ring.h"
 #include "engine/wire/messages.h"
 #include "lib/backup/items.h"
 
@@ -143,18 +145,13 @@ bool backup_summary_add(
     struct backup_summary *summary, uint16_t kind, const uint8_t *body, uint32_t bytes);
 void backup_summary_free(struct backup_summary *summary);
 
-/* Prints a line on stderr for each gap. */
-void backup_say_gaps(const struct cli *cli, const struct backup_summary *summary);
-/* Sets the fields that say what the backup lacks. */
-void backup_set_gaps(json_t *json, const struct backup_summary *summary);
-/* Returns "", or which keys were chosen, after "; ". */
-const char *backup_selection_text(const struct backup_summary *summary);
+/* Warns of each gap. */
+void backup_say_gaps(struct backup_job *job, const struct backup_summary *summary);
 
 /* ---- backup_write.c ---- */
 
-/* Functions that return false have printed a line on stderr. */
 struct backup_writer {
-    const struct cli *cli;
+    struct backup_job *job;
     char *path;    /* of the file, behind all symbolic links; NULL: standard output */
     char *part;    /* PATH.part, until the file is finished */
     bool diverted; /* `path` got a suffix, since an incomplete backup replaces no file */
@@ -168,9 +165,10 @@ struct backup_writer {
     uint8_t body[BACKUP_BODY_MAX / 4];
 };
 
-/* *writer must be all 0. "-" is standard output. Call backup_destroy in any case. */
-bool backup_create(struct backup_writer *writer, const struct cli *cli, const char *path);
+/* "-" is standard output. */
+struct backup_writer *backup_create(struct backup_job *job, const char *path);
 bool backup_write_head(struct backup_writer *writer, uint64_t cluster, uint8_t flags);
+bool backup_has_bucket(const struct torc_backup_options *options, const char *name);
 /* `first` is the cluster's bucket 0. */
 bool backup_write_bucket(struct backup_writer *writer, const struct torc_bucket_info *bucket,
     const struct torc_bucket_info *first);
@@ -189,18 +187,20 @@ bool backup_write_gaps(struct backup_writer *writer, const uint16_t *bucket, uin
     const uint8_t *reason, uint32_t partitions);
 /* Ends and syncs the file, and gives it its name. */
 bool backup_finish(struct backup_writer *writer);
-/* Removes the file, unless it was finished. */
+/* Removes the file, unless it was finished. Takes NULL. */
 void backup_destroy(struct backup_writer *writer);
 
 /* Returns the checksum of a block. */
 uint32_t backup_crc(const struct backup_block *block, const void *body);
+/* Creates an unlinked file beside another one, or for NULL in $TMPDIR. -1, with errno. */
+int backup_temporary(const char *beside, char path[PATH_MAX]);
 /* False, with errno: not all bytes were written. */
 bool backup_write_all(int file, const void *bytes, size_t count);
 
 /* ---- backup_read.c ---- */
 
 struct backup_reader {
-    const struct cli *cli;
+    struct backup_job *job;
     const char *path;
     int file;
     uint64_t bytes;  /* of the file */
@@ -209,34 +209,15 @@ struct backup_reader {
     bool ended;      /* the last one was the end */
     struct backup_block block;
     uint8_t *body; /* of the block that was read last: BACKUP_BODY_MAX */
+    struct backup_summary *summary;
 };
 
-/* "-" is standard input. A pipe is copied to a temporary file first. False after a line on stderr.
- */
-bool backup_open(struct backup_reader *reader, const struct cli *cli, const char *path);
-/* Reads and checks the next block. False: there is none behind the end, or a line on stderr says
- * what is wrong with the file, and where; then `ended` is false. */
-bool backup_read(struct backup_reader *reader);
+/* Opens a file, and checks all of it. "-" is standard input. A pipe is copied to a temporary file
+ * first. Call backup_close in any case. */
+bool backup_open(struct backup_reader *reader, struct backup_job *job, const char *path);
 void backup_close(struct backup_reader *reader);
 
-/* Reads all of it. False after a line on stderr. Leaves the reader at the beginning. */
-bool backup_check(struct backup_reader *reader, struct backup_summary *summary);
-/* Reads all keys of a file that was checked, and leaves the reader at the beginning. False after a
- * line on stderr. */
+/* Reads all keys, and leaves the reader at the beginning. */
 bool backup_each_key(struct backup_reader *reader, stored_take *take, void *context);
-
-/* ---- backup_summary.c: progress and times, for people ---- */
-
-/* A progress bar on the terminal, drawn at most ten times a second. `done` == `all` erases it. */
-struct backup_bar {
-    uint64_t begun_ns, drawn_ns;
-    bool shown;
-    const char *unit; /* of the count beside the bar */
-};
-struct backup_bar backup_bar_begin(const struct cli *cli);
-void backup_bar_draw(struct backup_bar *bar, uint64_t done, uint64_t all, uint64_t keys);
-
-/* "2026-12-21 22:31:02 UTC" */
-void backup_time_text(uint64_t ms, char text[32]);
 
 #endif

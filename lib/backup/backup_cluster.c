@@ -31,8 +31,8 @@
 #define BREAK_NS        UINT64_C(1000000000) /* between two pauses */
 
 struct cluster {
-    const struct cli *cli;
-    const struct backup_options *options;
+    struct backup_job *job;
+    const struct torc_backup_options *options;
     struct torc_account account;      /* of the client; all 0 if it has none */
     uint16_t class[RING_BUCKETS_MAX]; /* of each bucket of the file */
     uint16_t asked;                   /* the bucket that the scan names */
@@ -50,26 +50,27 @@ struct cluster {
 
 /* ---- buckets ---- */
 
-/* Finds out what the client's account may read, if it has one. Returns the exit status. */
-static int learn_account(struct cluster *cluster)
+/* Finds out what the client's account may read, if it has one. */
+static bool learn_account(struct cluster *cluster)
 {
-    const struct cli *cli = cluster->cli;
+    struct backup_job *job = cluster->job;
     const struct torc_account *account = &cluster->account;
-    const int code = torc_client_account(cluster->group.client, cli->timeout_ns, &cluster->account);
+    const int code =
+        torc_client_account(cluster->group.client, job->options.timeout_ns, &cluster->account);
     if (code == -TORC_ENOTFOUND)
-        return CLI_DONE;
+        return true;
     if (code != 0)
-        return CLI_FAIL(
-            cli, CLI_UNREACHABLE, "the account cannot be looked up: %s", torc_strerror(code));
+        return BACKUP_FAIL(
+            job, TORC_ETIMEDOUT, "the account cannot be looked up: %s", torc_strerror(code));
     if ((account->rights & TORC_RIGHT_READ) == 0 ||
         (account->prefixes > 1 && *cluster->options->prefix == 0))
-        return CLI_FAIL(cli, CLI_NO,
+        return BACKUP_FAIL(job, TORC_EREFUSED,
             "account %s cannot make a backup: that needs the read right, and at most one prefix, "
             "or --prefix",
             account->name);
     if (account->prefixes != 0 || account->buckets != 0)
-        cli_say(cli, "the backup has only the keys that account %s may read", account->name);
-    return CLI_DONE;
+        BACKUP_WARN(job, "the backup has only the keys that account %s may read", account->name);
+    return true;
 }
 
 static bool may_read(const struct torc_account *account, uint16_t bucket)
@@ -89,13 +90,15 @@ static bool reads_alone(const struct cluster *cluster, uint16_t bucket)
 /* True if the client may read each bucket that the options name. */
 static bool check_buckets(const struct cluster *cluster)
 {
-    const struct backup_list *names = &cluster->options->buckets;
+    const struct torc_names *names = &cluster->options->buckets;
     for (uint32_t i = 0; i < names->count; i++) {
         uint16_t id;
-        if (!cli_find_bucket(cluster->cli, cluster->group.client, names->item[i], &id))
-            return false;
+        if (torc_client_bucket(
+                cluster->group.client, names->item[i], cluster->options->timeout_ns, &id) != 0)
+            return BACKUP_FAIL(cluster->job, TORC_EREFUSED,
+                "there is no bucket %s: torc bucket list shows those that exist", names->item[i]);
         if (!may_read(&cluster->account, id))
-            return CLI_FAIL(cluster->cli, false, "account %s may not read bucket %s",
+            return BACKUP_FAIL(cluster->job, TORC_EREFUSED, "account %s may not read bucket %s",
                 cluster->account.name, names->item[i]);
     }
     return true;
@@ -107,19 +110,18 @@ static bool write_buckets(struct cluster *cluster)
     const struct ring *ring = client_ring_table(group->client);
     struct torc_bucket_info first, info;
     bool counted[RING_CLASSES_MAX] = {false};
-    const uint8_t flags = backup_flags_of(cluster->options) |
-                          (cluster->account.buckets != 0 ? BACKUP_SOME_BUCKETS : 0) |
+    const uint8_t flags = (cluster->account.buckets != 0 ? BACKUP_SOME_BUCKETS : 0) |
                           (cluster->account.prefixes != 0 ? BACKUP_SOME_KEYS : 0);
     if (!backup_write_head(group->writer, ring->cluster, flags))
         return false;
     (void)torc_client_bucket_info(group->client, 0, &first);
-    group->bar_partitions = 0;
+    group->all_partitions = 0;
     for (uint32_t i = 0; torc_client_bucket_info(group->client, i, &info) == 0; i++) {
         if (ring->bucket[i].state != RING_BUCKET_SERVES || !may_read(&cluster->account, info.id) ||
             !backup_has_bucket(cluster->options, info.name))
             continue;
         if (!counted[info.group] || reads_alone(cluster, info.id))
-            group->bar_partitions += info.partitions;
+            group->all_partitions += info.partitions;
         counted[info.group] = true;
         cluster->class[group->writer->summary.buckets] = info.group;
         if (!backup_write_bucket(group->writer, &info, &first))
@@ -145,9 +147,8 @@ static bool take_partition(void *context, const struct frozen_partition *partiti
         return true;
     group->writer->partitions += partition->is_last;
     cluster->spooled_keys += cluster->spool != NULL ? partition->keys : 0;
-    backup_bar_draw(&group->bar, group->writer->partitions, group->bar_partitions,
+    return backup_progress(cluster->job, group->writer->partitions, group->all_partitions,
         group->writer->summary.keys + cluster->spooled_keys);
-    return true;
 }
 
 static void note_unread(void *context, uint32_t partition, uint32_t rest)
@@ -178,37 +179,37 @@ static bool choose_bucket(void *context)
 static void renew_pause(void *context)
 {
     struct cluster *cluster = context;
-    if (cluster->renew_ns == 0 || cli_now_ns() < cluster->renew_ns)
+    if (cluster->renew_ns == 0 || client_now_ns() < cluster->renew_ns)
         return;
-    cluster->renew_ns = cli_now_ns() + RENEW_NS;
+    cluster->renew_ns = client_now_ns() + RENEW_NS;
     if (!MUTANT(backup_never_pauses))
-        backup_pause(cluster->group.client, WIRE_PAUSE_MS_MAX);
+        backup_pause(cluster->group.client, BACKUP_PAUSE_RENEW);
 }
 
-static int read_group(struct cluster *cluster)
+static bool read_group(struct cluster *cluster)
 {
     struct backup_group *group = &cluster->group;
     const bool has_waited = group->writer->summary.gaps != NULL || cluster->renew_ns != 0;
-    struct frozen_scan scan = {.cli = cluster->cli,
+    struct frozen_scan scan = {.job = cluster->job,
         .client = group->client,
         .scan = {.prefix = group->prefix,
             .prefix_bytes = strlen(group->prefix),
             .records = true,
             .all_buckets = group->buckets > 1},
         .since = cluster->spool != NULL ? cluster->since : NULL,
-        .tick = renew_pause,
+        .tick = cluster->renew_ns != 0 ? renew_pause : NULL,
         .take = take_partition,
         .removed = choose_bucket,
         .unread = note_unread,
         .context = cluster,
         .patience_ns = has_waited ? 0 : cluster->options->wait_ns};
     if (!choose_bucket(cluster))
-        return CLI_DONE;
+        return true;
     /* The bucket of a service has no transactions, and tells no changes. */
     if (cluster->is_repeated && !frozen_has_items(group->client, cluster->asked))
-        return backup_spool_repeat(cluster->spool, group->bucket[0]) ? CLI_DONE : CLI_NO;
+        return backup_spool_repeat(cluster->spool, group->bucket[0]);
     const struct ring_class *class = client_bucket_class(group->client, cluster->asked);
-    group->bar_partitions += class->partitions - group->partitions;
+    group->all_partitions += class->partitions - group->partitions;
     group->partitions = class->partitions;
     group->roots = ring_roots(class);
     for (uint32_t p = 0; p < class->partitions; p++)
@@ -216,23 +217,21 @@ static int read_group(struct cluster *cluster)
     memset(group->reason, BACKUP_FINE, group->partitions);
     if (cluster->spool != NULL)
         backup_spool_group(cluster->spool, group->bucket[0], class, cluster->since);
-    const int status = frozen_run(&scan);
-    if (status != CLI_DONE || cluster->is_repeated)
-        return status;
+    const bool fine = frozen_run(&scan) == 0;
+    if (!fine || cluster->is_repeated)
+        return fine;
     return backup_replicas(group) && backup_write_gaps(group->writer, group->bucket, group->buckets,
-                                         group->reason, group->partitions)
-               ? CLI_DONE
-               : CLI_NO;
+                                         group->reason, group->partitions);
 }
 
 /* Calls `visit` for each group: the buckets of a class, or a bucket that is read alone. */
-static int each_group(struct cluster *cluster, int (*visit)(struct cluster *))
+static bool each_group(struct cluster *cluster, bool (*visit)(struct cluster *))
 {
     struct backup_group *group = &cluster->group;
     const struct backup_summary *file = &group->writer->summary;
     bool grouped[RING_BUCKETS_MAX] = {false};
-    int status = CLI_DONE;
-    for (uint32_t first = 0; first < file->buckets && status == CLI_DONE; first++) {
+    bool fine = true;
+    for (uint32_t first = 0; first < file->buckets && fine; first++) {
         if (grouped[first])
             continue;
         const uint32_t end =
@@ -245,16 +244,16 @@ static int each_group(struct cluster *cluster, int (*visit)(struct cluster *))
             grouped[i] = true;
             group->bucket[group->buckets++] = file->bucket[i].id;
         }
-        status = visit(cluster);
+        fine = visit(cluster);
     }
-    return status;
+    return fine;
 }
 
 /* ---- whole transactions ---- */
 
-static int read_counts(struct cluster *cluster, struct backup_counts *counts)
+static bool read_counts(struct cluster *cluster, struct backup_counts *counts)
 {
-    const uint64_t timeout_ns = cluster->cli->timeout_ns, wait_ns = cluster->options->wait_ns;
+    const uint64_t timeout_ns = cluster->options->timeout_ns, wait_ns = cluster->options->wait_ns;
     /* Partitions that have answered before are worth the wait. */
     const bool is_patient = counts == &cluster->after && cluster->before.silent == 0 &&
                             !cluster->has_unread && cluster->renew_ns == 0 && wait_ns > timeout_ns;
@@ -262,156 +261,147 @@ static int read_counts(struct cluster *cluster, struct backup_counts *counts)
     if (counts == &cluster->after)
         backup_renew_ring(cluster->group.client, timeout_ns);
     if (client_ring_table(cluster->group.client)->level < LEVEL_ACTIONS)
-        return CLI_DONE;
+        return true;
     if (backup_counts_read(counts, cluster->group.client, is_patient ? wait_ns : timeout_ns))
-        return CLI_DONE;
-    return CLI_FAIL(cluster->cli, CLI_NO, "out of memory");
+        return true;
+    return BACKUP_NO_MEMORY(cluster->job);
 }
 
 /* Reads all groups, and then the counts again. A repeated round that lacks a partition is dropped.
  * Sets *bytes to what the round has added to the spool. */
-static int read_round(struct cluster *cluster, uint64_t *bytes)
+static bool read_round(struct cluster *cluster, uint64_t *bytes)
 {
     cluster->has_unread = false;
-    int status = each_group(cluster, read_group);
+    bool fine = each_group(cluster, read_group);
     const bool is_kept =
         !cluster->is_repeated || !cluster->has_unread || MUTANT(backup_keeps_broken_round);
     *bytes = cluster->spool != NULL ? backup_spool_end_round(cluster->spool, is_kept) : 0;
     cluster->is_repeated = true;
-    if (status == CLI_DONE && is_kept)
-        status = read_counts(cluster, &cluster->after);
+    if (fine && is_kept)
+        fine = read_counts(cluster, &cluster->after);
     cluster->is_whole = is_kept && backup_counts_agree(&cluster->before, &cluster->after);
-    return status;
+    return fine;
 }
 
-static int repeat_round(struct cluster *cluster, uint64_t *bytes)
+static bool repeat_round(struct cluster *cluster, uint64_t *bytes)
 {
-    const uint64_t until_ns = cli_now_ns() + (cluster->renew_ns != 0 ? QUIET_NS : 0);
-    int status;
-    while ((status = read_counts(cluster, &cluster->before)) == CLI_DONE &&
-           cluster->before.committed != 0 && cli_now_ns() < until_ns)
+    const uint64_t until_ns = client_now_ns() + (cluster->renew_ns != 0 ? QUIET_NS : 0);
+    bool fine;
+    while ((fine = read_counts(cluster, &cluster->before)) && cluster->before.committed != 0 &&
+           client_now_ns() < until_ns)
         client_pause(cluster->group.client, QUIET_LOOK_NS, UINT64_MAX);
     if (cluster->renew_ns != 0 && cluster->before.committed != 0) {
-        backup_end_committed(&cluster->before, cluster->cli->timeout_ns);
-        return status;
+        backup_end_committed(&cluster->before, cluster->options->timeout_ns);
+        return fine;
     }
-    return status == CLI_DONE ? read_round(cluster, bytes) : status;
+    return fine && read_round(cluster, bytes);
 }
 
-static int read_in_pause(struct cluster *cluster)
+static bool read_in_pause(struct cluster *cluster)
 {
     struct torc_client *client = cluster->group.client;
-    int status = CLI_DONE;
+    bool fine = true;
     uint64_t bytes;
     cluster->renew_ns = 1;
-    for (uint32_t i = 0; i < PAUSED_ROUNDS && status == CLI_DONE && !cluster->is_whole; i++)
-        status = repeat_round(cluster, &bytes);
+    for (uint32_t i = 0; i < PAUSED_ROUNDS && fine && !cluster->is_whole; i++)
+        fine = repeat_round(cluster, &bytes);
     cluster->renew_ns = 0;
-    backup_pause(client, 1);
+    backup_pause(client, BACKUP_PAUSE_END);
     while (torc_client_pending(client) > 0)
         torc_client_poll(client, QUIET_LOOK_NS);
-    return status;
+    return fine;
 }
 
 /* Reads rounds of changes until one has only whole transactions, or gives up. */
-static int catch_up(struct cluster *cluster)
+static bool catch_up(struct cluster *cluster)
 {
     const bool may_pause =
         cluster->account.name[0] == 0 || (cluster->account.rights & TORC_RIGHT_ADMIN) != 0;
     uint64_t bytes = UINT64_MAX;
-    int status = CLI_DONE;
-    for (uint32_t i = 0; status == CLI_DONE && !cluster->is_whole && i < UNPAUSED_ROUNDS; i++) {
+    bool fine = true;
+    for (uint32_t i = 0; fine && !cluster->is_whole && i < UNPAUSED_ROUNDS; i++) {
         /* A short round calls for the pause. Without one, only short rounds are worth repeating. */
         const bool is_short = bytes <= SHORT_BYTES;
         if (may_pause ? is_short || i == FREE_ROUNDS : !is_short && i >= FREE_ROUNDS)
             break;
-        status = repeat_round(cluster, &bytes);
+        fine = repeat_round(cluster, &bytes);
     }
-    for (uint32_t i = 0; may_pause && i < PAUSES_MAX && status == CLI_DONE && !cluster->is_whole;
-         i++) {
+    for (uint32_t i = 0; may_pause && i < PAUSES_MAX && fine && !cluster->is_whole; i++) {
         if (i != 0)
             client_pause(cluster->group.client, BREAK_NS, UINT64_MAX);
-        status = read_in_pause(cluster);
+        fine = read_in_pause(cluster);
     }
-    if (status == CLI_DONE && !cluster->is_whole && !may_pause)
-        cli_say(cluster->cli, "account %s cannot pause transactions: that needs the admin right",
+    if (fine && !cluster->is_whole && !may_pause)
+        BACKUP_WARN(cluster->job,
+            "account %s cannot pause transactions: that needs the admin right",
             cluster->account.name);
-    return status;
+    return fine;
 }
 
-static int note_torn(struct cluster *cluster)
+static bool note_torn(struct cluster *cluster)
 {
     struct backup_group *group = &cluster->group;
     memset(group->reason, BACKUP_TORN, group->partitions);
     return backup_write_gaps(
-               group->writer, group->bucket, group->buckets, group->reason, group->partitions)
-               ? CLI_DONE
-               : CLI_NO;
+        group->writer, group->bucket, group->buckets, group->reason, group->partitions);
 }
 
 /* Writes the head, and reads the first round. Rounds need a spool, which costs a second copy. So it
  * is used only in a cluster that may have had a transaction over several partitions. */
-static int begin(struct cluster *cluster)
+static bool begin(struct cluster *cluster)
 {
     const struct backup_counts *counts = &cluster->before;
     uint64_t bytes;
-    const int status = read_counts(cluster, &cluster->before);
-    if (status != CLI_DONE || !write_buckets(cluster))
-        return CLI_NO;
+    if (!read_counts(cluster, &cluster->before) || !write_buckets(cluster))
+        return false;
     if (!cluster->options->no_pause &&
         (counts->decided != 0 || counts->holds != 0 || counts->silent != 0) &&
         (cluster->spool = backup_spool_create(cluster->group.writer)) == NULL)
-        return CLI_NO;
+        return false;
     cluster->is_repeated = false;
     return read_round(cluster, &bytes);
 }
 
-static int read_cluster(struct cluster *cluster)
+static bool read_cluster(struct cluster *cluster)
 {
     struct backup_writer *writer = cluster->group.writer;
-    int status = begin(cluster);
+    bool fine = begin(cluster);
     const bool wants_whole = !cluster->options->no_pause && writer->summary.gaps == NULL;
-    if (status == CLI_DONE && wants_whole && !cluster->is_whole && cluster->spool == NULL &&
+    if (fine && wants_whole && !cluster->is_whole && cluster->spool == NULL &&
         writer->part != NULL && !MUTANT(backup_never_rewinds))
-        status = backup_rewind(writer) ? begin(cluster) : CLI_NO; /* the first transaction came */
-    if (status == CLI_DONE && cluster->spool != NULL && writer->summary.gaps == NULL)
-        status = catch_up(cluster);
-    if (status == CLI_DONE && cluster->spool != NULL && !backup_spool_write(cluster->spool))
-        status = CLI_NO;
-    if (status == CLI_DONE && wants_whole && !cluster->is_whole)
-        status = each_group(cluster, note_torn);
+        fine = backup_rewind(writer) && begin(cluster); /* the first transaction came */
+    if (fine && cluster->spool != NULL && writer->summary.gaps == NULL)
+        fine = catch_up(cluster);
+    if (fine && cluster->spool != NULL && !backup_spool_write(cluster->spool))
+        fine = false;
+    if (fine && wants_whole && !cluster->is_whole)
+        fine = each_group(cluster, note_torn);
     /* Keys that were read one by one, or not at all, may be a part of any transaction. */
     const bool may_have_any = cluster->before.decided != 0 || cluster->before.silent != 0;
     writer->is_torn = !cluster->is_whole || (writer->summary.gaps != NULL && may_have_any);
-    if (status == CLI_DONE && cluster->after.prepared != 0)
-        cli_say(cluster->cli,
+    if (fine && cluster->after.prepared != 0)
+        BACKUP_WARN(cluster->job,
             "%" PRIu64 " prepared XA branches are not in the backup; torc tx list shows them",
             cluster->after.prepared);
-    return status;
+    return fine;
 }
 
-int backup_cluster(struct backup_writer *writer, const struct backup_options *options)
+bool backup_cluster(struct backup_writer *writer, struct torc_client *client)
 {
-    int status;
     struct cluster *cluster = calloc(1, sizeof *cluster);
     if (cluster == NULL)
-        return CLI_FAIL(writer->cli, CLI_NO, "out of memory");
+        return BACKUP_NO_MEMORY(writer->job);
     struct backup_group *group = &cluster->group;
-    cluster->cli = writer->cli;
-    cluster->options = options;
+    cluster->job = writer->job;
+    cluster->options = &writer->job->options;
     group->writer = writer;
-    group->prefix = options->prefix;
-    group->bar = backup_bar_begin(writer->cli);
-    group->client = cli_connect(writer->cli, &status);
-    if (status == CLI_DONE)
-        status = learn_account(cluster);
-    if (status == CLI_DONE)
-        status = check_buckets(cluster) ? read_cluster(cluster) : CLI_NO;
-    backup_bar_draw(&group->bar, 1, 1, 0);
-    torc_client_close(group->client);
+    group->prefix = cluster->options->prefix;
+    group->client = client;
+    const bool fine = learn_account(cluster) && check_buckets(cluster) && read_cluster(cluster) &&
+                      backup_progress(writer->job, 1, 1, writer->summary.keys);
     backup_spool_destroy(cluster->spool);
     backup_counts_free(&cluster->before);
     backup_counts_free(&cluster->after);
     free(cluster);
-    return status;
+    return fine;
 }

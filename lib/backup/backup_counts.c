@@ -182,15 +182,15 @@ static void ignore(void *context, const struct client_result *result)
     (void)context, (void)result;
 }
 
-void backup_pause(struct torc_client *client, uint32_t pause_ms)
+void backup_pause(struct torc_client *client, enum backup_pause step)
 {
-    static struct wire_verdict_ask ask; /* calls that are still in flight may ask for the same */
+    static const struct wire_verdict_ask asks[] = {
+        {.pause_ms = WIRE_PAUSE_MS_MAX}, {.pause_ms = 1}};
     struct backup_counts heads = {.client = client};
-    const struct client_call call = {.key = &ask,
+    const struct client_call call = {.key = &asks[step],
         .to = CLIENT_TO_HEAD,
         .deadline_ns = client_deadline(WIRE_PAUSE_MS_MAX * UINT64_C(1000000) / 4),
         .done = ignore};
-    ask.pause_ms = pause_ms;
     if (list_partitions(&heads))
         for (uint32_t i = 0; i < heads.partitions; i++)
             (void)submit(client, &heads.partition[i], call);

@@ -9,7 +9,7 @@
 
 #include "engine/ring/ring.h"
 #include "engine/wire/tx.h"
-#include "tools/cli/cli.h"
+#include "lib/backup/job.h"
 
 struct partition_counts {
     struct backup_counts *all;
@@ -45,8 +45,10 @@ void backup_counts_free(struct backup_counts *counts);
 /* True if what was read between these two has no half of a transaction. */
 bool backup_counts_agree(const struct backup_counts *before, const struct backup_counts *after);
 
-/* Asks all heads to refuse HOLDs for so long, and does not wait. Needs the admin right. */
-void backup_pause(struct torc_client *client, uint32_t pause_ms);
+/* Asks all heads to refuse HOLDs for a second, or no longer, and does not wait. Needs the admin
+ * right. */
+enum backup_pause { BACKUP_PAUSE_RENEW, BACKUP_PAUSE_END };
+void backup_pause(struct torc_client *client, enum backup_pause step);
 /* Ends committed transactions whose clients have left their records. Needs the admin right. */
 void backup_end_committed(const struct backup_counts *counts, uint64_t timeout_ns);
 

@@ -17,8 +17,8 @@
 #include "lib/client/client_host.h"
 
 struct directories {
-    const struct cli *cli;
-    const struct backup_options *options;
+    struct backup_job *job;
+    const struct torc_backup_options *options;
     struct backup_writer *writer;
     struct stopped_node *node;
     uint32_t nodes;
@@ -92,14 +92,14 @@ static bool choose_state(struct directories *all)
             newest = node;
     }
     if (newest == NULL)
-        return CLI_FAIL(all->cli, false,
+        return BACKUP_FAIL(all->job, TORC_EREFUSED,
             "%s has no Raft log that describes a cluster; add the directory of another node",
             all->node[0].path);
     for (uint32_t i = 0; i < all->nodes; i++) {
         const struct stopped_node *node = &all->node[i];
         if (node->disk->identity.cluster != newest->disk->identity.cluster ||
             (node != newest && node->state.claimed && !share_history(&node->state, &newest->state)))
-            return CLI_FAIL(all->cli, false,
+            return BACKUP_FAIL(all->job, TORC_EREFUSED,
                 "%s and %s belong to different clusters; back up each cluster by itself",
                 node->path, newest->path);
     }
@@ -111,12 +111,13 @@ static bool choose_state(struct directories *all)
 static bool write_buckets(struct directories *all)
 {
     const struct state *state = all->state;
-    const struct backup_list *names = &all->options->buckets;
+    const struct torc_names *names = &all->options->buckets;
     struct torc_bucket_info first, info;
     for (uint32_t i = 0; i < names->count; i++)
         if (state_bucket_named(state, names->item[i]) == NULL)
-            return CLI_FAIL(all->cli, false, "the cluster had no bucket %s", names->item[i]);
-    if (!backup_write_head(all->writer, state->cluster, backup_flags_of(all->options)))
+            return BACKUP_FAIL(
+                all->job, TORC_EREFUSED, "the cluster had no bucket %s", names->item[i]);
+    if (!backup_write_head(all->writer, state->cluster, BACKUP_OF_DIRECTORIES))
         return false;
     client_bucket_describe(&state->bucket[0], state_class(state, 0), &first);
     for (uint16_t i = 0; i < state->buckets; i++) {
@@ -151,14 +152,15 @@ static bool load_service(struct directories *all, const char *path)
     const struct torc_service_type *type =
         object != NULL ? dlsym(object, "torc_service_exported") : NULL;
     if (type == NULL)
-        return CLI_FAIL(all->cli, false, "--service: %s", dlerror());
+        return BACKUP_FAIL(all->job, TORC_EREFUSED, "--service: %s", dlerror());
     const char *wrong = service_wrong(type);
     if (wrong == NULL && !service_shares(type))
         wrong = "has memory of its own, and cannot be backed up";
     if (wrong != NULL)
-        return CLI_FAIL(all->cli, false, "%s: the service %s", path, wrong);
+        return BACKUP_FAIL(all->job, TORC_EREFUSED, "%s: the service %s", path, wrong);
     if (all->loaded == NODE_SERVICES_MAX)
-        return CLI_FAIL(all->cli, false, "a node has at most %u services", NODE_SERVICES_MAX);
+        return BACKUP_FAIL(
+            all->job, TORC_EREFUSED, "a node has at most %u services", NODE_SERVICES_MAX);
     all->services.type[all->loaded++] = type;
     return true;
 }
@@ -184,7 +186,7 @@ static bool load_services(struct directories *all)
             services->count == NODE_SERVICES_MAX)
             continue;
         if (i == 0)
-            return CLI_FAIL(all->cli, false,
+            return BACKUP_FAIL(all->job, TORC_EREFUSED,
                 "the cluster's keys are those of the service %s: name its shared object with "
                 "--service",
                 class->service);
@@ -247,7 +249,7 @@ static bool is_older(const struct directories *all, uint32_t place, const struct
         {(a->suspect & JOURNAL_DIFFERS) == 0, (b->suspect & JOURNAL_DIFFERS) == 0},
         {a->begun, b->begun}, {is_current(all, place, one), is_current(all, place, other)},
         {a->last_epoch, b->last_epoch}, {a->last, b->last}};
-    for (size_t i = 0; i < CLI_COUNT(ranks); i++)
+    for (size_t i = 0; i < sizeof ranks / sizeof *ranks; i++)
         if (ranks[i][0] != ranks[i][1])
             return ranks[i][0] < ranks[i][1];
     return false;
@@ -297,7 +299,7 @@ static bool note_record(void *context, const struct wire_doubt *record)
     memcpy(search->finding.id, &record->name, sizeof search->finding.id);
     const struct item_name name = {.key = {&search->finding, sizeof search->finding}};
     return item_table_add(&search->all->found, name, 0) != NULL ||
-           CLI_FAIL(search->all->cli, false, "out of memory");
+           BACKUP_NO_MEMORY(search->all->job);
 }
 
 /* Notes the commit records of a loaded node, also in buckets that are not saved. */
@@ -329,7 +331,7 @@ static bool choose_records(struct directories *all)
         const struct item_name name = {.key = {finding.id, sizeof finding.id}};
         if (all->source[finding.place] == &all->node[finding.node] &&
             item_table_add(&all->committed, name, 0) == NULL)
-            return CLI_FAIL(all->cli, false, "out of memory");
+            return BACKUP_NO_MEMORY(all->job);
     }
     return true;
 }
@@ -368,8 +370,9 @@ static bool end_hold(void *context, const struct wire_doubt *hold)
         return true;
     }
     return node_salvage_end(copy->node->engine, &copy->replica, hold) ||
-           CLI_FAIL(copy->all->cli, false, "%s: a transaction in partition %u is damaged",
-               copy->node->path, copy->where.number);
+           BACKUP_FAIL(copy->all->job, TORC_EREFUSED,
+               "%s: a transaction in partition %u is damaged", copy->node->path,
+               copy->where.number);
 }
 
 static bool write_replica(struct directories *all, const struct stopped_node *node,
@@ -385,7 +388,8 @@ static bool write_replica(struct directories *all, const struct stopped_node *no
     const int result = node_salvage_read(
         node->engine, &copy.replica, prefix, (uint32_t)strlen(prefix), take_records, &copy);
     if (result != 0 && result != -TORC_ESTOPPED)
-        cli_say(all->cli, "%s: partition %u cannot be scanned", node->path, copy.where.number);
+        BACKUP_FAIL(all->job, TORC_EREFUSED, "%s: partition %u cannot be scanned", node->path,
+            copy.where.number);
     return result == 0;
 }
 
@@ -400,7 +404,7 @@ static bool write_child(struct directories *all, const struct stopped_node *node
 }
 
 /* Writes the partitions whose source is this node. */
-static bool write_node(struct directories *all, struct stopped_node *node, struct backup_bar *bar)
+static bool write_node(struct directories *all, struct stopped_node *node)
 {
     for (uint32_t place = 0; place < all->state->places; place++) {
         if (all->source[place] != node || all->buckets[state_name_of(all->state, place) >> 16] == 0)
@@ -411,8 +415,9 @@ static bool write_node(struct directories *all, struct stopped_node *node, struc
                 all, node, &node->replica[place].log, state_name_of(all->state, place)) ||
             (is_halved(all->state, place, node) && !write_child(all, node, place)))
             return false;
-        backup_bar_draw(
-            bar, ++all->writer->partitions, all->state->places, all->writer->summary.keys);
+        if (!backup_progress(
+                all->job, ++all->writer->partitions, all->state->places, all->writer->summary.keys))
+            return false;
     }
     stopped_node_unload(node);
     return true;
@@ -429,11 +434,10 @@ static bool write_keys(struct directories *all)
     }
     for (uint32_t place = 0; place < state->places; place++)
         all->reason[place] = (uint8_t)choose_source(all, place);
-    struct backup_bar bar = backup_bar_begin(all->cli);
     bool fine = choose_records(all);
     for (uint32_t i = all->nodes; i-- > 0 && fine;)
-        fine = write_node(all, &all->node[i], &bar);
-    backup_bar_draw(&bar, 1, 1, 0);
+        fine = write_node(all, &all->node[i]);
+    fine = fine && backup_progress(all->job, 1, 1, all->writer->summary.keys);
     all->writer->is_torn = may_be_torn(all);
     const struct ring_class *class;
     for (uint32_t i = 0; fine && (class = state_class(state, i)) != NULL; i++)
@@ -443,17 +447,18 @@ static bool write_keys(struct directories *all)
     return fine;
 }
 
-int backup_directories(struct backup_writer *writer, const struct backup_options *options)
+bool backup_directories(struct backup_writer *writer)
 {
-    const struct backup_list *paths = &options->directories;
+    const struct torc_backup_options *options = &writer->job->options;
+    const struct torc_names *paths = &options->directories;
     struct directories *all = calloc(1, sizeof *all);
     struct stopped_node *node = calloc(paths->count, sizeof *node);
-    bool fine = (all != NULL && node != NULL) || CLI_FAIL(writer->cli, false, "out of memory");
+    bool fine = (all != NULL && node != NULL) || BACKUP_NO_MEMORY(writer->job);
     uint32_t opened = 0;
     for (; fine && opened < paths->count; opened++)
-        fine = stopped_node_open(&node[opened], writer->cli, paths->item[opened]);
+        fine = stopped_node_open(&node[opened], writer->job, paths->item[opened]);
     if (fine) {
-        all->cli = writer->cli;
+        all->job = writer->job;
         all->options = options;
         all->writer = writer;
         all->node = node;
@@ -466,5 +471,5 @@ int backup_directories(struct backup_writer *writer, const struct backup_options
         stopped_node_close(&node[i]);
     free(node);
     free(all);
-    return fine ? CLI_DONE : CLI_NO;
+    return fine;
 }

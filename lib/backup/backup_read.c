@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <limits.h>
+#include <libgen.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -13,77 +13,39 @@
 
 #include "lib/backup/backup.h"
 
-#define COPY_BYTES 65536u
-
-/* Copies a pipe to an unlinked file, because a restore reads it twice. Returns the
- * descriptor, or -1 after a line on stderr. */
-static int copy_input(const struct backup_reader *reader, int input)
+/* Copies a pipe to an unlinked file, because a restore reads it twice. */
+static bool copy_input(struct backup_reader *reader, int input)
 {
-    const char *chosen = getenv("TMPDIR");
-    const char *folder = chosen != NULL ? chosen : "/var/tmp";
-    uint8_t bytes[COPY_BYTES];
     char path[PATH_MAX];
-    ssize_t count = 0;
-    snprintf(path, sizeof path, "%s/torc-XXXXXX", folder);
-    const int file = mkostemp(path, O_CLOEXEC);
-    if (file >= 0)
-        unlink(path);
-    while (file >= 0 && (count = read(input, bytes, sizeof bytes)) > 0)
-        if (!backup_write_all(file, bytes, (size_t)count))
-            break;
-    if (file >= 0 && count == 0)
-        return file;
-    cli_say(reader->cli, "%s cannot be copied to %s: %s; TMPDIR chooses another folder",
-        reader->path, folder, strerror(errno));
-    if (file >= 0)
+    ssize_t count = -1;
+    reader->file = backup_temporary(NULL, path);
+    while (reader->file >= 0 && (count = read(input, reader->body, BACKUP_BODY_MAX)) > 0 &&
+           backup_write_all(reader->file, reader->body, (size_t)count))
+        reader->bytes += (uint64_t)count;
+    return count == 0 || BACKUP_FAIL(reader->job, TORC_EIO,
+                             "%s cannot be copied to %s: %s; TMPDIR chooses another folder",
+                             reader->path, dirname(path), strerror(errno));
+}
+
+static bool open_file(struct backup_reader *reader)
+{
+    struct stat status;
+    const int file = reader->file = open(reader->path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
+    if (file < 0 || fstat(file, &status) != 0)
+        return BACKUP_FAIL(
+            reader->job, TORC_EIO, "%s cannot be read: %s", reader->path, strerror(errno));
+    if (S_ISFIFO(status.st_mode)) {
+        const bool is_copied = copy_input(reader, file);
         close(file);
-    return -1;
-}
-
-/* Returns a descriptor that can be read twice, or -1 after a line on stderr. */
-static int open_file(const struct backup_reader *reader)
-{
-    struct stat status;
-    const int file = open(reader->path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
-    if (file < 0)
-        return CLI_FAIL(reader->cli, -1, "%s cannot be read: %s", reader->path, strerror(errno));
-    const mode_t mode = fstat(file, &status) == 0 ? status.st_mode : 0;
-    if (S_ISREG(mode))
-        return file;
-    const int copy = S_ISFIFO(mode) ? copy_input(reader, file) : -1;
-    close(file);
-    if (!S_ISFIFO(mode))
-        cli_say(reader->cli, "%s cannot be read: it is not a regular file or a pipe%s",
-            reader->path,
-            S_ISDIR(mode) ? "; torc backup FILE --data-dir DIR makes a backup of a data directory"
-                          : "");
-    return copy;
-}
-
-bool backup_open(struct backup_reader *reader, const struct cli *cli, const char *path)
-{
-    struct stat status;
-    const bool is_input = strcmp(path, "-") == 0;
-    *reader = (struct backup_reader){.cli = cli, .path = is_input ? "standard input" : path};
-    reader->file = is_input ? copy_input(reader, STDIN_FILENO) : open_file(reader);
-    if (reader->file < 0)
-        return false;
-    reader->body = malloc(BACKUP_BODY_MAX);
-    if (reader->body != NULL && fstat(reader->file, &status) == 0) {
-        reader->bytes = (uint64_t)status.st_size;
-        return true;
+        return is_copied;
     }
-    cli_say(cli, "%s cannot be read: %s", reader->path, strerror(errno));
-    backup_close(reader);
-    return false;
-}
-
-void backup_close(struct backup_reader *reader)
-{
-    if (reader->file >= 0)
-        close(reader->file);
-    free(reader->body);
-    reader->body = NULL;
+    reader->bytes = (uint64_t)status.st_size;
+    return S_ISREG(status.st_mode) ||
+           BACKUP_FAIL(reader->job, TORC_EIO,
+               "%s cannot be read: it is not a regular file or a pipe%s", reader->path,
+               S_ISDIR(status.st_mode)
+                   ? "; torc backup FILE --data-dir DIR makes a backup of a data directory"
+                   : "");
 }
 
 static bool read_at(const struct backup_reader *reader, void *out, size_t count, uint64_t at)
@@ -122,7 +84,9 @@ static const char *wrong_block(struct backup_reader *reader)
 /* Returns what the file is instead of a backup, if its first bytes show that; else NULL. */
 static const char *other_format(const struct backup_reader *reader)
 {
-    static const struct cli_item formats[] = {{"REDIS", "a Redis RDB file, which torc cannot read"},
+    static const struct {
+        const char *name, *text;
+    } formats[] = {{"REDIS", "a Redis RDB file, which torc cannot read"},
         {"\x1f\x8b", "compressed with gzip: give the output of zcat to torc, with - as FILE"},
         {"\x28\xb5\x2f\xfd",
             "compressed with zstd: give the output of zstdcat to torc, with - as FILE"},
@@ -131,26 +95,26 @@ static const char *other_format(const struct backup_reader *reader)
     char first[8] = "";
     if (reader->at != 0 || !read_at(reader, first, sizeof first, 0))
         return NULL;
-    for (size_t i = 0; i < CLI_COUNT(formats); i++)
+    for (size_t i = 0; i < sizeof formats / sizeof *formats; i++)
         if (memcmp(first, formats[i].name, strlen(formats[i].name)) == 0)
             return formats[i].text;
     return NULL;
 }
 
-bool backup_read(struct backup_reader *reader)
+/* Reads and checks the next block. False, and not `ended`: the file is wrong. */
+static bool backup_read(struct backup_reader *reader)
 {
     if (reader->ended)
         return false;
     const char *wrong = wrong_block(reader);
     const char *other = wrong != NULL ? other_format(reader) : NULL;
     if (other != NULL)
-        return CLI_FAIL(
-            reader->cli, false, "%s: it is not a torc backup but %s", reader->path, other);
+        return BACKUP_FAIL(
+            reader->job, TORC_EIO, "%s: it is not a torc backup but %s", reader->path, other);
     if (wrong != NULL) {
-        cli_say(reader->cli,
+        return BACKUP_FAIL(reader->job, TORC_EIO,
             "%s: %s (at byte %" PRIu64 "). Restore another backup, or copy this one again",
             reader->path, wrong, reader->at);
-        return false;
     }
     reader->at += sizeof reader->block + reader->block.bytes;
     reader->blocks++;
@@ -158,20 +122,19 @@ bool backup_read(struct backup_reader *reader)
     return true;
 }
 
-bool backup_check(struct backup_reader *reader, struct backup_summary *summary)
+static bool check(struct backup_reader *reader, struct backup_summary *summary)
 {
-    struct backup_bar bar = backup_bar_begin(reader->cli);
     const struct backup_block *block = &reader->block;
     const struct backup_end *end = &summary->end;
     bool is_known = true;
     while (is_known && backup_read(reader)) {
         is_known = (block->kind == BACKUP_HEAD) == (reader->blocks == 1) &&
                    backup_summary_add(summary, block->kind, reader->body, block->bytes);
-        backup_bar_draw(&bar, reader->at, reader->bytes, summary->keys);
+        if (!backup_progress(reader->job, reader->at, reader->bytes, summary->keys))
+            return false;
     }
-    backup_bar_draw(&bar, 1, 1, 0);
     if (!is_known)
-        return CLI_FAIL(reader->cli, false,
+        return BACKUP_FAIL(reader->job, TORC_EIO,
             "%s: block %" PRIu64 ", which ends at byte %" PRIu64
             ", has a format that this release does not know: use the release that wrote the file",
             reader->path, reader->blocks - 1, reader->at);
@@ -179,11 +142,11 @@ bool backup_check(struct backup_reader *reader, struct backup_summary *summary)
         return false;
     if (summary->keys != end->keys || summary->value_bytes != end->value_bytes ||
         summary->highest != end->highest)
-        return CLI_FAIL(reader->cli, false,
+        return BACKUP_FAIL(reader->job, TORC_EIO,
             "%s: its contents do not match the totals at its end. Restore another backup",
             reader->path);
     if (reader->at != reader->bytes)
-        return CLI_FAIL(reader->cli, false,
+        return BACKUP_FAIL(reader->job, TORC_EIO,
             "%s: the backup ends at byte %" PRIu64 ", but %" PRIu64
             " more follow. Copy the file again, or cut them off with head -c %" PRIu64,
             reader->path, reader->at, reader->bytes - reader->at, reader->at);
@@ -192,11 +155,35 @@ bool backup_check(struct backup_reader *reader, struct backup_summary *summary)
     return true;
 }
 
+bool backup_open(struct backup_reader *reader, struct backup_job *job, const char *path)
+{
+    const bool is_input = strcmp(path, "-") == 0;
+    *reader = (struct backup_reader){.job = job,
+        .path = is_input ? "standard input" : path,
+        .file = -1,
+        .body = malloc(BACKUP_BODY_MAX),
+        .summary = calloc(1, sizeof *reader->summary)};
+    if (reader->body == NULL || reader->summary == NULL)
+        return BACKUP_NO_MEMORY(job);
+    return (is_input ? copy_input(reader, STDIN_FILENO) : open_file(reader)) &&
+           check(reader, reader->summary);
+}
+
+void backup_close(struct backup_reader *reader)
+{
+    if (reader->file >= 0)
+        close(reader->file);
+    if (reader->summary != NULL)
+        backup_summary_free(reader->summary);
+    free(reader->summary);
+    free(reader->body);
+}
+
 bool backup_each_key(struct backup_reader *reader, stored_take *take, void *context)
 {
     const uint32_t head = sizeof(struct backup_partition);
     struct backup_partition partition = {0};
-    struct items *items = items_create(reader->cli, take, context);
+    struct items *items = items_create(reader->job, take, context);
     bool fine = items != NULL;
     while (fine && backup_read(reader)) {
         const struct backup_block *block = &reader->block;

@@ -10,9 +10,9 @@
 #include "engine/ring/range.h"
 #include "lib/backup/backup_counts.h"
 #include "lib/backup/backup_source.h"
+#include "lib/backup/collection_read.h"
 #include "lib/backup/item_table.h"
 #include "lib/client/client_host.h"
-#include "tools/cli/data/collection.h"
 
 #define ROUNDS_MAX 16u /* of calls for a key that keeps changing; then the last answers count */
 
@@ -34,7 +34,7 @@ struct piece {
 static void settle(const struct backup_group *group)
 {
     while (torc_client_pending(group->client) > 0)
-        torc_client_poll(group->client, group->writer->cli->timeout_ns);
+        torc_client_poll(group->client, group->writer->job->options.timeout_ns);
 }
 
 /* ---- keys ---- */
@@ -85,7 +85,7 @@ static void ask(const struct backup_group *group, struct key *key)
         .to = looks ? TORC_TO_MEMBER : TORC_TO_ANY,
         .member = looks ? key->member : 0,
         .level = TORC_READ_LOCAL,
-        .timeout_ns = group->writer->cli->timeout_ns};
+        .timeout_ns = group->writer->job->options.timeout_ns};
     int code;
     while ((code = torc_client_call(group->client, &call, looks ? take_expiry : take_value, key)) ==
            -TORC_EAGAIN)
@@ -95,14 +95,14 @@ static void ask(const struct backup_group *group, struct key *key)
 }
 
 /* Runs an action on a collection in memory. */
-static bool build(struct table_pages *pages, const struct torc_action *action)
+static bool build(
+    struct backup_group *group, struct table_pages *pages, const struct torc_action *action)
 {
-    static uint8_t long_value[TORC_VALUE_BYTES_MAX];
     uint8_t out[TORC_ID_BYTES];
     struct kv_elements_run run = {.budget = {KV_LIST_STEPS, TORC_LIST_ELEMENTS_MAX, KV_LIST_PAGES},
         .out = out,
         .out_bytes = sizeof out,
-        .long_value = long_value};
+        .long_value = group->long_value};
     struct torc_done done = {0};
     return kv_elements_act(&pages->pages, &run, action, &done);
 }
@@ -113,7 +113,7 @@ static bool save_collection(struct backup_group *group, uint32_t partition, cons
     struct collection read = {.key = {key->record.key, key->record.key_bytes},
         .bucket = key->record.bucket,
         .level = TORC_READ_LOCAL,
-        .timeout_ns = group->writer->cli->timeout_ns};
+        .timeout_ns = group->writer->job->options.timeout_ns};
     const enum torc_status status = collection_read(group->client, &read).status;
     struct item_table table = {0};
     struct table_pages pages;
@@ -122,13 +122,14 @@ static bool save_collection(struct backup_group *group, uint32_t partition, cons
     bool is_built = status == TORC_STATUS_OK, fine = true;
     for (struct torc_bytes rest = read.elements; is_built && torc_elements_next(&rest, &element);) {
         const struct torc_action action = collection_action(read.type, &element);
-        is_built = build(&pages, &action);
+        is_built = build(group, &pages, &action);
     }
     if (is_built && read.type == TORC_TYPE_STREAM)
-        is_built = build(&pages, &(struct torc_action){.verb = TORC_DO_APPEND,
-                                     .type = TORC_TYPE_STREAM,
-                                     .flags = TORC_NO_VALUES,
-                                     .name = {read.last_id, sizeof read.last_id}});
+        is_built = build(group, &pages,
+            &(struct torc_action){.verb = TORC_DO_APPEND,
+                .type = TORC_TYPE_STREAM,
+                .flags = TORC_NO_VALUES,
+                .name = {read.last_id, sizeof read.last_id}});
     if (!is_built && status != TORC_STATUS_NOT_FOUND)
         group->reason[partition] = BACKUP_UNREACHABLE;
     for (const struct table_item *item = NULL;
@@ -156,7 +157,7 @@ static bool save_keys(struct backup_group *group, const struct backup_bucket *bu
     uint32_t count = 0;
     bool fine = true;
     if (keys == NULL)
-        return CLI_FAIL(group->writer->cli, false, "out of memory");
+        return BACKUP_NO_MEMORY(group->writer->job);
     while (count < piece->keys && torc_scanned_next(piece, &name))
         keys[count++] = (struct key){
             .record = {.key = name.key, .key_bytes = name.key_bytes, .bucket = bucket->id},
@@ -191,7 +192,7 @@ static bool scan(const struct backup_group *group, uint64_t cursor, torc_scanned
         .prefix = group->prefix,
         .prefix_bytes = strlen(group->prefix),
         .level = TORC_READ_LOCAL,
-        .timeout_ns = group->writer->cli->timeout_ns};
+        .timeout_ns = group->writer->job->options.timeout_ns};
     int code;
     while ((code = torc_client_scan(group->client, &question, callback, context)) == -TORC_EAGAIN)
         torc_client_poll(group->client, question.timeout_ns);
@@ -260,7 +261,7 @@ bool backup_replicas(struct backup_group *group)
             (void)scan(group, group->rest[p] * TORC_SCAN_PARTITION, take_probe, &group->reason[p]);
     settle(group);
     struct piece *piece = malloc(sizeof *piece);
-    bool fine = piece != NULL || CLI_FAIL(writer->cli, false, "out of memory");
+    bool fine = piece != NULL || BACKUP_NO_MEMORY(writer->job);
     for (uint32_t p = 0; p < group->partitions && fine; p++) {
         if (group->reason[p] != BACKUP_UNCONFIRMED)
             continue;
@@ -271,7 +272,8 @@ bool backup_replicas(struct backup_group *group)
                 group->reason[p] = BACKUP_NO_EXPIRIES;
             fine = save_bucket(group, bucket, p, piece);
         }
-        backup_bar_draw(&group->bar, ++writer->partitions, group->bar_partitions, file->keys);
+        fine = fine && backup_progress(
+                           writer->job, ++writer->partitions, group->all_partitions, file->keys);
     }
     free(piece);
     return fine;

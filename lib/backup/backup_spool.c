@@ -45,7 +45,7 @@ struct backup_spool {
 
 static bool say_failure(const struct backup_spool *spool)
 {
-    return CLI_FAIL(spool->writer->cli, false,
+    return BACKUP_FAIL(spool->writer->job, TORC_EIO,
         "the temporary file %s cannot be used: %s. With transactions, a backup needs its size once "
         "more%s",
         spool->path, strerror(errno),
@@ -54,21 +54,13 @@ static bool say_failure(const struct backup_spool *spool)
 
 struct backup_spool *backup_spool_create(struct backup_writer *writer)
 {
-    const char *folder = getenv("TMPDIR");
     struct backup_spool *spool = calloc(1, sizeof *spool);
     if (spool == NULL)
-        return CLI_FAIL(writer->cli, NULL, "out of memory");
+        return (BACKUP_NO_MEMORY(writer->job), NULL);
     spool->writer = writer;
-    if (writer->path != NULL)
-        snprintf(spool->path, sizeof spool->path, "%s.XXXXXX", writer->path);
-    else
-        snprintf(spool->path, sizeof spool->path, "%s/torc-XXXXXX",
-            folder != NULL ? folder : "/var/tmp");
-    spool->file = mkostemp(spool->path, O_CLOEXEC);
-    if (spool->file >= 0) {
-        unlink(spool->path);
+    spool->file = backup_temporary(writer->path, spool->path);
+    if (spool->file >= 0)
         return spool;
-    }
     say_failure(spool);
     free(spool);
     return NULL;
@@ -110,7 +102,7 @@ static bool add_pass(struct backup_spool *spool, struct pass pass)
         const uint32_t capacity = 2 * spool->capacity + 64;
         struct pass *more = reallocarray(spool->pass, capacity, sizeof *more);
         if (more == NULL)
-            return CLI_FAIL(spool->writer->cli, false, "out of memory");
+            return BACKUP_NO_MEMORY(spool->writer->job);
         spool->pass = more;
         spool->capacity = capacity;
     }
@@ -203,15 +195,15 @@ static bool merge_record(struct backup_spool *spool, const struct pass *latest, 
     const struct item_record *record)
 {
     const struct item_name name = {record->key, record->head.bucket, record->kind == KV_KIND_PAGE};
-    const struct cli *cli = spool->writer->cli;
+    struct backup_job *job = spool->writer->job;
     if (!record->is_item)
         return record->kind == KV_KIND_COUNTS || note_home(pass, &record->head) ||
-               CLI_FAIL(cli, false, "out of memory");
+               BACKUP_NO_MEMORY(job);
     if (record->head.from == 0) {
         spool->skips = is_outdated(spool, latest, pass, name);
         if (!spool->skips && pass->before != NO_PASS &&
             item_table_add(&spool->later, name, 0) == NULL)
-            return CLI_FAIL(cli, false, "out of memory");
+            return BACKUP_NO_MEMORY(job);
     }
     return spool->skips || backup_write_records(spool->writer, latest->where, record->whole.data,
                                (uint32_t)record->whole.bytes);
@@ -238,15 +230,13 @@ static bool merge_pass(struct backup_spool *spool, const struct pass *latest, st
 
 bool backup_spool_write(struct backup_spool *spool)
 {
-    struct backup_bar bar = backup_bar_begin(spool->writer->cli);
     bool fine = true;
     for (uint32_t i = spool->kept; i < spool->kept_end && fine; i++) {
         for (uint32_t k = i; k != NO_PASS && fine; k = spool->pass[k].before)
             fine = merge_pass(spool, &spool->pass[i], &spool->pass[k]);
         item_table_clear(&spool->later);
-        backup_bar_draw(
-            &bar, i - spool->kept, spool->kept_end - spool->kept, spool->writer->summary.keys);
+        fine = fine && backup_progress(spool->writer->job, i + 1 - spool->kept,
+                           spool->kept_end - spool->kept, spool->writer->summary.keys);
     }
-    backup_bar_draw(&bar, 1, 1, 0);
     return fine;
 }

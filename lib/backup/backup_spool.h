@@ -3,8 +3,6 @@
  * A temporary file for a backup that is read in rounds (T18). A *pass* is one partition at one
  * moment: all its items, or the changes since its pass in the round before. At the end the passes
  * of each partition are merged, so the backup itself has each item once.
- *
- * Functions that return false or NULL have printed a line on stderr.
  */
 #ifndef BACKUP_BACKUP_SPOOL_H
 #define BACKUP_BACKUP_SPOOL_H

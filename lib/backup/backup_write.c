@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "drivers/os.h"
 #include "engine/kv/kv.h"
 #include "engine/wire/crc.h"
 #include "lib/backup/backup.h"
@@ -33,13 +34,25 @@ bool backup_write_all(int file, const void *bytes, size_t count)
     return true;
 }
 
+int backup_temporary(const char *beside, char path[PATH_MAX])
+{
+    const char *folder = getenv("TMPDIR");
+    if (beside != NULL)
+        snprintf(path, PATH_MAX, "%s.XXXXXX", beside);
+    else
+        snprintf(path, PATH_MAX, "%s/torc-XXXXXX", folder != NULL ? folder : "/var/tmp");
+    const int file = mkostemp(path, O_CLOEXEC);
+    if (file >= 0)
+        unlink(path);
+    return file;
+}
+
 static bool say_unwritten(const struct backup_writer *writer)
 {
     const char *path = writer->part != NULL ? writer->part : "standard output";
-    cli_say(writer->cli, "%s cannot be written: %s%s", path, strerror(errno),
+    return BACKUP_FAIL(writer->job, TORC_EIO, "%s cannot be written: %s%s", path, strerror(errno),
         errno == ENOSPC ? "; free some space, or write to another disk. No backup was written"
                         : "");
-    return false;
 }
 
 /* Returns the file that a path leads to, which need not exist. NULL, with errno: there is none. */
@@ -64,23 +77,24 @@ static char *follow_links(const char *path)
 }
 
 /* True if there is no such file, or if it is empty or begins like a backup. */
-static bool may_replace(const struct cli *cli, const char *path)
+static bool may_replace(struct backup_job *job, const char *path)
 {
     struct stat status;
     char magic[sizeof BACKUP_MAGIC - 1];
     if (stat(path, &status) != 0)
         return true;
     if (!S_ISREG(status.st_mode))
-        return CLI_FAIL(cli, false,
+        return BACKUP_FAIL(job, TORC_EIO,
             "%s exists and is not a regular file; name a file, or - for standard output", path);
     const int file = open(path, O_RDONLY | O_CLOEXEC);
     const ssize_t count = file >= 0 ? read(file, magic, sizeof magic) : -1;
     if (count < 0)
-        cli_say(cli, "%s exists and cannot be read: %s; name another file", path, strerror(errno));
+        BACKUP_FAIL(job, TORC_EIO, "%s exists and cannot be read: %s; name another file", path,
+            strerror(errno));
     if (file >= 0)
         close(file);
     if (count > 0 && (count != sizeof magic || memcmp(magic, BACKUP_MAGIC, sizeof magic) != 0))
-        return CLI_FAIL(cli, false,
+        return BACKUP_FAIL(job, TORC_EIO,
             "%s exists and is not a torc backup, so it is not replaced; name another file, or "
             "remove it",
             path);
@@ -95,23 +109,23 @@ static bool lock(int file, const char *path)
            lstat(path, &named) == 0 && opened.st_ino == named.st_ino;
 }
 
-bool backup_create(struct backup_writer *writer, const struct cli *cli, const char *path)
+static bool open_file(struct backup_writer *writer, struct backup_job *job, const char *path)
 {
     char *part = NULL;
-    writer->cli = cli;
+    writer->job = job;
     writer->file = STDOUT_FILENO;
     if (strcmp(path, "-") == 0 && isatty(STDOUT_FILENO) != 0)
-        return CLI_FAIL(cli, false,
+        return BACKUP_FAIL(job, TORC_EIO,
             "a backup is binary and standard output is a terminal: add > FILE, or pipe it to a "
             "program");
     if (strcmp(path, "-") == 0)
         return true;
-    if (!may_replace(cli, path))
+    if (!may_replace(job, path))
         return false;
     writer->path = follow_links(path);
     if (writer->path == NULL || asprintf(&part, "%s.part", writer->path) < 0)
-        return CLI_FAIL(cli, false, "%s cannot be written: %s", path, strerror(errno));
-    if (!may_replace(cli, part)) {
+        return BACKUP_FAIL(job, TORC_EIO, "%s cannot be written: %s", path, strerror(errno));
+    if (!may_replace(job, part)) {
         free(part);
         return false;
     }
@@ -121,9 +135,9 @@ bool backup_create(struct backup_writer *writer, const struct cli *cli, const ch
         return ftruncate(writer->file, 0) == 0 || say_unwritten(writer);
     }
     if (writer->file < 0) {
-        cli_say(cli, "%s cannot be written: %s", part, strerror(errno));
+        BACKUP_FAIL(job, TORC_EIO, "%s cannot be written: %s", part, strerror(errno));
     } else {
-        cli_say(cli, "%s: another torc backup is writing this file", part);
+        BACKUP_FAIL(job, TORC_EIO, "%s: another torc backup is writing this file", part);
         close(writer->file);
     }
     free(part);
@@ -166,8 +180,19 @@ static bool divert(struct backup_writer *writer)
     }
 }
 
+struct backup_writer *backup_create(struct backup_job *job, const char *path)
+{
+    struct backup_writer *writer = calloc(1, sizeof *writer);
+    if (writer != NULL ? open_file(writer, job, path) : BACKUP_NO_MEMORY(job))
+        return writer;
+    backup_destroy(writer);
+    return NULL;
+}
+
 void backup_destroy(struct backup_writer *writer)
 {
+    if (writer == NULL)
+        return;
     if (writer->part != NULL) {
         unlink(writer->part);
         close(writer->file);
@@ -175,6 +200,7 @@ void backup_destroy(struct backup_writer *writer)
     free(writer->part);
     free(writer->path);
     backup_summary_free(&writer->summary);
+    free(writer);
 }
 
 bool backup_rewind(struct backup_writer *writer)
@@ -191,7 +217,7 @@ bool backup_rewind(struct backup_writer *writer)
 
 bool backup_say_foreign(const struct backup_writer *writer)
 {
-    return CLI_FAIL(writer->cli, false,
+    return BACKUP_FAIL(writer->job, TORC_EIO,
         "a node's records are not those of the key-value store; no backup was written");
 }
 
@@ -230,8 +256,20 @@ static bool flush(struct backup_writer *writer)
 
 bool backup_write_head(struct backup_writer *writer, uint64_t cluster, uint8_t flags)
 {
-    const struct backup_head head = {.cluster = cluster, .begun_ms = cli_wall_ms(), .flags = flags};
+    const struct torc_backup_options *options = &writer->job->options;
+    flags |= (options->buckets.count != 0 ? BACKUP_SOME_BUCKETS : 0) |
+             (*options->prefix != 0 ? BACKUP_SOME_KEYS : 0);
+    const struct backup_head head = {
+        .cluster = cluster, .begun_ms = os_clock_ns(CLOCK_REALTIME) / 1000000, .flags = flags};
     return write_block(writer, BACKUP_HEAD, &head, sizeof head);
+}
+
+bool backup_has_bucket(const struct torc_backup_options *options, const char *name)
+{
+    for (uint32_t i = 0; i < options->buckets.count; i++)
+        if (strcmp(options->buckets.item[i], name) == 0)
+            return true;
+    return options->buckets.count == 0;
 }
 
 /* enum backup_differs */
@@ -272,7 +310,7 @@ bool backup_write_bucket(struct backup_writer *writer, const struct torc_bucket_
     return write_block(writer, BACKUP_BUCKET, &block, sizeof block);
 }
 
-/* Returns space for a record in the next block, or NULL after a line on stderr. */
+/* Returns space for a record in the next block, or NULL. */
 static uint8_t *reserve(
     struct backup_writer *writer, struct backup_partition partition, size_t bytes)
 {
@@ -364,12 +402,19 @@ bool backup_write_gaps(struct backup_writer *writer, const uint16_t *bucket, uin
 bool backup_finish(struct backup_writer *writer)
 {
     const struct backup_summary *summary = &writer->summary;
+    const bool is_offline = (summary->head.flags & BACKUP_OF_DIRECTORIES) != 0;
+    if (writer->partitions == 0 && summary->gaps != NULL) {
+        backup_say_gaps(writer->job, summary);
+        return BACKUP_FAIL(writer->job, is_offline ? TORC_EREFUSED : TORC_ETIMEDOUT,
+            "no partition can be read, so no backup was written%s",
+            is_offline ? "" : "; --data-dir reads the disks of stopped nodes");
+    }
     if (!flush(writer))
         return false;
     const struct backup_end end = {.keys = summary->keys,
         .value_bytes = summary->value_bytes,
         .highest = summary->highest,
-        .ended_ms = cli_wall_ms(),
+        .ended_ms = os_clock_ns(CLOCK_REALTIME) / 1000000,
         .partitions = writer->partitions,
         .is_torn = writer->is_torn};
     if (!write_block(writer, BACKUP_END, &end, sizeof end))

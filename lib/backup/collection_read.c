@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tools/cli/data/collection.h"
+#include "lib/backup/collection_read.h"
 
 #define ATTEMPTS_MAX 16u
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "lib/backup/frozen.h"
+#include "lib/client/client_reason.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -103,12 +104,12 @@ static void take_piece(void *context, const struct torc_scanned *piece)
         *again += piece->again || reader->scan.moment.snapshot != 0;
         run->failure = piece->result;
         /* Others may go on meanwhile. The reason, such as a node that joins, may last. */
-        reader->not_before_ns = cli_now_ns() + (piece->again ? *again * AGAIN_NS : TRY_AGAIN_NS);
+        reader->not_before_ns = client_now_ns() + (piece->again ? *again * AGAIN_NS : TRY_AGAIN_NS);
         reader->failed = true;
         forget(reader);
         return;
     }
-    run->heard_ns = cli_now_ns();
+    run->heard_ns = client_now_ns();
     reader->partition.moment.chain_epoch = piece->result.version >> KV_SCAN_ID_BITS;
     reader->partition.keys += piece->keys;
     keep(reader, piece->result.value, piece->result.value_bytes);
@@ -170,21 +171,23 @@ static uint32_t next_partition(struct run *run)
 static int say_failure(const struct run *run)
 {
     const struct frozen_scan *scan = run->scan;
-    char list[CLI_LIST_BYTES];
+    char list[LIST_TEXT_BYTES];
     json_t *unread = json_array();
     for (uint32_t i = 0; i < scan->partitions; i++)
         if (run->progress[i].phase != PHASE_TAKEN)
             json_array_append_new(unread, json_integer(i));
     const enum torc_status status =
         run->failure.outcome != 0 ? run->failure.status : TORC_STATUS_TIMED_OUT;
-    cli_say(scan->cli, "stopped after %u of %u partitions, without partition %s: %s%s", scan->done,
-        scan->partitions, cli_list_text(unread, list),
+    BACKUP_FAIL(scan->job,
+        status == TORC_STATUS_TIMED_OUT && run->left != 0 ? TORC_ETIMEDOUT : TORC_EREFUSED,
+        "stopped after %u of %u partitions, without partition %s: %s%s", scan->done,
+        scan->partitions, list_text(unread, list),
         run->left == 0 ? "too many keys change during the scan, or the replicas keep changing"
-                       : cli_reason(status),
+                       : client_reason(status),
         run->left == 0 ? "; try again when fewer clients write"
                        : "; torc status shows the cluster");
     json_decref(unread);
-    return status == TORC_STATUS_TIMED_OUT && run->left != 0 ? CLI_UNREACHABLE : CLI_NO;
+    return scan->job->error;
 }
 
 static void release(struct reader *reader, enum phase phase)
@@ -230,17 +233,17 @@ static int hand_over(struct reader *reader)
     progress->wants_all = true;
     if (run->has_items && !take_moment(reader)) {
         release(reader, PHASE_WAITS);
-        return CLI_DONE;
+        return 0;
     }
     progress->rest = rest;
     const bool taken = scan->take(scan->context, partition);
-    run->heard_ns = cli_now_ns(); /* a pipe may have blocked for long */
+    run->heard_ns = client_now_ns(); /* a pipe may have blocked for long */
     release(reader, is_last ? PHASE_TAKEN : PHASE_WAITS);
     scan->done += is_last;
-    return taken ? CLI_DONE : CLI_NO;
+    return taken ? 0 : -TORC_ESTOPPED;
 }
 
-/* Asks for the next piece, or hands the partition over. Returns CLI_DONE, or how the scan ends. */
+/* Asks for the next piece, or hands the partition over. Returns 0, or how the scan ends. */
 static int go_on(struct reader *reader, uint64_t now_ns)
 {
     struct run *run = reader->run;
@@ -249,26 +252,25 @@ static int go_on(struct reader *reader, uint64_t now_ns)
     if (reader->whole)
         return hand_over(reader);
     if (now_ns < reader->not_before_ns)
-        return CLI_DONE;
+        return 0;
     if (reader->failed) {
         release(reader, run->progress[partition].again < AGAIN_MAX ? PHASE_WAITS : PHASE_TOO_BUSY);
         run->next = partition + 1;
-        return CLI_DONE;
+        return 0;
     }
     const int code = client_scan(scan->client, &reader->scan,
         run->has_items ? &reader->since.version : NULL, take_piece, reader);
     reader->asks = code == 0;
     if (code == 0 || code == -TORC_EAGAIN)
-        return CLI_DONE;
-    return CLI_FAIL(scan->cli, CLI_USAGE, "%s", torc_strerror(code));
+        return 0;
+    return (BACKUP_FAIL(scan->job, TORC_EREFUSED, "%s", torc_strerror(code)), code);
 }
 
 /* Gives partitions to idle readers. Returns as go_on does. */
 static int find_work(struct run *run, uint64_t now_ns)
 {
-    int status = CLI_DONE;
-    for (uint32_t i = 0; i < READERS_MAX && run->buffered < BUFFERED_MAX && status == CLI_DONE;
-         i++) {
+    int status = 0;
+    for (uint32_t i = 0; i < READERS_MAX && run->buffered < BUFFERED_MAX && status == 0; i++) {
         struct reader *reader = &run->reader[i];
         if (reader->used)
             continue;
@@ -308,23 +310,23 @@ static bool is_final(enum torc_status status)
 
 static int turn(struct run *run)
 {
-    const uint64_t now_ns = cli_now_ns();
-    int status = CLI_DONE;
+    const uint64_t now_ns = client_now_ns();
+    int status = 0;
     if (run->scan->tick != NULL)
         run->scan->tick(run->scan->context);
     if (run->no_memory)
-        return CLI_FAIL(run->scan->cli, CLI_NO, "out of memory");
+        return (BACKUP_NO_MEMORY(run->scan->job), -TORC_ENOMEM);
     if (is_removed(run)) {
         run->scan->done = run->scan->partitions;
         run->left = 0;
-        return CLI_DONE;
+        return 0;
     }
     if (is_final(run->failure.status))
         return say_failure(run);
-    for (uint32_t i = 0; i < READERS_MAX && status == CLI_DONE; i++)
+    for (uint32_t i = 0; i < READERS_MAX && status == 0; i++)
         if (run->reader[i].used && !run->reader[i].asks)
             status = go_on(&run->reader[i], now_ns);
-    if (status == CLI_DONE)
+    if (status == 0)
         status = find_work(run, now_ns);
     if (run->left != 0)
         torc_client_poll(run->scan->client, TRY_AGAIN_NS);
@@ -335,14 +337,14 @@ static int turn(struct run *run)
 static int read_all(struct run *run)
 {
     const struct frozen_scan *scan = run->scan;
-    const uint64_t timeout_ns = scan->cli->timeout_ns;
+    const uint64_t timeout_ns = scan->job->options.timeout_ns;
     const uint64_t patience_ns = timeout_ns > scan->patience_ns ? timeout_ns : scan->patience_ns;
-    int status = CLI_DONE;
-    bool tells = isatty(STDERR_FILENO) != 0 && patience_ns > 2 * timeout_ns;
-    while (status == CLI_DONE && run->left != 0 && cli_now_ns() - run->heard_ns <= patience_ns) {
-        if (tells && cli_now_ns() - run->heard_ns > timeout_ns) {
-            fputs("\r\033[K", stderr); /* erases a progress bar */
-            cli_say(scan->cli, "%u partitions do not answer; waiting for up to %g s", run->left,
+    int status = 0;
+    bool tells = patience_ns > 2 * timeout_ns;
+    while (status == 0 && run->left != 0 && client_now_ns() - run->heard_ns <= patience_ns) {
+        if (tells && client_now_ns() - run->heard_ns > timeout_ns) {
+            backup_notice(scan->job, TORC_NOTICE_WAIT,
+                "%u partitions do not answer; waiting for up to %g s", run->left,
                 (double)patience_ns / 1e9);
             tells = false;
         }
@@ -353,14 +355,14 @@ static int read_all(struct run *run)
     for (uint32_t i = 0; i < READERS_MAX; i++)
         if (run->reader[i].used)
             forget(&run->reader[i]);
-    if (status != CLI_DONE || scan->done >= scan->partitions)
+    if (status != 0 || scan->done >= scan->partitions)
         return status;
     if (scan->unread == NULL)
         return say_failure(run);
     for (uint32_t i = 0; i < scan->partitions; i++)
         if (run->progress[i].phase != PHASE_TAKEN)
             scan->unread(scan->context, i, run->progress[i].rest);
-    return CLI_DONE;
+    return 0;
 }
 
 bool frozen_has_items(const struct torc_client *client, uint16_t bucket)
@@ -376,17 +378,17 @@ int frozen_run(struct frozen_scan *scan)
     scan->partitions = class != NULL ? class->partitions : 0;
     scan->done = 0;
     scan->scan.frozen = true;
-    scan->scan.timeout_ns = scan->cli->timeout_ns;
+    scan->scan.timeout_ns = scan->job->options.timeout_ns;
     struct run run = {.scan = scan,
         .progress = calloc(scan->partitions + 1, sizeof *run.progress),
         .roots = class != NULL ? ring_roots(class) : 1,
         .left = scan->partitions,
         .has_items = scan->scan.records && frozen_has_items(scan->client, scan->client->bucket),
-        .heard_ns = cli_now_ns()};
+        .heard_ns = client_now_ns()};
     for (uint32_t i = 0; run.progress != NULL && i < scan->partitions; i++)
         run.progress[i].range = run.progress[i].rest = ring_range_of(class, i);
     const int status =
-        run.progress != NULL ? read_all(&run) : CLI_FAIL(scan->cli, CLI_NO, "out of memory");
+        run.progress != NULL ? read_all(&run) : (BACKUP_NO_MEMORY(scan->job), -TORC_ENOMEM);
     free(run.progress);
     return status;
 }
@@ -405,8 +407,8 @@ int frozen_each_key(struct frozen_scan *scan, stored_take *take, void *context)
 {
     scan->scan.records = true;
     scan->take = take_keys;
-    scan->context = items_create(scan->cli, take, context);
-    const int status = scan->context != NULL ? frozen_run(scan) : CLI_NO;
+    scan->context = items_create(scan->job, take, context);
+    const int status = scan->context != NULL ? frozen_run(scan) : -TORC_ESTOPPED;
     items_destroy(scan->context);
     return status;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Frozen scans of whole buckets, for verbs: each partition comes complete, as it was at one moment.
+ * Frozen scans of whole buckets: each partition comes complete, as it was at one moment.
  * If the cluster drops the snapshot of a partition, the partition is read again before the caller
  * gets it. A worker keeps one snapshot for clients, so each worker serves one reader at a time.
  */
@@ -39,7 +39,7 @@ struct frozen_partition {
 #define FROZEN_PATIENCE_NS UINT64_C(30000000000)
 
 struct frozen_scan {
-    const struct cli *cli;
+    struct backup_job *job;
     struct torc_client *client;
     struct torc_scan scan; /* `frozen` is set; in the client's bucket */
     /* With `scan.records`, collections come as their roots and pages. By partition, this has the
@@ -47,7 +47,7 @@ struct frozen_scan {
     const struct frozen_moment *since;
     /* Is called at least ten times a second, unless `take` blocks; may be NULL. */
     void (*tick)(void *context);
-    /* Gets each partition once. False after a line on stderr: the scan ends. */
+    /* Gets each partition once. False: the scan ends. */
     bool (*take)(void *context, const struct frozen_partition *partition);
     /* The client's bucket was removed: lets it use another one with the same partitions. False: all
      * are gone, and the scan ends well. NULL: the scan fails. */
@@ -62,7 +62,7 @@ struct frozen_scan {
     uint32_t partitions, done; /* filled in by frozen_run */
 };
 
-/* Reads all partitions. CLI_DONE, or the exit status after a line on stderr. */
+/* Reads all partitions. Returns 0, the job's error, or -TORC_ESTOPPED after `take` has failed. */
 int frozen_run(struct frozen_scan *scan);
 
 /* The same for whole keys. It sets `scan.records`, `take` and `context`. */

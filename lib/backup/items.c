@@ -8,7 +8,7 @@
 #include "lib/backup/item_table.h"
 
 struct items {
-    const struct cli *cli;
+    struct backup_job *job;
     stored_take *take;
     void *context;
     struct item_table table; /* roots and pages */
@@ -68,8 +68,8 @@ const char *stored_key_text(struct torc_bytes key, char text[STORED_KEY_TEXT_BYT
 static bool say_damaged(const struct items *items, struct torc_bytes key)
 {
     char text[STORED_KEY_TEXT_BYTES];
-    return CLI_FAIL(items->cli, false, "the collection %s is damaged: a page is missing or wrong",
-        stored_key_text(key, text));
+    return BACKUP_FAIL(items->job, TORC_EIO,
+        "the collection %s is damaged: a page is missing or wrong", stored_key_text(key, text));
 }
 
 struct walk {
@@ -114,12 +114,12 @@ static bool take_collection(struct items *items, const struct table_item *root)
 
 /* ---- partitions ---- */
 
-struct items *items_create(const struct cli *cli, stored_take *take, void *context)
+struct items *items_create(struct backup_job *job, stored_take *take, void *context)
 {
     struct items *items = calloc(1, sizeof *items);
     if (items == NULL)
-        return CLI_FAIL(cli, NULL, "out of memory");
-    items->cli = cli;
+        return (BACKUP_NO_MEMORY(job), NULL);
+    items->job = job;
     items->take = take;
     items->context = context;
     return items;
@@ -134,7 +134,8 @@ void items_destroy(struct items *items)
 
 static bool say_malformed(const struct items *items)
 {
-    return CLI_FAIL(items->cli, false, "a record is malformed, or parts of a value are missing");
+    return BACKUP_FAIL(
+        items->job, TORC_EIO, "a record is malformed, or parts of a value are missing");
 }
 
 static bool begin_value(struct items *items, const struct item_record *record)
@@ -151,7 +152,7 @@ static bool begin_value(struct items *items, const struct item_record *record)
     const struct item_name name = {record->key, record->head.bucket, record->kind == KV_KIND_PAGE};
     struct table_item *item = item_table_add(&items->table, name, record->head.value_bytes);
     if (item == NULL)
-        return CLI_FAIL(items->cli, false, "out of memory");
+        return BACKUP_NO_MEMORY(items->job);
     item->version = record->head.version;
     item->expiry_ms = record->expiry_ms;
     items->value = item->bytes + item->key_bytes;

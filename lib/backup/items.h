@@ -12,7 +12,7 @@
 #include <torc/actions.h>
 
 #include "engine/kv/kv.h"
-#include "tools/cli/cli.h"
+#include "lib/backup/job.h"
 
 /* A key with all that it holds. It is valid during the call that gets it, and may have expired. */
 struct stored_key {
@@ -26,11 +26,11 @@ struct stored_key {
     struct items *items;
 };
 
-/* Each returns false after a line on stderr, which ends the reading. */
+/* False ends the reading. */
 typedef bool stored_take(void *context, const struct stored_key *key);
 typedef bool stored_visit(void *context, const struct torc_element *element);
 
-/* Visits the elements of a collection in their order. False after a line on stderr. */
+/* Visits the elements of a collection in their order. */
 bool stored_key_walk(const struct stored_key *key, stored_visit *visit, void *context);
 
 /* Returns the start of a key as text for a message. It may be in `text`. */
@@ -54,8 +54,7 @@ bool item_record_next(struct torc_bytes *records, struct item_record *record);
 
 /* ---- partitions ---- */
 
-/* Functions that return NULL or false have printed a line on stderr. */
-struct items *items_create(const struct cli *cli, stored_take *take, void *context);
+struct items *items_create(struct backup_job *job, stored_take *take, void *context);
 void items_destroy(struct items *items);
 
 bool items_add(struct items *items, struct torc_bytes records);

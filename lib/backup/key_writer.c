@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "lib/backup/key_writer.h"
+#include "lib/client/client_reason.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "engine/base/mutant.h"
-#include "tools/cli/data/collection.h"
+#include "lib/backup/collection_read.h"
 
 #define FLIGHT_BYTES (UINT32_C(16) << 20)
 #define LIST_BYTES   (UINT32_C(128) << 10) /* of names and values; a longer element goes alone */
@@ -265,5 +266,5 @@ const char *key_writer_reason(const struct key_writer *writer)
     if (writer->failure.status == TORC_STATUS_FULL)
         return "its partition is full. A collection lies in one partition, so a large one needs a "
                "bucket with few --partitions and enough --memory";
-    return cli_reason(writer->failure.status);
+    return client_reason(writer->failure.status);
 }

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "drivers/host/storage.h"
-#include "tools/cli/host/log.h"
+#include "lib/backup/log_raft.h"
 
 #define RAFT_STATE_MAX                                                                             \
     (64u << 20) /* the largest state of a cluster: only what is used is touched */

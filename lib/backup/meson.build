@@ -1,6 +1,20 @@
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# Backup and restore.
+# libtorc-backup. It has its own copy of the client, whose internals it uses, and of the engine, which recovers stopped nodes.
+if not jansson.found()
+  subdir_done()
+endif
 backup_sources = files('backup_cluster.c', 'backup_counts.c', 'backup_directories.c', 'backup_read.c', 'backup_replicas.c',
   'backup_spool.c', 'backup_summary.c', 'backup_write.c', 'collection_read.c', 'frozen.c', 'item_table.c', 'items.c',
-  'key_writer.c', 'log_raft.c', 'restore.c', 'restore_buckets.c', 'stopped_node.c')
+  'calls.c', 'job.c', 'key_writer.c', 'log_raft.c', 'restore.c', 'restore_buckets.c', 'stopped_node.c')
+backup_deps = [libtorc_dep, jansson, host_config_dep, host_storage_dep, disk_posix_dep]
+backup_internal = static_library('torc_backup', backup_sources, c_args: '-D_GNU_SOURCE', dependencies: backup_deps, pic: true)
+backup_dep = declare_dependency(link_with: backup_internal, dependencies: backup_deps)
+backup_map = meson.current_source_dir() / 'backup.map'
+libtorc_backup = shared_library('torc-backup', link_whole: backup_internal, dependencies: backup_deps,
+  link_args: ['-Wl,--version-script=' + backup_map, '-Wl,--as-needed', '-Wl,-z,nodelete'], link_depends: backup_map,
+  version: meson.project_version(), soversion: '0', install: true)
+import('pkgconfig').generate(name: 'torc-backup', filebase: 'torc-backup', libraries: ['-L${libdir}', '-ltorc-backup'],
+  requires: 'torc', description: 'Backup and restore of a torc cluster')
+meson.override_dependency('torc-backup', declare_dependency(link_with: libtorc_backup, include_directories: include,
+  version: meson.project_version()))

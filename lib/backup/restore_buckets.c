@@ -25,9 +25,9 @@ static bool stop_at_first(void *context, const struct torc_scanned *piece)
     return piece->keys == 0;
 }
 
-int restore_has_keys(const struct cli *cli, struct torc_client *client, uint16_t id)
+int restore_has_keys(struct backup_job *job, struct torc_client *client, uint16_t id)
 {
-    const struct torc_scan scan = {.count = true, .timeout_ns = cli->timeout_ns};
+    const struct torc_scan scan = {.count = true, .timeout_ns = job->options.timeout_ns};
     uint64_t keys = 0;
     (void)torc_client_use(client, id);
     const int code = torc_scan(client, &scan, stop_at_first, &keys, NULL);
@@ -42,25 +42,25 @@ static bool is_in_file(const struct backup_summary *file, const char *name)
     return false;
 }
 
-/* CLI_DONE if no bucket has a key. For a backup of chosen buckets, only these count. */
-static int check_empty(const struct restore_buckets *buckets)
+/* True if no bucket has a key. For a backup of chosen buckets, only these count. */
+static bool check_empty(const struct restore_buckets *buckets)
 {
     const bool only_chosen = (buckets->file->head.flags & BACKUP_SOME_BUCKETS) != 0;
     struct torc_bucket_info info;
     for (uint32_t i = 0; torc_client_bucket_info(buckets->client, i, &info) == 0; i++) {
         if (only_chosen && !is_in_file(buckets->file, info.name))
             continue;
-        const int code = restore_has_keys(buckets->cli, buckets->client, info.id);
+        const int code = restore_has_keys(buckets->job, buckets->client, info.id);
         if (code > 0)
-            return CLI_FAIL(buckets->cli, CLI_NO,
+            return BACKUP_FAIL(buckets->job, TORC_EREFUSED,
                 "bucket %s has keys: restore into an empty cluster, or let keys of the file "
                 "replace those of the cluster with --overwrite",
                 info.name);
         if (code != 0 && code != -TORC_EREFUSED)
-            return CLI_FAIL(buckets->cli, CLI_UNREACHABLE, "bucket %s cannot be read: %s",
+            return BACKUP_FAIL(buckets->job, TORC_ETIMEDOUT, "bucket %s cannot be read: %s",
                 info.name, torc_strerror(code));
     }
-    return CLI_DONE;
+    return true;
 }
 
 /* ---- settings ---- */
@@ -120,17 +120,17 @@ static void compare(const struct restore_buckets *buckets, const struct backup_b
         {"--replicas", wanted.replicas != 0 && wanted.replicas != has->replicas},
         {"--durability", wanted.durability != 0 && wanted.durability != has->durability},
         {"--service", strcmp(bucket->service, has->service) != 0}};
-    char list[CLI_LIST_BYTES];
+    char list[LIST_TEXT_BYTES];
     json_t *options = json_array();
-    for (size_t i = 0; i < CLI_COUNT(settings); i++)
+    for (size_t i = 0; i < sizeof settings / sizeof *settings; i++)
         if (settings[i].differs)
             json_array_append_new(options, json_string(settings[i].option));
     if (json_array_size(options) != 0) {
-        cli_say(buckets->cli,
+        BACKUP_WARN(buckets->job,
             "bucket %s differs from the backup in %s: torc bucket show %s has "
             "its settings",
-            has->name, cli_list_text(options, list), has->name);
-        json_array_append_new(buckets->differing, json_string(has->name));
+            has->name, list_text(options, list), has->name);
+        json_array_append_new(buckets->report->differing, json_string(has->name));
     }
     json_decref(options);
 }
@@ -140,7 +140,7 @@ static void compare(const struct restore_buckets *buckets, const struct backup_b
 static int request(const struct restore_buckets *buckets, enum torc_bucket_verb verb,
     struct torc_bucket_info *wanted, uint32_t fields, struct torc_changed *result)
 {
-    const uint64_t timeout_ns = buckets->cli->timeout_ns;
+    const uint64_t timeout_ns = buckets->job->options.timeout_ns;
     if (verb == TORC_BUCKET_CREATE)
         fields |= TORC_BUCKET_FEED;
     const int code =
@@ -162,7 +162,7 @@ static bool await(const struct restore_buckets *buckets, const struct torc_bucke
     const uint64_t until_ns = client_deadline(RESTORE_PATIENCE_NS);
     while (!find(buckets, wanted->name, has) || changed_fields(wanted, has) != 0)
         if (!client_ring_look(buckets->client, until_ns))
-            return CLI_FAIL(buckets->cli, false,
+            return BACKUP_FAIL(buckets->job, TORC_EREFUSED,
                 "no node serves the new bucket %s yet; torc status says why", wanted->name);
     return true;
 }
@@ -192,13 +192,12 @@ static bool create(const struct restore_buckets *buckets, struct torc_bucket_inf
         code = request_any_partitions(buckets, wanted, &result);
     }
     if (code != 0)
-        return CLI_FAIL(buckets->cli, false,
+        return BACKUP_FAIL(buckets->job, TORC_EREFUSED,
             "bucket %s cannot be created: %s. Create it as you want it with torc bucket create, "
             "and repeat the command",
             wanted->name, result.text[0] != 0 ? result.text : torc_strerror(code));
-    json_array_append_new(buckets->created, json_string(wanted->name));
-    if (!buckets->cli->json)
-        printf("created bucket %s\n", wanted->name);
+    json_array_append_new(buckets->report->created, json_string(wanted->name));
+    backup_notice(buckets->job, TORC_NOTICE_CHANGE, "created bucket %s", wanted->name);
     return await(buckets, wanted, has);
 }
 
@@ -211,32 +210,36 @@ static bool change_default(const struct restore_buckets *buckets, struct torc_bu
     struct torc_changed result = {0};
     const uint32_t fields = changed_fields(wanted, has);
     if (fields == 0 || changed_fields(&initial, has) != 0 ||
-        (buckets->cli->overwrite && restore_has_keys(buckets->cli, buckets->client, has->id) != 0))
+        (buckets->job->options.overwrite &&
+            restore_has_keys(buckets->job, buckets->client, has->id) != 0))
         return true;
     const int code = request(buckets, TORC_BUCKET_CHANGE, wanted, fields, &result);
     if (code != 0) {
-        cli_say(buckets->cli, "the settings of bucket %s cannot be restored: %s", has->name,
+        buckets->job->error = code == -TORC_EREFUSED ? 0 : -TORC_EREFUSED;
+        backup_notice(buckets->job,
+            code == -TORC_EREFUSED ? TORC_NOTICE_WARNING : TORC_NOTICE_ERROR,
+            "the settings of bucket %s cannot be restored: %s", has->name,
             result.text[0] != 0 ? result.text : torc_strerror(code));
         return code == -TORC_EREFUSED;
     }
-    json_array_append_new(buckets->changed, json_string(has->name));
-    if (!buckets->cli->json)
-        printf("restored the settings of bucket %s\n", has->name);
+    json_array_append_new(buckets->report->changed, json_string(has->name));
+    backup_notice(
+        buckets->job, TORC_NOTICE_CHANGE, "restored the settings of bucket %s", has->name);
     return await(buckets, wanted, has);
 }
 
-int restore_buckets(struct restore_buckets *buckets)
+bool restore_buckets(struct restore_buckets *buckets)
 {
-    const int status = buckets->cli->overwrite ? CLI_DONE : check_empty(buckets);
-    for (uint32_t i = 0; i < buckets->file->buckets && status == CLI_DONE; i++) {
+    const bool fine = buckets->job->options.overwrite || check_empty(buckets);
+    for (uint32_t i = 0; i < buckets->file->buckets && fine; i++) {
         const struct backup_bucket *bucket = &buckets->file->bucket[i];
         struct torc_bucket_info wanted = settings_of(buckets->file, bucket), has;
         if (!find(buckets, wanted.name, &has)
                 ? !create(buckets, &wanted, &has)
                 : has.id == 0 && !change_default(buckets, &wanted, &has))
-            return CLI_NO;
+            return false;
         compare(buckets, bucket, &has);
         buckets->id[i] = has.id;
     }
-    return status;
+    return fine;
 }

@@ -10,7 +10,7 @@
 #include "drivers/host/measure.h"
 #include "drivers/host/storage.h"
 #include "drivers/host/stream.h"
-#include "tools/cli/host/log.h"
+#include "lib/backup/log_raft.h"
 
 #define LOG_BYTES    (UINT64_C(64) << 20) /* of a worker, for uncommitted entries, at scale 1 */
 #define SLOTS_MORE   8u
@@ -27,7 +27,7 @@ static bool create_state(struct stopped_node *node)
     const size_t bytes = arena.used + ARENA_ALIGN;
     node->state_memory = calloc(1, bytes);
     if (node->state_memory == NULL)
-        return CLI_FAIL(node->cli, false, "out of memory");
+        return BACKUP_NO_MEMORY(node->job);
     const size_t skip = -(uintptr_t)node->state_memory % ARENA_ALIGN;
     arena_init(&arena, (uint8_t *)node->state_memory + skip, bytes - skip);
     state_create(&node->state, &arena, RING_PLACES_MAX, TORC_REPLICAS_MAX, TORC_NODES_MAX);
@@ -54,20 +54,20 @@ static bool apply_log(struct stopped_node *node, struct raft *raft)
     for (uint32_t i = 0; i < raft_member_count(raft); i++)
         if (raft_member(raft, i).role == RAFT_VOTER && node->voters < RAFT_VOTERS_MAX)
             node->voter[node->voters++] = raft_member(raft, i).id;
-    return is_known || CLI_FAIL(node->cli, false,
+    return is_known || BACKUP_FAIL(node->job, TORC_EIO,
                            "%s: a newer release of torc wrote it; use that release", node->path);
 }
 
-bool stopped_node_open(struct stopped_node *node, const struct cli *cli, const char *path)
+bool stopped_node_open(struct stopped_node *node, struct backup_job *job, const char *path)
 {
     const struct disk_posix_config config = {.path = path, .inspect = true, .level_max = LEVEL_MAX};
     struct log_raft log;
     char why[512];
-    *node = (struct stopped_node){.cli = cli, .path = path};
+    *node = (struct stopped_node){.job = job, .path = path};
     const int opened = disk_posix_open(&config, &node->disk, why, sizeof why);
     if (opened != 0) {
         node->disk = NULL;
-        return CLI_FAIL(cli, false, "%s%s", why,
+        return BACKUP_FAIL(job, TORC_EIO, "%s%s", why,
             opened == -TORC_EINUSE ? "; a running node is backed up without --data-dir" : "");
     }
     node->disk_id = host_storage_disk(node->disk);
@@ -75,7 +75,7 @@ bool stopped_node_open(struct stopped_node *node, const struct cli *cli, const c
         return false;
     const int result = log_raft_read(node->disk, &log);
     if (result < 0)
-        cli_say(cli, "%s: its Raft log cannot be read; torc log verify shows why", path);
+        BACKUP_WARN(job, "%s: its Raft log cannot be read; torc log verify shows why", path);
     const bool fine = result <= 0 || apply_log(node, log.raft);
     free(log.memory);
     return fine;
@@ -171,11 +171,11 @@ static bool create_engine(struct stopped_node *node, const struct state *newest,
     config.plan = node->plan;
     node->memory_bytes = node->plan != NULL ? node_memory_bytes(&config, NULL, &why) : 0;
     if (node->memory_bytes == 0)
-        return CLI_FAIL(node->cli, false, "%s cannot be recovered: %s", node->path, why);
+        return BACKUP_FAIL(node->job, TORC_EIO, "%s cannot be recovered: %s", node->path, why);
     void *memory = mmap(NULL, node->memory_bytes, PROT_READ | PROT_WRITE,
         MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     if (memory == MAP_FAILED)
-        return CLI_FAIL(node->cli, false,
+        return BACKUP_FAIL(node->job, TORC_EIO,
             "%s: the system refuses %zu MiB of virtual memory for its keys; raise ulimit -v, or "
             "use a larger machine",
             node->path, node->memory_bytes >> 20);
@@ -244,13 +244,13 @@ static bool say_unrecovered(const struct stopped_node *node, int error)
 {
     const struct node_restore_report *report = node_restore_report(node->engine);
     if (error == -TORC_ENOTFOUND)
-        return CLI_FAIL(node->cli, false,
+        return BACKUP_FAIL(node->job, TORC_EIO,
             "%s has data of the service %s: name its shared object with --service", node->path,
             report->service);
     if (error == -TORC_ENOMEM || error == -TORC_EIO)
-        return CLI_FAIL(node->cli, false, "%s cannot be recovered: %s", node->path,
+        return BACKUP_FAIL(node->job, TORC_EIO, "%s cannot be recovered: %s", node->path,
             error == -TORC_EIO ? disk_posix_error() : "its logs need too much memory");
-    return CLI_FAIL(node->cli, false,
+    return BACKUP_FAIL(node->job, TORC_EIO,
         "%s: the log of worker %" PRIu32 ", segment %" PRIu64 ": %s; torc log verify shows details",
         node->path, report->fault.stream - TORC_DISK_STREAM_WORKER, report->fault.segment,
         error == -TORC_ECONFIG ? disk_head_text(report->fault.head)
@@ -262,7 +262,7 @@ bool stopped_node_load(
 {
     if (node->replica == NULL &&
         (node->replica = calloc(state->places, sizeof *node->replica)) == NULL)
-        return CLI_FAIL(node->cli, false, "out of memory");
+        return BACKUP_NO_MEMORY(node->job);
     int result = -TORC_ENOMEM;
     for (uint64_t scale = 2; scale <= SCALE_MAX && result == -TORC_ENOMEM; scale *= 2) {
         stopped_node_unload(node);

@@ -2,15 +2,13 @@
  *
  * The data directory of a stopped node, recovered in memory by the engine as at a start. No file is
  * changed, and no configuration is needed: the directory's Raft log describes the cluster.
- *
- * Functions that return false have printed a line on stderr.
  */
 #ifndef BACKUP_STOPPED_NODE_H
 #define BACKUP_STOPPED_NODE_H
 
 #include "engine/cluster/state.h"
 #include "engine/node/recovery/salvage.h"
-#include "tools/cli/cli.h"
+#include "lib/backup/job.h"
 
 struct stopped_replica {
     bool exists;
@@ -18,7 +16,7 @@ struct stopped_replica {
 };
 
 struct stopped_node {
-    const struct cli *cli;
+    struct backup_job *job;
     const char *path;
     struct torc_disk *disk;
     uint64_t disk_id; /* as in struct state_member */
@@ -45,7 +43,7 @@ struct stopped_services {
 
 /* Locks the directory against its node, and reads its Raft log. Call stopped_node_close in any
  * case. */
-bool stopped_node_open(struct stopped_node *node, const struct cli *cli, const char *path);
+bool stopped_node_open(struct stopped_node *node, struct backup_job *job, const char *path);
 void stopped_node_close(struct stopped_node *node);
 
 /* Recovers all replicas. `state` is the newest one of the cluster that is known. */

@@ -75,7 +75,7 @@ collections_client = executable('collections-client', 'collections_client.c', c_
 test('lab-backup-collections', own_net, args: files('lab_backup_collections'), env: lab_env,
   depends: [torcd, torc, collections_client], suite: ['cluster', 'lab'], timeout: 300)
 torc_stepped = executable('torc-stepped', torc_main, 'stepped_backup.c',
-  c_args: torc_args, dependencies: torc_verbs_dep)
+  c_args: torc_args, link_args: '-Wl,--wrap=frozen_run', dependencies: torc_verbs_dep)
 test('lab-backup-rounds', own_net, args: files('lab_backup_rounds'), env: lab_env,
   depends: [torcd, torc, torc_stepped, collections_client], suite: ['cluster', 'lab'], timeout: 300)
 foreach part : ['commands', 'members']

@@ -4,30 +4,35 @@
  * prints "free" or "paused", and waits for a line: "go", or "fail" for a scan that reads nothing.
  */
 #include <poll.h>
+#include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
+#include "engine/ring/range.h"
 #include "lib/backup/frozen.h"
+#include "lib/client/client_host.h"
 
-static int stepped_run(struct frozen_scan *scan);
-#define frozen_run stepped_run
-#include "lib/backup/backup_cluster.c" /* NOLINT(bugprone-suspicious-include) */
-#undef frozen_run
+/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's --wrap */
+int __real_frozen_run(struct frozen_scan *scan);
+int __wrap_frozen_run(struct frozen_scan *scan);
+/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
 
-static int stepped_run(struct frozen_scan *scan)
+int __wrap_frozen_run(struct frozen_scan *scan)
 {
-    const struct cluster *cluster = scan->context;
     char line[8];
-    puts(cluster->renew_ns != 0 ? "paused" : "free");
+    puts(scan->tick != NULL ? "paused" : "free");
     fflush(stdout);
     while (poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, 10) == 0) {
-        scan->tick(scan->context);
+        if (scan->tick != NULL)
+            scan->tick(scan->context);
         torc_client_poll(scan->client, 0);
     }
     if (fgets(line, sizeof line, stdin) == NULL)
-        return CLI_NO;
+        exit(1);
     if (strcmp(line, "fail\n") != 0)
-        return frozen_run(scan);
-    for (uint32_t p = 0; p < cluster->group.partitions; p++)
-        scan->unread(scan->context, p, cluster->group.range[p]);
-    return CLI_DONE;
+        return __real_frozen_run(scan);
+    const struct ring_class *class = client_bucket_class(scan->client, scan->client->bucket);
+    for (uint32_t p = 0; p < class->partitions; p++)
+        scan->unread(scan->context, p, ring_range_of(class, p));
+    return 0;
 }

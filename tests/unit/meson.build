@@ -85,7 +85,7 @@ test('unit-net-socket', test_unit, args: 'net_socket', suite: 'unit', is_paralle
 test('unit-kv-portable', executable('test-kv-portable', files('engine/kv/kv_model_test.c'), kv_sources,
   c_args: '-U__SSE2__', dependencies: [engine_dep, group_dep]), args: 'kv_model', suite: 'unit')
 test_backup_counts = executable('test-backup-counts', files('tools/backup_counts_test.c'), c_args: '-D_GNU_SOURCE',
-  dependencies: [torc_verbs_dep, group_dep])
+  dependencies: [backup_dep, group_dep])
 test('unit-backup-counts', test_backup_counts, args: 'backup_counts', suite: 'unit')
 # The raft behind the storage is played: its own code is left out.
 test_raft_store = executable('test-raft-store', files('engine/raft/raft_store_test.c', '../../engine/raft/store.c',

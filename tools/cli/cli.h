@@ -17,6 +17,7 @@
 #include <torc/client.h>
 
 #include "engine/ring/ring.h"
+#include "lib/client/client_reason.h"
 #include "tools/common/options.h"
 
 enum cli_exit {
@@ -170,11 +171,8 @@ typedef int cli_question(
 char *cli_ask(cli_question *question, struct torc_client *client, uint32_t node,
     uint64_t timeout_ns, int *code);
 
-/* Returns what a call waited for until its deadline, if the status only asks for a retry; else
- * NULL. */
-const char *cli_waited_for(enum torc_status status);
-/* Returns that text, or else the text of the status. */
-const char *cli_reason(enum torc_status status);
+#define cli_waited_for client_waited_for
+#define cli_reason     client_reason
 /* Returns "done", "refused" or "unknown". */
 const char *cli_outcome_name(enum torc_outcome outcome);
 /* Returns the exit status for the result of a call on one key. */
@@ -207,10 +205,6 @@ json_t *cli_json_hex(const void *bytes, size_t count);
 json_t *cli_json_text(const void *bytes, size_t count);
 /* A number, or a decimal string if it is above 2^63 - 1, the limit of jansson and many parsers. */
 json_t *cli_json_u64(uint64_t value);
-
-/* Writes an array of names or rising numbers as "a, b" or "1, 4-7 and 9 more". Returns `text`. */
-#define CLI_LIST_BYTES 160u
-const char *cli_list_text(const json_t *array, char text[CLI_LIST_BYTES]);
 
 /* Each sets a field of an object. NULL gives null. */
 void cli_set_number(json_t *json, const char *name, uint64_t value);

@@ -143,31 +143,6 @@ char *cli_ask(cli_question *question, struct torc_client *client, uint32_t node,
 
 /* ---- results of calls ---- */
 
-const char *cli_waited_for(enum torc_status status)
-{
-    switch (status) {
-    case TORC_STATUS_WRONG_EPOCH:
-    case TORC_STATUS_NO_LEASE:
-    case TORC_STATUS_SETTLING:
-        return "the nodes that hold the key wait for a leader to be elected, or for a failed node "
-               "to be replaced";
-    case TORC_STATUS_NOT_READY:
-        return "the node that serves the key is starting";
-    case TORC_STATUS_RATE_LIMIT:
-        return "the account sends more requests a second than its rate allows";
-    case TORC_STATUS_BUSY:
-        return "the node that serves the key is overloaded";
-    default:
-        return NULL;
-    }
-}
-
-const char *cli_reason(enum torc_status status)
-{
-    const char *waited = cli_waited_for(status);
-    return waited != NULL ? waited : torc_status_text((int)status);
-}
-
 const char *cli_outcome_name(enum torc_outcome outcome)
 {
     return outcome == TORC_DONE ? "done" : outcome == TORC_REFUSED ? "refused" : "unknown";
@@ -317,34 +292,6 @@ json_t *cli_json_u64(uint64_t value)
         return json_integer((json_int_t)value);
     snprintf(digits, sizeof digits, "%llu", (unsigned long long)value);
     return json_string(digits);
-}
-
-const char *cli_list_text(const json_t *array, char text[CLI_LIST_BYTES])
-{
-    const size_t count = json_array_size(array);
-    size_t used = 0, next = 0;
-    text[0] = 0;
-    while (next < count && used < CLI_LIST_BYTES / 2) {
-        const char *comma = next > 0 ? ", " : "";
-        const json_t *item = json_array_get(array, next++);
-        const long long first = json_integer_value(item);
-        long long last = first;
-        while (
-            json_is_integer(item) && json_integer_value(json_array_get(array, next)) == last + 1) {
-            last++;
-            next++;
-        }
-        if (json_is_string(item))
-            snprintf(text + used, CLI_LIST_BYTES - used, "%s%.32s", comma, json_string_value(item));
-        else if (last == first)
-            snprintf(text + used, CLI_LIST_BYTES - used, "%s%lld", comma, first);
-        else
-            snprintf(text + used, CLI_LIST_BYTES - used, "%s%lld-%lld", comma, first, last);
-        used = strlen(text);
-    }
-    if (next < count)
-        snprintf(text + used, CLI_LIST_BYTES - used, " and %zu more", count - next);
-    return text;
 }
 
 void cli_set_number(json_t *json, const char *name, uint64_t value)

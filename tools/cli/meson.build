@@ -9,7 +9,7 @@ cli_dep = declare_dependency(link_with: cli_parts, include_directories: [include
   dependencies: [libtorc_dep, host_config_dep, options_dep, load_generator_dep])
 # All but main.
 hiredis = dependency('hiredis', include_type: 'system')
-torc_verbs = static_library('torc_verbs', backup_sources, files(
+torc_verbs = static_library('torc_verbs', files(
   # the cluster and its members
   'admin/bucket_view.c', 'admin/change.c', 'admin/cmd_account.c', 'admin/cmd_bucket.c', 'admin/cmd_cluster.c',
   'admin/cmd_compare.c', 'admin/cmd_member.c', 'admin/cmd_partition.c', 'admin/cmd_ring.c', 'admin/cmd_snapshot.c',
@@ -17,7 +17,7 @@ torc_verbs = static_library('torc_verbs', backup_sources, files(
   'admin/plan.c', 'admin/recover.c', 'admin/ring_view.c', 'admin/stats_view.c', 'admin/status.c',
   'admin/status_view.c', 'admin/transfers.c', 'admin/transfers_view.c',
   # backup and restore
-  'backup/cmd_backup.c',
+  'backup/cmd_backup.c', 'backup/progress.c',
   # loads
   'bench/bench_clients.c', 'bench/bench_options.c', 'bench/bench_report.c', 'bench/bench_trial.c',
   'bench/cmd_bench.c', 'bench/cmd_load.c', 'bench/load_mix.c',
@@ -37,6 +37,6 @@ torc_verbs = static_library('torc_verbs', backup_sources, files(
   c_args: '-D_GNU_SOURCE',
   include_directories: [include, root],
   dependencies: [cli_dep, hiredis, redis_layout_dep, status_json_dep, host_config_dep, host_storage_dep, net_frame_dep, disk_posix_dep,
-    table_dep, sqlite])
+    backup_dep, table_dep, sqlite])
 torc_verbs_dep = declare_dependency(link_with: torc_verbs, dependencies: [cli_dep, hiredis, redis_layout_dep, status_json_dep, processor_dep,
-  host_config_dep, host_storage_dep, net_frame_dep, disk_posix_dep, threads, table_dep, sqlite])
+  host_config_dep, host_storage_dep, net_frame_dep, disk_posix_dep, threads, backup_dep, table_dep, sqlite])

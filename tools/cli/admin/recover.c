@@ -5,6 +5,7 @@
  * the operator has named as lost.
  */
 #include "tools/cli/admin/recover.h"
+#include "lib/backup/job.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -248,12 +249,11 @@ static void print_members(const json_t *report)
         {"empty", "runs without its state"}, {"failed", "has stopped serving"},
         {"other_history", "has the data of another history of this cluster"}, {0}};
     const json_t *survivors = json_object_get(report, "survivors");
-    char list[CLI_LIST_BYTES];
+    char list[LIST_TEXT_BYTES];
     json_t *member;
     size_t i;
     printf("surviving nodes: %s; node %lld has the newest state (epoch %lld)\n",
-        cli_list_text(survivors, list), status_number(report, "node"),
-        status_number(report, "epoch"));
+        list_text(survivors, list), status_number(report, "node"), status_number(report, "epoch"));
     json_array_foreach(json_object_get(report, "members"), i, member)
     {
         if (!has_fate(member, "survives"))

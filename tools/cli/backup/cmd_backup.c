@@ -1,33 +1,30 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * backup, and the options of restore.
+ * backup and restore.
  */
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "drivers/config/units.h"
 #include "lib/backup/backup_source.h"
 #include "lib/backup/frozen.h"
 #include "lib/backup/restore.h"
+#include "tools/cli/backup/progress.h"
 
-static struct backup_options chosen;
+/* The values of an option that may be repeated. */
+struct backup_list {
+    uint32_t count;
+    const char *item[RING_BUCKETS_MAX];
+};
+
+static struct {
+    struct backup_list buckets, directories, services;
+    const char *prefix;
+    uint64_t wait_ns;
+    bool no_pause;
+} chosen;
 static bool has_wait, verifies;
-
-uint8_t backup_flags_of(const struct backup_options *options)
-{
-    return (options->buckets.count != 0 ? BACKUP_SOME_BUCKETS : 0) |
-           (*options->prefix != 0 ? BACKUP_SOME_KEYS : 0) |
-           (options->directories.count != 0 ? BACKUP_OF_DIRECTORIES : 0);
-}
-
-bool backup_has_bucket(const struct backup_options *options, const char *name)
-{
-    for (uint32_t i = 0; i < options->buckets.count; i++)
-        if (strcmp(options->buckets.item[i], name) == 0)
-            return true;
-    return options->buckets.count == 0;
-}
 
 /* ---- the report ---- */
 
@@ -37,6 +34,34 @@ struct report {
     uint64_t bytes;
     const struct backup_summary *summary;
 };
+
+static void backup_set_gaps(json_t *json, const struct backup_summary *summary)
+{
+    const uint8_t some = summary->head.flags & (BACKUP_SOME_BUCKETS | BACKUP_SOME_KEYS);
+    json_object_set_new(json, "complete", json_boolean(summary->gaps == NULL));
+    json_object_set_new(
+        json, "gaps", summary->gaps != NULL ? json_incref(summary->gaps) : json_array());
+    json_object_set_new(json, "whole_transactions", json_boolean(summary->end.is_torn == 0));
+    json_object_set_new(json, "selection", json_boolean(some != 0));
+}
+
+static const char *backup_selection_text(const struct backup_summary *summary)
+{
+    static const char *const texts[] = {"", [BACKUP_SOME_BUCKETS] = "; it has only chosen buckets",
+        [BACKUP_SOME_KEYS] = "; it has only keys with a chosen prefix",
+        [BACKUP_SOME_BUCKETS | BACKUP_SOME_KEYS] =
+            "; it has only chosen buckets, and keys with a chosen prefix"};
+    return texts[summary->head.flags & (BACKUP_SOME_BUCKETS | BACKUP_SOME_KEYS)];
+}
+
+static void backup_time_text(uint64_t ms, char text[32])
+{
+    const time_t seconds = (time_t)(ms / 1000);
+    struct tm parts;
+    if (gmtime_r(&seconds, &parts) == NULL ||
+        strftime(text, 32, "%Y-%m-%d %H:%M:%S UTC", &parts) == 0)
+        text[0] = 0;
+}
 
 static void print_text(const struct report *report)
 {
@@ -82,7 +107,7 @@ static void print_json(const struct report *report)
 /* Returns the exit status. */
 static int print_report(const struct cli *cli, const struct report *report)
 {
-    backup_say_gaps(cli, report->summary);
+    backup_say_gaps(cli_job(cli), report->summary);
     if (cli->json)
         print_json(report);
     else
@@ -90,47 +115,44 @@ static int print_report(const struct cli *cli, const struct report *report)
     return report->summary->gaps != NULL ? CLI_INCOMPLETE : CLI_DONE;
 }
 
-/* ---- the verb ---- */
+/* ---- backup ---- */
 
 static int verify(const struct cli *cli, const char *path)
 {
     struct backup_reader reader;
     int status = CLI_NO;
-    if (!backup_open(&reader, cli, path))
-        return status;
-    struct backup_summary *summary = calloc(1, sizeof *summary);
-    if (summary != NULL && backup_check(&reader, summary))
+    if (backup_open(&reader, cli_job(cli), path))
         status = print_report(cli, &(struct report){.to = stdout,
                                        .path = path,
-                                       .what = summary->gaps != NULL ? "undamaged" : "whole",
+                                       .what = reader.summary->gaps != NULL ? "undamaged" : "whole",
                                        .bytes = reader.bytes,
-                                       .summary = summary});
-    if (summary != NULL)
-        backup_summary_free(summary);
-    free(summary);
+                                       .summary = reader.summary});
     backup_close(&reader);
     return status;
 }
 
-static int write_file(struct backup_writer *writer, const char *path)
+static int write_file(const struct cli *cli, struct backup_writer *writer, const char *path)
 {
-    const struct cli *cli = writer->cli;
-    const bool is_offline = chosen.directories.count != 0;
-    const int status =
-        is_offline ? backup_directories(writer, &chosen) : backup_cluster(writer, &chosen);
+    struct torc_backup_options *options = &writer->job->options;
+    int status = CLI_DONE;
+    options->buckets = (struct torc_names){chosen.buckets.item, chosen.buckets.count};
+    options->directories = (struct torc_names){chosen.directories.item, chosen.directories.count};
+    options->services = (struct torc_names){chosen.services.item, chosen.services.count};
+    options->prefix = chosen.prefix;
+    options->wait_ns = chosen.wait_ns;
+    options->no_pause = chosen.no_pause;
+    struct torc_client *client = chosen.directories.count == 0 ? cli_connect(cli, &status) : NULL;
+    if (status == CLI_DONE &&
+        !(client != NULL ? backup_cluster(writer, client) : backup_directories(writer)))
+        status = cli_job_exit(writer->job->error);
+    torc_client_close(client);
     if (status == CLI_UNREACHABLE && !cli->json)
         cli_say(cli, "if the cluster cannot run again, stop its nodes, and read their disks with "
                      "--data-dir");
     if (status != CLI_DONE)
         return status;
-    if (writer->partitions == 0 && writer->summary.gaps != NULL) {
-        backup_say_gaps(cli, &writer->summary);
-        return CLI_FAIL(cli, is_offline ? CLI_NO : CLI_UNREACHABLE,
-            "no partition can be read, so no backup was written%s",
-            is_offline ? "" : "; --data-dir reads the disks of stopped nodes");
-    }
     if (!backup_finish(writer))
-        return CLI_NO;
+        return cli_job_exit(writer->job->error);
     const bool is_file = writer->path != NULL;
     if (writer->diverted)
         cli_say(cli, "%s stays as it is, since an incomplete backup replaces no file", path);
@@ -144,7 +166,8 @@ static int write_file(struct backup_writer *writer, const char *path)
 /* Returns what is wrong with the options together, or NULL. */
 static const char *wrong_options(void)
 {
-    if (verifies && (backup_flags_of(&chosen) != 0 || chosen.services.count != 0 || has_wait))
+    if (verifies && (chosen.buckets.count + chosen.directories.count + chosen.services.count != 0 ||
+                        *chosen.prefix != 0 || has_wait))
         return "--verify checks the whole file: leave out the options that choose keys";
     if (chosen.services.count != 0 && chosen.directories.count == 0)
         return "--service is only for --data-dir: running nodes have their services";
@@ -163,17 +186,67 @@ static int run_backup(struct cli *cli)
             cli, CLI_USAGE, "a prefix has at most %u bytes", TORC_SCAN_FROZEN_PREFIX_BYTES_MAX);
     if (verifies)
         return verify(cli, path);
-    struct backup_writer *writer = calloc(1, sizeof *writer);
+    struct backup_writer *writer = backup_create(cli_job(cli), path);
     if (writer == NULL)
-        return CLI_FAIL(cli, CLI_NO, "out of memory");
-    const int status = backup_create(writer, cli, path) ? write_file(writer, path) : CLI_NO;
+        return CLI_NO;
+    const int status = write_file(cli, writer, path);
     if (writer->path == NULL && writer->blocks != 0)
         cli->json = false; /* no error may follow the backup on standard output */
     if (status == CLI_DONE && writer->summary.keys == 0 && strchr(chosen.prefix, '*') != NULL)
         cli_say(cli, "no key begins with %s; a * in a prefix is no wildcard: leave it out",
             chosen.prefix);
     backup_destroy(writer);
-    free(writer);
+    return status;
+}
+
+/* ---- restore ---- */
+
+static void print_restored(const struct cli *cli, const struct backup_summary *summary,
+    const struct restore_report *report)
+{
+    backup_say_gaps(cli_job(cli), summary);
+    if (!cli->json) {
+        printf("restored %" PRIu64 " keys", report->keys);
+        if (report->ended != 0)
+            printf("; %" PRIu64 " others had expired", report->ended);
+        if (summary->gaps != NULL)
+            printf("; the backup is INCOMPLETE");
+        else if (*backup_selection_text(summary) != 0)
+            printf("; the backup is a selection");
+        printf("%s\n", backup_selection_text(summary));
+        return;
+    }
+    json_t *json = json_object();
+    cli_set_number(json, "keys", report->keys);
+    cli_set_number(json, "ended", report->ended);
+    json_object_set(json, "buckets_created", report->created);
+    json_object_set(json, "buckets_changed", report->changed);
+    json_object_set(json, "buckets_differing", report->differing);
+    backup_set_gaps(json, summary);
+    cli_print_json(json);
+}
+
+static int run_restore(struct cli *cli)
+{
+    struct backup_job *job = cli_job(cli);
+    struct backup_reader reader;
+    struct restore_report report = {
+        .created = json_array(), .changed = json_array(), .differing = json_array()};
+    int status = CLI_NO;
+    job->options.overwrite = cli->overwrite;
+    struct torc_client *client =
+        backup_open(&reader, job, cli->argument[0]) ? cli_connect(cli, &status) : NULL;
+    if (client != NULL && restore_file(&reader, client, &report)) {
+        print_restored(cli, reader.summary, &report);
+        status = reader.summary->gaps != NULL ? CLI_INCOMPLETE : CLI_DONE;
+    } else if (client != NULL) {
+        status = cli_job_exit(job->error);
+    }
+    torc_client_close(client);
+    json_decref(report.created);
+    json_decref(report.changed);
+    json_decref(report.differing);
+    backup_close(&reader);
     return status;
 }
 

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/backup/frozen.h"
+#include "tools/cli/backup/progress.h"
 #include "tools/cli/data/scan.h"
 
 struct print {
@@ -56,7 +57,7 @@ int scan_frozen(struct cli *cli)
     struct print *print = calloc(1, sizeof *print);
     struct torc_client *client = print != NULL ? cli_connect(cli, &status) : NULL;
     if (client != NULL) {
-        struct frozen_scan scan = {.cli = cli,
+        struct frozen_scan scan = {.job = cli_job(cli),
             .client = client,
             .scan = {.prefix = prefix,
                 .prefix_bytes = strlen(prefix),
@@ -65,8 +66,8 @@ int scan_frozen(struct cli *cli)
             .context = print,
             .patience_ns = FROZEN_PATIENCE_NS};
         print->cli = cli;
-        status = cli->variant == SCAN_VALUES ? frozen_each_key(&scan, take_key, print)
-                                             : frozen_run(&scan);
+        status = cli_job_exit(cli->variant == SCAN_VALUES ? frozen_each_key(&scan, take_key, print)
+                                                          : frozen_run(&scan));
         if (status == CLI_DONE)
             scan_print_end(cli, print->keys, 0);
     }

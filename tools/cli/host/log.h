@@ -6,6 +6,7 @@
 #define CLI_HOST_LOG_H
 
 #include "engine/storage/scan.h"
+#include "lib/backup/log_raft.h"
 #include "tools/cli/cli.h"
 
 /* One segment, read to its end. */
@@ -36,15 +37,6 @@ struct log_reader {
  * stderr: it cannot be read, or not all of it.
  */
 int log_read(const struct cli *cli, const char *path, struct log_reader *reader);
-
-struct log_raft {
-    struct raft *raft; /* restored, not started */
-    void *memory;      /* of `raft`; the caller frees it in any case */
-    char why[256];     /* what is wrong with the log, as the node would say it; or "" */
-};
-
-/* Returns 1, 0 if the log is empty, or an error if a node could not start with it. */
-int log_raft_read(struct torc_disk *disk, struct log_raft *log);
 
 /* "Raft", "Raft copy", "worker 3". */
 void log_stream_name(uint32_t stream, char *text, size_t bytes);

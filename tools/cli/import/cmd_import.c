@@ -128,7 +128,7 @@ static int choose_buckets(struct import *import, int chosen)
                 "redis://HOST/%u",
                 i);
         const int code = !cli->overwrite && find_bucket(import, bucket)
-                             ? restore_has_keys(cli, import->client, bucket->id)
+                             ? restore_has_keys(cli_job(cli), import->client, bucket->id)
                              : 0;
         if (code > 0)
             return CLI_FAIL(cli, CLI_NO,
@@ -270,9 +270,9 @@ static int status_of_source(const struct import *import)
 static int verify(struct import *import)
 {
     struct frozen_scan scan = {
-        .cli = import->cli, .client = import->client, .patience_ns = FROZEN_PATIENCE_NS};
+        .job = cli_job(import->cli), .client = import->client, .patience_ns = FROZEN_PATIENCE_NS};
     (void)torc_client_use(import->client, import->bucket[import->database].id);
-    const int status = frozen_each_key(&scan, note_stored, import);
+    const int status = cli_job_exit(frozen_each_key(&scan, note_stored, import));
     if (status != CLI_DONE)
         return status;
     if (!redis_each_key(&import->source, import->database, compare_key, import))

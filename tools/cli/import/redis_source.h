@@ -9,6 +9,7 @@
 #define CLI_IMPORT_REDIS_SOURCE_H
 
 #include "lib/backup/items.h"
+#include "tools/cli/backup/progress.h"
 
 #define REDIS_DATABASES  256u /* that torc-redis can serve */
 #define REDIS_ANY        (-1)

@@ -14,6 +14,7 @@
 #include "lib/backup/backup.h"
 #include "lib/table/client.h"
 #include "lib/table/schema.h"
+#include "tools/cli/backup/progress.h"
 
 struct table_command {
     const struct cli *cli;

@@ -101,11 +101,11 @@ static int cluster_read(struct exporter *exporter)
         error != 0 || description_take(exporter, &found) ? file_begin(exporter) : CLI_NO;
     if (status != CLI_DONE)
         return status;
-    struct frozen_scan scan = {.cli = command->cli,
+    struct frozen_scan scan = {.job = cli_job(command->cli),
         .client = command->client,
         .scan = {.prefix = prefix.data, .prefix_bytes = prefix.bytes},
         .patience_ns = FROZEN_PATIENCE_NS};
-    return frozen_each_key(&scan, shard_take, exporter);
+    return cli_job_exit(frozen_each_key(&scan, shard_take, exporter));
 }
 
 static bool bucket_find(struct table_command *command, const struct backup_summary *summary)
@@ -122,21 +122,17 @@ static bool bucket_find(struct table_command *command, const struct backup_summa
 static int backup_file_read(struct exporter *exporter)
 {
     struct table_command *command = exporter->command;
-    struct backup_summary *summary = calloc(1, sizeof *summary);
-    struct backup_reader reader = {0};
-    if (summary == NULL)
-        return CLI_FAIL(command->cli, CLI_NO, "out of memory");
+    struct backup_reader reader;
     int status = CLI_NO;
-    if (backup_open(&reader, command->cli, command->from) && backup_check(&reader, summary) &&
-        bucket_find(command, summary) && backup_each_key(&reader, description_take, exporter)) {
-        backup_say_gaps(command->cli, summary);
+    if (backup_open(&reader, cli_job(command->cli), command->from) &&
+        bucket_find(command, reader.summary) &&
+        backup_each_key(&reader, description_take, exporter)) {
+        backup_say_gaps(reader.job, reader.summary);
         status = file_begin(exporter);
     }
     if (status == CLI_DONE && !backup_each_key(&reader, shard_take, exporter))
         status = CLI_NO;
     backup_close(&reader);
-    backup_summary_free(summary);
-    free(summary);
     return status;
 }
 

@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The calls of torc/backup.h.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/backup/backup_source.h"
+#include "lib/backup/frozen.h"
+#include "lib/backup/restore.h"
+
+#define TIMEOUT_NS UINT64_C(5000000000)
+
+struct call {
+    struct backup_job job;
+    struct torc_client *client;
+    struct torc_backup_result result;
+};
+
+static bool begin(struct call *call, const char *path, const struct torc_backup_options *options)
+{
+    struct torc_backup_options *own = &call->job.options;
+    *call = (struct call){0};
+    if (path == NULL || options == NULL ||
+        memcmp(options->reserved, own->reserved, sizeof own->reserved) != 0)
+        return BACKUP_FAIL(
+            &call->job, TORC_EINVAL, "a call needs a path, and options whose `reserved` is 0");
+    *own = *options;
+    own->prefix = own->prefix != NULL ? own->prefix : "";
+    own->timeout_ns = own->timeout_ns != 0 ? own->timeout_ns : TIMEOUT_NS;
+    own->wait_ns = own->wait_ns != 0 ? own->wait_ns : FROZEN_PATIENCE_NS;
+    return strlen(own->prefix) <= TORC_SCAN_FROZEN_PREFIX_BYTES_MAX ||
+           BACKUP_FAIL(&call->job, TORC_EINVAL, "a prefix has at most %u bytes",
+               TORC_SCAN_FROZEN_PREFIX_BYTES_MAX);
+}
+
+static bool open_client(struct call *call)
+{
+    const struct torc_backup_options *options = &call->job.options;
+    char why[256];
+    int code = torc_client_create(options->seeds, options->client, &call->client, why, sizeof why);
+    if (code != 0)
+        return BACKUP_FAIL(&call->job, -code, "%s", why);
+    code = torc_client_ring(call->client, options->timeout_ns, &(struct torc_ring_info){0});
+    const char *cause = torc_client_trouble(call->client);
+    return code == 0 || BACKUP_FAIL(&call->job, -code, "%s: %s", options->seeds,
+                            *cause != 0 ? cause : torc_strerror(code));
+}
+
+static void describe(struct call *call, const struct backup_summary *file, uint64_t bytes)
+{
+    backup_say_gaps(&call->job, file);
+    call->result.keys = file->keys;
+    call->result.bytes = bytes;
+    call->result.is_complete = file->gaps == NULL;
+    call->result.whole_transactions = file->end.is_torn == 0;
+}
+
+static int end(struct call *call, struct torc_backup_result *result)
+{
+    torc_client_close(call->client);
+    memcpy(call->result.message, call->job.message, sizeof call->result.message);
+    if (result != NULL)
+        *result = call->result;
+    return call->job.error;
+}
+
+int torc_backup(
+    const char *path, const struct torc_backup_options *options, struct torc_backup_result *result)
+{
+    struct call call;
+    struct backup_writer *writer =
+        begin(&call, path, options) ? backup_create(&call.job, path) : NULL;
+    if (writer != NULL &&
+        (options->directories.count != 0
+                ? backup_directories(writer)
+                : open_client(&call) && backup_cluster(writer, call.client)) &&
+        backup_finish(writer)) {
+        describe(&call, &writer->summary, writer->bytes);
+        snprintf(call.result.path, sizeof call.result.path, "%s",
+            writer->diverted ? writer->path : path);
+    }
+    backup_destroy(writer);
+    return end(&call, result);
+}
+
+int torc_backup_verify(
+    const char *path, const struct torc_backup_options *options, struct torc_backup_result *result)
+{
+    struct call call;
+    struct backup_reader reader = {.file = -1};
+    if (begin(&call, path, options) && backup_open(&reader, &call.job, path))
+        describe(&call, reader.summary, reader.bytes);
+    backup_close(&reader);
+    return end(&call, result);
+}
+
+int torc_restore(
+    const char *path, const struct torc_backup_options *options, struct torc_backup_result *result)
+{
+    struct call call;
+    struct backup_reader reader = {.file = -1};
+    struct restore_report report = {0};
+    if (begin(&call, path, options) && backup_open(&reader, &call.job, path) &&
+        open_client(&call) && restore_file(&reader, call.client, &report))
+        describe(&call, reader.summary, reader.bytes);
+    call.result.keys = report.keys;
+    backup_close(&reader);
+    return end(&call, result);
+}

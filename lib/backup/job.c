@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "lib/backup/job.h"
+
+#include <string.h>
+
+void backup_notice(struct backup_job *job, enum torc_notice kind, const char *format, ...)
+{
+    char text[sizeof job->message];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    if (kind == TORC_NOTICE_ERROR)
+        memcpy(job->message, text, strlen(text) + 1);
+    if (job->options.notice != NULL)
+        job->options.notice(job->options.context, kind, text);
+}
+
+bool backup_progress(struct backup_job *job, uint64_t done, uint64_t all, uint64_t keys)
+{
+    const struct torc_backup_options *options = &job->options;
+    return options->progress == NULL || options->progress(options->context, done, all, keys) ||
+           BACKUP_FAIL(job, TORC_ESTOPPED, "stopped by the caller");
+}
+
+const char *list_text(const json_t *array, char text[LIST_TEXT_BYTES])
+{
+    const size_t count = json_array_size(array);
+    size_t used = 0, next = 0;
+    text[0] = 0;
+    while (next < count && used < LIST_TEXT_BYTES / 2) {
+        const char *comma = next > 0 ? ", " : "";
+        const json_t *item = json_array_get(array, next++);
+        const long long first = json_integer_value(item);
+        long long last = first;
+        while (
+            json_is_integer(item) && json_integer_value(json_array_get(array, next)) == last + 1) {
+            last++;
+            next++;
+        }
+        if (json_is_string(item))
+            snprintf(
+                text + used, LIST_TEXT_BYTES - used, "%s%.32s", comma, json_string_value(item));
+        else if (last == first)
+            snprintf(text + used, LIST_TEXT_BYTES - used, "%s%lld", comma, first);
+        else
+            snprintf(text + used, LIST_TEXT_BYTES - used, "%s%lld-%lld", comma, first, last);
+        used = strlen(text);
+    }
+    if (next < count)
+        snprintf(text + used, LIST_TEXT_BYTES - used, " and %zu more", count - next);
+    return text;
+}

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * A job is one backup, restore or frozen scan: its options, and its error. Throughout lib/backup, a
+ * function that returns false or NULL has set that error, unless a callback has stopped the work.
+ */
+#ifndef BACKUP_JOB_H
+#define BACKUP_JOB_H
+
+#include <jansson.h>
+
+#include <torc/backup.h>
+
+struct backup_job {
+    struct torc_backup_options options; /* with the defaults filled in */
+    int error;
+    char message[1024];
+};
+
+__attribute__((format(printf, 3, 4))) void backup_notice(
+    struct backup_job *job, enum torc_notice kind, const char *format, ...);
+/* Sets the job's error, and evaluates to false. */
+#define BACKUP_FAIL(job, code, ...)                                                                \
+    ((job)->error = -(code), backup_notice(job, TORC_NOTICE_ERROR, __VA_ARGS__), backup_false())
+#define BACKUP_NO_MEMORY(job) BACKUP_FAIL(job, TORC_ENOMEM, "out of memory")
+#define BACKUP_WARN(job, ...) backup_notice(job, TORC_NOTICE_WARNING, __VA_ARGS__)
+
+/* Keeps compilers from warning where the value of BACKUP_FAIL is unused. */
+static inline bool backup_false(void)
+{
+    return false;
+}
+
+/* False: the caller of the job wants it to stop. */
+bool backup_progress(struct backup_job *job, uint64_t done, uint64_t all, uint64_t keys);
+
+/* Writes an array of names or rising numbers as "a, b" or "1, 4-7 and 9 more". Returns `text`. */
+#define LIST_TEXT_BYTES 160u
+const char *list_text(const json_t *array, char text[LIST_TEXT_BYTES]);
+
+#endif

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#ifndef CLIENT_CLIENT_REASON_H
+#define CLIENT_CLIENT_REASON_H
+
+#include <torc/types.h>
+
+/* Returns what a call waited for until its deadline, if the status only asks for a retry; else
+ * NULL. */
+const char *client_waited_for(enum torc_status status);
+/* Returns that text, or else the text of the status. */
+const char *client_reason(enum torc_status status);
+
+#endif

@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "tools/cli/backup/progress.h"
+
+#include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+
+#define BAR_CELLS 30u
+#define BAR_NS    UINT64_C(100000000)
+
+static struct backup_job job;
+static struct backup_bar job_bar;
+
+struct backup_bar backup_bar_begin(const struct cli *cli)
+{
+    const bool shown = !cli->json && isatty(STDERR_FILENO) != 0;
+    return (struct backup_bar){.begun_ns = cli_now_ns(), .shown = shown, .unit = "keys"};
+}
+
+void backup_bar_draw(struct backup_bar *bar, uint64_t done, uint64_t all, uint64_t keys)
+{
+    const uint64_t now_ns = cli_now_ns();
+    if (!bar->shown || (done != all && now_ns - bar->drawn_ns < BAR_NS))
+        return;
+    bar->drawn_ns = now_ns;
+    if (done >= all) {
+        fputs("\r\033[K", stderr);
+        return;
+    }
+    const double share = (double)done / (double)all;
+    const double seconds = (double)(now_ns - bar->begun_ns) / 1e9;
+    char cells[BAR_CELLS + 1] = "";
+    memset(cells, '.', BAR_CELLS);
+    memset(cells, '#', (size_t)(share * BAR_CELLS));
+    fprintf(stderr, "\r[%s] %3.0f %%  %" PRIu64 " %s", cells, 100 * share, keys, bar->unit);
+    if (done != 0 && seconds > 1)
+        fprintf(stderr, "  %.0f s left", seconds / share - seconds);
+    fputs("\033[K", stderr);
+    fflush(stderr);
+}
+
+static void print_notice(void *context, enum torc_notice kind, const char *text)
+{
+    const struct cli *cli = context;
+    backup_bar_draw(&job_bar, 1, 1, 0);
+    if (kind == TORC_NOTICE_CHANGE && !cli->json)
+        puts(text);
+    else if (kind == TORC_NOTICE_WAIT ? isatty(STDERR_FILENO) != 0 : kind != TORC_NOTICE_CHANGE)
+        cli_say(cli, "%s", text);
+}
+
+static bool draw_progress(void *cli, uint64_t done, uint64_t all, uint64_t keys)
+{
+    backup_bar_draw(&job_bar, done, all, keys);
+    if (done >= all)
+        job_bar = backup_bar_begin(cli);
+    return true;
+}
+
+struct backup_job *cli_job(const struct cli *cli)
+{
+    job_bar = backup_bar_begin(cli);
+    job.options.timeout_ns = cli->timeout_ns;
+    job.options.notice = print_notice;
+    job.options.progress = draw_progress;
+    job.options.context = (void *)cli;
+    return &job;
+}
+
+int cli_job_exit(int error)
+{
+    return error == 0 ? CLI_DONE : error == -TORC_ETIMEDOUT ? CLI_UNREACHABLE : CLI_NO;
+}

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Shows the progress and the notices of lib/backup.
+ */
+#ifndef CLI_BACKUP_PROGRESS_H
+#define CLI_BACKUP_PROGRESS_H
+
+#include "lib/backup/job.h"
+#include "tools/cli/cli.h"
+
+/* Returns the one job of this process. It prints errors and warnings as cli_say does. */
+struct backup_job *cli_job(const struct cli *cli);
+/* Returns the exit status for 0, or for the error of a job. */
+int cli_job_exit(int error);
+
+/* A progress bar on the terminal, drawn at most ten times a second. `done` == `all` erases it. */
+struct backup_bar {
+    uint64_t begun_ns, drawn_ns;
+    bool shown;
+    const char *unit; /* of the count beside the bar */
+};
+struct backup_bar backup_bar_begin(const struct cli *cli);
+void backup_bar_draw(struct backup_bar *bar, uint64_t done, uint64_t all, uint64_t keys);
+
+#endif
