@@ -173,8 +173,8 @@ bool backup_has_bucket(const struct torc_backup_options *options, const char *na
 bool backup_write_bucket(struct backup_writer *writer, const struct torc_bucket_info *bucket,
     const struct torc_bucket_info *first);
 /* Adds records of a frozen scan, but none of buckets that the file does not describe. */
-bool backup_write_records(struct backup_writer *writer, struct backup_partition partition,
-    const uint8_t *records, uint32_t bytes);
+bool backup_write_records(
+    struct backup_writer *writer, struct backup_partition partition, struct torc_bytes records);
 /* Adds one item with its whole value. */
 bool backup_write_key(struct backup_writer *writer, uint32_t partition,
     const struct torc_scanned_record *key, enum kv_kind kind);

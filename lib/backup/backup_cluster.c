@@ -139,9 +139,9 @@ static bool take_partition(void *context, const struct frozen_partition *partiti
     const struct backup_partition where = {.bucket = cluster->asked, .number = partition->number};
     if (cluster->spool != NULL && !backup_spool_add(cluster->spool, where, partition))
         return false;
-    for (const struct frozen_chunk *chunk = partition->first;
+    for (const struct scanner_chunk *chunk = partition->first;
          chunk != NULL && cluster->spool == NULL; chunk = chunk->next)
-        if (!backup_write_records(group->writer, where, chunk->data, chunk->bytes))
+        if (!backup_write_records(group->writer, where, scanner_bytes(chunk)))
             return false;
     if (cluster->is_repeated)
         return true;
@@ -211,7 +211,6 @@ static bool read_group(struct cluster *cluster)
     const struct ring_class *class = client_bucket_class(group->client, cluster->asked);
     group->all_partitions += class->partitions - group->partitions;
     group->partitions = class->partitions;
-    group->roots = ring_roots(class);
     for (uint32_t p = 0; p < class->partitions; p++)
         group->range[p] = ring_range_of(class, p);
     memset(group->reason, BACKUP_FINE, group->partitions);

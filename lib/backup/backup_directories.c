@@ -358,7 +358,8 @@ struct copy {
 static bool take_records(void *context, const uint8_t *records, uint32_t bytes)
 {
     const struct copy *copy = context;
-    return backup_write_records(copy->all->writer, copy->where, records, bytes);
+    return backup_write_records(
+        copy->all->writer, copy->where, (struct torc_bytes){records, bytes});
 }
 
 static bool end_hold(void *context, const struct wire_doubt *hold)

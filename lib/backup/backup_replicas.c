@@ -13,6 +13,7 @@
 #include "lib/backup/collection_read.h"
 #include "lib/backup/item_table.h"
 #include "lib/client/client_host.h"
+#include "lib/client/scanner.h"
 
 #define ROUNDS_MAX 16u /* of calls for a key that keeps changing; then the last answers count */
 
@@ -24,18 +25,6 @@ struct key {
     uint32_t member; /* that answered the get */
     bool has_look;   /* false for a service, whose operation of that number is its own */
 };
-
-/* A piece of a scan, copied. */
-struct piece {
-    struct torc_scanned scanned;
-    uint8_t bytes[TORC_VALUE_BYTES_MAX];
-};
-
-static void settle(const struct backup_group *group)
-{
-    while (torc_client_pending(group->client) > 0)
-        torc_client_poll(group->client, group->writer->job->options.timeout_ns);
-}
 
 /* ---- keys ---- */
 
@@ -166,7 +155,8 @@ static bool save_keys(struct backup_group *group, const struct backup_bucket *bu
         for (uint32_t i = 0; i < count; i++)
             if (keys[i].step <= STEP_LOOK)
                 ask(group, &keys[i]);
-        settle(group);
+        while (torc_client_pending(group->client) > 0)
+            torc_client_poll(group->client, group->writer->job->options.timeout_ns);
     }
     for (uint32_t i = 0; i < count; i++) {
         if (keys[i].step == STEP_FAILED)
@@ -184,97 +174,57 @@ static bool save_keys(struct backup_group *group, const struct backup_bucket *bu
 
 /* ---- partitions ---- */
 
-/* Asks for a piece of the client's bucket. False: the call was not submitted. */
-static bool scan(const struct backup_group *group, uint64_t cursor, torc_scanned_callback callback,
-    void *context)
+/* Saves a bucket's keys in the partitions that have this reason, or as many as can be read. All are
+ * asked at once, so that those whose replicas are silent cost one timeout together. */
+static bool save_bucket(
+    struct backup_group *group, const struct backup_bucket *bucket, uint8_t reason)
 {
-    const struct torc_scan question = {.cursor = cursor,
-        .prefix = group->prefix,
-        .prefix_bytes = strlen(group->prefix),
-        .level = TORC_READ_LOCAL,
-        .timeout_ns = group->writer->job->options.timeout_ns};
-    int code;
-    while ((code = torc_client_scan(group->client, &question, callback, context)) == -TORC_EAGAIN)
-        torc_client_poll(group->client, question.timeout_ns);
-    return code == 0;
-}
-
-static void take_piece(void *context, const struct torc_scanned *scanned)
-{
-    struct piece *piece = context;
-    piece->scanned = *scanned;
-    if (scanned->result.value != NULL)
-        piece->scanned.result.value =
-            memcpy(piece->bytes, scanned->result.value, scanned->result.value_bytes);
-}
-
-/* Saves a bucket's keys in one partition, or as many as can be read. */
-static bool save_bucket(struct backup_group *group, const struct backup_bucket *bucket,
-    uint32_t partition, struct piece *piece)
-{
-    const struct torc_scanned *scanned = &piece->scanned;
-    uint64_t cursor = group->rest[partition] * TORC_SCAN_PARTITION;
-    (void)torc_client_use(group->client, bucket->id);
-    do {
-        piece->scanned = (struct torc_scanned){0};
-        if (scan(group, cursor, take_piece, piece))
-            settle(group);
-        if (scanned->result.status == TORC_STATUS_NO_BUCKET)
-            return true; /* it was removed meanwhile */
-        if (scanned->result.outcome != TORC_DONE)
-            group->reason[partition] = BACKUP_UNREACHABLE;
-        else if (!save_keys(group, bucket, partition, scanned))
-            return false;
-        cursor = scanned->cursor;
-    } while (group->reason[partition] != BACKUP_UNREACHABLE && cursor != 0 &&
-             ring_range_is_within(
-                 group->roots, (uint32_t)(cursor / TORC_SCAN_PARTITION), group->range[partition]));
-    return true;
-}
-
-static void take_probe(void *context, const struct torc_scanned *scanned)
-{
-    if (scanned->result.outcome == TORC_DONE)
-        *(uint8_t *)context = BACKUP_UNCONFIRMED;
-}
-
-/* False if the ring says that no replica of this range of the client's bucket is up. */
-static bool has_replica(const struct torc_client *client, uint32_t range)
-{
-    const struct ring *ring = client_ring_table(client);
-    const struct ring_bucket *bucket =
-        ring_bucket_find(ring->bucket, ring->buckets, client->bucket);
-    if (bucket == NULL)
-        return false;
-    const struct ring_class *class = &ring->class[bucket->class];
-    return backup_has_replica(ring, class->first + ring_range_partition(class, range));
+    struct backup_writer *writer = group->writer;
+    struct scanner scanner = {.scan = {.prefix = group->prefix,
+                                  .prefix_bytes = strlen(group->prefix),
+                                  .level = TORC_READ_LOCAL,
+                                  .timeout_ns = writer->job->options.timeout_ns},
+        .bucket = bucket->id,
+        .client = group->client,
+        .lanes_max = group->partitions};
+    bool fine = true;
+    scanner_begin_empty(&scanner);
+    for (uint32_t p = 0; p < group->partitions && fine; p++) {
+        const struct scanner_part part = {
+            .cursor = group->rest[p] * TORC_SCAN_PARTITION, .range = group->range[p], .number = p};
+        fine = group->reason[p] != reason || scanner_add(&scanner, part) ||
+               BACKUP_NO_MEMORY(writer->job);
+    }
+    for (const struct scanner_batch *batch; fine && (batch = scanner_next(&scanner)) != NULL;) {
+        const struct torc_scanned *piece = &batch->first.piece;
+        const uint32_t p = batch->part.number;
+        if (piece->result.outcome != TORC_DONE && piece->result.status != TORC_STATUS_NO_BUCKET)
+            group->reason[p] = BACKUP_UNREACHABLE;
+        if (group->reason[p] != reason)
+            continue;
+        writer->partitions += bucket->id == group->bucket[0] &&
+                              batch->part.cursor == group->rest[p] * TORC_SCAN_PARTITION;
+        fine = save_keys(group, bucket, p, piece) &&
+               backup_progress(writer->job, writer->partitions, group->all_partitions + 1,
+                   writer->summary.keys);
+    }
+    scanner_end(&scanner);
+    return fine;
 }
 
 bool backup_replicas(struct backup_group *group)
 {
-    struct backup_writer *writer = group->writer;
-    const struct backup_summary *file = &writer->summary;
-    /* Ask all partitions at once, so that those whose replicas are silent cost one timeout
-     * together. */
-    for (uint32_t p = 0; p < group->partitions; p++)
-        if (group->reason[p] == BACKUP_UNREACHABLE && has_replica(group->client, group->rest[p]))
-            (void)scan(group, group->rest[p] * TORC_SCAN_PARTITION, take_probe, &group->reason[p]);
-    settle(group);
-    struct piece *piece = malloc(sizeof *piece);
-    bool fine = piece != NULL || BACKUP_NO_MEMORY(writer->job);
-    for (uint32_t p = 0; p < group->partitions && fine; p++) {
-        if (group->reason[p] != BACKUP_UNCONFIRMED)
-            continue;
-        for (uint32_t i = 0; i < group->buckets && fine && group->reason[p] != BACKUP_UNREACHABLE;
-             i++) {
-            const struct backup_bucket *bucket = &file->bucket[file->index[group->bucket[i]] - 1];
-            if (strcmp(bucket->service, "kv") != 0)
-                group->reason[p] = BACKUP_NO_EXPIRIES;
-            fine = save_bucket(group, bucket, p, piece);
-        }
-        fine = fine && backup_progress(
-                           writer->job, ++writer->partitions, group->all_partitions, file->keys);
-    }
-    free(piece);
-    return fine;
+    const struct backup_summary *file = &group->writer->summary;
+    const struct ring *ring = client_ring_table(group->client);
+    const struct ring_class *class = client_bucket_class(group->client, group->client->bucket);
+    const char *service = file->bucket[file->index[group->bucket[0]] - 1].service;
+    const uint8_t reason = strcmp(service, "kv") == 0 ? BACKUP_UNCONFIRMED : BACKUP_NO_EXPIRIES;
+    for (uint32_t p = 0; p < group->partitions && class != NULL; p++)
+        if (group->reason[p] == BACKUP_UNREACHABLE &&
+            backup_has_replica(ring, class->first + ring_range_partition(class, group->rest[p])))
+            group->reason[p] = reason;
+    for (uint32_t i = 0; i < group->buckets; i++)
+        if (!save_bucket(group, &file->bucket[file->index[group->bucket[i]] - 1], reason))
+            return false;
+    return true;
 }

@@ -20,7 +20,7 @@ struct backup_group {
     uint16_t bucket[RING_BUCKETS_MAX];
     uint8_t reason[TORC_PARTITIONS_MAX]; /* enum backup_reason */
     /* Of each partition: its range when the scan began, and where its unread part begins. */
-    uint32_t roots, range[TORC_PARTITIONS_MAX], rest[TORC_PARTITIONS_MAX];
+    uint32_t range[TORC_PARTITIONS_MAX], rest[TORC_PARTITIONS_MAX];
     uint64_t all_partitions;                  /* of all groups */
     uint8_t long_value[TORC_VALUE_BYTES_MAX]; /* scratch */
 };

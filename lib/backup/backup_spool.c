@@ -40,7 +40,7 @@ struct backup_spool {
 
     struct item_table later; /* the items of the passes that were merged so far, without values */
     bool skips;              /* the parts of the present item */
-    uint8_t chunk[FROZEN_CHUNK_BYTES];
+    uint8_t chunk[SCANNER_CHUNK_BYTES];
 };
 
 static bool say_failure(const struct backup_spool *spool)
@@ -122,11 +122,12 @@ bool backup_spool_add(struct backup_spool *spool, struct backup_partition where,
     const struct frozen_partition *partition)
 {
     const uint64_t at = spool->bytes;
-    for (const struct frozen_chunk *chunk = partition->first; chunk != NULL; chunk = chunk->next) {
-        if (!backup_write_all(spool->file, &chunk->bytes, sizeof chunk->bytes) ||
-            !backup_write_all(spool->file, chunk->data, chunk->bytes))
+    for (const struct scanner_chunk *chunk = partition->first; chunk != NULL; chunk = chunk->next) {
+        const uint32_t bytes = chunk->piece.result.value_bytes;
+        if (!backup_write_all(spool->file, &bytes, sizeof bytes) ||
+            !backup_write_all(spool->file, chunk->piece.result.value, bytes))
             return say_failure(spool);
-        spool->bytes += sizeof chunk->bytes + chunk->bytes;
+        spool->bytes += sizeof bytes + bytes;
     }
     return add_pass(
         spool, (struct pass){.at = at,
@@ -205,8 +206,7 @@ static bool merge_record(struct backup_spool *spool, const struct pass *latest, 
             item_table_add(&spool->later, name, 0) == NULL)
             return BACKUP_NO_MEMORY(job);
     }
-    return spool->skips || backup_write_records(spool->writer, latest->where, record->whole.data,
-                               (uint32_t)record->whole.bytes);
+    return spool->skips || backup_write_records(spool->writer, latest->where, record->whole);
 }
 
 static bool merge_pass(struct backup_spool *spool, const struct pass *latest, struct pass *pass)

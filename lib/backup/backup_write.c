@@ -326,11 +326,10 @@ static uint8_t *reserve(
     return writer->body + writer->buffered - bytes;
 }
 
-bool backup_write_records(struct backup_writer *writer, struct backup_partition partition,
-    const uint8_t *records, uint32_t bytes)
+bool backup_write_records(
+    struct backup_writer *writer, struct backup_partition partition, struct torc_bytes records)
 {
-    struct torc_bytes rest = {records, bytes};
-    for (struct item_record record; item_record_next(&rest, &record);) {
+    for (struct item_record record; item_record_next(&records, &record);) {
         if (!record.is_item || writer->summary.index[record.head.bucket] == 0)
             continue;
         uint8_t *to = reserve(writer, partition, record.whole.bytes);
@@ -339,7 +338,7 @@ bool backup_write_records(struct backup_writer *writer, struct backup_partition 
         memcpy(to, record.whole.data, record.whole.bytes);
         writer->has_items |= record.kind != KV_KIND_STRING;
     }
-    return rest.bytes == 0 || backup_say_foreign(writer);
+    return records.bytes == 0 || backup_say_foreign(writer);
 }
 
 bool backup_write_key(struct backup_writer *writer, uint32_t partition,

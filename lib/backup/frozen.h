@@ -2,22 +2,13 @@
  *
  * Frozen scans of whole buckets: each partition comes complete, as it was at one moment.
  * If the cluster drops the snapshot of a partition, the partition is read again before the caller
- * gets it. A worker keeps one snapshot for clients, so each worker serves one reader at a time.
+ * gets it.
  */
 #ifndef BACKUP_FROZEN_H
 #define BACKUP_FROZEN_H
 
-#include <torc/scan.h>
-
 #include "lib/backup/items.h"
-
-/* What pieces of a scan had, one behind the other. */
-#define FROZEN_CHUNK_BYTES 262144u
-struct frozen_chunk {
-    struct frozen_chunk *next;
-    uint32_t bytes;
-    uint8_t data[FROZEN_CHUNK_BYTES];
-};
+#include "lib/client/scanner.h"
 
 /* A chain that loses its data uses its versions again. So they compare only within a chain epoch.
  */
@@ -32,7 +23,7 @@ struct frozen_partition {
     uint32_t range;              /* that it has; RING_NO_RANGE if that is a part of the partition */
     struct frozen_moment moment; /* if it has items */
     uint64_t since;              /* not 0: it has only the changes since that version */
-    struct frozen_chunk *first;  /* NULL: it has no keys, or they were counted */
+    const struct scanner_chunk *first;
 };
 
 /* Enough for a cluster to replace a failed node. */

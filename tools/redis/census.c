@@ -2,7 +2,6 @@
 #include "tools/redis/census.h"
 
 #include <torc/actions.h>
-#include <torc/scan.h>
 
 #include <stdlib.h>
 #include <string.h>
@@ -66,12 +65,19 @@ static bool is_alone(const struct census *census, const struct torc_bucket_info 
 }
 
 static void count(struct census *census);
+static void scan(void *context);
 
 static void begin_database(struct census *census, int database)
 {
     census->database = database;
-    census->cursor = census->counted = 0;
-    census->has_ended = false;
+    census->counted = 0;
+    scanner_end(&census->scanner);
+    census->scanner = (struct scanner){.scan = {.level = TORC_READ_LOCAL, .timeout_ns = ANSWER_NS},
+        .ready = scan,
+        .context = census,
+        .client = census->login->client,
+        .lanes_max = 1};
+    scanner_begin(&census->scanner);
     census->sampled = (struct census_sample){0};
 }
 
@@ -108,18 +114,21 @@ static bool look_at(struct census *census, const struct torc_scanned *piece)
     return list.count != 0 && torc_client_act(census->login->client, &list, looked, census) == 0;
 }
 
-static void counted(void *context, const struct torc_scanned *piece)
+static void scan(void *context)
 {
     struct census *census = context;
-    const bool is_done = piece->result.outcome == TORC_DONE;
-    if (!is_done && piece->result.status != TORC_STATUS_FORBIDDEN) {
-        end_round(census, &census->counting);
+    struct scanner *scanner = &census->scanner;
+    const enum scanner_state state = scanner_step(scanner);
+    const struct torc_scanned piece = scanner->batch.first.piece;
+    const bool is_done = piece.result.outcome == TORC_DONE;
+    if (state == SCANNER_ASKING)
         return;
-    }
-    census->counted += piece->keys;
-    census->cursor = piece->cursor;
-    census->has_ended = !is_done || piece->cursor == 0;
-    if (!is_done || !census->samples || !look_at(census, piece))
+    census->counted += piece.keys;
+    if (!is_done)
+        scanner_end(scanner);
+    if (!is_done && piece.result.status != TORC_STATUS_FORBIDDEN)
+        end_round(census, &census->counting);
+    else if (!is_done || scanner->scan.count || !look_at(census, &piece))
         count(census);
 }
 
@@ -128,22 +137,20 @@ static void count(struct census *census)
     struct login *login = census->login;
     struct torc_bucket_info bucket = {0};
     for (; census->database < DATABASES; begin_database(census, census->database + 1)) {
-        census->samples = census->counted < SAMPLE_KEYS;
+        const bool has_ended = !scanner_has_more(&census->scanner);
+        census->scanner.scan.count = census->counted >= SAMPLE_KEYS;
         if (!database_describe(login, census->database, &bucket))
             continue;
-        if (!census->has_ended && (census->samples || !is_alone(census, &bucket)))
+        if (!has_ended && (!census->scanner.scan.count || !is_alone(census, &bucket)))
             break;
-        if (census->has_ended)
+        if (has_ended)
             census->keys[census->database] = census->counted;
         census->sample[census->database] = census->sampled;
     }
-    const struct torc_scan scan = {.cursor = census->cursor,
-        .level = TORC_READ_LOCAL,
-        .count = !census->samples,
-        .timeout_ns = ANSWER_NS};
-    if (census->database == DATABASES ||
-        torc_client_use(login->client, census->database != 0 ? bucket.id : 0) != 0 ||
-        torc_client_scan(login->client, &scan, counted, census) != 0)
+    census->scanner.bucket = census->database != 0 ? bucket.id : 0;
+    if (census->database != DATABASES)
+        scan(census);
+    else
         end_round(census, &census->counting);
 }
 

@@ -12,6 +12,7 @@
 
 #include <torc/admin.h>
 
+#include "lib/client/scanner.h"
 #include "tools/redis/database.h"
 
 struct door;
@@ -40,9 +41,8 @@ struct census {
     struct torc_group_usage group[TORC_GROUPS_MAX];
 
     int database; /* that is counted */
-    uint64_t cursor, counted;
-    bool has_ended; /* its scan */
-    bool samples;   /* the piece under way has keys, and not only their number */
+    uint64_t counted;
+    struct scanner scanner;
     struct census_sample sampled;
     uint64_t keys[DATABASES];
     struct census_sample sample[DATABASES];

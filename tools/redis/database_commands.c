@@ -2,11 +2,8 @@
  *
  * FLUSHDB and FLUSHALL.
  */
-#include <torc/scan.h>
-
-#include <string.h>
-
 #include "engine/base/mutant.h"
+#include "lib/client/scanner.h"
 #include "tools/redis/commands.h"
 #include "tools/redis/connection.h"
 #include "tools/redis/errors.h"
@@ -18,13 +15,13 @@
 struct flush {
     struct command *command;
     int database, last_database;
-    struct torc_scan piece;     /* that is asked for next */
-    bool is_listed;             /* the last piece of the database came */
-    struct buffer keys;         /* of one piece: each a uint16_t with its length, and its bytes */
-    size_t submitted;           /* bytes of `keys` */
-    uint32_t deleting;          /* calls under way */
-    struct torc_result failure; /* the last one; outcome DONE: none */
-    struct unsettled unsettled; /* of all deletes under way, once one has ended as UNKNOWN */
+    struct buffer_budget *budget;
+    struct scanner scanner;
+    struct torc_scanned_key key; /* of its batch: the next one to delete, */
+    bool has_key;                /* if there is one */
+    uint32_t deleting;           /* calls under way */
+    struct torc_result failure;  /* the last one; outcome DONE: none */
+    struct unsettled unsettled;  /* of all deletes under way, once one has ended as UNKNOWN */
 };
 
 static void go_on(struct command *command);
@@ -33,30 +30,25 @@ void flush_free(struct flush *flush)
 {
     if (flush == NULL)
         return;
-    struct buffer_budget *budget = flush->keys.budget;
-    buffer_free(&flush->keys);
-    budget_return(budget, flush, sizeof *flush);
+    scanner_end(&flush->scanner);
+    budget_return(flush->budget, flush, sizeof *flush);
 }
 
-static void listed(void *context, const struct torc_scanned *piece)
+static void list(void *context)
 {
     struct flush *flush = context;
-    struct torc_scanned_key key = {0};
-    bool is_whole = true;
+    const struct torc_scanned *piece = &flush->scanner.batch.first.piece;
+    const enum scanner_state state = scanner_step(&flush->scanner);
+    if (state == SCANNER_IDLE)
+        door_wait(flush->command, go_on);
+    if (state != SCANNER_BATCH)
+        return;
     flush->failure = piece->result;
-    flush->piece.cursor = piece->cursor;
-    flush->is_listed = piece->cursor == 0;
-    while (piece->result.outcome == TORC_DONE && is_whole && torc_scanned_next(piece, &key)) {
-        const uint16_t bytes = (uint16_t)key.key_bytes;
-        is_whole = buffer_append(&flush->keys, &bytes, sizeof bytes) &&
-                   buffer_append(&flush->keys, key.key, bytes);
-    }
+    flush->key = (struct torc_scanned_key){0};
+    flush->has_key = piece->result.outcome == TORC_DONE && torc_scanned_next(piece, &flush->key);
     if (piece->result.outcome == TORC_DONE)
         command_extend(flush->command);
-    if (is_whole)
-        go_on(flush->command);
-    else
-        command_refuse(flush->command, ERROR_NO_MEMORY);
+    go_on(flush->command);
 }
 
 static void deleted(void *context, const struct torc_called *called)
@@ -84,18 +76,15 @@ static void deleted(void *context, const struct torc_called *called)
 static void delete_keys(struct flush *flush)
 {
     struct command *command = flush->command;
-    while (flush->submitted < flush->keys.used) {
-        const uint8_t *at = flush->keys.bytes + flush->submitted;
-        uint16_t bytes;
-        memcpy(&bytes, at, sizeof bytes);
+    while (flush->has_key) {
         const struct torc_call call = {.operation = TORC_OPERATION_DELETE,
             .bucket = command->bucket,
-            .key = at + sizeof bytes,
-            .key_bytes = bytes,
-            .timeout_ns = flush->piece.timeout_ns};
+            .key = flush->key.key,
+            .key_bytes = flush->key.key_bytes,
+            .timeout_ns = flush->scanner.scan.timeout_ns};
         if (torc_client_call(command->connection->login->client, &call, deleted, flush) != 0)
             break;
-        flush->submitted += sizeof bytes + bytes;
+        flush->has_key = torc_scanned_next(&flush->scanner.batch.first.piece, &flush->key);
         flush->deleting++;
     }
     if (flush->deleting == 0)
@@ -106,7 +95,7 @@ static void delete_keys(struct flush *flush)
 static bool next_database(struct flush *flush)
 {
     struct command *command = flush->command;
-    flush->is_listed = false;
+    scanner_begin(&flush->scanner);
     while (flush->database++ < flush->last_database)
         if (database_find(command->connection->login, flush->database, &command->bucket))
             return true;
@@ -117,14 +106,12 @@ static bool next_database(struct flush *flush)
 static void go_on(struct command *command)
 {
     struct flush *flush = command->flush;
-    struct torc_client *client = command->connection->login->client;
     const struct door *door = command->connection->door;
     const uint64_t now_ns = door->now_ns;
     const bool is_late = now_ns + FLUSH_LAST_NS >= command->deadline_ns;
-    const bool has_keys = flush->submitted < flush->keys.used;
     if (flush->failure.outcome != TORC_DONE) {
         reply_failure(&command->reply, command, NULL, &flush->failure);
-    } else if (!has_keys && flush->is_listed && !next_database(flush)) {
+    } else if (!flush->has_key && !scanner_has_more(&flush->scanner) && !next_database(flush)) {
         answer_ok(command);
     } else if (unsettled_in_bucket(door, command->bucket) && !MUTANT(flush_overtakes)) {
         if (!is_late) {
@@ -136,15 +123,12 @@ static void go_on(struct command *command)
         reply_error(&command->reply,
             "ERR the cluster has stalled, and some keys are left: send the command again");
     } else {
-        flush->piece.timeout_ns = command->deadline_ns - now_ns;
-        if (has_keys) {
+        flush->scanner.scan.timeout_ns = command->deadline_ns - now_ns;
+        flush->scanner.bucket = command->bucket;
+        if (flush->has_key)
             delete_keys(flush);
-            return;
-        }
-        flush->submitted = flush->keys.used = 0;
-        torc_client_use(client, command->bucket);
-        if (torc_client_scan(client, &flush->piece, listed, flush) != 0)
-            door_wait(command, go_on);
+        else
+            list(flush);
         return;
     }
     connection_answered(command);
@@ -166,8 +150,13 @@ void run_flush(struct command *command)
     } else {
         *command->flush = (struct flush){.command = command,
             .last_database = is_all ? DATABASES - 1 : 0,
-            .keys.budget = budget,
+            .budget = budget,
+            .scanner = {.ready = list,
+                .context = command->flush,
+                .client = command->connection->login->client,
+                .lanes_max = 1},
             .failure.outcome = TORC_DONE};
+        scanner_begin(&command->flush->scanner);
         command->bucket = is_all ? 0 : command->bucket;
         go_on(command);
         return;

@@ -10,13 +10,11 @@
  * continues a scan that another one began. A piece covers a part of a partition's index, however
  * empty that is, so KEYS and DBSIZE ask for a piece of many partitions at once.
  */
-#include <torc/scan.h>
-
 #include <stdio.h>
 #include <stdlib.h>
 #include <xxhash.h>
 
-#include "engine/base/mutant.h"
+#include "lib/client/scanner.h"
 #include "tools/redis/commands.h"
 #include "tools/redis/connection.h"
 #include "tools/redis/errors.h"
@@ -27,32 +25,22 @@
 #define SCAN_KEYS_MAX    100000u    /* of one answer, and what the last piece has beyond */
 #define SCAN_PIECE_NS    100000000u /* that the last piece of a KEYS or DBSIZE has at least */
 #define SCAN_PATTERN_MAX 2048u      /* bytes. It bounds the time that the keys of a piece take */
-#define SCAN_STRANDS     64u
-
-/* The pieces from one cursor up to another. */
-struct strand {
-    struct scan *scan;
-    uint64_t cursor, end;
-    bool has_ended;
-};
 
 struct scan {
     struct command *command;
     void (*finish)(struct scan *scan);
-    struct torc_scan piece;     /* what is asked for, but for the cursor */
-    struct word pattern;        /* that keys must match; `at` NULL: all do */
-    uint64_t keys;              /* found so far */
-    uint64_t keys_wanted;       /* then it finishes, */
-    uint64_t until_ns;          /* or at this time */
-    struct reply found;         /* the keys */
-    struct word type;           /* SCAN: that keys must have; `at` NULL: any */
-    bool may_be_partial;        /* a failure ends it with the keys that came before */
-    bool wraps;                 /* once it is at the end, it goes on from the beginning */
-    bool takes_one;             /* of all keys of a piece, only one */
-    bool has_moved;             /* a piece came */
-    struct torc_result failure; /* of a piece; outcome DONE: none */
-    uint32_t strands, unended, asking;
-    struct strand strand[];
+    struct scanner scanner; /* its scan.cursor follows the last piece */
+    struct word pattern;    /* that keys must match; `at` NULL: all do */
+    uint64_t keys;          /* found so far */
+    uint64_t keys_wanted;   /* then it finishes, */
+    uint64_t until_ns;      /* or at this time */
+    struct reply found;     /* the keys */
+    struct word type;       /* SCAN: that keys must have; `at` NULL: any */
+    bool may_be_partial;    /* a failure ends it with the keys that came before */
+    bool wraps;             /* once it is at the end, it goes on from the beginning */
+    bool takes_one;         /* of all keys of a piece, only one */
+    bool has_moved;         /* a piece came */
+    bool is_complete;
 };
 
 void scan_free(struct scan *scan)
@@ -61,7 +49,8 @@ void scan_free(struct scan *scan)
         return;
     struct buffer_budget *budget = scan->found.buffer.budget;
     buffer_free(&scan->found.buffer);
-    budget_return(budget, scan, sizeof *scan + scan->strands * sizeof *scan->strand);
+    scanner_end(&scan->scanner);
+    budget_return(budget, scan, sizeof *scan);
 }
 
 /* ---- pieces ---- */
@@ -69,12 +58,13 @@ void scan_free(struct scan *scan)
 static void take_keys(struct scan *scan, const struct torc_scanned *piece)
 {
     struct torc_scanned_key key = {0};
-    if (scan->piece.count) {
+    if (scan->scanner.scan.count) {
         scan->keys += piece->keys;
         return;
     }
     /* In a divided partition, the first keys of a piece are always of its first part. */
-    for (uint64_t i = scan->takes_one && piece->keys > 0 ? scan->strand->cursor % piece->keys : 0;
+    for (uint64_t i = scan->takes_one && piece->keys > 0 ? scan->scanner.scan.cursor % piece->keys
+                                                         : 0;
          i > 0; i--)
         (void)torc_scanned_next(piece, &key);
     while (!(scan->takes_one && scan->keys != 0) && torc_scanned_next(piece, &key)) {
@@ -157,61 +147,65 @@ static void fail(struct scan *scan, const struct torc_result *result)
     connection_answered(command);
 }
 
-static void ask(struct command *command);
-
-static void take_piece(void *context, const struct torc_scanned *piece)
+/* Takes the scanner's batch. False: the scan has ended. */
+static bool take_batch(struct scan *scan)
 {
-    struct strand *strand = context;
-    struct scan *scan = strand->scan;
+    struct scanner *scanner = &scan->scanner;
     const struct connection *connection = scan->command->connection;
-    if (piece->result.outcome == TORC_DONE) {
-        take_keys(scan, piece);
-        strand->cursor = piece->cursor;
-        strand->has_ended = (piece->cursor == 0 || piece->cursor == strand->end) && !scan->wraps;
-        scan->unended -= strand->has_ended;
-        scan->wraps &= piece->cursor != 0;
+    const struct torc_scanned piece = scanner->batch.first.piece;
+    const int error = scanner->batch.error;
+    if (piece.result.outcome == TORC_DONE) {
+        take_keys(scan, &piece);
+        scanner->scan.cursor = piece.cursor;
+        if (scan->wraps && piece.cursor == 0)
+            scanner_begin(scanner);
+        scan->wraps &= piece.cursor != 0;
         scan->has_moved = true;
-    } else {
-        scan->failure = piece->result;
+        scan->is_complete = !scanner_has_more(scanner);
+        if (!scan->is_complete && scan->keys < scan->keys_wanted && !scan->found.is_cut &&
+            connection->door->now_ns < scan->until_ns && !connection->is_lost)
+            return true;
     }
-    if (--scan->asking != 0)
-        return;
-    if (scan->failure.outcome != TORC_DONE)
-        fail(scan, &scan->failure);
-    else if (scan->unended != 0 && scan->keys < scan->keys_wanted && !scan->found.is_cut &&
-             connection->door->now_ns < scan->until_ns && !connection->is_lost)
-        ask(scan->command);
+    scanner_end(scanner);
+    if (error != 0) /* the client of the door may have made the cursor up */
+        command_refuse(
+            scan->command, error == -TORC_ENOMEM ? ERROR_NO_MEMORY : "ERR invalid cursor");
+    else if (piece.result.outcome != TORC_DONE)
+        fail(scan, &piece.result);
     else
         finish(scan);
+    return false;
 }
 
-/* Asks for the next piece of each strand, or lets the scan wait until the torc client takes one. */
+static void resume(struct command *command);
+
+static void step(void *context)
+{
+    struct scan *scan = context;
+    const uint64_t now_ns = scan->command->connection->door->now_ns,
+                   deadline_ns = scan->command->deadline_ns;
+    enum scanner_state state;
+    scan->scanner.scan.timeout_ns = deadline_ns > now_ns ? deadline_ns - now_ns : 1;
+    do
+        state = scanner_step(&scan->scanner);
+    while (state == SCANNER_BATCH && take_batch(scan));
+    if (state == SCANNER_IDLE)
+        door_wait(scan->command, resume);
+}
+
+static void resume(struct command *command)
+{
+    if (command->deadline_ns > command->connection->door->now_ns)
+        step(command->scan);
+    else
+        fail(command->scan,
+            &(struct torc_result){.outcome = TORC_REFUSED, .status = TORC_STATUS_TIMED_OUT});
+}
+
 static void ask(struct command *command)
 {
-    struct scan *scan = command->scan;
-    const struct door *door = command->connection->door;
-    struct torc_client *client = command->connection->login->client;
-    struct torc_result refused = {.outcome = TORC_REFUSED, .status = TORC_STATUS_TIMED_OUT};
-    int status = 0;
-    if (command->deadline_ns <= door->now_ns) {
-        fail(scan, &refused);
-        return;
-    }
-    scan->piece.timeout_ns = command->deadline_ns - door->now_ns;
-    torc_client_use(client, command->bucket);
-    for (uint32_t i = 0; i < scan->strands && status == 0; i++) {
-        if (scan->strand[i].has_ended)
-            continue;
-        scan->piece.cursor = scan->strand[i].cursor;
-        status = torc_client_scan(client, &scan->piece, take_piece, &scan->strand[i]);
-        scan->asking += status == 0;
-    }
-    if (scan->asking != 0)
-        return;
-    if (status == -TORC_EAGAIN)
-        door_wait(command, ask);
-    else /* the client of the door made the cursor up */
-        command_refuse(command, "ERR invalid cursor");
+    scanner_begin(&command->scan->scanner);
+    resume(command);
 }
 
 /* ---- beginning ---- */
@@ -227,13 +221,11 @@ static uint32_t count_roots(const struct command *command)
     return 1;
 }
 
-/* A scan of all keys that has as much time as the command. Its strands divide `roots` partitions
- * among them, and the last one takes all further ones. NULL, after the answer: no memory. */
-static struct scan *begin(struct command *command, uint32_t roots, void (*reply)(struct scan *scan))
+/* A scan of all keys that has as much time as the command. NULL, after the answer: no memory. */
+static struct scan *begin(struct command *command, uint32_t lanes, void (*reply)(struct scan *scan))
 {
     struct buffer_budget *budget = command->reply.buffer.budget;
-    const uint32_t strands = roots < SCAN_STRANDS ? roots : SCAN_STRANDS;
-    struct scan *scan = budget_take(budget, sizeof *scan + strands * sizeof *scan->strand);
+    struct scan *scan = budget_take(budget, sizeof *scan);
     if (scan == NULL) {
         command_refuse(command, ERROR_NO_MEMORY);
         return NULL;
@@ -243,15 +235,11 @@ static struct scan *begin(struct command *command, uint32_t roots, void (*reply)
         .keys_wanted = UINT64_MAX,
         .until_ns = command->deadline_ns - SCAN_PIECE_NS,
         .found = {.buffer.budget = budget, .is_resp3 = command->reply.is_resp3},
-        .failure.outcome = TORC_DONE,
-        .strands = strands,
-        .unended = strands};
-    for (uint32_t i = 0; i < strands; i++) {
-        const uint32_t first = i * roots / strands;
-        scan->strand[i] = (struct strand){.scan = scan, .cursor = first * TORC_SCAN_PARTITION};
-        if (i != 0 && !MUTANT(scan_strands_overlap))
-            scan->strand[i - 1].end = scan->strand[i].cursor;
-    }
+        .scanner = {.bucket = command->bucket,
+            .ready = step,
+            .context = scan,
+            .client = command->connection->login->client,
+            .lanes_max = lanes}};
     command->scan = scan;
     return scan;
 }
@@ -267,8 +255,8 @@ static bool match(struct scan *scan, struct word pattern)
         return false;
     }
     scan->pattern = pattern;
-    scan->piece.prefix = pattern.at;
-    scan->piece.prefix_bytes =
+    scan->scanner.scan.prefix = pattern.at;
+    scan->scanner.scan.prefix_bytes =
         literal < TORC_SCAN_PREFIX_BYTES_MAX ? literal : TORC_SCAN_PREFIX_BYTES_MAX;
     return true;
 }
@@ -279,7 +267,7 @@ static void finish_scan(struct scan *scan)
 {
     struct reply *reply = &scan->command->reply;
     char cursor[24];
-    snprintf(cursor, sizeof cursor, "%llu", (unsigned long long)scan->strand->cursor);
+    snprintf(cursor, sizeof cursor, "%llu", (unsigned long long)scan->scanner.scan.cursor);
     reply_array(reply, 2);
     reply_text(reply, cursor);
     reply_array(reply, scan->keys);
@@ -326,7 +314,7 @@ void run_scan(struct command *command)
     if (!word_number(word_at(&command->words, 1), &cursor) || cursor < 0) {
         reply_error(&command->reply, "ERR invalid cursor");
     } else if (read_options(scan)) {
-        scan->strand->cursor = (uint64_t)cursor;
+        scan->scanner.scan.cursor = (uint64_t)cursor;
         ask(command);
         return;
     }
@@ -338,7 +326,7 @@ void run_scan(struct command *command)
 static void finish_keys(struct scan *scan)
 {
     struct reply *reply = &scan->command->reply;
-    if (scan->unended != 0 && !scan->found.is_cut) {
+    if (!scan->is_complete && !scan->found.is_cut) {
         reply_error(reply,
             "ERR KEYS answers with up to %u keys, and looks for them until its timeout: that is "
             "not enough for this database. Use SCAN, which lists them step by step",
@@ -351,7 +339,7 @@ static void finish_keys(struct scan *scan)
 
 void run_keys(struct command *command)
 {
-    struct scan *scan = begin(command, count_roots(command), finish_keys);
+    struct scan *scan = begin(command, SCANNER_LANES, finish_keys);
     if (scan == NULL)
         return;
     scan->keys_wanted = SCAN_KEYS_MAX;
@@ -366,7 +354,7 @@ void run_keys(struct command *command)
 static void finish_dbsize(struct scan *scan)
 {
     struct reply *reply = &scan->command->reply;
-    if (scan->unended == 0)
+    if (scan->is_complete)
         reply_number(reply, (int64_t)scan->keys);
     else
         reply_error(reply, "ERR DBSIZE counts keys until its timeout: that is not enough for this "
@@ -375,10 +363,10 @@ static void finish_dbsize(struct scan *scan)
 
 void run_dbsize(struct command *command)
 {
-    struct scan *scan = begin(command, count_roots(command), finish_dbsize);
+    struct scan *scan = begin(command, SCANNER_LANES, finish_dbsize);
     if (scan == NULL)
         return;
-    scan->piece.count = true;
+    scan->scanner.scan.count = true;
     ask(command);
 }
 
@@ -389,7 +377,7 @@ static void finish_randomkey(struct scan *scan)
     struct reply *reply = &scan->command->reply;
     if (scan->keys != 0)
         reply_move(reply, &scan->found);
-    else if (scan->unended == 0)
+    else if (scan->is_complete)
         reply_null(reply);
     else
         reply_error(reply, "ERR RANDOMKEY found no key until its timeout. Use SCAN");
@@ -402,7 +390,7 @@ void run_randomkey(struct command *command)
     if (scan == NULL)
         return;
     const uint64_t count = command->connection->door->counters.commands + command->deadline_ns;
-    scan->strand->cursor =
+    scan->scanner.scan.cursor =
         XXH3_64bits(&count, sizeof count) % (count_roots(command) * TORC_SCAN_PARTITION);
     scan->keys_wanted = 1;
     scan->takes_one = scan->wraps = true;

@@ -10,8 +10,8 @@
 
 #include "engine/ring/range.h"
 #include "lib/client/client_host.h"
+#include "lib/client/scanner.h"
 #include "tools/cli/data/scan.h"
-#include "tools/cli/data/scan_ahead.h"
 
 static struct {
     uint64_t cursor, keys_max; /* keys_max 0: all keys */
@@ -25,8 +25,7 @@ struct walk {
     uint64_t done;              /* keys printed, counted or deleted */
     uint64_t failed;            /* calls for single keys that did not succeed */
     struct torc_result failure; /* of the last of them */
-    struct scan_ahead *ahead;
-    struct torc_scanned piece; /* the last one that `ahead` gave */
+    struct torc_scanned piece;  /* the last one that the scanner gave */
 };
 
 /* A call for one key of a piece. */
@@ -181,19 +180,18 @@ static int say_failure(const struct walk *walk, const struct torc_result *result
     return result->outcome == TORC_REFUSED ? CLI_NO : CLI_UNKNOWN;
 }
 
-/* Fetches the next piece, and counts, prints or deletes its keys. */
-static int walk_on(struct walk *walk)
+/* Counts, prints or deletes the keys of a batch. */
+static int walk_on(struct walk *walk, const struct scanner_batch *batch)
 {
     struct torc_scanned_key key = {0};
-    const int code =
-        walk->ahead != NULL ? scan_ahead_next(walk->ahead, &walk->piece) : -TORC_ENOMEM;
-    if (code == -TORC_ENOMEM)
+    walk->piece = batch->first.piece;
+    if (batch->error == -TORC_ENOMEM)
         return CLI_FAIL(walk->cli, CLI_NO, "out of memory");
-    if (code == -TORC_EINVAL)
+    if (batch->error == -TORC_EINVAL)
         return CLI_FAIL(walk->cli, CLI_USAGE,
             "--from %" PRIu64 ": this bucket has no such cursor; begin without it",
             walk->scan.cursor);
-    if (code != 0 || walk->piece.result.outcome != TORC_DONE)
+    if (walk->piece.result.outcome != TORC_DONE)
         return say_failure(walk, &walk->piece.result);
     if (walk->scan.count)
         walk->done += walk->piece.keys;
@@ -249,18 +247,21 @@ static int run_scan(struct cli *cli)
             .count = cli->variant == SCAN_COUNT,
             .timeout_ns = cli->timeout_ns};
         /* With --max, what is read ahead would be printed beyond it. */
-        walk->ahead =
-            scan_ahead_create(client, &walk->scan, wanted.keys_max == 0 ? SCAN_AHEAD_MAX : 1);
+        struct scanner scanner = {.scan = walk->scan,
+            .bucket = client->bucket,
+            .client = client,
+            .lanes_max = wanted.keys_max == 0 ? SCANNER_LANES : 1,
+            .in_order = true};
+        scanner_begin(&scanner);
         do
-            status = walk_on(walk);
+            status = walk_on(walk, scanner_next(&scanner));
         while (status == CLI_DONE && walk->scan.cursor != 0 &&
                (wanted.keys_max == 0 || walk->done < wanted.keys_max));
+        scanner_end(&scanner);
         if (status == CLI_DONE)
             scan_print_end(cli, walk->done, walk->scan.cursor);
     }
     torc_client_close(client);
-    if (walk != NULL)
-        scan_ahead_destroy(walk->ahead);
     free(walk);
     return status;
 }

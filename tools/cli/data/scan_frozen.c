@@ -37,13 +37,9 @@ static bool take(void *context, const struct frozen_partition *partition)
 {
     struct print *print = context;
     print->keys += partition->keys;
-    for (struct frozen_chunk *chunk = partition->first; chunk != NULL; chunk = chunk->next) {
-        const struct torc_scanned piece = {
-            .result = {.value = chunk->data, .value_bytes = chunk->bytes}};
-        struct torc_scanned_key key = {0};
-        while (torc_scanned_next(&piece, &key))
+    for (const struct scanner_chunk *chunk = partition->first; chunk != NULL; chunk = chunk->next)
+        for (struct torc_scanned_key key = {0}; torc_scanned_next(&chunk->piece, &key);)
             scan_print_key(print->cli, &key);
-    }
     return true;
 }
 

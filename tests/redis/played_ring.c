@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * What the real scanner needs of libtorc beyond played_torc.c. The proxy makes no frozen scan, and
+ * never waits.
+ */
+#include <stdlib.h>
+
+#include "lib/client/client_host.h"
+#include "lib/client/client_scan.h"
+
+int client_scan(struct torc_client *client, const struct torc_scan *scan, const uint64_t *since,
+    torc_scanned_callback callback, void *context)
+{
+    TORC_ASSERT(since == NULL);
+    return torc_client_scan(client, scan, callback, context);
+}
+
+const struct ring_class *client_bucket_class(const struct torc_client *client, uint16_t id)
+{
+    static struct ring_class class;
+    struct torc_bucket_info first;
+    (void)id;
+    if (torc_client_bucket_info(client, 0, &first) != 0)
+        return NULL;
+    class.partitions = first.partitions;
+    return &class;
+}
+
+uint64_t client_now_ns(void)
+{
+    return 0;
+}
+
+const struct ring *client_ring_table(const struct torc_client *client)
+{
+    (void)client;
+    abort();
+}
+
+int torc_client_poll(struct torc_client *client, uint64_t timeout_ns)
+{
+    (void)client, (void)timeout_ns;
+    abort();
+}
