@@ -68,7 +68,8 @@ struct world_config {
     const struct torc_service_type *service; /* that serves the keys; NULL: the key-value store */
     const struct torc_service_type *other;   /* that nodes have besides; NULL: none */
     unsigned lacking;                        /* bit of each node that lacks `other` */
-    unsigned older;   /* bit (id - 1) of each node that supports only level 0 at first */
+    unsigned older; /* bit (id - 1) of each node that supports only older_level at first */
+    uint16_t older_level;
     uint32_t protect; /* enum seal_mode of all packets; 0: there are no seals */
     bool key_files;   /* that change all the time, from that mode on */
     uint32_t spare;   /* quotas that each worker has memory for beside one for each partition */

@@ -18,6 +18,10 @@ foreach recording : [
   'level-2/three-nodes-killed',
   'level-2/three-nodes-transactions',
   'level-2/three-nodes-reshaped',
+  'eeba10af/three-nodes-every-feature',
+  'eeba10af/three-nodes-killed',
+  'eeba10af/three-nodes-transactions',
+  'eeba10af/three-nodes-reshaped',
 ]
   test('recorded-' + recording.split('disk-')[-1].replace('/', '-'), own_net, args: [files('open_recorded.py'),
     meson.project_build_root(), torc_session_calls, files(recording + '.json')], depends: [torcd, torc],

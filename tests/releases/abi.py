@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Programs that were compiled for release 0.1 keep working with this build's shared libraries, as abidiff judges.
+"""Programs that were compiled for an earlier release keep working with this build's shared libraries, by abidiff.
 
 The libraries are compared for their symbols. They may lack debugging information, so types are compared in a small
 object that refers to every function and type of the old release's public headers, compiled with each release's.
 
-usage: abi.py ROOT BUILD
+usage: abi.py ROOT BUILD RELEASE
 """
 import re
 import subprocess
@@ -13,7 +13,8 @@ import sys
 import tempfile
 from pathlib import Path
 
-LIBRARIES = ("drivers/host/libtorc.so", "drivers/host/libtorc-node.so")
+LIBRARIES = {"0.1.0": ["drivers/host/libtorc.so", "drivers/host/libtorc-node.so"]}
+LIBRARIES["0.2.0"] = [*LIBRARIES["0.1.0"], "drivers/table/libtorc-table.so"]
 # Structs that may get members at their end, since no program allocates one that a library reads to its end.
 MAY_GROW = {
     "torc_command": "the engine fills it in, and services only read it",
@@ -30,11 +31,11 @@ def abidiff(*arguments: str | Path) -> str:
     return done.stdout if done.returncode != 0 else ""
 
 
-def probe_source(old: Path) -> str:
+def probe_source(old: Path, libraries: list[str]) -> str:
     headers = sorted((old / "include/torc").glob("*.h"))
     text = "".join(header.read_text("utf-8") for header in headers)
     exported = subprocess.check_output(["nm", "-D", "--defined-only", "--format=just-symbols",
-                                        *(old / "build" / name for name in LIBRARIES)], text=True)
+                                        *(old / "build" / name for name in libraries)], text=True)
     functions = sorted(set(re.findall(r"^torc_\w+$", exported, re.M)))
     types = re.findall(r"^(struct|union|enum) (torc_\w+) \{", text, re.M)
     return ("".join(f"#include <torc/{header.name}>\n" for header in headers) +
@@ -86,17 +87,19 @@ def self_test(folder: Path) -> None:
 
 
 def main() -> None:
-    root, build = Path(sys.argv[1]), Path(sys.argv[2])
-    built = subprocess.run([root / "tests/releases/build", "67958b8a"], stdout=subprocess.PIPE, text=True, check=False)
+    root, build, release = Path(sys.argv[1]), Path(sys.argv[2]), sys.argv[3]
+    libraries = LIBRARIES[release]
+    built = subprocess.run([root / "tests/releases/build", release, *(f"{name}.{release}" for name in libraries)],
+                           stdout=subprocess.PIPE, text=True, check=False)
     if built.returncode != 0:
         sys.exit(built.returncode)
     old = Path(built.stdout.strip())
     with tempfile.TemporaryDirectory() as folder:
         self_test(Path(folder))
-        breaks = type_changes(probe_source(old), old / "include", root / "include", Path(folder))
-    breaks += filter(None, (abidiff(old / "build" / name, build / name) for name in LIBRARIES))
+        breaks = type_changes(probe_source(old, libraries), old / "include", root / "include", Path(folder))
+    breaks += filter(None, (abidiff(old / "build" / name, build / name) for name in libraries))
     if breaks:
-        sys.exit("programs of release 0.1 would break:\n\n" + "\n\n".join(breaks))
+        sys.exit(f"programs of release {release} would break:\n\n" + "\n\n".join(breaks))
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Compiled with the headers and the engine of release 0.1, not of this tree: see `judged`.
+ * Compiled with the headers and the engine of an earlier release, not of this tree: see `judged`.
  */
 #include "tests/releases/judge.h"
 
@@ -9,6 +9,15 @@
 
 #include "engine/cluster/state.h"
 #include "engine/wire/wire.h"
+
+#if JUDGE_LEVEL >= 2
+#include "engine/wire/tx.h"
+#define STATUS_LAST     TORC_STATUS_DAMAGED
+#define TIME_BASE_BYTES sizeof(struct wire_time_base)
+#else
+#define STATUS_LAST     TORC_STATUS_RATE_LIMIT
+#define TIME_BASE_BYTES 0
+#endif
 
 struct judge_state {
     struct state state;
@@ -27,7 +36,18 @@ static void *zeroed(size_t bytes)
 /* A member of that release applies nothing for an operation that its store does not know. */
 static const char *judge_entry(const struct wire_entry *entry)
 {
-    return entry->request.operation > WIRE_OP_EXPIRE ? "its store would skip an entry" : NULL;
+    const struct wire_request *request = &entry->request;
+#if JUDGE_LEVEL >= 2
+    const struct wire_key key = {{wire_request_key(request), request->key_bytes}, request->bucket};
+    const struct torc_bytes body = {wire_request_value(request), wire_request_value_bytes(request)};
+    struct wire_part part;
+    if ((request->operation == WIRE_OP_HOLD || request->operation == WIRE_OP_COMMIT) &&
+        wire_part_read(request->operation, key, body, &part) != TORC_STATUS_OK)
+        return "its store cannot read a list";
+    if (request->operation == WIRE_OP_END && wire_end_count(key, body) == 0)
+        return "its store cannot read an END";
+#endif
+    return request->operation > WIRE_OP_EXPIRE ? "its store would skip an entry" : NULL;
 }
 
 static const char *judge_piece(const struct wire_snapshot_piece *piece)
@@ -35,14 +55,15 @@ static const char *judge_piece(const struct wire_snapshot_piece *piece)
     const struct wire_vnode_record *record = (const void *)(piece + 1);
     if (piece->part != WIRE_SNAPSHOT_VNODE || piece->bytes == 0)
         return NULL;
-    const bool is_known = piece->bytes == sizeof *record &&
-                          (record->limits == 0 || wire_limits_are_sane(record->limits));
+    const bool is_known =
+        (piece->bytes == sizeof *record || piece->bytes == sizeof *record + TIME_BASE_BYTES) &&
+        (record->limits == 0 || wire_limits_are_sane(record->limits));
     return is_known ? NULL : "it would refuse the vnode's record of a snapshot";
 }
 
 static const char *judge_status(uint16_t status)
 {
-    const bool is_known = status <= TORC_STATUS_RATE_LIMIT || status >= TORC_STATUS_OWN_FIRST;
+    const bool is_known = status <= STATUS_LAST || status >= TORC_STATUS_OWN_FIRST;
     return is_known ? NULL : "its clients do not know the status of a reply";
 }
 
@@ -109,7 +130,9 @@ static const char *judge_state_image(struct judge_state *old, const uint8_t *ima
     return state_image_read(&old->state, image, bytes) ? NULL : "it cannot read the state image";
 }
 
-const struct judge judge_0_1 = {.packet = judge_packet,
+const struct judge release_judge = {.release = JUDGE_RELEASE,
+    .level = JUDGE_LEVEL,
+    .packet = judge_packet,
     .ring = judge_ring,
     .state_create = judge_state_create,
     .state_destroy = judge_state_destroy,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The decoders of release 0.1, as a shared object that the simulator loads. Each function returns
- * what that release would object to, or NULL.
+ * The decoders of an earlier release, as a shared object that the simulator loads. Each function
+ * returns what that release would object to, or NULL.
  */
 #ifndef RELEASES_JUDGE_H
 #define RELEASES_JUDGE_H
@@ -12,6 +12,8 @@
 struct judge_state; /* the cluster state, as that release keeps it */
 
 struct judge {
+    const char *release;
+    uint16_t level; /* its highest */
     const char *(*packet)(const void *packet, size_t bytes, uint64_t cluster);
     /* Its clients must find so many buckets in the image. */
     const char *(*ring)(const uint8_t *image, size_t bytes, uint16_t buckets);
@@ -24,6 +26,6 @@ struct judge {
     const char *(*state_image)(struct judge_state *state, const uint8_t *image, size_t bytes);
 };
 
-#define JUDGE_SYMBOL "judge_0_1"
+#define JUDGE_SYMBOL "release_judge"
 
 #endif

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""A lab whose nodes run release 0.1 or the build under test."""
+"""A lab whose nodes run the build under test, or the earlier release that is the test's first argument."""
 import json
 import os
 import subprocess
@@ -10,19 +10,22 @@ from typing import Any
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "lab"))
 from live_lab import BUILD, PATIENCE_S, Lab, live  # noqa: E402
 
-__all__ = ["BUILD", "OLD", "OLD_SOURCES", "PATIENCE_S", "Mixed", "live"]
+__all__ = ["BUILD", "OLD", "OLD_LEVEL", "OLD_SOURCES", "PATIENCE_S", "RELEASE", "Mixed", "build_old", "live"]
+
+RELEASE = sys.argv[1]
+OLD_LEVEL = {"0.1.0": 0, "0.2.0": 2}[RELEASE]
 
 
-def old_release() -> Path:
+def build_old(*targets: str) -> Path:
     """Ends the test, as skipped or failed, if the release cannot be built."""
-    built = subprocess.run([Path(__file__).with_name("build"), "67958b8a"], stdout=subprocess.PIPE, text=True,
+    built = subprocess.run([Path(__file__).with_name("build"), RELEASE, *targets], stdout=subprocess.PIPE, text=True,
                            check=False)
     if built.returncode != 0:
         sys.exit(built.returncode)
     return Path(built.stdout.strip())
 
 
-OLD_SOURCES = old_release()
+OLD_SOURCES = build_old("tools/torc")
 OLD = OLD_SOURCES / "build"
 
 

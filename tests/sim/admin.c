@@ -194,8 +194,8 @@ static bool word_resize(struct admin *admin, struct wire_admin *word)
 /* At any moment, whether or not the nodes are ready for it. */
 static bool word_upgrade(struct admin *admin, struct wire_admin *word)
 {
-    if (admin->plan->world.older == 0 || admin->mending || fate_state(admin->fate)->level > 0 ||
-        prng_below(&admin->levels, 3) != 0)
+    if (admin->plan->world.older == 0 || admin->mending ||
+        fate_state(admin->fate)->level == LEVEL_MAX || prng_below(&admin->levels, 3) != 0)
         return false;
     *word = (struct wire_admin){.verb = WIRE_VERB_UPGRADE};
     return true;

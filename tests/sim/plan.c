@@ -413,7 +413,9 @@ void plan_describe(const struct plan *plan, char *text, size_t bytes)
         "%u "
         "corrupt %u straggle %u of 1000, jitter %llu "
         "us%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s%s",
-        w->older != 0 ? "two releases, " : "",
+        w->older == 0         ? ""
+        : w->older_level == 0 ? "two releases, "
+                              : "two releases from level 2, ",
         w->class.durability == RING_DURABILITY_DISK ? "on disk, " : "",
         plan->careful ? "careful, " : "", w->nodes, w->unequal ? "1 to " : "", w->workers,
         w->partitions, w->replicas, w->class.on_loss == RING_ON_LOSS_EMPTY ? " on_loss empty" : "",

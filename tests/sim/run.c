@@ -359,7 +359,8 @@ struct run_result run_seed(uint64_t seed, const struct run_options *options)
     else
         run_weather(&run, run.plan.length_ns);
     run.result.is_recovered = run.disaster.recovered_ns != 0;
-    run.result.is_upgraded = run.plan.world.older != 0 && fate_state(run.fate)->level > 0;
+    run.result.is_upgraded =
+        run.plan.world.older != 0 && fate_state(run.fate)->level > run.plan.world.older_level;
     if (run.result.passed)
         run_finish(&run);
     if (!options->no_checks)

@@ -4,16 +4,23 @@
 #include <dlfcn.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "drivers/disk/sim.h"
 #include "engine/base/prng.h"
 #include "engine/node/internal.h"
 #include "tests/releases/judge.h"
 
-#define MS          1000000ull
-#define LOCK_NS_MAX (3 * MS) /* that a disk takes to record the level */
-#define PATIENCE_NS (30000 * MS)
-#define BACK_ONE_OF 8u /* restarts installs the older release */
+#define MS           1000000ull
+#define LOCK_NS_MAX  (3 * MS) /* that a disk takes to record the level */
+#define PATIENCE_NS  (30000 * MS)
+#define BACK_ONE_OF  8u /* restarts installs the older release */
+#define RELEASES_MAX 2u
+
+struct old_release {
+    const struct judge *judge;
+    struct judge_state *state;
+};
 
 struct upgrades {
     struct world *world;
@@ -21,9 +28,9 @@ struct upgrades {
     const struct fate *fate;
     struct prng prng;
     bool is_over;
-    uint16_t level;            /* of the cluster, when it was last looked at */
-    const struct judge *judge; /* NULL: there is none */
-    struct judge_state *old_state;
+    uint16_t level;                           /* of the cluster, when it was last looked at */
+    struct old_release release[RELEASES_MAX]; /* that judge this run */
+    unsigned releases;
     uint64_t ring_epoch;                       /* of the last ring that was judged */
     uint32_t knows_newer[WORLD_NODES_MAX + 1]; /* by node: bits of peers that asked for addresses */
     bool is_jumbo_asked, are_results_asked;
@@ -39,39 +46,45 @@ void upgrades_draw(struct plan *plan, bool always, bool may)
     /* The fewer nodes are older, the more often the level can rise before the run ends. */
     const unsigned members = plan->world.members != 0 ? plan->world.members : plan->world.nodes;
     plan->world.older = prng_below(&prng, 4) == 0 ? ~0u : 1u << prng_below(&prng, members);
+    plan->world.older_level = prng_below(&prng, 2) == 0 ? 0 : 2;
 }
 
 /* ---- the judge ---- */
 
-static const struct judge *load_judge(void)
+static void load_judges(struct upgrades *upgrades, const char *paths)
 {
-    const char *path = getenv("TORC_JUDGE");
-    if (path == NULL)
-        return NULL;
-    void *object = dlopen(path, RTLD_NOW | RTLD_LOCAL);
-    const struct judge *judge = object != NULL ? dlsym(object, JUDGE_SYMBOL) : NULL;
-    if (judge == NULL) {
-        fprintf(stderr, "torc-sim: TORC_JUDGE: %s\n", dlerror());
-        exit(2);
+    const struct world_config *world = &upgrades->plan->world;
+    char *copy = strdup(paths), *rest = copy;
+    while (rest != NULL) {
+        void *object = dlopen(strsep(&rest, ":"), RTLD_NOW | RTLD_LOCAL);
+        const struct judge *judge = object != NULL ? dlsym(object, JUDGE_SYMBOL) : NULL;
+        if (judge == NULL || upgrades->releases == RELEASES_MAX) {
+            fprintf(stderr, "torc-sim: TORC_JUDGE: %s\n", judge == NULL ? dlerror() : "too many");
+            exit(2);
+        }
+        if (!world->ipv6 || judge->level >= LEVEL_ADDRESSES)
+            upgrades->release[upgrades->releases++] = (struct old_release){
+                judge, judge->state_create(plan_places(world), WORLD_NODES_MAX + 1)};
     }
-    return judge;
+    free(copy);
 }
 
 /* `objection` may be NULL. `what` and `number` say what it is about. */
-static void object(
-    struct upgrades *upgrades, const char *objection, const char *what, uint64_t number)
+static void object(struct upgrades *upgrades, const struct judge *judge, const char *objection,
+    const char *what, uint64_t number)
 {
     if (objection != NULL && upgrades->broken[0] == 0)
-        snprintf(upgrades->broken, sizeof upgrades->broken, "release 0.1: %s (%s %llu)", objection,
-            what, (unsigned long long)number);
+        snprintf(upgrades->broken, sizeof upgrades->broken, "release %s: %s (%s %llu)",
+            judge->release, objection, what, (unsigned long long)number);
 }
 
-static void judge_state_image(struct upgrades *upgrades, const struct state *state)
+static void judge_state_image(
+    struct upgrades *upgrades, struct old_release old, const struct state *state)
 {
     const size_t bytes = state_image_bytes(state);
     uint8_t *image = malloc(bytes);
     state_image_write(state, image);
-    object(upgrades, upgrades->judge->state_image(upgrades->old_state, image, bytes), "epoch",
+    object(upgrades, old.judge, old.judge->state_image(old.state, image, bytes), "epoch",
         state->epoch);
     free(image);
 }
@@ -80,29 +93,34 @@ static void judge_command(void *context, const void *command, size_t bytes)
 {
     struct upgrades *upgrades = context;
     const struct state *state = fate_state(upgrades->fate);
-    if (state->level > 0)
-        return;
-    if (command != NULL)
-        object(upgrades,
-            upgrades->judge->command(upgrades->old_state, command, bytes, state_digest(state)),
-            "type", command_type(command));
-    if (state->formed && (command == NULL || command_type(command) != COMMAND_STEPS))
-        judge_state_image(upgrades, state);
+    for (unsigned i = 0; i < upgrades->releases; i++) {
+        const struct old_release old = upgrades->release[i];
+        if (state->level > old.judge->level)
+            continue;
+        if (command != NULL)
+            object(upgrades, old.judge,
+                old.judge->command(old.state, command, bytes, state_digest(state)), "type",
+                command_type(command));
+        if (state->formed && (command == NULL || command_type(command) != COMMAND_STEPS))
+            judge_state_image(upgrades, old, state);
+    }
 }
 
-static void judge_ring(struct upgrades *upgrades, const struct ring *ring)
+static void judge_ring(
+    struct upgrades *upgrades, const struct judge *judge, const struct ring *ring)
 {
-    if (ring == NULL || ring->epoch <= upgrades->ring_epoch || ring->class[0].divisions != 0)
-        return;
     uint16_t buckets = (uint16_t)(ring->buckets - ring->buckets_gone);
-    for (uint16_t i = 0; i < ring->buckets; i++) /* release 0.1 cannot use divided partitions */
-        buckets -= ring->bucket[i].state != RING_BUCKET_GOES &&
-                   ring->class[ring->bucket[i].class].divisions != 0;
+    if (judge->level < LEVEL_DIVISION) { /* it cannot use divided partitions */
+        if (ring->class[0].divisions != 0)
+            return;
+        for (uint16_t i = 0; i < ring->buckets; i++)
+            buckets -= ring->bucket[i].state != RING_BUCKET_GOES &&
+                       ring->class[ring->bucket[i].class].divisions != 0;
+    }
     const size_t bytes = ring_image_bytes(ring);
     uint8_t *image = malloc(bytes);
     ring_image_write(ring, image);
-    object(upgrades, upgrades->judge->ring(image, bytes, buckets), "epoch", ring->epoch);
-    upgrades->ring_epoch = ring->epoch;
+    object(upgrades, judge, judge->ring(image, bytes, buckets), "epoch", ring->epoch);
     free(image);
 }
 
@@ -117,7 +135,7 @@ static bool reads_addresses(const struct upgrades *upgrades, const struct world_
                (member == NULL || member->address.ip != heard->other.ip));
 }
 
-/* Notes what only a newer release asks for: an address in a PRESENT, jumbo fragments, results. */
+/* Notes what release 0.1 never asks for: an address in a PRESENT, jumbo fragments, results. */
 static void note_question(
     struct upgrades *upgrades, const struct world_heard *heard, const struct wire_view *view)
 {
@@ -168,34 +186,40 @@ static bool was_asked_for(const struct upgrades *upgrades, const struct world_he
     return peers != 0;
 }
 
-/* True for a packet that release 0.1 has to understand. */
-static bool concerns_old_release(const struct upgrades *upgrades, const struct world_heard *heard)
+/* True for a packet that a release of this level has to understand. */
+static bool concerns_old_release(
+    const struct upgrades *upgrades, uint16_t level, const struct world_heard *heard)
 {
     const uint8_t type = ((const struct wire_packet *)heard->packet)->type;
+    if (heard->sent && level == 0 && was_asked_for(upgrades, heard))
+        return false;
     if (heard->sent)
-        return world_state(upgrades->world, heard->id)->level == 0 || type == WIRE_REPLY ||
+        return world_state(upgrades->world, heard->id)->level <= level || type == WIRE_REPLY ||
                type == WIRE_CHUNK || type == WIRE_ANSWER || type == WIRE_REFUSE;
     /* U9: no client has a ring of a higher level yet. */
-    return fate_state(upgrades->fate)->level == 0 &&
+    return fate_state(upgrades->fate)->level <= level &&
            heard->other.ip - world_client_address(0).ip <= upgrades->plan->clients;
 }
 
 void upgrades_hear(struct upgrades *upgrades, const struct world_heard *heard)
 {
     struct wire_view view;
-    if (upgrades->judge == NULL || heard->bytes < WIRE_PACKET_MIN)
+    if (upgrades->releases == 0 || heard->bytes < WIRE_PACKET_MIN)
         return;
     const uint8_t type = ((const struct wire_packet *)heard->packet)->type;
-    if (heard->sent ? was_asked_for(upgrades, heard) : type == WIRE_DATA || type == WIRE_CONTROL)
+    if (!heard->sent && (type == WIRE_DATA || type == WIRE_CONTROL))
         return;
     if (!heard->sent) {
         if (wire_open(heard->packet, heard->bytes, WORLD_CLUSTER, &view) != WIRE_TAKEN)
             return; /* damaged */
         note_question(upgrades, heard, &view);
     }
-    if (concerns_old_release(upgrades, heard))
-        object(upgrades, upgrades->judge->packet(heard->packet, heard->bytes, WORLD_CLUSTER),
-            "packet of type", ((const struct wire_packet *)heard->packet)->type);
+    for (unsigned i = 0; i < upgrades->releases; i++) {
+        const struct judge *judge = upgrades->release[i].judge;
+        if (concerns_old_release(upgrades, judge->level, heard))
+            object(upgrades, judge, judge->packet(heard->packet, heard->bytes, WORLD_CLUSTER),
+                "packet of type", type);
+    }
 }
 
 /* ---- nodes ---- */
@@ -207,11 +231,10 @@ struct upgrades *upgrades_create(struct world *world, const struct plan *plan, s
         .plan = plan,
         .fate = fate,
         .prng = {plan->seed ^ 0x2e1ea5eull},
-        .is_over = plan->world.older == 0,
-        .judge = plan->world.ipv6 ? NULL : load_judge()}; /* release 0.1 has no IPv6 */
-    if (upgrades->judge != NULL) {
-        upgrades->old_state =
-            upgrades->judge->state_create(plan_places(&plan->world), WORLD_NODES_MAX + 1);
+        .is_over = plan->world.older == 0};
+    const char *judges = getenv("TORC_JUDGE");
+    if (judges != NULL) {
+        load_judges(upgrades, judges);
         fate_watch(fate, judge_command, upgrades);
     }
     for (unsigned id = 1; id <= plan->world.nodes; id++)
@@ -221,8 +244,8 @@ struct upgrades *upgrades_create(struct world *world, const struct plan *plan, s
 
 void upgrades_destroy(struct upgrades *upgrades)
 {
-    if (upgrades->judge != NULL)
-        upgrades->judge->state_destroy(upgrades->old_state);
+    for (unsigned i = 0; i < upgrades->releases; i++)
+        upgrades->release[i].judge->state_destroy(upgrades->release[i].state);
     free(upgrades);
 }
 
@@ -230,8 +253,9 @@ void upgrades_destroy(struct upgrades *upgrades)
 void upgrades_started(struct upgrades *upgrades, unsigned id)
 {
     if (!upgrades->is_over)
-        world_release(
-            upgrades->world, id, prng_below(&upgrades->prng, BACK_ONE_OF) == 0 ? 0 : LEVEL_MAX);
+        world_release(upgrades->world, id,
+            prng_below(&upgrades->prng, BACK_ONE_OF) == 0 ? upgrades->plan->world.older_level
+                                                          : LEVEL_MAX);
 }
 
 static void broken(struct upgrades *upgrades, unsigned id, const char *what)
@@ -252,8 +276,11 @@ void upgrades_look(struct upgrades *upgrades, unsigned id)
 {
     struct world *world = upgrades->world;
     const struct ring *ring = world_node(world, id)->control->current;
-    if (upgrades->judge != NULL)
-        judge_ring(upgrades, ring);
+    if (ring != NULL && ring->epoch > upgrades->ring_epoch) {
+        upgrades->ring_epoch = ring->epoch;
+        for (unsigned i = 0; i < upgrades->releases; i++)
+            judge_ring(upgrades, upgrades->release[i].judge, ring);
+    }
     if (upgrades->plan->world.older == 0)
         return;
     const struct state *state = fate_state(upgrades->fate);
@@ -262,7 +289,8 @@ void upgrades_look(struct upgrades *upgrades, unsigned id)
     if (state->level > upgrades->level)
         delay_locks(upgrades);
     upgrades->level = state->level;
-    if (locked > 0) /* the older release would refuse the directory */
+    if (locked >
+        upgrades->plan->world.older_level) /* the older release would refuse the directory */
         world_release(world, id, LEVEL_MAX);
     if (ring != NULL && ring->level > locked)
         broken(upgrades, id, "uses a ring above the level of its data directory (U5)");

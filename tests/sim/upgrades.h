@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Members of two releases. Some nodes support only level 0 at first, and each restart may install
- * either release. The operator (admin.c) tries to raise the level at any moment.
+ * Members of two releases. Some nodes support only level 0 or 2 at first, and each restart may
+ * install either release. The operator (admin.c) tries to raise the level at any moment.
  *
- * If TORC_JUDGE names the decoders of release 0.1 (tests/releases/judged), they get everything that
- * is sent at level 0, and whatever clients receive at any level.
+ * If TORC_JUDGE names the decoders of earlier releases (tests/releases/judged), they get everything
+ * that is sent up to their release's level, and whatever clients receive at any level.
  */
 #ifndef TESTS_SIM_UPGRADES_H
 #define TESTS_SIM_UPGRADES_H
