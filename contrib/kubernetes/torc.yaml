@@ -51,7 +51,7 @@ spec:
   serviceName: torc
   replicas: 3
   podManagementPolicy: Parallel # one pod alone has no majority
-  minReadySeconds: 30 # an update lets a member catch up before the next one stops; more for much data
+  minReadySeconds: 30 # a member that fails soon after its update stops the rollout
   selector:
     matchLabels: {app: torc}
   template:
@@ -103,6 +103,7 @@ spec:
             failureThreshold: 900
           livenessProbe:
             httpGet: {path: /healthz, port: http}
+          # Ready means that the node has a lease and its replicas, so the next pod may stop.
           readinessProbe:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 2

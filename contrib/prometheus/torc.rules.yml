@@ -1,92 +1,189 @@
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# Alerts for a torc cluster whose nodes Prometheus reads as job "torc" (docs/operating/monitoring.md).
+# Alerts for torc's health conditions (docs/operating/monitoring.md), written by rules.py. Prometheus must read the
+# nodes as job "torc". With several clusters, give the targets of each a label "cluster".
 groups:
   - name: torc
     rules:
+      - alert: TorcNoAnswer
+        expr: max by (cluster) (up{job="torc"}) == 0 or absent(up{job="torc"})
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "no member answers"
+          description: "start the nodes, or check the network"
+      - alert: TorcNoLeader
+        expr: min by (cluster) (torc_condition{job="torc",condition="no_leader"} or on (cluster, instance) 1 - torc_has_leader{job="torc"}) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "no leader is known"
+          description: "more than half of the voters must be up and reach each other"
+      - alert: TorcPartitionsNotServed
+        expr: max by (cluster) (torc_condition{job="torc",condition="partitions_not_served"} or on (cluster, instance) torc_partitions_waiting{job="torc"}) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "partitions are not served"
+          description: "torc status names the nodes to start"
+      - alert: TorcTooFewReplicas
+        expr: max by (cluster) (torc_condition{job="torc",condition="too_few_replicas"}) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "partitions refuse writes, with fewer replicas than min_members"
+          description: "start the members that are down"
+      - alert: TorcPartitionsFull
+        expr: max by (cluster) (torc_condition{job="torc",condition="partitions_full"} or on (cluster, instance) torc_partitions_full{job="torc"}) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "partitions are full, and writes are refused"
+          description: "raise memory.kv, add a node, or delete keys"
+      - alert: TorcDiskFull
+        expr: (torc_condition{job="torc",condition="disk_full"}) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: this node's disk is full"
+          description: "writes to its partitions are refused until there is free space"
+      - alert: TorcThreadStalled
+        expr: (torc_condition{job="torc",condition="thread_stalled"}) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: a thread of this node is stalled"
+          description: "restart the node"
+      - alert: TorcCallsFailing
+        expr: (torc_condition{job="torc",condition="calls_failing"}) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: calls keep failing"
+          description: "see the other conditions, and refused_* and busy_* in torc stats"
+      - alert: TorcTwoHistories
+        expr: max by (cluster) (torc_condition{job="torc",condition="two_histories"} or on (cluster, instance) torc_foreign_nodes{job="torc"}) > 0
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "some nodes have the data of another cluster of this name, and are kept apart"
+          description: "is a volume not mounted? See \"Two histories\" in troubleshooting.md"
+      - alert: TorcReplicasDiffer
+        expr: max by (cluster) (torc_condition{job="torc",condition="replicas_differ"} or on (cluster, instance) torc_partitions_no_majority{job="torc"} + torc_partitions_needs_restart{job="torc"}) > 0
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "replicas differ, and torc cannot repair them alone"
+          description: "torc status names them, and what to do"
       - alert: TorcNodeDown
         expr: up{job="torc"} == 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "torcd on {{ $labels.instance }} does not answer"
-          description: "The other members serve its partitions. Read its log, and start it again."
-      - alert: TorcNoLeader
-        expr: max(torc_has_leader{job="torc"}) == 0
-        for: 30s
-        labels: {severity: critical}
-        annotations:
-          summary: "No node knows a leader"
-          description: "Reads and writes stop when leases end. More than half of the voters must run and reach each other."
-      - alert: TorcPartitionsNotServed
-        expr: max(torc_partitions_waiting{job="torc"}) > 0
-        for: 30s
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $value }} partitions have no replica that serves them"
-          description: "torc status names the members that hold them: start these."
-      - alert: TorcPartitionsFull
-        expr: max(torc_partitions_full{job="torc"}) > 0
-        for: 30s
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $value }} partitions are full, and refuse writes"
-          description: "torc status names the fullest. Raise memory.kv node by node, add nodes, or delete keys."
-      - alert: TorcTwoHistories
-        expr: max(torc_foreign_nodes{job="torc"}) > 0
-        labels: {severity: critical}
-        annotations:
-          summary: "Nodes have the data of two different clusters with the same name"
-          description: "One was formed from empty data directories. Check that all volumes are mounted."
-      - alert: TorcReplicasMissing
-        expr: max(torc_partitions_short{job="torc"}) > 0
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $value }} partitions have fewer replicas than configured"
-          description: "Start members that are down, or add one (torc member add)."
-      - alert: TorcTransfersPaused
-        expr: max(torc_transfers_paused{job="torc"}) > 0
-        for: 1h
-        labels: {severity: warning}
-        annotations:
-          summary: "Transfers have been paused for an hour"
-          description: "No lost replica is replaced until: torc transfers resume"
-      - alert: TorcMemberIsolated
-        expr: max(torc_members{job="torc",state="severed"}) > 0
+          summary: "{{ $labels.instance }}: this node does not answer"
+          description: "check that its torcd runs, and the firewall and routes from here to it"
+      - alert: TorcNodeFailed
+        expr: (torc_condition{job="torc",condition="node_failed"}) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} members are isolated"
-          description: "Their data path or disk fails although they answer: torc status says why."
-      - alert: TorcMemoryNearlyFull
-        expr: torc_fullest_partition_percent{job="torc"} > 85
+          summary: "{{ $labels.instance }}: this node has stopped serving"
+          description: "its log names the cause"
+      - alert: TorcNodeRefused
+        expr: (torc_condition{job="torc",condition="node_refused"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the members refuse this node"
+          description: "its log names the cause"
+      - alert: TorcNodeRemoved
+        expr: (torc_condition{job="torc",condition="node_removed"}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "A partition on {{ $labels.instance }} uses {{ $value }} % of its memory"
-          description: "At 100 % its writes are refused. Raise memory.kv node by node, or add nodes."
-      - alert: TorcBranchInDoubt
-        expr: max(torc_prepared_oldest_seconds{job="torc"}) > 3600
+          summary: "{{ $labels.instance }}: this node is not a member"
+          description: "torc member add adds it to the cluster"
+      - alert: TorcLinkDown
+        expr: (torc_condition{job="torc",condition="link_down"}) > 0
+        for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "An XA branch has been prepared for {{ $value | humanizeDuration }}"
-          description: "Its keys stay held. Start its transaction manager, or see: torc tx list"
+          summary: "{{ $labels.instance }}: the network link is down"
+          description: "check the cable and the switch"
+      - alert: TorcNoLease
+        expr: (torc_condition{job="torc",condition="no_lease"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: this node has no lease"
+          description: "check its network path to the leader"
+      - alert: TorcDiskAwaited
+        expr: (torc_condition{job="torc",condition="disk_awaited"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: waiting for this node's disk"
+          description: "check the disk, and its free space"
+      - alert: TorcDiskSlow
+        expr: max by (cluster) (torc_condition{job="torc",condition="disk_slow"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "writes wait for a member's slow disk"
+          description: "check the disk, or add members"
+      - alert: TorcMemberDown
+        expr: max by (cluster) (torc_condition{job="torc",condition="member_down"} or on (cluster, instance) torc_members{job="torc",state="down"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "a member is down"
+          description: "read its log, and start it again or remove it"
+      - alert: TorcMemberIsolated
+        expr: max by (cluster) (torc_condition{job="torc",condition="member_isolated"} or on (cluster, instance) torc_members{job="torc",state="severed"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "a member is isolated"
+          description: "torc status says why"
+      - alert: TorcReplicasMissing
+        expr: max by (cluster) (torc_condition{job="torc",condition="replicas_missing"} or on (cluster, instance) torc_partitions_short{job="torc"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "partitions have fewer replicas than configured"
+          description: "torc status says why, and torc transfers shows the copies in progress"
+      - alert: TorcBranchInDoubt
+        expr: max by (cluster) (torc_condition{job="torc",condition="branch_in_doubt"} or on (cluster, instance) torc_prepared_oldest_seconds{job="torc"} > 3600) > 0
+        for: 0s
+        labels: {severity: warning}
+        annotations:
+          summary: "an XA branch has been prepared for over an hour"
+          description: "start its transaction manager, or see torc tx list"
+      - alert: TorcTransfersPaused
+        expr: max by (cluster) (torc_condition{job="torc",condition="transfers_paused"} or on (cluster, instance) torc_transfers_paused{job="torc"}) > 0
+        for: 60m
+        labels: {severity: warning}
+        annotations:
+          summary: "transfers are paused, so no lost replica is replaced"
+          description: "torc transfers resume"
+      - alert: TorcMemoryNearlyFull
+        expr: max by (cluster) (torc_condition{job="torc",condition="memory_nearly_full"} or on (cluster, instance) torc_fullest_partition_percent{job="torc"} > 85) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "a partition uses over 85 % of its memory"
+          description: "raise memory.kv node by node, or add a node"
       - alert: TorcDiskDamaged
         expr: increase(torc_disk_damaged_segments_total{job="torc"}[1h]) > 0
+        for: 0s
         labels: {severity: warning}
         annotations:
-          summary: "The disk of {{ $labels.instance }} returned damaged data"
-          description: "torc has repaired its log from other replicas. Replace the disk if this happens again."
+          summary: "{{ $labels.instance }}: this node's disk has returned damaged data"
+          description: "replace the disk if this happens again"
       - alert: TorcReplicaDiffered
         expr: increase(torc_replicas_differed_total{job="torc"}[1h]) > 0
+        for: 0s
         labels: {severity: warning}
         annotations:
-          summary: "A replica on {{ $labels.instance }} differed from the others"
-          description: "torc copies it anew. Test the machine's memory if this happens again."
-      - alert: TorcReplicasDiffer
-        expr: max(torc_partitions_no_majority{job="torc"} + torc_partitions_needs_restart{job="torc"}) > 0
-        labels: {severity: critical}
-        annotations:
-          summary: "The replicas of {{ $value }} partitions differ, and torc cannot repair them alone"
-          description: "torc status names them, and what to do."
+          summary: "{{ $labels.instance }}: a replica differed from the others, and is copied again"
+          description: "test the machine's memory if this happens again"

@@ -223,7 +223,9 @@ static void end_threads(struct torc_node *node)
 static int start_threads(struct torc_node *node, char *error, size_t error_bytes)
 {
     int cause = 0;
+    node->stepped_ns = host_now_ns(); /* a thread is not stalled before its first step */
     while (cause == 0 && node->workers_running < node->workers) {
+        node->worker[node->workers_running].stepped_ns = node->stepped_ns;
         cause = host_worker_start(&node->worker[node->workers_running]);
         node->workers_running += cause == 0;
     }

@@ -83,9 +83,10 @@ static void take(struct membership *m, struct arena *arena)
     m->peers.list = ARENA_ARRAY(arena, struct peer, m->peers.capacity);
     m->peers.found = ARENA_ARRAY(arena, uint16_t, PEER_INDEX);
     m->peers.found_raft = ARENA_ARRAY(arena, uint16_t, PEER_INDEX);
-    m->status.capacity = STATUS_COMMON_BYTES + STATUS_MEMBER_BYTES * members;
+    m->status.capacity = STATUS_COMMON_BYTES + HEALTH_STATUS_BYTES + STATUS_MEMBER_BYTES * members;
     m->status.text = arena_take(arena, m->status.capacity);
     m->consensus.image = arena_take(arena, state_image_bytes_max(&m->state));
+    m->progress = progress_create(arena);
     isolated_create(m, arena);
     quotas_create(m, arena, m->state.places_max);
     clocks_create(m, arena);

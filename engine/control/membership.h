@@ -104,6 +104,7 @@ struct membership {
     uint64_t silence_ns;    /* the next check */
     struct ring_source ring;
     struct info_text status, transfers;
+    struct progress *progress;
     struct membership_counters counters;
 
     /* In use while this node leads. */

@@ -359,6 +359,8 @@ static void worker_scan(struct worker *worker, uint64_t now_ns)
     vnode_scan(
         &worker->vnodes, worker->scans_all ? worker->vnodes.chains.vnodes : WORKER_SCAN_VNODES);
     worker->scans_all = false;
+    COUNT(worker->side->scans);
+    __atomic_store_n(&worker->side->failing, failing_example(&worker->vnodes), __ATOMIC_RELAXED);
     worker_scan_transactions(worker);
     watches_tidy(&worker->vnodes);
     worker_share_credit(worker);

@@ -68,6 +68,8 @@ void vnode_scan(struct vnode_set *set, uint32_t count)
             chain_commit(&set->chains, vnode);
             vnode_advance(set, vnode);
         }
+        if (chain_is_head(chain) && chain->applied < log_last(set->chains.log, vnode))
+            failing_note_backlog(set, vnode);
         if (set->vnode[vnode].durable)
             vnode_disk_full_scan(set, vnode);
         vnode_report(set, vnode);

@@ -17,6 +17,7 @@
 #include "engine/base/mutant.h"
 #include "engine/replication/burst.h"
 #include "engine/replication/chain.h"
+#include "engine/replication/failing.h"
 #include "engine/replication/send/outbox.h"
 #include "engine/replication/session/session.h"
 #include "engine/replication/vnode_time.h"
@@ -87,6 +88,8 @@ struct vnode {
     uint32_t needs;    /* the quota under which the recent writes would have fitted; 0: all did */
     uint64_t needs_ns; /* when the last one did not */
     uint64_t waits_ns; /* when the first one did not, under the present quota; or it resumed */
+    /* failing.c */
+    struct setbacks delays, refusals;
 };
 
 /* What a snapshot is for. */
@@ -280,6 +283,7 @@ struct vnode_set {
     struct vnode_lists *lists;       /* lists/lists.h */
     uint64_t resolver_ns;            /* when the resolver does something next */
     struct watches *watches;         /* feed/watches.h */
+    struct failing failing;
 };
 
 /* True if this node may answer linearizable reads now (rule 6): see worker_read_lease. */

@@ -125,18 +125,20 @@ struct shared_worker {
     struct mailbox to_resolver; /* RESOLVE frames, from control */
     uint64_t adopted;           /* revision of the ring that this worker uses; 0: none */
     uint64_t path_bytes;        /* the lowest packet_bytes of its links; 0: it has none */
-    uint64_t quiet;             /* while draining: nothing under way */
-    uint64_t reports;           /* grows when a caught_up or a gave_up below changed */
-    uint64_t usage_news;        /* grows when the leader should hear of a head's memory soon */
-    uint64_t division_share;    /* the child's part of the quota; written before `divided` */
-    uint64_t divided;           /* chain epoch in which it has done its phase of a division */
-    uint64_t disk;              /* where durability is disk: enum disk_writer_state of its log */
-    uint64_t disk_failed;       /* segments given up, as a write failed; below, its errno */
-    uint64_t disk_live;         /* bytes that the newest snapshots of its vnodes take */
-    uint64_t disk_sync_ms;      /* that a sync takes, or the oldest one has been under way */
-    uint64_t disk_free_bytes;   /* written by the host: bytes left there, + 1; 0: it said nothing */
-    uint64_t prepared;          /* XA branches, at its heads */
-    uint64_t prepared_ms;       /* the age of the oldest one */
+    uint64_t scans;             /* grows while the worker runs */
+    uint64_t failing;    /* calls that keep failing: status << 32 | class << 16 | partition; or 0 */
+    uint64_t quiet;      /* while draining: nothing under way */
+    uint64_t reports;    /* grows when a caught_up or a gave_up below changed */
+    uint64_t usage_news; /* grows when the leader should hear of a head's memory soon */
+    uint64_t division_share;  /* the child's part of the quota; written before `divided` */
+    uint64_t divided;         /* chain epoch in which it has done its phase of a division */
+    uint64_t disk;            /* where durability is disk: enum disk_writer_state of its log */
+    uint64_t disk_failed;     /* segments given up, as a write failed; below, its errno */
+    uint64_t disk_live;       /* bytes that the newest snapshots of its vnodes take */
+    uint64_t disk_sync_ms;    /* that a sync takes, or the oldest one has been under way */
+    uint64_t disk_free_bytes; /* written by the host: bytes left there, + 1; 0: it said nothing */
+    uint64_t prepared;        /* XA branches, at its heads */
+    uint64_t prepared_ms;     /* the age of the oldest one */
     uint64_t logged;    /* epoch of a ring under which its vnodes had synced what rule 17 demands */
     uint64_t renewed;   /* the last `renew` that was carried out */
     uint64_t elsewhere; /* vnodes that are on disk only in logs of former workers */

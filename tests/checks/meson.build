@@ -13,6 +13,7 @@ foreach check : ['layers', 'house', 'docs']
   test(check + '-sees', python, args: [script, '--self-test'], suite: ['unit', 'house'])
 endforeach
 
+test('conditions', python, args: [checks_root / 'contrib/prometheus/rules.py', '--check'], suite: ['unit', 'house'])
 test('help', python, args: [files('help.py'), checks_root], suite: ['unit', 'house'])
 test('bench-page', python, args: ['-B', files('bench_page.py')], suite: ['unit', 'house'])
 test('symbols', python, args: [files('symbols.py'), nm.full_path(), engine], suite: ['unit', 'house'])

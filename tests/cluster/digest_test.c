@@ -14,6 +14,7 @@
 #include "engine/node/internal.h"
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"
+#include "tests/harness/health.h"
 #include "tests/harness/tamper.h"
 
 #define MS   TALE_MS
@@ -187,6 +188,7 @@ static void a_replica_that_differs_is_copied_anew(void **state)
         damage(&scene, i % 3);
         compare(&scene, 0, DIGEST_REPAIRED);
         assert_true(log_has(&scene, scene.victim, "this node's replica of partition 0 differs"));
+        ASSERT_CONDITION(scene.world, scene.victim, replica_differed);
         snprintf(words, sizeof words, "partition 0: the replica on node %u differs", scene.victim);
         assert_true(log_has(&scene, world_leader(scene.world), words));
         snprintf(words, sizeof words, "differs.0 class=0 outcome=repaired nodes=%u ", scene.victim);
@@ -315,6 +317,7 @@ static void without_a_majority_an_operator_chooses(void **state)
     assert_true(status_has(&scene, "\ndigests.no_majority 1\n"));
     assert_true(status_has(&scene, " replicas=1:a:20,2:b:20\n"));
     assert_true(log_has(&scene, world_leader(scene.world), "torc compare 0 --trust NODE"));
+    ASSERT_CONDITION(scene.world, HEALTH_CLUSTER, replicas_differ);
     assert_int_equal(world_ring(scene.world)->epoch, epoch);
     compare(&scene, tamper_member(scene.world, 0, 0), DIGEST_REPAIRED);
     assert_true(status_has(&scene, "\ndigests.no_majority 0\n"));

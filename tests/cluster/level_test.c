@@ -11,6 +11,7 @@
 #include "engine/node/internal.h"
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"
+#include "tests/harness/health.h"
 #include "tests/harness/load.h"
 #include "tests/harness/operation_level.h"
 #include "tests/harness/upgrade.h"
@@ -168,6 +169,7 @@ static void a_member_gets_no_entry_before_its_directory_is_locked(void **unused)
     assert_false(hand_wait(&hand, 1, 2200 * MS).came);
     assert_int_equal(ring_of(world, slow)->level, 0);
     assert_true(reports(world, slow, "record the cluster's new level"));
+    ASSERT_CONDITION(world, slow, disk_awaited);
     assert_int_equal(hand_wait(&hand, 1, S).status, TORC_STATUS_OK);
     assert_int_equal(ring_of(world, slow)->level, LEVEL_MAX);
     world_destroy(world);
@@ -203,6 +205,7 @@ static void assert_outside(struct world *world, unsigned id)
     world_run(world, S);
     assert_int_equal(state_member(world_newest(world), id)->state, STATE_DOWN);
     assert_true(reports(world, world_leader(world), "does not support the cluster's level"));
+    ASSERT_CONDITION(world, HEALTH_CLUSTER, peer_refused);
     assert_true(status_has(world, world_leader(world), " excluded=older_release"));
 }
 
@@ -218,6 +221,7 @@ static void an_older_node_is_refused_with_the_reason(void **unused)
     assert_outside(world, id);
     assert_int_equal(node_state(world_node(world, id)), TORC_NODE_REFUSED);
     assert_true(reports(world, id, "refuses this node: the cluster is at a level"));
+    ASSERT_CONDITION(world, id, node_refused);
     assert_false(world_state(world, id)->formed);
     upgrade_node(world, id, LEVEL_MAX);
     world_destroy(world);

@@ -10,6 +10,7 @@
 #include "engine/replication/journal/vnode_journal.h"
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"
+#include "tests/harness/health.h"
 #include "tests/harness/load.h"
 #include "tests/harness/upgrade.h"
 #include "tests/harness/world_inside.h"
@@ -273,6 +274,7 @@ static void a_node_without_logs_is_refused_once_the_data_is_on_disk(void **unuse
     node_trouble(world_node(world, id), trouble, sizeof trouble);
     assert_non_null(
         strstr(trouble, "is not in force: run torc bucket change default --durability"));
+    ASSERT_CONDITION(world, id, setting_unapplied);
     world_kill(world, id);
     world_start(world, id);
     world_node(world, id)->control->membership->leader.recovered = NULL;
@@ -280,6 +282,7 @@ static void a_node_without_logs_is_refused_once_the_data_is_on_disk(void **unuse
     assert_int_equal(node_state(world_node(world, id)), TORC_NODE_REFUSED);
     node_trouble(world_node(world, id), trouble, sizeof trouble);
     assert_non_null(strstr(trouble, "cluster.durability is memory, but"));
+    ASSERT_CONDITION(world, id, node_failed);
     world_destroy(world);
 }
 

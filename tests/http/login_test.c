@@ -25,6 +25,8 @@
 /* ---- the played node: an account is named for its one right, and all have the same secret ---- */
 
 static _Atomic int node_refusal; /* the node's answer to every login; 0: it checks them */
+static _Atomic uint64_t node_still_ns;
+static const char *_Atomic node_lines = "";
 
 int torc_node_account(
     struct torc_node *node, const char *name, const char *secret, struct torc_account *account)
@@ -39,7 +41,7 @@ int torc_node_account(
 int torc_node_stats(struct torc_node *node, char *text, size_t bytes)
 {
     (void)node;
-    return snprintf(text, bytes, "node.id 1\n");
+    return snprintf(text, bytes, "node.id 1\n%s", node_lines);
 }
 
 int torc_node_status(struct torc_node *node, char *text, size_t bytes)
@@ -80,6 +82,12 @@ const char *torc_node_name(const struct torc_node *node)
 {
     (void)node;
     return "n1";
+}
+
+static uint64_t still_ns(const struct torc_node *node)
+{
+    (void)node;
+    return node_still_ns;
 }
 
 static void ignore_line(struct torc_node *node, const char *line)
@@ -151,7 +159,8 @@ static int set_up(void **state)
 {
     (void)state;
     node_refusal = 0;
-    options = (struct http_options){.version = "0", .needs_login = true, .log = ignore_line};
+    options = (struct http_options){
+        .version = "0", .needs_login = true, .still_ns = still_ns, .log = ignore_line};
     snprintf(folder, sizeof folder, "/tmp/torc-http-XXXXXX");
     assert_non_null(mkdtemp(folder));
     snprintf(chain_path, sizeof chain_path, "%s/chain.pem", folder);
@@ -246,6 +255,20 @@ static void only_health_checks_need_no_login(void **state)
     assert_int_equal(get("/readyz", NULL), 200);
 }
 
+static void the_probes_follow_the_conditions(void **state)
+{
+    (void)state;
+    start_server();
+    node_lines = "condition.0 catching_up notice node no replicas yet\n";
+    assert_int_equal(get("/readyz", NULL), 503);
+    assert_int_equal(get("/healthz", NULL), 200);
+    node_lines = "chains.short 3\n";
+    assert_int_equal(get("/readyz", NULL), 200);
+    node_still_ns = UINT64_C(16000000000);
+    assert_int_equal(get("/healthz", NULL), 503);
+    node_still_ns = 0;
+}
+
 static void the_node_checks_each_request(void **state)
 {
     (void)state;
@@ -331,6 +354,7 @@ static void a_key_that_others_may_read_is_refused(void **state)
 TEST_GROUP(login)
 {
     const struct CMUnitTest tests[] = {
+        SERVER_TEST(the_probes_follow_the_conditions),
         SERVER_TEST(only_health_checks_need_no_login),
         SERVER_TEST(the_node_checks_each_request),
         SERVER_TEST(a_node_that_does_not_answer_admits_nobody),

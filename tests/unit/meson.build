@@ -40,7 +40,7 @@ unit_folders = {
   'engine/storage': ['disk_batch', 'disk_directory', 'disk_mirror', 'disk_scan', 'disk_segment', 'disk_writer'],
   'engine/wire': ['wire_actions', 'wire_build', 'wire_control', 'wire_crc', 'wire_damage', 'wire_drops', 'wire_frames', 'wire_golden',
     'wire_operations', 'wire_request'],
-  'tools': ['http_metrics', 'load_arrivals', 'load_generator', 'load_keys', 'load_search', 'status_json'],
+  'tools': ['http_metrics', 'load_arrivals', 'load_generator', 'load_keys', 'load_search', 'status_json', 'verdict'],
 }
 unit_disk_groups = ['disk_answers', 'disk_driver', 'disk_spare', 'disk_unreadable'] # run with each driver
 # These compute so much themselves that optimising them takes less time than it saves.

@@ -60,7 +60,30 @@ void status_add_row(json_t *json, const char *list, const char *key, char *numbe
     json_array_append_new(json_object_get(json, list), row);
 }
 
+long long status_number(const json_t *json, const char *name)
+{
+    return (long long)json_integer_value(json_object_get(json, name));
+}
+
+const char *status_text(const json_t *json, const char *name)
+{
+    const char *text = json_string_value(json_object_get(json, name));
+    return text != NULL ? text : "-";
+}
+
 /* ---- the status ---- */
+
+/* "disk_full critical node this node's disk is full: ..." */
+static void take_condition(json_t *status, char *text)
+{
+    const char *name = strsep(&text, " "), *severity = strsep(&text, " "),
+               *source = strsep(&text, " ");
+    if (json_object_get(status, "node.conditions") == NULL)
+        json_object_set_new(status, "node.conditions", json_array());
+    json_array_append_new(json_object_get(status, "node.conditions"),
+        json_pack(
+            "{ss ss ss ss}", "name", name, "severity", severity, "source", source, "text", text));
+}
 
 static void take_member(json_t *status, const char *number, char *fields)
 {
@@ -98,6 +121,8 @@ static void take_status(json_t *status, char *name, char *value)
         return;
     if (strncmp(name, "member.", 7) == 0)
         take_member(status, name + 7, value);
+    else if (strncmp(name, "condition.", 10) == 0)
+        take_condition(status, value);
     else if (strncmp(name, "chain.", 6) == 0)
         take_chains(status, name + 6, value);
     else if (strncmp(name, "bucket.", 7) == 0)

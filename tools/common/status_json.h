@@ -19,6 +19,10 @@ void status_set(json_t *json, const char *name, const char *value);
 /* Appends {key: number, fields...} to the array `list` of `json`. */
 void status_add_row(json_t *json, const char *list, const char *key, char *number, char *fields);
 
+/* Return a field; 0 or "-" if there is none. */
+long long status_number(const json_t *json, const char *name);
+const char *status_text(const json_t *json, const char *name);
+
 /* Each returns new JSON, which the caller frees. */
 
 /* Of torc_node_status: what `torc status --json` prints and /status.json answers. */

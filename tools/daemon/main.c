@@ -193,6 +193,7 @@ static struct http_options http_options(struct torc_node *node)
         .certificate = has_tls ? config->tls.certificate : NULL,
         .key = has_tls ? config->tls.key : NULL,
         .needs_login = config->http_login != 0,
+        .still_ns = host_still_ns,
         .log = log_http};
 }
 

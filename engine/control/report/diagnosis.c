@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Finds the faults that operators are to read about, and the node's state that follows from them.
+ * Detects a node's conditions (conditions.h), and the node's state that follows from them.
  */
 #include "engine/control/peers/peers.h"
 #include "engine/control/report/report.h"
@@ -84,39 +84,42 @@ static void add_node(struct text *text, const char *what, uint32_t id, const cha
 }
 
 /* Reports "member 3 (n3)" and what is wrong with it. */
-static void report_about(
-    struct membership *m, uint32_t id, const char *name, const char *what, uint64_t quiet_ns)
+static void report_about(struct membership *m, uint32_t id, const char *name, const char *what,
+    const struct condition *condition)
 {
     char buffer[HEALTH_FACT_BYTES];
     struct text text;
     text_init(&text, buffer, sizeof buffer);
     add_node(&text, "member ", id, name);
     text_add(&text, what);
-    health_report(&m->control->facts, buffer, quiet_ns);
+    health_report(&m->control->facts, condition, buffer);
 }
 
 static void report_member(
     struct membership *m, uint32_t id, const char *name, enum peer_fault fault)
 {
-    const bool lasts = fault < PEER_ISOLATED || fault == PEER_NO_DISK;
-    report_about(m, id, name, fault_text(fault), lasts ? HEALTH_QUIET_NS : 0);
+    const bool is_refused = fault < PEER_ISOLATED || fault == PEER_NO_DISK;
+    report_about(m, id, name, fault_text(fault),
+        is_refused                 ? CONDITION(peer_refused)
+        : fault == PEER_STUCK_DISK ? CONDITION(disk_slow)
+                                   : CONDITION(member_isolated));
 }
 
 /* ---- this node ---- */
 
 static void report_removed(struct membership *m)
 {
-    char words[HEALTH_FACT_BYTES] =
-        "this node is not a member: torc member add adds it to the cluster";
-    if (m->consensus.has_state)
-        text_print(words, sizeof words,
-            "removed from the cluster at epoch %lu: this node serves no data; stop it, or add it "
-            "again (torc member add)",
-            m->outside.removed_epoch);
-    health_report(&m->control->facts, words, 0);
+    char words[HEALTH_FACT_BYTES];
+    text_print(words, sizeof words,
+        "removed from the cluster at epoch %lu: this node serves no data; stop it, or add it "
+        "again (torc member add)",
+        m->outside.removed_epoch);
+    health_report(
+        &m->control->facts, CONDITION(node_removed), m->consensus.has_state ? words : NULL);
 }
 
-static const char *own_fault(struct membership *m)
+/* Why this node has stopped serving, or NULL. */
+static const char *failure_text(const struct membership *m)
 {
     if (m->consensus.fault == FAULT_RELEASE)
         return "the cluster uses commands of a later release than this node's, so it has stopped "
@@ -134,9 +137,12 @@ static const char *own_fault(struct membership *m)
         m->state.level < LEVEL_ADDRESSES)
         return "this node has an IPv6 address, which the cluster's level does not allow: start it "
                "at its IPv4 address, and run torc upgrade finish first";
-    if (diagnosis_disk(m) == DISK_FULL)
-        return "this node's disk is full: writes to its partitions are refused until there is free "
-               "space";
+    return NULL;
+}
+
+/* Why this node waits for its disk, or NULL. */
+static const char *disk_wait_text(const struct membership *m)
+{
     if (m->consensus.restored != NULL)
         return "waiting for this node's disk: after a crash, one of the two copies of the Raft log "
                "is being restored from the other";
@@ -209,10 +215,10 @@ static bool report_leaderless(struct membership *m)
         add_peers(m, &text, "; no Raft log, and so no vote, on member ", is_empty);
     if (m->consensus.raft != NULL && !m->state.claimed && text.bytes == bytes && !lasts)
         return false;
-    health_report(&m->control->facts, buffer, 0);
+    health_report(&m->control->facts, CONDITION(no_leader), buffer);
     if (lasts && m->consensus.has_state)
-        health_report(&m->control->facts,
-            "if most voters are lost for good, torc cluster recover shows what survives", 0);
+        health_report(&m->control->facts, CONDITION(no_leader),
+            "if most voters are lost for good, torc cluster recover shows what survives");
     return true;
 }
 
@@ -324,7 +330,7 @@ static void report_unsigned(struct membership *m)
     for (uint16_t i = 0; m->control->protect.refused != 0 && i < m->peers.count; i++) {
         const struct peer *peer = &m->peers.list[i];
         if (is_dropped(m, peer))
-            report_about(m, peer->id, peer->name, what, HEALTH_QUIET_NS);
+            report_about(m, peer->id, peer->name, what, CONDITION(peer_refused));
     }
 }
 
@@ -356,7 +362,7 @@ static void report_non_members(struct membership *m)
         text_add(&text, " at ");
         text_add_address(&text, non_member->address.ip, non_member->address.port);
         text_add(&text, fault_text((enum peer_fault)non_member->fault));
-        health_report(&m->control->facts, buffer, HEALTH_QUIET_NS);
+        health_report(&m->control->facts, CONDITION(peer_refused), buffer);
     }
 }
 
@@ -368,7 +374,7 @@ static enum torc_node_state state_of(const struct membership *m, bool is_degrade
         return TORC_NODE_REFUSED;
     if (m->control->current == NULL)
         return is_refused ? TORC_NODE_REFUSED : TORC_NODE_STARTING;
-    return is_degraded || m->outside.removed_epoch != 0 ? TORC_NODE_DEGRADED : TORC_NODE_SERVING;
+    return is_degraded ? TORC_NODE_DEGRADED : TORC_NODE_SERVING;
 }
 
 void diagnosis_update(struct membership *m)
@@ -376,20 +382,24 @@ void diagnosis_update(struct membership *m)
     char buffer[CONTROL_TROUBLE_BYTES];
     struct text all;
     struct health *facts = &m->control->facts;
-    const char *fault = own_fault(m);
-    bool own = fault != NULL;
+    const char *failure = failure_text(m), *disk_wait = disk_wait_text(m);
+    bool own = true;
     const struct refusal *refusal = refusal_current(m);
     text_init(&all, buffer, sizeof buffer);
     health_begin(facts, membership_now(m), &all);
     if (m->outside.removed_epoch != 0 && m->consensus.phase != PHASE_FAILED)
         report_removed(m);
-    else if (own)
-        health_report(facts, fault, 0);
+    else if (failure != NULL)
+        health_report(facts, CONDITION(node_failed), failure);
+    else if (diagnosis_disk(m) == DISK_FULL)
+        health_report(facts, CONDITION(disk_full), NULL);
+    else if (disk_wait != NULL)
+        health_report(facts, CONDITION(disk_awaited), disk_wait);
     else
         own = report_leaderless(m);
     if (refusal != NULL)
         report_about(m, refusal->by, peer_find(m, refusal->by)->name, refusal_text(refusal->why),
-            HEALTH_QUIET_NS);
+            CONDITION(node_refused));
     const bool others = m->consensus.fault != FAULT_FENCED &&
                         report_peers(m, refusal != NULL ? refusal->why : PEER_FINE);
     report_unsigned(m);
@@ -398,11 +408,11 @@ void diagnosis_update(struct membership *m)
     digests_name(m);
     settings_diagnose(m);
     if (m->control->link != TORC_LINK_UP)
-        health_report(facts,
-            m->control->link == TORC_LINK_MTU_SMALL
-                ? HEALTH_MTU_SMALL
-                : "the network link is down: check the cable and the switch",
-            0);
+        health_report(facts, CONDITION(link_down),
+            m->control->link == TORC_LINK_MTU_SMALL ? HEALTH_MTU_SMALL : NULL);
+    if (m->control->disk.damaged_segments != 0)
+        health_note(facts, CONDITION(disk_damaged)); /* the host logs each case */
+    progress_diagnose(m);
     control_store_judge(m->control);
     control_tell(
         m->control, state_of(m, own || refusal != NULL, others || refusal != NULL), buffer);

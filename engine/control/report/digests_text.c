@@ -140,7 +140,10 @@ static void name_finding(struct membership *m, const struct digest_finding *find
         else
             text_add(&text, "is copied anew");
     }
-    health_report(&m->control->facts, buffer, 0);
+    health_report(&m->control->facts,
+        finding->outcome == DIGEST_REPAIRED ? CONDITION(replica_differed)
+                                            : CONDITION(replicas_differ),
+        buffer);
 }
 
 static void name_own(struct membership *m)
@@ -152,7 +155,7 @@ static void name_own(struct membership *m)
     add_partition(m, &text, m->digests.own_place);
     text_add(&text, " differs from the others: if this happens again, test this machine's memory, "
                     "and check that services depend only on their commands");
-    health_report(&m->control->facts, buffer, 0);
+    health_report(&m->control->facts, CONDITION(replica_differed), buffer);
 }
 
 void digests_name(struct membership *m)

@@ -1,12 +1,18 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "engine/control/report/health.h"
 
+#include <assert.h>
 #include <string.h>
+
+#include "engine/control/report/conditions.h"
+
+static_assert(CONDITION_COUNT <= 64, "bits of health.active");
 
 void health_begin(struct health *health, uint64_t now_ns, struct text *all)
 {
     health->round++;
     health->now_ns = now_ns;
+    health->active = 0;
     health->named = 0;
     health->all = all;
 }
@@ -37,8 +43,23 @@ static struct health_fact *find(struct health *health, const char *text)
     return spare;
 }
 
-void health_report(struct health *health, const char *text, uint64_t quiet_ns)
+static const char *row_text(const struct condition *condition, char text[HEALTH_FACT_BYTES])
 {
+    text_print(text, HEALTH_FACT_BYTES, "%s: %s", condition->message, condition->remedy);
+    return text;
+}
+
+void health_note(struct health *health, const struct condition *condition)
+{
+    health->active |= UINT64_C(1) << (condition - conditions);
+}
+
+void health_report(struct health *health, const struct condition *condition, const char *text)
+{
+    char buffer[HEALTH_FACT_BYTES];
+    if (text == NULL)
+        text = row_text(condition, buffer);
+    health_note(health, condition);
     text_add(health->all, health->all->bytes > 0 ? "; " : "");
     text_add(health->all, text);
     if (health->named == HEALTH_FACTS)
@@ -52,7 +73,36 @@ void health_report(struct health *health, const char *text, uint64_t quiet_ns)
         fact->is_known = false;
     fact->round = health->round;
     fact->seen_ns = health->now_ns;
-    fact->quiet_ns = quiet_ns;
+    fact->quiet_ns = condition->is_quiet ? HEALTH_QUIET_NS : 0;
+    fact->condition = condition;
+}
+
+static void write_line(
+    struct text *status, uint32_t number, const struct condition *condition, const char *text)
+{
+    text_format(status, "condition.%u %s %s %s ", number, condition->name,
+        severity_names[condition->severity], condition->source == SOURCE_NODE ? "node" : "cluster");
+    for (; *text != 0; text++) /* any host can send a name */
+        text_add(status, *text >= ' ' && *text <= '~' ? (const char[]){*text, 0} : "?");
+    text_add(status, "\n");
+}
+
+void health_write(const struct health *health, struct text *status)
+{
+    char buffer[HEALTH_FACT_BYTES];
+    uint32_t lines = 0;
+    for (unsigned id = 0; id < CONDITION_COUNT; id++) {
+        const struct condition *condition = &conditions[id];
+        const uint32_t before = lines;
+        if ((health->active >> id & 1) == 0 || condition->source == SOURCE_FIGURES)
+            continue;
+        for (const struct health_fact *fact = health->fact; fact < health->fact + HEALTH_FACTS;
+             fact++)
+            if (fact->round == health->round && fact->condition == condition)
+                write_line(status, lines++, condition, fact->text);
+        if (lines == before)
+            write_line(status, lines++, condition, row_text(condition, buffer));
+    }
 }
 
 const char *health_news(struct health *health)

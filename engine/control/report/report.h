@@ -7,6 +7,7 @@
 #define REPORT_REPORT_H
 
 #include "engine/control/internal.h"
+#include "engine/control/report/conditions.h"
 
 /* ---- settings_text.c ---- */
 
@@ -44,6 +45,12 @@ enum disk_health diagnosis_disk(const struct membership *m);
 /* Why a running member is kept out, as `excluded` in the status names it, or NULL.
  * Of several members with wrong key files, only the last sender is known. */
 const char *diagnosis_exclusion(struct membership *m, uint32_t id);
+
+/* ---- progress.c ---- */
+
+struct progress *progress_create(struct arena *arena);
+/* Reports stalled workers, failing calls, a missing lease and missing replicas of this node. */
+void progress_diagnose(struct membership *m);
 
 /* ---- usage.c ---- */
 

@@ -72,5 +72,5 @@ void settings_diagnose(struct membership *m)
         "a setting of this node's configuration is not in force: run torc bucket change default "
         "%s, or edit the file",
         option);
-    health_report(&m->control->facts, fact, HEALTH_QUIET_NS);
+    health_report(&m->control->facts, CONDITION(setting_unapplied), fact);
 }

@@ -239,7 +239,7 @@ static uint32_t chain_holders(const struct state *state, uint32_t partition, con
 static void status_chains(struct membership *m, struct text *text)
 {
     const struct state *state = &m->state;
-    uint32_t full = 0, few = 0, waiting = 0, joining = 0, leaving = 0;
+    uint32_t full = 0, few = 0, waiting = 0, joining = 0, leaving = 0, too_few = 0;
     bool ends[TORC_NODES_MAX] = {false};
     for (uint16_t i = 0; i < state->slots; i++)
         ends[i] = is_ending(m, &state->member[i]);
@@ -250,6 +250,7 @@ static void status_chains(struct membership *m, struct text *text)
         full += serves && whole;
         few += serves && !whole;
         waiting += !serves;
+        too_few += serves && chain->length < state_class_of(state, p)->min_members;
         joining += chain->joined;
         leaving += chain->leaver != 0;
     }
@@ -263,6 +264,7 @@ static void status_chains(struct membership *m, struct text *text)
     text_add_line(text, "chains.full ", full);
     text_add_line(text, "chains.short ", few);
     text_add_line(text, "chains.waiting ", waiting);
+    text_add_line(text, "chains.too_few ", too_few);
     text_add_line(text, "chains.joining ", joining);
     text_add_line(text, "chains.leaving ", leaving);
     status_lackings(state, text, &now);
@@ -441,5 +443,6 @@ void status_write(struct membership *m)
     struct text text;
     text_init(&text, m->status.text, m->status.capacity);
     status_lines(m, &text);
+    health_write(&m->control->facts, &text);
     m->status.bytes = (uint32_t)text.bytes;
 }

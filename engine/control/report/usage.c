@@ -232,14 +232,10 @@ void control_store_judge(struct control *control)
     if (is_first || control->now_ns >= control->totals_ns)
         totals_update(control);
     if (control->totals.full > 0)
-        health_report(&control->facts,
+        health_report(&control->facts, CONDITION(partitions_full),
             "writes are refused as FULL: a partition has used up its share of memory.kv (torc "
             "status shows which): add a node, restart nodes with more memory.kv, or delete "
-            "keys",
-            HEALTH_QUIET_NS);
+            "keys");
     else if (refused_lately(control))
-        health_report(&control->facts,
-            "writes were refused as FULL in the last minute, but no partition of this node is full "
-            "now: if it goes on, values are too large for a partition's share of memory.kv",
-            HEALTH_QUIET_NS);
+        health_report(&control->facts, CONDITION(values_refused), NULL);
 }

@@ -34,6 +34,7 @@ __attribute__((noinline)) void vnode_reply(struct vnode_set *set, const struct v
 {
     struct wire_reply *reply = reply_add(set, vnode_reply_epoch(set, caller), caller, 0);
 
+    failing_note_reply(set, caller, status, delay_us);
     if (reply == NULL)
         return;
     reply->status = status;

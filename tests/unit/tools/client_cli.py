@@ -249,7 +249,7 @@ def nobody_there():
           "--seed", "127.0.0.1:9")
     fails(4, "--seed or TORC_SEED", "stats", "--timeout", "300ms", env={"TORC_SEED": "127.0.0.1:9"})
     done = run("status", "--check", "--timeout", "0.3", "--seed", "127.0.0.1:9")
-    same("for monitoring", (done.returncode, done.stdout), (2, "CRITICAL: no member answers\n"))
+    same("for monitoring", (done.returncode, done.stdout), (2, "CRITICAL: no member answers\n"))  # condition: no_answer
     text = " ".join(run("help", "status").stdout.split())
     same("the statuses of --check", re.findall(r"(?:exits with|;) (\d) if", text), ["0", "1", "2"])
 

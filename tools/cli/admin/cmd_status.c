@@ -36,14 +36,7 @@ json_t *status_ask_leader(const struct cli *cli, struct torc_client *client,
 
 /* ---- for monitoring ---- */
 
-/* Exit statuses as monitoring plugins have them. */
-enum health { HEALTHY = 0, DEGRADED = 1, NOT_SERVING = 2 };
-
-static const char *const words[] = {
-    [HEALTHY] = "OK",
-    [DEGRADED] = "WARNING",
-    [NOT_SERVING] = "CRITICAL",
-};
+static const char *const words[SEVERITIES] = {"OK", "WARNING", "CRITICAL"};
 
 static long long members_up(const struct status *status)
 {
@@ -59,29 +52,8 @@ static long long members_up(const struct status *status)
     return up;
 }
 
-/* True if a chain refuses writes because it has fewer members than min_members. */
-static bool refuses_writes(const json_t *status)
-{
-    size_t i;
-    json_t *chain;
-    json_array_foreach(json_object_get(status, "chains"), i, chain)
-    {
-        if (json_object_get(chain, "writes") != NULL)
-            return true;
-    }
-    return false;
-}
-
-/* Nodes of release 0.1 count no full partitions, but name their fullest. */
-static long long full_partitions(const json_t *status)
-{
-    const json_t *store = json_object_get(status, "store");
-    const long long full = status_number(store, "full_partitions");
-    return full > 0 ? full : status_number(store, "fullest_percent") >= 100;
-}
-
-/* Prints the line for monitoring systems, and returns its exit status. */
-static enum health check(const struct status *status)
+/* Prints the line for monitoring systems, with the first entry of each condition. */
+static void print_check(const struct status *status, enum severity worst)
 {
     const json_t *json = status->json;
     const long long up = members_up(status);
@@ -91,37 +63,27 @@ static enum health check(const struct status *status)
     const long long first = status_number(json, "cluster.partitions");
     const long long counted = status_number(json, "chains.full") + few + waiting;
     const long long partitions = counted > first ? counted : first; /* of all classes */
-    const long long full = full_partitions(json);
-    const bool is_split = status_number(json, "cluster.foreign_nodes") > 0;
-    const bool is_in_doubt =
-        status_number(json_object_get(json, "store"), "prepared_oldest_s") >= STATUS_IN_DOUBT_S;
-    char text[STATUS_TEXT_BYTES] = "";
-    enum health health = HEALTHY;
-    if (few > 0 || up < all || status_unrepaired(json) > 0 || is_split || is_in_doubt)
-        health = DEGRADED;
-    if (!status->leads || waiting > 0 || refuses_writes(json) || full > 0)
-        health = NOT_SERVING;
-    if (!status->leads)
-        status_no_leader(status, text);
-    else
-        snprintf(text, sizeof text,
-            "%lld of %lld members up; of %lld partitions %lld short of replicas, %lld not "
-            "served%s%s",
-            up, all, partitions, few, waiting,
-            refuses_writes(json) ? "; some refuse writes: fewer replicas than min_members" : "",
-            status_unrepaired(json) > 0 ? "; replicas differ: see torc status" : "");
-    printf("%s: %s", words[health], text);
-    if (full > 0)
-        printf("; %lld full, so writes are refused: raise memory.kv, add a node, or delete keys",
-            full);
-    if (is_in_doubt)
-        fputs("; an XA branch has been prepared for over an hour: see torc tx list", stdout);
-    if (is_split && status->leads)
-        fputs("; " STATUS_TWO_HISTORIES, stdout);
+    const long long full = verdict_full_partitions(json);
+    const char *last = "";
+    const json_t *entry;
+    size_t i;
+    printf("%s: ", words[worst]);
+    if (status->leads)
+        printf(
+            "%lld of %lld members up; of %lld partitions %lld short of replicas, %lld not served",
+            up, all, partitions, few, waiting);
+    json_array_foreach(json_object_get(json, "conditions"), i, entry)
+    {
+        if (strcmp(status_text(entry, "name"), last) == 0 ||
+            strcmp(status_text(entry, "severity"), severity_names[SEVERITY_NOTICE]) == 0)
+            continue;
+        last = status_text(entry, "name");
+        fputs(status->leads || i > 0 ? "; " : "", stdout);
+        status_print_condition(entry);
+    }
     printf(
         " | members=%lld;;;0;%lld short=%lld;;;0;%lld waiting=%lld;;;0;%lld full=%lld;;;0;%lld\n",
         up, all, few, partitions, waiting, partitions, full, partitions);
-    return health;
 }
 
 /* ---- the verb ---- */
@@ -134,7 +96,7 @@ int status_show(const struct cli *cli, void (*print)(const struct status *status
         return exit;
     struct status status = status_ask(client, cli->timeout_ns);
     if (status.json != NULL && print == status_print)
-        status_ask_stores(&status, client, cli->timeout_ns);
+        (void)status_judge(&status, client, cli->timeout_ns);
     if (status_check(cli, &status, &exit)) {
         if (cli->json)
             cli_print_json(json_incref(status.json));
@@ -154,17 +116,19 @@ static int run_check(const struct cli *cli)
     const char *cause = client == NULL ? cli_connect_error() : NULL;
     if (client != NULL) {
         struct status status = status_ask(client, cli->timeout_ns);
-        if (status.leads)
-            status_ask_stores(&status, client, cli->timeout_ns);
         const bool known = status_check(cli, &status, &exit);
-        const enum health health = known ? check(&status) : NOT_SERVING;
+        const enum severity worst =
+            known ? status_judge(&status, client, cli->timeout_ns) : SEVERITY_CRITICAL;
+        if (known)
+            print_check(&status, worst);
         status_free(&status);
         torc_client_close(client);
         if (known)
-            return (int)health;
+            return (int)worst;
     }
-    printf("%s: %s\n", words[NOT_SERVING], cause != NULL ? cause : "no member answers");
-    return (int)NOT_SERVING;
+    const struct condition *silence = CONDITION(no_answer);
+    printf("%s: %s\n", words[silence->severity], cause != NULL ? cause : silence->message);
+    return (int)silence->severity;
 }
 
 static int run_status(struct cli *cli)
@@ -200,16 +164,17 @@ const struct cli_verb cli_verbs_status[] = {
             "Partitions \"of class 1\" and higher belong to buckets with partitions of their own "
             "(torc help bucket).\n\n"
             "--check prints one line for monitoring systems, in the format of Nagios plugins. It "
-            "exits with 0 if all members are up and all partitions have all "
-            "replicas; 1 if something is missing, replicas differ or an XA branch has been "
-            "prepared for an hour, but everything is served; "
-            "2 if there is no leader, no answer, or a partition that refuses reads or writes, also "
-            "because it is full.",
+            "asks every member, and exits with 0 if there are at most notices; 1 if there is a "
+            "warning, as for a member that is down or does not answer; 2 if a condition is "
+            "critical, so that calls fail. monitoring.md lists the conditions.",
         .exits =
             CLI_ITEMS({"0", "a leader answered"}, {"1", "members answer, but there is no leader"},
                 {"2", "the command line is wrong"}, {"4", "the cluster cannot be reached"}),
         .fields = CLI_ITEMS({"cluster.*, chains.*, node.*, live.*",
                                 "figures of the cluster and of the node that answered"},
+            {"health", "ok, warning or critical, as --check judges"},
+            {"conditions",
+                "what is wrong, the worst first: name, severity, node (null: the cluster), text"},
             {"members",
                 "node, name, address, workers, rack, state, role, replicas, heads, tails, joining, "
                 "lease_us (null if no leader reported it), safe_to_stop, vote_needed, "

@@ -105,12 +105,6 @@ long long status_print_outcomes(const json_t *status, const char *prefix)
     return all;
 }
 
-long long status_unrepaired(const json_t *status)
-{
-    return status_number(status, "digests.no_majority") +
-           status_number(status, "digests.needs_restart");
-}
-
 void status_print_comparisons(const json_t *status)
 {
     char every[32];

@@ -5,20 +5,8 @@
 
 #include "engine/base/text.h"
 #include "lib/client/client_host.h"
-#include "tools/common/status_json.h"
 
 #define TRIED_NAMED 8u /* addresses that a message lists */
-
-long long status_number(const json_t *json, const char *name)
-{
-    return (long long)json_integer_value(json_object_get(json, name));
-}
-
-const char *status_text(const json_t *json, const char *name)
-{
-    const char *text = json_string_value(json_object_get(json, name));
-    return text != NULL ? text : "-";
-}
 
 const json_t *status_member(const struct status *status, uint32_t node)
 {
@@ -130,7 +118,7 @@ struct status status_ask(struct torc_client *client, uint64_t timeout_ns)
     return status;
 }
 
-/* ---- how full the stores are ---- */
+/* ---- what all members say ---- */
 
 static void copy_field(json_t *to, const char *name, json_t *from, const char *key)
 {
@@ -185,7 +173,8 @@ static void note_round_trip(json_t *status, json_t *node, uint32_t id)
     json_object_set_new(status, "longest_round_trip", longest);
 }
 
-void status_ask_stores(const struct status *status, struct torc_client *client, uint64_t timeout_ns)
+static void ask_members(
+    const struct status *status, struct torc_client *client, uint64_t timeout_ns)
 {
     const uint64_t until_ns = cli_now_ns() + timeout_ns;
     json_t *members = json_object_get(status->json, "members"), *member;
@@ -210,6 +199,8 @@ void status_ask_stores(const struct status *status, struct torc_client *client, 
             json_decref(own);
         }
         note_round_trip(status->json, node, id);
+        if (node != NULL || code == -TORC_ETIMEDOUT)
+            verdict_add_node(status->json, id, node);
         any |= known;
         complete &= known;
         json_decref(node);
@@ -217,6 +208,18 @@ void status_ask_stores(const struct status *status, struct torc_client *client, 
     json_object_set_new(sum, "complete", json_boolean(complete));
     json_object_set_new(status->json, "store", any ? json_incref(sum) : json_null());
     json_decref(sum);
+}
+
+enum severity status_judge(
+    const struct status *status, struct torc_client *client, uint64_t timeout_ns)
+{
+    if (!status->leads) {
+        char why[STATUS_TEXT_BYTES];
+        status_no_leader(status, why);
+        verdict_add(status->json, CONDITION(no_leader), why);
+    }
+    ask_members(status, client, timeout_ns);
+    return verdict_finish(status->json);
 }
 
 void status_free(struct status *status)

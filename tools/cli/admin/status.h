@@ -9,6 +9,7 @@
 #define CLI_ADMIN_STATUS_H
 
 #include "tools/cli/cli.h"
+#include "tools/common/verdict.h"
 
 /*
  * The best status that any node returned. Only the leader's is current: a node that restarted
@@ -30,12 +31,13 @@ void status_free(struct status *status);
 json_t *status_ask_node(struct torc_client *client, uint32_t node, uint64_t patience_ns, int *code);
 
 /*
- * Asks each member that answers how full its store is, for so long at most, and adds `store` to it
- * and to the status: keys, bytes, quota, fullest_percent, fullest_partition, full_partitions,
- * refused (writes refused as FULL), prepared and prepared_oldest_s. Those of the status count each
- * partition once, and `complete` there says whether all members answered. null: nothing is known.
+ * Asks all members that are up, for so long at most. Adds the verdict (verdict.h) to the status,
+ * and returns its severity. Also adds `store` to each member and to the status: keys, bytes, quota,
+ * fullest_percent, fullest_partition, full_partitions, refused (writes refused as FULL), prepared
+ * and prepared_oldest_s. Those of the status count each partition once, and `complete` there says
+ * whether all members answered. null: nothing is known.
  */
-void status_ask_stores(
+enum severity status_judge(
     const struct status *status, struct torc_client *client, uint64_t timeout_ns);
 
 /* True if any member answered. Otherwise prints a line on stderr, and sets *exit. */
@@ -45,9 +47,6 @@ bool status_check(const struct cli *cli, const struct status *status, int *exit)
 const json_t *status_member(const struct status *status, uint32_t node);
 /* True if a list such as `silent` has this id. */
 bool status_lists(const json_t *list, long long node);
-
-long long status_number(const json_t *json, const char *name);
-const char *status_text(const json_t *json, const char *name); /* "-" where there is none */
 
 /* ---- cmd_status.c ---- */
 
@@ -70,12 +69,12 @@ void status_print_comparisons(const json_t *status);
 long long status_print_outcomes(const json_t *status, const char *prefix);
 /* Prints the partitions whose replicas differ, or were repaired at most so long ago. */
 void status_print_differences(const json_t *status, long long max_age_s);
-/* Number of partitions whose replicas differ until an operator acts. */
-long long status_unrepaired(const json_t *status);
 
 /* ---- status_view.c ---- */
 
 void status_print(const struct status *status);
+/* Prints an entry of the verdict, without a line's end. */
+void status_print_condition(const json_t *entry);
 void status_print_members(const struct status *status);
 /* "12.5 MiB" */
 const char *status_size(long long bytes, char text[32]);
@@ -86,16 +85,6 @@ const char *status_time(long long ms, char text[32]);
 const char *status_partition(const json_t *row, char text[48]);
 /* Returns the text of the item `name` in a list that ends with zeros, or else `name`. */
 const char *status_explain(const struct cli_item *item, const char *name);
-
-/* An XA branch that has been prepared for so long gets a warning. */
-#define STATUS_IN_DOUBT_S 3600
-
-/* What nodes with the data of another cluster of the same name mean, and what to do. */
-#define STATUS_TWO_HISTORIES                                                                       \
-    "some nodes have the data of another cluster of this name, and are kept apart. One of the "    \
-    "two "                                                                                         \
-    "was formed from empty data_dirs: is a volume not mounted? See \"Two histories\" in "          \
-    "troubleshooting.md"
 
 /* Writes why there is no leader, and what to do, as one line without a newline. */
 #define STATUS_TEXT_BYTES 512u

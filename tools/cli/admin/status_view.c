@@ -105,7 +105,8 @@ void status_no_leader(const struct status *status, char text[STATUS_TEXT_BYTES])
     const size_t votes = voters - json_array_size(forgot);
     text[0] = 0;
     if (status_number(status->json, "cluster.foreign_nodes") > 0) {
-        add(&line, "no leader is known: " STATUS_TWO_HISTORIES ". If the old data_dirs are lost: ");
+        add(&line, "no leader is known: %s: %s. If the old data_dirs are lost: ",
+            CONDITION(two_histories)->message, CONDITION(two_histories)->remedy);
         add_recover(&line, status);
     } else if (json_object_get(status->json, "node.recovering") != NULL) {
         add(&line, "no leader is known: a forced election has begun. If it does not end, repeat ");
@@ -424,9 +425,6 @@ static void print_stores(const json_t *status)
     putchar('\n');
     print_store("store", json_object_get(status, "store"));
     print_borrowers(status);
-    if (json_is_false(json_object_get(status, "memory.survives_loss")))
-        puts("  after the loss of one node the others could not hold all replicas: add a node, or "
-             "delete keys");
     json_array_foreach(json_object_get(status, "members"), i, member)
     {
         snprintf(whose, sizeof whose, "  node %lld", status_number(member, "node"));
@@ -438,59 +436,31 @@ static void print_round_trip(const json_t *status)
 {
     const json_t *longest = json_object_get(status, "longest_round_trip");
     const long long us = status_number(longest, "us");
-    const long long heartbeat_us = status_number(status, "round_trip.heartbeat_us");
-    const long long lease_us = status_number(status, "round_trip.lease_us");
     if (us == 0)
         return;
     printf("\nlongest round trip: %.2f ms, between nodes %lld and %lld\n", (double)us / 1e3,
         status_number(longest, "from"), status_number(longest, "to"));
-    if (lease_us != 0 && (2 * heartbeat_us < us || lease_us < 10 * us))
-        printf("warning: members may be taken for failed at this round trip: set cluster.heartbeat "
-               "to at least %lld ms, and cluster.lease to at least %lld ms\n",
-            (us / 2 + 999) / 1000, (10 * us + 999) / 1000);
 }
 
-static void print_branches(const json_t *store)
+void status_print_condition(const json_t *entry)
 {
-    const long long count = status_number(store, "prepared");
-    const long long oldest_s = status_number(store, "prepared_oldest_s");
-    char time[32];
-    if (oldest_s >= STATUS_IN_DOUBT_S)
-        printf("warning: an XA branch has been prepared for %s, and holds its keys (%lld in all): "
-               "start its transaction manager, or see torc tx list\n",
-            status_time(oldest_s * 1000, time), count);
+    if (status_number(entry, "node") != 0)
+        printf("node %lld: ", status_number(entry, "node"));
+    fputs(status_text(entry, "text"), stdout);
 }
 
-/* What the first line does not show, and nobody should overlook. */
-static void print_warnings(const struct status *status)
+static void print_conditions(const json_t *status)
 {
-    const json_t *json = status->json;
-    const long long full = status_number(json_object_get(json, "store"), "full_partitions");
-    const char *protect = status_text(json, "cluster.protect");
-    if (status->leads && status_number(json, "cluster.foreign_nodes") > 0)
-        puts("warning: " STATUS_TWO_HISTORIES);
-    if (full > 0)
-        printf("warning: %lld partition%s full, and writes are refused: raise memory.kv, add a "
-               "node, or delete keys\n",
-            full, full == 1 ? " is" : "s are");
-    print_branches(json_object_get(json, "store"));
-    if (json_object_get(json, "node.unapplied") != NULL)
-        printf("warning: a setting of the configuration is not in force: run torc bucket change "
-               "default %s, or edit the files\n",
-            status_text(json, "node.unapplied"));
-    const long long rack = status_number(json, "cluster.critical_rack");
-    if (rack != 0) {
-        char number[24];
-        snprintf(number, sizeof number, "%lld", rack);
-        printf("warning: the loss of rack %s would leave no majority of voters: run members in "
-               "three racks, and at least three voters\n",
-            json_is_string(json_object_get(json, "cluster.critical_rack_name"))
-                ? status_text(json, "cluster.critical_rack_name")
-                : number);
+    size_t i;
+    const json_t *entry;
+    json_array_foreach(json_object_get(status, "conditions"), i, entry)
+    {
+        if (strcmp(status_text(entry, "name"), CONDITION(no_leader)->name) == 0)
+            continue; /* it is the first line */
+        printf("%s: ", status_text(entry, "severity"));
+        status_print_condition(entry);
+        putchar('\n');
     }
-    if (strcmp(protect, "none") == 0 || strcmp(protect, "offer") == 0)
-        puts("warning: unsigned packets are accepted, so whoever reaches the nodes can read and "
-             "change all data: torc help key");
 }
 
 static void print_changes(const json_t *json)
@@ -542,7 +512,7 @@ void status_print(const struct status *status)
         status_number(json, "chains.full"), status_number(json, "chains.short"),
         status_number(json, "chains.waiting"), status_number(json, "chains.joining"),
         status_number(json, "chains.leaving"));
-    print_warnings(status);
+    print_conditions(json);
     putchar('\n');
     status_print_members(status);
     print_stores(json);
@@ -556,6 +526,4 @@ void status_print(const struct status *status)
         puts("\nall nodes run the new release: torc upgrade finish turns its features on");
     if (json_object_get(json, "cluster.revision_ready") != NULL)
         puts("\nall nodes have a new revision of a service: torc upgrade finish turns it on");
-    if (json_object_get(json, "cluster.transfers") != NULL)
-        puts("\ntransfers are paused, so no lost replica is replaced: torc transfers resume");
 }

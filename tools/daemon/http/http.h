@@ -6,8 +6,8 @@
  *   /metrics      counters for Prometheus
  *   /status.json  what `torc status --json` prints, as this node knows it, with its own state
  *   /ring.json    the members of each partition, the head first
- *   /healthz      200 while the process answers
- *   /readyz       200 while the node serves, else 503 and the reason
+ *   /healthz      200 while all threads of the node run
+ *   /readyz       200 while the node serves with its replicas, else 503 and the reason
  *
  * If a login is required, all but the last two are only for accounts with the right ADMIN. For
  * /metrics READ will do, so that Prometheus need not hold a secret that can change the cluster.
@@ -33,6 +33,8 @@ struct http_options {
     /* Files; both NULL: no TLS. Only one server of a process may use TLS. */
     const char *certificate, *key;
     bool needs_login;
+    /* For how long some thread of the node has not run. */
+    uint64_t (*still_ns)(const struct torc_node *node);
     void (*log)(struct torc_node *node, const char *line); /* called by the server's thread */
 };
 

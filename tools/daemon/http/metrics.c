@@ -12,7 +12,7 @@
 #include "engine/base/counters.h"
 #include "engine/base/durations.h"
 #include "engine/seal/seal.h"
-#include "tools/common/status_json.h"
+#include "tools/common/verdict.h"
 
 /* ---- facts: an object with the text of each line ---- */
 
@@ -343,17 +343,33 @@ static void write_groups(FILE *out, json_t *stats)
     }
 }
 
+static void write_conditions(FILE *out, char *status, uint32_t node)
+{
+    json_t *verdict = verdict_of_node(status, node);
+    head(out, "torc_condition", "gauge",
+        "1 while the health condition holds, as this node sees it.");
+    for (const struct condition *row = conditions; row < conditions + CONDITION_COUNT; row++)
+        if (row->source != SOURCE_OBSERVER)
+            fprintf(out, "torc_condition{condition=\"%s\",severity=\"%s\"} %d\n", row->name,
+                severity_names[row->severity], verdict_find(verdict, row) != NULL);
+    json_decref(verdict);
+}
+
 int metrics_write(FILE *out, char *stats, char *status, const char *version)
 {
     json_t *node = json_object(), *cluster = json_object();
-    if (node == NULL || cluster == NULL) {
+    char *copy = strdup(status);
+    if (node == NULL || cluster == NULL || copy == NULL) {
+        free(copy);
         json_decref(node);
         json_decref(cluster);
         return -TORC_ENOMEM;
     }
     status_parse(node, stats, take_fact);
-    status_parse(cluster, status, take_fact);
+    status_parse(cluster, copy, take_fact);
+    free(copy);
     write_state(out, node, version);
+    write_conditions(out, status, (uint32_t)facts_number(node, "node.id"));
     write_cluster(out, node, cluster);
     write_metrics(out, node, node_metrics);
     write_metrics(out, node, protect_metrics);

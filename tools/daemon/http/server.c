@@ -15,7 +15,7 @@
 #include "drivers/net/socket/socket_address.h"
 #include "drivers/os.h"
 #include "engine/base/mutant.h"
-#include "tools/common/status_json.h"
+#include "tools/common/verdict.h"
 #include "tools/daemon/http/metrics.h"
 #include "tools/daemon/http/page.h"
 #include "tools/daemon/http/tls.h"
@@ -24,6 +24,7 @@
 #define IDLE_S         10u
 #define TEXT_BYTES_MIN (64u << 10)
 #define TEXT_BYTES_MAX (16u << 20)
+#define STALLED_NS     UINT64_C(15000000000) /* as for the watchdog of torcd.service */
 #define TLS_VERSIONS   "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2:-RSA"
 
 struct http {
@@ -59,6 +60,17 @@ static char *ask(const struct http *http, ask_node *question)
         return text;
     free(text);
     return NULL;
+}
+
+/* The node's status with its verdict; NULL: the node does not answer. */
+static json_t *ask_verdict(const struct http *http)
+{
+    char *text = ask(http, torc_node_status);
+    if (text == NULL)
+        return NULL;
+    json_t *status = verdict_of_node(text, torc_node_id(http->options.node));
+    free(text);
+    return status;
 }
 
 static struct answer plain(unsigned status, const char *text)
@@ -115,11 +127,9 @@ static struct answer answer_status(const struct http *http)
 {
     struct torc_node *node = http->options.node;
     char health[1024];
-    char *text = ask(http, torc_node_status);
-    if (text == NULL)
+    json_t *status = ask_verdict(http);
+    if (status == NULL)
         return no_answer();
-    json_t *status = status_json(text);
-    free(text);
     torc_node_trouble(node, health, sizeof health);
     if (http->options.cluster != NULL)
         json_object_set_new(status, "cluster.name", json_string(http->options.cluster));
@@ -142,22 +152,33 @@ static struct answer answer_ring(const struct http *http)
     return json_answer(ring);
 }
 
+/* It does not ask the control thread, which may be the stalled one. */
 static struct answer answer_health(const struct http *http)
 {
-    (void)http;
-    return plain(MHD_HTTP_OK, "ok\n");
+    char text[128];
+    if (http->options.still_ns(http->options.node) < STALLED_NS)
+        return plain(MHD_HTTP_OK, "ok\n");
+    snprintf(text, sizeof text, "%s\n", CONDITION(thread_stalled)->message);
+    return plain(MHD_HTTP_SERVICE_UNAVAILABLE, text);
 }
 
-/* A degraded node serves, so it is ready. The page and the metrics show what is wrong. */
 static struct answer answer_ready(const struct http *http)
 {
-    char text[1100], health[1024];
+    char text[1100], reason[1024];
     const enum torc_node_state state = torc_node_state(http->options.node);
-    if (state == TORC_NODE_SERVING || state == TORC_NODE_DEGRADED)
-        return plain(MHD_HTTP_OK, "ok\n");
-    torc_node_trouble(http->options.node, health, sizeof health);
-    snprintf(text, sizeof text, "%s%s%s\n", torc_node_state_name(state), health[0] != 0 ? ": " : "",
-        health);
+    if (state == TORC_NODE_SERVING || state == TORC_NODE_DEGRADED) {
+        json_t *status = ask_verdict(http);
+        if (status == NULL)
+            return no_answer();
+        const json_t *unready = verdict_unready(status);
+        const unsigned code = unready != NULL ? MHD_HTTP_SERVICE_UNAVAILABLE : MHD_HTTP_OK;
+        snprintf(text, sizeof text, "%s\n", unready != NULL ? status_text(unready, "text") : "ok");
+        json_decref(status);
+        return plain(code, text);
+    }
+    torc_node_trouble(http->options.node, reason, sizeof reason);
+    snprintf(text, sizeof text, "%s%s%s\n", torc_node_state_name(state), reason[0] != 0 ? ": " : "",
+        reason);
     return plain(MHD_HTTP_SERVICE_UNAVAILABLE, text);
 }
 

@@ -2,6 +2,7 @@
  *
  * What stands in the way: a sentence of all of it, and each fact once, when it begins.
  */
+#include "engine/control/report/conditions.h"
 #include "engine/control/report/health.h"
 #include "tests/harness/group.h"
 
@@ -12,7 +13,7 @@
 
 #include <cmocka.h>
 
-#define QUIET 1000u
+#define QUIET HEALTH_QUIET_NS
 
 static struct health health;
 static uint64_t now_ns;
@@ -26,7 +27,7 @@ static void look(const char *facts)
     health_begin(&health, ++now_ns, &all);
     for (; *facts != 0; facts++) {
         const char text[] = {*facts, 0};
-        health_report(&health, text, *facts < 'a' ? QUIET : 0);
+        health_report(&health, *facts < 'a' ? CONDITION(peer_refused) : CONDITION(no_leader), text);
     }
 }
 
@@ -122,14 +123,28 @@ static void one_that_is_cut_is_told_once_too(void **state)
     text[sizeof text - 1] = 0;
     for (int i = 0; i < 3; i++) {
         look("");
-        health_report(&health, text, 0);
+        health_report(&health, CONDITION(no_leader), text);
         assert_news(i == 0 ? "x" : "");
     }
+}
+
+static void the_status_has_each_condition_on_lines_of_its_own(void **state)
+{
+    (void)state;
+    char buffer[HEALTH_STATUS_BYTES];
+    struct text status;
+    text_init(&status, buffer, sizeof buffer);
+    look("\n0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ");
+    health_report(&health, CONDITION(disk_full), "there is no room for this text");
+    health_write(&health, &status);
+    assert_non_null(strstr(buffer, "condition.0 disk_full critical node this node's disk is full"));
+    assert_non_null(strstr(buffer, "\ncondition.1 peer_refused notice cluster ?\n"));
 }
 
 TEST_GROUP(membership_health)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(the_status_has_each_condition_on_lines_of_its_own, begin),
         cmocka_unit_test_setup(each_is_told_once_whatever_else_changes, begin),
         cmocka_unit_test_setup(what_ended_before_anybody_asked_is_not_told, begin),
         cmocka_unit_test_setup(one_that_returns_after_long_is_news_again, begin),

@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The table of health conditions. torc status, its --check, the status page, the metrics, the
+ * alerts and the probes all follow it. To add a condition:
+ *
+ *   1. Add a row, among those of its severity.
+ *   2. Detect it: with health_report in diagnosis.c, or from figures in tools/common/verdict.c.
+ *   3. Test it with ASSERT_CONDITION of tests/harness/health.h.
+ *   4. Run contrib/prometheus/rules.py, which writes the alerts and the manual's table.
+ */
+#ifndef REPORT_CONDITIONS_H
+#define REPORT_CONDITIONS_H
+
+#include <stdbool.h>
+
+/* The values are the exit statuses of torc status --check. */
+enum severity {
+    SEVERITY_NOTICE = 0,
+    SEVERITY_WARNING = 1,  /* an operator should act */
+    SEVERITY_CRITICAL = 2, /* calls fail */
+    SEVERITIES
+};
+
+/* Who detects a condition. */
+enum condition_source {
+    SOURCE_NODE,     /* each node, about itself */
+    SOURCE_CLUSTER,  /* each node, about the cluster; the leader's report counts */
+    SOURCE_FIGURES,  /* the reader of a status, from figures that older releases have, too */
+    SOURCE_OBSERVER, /* the reader, from a missing answer */
+};
+
+/*
+ * X(name, severity, source, flags, seconds until its alert fires or NEVER, message, remedy)
+ *
+ *   UNREADY  the node fails its readiness probe
+ *   QUIET    it is not logged again if it recurs within HEALTH_QUIET_NS
+ *   URGENT   data is at risk, so its alert is critical although calls succeed
+ */
+#define CONDITIONS(X)                                                                              \
+    X(no_answer, CRITICAL, OBSERVER, 0, 30, "no member answers",                                   \
+        "start the nodes, or check the network")                                                   \
+    X(no_leader, CRITICAL, CLUSTER, 0, 30, "no leader is known",                                   \
+        "more than half of the voters must be up and reach each other")                            \
+    X(partitions_not_served, CRITICAL, FIGURES, 0, 30, "partitions are not served",                \
+        "torc status names the nodes to start")                                                    \
+    X(too_few_replicas, CRITICAL, FIGURES, 0, 30,                                                  \
+        "partitions refuse writes, with fewer replicas than min_members",                          \
+        "start the members that are down")                                                         \
+    X(partitions_full, CRITICAL, FIGURES, QUIET, 30,                                               \
+        "partitions are full, and writes are refused",                                             \
+        "raise memory.kv, add a node, or delete keys")                                             \
+    X(disk_full, CRITICAL, NODE, 0, 30, "this node's disk is full",                                \
+        "writes to its partitions are refused until there is free space")                          \
+    X(thread_stalled, CRITICAL, NODE, UNREADY, 30, "a thread of this node is stalled",             \
+        "restart the node")                                                                        \
+    X(calls_failing, CRITICAL, NODE, QUIET, 30, "calls keep failing",                              \
+        "see the other conditions, and refused_* and busy_* in torc stats")                        \
+    X(two_histories, WARNING, FIGURES, URGENT, 0,                                                  \
+        "some nodes have the data of another cluster of this name, and are kept apart",            \
+        "is a volume not mounted? See \"Two histories\" in troubleshooting.md")                    \
+    X(replicas_differ, WARNING, FIGURES, URGENT, 0,                                                \
+        "replicas differ, and torc cannot repair them alone",                                      \
+        "torc status names them, and what to do")                                                  \
+    X(node_unreachable, WARNING, OBSERVER, 0, 60, "this node does not answer",                     \
+        "check that its torcd runs, and the firewall and routes from here to it")                  \
+    X(node_failed, WARNING, NODE, UNREADY, 60, "this node has stopped serving",                    \
+        "its log names the cause")                                                                 \
+    X(node_refused, WARNING, NODE, UNREADY | QUIET, 60, "the members refuse this node",            \
+        "its log names the cause")                                                                 \
+    X(node_removed, WARNING, NODE, UNREADY, 600, "this node is not a member",                      \
+        "torc member add adds it to the cluster")                                                  \
+    X(link_down, WARNING, NODE, UNREADY, 60, "the network link is down",                           \
+        "check the cable and the switch")                                                          \
+    X(no_lease, WARNING, NODE, UNREADY, 60, "this node has no lease",                              \
+        "check its network path to the leader")                                                    \
+    X(disk_awaited, WARNING, NODE, UNREADY, 600, "waiting for this node's disk",                   \
+        "check the disk, and its free space")                                                      \
+    X(disk_slow, WARNING, CLUSTER, 0, 60, "writes wait for a member's slow disk",                  \
+        "check the disk, or add members")                                                          \
+    X(member_down, WARNING, FIGURES, 0, 60, "a member is down",                                    \
+        "read its log, and start it again or remove it")                                           \
+    X(member_isolated, WARNING, CLUSTER, 0, 60, "a member is isolated", "torc status says why")    \
+    X(replicas_missing, WARNING, FIGURES, 0, 600,                                                  \
+        "partitions have fewer replicas than configured",                                          \
+        "torc status says why, and torc transfers shows the copies in progress")                   \
+    X(branch_in_doubt, WARNING, FIGURES, 0, 0, "an XA branch has been prepared for over an hour",  \
+        "start its transaction manager, or see torc tx list")                                      \
+    X(catching_up, NOTICE, NODE, UNREADY, NEVER, "this node does not have its replicas yet",       \
+        "stop no other node; torc transfers shows the progress")                                   \
+    X(peer_refused, NOTICE, CLUSTER, QUIET, NEVER, "a node runs, but cannot take part",            \
+        "the log names it, and the cause")                                                         \
+    X(transfers_paused, NOTICE, FIGURES, 0, 3600,                                                  \
+        "transfers are paused, so no lost replica is replaced", "torc transfers resume")           \
+    X(memory_nearly_full, NOTICE, FIGURES, 0, 600, "a partition uses over 85 % of its memory",     \
+        "raise memory.kv node by node, or add a node")                                             \
+    X(no_spare_memory, NOTICE, FIGURES, 0, NEVER,                                                  \
+        "after the loss of one node the others could not hold all replicas",                       \
+        "add a node, or delete keys")                                                              \
+    X(values_refused, NOTICE, NODE, QUIET, NEVER,                                                  \
+        "writes were refused as FULL in the last minute, but no partition of this node is full "   \
+        "now",                                                                                     \
+        "if it goes on, values are too large for a partition's share of memory.kv")                \
+    X(disk_damaged, NOTICE, NODE, 0, 0, "this node's disk has returned damaged data",              \
+        "replace the disk if this happens again")                                                  \
+    X(replica_differed, NOTICE, NODE, 0, 0,                                                        \
+        "a replica differed from the others, and is copied again",                                 \
+        "test the machine's memory if this happens again")                                         \
+    X(setting_unapplied, NOTICE, NODE, QUIET, NEVER,                                               \
+        "a setting of the configuration is not in force",                                          \
+        "run torc bucket change default, or edit the files")                                       \
+    X(critical_rack, NOTICE, FIGURES, 0, NEVER,                                                    \
+        "the loss of one rack would leave no majority of voters",                                  \
+        "run members in three racks, and at least three voters")                                   \
+    X(timers_too_short, NOTICE, FIGURES, 0, NEVER,                                                 \
+        "members may be taken for failed at this round trip",                                      \
+        "raise cluster.heartbeat and cluster.lease")                                               \
+    X(unsigned_packets, NOTICE, FIGURES, 0, NEVER,                                                 \
+        "unsigned packets are accepted, so whoever reaches the nodes can read and change all "     \
+        "data",                                                                                    \
+        "torc help key")
+
+enum condition_id {
+#define CONDITION_ID(name, ...) CONDITION_##name,
+    CONDITIONS(CONDITION_ID)
+#undef CONDITION_ID
+        CONDITION_COUNT
+};
+
+struct condition {
+    const char *name, *message, *remedy;
+    enum severity severity;
+    enum condition_source source;
+    bool is_unready, is_quiet;
+};
+
+extern const struct condition conditions[CONDITION_COUNT];
+extern const char *const severity_names[SEVERITIES];
+
+#define CONDITION(name) (&conditions[CONDITION_##name])
+
+#endif

@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "tests/harness/health.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define STEP_NS 100000000u
+#define STEPS   100u
+
+/* NULL: the node is down. */
+static json_t *status_of(struct world *world, unsigned id)
+{
+    uint32_t bytes;
+    if (id > WORLD_NODES_MAX || world_node(world, id) == NULL)
+        return NULL;
+    char *text = strdup(node_status_text(world_node(world, id), &bytes));
+    json_t *status = status_json(text);
+    free(text);
+    return status;
+}
+
+static void add_node(struct world *world, json_t *status, unsigned id)
+{
+    json_t *own = status_of(world, id);
+    verdict_add_node(status, id, own);
+    json_decref(own);
+}
+
+json_t *health_verdict(struct world *world, unsigned id)
+{
+    const unsigned asked = id != HEALTH_CLUSTER ? id : world_leader(world);
+    json_t *status = asked != 0 ? status_of(world, asked) : json_object(), *member;
+    size_t i;
+    if (id != HEALTH_CLUSTER)
+        add_node(world, status, id);
+    json_array_foreach(json_object_get(status, "members"), i, member)
+    {
+        if (id == HEALTH_CLUSTER && strcmp(status_text(member, "state"), "down") != 0)
+            add_node(world, status, (unsigned)status_number(member, "node"));
+    }
+    (void)verdict_finish(status);
+    return status;
+}
+
+bool health_has(struct world *world, unsigned id, const struct condition *condition)
+{
+    json_t *status = health_verdict(world, id);
+    const bool has = verdict_find(status, condition) != NULL;
+    json_decref(status);
+    return has;
+}
+
+bool health_is_ok(struct world *world)
+{
+    json_t *status = health_verdict(world, HEALTH_CLUSTER);
+    const bool is_ok = strcmp(status_text(status, "health"), "ok") == 0;
+    json_decref(status);
+    return is_ok;
+}
+
+bool health_is_ready(struct world *world, unsigned id)
+{
+    json_t *status = health_verdict(world, id);
+    const bool is_ready = verdict_unready(status) == NULL;
+    json_decref(status);
+    return is_ready;
+}
+
+bool health_await(struct world *world, unsigned id, const struct condition *condition)
+{
+    for (unsigned i = 0; i < STEPS && !health_has(world, id, condition); i++)
+        world_run(world, STEP_NS);
+    return health_has(world, id, condition);
+}
+
+bool health_await_ok(struct world *world)
+{
+    for (unsigned i = 0; i < STEPS && !health_is_ok(world); i++)
+        world_run(world, STEP_NS);
+    return health_is_ok(world);
+}
