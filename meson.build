@@ -2,9 +2,8 @@
 project('torc', 'c',
   version: '0.3.0',
   license: 'BSD-3-Clause',
-  meson_version: '>=1.0.0',
-  default_options: ['c_std=gnu17', 'warning_level=2', 'werror=true', 'buildtype=debugoptimized',
-                    'optimization=3'])
+  meson_version: '>=0.56',
+  default_options: ['c_std=gnu17', 'warning_level=2', 'buildtype=debugoptimized', 'optimization=3'])
 
 cc = meson.get_compiler('c')
 add_project_arguments(cc.get_supported_arguments(
@@ -13,7 +12,8 @@ add_project_arguments(cc.get_supported_arguments(
   '-fno-strict-aliasing', '-fno-omit-frame-pointer', '-fno-semantic-interposition'), language: 'c')
 march = get_option('march')
 if march == 'auto'
-  march = host_machine.cpu_family() == 'x86_64' ? 'x86-64-v3' : ''
+  march = {'x86_64': 'x86-64-v3', 'aarch64': 'armv8-a+crc'}.get(host_machine.cpu_family(), '')
+  march = march != '' and cc.has_argument('-march=' + march) ? march : ''
 endif
 if march != ''
   add_project_arguments('-march=' + march, language: 'c')
@@ -28,11 +28,11 @@ endif
 no_lto_args = cc.get_supported_link_arguments('-fno-lto')
 add_project_link_arguments(no_lto_args, language: 'c')
 
-# As a subproject of others torc is its two libraries, with DPDK where that is installed.
-is_whole = not meson.is_subproject()
+# Without its programs, as in a subproject, torc is its libraries, with DPDK where that is installed.
+is_whole = get_option('programs') and not meson.is_subproject()
 
 threads = dependency('threads')
-urcu = dependency('liburcu-qsbr', version: '>=0.13')
+urcu = dependency('liburcu-qsbr', version: '>=0.12')
 isal = dependency('libisal')
 xxhash = dependency('libxxhash')
 crypto = dependency('libcrypto')

@@ -47,8 +47,22 @@ configure_build() {
     mv "$folder.setup.log" "$folder/setup.log"
 }
 
-# copy_sources FOLDER: the files that git knows or would add, so no build folders.
-copy_sources() {
-    git -C "$root" ls-files -z --cached --others --exclude-standard |
-        tar -C "$root" -c --null --ignore-failed-read -T - 2>/dev/null | tar -x -C "$1"
+# copy_sources FOLDER: the files that git knows or would add; in a tarball, all but build folders.
+copy_sources() (
+    set -o pipefail
+    if [ -e "$root/.git" ]; then
+        git -C "$root" ls-files -z --cached --others --exclude-standard |
+            tar -C "$root" -c --null --ignore-failed-read -T - 2>/dev/null
+    else
+        tar -C "$root" -c --exclude=./build --exclude='./build-*' --exclude=__pycache__ .
+    fi | tar -x -C "$1"
+)
+
+# bootstrap_debian RELEASE FOLDER: a bare Debian, from the mirror of this machine.
+bootstrap_debian() {
+    local mirror own
+    own=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)
+    # shellcheck disable=SC2016 # apt replaces them
+    mirror=$(apt-get indextargets --format '$(REPO_URI) $(CODENAME)' | sed -n "s/ $own\$//p" | head -n 1)
+    debootstrap --variant=minbase "$1" "$2" "$mirror" && cp /etc/resolv.conf /etc/hosts "$2/etc/"
 }

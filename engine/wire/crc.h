@@ -17,8 +17,17 @@
 
 #include "engine/wire/wire.h"
 
-#ifdef __SSE4_2__
+/* The processor's instructions, by the bytes that they take. */
+#if defined(__SSE4_2__)
 #include <nmmintrin.h>
+#define WIRE_CRC_1 _mm_crc32_u8
+#define WIRE_CRC_4 _mm_crc32_u32
+#define WIRE_CRC_8 _mm_crc32_u64
+#elif defined(__ARM_FEATURE_CRC32)
+#include <arm_acle.h>
+#define WIRE_CRC_1 __crc32cb
+#define WIRE_CRC_4 __crc32cw
+#define WIRE_CRC_8 __crc32cd
 #endif
 
 /* ISA-L takes its bytes without const; it only reads them. */
@@ -27,16 +36,16 @@ static inline uint32_t wire_crc_long(uint32_t seed, const uint8_t *bytes, size_t
     return crc32_iscsi((unsigned char *)(uintptr_t)bytes, (int)count, seed);
 }
 
-#ifdef __SSE4_2__
+#ifdef WIRE_CRC_8
 /* Continue over four or eight bytes. The second holds the CRC in 64 bits, as its instruction does.
  */
 static inline uint32_t wire_crc_four(uint32_t crc, uint32_t four)
 {
-    return _mm_crc32_u32(crc, four);
+    return WIRE_CRC_4(crc, four);
 }
 static inline uint64_t wire_crc_word(uint64_t crc, uint64_t word)
 {
-    return _mm_crc32_u64(crc, word);
+    return WIRE_CRC_8(crc, word);
 }
 #else
 static inline uint32_t wire_crc_four(uint32_t crc, uint32_t four)
@@ -58,7 +67,7 @@ static inline uint64_t wire_crc_eight(uint64_t crc, const uint8_t *bytes)
 
 #define WIRE_CRC_SHORT 208u /* bytes from which ISA-L is faster */
 
-#ifdef __SSE4_2__
+#ifdef WIRE_CRC_8
 /* The word that lies so many words before `end`, and then those after it. */
 #define WIRE_CRC_FROM(words)                                                                       \
     case words:                                                                                    \
@@ -97,11 +106,11 @@ static inline __attribute__((always_inline)) uint64_t wire_crc_short(
     uint32_t rest = (uint32_t)crc, four;
     if (count & 4) {
         memcpy(&four, end, sizeof four);
-        rest = _mm_crc32_u32(rest, four);
+        rest = WIRE_CRC_4(rest, four);
         end += sizeof four;
     }
     for (count &= 3; count > 0; count--)
-        rest = _mm_crc32_u8(rest, *end++);
+        rest = WIRE_CRC_1(rest, *end++);
     return rest;
 }
 #else

@@ -48,7 +48,7 @@ CONTROL_CALLS = {
 
 FREESTANDING = {"assert.h", "inttypes.h", "limits.h", "stdalign.h", "stdarg.h", "stdbool.h",
                 "stddef.h", "stdint.h", "stdatomic.h", "stdnoreturn.h"}
-ENGINE_SYSTEM = FREESTANDING | {"string.h", "endian.h", "emmintrin.h",
+ENGINE_SYSTEM = FREESTANDING | {"string.h", "endian.h", "emmintrin.h", "arm_acle.h",
                                 "nmmintrin.h", "xxhash.h", "isa-l/crc.h", "isa-l.h", "crc.h",
                                 "openssl/sha.h", "openssl/evp.h"}
 # RCU is behind four calls in one file.

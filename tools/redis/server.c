@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "drivers/os.h"
@@ -151,13 +152,14 @@ static void poll_logins(const struct server *server)
 }
 
 /* Returns the number of events, or -1 with errno. epoll_pwait2 came with Linux 5.11, and seccomp
- * filters from before then refuse it. */
+ * filters from before then refuse it. glibc has a function for it only since 2.35. */
 static int wait_for_events(struct server *server, struct epoll_event events[EVENTS_MAX])
 {
     const uint64_t wait_ns = idle_ns(server);
     if (!server->waits_in_ms) {
         const struct timespec timeout = os_timespec(wait_ns);
-        const int count = epoll_pwait2(server->epoll, events, EVENTS_MAX, &timeout, NULL);
+        const int count =
+            (int)syscall(SYS_epoll_pwait2, server->epoll, events, EVENTS_MAX, &timeout, NULL, 0);
         if (count >= 0 || errno == EINTR)
             return count;
         server->waits_in_ms = true;

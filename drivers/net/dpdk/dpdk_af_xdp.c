@@ -166,10 +166,10 @@ void dpdk_af_xdp_close(struct dpdk_net *net)
             rte_free((void *)reader->callback);
         for (uint16_t j = 0; j < reader->ports; j++) {
             struct rte_eth_dev_info info = {0};
-            (void)rte_eth_dev_info_get(reader->port[j], &info);
+            const bool has_info = rte_eth_dev_info_get(reader->port[j], &info) == 0;
             (void)rte_eth_dev_stop(reader->port[j]);
             (void)rte_eth_dev_close(reader->port[j]);
-            if (info.device != NULL)
+            if (has_info && info.device != NULL)
                 (void)rte_dev_remove(info.device);
         }
     }

@@ -19,6 +19,10 @@
 #define BUSY_ATTEMPTS 50u       /* the kernel needs a moment to clean up after a killed process */
 #define BUSY_PAUSE_NS 20000000u
 
+#ifndef BPF_F_XDP_HAS_FRAGS /* headers before Linux 5.18 */
+#define BPF_F_XDP_HAS_FRAGS (1u << 5)
+#endif
+
 /* ---- the code ---- */
 
 enum { CONTEXT = BPF_REG_6, FRAME = BPF_REG_2, END = BPF_REG_3, A = BPF_REG_4, B = BPF_REG_5 };
