@@ -40,7 +40,9 @@ executable('bench-lists', files('lists.c'), c_args: '-D_GNU_SOURCE', include_dir
 bench_divide = executable('bench-divide', files('divide.c'), c_args: '-D_GNU_SOURCE',
   include_directories: [include, root], dependencies: engine_dep)
 if get_option('b_sanitize') == 'none'
-  test('bench-divide', bench_divide, suite: ['bench', 'timing'], is_parallel: false, timeout: 120)
+  # Three divisions of a million keys.
+  test('bench-divide', files('within'), args: ['1', 'kv_divide', bench_divide], suite: ['bench', 'guard'],
+    timeout: 120)
 endif
 
 # Guards of what a put costs beside instructions. The counts are the same on every machine, and these
@@ -56,6 +58,15 @@ if get_option('b_sanitize') == 'none'
       args: ['--window', guard[0], '--max-calls', guard[1], '--max-packets', guard[2]],
       suite: ['bench', 'guard'], timeout: 120)
   endforeach
+endif
+
+# Ship what is measured: the shared libraries beside programs that contain the engine.
+bench_embedded = executable('bench-embedded', 'embedded.c', dependencies: libtorc_node_dep)
+bench_puts = executable('bench-puts', 'puts.c', link_args: engine_lto_args, dependencies: libtorc_dep)
+bench_puts_shared = executable('bench-puts-shared', 'puts.c', include_directories: include, link_with: libtorc)
+if engine_lto
+  test('bench-libraries', files('libraries'), args: ['--max', '1.05', meson.project_build_root()],
+    depends: [torcd, bench_embedded, bench_puts, bench_puts_shared], suite: ['bench', 'guard'], timeout: 300)
 endif
 
 # DPDK's own flags name an old -march: ours, given again behind them, wins.

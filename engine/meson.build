@@ -26,8 +26,8 @@ engine_sources += control_sources
 
 # With gcc the archive holds each file of the data path twice: as code, and as what link-time
 # optimisation needs. Control's files are left out, since they would make each link longer.
-# Programs for which the hot path counts link with engine_lto_args; all others link as ever.
-engine_lto = get_option('lto') and is_whole and cc.get_id() == 'gcc' and get_option('b_sanitize') == 'none'
+# What is shipped or measured links with engine_lto_args; tests link without, which is faster.
+engine_lto = get_option('lto') and cc.get_id() == 'gcc' and get_option('b_sanitize') == 'none'
 # -flto takes back the project's -fno-lto, which -flto=auto does not.
 engine_lto_args = engine_lto ? ['-flto', '-flto=auto', '-O3'] : []
 

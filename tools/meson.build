@@ -13,7 +13,7 @@ load_generator_dep = declare_dependency(dependencies: cc.find_library('m'), link
 subdir('cli')
 torc_main = files('cli/main.c')
 torc_args = ['-D_GNU_SOURCE']
-torc = executable('torc', torc_main, c_args: torc_args, build_rpath: libtorc_rpath,
+torc = executable('torc', torc_main, c_args: torc_args, link_args: engine_lto_args, build_rpath: libtorc_rpath,
   dependencies: torc_verbs_dep, install: true)
 
 # Redis's protocol for the cluster.
@@ -21,7 +21,7 @@ if lua.found()
   subdir('redis')
   torc_redis = executable('torc-redis', files('redis/main.c', 'common/notify.c', 'redis/settings.c'), c_args: torc_args,
     dependencies: [redis_server_dep, libtorc_dep, options_dep, processor_dep], build_rpath: libtorc_rpath, install: true,
-    install_dir: get_option('sbindir'))
+    link_args: engine_lto_args, install_dir: get_option('sbindir'))
 endif
 if meson.can_run_host_binaries()
   subdir('manual')

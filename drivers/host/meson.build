@@ -56,8 +56,8 @@ install_data('../../docs/torc.yaml', install_dir: get_option('datadir') / 'doc' 
 node_map = meson.current_source_dir() / 'node.map'
 libtorc_node = shared_library('torc-node', link_whole: [host] + node_parts,
   dependencies: [engine_deps, host_deps, crypt_deps, has_dpdk ? net_dpdk_dep.partial_dependency(link_args: true, links: true) : []],
-  link_args: ['-Wl,--version-script=' + node_map, '-Wl,--as-needed', '-Wl,-z,nodelete'], link_depends: node_map,
-  version: meson.project_version(), soversion: '0', install: true)
+  link_args: ['-Wl,--version-script=' + node_map, '-Wl,--as-needed', '-Wl,-z,nodelete'] + engine_lto_args,
+  link_depends: node_map, version: meson.project_version(), soversion: '0', install: true)
 libtorc_node_dep = declare_dependency(link_with: libtorc_node,
   include_directories: [include, root])
 import('pkgconfig').generate(libtorc_node, name: 'torc-node', filebase: 'torc-node',
@@ -72,8 +72,8 @@ libtorc_internal = static_library('torc_client', client_sources, c_args: '-D_GNU
 libtorc_dep = declare_dependency(link_with: libtorc_internal,
   include_directories: [include, root], dependencies: libtorc_deps)
 libtorc = shared_library('torc', link_whole: libtorc_internal, dependencies: libtorc_deps, build_rpath: '$ORIGIN',
-  link_args: ['-Wl,--version-script=' + client_map, '-Wl,--as-needed', '-Wl,-z,nodelete'], link_depends: client_map,
-  version: meson.project_version(), soversion: '0', install: true)
+  link_args: ['-Wl,--version-script=' + client_map, '-Wl,--as-needed', '-Wl,-z,nodelete'] + engine_lto_args,
+  link_depends: client_map, version: meson.project_version(), soversion: '0', install: true)
 # libtorc loads this one when a program asks for a DPDK port. In the build, our programs find it by libtorc_rpath.
 libtorc_dpdk = []
 libtorc_rpath = '$ORIGIN/../drivers/host'
@@ -84,7 +84,7 @@ if has_dpdk
 endif
 libtorc_static = custom_target('libtorc.a', input: [libtorc_internal, libtorc], output: 'libtorc.a',
   command: [client_archive, '@INPUT@', '@OUTPUT@', find_program('nm'), find_program('objcopy'), find_program('ar'),
-    cc.cmd_array(), no_lto_args],
+    cc.cmd_array(), engine_lto ? engine_lto_args + ['-fPIC', '-flinker-output=nolto-rel'] : no_lto_args],
   install: true, install_dir: get_option('libdir'), install_tag: 'devel')
 import('pkgconfig').generate(libtorc, name: 'torc', filebase: 'torc', libraries_private: libtorc_deps,
   description: 'Client library of the torc replication engine')
