@@ -15,7 +15,6 @@
 #include "engine/cluster/state.h"
 #include "tests/harness/group.h"
 #include "tests/harness/load.h"
-#include "tests/sanitized.h"
 
 #define MS       1000000ull
 #define LEASE_NS (10 * MS)
@@ -190,8 +189,6 @@ static uint64_t join_ns(uint64_t seed, struct calls *normal, struct calls *joini
 static void writers_do_not_notice_who_joins(void **unused)
 {
     (void)unused;
-    if (TESTS_SANITIZED)
-        skip(); /* too slow here: the test cluster-live-joins runs it */
     struct calls normal = {0}, joining = {0};
     uint64_t took_ns = 0;
     for (uint64_t seed = 1; seed <= JOINS; seed++)

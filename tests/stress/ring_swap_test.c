@@ -233,7 +233,7 @@ static bool all_adopted(struct crowd *crowd, unsigned long revision)
 static void swap_rings(struct crowd *crowd, bool wait_for_adoption)
 {
     double end = now_s() + SECONDS_MAX;
-    while (crowd->published < RINGS_MAX && now_s() < end) {
+    while (crowd->published < RINGS_MIN || (crowd->published < RINGS_MAX && now_s() < end)) {
         struct ring *old = ring_publish(&crowd->slot, make_ring(crowd->published + 1));
         crowd->published++;
         if (wait_for_adoption)
