@@ -1,12 +1,15 @@
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# Suites: unit, cluster, flux, stress, nic, bugs, sim, model, fuzz, mutants, bench. What opens ports, namespaces
-# or threads, and what measures time, is is_parallel: false. A second suite says where tools/test runs a test:
-#   lab      real processes in real time: under AddressSanitizer, one after the other
-#   timing   measures time, or wants the library as shipped: under gcc, alone
-#   long     takes too long for every change: only with tools/test --all
-#   guard    counts instructions, alike on every machine: under gcc, beside others
-#   house    looks at the sources: once
+# Suites: unit, cluster, flux, stress, nic, bugs, sim, model, fuzz, mutants, bench, applications. What opens ports
+# outside a network of its own, or uses all cores, is is_parallel: false. Further suites decide which job runs a
+# test (jobs/jobs.py):
+#   lab      real processes in real time
+#   plain    likewise, but needs a build without sanitizers
+#   main     a lab that tools/test runs, too
+#   upgrade  needs an earlier release, which is built from git's history
+#   guard    counts instructions, packets or system calls
+#   house    checks the sources
+#   long     takes too long for every change
 cmocka_as_is = dependency('cmocka')
 # Tests are compiled to be built fast, not to run fast. What they test, and the simulator, keep their optimisation.
 cmocka = declare_dependency(dependencies: cmocka_as_is, compile_args: '-O1')
@@ -18,7 +21,6 @@ torc_check_history = executable('torc-check-history', 'sim/check_history.c', 'si
   'sim/history.c', 'sim/serial.c', 'harness/excuses.c', c_args: '-D_GNU_SOURCE', dependencies: [engine_dep, jansson])
 subdir('cluster')
 subdir('lab')
-door_tests = [] # that see planted bugs
 if lua.found()
   subdir('redis')
 endif
@@ -97,7 +99,6 @@ test('sim-soak', python, args: [meson.project_source_root() / 'tools/soak', '0.0
   '--keep', meson.current_build_dir()], suite: 'sim', timeout: 60)
 test('mutants-listed', python, args: [files('mutants.py'), '--check'], suite: ['unit', 'house'])
 if get_option('mutants')
-  test('cluster-live-joins', test_cluster, args: 'live:writers_do_not_notice_who_joins', suite: 'mutants', timeout: 120)
   test('mutants', python, args: [files('mutants.py'), meson.project_build_root()], suite: 'mutants', timeout: 3600,
     is_parallel: false)
 else

@@ -3,7 +3,7 @@
 # libFuzzer targets. The sources under test are compiled here once more, since only what is
 # instrumented guides the fuzzer. Inputs found stay in the build folder and are where the next run
 # starts from; a finding is written to the folder the test ran in and belongs into tests/bugs.
-# The times here are for every change; tools/test --all gives each target 30 s.
+# The times here are for every change; the job fuzz gives each target 30 s.
 # libFuzzer's own exit code for one, 77, is what meson takes for a test that was skipped.
 if cc.get_id() != 'clang'
   error('the libFuzzer targets need clang: CC=clang meson setup -Dfuzz=true ...')

@@ -63,12 +63,14 @@ lab_tests = {
 }
 lab_transfers = executable('transfers', 'transfers.c', c_args: '-D_GNU_SOURCE', dependencies: [libtorc_dep, threads])
 test('lab-transactions', files('lab_transactions'), env: lab_env, depends: [torcd, torc, lab_transfers],
-  suite: ['cluster', 'lab'], timeout: 300)
+  suite: ['cluster', 'lab', 'main'], timeout: 300)
 # The matrix and shorter labs cover the main paths of these.
 long_labs = ['lab-socket', 'lab-recover-disk', 'lab-members', 'lab-backup', 'lab-disk-trouble', 'lab-resize', 'lab-from-one']
+main_labs = ['lab-live', 'lab-disk', 'lab-http', 'client-cli', 'client-xa', 'cluster-node', 'cluster-torcd']
 foreach name, program : lab_tests
   test(name, own_net, args: program, env: lab_env, depends: [torcd, torc, torc_check_history],
-    suite: ['cluster', 'lab'] + (name in long_labs ? ['long'] : []), timeout: 300)
+    suite: ['cluster', 'lab'] + (name in long_labs ? ['long'] : []) + (name in main_labs ? ['main'] : []),
+    timeout: 300)
 endforeach
 collections_client = executable('collections-client', 'collections_client.c', c_args: '-D_GNU_SOURCE',
   include_directories: root, dependencies: libtorc_dep)
@@ -90,6 +92,12 @@ endforeach
 lab_matrix = files('lab_matrix')
 test('lab-matrix-socket', lab_matrix, args: 'socket', env: lab_env, depends: [torcd, torc],
   suite: ['cluster', 'lab'], timeout: 300)
+foreach driver : ['socket', 'xdp'] + (has_dpdk ? ['dpdk'] : [])
+  test('lab-signed-' + driver, own_net, args: [lab_matrix, driver, 'sign', 'disk'], env: lab_env,
+    depends: [torcd, torc], suite: 'main', timeout: 120)
+endforeach
+test('lab-bitronix', own_net, args: files('../xa/lab_bitronix'), env: lab_env, depends: [torcd, torc, libtorc],
+  suite: 'applications', is_parallel: false, timeout: 300)
 if get_option('bench')
   test('lab-bench', files('lab_bench'), env: lab_env,
     depends: [torcd, torc, torc_check_history], suite: ['bench', 'long'], is_parallel: false,
@@ -100,11 +108,11 @@ if get_option('b_sanitize') == 'none'
     suite: ['cluster', 'plain', 'long'], is_parallel: false, timeout: 180)
   # These need time rather than a sanitizer, which has seen the same nodes above.
   test('lab-pause', files('lab_pause'), env: lab_env, depends: [torcd, torc, torc_check_history],
-    suite: ['cluster', 'timing'], is_parallel: false, timeout: 180)
+    suite: ['cluster', 'plain'], is_parallel: false, timeout: 180)
   test('lab-join', files('lab_join'), env: lab_env, depends: [torcd, torc], suite: ['bench', 'long'],
     is_parallel: false, timeout: 300)
   test('lab-stop', files('lab_stop'), env: lab_env, depends: [torcd, torc, torc_check_history],
-    suite: ['bench', 'timing'], is_parallel: false, timeout: 300)
+    suite: ['bench', 'plain'], is_parallel: false, timeout: 300)
   # Nobody installs a library with a sanitizer in it, nor links one without the sanitizer.
   test('examples', files('examples'), env: lab_env,
     depends: [libtorc, libtorc_static, libtorc_table, libtorc_node, torcd, torc],

@@ -10,9 +10,6 @@ foreach name : ['commands', 'database', 'documents', 'door', 'expiry', 'login', 
   program = executable('unit-test-redis-' + name, name + '_test.c', link_with: redis_table,
     c_args: '-D_GNU_SOURCE', dependencies: [redis_door_dep, engine_dep, cmocka])
   test('unit-redis-' + name, program, suite: 'unit')
-  if name not in ['commands', 'documents', 'door']
-    door_tests += program
-  endif
 endforeach
 # The door and libtorc in a simulated world.
 foreach name : ['waiting', 'world']
@@ -20,20 +17,17 @@ foreach name : ['waiting', 'world']
     link_args: '-Wl,--wrap=clock_gettime,--wrap=getrandom',
     dependencies: [redis_door_dep, libtorc_dep, cluster_world_dep])
   test('cluster-redis-' + name, program, suite: 'cluster')
-  if name == 'waiting'
-    door_tests += program
-  endif
 endforeach
 
-# torc-redis before three torcd. The first measures memory and time, the second wants programs of others.
+# torc-redis before three torcd. The first measures memory, the second wants programs of others.
 if get_option('b_sanitize') == 'none'
   test('lab-redis', files('lab_redis'), env: lab_env, depends: [torcd, torc, torc_redis],
-    suite: ['cluster', 'timing'], is_parallel: false, timeout: 180)
+    suite: ['cluster', 'plain'], is_parallel: false, timeout: 180)
 endif
 test('lab-redis-clients', files('lab_redis_clients'), env: lab_env, depends: [torcd, torc, torc_redis],
   suite: ['cluster', 'lab'], is_parallel: false, timeout: 240)
 test('lab-like-redis', own_net, args: [files('lab_like_redis'), '--seeds', '2'], env: lab_env,
-  depends: [torcd, torc, torc_redis], suite: ['cluster', 'lab'], timeout: 240)
+  depends: [torcd, torc, torc_redis], suite: ['cluster', 'lab', 'main'], timeout: 240)
 test('lab-redis-queue', files('lab_applications'), args: ['--debian', '--rounds', '1', '--jobs', '100', 'celery'],
   env: lab_env, depends: [torcd, torc, torc_redis], suite: ['cluster', 'lab'], timeout: 240)
 test('lab-redis-waiting', own_net, args: files('lab_waiting'), env: lab_env, depends: [torcd, torc, torc_redis],
@@ -42,6 +36,10 @@ test('lab-doors', own_net, args: files('lab_doors'), env: lab_env, depends: [tor
   suite: ['cluster', 'lab'], timeout: 120)
 test('lab-redis-sockets', own_net, args: files('lab_sockets'), env: lab_env, suite: ['cluster', 'lab'], timeout: 120,
   depends: [torc_redis, executable('without-pwait2', 'without_pwait2.c', c_args: '-D_GNU_SOURCE')])
+foreach name, arguments : {'redis_clients': ['--all'], 'applications': [], 'like_redis': ['--seeds', '100']}
+  test('all-' + name.replace('_', '-'), files('lab_' + name), args: arguments, env: lab_env,
+    depends: [torcd, torc, torc_redis], suite: 'applications', is_parallel: false, timeout: 1800)
+endforeach
 test('unit-redis-doc', python, args: [files('commands.py'), torc_redis.full_path(),
   files('../../docs/reference/redis-commands.md')], depends: torc_redis, suite: 'unit')
 test('unit-redis-settings', python, args: [files('settings.py'), torc_redis.full_path()], depends: torc_redis, suite: 'unit')

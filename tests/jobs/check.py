@@ -1,0 +1,44 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-3-Clause
+"""Fails if a test is in no job: a test of meson, a file of tests, a group in it, or a lab."""
+import re
+import sys
+from pathlib import Path
+
+import builds
+from jobs import JOBS, Tests
+from run import verdict
+
+
+def left_out(steps: list[Tests]) -> list[str]:
+    all_builds = {step.build for job in JOBS.values() for step in job.steps if isinstance(step, Tests)}
+    tests = {build: builds.tests_of(build) for build in all_builds}
+    run = [test for step in steps for test in tests[step.build] if step.has(test.suites)]
+    missing = {test.name for build in all_builds for test in tests[build]} - {test.name for test in run}
+    words = {Path(word).name for test in run for word in test.command}
+    compiled = {Path(source) for build in all_builds for target in builds.introspect(build, "targets")
+                if target["type"] != "executable" or target["name"] in words
+                for part in target["target_sources"] for source in part.get("sources", [])}
+    for path in (builds.ROOT / "tests").rglob("*"):
+        if path.name.endswith(("_test.c", "_fuzz.c")):
+            groups = set(re.findall(r"(?m)^TEST_GROUP\((\w+)\)", path.read_text(encoding="utf-8")))
+            is_run = path in compiled and groups <= words
+        else:
+            is_run = not re.fullmatch(r"(lab|client)_\w+", path.name) or path.name in words
+        if not is_run:
+            missing.add(str(path.relative_to(builds.ROOT)))
+    return sorted(missing)
+
+
+def main() -> int:
+    steps = [step for job in JOBS.values() for step in job.steps if isinstance(step, Tests)]
+    blind = {"fuzz-wire", "tests/fuzz/wire_fuzz.c", "tests/cluster/live_test.c", "tests/lab/lab_live"}
+    assert blind <= set(left_out([])), "the check does not see tests that are left out"
+    assert verdict("OK", "[  SKIPPED ] one\n[==========] 2 test(s) run.")[0] == "skipped"
+    assert verdict("OK", "[==========] 0 test(s) run.")[0] == verdict("TIMEOUT", "")[0] == "failed"
+    missing = left_out(steps)
+    print("\n".join(f"{name} is in no job" for name in missing) or "each test is in a job")
+    return 1 if missing else 0
+
+
+sys.exit(main())

@@ -1,0 +1,82 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The jobs of tools/test: which tests run in which build. tests/meson.build describes the suites."""
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True)
+class Build:
+    folder: str
+    compiler: str
+    options: str
+
+
+@dataclass(frozen=True)
+class Tests:
+    """The tests of a build that are in any of `suites`, and in none of `without`."""
+    build: Build
+    suites: str
+    without: str = ""
+    per_core: float = 1  # tests at a time; labs mostly wait
+    arguments: str = ""
+
+    def has(self, suites: set[str]) -> bool:
+        return bool(suites & set(self.suites.split())) and not suites & set(self.without.split())
+
+
+@dataclass(frozen=True)
+class Job:
+    about: str
+    packages: str  # arguments of tools/deps
+    steps: list[Tests | Build | str]  # a Build is only configured; a text is a command, and exit code 77 skips it
+
+
+# -g1 names functions and lines, and no variables. It builds in two thirds of the time.
+QUICK = "-Doptimization=1 -Dlto=false -Dbench=false -Dc_args=-g1"
+MAIN = Build("build-test", "gcc", QUICK)
+MUTANTS = Build("build-mutants", "gcc", QUICK + " -Dmutants=true -Ddpdk=false")
+RELEASE = Build("build", "gcc", "-Dbench=true -Dc_args=-g1 -Dc_link_args=-g1")
+# clang-tidy takes its flags from this build, so benchmarks are configured, though not compiled.
+SANITIZED = Build("build-asan", "clang", "-Doptimization=1 -Dbench=true -Dfuzz=true -Db_sanitize=address,undefined "
+                  "-Db_lundef=false '-Dc_args=-g1 -fno-sanitize-recover=all'")
+
+NOT_SIMULATED = "lab plain upgrade long"
+JOBS = {
+    "main": Job("unit and cluster tests, the simulator, the main labs on each driver", "main", [
+        Tests(MAIN, "unit", NOT_SIMULATED),
+        Tests(MAIN, "cluster flux bugs", NOT_SIMULATED),
+        Tests(MAIN, "sim", NOT_SIMULATED),
+        Tests(MAIN, "main", per_core=1.5)]),
+    "lint": Job("formatting, linters, and that each test is in a job", "test", [
+        "tools/lint format shell python",
+        "tests/jobs/check.py",
+        SANITIZED,
+        "tools/lint --build build-asan tidy"]),
+    "sanitize": Job("unit and cluster tests with AddressSanitizer and UBSan; seconds of fuzzing", "test", [
+        Tests(SANITIZED, "unit cluster flux bugs", NOT_SIMULATED + " house"),
+        Tests(SANITIZED, "fuzz")]),
+    "labs": Job("real processes, with sanitizers; upgrades from earlier releases", "test", [
+        Tests(SANITIZED, "lab", "long", per_core=1.5)]),
+    "release": Job("the build that is shipped: instruction counts, threads, cards, the ABI, old programs", "test", [
+        Tests(RELEASE, "guard upgrade", "lab long"),
+        Tests(RELEASE, "plain nic stress bench", "guard upgrade long")]),
+    "long": Job("the suite long, and the other tests in the builds that the jobs above leave out", "test", [
+        Tests(RELEASE, "long unit cluster flux bugs sim", "house"),
+        Tests(SANITIZED, "long sim", "nic bench")]),
+    "mutants": Job("each planted bug must fail a test", "test", [
+        MUTANTS,
+        "ninja -C build-mutants",
+        Tests(MUTANTS, "mutants")]),
+    "models": Job("Spin explores the rules of replication", "test", [
+        Tests(MAIN, "model")]),
+    "fuzz": Job("each fuzzer for 30 s", "test", [
+        Tests(SANITIZED, "fuzz", arguments="-max_total_time=30")]),
+    "tidy": Job("clang-tidy of all files, through calls", "test", [
+        SANITIZED,
+        "tools/lint --build build-asan --all tidy"]),
+    "applications": Job("programs of others on torc-redis, and an XA transaction manager", "test applications xa", [
+        Tests(RELEASE, "applications")]),
+    "packages": Job("the Debian packages, in a bare Debian and under systemd", "package-tests", [
+        "tests/packages/run"]),
+    "systems": Job("bare Debian 12 and 13, the oldest libraries, arm64", "package-tests", [
+        f"tests/systems/run {system}" for system in ("oldest", "arm64", "debian-12", "debian-13")]),
+}
