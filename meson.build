@@ -2,7 +2,7 @@
 project('torc', 'c',
   version: '0.3.0',
   license: 'BSD-3-Clause',
-  meson_version: '>=0.56',
+  meson_version: '>=0.61',
   default_options: ['c_std=gnu17', 'warning_level=2', 'buildtype=debugoptimized', 'optimization=3'])
 
 cc = meson.get_compiler('c')

@@ -7,6 +7,10 @@
 
 #include <torc/error.h>
 
+#ifndef MADV_POPULATE_WRITE /* glibc before 2.35 */
+#define MADV_POPULATE_WRITE 23
+#endif
+
 #define PAGE_BYTES 4096u
 #define SUM_BYTES  400u
 
