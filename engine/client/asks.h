@@ -7,6 +7,7 @@
 #define CLIENT_ASKS_H
 
 #include "engine/client/client.h"
+#include "engine/link/mtu.h"
 #include "engine/wire/level.h"
 #include "engine/wire/wire.h"
 
@@ -19,8 +20,7 @@ struct client_fetch {
     uint32_t kind;
     struct torc_addr to;
     uint64_t incarnation;
-    uint64_t nonce;        /* upper half of the packet numbers; the lower is 0 */
-    uint32_t packet_bytes; /* length of requests, and so of answers */
+    uint64_t nonce; /* upper half of the packet numbers; the lower is 0 */
     uint64_t generation;
     uint64_t due_ns;         /* when to repeat the request */
     uint64_t slow_ns;        /* added to timeouts: the round trip of a first piece that came late */
@@ -37,37 +37,34 @@ struct client_fetch {
     uint8_t *got; /* [capacity / 64] a flag a piece */
 };
 
-/* The latest requests for the ring's first piece within one fetch: fetch_late.c. */
+/* The latest requests for the ring's first piece within one fetch. */
 #define CLIENT_QUESTIONS 64u
 struct client_questions {
     uint32_t count; /* ever; the next one goes to count % CLIENT_QUESTIONS */
     struct client_question {
         uint64_t nonce, asked_ns;
         struct torc_addr to;
-        uint32_t packet_bytes;
     } question[CLIENT_QUESTIONS];
 };
 
 /* The search for the longest packets that pass between this client and its nodes: mtu.c. */
 struct client_mtu {
-    bool searching;
-    struct torc_addr to;     /* the node that is asked */
-    uint64_t nonce;          /* upper half of the packet numbers; the lower says which length */
-    uint32_t answered;       /* bitmap of lengths */
-    uint32_t rounds;         /* of probes so far */
-    uint64_t due_ns;         /* of the next round */
-    struct torc_addr first;  /* the seed whose silence began the search */
-    uint64_t first_ns;       /* when that gets a short probe; UINT64_MAX: never */
-    bool may_lengthen;       /* the search may end with longer packets than before */
-    uint64_t next_ns;        /* no member is searched again before */
-    uint64_t searched;       /* bitmap of the members that were, by their index modulo 64 */
-    uint32_t vain;           /* searches in a row that changed nothing */
-    uint64_t longer_ns;      /* when to try longer packets; 0: they are the longest */
-    uint64_t jumbo_ns;       /* no jumbo frames before this time */
-    uint32_t jumbo_failures; /* since one last arrived */
-    uint32_t small_seeds;    /* bitmap: those that packets of WIRE_MTU_MIN do not reach */
-    bool narrow;             /* that is true of all of them, and there is no ring */
-    char text[160];          /* explains that to a person */
+    uint16_t bytes;           /* of UDP payload that packets may have */
+    struct mtu_search search; /* max 0: none is under way */
+    struct torc_addr to;      /* the node that is probed */
+    uint64_t nonce;           /* upper half of the packet numbers; the lower has the length */
+    uint64_t round_trip_ns;   /* of the last request for the ring */
+    bool has_searched;        /* a search has ended */
+    bool is_reached;          /* a node has sent its ring since the last search without answers */
+    uint64_t next_ns;         /* no node is searched again before */
+    uint64_t searched;        /* bitmap of the nodes that were */
+    uint32_t vain;            /* searches in a row that changed nothing */
+    uint64_t longer_ns;       /* when to try longer packets; 0: they are the longest */
+    uint64_t jumbo_ns;        /* no jumbo frames before this time */
+    uint32_t jumbo_failures;  /* since one last arrived */
+    uint32_t small_seeds;     /* bitmap: those that packets of WIRE_MTU_MIN do not reach */
+    bool narrow;              /* that is true of all of them, and there is no ring */
+    char text[160];           /* explains that to a person */
 };
 
 /* An operator's command in progress. */

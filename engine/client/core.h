@@ -170,13 +170,11 @@ static inline bool client_is_silent(const struct client_destination *destination
     return destination->timeouts >= CLIENT_SILENT;
 }
 
-/* The packet_bytes for a path with that MTU, as wire_start counts: signatures take their room.
- * Such packets fit the send buffers. */
-static inline uint32_t client_mtu_packet_bytes(const struct client_core *core, uint32_t mtu)
+/* Returns the packet_bytes, as wire_start counts, of UDP payloads of so many bytes. An unsigned
+ * packet leaves the room for a signature unused. */
+static inline uint32_t client_packet_bytes(const struct client_core *core, uint32_t udp_bytes)
 {
-    const uint32_t own = core->config.packet_bytes + WIRE_IP_UDP_BYTES;
-    return wire_mtu_packet_bytes(mtu < own ? mtu : own) -
-           (core->config.is_signed ? WIRE_AUTH_BYTES : 0);
+    return udp_bytes + (core->config.is_signed ? 0 : WIRE_AUTH_BYTES);
 }
 
 /* Call it for any answer of the destination. */
@@ -457,13 +455,6 @@ enum client_advice client_advice_on(uint16_t status);
 void client_receive(struct client_core *core, const struct torc_rx *rx);
 void client_reply(struct client_core *core, uint32_t partition, const struct wire_reply *reply);
 
-/* ---- fetch_late.c ---- */
-
-/* Notes that the ring's fetch asks for a first piece now. */
-void client_question_note(struct client_core *core);
-/* If that packet number answers an earlier question, the ring's fetch goes on with its node. */
-void client_question_resume(struct client_core *core, uint64_t number);
-
 /* ---- large.c, put_fragments.c, get_fragments.c ---- */
 
 /* Sends, or goes on sending, a value in fragments. */
@@ -516,10 +507,8 @@ static inline uint32_t client_value_max(uint32_t packet_bytes)
     return packet_bytes - WIRE_AUTH_BYTES - WIRE_PACKET_MIN - (uint32_t)sizeof(struct wire_reply);
 }
 
-/* Sets the length of all further packets, as wire_start counts it. */
-void client_packets_are(struct client_core *core, uint32_t packet_bytes);
-
-/* jumbo.c. Returns the packet_bytes for fragments now; 0: no jumbo frames. Needs a ring. */
+void client_mtu_init(struct client_core *core);
+/* Returns the packet_bytes for fragments now; 0: no jumbo frames. Needs a ring. */
 uint32_t client_jumbo_bytes(const struct client_core *core);
 void client_jumbo_passed(struct client_core *core);
 /* The request's jumbo fragments do not arrive: it begins again with usual ones. */
@@ -533,16 +522,12 @@ static inline bool client_is_jumbo(const struct client_large *large)
 }
 /* Long packets to or from that node seem to be lost: begins a search, unless it had one lately. */
 void client_mtu_suspect(struct client_core *core, struct torc_addr node);
-/* The node answered after a long silence: begins a search at once. */
-void client_mtu_look(struct client_core *core, struct torc_addr node);
-/* Another seed is asked for the first ring: a search without an answer so far asks it, too. */
-void client_mtu_next_seed(struct client_core *core);
+/* Call when a node has answered a request for the ring. Begins a search if none has succeeded. */
+void client_mtu_reached(struct client_core *core, struct torc_addr node, uint64_t round_trip_ns);
 void client_mtu_step(struct client_core *core);
 uint64_t client_mtu_due(const struct client_core *core); /* UINT64_MAX: no search is under way */
 /* True if the CHUNK of that number answers a probe of the search. */
-bool client_mtu_chunk(struct client_core *core, uint64_t number, enum torc_status status);
-/* Returns the packet length by what the current search knows so far; at most the present one. */
-uint32_t client_mtu_passes(const struct client_core *core);
+bool client_mtu_chunk(struct client_core *core, uint64_t number);
 
 /* ---- admin.c ---- */
 
@@ -563,12 +548,8 @@ static inline bool client_refused_for_ring(const struct client_request *request)
 /* Returns the address of a random member that seems to serve; else any known address. */
 struct torc_addr client_draw_member(struct client_core *core);
 
-/* Sends an INFO, padded to packet_bytes. False: there is no send buffer. */
-bool client_ask_control(struct client_core *core, const struct wire_packet *header,
-    const struct wire_info *info, uint32_t packet_bytes, struct torc_addr to);
-/* Begins all fetches again, since the packet length has changed. */
-void client_fetch_again(struct client_core *core);
-
+/* Requests the ring's first piece with an INFO of so many bytes of UDP payload. */
+void client_probe(struct client_core *core, struct torc_addr to, uint64_t number, uint32_t bytes);
 void client_fetch_step(struct client_core *core);
 void client_chunk(
     struct client_core *core, const struct wire_packet *header, const struct wire_chunk *chunk);

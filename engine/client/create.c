@@ -163,9 +163,7 @@ struct client_core *client_core_create(
     core->free_requests = config->requests;
     client_wheel_init(
         &core->wheel, &core->requests[0].timer, (uint32_t)sizeof(struct client_request));
-    client_packets_are(core, config->packet_bytes < WIRE_PACKET_BYTES
-                                 ? client_mtu_packet_bytes(core, WIRE_MTU_FULL)
-                                 : WIRE_PACKET_BYTES);
+    client_mtu_init(core);
     core->session_mask = config->session_window - 1;
     core->packet_number = client_random(core) << 32;
     core->life = prng_next(&(struct prng){~config->random}) | 1;

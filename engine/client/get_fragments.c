@@ -93,7 +93,7 @@ static bool take(
 /* True if the answer is short only because longer ones were lost. */
 static bool is_short(const struct client_core *core, const struct wire_reply *reply)
 {
-    const uint32_t min = client_value_max(client_mtu_packet_bytes(core, WIRE_MTU_MIN));
+    const uint32_t min = client_value_max(client_packet_bytes(core, WIRE_PACKET_BYTES_MIN));
     return reply->bytes == min && reply->offset + reply->bytes < reply->total &&
            client_value_max(core->packet_bytes) > min;
 }

@@ -231,6 +231,8 @@ void client_large_timeout(struct client_core *core, struct client_request *reque
 
 void client_pump(struct client_core *core)
 {
+    if (core->mtu.search.max != 0 && !core->mtu.has_searched)
+        return; /* a tunnel would drop a whole window of fragments */
     for (uint32_t i = 0; i < core->config.large; i++) {
         struct client_large *large = &core->large[i];
         if (large->request == CLIENT_NONE || !large->active || !large->pump)

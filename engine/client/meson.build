@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
 engine_sources += files(
   'admin.c', 'bucket.c', 'congestion.c', 'core.c', 'create.c', 'denied.c', 'get_fragments.c', 'head_answers.c',
-  'jumbo.c', 'large.c', 'mtu.c', 'put_fragments.c', 'receive.c', 'reply.c', 'results.c', 'retry.c', 'scan.c',
+  'large.c', 'mtu.c', 'put_fragments.c', 'receive.c', 'reply.c', 'results.c', 'retry.c', 'scan.c',
   'scan_parts.c', 'send.c', 'session.c', 'settle.c', 'wheel.c',
-  'ring/divided.c', 'ring/fetch.c', 'ring/fetch_late.c', 'ring/history.c', 'ring/ring.c', 'ring/route.c',
+  'ring/divided.c', 'ring/fetch.c', 'ring/history.c', 'ring/ring.c', 'ring/route.c',
   'ring/seeds.c',
   'tx/act.c', 'tx/act_end.c', 'tx/act_job.c', 'tx/act_pause.c', 'tx/act_plan.c',
   'watch/watch.c', 'watch/watch_answer.c', 'watch/watch_cursor.c',

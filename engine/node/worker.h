@@ -17,6 +17,7 @@
 #define NODE_WORKER_H
 
 #include "engine/base/monotonic.h"
+#include "engine/link/mtu.h"
 #include "engine/node/node.h"
 #include "engine/replication/vnode.h"
 #include "engine/ring/range.h"
@@ -47,21 +48,16 @@ struct worker_silence {
     uint16_t peer_worker;
 };
 
-#define WORKER_PATH_PROBES 12u
-
 /* The search for the length of a link's packets (path_mtu.c). */
 struct worker_path {
-    uint64_t ended_ns;                  /* of the last search */
-    uint64_t longer_ns;                 /* from when on a search tries longer packets, */
-    uint64_t pause_ns;                  /* and the time until the one after it */
-    uint64_t due_ns;                    /* when the round ends */
-    uint64_t first;                     /* packet number of the round's first probe */
-    uint32_t lost;                      /* the link's resend_put when the last search ended */
-    uint16_t bytes[WORKER_PATH_PROBES]; /* of the round's probes */
-    uint16_t best;                      /* the longest that was acknowledged; 0: none */
+    struct mtu_search search;       /* under way while link.is_probed; else the last one */
+    uint64_t ended_ns;              /* of the last search */
+    uint64_t longer_ns;             /* from when on a search tries longer packets */
+    uint32_t longer_tries;          /* since packets last became shorter */
+    uint32_t lost;                  /* the link's resend_put when the last search ended */
+    uint64_t first;                 /* packet number of the round's first probe */
+    uint16_t bytes[MTU_PROBES_MAX]; /* of the round's probes */
     uint8_t probes;
-    uint8_t rounds; /* begun; 0: there is no search */
-    bool tries_longer;
 };
 
 struct worker {

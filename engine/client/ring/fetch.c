@@ -2,7 +2,8 @@
  *
  * Pulls a text or table from a node's control. An INFO requests one piece, and is padded to the
  * length of the CHUNK that answers it. The first answer has the total length and the generation.
- * Then a window of further pieces is requested, which must all be of that generation.
+ * Then a window of further pieces is requested, which must all be of that generation. These
+ * packets fit the smallest MTU, so a fetch never waits for the search of mtu.c.
  *
  * The ring comes this way: from the seeds in turn, and, once there is one, its members too.
  */
@@ -16,7 +17,6 @@
 #define DRAWS              8u
 #define SEED_DOUBLINGS     3u     /* 50 to 400 ms: some seeds are far away */
 #define POLL_DOUBLINGS     1u     /* 10, then 20 ms, plus jitter */
-#define MTU_TIMEOUTS       2u     /* timeouts in a row after which the MTU is searched */
 #define REPORTED_PAUSE     50000u /* ns between fetches of a reported ring, per REPORTED_PIECES */
 #define REPORTED_PIECES    32u
 #define REPORTED_DOUBLINGS 8u
@@ -27,73 +27,57 @@
 
 /* ---- asking ---- */
 
-bool client_ask_control(struct client_core *core, const struct wire_packet *header,
-    const struct wire_info *info, uint32_t packet_bytes, struct torc_addr to)
+/* Sends an INFO with so many bytes of UDP payload. False: there is no send buffer. */
+static bool send_info(
+    struct client_core *core, const struct client_fetch *fetch, uint32_t offset, uint32_t udp_bytes)
 {
     struct torc_tx *tx = client_tx(core);
     if (tx == NULL)
         return false;
-    struct wire_builder builder;
-    wire_start(&builder, tx->data, packet_bytes, header);
-    const uint32_t bytes = wire_free_bytes(&builder);
-    struct wire_frame *frame = wire_add(&builder, WIRE_FRAME_INFO, bytes);
-    memset(frame + 1, 0, bytes - sizeof *frame);
-    memcpy(frame + 1, &info->frame + 1, sizeof *info - sizeof *frame);
-    tx->bytes = wire_seal(&builder, core->ring != NULL ? core->ring->cluster : 0);
-    tx->to = to;
-    return true;
-}
-
-static bool send_info(struct client_core *core, const struct client_fetch *fetch, uint32_t offset)
-{
     const struct wire_packet header = {.type = WIRE_INFO,
         .sender = core->config.account,
         .sender_worker = core->config.instance,
         .sender_incarnation = core->life,
         .receiver_incarnation = fetch->incarnation,
         .number = fetch->nonce + CLIENT_INFO_LEVEL + offset / CLIENT_PIECE_MIN};
-    const struct wire_info info = {
-        .kind = fetch->kind, .offset = offset, .generation = fetch->first ? 0 : fetch->generation};
-    return client_ask_control(core, &header, &info, fetch->packet_bytes, fetch->to);
+    struct wire_builder builder;
+    wire_start(&builder, tx->data, client_packet_bytes(core, udp_bytes), &header);
+    const uint32_t bytes = wire_free_bytes(&builder);
+    struct wire_frame *frame = wire_add(&builder, WIRE_FRAME_INFO, bytes);
+    memset(frame + 1, 0, bytes - sizeof *frame);
+    struct wire_info *info = (struct wire_info *)frame;
+    info->kind = fetch->kind;
+    info->offset = offset;
+    info->generation = fetch->first ? 0 : fetch->generation;
+    tx->bytes = wire_seal(&builder, core->ring != NULL ? core->ring->cluster : 0);
+    tx->to = fetch->to;
+    return true;
+}
+
+void client_probe(struct client_core *core, struct torc_addr to, uint64_t number, uint32_t bytes)
+{
+    const struct client_fetch probe = {.kind = WIRE_INFO_RING, .to = to, .nonce = number};
+    send_info(core, &probe, 0, bytes);
 }
 
 /* Requests the first piece, or up to `count` of the missing ones. */
 static void ask(struct client_core *core, struct client_fetch *fetch, uint32_t count)
 {
     if (fetch->first) {
-        send_info(core, fetch, 0);
+        send_info(core, fetch, 0, WIRE_PACKET_BYTES_MIN);
         return;
     }
     for (; fetch->next < fetch->pieces && count > 0; fetch->next++) {
         if (fetch->got[fetch->next])
             continue;
-        if (!send_info(core, fetch, fetch->next * fetch->piece))
+        if (!send_info(core, fetch, fetch->next * fetch->piece, WIRE_PACKET_BYTES_MIN))
             return;
         count--;
     }
 }
 
-/*
- * Returns the length of an INFO. After MTU searches without an answer, the next one may be minutes
- * away. Until then, rounds of long packets alternate with rounds of short ones, which pass every
- * tunnel.
- */
-static uint32_t question_bytes(const struct client_core *core)
-{
-    const uint32_t min = client_mtu_packet_bytes(core, WIRE_MTU_MIN);
-    const bool is_short = core->ring == NULL && core->mtu.vain > 1 &&
-                          core->ring_unanswered / core->config.seeds % 2 != 0;
-    return is_short && min < core->packet_bytes && !MUTANT(ring_asked_at_length)
-               ? min
-               : client_mtu_passes(core);
-}
-
 static void restart(struct client_core *core, struct client_fetch *fetch)
 {
-    fetch->packet_bytes = question_bytes(core);
-    /* Without a ring, the MTU is searched only on the paths to seeds. */
-    if (core->ring == NULL && fetch == &core->info_fetch)
-        fetch->packet_bytes = client_mtu_packet_bytes(core, WIRE_MTU_MIN);
     fetch->first = true;
     fetch->tries = 0;
     fetch->slow_ns = 0;
@@ -108,15 +92,6 @@ static void await_answer(const struct client_core *core, struct client_fetch *fe
     if (!fetch->first && ns > fetch->timeout_max_ns && !MUTANT(pieces_awaited_long))
         ns = fetch->timeout_max_ns;
     fetch->due_ns = core->now_ns + ns;
-}
-
-void client_fetch_again(struct client_core *core)
-{
-    core->ring_questions.count = 0; /* they had another length */
-    if (core->ring_fetch.active)
-        restart(core, &core->ring_fetch);
-    if (core->info_fetch.active)
-        restart(core, &core->info_fetch);
 }
 
 /* ---- the ring ---- */
@@ -175,8 +150,6 @@ static void next_candidate(struct client_core *core)
     core->ring_polls += core->ring != NULL;
     fetch->to = client_draw_member(core);
     restart(core, fetch);
-    if (core->ring == NULL)
-        client_mtu_next_seed(core);
 }
 
 /* Returns the pause until the next poll, with jitter so that clients do not poll together. */
@@ -244,11 +217,6 @@ static void reported_by(struct client_core *core, uint16_t member)
     core->ring_reporter = core->ring->member[member].address;
     if (!fetch->active || !fetch->first || core->now_ns < core->ring_reported_ns)
         return;
-    /* While calls are refused, the fetch begins again before it times out. So the longest pause
-     * counts as a timeout, or a path that drops long packets would never be noticed. */
-    if (fetch->tries != 0 && core->ring_reporters > REPORTED_DOUBLINGS &&
-        !MUTANT(refusals_hide_timeouts))
-        core->ring_unanswered++;
     ask_reporter(core, fetch); /* the node that was asked may be gone */
     restart(core, fetch);
 }
@@ -309,7 +277,7 @@ static void ring_overdue(struct client_core *core)
 {
     struct client_fetch *fetch = &core->ring_fetch;
     core->ring_unanswered += fetch->tries != 0;
-    if (core->ring_unanswered >= (core->ring == NULL ? 1 : MTU_TIMEOUTS))
+    if (core->ring_unanswered > core->config.seeds) /* the path may be below the smallest MTU */
         client_mtu_suspect(core, fetch->to);
     if (fetch->tries != 0 && (fetch->first || fetch->tries >= TRIES_MAX))
         next_candidate(core);
@@ -317,7 +285,8 @@ static void ring_overdue(struct client_core *core)
     fetch->next = 0;
     await_answer(core, fetch, core->version_refused ? REFUSED_RETRY : answer_after(core));
     if (fetch->first)
-        client_question_note(core);
+        core->ring_questions.question[core->ring_questions.count++ % CLIENT_QUESTIONS] =
+            (struct client_question){fetch->nonce, core->now_ns, fetch->to};
     ask(core, fetch, CLIENT_FETCH_WINDOW);
 }
 
@@ -383,8 +352,6 @@ void client_fetch_step(struct client_core *core)
     }
     if (core->now_ns < fetch->due_ns)
         return;
-    if (fetch->tries++ >= MTU_TIMEOUTS)
-        client_mtu_suspect(core, fetch->to);
     fetch->next = 0;
     fetch->due_ns = core->now_ns + STATS_RETRY;
     ask(core, fetch, CLIENT_FETCH_WINDOW);
@@ -493,8 +460,6 @@ static void ring_chunk(
     struct client_core *core, const struct wire_chunk *chunk, uint64_t incarnation)
 {
     struct client_fetch *fetch = &core->ring_fetch;
-    if (core->ring_unanswered != 0 && fetch->packet_bytes < core->packet_bytes)
-        client_mtu_look(core, fetch->to);
     core->ring_unanswered = 0;
     if (chunk->status != TORC_STATUS_OK) {
         if (is_outdated(core, fetch, chunk))
@@ -541,6 +506,34 @@ static bool is_answer(const struct client_fetch *fetch, uint32_t kind, uint64_t 
     return fetch->active && fetch->kind == kind && number >> 32 == fetch->nonce >> 32;
 }
 
+/*
+ * A client asks the next node after 10 to 25 ms. If its round trips are longer, each first piece
+ * answers a question that it has given up. So it goes on with the node that answers first. That
+ * round trip also bounds the timeout of the other pieces, in case the node fails in between.
+ */
+static void question_answered(struct client_core *core, uint64_t number)
+{
+    struct client_fetch *fetch = &core->ring_fetch;
+    const struct client_question *question = NULL;
+    for (uint32_t i = 0; i < core->ring_questions.count && i < CLIENT_QUESTIONS; i++)
+        if (core->ring_questions.question[i].nonce >> 32 == number >> 32)
+            question = &core->ring_questions.question[i];
+    if (question == NULL || !fetch->active || !fetch->first)
+        return;
+    const uint64_t took_ns = core->now_ns - question->asked_ns, max_ns = core->config.rto_max_ns;
+    const uint64_t round_trip_ns = took_ns < max_ns ? took_ns : max_ns;
+    client_mtu_reached(core, question->to, round_trip_ns);
+    fetch->timeout_max_ns = core->config.ring_poll_ns + 2 * took_ns;
+    /* A question that did not time out has made way for one to a node with a newer ring. */
+    if (question->nonce == fetch->nonce || took_ns < core->config.ring_poll_ns ||
+        MUTANT(late_ring_dropped))
+        return;
+    fetch->nonce = question->nonce;
+    fetch->to = question->to;
+    if (!MUTANT(late_pieces_hurried))
+        fetch->slow_ns = round_trip_ns;
+}
+
 /* A DENIED (engine/seal/refusal.c) is not signed, so it may be forged. It only explains why there
  * is no ring, or why an account gets no answers. */
 void client_chunk(
@@ -559,10 +552,10 @@ void client_chunk(
     }
     if (!is_hint)
         client_accepted(core);
-    if (!is_hint && client_mtu_chunk(core, number, chunk->status))
+    if (!is_hint && client_mtu_chunk(core, number))
         return;
     if (chunk->kind == WIRE_INFO_RING && chunk->status == TORC_STATUS_OK && chunk->offset == 0)
-        client_question_resume(core, number);
+        question_answered(core, number);
     if (is_answer(&core->ring_fetch, chunk->kind, number))
         ring_chunk(core, chunk, header->sender_incarnation);
     else if (is_answer(&core->info_fetch, chunk->kind, number))

@@ -85,9 +85,7 @@ static void silent_seeds_are_passed_over(void **state)
     fake_run(fake, 25 * MS, 0);
     const struct torc_addr second = fake->info_to;
     assert_int_not_equal(second.port, first.port);
-    fake_run(fake, 15 * MS, 0);
-    assert_int_equal(fake->info_to.port, first.port); /* a short probe */
-    fake_run(fake, 35 * MS, 0);
+    fake_run(fake, 50 * MS, 0);
     assert_int_not_equal(fake->info_to.port, first.port);
     assert_int_not_equal(fake->info_to.port, second.port);
     fake->silent_about_ring = false;
@@ -184,7 +182,7 @@ static bool refuse_what_is_long(struct fake *fake, struct fake_packet *packet)
     const struct wire_packet *asked = (const struct wire_packet *)packet->data;
     uint8_t answer[WIRE_PACKET_BYTES];
     struct wire_builder builder;
-    if (asked->type != WIRE_INFO || packet->bytes <= wire_mtu_packet_bytes(1460) - WIRE_AUTH_BYTES)
+    if (asked->type != WIRE_INFO || packet->bytes <= wire_interface_packet_bytes(1460))
         return false;
     const struct wire_packet header = {
         .type = WIRE_CHUNK, .sender_incarnation = 1000, .number = asked->number};
@@ -209,14 +207,14 @@ static void a_refusal_that_is_not_signed_measures_no_path(void **state)
     fake->harm = refuse_what_is_long;
     fake_run(fake, 700000 * MS, 0); /* longer packets are tried after 10 minutes */
     fake_run(fake, 1000 * MS, 0);
-    assert_int_equal(counters->mtu_searches, 1);
+    assert_int_equal(counters->mtu_searches, 2);
     assert_int_equal(counters->mtu_changes, 1);
 }
 
 static bool lose_what_is_long(struct fake *fake, struct fake_packet *packet)
 {
     (void)fake;
-    return packet->bytes > wire_mtu_packet_bytes(1400) - WIRE_AUTH_BYTES;
+    return packet->bytes > wire_interface_packet_bytes(1400);
 }
 
 static void a_dead_seed_costs_a_new_client_behind_a_tunnel_one_pause(void **state)
@@ -227,7 +225,7 @@ static void a_dead_seed_costs_a_new_client_behind_a_tunnel_one_pause(void **stat
         fake->harm = lose_what_is_long;
         fake->gone = 1u << dead;
         fake_start(fake);
-        fake_run(fake, fake->config.fetch_retry_ns * 5 / 4 + 2 * MS, MS / 10);
+        fake_run(fake, fake->config.fetch_retry_ns + 2 * MS, MS / 10);
         assert_non_null(client_core_ring(fake->core));
         fake_free(fake);
     }
@@ -247,46 +245,7 @@ static void two_dead_seeds_cost_it_two_pauses(void **state)
     }
 }
 
-static struct fake_packet held;
-
-/* Holds the first answer back, and loses the others. */
-static bool hold_first_answer(struct fake *fake, struct fake_packet *packet)
-{
-    (void)fake;
-    const bool is_answer = ((const struct wire_packet *)packet->data)->type == WIRE_CHUNK;
-    if (is_answer && held.bytes == 0)
-        held = *packet;
-    return is_answer;
-}
-
-static bool pass_one_answer(struct fake *fake, struct fake_packet *packet)
-{
-    if (((const struct wire_packet *)packet->data)->type == WIRE_CHUNK)
-        fake->harm = hold_first_answer;
-    return false;
-}
-
-static void a_late_ring_counts_after_the_return_to_the_first_seed(void **state)
-{
-    struct fake *fake = *state;
-    fake_start(fake);
-    fake->silent_about_ring = true;
-    fake_run(fake, 30 * MS, 0);
-    fake->silent_about_ring = false;
-    fake->harm = hold_first_answer; /* the second seed's ring */
-    fake_run(fake, 25 * MS, 0);
-    fake->harm = pass_one_answer; /* to the short probe */
-    fake_run(fake, 15 * MS, 0);
-    assert_null(client_core_ring(fake->core));
-    assert_int_not_equal(fake->info_to.port, held.address.port);
-    fake->harm = NULL;
-    fake_inject(fake, held.data, held.bytes, held.address);
-    fake_run(fake, 5 * MS, 0);
-    assert_non_null(client_core_ring(fake->core));
-}
-
-/* The search takes 400 ms, since packets may be merely lost. Calls need not wait for its end. */
-static void a_ring_comes_while_the_path_is_measured(void **state)
+static void a_ring_passes_a_path_that_became_narrower(void **state)
 {
     struct fake *fake = *state;
     fake_start(fake);
@@ -404,6 +363,20 @@ static void a_member_not_heard_yet_is_waited_for(void **state)
     assert_int_equal(fake->frame[0].header.receiver_incarnation, 77);
 }
 
+static void a_search_without_answers_is_repeated_at_another_node(void **state)
+{
+    (void)state;
+    struct fake *fake = fake_new();
+    fake->harm = lose_what_is_long;
+    fake_start(fake);
+    fake_step(fake); /* the first seed's ring is on its way */
+    fake->gone = 1;
+    fake_run(fake, 200 * MS, 0);
+    assert_int_equal(client_core_counters(fake->core)->mtu_searches, 2);
+    assert_int_equal(client_core_counters(fake->core)->mtu_changes, 1);
+    fake_free(fake);
+}
+
 TEST_GROUP(client_ring)
 {
     const struct CMUnitTest tests[] = {
@@ -416,8 +389,6 @@ TEST_GROUP(client_ring)
             a_generation_that_goes_away_is_fetched_anew, setup, teardown),
         cmocka_unit_test_setup_teardown(silent_seeds_are_passed_over, setup, teardown),
         cmocka_unit_test_setup_teardown(
-            a_late_ring_counts_after_the_return_to_the_first_seed, setup, teardown),
-        cmocka_unit_test_setup_teardown(
             nodes_without_a_ring_are_asked_again_and_named, setup, teardown),
         cmocka_unit_test_setup_teardown(
             a_node_without_a_ring_says_why_in_its_own_words, setup, teardown),
@@ -427,7 +398,7 @@ TEST_GROUP(client_ring)
             one_seed_of_another_version_is_passed_over, setup, teardown),
         cmocka_unit_test_setup_teardown(
             a_refusal_that_is_not_signed_measures_no_path, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_ring_comes_while_the_path_is_measured, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_ring_passes_a_path_that_became_narrower, setup, teardown),
         cmocka_unit_test_setup_teardown(a_ring_larger_than_configured_is_named, setup, teardown),
         cmocka_unit_test_setup_teardown(
             wrong_node_fetches_the_ring_and_goes_where_it_says, setup, teardown),
@@ -435,6 +406,7 @@ TEST_GROUP(client_ring)
         cmocka_unit_test_setup_teardown(
             a_cluster_that_started_again_is_another_life, setup, teardown),
         cmocka_unit_test_setup_teardown(a_member_not_heard_yet_is_waited_for, setup, teardown),
+        cmocka_unit_test(a_search_without_answers_is_repeated_at_another_node),
     };
     return GROUP_RUN(tests);
 }
