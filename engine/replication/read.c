@@ -152,7 +152,8 @@ void vnode_read_answer(struct vnode_set *set, uint32_t vnode, const struct wire_
 
 /* ---- clean and dirty ---- */
 
-/* True if an entry that is not applied yet may write, expire or evict the key. */
+/* True if an entry that is not applied yet may write, expire or evict the key. In a service with
+ * memory of its own, any entry may change the answer for any key. */
 static bool read_is_dirty(
     const struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
 {
@@ -174,7 +175,8 @@ static bool read_is_dirty(
             return true;
     }
     return last > applied &&
-           (vnode_time_matters(set, vnode, request) || vnode_eviction_matters(set, vnode));
+           ((set->services.store == NULL && !MUTANT(own_memory_is_clean)) ||
+               vnode_time_matters(set, vnode, request) || vnode_eviction_matters(set, vnode));
 }
 
 /* ---- without a lease ---- */

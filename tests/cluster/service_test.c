@@ -246,6 +246,66 @@ static void who_comes_back_has_what_the_others_have(void **state)
     check_comes_back(RING_DURABILITY_DISK);
 }
 
+/* A service with memory of its own: each key has the version of its partition's last write. */
+struct last_write {
+    struct torc_service service;
+    uint64_t sequence[];
+};
+
+static uint64_t last_bytes(const struct torc_service_config *config)
+{
+    return sizeof(struct last_write) + config->vnodes * sizeof(uint64_t);
+}
+
+static struct torc_service *last_create(void *memory, const struct torc_service_config *config)
+{
+    (void)config;
+    return memory;
+}
+
+static void last_apply(struct torc_service *service, uint32_t vnode,
+    const struct torc_command *command, struct torc_answer *answer)
+{
+    ((struct last_write *)service)->sequence[vnode] = command->sequence;
+    *answer = (struct torc_answer){.version = command->sequence};
+}
+
+static void last_read(struct torc_service *service, uint32_t vnode,
+    const struct torc_command *command, uint8_t *out, uint32_t out_bytes,
+    struct torc_answer *answer)
+{
+    (void)command, (void)out, (void)out_bytes;
+    *answer = (struct torc_answer){.version = ((struct last_write *)service)->sequence[vnode]};
+}
+
+static void a_read_of_own_memory_shows_writes_of_other_keys(void **state)
+{
+    (void)state;
+    static const struct torc_service_ops ops = {
+        .name = "last", .apply = last_apply, .read = last_read};
+    static const struct torc_service_type type = {.version = TORC_SERVICE_VERSION,
+        .size = sizeof type,
+        .name = "last",
+        .ops = &ops,
+        .bytes = last_bytes,
+        .create = last_create};
+    char key[16];
+    struct world *world =
+        tale_world(&(struct world_config){.nodes = 3, .partitions = 1, .service = &type});
+    struct hand hand = tale_hand(world, 0, key);
+    for (unsigned id = 1; id <= 3; id++) {
+        struct tale_loss loss = {.type = WIRE_FRAME_COMMITTED, .count = 1000};
+        world_lose_if(world, tale_lose, &loss);
+        const struct hand_reply written = hand_do(&hand, 0, ADD, key, NULL, 1);
+        assert_true(written.version > 0);
+        hand_send(&hand, id, 0, WIRE_OP_GET, ++hand.number, "another", NULL, 0);
+        world_run(world, MS);
+        world_lose_if(world, NULL, NULL);
+        assert_int_equal(hand_wait(&hand, hand.number, 100 * MS).version, written.version);
+    }
+    world_destroy(world);
+}
+
 TEST_GROUP(service)
 {
     const struct CMUnitTest tests[] = {
@@ -253,6 +313,7 @@ TEST_GROUP(service)
         cmocka_unit_test(what_is_refused_changes_nothing),
         cmocka_unit_test(members_tell_which_services_they_have),
         cmocka_unit_test(who_comes_back_has_what_the_others_have),
+        cmocka_unit_test(a_read_of_own_memory_shows_writes_of_other_keys),
     };
     return GROUP_RUN(tests);
 }
