@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
+#include <unistd.h>
 
 #include <torc/error.h>
 
@@ -37,6 +38,27 @@ static void state_set(struct torc_node *node, enum torc_node_state state)
 
 /* ---- create, destroy ---- */
 
+/* A key file that was named must exist, or a wrong path would leave the node open to anybody. */
+static int find_keys(
+    const struct torc_node_options *options, char path[HOST_KEYS_PATH_BYTES], char *error)
+{
+    const bool is_beside = options->keys == NULL && options->config_path != NULL;
+    const char *named = options->keys != NULL ? options->keys : getenv("TORC_KEYS");
+    if (!is_beside && (named == NULL || *named == 0))
+        return 0;
+    const bool fits =
+        is_beside ? host_keys_beside(options->config_path, path)
+                  : snprintf(path, HOST_KEYS_PATH_BYTES, "%s", named) < (int)HOST_KEYS_PATH_BYTES;
+    if (!fits)
+        return FAIL_WITH(
+            -TORC_EIO, error, TORC_NODE_ERROR_BYTES, "the path of the key file is too long");
+    if (!is_beside && access(path, F_OK) != 0)
+        return FAIL_WITH(-TORC_EIO, error, TORC_NODE_ERROR_BYTES,
+            "%.300s: %s; name the cluster's key file in torc_node_options.keys or TORC_KEYS", path,
+            strerror(errno));
+    return 0;
+}
+
 int torc_node_create(const struct torc_node_options *options, struct torc_node **out, char *error)
 {
     char unread[TORC_NODE_ERROR_BYTES];
@@ -59,8 +81,6 @@ int torc_node_create(const struct torc_node_options *options, struct torc_node *
         free(node);
         return result;
     }
-    if (options->config_path != NULL && !host_keys_beside(options->config_path, node->keys_path))
-        node->keys_path[0] = 0;
     host_trace_init(&node->trace, options->trace, options->trace_context);
     host_question_init(&node->question);
     snprintf(node->trace.name, sizeof node->trace.name, "%s", torc_node_name(node));
@@ -68,7 +88,9 @@ int torc_node_create(const struct torc_node_options *options, struct torc_node *
     node->provider = &host_providers[node->config.driver->id];
     node->workers = node->config.member[node->config.self].workers;
     memset(node->wake_fd, -1, sizeof node->wake_fd);
-    result = host_services_load(node, error, TORC_NODE_ERROR_BYTES);
+    result = find_keys(options, node->keys_path, error);
+    if (result == 0)
+        result = host_services_load(node, error, TORC_NODE_ERROR_BYTES);
     if (result != 0)
         torc_node_destroy(node);
     else

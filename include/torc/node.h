@@ -46,7 +46,15 @@ struct torc_node_options {
      */
     void (*trace)(void *context, const char *line);
     void *trace_context;
-    uint64_t reserved[8]; /* 0 */
+    /*
+     * Since release 0.3.0: the path of the cluster's key file (torc key --help), which must exist;
+     * "": none. NULL: the file `keys` beside config_path, if there is one; with config_text, the
+     * file that the environment variable TORC_KEYS names, if it is set. A node without keys accepts
+     * anybody's requests. The node keeps no pointer. It reads the file at its start, and again
+     * whenever it changes.
+     */
+    const char *keys;
+    uint64_t reserved[7]; /* 0 */
 };
 
 enum torc_node_state {
@@ -64,7 +72,8 @@ enum torc_node_state {
  * Opens and starts nothing. Returns 0 and *node, which the
  * caller destroys. An error puts one line into `error` that says what is wrong and what to do;
  * `error` has TORC_NODE_ERROR_BYTES or is NULL. -TORC_ECONFIG: the configuration is wrong;
- * -TORC_EIO: the file cannot be read; -TORC_ENOMEM; -TORC_EINVAL: neither path nor text.
+ * -TORC_EIO: its file or the key file cannot be read; -TORC_ENOMEM; -TORC_EINVAL: neither path nor
+ * text.
  */
 int torc_node_create(const struct torc_node_options *options, struct torc_node **node, char *error);
 

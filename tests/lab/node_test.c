@@ -211,6 +211,65 @@ static void test_arguments_for_eal_need_dpdk(void **state)
     torc_node_destroy(node);
 }
 
+/* Starts a cluster of one node, and writes its address to `seed`. */
+static struct torc_node *start_alone(const char *keys, char seed[32])
+{
+    struct torc_node *node = NULL;
+    char text[256];
+    const unsigned port = free_ports();
+    snprintf(seed, 32, "127.0.0.1:%u", port);
+    snprintf(text, sizeof text,
+        "node: 1\ncluster:\n  name: embedded\n  partitions: 1\n  replicas: 1\n  members:\n"
+        "    - {id: 1, address: 127.0.0.1, port: %u}\nmemory: {kv: 8MiB, log: 16MiB}\n",
+        port);
+    const struct torc_node_options options = {.config_text = text, .keys = keys};
+    assert_int_equal(torc_node_create(&options, &node, NULL), 0);
+    assert_int_equal(torc_node_start(node, NULL), 0);
+    wait_for(node, TORC_NODE_SERVING);
+    return node;
+}
+
+/* Returns the status of the first put that the node answers. */
+static enum torc_status put_with(const char *seed, const char *keys)
+{
+    struct torc_client *client = NULL;
+    struct torc_result result = {0};
+    const struct torc_client_options options = {.keys = keys};
+    assert_int_equal(torc_client_create(seed, &options, &client, NULL, 0), 0);
+    for (unsigned i = 0; i < 200 && result.status != TORC_STATUS_DENIED; i++)
+        if (torc_put(client, "k", 1, "v", 1, SECOND / 10, &result) == 0)
+            break;
+    torc_client_close(client);
+    return result.status;
+}
+
+static void test_a_node_from_text_has_keys(void **state)
+{
+    (void)state;
+    char path[] = "/tmp/torc-keys-XXXXXX", seed[32], text[1024], error[TORC_NODE_ERROR_BYTES];
+    const int file = mkstemp(path);
+    assert_true(dprintf(file, "protect: sign\nkey 1 %064d\n", 35) > 0);
+    close(file);
+    const struct {
+        const char *option, *variable, *used;
+    } cases[] = {{NULL, path, path}, {path, "/nonexistent", path}, {"", path, ""}};
+    struct torc_node *node = NULL;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        setenv("TORC_KEYS", cases[i].variable, 1);
+        node = start_alone(cases[i].option, seed);
+        assert_int_equal(put_with(seed, cases[i].used), TORC_STATUS_OK);
+        if (cases[i].used == path)
+            assert_int_equal(put_with(seed, ""), TORC_STATUS_DENIED);
+        torc_node_destroy(node);
+    }
+    unlink(path);
+    config_text(text, sizeof text, 1, (unsigned[]){free_ports(), 9, 10});
+    const struct torc_node_options options = {.config_text = text};
+    assert_int_equal(torc_node_create(&options, &node, error), -TORC_EIO);
+    assert_non_null(strstr(error, path));
+    unsetenv("TORC_KEYS");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -219,6 +278,7 @@ int main(void)
         cmocka_unit_test(test_a_node_that_cannot_start_is_as_before),
         cmocka_unit_test(test_what_cannot_become_a_node_is_named),
         cmocka_unit_test(test_arguments_for_eal_need_dpdk),
+        cmocka_unit_test(test_a_node_from_text_has_keys),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
