@@ -155,7 +155,7 @@ int torc_client_get(struct torc_client *client, const void *key, size_t key_byte
  */
 enum torc_read_level { TORC_READ_LINEARIZABLE = 0, TORC_READ_TAIL = 1, TORC_READ_LOCAL = 2 };
 
-/* A get with a consistency level; torc_client_get uses TORC_READ_LINEARIZABLE. */
+/* A get with a consistency level; torc_client_get uses TORC_READ_LINEARIZABLE in every bucket. */
 int torc_client_get_at(struct torc_client *client, const void *key, size_t key_bytes,
     enum torc_read_level level, uint64_t timeout_ns, torc_callback callback, void *context);
 int torc_client_delete(struct torc_client *client, const void *key, size_t key_bytes,
@@ -377,7 +377,8 @@ int torc_cas(struct torc_client *client, const void *key, size_t key_bytes, cons
 /*
  * Copies the value into `buffer`, to which result->value then points. result->value_bytes is the
  * length of the whole value. If it is longer than `capacity`, the buffer gets the first part, and
- * the call returns -TORC_ETOOBIG.
+ * the call returns -TORC_ETOOBIG. It reads at the bucket's level, which is TORC_READ_LINEARIZABLE
+ * unless an operator has set another.
  */
 int torc_get(struct torc_client *client, const void *key, size_t key_bytes, void *buffer,
     size_t capacity, uint64_t timeout_ns, struct torc_result *result);
@@ -455,7 +456,7 @@ struct torc_bucket_info {
     enum torc_part part;
     char delimiter;
     bool feed; /* watches get its changes. It counts only with TORC_BUCKET_FEED, also to create */
-    enum torc_read_level read; /* of gets that do not name a level */
+    enum torc_read_level read; /* of torc_get and `torc get`; not of torc_client_get */
     uint64_t ttl_ms; /* keys end so long after a put, cas or first add that names no expiry;
                         0: they do not end by themselves */
     uint64_t memory; /* bytes; 0: as much as the cluster has */

@@ -342,10 +342,8 @@ int torc_client_get_at(struct torc_client *client, const void *key, size_t key_b
 int torc_client_get(struct torc_client *client, const void *key, size_t key_bytes,
     uint64_t timeout_ns, torc_callback callback, void *context)
 {
-    if (client == NULL)
-        return -TORC_EINVAL;
     return torc_client_get_at(
-        client, key, key_bytes, client_bucket_level(client), timeout_ns, callback, context);
+        client, key, key_bytes, TORC_READ_LINEARIZABLE, timeout_ns, callback, context);
 }
 
 int torc_client_delete(struct torc_client *client, const void *key, size_t key_bytes,

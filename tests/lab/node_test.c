@@ -220,7 +220,7 @@ static struct torc_node *start_alone(const char *keys, char seed[32])
     snprintf(seed, 32, "127.0.0.1:%u", port);
     snprintf(text, sizeof text,
         "node: 1\ncluster:\n  name: embedded\n  partitions: 1\n  replicas: 1\n  members:\n"
-        "    - {id: 1, address: 127.0.0.1, port: %u}\nmemory: {kv: 8MiB, log: 16MiB}\n",
+        "    - {id: 1, name: a, address: 127.0.0.1, port: %u}\nmemory: {kv: 8MiB, log: 16MiB}\n",
         port);
     const struct torc_node_options options = {.config_text = text, .keys = keys};
     assert_int_equal(torc_node_create(&options, &node, NULL), 0);
@@ -270,6 +270,39 @@ static void test_a_node_from_text_has_keys(void **state)
     unsetenv("TORC_KEYS");
 }
 
+static void note_end(void *has_ended, const struct torc_result *result)
+{
+    assert_int_equal(result->status, TORC_STATUS_NOT_FOUND);
+    *(bool *)has_ended = true;
+}
+
+static void test_gets_have_the_levels_that_the_header_names(void **state)
+{
+    (void)state;
+    char seed[32];
+    struct torc_node *node = start_alone("", seed);
+    const uint64_t *local = &node->engine->worker[0]->vnodes.counters->reads_local;
+    const struct torc_bucket_info wanted = {.name = "cache", .read = TORC_READ_LOCAL};
+    struct torc_client *client = NULL;
+    bool has_ended = false;
+    assert_int_equal(torc_client_create(seed, NULL, &client, NULL, 0), 0);
+    assert_int_equal(torc_client_bucket_change(client, TORC_BUCKET_CREATE, &wanted, 0, 20 * SECOND,
+                         &(struct torc_changed){0}),
+        0);
+    uint16_t bucket;
+    assert_int_equal(torc_client_bucket(client, "cache", 20 * SECOND, &bucket), 0);
+    assert_int_equal(torc_client_use(client, bucket), 0);
+    assert_int_equal(torc_client_get(client, "k", 1, 20 * SECOND, note_end, &has_ended), 0);
+    while (!has_ended)
+        torc_client_poll(client, SECOND);
+    assert_int_equal(__atomic_load_n(local, __ATOMIC_RELAXED), 0);
+    assert_int_equal(
+        torc_get(client, "k", 1, seed, sizeof seed, 20 * SECOND, NULL), -TORC_ENOTFOUND);
+    assert_true(__atomic_load_n(local, __ATOMIC_RELAXED) > 0);
+    torc_client_close(client);
+    torc_node_destroy(node);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -279,6 +312,7 @@ int main(void)
         cmocka_unit_test(test_what_cannot_become_a_node_is_named),
         cmocka_unit_test(test_arguments_for_eal_need_dpdk),
         cmocka_unit_test(test_a_node_from_text_has_keys),
+        cmocka_unit_test(test_gets_have_the_levels_that_the_header_names),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
