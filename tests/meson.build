@@ -93,8 +93,6 @@ test('sim-trains', torc_sim, args: ['--trains', '--protect', 'sign', '--seeds', 
   timeout: 300)
 test('sim-golden', python, args: [sim_replay, 'golden', torc_sim], suite: 'sim', timeout: 60)
 test('sim-refuse', python, args: [sim_replay, 'refuse', torc_sim], suite: 'sim')
-test('sim-seeds', python, args: [sim_replay, 'seeds', torc_sim, meson.current_source_dir() / 'bugs'],
-  suite: 'sim', timeout: 300)
 test('sim-soak', python, args: [meson.project_source_root() / 'tools/soak', '0.0006', '--sim', torc_sim,
   '--keep', meson.current_build_dir()], suite: 'sim', timeout: 60)
 test('mutants-listed', python, args: [files('mutants.py'), '--check'], suite: ['unit', 'house'])

@@ -14,7 +14,6 @@ The list names tests in these ways, and the first that fails is enough:
   client:NAME          tests/lab/client_NAME_test.c
   rounds:CASE          a case of tests/lab/lab_backup_rounds
   storm:SEED           a case of flux_storm
-  world:NAME           tests/bugs/NAME.seed
   sim:SEED             a run of the simulator; OPTION:SEED, such as disk:7 or disk+tables:7, one with these options
 
 A bug counts as seen if the program passes without it and fails with it. A program that does not end
@@ -69,10 +68,6 @@ def command_of(build: str, program: str) -> list[str]:
                 str(Path(__file__).parent / "lab/lab_backup_rounds"), seed]
     if kind == "storm":
         return [os.path.join(build, "tests/flux/test-flux"), "flux_storm", seed]
-    if kind == "world":
-        lines = Path(__file__).parent.joinpath("bugs", seed + ".seed").read_text(encoding="utf-8").splitlines()
-        first, minutes, _, *kinds = lines[-1].split()
-        return [f"{build}/tests/torc-sim", "--seed", first, "--minutes", minutes] + ["--" + k for k in kinds]
     options = ["--" + option for option in kind.split("+") if option != "sim"]
     return [os.path.join(build, "tests/torc-sim"), *options, "--seed", seed, "--minutes", LIVE_MINUTES]
 

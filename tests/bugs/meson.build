@@ -43,6 +43,7 @@ bugs_groups = [
   'link_no_back_off',
   'link_numbers_begin_again',
   'link_oldest_of_another_turn',
+  'link_outlives_peer',
   'link_taken_twice',
   'link_to_absent_worker',
   'log_window_of_one',

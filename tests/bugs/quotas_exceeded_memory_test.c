@@ -206,6 +206,26 @@ static void a_snapshot_leaves_memory_for_the_quotas_of_the_ring(void **unused)
     world_destroy(world);
 }
 
+/* The worker has promised too much, and gets memory back only from vnodes that have joined. */
+static void a_vnode_does_not_wait_for_memory_that_it_has(void **unused)
+{
+    (void)unused;
+    struct hand hand[PARTITIONS];
+    struct world *world = with_fixed_quota(hand, 1, FIRST);
+    struct vnode_set *set = &world_node(world, 1)->worker[0]->vnodes;
+    const uint32_t vnode = set->by_place[0];
+    struct wire_request raise = {
+        .length = sizeof raise, .operation = WIRE_OP_LIMITS, .argument = FIRST};
+    vnode_limits_set(set, vnode, FIRST);
+    set->service_blocks = FIRST;
+    assert_true(vnode_limits_admit(set, vnode));
+    vnode_limits_set(set, vnode, 1);
+    assert_false(vnode_limits_admit(set, vnode));
+    vnode_append_own(set, vnode, &raise); /* a quota in its log counts, too */
+    assert_true(vnode_limits_admit(set, vnode));
+    world_destroy(world);
+}
+
 TEST_GROUP(quotas_exceeded_memory)
 {
     const struct CMUnitTest tests[] = {
@@ -217,6 +237,7 @@ TEST_GROUP(quotas_exceeded_memory)
         cmocka_unit_test(a_value_needs_more_memory_than_its_length),
         cmocka_unit_test(a_higher_quota_counts_before_it_is_committed),
         cmocka_unit_test(a_snapshot_leaves_memory_for_the_quotas_of_the_ring),
+        cmocka_unit_test(a_vnode_does_not_wait_for_memory_that_it_has),
     };
     return GROUP_RUN(tests);
 }

@@ -14,13 +14,15 @@
 #include "tests/flux/flux.h"
 #include "tests/harness/group.h"
 
-static bool lose_agreed(
+static enum wire_frame_type lost;
+
+static bool is_lost(
     struct flux *flux, struct torc_addr from, struct torc_addr to, const struct wire_frame *frame)
 {
     (void)flux;
     (void)from;
     (void)to;
-    return frame->type == WIRE_FRAME_JOIN_AGREED;
+    return frame->type == lost;
 }
 
 static bool caught_up(struct flux *flux)
@@ -37,9 +39,9 @@ static void write_one(struct flux *flux)
     }
 }
 
-static void a_joiner_gets_another_snapshot(void **state)
+static void join_after_losing(enum wire_frame_type type)
 {
-    (void)state;
+    lost = type;
     struct flux *flux = flux_create(&(struct flux_config){.seed = 1, .length = 1});
     flux->by_hand = flux->clients_stop = true;
     flux->lend = false;
@@ -47,7 +49,7 @@ static void a_joiner_gets_another_snapshot(void **state)
     flux_run(flux, 2 * FLUX_MS);
     write_one(flux);
     assert_true(flux_applied(flux, 0, 0) > 0); /* and so its log has let it go */
-    flux->lose = lose_agreed;
+    flux->lose = is_lost;
     flux_join(flux, 0, 1);
     flux_commit(flux, 1);
     flux_show_all(flux);
@@ -60,6 +62,13 @@ static void a_joiner_gets_another_snapshot(void **state)
     assert_int_equal(FLUX_COUNTER(flux, drop_bad_sync), 0);
     assert_int_equal(FLUX_COUNTER(flux, snapshots_begun), 2);
     flux_destroy(flux);
+}
+
+static void a_joiner_gets_another_snapshot(void **state)
+{
+    (void)state;
+    join_after_losing(WIRE_FRAME_JOIN_AGREED);
+    join_after_losing(WIRE_FRAME_SNAPSHOT_ASK); /* it asks for pieces of a snapshot that is gone */
 }
 
 TEST_GROUP(snapshot_thawed_before_its_answer)

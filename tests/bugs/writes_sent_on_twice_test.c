@@ -41,9 +41,27 @@ static void a_head_that_leaves_in_two_steps_answers_an_open_write_once(void **un
     world_destroy(world);
 }
 
+/* The others may have gone on without it, and its node has a lease again. */
+static void a_member_that_only_keeps_its_data_answers_no_reads(void **unused)
+{
+    (void)unused;
+    struct hand hand;
+    char key[16];
+    struct world *world = durable_small(1, &hand, 1);
+    hand_key(world, 0, 0, key);
+    hand_send(&hand, 1, 0, WIRE_OP_GET, ++hand.number, key, NULL, 0);
+    assert_true(hand_wait(&hand, hand.number, 10 * TALE_MS).version > 0);
+    (void)answers_of(&world_node(world, 1)->worker[0]->vnodes, vnode_stay_outside);
+    hand_send(&hand, 1, 0, WIRE_OP_GET, ++hand.number, key, NULL, 0);
+    assert_int_equal(hand_wait(&hand, hand.number, 10 * TALE_MS).status, TORC_STATUS_WRONG_NODE);
+    world_destroy(world);
+}
+
 TEST_GROUP(writes_sent_on_twice)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_head_that_leaves_in_two_steps_answers_an_open_write_once)};
+        cmocka_unit_test(a_head_that_leaves_in_two_steps_answers_an_open_write_once),
+        cmocka_unit_test(a_member_that_only_keeps_its_data_answers_no_reads),
+    };
     return GROUP_RUN(tests);
 }

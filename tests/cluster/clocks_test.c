@@ -559,6 +559,30 @@ static void a_chain_that_is_too_short_for_writes_follows_the_clocks(void **state
     world_destroy(scene.world);
 }
 
+static bool is_a_day_ahead(struct world *world, void *unused)
+{
+    (void)unused;
+    const int64_t offset_ms = world_newest(world)->day_offset_ms;
+    return offset_ms > DAY_MS / 2 && offset_ms < 3 * DAY_MS / 2;
+}
+
+/* The wrong clock is the median while only one of the other two has been set. */
+static void a_wrong_clock_between_two_settings_is_not_followed(void **unused)
+{
+    (void)unused;
+    for (uint64_t phase_ms = 0; phase_ms < 100; phase_ms += 20) {
+        struct world *world = in_memory(1).world;
+        world_day_ahead(world, 3, DAY_MS);
+        world_run(world, (300 + phase_ms) * MS);
+        world_day_ahead(world, 1, 2 * DAY_MS);
+        world_run(world, 30 * MS);
+        world_day_ahead(world, 2, 2 * DAY_MS);
+        assert_false(world_run_until(world, is_a_day_ahead, NULL, 600 * MS));
+        assert_true(world_newest(world)->day_offset_ms > 3 * DAY_MS / 2);
+        world_destroy(world);
+    }
+}
+
 TEST_GROUP(clocks)
 {
     const struct CMUnitTest tests[] = {
@@ -589,6 +613,7 @@ TEST_GROUP(clocks)
         cmocka_unit_test(a_key_is_not_shown_while_its_end_cannot_be_committed),
         cmocka_unit_test(a_service_sees_the_time_of_day_and_it_never_goes_back),
         cmocka_unit_test(a_chain_that_is_too_short_for_writes_follows_the_clocks),
+        cmocka_unit_test(a_wrong_clock_between_two_settings_is_not_followed),
     };
     return GROUP_RUN(tests);
 }

@@ -201,6 +201,7 @@ static void a_request_that_is_not_what_was_signed_is_refused_whole(void **state)
     assert_false(parts.reply.came);
     assert_int_equal(parts.gapless, 0);
     assert_true(parts.delay_us > 0);
+    assert_int_equal(parts.acks, parts.count);
     assert_int_equal(WORLD_COUNTER(world, 1, drop_bad_part), 1);
     assert_int_equal(WORLD_COUNTER(world, 1, entries_created), 1);
     parts_free(&parts);

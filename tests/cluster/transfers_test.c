@@ -204,6 +204,19 @@ static void a_joiner_with_a_slow_disk_catches_up(void **unused)
     end(&scene);
 }
 
+static void a_node_whose_disk_failed_names_itself_as_the_reason(void **unused)
+{
+    (void)unused;
+    const struct scene scene = begin(RING_DURABILITY_MEMORY);
+    limit_bandwidth(&scene, MIB / 4);
+    add_fourth(&scene);
+    assert_null(strstr(text_of(&scene, 4), transfer_why_name(TRANSFER_NODE_SILENT)));
+    consensus_fail(world_node(scene.world, 4)->control->membership, FAULT_STORAGE);
+    assert_non_null(strstr(text_of(&scene, 4), transfer_why_name(TRANSFER_NODE_SILENT)));
+    load_destroy(scene.load);
+    world_destroy(scene.world);
+}
+
 TEST_GROUP(transfers)
 {
     const struct CMUnitTest tests[] = {
@@ -212,6 +225,7 @@ TEST_GROUP(transfers)
         cmocka_unit_test(limits_are_in_the_image_of_the_state),
         cmocka_unit_test(a_joiner_that_falls_behind_keeps_what_it_has),
         cmocka_unit_test(a_joiner_with_a_slow_disk_catches_up),
+        cmocka_unit_test(a_node_whose_disk_failed_names_itself_as_the_reason),
     };
     return GROUP_RUN(tests);
 }

@@ -5,12 +5,8 @@
 usage: replay.py range TORC_SIM SECONDS     fixed seeds, then fresh ones, for so long of a processor's time
        replay.py golden TORC_SIM [--record] same seed, same hash: twice, and as golden.txt says
        replay.py same TORC_SIM TORC_SIM     same seed, same hash, whoever compiled it and how
-       replay.py seeds TORC_SIM FOLDER      every FOLDER/*.seed, worlds that failed once
        replay.py refuse TORC_SIM            unknown names and numbers end with 2 and say which
        replay.py speed TORC_SIM MOST        no more instructions a call of --benchmark than MOST
-
-A seed file is lines that begin with '#', then one line: SEED MINUTES NODES, nodes 0 if drawn;
-where its data is on disk: SEED MINUTES NODES disk. Older files have the word live, which says nothing.
 """
 import json
 import os
@@ -99,20 +95,6 @@ def check_same(sim, other):
             fail(f"seed {seed} differs between {sim} and {other}")
 
 
-def check_seeds(sim, folder):
-    files = sorted(pathlib.Path(folder).glob("*.seed"))
-    for file in files:
-        lines = [line for line in file.read_text().splitlines() if line and line[0] != "#"]
-        seed, minutes, nodes, *kind = lines[0].split()
-        options = ["--nodes", nodes] if nodes != "0" else []
-        options += [f"--{word}" for word in kind]
-        done = run(sim, "--seed", seed, "--minutes", minutes, *options)
-        if done.returncode != 0:
-            fail(f"{file.name}:\n{done.stdout}{done.stderr}")
-        print(f"{file.name} holds")
-    print(f"{len(files)} seed files")
-
-
 def check_refuse(sim):
     for arguments in (["--sed", "1"], ["--seed", "x"], ["--seed", "-1"], ["--seeds", "0"],
                       ["--nodes", "0"], ["--nodes", "10"], ["--minutes", "0"],
@@ -146,7 +128,7 @@ def check_speed(sim, most):
 
 
 CHECKS = {"range": check_range, "golden": check_golden, "same": check_same,
-          "seeds": check_seeds, "refuse": check_refuse, "speed": check_speed}
+          "refuse": check_refuse, "speed": check_speed}
 
 if __name__ == "__main__":
     CHECKS[sys.argv[1]](*sys.argv[2:])

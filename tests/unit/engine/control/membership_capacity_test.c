@@ -370,6 +370,58 @@ static void full_blocks_make_room_for_a_class_that_grows(void **state)
     sim_end(sim);
 }
 
+/* The first layout gave the last member more replicas than it may join. */
+static void a_first_chain_does_not_wait_for_a_member_without_memory(void **state)
+{
+    (void)state;
+    struct sim *sim = begin_by_blocks(4, BLOCKS);
+    fill_to(sim, 50);
+    for (uint32_t i = 0; i < 4; i++) {
+        struct state *known = &sim->node[i].control->membership->state;
+        known->member[3].capacity = 4;
+        known->changes++;
+    }
+    sim_run(sim, 100 * MS);
+    struct steps steps = {.m = sim->node[sim_leader(sim)].control->membership};
+    const struct state_chain *chain = &steps.m->state.chain[SIM_PARTS - 1];
+    steps_add(&steps, COMMAND_LEAVER, SIM_PARTS - 1, 3, 0);
+    assert_true(steps_propose(&steps));
+    (void)SIM_UNTIL(sim, chain->length == 1, 100 * MS);
+    (void)SIM_UNTIL(sim, chain->length == 2, 1000 * MS);
+    sim_end(sim);
+}
+
+static void a_class_on_one_member_does_not_keep_other_heads_uneven(void **state)
+{
+    (void)state;
+    const struct ring_class wanted = {.partitions = 1,
+        .replicas = 1,
+        .hash = TORC_HASH_SHA1,
+        .min_members = 1,
+        .kv_blocks = 2 * BLOCKS};
+    struct sim *sim = sim_begin(1, 1, 3, 3);
+    const char *why;
+    uint16_t number;
+    for (uint32_t i = 0; i < 3; i++)
+        sim->node[i].blocks = i == 0 ? 8 * BLOCKS : BLOCKS;
+    sim_boot(sim);
+    (void)SIM_UNTIL(sim, sim_balanced(sim, 1), 2000 * MS);
+    struct membership *m = sim->node[0].control->membership;
+    m->config.slots += SIM_MORE;
+    m->capacity.news = 0; /* it looks at the members again */
+    (void)SIM_UNTIL(sim, class_choose(m, &wanted, "kv", &number, &why) != CLASS_PENDING, 1000 * MS);
+    assert_int_equal(m->state.classes, 2);
+    add(sim, 1);
+    add(sim, 2);
+    sim_run(sim, 2000 * MS);
+    unsigned heads[3] = {0};
+    for (uint32_t p = 0; p < SIM_PARTS; p++)
+        heads[state_replicas(&m->state, p)[0].member]++;
+    for (uint32_t i = 0; i < 3; i++)
+        assert_in_range(heads[i], SIM_PARTS / 3, SIM_PARTS / 3 + 1);
+    sim_end(sim);
+}
+
 TEST_GROUP(membership_capacity)
 {
     const struct CMUnitTest tests[] = {
@@ -386,6 +438,8 @@ TEST_GROUP(membership_capacity)
         cmocka_unit_test(half_full_blocks_leave_room_for_a_class),
         cmocka_unit_test(full_blocks_make_room_for_a_class),
         cmocka_unit_test(full_blocks_make_room_for_a_class_that_grows),
+        cmocka_unit_test(a_first_chain_does_not_wait_for_a_member_without_memory),
+        cmocka_unit_test(a_class_on_one_member_does_not_keep_other_heads_uneven),
     };
     return GROUP_RUN(tests);
 }

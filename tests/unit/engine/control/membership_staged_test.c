@@ -4,6 +4,7 @@
  */
 #include "engine/control/admin/admin.h"
 #include "engine/control/leader/leader.h"
+#include "engine/control/peers/peers.h"
 #include "tests/harness/group.h"
 #include "tests/unit/engine/control/membership_story.h"
 
@@ -218,6 +219,51 @@ static void a_look_changes_nothing(void **unused)
     sim_end(sim);
 }
 
+static void a_plan_shows_a_leaver_at_the_end_of_a_short_chain(void **unused)
+{
+    (void)unused;
+    struct sim *sim = sim_begin(1, 2, 2, 3);
+    struct plan_chain planned[SIM_PARTS];
+    struct plan_report report;
+    sim_boot(sim);
+    (void)SIM_UNTIL(sim, sim_balanced(sim, 2), 2000 * MS);
+    struct membership *m = leader_of(sim);
+    m->state.chain[0].leaver = 1; /* the head */
+    (void)leader_target_of(m, m->state.member, planned, &report);
+    assert_int_equal(planned[0].length, 2);
+    assert_int_equal(planned[0].member[1], state_replicas(&m->state, 0)[0].member);
+    sim_end(sim);
+}
+
+static void count_unreported(void *by_target, const struct transfer_queued *transfer)
+{
+    assert_int_not_equal(transfer->why, TRANSFER_MOVES);
+    ((unsigned *)by_target)[transfer->target] += transfer->why == TRANSFER_NO_REPORT;
+}
+
+/* The only join that may run is that of a member which has not reported its disk. */
+static void transfers_behind_an_unreported_member_have_a_reason(void **unused)
+{
+    (void)unused;
+    struct sim *sim = sim_begin(1, 5, 5, 2);
+    unsigned by_target[SIM_MAX] = {0};
+    sim->on_disk = true;
+    sim_boot(sim);
+    (void)SIM_UNTIL(sim, sim_balanced(sim, 2), 2000 * MS);
+    struct membership *m = leader_of(sim);
+    const uint32_t leader = sim_leader(sim);
+    (void)SIM_UNTIL(sim, leader_plan_is_done(m), 1000 * MS);
+    m->config.joins = 1;
+    for (uint32_t i = 1; i < 5; i++)
+        peer_find(m, (leader + i) % 5 + 1)->kept.incarnation = 0;
+    m->state.member[(leader + 1) % 5].flags = STATE_DRAINING;
+    m->state.changes++;
+    assert_false(leader_plan_chains(m));
+    transfers_walk_queue(m, count_unreported, by_target);
+    assert_true(by_target[leader] > 0);
+    sim_end(sim);
+}
+
 TEST_GROUP(membership_staged)
 {
     const struct CMUnitTest tests[] = {
@@ -229,6 +275,8 @@ TEST_GROUP(membership_staged)
         cmocka_unit_test(a_member_that_stops_is_not_counted_on),
         cmocka_unit_test(a_plan_counts_on_the_quota_to_come),
         cmocka_unit_test(a_look_changes_nothing),
+        cmocka_unit_test(a_plan_shows_a_leaver_at_the_end_of_a_short_chain),
+        cmocka_unit_test(transfers_behind_an_unreported_member_have_a_reason),
     };
     return GROUP_RUN(tests);
 }
