@@ -61,7 +61,7 @@ if get_option('bench')
       env: {'MALLOC_PERTURB_': '0'}, suite: ['bench', 'guard'], timeout: 300)
   endif
 endif
-test('sim-range', python, args: [sim_replay, 'range', torc_sim, '15'], suite: 'sim', timeout: 180)
+test('sim-range', python, args: [sim_replay, 'range', torc_sim, '20'], suite: 'sim', timeout: 180)
 test('sim-disk', torc_sim, args: ['--disk', '--seeds', '8', '--minutes', '0.05'], suite: 'sim', timeout: 300)
 test('sim-digests', torc_sim, args: ['--digests', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)
 test('sim-scans', torc_sim, args: ['--scans', '--seeds', '15', '--minutes', '0.05'], suite: ['sim', 'long'], timeout: 300)
@@ -93,7 +93,7 @@ test('sim-trains', torc_sim, args: ['--trains', '--protect', 'sign', '--seeds', 
   timeout: 300)
 test('sim-golden', python, args: [sim_replay, 'golden', torc_sim], suite: 'sim', timeout: 60)
 test('sim-refuse', python, args: [sim_replay, 'refuse', torc_sim], suite: 'sim')
-test('sim-soak', python, args: [meson.project_source_root() / 'tools/soak', '0.0006', '--sim', torc_sim,
+test('sim-soak', python, args: [meson.project_source_root() / 'tools/soak', '1', '--runs', '2', '--sim', torc_sim,
   '--keep', meson.current_build_dir()], suite: 'sim', timeout: 60)
 test('mutants-listed', python, args: [files('mutants.py'), '--check'], suite: ['unit', 'house'])
 if get_option('mutants')

@@ -2,14 +2,13 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """What of the simulator's suite needs more than one run.
 
-usage: replay.py range TORC_SIM SECONDS     fixed seeds, then fresh ones, for so long of a processor's time
+usage: replay.py range TORC_SIM COUNT       so many fixed seeds, then as many fresh ones
        replay.py golden TORC_SIM [--record] same seed, same hash: twice, and as golden.txt says
        replay.py same TORC_SIM TORC_SIM     same seed, same hash, whoever compiled it and how
        replay.py refuse TORC_SIM            unknown names and numbers end with 2 and say which
        replay.py speed TORC_SIM MOST        no more instructions a call of --benchmark than MOST
 """
 import json
-import os
 import pathlib
 import re
 import secrets
@@ -19,8 +18,6 @@ import sys
 
 # A line a world: seed, minutes, hash of all its packets and outcomes.
 GOLDEN = pathlib.Path(__file__).parent / "golden.txt"
-FIXED = (1, 40)
-BATCH = 4
 
 
 def run(*command):
@@ -32,29 +29,18 @@ def fail(text):
     sys.exit(1)
 
 
-def worlds(sim, first, count, minutes, *options):
-    done = run(sim, "--seed", str(first), "--seeds", str(count), "--minutes", minutes, *options)
-    if done.returncode != 0:
-        fail(f"{done.stdout}{done.stderr}\nexit {done.returncode}: seeds {first} to "
-             f"{first + count - 1}, {minutes} minutes")
-    return done.stdout
-
-
-def processor_s():
-    """What all worlds so far took: a busy machine runs no fewer of them."""
-    used = os.times()
-    return used.children_user + used.children_system
-
-
-def check_range(sim, seconds):
-    print("fixed seeds:", worlds(sim, FIXED[0], FIXED[1], "0.05").strip())
-    start = secrets.randbits(48)
-    seed = start
-    print(f"fresh seeds from {start}")
-    while processor_s() < float(seconds):
-        worlds(sim, seed, BATCH, "0.1")
-        seed += BATCH
-    print(f"fresh seeds {start} to {seed - 1} held, of 0.1 minutes each")
+def check_range(sim, count):
+    for first in 1, secrets.randbits(48):
+        seeds = list(range(first, first + int(count)))
+        print(f"seeds {first} to {seeds[-1]}", flush=True)
+        done = run(sim, "--seed", str(first), "--seeds", count, "--minutes", "0.05", "--json")
+        if done.returncode != 0:
+            fail(f"{done.stdout}{done.stderr}\nexit {done.returncode}, with --minutes 0.05")
+        results = [json.loads(line) for line in done.stdout.splitlines()]
+        calls = sum(result["calls"] for result in results)
+        if [result["seed"] for result in results if result["held"]] != seeds or calls == 0:
+            fail(f"not all of them ran:\n{done.stdout}")
+        print(f"{len(results)} runs held, with {calls} calls")
 
 
 def hash_of(sim, seed, minutes):
