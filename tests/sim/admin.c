@@ -206,8 +206,7 @@ static void draw_order(struct admin *admin)
 {
     struct ring_bucket bucket;
     memcpy(&bucket, admin->word.bucket, sizeof bucket);
-    if (!admin->plan->orders || admin->word.verb != WIRE_VERB_BUCKET ||
-        !ring_bucket_evicts(&bucket))
+    if (admin->word.verb != WIRE_VERB_BUCKET || !ring_bucket_evicts(&bucket))
         return;
     bucket.order =
         prng_below(&admin->orders, 2) == 0 ? RING_ORDER_BY_AGE : RING_ORDER_EXPIRING_FIRST;

@@ -34,10 +34,8 @@ static void draw_skew(struct prng *prng, struct plan *plan)
 void crowds_draw(struct plan *plan, const struct plan_options *options, enum crowds_world kind)
 {
     struct prng prng = {plan->seed ^ 0xc20d5ull}, skew = {plan->seed ^ 0x5ce3ull};
-    const bool is_fresh = plan->seed >= PLAN_FRESH_SEEDS && !options->uniform;
-    if (options->crowds || (prng_below(&prng, 4) == 0 && is_fresh))
+    if (options->crowds || prng_below(&prng, 4) == 0)
         draw_crowd(&prng, plan);
-    if ((options->skew || (prng_below(&skew, 4) == 0 && is_fresh)) && kind == CROWDS_LIVE &&
-        plan->large == 0)
+    if ((options->skew || prng_below(&skew, 4) == 0) && kind == CROWDS_LIVE && plan->large == 0)
         draw_skew(&skew, plan);
 }

@@ -8,15 +8,13 @@
 #include "tests/harness/excuses.h"
 #include "tests/harness/tamper.h"
 
-#define MS             1000000ull
-#define PATIENCE_NS    (30000 * MS)
-/* Lower seeds show planted bugs, and stay the worlds that they were. */
-#define RECORDED_SEEDS 1000u
+#define MS          1000000ull
+#define PATIENCE_NS (30000 * MS)
 
 void sim_digests_draw(struct plan *plan, bool always)
 {
     struct prng prng = {plan->seed ^ 0xd16e41ull};
-    const bool compares = prng_below(&prng, 4) == 0 && plan->seed >= RECORDED_SEEDS;
+    const bool compares = prng_below(&prng, 4) == 0;
     if (compares || always)
         plan->world.compare_ns = (20 + prng_below(&prng, 400)) * MS;
 }

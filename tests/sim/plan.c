@@ -244,15 +244,13 @@ static void plan_for_scans(struct plan *plan)
 
 /*
  * One world in eight has a client that scans. Of those whose members come and go, one in five has
- * an operator who plans. Drawn apart; worlds of low seeds, which tests record, have them only on
- * request.
+ * an operator who plans. Drawn apart.
  */
 static void draw_onlookers(struct plan *plan, const struct plan_options *options)
 {
     struct prng prng = {plan->seed ^ 0x91a19dull};
-    const bool is_fresh = plan->seed >= PLAN_FRESH_SEEDS;
-    const bool scans = prng_below(&prng, 8) == 0 && is_fresh;
-    const bool plans = prng_below(&prng, 5) == 0 && is_fresh;
+    const bool scans = prng_below(&prng, 8) == 0;
+    const bool plans = prng_below(&prng, 5) == 0;
     plan->scans = scans || options->scans;
     if (plan->scans)
         plan_for_scans(plan);
@@ -296,10 +294,9 @@ static void draw_unequal(struct prng *prng, struct plan *plan, const struct plan
 static void draw_hardware(struct plan *plan, const struct plan_options *options)
 {
     struct prng prng = {plan->seed ^ 0x4a2d3a2eull};
-    const bool is_fresh = plan->seed >= PLAN_FRESH_SEEDS && !options->uniform;
-    const bool unequal = prng_below(&prng, 4) != 0 && is_fresh;
-    const bool trains = prng_below(&prng, 2) == 0 && is_fresh;
-    plan->world.memory_shrinks = plan->seed >= PLAN_SHRINK_SEEDS && is_fresh;
+    const bool unequal = prng_below(&prng, 4) != 0;
+    const bool trains = prng_below(&prng, 2) == 0;
+    plan->world.memory_shrinks = true;
     plan->world.cuts_trains = trains || options->trains;
     if (unequal || options->unequal)
         draw_unequal(&prng, plan, options);
@@ -314,9 +311,8 @@ static void draw_topology(struct plan *plan, const struct plan_options *options)
 {
     struct prng prng = {plan->seed ^ 0x5317c4ull};
     struct world_config *world = &plan->world;
-    const bool is_fresh = plan->seed >= PLAN_FRESH_SEEDS && !options->uniform;
-    const bool is_narrow = (prng_below(&prng, 5) == 0 && is_fresh) || options->topology;
-    const bool is_far = (prng_below(&prng, 2) == 0 && is_fresh) || options->topology;
+    const bool is_narrow = prng_below(&prng, 5) == 0 || options->topology;
+    const bool is_far = prng_below(&prng, 2) == 0 || options->topology;
     plan->long_pieces = is_far;
     if (is_narrow && !plan->careful) {
         world->port_mbit = 50u << prng_below(&prng, 5);
@@ -338,14 +334,12 @@ static void draw_topology(struct plan *plan, const struct plan_options *options)
  * In one world of four clients are behind NAT, and in one of four members have names and get other
  * addresses when they restart. One in eight has three racks, which are cut off in turn.
  */
-static void draw_addresses(struct plan *plan, const struct plan_options *options, bool is_fresh)
+static void draw_addresses(struct plan *plan, const struct plan_options *options)
 {
     struct prng prng = {plan->seed ^ 0xadd2e55e5ull};
     struct world_config *world = &plan->world;
     const bool nat = prng_below(&prng, 4) == 0, moves = prng_below(&prng, 4) == 0;
     const bool racks = prng_below(&prng, options->addresses ? 3 : 8) == 0;
-    if (!is_fresh && !options->addresses)
-        return;
     if ((nat || options->addresses) && world->older == 0)
         world->nat = draw(&prng, 1, (1u << plan->clients) - 1);
     if (moves || options->addresses) {
@@ -366,12 +360,11 @@ static void draw_addresses(struct plan *plan, const struct plan_options *options
 static void draw_workloads(struct plan *plan, const struct plan_options *options)
 {
     struct prng prng = {plan->seed ^ 0x3041c10adull};
-    const bool may = plan->seed >= PLAN_WORKLOAD_SEEDS && !options->uniform;
     const bool transactions = prng_below(&prng, 6) == 0, watches = prng_below(&prng, 8) == 0;
     const bool tables = prng_below(&prng, 12) == 0;
-    plan->transactions = options->transactions || (may && transactions);
-    plan->watches = options->watches || (may && watches);
-    plan->tables = options->tables || (may && tables);
+    plan->transactions = options->transactions || transactions;
+    plan->watches = options->watches || watches;
+    plan->tables = options->tables || tables;
 }
 
 struct plan plan_draw(uint64_t seed, const struct plan_options *options)
@@ -386,16 +379,13 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
     crowds_draw(&plan, options, is_rough(seed, options) ? CROWDS_ROUGH : CROWDS_LIVE);
     buckets_draw(&plan);
     sim_digests_draw(&plan, options->digests);
-    const bool is_fresh = seed >= PLAN_FRESH_SEEDS && !options->uniform;
-    plan.orders = is_fresh;
-    if (is_fresh)
-        draw_mtu(&plan);
-    settings_draw(&plan, options->settings, is_fresh && !is_rough(seed, options));
+    draw_mtu(&plan);
+    settings_draw(&plan, options->settings, !is_rough(seed, options));
     /* fate.c cannot take back a division, as a forced election may. */
     const bool may_divide = !is_rough(seed, options) && !options->recover;
-    divides_draw(&plan, options->divides && may_divide, is_fresh && may_divide);
-    upgrades_draw(&plan, options->upgrades, !options->transactions && !options->tables && is_fresh);
-    draw_addresses(&plan, options, is_fresh);
+    divides_draw(&plan, options->divides && may_divide, may_divide);
+    upgrades_draw(&plan, options->upgrades, !options->transactions && !options->tables);
+    draw_addresses(&plan, options);
     if (options->recover)
         disaster_draw(&plan);
     draw_workloads(&plan, options);

@@ -7,10 +7,7 @@
 
 #include "tests/harness/world.h"
 
-#define PLAN_BUCKETS        3u
-#define PLAN_FRESH_SEEDS    10000u        /* tests record lower seeds, whose worlds must stay */
-#define PLAN_WORKLOAD_SEEDS 9500000000ull /* likewise: from here on, seeds draw workloads */
-#define PLAN_SHRINK_SEEDS   9510000000ull /* likewise: nodes on disk may restart with less memory */
+#define PLAN_BUCKETS 3u
 
 /* A bucket that an operator makes while the world goes on. */
 struct plan_bucket {
@@ -40,7 +37,6 @@ struct plan {
     bool settings;                /* the operator changes replicas and on_loss, */
     bool moves_to_disk;           /* and durability */
     uint32_t divides;             /* the operator divides partitions, up to so many times */
-    bool orders;                  /* the operator chooses between both orders of eviction */
     unsigned buckets;             /* beside the first; they have a third of the keys */
     struct plan_bucket bucket[PLAN_BUCKETS];
     bool scans;        /* a client more, which scans all the time */
@@ -106,7 +102,6 @@ struct plan_options {
     bool trains;       /* packets travel as trains, likewise */
     bool topology;     /* short queues and long round trips, where the world allows them */
     bool addresses;    /* they change, and clients are behind NAT */
-    bool uniform;      /* none of these is drawn: the worlds of older seed files */
     bool benchmark;    /* three nodes, 1,000 calls a second, no faults */
 };
 

@@ -31,7 +31,7 @@ static void usage(FILE *out)
 {
     fputs(
         "usage: torc-sim --seed N [--seeds K] [--nodes M] [--minutes V] [--disk] [--scans]\n"
-        "                [--digests] [--plans] [--unequal] [--trains] [--uniform] [--trace] "
+        "                [--digests] [--plans] [--unequal] [--trains] [--trace] "
         "[--json]\n"
         "                [--topology] [--protect HOW] [--mutant NAME] "
         "[--benchmark]\n"
@@ -44,16 +44,13 @@ static void usage(FILE *out)
         "  --scans       another client scans all buckets, again and again\n"
         "  --transactions  clients also run transactions and prepare branches\n"
         "  --history FILE  gets their history, for torc-check-history\n"
-        "  --plans       another operator plans changes and limits transfers; from seed 10000\n"
-        "                on, some worlds have these two anyway\n"
+        "  --plans       another operator plans changes and limits transfers\n"
         "  --digests     replicas are compared, and one is damaged; else in a quarter of the "
         "worlds\n"
         "  --unequal     nodes differ in workers and memory, and change when they restart\n"
-        "  --trains      packets are joined and cut by the drivers' code for trains; from seed\n"
-        "                10000 on, many worlds have these two anyway\n"
+        "  --trains      packets are joined and cut by the drivers' code for trains\n"
         "  --topology    a switch with short queues, and two sites, where the timers allow it\n"
         "  --addresses   members get other addresses, and clients are behind NAT\n"
-        "  --uniform     no world has these four anyway: older seed files have it\n"
         "  --crowds      more clients than windows, and nodes differ in their memory for sessions\n"
         "  --skew        keys gather in a few partitions, which borrow memory\n"
         "  --settings    an operator changes replicas, durability and on_loss\n"
@@ -61,11 +58,9 @@ static void usage(FILE *out)
         "  --tables      the clients also use a table, and build its indexes\n"
         "  --watches     the clients also publish, watch, push and pop\n"
         "  --divides     an operator divides partitions\n"
-        "  --upgrades    nodes run two releases, and the level rises if they let it; from seed\n"
-        "                10000 on, a quarter of the worlds have that anyway\n"
+        "  --upgrades    nodes run two releases, and the level rises if they let it\n"
         "  --protect HOW offer, sign or encrypt: all packets; changes: by key files that change\n"
         "                all the time. A stranger sends recorded packets again\n"
-        "  --live        accepted, and changes nothing: older seed files have it\n"
         "  --trace       tell every frame and event\n"
         "  --json        one JSON object a line\n"
         "  --mutant NAME run with that planted bug (a build with -Dmutants=true)\n"
@@ -217,8 +212,6 @@ static void print_failure(uint64_t seed, const struct options *options, const st
         printf(" --topology");
     if (options->run.plan.addresses)
         printf(" --addresses");
-    if (options->run.plan.uniform)
-        printf(" --uniform");
     if (options->protect != NULL)
         printf(" --protect %s", options->protect);
     if (options->run.plan.nodes > 0)
@@ -339,7 +332,6 @@ enum {
     OPTION_JSON,
     OPTION_MUTANT,
     OPTION_BENCHMARK,
-    OPTION_LIVE,
     OPTION_DISK,
     OPTION_SCANS,
     OPTION_TRANSACTIONS,
@@ -358,7 +350,6 @@ enum {
     OPTION_TRAINS,
     OPTION_TOPOLOGY,
     OPTION_ADDRESSES,
-    OPTION_UNIFORM,
     OPTION_PROTECT,
     OPTION_HELP
 };
@@ -440,9 +431,6 @@ static int take_plan_flag(struct plan_options *plan, int option)
     case OPTION_TOPOLOGY:
         plan->topology = true;
         return 0;
-    case OPTION_UNIFORM:
-        plan->uniform = true;
-        return 0;
     default:
         usage(stderr);
         return 2;
@@ -482,8 +470,6 @@ static int take_option(struct options *options, int option, const char *text)
     case OPTION_BENCHMARK:
         options->run.plan.benchmark = options->run.no_checks = true;
         return 0;
-    case OPTION_LIVE:
-        return 0; /* every world is one */
     case OPTION_PROTECT:
         return take_protect(options, text);
     case OPTION_HELP:
@@ -507,15 +493,14 @@ int main(int argc, char **argv)
         {"seeds", 1, NULL, OPTION_SEEDS}, {"nodes", 1, NULL, OPTION_NODES},
         {"minutes", 1, NULL, OPTION_MINUTES}, {"trace", 0, NULL, OPTION_TRACE},
         {"json", 0, NULL, OPTION_JSON}, {"mutant", 1, NULL, OPTION_MUTANT},
-        {"benchmark", 0, NULL, OPTION_BENCHMARK}, {"live", 0, NULL, OPTION_LIVE},
-        {"disk", 0, NULL, OPTION_DISK}, {"transactions", 0, NULL, OPTION_TRANSACTIONS},
-        {"history", 1, NULL, OPTION_HISTORY}, {"scans", 0, NULL, OPTION_SCANS},
-        {"plans", 0, NULL, OPTION_PLANS}, {"protect", 1, NULL, OPTION_PROTECT},
-        {"digests", 0, NULL, OPTION_DIGESTS}, {"crowds", 0, NULL, OPTION_CROWDS},
-        {"skew", 0, NULL, OPTION_SKEW}, {"settings", 0, NULL, OPTION_SETTINGS},
-        {"divides", 0, NULL, OPTION_DIVIDES}, {"upgrades", 0, NULL, OPTION_UPGRADES},
-        {"unequal", 0, NULL, OPTION_UNEQUAL}, {"trains", 0, NULL, OPTION_TRAINS},
-        {"topology", 0, NULL, OPTION_TOPOLOGY}, {"uniform", 0, NULL, OPTION_UNIFORM},
+        {"benchmark", 0, NULL, OPTION_BENCHMARK}, {"disk", 0, NULL, OPTION_DISK},
+        {"transactions", 0, NULL, OPTION_TRANSACTIONS}, {"history", 1, NULL, OPTION_HISTORY},
+        {"scans", 0, NULL, OPTION_SCANS}, {"plans", 0, NULL, OPTION_PLANS},
+        {"protect", 1, NULL, OPTION_PROTECT}, {"digests", 0, NULL, OPTION_DIGESTS},
+        {"crowds", 0, NULL, OPTION_CROWDS}, {"skew", 0, NULL, OPTION_SKEW},
+        {"settings", 0, NULL, OPTION_SETTINGS}, {"divides", 0, NULL, OPTION_DIVIDES},
+        {"upgrades", 0, NULL, OPTION_UPGRADES}, {"unequal", 0, NULL, OPTION_UNEQUAL},
+        {"trains", 0, NULL, OPTION_TRAINS}, {"topology", 0, NULL, OPTION_TOPOLOGY},
         {"recover", 0, NULL, OPTION_RECOVER}, {"addresses", 0, NULL, OPTION_ADDRESSES},
         {"help", 0, NULL, OPTION_HELP}, {"tables", 0, NULL, OPTION_TABLES},
         {"watches", 0, NULL, OPTION_WATCHES}, {NULL, 0, NULL, 0}};
