@@ -24,6 +24,8 @@ struct watched {
     uint64_t mark;     /* changes with its progress */
     uint64_t moved_ns; /* when that changed last */
     uint64_t named_ns; /* when it last moved, or had a reason that may be true */
+    uint64_t round_ns; /* when the tail's last round of MTU probes ends, */
+    uint32_t rounds;   /* and how many were excused */
     bool counted;      /* as a stall */
     uint8_t leaver;    /* as in struct state_chain, at the last change of the state */
 };
@@ -264,9 +266,9 @@ static bool network_is_sound(const struct plan *plan)
            plan->cut_every_ns + plan->sever_every_ns + plan->clock_every_ns == 0;
 }
 
-/* True while the tail searches for the MTU of the path to its joiner, which drops its packets. */
-static bool exceeds_path_mtu(
-    const struct transfer_rules *rules, uint32_t place, struct ring_replica tail)
+/* True while the tail searches for the MTU of the path to its joiner, which drops its packets. The
+ * search under way may have begun too early, but the next one must succeed. */
+static bool exceeds_path_mtu(struct transfer_rules *rules, uint32_t place, struct ring_replica tail)
 {
     const struct state *state = fate_state(rules->fate);
     const struct node *node = world_node(rules->world, state->member[tail.member].id);
@@ -277,8 +279,14 @@ static bool exceeds_path_mtu(
     const uint32_t vnode = vnode_of(set, state, place);
     const uint32_t link =
         vnode != VNODE_NONE ? set->chains.chain[vnode].link[CHAIN_DOWN] : CHAIN_NO_LINK;
-    return link != CHAIN_NO_LINK && set->chains.link[link].is_probed &&
-           set->chains.link[link].packet_bytes + WIRE_IP_UDP_BYTES > mtu;
+    if (link == CHAIN_NO_LINK || !set->chains.link[link].is_probed ||
+        set->chains.link[link].packet_bytes + WIRE_IP_UDP_BYTES <= mtu)
+        return false;
+    struct watched *watched = &rules->chain[place];
+    const uint64_t round_ns = node->worker[tail.worker]->path[link].search.due_ns;
+    watched->rounds += watched->round_ns != round_ns;
+    watched->round_ns = round_ns;
+    return watched->rounds <= 2 * MTU_ROUNDS;
 }
 
 static void look_at_running(struct transfer_rules *rules, const struct state *state, uint32_t place)
@@ -294,9 +302,11 @@ static void look_at_running(struct transfer_rules *rules, const struct state *st
     if (mark != watched->mark)
         *watched = (struct watched){
             .mark = mark, .moved_ns = now_ns, .named_ns = now_ns, .leaver = watched->leaver};
-    const bool loses = !network_is_sound(rules->plan) ||
-                       EXCUSED(transfer_seeks_mtu, exceeds_path_mtu(rules, place, tail[0]));
-    if (why != TRANSFER_MOVES && (why != TRANSFER_NO_ANSWER || loses))
+    if (why != TRANSFER_NO_ANSWER)
+        watched->rounds = 0;
+    if (why != TRANSFER_MOVES &&
+        (why != TRANSFER_NO_ANSWER || !network_is_sound(rules->plan) ||
+            EXCUSED(transfer_seeks_mtu, exceeds_path_mtu(rules, place, tail[0]))))
         watched->named_ns = now_ns;
     if (now_ns - watched->named_ns > UNNAMED_NS + 6 * rules->plan->world.far_ns)
         broken(rules,
