@@ -58,13 +58,6 @@ static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "formats are little-end
 #define WIRE_MTU_MIN      1280u
 #define WIRE_MTU_FULL     (WIRE_LENGTH_MAX + WIRE_IP_UDP_BYTES) /* 1476 takes every packet */
 
-/* Returns the packet_bytes (wire_start) for a path with that MTU, a multiple of 8. */
-static inline uint32_t wire_mtu_packet_bytes(uint32_t mtu)
-{
-    const uint32_t bytes = (mtu - WIRE_IP_UDP_BYTES + WIRE_AUTH_BYTES) & ~(WIRE_ALIGN - 1);
-    return bytes < WIRE_PACKET_BYTES ? bytes : WIRE_PACKET_BYTES;
-}
-
 /* Returns the longest UDP payload to send over an interface with that MTU, a multiple of 8. An MTU
  * of 0 is not known, and counts as 1500. */
 static inline uint32_t wire_interface_packet_bytes(uint32_t mtu)
