@@ -115,9 +115,32 @@ static void test_nothing_runs_behind_a_quit(void **state)
     clear(table);
 }
 
+/* Two calls that are under way together may read in either order. */
+static void test_no_read_overtakes_an_earlier_one(void **state)
+{
+    (void)state;
+    static const struct {
+        enum door_order order;
+        const char *requests;
+        uint32_t calls[3]; /* under way in each round trip */
+    } cases[] = {{DOOR_ORDER_CONNECTION, "GET a\r\nGET b\r\n", {1, 1, 0}},
+        {DOOR_ORDER_CONNECTION, "GET a\r\nGET b\r\nGET a\r\nGET c\r\n", {1, 0, 0}},
+        {DOOR_ORDER_KEY, "GET a\r\nGET b\r\nGET a\r\n", {2, 1, 0}}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct table *table = lay_with(cases[i].order, "", 16 << 20);
+        assert_true(push(table, cases[i].requests));
+        assert_int_equal(table->door.writers, 0);
+        for (size_t round = 0; round < 3; round++)
+            assert_int_equal(played_step(true), cases[i].calls[round]);
+        check_start(table, "", "$-1\r\n$-1\r\n");
+        clear(table);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_no_read_overtakes_an_earlier_one),
         cmocka_unit_test(test_a_pipeline_may_be_sent_whole),
         cmocka_unit_test(test_a_client_that_never_reads_leaves_half_of_the_memory),
         cmocka_unit_test(test_nothing_runs_behind_a_quit),

@@ -126,9 +126,25 @@ static void test_a_write_outlives_its_login(void **state)
     clear(table);
 }
 
+static void test_no_call_of_a_table_overtakes_its_unknown_write(void **state)
+{
+    (void)state;
+    struct table *table = lay_settling();
+    check(table, "TABLE.CREATE t SHARDS 1\r\nTABLE.CREATE u SHARDS 1\r\n", "+OK\r\n+OK\r\n");
+    leave_unknown(table, "TABLE.INSERTONE t '{\"_id\":\"a\"}'\r\n");
+    check(table, "TABLE.FINDONE t\r\n", HELD);
+    check(table, "TABLE.DELETE t {}\r\n", HELD);
+    check(table, "TABLE.COUNT u\r\n", ":0\r\n");
+    played_decide();
+    check(table, "TABLE.COUNT t\r\n", ":1\r\n");
+    assert_int_equal(table->door.unsettled.count, 0);
+    clear(table);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_no_call_of_a_table_overtakes_its_unknown_write),
         cmocka_unit_test(test_later_commands_wait_for_every_kind_of_write),
         cmocka_unit_test(test_other_keys_go_on),
         cmocka_unit_test(test_deadlines_hold_while_unsettled_writes_take_all_calls),

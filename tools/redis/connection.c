@@ -352,14 +352,13 @@ static bool shares_key(const struct command *one, const struct command *other)
 
 static bool may_begin(const struct connection *connection, const struct command *command)
 {
-    if (connection->running == 0 || (!is_write(command) && connection->writing == 0))
+    if (connection->running == 0)
         return true;
     if (connection->door->settings->order != DOOR_ORDER_KEY ||
         (command->kind->flags & COMMAND_ALONE) != 0)
         return false;
     for (const struct command *i = connection->first; i != command; i = i->next)
-        if (i->state == COMMAND_RUNNING && (is_write(i) || is_write(command)) &&
-            shares_key(i, command))
+        if (i->state == COMMAND_RUNNING && shares_key(i, command))
             return false;
     return true;
 }
@@ -392,14 +391,14 @@ static void count_ended(struct connection *connection, bool writes)
     work(connection);
 }
 
-void connection_list_begun(struct connection *connection)
+void connection_list_begun(struct connection *connection, bool writes)
 {
-    count_begun(connection, true, true);
+    count_begun(connection, writes, true);
 }
 
 void connection_list_ended(struct connection *connection)
 {
-    count_ended(connection, true);
+    count_ended(connection, connection->writing != 0);
 }
 
 static bool begins_list(struct connection *connection)

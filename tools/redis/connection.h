@@ -192,7 +192,7 @@ struct command *command_part(struct command *parent, const struct command_kind *
     struct words words, void (*answered)(struct command *part));
 
 /* A list of pipeline.h begins, or has ended. */
-void connection_list_begun(struct connection *connection);
+void connection_list_begun(struct connection *connection, bool writes);
 void connection_list_ended(struct connection *connection);
 
 /* Sends bytes that no request has asked for, behind all answers that are whole. False: there is no

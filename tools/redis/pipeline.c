@@ -7,7 +7,8 @@
 #include "tools/redis/connection.h"
 
 /* A list over several partitions takes two round trips, and three times the work of plain calls.
- * That pays for some commands, and only while few connections write: many fill packets anyway. */
+ * That pays for some commands, and for writes only while few connections write: many fill packets
+ * anyway. */
 #define COMMANDS_MIN 4u
 #define WRITERS_MAX  8u
 #define ACTIONS_MAX  256u
@@ -15,22 +16,21 @@
 
 static bool may_join(const struct command *command)
 {
-    return command != NULL && command->kind != NULL && command->kind->plan != NULL &&
-           command->kind->run == NULL && !command->is_single &&
-           (command->kind->flags & COMMAND_TWO_DATABASES) == 0;
+    if (command == NULL || command->kind == NULL || command->kind->plan == NULL ||
+        command->kind->run != NULL || command->is_single ||
+        (command->kind->flags & COMMAND_TWO_DATABASES) != 0)
+        return false;
+    const struct door *door = command->connection->door;
+    return (command->kind->flags & COMMAND_WRITE) == 0 ||
+           (door->writers < WRITERS_MAX && door->lanes.insisting == 0);
 }
 
-/* Reads alone run together anyway. */
 static bool looks_worthwhile(const struct connection *connection)
 {
-    const struct door *door = connection->door;
-    uint32_t commands = 0, flags = 0;
-    for (const struct command *i = connection->waiting; may_join(i); i = i->next) {
-        flags |= i->kind->flags;
-        if (++commands >= COMMANDS_MIN && (flags & COMMAND_WRITE) != 0)
-            return door->writers < WRITERS_MAX && door->lanes.insisting == 0 &&
-                   !door_lacks_lists(door);
-    }
+    uint32_t commands = 0;
+    for (const struct command *i = connection->waiting; may_join(i); i = i->next)
+        if (++commands >= COMMANDS_MIN)
+            return !door_lacks_lists(connection->door);
     return false;
 }
 
@@ -84,7 +84,7 @@ static size_t bytes_of(const struct plan *plan)
 bool pipeline_begin(struct connection *connection)
 {
     struct command *first = connection->waiting, *end = first;
-    uint32_t commands = 0, actions = 0;
+    uint32_t commands = 0, actions = 0, flags = 0;
     size_t bytes = 0;
     uint16_t bucket;
     if (!looks_worthwhile(connection) ||
@@ -103,6 +103,7 @@ bool pipeline_begin(struct connection *connection)
             (bytes += bytes_of(&end->plan)) > BYTES_MAX)
             break;
         actions += end->plan.actions;
+        flags |= end->kind->flags;
         commands++;
     }
     struct torc_action *action = NULL;
@@ -122,7 +123,7 @@ bool pipeline_begin(struct connection *connection)
         i->state = COMMAND_RUNNING;
     }
     connection->waiting = end;
-    connection_list_begun(connection);
+    connection_list_begun(connection, (flags & COMMAND_WRITE) != 0);
     task_submit(&first->task);
     return true;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The commands of a connection take effect in their order, so a write waits for those before it.
+ * The commands of a connection take effect in their order, so each waits for those before it.
  * Consecutive commands of one round each keep that order if they travel as one list.
  */
 #ifndef REDIS_PIPELINE_H

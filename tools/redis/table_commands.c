@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/base/assert.h"
+#include "engine/wire/actions.h"
 #include "lib/table/name.h"
 #include "lib/table/store.h"
 #include "tools/redis/commands.h"
@@ -18,7 +19,7 @@
 
 struct table_handles {
     struct door *door;
-    struct torc_client *client;
+    struct login *login;
     uint64_t uses;
     struct handle {
         struct torc_table *table;
@@ -28,18 +29,78 @@ struct table_handles {
     } handle[HANDLES];
 };
 
+/* A list of a table's call, until it is settled. */
+struct sent_list {
+    const struct table_handles *handles;
+    torc_acted_callback callback; /* NULL: it has reported an unknown outcome */
+    void *context;
+    struct unsettled unsettled;
+    uint32_t writes;
+    struct torc_action write[]; /* with only their keys, whose bytes follow */
+};
+
+static struct sent_list *sent_list_create(const struct torc_list *list)
+{
+    size_t bytes = sizeof(struct sent_list);
+    for (size_t i = 0; i < list->count; i++)
+        if (wire_action_writes(&list->action[i]))
+            bytes += sizeof(struct torc_action) + list->action[i].key.bytes;
+    struct sent_list *sent = calloc(1, bytes);
+    for (size_t i = 0; sent != NULL && i < list->count; i++) {
+        const struct torc_action *action = &list->action[i];
+        if (!wire_action_writes(action))
+            continue;
+        bytes -= action->key.bytes;
+        const void *key = memcpy((uint8_t *)sent + bytes, action->key.data, action->key.bytes);
+        sent->write[sent->writes++] = (struct torc_action){
+            .verb = TORC_DO_PUT, .bucket = action->bucket, .key = {key, action->key.bytes}};
+    }
+    return sent;
+}
+
+static void sent_list_ended(void *context, const struct torc_acted *acted)
+{
+    struct sent_list *sent = context;
+    const torc_acted_callback callback = sent->callback;
+    struct login *login = callback != NULL ? sent->handles->login : sent->unsettled.login;
+    const struct torc_result result = {.outcome = acted->outcome, .status = acted->status};
+    const bool goes_on = sent->writes != 0 && unsettled_goes_on(login, &result);
+    sent->callback = NULL;
+    if (callback != NULL) {
+        if (goes_on)
+            unsettled_begin_list(
+                &sent->unsettled, sent->handles->door, login, sent->write, sent->writes);
+        callback(sent->context, acted);
+    } else if (!goes_on) {
+        unsettled_end(&sent->unsettled);
+    }
+    if (!goes_on)
+        free(sent);
+}
+
 static int store_act(void *context, struct torc_transaction *tx, const struct torc_list *list,
     torc_acted_callback callback, void *callback_context)
 {
     const struct table_handles *handles = context;
     (void)tx;
-    return torc_client_act(handles->client, list, callback, callback_context);
+    if (unsettled_holds(handles->door, handles->login, list->action, (uint32_t)list->count))
+        return -TORC_EAGAIN;
+    struct sent_list *sent = sent_list_create(list);
+    if (sent == NULL)
+        return -TORC_ENOMEM;
+    sent->handles = handles;
+    sent->callback = callback;
+    sent->context = callback_context;
+    const int error = torc_client_act(handles->login->client, list, sent_list_ended, sent);
+    if (error != 0)
+        free(sent);
+    return error;
 }
 
 static bool store_bucket(void *context, uint16_t id, struct torc_bucket_info *info)
 {
     const struct table_handles *handles = context;
-    for (uint32_t i = 0; torc_client_bucket_info(handles->client, i, info) == 0; i++)
+    for (uint32_t i = 0; torc_client_bucket_info(handles->login->client, i, info) == 0; i++)
         if (info->id == id)
             return true;
     return false;
@@ -68,7 +129,7 @@ static int handle_find(const struct command *command, const char *name, struct t
     struct table_handles *handles = login->tables;
     struct handle *oldest = handles->handle;
     handles->door = door;
-    handles->client = login->client;
+    handles->login = login;
     for (struct handle *handle = oldest; handle < handles->handle + HANDLES; handle++) {
         if (handle->table != NULL && handle->bucket == command->bucket &&
             strcmp(handle->name, name) == 0) {
@@ -212,6 +273,9 @@ static void reply_fault(struct command *command, const struct torc_table_result 
             (unsigned long long)result->count);
     } else if (result->error == -TORC_EINUSE) {
         reply_error(reply, "DUPLICATE %s", result->message);
+    } else if (result->error == -TORC_EAGAIN &&
+               unsettled_in_bucket(command->connection->door, command->bucket)) {
+        reply_error(reply, ERROR_UNSETTLED);
     } else if (result->error == -TORC_EAGAIN || result->status == TORC_STATUS_CHANGED) {
         reply_error(reply, "TRYAGAIN %s", result->message);
     } else if (result->error == -TORC_ETIMEDOUT ||

@@ -226,7 +226,8 @@ static bool try_to_submit(struct task *task)
     struct door *door = task->command->connection->door;
     const uint64_t deadline_ns =
         task->give_up_ns != 0 ? task->give_up_ns : task->command->deadline_ns;
-    task->is_held = unsettled_holds(task->command, task->action, task->count);
+    task->is_held =
+        unsettled_holds(door, task->command->connection->login, task->action, task->count);
     if (deadline_ns <= door->now_ns) {
         refuse(task, TORC_STATUS_TIMED_OUT);
         return true;

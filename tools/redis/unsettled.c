@@ -14,9 +14,9 @@ static uint64_t hash_of(const struct torc_action *action)
     return XXH3_64bits(action->key.data, action->key.bytes);
 }
 
-static uint16_t partition_of(const struct command *command, const struct torc_action *action)
+static uint16_t partition_of(const struct login *login, const struct torc_action *action)
 {
-    struct torc_client *client = command->connection->login->client;
+    struct torc_client *client = login->client;
     uint32_t partition = 0;
     torc_client_use(client, action->bucket);
     (void)torc_client_locate(client, action->key.data, action->key.bytes, NULL, &partition);
@@ -31,19 +31,16 @@ bool unsettled_goes_on(const struct login *login, const struct torc_result *resu
            torc_client_settle(login->client, UINT64_MAX) == 0;
 }
 
-void unsettled_begin(struct unsettled *unsettled, struct command *command,
+void unsettled_begin_list(struct unsettled *unsettled, struct door *door, struct login *login,
     const struct torc_action *action, uint32_t count)
 {
-    struct door *door = command->connection->door;
     struct unsettled_table *table = &door->unsettled;
-    struct login *login = login_hold(command->connection->login);
     TORC_ASSERT(unsettled->command == NULL);
     *unsettled = (struct unsettled){.door = door,
-        .command = command,
-        .login = login,
+        .login = login_hold(login),
         .key = count != 0 ? malloc(count * sizeof *unsettled->key) : NULL,
-        .partition = count != 0 ? partition_of(command, action) : 0,
-        .all.bucket = command->bucket};
+        .partition = count != 0 ? partition_of(login, action) : 0,
+        .all.bucket = count != 0 ? action->bucket : 0};
     if (unsettled->key == NULL)
         LIST_INSERT_HEAD(&table->of_buckets, &unsettled->all, link);
     for (uint32_t i = 0; i < count && unsettled->key != NULL; i++) {
@@ -56,6 +53,15 @@ void unsettled_begin(struct unsettled *unsettled, struct command *command,
     table->count++;
     login->unsettled.all++;
     login->unsettled.of_partition[unsettled->partition]++;
+}
+
+void unsettled_begin(struct unsettled *unsettled, struct command *command,
+    const struct torc_action *action, uint32_t count)
+{
+    unsettled_begin_list(
+        unsettled, command->connection->door, command->connection->login, action, count);
+    unsettled->all.bucket = command->bucket;
+    unsettled->command = command;
     command->unsettled++;
 }
 
@@ -75,7 +81,7 @@ void unsettled_end(struct unsettled *unsettled)
     login->unsettled.all--;
     login->unsettled.of_partition[unsettled->partition]--;
     login_release(door, login);
-    if (--command->unsettled == 0 && command->connection == NULL)
+    if (command != NULL && --command->unsettled == 0 && command->connection == NULL)
         command_free(command);
 }
 
@@ -88,26 +94,26 @@ static bool has(const struct unsettled_key *list, uint16_t bucket, const uint64_
     return false;
 }
 
-static bool holds(const struct command *command, const struct torc_action *action)
+static bool holds(
+    const struct door *door, const struct login *login, const struct torc_action *action)
 {
-    const struct unsettled_table *table = &command->connection->door->unsettled;
-    const struct unsettled_counts *counts = &command->connection->login->unsettled;
+    const struct unsettled_table *table = &door->unsettled;
+    const struct unsettled_counts *counts = &login->unsettled;
     const uint64_t hash = hash_of(action);
     if (has(LIST_FIRST(&table->of_keys[hash % UNSETTLED_LISTS]), action->bucket, &hash) ||
         has(LIST_FIRST(&table->of_buckets), action->bucket, NULL))
         return true;
     return wire_action_writes(action) && counts->all >= UNSETTLED_MANY &&
-           counts->of_partition[partition_of(command, action)] != 0 && !MUTANT(unsettled_unlimited);
+           counts->of_partition[partition_of(login, action)] != 0 && !MUTANT(unsettled_unlimited);
 }
 
-bool unsettled_holds(
-    const struct command *command, const struct torc_action *action, uint32_t count)
+bool unsettled_holds(const struct door *door, const struct login *login,
+    const struct torc_action *action, uint32_t count)
 {
-    if (TORC_LIKELY(command->connection->door->unsettled.count == 0) ||
-        MUTANT(unknown_write_overtaken))
+    if (TORC_LIKELY(door->unsettled.count == 0) || MUTANT(unknown_write_overtaken))
         return false;
     for (uint32_t i = 0; i < count; i++)
-        if (holds(command, &action[i]))
+        if (holds(door, login, &action[i]))
             return true;
     return false;
 }

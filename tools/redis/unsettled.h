@@ -34,7 +34,8 @@ struct unsettled_key {
 /* A part of what the write needs. The command is not freed until the write is settled. */
 struct unsettled {
     struct door *door;
-    struct command *command; /* NULL: no write is unsettled here. Its connection may be gone */
+    struct command
+        *command; /* NULL: none has an unsettled write here. Its connection may be gone */
     struct login *login;
     struct unsettled_key *key; /* [keys] */
     uint32_t keys;
@@ -65,12 +66,16 @@ bool unsettled_goes_on(const struct login *login, const struct torc_result *resu
 void unsettled_begin(struct unsettled *unsettled, struct command *command,
     const struct torc_action *action, uint32_t count);
 
+/* The same for a list that needs the memory of no command. */
+void unsettled_begin_list(struct unsettled *unsettled, struct door *door, struct login *login,
+    const struct torc_action *action, uint32_t count);
+
 /* The write is settled. This may free the command, and `unsettled` with it. */
 void unsettled_end(struct unsettled *unsettled);
 
 /* True: the actions, which a command is about to submit, have to wait. */
-bool unsettled_holds(
-    const struct command *command, const struct torc_action *action, uint32_t count);
+bool unsettled_holds(const struct door *door, const struct login *login,
+    const struct torc_action *action, uint32_t count);
 
 /* True if any write of the bucket is unsettled. */
 bool unsettled_in_bucket(const struct door *door, uint16_t bucket);
