@@ -51,8 +51,8 @@ cluster:                      # the same on all nodes, with members in the same 
 memory:
   kv: 64MiB                   # default; for keys and values of this node; may differ between nodes. `torc check`
                               # shows what the node needs altogether
-  log: 16MiB                  # default; for each worker: writes that are still in progress. Another five
-                              # eighths of it keep the results of lists of actions
+  log: 16MiB                  # default; for each worker: writes that are still in progress. As much again
+                              # keeps the results of lists of actions
   sessions: 32MiB             # for clients that write, beyond cluster.sessions; default: enough for 2,700 in each
                               # partition, but at most 128MiB
   partitions: 0               # default; partitions that this node can hold of buckets with partitions of their own

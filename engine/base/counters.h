@@ -35,7 +35,7 @@
     X(rx_marked, "packets that a switch marked as congested (ECN)")                                \
     X(parked, "writes that arrived out of order and were kept")                                    \
     X(busy_window, "refused BUSY: too many writes of one partition in progress (cluster.window)")  \
-    X(busy_log, "refused BUSY: the log's memory is full (memory.log)")                             \
+    X(busy_log, "refused BUSY: the memory for entries or results is full (memory.log)")            \
     X(busy_parts, "refused BUSY: no buffer for another large value")                               \
     X(busy_draining, "refused BUSY: the node is stopping")                                         \
     X(drop_no_port, "dropped: sent from port 0, which cannot be answered")                         \

@@ -160,6 +160,8 @@ __attribute__((noinline)) void client_get_fragment(
         client_jumbo_failed(core, request); /* the node's port carries none */
     if (large->base != large->fragments)
         return;
+    if (request->operation == WIRE_OP_ANSWER)
+        client_results_release(core, request);
     struct client_result result = {.outcome = TORC_DONE,
         .status = TORC_STATUS_OK,
         .version = large->version,

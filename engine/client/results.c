@@ -49,6 +49,32 @@ static void fetched(void *context, const struct client_result *pieces)
     fetching->done(fetching->context, &result);
 }
 
+/* The packet is outside the window, since nothing answers it. If it is lost, the reservation
+ * expires. */
+void client_results_release(struct client_core *core, const struct client_request *answer)
+{
+    const struct client_fetching *fetching = answer->context;
+    const uint32_t bytes = sizeof(struct wire_request) + sizeof fetching->ticket;
+    const bool is_reserved = fetching->operation == WIRE_OP_COMMIT && fetching->argument != 0;
+    struct torc_tx *tx =
+        is_reserved && core->ring->chain_length[answer->partition] != 0 ? client_tx(core) : NULL;
+    if (tx == NULL)
+        return;
+    struct client_destination *head = &core->destinations[core->sessions[answer->partition].head];
+    struct wire_builder builder;
+    wire_start(&builder, tx->data, core->packet_bytes, client_packet_header(core, head));
+    struct wire_frame *frame = wire_add(&builder, WIRE_FRAME_READ, (uint32_t)sizeof *frame + bytes);
+    struct wire_request *wire = (struct wire_request *)(frame + 1);
+    client_name_partition(core, answer->partition, frame);
+    frame->flags = answer->level;
+    client_wire_read(core, answer, bytes, wire);
+    wire->argument = WIRE_ANSWER_RELEASE;
+    memcpy(wire + 1, &fetching->ticket, sizeof fetching->ticket);
+    wire_request_sign(wire);
+    tx->to = head->address;
+    tx->bytes = wire_seal(&builder, core->ring->cluster);
+}
+
 /* Makes the request a read that was never sent. */
 static void renew(struct client_core *core, struct client_request *request)
 {
@@ -174,6 +200,8 @@ void client_results_of_read(
         else
             ask_next_member(core, request, reply);
     } else if (reply->bytes == reply->total) {
+        if (request->operation == WIRE_OP_ANSWER)
+            client_results_release(core, request);
         end_with(core, request, reply, 0, reply->bytes);
     } else if (client_may_get_ticket(request) && reply->bytes == sizeof ticket) {
         memcpy(&ticket, reply + 1, sizeof ticket);

@@ -13,6 +13,9 @@ void client_results_of_write(
 void client_results_of_read(
     struct client_core *core, struct client_request *request, const struct wire_reply *reply);
 
+/* Call when an ANSWER has all the results: frees the room that the head has reserved for them. */
+void client_results_release(struct client_core *core, const struct client_request *answer);
+
 static inline bool client_may_get_ticket(const struct client_request *read)
 {
     return read->operation == WIRE_OP_LOOKUP || read->operation == WIRE_OP_DOUBTS;

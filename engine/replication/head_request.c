@@ -291,9 +291,10 @@ void head_request(struct vnode_set *set, uint32_t vnode, const struct wire_reque
     }
     if (!belongs)
         vnode_reply(set, caller, TORC_STATUS_WRONG_PARTITION, 0, 0);
-    else if (TORC_LIKELY(request->operation >= WIRE_OP_PUT) ||
-             lists_admit_write(set, vnode, request, caller))
+    else if (TORC_LIKELY(request->operation >= WIRE_OP_PUT))
         head_append(set, vnode, request, hash, position, caller);
+    else
+        lists_admit_write(set, vnode, request, hash, position, caller);
 }
 
 uint32_t head_find(struct vnode_set *set, const struct wire_frame *frame,

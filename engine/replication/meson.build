@@ -7,7 +7,7 @@ engine_sources += files('join/join_log.c', 'join/join_pace.c', 'join/join_source
   'join/joiner.c')
 engine_sources += files('journal/disk_format1.c', 'journal/disk_full.c', 'journal/durability_change.c', 'journal/durable.c',
   'journal/journal_heir.c', 'journal/journal_replay.c', 'journal/journal_snapshot.c', 'journal/journal_write.c')
-engine_sources += files('lists/answers.c', 'lists/lists_admit.c', 'lists/lists_apply.c', 'lists/lists_read.c',
+engine_sources += files('lists/answers.c', 'lists/write_results.c', 'lists/lists_admit.c', 'lists/lists_apply.c', 'lists/lists_read.c',
   'lists/resolver.c', 'lists/resolver_entries.c')
 engine_sources += files('operations/backup_versions.c',
   'operations/clock.c', 'operations/digest.c', 'operations/divide.c', 'operations/expiry.c',

@@ -15,6 +15,19 @@
 /* Of the results of one operation: WIRE_RESULTS_BYTES_MAX, and a head before them. */
 #define WIRE_KEPT_BYTES_MAX (TORC_VALUE_BYTES_MAX + 8192u)
 
+/* Of results behind their ticket in a REPLY. A write does not tell its client's MTU. */
+#define WIRE_REPLY_RESULTS_MAX                                                                     \
+    (WIRE_FRAMES_BYTES_MIN - sizeof(struct wire_reply) - sizeof(uint64_t))
+
+/*
+ * Level 3: the argument of a COMMIT may limit the bytes of its results, and the head reserves that
+ * much. With longer ones the list is refused as TOO_LARGE, and the refusal's number has their
+ * length from this bit on.
+ */
+#define WIRE_REFUSAL_LENGTH_SHIFT 16u
+/* The argument of an ANSWER that releases such a reservation. It gets no REPLY. */
+#define WIRE_ANSWER_RELEASE       UINT32_MAX
+
 /* The expiry of a HOLD or COMMIT whose actions have any. The head adds its margin to it. */
 #define WIRE_LIST_EXPIRY   (WIRE_EXPIRY_IN | 1)
 /* In the relative expiry of a PUT action: a key that exists keeps its own. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * The bodies of the operations for lists of actions and transactions, and those of their answers.
- * A body is a request's value; the argument is 0. Buckets are named by their ids.
+ * A body is a request's value; the argument is 0, but see kept.h. Buckets are named by their ids.
  * docs/internals/transactions.md has the rules.
  *
  *   operation  request's key        body                 results of an answer OK

@@ -196,7 +196,7 @@ static void results_are_kept_for_their_account(void **state)
     struct answers answers;
     uint8_t copy[sizeof large];
     arena_init(&arena, pages_take(bytes), bytes);
-    answers_create(&answers, &arena, 0);
+    answers_create(&answers, &arena, 0, WIRE_KEPT_BYTES_MAX);
     for (size_t i = 0; i < sizeof large; i++)
         large[i] = (uint8_t)(i * 7 >> 2);
     for (uint32_t i = 1; i < 2500; i++) {
@@ -204,13 +204,14 @@ static void results_are_kept_for_their_account(void **state)
         assert_non_null(
             answers_keep(&answers, name, (struct torc_bytes){large + i, i * 37 % 2500}, 0));
         const uint32_t old = i > 200 ? i - 200 : i;
-        const struct answer *kept = answers_find(&answers, (struct answer_name){old << 8, 0, 1});
+        const struct answer *kept =
+            answers_find(&answers, (struct answer_name){.ticket = old << 8, .account = 1});
         assert_int_equal(kept->bytes, old * 37 % 2500);
         answers_copy(&answers, kept, 0, kept->bytes, copy);
         assert_memory_equal(copy, large + old, kept->bytes);
-        assert_null(answers_find(&answers, (struct answer_name){old << 8, 0, 2}));
+        assert_null(answers_find(&answers, (struct answer_name){.ticket = old << 8, .account = 2}));
     }
-    assert_null(answers_find(&answers, (struct answer_name){1 << 8, 0, 1}));
+    assert_null(answers_find(&answers, (struct answer_name){.ticket = 1 << 8, .account = 1}));
     pages_give(arena.base, bytes);
 }
 

@@ -104,7 +104,7 @@ static void lose_tail_and_answer(struct caller *caller, void (*meanwhile)(struct
 
 static void forget(struct world *world, unsigned id)
 {
-    struct answers *answers = &world_node(world, id)->worker[0]->vnodes.lists->of_entries;
+    struct answers *answers = &world_node(world, id)->worker[0]->vnodes.lists->of_writes.recent;
     answers->oldest = answers->next;
 }
 

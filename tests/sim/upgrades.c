@@ -62,7 +62,8 @@ static void load_judges(struct upgrades *upgrades, const char *paths)
             fprintf(stderr, "torc-sim: TORC_JUDGE: %s\n", judge == NULL ? dlerror() : "too many");
             exit(2);
         }
-        if (!world->ipv6 || judge->level >= LEVEL_ADDRESSES)
+        if ((!world->ipv6 || judge->level >= LEVEL_ADDRESSES) &&
+            (!upgrades->plan->recovers || judge->level >= LEVEL_RECOVERY))
             upgrades->release[upgrades->releases++] = (struct old_release){
                 judge, judge->state_create(plan_places(world), WORLD_NODES_MAX + 1)};
     }
@@ -147,6 +148,9 @@ static void note_question(
             upgrades->is_jumbo_asked |= request->awaited_behind > WIRE_REPLY_VALUE_MAX;
             upgrades->are_results_asked |= request->operation == WIRE_OP_ANSWER;
         }
+        if (frame->type == WIRE_FRAME_WRITE)
+            upgrades->are_results_asked |=
+                request->operation == WIRE_OP_COMMIT && request->argument != 0;
         if (frame->type == WIRE_FRAME_WRITE_FRAGMENT)
             upgrades->is_jumbo_asked |= frame->flags >= WIRE_FRAGMENT_JUMBO;
         if (frame->type == WIRE_FRAME_PRESENT && view->header.sender <= WORLD_NODES_MAX &&
@@ -155,20 +159,22 @@ static void note_question(
     }
 }
 
-/* True for a REPLY packet with a jumbo fragment, the acknowledgement of one, or TOO_OLD for the
- * results of a list, if a client has asked for such. */
+/* True for a REPLY packet with a jumbo fragment, the acknowledgement of one, or TOO_OLD or
+ * TOO_LARGE for the results of a list, if a client has asked for such. */
 static bool reply_was_asked_for(const struct upgrades *upgrades, const struct wire_packet *header)
 {
     const uint8_t *at = (const uint8_t *)(header + 1);
-    bool is_jumbo = header->length > WIRE_LENGTH_MAX, is_too_old = false;
+    bool is_jumbo = header->length > WIRE_LENGTH_MAX, is_of_results = false;
     for (uint32_t i = 0; i < header->frames; i++) {
         const struct wire_frame *frame = (const void *)at;
+        const struct wire_reply *reply = (const void *)at;
         is_jumbo |= frame->type == WIRE_FRAME_FRAGMENT_ACK && frame->flags >= WIRE_FRAGMENT_JUMBO;
-        is_too_old |= frame->type == WIRE_FRAME_REPLY &&
-                      ((const struct wire_reply *)frame)->status == TORC_STATUS_TOO_OLD;
+        is_of_results |=
+            frame->type == WIRE_FRAME_REPLY &&
+            (reply->status == TORC_STATUS_TOO_OLD || reply->status == TORC_STATUS_TOO_LARGE);
         at += frame->length;
     }
-    return (is_jumbo && upgrades->is_jumbo_asked) || (is_too_old && upgrades->are_results_asked);
+    return (is_jumbo && upgrades->is_jumbo_asked) || (is_of_results && upgrades->are_results_asked);
 }
 
 /* True for a packet that a node sends in a form which was asked for that way. */

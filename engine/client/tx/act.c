@@ -14,6 +14,7 @@
 #include "engine/client/core.h"
 #include "engine/client/lists.h"
 #include "engine/client/tx/act_plan.h"
+#include "engine/wire/level.h"
 
 #define RING_LOOK_NS 10000000u /* between two looks why there is no ring */
 
@@ -186,6 +187,11 @@ static void part_failed(struct act_part *part, const struct client_result *resul
         acts->counters.held++;
         acts->hot_place = act_part_place(part) + 1;
         fail_for_now(act, status);
+    } else if (status == TORC_STATUS_TOO_LARGE && number >> WIRE_REFUSAL_LENGTH_SHIFT != 0) {
+        const uint64_t limit = (number >> WIRE_REFUSAL_LENGTH_SHIFT) * 5 / 4; /* they may grow */
+        act->results_limit =
+            limit < WIRE_RESULTS_BYTES_MAX ? (uint32_t)limit : WIRE_RESULTS_BYTES_MAX;
+        fail_for_now(act, TORC_STATUS_BUSY);
     } else if (status == TORC_STATUS_VOIDED) {
         note_voids(acts, act_part_place(part), number);
         fail_for_now(act, status);
@@ -289,12 +295,16 @@ static int submit_part(struct act *act, struct act_part *part)
 {
     const bool is_read = part->operation == WIRE_OP_LOOKUP;
     const bool expires = part->expires && !is_read;
+    /* C7: any other part that loses its results only repeats the attempt. */
+    const bool is_limited = part->operation == WIRE_OP_COMMIT && act_has_effect(act) &&
+                            act->job.acts->core->ring->level >= LEVEL_0_3;
     const struct client_call call = {.operation = part->operation,
         .key = part->key.key.data,
         .key_bytes = (uint16_t)part->key.key.bytes,
         .bucket = part->key.bucket,
         .value = part->body.out,
         .value_bytes = (uint32_t)part->body.bytes,
+        .argument = is_limited ? act->results_limit : 0,
         .level = is_read ? act->level : 0,
         .flags = expires ? WIRE_EXPIRES : 0,
         .expiry = expires ? WIRE_LIST_EXPIRY : 0,

@@ -77,7 +77,7 @@ struct survey {
     size_t runs;    /* of actions with the same key */
     size_t longest; /* key */
     uint32_t place; /* of all keys, if binding changes no action; else RING_NO_PLACE */
-    bool writes, expires, knows_versions;
+    bool reads, writes, expires, knows_versions;
 };
 
 static void survey_place(const struct client_core *core, const struct torc_action *action,
@@ -109,6 +109,7 @@ static int survey_list(
                          action->name.bytes + action->last.bytes + action->value.bytes;
         survey->longest = action->key.bytes > survey->longest ? action->key.bytes : survey->longest;
         survey->writes = survey->writes || wire_action_writes(action);
+        survey->reads = survey->reads || wire_action_reads(action);
         survey->expires = survey->expires || has_expiry(action);
         survey->knows_versions = survey->knows_versions && action->verb == TORC_DO_EXPECT &&
                                  action->number != 0 && (action->flags & TORC_IF_PRESENT) == 0;
@@ -156,6 +157,14 @@ static void plan_as_it_is(struct act *act, const struct survey *survey, uint8_t 
     act->phase = ACT_ALONE;
 }
 
+/* A guess: one that is too low costs another attempt, and a high one room at the head. */
+static uint32_t first_results_limit(const struct survey *survey, size_t actions)
+{
+    enum { VALUES_BYTES = 4096, RESULT_BYTES = 32 /* of an action that reads no value */ };
+    const uint32_t bytes = (uint32_t)actions * RESULT_BYTES + (survey->reads ? VALUES_BYTES : 0);
+    return bytes > WIRE_REPLY_RESULTS_MAX ? bytes : 0;
+}
+
 int act_copy(struct client_acts *acts, const struct client_list_call *call, struct act **made)
 {
     const struct torc_list *list = &call->list;
@@ -173,6 +182,7 @@ int act_copy(struct client_acts *acts, const struct client_list_call *call, stru
         .count = (uint32_t)list->count,
         .flags = list->flags,
         .level = (uint8_t)list->level,
+        .results_limit = first_results_limit(&survey, list->count),
         .writes = survey.writes,
         .knows_versions = survey.knows_versions,
         .result = (struct torc_done *)(act + 1)};

@@ -71,6 +71,7 @@ struct act {
     struct torc_bytes source; /* the actions, after wire_part_first(first); a byte is free before */
     struct wire_key branch;
     uint32_t count, flags;
+    uint32_t results_limit; /* C7: bytes for the results of its COMMIT; 0: they are surely short */
     uint8_t level;
     bool writes;              /* an action does, even if the list is only tried */
     bool knows_versions;      /* each action is an EXPECT of a key that exists */

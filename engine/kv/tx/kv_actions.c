@@ -2,6 +2,7 @@
 #include "engine/kv/tx/kv_actions.h"
 
 #include "engine/kv/kv_draft.h"
+#include "engine/wire/kept.h"
 
 /* Of holds and pages, after which an END takes no further step. One HOLD makes fewer. */
 #define KV_END_BLOCKS 65536u
@@ -68,6 +69,11 @@ static uint16_t kv_part_run(struct kv_acting *acting, const struct wire_part *pa
     acting->results.bytes = 0;
     uint32_t refused = 0;
     uint16_t status = kv_list_run(draft, acting->call, part, &acting->results, &refused);
+    const uint32_t limit = acting->call->results_limit;
+    if (status == TORC_STATUS_OK && limit != 0 && acting->results.bytes > limit) {
+        acting->refusal = (uint64_t)acting->results.bytes << WIRE_REFUSAL_LENGTH_SHIFT;
+        return TORC_STATUS_TOO_LARGE;
+    }
     if (status == TORC_STATUS_OK && !draft->only_reads)
         status = command->operation == WIRE_OP_HOLD
                      ? kv_holds_take(draft, command, part, acting->outcome)

@@ -5,7 +5,6 @@
 
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
-#include "engine/wire/kept.h"
 
 #define UNIT         sizeof(struct answer) /* so no head wraps around */
 #define SLOT_BYTES   256u                  /* of the buffer, for each slot of the index */
@@ -16,10 +15,10 @@ static uint64_t room_for(uint64_t bytes)
     return UNIT + (bytes + UNIT - 1) / UNIT * UNIT;
 }
 
-void answers_create(struct answers *answers, struct arena *arena, uint64_t bytes)
+void answers_create(struct answers *answers, struct arena *arena, uint64_t bytes, uint32_t longest)
 {
     bytes = bytes < CAPACITY_MAX ? bytes : CAPACITY_MAX;
-    answers->capacity = room_for(bytes > WIRE_KEPT_BYTES_MAX ? bytes : WIRE_KEPT_BYTES_MAX);
+    answers->capacity = room_for(bytes > longest ? bytes : longest);
     answers->oldest = answers->next = UNIT; /* a slot with 0 is empty */
     answers->slots = answers->capacity / SLOT_BYTES;
     answers->memory = arena_take(arena, answers->capacity);
@@ -51,28 +50,68 @@ static uint64_t before_end(const struct answers *answers, uint64_t place, uint64
     return answers->capacity - place < bytes ? answers->capacity - place : bytes;
 }
 
-struct answer *answers_keep(
-    struct answers *answers, struct answer_name name, struct torc_bytes results, uint64_t now_ns)
+/* Covers unused room with a record that the index does not have. */
+static void pad(struct answers *answers, uint64_t position, uint64_t room)
 {
-    const uint64_t position = answers->next, end = position + room_for(results.bytes);
-    TORC_ASSERT(results.bytes != 0 && results.bytes <= WIRE_KEPT_BYTES_MAX);
-    while (end - answers->oldest > answers->capacity) {
-        const struct answer *oldest = answer_at(answers, answers->oldest);
-        if (oldest->needed_ns > now_ns && !MUTANT(needed_results_overwritten))
+    if (room != 0)
+        *answer_at(answers, position) = (struct answer){.bytes = (uint32_t)(room - UNIT)};
+}
+
+/* Makes the record at `next` the newest one. */
+static void append(struct answers *answers, struct answer *answer)
+{
+    uint64_t *slot = slot_of(answers, answer->name);
+    TORC_ASSERT(answer == answer_at(answers, answers->next));
+    answer->before = *slot >= answers->oldest ? (uint32_t)(answers->next - *slot) : 0;
+    *slot = answers->next;
+    answers->next += room_for(answer->bytes);
+}
+
+/* Results that are still needed stay in their place, and get its position in the next lap. So a
+ * slow client holds up nobody while there is other room. */
+struct answer *answers_reserve(
+    struct answers *answers, struct answer_name name, uint32_t bytes, uint64_t now_ns)
+{
+    const uint64_t room = room_for(bytes), lap_end = answers->next;
+    TORC_ASSERT(bytes != 0 && room <= answers->capacity);
+    while (answers->next + room - answers->oldest > answers->capacity) {
+        struct answer *oldest = answer_at(answers, answers->oldest);
+        const uint64_t next_lap = answers->oldest + answers->capacity;
+        const bool is_needed = oldest->needed_ns > now_ns && !MUTANT(needed_results_overwritten);
+        if (is_needed && answers->oldest >= lap_end)
             return NULL;
         answers->oldest += room_for(oldest->bytes);
+        if (is_needed) {
+            pad(answers, answers->next, next_lap - answers->next);
+            answers->next = next_lap;
+            append(answers, oldest);
+        }
     }
-    uint64_t *slot = slot_of(answers, name);
-    struct answer *answer = answer_at(answers, position);
-    *answer = (struct answer){.name = name,
-        .bytes = (uint32_t)results.bytes,
-        .before = *slot >= answers->oldest ? (uint32_t)(position - *slot) : 0};
-    *slot = position;
-    answers->next = end;
-    const uint64_t place = place_of(answers, answer, 0);
+    struct answer *answer = answer_at(answers, answers->next);
+    *answer = (struct answer){.name = name, .bytes = bytes};
+    answer->name.is_unfilled = true;
+    append(answers, answer);
+    return answer;
+}
+
+void answers_fill(struct answers *answers, struct answer *answer, struct torc_bytes results)
+{
+    TORC_ASSERT(answer->name.is_unfilled && results.bytes <= answer->bytes);
+    const uint64_t place = place_of(answers, answer, 0), room = room_for(results.bytes);
     const uint64_t first = before_end(answers, place, results.bytes);
     memcpy(answers->memory + place, results.data, first);
     memcpy(answers->memory, (const uint8_t *)results.data + first, results.bytes - first);
+    pad(answers, place + room - UNIT, room_for(answer->bytes) - room);
+    answer->bytes = (uint32_t)results.bytes;
+    answer->name.is_unfilled = false;
+}
+
+struct answer *answers_keep(
+    struct answers *answers, struct answer_name name, struct torc_bytes results, uint64_t now_ns)
+{
+    struct answer *answer = answers_reserve(answers, name, (uint32_t)results.bytes, now_ns);
+    if (answer != NULL)
+        answers_fill(answers, answer, results);
     return answer;
 }
 
@@ -82,6 +121,7 @@ struct answer *answers_find(const struct answers *answers, struct answer_name na
     while (position >= answers->oldest) {
         struct answer *answer = answer_at(answers, position);
         if (answer->name.ticket == name.ticket && answer->name.partition == name.partition &&
+            answer->name.is_unfilled == name.is_unfilled &&
             (answer->name.account == name.account || MUTANT(results_of_any_account)))
             return answer;
         position = answer->before != 0 ? position - answer->before : 0;

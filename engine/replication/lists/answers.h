@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * A circular buffer of results, which are found by their tickets (C7). It is no part of the
- * replicated state, and new results overwrite the oldest ones.
+ * replicated state, and new results overwrite the oldest ones that are no longer needed.
  *
  * Context: the worker that owns it.
  */
@@ -15,7 +15,8 @@
 struct answer_name {
     uint64_t ticket;
     uint32_t partition; /* wire_partition_word */
-    uint32_t account;   /* whose request it answers */
+    uint16_t account;   /* whose request it answers */
+    bool is_unfilled;   /* the room is reserved, and the results are still to come */
 };
 
 /* The results follow it, and may wrap around the buffer's end. */
@@ -34,10 +35,18 @@ struct answers {
     uint64_t slots;
 };
 
-/* Takes about `bytes` from the arena, and at least what the longest results need. */
-void answers_create(struct answers *answers, struct arena *arena, uint64_t bytes);
+/* Takes about `bytes` from the arena, and at least what results of `longest` bytes need. */
+void answers_create(struct answers *answers, struct arena *arena, uint64_t bytes, uint32_t longest);
 
-/* Keeps a copy. NULL: that would overwrite results that are still needed at now_ns. */
+/* Takes room for results of up to `bytes`. NULL: those that are still needed at now_ns leave none.
+ */
+struct answer *answers_reserve(
+    struct answers *answers, struct answer_name name, uint32_t bytes, uint64_t now_ns);
+
+/* Copies the results into that room, and frees the rest of it. */
+void answers_fill(struct answers *answers, struct answer *answer, struct torc_bytes results);
+
+/* Both at once. */
 struct answer *answers_keep(
     struct answers *answers, struct answer_name name, struct torc_bytes results, uint64_t now_ns);
 

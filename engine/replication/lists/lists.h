@@ -13,8 +13,8 @@
 #ifndef LISTS_LISTS_H
 #define LISTS_LISTS_H
 
-#include "engine/replication/lists/answers.h"
 #include "engine/replication/lists/resolver.h"
+#include "engine/replication/lists/write_results.h"
 #include "engine/replication/vnode.h"
 #include "engine/wire/kept.h"
 #include "engine/wire/tx.h"
@@ -26,15 +26,16 @@ struct lists_accounts {
 };
 
 struct vnode_lists {
-    /* Two buffers, so that long reads never push out the results of writes. */
-    struct answers of_entries, of_reads;
+    /* Apart, so that long reads never push out the results of writes. */
+    struct write_results of_writes;
+    struct answers of_reads;
     uint64_t read_ticket;      /* the last one */
     uint64_t *paused_until_ns; /* [vnodes] the head refuses HOLDs until then */
     struct lists_accounts accounts;
     struct resolver resolver;
 };
 
-/* The buffers take five eighths of `log_bytes`. NULL when the arena only counts. */
+/* The buffers take `log_bytes`. NULL when the arena only counts. */
 struct vnode_lists *lists_create(struct arena *arena, uint64_t log_bytes, uint32_t vnodes);
 /* `seed` differs between workers, and between the starts of a node. */
 void lists_begin(struct vnode_lists *lists, uint64_t seed, struct lists_accounts accounts);
@@ -47,6 +48,14 @@ static inline struct wire_key lists_request_key(const struct wire_request *reque
 static inline struct torc_bytes lists_request_body(const struct wire_request *request)
 {
     return (struct torc_bytes){wire_request_value(request), wire_request_value_bytes(request)};
+}
+
+static inline struct answer_name lists_answer_name(
+    const struct vnode_caller *caller, uint64_t ticket)
+{
+    return (struct answer_name){.ticket = ticket,
+        .partition = wire_partition_word(&caller->class),
+        .account = wire_session_account(&caller->session)};
 }
 
 /* As vnode_hash. */
@@ -73,9 +82,9 @@ bool lists_keys_next(struct lists_keys *keys, struct wire_key *key);
 /* True if the key is in the vnode's partition, and its bucket serves. */
 bool lists_key_is_here(const struct vnode_set *set, uint32_t vnode, struct wire_key key);
 
-/* For a new write whose own key is here. False: the head has refused it. */
-bool lists_admit_write(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
-    const struct vnode_caller *caller);
+/* As head_append, for a new write whose own key is here. */
+void lists_admit_write(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
+    uint64_t hash, uint16_t position, const struct vnode_caller *caller);
 
 /* Returns OK, or the status that refuses a read above SCAN. It leaves out the keys' partitions. */
 uint16_t lists_admit_read(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,

@@ -7,11 +7,14 @@
 
 #include "engine/base/mutant.h"
 #include "engine/replication/feed/watches.h"
+#include "engine/replication/head.h"
 #include "engine/replication/lists/lists.h"
 #include "engine/replication/vnode_internal.h"
+#include "engine/wire/level.h"
 #include "engine/wire/operations.h"
 
-#define PAUSED_DELAY_US 10000u /* until a client repeats a HOLD during a pause */
+#define PAUSED_DELAY_US  10000u /* until a client repeats a HOLD during a pause */
+#define NO_ROOM_DELAY_US 2000u  /* or a COMMIT whose results found no room */
 
 /* ---- keys ---- */
 
@@ -251,22 +254,52 @@ static uint16_t body_refusal(
 
 /* ---- requests ---- */
 
-bool lists_admit_write(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
+static bool has_sound_limit(const struct vnode_set *set, const struct wire_request *request)
+{
+    return request->argument == 0 ||
+           (request->operation == WIRE_OP_COMMIT && request->argument <= WIRE_RESULTS_BYTES_MAX &&
+               set->ring->level >= LEVEL_0_3);
+}
+
+/* C7. The room comes first, since a chain of one applies its entry at once. */
+static void append_with_room(struct vnode_set *set, uint32_t vnode,
+    const struct wire_request *request, uint64_t hash, uint16_t position,
     const struct vnode_caller *caller)
+{
+    const struct chain *chain = &set->chains.chain[vnode];
+    const struct wire_entry next = {.epoch = chain->epoch, .sequence = chain->log.last + 1};
+    const struct answer_name name = lists_answer_name(caller, wire_ticket_of_entry(&next));
+    if (!write_results_reserve(
+            &set->lists->of_writes, name, (uint32_t)request->argument, set->chains.now_ns) &&
+        !MUTANT(commit_without_room)) {
+        COUNT(set->counters->busy_log);
+        vnode_reply(set, caller, TORC_STATUS_BUSY, 0, NO_ROOM_DELAY_US);
+        return;
+    }
+    head_append(set, vnode, request, hash, position, caller);
+    if (chain->log.last < next.sequence)
+        write_results_release(&set->lists->of_writes, name);
+}
+
+void lists_admit_write(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
+    uint64_t hash, uint16_t position, const struct vnode_caller *caller)
 {
     if (request->operation == WIRE_OP_HOLD &&
         set->chains.now_ns < set->lists->paused_until_ns[vnode] && !MUTANT(pause_takes_holds)) {
         vnode_reply(set, caller, TORC_STATUS_BUSY, 0, PAUSED_DELAY_US);
-        return false;
+        return;
     }
     const bool is_sound =
-        request->argument == 0 && (request->flags == 0 || has_list_expiry(request));
+        has_sound_limit(set, request) && (request->flags == 0 || has_list_expiry(request));
     uint16_t status = is_sound ? body_refusal(set, request, caller->address) : TORC_STATUS_INVALID;
     if (status == TORC_STATUS_OK)
         status = other_keys_refusal(set, vnode, request);
     if (status != TORC_STATUS_OK)
         vnode_reply(set, caller, status, 0, 0);
-    return status == TORC_STATUS_OK;
+    else if (request->argument != 0)
+        append_with_room(set, vnode, request, hash, position, caller);
+    else
+        head_append(set, vnode, request, hash, position, caller);
 }
 
 uint16_t lists_admit_read(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,

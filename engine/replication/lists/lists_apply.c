@@ -11,9 +11,6 @@
 #include "engine/replication/apply.h"
 #include "engine/replication/lists/lists.h"
 
-/* Of results behind their ticket in a REPLY. A write does not tell its client's MTU. */
-#define REPLY_RESULTS_MAX (WIRE_FRAMES_BYTES_MIN - sizeof(struct wire_reply) - sizeof(uint64_t))
-
 static_assert(WIRE_RESULTS_BYTES_MAX <= WIRE_KEPT_BYTES_MAX, "all results can be kept");
 
 struct vnode_lists *lists_create(struct arena *arena, uint64_t log_bytes, uint32_t vnodes)
@@ -21,8 +18,8 @@ struct vnode_lists *lists_create(struct arena *arena, uint64_t log_bytes, uint32
     struct vnode_lists *lists = ARENA_ARRAY(arena, struct vnode_lists, 1);
     struct vnode_lists made = {.paused_until_ns = ARENA_ARRAY(arena, uint64_t, vnodes)};
     made.resolver.vnode = ARENA_ARRAY(arena, struct resolver_vnode, vnodes);
-    answers_create(&made.of_entries, arena, log_bytes / 2);
-    answers_create(&made.of_reads, arena, log_bytes / 8);
+    write_results_create(&made.of_writes, arena, log_bytes);
+    answers_create(&made.of_reads, arena, log_bytes / 8, WIRE_KEPT_BYTES_MAX);
     if (lists != NULL)
         *lists = made;
     return lists;
@@ -34,22 +31,17 @@ void lists_begin(struct vnode_lists *lists, uint64_t seed, struct lists_accounts
     lists->accounts = accounts;
 }
 
-static struct answer_name name_of(const struct vnode_caller *caller, uint64_t ticket)
-{
-    return (struct answer_name){.ticket = ticket,
-        .partition = wire_partition_word(&caller->class),
-        .account = wire_session_account(&caller->session)};
-}
-
 void lists_reply(struct vnode_set *set, uint32_t vnode, const struct vnode_caller *caller,
     const struct torc_answer *answer)
 {
     const uint64_t epoch = set->chains.chain[vnode].epoch, word = answer->result;
-    const struct answers *answers = &set->lists->of_entries;
-    const struct answer *kept = answer->bytes != 0 && (uint8_t)word == WIRE_TICKET_ENTRY
-                                    ? answers_find(answers, name_of(caller, word))
-                                    : NULL;
-    if (kept == NULL || kept->bytes > REPLY_RESULTS_MAX) {
+    const struct answers *answers = NULL;
+    const struct answer *kept =
+        answer->bytes != 0 && (uint8_t)word == WIRE_TICKET_ENTRY
+            ? write_results_find(&set->lists->of_writes, lists_answer_name(caller, word),
+                  set->chains.now_ns, &answers)
+            : NULL;
+    if (kept == NULL || kept->bytes > WIRE_REPLY_RESULTS_MAX) {
         vnode_reply_answer(set, epoch, caller, answer);
         return;
     }
@@ -67,6 +59,12 @@ void lists_reply(struct vnode_set *set, uint32_t vnode, const struct vnode_calle
     COUNT(set->counters->client_replies);
 }
 
+static struct answer_name name_of(const struct wire_entry *entry)
+{
+    const struct vnode_caller caller = vnode_caller_of_entry(entry);
+    return lists_answer_name(&caller, wire_ticket_of_entry(entry));
+}
+
 /* Returns what the session keeps of the results. */
 static uint64_t keep(
     struct vnode_set *set, const struct wire_entry *entry, struct torc_bytes results)
@@ -76,10 +74,9 @@ static uint64_t keep(
         memcpy(&word, results.data, results.bytes);
         return word << 8 | results.bytes;
     }
-    const struct vnode_caller caller = vnode_caller_of_entry(entry);
-    word = wire_ticket_of_entry(entry);
-    (void)answers_keep(&set->lists->of_entries, name_of(&caller, word), results, 0);
-    return word;
+    write_results_keep(&set->lists->of_writes, name_of(entry), results,
+        entry->request.argument != 0, set->chains.now_ns);
+    return wire_ticket_of_entry(entry);
 }
 
 static void execute(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry,
@@ -88,7 +85,8 @@ static void execute(struct vnode_set *set, uint32_t vnode, const struct wire_ent
     const struct wire_request *request = &entry->request;
     struct kv_call call = {
         .command = vnode_command(request, entry->hash,
-            vnode_service_number(set, vnode, entry->sequence), set->chains.chain[vnode].time_ms)};
+            vnode_service_number(set, vnode, entry->sequence), set->chains.chain[vnode].time_ms),
+        .results_limit = (uint32_t)request->argument};
     vnode_command_time(set, vnode, &call.command);
     if ((request->flags & WIRE_EXPIRES) != 0) {
         uint64_t expiry;
@@ -183,6 +181,8 @@ void lists_apply(struct vnode_set *set, uint32_t vnode, const struct wire_entry 
         return;
     }
     apply_once(set, vnode, entry, &answer);
+    if (entry->request.argument != 0)
+        write_results_release_unfilled(&set->lists->of_writes, name_of(entry));
     if (answer.status == TORC_STATUS_OK && chain_is_tail(chain) && entry->client_port != 0) {
         const struct vnode_caller caller = vnode_caller_of_entry(entry);
         lists_reply(set, vnode, &caller, &answer);

@@ -76,13 +76,6 @@ static struct wire_reply *reply_add(
     return reply;
 }
 
-static struct answer_name name_of(const struct lists_read *read, uint64_t ticket)
-{
-    return (struct answer_name){.ticket = ticket,
-        .partition = wire_partition_word(&read->caller.class),
-        .account = wire_session_account(&read->caller.session)};
-}
-
 /* Returns the account whose doubts the sender may see; 0: those of all. */
 static uint32_t account_of(const struct vnode_set *set, const struct lists_read *read)
 {
@@ -104,8 +97,8 @@ static void ask_store(struct vnode_set *set, const struct lists_read *read)
     struct torc_bytes value = outcome.body;
     if (value.bytes > read->max && value.bytes > sizeof lists->read_ticket) {
         lists->read_ticket += 1u << 8;
-        struct answer *kept = answers_keep(
-            &lists->of_reads, name_of(read, lists->read_ticket), value, set->chains.now_ns);
+        struct answer *kept = answers_keep(&lists->of_reads,
+            lists_answer_name(&read->caller, lists->read_ticket), value, set->chains.now_ns);
         if (kept == NULL) {
             COUNT(set->counters->busy_reads);
             vnode_reply(set, &read->caller, TORC_STATUS_BUSY, 0, FULL_DELAY_US);
@@ -144,8 +137,15 @@ static void answer_piece(struct vnode_set *set, const struct lists_read *read)
     uint64_t ticket;
     memcpy(&ticket, read->command.key, sizeof ticket);
     const bool of_read = (uint8_t)ticket == WIRE_TICKET_READ;
-    const struct answers *answers = of_read ? &set->lists->of_reads : &set->lists->of_entries;
-    struct answer *kept = answers_find(answers, name_of(read, ticket));
+    const struct answer_name name = lists_answer_name(&read->caller, ticket);
+    if (read->command.argument == WIRE_ANSWER_RELEASE) {
+        write_results_release(&set->lists->of_writes, name);
+        return;
+    }
+    const struct answers *answers = &set->lists->of_reads;
+    struct answer *kept =
+        of_read ? answers_find(answers, name)
+                : write_results_find(&set->lists->of_writes, name, set->chains.now_ns, &answers);
     if (kept == NULL) {
         answer_missing(set, read, ticket);
         return;

@@ -1,0 +1,208 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * C7: other writes never overwrite the results of a pop before its client has them.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/base/prng.h"
+#include "engine/replication/lists/write_results.h"
+#include "engine/replication/log.h"
+#include "tests/harness/actor.h"
+#include "tests/harness/divide.h"
+#include "tests/harness/group.h"
+
+#define MS        TALE_MS
+#define CLIENTS   8u
+#define JOB_BYTES (log_bytes_min() / 12) /* the head reserves room for two, and members keep five  \
+                                          */
+
+static struct world *world;
+static struct actor *actor[CLIENTS];
+static unsigned deaf;  /* bit of each client that receives nothing */
+static unsigned stuck; /* and of each whose requests for results are lost */
+
+static bool lose(
+    void *context, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
+{
+    const struct wire_frame *frame = (const void *)((const uint8_t *)packet + WIRE_PACKET_MIN);
+    (void)context;
+    for (unsigned i = 0; i < CLIENTS; i++) {
+        if (to.ip == world_client_address(i + 1).ip)
+            return (deaf >> i & 1) != 0;
+        if (from.ip == world_client_address(i + 1).ip)
+            return (stuck >> i & 1) != 0 && bytes > WIRE_PACKET_MIN &&
+                   frame->type == WIRE_FRAME_READ;
+    }
+    return false;
+}
+
+static void start(struct world_config config)
+{
+    config.partitions = 1;
+    config.class.sessions = 16;
+    config.class.kv_blocks = 1u << 16;
+    config.log_bytes = log_bytes_min();
+    config.heartbeat_ns = 50 * MS;
+    config.lease_ns = 500 * MS;
+    world = divide_world(config);
+    deaf = stuck = 0;
+    world_lose_if(world, lose, NULL);
+    for (unsigned i = 0; i < CLIENTS; i++) {
+        actor[i] = actor_create(world, i + 1, 0);
+        actor[i]->caller->timeout_ns = 2 * WRITE_RESULTS_NEEDED_NS;
+    }
+}
+
+static void finish(void)
+{
+    for (unsigned i = 0; i < CLIENTS; i++)
+        actor_destroy(actor[i]);
+    world_destroy(world);
+}
+
+/* Client i has the key of one letter, and a job that consists of that letter. */
+static struct torc_bytes key_of(unsigned i)
+{
+    return (struct torc_bytes){&"abcdefgh"[i], 1};
+}
+
+static void push(unsigned i, size_t bytes)
+{
+    static char job[TORC_VALUE_BYTES_MAX];
+    memset(job, (int)('a' + i), bytes);
+    const struct torc_action put = {.verb = TORC_DO_PUT, .key = key_of(i), .value = {job, bytes}};
+    assert_int_equal(actor_list(actor[i], &put, 1), TORC_STATUS_OK);
+}
+
+static void begin_pop(unsigned i)
+{
+    actor_begin_list(actor[i],
+        &(struct torc_action){.verb = TORC_DO_DELETE, .flags = TORC_RETURNS, .key = key_of(i)}, 1);
+}
+
+static void gets_its_job(unsigned i)
+{
+    assert_int_equal(actor_await(actor[i]), TORC_STATUS_OK);
+    assert_int_equal(actor[i]->value[0][0], 'a' + i);
+}
+
+static void all_begin_to_pop(void)
+{
+    for (unsigned i = 0; i < CLIENTS; i++)
+        push(i, JOB_BYTES);
+    stuck = ~0u;
+    for (unsigned i = 0; i < CLIENTS; i++) {
+        begin_pop(i);
+        world_run(world, 5 * MS);
+    }
+}
+
+static void pops_wait_for_room(void **state)
+{
+    (void)state;
+    for (unsigned nodes = 1; nodes <= 3; nodes += 2) {
+        start((struct world_config){.nodes = nodes});
+        all_begin_to_pop();
+        stuck = 0;
+        const uint64_t began_ns = world_now_ns(world);
+        for (unsigned i = 0; i < CLIENTS; i++)
+            gets_its_job(i);
+        assert_true(world_now_ns(world) - began_ns < WRITE_RESULTS_NEEDED_NS / 2); /* released */
+        finish();
+    }
+}
+
+static void the_room_of_lost_clients_expires(void **state)
+{
+    (void)state;
+    start((struct world_config){.nodes = 3});
+    all_begin_to_pop();
+    stuck = 3;
+    world_run(world, WRITE_RESULTS_NEEDED_NS / 2);
+    assert_false(actor[2]->has_ended);
+    for (unsigned i = 2; i < CLIENTS; i++)
+        gets_its_job(i);
+    finish();
+}
+
+static void others_pass_a_slow_client(void **state)
+{
+    (void)state;
+    start((struct world_config){.nodes = 3});
+    push(0, JOB_BYTES);
+    push(1, 100);
+    stuck = 1;
+    deaf = 2;
+    begin_pop(0);
+    begin_pop(1);
+    for (unsigned round = 0; round < 8; round++) {
+        push(2, JOB_BYTES);
+        begin_pop(2);
+        gets_its_job(2);
+    }
+    deaf = stuck = 0;
+    gets_its_job(0);
+    gets_its_job(1);
+    finish();
+}
+
+static void no_limit_is_sent_below_level_3(void **state)
+{
+    (void)state;
+    start((struct world_config){.nodes = 3, .older = 2, .older_level = 2});
+    push(0, JOB_BYTES);
+    begin_pop(0);
+    gets_its_job(0);
+    assert_int_equal(actor[0]->acts.counters.attempts, 2); /* one is the push */
+    finish();
+}
+
+/* Random lengths, through many laps. Results i are needed until step i + NEEDED if i is odd. */
+static void needed_results_stay_whole(void **state)
+{
+    (void)state;
+    enum { STEPS = 20000, NEEDED = 40, LONGEST = 1500 };
+    static uint8_t memory[16384] __attribute__((aligned(64))), text[STEPS + LONGEST], copy[LONGEST];
+    static uint32_t length[STEPS];
+    struct arena arena;
+    struct answers answers;
+    struct prng prng = {1};
+    unsigned refused = 0;
+    arena_init(&arena, memory, sizeof memory);
+    answers_create(&answers, &arena, 8000, LONGEST);
+    for (size_t i = 0; i < sizeof text; i++)
+        text[i] = (uint8_t)prng_next(&prng);
+    for (uint32_t i = NEEDED; i < STEPS; i++) {
+        const uint32_t limit = 1 + (uint32_t)prng_below(&prng, LONGEST), old = i - NEEDED + 1;
+        struct answer *room =
+            answers_reserve(&answers, (struct answer_name){.ticket = i << 8}, limit, i);
+        refused += room == NULL;
+        if (room != NULL) {
+            length[i] = 1 + (uint32_t)prng_below(&prng, limit);
+            answers_fill(&answers, room, (struct torc_bytes){text + i, length[i]});
+            room->needed_ns = i % 2 != 0 ? i + NEEDED : 0;
+        }
+        if (old % 2 == 0 || length[old] == 0)
+            continue;
+        const struct answer *kept =
+            answers_find(&answers, (struct answer_name){.ticket = old << 8});
+        assert_non_null(kept);
+        assert_int_equal(kept->bytes, length[old]);
+        answers_copy(&answers, kept, 0, kept->bytes, copy);
+        assert_memory_equal(copy, text + old, kept->bytes);
+    }
+    assert_in_range(refused, 1, STEPS / 2);
+}
+
+TEST_GROUP(results)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(pops_wait_for_room),
+        cmocka_unit_test(the_room_of_lost_clients_expires),
+        cmocka_unit_test(others_pass_a_slow_client),
+        cmocka_unit_test(no_limit_is_sent_below_level_3),
+        cmocka_unit_test(needed_results_stay_whole),
+    };
+    return GROUP_RUN(tests);
+}
