@@ -9,6 +9,7 @@ import subprocess
 import tempfile
 import time
 from collections.abc import Iterator
+from pathlib import Path
 
 from resp import Client
 
@@ -22,7 +23,9 @@ def real_redis(*options: str) -> Iterator[int]:
         free.bind(("127.0.0.1", 0))
         port = free.getsockname()[1]
         free.close()
-        with subprocess.Popen(["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--save", "",
+        config = Path(folder, "redis.conf")  # a Sentinel needs one
+        config.touch()
+        with subprocess.Popen(["redis-server", config, "--port", str(port), "--bind", "127.0.0.1", "--save", "",
                                "--dir", folder, *options], executable=PROGRAM, stdout=subprocess.DEVNULL) as server:
             try:
                 for _ in range(600):

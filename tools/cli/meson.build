@@ -8,7 +8,7 @@ cli_parts = static_library('torc_cli', files('common.c', 'options.c',
 cli_dep = declare_dependency(link_with: cli_parts, include_directories: [include, root],
   dependencies: [libtorc_dep, host_config_dep, options_dep, load_generator_dep])
 # All but main.
-hiredis = dependency('hiredis', include_type: 'system')
+hiredis = [dependency('hiredis', include_type: 'system'), dependency('libssl')]
 torc_verbs = static_library('torc_verbs', files(
   # the cluster and its members
   'admin/bucket_view.c', 'admin/change.c', 'admin/cmd_account.c', 'admin/cmd_bucket.c', 'admin/cmd_cluster.c',
@@ -29,7 +29,7 @@ torc_verbs = static_library('torc_verbs', files(
   'host/cmd_check.c', 'host/cmd_key.c', 'host/cmd_log.c', 'host/log.c', 'host/log_records.c',
   'host/log_worker.c',
   # copies of a Redis
-  'import/cmd_import.c', 'import/redis_source.c', 'import/redis_url.c',
+  'import/cmd_import.c', 'import/redis_link.c', 'import/redis_servers.c', 'import/redis_source.c', 'import/redis_url.c',
   # tables
   'table/cmd_table.c', 'table/table_admin.c', 'table/table_export.c', 'table/table_import.c', 'table/table_input.c',
   'table/table_sqlite.c',

@@ -21,23 +21,25 @@
 /* What is known of a key of the present database. */
 struct WIRE_PACKED known {
     uint64_t digest, expiry_ms; /* in torc */
-    bool is_copied, is_lost, is_in_torc, is_compared;
+    bool is_copied, is_lost, is_partial, is_in_torc, is_compared;
 };
 
 struct import {
     const struct cli *cli;
     struct torc_client *client;
+    struct redis_url url;
     struct redis_source source;
-    struct torc_bucket_info bucket[REDIS_DATABASES]; /* without a name: it is not copied */
+    struct torc_bucket_info bucket[REDIS_DATABASES];
     uint32_t database;
     struct item_table keys; /* values: struct known */
     struct backup_bar bar;
     uint64_t steps, steps_all; /* each key is one, and another one if it is verified */
-    uint64_t lost, groups, differing;
+    uint64_t lost, groups, field_expiries, differing, extra, given_ttl;
     struct key_writer writer;
 };
 
 static bool skips_verifying;
+static const char *prefix = "", *authority, *certificate, *certificate_key;
 
 /* Returns NULL after a line on stderr. */
 static struct known *known_of(struct import *import, struct torc_bytes key)
@@ -108,20 +110,27 @@ static bool create_bucket(const struct import *import, struct torc_bucket_info *
     return true;
 }
 
-/* Names the bucket of each database that is copied. Returns the exit status. */
-static int choose_buckets(struct import *import, int chosen)
+static bool is_wanted(const struct import *import, uint32_t database)
+{
+    const int chosen = import->url.database;
+    return chosen != REDIS_ANY ? database == (uint32_t)chosen
+                               : import->source.servers.keys[database] != 0;
+}
+
+/* Names the bucket of each database, and checks those that get keys. Returns the exit status. */
+static int choose_buckets(struct import *import)
 {
     const struct cli *cli = import->cli;
     uint32_t count = 0;
     for (uint32_t i = 0; i < REDIS_DATABASES; i++) {
         struct torc_bucket_info *bucket = &import->bucket[i];
-        if (chosen != REDIS_ANY ? i != (uint32_t)chosen : import->source.keys[i] == 0)
-            continue;
         if (cli->bucket != NULL || i == 0)
             snprintf(bucket->name, sizeof bucket->name, "%s",
                 cli->bucket != NULL ? cli->bucket : "default");
         else
             snprintf(bucket->name, sizeof bucket->name, "redis-%u", i);
+        if (!is_wanted(import, i))
+            continue;
         if (++count > 1 && cli->bucket != NULL)
             return CLI_FAIL(cli, CLI_USAGE,
                 "several databases have keys, and --bucket takes one: add its number, as in "
@@ -137,9 +146,9 @@ static int choose_buckets(struct import *import, int chosen)
         if (code != 0)
             return CLI_FAIL(cli, code == -TORC_EREFUSED ? CLI_NO : CLI_UNREACHABLE,
                 "bucket %s cannot be read: %s", bucket->name, torc_strerror(code));
-        import->steps_all += import->source.keys[i] * (skips_verifying ? 1 : 2);
+        import->steps_all += import->source.servers.keys[i] * (skips_verifying ? 1 : 2);
     }
-    if (chosen == REDIS_ANY && import->source.has_high_database)
+    if (import->url.database == REDIS_ANY && import->source.servers.has_high_database)
         return CLI_FAIL(cli, CLI_NO,
             "a database above %u has keys, which cannot be copied; name each of the others, as in "
             "redis://HOST/0",
@@ -149,14 +158,25 @@ static int choose_buckets(struct import *import, int chosen)
 
 /* ---- copying ---- */
 
+/* Call after the walk of a key. Reports once what torc cannot store of it. */
+static void note_partial(struct import *import, struct known *known, const struct redis_key *key)
+{
+    if (known->is_partial || key->lost != NULL)
+        return;
+    known->is_partial = key->has_groups || key->has_field_expiries;
+    if (key->has_groups)
+        say_key(
+            import, &import->groups, key->stored.key, "is copied without ", "its consumer groups");
+    if (key->has_field_expiries)
+        say_key(import, &import->field_expiries, key->stored.key, "is copied without ",
+            "the expiries of its fields");
+}
+
 static bool copy_collection(struct import *import, struct redis_key *key)
 {
     struct key_writer *writer = &import->writer;
     const bool is_read =
         key_writer_begin(writer, &key->stored) && redis_key_walk(key, key_writer_add, writer);
-    if (is_read && key->lost == NULL && key->has_groups)
-        say_key(
-            import, &import->groups, key->stored.key, "is copied without its consumer groups", "");
     return key_writer_end(writer, is_read && key->lost == NULL ? &key->stored : NULL) && is_read;
 }
 
@@ -173,6 +193,7 @@ static bool copy_key(void *context, struct redis_key *key)
         !(key->stored.type == TORC_TYPE_STRING ? key_writer_put(&import->writer, &key->stored)
                                                : copy_collection(import, key)))
         return false;
+    note_partial(import, known, key);
     known->is_lost = key->lost != NULL;
     if (known->is_lost)
         say_key(import, &import->lost, key->stored.key, "is not copied: ", key->lost);
@@ -208,6 +229,8 @@ static uint64_t digest_end(struct digest digest, const struct stored_key *key)
 
 static bool note_stored(void *context, const struct stored_key *key)
 {
+    if (key->key.bytes < strlen(prefix) || memcmp(key->key.data, prefix, strlen(prefix)) != 0)
+        return true;
     struct known *known = known_of(context, key->key);
     struct digest digest = {.type = key->type};
     if (known == NULL ||
@@ -254,17 +277,20 @@ static bool compare_key(void *context, struct redis_key *key)
     if (key->lost == NULL && digest.type != TORC_TYPE_STRING &&
         !redis_key_walk(key, digest_add, &digest))
         return false;
+    note_partial(import, known, key);
     const char *why = key->lost != NULL ? key->lost
                                         : difference(import, known, &key->stored,
                                               digest_end(digest, &key->stored));
     if (why != NULL)
         say_key(import, &import->differing, key->stored.key, "differs: ", why);
+    else
+        import->given_ttl += key->stored.expiry_ms == 0 && known->expiry_ms != 0;
     return true;
 }
 
 static int status_of_source(const struct import *import)
 {
-    return import->source.status != CLI_DONE ? import->source.status : CLI_NO;
+    return import->source.link.status != CLI_DONE ? import->source.link.status : CLI_NO;
 }
 
 static int verify(struct import *import)
@@ -275,15 +301,19 @@ static int verify(struct import *import)
     const int status = cli_job_exit(frozen_each_key(&scan, note_stored, import));
     if (status != CLI_DONE)
         return status;
-    if (!redis_each_key(&import->source, import->database, compare_key, import))
+    if (is_wanted(import, import->database) &&
+        !redis_each_key(&import->source, import->database, compare_key, import))
         return status_of_source(import);
     for (const struct table_item *item = NULL;
          (item = item_table_next(&import->keys, item)) != NULL;) {
         const struct known *known = table_item_value(item).data;
-        if (known->is_copied && known->is_in_torc && !known->is_compared &&
-            !has_expired(import, known->expiry_ms))
-            say_key(import, &import->differing, (struct torc_bytes){item->bytes, item->key_bytes},
-                "differs: ", "Redis no longer has it");
+        const struct torc_bytes key = {item->bytes, item->key_bytes};
+        if (!known->is_in_torc || known->is_compared || has_expired(import, known->expiry_ms))
+            continue;
+        if (known->is_copied)
+            say_key(import, &import->differing, key, "differs: ", "Redis no longer has it");
+        else
+            say_key(import, &import->extra, key, "is only in torc", "");
     }
     return CLI_DONE;
 }
@@ -309,44 +339,61 @@ static int import_database(struct import *import)
 
 static int report(const struct import *import, json_t *databases)
 {
-    const bool is_verified = !skips_verifying && import->differing == 0;
+    const struct {
+        uint64_t count;
+        const char *field, *text;
+        bool is_fault;
+    } kinds[] = {{import->lost, "not_copied", "others were NOT copied", true},
+        {import->groups, "without_groups", "streams lack their consumer groups", true},
+        {import->field_expiries, "without_field_expiries",
+            "hashes lack the expiries of their fields", true},
+        {import->differing, "differing", "keys DIFFER", true},
+        {import->extra, "only_in_torc", "keys are ONLY in torc", true},
+        {import->given_ttl, "with_bucket_ttl", "keys got the --ttl of their bucket", false}};
+    bool is_verified = !skips_verifying && import->writer.keys != 0, has_fault = false;
+    for (size_t i = 0; i < CLI_COUNT(kinds); i++) {
+        is_verified &= kinds[i].count == 0;
+        has_fault |= kinds[i].count != 0 && kinds[i].is_fault;
+    }
     if (import->differing != 0)
         cli_say(import->cli, "stop the programs that write to Redis or to these buckets, and "
                              "repeat the command with --overwrite");
+    if (import->extra != 0)
+        cli_say(import->cli,
+            "for an equal copy, delete the keys that only torc has, or import into empty buckets");
+    if (import->writer.keys + import->lost == 0)
+        cli_say(import->cli,
+            "Redis has no keys to import: check its address, the database and --prefix");
     if (import->cli->json) {
         json_t *json = json_object();
         cli_set_number(json, "keys", import->writer.keys);
         json_object_set(json, "databases", databases);
-        cli_set_number(json, "not_copied", import->lost);
-        cli_set_number(json, "without_groups", import->groups);
-        cli_set_number(json, "differing", import->differing);
+        for (size_t i = 0; i < CLI_COUNT(kinds); i++)
+            cli_set_number(json, kinds[i].field, kinds[i].count);
         json_object_set_new(json, "verified", json_boolean(is_verified));
         cli_print_json(json);
     } else {
         printf("imported %" PRIu64 " keys from %zu databases%s", import->writer.keys,
             json_array_size(databases), is_verified ? ", and verified them" : "");
-        if (import->lost != 0)
-            printf("; %" PRIu64 " others were NOT copied", import->lost);
-        if (import->groups != 0)
-            printf("; %" PRIu64 " streams lack their consumer groups", import->groups);
-        if (import->differing != 0)
-            printf("; %" PRIu64 " keys DIFFER", import->differing);
+        for (size_t i = 0; i < CLI_COUNT(kinds); i++)
+            if (kinds[i].count != 0)
+                printf("; %" PRIu64 " %s", kinds[i].count, kinds[i].text);
         putchar('\n');
     }
-    return import->lost + import->groups + import->differing != 0 ? CLI_INCOMPLETE : CLI_DONE;
+    return has_fault ? CLI_INCOMPLETE : CLI_DONE;
 }
 
-static int import_all(struct import *import, int chosen)
+static int import_all(struct import *import)
 {
     const struct cli *cli = import->cli;
     if (client_ring_table(import->client)->level < LEVEL_ACTIONS)
         return CLI_FAIL(cli, CLI_NO,
             "this cluster cannot store collections yet: run torc upgrade finish, and repeat the "
             "command");
-    int status = choose_buckets(import, chosen);
-    if (status == CLI_DONE && import->source.is_cluster)
-        cli_say(cli, "this is one node of a Redis Cluster: import each of its other masters with "
-                     "--overwrite");
+    int status = choose_buckets(import);
+    /* A database may have lost its last key since an earlier import. */
+    const bool verifies_empty = cli->overwrite && !skips_verifying && cli->bucket == NULL &&
+                                import->url.database == REDIS_ANY;
     json_t *databases = json_array();
     import->writer.client = import->client;
     import->writer.timeout_ns =
@@ -354,16 +401,23 @@ static int import_all(struct import *import, int chosen)
     import->bar = backup_bar_begin(cli);
     for (uint32_t i = 0; i < REDIS_DATABASES && status == CLI_DONE; i++) {
         const uint64_t before = import->writer.keys;
-        if (import->bucket[i].name[0] == 0)
-            continue;
         import->database = i;
-        status = import_database(import);
+        if (is_wanted(import, i))
+            status = import_database(import);
+        else if (verifies_empty && find_bucket(import, &import->bucket[i]))
+            status = verify(import);
+        else
+            continue;
         item_table_clear(&import->keys);
         backup_bar_draw(&import->bar, 1, 1, 0);
-        json_array_append_new(databases,
-            json_pack("{sI ss sI}", "database", (json_int_t)i, "bucket", import->bucket[i].name,
-                "keys", (json_int_t)(import->writer.keys - before)));
+        if (is_wanted(import, i))
+            json_array_append_new(databases,
+                json_pack("{sI ss sI}", "database", (json_int_t)i, "bucket", import->bucket[i].name,
+                    "keys", (json_int_t)(import->writer.keys - before)));
     }
+    if (status == CLI_DONE && !skips_verifying &&
+        !redis_servers_confirm(&import->source.servers, &import->source.link, &import->url))
+        status = status_of_source(import);
     if (status == CLI_DONE)
         status = report(import, databases);
     json_decref(databases);
@@ -377,16 +431,26 @@ static int run_import(struct cli *cli)
                *password = getenv("REDISCLI_AUTH");
     if (wrong != NULL)
         return CLI_FAIL(cli, CLI_USAGE, "%s", wrong);
+    if (!url.is_tls && (authority != NULL || certificate != NULL))
+        return CLI_FAIL(cli, CLI_USAGE, "--cacert and --cert need TLS: write rediss://");
+    if (certificate_key != NULL && certificate == NULL)
+        return CLI_FAIL(cli, CLI_USAGE, "--cert-key needs --cert");
+    if (strlen(prefix) > TORC_KEY_BYTES_MAX)
+        return CLI_FAIL(cli, CLI_USAGE, "--prefix is longer than a key may be");
+    url.authority = authority;
+    url.certificate = certificate;
+    url.key = certificate_key;
     if (*url.password == 0 && password != NULL)
         snprintf(url.password, sizeof url.password, "%s", password);
     struct import *import = calloc(1, sizeof *import);
     if (import == NULL)
         return CLI_FAIL(cli, CLI_NO, "out of memory");
     import->cli = cli;
+    import->url = url;
     int status =
-        redis_source_open(&import->source, cli, &url) ? CLI_DONE : status_of_source(import);
+        redis_source_open(&import->source, cli, &url, prefix) ? CLI_DONE : status_of_source(import);
     if (status == CLI_DONE && (import->client = cli_connect(cli, &status)) != NULL)
-        status = import_all(import, url.database);
+        status = import_all(import);
     torc_client_close(import->client);
     redis_source_close(&import->source);
     free(import);
@@ -395,22 +459,34 @@ static int run_import(struct cli *cli)
 
 CLI_TAKE(take_overwrite, cli->overwrite = true)
 CLI_TAKE(take_no_verify, skips_verifying = true)
+CLI_TAKE(take_prefix, prefix = value)
+CLI_TAKE(take_authority, authority = value)
+CLI_TAKE(take_certificate, certificate = value)
+CLI_TAKE(take_certificate_key, certificate_key = value)
 
 static const struct cli_row import_rows[] = {
     {"--overwrite", NULL,
-        "import even if a bucket has keys: those that Redis has are replaced, all others stay", 0,
-        take_overwrite},
-    {"--no-verify", NULL, "do not read both sides again to compare them", 0, take_no_verify}, {0}};
+        "import even if a bucket has keys: those that Redis has are replaced, all others stay and "
+        "are reported",
+        0, take_overwrite},
+    {"--no-verify", NULL, "do not read both sides again to compare them", 0, take_no_verify},
+    {"--prefix", "TEXT", "only keys that begin with TEXT", 0, take_prefix},
+    {"--cacert", "FILE", "TLS: trust these authorities instead of the system's", 0, take_authority},
+    {"--cert", "FILE", "TLS: the certificate to show to Redis", 0, take_certificate},
+    {"--cert-key", "FILE", "TLS: its private key, if the same file does not have it", 0,
+        take_certificate_key},
+    {0}};
 
 const struct cli_verb cli_verbs_import[] = {
     {.name = "import",
-        .usage = "redis://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE]",
+        .usage = "redis[s]://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE]",
         .what = "copy the keys of a running Redis, and verify the copy",
         .more =
             "It copies strings, hashes, lists, sets, sorted sets and streams with their expiries, "
             "and changes nothing in Redis. Without DATABASE it copies all. Database 0 goes to the "
             "bucket default and database N to redis-N, where torc-redis finds them. The password "
             "may be in REDISCLI_AUTH instead, where other users of this machine cannot see it.\n\n"
+            "rediss:// uses TLS. Of a Redis Cluster, name any node: all masters are read.\n\n"
             "Stop the programs that write to Redis first. Keys that change during the copy are "
             "reported as different.",
         .exits = CLI_ITEMS({"0", "done"}, {"1", "refused or failed; the message says why"},
@@ -421,7 +497,10 @@ const struct cli_verb cli_verbs_import[] = {
             {"not_copied", "keys that are too large, or of a type that torc lacks"},
             {"without_groups", "streams that were copied without their consumer groups"},
             {"differing", "keys that differed when they were compared"},
-            {"verified", "true if the copied keys were compared, and none differed"}),
+            {"without_field_expiries", "hashes whose fields expire in Redis, but not in torc"},
+            {"only_in_torc", "keys of the buckets that Redis lacks"},
+            {"with_bucket_ttl", "keys that expire only in torc, by the --ttl of their bucket"},
+            {"verified", "true if there are keys, and both sides were compared and are equal"}),
         .examples = CLI_ITEMS({"import redis://10.0.0.9", "copies all databases"},
             {"import redis://10.0.0.9:6380/2 --bucket jobs",
                 "copies database 2 to the bucket jobs"}),

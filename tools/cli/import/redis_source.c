@@ -1,158 +1,111 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The keys of one SCAN take three more round trips together: for their types, their first pieces,
- * and their expiries. Only a large collection or a stream takes further ones.
+ * The keys of one SCAN take up to four more round trips together: for their types, their first
+ * pieces, the expiries of fields, and their own. Only a large collection or a stream takes further
+ * ones.
  */
 #include "tools/cli/import/redis_source.h"
 
-#include <errno.h>
-#include <hiredis.h>
 #include <inttypes.h>
 #include <math.h>
-#include <signal.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "drivers/config/printable.h"
+#include "engine/base/assert.h"
 #include "lib/backup/item_table.h"
 #include "tools/common/redis_layout.h"
 
 #define SCAN_KEYS       128
 #define PIECE_ELEMENTS  256
-#define PATIENCE_S      30
 #define LIST_OVERHEAD   256u /* bytes of a list with one element, besides key, name and value */
 #define POSITION_BYTES  48u  /* a cursor, a rank or an id as text */
 /* A key that lives longer, 1,000 years, gets no expiry. */
 #define LIFETIME_MS_MAX (UINT64_C(1000) * 365 * 86400 * 1000)
 
-/* ---- commands ---- */
+#define KEY_HAS_CHANGED "WRONGTYPE", "ERR no such key"
 
-static bool fail(struct redis_source *source, int status, const char *what, const char *why)
-{
-    char line[256];
-    if (source->status == CLI_DONE)
-        cli_say(source->cli, "Redis at %s %s: %s", source->name, what,
-            printable_line(why, line, sizeof line));
-    source->status = status;
-    return false;
-}
-
-static void request(struct redis_source *source, const char *format, ...)
-{
-    va_list words;
-    va_start(words, format);
-    if (redisvAppendCommand(source->redis, format, words) != REDIS_OK)
-        fail(source, CLI_NO, "cannot be asked", source->redis->errstr);
-    va_end(words);
-}
-
-static bool is_error(const redisReply *reply, const char *start)
-{
-    return reply->type == REDIS_REPLY_ERROR && strncmp(reply->str, start, strlen(start)) == 0;
-}
-
-/* Returns the next reply, which has that type, or is an error about a key that has changed. */
 static redisReply *receive(struct redis_source *source, int type)
 {
-    void *received = NULL;
-    if (source->status != CLI_DONE)
-        return NULL;
-    if (redisGetReply(source->redis, &received) != REDIS_OK) {
-        const bool is_late = source->redis->err == REDIS_ERR_IO && errno == EAGAIN;
-        fail(source, CLI_UNREACHABLE, "does not answer",
-            is_late ? "the time is over" : source->redis->errstr);
-        return NULL;
+    return redis_receive(&source->link, type, REDIS_ERRORS(KEY_HAS_CHANGED));
+}
+
+bool redis_source_open(struct redis_source *source, const struct cli *cli,
+    const struct redis_url *url, const char *prefix)
+{
+    TORC_ASSERT(strlen(prefix) <= TORC_KEY_BYTES_MAX);
+    *source = (struct redis_source){.link.cli = cli};
+    char *end = source->pattern;
+    for (; *prefix != 0; prefix++) {
+        *end++ = '\\';
+        *end++ = *prefix;
     }
-    redisReply *reply = received;
-    if (reply->type == type || is_error(reply, "WRONGTYPE") || is_error(reply, "ERR no such key"))
-        return reply;
-    if (is_error(reply, "NOAUTH"))
-        fail(source, CLI_NO, "needs a password",
-            "set REDISCLI_AUTH, or write redis://:PASSWORD@HOST");
-    else
-        fail(source, CLI_NO, "refuses",
-            reply->type == REDIS_REPLY_ERROR ? reply->str : "its reply is not that of Redis");
-    freeReplyObject(reply);
-    return NULL;
-}
-
-static bool receive_ok(struct redis_source *source)
-{
-    redisReply *reply = receive(source, REDIS_REPLY_STATUS);
-    freeReplyObject(reply);
-    return reply != NULL;
-}
-
-/* Returns a part of an array if it has that type, or NULL. */
-static const redisReply *part_of(const redisReply *array, size_t index, int type)
-{
-    const bool exists =
-        array != NULL && array->type == REDIS_REPLY_ARRAY && index < array->elements;
-    return exists && array->element[index]->type == type ? array->element[index] : NULL;
-}
-
-/* Returns a string of an array. Its bytes end with a zero. It is empty if there is none. */
-static struct torc_bytes text_of(const redisReply *array, size_t index)
-{
-    const redisReply *text = part_of(array, index, REDIS_REPLY_STRING);
-    return text != NULL ? (struct torc_bytes){text->str, text->len} : (struct torc_bytes){"", 0};
-}
-
-/* ---- the server ---- */
-
-static bool read_info(struct redis_source *source)
-{
-    request(source, "INFO");
-    redisReply *reply = receive(source, REDIS_REPLY_STRING);
-    if (reply == NULL)
-        return false;
-    source->is_cluster = strstr(reply->str, "\ncluster_enabled:1") != NULL;
-    for (char *line = reply->str; (line = strstr(line, "\ndb")) != NULL;) {
-        const unsigned long database = strtoul(line + strlen("\ndb"), &line, 10);
-        if (strncmp(line, ":keys=", strlen(":keys=")) != 0)
-            continue;
-        if (database < REDIS_DATABASES)
-            source->keys[database] = strtoull(line + strlen(":keys="), NULL, 10);
-        else
-            source->has_high_database = true;
-    }
-    freeReplyObject(reply);
-    return true;
-}
-
-bool redis_source_open(
-    struct redis_source *source, const struct cli *cli, const struct redis_url *url)
-{
-    const uint64_t timeout_us = cli->timeout_ns / 1000;
-    const struct timeval timeout = {
-        (time_t)(timeout_us / 1000000), (suseconds_t)(timeout_us % 1000000)};
-    char name[sizeof source->name];
-    *source = (struct redis_source){.cli = cli};
-    snprintf(name, sizeof name, strchr(url->host, ':') != NULL ? "[%s]:%u" : "%s:%u", url->host,
-        url->port);
-    printable_line(name, source->name, sizeof source->name);
-    signal(SIGPIPE, SIG_IGN);
-    source->redis = redisConnectWithTimeout(url->host, url->port, timeout);
-    if (source->redis == NULL || source->redis->err != 0)
-        return fail(source, CLI_UNREACHABLE, "cannot be reached",
-            source->redis != NULL ? source->redis->errstr : "out of memory");
-    redisSetTimeout(source->redis, timeout);
-    if (*url->user != 0)
-        request(source, "AUTH %s %s", url->user, url->password);
-    else if (*url->password != 0)
-        request(source, "AUTH %s", url->password);
-    if (((*url->user != 0 || *url->password != 0) && !receive_ok(source)) || !read_info(source))
-        return false;
-    if (timeout.tv_sec < PATIENCE_S)
-        redisSetTimeout(source->redis, (struct timeval){.tv_sec = PATIENCE_S});
-    return true;
+    *end = '*';
+    return redis_servers_find(&source->servers, &source->link, url);
 }
 
 void redis_source_close(struct redis_source *source)
 {
-    redisFree(source->redis);
-    source->redis = NULL;
+    redis_close(&source->link);
+    redis_servers_free(&source->servers);
+}
+
+/* ---- expiries of fields ---- */
+
+/* Returns the number of fields in the key's present piece. */
+static size_t fields_of(const struct redis_key *key)
+{
+    const redisReply *words = redis_part(key->piece, 1, REDIS_REPLY_ARRAY);
+    return key->stored.type == TORC_TYPE_HASH && words != NULL ? words->elements / 2 : 0;
+}
+
+static void request_field_expiries(const struct redis_key *key)
+{
+    char number[POSITION_BYTES];
+    const int digits = snprintf(number, sizeof number, "%zu", fields_of(key));
+    const struct torc_bytes head[] = {
+        TORC_TEXT("HPTTL"), key->stored.key, TORC_TEXT("FIELDS"), {number, (size_t)digits}};
+    const size_t count = CLI_COUNT(head) + fields_of(key);
+    const char **word = calloc(count, sizeof *word);
+    size_t *bytes = calloc(count, sizeof *bytes);
+    if (word != NULL && bytes != NULL) {
+        for (size_t i = 0; i < count; i++) {
+            const struct torc_bytes text =
+                i < CLI_COUNT(head)
+                    ? head[i]
+                    : redis_part_text(key->piece->element[1], 2 * (i - CLI_COUNT(head)));
+            word[i] = text.data;
+            bytes[i] = text.bytes;
+        }
+        redis_request_words(&key->source->link, count, word, bytes);
+    } else {
+        redis_fail(&key->source->link, CLI_NO, "cannot be asked", "out of memory");
+    }
+    free(word);
+    free(bytes);
+}
+
+/* Looks at the present piece of each hash. */
+static void read_field_expiries(struct redis_source *source, struct redis_key *key, size_t count)
+{
+    if (source->lacks_field_expiries)
+        return;
+    for (size_t i = 0; i < count; i++)
+        if (fields_of(&key[i]) != 0)
+            request_field_expiries(&key[i]);
+    for (size_t i = 0; i < count; i++) {
+        if (fields_of(&key[i]) == 0)
+            continue;
+        redisReply *left = redis_receive(
+            &source->link, REDIS_REPLY_ARRAY, REDIS_ERRORS(KEY_HAS_CHANGED, "ERR unknown"));
+        if (left == NULL)
+            return;
+        if (left->type == REDIS_REPLY_ERROR && strstr(left->str, "unknown") != NULL)
+            source->lacks_field_expiries = true;
+        for (size_t k = 0; k < left->elements; k++)
+            key[i].has_field_expiries |= left->element[k]->integer >= 0;
+        freeReplyObject(left);
+    }
 }
 
 /* ---- elements ---- */
@@ -174,16 +127,17 @@ static void request_piece(const struct redis_key *key, const char *position)
     const struct torc_bytes name = key->stored.key;
     const uint8_t type = key->stored.type;
     if (type == TORC_TYPE_STRING)
-        request(key->source, "GETRANGE %b 0 %u", name.data, name.bytes, TORC_VALUE_BYTES_MAX);
+        redis_request(
+            &key->source->link, "GETRANGE %b 0 %u", name.data, name.bytes, TORC_VALUE_BYTES_MAX);
     else if (type == TORC_TYPE_LIST)
-        request(key->source, "LRANGE %b %s %llu", name.data, name.bytes, position,
+        redis_request(&key->source->link, "LRANGE %b %s %llu", name.data, name.bytes, position,
             strtoull(position, NULL, 10) + PIECE_ELEMENTS - 1);
     else if (type == TORC_TYPE_STREAM)
-        request(key->source, "XRANGE %b %s + COUNT %d", name.data, name.bytes, position,
-            PIECE_ELEMENTS);
+        redis_request(&key->source->link, "XRANGE %b %s + COUNT %d", name.data, name.bytes,
+            position, PIECE_ELEMENTS);
     else
-        request(key->source, "%s %b %s COUNT %d", scans[type], name.data, name.bytes, position,
-            PIECE_ELEMENTS);
+        redis_request(&key->source->link, "%s %b %s COUNT %d", scans[type], name.data, name.bytes,
+            position, PIECE_ELEMENTS);
 }
 
 /* True if an element of so many bytes can be written. Otherwise the key is lost. */
@@ -210,20 +164,20 @@ static bool visit_member(struct walk *walk, struct redis_member member)
     if (item_table_find(&walk->names, (struct item_name){.key = element.name}) != NULL)
         return true;
     if (item_table_add(&walk->names, (struct item_name){.key = element.name}, 0) == NULL)
-        return CLI_FAIL(walk->key->source->cli, false, "out of memory");
+        return CLI_FAIL(walk->key->source->link.cli, false, "out of memory");
     return walk->visit(walk->context, &element);
 }
 
 static bool visit_members(struct walk *walk, const redisReply *piece)
 {
-    const redisReply *words = part_of(piece, 1, REDIS_REPLY_ARRAY);
+    const redisReply *words = redis_part(piece, 1, REDIS_REPLY_ARRAY);
     const size_t step = walk->key->stored.type == TORC_TYPE_SET ? 1 : 2;
-    const char *cursor = text_of(piece, 0).data;
+    const char *cursor = redis_part_text(piece, 0).data;
     if (strcmp(cursor, "0") != 0)
         snprintf(walk->position, sizeof walk->position, "%s", cursor);
     for (size_t i = 0; words != NULL && i < words->elements; i += step)
-        if (!visit_member(walk, (struct redis_member){text_of(words, i),
-                                    text_of(words, step == 2 ? i + 1 : SIZE_MAX)}))
+        if (!visit_member(walk, (struct redis_member){redis_part_text(words, i),
+                                    redis_part_text(words, step == 2 ? i + 1 : SIZE_MAX)}))
             return false;
     return true;
 }
@@ -233,8 +187,8 @@ static bool visit_list(struct walk *walk, const redisReply *piece)
     walk->elements += piece->elements;
     if (piece->elements == PIECE_ELEMENTS)
         snprintf(walk->position, sizeof walk->position, "%" PRIu64, walk->elements);
-    for (size_t i = 0; i < piece->elements && fits(walk, text_of(piece, i).bytes); i++)
-        if (!walk->visit(walk->context, &(struct torc_element){.value = text_of(piece, i)}))
+    for (size_t i = 0; i < piece->elements && fits(walk, redis_part_text(piece, i).bytes); i++)
+        if (!walk->visit(walk->context, &(struct torc_element){.value = redis_part_text(piece, i)}))
             return false;
     return true;
 }
@@ -250,15 +204,15 @@ static bool visit_entries(struct walk *walk, const redisReply *piece)
 {
     struct redis_id id = {0};
     for (size_t i = 0; i < piece->elements; i++) {
-        const redisReply *fields = part_of(piece->element[i], 1, REDIS_REPLY_ARRAY);
+        const redisReply *fields = redis_part(piece->element[i], 1, REDIS_REPLY_ARRAY);
         uint8_t *end = walk->value;
         for (size_t k = 0; fields != NULL && k < fields->elements; k++) {
-            if (!fits(walk,
-                    (size_t)(end - walk->value) + REDIS_LENGTH_BYTES + text_of(fields, k).bytes))
+            if (!fits(walk, (size_t)(end - walk->value) + REDIS_LENGTH_BYTES +
+                                redis_part_text(fields, k).bytes))
                 return true;
-            end = redis_entry_add(end, text_of(fields, k));
+            end = redis_entry_add(end, redis_part_text(fields, k));
         }
-        id = id_of(text_of(piece->element[i], 0).data);
+        id = id_of(redis_part_text(piece->element[i], 0).data);
         redis_id_write(id, walk->key->last_id);
         const struct torc_element element = {
             {walk->key->last_id, TORC_ID_BYTES}, {walk->value, (size_t)(end - walk->value)}};
@@ -274,16 +228,17 @@ static bool visit_entries(struct walk *walk, const redisReply *piece)
 /* Reads the highest id of a stream, which may be above that of its last entry. */
 static bool read_stream_info(struct redis_key *key)
 {
-    request(key->source, "XINFO STREAM %b", key->stored.key.data, key->stored.key.bytes);
+    redis_request(
+        &key->source->link, "XINFO STREAM %b", key->stored.key.data, key->stored.key.bytes);
     redisReply *info = receive(key->source, REDIS_REPLY_ARRAY);
     for (size_t i = 0; info != NULL && i < info->elements; i += 2) {
-        const redisReply *number = part_of(info, i + 1, REDIS_REPLY_INTEGER);
+        const redisReply *number = redis_part(info, i + 1, REDIS_REPLY_INTEGER);
         uint8_t id[TORC_ID_BYTES];
-        redis_id_write(id_of(text_of(info, i + 1).data), id);
-        if (strcmp(text_of(info, i).data, "last-generated-id") == 0 &&
+        redis_id_write(id_of(redis_part_text(info, i + 1).data), id);
+        if (strcmp(redis_part_text(info, i).data, "last-generated-id") == 0 &&
             memcmp(id, key->last_id, sizeof id) > 0)
             memcpy(key->last_id, id, sizeof id);
-        if (strcmp(text_of(info, i).data, "groups") == 0 && number != NULL)
+        if (strcmp(redis_part_text(info, i).data, "groups") == 0 && number != NULL)
             key->has_groups = number->integer != 0;
     }
     key->stored.value = (struct torc_bytes){key->last_id, sizeof key->last_id};
@@ -307,7 +262,8 @@ bool redis_key_walk(struct redis_key *key, stored_visit *visit, void *context)
             freeReplyObject(key->piece);
             request_piece(key, walk.position);
             key->piece = receive(key->source, REDIS_REPLY_ARRAY);
-            fine = key->piece != NULL;
+            read_field_expiries(key->source, key, 1);
+            fine = key->piece != NULL && key->source->link.status == CLI_DONE;
         }
     }
     item_table_clear(&walk.names);
@@ -344,7 +300,7 @@ static void take_type(struct redis_key *key, const char *name)
 static void read_types(struct redis_source *source, struct redis_key *key, size_t count)
 {
     for (size_t i = 0; i < count; i++)
-        request(source, "TYPE %b", key[i].stored.key.data, key[i].stored.key.bytes);
+        redis_request(&source->link, "TYPE %b", key[i].stored.key.data, key[i].stored.key.bytes);
     for (size_t i = 0; i < count; i++) {
         redisReply *reply = receive(source, REDIS_REPLY_STATUS);
         if (reply != NULL)
@@ -377,7 +333,7 @@ static void read_expiries(struct redis_source *source, struct redis_key *key, si
 {
     const uint64_t asked_ms = cli_wall_ms();
     for (size_t i = 0; i < count; i++)
-        request(source, "PTTL %b", key[i].stored.key.data, key[i].stored.key.bytes);
+        redis_request(&source->link, "PTTL %b", key[i].stored.key.data, key[i].stored.key.bytes);
     for (size_t i = 0; i < count; i++) {
         redisReply *reply = receive(source, REDIS_REPLY_INTEGER);
         if (reply == NULL || reply->integer < -1)
@@ -397,13 +353,14 @@ static bool read_keys(
     const size_t count = names->elements;
     struct redis_key *key = calloc(count + 1, sizeof *key);
     if (key == NULL)
-        return CLI_FAIL(source->cli, false, "out of memory");
+        return CLI_FAIL(source->link.cli, false, "out of memory");
     for (size_t i = 0; i < count; i++)
-        key[i] = (struct redis_key){.stored.key = text_of(names, i), .source = source};
+        key[i] = (struct redis_key){.stored.key = redis_part_text(names, i), .source = source};
     read_types(source, key, count);
     read_first_pieces(source, key, count);
+    read_field_expiries(source, key, count);
     read_expiries(source, key, count);
-    bool fine = source->status == CLI_DONE;
+    bool fine = source->link.status == CLI_DONE;
     for (size_t i = 0; i < count; i++) {
         if (fine && (key[i].stored.type != TORC_TYPE_NONE || key[i].lost != NULL))
             fine = take(context, &key[i]);
@@ -413,23 +370,34 @@ static bool read_keys(
     return fine;
 }
 
-bool redis_each_key(struct redis_source *source, uint32_t database, redis_take *take, void *context)
+static bool scan_server(struct redis_source *source, const struct redis_url *url, uint32_t database,
+    redis_take *take, void *context)
 {
     char cursor[POSITION_BYTES] = "0";
-    bool fine = true;
-    if (database != source->database) {
-        request(source, "SELECT %u", database);
-        fine = receive_ok(source);
-        source->database = database;
+    bool fine = redis_connect(&source->link, url);
+    source->lacks_field_expiries = false;
+    if (database != 0) {
+        redis_request(&source->link, "SELECT %u", database);
+        fine = redis_receive_ok(&source->link);
     }
     for (bool more = true; fine && more; more = strcmp(cursor, "0") != 0) {
-        request(source, "SCAN %s COUNT %d", cursor, SCAN_KEYS);
+        redis_request(
+            &source->link, "SCAN %s MATCH %s COUNT %d", cursor, source->pattern, SCAN_KEYS);
         redisReply *reply = receive(source, REDIS_REPLY_ARRAY);
-        const redisReply *names = part_of(reply, 1, REDIS_REPLY_ARRAY);
-        snprintf(cursor, sizeof cursor, "%s", (const char *)text_of(reply, 0).data);
-        fine = names != NULL ? read_keys(source, names, take, context)
-                             : fail(source, CLI_NO, "refuses", "its reply is not that of Redis");
+        const redisReply *names = redis_part(reply, 1, REDIS_REPLY_ARRAY);
+        snprintf(cursor, sizeof cursor, "%s", (const char *)redis_part_text(reply, 0).data);
+        fine = names != NULL
+                   ? read_keys(source, names, take, context)
+                   : redis_fail(&source->link, CLI_NO, "refuses", "its reply is not that of Redis");
         freeReplyObject(reply);
     }
     return fine;
+}
+
+bool redis_each_key(struct redis_source *source, uint32_t database, redis_take *take, void *context)
+{
+    for (size_t i = 0; i < source->servers.count; i++)
+        if (!scan_server(source, &source->servers.url[i], database, take, context))
+            return false;
+    return true;
 }

@@ -3,9 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tools/cli/import/redis_source.h"
+#include "tools/cli/import/redis_link.h"
 
 #define SCHEME       "redis://"
+#define SCHEME_TLS   "rediss://"
 #define PORT_DEFAULT 6379u
 
 /* Copies the text before `end`, and decodes %XX. False: it is too long, or has a zero. */
@@ -54,11 +55,10 @@ static const char *parse_server(const char *text, struct redis_url *url)
 const char *redis_url_parse(const char *text, struct redis_url *url)
 {
     *url = (struct redis_url){.database = REDIS_ANY};
-    if (strncmp(text, "rediss://", strlen("rediss://")) == 0)
-        return "TLS is not supported: connect through a tunnel, such as stunnel or ssh -L";
-    if (strncmp(text, SCHEME, strlen(SCHEME)) != 0)
+    url->is_tls = strncmp(text, SCHEME_TLS, strlen(SCHEME_TLS)) == 0;
+    if (!url->is_tls && strncmp(text, SCHEME, strlen(SCHEME)) != 0)
         return "the source must be redis://HOST[:PORT][/DATABASE]; torc restore reads backup files";
-    text += strlen(SCHEME);
+    text += strlen(url->is_tls ? SCHEME_TLS : SCHEME);
     const char *at = strrchr(text, '@');
     if (at == NULL)
         return parse_server(text, url);
