@@ -72,10 +72,10 @@ foreach name, options : {'memory': ['--seeds', '10'], 'disk': ['--seeds', '4', '
   test('sim-crowds-' + name, torc_sim, args: ['--crowds', '--skew', '--minutes', '0.02', '--seed', '1000001', '--seeds', '6'] + (name == 'disk' ? ['--disk'] : []),
        suite: 'sim', timeout: 300)
   test('sim-upgrades-' + name, files('releases/judged'), args: [torc_sim, '--upgrades', '--minutes', '0.05'] + options,
-    suite: 'sim', timeout: 600)
+    suite: ['sim', 'upgrade'], timeout: 600)
 endforeach
 test('sim-upgrades-transactions', files('releases/judged'), args: [torc_sim, '--upgrades', '--transactions', '--seeds', '6', '--minutes', '0.02'],
-  suite: 'sim', timeout: 600)
+  suite: ['sim', 'upgrade'], timeout: 600)
 foreach how : ['sign', 'encrypt', 'changes']
   test('sim-' + how, torc_sim, args: ['--protect', how, '--seeds', '6', '--minutes', '0.05'], suite: 'sim', timeout: 300)
 endforeach

@@ -25,7 +25,7 @@ foreach recording : [
 ]
   test('recorded-' + recording.split('disk-')[-1].replace('/', '-'), own_net, args: [files('open_recorded.py'),
     meson.project_build_root(), torc_session_calls, files(recording + '.json')], depends: [torcd, torc],
-    suite: ['cluster', 'lab'], timeout: 300)
+    suite: ['cluster', 'lab'] + (recording.endswith('three-nodes-killed') ? ['main'] : []), timeout: 300)
   test('recorded-backup-' + recording.split('disk-')[-1].replace('/', '-'), python,
     args: [files('back_up_recorded.py'), torc.full_path(), files(recording + '.json')], depends: torc, suite: 'cluster', timeout: 120)
 endforeach
