@@ -163,6 +163,15 @@ __attribute__((noinline)) void client_bucket_bind(
         add_ttl(core, request, bucket);
 }
 
+uint64_t client_core_loss_epoch(const struct client_core *core, uint16_t number)
+{
+    const struct ring_bucket *bucket = core->ring != NULL ? client_core_bucket(core, number) : NULL;
+    if (bucket == NULL)
+        return 0;
+    return (uint64_t)wire_epoch_recoveries(core->ring->epoch) << 32 |
+           core->ring->class[bucket->class].loss_epoch;
+}
+
 static bool may_create(const struct torc_action *action)
 {
     switch (action->verb) {

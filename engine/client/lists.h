@@ -38,6 +38,9 @@ uint32_t client_core_place(
  * action may create a key and has no expiry. False: the ring has no such bucket. */
 bool client_action_bind(const struct client_core *core, struct torc_action *action);
 
+/* As torc_client_loss_epoch. */
+uint64_t client_core_loss_epoch(const struct client_core *core, uint16_t number);
+
 /* Within the core. True if the bucket of each key of a bound request has the same id in `next` as
  * in the ring in use. With that ring itself: true if none of these buckets is removed. */
 struct client_request;

@@ -320,6 +320,14 @@ static bool step_fits(
                   : member->state == STATE_UP && step->worker < member->workers;
 }
 
+/* Tells clients, by the ring in which the chain serves again, if its data was given up. */
+static void loss_note(struct state *state, uint32_t partition)
+{
+    if ((state->chain[partition].flags & STATE_CHAIN_RESET) != 0 && state->level >= LEVEL_0_3)
+        state->class[state_class_of(state, partition)->number].loss_epoch =
+            (uint32_t)(state->epoch + 1);
+}
+
 /* True if the chain's members have changed. A step that is not allowed changes nothing. */
 static bool step_apply(
     struct state *state, const struct command_step *step, struct state_result *result)
@@ -363,6 +371,7 @@ static bool step_apply(
     case COMMAND_RESTART:
         if (!state_may_restart(state, p))
             return false;
+        loss_note(state, p);
         state_replicas(state, p)[0] = named;
         chain->length = 1;
         chain->begun = state->epoch + 1;
@@ -372,6 +381,7 @@ static bool step_apply(
     case COMMAND_RESUME: /* this member's log has all committed entries (rule 10) */
         if (position < 0 || !state_restarted(state, p, position) || state_full_up(state, p) > 0)
             return false;
+        loss_note(state, p);
         while (chain->length > 0)
             chain_cut(state, p, 0);
         state_replicas(state, p)[0] = named;

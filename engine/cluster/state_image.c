@@ -64,6 +64,7 @@ static struct image_class class_of(const struct state *state, uint16_t number)
         .replicas = class->replicas,
         .partitions = class->partitions,
         .divisions = class->divisions,
+        .loss_epoch = class->loss_epoch,
         .hash = class->hash,
         .on_loss = class->on_loss,
         .durability = class->durability,

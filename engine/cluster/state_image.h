@@ -59,8 +59,9 @@ struct COMMAND_PACKED image_class {
     int64_t day_offset_ms;            /* of the first class; else 0 */
     char service[32];
     /* Only in version 4. */
-    uint32_t divisions; /* its last so many partitions are children */
-    uint8_t unused[24];
+    uint32_t divisions;  /* its last so many partitions are children */
+    uint32_t loss_epoch; /* 0 below level 3 */
+    uint8_t unused[20];
     uint16_t revision;
     uint8_t stage, replicas_wanted;
 };

@@ -94,6 +94,7 @@ static bool classes_open(const struct state *state, struct image *image)
         image->class[i] = (struct ring_class){.number = i,
             .partitions = record.partitions,
             .divisions = record.divisions,
+            .loss_epoch = record.loss_epoch,
             .replicas = (uint8_t)record.replicas,
             .hash = record.hash,
             .on_loss = record.on_loss,
@@ -229,6 +230,7 @@ static void read_rows(struct state *state, const struct image *image)
     first->stage = image->class[0].stage;
     first->replicas_wanted = image->class[0].replicas_wanted;
     first->revision = image->class[0].revision;
+    first->loss_epoch = image->class[0].loss_epoch;
     first->divisions = image->class[0].divisions;
     state->places = first->partitions = image->class[0].partitions;
     for (uint16_t i = 1; i < image->count; i++) {

@@ -93,6 +93,7 @@ static void write_class(const struct ring_class *class, uint8_t *out)
         .needs = class->divisions != 0 ? RING_IMAGE_DIVIDED : 0,
         .kv_blocks = class->kv_blocks,
         .divisions = class->divisions,
+        .loss_epoch = class->loss_epoch,
         .service = "kv"};
     if (class->service[0] != 0)
         memcpy(record.service, class->service, sizeof record.service);
@@ -225,6 +226,7 @@ static bool open_classes(struct image *image)
             .hash = is_known ? record.hash : TORC_HASH_XXH3,
             .replicas = (uint8_t)record.replicas,
             .partitions = record.partitions,
+            .loss_epoch = record.loss_epoch,
             .divisions = record.needs == RING_IMAGE_DIVIDED ? record.divisions : 0};
         memcpy(image->shape.class[i].service, record.service, sizeof record.service - 1);
     }

@@ -60,9 +60,9 @@ struct RING_PACKED ring_image_class {
     uint16_t min_members; /* to TORC_REPLICAS_MAX */
     uint16_t needs;       /* a reader cannot use the buckets of a class with an unknown bit */
     uint64_t kv_blocks;
-    uint32_t divisions; /* with RING_IMAGE_DIVIDED: its last so many partitions are children */
-    uint32_t reserved;
-    char service[32]; /* name of the service that has its keys, with a terminating 0 */
+    uint32_t divisions;  /* with RING_IMAGE_DIVIDED: its last so many partitions are children */
+    uint32_t loss_epoch; /* as in struct ring_class */
+    char service[32];    /* name of the service that has its keys, with a terminating 0 */
 };
 static_assert(sizeof(struct ring_image_class) == 64, "image class");
 

@@ -137,7 +137,7 @@ struct ring_class {
     uint32_t first;           /* place of partition 0; ring_build and ring_build_chains set it */
     uint32_t step[6];         /* likewise: floor(2^160 / Q), most significant word first */
     char service[32];         /* name of its service; "": the key-value store, "kv" */
-    uint32_t reserved;        /* 0 */
+    uint32_t loss_epoch; /* lower half of the epoch at which a chain last gave up data; 0: none */
     const struct ring_branch *branch; /* [partitions] in a ring, if the class is divided */
 };
 

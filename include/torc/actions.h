@@ -215,6 +215,9 @@ enum torc_list_flag {
     TORC_LIST_TRY = 1,
     /* The versions in the results are 0. The results of a write are shorter then. */
     TORC_LIST_NO_VERSIONS = 2,
+    /* A list over several partitions is refused as CHANGED if torc_client_loss_epoch of its first
+     * key's bucket changes before the client sends the commit. Not within a torc_transaction. */
+    TORC_LIST_UNLESS_LOSS = 4,
 };
 
 struct torc_list {

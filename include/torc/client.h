@@ -482,6 +482,14 @@ struct torc_bucket_info {
 int torc_client_bucket_info(
     const struct torc_client *client, uint32_t index, struct torc_bucket_info *info);
 
+/*
+ * Returns a number that changes whenever the bucket's group may have lost acknowledged writes: by a
+ * forced recovery, and from level 3 on by a partition that was reset or began empty. It changes
+ * before such a partition answers a write or a linearizable read of this client. 0: no loss is
+ * known, or there is no ring or no such bucket. Sends nothing.
+ */
+uint64_t torc_client_loss_epoch(const struct torc_client *client, uint16_t bucket);
+
 enum torc_bucket_verb { TORC_BUCKET_CREATE = 1, TORC_BUCKET_CHANGE = 2, TORC_BUCKET_REMOVE = 3 };
 /* What a change changes: bits. */
 enum torc_bucket_field {
@@ -501,6 +509,10 @@ enum torc_bucket_field {
     /* Partitions are divided until the bucket's group has so many; its present number stops that.
      * It needs a call of its own, which returns at once: torc_client_transfers shows the rest. */
     TORC_BUCKET_PARTITIONS = 8192,
+    /* Before a bucket gets a time to live or begins to evict, torc_client_bucket_change scans it,
+     * and refuses the change if it has a table (torc/table.h). This bit skips the scan, as
+     * torc_client_bucket_submit does. */
+    TORC_BUCKET_FORCE = 16384,
 };
 
 /*

@@ -6,9 +6,11 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
+#include "engine/client/lists.h"
 #include "engine/placement/quota_fit.h"
 #include "engine/ring/image.h"
 #include "engine/wire/control.h"
+#include "lib/client/bucket_tables.h"
 #include "lib/client/client_doubts.h"
 #include "lib/client/client_host.h"
 
@@ -133,6 +135,11 @@ int torc_client_bucket_info(
     client_bucket_describe(&ring->bucket[index], &ring->class[ring->bucket[index].class], info);
     info->id = client_core_bucket_number(client->core, info->id);
     return 0;
+}
+
+uint64_t torc_client_loss_epoch(const struct torc_client *client, uint16_t bucket)
+{
+    return client != NULL ? client_core_loss_epoch(client->core, bucket) : 0;
 }
 
 /* The class that a new bucket is to lie in; all 0: the first. One that evicts shares it only if the
@@ -314,6 +321,8 @@ int torc_client_bucket_change(struct torc_client *client, enum torc_bucket_verb 
     struct torc_changed *result)
 {
     struct torc_ring_info info;
+    const bool guards_tables = verb == TORC_BUCKET_CHANGE && (fields & TORC_BUCKET_FORCE) == 0;
+    fields &= ~(uint32_t)TORC_BUCKET_FORCE;
     if (!has_names(wanted) || !settings_are_valid(wanted, fields) || result == NULL)
         return -TORC_EINVAL;
     const int status = torc_client_ring(client, timeout_ns, &info);
@@ -321,6 +330,7 @@ int torc_client_bucket_change(struct torc_client *client, enum torc_bucket_verb 
         return status;
     const struct wire_admin question = question_of(client, verb, wanted, fields);
     if (is_above_level(client, &question, timeout_ns, result) ||
+        (guards_tables && bucket_change_harms_tables(client, wanted, fields, timeout_ns, result)) ||
         (verb == TORC_BUCKET_REMOVE && has_branches(client, wanted->name, timeout_ns, result)))
         return -TORC_EREFUSED;
     return client_change_ask(client, &question, timeout_ns, result);
@@ -330,6 +340,7 @@ int torc_client_bucket_submit(struct torc_client *client, enum torc_bucket_verb 
     const struct torc_bucket_info *wanted, uint32_t fields, uint64_t timeout_ns,
     torc_changed_callback callback, void *context)
 {
+    fields &= ~(uint32_t)TORC_BUCKET_FORCE;
     if (client == NULL || !has_names(wanted) || !settings_are_valid(wanted, fields) ||
         callback == NULL)
         return -TORC_EINVAL;

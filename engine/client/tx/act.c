@@ -383,6 +383,11 @@ static bool next_phase(struct act *act)
         fail_for_now(act, TORC_STATUS_UNKNOWN_SESSION);
         return true;
     }
+    if ((act->flags & TORC_LIST_UNLESS_LOSS) != 0 &&
+        act->loss_epoch != client_core_loss_epoch(act->job.acts->core, act->first.bucket)) {
+        fail_finally(act, TORC_STATUS_CHANGED);
+        return true;
+    }
     if (act->phase == ACT_OPENING) {
         act->phase = ACT_HOLDING;
         act->next = 0;

@@ -126,7 +126,8 @@ static int call_fault(const struct client_list_call *call)
     const uint64_t reserved =
         list->reserved[0] | list->reserved[1] | list->reserved[2] | list->reserved[3];
     if (list->action == NULL || list->count == 0 || call->done == NULL || reserved != 0 ||
-        (list->flags & ~(uint32_t)(TORC_LIST_TRY | TORC_LIST_NO_VERSIONS)) != 0 ||
+        (list->flags &
+            ~(uint32_t)(TORC_LIST_TRY | TORC_LIST_NO_VERSIONS | TORC_LIST_UNLESS_LOSS)) != 0 ||
         (unsigned)list->level >= WIRE_READ_LEVELS)
         return -TORC_EINVAL;
     return list->count > TORC_LIST_ACTIONS_MAX || call->branch.key.bytes > TORC_LIST_KEY_BYTES_MAX
@@ -189,6 +190,8 @@ int act_copy(struct client_acts *acts, const struct client_list_call *call, stru
     struct wire_writer writer = {.out = (uint8_t *)(act->result + list->count), .capacity = bytes};
     if (act_has_effect(act))
         act->branch = copy_key(&writer, call->branch);
+    if ((list->flags & TORC_LIST_UNLESS_LOSS) != 0)
+        act->loss_epoch = client_core_loss_epoch(acts->core, list->action->bucket);
     act->first = copy_key(&writer, wire_key_of(list->action));
     uint8_t *body = writer.out + writer.bytes++;
     for (size_t i = 0; i < list->count; i++)

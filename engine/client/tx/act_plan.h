@@ -72,6 +72,7 @@ struct act {
     struct wire_key branch;
     uint32_t count, flags;
     uint32_t results_limit; /* C7: bytes for the results of its COMMIT; 0: they are surely short */
+    uint64_t loss_epoch;    /* with TORC_LIST_UNLESS_LOSS: at the submission */
     uint8_t level;
     bool writes;              /* an action does, even if the list is only tried */
     bool knows_versions;      /* each action is an EXPECT of a key that exists */

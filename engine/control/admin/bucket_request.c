@@ -157,7 +157,7 @@ bool bucket_request_answered(
     if (admin->first == WIRE_BUCKET_CREATE && row.partitions == 0)
         order_as_first(m, admin);
     memcpy(&bucket, admin->bucket, sizeof bucket);
-    if ((row.needs | row.cell_bits | row.divisions) != 0 || row.reserved != 0 ||
+    if ((row.needs | row.cell_bits | row.divisions) != 0 || row.loss_epoch != 0 ||
         memchr(row.service, 0, sizeof row.service) == NULL)
         fault = "this release does not know one of the requested settings: update the nodes, or "
                 "use a torc of the cluster's release";

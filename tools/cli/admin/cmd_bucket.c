@@ -127,7 +127,10 @@ static const struct cli_row rows[] = {
         "are "
         "so many; their present number stops that",
         0, take_partitions},
-    {"--force", NULL, "change --partitions: " PARTITION_FORCE_HELP, 0, take_force},
+    {"--force", NULL,
+        "change --ttl, --evict: do not search the bucket for tables, which the change would "
+        "damage. change --partitions: " PARTITION_FORCE_HELP,
+        0, take_force},
     {"--part", "all|tag|delimiter:C",
         "create: the part of a key that is hashed to choose its partition: all of it, the text in "
         "{braces} as in Redis Cluster, or the text before the first character C (all)",
@@ -190,7 +193,9 @@ static int show(const struct cli *cli, struct torc_client *client)
 static int request(const struct cli *cli, struct torc_client *client, enum torc_bucket_verb verb,
     struct torc_changed *result)
 {
-    const uint32_t fields = verb == TORC_BUCKET_CHANGE ? given : given & TORC_BUCKET_FEED;
+    const uint32_t fields = verb == TORC_BUCKET_CHANGE
+                                ? given | (cli->force ? TORC_BUCKET_FORCE : 0)
+                                : given & TORC_BUCKET_FEED;
     int code = torc_client_bucket_change(client, verb, &wanted, fields, cli->timeout_ns, result);
     const bool exists = verb == TORC_BUCKET_CREATE && result->status == TORC_STATUS_MISMATCH;
     if (code != -TORC_EREFUSED || wanted.eviction != TORC_EVICTION_BY_AGE ||

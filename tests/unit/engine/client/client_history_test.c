@@ -273,6 +273,39 @@ static void no_list_has_the_bucket_ids_of_the_old_cluster(void **state)
     client_acts_stop(&acts);
 }
 
+static void a_loss_refuses_the_lists_that_ask_for_it(void **state)
+{
+    struct fake *fake = *state;
+    struct client_acts acts;
+    enum torc_status status[2] = {0};
+    fake->spec.level = LEVEL_0_3;
+    serve(fake, OLD_EPOCH + 1, OLD, 7);
+    assert_int_equal(epoch_after(fake, 100 * MS), OLD_EPOCH + 1);
+    client_acts_init(&acts, fake->core, (struct client_memory){malloc, free});
+    for (uint32_t i = 0; i < 2; i++) {
+        const char *first = fake_key(fake, 0, i), *other = fake_key(fake, 1, i);
+        const struct torc_action list[] = {{.verb = TORC_DO_PUT, .key = {first, strlen(first)}},
+            {.verb = TORC_DO_PUT, .key = {other, strlen(other)}}};
+        const struct client_list_call call = {
+            .list = {.action = list, .count = 2, .flags = i == 0 ? TORC_LIST_UNLESS_LOSS : 0},
+            .deadline_ns = fake->now_ns + 9000 * MS,
+            .done = note_list,
+            .context = &status[i]};
+        assert_int_equal(client_acts_submit(&acts, &call), 0);
+    }
+    fake_step(fake);
+    fake->spec.class.loss_epoch = OLD_EPOCH + 2;
+    serve(fake, OLD_EPOCH + 2, OLD, 7);
+    assert_int_equal(epoch_after(fake, 100 * MS), OLD_EPOCH + 2);
+    assert_int_equal(client_core_loss_epoch(fake->core, 0), OLD_EPOCH + 2);
+    fake_open_sessions(fake);
+    fake_run(fake, MS, MS / 4);
+    assert_int_equal(status[0], TORC_STATUS_CHANGED);
+    assert_int_equal(acts.lists, 1);
+    client_core_stop(fake->core);
+    client_acts_stop(&acts);
+}
+
 TEST_GROUP(client_history)
 {
     const struct CMUnitTest tests[] = {
@@ -292,6 +325,7 @@ TEST_GROUP(client_history)
         cmocka_unit_test_setup_teardown(numbers_of_buckets_stay_with_their_names, setup, teardown),
         cmocka_unit_test_setup_teardown(
             no_list_has_the_bucket_ids_of_the_old_cluster, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_loss_refuses_the_lists_that_ask_for_it, setup, teardown),
     };
     return GROUP_RUN(tests);
 }
