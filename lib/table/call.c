@@ -9,8 +9,7 @@
 #include "engine/base/mutant.h"
 #include "engine/wire/actions.h"
 
-#define TIMEOUT_DEFAULT_NS UINT64_C(5000000000)
-#define SPARES_MAX         256u
+#define SPARES_MAX 256u
 
 /* ---- failures ---- */
 
@@ -169,7 +168,7 @@ static void request_ended(void *context, const struct torc_acted *acted)
     table_continue(call);
 }
 
-static void request_send(struct table_request wanted, struct torc_action *action, size_t count)
+static void request_submit(struct table_request wanted, struct torc_action *action, size_t count)
 {
     struct table_call *call = wanted.call;
     struct torc_table *table = call->table;
@@ -182,6 +181,8 @@ static void request_send(struct table_request wanted, struct torc_action *action
         request->writes |= wire_action_writes(&action[i]) && wanted.tx == NULL;
     }
     request->list.flags = request->writes ? TORC_LIST_NO_VERSIONS : 0;
+    if (request->writes && call->write != NULL && action[count - 1].key.data != action->key.data)
+        request->list.flags |= TORC_LIST_UNLESS_LOSS; /* D11: a document with its claims */
     request->list.action = action;
     request->list.count = count;
     request->list.timeout_ns = call->given.timeout_ns;
@@ -195,6 +196,29 @@ static void request_send(struct table_request wanted, struct torc_action *action
         request_refused(request, -TORC_ENOMEM);
     else
         TAILQ_INSERT_TAIL(&table->queued, request, link);
+}
+
+/* D9: a bucket's time to live applies to each new key, so the list takes it back. */
+static void request_send(struct table_request wanted, struct torc_action *action, size_t count)
+{
+    if (!wanted.call->table->bucket_has_ttl) {
+        request_submit(wanted, action, count);
+        return;
+    }
+    struct torc_action *longer = malloc(2 * count * sizeof *longer);
+    if (!TABLE_HAS_MEMORY(wanted.call, longer != NULL))
+        return;
+    size_t all = count;
+    for (size_t i = 0; i < count; i++) {
+        longer[i] = action[i];
+        if (action[i].verb == TORC_DO_PUT || action[i].verb == TORC_DO_ADD ||
+            (action[i].verb == TORC_DO_SET &&
+                table_compare(action[i].name, TABLE_REVISION_NAME) == 0))
+            longer[all++] = (struct torc_action){
+                .verb = TORC_DO_EXPIRE, .flags = TORC_IF_PRESENT, .key = action[i].key};
+    }
+    request_submit(wanted, longer, all);
+    free(longer);
 }
 
 void table_send(struct table_call *call, struct torc_action *action, size_t count,
@@ -213,7 +237,9 @@ void table_send(struct table_call *call, struct torc_action *action, size_t coun
 void table_send_outside(struct table_call *call, struct torc_action *action, size_t count,
     table_handler *handler, void *subject)
 {
-    request_send((struct table_request){.call = call, .handler = handler, .subject = subject},
+    request_send(
+        (struct table_request){
+            .call = call, .handler = handler, .subject = subject, .list.level = call->given.level},
         action, count);
 }
 
@@ -229,104 +255,6 @@ size_t table_refuser(const struct torc_acted *acted)
                               acted->status == TORC_STATUS_NOT_FOUND ||
                               acted->status == TORC_STATUS_WRONG_TYPE;
     return acted->outcome == TORC_REFUSED && is_condition ? acted->refused : SIZE_MAX;
-}
-
-/* ---- the description ---- */
-
-struct torc_action table_expect_revision(const struct table_call *call, const struct table_key *key,
-    uint8_t revision[TABLE_REVISION_BYTES])
-{
-    struct torc_action action = table_action(TORC_DO_EXPECT_ELEMENT, key, TABLE_REVISION_NAME);
-    table_schema_revision(call->schema, revision);
-    if (!MUTANT(table_writes_any_revision))
-        action.value = (struct torc_bytes){revision, TABLE_REVISION_BYTES};
-    return action;
-}
-
-bool table_revision_fits(struct table_call *call, uint32_t shard, const struct torc_done *done)
-{
-    uint8_t known[TABLE_REVISION_BYTES];
-    table_schema_revision(call->schema, known);
-    const bool exists = done->status == TORC_STATUS_OK;
-    const int order = table_compare(done->value, (struct torc_bytes){known, sizeof known});
-    const bool is_local = call->given.level == TORC_READ_LOCAL;
-    if (exists ? order == 0 || (order < 0 && !is_local) || MUTANT(table_reads_any_revision)
-               : MUTANT(table_lost_shard_is_empty))
-        return true;
-    /* A replica that is behind may lack the shard, or a part of an index. */
-    if (!is_local)
-        call->suspect = shard + 1;
-    call->is_stale = true;
-    return false;
-}
-
-void table_raise(struct table_call *call, uint32_t shard, table_handler *handler, void *subject)
-{
-    const struct table_key key = table_shard_key(call->schema, shard);
-    uint8_t revision[TABLE_REVISION_BYTES];
-    table_schema_revision(call->schema, revision);
-    struct torc_action list[] = {table_action(TORC_DO_SET, &key, TABLE_REVISION_NAME),
-        table_action(TORC_DO_ELEMENT, &key, TABLE_REVISION_NAME)};
-    list[0].flags = TORC_IF_PRESENT | TORC_IF_GREATER;
-    list[0].value = (struct torc_bytes){revision, sizeof revision};
-    table_send_outside(call, list, 2, handler, subject);
-}
-
-static void schema_set(struct table_schema **slot, struct table_schema *schema)
-{
-    if (schema != NULL)
-        schema->users++;
-    table_schema_release(*slot);
-    *slot = schema;
-}
-
-static bool description_read(struct table_call *call, void *subject, const struct torc_acted *acted)
-{
-    (void)subject;
-    if (acted->outcome != TORC_DONE)
-        return false;
-    struct torc_table *table = call->table;
-    const struct table_schema *before = call->schema;
-    struct table_schema *schema = NULL;
-    if (acted->done->status != TORC_STATUS_NOT_FOUND) {
-        schema = table_schema_read(table->name, acted->done->value, &call->fault);
-        if (schema == NULL)
-            return true;
-        schema->version = acted->done->version;
-    }
-    const bool is_another =
-        schema == NULL || before == NULL || schema->incarnation != before->incarnation;
-    if (call->suspect != 0 && !is_another && schema->revision == before->revision)
-        table_fail(call, -TORC_EIO,
-            "table %s is damaged: its shard %s is missing, or newer than its description. Restore "
-            "the table from a backup",
-            table->name, table_shard_key(schema, call->suspect - 1).data);
-    if (schema == NULL || table->schema == NULL ||
-        schema->incarnation != table->schema->incarnation)
-        table->ids.left = 0;
-    schema_set(&table->schema, schema != NULL && !schema->removed ? schema : NULL);
-    schema_set(&call->schema, schema);
-    table_schema_release(schema);
-    call->suspect = 0;
-    call->next = call->begin;
-    const enum torc_table_verb verb = call->given.verb;
-    if (verb != TORC_TABLE_CREATE &&
-        (call->schema == NULL || (call->schema->removed && verb != TORC_TABLE_REMOVE) ||
-            (is_another && call->index != 0)))
-        table_fail(call, -TORC_ENOTFOUND, "there is no table %s", table->name);
-    return true;
-}
-
-static void description_ask(struct table_call *call)
-{
-    const struct table_key key = table_key(call->table->name, "");
-    struct torc_action get = table_action(TORC_DO_GET, &key, TABLE_NO_NAME);
-    if (call->schema != NULL && call->given.level == TORC_READ_LOCAL)
-        call->given.level = TORC_READ_LINEARIZABLE;
-    request_send(
-        (struct table_request){
-            .call = call, .handler = description_read, .list.level = call->given.level},
-        &get, 1);
 }
 
 /* ---- steps ---- */
@@ -367,6 +295,7 @@ static void call_free(struct table_call *call)
     table_query_free(&call->query);
     json_decref(call->document);
     json_decref(call->check.examples);
+    table_description_free(&call->description);
     table_search_free(&call->search);
     table_walk_free(&call->walk);
     table_sweep_free(&call->sweep);
@@ -388,7 +317,7 @@ static void call_free(struct table_call *call)
 static bool steps_run(struct table_call *call)
 {
     while (call->pending == 0) {
-        table_step *step = call->is_stale ? description_ask : call->next;
+        table_step *step = call->is_stale ? table_description_ask : call->next;
         (void)TABLE_HAS_MEMORY(call, !call->scratch.failed && !call->query.scratch.failed);
         if (call->fault.error != 0 && call->undo != NULL) {
             call->deferred = call->fault;
@@ -477,6 +406,7 @@ static const struct verb_rule {
     [TORC_TABLE_REMOVE_INDEX] = {table_remove_index, INDEX | FRESH},
     [TORC_TABLE_REMOVE] = {table_remove, FRESH},
     [TABLE_CHECK] = {table_check, FRESH},
+    [TABLE_REPAIR] = {table_repair, FRESH},
 };
 
 static bool call_check(const struct torc_table_call *given, struct table_fault *fault)
@@ -540,7 +470,7 @@ int table_submit(struct torc_table *table, const struct torc_table_call *given,
     call->given = *given;
     call->given.query = call->given.document = call->given.after = NULL;
     call->given.sort = call->given.index = NULL;
-    call->given.timeout_ns = given->timeout_ns != 0 ? given->timeout_ns : TIMEOUT_DEFAULT_NS;
+    call->given.timeout_ns = given->timeout_ns != 0 ? given->timeout_ns : TABLE_TIMEOUT_NS;
     call->extras = extras != NULL ? *extras : (struct table_extras){0};
     call->callback = callback;
     call->context = context;
@@ -549,9 +479,10 @@ int table_submit(struct torc_table *table, const struct torc_table_call *given,
         if (call->document != NULL || given->verb == TORC_TABLE_CREATE)
             call->token = prng_next(&table->random) ^ table->store.now_ns(table->store.context);
         call->next = call->begin = verb_rules[given->verb].begin;
-        call->is_stale = table->schema == NULL || (verb_rules[given->verb].takes & FRESH) != 0;
+        call->is_stale = table->schema == NULL || call->extras.salvages ||
+                         (verb_rules[given->verb].takes & FRESH) != 0;
         if (!call->is_stale)
-            schema_set(&call->schema, table->schema);
+            table_schema_set(&call->schema, table->schema);
         if (!steps_run(call))
             return 0;
     }

@@ -13,6 +13,7 @@
 #include "lib/table/plan.h"
 #include "lib/table/store.h"
 
+#define TABLE_TIMEOUT_NS UINT64_C(5000000000) /* of a call that names none */
 #define TABLE_ROOM_BYTES 256u /* of a buffer that most calls fill; more is allocated */
 
 struct table_call;
@@ -25,6 +26,7 @@ TAILQ_HEAD(table_requests, table_request);
 struct torc_table {
     struct table_store store;
     uint16_t bucket;
+    bool bucket_has_ttl; /* when the description was last read */
     char name[TORC_TABLE_NAME_BYTES_MAX + 1];
     uint32_t users;              /* the program until it closes the handle, and each call */
     struct table_schema *schema; /* as it was last read; NULL: unknown */
@@ -47,6 +49,7 @@ struct torc_table {
 struct table_match {
     uint8_t *data; /* its values of the query's order, then the value of its element */
     uint32_t key_bytes, value_bytes;
+    uint32_t id_at; /* where the _id begins, with which those values end */
 };
 
 static inline struct torc_bytes table_match_value(const struct table_match *match)
@@ -62,7 +65,10 @@ struct table_search {
     uint32_t matches, capacity;
     uint32_t wanted;
     size_t bytes;
-    bool more;                 /* further documents match */
+    bool more; /* further documents match */
+    /* D14: whether a document may come twice: never; if it has moved; in the review, as a rule. */
+    enum { TABLE_REPEATS_NONE, TABLE_REPEATS_FEW, TABLE_REPEATS_MANY } repeats;
+    uint64_t *version;         /* of each shard, in a count that takes several lists per shard */
     struct table_buffer bound; /* if `more`: the least key that was dropped */
     uint32_t shard;            /* of a lookup */
     uint64_t claim_version;    /* of the claim that the lookup has followed; 0: none */
@@ -79,12 +85,38 @@ struct table_walk {
     uint32_t probed;          /* elements that are wanted of the names in flight; else 0 */
     uint64_t elements, bytes; /* received */
     enum { TABLE_WALK_FILLS, TABLE_WALK_GIVES, TABLE_WALK_ENDED } phase;
+    bool is_torn;     /* D14: documents may have moved between two pieces of a shard */
+    bool passes_lost; /* set by the caller: a missing shard counts as empty, */
+    uint32_t lost;    /* and this is 1 + its number */
+};
+
+struct table_description {
+    struct table_schema *found;   /* while it is being read */
+    struct table_buffer refusers; /* a byte per shard; 1: it has refused the call's revision */
+    uint32_t suspect;   /* 1 + a shard that is damaged unless the description has changed */
+    bool is_read;       /* by this call; else the call has the cached one */
+    bool is_published;  /* the last table_publish took effect */
+    bool is_sent_alone; /* a full partition has refused the transaction of D10 */
+};
+
+struct table_repair {
+    enum {
+        TABLE_REPAIR_SURVEY,
+        TABLE_REPAIR_ELEMENTS,
+        TABLE_REPAIR_DOCUMENTS,
+        TABLE_REPAIR_ENDED
+    } phase;
+    /* As of the survey: */
+    uint32_t incarnation, numbers, lost_shards;
+    uint64_t loss_epoch, highest_revision;
+    int64_t highest_id;
+    bool has_misfit; /* a shard had another revision than the description */
 };
 
 struct table_sweep {
     struct table_lane *lane;
     uint32_t lanes, begun;
-    uint64_t job;
+    uint64_t job, loss_epoch;
     struct table_name to;
     uint32_t flags;
     void (*visit)(struct table_call *call, struct table_lane *lane);
@@ -105,7 +137,6 @@ struct table_call {
     table_step *next;
     table_step *undo;      /* runs once after a failure */
     bool is_stale;         /* the next step reads the description */
-    uint32_t suspect;      /* 1 + a shard that is damaged unless the description has changed */
     uint64_t conflicts_ns; /* since when it makes no progress; 0: it does */
     STAILQ_ENTRY(table_call) waiting;
 
@@ -113,6 +144,7 @@ struct table_call {
     uint64_t count;
     struct table_buffer json, cursor, scratch;
 
+    struct table_description description;
     struct table_search search;
     struct table_walk walk;
     struct table_sweep sweep;
@@ -122,15 +154,15 @@ struct table_call {
     bool has_searched_again;   /* an upsert, after a duplicate */
     struct {
         bool is_used;
-        uint64_t version;
+        uint64_t version, loss_epoch;
     } guard;
     uint16_t index; /* the number of the one that the call builds or removes */
     bool has_built; /* it has begun to build that index */
     struct {
-        uint64_t documents, elements, claims, problems;
+        uint64_t documents, elements, claims, problems, repaired;
         json_t *examples;
     } check;
-    bool publishes_alone; /* a full partition has refused the transaction of D10 */
+    struct table_repair repair;
 
     /* The rest is large and mostly unused, so a new call is zeroed only up to query.order.field. */
     struct table_query query;
@@ -143,7 +175,7 @@ struct table_call {
 
 /* ---- call.c ---- */
 
-/* Sends a list in the call's transaction and at its read level; or outside of both. The actions get
+/* Sends a list at the call's read level, in its transaction or outside of it. The actions get
  * the table's bucket. After a failure of the call it sends nothing. */
 void table_send(struct table_call *call, struct torc_action *action, size_t count,
     table_handler *handler, void *subject);
@@ -188,18 +220,45 @@ static inline struct torc_action table_action(
 #define TABLE_NO_NAME       ((struct torc_bytes){0})
 #define TABLE_REVISION_NAME ((struct torc_bytes)TORC_TEXT("r"))
 
+/* ---- description.c ---- */
+
+/* Reads the description, and continues with call->begin. */
+table_step table_description_ask;
+/* D10, D12: writes the description with its copies, and raises the first and the last shard. The
+ * first action refuses the list unless the description has schema->version. */
+void table_description_send(
+    struct table_call *call, const struct table_schema *schema, table_handler *handler);
+/* Replaces the description, unless another client was faster, and begins again. Frees `next`. */
+void table_publish(struct table_call *call, struct table_schema *next);
+void table_description_free(struct table_description *description);
+
+/* D11: the bucket's loss epoch; whether it differs from that of the description. */
+uint64_t table_loss_epoch(const struct table_call *call);
+bool table_has_new_loss(const struct table_call *call);
+/* D11: true if the index is unique, and only its elements tell which values are taken. */
+bool table_may_lack_claims(const struct table_call *call, const struct table_index *index);
+
 /* D2: returns the action that refuses a list unless the shard has the call's revision. */
 struct torc_action table_expect_revision(const struct table_call *call, const struct table_key *key,
     uint8_t revision[TABLE_REVISION_BYTES]);
 /* D2: checks a shard's element "r". False: the call will begin again, with a new description. */
 bool table_revision_fits(struct table_call *call, uint32_t shard, const struct torc_done *done);
-/* D2: brings a shard up to the call's revision. `handler` gets its element "r" in done[1]. */
-void table_raise(struct table_call *call, uint32_t shard, table_handler *handler, void *subject);
+/* D2: call when a shard has refused table_expect_revision. The call reads the description, raises
+ * the shard to it, and begins again. */
+void table_revision_refused(struct table_call *call, uint32_t shard);
+/* Raises all shards to the call's revision, for the step `then`. */
+void table_raise_all(struct table_call *call, table_step *then);
 
 /* ---- walk.c ---- */
 
 /* Begins to read the spans of a plan from all shards, at first about `wanted` elements. */
 void table_walk_begin(struct table_call *call, struct table_plan plan, uint64_t wanted);
+/* D14: begins to read by rising _id, from about that in query.after on; the query gets this order.
+ * The walk gives each document once that matches until its end, and maybe others. */
+void table_walk_by_id(struct table_call *call);
+/* D14: replaces a torn walk by one that gives the documents in its spans again, for the shards that
+ * have changed. It misses none that stays within the spans. */
+void table_walk_review(struct table_call *call);
 /* Gives the next element with its document, valid until the next call. False: the walk has ended,
  * or it waits for lists that it has sent. */
 bool table_walk_next(struct table_call *call, struct torc_element *element);
@@ -233,12 +292,21 @@ struct table_write {
     struct table_name name;
     uint32_t shard;
     struct table_buffer value;
-    uint8_t unbuilt;                 /* bit i: index i is known to lack the element of `old` */
+    bool is_postponed; /* it has not taken effect, and the call reads the description */
+    uint8_t unbuilt;   /* bit i: index i is known to lack the element of `old` */
     const struct table_index *index; /* in which a value is taken; NULL: the _id is */
     enum { TABLE_WITH_CLAIMS, TABLE_WITHOUT_CLAIMS, TABLE_LEAVING_CLAIMS } claims; /* its list */
     /* For claim.c. `owner` is the document that has the value; NULL: the claim has gone. */
     void (*judged)(struct table_call *call, struct table_write *write, const json_t *owner);
     uint64_t claim_version;
+    /* D11, for table_claims_verify: */
+    uint64_t loss_epoch;
+    struct table_write_shard {
+        struct table_write *write;
+    } * asked;        /* one per shard: the subjects of the lists */
+    uint32_t pending; /* of those lists */
+    json_t *owner;    /* of the new value; NULL: none was found */
+    uint8_t unowned;  /* bit i: `old` does not own the claim of its value in index i */
     struct {
         uint8_t verb, index;
     } sent[TABLE_WRITE_ACTIONS];
@@ -247,6 +315,8 @@ struct table_write {
 
 /* D1: sends the change. If it takes effect, the call's count rises. */
 void table_write_send(struct table_call *call, struct table_write *write);
+/* The same after table_claims_verify. */
+void table_write_send_verified(struct table_call *call, struct table_write *write);
 /* The same for a delete whose claims are loose. They are released afterwards. */
 void table_write_send_alone(struct table_call *call, struct table_write *write);
 /* Writes that two documents have the same values in a unique index. `owner` is an _id as JSON. */
@@ -275,15 +345,21 @@ static inline bool table_claim_is_loose(struct torc_bytes claim)
 void table_claim_put(struct table_buffer *buffer, const json_t *document);
 /* The following use call->scratch. */
 bool table_claim_is_of(struct table_call *call, struct torc_bytes claim, const json_t *document);
+/* Returns the key of a document's claim; an empty one if it has none, or is NULL. */
+struct table_key table_claim_of(
+    struct table_call *call, const struct table_index *index, const json_t *document);
 /* Returns the name of the owner's element. */
 struct table_name table_claim_document(struct table_call *call, struct torc_bytes claim);
 
 /* Returns, or reads, the claim in write->index: of the new document, or of one that is deleted. */
 struct table_key table_write_claim(struct table_call *call, const struct table_write *write);
 void table_claim_ask(struct table_call *call, struct table_write *write, table_handler *handler);
-/* Deletes that claim, which is loose, unless its owner has the value. Then calls write->judged. */
+/* Deletes that claim unless its owner has the value. Then calls write->judged. */
 void table_claim_judge(
     struct table_call *call, struct table_write *write, const struct torc_done *claim);
+/* D11: searches the indexes that may lack claims for the new values. Calls write->judged with the
+ * owner of one, or else table_write_send_verified. */
+void table_claims_verify(struct table_call *call, struct table_write *write);
 /* The steps before and after table_write_send_alone; the first one calls it. */
 void table_claims_loosen(struct table_call *call, struct table_write *write);
 void table_claims_release(struct table_call *call, struct table_write *write);
@@ -308,18 +384,21 @@ struct table_lane {
     bool is_last, is_done;
     /* For the visitor: */
     uint32_t pending;
+    bool has_conflict;
     struct table_subject {
-        struct torc_bytes document;
+        struct table_lane *lane;
+        struct torc_element document;
         const struct table_index *index;
-        const char *lack;
-        uint64_t expected;
+        enum table_lack { TABLE_LACKS_NOTHING, TABLE_LACKS_ELEMENT, TABLE_LACKS_CLAIM } lack;
+        uint64_t expected; /* a hash of the value of that element or claim */
+        uint64_t claim_version;
     } subject[TABLE_LANE_ACTIONS];
 };
 
 /*
  * Calls `visit` with the elements that have this prefix, in all shards. `flags` are for RANGE. The
  * visitor takes some elements, and at once or later calls table_lane_done or table_lane_repeat. A
- * sweep with the same `job` as the last one continues that.
+ * sweep with the same `job` as the last one continues that, unless data was lost since.
  */
 void table_sweep(struct table_call *call, uint32_t job, struct table_name prefix, uint32_t flags,
     void (*visit)(struct table_call *call, struct table_lane *lane));
@@ -337,19 +416,25 @@ struct torc_action table_expect_token(const struct table_key *key, struct torc_e
 /* ---- index.c ---- */
 
 table_step table_create_index, table_remove_index;
-/* D10: sends one or two actions on the description, in a list that also raises the first and the
- * last shard to the revision of `schema`. */
-void table_send_description(struct table_call *call, const struct table_schema *schema,
-    const struct torc_action *given, size_t count, table_handler *handler);
-/* Replaces the description, unless another client was faster, and begins again. Frees `next`. */
-void table_publish(struct table_call *call, struct table_schema *next);
-/* Raises all shards to the call's revision, for the step `then`. */
-void table_raise_all(struct table_call *call, table_step *then);
 /* Removes the elements and claims of an index that no write maintains any more. */
 void table_purge(struct table_call *call, const struct table_index *index);
 
-/* ---- create.c, check.c ---- */
+/* ---- create.c ---- */
 
-table_step table_create, table_describe, table_remove, table_check;
+table_step table_create, table_describe, table_remove;
+
+/* ---- check.c ---- */
+
+table_step table_check;
+/* Its parts, which correct what they find if the verb is TABLE_REPAIR. They name no next step. */
+table_step table_check_clear, table_check_documents, table_check_elements, table_check_report;
+
+/* ---- repair.c ---- */
+
+table_step table_repair;
+/* D11: publishes the bucket's loss epoch if all shards fit the description, and begins again. */
+table_step table_loss_record;
+/* True if the call is a repair that completes this index. */
+bool table_repair_covers(const struct table_call *call, const struct table_index *index);
 
 #endif

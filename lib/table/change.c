@@ -35,6 +35,8 @@ void table_writes_free(struct table_call *call)
         call->write = write->next;
         json_decref(write->old);
         json_decref(write->new);
+        json_decref(write->owner);
+        free(write->asked);
         table_buffer_free(&write->old_value);
         table_buffer_free(&write->value);
         free(write);
@@ -197,6 +199,11 @@ static void insert_taken(struct table_call *call, struct table_write *write, con
 static void insert_with(struct table_call *call, json_t *id)
 {
     table_writes_free(call);
+    /* A guard that was written and lost looks unchanged. */
+    if (call->guard.is_used && call->guard.loss_epoch != table_loss_epoch(call)) {
+        call->next = call->begin;
+        return;
+    }
     struct table_write *write = write_new(call);
     if (write == NULL)
         return;
@@ -265,6 +272,7 @@ void table_upsert(struct table_call *call)
     call->next = upsert_search;
     if (!call->guard.is_used)
         return;
+    call->guard.loss_epoch = table_loss_epoch(call);
     const struct table_key key = table_guard_key(call);
     struct torc_action look = table_action(TORC_DO_LOOK, &key, TABLE_NO_NAME);
     table_send(call, &look, 1, guard_read, NULL);
@@ -320,33 +328,46 @@ void table_change_one(struct table_call *call)
     table_search(call, 1, change_found);
 }
 
-/* Returns the document if the call has to change it. An update may move a document ahead in the
- * index, where the walk meets it again: then it has the call's token. */
+/* Returns the document if the call has to change it. query.after keeps the last _id, since the walk
+ * begins again with each new description. */
 static json_t *many_select(struct table_call *call, struct torc_bytes value)
 {
+    struct table_buffer *last = &call->query.after;
     json_t *document = table_load(call, value);
-    if (document != NULL && table_query_matches(&call->query, document) &&
-        (deletes(call) || memcmp(value.data, &call->token, TABLE_TOKEN_BYTES) != 0 ||
-            MUTANT(table_updates_twice)))
-        return document;
+    call->scratch.bytes = 0;
+    table_value_put(&call->scratch, json_object_get(document, "_id"), false);
+    const struct torc_bytes id = table_buffer_bytes(&call->scratch);
+    if (document != NULL &&
+        (table_compare(id, table_buffer_bytes(last)) > 0 || MUTANT(table_updates_twice))) {
+        last->bytes = 0;
+        table_buffer_add(last, id.data, id.bytes);
+        if (TABLE_HAS_MEMORY(call, !last->failed) && table_query_matches(&call->query, document))
+            return document;
+    }
     json_decref(document);
     return NULL;
 }
 
 static bool many_read(struct table_call *call, void *subject, const struct torc_acted *acted)
 {
-    if (acted->outcome != TORC_DONE || acted->done->status != TORC_STATUS_OK)
-        return acted->outcome == TORC_DONE;
-    const struct torc_bytes value = acted->done->value;
-    json_t *document =
-        MUTANT(table_changes_unmatched) ? table_load(call, value) : many_select(call, value);
-    if (document != NULL)
-        change_send(call, subject, document, value);
+    struct table_write *write = subject;
+    if (acted->outcome != TORC_DONE)
+        return false;
+    const struct torc_done *done = acted->done;
+    write->is_postponed =
+        done->type != TORC_TYPE_MAP && !table_revision_fits(call, write->shard, done);
+    json_t *document = done->status == TORC_STATUS_OK ? table_load(call, done->value) : NULL;
+    if (document != NULL &&
+        (table_query_matches(&call->query, document) || MUTANT(table_changes_unmatched)))
+        change_send(call, write, document, done->value);
+    else
+        json_decref(document);
     return true;
 }
 
 static void many_changed(struct table_call *call, struct table_write *write)
 {
+    write->shard = table_shard_of(call->schema, &write->name);
     const struct table_key key = table_shard_key(call->schema, write->shard);
     struct torc_action read = table_action(TORC_DO_ELEMENT, &key, table_name_bytes(&write->name));
     if (table_may_retry(call))
@@ -374,24 +395,16 @@ static void many_on(struct table_call *call)
     call->next = call->walk.phase != TABLE_WALK_ENDED ? many_on : NULL;
 }
 
-/* ---- all documents at once ---- */
-
-static void empty_shard(struct table_call *call, uint32_t shard);
-
-static bool empty_raised(struct table_call *call, void *subject, const struct torc_acted *acted)
-{
-    const uint32_t shard = (uint32_t)(uintptr_t)subject;
-    if (acted->outcome == TORC_DONE && table_revision_fits(call, shard, &acted->done[1]) &&
-        table_may_retry(call))
-        empty_shard(call, shard);
-    return acted->outcome == TORC_DONE;
-}
-
 static void many_begin(struct table_call *call)
 {
-    table_walk_begin(call, table_plan_narrowest(call->schema, &call->query), TORC_TABLE_FOUND_MAX);
+    for (struct table_write *write = call->write; write != NULL; write = write->next)
+        if (write->is_postponed)
+            many_changed(call, write);
+    table_walk_by_id(call);
     call->next = many_on;
 }
+
+/* ---- all documents at once ---- */
 
 static bool emptied(struct table_call *call, void *subject, const struct torc_acted *acted)
 {
@@ -404,7 +417,7 @@ static bool emptied(struct table_call *call, void *subject, const struct torc_ac
         call->count += (uint64_t)acted->done[1].number;
         table_progress(call, (uint64_t)acted->done[1].number);
     } else if (table_refuser(acted) == 0) {
-        table_raise(call, (uint32_t)(uintptr_t)subject, empty_raised, subject);
+        table_revision_refused(call, (uint32_t)(uintptr_t)subject);
     }
     return acted->outcome == TORC_DONE || table_refuser(acted) == 0;
 }

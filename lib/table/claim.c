@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Loose claims (D4). A list over several partitions needs memory, so in a full partition a delete
- * takes three steps that need none: it marks the document's claims as loose, deletes the document,
- * and deletes the claims. A loose claim counts only while its document has the value. Once it does
- * not count, it never counts again, since a document gets a value only with a new claim.
+ * Claims (D4). A claim counts only while its document has the value. Once it does not count, it
+ * never counts again, since a document gets a value only with a new claim.
+ *
+ * A list over several partitions needs memory, so in a full partition a delete takes three steps
+ * that need none: it marks the document's claims as loose, deletes the document, and deletes the
+ * claims.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -38,12 +40,21 @@ struct table_name table_claim_document(struct table_call *call, struct torc_byte
     return table_document_name(table_buffer_bytes(&call->scratch));
 }
 
+struct table_key table_claim_of(
+    struct table_call *call, const struct table_index *index, const json_t *document)
+{
+    if (document == NULL)
+        return (struct table_key){0};
+    const struct table_entry entry = table_entry_of(call->schema, index, document, &call->scratch);
+    (void)TABLE_HAS_MEMORY(call, !call->scratch.failed);
+    return entry.claim;
+}
+
 /* ---- one claim of a write ---- */
 
 struct table_key table_write_claim(struct table_call *call, const struct table_write *write)
 {
-    const json_t *document = write->new != NULL ? write->new : write->old;
-    return table_entry_of(call->schema, write->index, document, &call->scratch).claim;
+    return table_claim_of(call, write->index, write->new != NULL ? write->new : write->old);
 }
 
 void table_claim_ask(struct table_call *call, struct table_write *write, table_handler *handler)
@@ -82,11 +93,8 @@ static bool owner_read(struct table_call *call, void *subject, const struct torc
     const struct table_key key = table_write_claim(call, write);
     json_t *owner =
         acted->done->status == TORC_STATUS_OK ? table_load(call, acted->done->value) : NULL;
-    struct table_entry entry = {0};
-    if (owner != NULL && !MUTANT(table_drops_loose_claim))
-        entry = table_entry_of(call->schema, write->index, owner, &call->scratch);
-    (void)TABLE_HAS_MEMORY(call, !call->scratch.failed);
-    if (table_compare(table_key_bytes(&entry.claim), table_key_bytes(&key)) == 0)
+    const struct table_key owned = table_claim_of(call, write->index, owner);
+    if (table_keys_equal(&owned, &key) && !MUTANT(table_drops_loose_claim))
         write->judged(call, write, owner);
     else
         claim_change(call, write, TABLE_NO_NAME, claim_deleted);
@@ -102,6 +110,119 @@ void table_claim_judge(
     struct torc_action read = table_action(TORC_DO_ELEMENT, &key, table_name_bytes(&name));
     write->claim_version = claim->version;
     table_send(call, &read, 1, owner_read, write);
+}
+
+/* ---- a write while claims may be missing (D11) ---- */
+
+static void verify_from(struct table_call *call, struct table_write *write, uint32_t first);
+
+static void verify_answered(struct table_call *call, struct table_write *write)
+{
+    if (--write->pending != 0)
+        return;
+    json_t *owner = write->owner;
+    write->owner = NULL;
+    if (!write->is_postponed && owner != NULL)
+        write->judged(call, write, owner);
+    else if (!write->is_postponed)
+        verify_from(call, write, (uint32_t)(write->index - call->schema->index) + 1);
+    json_decref(owner);
+}
+
+static void owners_ask(
+    struct table_call *call, struct table_write *write, uint32_t shard, struct torc_bytes after);
+
+static bool owners_read(struct table_call *call, void *subject, const struct torc_acted *acted)
+{
+    const struct table_write_shard *asked = subject;
+    struct table_write *write = asked->write;
+    const uint32_t shard = (uint32_t)(asked - write->asked);
+    if (acted->outcome != TORC_DONE)
+        return false;
+    /* The documents of a lost shard own no values. */
+    if (acted->done[0].type != TORC_TYPE_NONE && !table_revision_fits(call, shard, &acted->done[0]))
+        write->is_postponed = true;
+    struct torc_element element = {0};
+    for (struct torc_bytes rest = acted->done[1].elements;
+         write->owner == NULL && torc_elements_next(&rest, &element);) {
+        json_t *document = table_document_load(element.value);
+        const struct table_key wanted = table_write_claim(call, write),
+                               owned = table_claim_of(call, write->index, document);
+        if (table_keys_equal(&owned, &wanted))
+            write->owner = json_incref(document);
+        json_decref(document);
+    }
+    if (write->owner == NULL && acted->done[1].more)
+        owners_ask(call, write, shard, element.name);
+    verify_answered(call, write);
+    return true;
+}
+
+/* Reads the documents whose elements begin with the new values; if `after` is a name, behind it. */
+static void owners_ask(
+    struct table_call *call, struct table_write *write, uint32_t shard, struct torc_bytes after)
+{
+    const struct table_entry entry =
+        table_entry_of(call->schema, write->index, write->new, &call->scratch);
+    const struct table_plan by_values = {
+        .index = write->index, .grouping = write->index->fields.count};
+    const struct torc_bytes prefix = {
+        entry.name.data, table_plan_group(&by_values, table_name_bytes(&entry.name))};
+    const struct table_span span = {
+        .from = table_name_of(after.bytes != 0 ? after : prefix), .to = table_name_beyond(prefix)};
+    const struct table_key key = table_shard_key(call->schema, shard);
+    struct torc_action list[] = {
+        table_action(TORC_DO_ELEMENT, &key, TABLE_REVISION_NAME), table_span_action(&key, &span)};
+    list[1].flags |= TORC_AFTER_FIRST | TORC_FOLLOWS | TORC_PARTLY;
+    write->asked[shard].write = write;
+    write->pending++;
+    table_send(call, list, 2, owners_read, &write->asked[shard]);
+}
+
+/* If a loss has left duplicates, the claim of the old value may be another document's. */
+static bool old_claim_read(struct table_call *call, void *subject, const struct torc_acted *acted)
+{
+    struct table_write *write = subject;
+    if (acted->outcome != TORC_DONE)
+        return false;
+    if (!table_claim_is_of(call, acted->done->value, write->old))
+        write->unowned |= 1u << (write->index - call->schema->index);
+    verify_answered(call, write);
+    return true;
+}
+
+static void verify_from(struct table_call *call, struct table_write *write, uint32_t first)
+{
+    const struct table_schema *schema = call->schema;
+    for (uint32_t i = first; i < schema->indexes && write->pending == 0; i++) {
+        const struct table_index *index = write->index = &schema->index[i];
+        const struct table_key old = table_claim_of(call, index, write->old),
+                               new = table_claim_of(call, index, write->new);
+        if (!table_may_lack_claims(call, index) || table_keys_equal(&old, &new) ||
+            index->state == TABLE_REMOVING)
+            continue;
+        for (uint32_t shard = 0; new.bytes != 0 && shard < schema->shards; shard++)
+            owners_ask(call, write, shard, TABLE_NO_NAME);
+        if (old.bytes != 0) {
+            struct torc_action get = table_action(TORC_DO_GET, &old, TABLE_NO_NAME);
+            write->pending++;
+            table_send(call, &get, 1, old_claim_read, write);
+        }
+    }
+    if (write->pending != 0)
+        return;
+    if (write->loss_epoch == table_loss_epoch(call))
+        table_write_send_verified(call, write);
+    else
+        write->changed(call, write);
+}
+
+void table_claims_verify(struct table_call *call, struct table_write *write)
+{
+    free(write->asked);
+    write->asked = calloc(call->schema->shards, sizeof *write->asked);
+    if (TABLE_HAS_MEMORY(call, write->asked != NULL))
+        verify_from(call, write, 0);
 }
 
 /* ---- a delete in steps ---- */

@@ -12,7 +12,14 @@
 
 void table_describe(struct table_call *call)
 {
-    table_schema_describe(&call->json, call->schema);
+    json_t *json = table_schema_describe(call->schema);
+    bool needs_repair = table_has_new_loss(call);
+    for (uint32_t i = 0; i < call->schema->indexes; i++)
+        needs_repair |= call->schema->index[i].lacks_claims;
+    if (needs_repair)
+        json_object_set(json, "needs_repair", json_true());
+    table_json_put(&call->json, json);
+    json_decref(json);
 }
 
 static void key_delete(struct table_call *call, struct table_key key)
@@ -41,13 +48,8 @@ static bool described(struct table_call *call, void *subject, const struct torc_
 
 static void description_put(struct table_call *call)
 {
-    const struct table_key key = table_key(call->table->name, "");
-    struct torc_action put = table_action(TORC_DO_PUT, &key, TABLE_NO_NAME);
-    table_schema_put(&call->scratch, call->schema);
-    put.flags = TORC_IF_ABSENT | TORC_MUST;
-    put.value = table_buffer_bytes(&call->scratch);
     call->next = table_describe;
-    table_send_description(call, call->schema, &put, 1, described);
+    table_description_send(call, call->schema, described);
 }
 
 /* D9. False: the call has failed. */
@@ -78,6 +80,7 @@ void table_create(struct table_call *call)
             (uint32_t)call->token, &bucket);
     if (!TABLE_HAS_MEMORY(call, call->schema != NULL))
         return;
+    call->schema->loss_epoch = table_loss_epoch(call);
     uint8_t revision[TABLE_REVISION_BYTES];
     table_schema_revision(call->schema, revision);
     for (uint32_t shard = 0; shard < call->schema->shards; shard++) {
@@ -123,6 +126,8 @@ static void keys_delete(struct table_call *call)
     }
     shards_delete(call);
     key_delete(call, table_key(schema->name, "id"));
+    for (uint32_t copy = 0; copy < TABLE_COPIES; copy++)
+        key_delete(call, table_copy_key(schema->name, copy));
     for (uint32_t guard = 0; guard < TABLE_GUARDS; guard++)
         key_delete(call, table_key_numbered(schema->name, "g/", guard));
     call->next = description_delete;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Finds and counts (D6, D7). The order of the results is the query's, whichever index is read: a
+ * Finds and counts (D6, D14). The order of the results is the query's, whichever index is read: a
  * search keeps the least documents that it has seen, and ends when no later one can be less.
  */
 #include <stdlib.h>
@@ -24,9 +24,38 @@ static int match_order(const void *one, const void *other)
     return table_compare(key_of(one), key_of(other));
 }
 
+static struct torc_bytes id_of(const struct table_match *match)
+{
+    return (struct torc_bytes){match->data + match->id_at, match->key_bytes - match->id_at};
+}
+
+static int id_order(const void *one, const void *other)
+{
+    const int order = table_compare(id_of(one), id_of(other));
+    return order != 0 ? order : match_order(one, other);
+}
+
+static void repeats_drop(struct table_search *search)
+{
+    uint32_t kept = 1;
+    qsort(search->match, search->matches, sizeof *search->match, id_order);
+    for (uint32_t i = 1; i < search->matches; i++) {
+        const struct table_match match = search->match[i];
+        if (table_compare(id_of(&match), id_of(&search->match[kept - 1])) != 0) {
+            search->match[kept++] = match;
+        } else {
+            search->bytes -= match.value_bytes;
+            free(match.data);
+        }
+    }
+    search->matches = kept;
+}
+
 /* Sorts the documents, and drops those beyond the limits. */
 static void search_trim(struct table_search *search)
 {
+    if (search->matches > 1 && search->repeats != TABLE_REPEATS_NONE)
+        repeats_drop(search);
     if (search->matches > 1)
         qsort(search->match, search->matches, sizeof *search->match, match_order);
     while (search->matches > search->wanted || search->bytes > TORC_TABLE_FOUND_BYTES_MAX) {
@@ -58,12 +87,17 @@ static void search_keep(struct table_call *call, struct torc_bytes key, struct t
     if (key.bytes != 0)
         memcpy(data, key.data, key.bytes);
     memcpy(data + key.bytes, value.data, value.bytes);
+    size_t id_at = 0;
+    for (uint32_t i = 0; i + 1 < call->query.order.count; i++)
+        id_at += table_value_bytes((struct torc_bytes){data + id_at, key.bytes - id_at},
+            call->query.order.field[i].descending);
     search->match[search->matches++] =
-        (struct table_match){data, (uint32_t)key.bytes, (uint32_t)value.bytes};
+        (struct table_match){data, (uint32_t)key.bytes, (uint32_t)value.bytes, (uint32_t)id_at};
     search->bytes += value.bytes;
     /* The first trim shows at once that the search has enough; later ones only bound its memory. */
-    const uint32_t slack = search->more ? 2 : 1;
-    if (search->matches > slack * search->wanted ||
+    const uint32_t slack = search->more || search->repeats == TABLE_REPEATS_MANY ? 2 : 1;
+    if ((search->repeats == TABLE_REPEATS_FEW && search->matches == search->wanted) ||
+        search->matches > slack * search->wanted ||
         search->bytes > (size_t)slack * TORC_TABLE_FOUND_BYTES_MAX)
         search_trim(search);
 }
@@ -75,6 +109,7 @@ void table_search_free(struct table_search *search)
             free(search->match[i].data);
         free(search->match);
     }
+    free(search->version);
     table_buffer_free(&search->found);
     table_buffer_free(&search->bound);
     *search = (struct table_search){.then = search->then, .wanted = search->wanted};
@@ -111,10 +146,29 @@ static void search_examine(struct table_call *call, struct torc_bytes value)
     json_decref(document);
 }
 
+static void search_end(struct table_call *call)
+{
+    struct table_search *search = &call->search;
+    search_trim(search);
+    (void)TABLE_HAS_MEMORY(call, !search->bound.failed);
+    call->next = search->then;
+    if (search->matches == 0 && call->walk.lost != 0)
+        table_revision_fits(call, call->walk.lost - 1, &(struct torc_done){0});
+}
+
+static void review_on(struct table_call *call)
+{
+    for (struct torc_element element; table_walk_next(call, &element);)
+        search_examine(call, element.value);
+    call->next = call->walk.phase != TABLE_WALK_ENDED ? review_on : search_end;
+}
+
 static void search_on(struct table_call *call)
 {
     struct table_search *search = &call->search;
     bool is_over = false;
+    if (call->walk.is_torn)
+        search->repeats = TABLE_REPEATS_FEW;
     for (struct torc_element element; !is_over && table_walk_next(call, &element);) {
         const struct torc_bytes group = {
             element.name.data, table_plan_group(&call->walk.plan, element.name)};
@@ -129,11 +183,16 @@ static void search_on(struct table_call *call)
         search_examine(call, element.value);
         is_over = search_has_enough(call) && (group.bytes == element.name.bytes || wants_all(call));
     }
-    call->next = search_on;
-    if (is_over || call->walk.phase == TABLE_WALK_ENDED) {
-        search_trim(search);
-        (void)TABLE_HAS_MEMORY(call, !search->bound.failed);
-        call->next = search->then;
+    if (!is_over && call->walk.phase != TABLE_WALK_ENDED) {
+        call->next = search_on;
+    } else if (!call->walk.is_torn || (search->more && wants_all(call))) {
+        search_end(call);
+    } else {
+        if (is_over)
+            table_plan_end_at(&call->walk.plan, &search->group);
+        search->repeats = TABLE_REPEATS_MANY;
+        table_walk_review(call);
+        call->next = review_on;
     }
 }
 
@@ -143,6 +202,8 @@ static void search_by(struct table_call *call, struct table_plan plan, uint64_t 
     call->search.budget = budget;
     const uint64_t wanted = call->search.wanted + (call->given.verb == TORC_TABLE_FIND);
     table_walk_begin(call, plan, plan.leads > 0 ? wanted : TORC_TABLE_FOUND_MAX);
+    /* If one shard has a unique value, no lost shard had it. */
+    call->walk.passes_lost = table_plan_is_lookup(&plan, &call->query);
     call->next = search_on;
 }
 
@@ -228,7 +289,7 @@ static void lookup_keep(struct table_call *call, struct torc_bytes value)
     struct table_search *search = &call->search;
     search->found = table_buffer_in(call->found_room, sizeof call->found_room);
     table_buffer_add(&search->found, value.data, value.bytes);
-    search->only = (struct table_match){search->found.data, 0, (uint32_t)value.bytes};
+    search->only = (struct table_match){search->found.data, 0, (uint32_t)value.bytes, 0};
     search->match = &search->only;
     search->matches = TABLE_HAS_MEMORY(call, !search->found.failed);
 }
@@ -281,6 +342,10 @@ static bool claim_read(struct table_call *call, void *subject, const struct torc
     if (acted->outcome != TORC_DONE)
         return false;
     const struct torc_done *claim = acted->done;
+    if (table_may_lack_claims(call, subject)) { /* the loss came during the call */
+        call->next = call->begin;
+        return true;
+    }
     if (claim->status == TORC_STATUS_OK && claim->version != call->search.claim_version) {
         call->search.claim_version = claim->version;
         document_ask(call, subject, table_claim_document(call, claim->value));
@@ -309,6 +374,7 @@ static void lookup_ask(struct table_call *call, const struct table_index *index)
 static bool looks_up(const struct table_call *call, const struct table_plan *plan)
 {
     return table_plan_is_lookup(plan, &call->query) && call->query.after.bytes == 0 &&
+           !table_may_lack_claims(call, plan->index) &&
            (plan->index->number == 0 || call->given.level != TORC_READ_LOCAL);
 }
 
@@ -372,8 +438,21 @@ static void count_found(struct table_call *call)
     call->count = call->search.matches;
 }
 
+static table_step count_on;
+
+static void count_by_id(struct table_call *call)
+{
+    call->count = 0;
+    table_walk_by_id(call);
+    call->next = count_on;
+}
+
 static void count_on(struct table_call *call)
 {
+    if (call->walk.is_torn) {
+        call->next = count_by_id;
+        return;
+    }
     for (struct torc_element element; table_walk_next(call, &element);) {
         json_t *document = table_load(call, element.value);
         call->count += document != NULL && table_query_matches(&call->query, document);
@@ -386,7 +465,13 @@ static bool ranks_read(struct table_call *call, void *subject, const struct torc
 {
     if (acted->outcome != TORC_DONE)
         return false;
-    table_revision_fits(call, (uint32_t)(uintptr_t)subject, &acted->done[0]);
+    const uint32_t shard = (uint32_t)(uintptr_t)subject;
+    uint64_t *version = call->search.version;
+    table_revision_fits(call, shard, &acted->done[0]);
+    if (version != NULL && version[shard] == 0)
+        version[shard] = acted->done[0].version;
+    else if (version != NULL && version[shard] != acted->done[0].version)
+        call->next = count_by_id;
     for (size_t i = 1; i < acted->count; i++)
         call->count += (uint64_t)acted->done[i].number;
     return true;
@@ -421,6 +506,11 @@ void table_count(struct table_call *call)
     if (!TABLE_HAS_MEMORY(call, table_plan_spans(&spanned, call->schema, &call->query))) {
         /* the call has failed */
     } else if (spanned.is_exact && spanned.spans > 0) {
+        table_search_free(&call->search);
+        if (spanned.spans > COUNT_SPANS && !table_plan_is_stable(&plan, &call->query)) {
+            call->search.version = calloc(call->schema->shards, sizeof *call->search.version);
+            (void)TABLE_HAS_MEMORY(call, call->search.version != NULL);
+        }
         for (uint32_t shard = 0; shard < call->schema->shards; shard++)
             ranks_ask(call, &spanned, shard);
     } else {

@@ -13,61 +13,6 @@
 
 /* ---- the description ---- */
 
-void table_send_description(struct table_call *call, const struct table_schema *schema,
-    const struct torc_action *given, size_t count, table_handler *handler)
-{
-    struct torc_action action[4];
-    memcpy(action, given, count * sizeof *action);
-    const struct table_key key[] = {
-        table_shard_key(schema, 0), table_shard_key(schema, schema->shards - 1)};
-    uint8_t revision[TABLE_REVISION_BYTES];
-    table_schema_revision(schema, revision);
-    for (unsigned i = 0; i < 2 && !call->publishes_alone && !MUTANT(table_publishes_alone); i++) {
-        action[count] = table_action(TORC_DO_SET, &key[i], TABLE_REVISION_NAME);
-        action[count].flags = TORC_IF_PRESENT | TORC_IF_GREATER;
-        action[count++].value = (struct torc_bytes){revision, sizeof revision};
-    }
-    if (TABLE_HAS_MEMORY(call, !call->scratch.failed))
-        table_send(call, action, count, handler, NULL);
-}
-
-static bool published(struct table_call *call, void *subject, const struct torc_acted *acted)
-{
-    (void)subject;
-    call->is_stale = true;
-    /* A transaction needs memory, and a removal must work without any. */
-    const bool removes = call->given.verb != TORC_TABLE_CREATE_INDEX || call->deferred.error != 0;
-    call->publishes_alone = acted->status == TORC_STATUS_FULL && removes && !call->publishes_alone;
-    return acted->outcome == TORC_DONE || table_refuser(acted) == 0 || call->publishes_alone;
-}
-
-void table_publish(struct table_call *call, struct table_schema *next)
-{
-    const struct table_key key = table_key(call->table->name, "");
-    struct torc_action list[] = {table_action(TORC_DO_EXPECT, &key, TABLE_NO_NAME),
-        table_action(TORC_DO_PUT, &key, TABLE_NO_NAME)};
-    call->scratch.bytes = 0;
-    table_schema_put(&call->scratch, next);
-    list[0].number = (int64_t)call->schema->version;
-    list[1].value = table_buffer_bytes(&call->scratch);
-    table_send_description(call, next, list, 2, published);
-    table_schema_release(next);
-}
-
-static bool raised(struct table_call *call, void *subject, const struct torc_acted *acted)
-{
-    if (acted->outcome == TORC_DONE && !call->schema->removed)
-        table_revision_fits(call, (uint32_t)(uintptr_t)subject, &acted->done[1]);
-    return acted->outcome == TORC_DONE;
-}
-
-void table_raise_all(struct table_call *call, table_step *then)
-{
-    for (uint32_t shard = 0; shard < call->schema->shards; shard++)
-        table_raise(call, shard, raised, (void *)(uintptr_t)shard);
-    call->next = then;
-}
-
 static const struct table_index *index_of(const struct table_call *call)
 {
     return table_schema_index(call->schema, call->index);
@@ -90,7 +35,7 @@ static bool owner_read(struct table_call *call, void *subject, const struct torc
     if (acted->outcome != TORC_DONE)
         return table_lane_refused(call, lane, acted);
     const struct torc_done *claim = &acted->done[2];
-    json_t *document = table_load(call, lane->subject[0].document);
+    json_t *document = table_load(call, lane->subject[0].document.value);
     const json_t *id = json_object_get(document, "_id");
     if (claim->status == TORC_STATUS_NOT_FOUND) {
         table_lane_repeat(call, lane);
@@ -119,7 +64,7 @@ static bool built(struct table_call *call, void *subject, const struct torc_acte
         return table_lane_refused(call, lane, acted);
     /* The value is claimed. It is a duplicate if the document still has it, and is not the owner.
      */
-    const struct torc_element element = {table_name_bytes(&lane->taken), lane->subject[0].document};
+    const struct torc_element element = lane->subject[0].document;
     json_t *document = table_load(call, element.value);
     if (document == NULL)
         return true;
@@ -156,7 +101,7 @@ static void build_visit(struct table_call *call, struct table_lane *lane)
         list[count] = table_action(TORC_DO_SET, &lane->key, table_name_bytes(&entry[i].name));
         list[count++].value = element.name;
         if (entry[i].claim.bytes != 0) {
-            lane->subject[0].document = element.value;
+            lane->subject[0].document = element;
             table_claim_put(&call->scratch, document);
             list[count] = table_action(TORC_DO_PUT, &entry[i].claim, TABLE_NO_NAME);
             list[count].flags = TORC_IF_ABSENT | TORC_MUST;
@@ -170,7 +115,10 @@ static void build_visit(struct table_call *call, struct table_lane *lane)
 
 static void build_end(struct table_call *call)
 {
-    publish_state(call, TABLE_READY);
+    if (table_has_new_loss(call))
+        call->next = call->begin;
+    else
+        publish_state(call, TABLE_READY);
 }
 
 static void build(struct table_call *call)
@@ -309,9 +257,12 @@ void table_create_index(struct table_call *call)
 {
     const struct table_index *index = index_named(call);
     const bool is_kept = index != NULL && index->state <= TABLE_READY;
-    if (is_kept && index->number == call->index && index->state == TABLE_READY)
+    if (is_kept && index->number == call->index && index->state == TABLE_READY &&
+        !index->lacks_claims)
         call->deferred.error = 0; /* the duplicate has gone, and another client has finished */
-    if (call->deferred.error != 0) {
+    if (table_has_new_loss(call)) {
+        table_loss_record(call);
+    } else if (call->deferred.error != 0) {
         removal_step(call);
     } else if (call->has_built && (!is_kept || index->number != call->index)) {
         table_fail(call, -TORC_ENOTFOUND, "another client removed the index %s during its build",
@@ -321,6 +272,10 @@ void table_create_index(struct table_call *call)
     } else if (is_kept && index->unique != call->given.unique) {
         table_fail(call, -TORC_EINUSE, "the index %s exists, and is %sunique; remove it first",
             fields_text(call), index->unique ? "" : "not ");
+    } else if (index->state == TABLE_BUILDING && index->lacks_claims) {
+        table_fail(call, -TORC_EIO,
+            "table %s may have lost data; torc table repair completes the index %s",
+            call->table->name, fields_text(call));
     } else {
         call->index = index->number;
         call->has_built = is_kept;
@@ -343,5 +298,8 @@ void table_remove_index(struct table_call *call)
     }
     if (call->index == 0)
         call->index = index->number;
-    removal_step(call);
+    if (table_has_new_loss(call))
+        table_loss_record(call);
+    else
+        removal_step(call);
 }

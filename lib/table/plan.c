@@ -60,6 +60,15 @@ bool table_plan_is_lookup(const struct table_plan *plan, const struct table_quer
     return is_lookup;
 }
 
+bool table_plan_is_stable(const struct table_plan *plan, const struct table_query *query)
+{
+    const struct table_index *index = plan->index;
+    for (uint32_t i = 0; index->number != 0 && i < index->fields.count; i++)
+        if (table_query_pinned(query, &index->fields.field[i]) == NULL)
+            return false;
+    return true;
+}
+
 static uint32_t narrowness(const struct table_plan *plan, const struct table_query *query)
 {
     if (plan->index->number == 0 && plan->points == 1)
@@ -240,6 +249,20 @@ bool table_plan_spans(
     const bool failed = spanning.name.failed;
     table_buffer_free(&spanning.name);
     return !failed;
+}
+
+void table_plan_end_at(struct table_plan *plan, const struct table_name *group)
+{
+    const struct table_name beyond = table_name_beyond(table_name_bytes(group));
+    for (; plan->spans > 0; plan->spans--) {
+        struct table_span *last = &plan->span[plan->spans - 1];
+        if (plan->reverse && is_below(&last->from, group))
+            last->from = *group;
+        if (!plan->reverse && is_below(&beyond, &last->to))
+            last->to = beyond;
+        if (is_below(&last->from, &last->to))
+            return;
+    }
 }
 
 size_t table_plan_group(const struct table_plan *plan, struct torc_bytes name)

@@ -43,9 +43,15 @@ struct table_plan table_plan_ordered(
 /* True if the query names one value for each field of the plan's index, and that is unique. */
 bool table_plan_is_lookup(const struct table_plan *plan, const struct table_query *query);
 
-/* Computes the spans, which the caller frees. False: no memory. */
+/* D14: true if a document cannot move within the plan's spans. */
+bool table_plan_is_stable(const struct table_plan *plan, const struct table_query *query);
+
+/* Computes the spans, which the caller frees; there is room for at least one. False: no memory. */
 bool table_plan_spans(
     struct table_plan *plan, const struct table_schema *schema, const struct table_query *query);
+
+/* Cuts off the spans behind a group, in the order of reading. */
+void table_plan_end_at(struct table_plan *plan, const struct table_name *group);
 
 /* Returns the length of the prefix that an element has in common with the rest of its group. */
 size_t table_plan_group(const struct table_plan *plan, struct torc_bytes name);

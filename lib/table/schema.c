@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "lib/table/schema.h"
 
+#include <endian.h>
 #include <openssl/sha.h>
 #include <stdlib.h>
 #include <string.h>
@@ -87,6 +88,7 @@ static bool index_read(json_t *json, struct table_index *index)
         return false;
     index->number = (uint16_t)number;
     index->unique = unique != 0;
+    index->lacks_claims = json_is_true(json_object_get(json, "lacks_claims"));
     for (index->state = TABLE_BUILDING; strcmp(state, state_names[index->state]) != 0;
          index->state++)
         if (index->state == TABLE_REMOVING)
@@ -110,6 +112,7 @@ static struct table_schema *schema_unpack(const char *name, json_t *json)
         return NULL;
     schema->incarnation = (uint32_t)incarnation;
     schema->revision = (uint64_t)revision;
+    schema->loss_epoch = (uint64_t)json_integer_value(json_object_get(json, "loss_epoch"));
     schema->removed = removed != 0;
     schema->numbers = (uint32_t)numbers;
     for (uint32_t i = 0; i < schema->shards; i++)
@@ -156,6 +159,14 @@ void table_schema_release(struct table_schema *schema)
         free(schema);
 }
 
+void table_schema_set(struct table_schema **slot, struct table_schema *schema)
+{
+    if (schema != NULL)
+        schema->users++;
+    table_schema_release(*slot);
+    *slot = schema;
+}
+
 /* NULL: no memory. */
 static json_t *indexes_json(const struct table_schema *schema, const char *const states[])
 {
@@ -166,8 +177,9 @@ static json_t *indexes_json(const struct table_schema *schema, const char *const
         table_fields_put(&fields, &index->fields);
         const char *text = table_buffer_text(&fields);
         if (json_array_append_new(
-                all, json_pack("{ss sb ss si}", "fields", *text != 0 ? text : NULL, "unique",
-                         index->unique, "state", states[index->state], "number", index->number))) {
+                all, json_pack("{ss sb ss si so*}", "fields", *text != 0 ? text : NULL, "unique",
+                         index->unique, "state", states[index->state], "number", index->number,
+                         "lacks_claims", index->lacks_claims ? json_true() : NULL))) {
             json_decref(all);
             all = NULL;
         }
@@ -185,6 +197,9 @@ void table_schema_put(struct table_buffer *buffer, const struct table_schema *sc
         (json_int_t)schema->incarnation, "revision", (json_int_t)schema->revision, "removed",
         schema->removed, "numbers", schema->numbers, "indexes", indexes_json(schema, state_names),
         "shards", shards);
+    if (schema->loss_epoch != 0)
+        buffer->failed |= json_object_set_new(json, "loss_epoch",
+                              json_integer((json_int_t)schema->loss_epoch)) != 0;
     table_json_put(buffer, json);
     json_decref(json);
     /* Spaces keep the text from growing in a removal, which must work in a full partition. */
@@ -194,12 +209,10 @@ void table_schema_put(struct table_buffer *buffer, const struct table_schema *sc
         table_buffer_add_text(buffer, " ");
 }
 
-void table_schema_describe(struct table_buffer *buffer, const struct table_schema *schema)
+json_t *table_schema_describe(const struct table_schema *schema)
 {
-    json_t *json = json_pack("{ss si so}", "name", schema->name, "shards", schema->shards,
-        "indexes", indexes_json(schema, shown_names));
-    table_json_put(buffer, json);
-    json_decref(json);
+    return json_pack("{ss si so}", "name", schema->name, "shards", schema->shards, "indexes",
+        indexes_json(schema, shown_names));
 }
 
 const struct table_index *table_schema_index(const struct table_schema *schema, uint16_t number)
@@ -214,6 +227,14 @@ void table_schema_revision(const struct table_schema *schema, uint8_t out[TABLE_
 {
     for (unsigned i = 0; i < TABLE_REVISION_BYTES; i++)
         out[i] = (uint8_t)(schema->revision >> 8 * (TABLE_REVISION_BYTES - 1 - i));
+}
+
+uint64_t table_revision_read(struct torc_bytes value)
+{
+    uint64_t revision = 0;
+    if (value.bytes == TABLE_REVISION_BYTES)
+        memcpy(&revision, value.data, sizeof revision);
+    return be64toh(revision);
 }
 
 /* ---- keys ---- */
@@ -249,6 +270,22 @@ struct table_key table_key_numbered(const char *name, const char *rest, uint32_t
     struct table_key key = table_key(name, rest);
     key_add_number(&key, number);
     return key;
+}
+
+struct table_key table_copy_key(const char *name, uint32_t copy)
+{
+    return table_key_numbered(name, "c/", copy);
+}
+
+size_t table_key_describes(struct torc_bytes key)
+{
+    const char *text = key.data, *slash = memchr(text, '/', key.bytes);
+    const size_t name = slash != NULL ? (size_t)(slash - text) : 0, rest = key.bytes - name;
+    if (name == 0 || name > TORC_TABLE_NAME_BYTES_MAX || memchr(text, 0, name) != NULL)
+        return 0;
+    const bool is_copy =
+        rest == 4 && memcmp(slash, "/c/", 3) == 0 && (unsigned)(slash[3] - '0') < TABLE_COPIES;
+    return rest == 1 || is_copy ? name : 0;
 }
 
 struct table_key table_shard_key(const struct table_schema *schema, uint32_t shard)

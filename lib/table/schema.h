@@ -8,6 +8,7 @@
 #include "lib/table/name.h"
 
 #define TABLE_FORMAT         1u
+#define TABLE_COPIES         8u /* of the description */
 #define TABLE_GUARDS         1024u
 #define TABLE_REVISION_BYTES 8u
 #define TABLE_INDEX_HEAD     3u  /* of an index element's name: 'i' and the index's number */
@@ -21,15 +22,17 @@ struct table_index {
     struct table_fields fields;
     uint16_t number; /* 0: the documents themselves, by _id */
     bool unique;
+    bool lacks_claims; /* D11: a value without a claim may be taken */
     enum table_index_state state;
 };
 
 /* Never changes while it has more than one user. */
 struct table_schema {
     uint32_t users;
-    uint64_t version;     /* of the description's key */
+    uint64_t version;     /* of the description's key; 0: it is missing */
     uint32_t incarnation; /* random: tells a table from an earlier one of the same name */
     uint64_t revision;
+    uint64_t loss_epoch; /* D11: of the bucket, when all shards last had the revision */
     bool removed;
     uint32_t numbers; /* of indexes, that were used */
     uint32_t indexes, shards;
@@ -51,15 +54,20 @@ struct table_schema *table_schema_read(
 struct table_schema *table_schema_next(const struct table_schema *schema);
 /* NULL is allowed. */
 void table_schema_release(struct table_schema *schema);
+/* Makes *slot a user of `schema`, and releases the former one. Both may be NULL. */
+void table_schema_set(struct table_schema **slot, struct table_schema *schema);
 
-/* Appends the description as it is stored; as users see it. */
+/* Appends the description as it is stored. */
 void table_schema_put(struct table_buffer *buffer, const struct table_schema *schema);
-void table_schema_describe(struct table_buffer *buffer, const struct table_schema *schema);
+/* Returns the description as users see it. NULL: no memory. */
+json_t *table_schema_describe(const struct table_schema *schema);
 
 /* NULL: there is none. */
 const struct table_index *table_schema_index(const struct table_schema *schema, uint16_t number);
 /* Writes the value of a shard's element "r". */
 void table_schema_revision(const struct table_schema *schema, uint8_t out[TABLE_REVISION_BYTES]);
+/* Reads that value. 0: it is missing or malformed. */
+uint64_t table_revision_read(struct torc_bytes value);
 
 /* ---- keys ---- */
 
@@ -73,9 +81,17 @@ static inline struct torc_bytes table_key_bytes(const struct table_key *key)
     return (struct torc_bytes){key->data, key->bytes};
 }
 
+static inline bool table_keys_equal(const struct table_key *one, const struct table_key *other)
+{
+    return table_compare(table_key_bytes(one), table_key_bytes(other)) == 0;
+}
+
 /* Returns "NAME/" and `rest`; with a number after it. */
 struct table_key table_key(const char *name, const char *rest);
 struct table_key table_key_numbered(const char *name, const char *rest, uint32_t number);
+struct table_key table_copy_key(const char *name, uint32_t copy);
+/* Returns the length of the table's name if the key may be a description or a copy; else 0. */
+size_t table_key_describes(struct torc_bytes key);
 struct table_key table_shard_key(const struct table_schema *schema, uint32_t shard);
 /* Returns the key that claims these encoded values in a unique index. */
 struct table_key table_claim_key(

@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Tables over any store that runs lists of actions: libtorc, a simulated client, or a store in the
- * same process. docs/internals/tables.md has the rules D1 to D10.
+ * same process. docs/internals/tables.md has the rules D1 to D14.
  *
- *   name.c      values and fields as bytes    call.c    a call's requests, and the description
+ *   name.c      values and fields as bytes    call.c    a call's steps and requests
  *   document.c  JSON in and out               walk.c    merges the shards
  *   query.c     conditions and order          find.c    finds and counts
  *   plan.c      chooses an index              write.c   changes one document; change.c: the verbs
  *   schema.c    the description, and keys     sweep.c   visits each shard; index.c and check.c
  *   client.c    the store of libtorc          create.c  creates and removes a table
- *   claim.c     claims of unique values
+ *   claim.c     claims of unique values       repair.c  makes a table whole after a loss
+ *   description.c   reads and publishes the description, and compares shards with it
  */
 #ifndef TABLE_STORE_H
 #define TABLE_STORE_H
@@ -29,6 +30,8 @@ struct table_store {
     uint64_t (*now_ns)(void *context);
     void *context;
     uint64_t seed; /* differs between all handles */
+    /* As torc_client_loss_epoch. */
+    uint64_t (*loss_epoch)(void *context, uint16_t bucket);
 };
 
 /* As torc_table_open. torc_table_submit and torc_table_close work with the handle. */
@@ -40,16 +43,22 @@ int table_open(
  * claims, also while clients write. The result is {"documents", "elements", "claims", "problems",
  * "examples"}.
  */
-#define TABLE_CHECK ((enum torc_table_verb)48)
+#define TABLE_CHECK  ((enum torc_table_verb)48)
+/* The same, but it corrects what it finds, and creates lost shards without documents. The result
+ * also has "repaired" and "lost_shards"; "problems" are those that remain, such as duplicates. */
+#define TABLE_REPAIR ((enum torc_table_verb)49)
 
 /* What the project's own programs may add to a call. */
 struct table_extras {
     /* FIND: at TORC_TABLE_FOUND_BYTES_MAX, return fewer documents and a cursor. Each document is
      * followed by a newline, in place of an array. */
     bool as_lines;
+    /* FIND, COUNT: read the documents that a damaged table still has, without its indexes. */
+    bool salvages;
     /* NULL, or a counter of the documents and elements that the call has finished. */
     uint64_t *progress;
-    /* TABLE_CHECK: check only that these keys are claims of documents. Valid until the callback. */
+    /* TABLE_CHECK, TABLE_REPAIR: check only that these keys are claims of documents. Valid until
+     * the callback. */
     const struct torc_bytes *claim;
     size_t claims;
 };

@@ -70,7 +70,7 @@ void table_sweep(struct table_call *call, uint32_t job, struct table_name prefix
     struct table_sweep *sweep = &call->sweep;
     const struct table_schema *schema = call->schema;
     const uint64_t whole_job = (uint64_t)schema->incarnation << 32 | job;
-    if (sweep->lane == NULL || sweep->job != whole_job) {
+    if (sweep->lane == NULL || sweep->job != whole_job || sweep->loss_epoch != schema->loss_epoch) {
         table_sweep_free(sweep);
         sweep->lane = calloc(schema->shards, sizeof *sweep->lane);
         if (!TABLE_HAS_MEMORY(call, sweep->lane != NULL))
@@ -84,6 +84,7 @@ void table_sweep(struct table_call *call, uint32_t job, struct table_name prefix
         }
     }
     sweep->job = whole_job;
+    sweep->loss_epoch = schema->loss_epoch;
     sweep->to = table_name_beyond(table_name_bytes(&prefix));
     sweep->flags = flags;
     sweep->visit = visit;

@@ -4,16 +4,24 @@
  *
  * If few documents are wanted from many shards, most that a shard could send would be dropped. Then
  * the walk first *probes*: it reads only names, and asks for documents where the least names are.
+ *
+ * A write between two pieces may move a document in an index. Its _id never moves. So a walk by _id
+ * *lists* the documents in the spans of a shard at one moment, and then fetches them (D14).
  */
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/assert.h"
+#include "engine/base/mutant.h"
+#include "engine/wire/actions.h"
 #include "lib/table/call.h"
 
 #define PIECE_MAX        256u
 #define PIECE_BYTES      65536u
 #define WALK_BYTES       (16u << 20) /* of one piece from each shard */
 #define PROBE_SAVING     48u         /* documents that are worth another round trip */
+#define PIECE_FIRST      32u         /* at most */
+#define LIST_NAMES       64u
 #define LIST_SPANS       16u
 #define LIST_SPANS_BYTES 640u /* so that the list fits one read */
 
@@ -21,7 +29,7 @@ struct table_stream {
     uint32_t shard;
     uint32_t span;        /* the first one that is not read to its end */
     struct table_name at; /* the last name that came from it; empty: none did */
-    uint32_t asked;       /* spans of the list in flight */
+    uint32_t asked;       /* spans or names of the list in flight */
     uint32_t limit;       /* of each of them */
     bool is_bare;         /* its elements are from the probe */
     bool asks_singly;     /* the results of several spans were too large */
@@ -29,6 +37,11 @@ struct table_stream {
     struct table_buffer buffer;
     struct torc_element head;
     struct torc_bytes rest;
+    uint64_t version; /* of the shard, in the last piece; 0: none has come */
+    bool is_torn;
+    struct torc_bytes
+        *listed;           /* rising names of documents, then their bytes; NULL: it reads spans */
+    size_t names, fetched; /* of those */
 };
 
 struct torc_action table_span_action(const struct table_key *key, const struct table_span *span)
@@ -50,6 +63,135 @@ static uint32_t span_from(const struct table_plan *plan, uint32_t span, uint32_t
 
 static void stream_ask(struct table_call *call, struct table_stream *stream, uint32_t limit);
 
+/* ---- listed documents ---- */
+
+static void listed_ask(struct table_call *call, struct table_stream *stream, table_handler *handler)
+{
+    const struct table_key key = table_shard_key(call->schema, stream->shard);
+    struct torc_action list[1 + LIST_NAMES];
+    list[0] = table_action(TORC_DO_ELEMENT, &key, TABLE_REVISION_NAME);
+    const uint32_t most = stream->asks_singly          ? 1
+                          : stream->limit < LIST_NAMES ? stream->limit
+                                                       : LIST_NAMES;
+    stream->asked = 0;
+    for (size_t at = stream->fetched, bytes = 0;
+         at < stream->names && stream->asked < most && bytes < LIST_SPANS_BYTES; at++) {
+        list[++stream->asked] = table_action(TORC_DO_ELEMENT, &key, stream->listed[at]);
+        bytes += stream->listed[at].bytes + 6;
+    }
+    table_send(call, list, 1 + stream->asked, handler, stream);
+}
+
+static void listed_take(
+    struct table_call *call, struct table_stream *stream, const struct torc_acted *acted)
+{
+    for (const struct torc_done *done = acted->done + 1; done < acted->done + acted->count;
+         done++) {
+        const struct torc_bytes name = stream->listed[stream->fetched++];
+        if (done->status != TORC_STATUS_OK)
+            continue;
+        uint8_t head[WIRE_ELEMENT_HEAD_MAX];
+        struct wire_writer writer = {.out = head, .capacity = sizeof head};
+        wire_element_head_put(&writer, name.bytes, done->value.bytes);
+        TORC_ASSERT(wire_writer_fits(&writer));
+        table_buffer_add(&stream->buffer, head, writer.bytes);
+        table_buffer_add(&stream->buffer, name.data, name.bytes);
+        table_buffer_add(&stream->buffer, done->value.data, done->value.bytes);
+        stream->left++;
+        call->walk.elements++;
+        call->walk.bytes += done->value.bytes;
+    }
+    if (stream->fetched == stream->names)
+        stream->span = call->walk.plan.spans;
+    (void)TABLE_HAS_MEMORY(call, !stream->buffer.failed);
+}
+
+static int name_order(const void *one, const void *other)
+{
+    return table_compare(*(const struct torc_bytes *)one, *(const struct torc_bytes *)other);
+}
+
+/* Sets stream->listed to the documents that the elements name, unless some did not fit the list. */
+static void listing_keep(
+    struct table_call *call, struct table_stream *stream, const struct torc_acted *acted)
+{
+    const struct torc_done *end = acted->done + acted->count;
+    struct torc_element element;
+    size_t count = 0, bytes = 0;
+    for (const struct torc_done *done = acted->done + 1; done < end; done++) {
+        if (done->more)
+            return;
+        for (struct torc_bytes rest = done->elements; torc_elements_next(&rest, &element); count++)
+            bytes += element.value.bytes;
+    }
+    stream->listed = malloc(count * sizeof *stream->listed + bytes + 1);
+    if (!TABLE_HAS_MEMORY(call, stream->listed != NULL))
+        return;
+    uint8_t *at = (uint8_t *)(stream->listed + count);
+    for (const struct torc_done *done = acted->done + 1; done < end; done++) {
+        for (struct torc_bytes rest = done->elements; torc_elements_next(&rest, &element);) {
+            const struct torc_bytes name = element.value;
+            if (table_compare(name, table_name_bytes(&call->walk.plan.span->from)) < 0)
+                continue;
+            stream->listed[stream->names++] =
+                (struct torc_bytes){memcpy(at, name.data, name.bytes), name.bytes};
+            at += name.bytes;
+        }
+    }
+    qsort(stream->listed, stream->names, sizeof *stream->listed, name_order);
+}
+
+/* A stream without a listing reads all documents of its shard. */
+static bool listing_read(struct table_call *call, void *subject, const struct torc_acted *acted)
+{
+    struct table_stream *stream = subject;
+    /* A list that is too long for a read needs a session, and the right to write. */
+    const bool is_too_long = acted->status == TORC_STATUS_TOO_LARGE ||
+                             acted->status == TORC_STATUS_FORBIDDEN ||
+                             acted->status == TORC_STATUS_SESSIONS_FULL;
+    if (!is_too_long) {
+        if (acted->outcome != TORC_DONE)
+            return false;
+        if (!table_revision_fits(call, stream->shard, &acted->done[0]))
+            return true;
+        listing_keep(call, stream, acted);
+    }
+    if (stream->listed != NULL && stream->names == 0)
+        stream->span = call->walk.plan.spans;
+    else
+        stream_ask(call, stream, call->walk.piece);
+    return true;
+}
+
+/* Lists the spans of the walk's plan for each stream, and makes the plan one over the documents
+ * from the name `first` on. */
+static void listings_ask(struct table_call *call, struct table_name first)
+{
+    struct table_walk *walk = &call->walk;
+    struct table_plan *plan = &walk->plan;
+    struct torc_action *list = malloc((1 + plan->spans) * sizeof *list);
+    if (!TABLE_HAS_MEMORY(call, list != NULL))
+        return;
+    for (struct table_stream *stream = walk->stream; stream < walk->stream + walk->streams;
+         stream++) {
+        const struct table_key key = table_shard_key(call->schema, stream->shard);
+        list[0] = table_action(TORC_DO_ELEMENT, &key, TABLE_REVISION_NAME);
+        for (uint32_t i = 0; i < plan->spans; i++) {
+            list[1 + i] = table_span_action(&key, &plan->span[i]);
+            list[1 + i].flags |= TORC_PARTLY;
+        }
+        table_send(call, list, 1 + plan->spans, listing_read, stream);
+    }
+    free(list);
+    *plan = (struct table_plan){.index = &table_primary, .span = plan->span, .spans = 1};
+    *plan->span = (struct table_span){first, table_documents.to, TABLE_ALL_SHARDS};
+    walk->piece = PIECE_FIRST;
+    walk->phase = TABLE_WALK_FILLS;
+    walk->is_torn = false;
+}
+
+/* ---- pieces ---- */
+
 static bool stream_read(struct table_call *call, void *subject, const struct torc_acted *acted)
 {
     struct table_stream *stream = subject;
@@ -61,8 +203,18 @@ static bool stream_read(struct table_call *call, void *subject, const struct tor
     }
     if (acted->outcome != TORC_DONE)
         return false;
-    if (!table_revision_fits(call, stream->shard, &acted->done[0]))
+    if (walk->passes_lost && acted->done[0].type == TORC_TYPE_NONE)
+        walk->lost = stream->shard + 1;
+    else if (!table_revision_fits(call, stream->shard, &acted->done[0]))
         return true;
+    if (stream->listed != NULL) {
+        listed_take(call, stream, acted);
+        return true;
+    }
+    if (stream->version != 0 && stream->version != acted->done[0].version &&
+        !table_plan_is_stable(&walk->plan, &call->query) && !MUTANT(table_ignores_moves))
+        walk->is_torn = stream->is_torn = true;
+    stream->version = acted->done[0].version;
     for (const struct torc_done *done = acted->done + 1; done < acted->done + acted->count;
          done++) {
         struct torc_bytes elements = done->elements;
@@ -90,6 +242,11 @@ static bool stream_read(struct table_call *call, void *subject, const struct tor
 static void stream_ask(struct table_call *call, struct table_stream *stream, uint32_t limit)
 {
     const struct table_plan *plan = &call->walk.plan;
+    stream->limit = limit;
+    if (stream->listed != NULL) {
+        listed_ask(call, stream, stream_read);
+        return;
+    }
     /* After the probe it continues with its first name, since the merge has passed lesser ones. */
     const bool has_probed = stream->is_bare && stream->left > 0;
     if (has_probed) {
@@ -105,7 +262,6 @@ static void stream_ask(struct table_call *call, struct table_stream *stream, uin
     const uint32_t most = stream->asks_singly ? 1 : LIST_SPANS;
     size_t bytes = 0;
     stream->asked = 0;
-    stream->limit = limit;
     for (uint32_t span = stream->span;
          span < plan->spans && stream->asked < most && bytes < LIST_SPANS_BYTES;
          span = span_from(plan, span + 1, stream->shard)) {
@@ -126,20 +282,29 @@ static void stream_ask(struct table_call *call, struct table_stream *stream, uin
     table_send(call, list, 1 + stream->asked, stream_read, stream);
 }
 
+/* ---- beginning ---- */
+
+/* False: the call has failed. */
+static bool walk_prepare(struct table_call *call, struct table_plan plan)
+{
+    struct table_walk *walk = &call->walk;
+    table_walk_free(walk);
+    walk->plan = plan;
+    walk->stream = calloc(call->schema->shards, sizeof *walk->stream);
+    walk->heap = calloc(call->schema->shards, sizeof *walk->heap);
+    return TABLE_HAS_MEMORY(call, walk->stream != NULL && walk->heap != NULL &&
+                                      table_plan_spans(&walk->plan, call->schema, &call->query));
+}
+
 void table_walk_begin(struct table_call *call, struct table_plan plan, uint64_t wanted)
 {
     struct table_walk *walk = &call->walk;
     const uint32_t shards = call->schema->shards;
-    table_walk_free(walk);
-    walk->plan = plan;
-    walk->stream = calloc(shards, sizeof *walk->stream);
-    walk->heap = calloc(shards, sizeof *walk->heap);
-    if (!TABLE_HAS_MEMORY(call, walk->stream != NULL && walk->heap != NULL &&
-                                    table_plan_spans(&walk->plan, call->schema, &call->query)))
+    if (!walk_prepare(call, plan))
         return;
     /* Shards are even, so this is rarely too little for one of them. */
     const uint64_t piece = 2 * wanted / shards + 4 < wanted ? 2 * wanted / shards + 4 : wanted;
-    walk->piece = piece < 32 ? (uint32_t)piece : 32;
+    walk->piece = piece < PIECE_FIRST ? (uint32_t)piece : PIECE_FIRST;
     if (plan.index->number != 0 && walk->plan.spans == 1 && walk->plan.is_exact && wanted > 1 &&
         walk->piece == piece && (uint64_t)shards * piece > 2 * wanted + PROBE_SAVING)
         walk->probed = (uint32_t)wanted;
@@ -155,6 +320,40 @@ void table_walk_begin(struct table_call *call, struct table_plan plan, uint64_t 
         stream_ask(call, stream, walk->piece);
     }
 }
+
+void table_walk_by_id(struct table_call *call)
+{
+    struct table_walk *walk = &call->walk;
+    struct table_query *query = &call->query;
+    query->order.count = 1;
+    query->order.field[0] = table_field_id;
+    const struct table_plan plan = table_plan_narrowest(call->schema, query);
+    if (table_plan_is_stable(&plan, query)) {
+        TORC_ASSERT(plan.leads == 1);
+        table_walk_begin(call, plan, TORC_TABLE_FOUND_MAX);
+    } else if (walk_prepare(call, plan)) {
+        for (; walk->streams < call->schema->shards; walk->streams++)
+            walk->stream[walk->streams].shard = walk->streams;
+        listings_ask(call, table_document_name(table_buffer_bytes(&query->after)));
+    }
+}
+
+void table_walk_review(struct table_call *call)
+{
+    struct table_walk *walk = &call->walk;
+    uint32_t torn = 0;
+    TORC_ASSERT(walk->is_torn && call->pending == 0);
+    for (struct table_stream *stream = walk->stream; stream < walk->stream + walk->streams;
+         stream++) {
+        table_buffer_free(&stream->buffer);
+        if (stream->is_torn)
+            walk->stream[torn++] = (struct table_stream){.shard = stream->shard};
+    }
+    walk->streams = torn;
+    listings_ask(call, table_documents.from);
+}
+
+/* ---- merging ---- */
 
 /* Asks each shard whose elements run low. The buffers then begin with the unread elements. */
 static void walk_fill(struct table_call *call)
@@ -254,9 +453,14 @@ static void probe_end(struct table_call *call)
     }
     walk->probed = 0;
     for (struct table_stream *stream = walk->stream; stream < walk->stream + walk->streams;
-         stream++)
-        if (stream->limit != 0)
-            stream_ask(call, stream, stream->limit + 1);
+         stream++) {
+        if (stream->limit == 0)
+            continue;
+        /* The stream begins again, so that a write since the probe does not tear it. */
+        stream->is_bare = false;
+        stream->version = stream->buffer.bytes = stream->left = 0;
+        stream_ask(call, stream, stream->limit + 1);
+    }
 }
 
 bool table_walk_next(struct table_call *call, struct torc_element *element)
@@ -281,8 +485,10 @@ bool table_walk_next(struct table_call *call, struct torc_element *element)
 
 void table_walk_free(struct table_walk *walk)
 {
-    for (uint32_t i = 0; i < walk->streams; i++)
+    for (uint32_t i = 0; i < walk->streams; i++) {
         table_buffer_free(&walk->stream[i].buffer);
+        free(walk->stream[i].listed);
+    }
     free(walk->stream);
     free(walk->heap);
     free(walk->plan.span);

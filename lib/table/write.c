@@ -53,8 +53,7 @@ static void document_add(struct listing *listing)
 
 static bool claims_differ(const struct listing *listing, uint8_t i)
 {
-    return table_compare(table_key_bytes(&listing->old[i].claim),
-               table_key_bytes(&listing->new[i].claim)) != 0;
+    return !table_keys_equal(&listing->old[i].claim, &listing->new[i].claim);
 }
 
 /* True if an update has left the fields of the index alone: both documents then share the values.
@@ -105,7 +104,7 @@ static void claims_add(struct listing *listing, uint8_t i)
 {
     if ((listing->moved & 1u << i) == 0 || !claims_differ(listing, i))
         return;
-    if (listing->old[i].claim.bytes != 0)
+    if (listing->old[i].claim.bytes != 0 && (listing->write->unowned & 1u << i) == 0)
         action_add(listing, TORC_DO_DELETE, &listing->old[i].claim, NULL, i);
     if (listing->new[i].claim.bytes == 0)
         return;
@@ -158,15 +157,6 @@ void table_duplicate_text(const struct table_index *index, const json_t *documen
 
 /* ---- after a refusal ---- */
 
-static bool shard_raised(struct table_call *call, void *subject, const struct torc_acted *acted)
-{
-    struct table_write *write = subject;
-    if (acted->outcome == TORC_DONE && table_revision_fits(call, write->shard, &acted->done[1]) &&
-        table_may_retry(call))
-        table_write_send(call, write);
-    return acted->outcome == TORC_DONE;
-}
-
 static void id_taken(struct table_call *call, struct table_write *write)
 {
     char text[TABLE_MESSAGE_BYTES], shown[TABLE_SHOWN_BYTES];
@@ -207,13 +197,10 @@ static bool claim_read(struct table_call *call, void *subject, const struct torc
     struct table_write *write = subject;
     if (acted->outcome != TORC_DONE)
         return false;
-    write->judged = claim_judged;
     if (acted->done->status == TORC_STATUS_NOT_FOUND)
         write->changed(call, write);
-    else if (table_claim_is_loose(acted->done->value))
-        table_claim_judge(call, write, acted->done);
     else
-        value_taken(call, write, acted->done->value);
+        table_claim_judge(call, write, acted->done);
     return true;
 }
 
@@ -244,6 +231,14 @@ static bool write_ended(struct table_call *call, void *subject, const struct tor
 {
     struct table_write *write = subject;
     const size_t refuser = table_refuser(acted);
+    /* D11: a loss during the list refuses it, except in a transaction. */
+    const bool met_loss = acted->outcome == TORC_REFUSED && acted->status == TORC_STATUS_CHANGED;
+    if (call->given.tx != NULL && write->claims == TABLE_WITH_CLAIMS &&
+        write->loss_epoch != table_loss_epoch(call)) {
+        table_fail_by(
+            call, &(struct torc_acted){.outcome = TORC_REFUSED, .status = TORC_STATUS_MISMATCH});
+        return true;
+    }
     /* TOO_OLD: the list took effect, and only its results are lost. */
     if (acted->outcome == TORC_DONE ||
         (acted->status == TORC_STATUS_TOO_OLD && call->given.tx == NULL)) {
@@ -255,17 +250,18 @@ static bool write_ended(struct table_call *call, void *subject, const struct tor
     }
     const bool takes_steps = acted->status == TORC_STATUS_FULL && write->value.bytes == 0 &&
                              write->claims == TABLE_WITH_CLAIMS && call->given.tx == NULL;
-    if (refuser >= TABLE_WRITE_ACTIONS && !takes_steps)
+    if (refuser >= TABLE_WRITE_ACTIONS && !takes_steps && !met_loss)
         return false;
     if (!documents_load(call, write))
         return true;
     if (takes_steps) {
         table_claims_loosen(call, write);
     } else if (refuser == AT_REVISION) {
-        table_raise(call, write->shard, shard_raised, write);
+        write->is_postponed = true;
+        table_revision_refused(call, write->shard);
     } else if (refuser == AT_DOCUMENT && write->old == NULL) {
         id_taken(call, write);
-    } else if (write->sent[refuser].index == NO_INDEX) {
+    } else if (met_loss || write->sent[refuser].index == NO_INDEX) {
         write->changed(call, write);
     } else if (write->sent[refuser].verb == TORC_DO_EXPECT_ELEMENT) {
         write->unbuilt ^= 1u << write->sent[refuser].index;
@@ -296,13 +292,6 @@ static bool value_set(struct table_call *call, struct table_write *write)
 static void write_send(struct table_call *call, struct table_write *write)
 {
     const struct table_schema *schema = call->schema;
-    if (!value_set(call, write))
-        return;
-    const json_t *document = write->old != NULL ? write->old : write->new;
-    call->scratch.bytes = 0;
-    table_value_put(&call->scratch, json_object_get(document, "_id"), false);
-    write->name = table_document_name(table_buffer_bytes(&call->scratch));
-    write->shard = table_shard_of(schema, &write->name);
     struct listing listing; /* large, so only what is used gets a value */
     listing.call = call;
     listing.write = write;
@@ -327,6 +316,30 @@ static void write_send(struct table_call *call, struct table_write *write)
 }
 
 void table_write_send(struct table_call *call, struct table_write *write)
+{
+    const struct table_schema *schema = call->schema;
+    if (!value_set(call, write))
+        return;
+    const json_t *document = write->old != NULL ? write->old : write->new;
+    call->scratch.bytes = 0;
+    table_value_put(&call->scratch, json_object_get(document, "_id"), false);
+    write->name = table_document_name(table_buffer_bytes(&call->scratch));
+    write->shard = table_shard_of(schema, &write->name);
+    write->judged = claim_judged;
+    write->unowned = 0;
+    for (uint32_t i = 0; i < schema->indexes; i++) {
+        if (!schema->index[i].unique)
+            continue;
+        write->loss_epoch = table_loss_epoch(call);
+        if (table_may_lack_claims(call, &schema->index[i])) {
+            table_claims_verify(call, write);
+            return;
+        }
+    }
+    table_write_send_verified(call, write);
+}
+
+void table_write_send_verified(struct table_call *call, struct table_write *write)
 {
     write->claims = TABLE_WITH_CLAIMS;
     write_send(call, write);

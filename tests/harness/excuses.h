@@ -22,7 +22,11 @@
     X(wrong_clock_majority)                                                                        \
     X(scan_by_clock)                                                                               \
     X(scan_piece_failed)                                                                           \
-    X(table_after_loss)                                                                            \
+    X(table_shard_lost)                                                                            \
+    X(table_awaits_repair)                                                                         \
+    X(table_write_split)                                                                           \
+    X(table_index_undone)                                                                          \
+    X(table_gone)                                                                                  \
     X(watch_after_loss)                                                                            \
     X(sessions_refused)                                                                            \
     X(repeated_command)                                                                            \

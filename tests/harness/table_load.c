@@ -7,12 +7,31 @@
 
 #include "engine/base/assert.h"
 #include "lib/table/call.h"
+#include "tests/harness/excuses.h"
 
 #define CHURNED 12u /* documents that come and go */
 #define VALUES  24u /* of the unique field; the fixed documents have the first ones */
 
-enum phase { CREATE, FILL, RANDOM, BUILD, CHECK, CLAIMS, READ };
-enum kind { STEP, OWN_FIELD, FIXED_ALL, FIXED_ONE, UPSERTED, INDEX, CHECKED, OTHER };
+enum phase { CREATE, FILL, UNIQUE, RANDOM, BUILD, CHECK, STRAYS, CLAIMS, READ };
+enum kind {
+    STEP,
+    OWN_FIELD,
+    FIXED_ALL,
+    FIXED_ONE,
+    UPSERTED,
+    INDEX,
+    CHECKED,
+    DUPLICATE,
+    REPAIR,
+    DEDUPLICATE,
+    OTHER
+};
+
+struct update {
+    uint64_t answered_ns;
+    uint32_t client, document;
+    int64_t value;
+};
 
 static const char *const indexes[] = {"u", "k", "+a-b", "-key"}; /* the first is unique */
 #define INDEXES ((uint32_t)(sizeof indexes / sizeof *indexes))
@@ -27,32 +46,98 @@ __attribute__((format(printf, 2, 3))) static void violation(
     va_end(arguments);
 }
 
+/* ---- losses ---- */
+
+static bool was_lost(const struct table_load *load, struct table_key key)
+{
+    return load->was_lost(load->context, &key);
+}
+
+/* Notes what the partitions that began empty have taken with them. */
+static void losses_note(struct table_load *load)
+{
+    const struct table_schema *schema = load->schema;
+    bool has_shard = false, has_copy = false;
+    for (uint32_t shard = 0; schema != NULL && shard < schema->shards; shard++)
+        has_shard |= !was_lost(load, table_shard_key(schema, shard));
+    /* Until the next description, the transaction that writes the copies may not have ended. */
+    for (uint32_t copy = 0;
+         (load->builds > 0 || (load->keeps_unique && load->phase > UNIQUE)) && copy < TABLE_COPIES;
+         copy++)
+        has_copy |= !was_lost(load, table_copy_key(load->name, copy));
+    load->may_be_gone |= was_lost(load, table_key(load->name, "")) && !(has_shard && has_copy);
+    struct table_buffer id = {0};
+    for (uint32_t i = 0; schema != NULL && i < TABLE_LOAD_FIXED; i++) {
+        json_t *number = json_integer(-1 - (json_int_t)i);
+        id.bytes = 0;
+        table_value_put(&id, number, false);
+        json_decref(number);
+        const struct table_name name = table_document_name(table_buffer_bytes(&id));
+        load->lost |=
+            (uint32_t)was_lost(load, table_shard_key(schema, table_shard_of(schema, &name))) << i;
+    }
+    table_buffer_free(&id);
+}
+
+void table_load_lose(struct table_load *load, uint64_t loss_epoch, uint64_t undone_ns)
+{
+    load->loss_epoch = loss_epoch;
+    load->damages++;
+    if (undone_ns == UINT64_MAX)
+        return;
+    const struct update *update = (const void *)load->updates.data;
+    while (load->updates.bytes != 0 &&
+           update[load->updates.bytes / sizeof *update - 1].answered_ns >= undone_ns)
+        load->updates.bytes -= sizeof *update;
+    if (load->phase < RANDOM || load->filled_ns >= undone_ns) {
+        load->lost = (1u << TABLE_LOAD_FIXED) - 1;
+        load->may_be_gone = true;
+    }
+    load->may_lack_elements |= load->indexed_ns >= undone_ns || load->is_repairing;
+    for (struct table_load_client *client = load->client; client < load->client + load->clients;
+         client++) {
+        client->may_be_undone = true;
+        load->may_lack_elements |= client->is_busy && client->kind == INDEX;
+    }
+}
+
+static bool may_be_lost(const struct table_load *load, uint32_t document)
+{
+    return EXCUSED(table_shard_lost, (load->lost >> document & 1) != 0);
+}
+
 /* ---- results ---- */
 
 static void documents_check(struct table_load *load, const char *text)
 {
     json_t *all = json_loads(text, 0, NULL);
-    uint32_t fixed = 0;
+    const json_t *fixed[TABLE_LOAD_FIXED] = {NULL};
     json_int_t last_key = -1;
     for (size_t i = 0; i < json_array_size(all); i++) {
         const json_t *document = json_array_get(all, i), *key = json_object_get(document, "key");
         const json_int_t id = -json_integer_value(json_object_get(document, "_id")) - 1;
-        if (key != NULL && json_integer_value(key) == last_key)
+        if (key != NULL && json_integer_value(key) == last_key &&
+            !EXCUSED(table_write_split,
+                load->damages != 0 && (load->split_keys >> (last_key & 63) & 1) != 0))
             violation(load, "D5: two documents have the key %lld", last_key);
         last_key = key != NULL ? json_integer_value(key) : -1;
-        if (id < 0 || id >= TABLE_LOAD_FIXED)
-            continue;
-        fixed++;
-        for (uint32_t client = 0; client < load->clients; client++) {
-            char field[16];
-            snprintf(field, sizeof field, "f%u", client);
-            if (json_integer_value(json_object_get(document, field)) <
-                load->client[client].answered[id])
-                violation(load, "D1: document %lld has lost an update of %s", -id - 1, field);
-        }
+        if (id >= 0 && id < TABLE_LOAD_FIXED)
+            fixed[id] = document;
     }
-    if (fixed != TABLE_LOAD_FIXED)
-        violation(load, "%u of the fixed documents are left", fixed);
+    for (uint32_t i = 0; i < TABLE_LOAD_FIXED; i++)
+        if (fixed[i] == NULL && !may_be_lost(load, i))
+            violation(load, "the fixed document -%u is missing", i + 1);
+    const struct update *update = (const void *)load->updates.data;
+    for (size_t i = 0; i < load->updates.bytes / sizeof *update; i++) {
+        char field[16];
+        snprintf(field, sizeof field, "f%u", update[i].client);
+        const json_t *document = fixed[update[i].document];
+        if (document != NULL &&
+            json_integer_value(json_object_get(document, field)) < update[i].value &&
+            !may_be_lost(load, update[i].document))
+            violation(
+                load, "D1: document -%u has lost an update of %s", update[i].document + 1, field);
+    }
     json_decref(all);
 }
 
@@ -60,7 +145,9 @@ static void step_ended(struct table_load *load, const struct torc_table_result *
 {
     /* A duplicate is an earlier try that has taken effect, or it ends the build of an index. */
     const bool is_full = result->status == TORC_STATUS_FULL;
-    load->has_ended = is_full && load->is_calm && load->phase < RANDOM;
+    load->has_ended = is_full && load->is_calm && load->phase < UNIQUE;
+    if (result->error != 0 && load->phase == UNIQUE)
+        load->keeps_unique = !is_full && result->error != -TORC_EINUSE;
     if (result->error != 0 && result->error != -TORC_EINUSE && !(is_full && load->phase == BUILD))
         return;
     if (load->phase == READ) {
@@ -74,36 +161,105 @@ static void step_ended(struct table_load *load, const struct torc_table_result *
     }
 }
 
+static void repair_ended(
+    const struct table_load_client *client, const struct torc_table_result *result)
+{
+    struct table_load *load = client->load;
+    load->is_repairing = false;
+    load->has_ended = result->status == TORC_STATUS_FULL && load->is_calm;
+    if (result->error != 0)
+        return;
+    /* Without keeps_unique, an index that was being built may have met ordinary duplicates. */
+    load->has_duplicates = client->kind == REPAIR && result->count != 0 &&
+                           (!load->keeps_unique || excuse_use(EXCUSE_table_write_split));
+    if (client->kind == REPAIR && result->count == 0) {
+        load->repairs++;
+        load->repaired = client->damages;
+        if (load->phase > CHECK)
+            load->phase = CHECK;
+    }
+}
+
+/* Checks how many documents a call that ended well has found. */
+static void count_check(const struct table_load_client *client, uint64_t count, bool is_damaged)
+{
+    struct table_load *load = client->load;
+    const uint32_t kind = client->kind;
+    const uint64_t expected = kind == FIXED_ALL ? TABLE_LOAD_FIXED : kind != DUPLICATE;
+    if (count == expected || (kind != DUPLICATE && (kind < OWN_FIELD || kind > UPSERTED)))
+        return;
+    if (kind == FIXED_ALL
+            ? EXCUSED(table_shard_lost,
+                  count < expected && count + (unsigned)__builtin_popcount(load->lost) >= expected)
+            : kind != UPSERTED && may_be_lost(load, client->subject))
+        return;
+    if (!EXCUSED(table_index_undone, is_damaged && load->may_lack_elements && count < expected))
+        violation(load, "a call of kind %u counted %llu documents, not %llu", kind,
+            (unsigned long long)count, (unsigned long long)expected);
+}
+
+static void result_check(
+    const struct table_load_client *client, const struct torc_table_result *result)
+{
+    struct table_load *load = client->load;
+    const int error = -result->error;
+    const bool is_damaged = client->repaired != load->damages;
+    const bool meets_removal =
+        client->kind == INDEX || (client->kind == STEP && load->phase == BUILD);
+    /* A repair fails only by further damage. */
+    const bool may_fail = client->kind == REPAIR ? client->damages != load->damages : is_damaged;
+    if ((error == TORC_EIO && !EXCUSED(table_awaits_repair, may_fail)) || error == TORC_EINVAL ||
+        error == TORC_ETOOBIG || (error == TORC_ENOTFOUND && !meets_removal) ||
+        (error == TORC_EINUSE && (client->kind == OWN_FIELD || client->kind == UPSERTED)))
+        violation(load, "a call of kind %u failed: %s", client->kind, result->message);
+    const bool checks = client->kind == STEP && (load->phase == CHECK || load->phase == CLAIMS);
+    if ((checks || client->kind == CHECKED) && result->count != 0 &&
+        !EXCUSED(table_awaits_repair, is_damaged))
+        violation(load, "the check of the table: %s", result->json);
+    if (error == 0)
+        count_check(client, result->count, is_damaged);
+    if (client->kind == UPSERTED &&
+        (error != 0 || client->damages != load->damages || (is_damaged && load->may_lack_elements)))
+        load->split_keys |= UINT64_C(1) << client->subject;
+}
+
 static void ended(void *context, const struct torc_table_result *result)
 {
     struct table_load_client *client = context;
     struct table_load *load = client->load;
-    const int error = -result->error;
+    const struct torc_table *table = client->table;
+    const uint64_t now_ns = table->store.now_ns(table->store.context);
     client->is_busy = false;
     load->busy--;
-    load->done += error == 0;
-    if (error != 0)
+    load->done += result->error == 0;
+    if (result->error != 0)
         snprintf(load->refusal, sizeof load->refusal, "%s", result->message);
-    load->builds += error == 0 && client->kind == INDEX;
-    const bool meets_removal =
-        client->kind == INDEX || (client->kind == STEP && load->phase == BUILD);
-    if (error == TORC_EIO || error == TORC_EINVAL || error == TORC_ETOOBIG ||
-        (error == TORC_ENOTFOUND && !meets_removal) ||
-        (error == TORC_EINUSE && (client->kind == OWN_FIELD || client->kind == UPSERTED)))
-        violation(load, "a call failed: %s", result->message);
-    const bool checks = client->kind == STEP && (load->phase == CHECK || load->phase == CLAIMS);
-    if ((checks || client->kind == CHECKED) && result->count != 0)
-        violation(load, "the check of the table: %s", result->json);
+    if (load->schema == NULL)
+        table_schema_set(&load->schema, table->schema);
+    if (load->damages != 0 && !load->is_gone)
+        losses_note(load);
+    const bool finds_none = table->schema != NULL
+                                ? table->schema->incarnation != load->schema->incarnation
+                                : result->error == -TORC_ENOTFOUND;
+    if (load->is_gone || EXCUSED(table_gone, finds_none && load->may_be_gone)) {
+        load->has_ended = load->is_gone = true;
+        return;
+    }
+    result_check(client, result);
+    load->builds += result->error == 0 && client->kind == INDEX;
+    if (load->phase < RANDOM)
+        load->filled_ns = now_ns;
+    if (client->kind == INDEX || client->kind == REPAIR)
+        load->indexed_ns = now_ns;
     if (client->kind == STEP)
         step_ended(load, result);
-    if (error != 0)
-        return;
-    if (client->kind == OWN_FIELD)
-        client->answered[client->subject] = client->sent;
-    const uint64_t expected = client->kind == FIXED_ALL ? TABLE_LOAD_FIXED : 1;
-    if (client->kind >= OWN_FIELD && client->kind <= UPSERTED && result->count != expected)
-        violation(load, "a call of kind %u counted %llu documents, not %llu", client->kind,
-            (unsigned long long)result->count, (unsigned long long)expected);
+    if (client->kind == REPAIR || client->kind == DEDUPLICATE)
+        repair_ended(client, result);
+    if (client->kind == OWN_FIELD && result->count != 0 && !client->may_be_undone) {
+        const struct update update = {
+            now_ns, (uint32_t)(client - load->client), client->subject, client->sent};
+        table_buffer_add(&load->updates, &update, sizeof update);
+    }
 }
 
 /* ---- calls ---- */
@@ -166,18 +322,24 @@ static void random_draw(struct table_load_client *client, struct request *reques
     } else if (drawn < 14) {
         client->kind = UPSERTED;
         call->verb = TORC_TABLE_UPSERT;
-        QUERY(request, "{\"key\":%u}", (uint32_t)(load->upserts++ / 4 % 64));
+        client->subject = (uint32_t)(load->upserts++ / 4 % 64);
+        QUERY(request, "{\"key\":%u}", client->subject);
         DOCUMENT(request, "{\"n\":%u}", drawn);
     } else if (drawn < 16) {
         const uint32_t index = prng_below(&load->random, INDEXES + 1) % INDEXES;
         client->kind = INDEX;
-        call->verb =
-            prng_below(&load->random, 3) == 0 ? TORC_TABLE_REMOVE_INDEX : TORC_TABLE_CREATE_INDEX;
+        call->verb = prng_below(&load->random, 3) == 0 && (index != 0 || !load->keeps_unique)
+                         ? TORC_TABLE_REMOVE_INDEX
+                         : TORC_TABLE_CREATE_INDEX;
         call->index = indexes[index];
         call->unique = index == 0 && call->verb == TORC_TABLE_CREATE_INDEX;
     } else if (drawn == 16 && fixed == 0) {
         client->kind = CHECKED;
         call->verb = TABLE_CHECK;
+    } else if (drawn < 20 && load->keeps_unique) {
+        client->kind = DUPLICATE;
+        call->verb = TORC_TABLE_INSERT_ONE;
+        DOCUMENT(request, "{\"_id\":\"d%u\",\"u\":%u}", drawn, fixed);
     } else {
         client->kind = OTHER;
         churn_draw(load, request);
@@ -218,29 +380,53 @@ static void step_draw(struct table_load_client *client, struct request *request)
     } else if (load->phase == FILL) {
         request->call.verb = TORC_TABLE_INSERT_ONE;
         DOCUMENT(request, "{\"_id\":-%u,\"k\":1,\"u\":%u}", load->at + 1, load->at);
-    } else if (load->phase == BUILD) {
+    } else if (load->phase == UNIQUE || load->phase == BUILD) {
         request->call = (struct torc_table_call){
             .verb = TORC_TABLE_CREATE_INDEX, .index = indexes[load->at], .unique = load->at == 0};
     } else if (load->phase == READ) {
         request->call = (struct torc_table_call){.verb = TORC_TABLE_FIND, .sort = "key,n"};
     } else {
-        request->call.verb = TABLE_CHECK;
-        if (load->phase == CLAIMS)
+        request->call.verb = load->phase == STRAYS ? TABLE_REPAIR : TABLE_CHECK;
+        if (load->phase != CHECK)
             claims_name(load, load->client[load->checker].table->schema, &request->extras);
         else
             load->checker = (uint32_t)(client - load->client);
     }
 }
 
+/* Does what an operator would. Only documents whose _id is a text change their unique values. */
+static void repair_draw(struct table_load_client *client, struct request *request)
+{
+    const bool deletes = client->load->has_duplicates;
+    client->kind = deletes ? DEDUPLICATE : REPAIR;
+    request->call.verb = deletes ? TORC_TABLE_DELETE : TABLE_REPAIR;
+    request->call.query = deletes ? "{\"_id\":{\"gte\":\"\"}}" : NULL;
+}
+
 void table_load_step(struct table_load *load, uint32_t number)
 {
     struct table_load_client *client = &load->client[number];
     struct request request = {0};
+    if ((load->phase == UNIQUE && !load->keeps_unique) ||
+        (load->phase == STRAYS && load->damages == 0))
+        load->phase++;
     if (load->phase == RANDOM && load->stops)
         load->phase = BUILD;
     if (client->is_busy || load->has_ended || (load->phase != RANDOM && load->busy != 0))
         return;
-    if (load->phase == RANDOM)
+    client->damages = load->damages;
+    client->repaired = load->repaired;
+    client->may_be_undone = false;
+    /* A client with an old ring takes the description's loss epoch for a further loss. */
+    const struct table_store *store = &client->table->store;
+    const bool is_informed = store->loss_epoch(store->context, 0) == load->loss_epoch;
+    load->damages += !is_informed;
+    const bool repairs = load->repaired != load->damages && load->phase != CREATE &&
+                         !load->is_repairing &&
+                         (load->phase != RANDOM || prng_below(&load->random, 32) == 0);
+    if (repairs)
+        repair_draw(client, &request);
+    else if (load->phase == RANDOM)
         random_draw(client, &request);
     else
         step_draw(client, &request);
@@ -249,6 +435,7 @@ void table_load_step(struct table_load *load, uint32_t number)
     if (error == -TORC_EINVAL)
         violation(load, "a call was malformed: %s", torc_table_message(client->table));
     client->is_busy = error == 0;
+    load->is_repairing |= repairs && error == 0;
     load->busy += error == 0;
     load->calls += error == 0;
 }
@@ -258,6 +445,7 @@ struct table_load *table_load_new(uint64_t seed, const char *name)
     struct table_load *load = calloc(1, sizeof *load);
     TORC_ASSERT(load != NULL);
     load->random.state = seed ^ UINT64_C(0x7461626c65);
+    load->keeps_unique = seed % 2 == 0;
     snprintf(load->name, sizeof load->name, "%s", name);
     return load;
 }
@@ -278,5 +466,7 @@ void table_load_free(struct table_load *load)
         torc_table_close(load->client[i].table);
     free(load->claim);
     free(load->claim_bytes);
+    table_schema_release(load->schema);
+    table_buffer_free(&load->updates);
     free(load);
 }

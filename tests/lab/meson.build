@@ -80,7 +80,7 @@ torc_stepped = executable('torc-stepped', torc_main, 'stepped_backup.c',
   c_args: torc_args, link_args: '-Wl,--wrap=frozen_run', dependencies: torc_verbs_dep)
 test('lab-backup-rounds', own_net, args: files('lab_backup_rounds'), env: lab_env,
   depends: [torcd, torc, torc_stepped, collections_client], suite: ['cluster', 'lab'], timeout: 300)
-foreach part : ['commands', 'members']
+foreach part : ['commands', 'members', 'loss']
   test('lab-tables-' + part, own_net, args: [files('lab_tables'), part], env: lab_env,
     depends: [torcd, torc, get_variable('torc_redis', [])], suite: ['cluster', 'lab'], timeout: 300)
 endforeach

@@ -478,6 +478,12 @@ int torc_client_bucket_info(
     return 0;
 }
 
+uint64_t torc_client_loss_epoch(const struct torc_client *client, uint16_t bucket)
+{
+    (void)client, (void)bucket;
+    return 0;
+}
+
 int torc_client_bucket_submit(struct torc_client *client, enum torc_bucket_verb verb,
     const struct torc_bucket_info *wanted, uint32_t fields, uint64_t timeout_ns,
     torc_changed_callback callback, void *context)

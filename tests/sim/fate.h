@@ -58,6 +58,8 @@ uint64_t fate_first_lacked_ns(const struct fate *fate, const struct raft *raft);
 
 /* How often chains began anew. */
 unsigned fate_losses(const struct fate *fate);
+/* True if the chain at a place of the newest state began anew after that time. */
+bool fate_is_lost_since(const struct fate *fate, uint32_t place, uint64_t ns);
 
 /* The first thing that was lost or decided otherwise than it may be, as a sentence; NULL: none. */
 const char *fate_broken(const struct fate *fate);

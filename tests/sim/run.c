@@ -348,7 +348,7 @@ struct run_result run_seed(uint64_t seed, const struct run_options *options)
     if (run.plan.scans)
         run.scans = scans_create(run.world, &run.plan, run.crew, &run.history);
     if (run.plan.tables)
-        run.tables = tables_create(run.world, &run.plan, run.crew, run.fate);
+        run.tables = tables_create(run.world, &run.plan, run.crew, run.fate, &run.disaster);
     if (run.plan.transactions)
         run.transactions = transactions_create(run.world, &run.plan, run.crew, run.fate);
     if (run.plan.watches)

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <sys/queue.h>
 
+#include "engine/client/lists.h"
 #include "engine/client/tx/act.h"
 #include "tests/harness/excuses.h"
 #include "tests/harness/table_load.h"
@@ -19,6 +20,7 @@
 /* A list in flight. */
 struct sent {
     LIST_ENTRY(sent) link;
+    struct tables *tables;
     torc_acted_callback callback;
     void *context;
 };
@@ -34,6 +36,7 @@ struct tables {
     struct world *world;
     struct crew *crew;
     const struct fate *fate;
+    const struct disaster *disaster;
     unsigned clients;
     struct prng prng;
     struct table_load *load;
@@ -41,11 +44,40 @@ struct tables {
     uint64_t pause_ns; /* the longest between two calls of a handle */
     uint64_t timeout_ns;
     unsigned number;             /* of the table */
-    unsigned losses, recoveries; /* when it was begun */
+    unsigned losses, recoveries; /* that the workload was told of */
+    uint64_t begun_ns;           /* of the table */
     uint64_t done;               /* calls on earlier tables */
     bool is_stopped, is_healed, has_ended;
     char broken[sizeof((struct table_load *)NULL)->failure + 64];
 };
+
+/* ---- losses ---- */
+
+static bool was_lost(void *context, const struct table_key *key)
+{
+    const struct tables *tables = context;
+    const struct ring_class *class = &world_ring(tables->world)->class[0];
+    const struct ring_hash hash = ring_hash_key(class->hash, key->data, key->bytes);
+    const uint32_t place = ring_partition(class, &hash);
+    return place < fate_state(tables->fate)->class[0].partitions &&
+           fate_is_lost_since(tables->fate, place, tables->begun_ns);
+}
+
+static void losses_tell(struct tables *tables)
+{
+    const struct state *state = fate_state(tables->fate);
+    const uint64_t epoch =
+        (uint64_t)wire_epoch_recoveries(state->epoch) << 32 | state->class[0].loss_epoch;
+    const bool has_lost = tables->losses != fate_losses(tables->fate);
+    const bool has_recovered = tables->recoveries != fate_recoveries(tables->fate);
+    tables->losses = fate_losses(tables->fate);
+    tables->recoveries = fate_recoveries(tables->fate);
+    if (EXCUSED(table_gone, has_lost && state->level < LEVEL_0_3))
+        tables->load->has_ended = tables->load->is_gone = true;
+    if (has_lost || has_recovered || epoch != tables->load->loss_epoch)
+        table_load_lose(
+            tables->load, epoch, has_recovered ? tables->disaster->alone_ns : UINT64_MAX);
+}
 
 /* ---- the store ---- */
 
@@ -53,6 +85,8 @@ static void sent_ended(void *context, const struct torc_acted *acted)
 {
     struct sent *sent = context;
     LIST_REMOVE(sent, link);
+    if (acted->status != TORC_STATUS_STOPPED)
+        losses_tell(sent->tables);
     sent->callback(sent->context, acted);
     free(sent);
 }
@@ -66,7 +100,8 @@ static int store_act(void *context, struct torc_transaction *tx, const struct to
         return -TORC_ESTOPPED;
     struct sent *sent = malloc(sizeof *sent);
     TORC_ASSERT(sent != NULL);
-    *sent = (struct sent){.callback = callback, .context = callback_context};
+    *sent =
+        (struct sent){.tables = handle->tables, .callback = callback, .context = callback_context};
     const int error = client_acts_submit(
         handle->acts, &(struct client_list_call){.list = *list,
                           .deadline_ns = world_now_ns(handle->tables->world) + list->timeout_ns,
@@ -93,6 +128,12 @@ static uint64_t store_now_ns(void *context)
     return world_now_ns(handle->tables->world);
 }
 
+static uint64_t store_loss_epoch(void *context, uint16_t bucket)
+{
+    const struct handle *handle = context;
+    return handle->acts != NULL ? client_core_loss_epoch(handle->acts->core, bucket) : 0;
+}
+
 /* ---- the workload ---- */
 
 /* Its calls end without another request, so its holds stay for the resolver. */
@@ -111,13 +152,6 @@ static void crashed(void *context, unsigned client)
     }
 }
 
-/* True if the table may lack data, so that nothing can be expected of it. */
-static bool is_void(const struct tables *tables)
-{
-    return tables->losses != fate_losses(tables->fate) ||
-           tables->recoveries != fate_recoveries(tables->fate);
-}
-
 /* No call may be in flight. */
 static void table_begin(struct tables *tables)
 {
@@ -126,12 +160,13 @@ static void table_begin(struct tables *tables)
     tables->done += tables->load != NULL ? tables->load->done : 0;
     table_load_free(tables->load);
     tables->load = table_load_new(prng_next(&tables->prng), name);
-    tables->losses = fate_losses(tables->fate);
-    tables->recoveries = fate_recoveries(tables->fate);
+    tables->load->was_lost = was_lost;
+    tables->load->context = tables;
+    tables->begun_ns = world_now_ns(tables->world);
     for (struct handle *handle = tables->handle; handle < tables->handle + HANDLES; handle++) {
         handle->tables = tables;
         table_load_join(tables->load, &(struct table_store){store_act, store_bucket, store_now_ns,
-                                          handle, prng_next(&tables->prng)});
+                                          handle, prng_next(&tables->prng), store_loss_epoch});
     }
 }
 
@@ -140,15 +175,16 @@ static uint64_t step(void *context, unsigned client, struct client_acts *acts)
     struct tables *tables = context;
     const uint64_t now_ns = world_now_ns(tables->world);
     uint64_t due_ns = UINT64_MAX;
-    if (!is_void(tables) && *tables->load->failure != 0)
+    losses_tell(tables);
+    if (*tables->load->failure != 0)
         snprintf(tables->broken, sizeof tables->broken, "%s", tables->load->failure);
     if (tables->has_ended || tables->is_stopped != tables->is_healed)
         return due_ns;
-    if (EXCUSED(table_after_loss, is_void(tables))) {
-        const bool waits = fate_recoveries(tables->fate) != 0 || tables->number >= TABLES_MAX;
-        if (tables->load->busy != 0 || (waits && !tables->is_healed))
+    if (tables->load->is_gone) {
+        if (tables->load->busy != 0 || (tables->number >= TABLES_MAX && !tables->is_healed))
             return now_ns + tables->pause_ns;
         table_begin(tables);
+        losses_tell(tables);
     }
     struct table_load *load = tables->load;
     load->timeout_ns = tables->timeout_ns;
@@ -172,14 +208,15 @@ static uint64_t step(void *context, unsigned client, struct client_acts *acts)
     return due_ns;
 }
 
-struct tables *tables_create(
-    struct world *world, const struct plan *plan, struct crew *crew, const struct fate *fate)
+struct tables *tables_create(struct world *world, const struct plan *plan, struct crew *crew,
+    const struct fate *fate, const struct disaster *disaster)
 {
     struct tables *tables = calloc(1, sizeof *tables);
     TORC_ASSERT(tables != NULL);
     *tables = (struct tables){.world = world,
         .crew = crew,
         .fate = fate,
+        .disaster = disaster,
         .clients = plan->clients,
         .prng.state = plan->seed ^ 0x7ab1e5ull,
         .timeout_ns = plan->deadline_ns};
@@ -194,6 +231,7 @@ void tables_destroy(struct tables *tables)
 {
     if (tables == NULL)
         return;
+    tables->load->is_gone = true; /* so that the ends of its calls are not judged */
     for (unsigned client = 0; client < tables->clients; client++)
         crashed(tables, client);
     table_load_free(tables->load);

@@ -1,20 +1,21 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * The clients of the crew use one table, and check what tests/harness/table_load.h lists. They take
- * a new table after a chain has lost its data.
+ * a new table only if a loss has left nothing of it.
  */
 #ifndef TESTS_SIM_TABLES_H
 #define TESTS_SIM_TABLES_H
 
 #include "tests/sim/crew.h"
+#include "tests/sim/disaster.h"
 #include "tests/sim/fate.h"
 
 #define TABLES_PREFIX "table" /* of the names of the tables, and so of their keys */
 
 struct tables;
 
-struct tables *tables_create(
-    struct world *world, const struct plan *plan, struct crew *crew, const struct fate *fate);
+struct tables *tables_create(struct world *world, const struct plan *plan, struct crew *crew,
+    const struct fate *fate, const struct disaster *disaster);
 
 /* The following take NULL. */
 

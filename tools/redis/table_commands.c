@@ -106,6 +106,12 @@ static bool store_bucket(void *context, uint16_t id, struct torc_bucket_info *in
     return false;
 }
 
+static uint64_t store_loss_epoch(void *context, uint16_t bucket)
+{
+    const struct table_handles *handles = context;
+    return torc_client_loss_epoch(handles->login->client, bucket);
+}
+
 static uint64_t store_now_ns(void *context)
 {
     const struct table_handles *handles = context;
@@ -142,6 +148,7 @@ static int handle_find(const struct command *command, const char *name, struct t
     const struct table_store store = {.act = store_act,
         .bucket = store_bucket,
         .now_ns = store_now_ns,
+        .loss_epoch = store_loss_epoch,
         .context = handles,
         .seed = (door->now_ns + handles->uses) * UINT64_C(0xBF58476D1CE4E5B9) ^ door->now_ms ^
                 (uintptr_t)handles << 16};

@@ -75,7 +75,9 @@ int table_command_try(struct table_command *command, struct torc_table_call call
 {
     call.timeout_ns = command->cli->timeout_ns;
     extras.progress = &command->done;
-    const int error = table_run(command->table, &call, &extras, bar_draw, command, result);
+    const bool examines = call.verb == TABLE_CHECK || call.verb == TABLE_REPAIR;
+    const int error = (examines ? table_run_with_claims : table_run)(
+        command->table, &call, &extras, bar_draw, command, result);
     if (command->all != 0)
         backup_bar_draw(&command->bar, 1, 1, 0);
     command->done = command->all = 0;
@@ -226,7 +228,8 @@ static void items_print(const struct torc_table_result *page, bool is_first)
     }
 }
 
-static void find_end(const struct cli *cli, const struct torc_table_result *last, uint64_t count)
+static void find_end(const struct cli *cli, const struct torc_table_result *last, uint64_t count,
+    struct table_extras extras)
 {
     if (!cli->json) {
         if (last->cursor != NULL && fflush(stdout) == 0 && ferror(stdout) == 0) /* none was lost */
@@ -237,6 +240,8 @@ static void find_end(const struct cli *cli, const struct torc_table_result *last
     json_t *rest = json_pack("{sI ss?}", "count", (json_int_t)count, "cursor", last->cursor);
     if (last->error != 0)
         cli_set_text(rest, "error", last->message);
+    if (extras.salvages)
+        json_object_set(rest, "incomplete", json_true());
     fputs("],\n", stdout);
     cli_dump_json(stdout, rest, JSON_COMPACT | JSON_EMBED);
     puts("}");
@@ -252,12 +257,18 @@ static int run_find(struct table_command *command)
     struct torc_table_call call = with_query(command, TORC_TABLE_FIND);
     const uint64_t limit = call.limit != 0 ? call.limit : UINT64_MAX;
     struct torc_table_result page;
+    struct table_extras extras = {.as_lines = true};
     uint64_t count = 0;
     do {
         const uint64_t room =
             call.skip < TORC_TABLE_FOUND_MAX ? TORC_TABLE_FOUND_MAX - call.skip : 1;
         call.limit = limit - count < room ? limit - count : room;
-        if (table_command_try(command, call, (struct table_extras){.as_lines = true}, &page) != 0)
+        if (table_command_try(command, call, extras, &page) == -TORC_EIO && !extras.salvages) {
+            cli_say(cli, "%s", page.message);
+            extras.salvages = true;
+            table_command_try(command, call, extras, &page);
+        }
+        if (page.error != 0)
             break;
         if (!cli->json) {
             cli_print_json_text(page.json, page.json_bytes);
@@ -270,7 +281,9 @@ static int run_find(struct table_command *command)
         call.after = page.cursor;
     } while (page.cursor != NULL && count < limit && ferror(stdout) == 0);
     if (page.error == 0 || count != 0)
-        find_end(cli, &page, count);
+        find_end(cli, &page, count, extras);
+    if (page.error == 0 && extras.salvages)
+        return CLI_FAIL(cli, CLI_INCOMPLETE, "these are only the documents that are left");
     return page.error != 0 ? say_failure(command, &page) : CLI_DONE;
 }
 
@@ -381,6 +394,7 @@ WITH_TABLE(on_delete, run_delete)
 WITH_TABLE(on_empty, run_empty)
 WITH_TABLE(on_remove, run_remove)
 WITH_TABLE(on_check, table_run_check)
+WITH_TABLE(on_repair, table_run_repair)
 WITH_TABLE(on_import, table_run_import)
 WITH_TABLE(on_export, table_run_export)
 
@@ -412,12 +426,22 @@ static const struct cli_subcommand subcommands[] = {
     {"empty", "NAME", "", on_empty, 0, "deletes all documents"},
     {"remove", "NAME", "", on_remove, 0, "removes the table"},
     {"check", "NAME", "", on_check, 0, "compares documents and indexes, also while clients write"},
+    {"repair", "NAME", "", on_repair, 0,
+        "makes indexes agree with the documents after a loss of data, also while clients write. "
+        "Lost shards begin empty"},
     {"import", "NAME FILE", "--index --unique --shards --omit --overwrite", on_import, 0,
         "inserts the documents of a FILE, or of - for standard input: lines of "
         "JSON, a JSON array, or an exported file. Creates the table if it is missing"},
     {"export", "NAME FILE [--from BACKUP]", "--from", on_export, 0,
         "writes an SQLite file with the columns _id and document"},
     {0}};
+
+static const struct cli_item exits[] = {{"0", "done"},
+    {"1", "not found, refused, or failed; the message says why"},
+    {"2", "the command line is wrong"},
+    {"3", "no answer in time: a write may or may not have taken effect"},
+    {"4", "the cluster cannot be reached"},
+    {"5", "find, export: the table is damaged, and these are the documents that are left"}, {0}};
 
 const struct cli_verb cli_verbs_table[] = {
     {.name = "table",
@@ -444,6 +468,10 @@ const struct cli_verb cli_verbs_table[] = {
             {"documents, elements, claims, problems, examples",
                 "check: how many documents, index elements and unique values were compared, how "
                 "many disagree, and the first of these"},
+            {"repaired, lost_shards", "repair, with the fields of check: index elements and unique "
+                                      "values that were corrected; shards that begin empty"},
+            {"needs_repair", "show, list: true after a loss of data in the bucket; else missing"},
+            {"incomplete", "find, export: true if the table is damaged; else missing"},
             {"omit", "import: the RANGES with which to continue, or null"},
             {"file", "export: the file"}),
         .examples = CLI_ITEMS({"table create users --index +state-name --unique email",
@@ -453,6 +481,7 @@ const struct cli_verb cli_verbs_table[] = {
             {"table update users '{\"_id\": 1}' '{\"age\": 36}' --one", "changes one"},
             {"table import users users.jsonl", "inserts many"},
             {"table export users users.db", "writes a file for sqlite3"}),
+        .exits = exits,
         .also = "tables collection find insert query sql",
         .options = CLI_CLUSTER | CLI_BUCKET,
         .own = rows},

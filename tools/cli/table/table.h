@@ -3,7 +3,7 @@
  * torc table.
  *
  *   cmd_table.c     the words, and calls on documents   table_import.c   files into a table
- *   table_admin.c   list, indexes, check                table_input.c    documents from JSON files
+ *   table_admin.c   list, indexes, check, repair        table_input.c    documents from JSON files
  *   table_export.c  a table into an SQLite file         table_sqlite.c   the format of that file
  */
 #ifndef CLI_TABLE_TABLE_H
@@ -56,6 +56,7 @@ int table_run_create(struct table_command *command);
 int table_run_index(struct table_command *command);
 int table_run_show(struct table_command *command);
 int table_run_check(struct table_command *command);
+int table_run_repair(struct table_command *command);
 int table_run_import(struct table_command *command);
 int table_run_export(struct table_command *command);
 /* Creates and drops the indexes that the options name. */
@@ -98,7 +99,12 @@ void table_input_close(struct table_input *input);
 struct table_file {
     const struct cli *cli;
     const char *path;
-    char *part; /* the name of a file that is being written */
+    char *part;       /* the name of a file that is being written */
+    char *other_path; /* owns `path` if that has changed */
+    /* Set before table_file_finish: */
+    int64_t last_id; /* the counter of ids */
+    bool is_incomplete;
+
     struct sqlite3 *database;
     struct sqlite3_stmt *statement;
     char name[TORC_TABLE_NAME_BYTES_MAX + 2]; /* of the SQL table */
@@ -109,7 +115,8 @@ bool table_file_create(struct table_file *file, const struct cli *cli, const cha
     const struct table_schema *schema);
 /* `value` is that of a document's element. */
 bool table_file_add(struct table_file *file, struct torc_bytes value);
-/* Creates the indexes, and gives the file its name. */
+/* Creates the indexes, and gives the file its name. An incomplete export replaces no file, so
+ * file->path may change. */
 bool table_file_finish(struct table_file *file, const struct table_schema *schema);
 
 /* Returns the table's description, which the caller frees, or NULL. */

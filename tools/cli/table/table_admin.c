@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * torc table list, create, show, index and check.
+ * torc table list, create, show, index, check and repair.
  */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "tools/cli/table/table.h"
-
-#define CLAIMS_AT_ONCE 1024u
 
 static const char *text_of(const json_t *object, const char *field)
 {
@@ -58,6 +56,8 @@ static void description_print(const json_t *table)
                 text_of(index, "state"));
         putchar('\n');
     }
+    if (json_is_true(json_object_get(table, "needs_repair")))
+        puts("  its bucket may have lost data; run torc table repair");
 }
 
 int table_run_show(struct table_command *command)
@@ -139,69 +139,30 @@ int table_run_create(struct table_command *command)
     return status == CLI_DONE ? table_run_index(command) : status;
 }
 
-/* ---- scans ---- */
-
-/* Keys, each behind its length as a size_t. */
-struct keys {
-    struct table_buffer bytes;
-    size_t count;
-    bool (*wants)(struct torc_bytes key); /* NULL: all, but only some at a time */
-};
-
-static bool keys_take(void *context, const struct torc_scanned *piece)
-{
-    struct keys *keys = context;
-    for (struct torc_scanned_key key = {0}; torc_scanned_next(piece, &key);) {
-        if (keys->wants != NULL && !keys->wants((struct torc_bytes){key.key, key.key_bytes}))
-            continue;
-        table_buffer_add(&keys->bytes, &key.key_bytes, sizeof key.key_bytes);
-        table_buffer_add(&keys->bytes, key.key, key.key_bytes);
-        keys->count++;
-    }
-    return keys->wants != NULL || keys->count < CLAIMS_AT_ONCE;
-}
-
-/* Continues a scan. Returns its keys in an array that the caller frees, or NULL after a line on
- * stderr. */
-static struct torc_bytes *keys_scan(
-    const struct table_command *command, struct torc_scan *scan, struct keys *keys)
-{
-    keys->bytes.bytes = keys->count = 0;
-    scan->timeout_ns = command->cli->timeout_ns;
-    const int error = torc_scan(command->client, scan, keys_take, keys, &scan->cursor);
-    struct torc_bytes *key =
-        error == 0 && !keys->bytes.failed ? calloc(keys->count + 1, sizeof *key) : NULL;
-    if (key == NULL) {
-        cli_say(command->cli, "the keys of the bucket could not be listed: %s",
-            torc_strerror(error != 0 ? error : -TORC_ENOMEM));
-        return NULL;
-    }
-    const uint8_t *at = keys->bytes.data;
-    for (size_t i = 0; i < keys->count; at += key[i++].bytes) {
-        memcpy(&key[i].bytes, at, sizeof key[i].bytes);
-        key[i].data = at += sizeof key[i].bytes;
-    }
-    return key;
-}
-
 /* ---- list ---- */
 
-static bool may_be_description(struct torc_bytes key)
+typedef char table_name_text[TORC_TABLE_NAME_BYTES_MAX + 1];
+
+/* Appends a table_name_text for each key that may describe a table. */
+static bool names_take(void *context, const struct torc_scanned *piece)
 {
-    return key.bytes <= TORC_TABLE_NAME_BYTES_MAX + 1 && memchr(key.data, 0, key.bytes) == NULL &&
-           memchr(key.data, '/', key.bytes) == (const char *)key.data + key.bytes - 1;
+    for (struct torc_scanned_key key = {0}; torc_scanned_next(piece, &key);) {
+        table_name_text name = "";
+        memcpy(name, key.key, table_key_describes((struct torc_bytes){key.key, key.key_bytes}));
+        if (*name != 0)
+            table_buffer_add(context, name, sizeof name);
+    }
+    return true;
 }
 
-static int key_order(const void *one, const void *other)
+static int name_order(const void *one, const void *other)
 {
-    return table_compare(*(const struct torc_bytes *)one, *(const struct torc_bytes *)other);
+    return strcmp(one, other);
 }
 
-/* Adds the description, if the key is one. */
-static int list_add(struct table_command *command, struct torc_bytes key, json_t *tables)
+/* Adds the description, if there is such a table. */
+static int list_add(struct table_command *command, const char *name, json_t *tables)
 {
-    char name[TORC_TABLE_NAME_BYTES_MAX + 1] = "";
-    memcpy(name, key.data, key.bytes - 1);
     if (torc_table_open(command->client, command->bucket, name, &command->table) != 0)
         return CLI_DONE;
     struct torc_table_result result;
@@ -218,61 +179,31 @@ static int list_add(struct table_command *command, struct torc_bytes key, json_t
 
 int table_run_list(struct table_command *command)
 {
-    struct keys keys = {.wants = may_be_description};
-    struct torc_bytes *key = keys_scan(command, &(struct torc_scan){0}, &keys);
+    struct table_buffer names = {0};
+    int status = CLI_DONE;
+    const int error = torc_scan(command->client,
+        &(struct torc_scan){.timeout_ns = command->cli->timeout_ns}, names_take, &names, NULL);
+    if (error != 0 || names.failed)
+        status = CLI_FAIL(command->cli, CLI_NO, "the keys of the bucket could not be listed: %s",
+            torc_strerror(error != 0 ? error : -TORC_ENOMEM));
+    table_name_text *name = (void *)names.data;
+    const size_t count = names.bytes / sizeof *name;
+    if (count > 1)
+        qsort(name, count, sizeof *name, name_order);
     json_t *tables = json_array();
-    int status = key != NULL ? CLI_DONE : CLI_NO;
-    if (key != NULL)
-        qsort(key, keys.count, sizeof *key, key_order);
-    for (size_t i = 0; status == CLI_DONE && i < keys.count; i++)
-        status = list_add(command, key[i], tables);
+    for (size_t i = 0; status == CLI_DONE && i < count; i++)
+        if (i == 0 || strcmp(name[i], name[i - 1]) != 0)
+            status = list_add(command, name[i], tables);
     if (status == CLI_DONE && command->cli->json)
         cli_print_json(json_pack("{sO}", "tables", tables));
     for (size_t i = 0; !command->cli->json && i < json_array_size(tables); i++)
         description_print(json_array_get(tables, i));
     json_decref(tables);
-    free(key);
-    table_buffer_free(&keys.bytes);
+    table_buffer_free(&names);
     return status;
 }
 
-/* ---- check ---- */
-
-/* Adds the findings of one call to `report`. */
-static int check_call(struct table_command *command, struct table_extras extras, json_t *report)
-{
-    static const char *const counts[] = {"documents", "elements", "claims", "problems"};
-    struct torc_table_result result;
-    if (table_command_try(command, (struct torc_table_call){.verb = TABLE_CHECK}, extras, &result))
-        return CLI_FAIL(command->cli, table_exit_of(&result), "%s", result.message);
-    json_t *part = json_loads(result.json, 0, NULL);
-    for (unsigned i = 0; i < CLI_COUNT(counts); i++)
-        cli_set_number(
-            report, counts[i], number_of(report, counts[i]) + number_of(part, counts[i]));
-    if (json_array_size(json_object_get(report, "examples")) == 0)
-        json_object_set(report, "examples", json_object_get(part, "examples"));
-    json_decref(part);
-    return part != NULL ? CLI_DONE : CLI_FAIL(command->cli, CLI_NO, "out of memory");
-}
-
-static int claims_check(struct table_command *command, json_t *report)
-{
-    const struct table_key prefix = table_key(command->name, "u/");
-    struct torc_scan scan = {.prefix = prefix.data, .prefix_bytes = prefix.bytes};
-    struct keys keys = {0};
-    int status = CLI_DONE;
-    do {
-        struct torc_bytes *key = keys_scan(command, &scan, &keys);
-        if (key == NULL)
-            status = CLI_NO;
-        else if (keys.count != 0)
-            status = check_call(
-                command, (struct table_extras){.claim = key, .claims = keys.count}, report);
-        free(key);
-    } while (status == CLI_DONE && scan.cursor != 0);
-    table_buffer_free(&keys.bytes);
-    return status;
-}
+/* ---- check, repair ---- */
 
 static void report_print(const json_t *report)
 {
@@ -282,33 +213,50 @@ static void report_print(const json_t *report)
         cli_print_value(json_string_value(example), json_string_length(example));
         putchar('\n');
     }
+    if (number_of(report, "lost_shards") != 0)
+        printf("%" PRIu64 " shards were lost with their documents, and are empty now\n",
+            number_of(report, "lost_shards"));
+    if (number_of(report, "repaired") != 0)
+        printf("%" PRIu64 " index elements and unique values were repaired\n",
+            number_of(report, "repaired"));
     printf("%" PRIu64 " documents, %" PRIu64 " index elements, %" PRIu64 " unique values: %" PRIu64
            " problems\n",
         number_of(report, "documents"), number_of(report, "elements"), number_of(report, "claims"),
         number_of(report, "problems"));
 }
 
+/* `advice` is for problems that remain. */
+static int examine(struct table_command *command, enum torc_table_verb verb, const char *advice)
+{
+    struct torc_table_result result;
+    int status =
+        table_command_call(command, (struct torc_table_call){.verb = TORC_TABLE_DESCRIBE}, &result);
+    if (status != CLI_DONE)
+        return status;
+    const uint32_t indexes = table_cached_schema(command->table)->indexes;
+    if (table_command_try(command, (struct torc_table_call){.verb = TORC_TABLE_COUNT},
+            (struct table_extras){.salvages = true}, &result) == 0)
+        command->all = result.count * (1 + indexes);
+    command->bar.unit = "elements";
+    status = table_command_call(command, (struct torc_table_call){.verb = verb}, &result);
+    if (status != CLI_DONE)
+        return status;
+    json_t *report = json_loads(result.json, 0, NULL);
+    if (command->cli->json)
+        cli_print_json(json_incref(report));
+    else
+        report_print(report);
+    json_decref(report);
+    return result.count == 0 ? CLI_DONE : CLI_FAIL(command->cli, CLI_NO, "%s", advice);
+}
+
 int table_run_check(struct table_command *command)
 {
-    json_t *table, *report = json_object();
-    int status = json_call(command, TORC_TABLE_DESCRIBE, &table);
-    if (status == CLI_DONE)
-        status = documents_count(command, &command->all);
-    command->all *= 1 + json_array_size(json_object_get(table, "indexes"));
-    command->bar.unit = "elements";
-    if (status == CLI_DONE)
-        status = check_call(command, (struct table_extras){0}, report);
-    if (status == CLI_DONE)
-        status = claims_check(command, report);
-    if (status == CLI_DONE && command->cli->json)
-        cli_print_json(json_incref(report));
-    else if (status == CLI_DONE)
-        report_print(report);
-    if (status == CLI_DONE && number_of(report, "problems") != 0)
-        status = CLI_FAIL(command->cli, CLI_NO,
-            "documents and indexes disagree; export the table, remove it, delete its leftover "
-            "keys (torc delete --prefix NAME/), and import the file");
-    json_decref(table);
-    json_decref(report);
-    return status;
+    return examine(command, TABLE_CHECK, "documents and indexes disagree; run torc table repair");
+}
+
+int table_run_repair(struct table_command *command)
+{
+    return examine(command, TABLE_REPAIR,
+        "a repair changes no document; update or delete those above, and repeat the command");
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * torc table export: from frozen scans or from a backup, so each shard is of one moment.
+ * torc table export: from frozen scans or from a backup, so each shard is of one moment. Of a
+ * damaged table it writes the documents that are left.
  */
 #include <inttypes.h>
 #include <stdlib.h>
@@ -13,7 +14,8 @@
 
 struct exporter {
     struct table_command *command;
-    struct table_schema *schema;
+    struct table_schema *schema; /* without shards if no description is left */
+    bool has_original;           /* it is from the description, and not from a copy */
     struct table_file file;
     bool has_shard[TORC_TABLE_SHARDS_MAX];
     uint64_t shards, documents;
@@ -26,16 +28,36 @@ static bool is_key(
            table_compare(key->key, table_key_bytes(&wanted)) == 0;
 }
 
+static void counter_take(struct exporter *exporter, struct torc_bytes value)
+{
+    char text[24] = "";
+    if (value.bytes != 0 && value.bytes < sizeof text)
+        memcpy(text, value.data, value.bytes);
+    exporter->file.last_id = strtoll(text, NULL, 10);
+}
+
+/* Takes the counter of ids from a backup, and the description or else its newest copy. */
 static bool description_take(void *context, const struct stored_key *key)
 {
     struct exporter *exporter = context;
     const struct table_command *command = exporter->command;
+    const size_t name_bytes = strlen(command->name);
     struct table_fault fault = {.message = "out of memory"};
-    if (!is_key(exporter, key, table_key(command->name, "")))
+    if (is_key(exporter, key, table_key(command->name, "id")))
+        counter_take(exporter, key->value);
+    if (key->bucket != command->bucket || table_key_describes(key->key) != name_bytes ||
+        memcmp(key->key.data, command->name, name_bytes) != 0)
         return true;
-    table_schema_release(exporter->schema);
-    exporter->schema = table_schema_read(command->name, key->value, &fault);
-    return exporter->schema != NULL || CLI_FAIL(command->cli, false, "%s", fault.message);
+    const bool is_original = key->key.bytes == name_bytes + 1;
+    struct table_schema *schema = table_schema_read(command->name, key->value, &fault);
+    if (schema == NULL)
+        return !is_original || CLI_FAIL(command->cli, false, "%s", fault.message);
+    if (is_original || exporter->schema == NULL ||
+        (!exporter->has_original && schema->revision > exporter->schema->revision))
+        table_schema_set(&exporter->schema, schema);
+    exporter->has_original |= is_original;
+    table_schema_release(schema);
+    return true;
 }
 
 static bool element_visit(void *context, const struct torc_element *element)
@@ -53,10 +75,12 @@ static bool shard_take(void *context, const struct stored_key *key)
 {
     struct exporter *exporter = context;
     const struct table_schema *schema = exporter->schema;
-    const size_t name_bytes = strlen(schema->name);
-    if (key->type != TORC_TYPE_MAP || key->key.bytes <= name_bytes ||
-        memcmp(key->key.data, schema->name, name_bytes) != 0)
+    const struct table_key prefix = table_key(schema->name, "s/");
+    if (key->type != TORC_TYPE_MAP || key->bucket != exporter->command->bucket ||
+        key->key.bytes <= prefix.bytes || memcmp(key->key.data, prefix.data, prefix.bytes) != 0)
         return true;
+    if (schema->shards == 0)
+        return stored_key_walk(key, element_visit, exporter);
     for (uint32_t shard = 0; shard < schema->shards; shard++) {
         if (!is_key(exporter, key, table_shard_key(schema, shard)))
             continue;
@@ -69,13 +93,22 @@ static bool shard_take(void *context, const struct stored_key *key)
     return true;
 }
 
+static int say_no_table(const struct table_command *command)
+{
+    return CLI_FAIL(command->cli, CLI_NO, "there is no table %s%s", command->name,
+        command->from != NULL ? " in this bucket of the backup; --bucket names another" : "");
+}
+
 /* Returns the exit status, after the description was looked for. */
 static int file_begin(struct exporter *exporter)
 {
     const struct table_command *command = exporter->command;
-    if (exporter->schema == NULL || exporter->schema->removed)
-        return CLI_FAIL(command->cli, CLI_NO, "there is no table %s%s", command->name,
-            command->from != NULL ? " in this bucket of the backup; --bucket names another" : "");
+    if (exporter->schema == NULL)
+        exporter->schema = table_schema_new(command->name, 0, 0, &(struct torc_bucket_info){0});
+    if (exporter->schema == NULL)
+        return CLI_FAIL(command->cli, CLI_NO, "out of memory");
+    if (exporter->schema->removed)
+        return say_no_table(command);
     return table_file_create(&exporter->file, command->cli, command->argument[0], exporter->schema)
                ? CLI_DONE
                : CLI_NO;
@@ -83,22 +116,16 @@ static int file_begin(struct exporter *exporter)
 
 static int cluster_read(struct exporter *exporter)
 {
-    static char text[65536];
-    const struct table_command *command = exporter->command;
-    const struct table_key key = table_key(command->name, ""),
-                           prefix = table_key(command->name, "s/");
-    struct torc_result result;
-    const int error = torc_get(
-        command->client, key.data, key.bytes, text, sizeof text, command->cli->timeout_ns, &result);
+    struct table_command *command = exporter->command;
+    const struct table_key prefix = table_key(command->name, "s/");
+    struct torc_table_result result;
+    const int error = table_command_try(command,
+        (struct torc_table_call){.verb = TORC_TABLE_DESCRIBE}, (struct table_extras){0}, &result);
     if (error != 0 && error != -TORC_ENOTFOUND)
-        return CLI_FAIL(command->cli, error == -TORC_ETOOBIG ? CLI_NO : cli_exit_of(&result),
-            "the description of table %s cannot be read: %s", command->name,
-            error == -TORC_ETOOBIG ? torc_strerror(error) : cli_reason(result.status));
-    const struct stored_key found = {.key = table_key_bytes(&key),
-        .value = {text, result.value_bytes},
-        .bucket = command->bucket};
-    const int status =
-        error != 0 || description_take(exporter, &found) ? file_begin(exporter) : CLI_NO;
+        return CLI_FAIL(command->cli, table_exit_of(&result), "%s", result.message);
+    table_schema_set(&exporter->schema, table_cached_schema(command->table));
+    exporter->has_original = error == 0 && exporter->schema->version != 0;
+    const int status = file_begin(exporter);
     if (status != CLI_DONE)
         return status;
     struct frozen_scan scan = {.job = cli_job(command->cli),
@@ -136,26 +163,64 @@ static int backup_file_read(struct exporter *exporter)
     return status;
 }
 
+/* Call after the shards were read, so that the counter covers their ids. */
+static int counter_read(struct exporter *exporter)
+{
+    const struct table_command *command = exporter->command;
+    const struct table_key key = table_key(command->name, "id");
+    const struct torc_action get = {
+        .verb = TORC_DO_GET, .bucket = command->bucket, .key = table_key_bytes(&key)};
+    struct torc_acted acted;
+    const int error = torc_act(command->client,
+        &(struct torc_list){.action = &get, .count = 1, .timeout_ns = FROZEN_PATIENCE_NS}, &acted);
+    if (error != 0)
+        return CLI_FAIL(
+            command->cli, CLI_NO, "the counter of ids cannot be read: %s", torc_strerror(error));
+    counter_take(exporter, acted.done->value);
+    return CLI_DONE;
+}
+
+static int file_end(struct exporter *exporter)
+{
+    const struct cli *cli = exporter->command->cli;
+    const struct table_schema *schema = exporter->schema;
+    struct table_file *file = &exporter->file;
+    uint32_t missing = 0;
+    TORC_ASSERT(schema != NULL);
+    for (uint32_t shard = 0; shard < schema->shards; shard++)
+        missing += !exporter->has_shard[shard];
+    if (!exporter->has_original && exporter->shards == 0 && exporter->documents == 0)
+        return say_no_table(exporter->command);
+    file->is_incomplete = missing != 0 || schema->shards == 0;
+    if (!table_file_finish(file, schema))
+        return CLI_NO;
+    if (cli->json)
+        cli_print_json(json_pack("{sI so so*}", "count", (json_int_t)exporter->documents, "file",
+            cli_json_text(file->path, strlen(file->path)), "incomplete",
+            file->is_incomplete ? json_true() : NULL));
+    else
+        printf("%" PRIu64 " document%s exported\n", exporter->documents,
+            exporter->documents == 1 ? "" : "s");
+    if (missing != 0)
+        cli_say(cli, "%s is INCOMPLETE: %u of %u shards are missing", file->path, missing,
+            schema->shards);
+    else if (file->is_incomplete)
+        cli_say(cli,
+            "%s is INCOMPLETE: the table has no description, so its indexes are unknown, and "
+            "shards may be missing",
+            file->path);
+    return file->is_incomplete ? CLI_INCOMPLETE : CLI_DONE;
+}
+
 int table_run_export(struct table_command *command)
 {
-    const struct cli *cli = command->cli;
-    const char *path = command->argument[0];
     struct exporter exporter = {.command = command};
     int status = command->from != NULL ? backup_file_read(&exporter) : cluster_read(&exporter);
     backup_bar_draw(&command->bar, 1, 1, 0);
-    TORC_ASSERT(status != CLI_DONE || exporter.schema != NULL);
-    for (uint32_t shard = 0; status == CLI_DONE && shard < exporter.schema->shards; shard++)
-        if (!exporter.has_shard[shard])
-            status = CLI_FAIL(cli, CLI_NO, "the shard %s is missing, so no file was written",
-                table_shard_key(exporter.schema, shard).data);
-    if (status == CLI_DONE && !table_file_finish(&exporter.file, exporter.schema))
-        status = CLI_NO;
-    if (status == CLI_DONE && cli->json)
-        cli_print_json(json_pack("{sI so}", "count", (json_int_t)exporter.documents, "file",
-            cli_json_text(path, strlen(path))));
-    else if (status == CLI_DONE)
-        printf("%" PRIu64 " document%s exported\n", exporter.documents,
-            exporter.documents == 1 ? "" : "s");
+    if (status == CLI_DONE && command->from == NULL)
+        status = counter_read(&exporter);
+    if (status == CLI_DONE)
+        status = file_end(&exporter);
     table_file_close(&exporter.file);
     table_schema_release(exporter.schema);
     return status;

@@ -316,18 +316,34 @@ static int table_prepare(struct table_command *command, const json_t *exported)
     return status;
 }
 
-/* Lets new ids begin above the imported ones. Inserts would pass them, too, but leave wide gaps. */
-static void counter_raise(const struct import *import)
+/* Lets new ids begin above import->highest. Returns 0 or an error. */
+static int counter_raise(const struct import *import)
 {
     const struct table_command *command = import->command;
     const struct table_key key = table_key(command->name, "id");
     const uint64_t timeout_ns = import->timeout_ns;
     int64_t now = 0;
-    if (import->highest > 0 && import->highest < INT64_C(1) << 52 &&
-        torc_add(command->client, key.data, key.bytes, 0, timeout_ns, &now, NULL) == 0 &&
-        now >= 0 && now < import->highest)
-        torc_add(
-            command->client, key.data, key.bytes, import->highest - now, timeout_ns, NULL, NULL);
+    if (import->highest <= 0 || import->highest >= INT64_C(1) << 52)
+        return 0;
+    const int error = torc_add(command->client, key.data, key.bytes, 0, timeout_ns, &now, NULL);
+    if (error != 0 || now < 0 || now >= import->highest)
+        return error;
+    return torc_add(
+        command->client, key.data, key.bytes, import->highest - now, timeout_ns, NULL, NULL);
+}
+
+/* Takes over the counter of an exported table, so that no deleted document's _id is given again. */
+static int export_adopt(struct import *import, const json_t *exported)
+{
+    const struct cli *cli = import->command->cli;
+    if (json_is_true(json_object_get(exported, "incomplete")))
+        cli_say(cli, "%s is an incomplete export: its table was damaged", import->input.path);
+    import->highest = json_integer_value(json_object_get(exported, "last_id"));
+    const int error = counter_raise(import);
+    if (error != 0)
+        return CLI_FAIL(cli, CLI_NO, "the counter of ids cannot be set: %s; repeat the command",
+            torc_strerror(error));
+    return CLI_DONE;
 }
 
 static void report(struct import *import)
@@ -379,8 +395,9 @@ static void documents_import(struct import *import)
         import->status = CLI_FAIL(import->command->cli, CLI_NO, "interrupted");
     if (import->status == CLI_DONE && (import->input.has_failed || import->file.has_failed))
         import->status = CLI_NO;
+    /* Inserts would pass the imported ids, too, but leave wide gaps. */
     if (import->status != CLI_UNKNOWN)
-        counter_raise(import);
+        (void)counter_raise(import);
     report(import);
 }
 
@@ -403,6 +420,8 @@ int table_run_import(struct table_command *command)
     }
     if (import.status == CLI_DONE)
         import.status = table_prepare(command, exported);
+    if (import.status == CLI_DONE)
+        import.status = export_adopt(&import, exported);
     if (import.status == CLI_DONE)
         documents_import(&import);
     json_decref(exported);

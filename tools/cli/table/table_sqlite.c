@@ -10,6 +10,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <signal.h>
 #include <sqlite3.h>
 #include <stdlib.h>
@@ -75,6 +76,23 @@ static void interrupt(int number)
     raise(number);
 }
 
+/* SQLite would apply the journal of an earlier file to the new one, and so corrupt it. */
+static bool has_no_journal(const struct cli *cli, const char *path)
+{
+    static const char *const endings[] = {"-wal", "-journal"};
+    for (size_t i = 0; i < CLI_COUNT(endings); i++) {
+        char journal[PATH_MAX + 16];
+        struct stat status;
+        snprintf(journal, sizeof journal, "%s%s", path, endings[i]);
+        if (lstat(journal, &status) == 0)
+            return CLI_FAIL(cli, false,
+                "%s exists, so a program uses the file or has not closed it; end that program and "
+                "remove both files, or name another file",
+                journal);
+    }
+    return true;
+}
+
 /* True if there is no such file, or if it is empty or an earlier export. */
 static bool may_replace(const struct cli *cli, const char *path)
 {
@@ -100,7 +118,7 @@ bool table_file_create(struct table_file *file, const struct cli *cli, const cha
     char *part = NULL;
     if (strcmp(path, "-") == 0)
         return CLI_FAIL(cli, false, "an export needs a file; torc table find prints lines of JSON");
-    if (!may_replace(cli, path))
+    if (!may_replace(cli, path) || !has_no_journal(cli, path))
         return false;
     const int made = asprintf(&part, "%s.part-XXXXXX", path) >= 0 ? mkostemp(part, O_CLOEXEC) : -2;
     if (made < 0) {
@@ -116,15 +134,11 @@ bool table_file_create(struct table_file *file, const struct cli *cli, const cha
     /* SQLite reserves these names. */
     snprintf(file->name, sizeof file->name, "%s%s",
         sqlite3_strnicmp(schema->name, "sqlite_", 7) == 0 ? "_" : "", schema->name);
-    struct table_buffer description = {0};
-    table_schema_describe(&description, schema);
     char *sql = sqlite3_mprintf(
         "PRAGMA application_id = %d; PRAGMA journal_mode = OFF; PRAGMA cache_size = -65536; BEGIN;"
         "CREATE TABLE \"torc/table\" (name TEXT, description TEXT);"
-        "INSERT INTO \"torc/table\" VALUES (%Q, %Q);"
         "CREATE TABLE \"%w\" (_id PRIMARY KEY NOT NULL, document TEXT NOT NULL)",
-        APPLICATION_ID, file->name, table_buffer_text(&description), file->name);
-    table_buffer_free(&description);
+        APPLICATION_ID, file->name);
     if (!database_open(file, part, SQLITE_OPEN_READWRITE)) {
         sqlite3_free(sql);
         return false;
@@ -195,12 +209,45 @@ static bool index_create(struct table_file *file, const struct table_index *inde
     return true;
 }
 
+static bool description_add(struct table_file *file, const struct table_schema *schema)
+{
+    json_t *json = table_schema_describe(schema);
+    const bool is_set = json_object_set_new(json, "last_id", json_integer(file->last_id)) == 0 &&
+                        json_object_set(json, "incomplete", json_boolean(file->is_incomplete)) == 0;
+    char *text = is_set ? json_dumps(json, JSON_COMPACT) : NULL;
+    char *sql = text != NULL ? sqlite3_mprintf(
+                                   "INSERT INTO \"torc/table\" VALUES (%Q, %Q)", file->name, text)
+                             : NULL;
+    free(text);
+    json_decref(json);
+    return execute(file, sql);
+}
+
+/* Sets file->path to the first of FILE, FILE.incomplete, FILE.incomplete.2, ... that is free. */
+static bool free_path_choose(struct table_file *file)
+{
+    const char *wanted = file->path;
+    struct stat status;
+    for (unsigned i = 1; lstat(file->path, &status) == 0; i++) {
+        char *other = sqlite3_mprintf(i == 1 ? "%s.incomplete" : "%s.incomplete.%u", wanted, i);
+        if (other == NULL)
+            return holds(file, SQLITE_NOMEM);
+        sqlite3_free(file->other_path);
+        file->path = file->other_path = other;
+    }
+    return true;
+}
+
 bool table_file_finish(struct table_file *file, const struct table_schema *schema)
 {
     for (uint32_t i = 0; i < schema->indexes; i++)
         if (schema->index[i].state == TABLE_READY && !index_create(file, &schema->index[i]))
             return false;
-    if (!execute(file, sqlite3_mprintf("COMMIT")))
+    if (!description_add(file, schema) || !execute(file, sqlite3_mprintf("COMMIT")) ||
+        (file->is_incomplete && !free_path_choose(file)))
+        return false;
+    /* A program may have opened or replaced the earlier file during the export. */
+    if (!may_replace(file->cli, file->path) || !has_no_journal(file->cli, file->path))
         return false;
     if (rename(file->part, file->path) != 0)
         return CLI_FAIL(file->cli, false, "%s cannot be written: %s", file->path, strerror(errno));
@@ -266,6 +313,7 @@ void table_file_close(struct table_file *file)
 {
     sqlite3_finalize(file->statement);
     sqlite3_close(file->database);
+    sqlite3_free(file->other_path);
     if (file->part != NULL)
         unlink(file->part);
     unfinished = NULL;

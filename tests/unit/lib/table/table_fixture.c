@@ -15,7 +15,8 @@ struct site_list {
     struct site_client *client;
     torc_acted_callback callback;
     void *context;
-    bool is_applied, is_lost, writes, has_several_keys;
+    bool is_applied, is_lost, writes, has_several_keys, ends_at_loss;
+    uint64_t loss_epoch;
     struct torc_acted acted;
     struct torc_done *done;
     uint8_t *results;
@@ -69,6 +70,8 @@ static void list_apply(struct site *site, struct site_list *list)
     struct kv_outcome outcome = {0};
     if (site->is_full && list->writes && list->has_several_keys)
         outcome.status = TORC_STATUS_FULL;
+    else if (list->ends_at_loss && list->loss_epoch != site->loss_epoch)
+        outcome.status = TORC_STATUS_CHANGED;
     else
         (list->writes ? kv_act : kv_ask)(site->kv, 0, &call, &outcome);
     list->is_applied = true;
@@ -123,6 +126,8 @@ static int client_act(void *context, struct torc_transaction *tx, const struct t
         return -TORC_EAGAIN;
     struct site_list *made = list_new(list);
     made->client = client;
+    made->ends_at_loss = (list->flags & TORC_LIST_UNLESS_LOSS) != 0;
+    made->loss_epoch = site->loss_epoch;
     made->callback = callback;
     made->context = callback_context;
     made->is_lost = client->lists_left == 0;
@@ -147,6 +152,13 @@ static uint64_t client_now_ns(void *context)
 {
     const struct site_client *client = context;
     return client->site->now_ns;
+}
+
+static uint64_t client_loss_epoch(void *context, uint16_t bucket)
+{
+    const struct site_client *client = context;
+    (void)bucket;
+    return client->site->loss_epoch;
 }
 
 bool site_step(struct site *site)
@@ -185,7 +197,8 @@ struct site *site_new(uint64_t seed, uint32_t blocks)
     for (struct site_client *client = site->client; client < site->client + SITE_CLIENTS;
          client++) {
         *client = (struct site_client){.site = site,
-            .store = {client_act, client_bucket, client_now_ns, client, prng_next(&site->random)},
+            .store = {client_act, client_bucket, client_now_ns, client, prng_next(&site->random),
+                client_loss_epoch},
             .capacity = 4096,
             .lists_left = UINT64_MAX};
         assert_int_equal(table_open(&client->store, 0, "t", &client->table), 0);
@@ -222,7 +235,7 @@ void site_begin(struct site *site, uint32_t client, struct torc_table_call call)
 {
     struct torc_table *table = site->client[client].table;
     site->has_ended = false;
-    const int error = torc_table_submit(table, &call, ended, site);
+    const int error = table_submit(table, &call, &site->extras, ended, site);
     assert_false(site->has_ended);
     if (error != 0)
         ended(site, &(struct torc_table_result){
@@ -238,6 +251,32 @@ int site_run(struct site *site, uint32_t client, struct torc_table_call call)
     return site->result.error;
 }
 
+struct site *site_with_documents(uint64_t seed, uint32_t shards, unsigned count)
+{
+    struct site *site = site_new(seed, 4000);
+    SUCCEEDS(site, CALL(CREATE, .shards = shards));
+    for (unsigned i = 0; i < count; i++)
+        SUCCEEDS(site, CALL(INSERT_ONE, .document = json("{'_id':%u,'a':%u,'k':1}", i, i)));
+    return site;
+}
+
+bool site_pause_after(struct site *site, struct torc_table_call call, unsigned steps)
+{
+    site_begin(site, 1, call);
+    while (steps-- > 0 && site_step(site))
+        continue;
+    site->client[1].is_paused = !site->has_ended;
+    return !site->has_ended;
+}
+
+int site_resume(struct site *site)
+{
+    site->client[1].is_paused = false;
+    while (site_step(site))
+        continue;
+    return site->result.error;
+}
+
 enum torc_status site_act(struct site *site, struct torc_action action)
 {
     action.flags |= TORC_MUST;
@@ -246,6 +285,12 @@ enum torc_status site_act(struct site *site, struct torc_action action)
     const enum torc_status status = list->acted.status;
     list_free(list);
     return status;
+}
+
+void site_lose(struct site *site, struct table_key key)
+{
+    site_act(site, (struct torc_action){.verb = TORC_DO_DELETE, .key = table_key_bytes(&key)});
+    site->loss_epoch++;
 }
 
 uint32_t site_keys(const struct site *site)

@@ -9,6 +9,7 @@
 #include <jansson.h>
 
 #include "engine/base/prng.h"
+#include "lib/table/schema.h"
 #include "lib/table/store.h"
 #include "tests/harness/group.h"
 
@@ -27,13 +28,14 @@ struct site {
     struct kv_store *kv;
     void *memory;
     struct prng random;
-    uint64_t sequence, now_ns;
+    uint64_t sequence, now_ns, loss_epoch;
     struct torc_bucket_info bucket;
     struct site_client client[SITE_CLIENTS];
     struct site_list **list;
     size_t lists;
-    bool is_full;       /* lists that write and have several keys find no memory for holds */
-    bool loses_results; /* of lists that have written */
+    bool is_full; /* lists that write and have several keys find no memory for holds */
+    struct table_extras extras; /* of the calls of site_begin */
+    bool loses_results;         /* of lists that have written */
     /* Counters */
     uint64_t descriptions_in_one_half; /* puts whose list has keys in only one half of the ring */
     uint64_t sent, result_bytes, shard_lists_outside_tx;
@@ -44,6 +46,8 @@ struct site {
 };
 
 struct site *site_new(uint64_t seed, uint32_t blocks);
+/* The same with a table of the documents {"_id": i, "a": i, "k": 1}, from i = 0 on. */
+struct site *site_with_documents(uint64_t seed, uint32_t shards, unsigned count);
 void site_free(struct site *site);
 
 /* Applies or answers one list. False: none is waiting, except those of paused clients. */
@@ -52,8 +56,14 @@ bool site_step(struct site *site);
 void site_begin(struct site *site, uint32_t client, struct torc_table_call call);
 /* Runs a call to its end, and returns its error. */
 int site_run(struct site *site, uint32_t client, struct torc_table_call call);
+/* Lets a call of client 1 make so many steps, and pauses that client. False: the call has ended. */
+bool site_pause_after(struct site *site, struct torc_table_call call, unsigned steps);
+/* Runs that call to its end, and returns its error. */
+int site_resume(struct site *site);
 /* Runs one action on the store, beside all clients, and returns its status. */
 enum torc_status site_act(struct site *site, struct torc_action action);
+/* Deletes a key as a lost partition would, whether it exists or not. */
+void site_lose(struct site *site, struct table_key key);
 /* Returns the number of keys in the store. */
 uint32_t site_keys(const struct site *site);
 /* Asserts that the check finds so many problems. */
