@@ -157,7 +157,7 @@ groups:
         for: 0s
         labels: {severity: warning}
         annotations:
-          summary: "an XA branch has been prepared for over an hour"
+          summary: "an XA branch has been prepared for over 10 s"
           description: "start its transaction manager, or see torc tx list"
       - alert: TorcTransfersPaused
         expr: max by (cluster) (torc_condition{job="torc",condition="transfers_paused"} or on (cluster, instance) torc_transfers_paused{job="torc"}) > 0

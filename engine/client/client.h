@@ -25,6 +25,15 @@ struct client_core;
 #define CLIENT_WINDOW_MAX  64u /* packets in flight to one core of a node */
 #define CLIENT_SESSION_MAX 64u /* requests of one session in flight */
 
+/* A call that has met a hold. */
+struct client_held {
+    const void *key; /* NULL: not known */
+    size_t key_bytes;
+    uint16_t bucket; /* id */
+    uint64_t deadline_ns;
+    bool has_failed; /* its done() comes next, with HELD */
+};
+
 struct client_config {
     struct torc_addr seed[CLIENT_SEEDS_MAX]; /* nodes that are asked for the ring, in turn */
     uint32_t seeds;                          /* at least 1 */
@@ -49,6 +58,8 @@ struct client_config {
     uint16_t instance;       /* random, as `sender_worker`: with the life, it decides the key */
     bool is_signed;          /* its packets may be signed: see read_mask */
     bool spread_reads;       /* over all full members of a chain; else its tail answers them */
+    void (*held)(void *context, const struct client_held *held); /* or NULL. It may submit */
+    void *held_context;
 };
 
 /* Fills in what is 0 and has a default: all but seed and random. */

@@ -123,6 +123,19 @@ void client_finish(
     request->done(request->context, result); /* which may use the slot for another call */
 }
 
+void client_note_held(
+    const struct client_core *core, const struct client_request *request, bool has_failed)
+{
+    const struct client_held held = {
+        .key = request->operation != WIRE_OP_SCAN ? request->key : NULL,
+        .key_bytes = request->key_bytes,
+        .bucket = request->bucket,
+        .deadline_ns = request->deadline_ns,
+        .has_failed = has_failed};
+    if (core->config.held != NULL)
+        core->config.held(core->config.held_context, &held);
+}
+
 __attribute__((noinline)) void client_end(struct client_core *core, struct client_request *request,
     enum torc_outcome outcome, enum torc_status status)
 {
@@ -130,6 +143,8 @@ __attribute__((noinline)) void client_end(struct client_core *core, struct clien
         outcome =
             request->sent && !MUTANT(refused_although_sent) ? TORC_OUTCOME_UNKNOWN : TORC_REFUSED;
     struct client_result result = {.outcome = outcome, .status = status};
+    if (result.status == TORC_STATUS_HELD)
+        client_note_held(core, request, true);
     client_finish(core, request, &result);
 }
 

@@ -300,6 +300,10 @@ void client_finish(
 void client_end(struct client_core *core, struct client_request *request, enum torc_outcome outcome,
     enum torc_status status);
 
+/* Tells config.held of a plain call. */
+void client_note_held(
+    const struct client_core *core, const struct client_request *request, bool has_failed);
+
 /* ---- bucket.c ---- */
 
 /* Gives a request what its bucket adds. Call it once, before the request is first sent. */

@@ -188,6 +188,7 @@ static void held(
                 request->deadline_ns > core->now_ns ? request->deadline_ns - core->now_ns : 0;
     }
     request->hint = TORC_STATUS_HELD;
+    client_note_held(core, request, false);
     client_delay(core, request, delay_ns);
 }
 

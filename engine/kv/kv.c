@@ -307,8 +307,10 @@ static __attribute__((noinline)) void kv_read_rare(const struct kv_store *kv, ui
 {
     const struct kv_item *hold = kv_index_find_kind(kv, vnode, command, KV_KIND_HOLD);
     const struct kv_item *item = kv_index_find_kind(kv, vnode, command, KV_KIND_STRING);
-    if (kv_hold_bars_read(kv, hold, command))
-        kv_answer(answer, TORC_STATUS_HELD, 0);
+    const uint16_t status =
+        hold != NULL ? kv_hold_shows(kv, vnode, hold, item, command) : TORC_STATUS_OK;
+    if (status != TORC_STATUS_OK)
+        kv_answer(answer, status, 0);
     else if (item == NULL || kv_item_is_over(item, command->time_ms))
         kv_answer(answer, TORC_STATUS_NOT_FOUND, 0);
     else if (kv_item_kind(item) != KV_KIND_STRING && command->operation == KV_GET)

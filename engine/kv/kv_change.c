@@ -50,12 +50,17 @@ uint32_t kv_page_copy(
     return item->value_bytes;
 }
 
+static uint8_t kv_record_state(const struct kv_store *kv, const struct kv_item *record)
+{
+    struct kv_commit_head head;
+    kv_item_read(kv, record, 0, (uint8_t *)&head, sizeof head);
+    return head.state;
+}
+
 bool kv_item_is_commit(const struct kv_store *kv, const struct kv_item *item)
 {
-    uint8_t state = 0;
-    if (kv_item_kind(item) == KV_KIND_COMMIT_RECORD)
-        kv_item_read(kv, item, offsetof(struct kv_commit_head, state), &state, sizeof state);
-    return state == WIRE_TX_COMMITTED;
+    return kv_item_kind(item) == KV_KIND_COMMIT_RECORD &&
+           kv_record_state(kv, item) == WIRE_TX_COMMITTED;
 }
 
 struct kv_root_facts kv_item_facts(const struct kv_store *kv, const struct kv_item *item)
@@ -76,7 +81,15 @@ static __attribute__((noinline)) void kv_tally_rare(
     } else if (kv_item_kind(item) == KV_KIND_HOLD) {
         hidden->holds += step;
     } else if (kv_item_kind(item) == KV_KIND_COMMIT_RECORD) {
-        *(kv_item_is_commit(kv, item) ? &hidden->committed : &hidden->prepared) += step;
+        const uint8_t state = kv_record_state(kv, item);
+        if (state == WIRE_TX_COMMITTED) {
+            hidden->committed += step;
+        } else if (kv_is_heuristic(state)) {
+            hidden->heuristic += step;
+        } else {
+            hidden->prepared += step;
+            hidden->marked += kv_item_version(item) <= hidden->mark ? step : 0;
+        }
         hidden->spared_went |= item->bucket == hidden->spared;
     }
 }

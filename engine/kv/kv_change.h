@@ -24,7 +24,8 @@ static_assert(TORC_LIST_KEY_BYTES_MAX + KV_COMMIT_SUFFIX_BYTES <= TORC_KEY_BYTES
 /* Begins the value of a hold (kv_hold.c). */
 struct kv_hold_head {
     uint8_t writes;        /* 1: it is for writing, and has one holder */
-    uint8_t holders;       /* transactions */
+    uint8_t holders : 7;   /* transactions */
+    uint8_t is_timed : 1;  /* one of them came with WIRE_PART_TIMED */
     uint16_t holder_bytes; /* that describe them */
     uint32_t change_bytes; /* that follow these; the rest is padding */
 };
@@ -32,11 +33,17 @@ static_assert(sizeof(struct kv_hold_head) == 8, "head of a hold");
 
 /* Begins the value of a commit record (kv_commit_record.c). The held keys follow. */
 struct WIRE_PACKED kv_commit_head {
-    uint8_t state; /* WIRE_TX_COMMITTED or WIRE_TX_PREPARED */
+    uint8_t state : 7;        /* enum wire_tx_state */
+    uint8_t is_heuristic : 1; /* T23: an operator has decided */
     uint32_t keys;
     uint64_t since_ms; /* the time of the entry that gave it this state */
     struct wire_tx_name name;
 };
+
+static inline bool kv_is_heuristic(uint8_t state)
+{
+    return state == WIRE_TX_HEURISTIC_COMMIT || state == WIRE_TX_HEURISTIC_ROLLBACK;
+}
 
 /* C3: the bytes that follow the owner's key in the key of an item. */
 static inline uint32_t kv_suffix_bytes(enum kv_kind kind)

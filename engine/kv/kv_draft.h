@@ -157,11 +157,15 @@ uint16_t kv_list_run(struct kv_draft *draft, const struct kv_call *call,
 
 #define KV_HOLDERS_MAX 16u /* transactions that may hold one key for reading */
 
-/* T12: true if that read may not see the key of this hold, which may be NULL. */
-bool kv_hold_bars_read(
-    const struct kv_store *kv, const struct kv_item *hold, const struct torc_command *read);
+/* T12, T17: what a read or a list learns of a held key: HELD, NOT_FOUND if it has expired, or OK
+ * for the key as it is. `item` is the key's, or NULL. */
+uint16_t kv_hold_shows(const struct kv_store *kv, uint32_t vnode, const struct kv_item *hold,
+    const struct kv_item *item, const struct torc_command *read);
 
-/* The same for a scan, which shows only whether a key exists. */
+/* T17: true if the key is held, and has certainly expired. Not for entries. */
+bool kv_held_is_over(const struct kv_store *kv, uint32_t vnode, const struct kv_item *item);
+
+/* T12, T21: true if a scan, which shows only whether a key exists, must wait for this hold. */
 bool kv_hold_bars_scan(const struct kv_store *kv, uint32_t vnode, const struct kv_item *hold,
     const struct torc_command *scan);
 
@@ -197,11 +201,11 @@ void kv_commit_record_write(struct kv_store *kv, uint32_t vnode, const struct wi
 void kv_void(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
     const struct wire_tx_name *name, struct wire_writer *results);
 /* T9 */
-void kv_commit_record_forget(
-    struct kv_store *kv, uint32_t vnode, const struct wire_end_step *step, uint64_t sequence);
-/* T13: commits a branch or rolls it back. Returns OK, NOT_FOUND or MISMATCH. */
+void kv_commit_record_forget(struct kv_store *kv, uint32_t vnode, const struct wire_end_step *step,
+    const struct torc_command *command);
+/* T13, T23: a step on a branch. Returns OK, NOT_FOUND or MISMATCH, and may set *refusal. */
 uint16_t kv_branch_decide(struct kv_store *kv, uint32_t vnode, const struct wire_end_step *step,
-    const struct torc_command *command, struct wire_writer *results);
+    const struct torc_command *command, struct wire_writer *results, uint64_t *refusal);
 
 bool kv_commit_record_visit(
     const struct kv_store *kv, const struct kv_item *record, struct kv_visit *visit);

@@ -22,6 +22,7 @@
  *
  * A key that a hold would create or delete may be part of a transaction that has been answered
  * already (T12). A piece ends before its place, and one that begins there is HELD.
+ * Only a branch in doubt is passed (T21).
  */
 #include "engine/base/mutant.h"
 #include "engine/kv/kv_draft.h"
@@ -197,6 +198,7 @@ static void kv_scan_look(struct kv_scan *scan, struct kv_scan_found *found, uint
     uint8_t buffer[TORC_KEY_BYTES_MAX];
     scan->work++;
     if (!kv_scan_asks_for(scan->kv, scan->command, item) ||
+        kv_held_is_over(scan->kv, scan->vnode, item) ||
         (kv_item_kind(item) == KV_KIND_HOLD &&
             !kv_hold_bars_scan(scan->kv, scan->vnode, item, scan->command)))
         return;

@@ -121,8 +121,10 @@ struct kv_hidden {
     uint64_t serial;      /* the last one that kv_serial_next returned */
     uint64_t keys_due_ms; /* while there are remains: no key expires earlier */
     uint32_t items, remains, holds;
-    uint32_t held;                /* strings and collections with KV_HELD */
-    uint32_t committed, prepared; /* commit records */
+    uint32_t held;                           /* strings and collections with KV_HELD */
+    uint32_t committed, prepared, heuristic; /* commit records */
+    uint32_t marked;                         /* prepared records with a version up to `mark` */
+    uint64_t mark;
     /* The removed bucket of which kv_forget has spared a committed record; 0: none. */
     uint16_t spared;
     bool spared_went; /* such a record has gone since */
@@ -227,7 +229,9 @@ struct kv_store {
     uint16_t *observers; /* per vnode */
     kv_report report;    /* or NULL */
     void *report_context;
-    uint32_t runs[KV_RUN_MAX + 1]; /* unused neighbours, by length; `next` goes through all */
+    uint32_t runs[KV_RUN_MAX + 1];  /* unused neighbours, by length; `next` goes through all */
+    const struct kv_reader *reader; /* or NULL */
+    void *reader_context;
 };
 
 extern const struct torc_service_ops kv_ops;

@@ -208,7 +208,7 @@ static void worker_connect_resolver(struct worker *worker, uint16_t old_ms)
     resolver->old_ms = old_ms != 0 ? old_ms : RESOLVER_OLD_MS;
     resolver->self = worker->self_id;
     resolver->worker = (uint8_t)worker->number;
-    worker->vnodes.resolver_ns = UINT64_MAX;
+    resolver_connect(&worker->vnodes);
 }
 
 struct worker *worker_create(

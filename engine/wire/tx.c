@@ -102,6 +102,8 @@ static bool flags_fit(uint8_t operation, uint8_t flags)
         return operation == WIRE_OP_COMMIT;
     case WIRE_PART_NAMED:
         return operation == WIRE_OP_COMMIT || operation == WIRE_OP_HOLD;
+    case WIRE_PART_NAMED | WIRE_PART_TIMED:
+        return operation == WIRE_OP_HOLD;
     default:
         return false;
     }
@@ -227,7 +229,7 @@ bool wire_end_next(struct torc_bytes *steps, struct wire_end_step *step)
     if (!take(&rest, &head, sizeof head))
         return false;
     step->verb = head & (SAME_KEY - 1);
-    if (step->verb < WIRE_END_WRITE || step->verb > WIRE_END_ROLLBACK ||
+    if (step->verb < WIRE_END_WRITE || step->verb > WIRE_END_DISMISS ||
         ((head & SAME_NAME) == 0 && !name_take(&rest, &step->name)) ||
         ((head & SAME_KEY) == 0 && !wire_key_next(&rest, &step->key)) ||
         !key_fits(step->key.key.bytes))
@@ -255,7 +257,7 @@ void wire_doubt_put(struct wire_writer *writer, const struct wire_doubt *doubt)
     wire_bytes_put(writer, &doubt->since_ms, sizeof doubt->since_ms);
     wire_bytes_put(writer, &doubt->name, sizeof doubt->name);
     wire_key_put(writer, doubt->anchor);
-    if (doubt->state >= WIRE_TX_HOLDS_TO_READ)
+    if ((WIRE_TX_HOLDS >> doubt->state & 1) != 0)
         wire_key_put(writer, doubt->key);
 }
 
@@ -263,12 +265,13 @@ bool wire_doubt_next(struct torc_bytes *doubts, struct wire_doubt *doubt)
 {
     struct torc_bytes rest = *doubts;
     if (!take(&rest, &doubt->state, sizeof doubt->state) || doubt->state == WIRE_TX_NEVER ||
-        doubt->state > WIRE_TX_HOLDS_TO_WRITE || !take(&rest, &doubt->keys, sizeof doubt->keys) ||
+        doubt->state > WIRE_TX_HEURISTIC_ROLLBACK ||
+        !take(&rest, &doubt->keys, sizeof doubt->keys) ||
         !take(&rest, &doubt->since_ms, sizeof doubt->since_ms) || !name_take(&rest, &doubt->name) ||
         !wire_key_next(&rest, &doubt->anchor))
         return false;
     doubt->key = doubt->anchor;
-    if (doubt->state >= WIRE_TX_HOLDS_TO_READ && !wire_key_next(&rest, &doubt->key))
+    if ((WIRE_TX_HOLDS >> doubt->state & 1) != 0 && !wire_key_next(&rest, &doubt->key))
         return false;
     *doubts = rest;
     return true;

@@ -21,6 +21,8 @@
 #ifndef WIRE_TX_H
 #define WIRE_TX_H
 
+#include <torc/service.h>
+
 #include "engine/wire/actions.h"
 #include "engine/wire/messages.h"
 
@@ -97,6 +99,9 @@ enum wire_part_flag {
      * the name is of a branch. The list of a branch's COMMIT is empty; no other list is.
      */
     WIRE_PART_NAMED = 8,
+    /* T17, with HOLD, from level 3 on: once one of its keys has expired, lists that read it are
+       HELD. */
+    WIRE_PART_TIMED = 16,
 };
 
 /* On the wire: `flags` in 1 byte; `since`; `name`; of a HOLD the anchor, as in a row of keys; of a
@@ -148,9 +153,15 @@ enum wire_tx_state {
     WIRE_TX_NEVER = 0, /* there is no record, and there will be none */
     WIRE_TX_COMMITTED = 1,
     WIRE_TX_PREPARED = 2,
-    WIRE_TX_HOLDS_TO_READ = 3, /* these two only in a doubt */
+    WIRE_TX_HOLDS_TO_READ = 3, /* from here on: only in a doubt */
     WIRE_TX_HOLDS_TO_WRITE = 4,
+    /* T23: the outcome of a branch that an operator has ended. It has no keys. */
+    WIRE_TX_HEURISTIC_COMMIT = 5,
+    WIRE_TX_HEURISTIC_ROLLBACK = 6,
 };
+/* Sets of states, as in struct wire_doubts_ask. */
+#define WIRE_TX_HOLDS      (1u << WIRE_TX_HOLDS_TO_READ | 1u << WIRE_TX_HOLDS_TO_WRITE)
+#define WIRE_TX_HEURISTICS (1u << WIRE_TX_HEURISTIC_COMMIT | 1u << WIRE_TX_HEURISTIC_ROLLBACK)
 
 /* T7. On the wire: `state` in 1 byte; unless that is NEVER, `name` and `held`. To a VOID, the
  * record of a branch with another name is no record. */
@@ -176,12 +187,15 @@ enum wire_end_verb {
      * `account`: that of the sender, whose branch it must be unless WIRE_END_ANY_ACCOUNT is set,
      * which needs the admin right. NOT_FOUND: there is no such record. COMMIT makes a prepared
      * record committed, and may be repeated. ROLLBACK removes a prepared one; MISMATCH: it is
-     * committed.
+     * committed. Both refuse a heuristic outcome with NOT_FOUND, and its state as the number.
      */
     WIRE_END_COMMIT = 4,
     WIRE_END_ROLLBACK = 5,
+    /* T23, from level 3 on: likewise, removes a heuristic outcome. */
+    WIRE_END_DISMISS = 6,
 };
 #define WIRE_END_ANY_ACCOUNT 1u /* in name.number of such a step */
+#define WIRE_END_HEURISTIC   2u /* likewise, from level 3 on: the outcome is kept (T23) */
 #define WIRE_END_STEPS_MAX   TORC_LIST_KEYS_MAX
 
 /* On the wire: `verb` in 1 byte, with bit 7 if `name` is that of the step before, and bit 6 if
@@ -224,9 +238,16 @@ struct WIRE_PACKED wire_verdict {
 static_assert(sizeof(struct wire_verdict) == 32, "verdict");
 
 struct WIRE_PACKED wire_doubts_ask {
-    uint32_t from;   /* 0, or `next` of the answer before */
+    uint32_t from;   /* 0, `next` of the answer before, or a wire_doubt_position */
     uint32_t states; /* bit i: doubts of state i are wanted */
 };
+
+/* Doubts come in the order of their positions. `hash` is that of a held key; for the record of a
+ * branch, that of its anchor followed by WIRE_TX_ID_BYTES zeros and a byte 1. */
+static inline uint32_t wire_doubt_position(uint64_t hash)
+{
+    return (uint32_t)(hash * TORC_HASH_SPREAD >> 32);
+}
 
 /* An answer has doubts of all buckets of the vnode that the sender may see: those of its account,
  * or with the admin right all. It may have none although `next` is not 0. */

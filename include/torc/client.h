@@ -547,6 +547,14 @@ int torc_client_counters(const struct torc_client *client, char *text, size_t by
  */
 const char *torc_client_trouble(const struct torc_client *client);
 
+/*
+ * As torc_status_text, for the call of this client that has just ended. For HELD, it names the key
+ * and the XA branch that holds it, if there is one that this account may see. Call it in the
+ * client's thread. The text is one printable line, and is valid until the client is polled or
+ * closed.
+ */
+const char *torc_client_status_text(const struct torc_client *client, int status);
+
 #ifdef __cplusplus
 }
 #endif

@@ -15,11 +15,15 @@
  *   prefix=      of the keys under which branches are prepared; default: xa/
  *   keys=        a key file, as in struct torc_client_options
  *   timeout_ms=  of each call of the switch; default: 5000
+ *   prepare=     manager (the default), or end: xa_end prepares, for a manager in another process
+ *   read_only=   hold (the default): a branch that only reads is prepared like any other; or
+ *                release: it votes XA_RDONLY, which allows write skew
  *
  * A branch lives in this process until it is prepared. From then on, any process with the same
  * bucket, prefix and account can recover and end it. docs/using/xa.md has the return codes.
  *
  * Threads: each thread that uses the switch calls xa_open first. A branch may move between them.
+ * Any thread may abort a branch, by xa_end with TMFAIL or by xa_rollback.
  */
 #ifndef TORC_XA_H
 #define TORC_XA_H
@@ -113,7 +117,8 @@ extern const struct xa_switch_t torc_xa_switch;
 /*
  * Gives the transaction of the branch that this thread is associated with, and its client. Either
  * pointer may be NULL. Both are the thread's until xa_end, by when its calls must have ended. Do
- * not commit, roll back or close them. -TORC_ENOTFOUND: there is no such branch.
+ * not commit, roll back or close them. -TORC_ENOTFOUND: there is no such branch, or another
+ * thread has aborted it. Pointers from before stay valid until xa_end, xa_start or xa_close.
  */
 int torc_xa_current(int rmid, struct torc_transaction **tx, struct torc_client **client);
 

@@ -142,6 +142,7 @@ static void open_with(struct torc_client *client, void *context)
 static void free_client(struct torc_client *client)
 {
     client_acts_forget(&client->acts);
+    free(client->holders);
     free(client->results);
     seeds_end(&client->seeds);
     client_watchers_free(client);
@@ -182,6 +183,8 @@ int client_create(const char *seeds, const struct torc_client_options *options,
         return refuse(error, error_bytes, -TORC_ENOMEM, "not enough memory for this client");
     client->requests = config.requests;
     config.requests += config.requests <= (1u << 20) - ENDING_CALLS ? ENDING_CALLS : 0;
+    config.held = client_holders_note;
+    config.held_context = client;
     client->config = config;
     client->local = options->local;
     client->net = extras->net;

@@ -14,8 +14,9 @@
 int client_prepare(struct torc_client *client, const struct torc_list *list, struct wire_key anchor,
     struct torc_acted *acted);
 
-/* True if the transaction has queued an action that writes. Otherwise a prepare only checks its
- * reads, and leaves no branch. */
+/* True if the transaction has neither read nor queued anything. Its prepare leaves no branch. */
+bool client_tx_is_empty(const struct torc_transaction *tx);
+/* True if it has queued an action that writes. */
 bool client_tx_writes(const struct torc_transaction *tx);
 
 /* As torc_tx_commit, but prepares a branch under that anchor. */

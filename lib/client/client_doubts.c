@@ -95,6 +95,55 @@ enum torc_status client_each_doubt(
     return TORC_STATUS_OK;
 }
 
+/* ---- one branch ---- */
+
+uint32_t client_range_of(const struct torc_client *client, struct wire_key key)
+{
+    const struct ring *ring = client_ring_table(client);
+    const uint32_t place = client_core_place(client->core, key.bucket, key.key);
+    return place != RING_NO_PLACE
+               ? ring_range_of(ring_class_of(ring, place), ring_name_of(ring, place).partition)
+               : RING_NO_RANGE;
+}
+
+static bool take_state(void *context, const struct wire_doubt *doubt)
+{
+    struct client_branch *branch = context;
+    if ((doubt->name.flags & WIRE_TX_BRANCH) != 0 && doubt->name.account == branch->account &&
+        wire_key_equals(doubt->anchor, branch->anchor))
+        branch->state = doubt->state;
+    return true;
+}
+
+enum torc_status client_branch_state(
+    struct torc_client *client, struct wire_key anchor, uint64_t timeout_ns, uint8_t *state)
+{
+    struct client_branch branch = {.anchor = anchor, .account = client->config.account};
+    const struct client_doubts_call call = {
+        anchor.bucket, ~WIRE_TX_HOLDS, timeout_ns, take_state, &branch};
+    const uint64_t deadline_ns = client_deadline(timeout_ns);
+    const size_t bytes = anchor.key.bytes + WIRE_TX_ID_BYTES + 1;
+    uint8_t record[TORC_KEY_BYTES_MAX] = {0};
+    struct torc_ring_info ring;
+    if (bytes > sizeof record)
+        return TORC_STATUS_INVALID;
+    if (torc_client_ring(client, timeout_ns, &ring) != 0)
+        return TORC_STATUS_TIMED_OUT;
+    memcpy(record, anchor.key.data, anchor.key.bytes);
+    record[bytes - 1] = 1;
+    anchor.bucket = client_core_bucket_id(client->core, anchor.bucket);
+    enum torc_status status;
+    do {
+        struct piece piece = {.client = client,
+            .call = &call,
+            .next = wire_doubt_position(ring_hash_in(anchor.bucket, record, bytes))};
+        const uint32_t range = client_range_of(client, anchor);
+        status = range != RING_NO_RANGE ? ask(&piece, range, deadline_ns) : TORC_STATUS_NO_BUCKET;
+    } while (status == TORC_STATUS_WRONG_PARTITION && client_now_ns() < deadline_ns);
+    *state = branch.state;
+    return status;
+}
+
 /* ---- prepared branches ---- */
 
 static bool add_branch(void *context, const struct wire_doubt *doubt)
@@ -116,7 +165,8 @@ static bool add_branch(void *context, const struct wire_doubt *doubt)
         .anchor = {{memcpy(copy, key.data, key.bytes), key.bytes}, doubt->anchor.bucket},
         .since_ms = doubt->since_ms,
         .keys = doubt->keys,
-        .account = doubt->name.account};
+        .account = doubt->name.account,
+        .state = doubt->state};
     return true;
 }
 
@@ -142,9 +192,9 @@ static int by_age(const void *one, const void *other)
 enum torc_status client_branches_find(struct torc_client *client, uint16_t bucket,
     uint64_t timeout_ns, struct client_branches *branches)
 {
-    const enum torc_status status =
-        client_each_doubt(client, &(struct client_doubts_call){bucket, 1u << WIRE_TX_PREPARED,
-                                      timeout_ns, add_branch, branches});
+    const enum torc_status status = client_each_doubt(
+        client, &(struct client_doubts_call){bucket, 1u << WIRE_TX_PREPARED | WIRE_TX_HEURISTICS,
+                    timeout_ns, add_branch, branches});
     struct client_branch *branch = branches->branch;
     if (branches->count == 0)
         return status;

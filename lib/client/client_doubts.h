@@ -24,12 +24,22 @@ struct client_doubts_call {
 enum torc_status client_each_doubt(
     struct torc_client *client, const struct client_doubts_call *call);
 
-/* A prepared XA branch. */
+/* Sets *state to the enum wire_tx_state of the branch under that anchor. Asks only its partition.
+ */
+enum torc_status client_branch_state(
+    struct torc_client *client, struct wire_key anchor, uint64_t timeout_ns, uint8_t *state);
+
+/* Returns the range of the partition of a key, whose bucket is an id; RING_NO_RANGE: there is none.
+ */
+uint32_t client_range_of(const struct torc_client *client, struct wire_key key);
+
+/* An XA branch that is prepared, or has a heuristic outcome. */
 struct client_branch {
     struct wire_key anchor; /* allocated */
     uint64_t since_ms;
     uint32_t keys;
     uint16_t account;
+    uint8_t state; /* enum wire_tx_state */
 };
 
 struct client_branches {

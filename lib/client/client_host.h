@@ -114,7 +114,8 @@ struct torc_client {
     struct seeds seeds;
     struct client_accounts accounts;
     struct torc_watcher *watchers;
-    struct client_usage *usage; /* of the torc_client_usage under way */
+    struct client_usage *usage;     /* of the torc_client_usage under way */
+    struct client_holders *holders; /* allocated, or NULL */
     struct client_unsettled unsettled;
     struct client_acts acts;
     struct client_call_slot *list_slot; /* of the list whose callback runs, until it is settled */
@@ -197,6 +198,9 @@ struct client_extras {
     struct torc_net *net;
     struct torc_port *port; /* of the command line's clients, as in torc_client_options */
 };
+
+/* client_holders.c: the `held` of struct client_config. */
+void client_holders_note(void *context, const struct client_held *held);
 
 /* torc_client_create, for programs linked with the internal archive. */
 int client_create(const char *seeds, const struct torc_client_options *options,

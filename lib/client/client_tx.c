@@ -242,6 +242,14 @@ int torc_tx_add(struct torc_transaction *tx, const void *key, size_t key_bytes, 
         (struct torc_action){.verb = TORC_DO_ADD, .flags = TORC_MUST, .number = number});
 }
 
+bool client_tx_is_empty(const struct torc_transaction *tx)
+{
+    for (size_t i = 0; i < tx->keys; i++)
+        if (tx->key[i].is_read)
+            return false;
+    return tx->queued == 0 && !tx->has_conflict;
+}
+
 bool client_tx_writes(const struct torc_transaction *tx)
 {
     for (size_t i = 0; i < tx->queued; i++)

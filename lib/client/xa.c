@@ -68,6 +68,44 @@ static struct xa_branch **link_of(const struct call *call)
     return link;
 }
 
+/* ---- aborts from another thread ---- */
+
+/*
+ * Ends the association of another thread, which may be using the branch's transaction right now. So
+ * that thread keeps the branch, and a failed one without a client takes its place. Call it with the
+ * lock.
+ */
+static int abort_association(const struct call *call, struct xa_branch *branch)
+{
+    struct xa_branch *failed = malloc(sizeof *failed);
+    if (failed == NULL)
+        return xa_fail(XAER_RMFAIL, "%s", torc_strerror(TORC_ENOMEM));
+    *failed = (struct xa_branch){.next = branch->next,
+        .suspended = branch->suspended,
+        .has_failed = true,
+        .anchor = branch->anchor};
+    *link_of(call) = failed;
+    branch->is_aborted = true;
+    pthread_cond_broadcast(&call->resource->released);
+    return XA_OK;
+}
+
+static bool is_associated(const struct xa_thread *thread)
+{
+    pthread_mutex_lock(&thread->resource->lock);
+    const bool has_branch = thread->branch != NULL && !thread->branch->is_aborted;
+    pthread_mutex_unlock(&thread->resource->lock);
+    return has_branch;
+}
+
+static void free_aborted(struct xa_thread *thread)
+{
+    if (thread->branch == NULL || is_associated(thread))
+        return;
+    xa_branch_free(thread->resource, thread->branch);
+    thread->branch = NULL;
+}
+
 /* ---- opening ---- */
 
 /* NOLINTNEXTLINE(readability-non-const-parameter): the standard's type */
@@ -85,20 +123,13 @@ static int xa_close(char *text, int rmid, long flags)
     (void)text;
     if (code != XA_OK || thread == NULL)
         return code;
-    if (thread->branch != NULL)
+    if (is_associated(thread))
         return xa_fail(XAER_PROTO, "this thread is associated with a branch");
     xa_thread_close(thread);
     return XA_OK;
 }
 
 /* ---- associations ---- */
-
-static void free_branch(struct xa_resource *resource, struct xa_branch *branch)
-{
-    torc_tx_rollback(branch->tx);
-    xa_client_give(resource, branch->client);
-    free(branch);
-}
 
 static int begin_branch(const struct call *call)
 {
@@ -124,7 +155,7 @@ static int begin_branch(const struct call *call)
     pthread_mutex_unlock(&resource->lock);
     if (is_new)
         return XA_OK;
-    free_branch(resource, branch);
+    xa_branch_free(resource, branch);
     return xa_fail(XAER_DUPID, "the branch %s exists already", call->anchor.text);
 }
 
@@ -157,6 +188,7 @@ static int xa_start(XID *xid, int rmid, long flags)
         enter_with(&call, xid, rmid, flags, TMNOWAIT | ((flags & TMJOIN) != 0 ? TMJOIN : TMRESUME));
     if (code != XA_OK)
         return code;
+    free_aborted(call.thread);
     if (call.thread->branch != NULL)
         return xa_fail(XAER_PROTO, "this thread is associated with a branch");
     if ((flags & (TMJOIN | TMRESUME)) == 0)
@@ -172,6 +204,9 @@ static int dissociate(const struct call *call, long flags)
 {
     struct xa_branch *branch = *link_of(call);
     const bool suspends = (flags & TMSUSPEND) != 0;
+    const struct xa_branch *own = call->thread->branch;
+    if (own != NULL && own->is_aborted && strcmp(own->anchor.text, call->anchor.text) == 0)
+        return failed_branch();
     if (branch == NULL)
         return unknown_branch(call);
     if (call->thread->branch == branch) {
@@ -180,6 +215,8 @@ static int dissociate(const struct call *call, long flags)
         pthread_cond_broadcast(&call->resource->released);
     } else if (!suspends && branch->suspended != 0) {
         branch->suspended--;
+    } else if (flags == TMFAIL && branch->is_active) {
+        return abort_association(call, branch);
     } else {
         return xa_fail(XAER_PROTO, "this thread is not associated with the branch");
     }
@@ -190,24 +227,10 @@ static int dissociate(const struct call *call, long flags)
     return XA_OK;
 }
 
-static int xa_end(XID *xid, int rmid, long flags)
-{
-    struct call call;
-    int code = enter_with(&call, xid, rmid, flags, TMSUCCESS | TMFAIL | TMSUSPEND | TMMIGRATE);
-    if (code != XA_OK)
-        return code;
-    if (flags != TMSUCCESS && flags != TMFAIL && (flags & ~TMMIGRATE) != TMSUSPEND)
-        return xa_fail(XAER_INVAL, "expected one of TMSUCCESS, TMFAIL and TMSUSPEND");
-    pthread_mutex_lock(&call.resource->lock);
-    code = dissociate(&call, flags);
-    pthread_mutex_unlock(&call.resource->lock);
-    return code;
-}
-
 int torc_xa_current(int rmid, struct torc_transaction **tx, struct torc_client **client)
 {
     const struct xa_thread *thread = xa_thread_find(rmid);
-    if (thread == NULL || thread->branch == NULL)
+    if (thread == NULL || !is_associated(thread))
         return -TORC_ENOTFOUND;
     if (tx != NULL)
         *tx = thread->branch->tx;
@@ -223,6 +246,9 @@ static int claim(const struct call *call, bool rolls_back, struct xa_branch **cl
 {
     pthread_mutex_lock(&call->resource->lock);
     struct xa_branch *branch = *link_of(call);
+    if (rolls_back && branch != NULL && branch->is_active && branch != call->thread->branch &&
+        abort_association(call, branch) == XA_OK)
+        branch = *link_of(call);
     const bool is_busy = branch != NULL && (branch->is_active || branch->is_ending ||
                                                (branch->suspended != 0 && !rolls_back));
     if (branch != NULL && !is_busy)
@@ -239,7 +265,7 @@ static void remove_branch(const struct call *call, struct xa_branch *branch)
     pthread_mutex_lock(&call->resource->lock);
     *link_of(call) = branch->next;
     pthread_mutex_unlock(&call->resource->lock);
-    free_branch(call->resource, branch);
+    xa_branch_free(call->resource, branch);
 }
 
 static struct wire_key anchor_of(const struct call *call, const struct xa_client *client)
@@ -248,9 +274,9 @@ static struct wire_key anchor_of(const struct call *call, const struct xa_client
 }
 
 /* Returns the XA code of a prepare, or of a commit in one phase, that was submitted. */
-static int code_of(const struct torc_acted *acted)
+static int code_of(const struct torc_client *client, const struct torc_acted *acted)
 {
-    const char *reason = torc_status_text(acted->status);
+    const char *reason = torc_client_status_text(client, acted->status);
     /* With TOO_OLD it took effect, and only its results are lost. */
     if (acted->outcome == TORC_DONE ||
         (acted->outcome == TORC_OUTCOME_UNKNOWN && acted->status == TORC_STATUS_TOO_OLD))
@@ -277,22 +303,37 @@ static int submit(const struct call *call, struct xa_branch *branch, bool prepar
     struct torc_acted acted = {.outcome = TORC_REFUSED, .refused = SIZE_MAX};
     if (branch->has_failed && !MUTANT(xa_failed_branch_commits))
         return failed_branch();
-    if (torc_client_pending(branch->client->client) != 0)
+    const struct xa_settings *settings = &call->resource->settings;
+    struct torc_client *client = branch->client->client;
+    if (torc_client_pending(client) != 0)
         return xa_fail(XA_RBPROTO, "calls of the branch were still in flight at xa_end");
-    const bool writes = client_tx_writes(branch->tx);
-    if (MUTANT(xa_reads_unchecked) && prepares && !writes)
+    /* T22: the other branches of its transaction may not hold their keys yet. */
+    const bool is_empty = client_tx_is_empty(branch->tx);
+    const bool holds_reads =
+        !settings->releases_reads && branch->client->may_hold && !MUTANT(xa_reads_not_held);
+    const bool stays =
+        settings->prepares_at_end || client_tx_writes(branch->tx) || (holds_reads && !is_empty);
+    if (MUTANT(xa_reads_unchecked) && prepares && !stays)
         return XA_RDONLY;
-    const struct wire_key anchor = prepares && writes && !MUTANT(xa_prepare_commits)
+    const struct wire_key anchor = prepares && stays && !MUTANT(xa_prepare_commits)
                                        ? anchor_of(call, branch->client)
                                        : (struct wire_key){0};
-    const int error =
-        client_tx_prepare(branch->tx, anchor, call->resource->settings.timeout_ns, &acted);
-    if (error != -TORC_EAGAIN && error != -TORC_EINUSE)
-        branch->tx = NULL;
+    int error;
+    if (stays && is_empty) { /* without a record, the manager would take it for lost */
+        const struct torc_action look = {
+            .verb = TORC_DO_LOOK, .bucket = anchor.bucket, .key = anchor.key};
+        const struct torc_list list = {
+            .action = &look, .count = 1, .timeout_ns = settings->timeout_ns};
+        error = client_prepare(client, &list, anchor, &acted);
+    } else {
+        error = client_tx_prepare(branch->tx, anchor, settings->timeout_ns, &acted);
+        if (error != -TORC_EAGAIN && error != -TORC_EINUSE)
+            branch->tx = NULL;
+    }
     if (error != 0 && acted.status == TORC_STATUS_OK)
         return xa_fail(XA_RBOTHER, "%s", torc_strerror(error));
-    const int code = code_of(&acted);
-    return code == XA_OK && prepares && !writes ? XA_RDONLY : code;
+    const int code = code_of(client, &acted);
+    return code == XA_OK && prepares && !stays ? XA_RDONLY : code;
 }
 
 /* Prepares a branch of this process, or commits it in one phase. */
@@ -301,20 +342,78 @@ static int complete(const struct call *call, bool prepares)
     struct xa_branch *branch;
     int code = claim(call, false, &branch);
     if (branch == NULL)
-        return code == XAER_NOTA ? unknown_branch(call) : code;
+        return code == XAER_NOTA ? xa_fail(code,
+                                       "this process has no branch %s; a manager in another "
+                                       "process needs prepare=end",
+                                       call->anchor.text)
+                                 : code;
     code = submit(call, branch, prepares);
     remove_branch(call, branch);
     return code;
+}
+
+static int xa_end(XID *xid, int rmid, long flags)
+{
+    struct call call;
+    int code = enter_with(&call, xid, rmid, flags, TMSUCCESS | TMFAIL | TMSUSPEND | TMMIGRATE);
+    if (code != XA_OK)
+        return code;
+    if (flags != TMSUCCESS && flags != TMFAIL && (flags & ~TMMIGRATE) != TMSUSPEND)
+        return xa_fail(XAER_INVAL, "expected one of TMSUCCESS, TMFAIL and TMSUSPEND");
+    pthread_mutex_lock(&call.resource->lock);
+    code = dissociate(&call, flags);
+    const struct xa_branch *branch = *link_of(&call);
+    const bool is_idle =
+        branch != NULL && !branch->is_active && !branch->is_ending && branch->suspended == 0;
+    pthread_mutex_unlock(&call.resource->lock);
+    if (code == XA_RBROLLBACK)
+        free_aborted(call.thread);
+    if (!call.resource->settings.prepares_at_end || code < 0)
+        return code;
+    if (!is_idle)
+        return code == XA_OK && (flags & TMMIGRATE) != 0 ? XA_NOMIGRATE : code;
+    /* The manager's process cannot reach the branch here. So it is prepared now, or dropped. */
+    const int vote = complete(&call, true);
+    return flags == TMFAIL ? code : vote;
+}
+
+/* ---- prepared branches ---- */
+
+static bool is_here(const struct call *call)
+{
+    pthread_mutex_lock(&call->resource->lock);
+    const bool is_found = *link_of(call) != NULL;
+    pthread_mutex_unlock(&call->resource->lock);
+    return is_found;
+}
+
+/* With prepare=end: the vote says whether xa_end has prepared the branch, in whatever process. */
+static int vote(const struct call *call)
+{
+    uint8_t state = WIRE_TX_NEVER;
+    struct xa_client *client = xa_client_take(call->resource);
+    if (client == NULL)
+        return XAER_RMFAIL;
+    const enum torc_status status = client_branch_state(
+        client->client, anchor_of(call, client), call->resource->settings.timeout_ns, &state);
+    xa_client_give(call->resource, client);
+    if (status != TORC_STATUS_OK)
+        return xa_fail(XAER_RMFAIL, "%s", torc_status_text(status));
+    if (state == WIRE_TX_NEVER || state == WIRE_TX_HEURISTIC_ROLLBACK)
+        return xa_fail(
+            XA_RBROLLBACK, "the branch %s has failed, or is rolled back", call->anchor.text);
+    return XA_OK;
 }
 
 static int xa_prepare(XID *xid, int rmid, long flags)
 {
     struct call call;
     const int code = enter_with(&call, xid, rmid, flags, TMNOFLAGS);
-    return code != XA_OK ? code : complete(&call, true);
+    if (code != XA_OK)
+        return code;
+    return call.resource->settings.prepares_at_end && !is_here(&call) ? vote(&call)
+                                                                      : complete(&call, true);
 }
-
-/* ---- prepared branches ---- */
 
 static int decide(const struct call *call, enum client_ending_verb verb)
 {
@@ -328,6 +427,10 @@ static int decide(const struct call *call, enum client_ending_verb verb)
     xa_client_give(call->resource, client);
     if (error == 0 || (MUTANT(xa_silence_is_success) && acted.status != TORC_STATUS_NOT_FOUND))
         return XA_OK;
+    if (acted.version == WIRE_TX_HEURISTIC_ROLLBACK)
+        return xa_fail(XA_HEURRB, "an operator has rolled the branch %s back", call->anchor.text);
+    if (acted.version == WIRE_TX_HEURISTIC_COMMIT)
+        return xa_fail(XA_HEURCOM, "an operator has committed the branch %s", call->anchor.text);
     if (acted.outcome == TORC_REFUSED && acted.status == TORC_STATUS_NOT_FOUND)
         return unknown_branch(call);
     if (acted.outcome == TORC_REFUSED && acted.status == TORC_STATUS_MISMATCH)
@@ -343,13 +446,10 @@ static int xa_commit(XID *xid, int rmid, long flags)
     const int code = enter_with(&call, xid, rmid, flags, TMONEPHASE | TMNOWAIT);
     if (code != XA_OK)
         return code;
-    if ((flags & TMONEPHASE) != 0)
+    if ((flags & TMONEPHASE) != 0 && !call.resource->settings.prepares_at_end)
         return complete(&call, false);
-    pthread_mutex_lock(&call.resource->lock);
-    const bool is_here = *link_of(&call) != NULL;
-    pthread_mutex_unlock(&call.resource->lock);
-    return is_here ? xa_fail(XAER_PROTO, "the branch is not prepared")
-                   : decide(&call, CLIENT_BRANCH_COMMIT);
+    return is_here(&call) ? xa_fail(XAER_PROTO, "the branch is not prepared")
+                          : decide(&call, CLIENT_BRANCH_COMMIT);
 }
 
 static int xa_rollback(XID *xid, int rmid, long flags)
@@ -429,12 +529,11 @@ static int xa_recover(XID *xids, long count, int rmid, long flags)
     return given;
 }
 
-/* torc keeps nothing of a branch that has ended. */
 static int xa_forget(XID *xid, int rmid, long flags)
 {
     struct call call;
     const int code = enter_with(&call, xid, rmid, flags, TMNOFLAGS);
-    return code != XA_OK ? code : unknown_branch(&call);
+    return code != XA_OK ? code : decide(&call, CLIENT_BRANCH_DISMISS);
 }
 
 /* NOLINTNEXTLINE(readability-non-const-parameter): the standard's type */

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <torc/account.h>
+
 #include "lib/client/client_act.h"
 #include "lib/client/client_host.h"
 
@@ -18,7 +20,8 @@ static bool has_key;
 
 static void free_client(struct xa_client *client)
 {
-    torc_client_close(client->client);
+    if (client != NULL)
+        torc_client_close(client->client);
     free(client);
 }
 
@@ -32,8 +35,14 @@ static bool connect_client(const struct xa_settings *settings, struct xa_client 
         torc_client_bucket(client->client, settings->bucket, settings->timeout_ns, &client->bucket);
     if (code == -TORC_ENOTFOUND)
         return xa_fail(false, "there is no bucket %s", settings->bucket);
-    if (code == 0)
+    if (code == 0) {
+        struct torc_account account;
+        client->may_hold =
+            client->client->config.account == 0 ||
+            torc_client_account(client->client, settings->timeout_ns, &account) != 0 ||
+            (account.rights & TORC_RIGHT_WRITE) != 0;
         return true;
+    }
     const char *trouble = torc_client_trouble(client->client);
     return xa_fail(
         false, "%s: %s", settings->seeds, trouble[0] != 0 ? trouble : torc_strerror(code));
@@ -72,6 +81,14 @@ void xa_client_give(struct xa_resource *resource, struct xa_client *client)
     client->next = resource->idle;
     resource->idle = client;
     pthread_mutex_unlock(&resource->lock);
+}
+
+void xa_branch_free(struct xa_resource *resource, struct xa_branch *branch)
+{
+    torc_tx_rollback(branch->tx);
+    if (branch->client != NULL)
+        xa_client_give(resource, branch->client);
+    free(branch);
 }
 
 /* ---- resource managers ---- */
@@ -138,10 +155,13 @@ static void free_thread(struct xa_thread *thread)
     struct xa_resource *resource = thread->resource;
     if (thread->branch != NULL) { /* it has exited in the middle of its work */
         pthread_mutex_lock(&resource->lock);
+        const bool is_aborted = thread->branch->is_aborted;
         thread->branch->is_active = false;
         thread->branch->has_failed = true;
         pthread_cond_broadcast(&resource->released);
         pthread_mutex_unlock(&resource->lock);
+        if (is_aborted)
+            xa_branch_free(resource, thread->branch);
     }
     leave_resource(resource);
     free(thread->found);

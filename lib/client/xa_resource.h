@@ -21,6 +21,7 @@
 struct xa_settings {
     const char *seeds, *bucket, *prefix, *keys; /* in `words`, or constant. `keys` may be NULL */
     uint64_t timeout_ns;
+    bool prepares_at_end, releases_reads;
     char text[MAXINFOSIZE], words[MAXINFOSIZE];
 };
 
@@ -46,17 +47,19 @@ struct xa_client {
     struct xa_client *next;
     struct torc_client *client;
     uint16_t bucket; /* of the anchors */
+    bool may_hold;   /* its account has the right to write */
 };
 
 /* One that is not prepared yet. */
 struct xa_branch {
     struct xa_branch *next;
-    struct xa_client *client;
+    struct xa_client *client; /* NULL: another thread has aborted it */
     struct torc_transaction *tx;
     uint32_t suspended; /* associations */
     bool is_active;     /* a thread is associated with it */
     bool is_ending;     /* a thread prepares or commits it */
     bool has_failed;    /* it can only be rolled back */
+    bool is_aborted;    /* it has left the list, and its associated thread frees it */
     struct xa_anchor anchor;
 };
 
@@ -86,8 +89,9 @@ void xa_thread_close(struct xa_thread *thread);
 /* NULL: this thread has not opened it. */
 struct xa_thread *xa_thread_find(int rmid);
 
-/* Call these two without the lock. NULL: torc_xa_error says why. */
+/* Call these without the lock. NULL: torc_xa_error says why. */
 struct xa_client *xa_client_take(struct xa_resource *resource);
 void xa_client_give(struct xa_resource *resource, struct xa_client *client);
+void xa_branch_free(struct xa_resource *resource, struct xa_branch *branch);
 
 #endif

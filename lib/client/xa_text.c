@@ -15,7 +15,7 @@ static_assert(sizeof(struct xa_anchor) <= TORC_LIST_KEY_BYTES_MAX, "an anchor is
 
 /* ---- errors ---- */
 
-static _Thread_local char last_error[384];
+static _Thread_local char last_error[640];
 
 int xa_fail(int code, const char *format, ...)
 {
@@ -48,6 +48,15 @@ static int take_timeout(struct xa_settings *settings, const char *value)
     return XA_OK;
 }
 
+static int take_choice(
+    const char *name, const char *value, const char *no, const char *yes, bool *choice)
+{
+    *choice = strcmp(value, yes) == 0;
+    return *choice || strcmp(value, no) == 0
+               ? XA_OK
+               : xa_fail(XAER_INVAL, "%s: expected %s or %s", name, no, yes);
+}
+
 static int take_word(struct xa_settings *settings, char *name)
 {
     char *value = strchr(name, '=');
@@ -64,8 +73,13 @@ static int take_word(struct xa_settings *settings, char *name)
         settings->keys = value;
     else if (strcmp(name, "timeout_ms") == 0)
         return take_timeout(settings, value);
+    else if (strcmp(name, "prepare") == 0)
+        return take_choice(name, value, "manager", "end", &settings->prepares_at_end);
+    else if (strcmp(name, "read_only") == 0)
+        return take_choice(name, value, "hold", "release", &settings->releases_reads);
     else
-        return xa_fail(XAER_INVAL, "%s: expected seeds, bucket, prefix, keys or timeout_ms", name);
+        return xa_fail(XAER_INVAL,
+            "%s: expected seeds, bucket, prefix, keys, timeout_ms, prepare or read_only", name);
     return XA_OK;
 }
 
@@ -82,6 +96,8 @@ int xa_settings_read(struct xa_settings *settings, const char *text)
          word = strtok_r(NULL, SPACES, &rest))
         if (take_word(settings, word) != XA_OK)
             return XAER_INVAL;
+    if (settings->prepares_at_end && settings->releases_reads)
+        return xa_fail(XAER_INVAL, "prepare=end needs read_only=hold");
     const size_t length = strlen(settings->prefix);
     /* Else the XIDs of one prefix could be taken for those of a shorter one. */
     if (length != 0 && strchr("-0123456789", settings->prefix[length - 1]) != NULL)

@@ -36,7 +36,11 @@ json_t *table_load(struct table_call *call, struct torc_bytes value)
 
 void table_fail_by(struct table_call *call, const struct torc_acted *acted)
 {
-    const char *name = call->table->name, *reason = torc_status_text((int)acted->status);
+    const char *name = call->table->name;
+    const struct table_store *store = &call->table->store;
+    const char *reason = store->status_text != NULL
+                             ? store->status_text(store->context, (int)acted->status)
+                             : torc_status_text((int)acted->status);
     if (call->fault.error == 0)
         call->status = acted->status;
     if (acted->status == TORC_STATUS_STOPPED)

@@ -36,6 +36,11 @@ static uint64_t client_loss_epoch(void *client, uint16_t bucket)
     return torc_client_loss_epoch(client, bucket);
 }
 
+static const char *status_text(void *client, int status)
+{
+    return torc_client_status_text(client, status);
+}
+
 static uint64_t now_ns(void *client)
 {
     (void)client;
@@ -50,6 +55,7 @@ int torc_table_open(
     struct table_store store = {.act = client_act,
         .bucket = client_bucket,
         .now_ns = now_ns,
+        .status_text = status_text,
         .context = client,
         .loss_epoch = client_loss_epoch};
     if (client == NULL)

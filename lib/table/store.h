@@ -28,6 +28,8 @@ struct table_store {
     /* Describes a bucket. Called only after a list was answered. False: there is none. */
     bool (*bucket)(void *context, uint16_t id, struct torc_bucket_info *info);
     uint64_t (*now_ns)(void *context);
+    /* As torc_client_status_text. May be NULL. */
+    const char *(*status_text)(void *context, int status);
     void *context;
     uint64_t seed; /* differs between all handles */
     /* As torc_client_loss_epoch. */

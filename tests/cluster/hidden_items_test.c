@@ -4,7 +4,7 @@
  * removed buckets.
  */
 #include "engine/node/internal.h"
-#include "tests/harness/caller.h"
+#include "tests/harness/actor.h"
 #include "tests/harness/divide.h"
 #include "tests/harness/group.h"
 
@@ -57,15 +57,10 @@ static void scanned(void *context, const struct client_result *result)
     *sum = (struct torc_scan_head){.next = head.next, .keys = sum->keys + head.keys};
 }
 
-/* The client fails between its COMMIT and its END. */
-static void a_scan_has_all_keys_of_a_committed_transaction(void **state)
+static uint32_t count_keys(struct caller *caller)
 {
-    (void)state;
     static const uint8_t wanted = TORC_SCAN_COUNT;
-    struct caller *caller = caller_create(start(), 1, 0);
     struct torc_scan_head sum = {0};
-    assert_int_equal(caller_hold(caller, name, "anchor", "key", "new"), TORC_STATUS_OK);
-    assert_int_equal(caller_commit(caller, name, "anchor", "key"), TORC_STATUS_OK);
     for (uint32_t from = 0; from != TORC_SCAN_PLACES; from = sum.next) {
         struct client_call call = {.key = &wanted,
             .key_bytes = sizeof wanted,
@@ -78,7 +73,73 @@ static void a_scan_has_all_keys_of_a_committed_transaction(void **state)
         while (sum.next == from)
             world_run(caller->world, MS);
     }
-    assert_int_equal(sum.keys, 2);
+    return sum.keys;
+}
+
+/* The client fails between its COMMIT and its END. */
+static void a_scan_has_all_keys_of_a_committed_transaction(void **state)
+{
+    (void)state;
+    struct caller *caller = caller_create(start(), 1, 0);
+    assert_int_equal(caller_hold(caller, name, "anchor", "key", "new"), TORC_STATUS_OK);
+    assert_int_equal(caller_commit(caller, name, "anchor", "key"), TORC_STATUS_OK);
+    assert_int_equal(count_keys(caller), 2);
+    finish(caller);
+}
+
+static const struct wire_tx_name branch = {.life = 7, .number = 9, .flags = WIRE_TX_BRANCH};
+
+static void a_scan_passes_a_branch_only_while_it_is_in_doubt(void **state)
+{
+    (void)state;
+    for (unsigned commits = 0; commits < 2; commits++) {
+        struct caller *caller = caller_create(start(), 1, 0);
+        assert_int_equal(caller_hold(caller, branch, "xid", "key", "new"), TORC_STATUS_OK);
+        assert_int_equal(caller_commit(caller, branch, "xid", "key"), TORC_STATUS_OK);
+        if (commits) /* and its manager fails before the key's END */
+            assert_int_equal(
+                caller_end(caller, WIRE_END_COMMIT, (struct wire_tx_name){0}, "xid"), 0);
+        assert_int_equal(count_keys(caller), commits);
+        finish(caller);
+    }
+}
+
+static void a_held_key_is_not_shown_after_its_expiry(void **state)
+{
+    (void)state;
+    struct world *world = start();
+    struct actor *actor = actor_create(world, 1, 0);
+    struct caller *caller = caller_create(world, 2, 0);
+    const struct wire_key xid = {TORC_TEXT("xid"), 0};
+    const struct torc_action put = {.verb = TORC_DO_PUT,
+        .key = TORC_TEXT("session"),
+        .value = TORC_TEXT("valid"),
+        .expiry = TORC_EXPIRY_IN(200)};
+    const struct torc_action use[] = {
+        {.verb = TORC_DO_GET, .key = put.key}, {.verb = TORC_DO_DELETE, .key = TORC_TEXT("other")}};
+    assert_int_equal(actor_list(actor, &put, 1), TORC_STATUS_OK);
+    actor_begin(
+        actor, (struct client_list_call){.list = {.action = use, .count = 1}, .branch = xid});
+    assert_int_equal(actor_await(actor), TORC_STATUS_OK);
+    caller_finds(caller, "session", "valid");
+    assert_int_equal(caller_list(caller, WIRE_OP_COMMIT, use, 2), TORC_STATUS_OK);
+    assert_int_equal(count_keys(caller), 1);
+
+    world_run(world, 350 * MS);
+    caller->timeout_ns = 50 * MS;
+    assert_int_equal(caller_plain(caller, WIRE_OP_GET, "session", ""), TORC_STATUS_HELD);
+    assert_int_equal(caller_list(caller, WIRE_OP_LOOKUP, use, 1), TORC_STATUS_HELD);
+    assert_int_equal(count_keys(caller), 0);
+    actor_begin(actor,
+        (struct client_list_call){.list = {.action = use, .count = 1, .level = TORC_READ_LOCAL}});
+    assert_int_equal(actor_await(actor), TORC_STATUS_OK);
+    assert_int_equal(actor->done[0].status, TORC_STATUS_NOT_FOUND);
+    assert_int_equal(caller_list(caller, WIRE_OP_COMMIT, use, 2), TORC_STATUS_HELD);
+    assert_int_equal(
+        actor_end(actor, (struct client_ending_call){.verb = CLIENT_BRANCH_COMMIT, .anchor = xid}),
+        TORC_STATUS_OK);
+    caller_finds(caller, "session", NULL);
+    actor_destroy(actor);
     finish(caller);
 }
 
@@ -128,6 +189,8 @@ TEST_GROUP(hidden_items)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(remains_go_although_nobody_writes),
         cmocka_unit_test(a_scan_has_all_keys_of_a_committed_transaction),
+        cmocka_unit_test(a_scan_passes_a_branch_only_while_it_is_in_doubt),
+        cmocka_unit_test(a_held_key_is_not_shown_after_its_expiry),
         cmocka_unit_test(a_removed_bucket_leaves_no_half_transaction),
     };
     return GROUP_RUN(tests);

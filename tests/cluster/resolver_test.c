@@ -7,9 +7,10 @@
 #include "engine/node/internal.h"
 #include "engine/seal/seal.h"
 #include "engine/wire/resolve.h"
-#include "tests/harness/caller.h"
+#include "tests/harness/actor.h"
 #include "tests/harness/divide.h"
 #include "tests/harness/group.h"
+#include "tests/harness/upgrade.h"
 
 #define MS TALE_MS
 
@@ -251,6 +252,101 @@ static void a_prepared_branch_is_reported_and_costs_no_entries(void **state)
     finish(caller);
 }
 
+/* No walk comes in time, as in a large vnode. */
+static void the_age_is_that_of_a_branch_that_is_still_prepared(void **state)
+{
+    (void)state;
+    struct caller *caller = start((struct world_config){.resolver_ms = 60000}, branch);
+    struct world *world = caller->world;
+    char second[16];
+    hand_key(world, 0, 1, second);
+    assert_int_equal(caller_commit(caller, branch, anchor, key), TORC_STATUS_OK);
+    world_run(world, 2000 * MS);
+    assert_in_range(totals_of(world).prepared_ms, 1500, 2000);
+    assert_int_equal(caller_commit(caller, branch, second, key), TORC_STATUS_OK);
+    assert_int_equal(caller_end(caller, WIRE_END_ROLLBACK, (struct wire_tx_name){0}, anchor), 0);
+    world_run(world, 600 * MS);
+    assert_int_equal(totals_of(world).prepared, 1);
+    assert_in_range(totals_of(world).prepared_ms, 100, 600);
+    finish(caller);
+}
+
+/* T23. The operator's client fails before the key's END. */
+static void an_operators_decision_stays_until_it_is_dismissed(void **state)
+{
+    (void)state;
+    const struct wire_tx_name manager = {0}, by_hand = {.number = WIRE_END_HEURISTIC};
+    for (unsigned commits = 0; commits < 2; commits++) {
+        struct caller *caller = start((struct world_config){.resolver_ms = 100}, branch);
+        assert_int_equal(caller_commit(caller, branch, anchor, key), TORC_STATUS_OK);
+        assert_int_equal(
+            caller_end(caller, WIRE_END_DISMISS, manager, anchor), TORC_STATUS_NOT_FOUND);
+        assert_int_equal(
+            caller_end(caller, commits ? WIRE_END_COMMIT : WIRE_END_ROLLBACK, by_hand, anchor), 0);
+        world_run(caller->world, 500 * MS);
+        caller_finds(caller, key, commits ? "new" : "old");
+        assert_int_equal(counts(caller, 0).committed + counts(caller, 0).prepared, 0);
+        for (unsigned id = 1; id <= 3; id++)
+            upgrade_node(caller->world, id, LEVEL_MAX); /* each replica is copied */
+        for (uint8_t verb = WIRE_END_COMMIT; verb <= WIRE_END_ROLLBACK; verb++) {
+            assert_int_equal(caller_end(caller, verb, manager, anchor), TORC_STATUS_NOT_FOUND);
+            assert_int_equal(caller->result.value_bytes, 1);
+            assert_int_equal(*caller->result.value,
+                commits ? WIRE_TX_HEURISTIC_COMMIT : WIRE_TX_HEURISTIC_ROLLBACK);
+        }
+        assert_int_equal(caller_end(caller, WIRE_END_DISMISS, manager, anchor), TORC_STATUS_OK);
+        assert_int_equal(
+            caller_end(caller, WIRE_END_COMMIT, manager, anchor), TORC_STATUS_NOT_FOUND);
+        assert_int_equal(caller->result.value_bytes, 0);
+        finish(caller);
+    }
+}
+
+static void a_commit_that_is_dismissed_early_is_still_completed(void **state)
+{
+    (void)state;
+    const struct wire_tx_name by_hand = {.number = WIRE_END_HEURISTIC};
+    struct caller *caller = start((struct world_config){.resolver_ms = 100}, branch);
+    assert_int_equal(caller_commit(caller, branch, anchor, key), TORC_STATUS_OK);
+    assert_int_equal(caller_end(caller, WIRE_END_COMMIT, by_hand, anchor), TORC_STATUS_OK);
+    assert_int_equal(caller_end(caller, WIRE_END_DISMISS, by_hand, anchor), TORC_STATUS_OK);
+    world_run(caller->world, 500 * MS);
+    caller_finds(caller, key, "new");
+    assert_int_equal(caller_end(caller, WIRE_END_DISMISS, by_hand, anchor), TORC_STATUS_NOT_FOUND);
+    finish(caller);
+}
+
+static void level_2_has_no_timed_holds_and_keeps_no_outcome(void **state)
+{
+    (void)state;
+    struct world *world = divide_world((struct world_config){
+        .nodes = 3, .older = 7, .heartbeat_ns = 10 * MS, .lease_ns = 100 * MS});
+    for (unsigned id = 1; id <= 3; id++)
+        upgrade_node(world, id, 2);
+    assert_int_equal(upgrade_finish(world), TORC_STATUS_OK);
+    struct actor *actor = actor_create(world, 1, 0);
+    struct caller *caller = caller_create(world, 2, 0);
+    const struct torc_action get = {.verb = TORC_DO_GET, .key = TORC_TEXT("key")};
+    struct client_ending_call end = {
+        .verb = CLIENT_BRANCH_ROLLBACK, .is_heuristic = true, .anchor.key = TORC_TEXT("xid")};
+    actor_begin(actor,
+        (struct client_list_call){.list = {.action = &get, .count = 1}, .branch = end.anchor});
+    assert_int_equal(actor_await(actor), TORC_STATUS_OK);
+    caller->timeout_ns = 100 * MS;
+    caller_begin_part(caller, WIRE_OP_HOLD,
+        (struct wire_part){.flags = WIRE_PART_NAMED | WIRE_PART_TIMED, .anchor = end.anchor}, &get,
+        1);
+    assert_int_equal(caller_await(caller), TORC_STATUS_UPGRADE);
+    assert_int_equal(caller_end(caller, WIRE_END_ROLLBACK,
+                         (struct wire_tx_name){.number = WIRE_END_HEURISTIC}, "xid"),
+        TORC_STATUS_UPGRADE);
+    assert_int_equal(actor_end(actor, end), TORC_STATUS_OK);
+    end.verb = CLIENT_BRANCH_DISMISS;
+    assert_int_equal(actor_end(actor, end), TORC_STATUS_NOT_FOUND);
+    actor_destroy(actor);
+    finish(caller);
+}
+
 TEST_GROUP(resolver)
 {
     const struct CMUnitTest tests[] = {
@@ -262,6 +358,10 @@ TEST_GROUP(resolver)
         cmocka_unit_test(a_prepared_branch_in_memory_outlives_each_replica),
         cmocka_unit_test(a_frame_that_makes_no_sense_changes_nothing),
         cmocka_unit_test(a_prepared_branch_is_reported_and_costs_no_entries),
+        cmocka_unit_test(the_age_is_that_of_a_branch_that_is_still_prepared),
+        cmocka_unit_test(an_operators_decision_stays_until_it_is_dismissed),
+        cmocka_unit_test(a_commit_that_is_dismissed_early_is_still_completed),
+        cmocka_unit_test(level_2_has_no_timed_holds_and_keeps_no_outcome),
     };
     return GROUP_RUN(tests);
 }

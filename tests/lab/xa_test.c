@@ -153,17 +153,17 @@ static void a_branch_ends_as_its_manager_decides(void **state)
     assert_int_equal(in_doubt(RMID), 0);
 }
 
-static int read_and_prepare(XID *xid, bool writes, bool is_overtaken)
+static int read_and_prepare(XID *xid, int rmid, bool writes, bool is_overtaken)
 {
     char found[8];
-    assert_int_equal(xa->xa_start_entry(xid, RMID, TMNOFLAGS), XA_OK);
-    assert_int_equal(torc_tx_get(current(RMID), "read", 4, found, sizeof found, LONG_NS, NULL), 0);
+    assert_int_equal(xa->xa_start_entry(xid, rmid, TMNOFLAGS), XA_OK);
+    assert_int_equal(torc_tx_get(current(rmid), "read", 4, found, sizeof found, LONG_NS, NULL), 0);
     if (writes)
-        add(current(RMID), "r");
+        add(current(rmid), "r");
     if (is_overtaken)
         assert_int_equal(torc_put(plain, "read", 4, "new", 3, LONG_NS, NULL), 0);
-    assert_int_equal(xa->xa_end_entry(xid, RMID, TMSUCCESS), XA_OK);
-    return xa->xa_prepare_entry(xid, RMID, TMNOFLAGS);
+    assert_int_equal(xa->xa_end_entry(xid, rmid, TMSUCCESS), XA_OK);
+    return xa->xa_prepare_entry(xid, rmid, TMNOFLAGS);
 }
 
 static void a_prepare_checks_what_was_read(void **state)
@@ -171,9 +171,12 @@ static void a_prepare_checks_what_was_read(void **state)
     (void)state;
     XID xid = xid_of("reads");
     assert_int_equal(torc_put(plain, "read", 4, "old", 3, LONG_NS, NULL), 0);
-    assert_int_equal(read_and_prepare(&xid, false, false), XA_RDONLY);
-    assert_int_equal(read_and_prepare(&xid, false, true), XA_RBTRANSIENT);
-    assert_int_equal(read_and_prepare(&xid, true, true), XA_RBTRANSIENT);
+    assert_int_equal(open_with(1, "read_only=release"), XA_OK);
+    assert_int_equal(read_and_prepare(&xid, 1, false, false), XA_RDONLY);
+    assert_int_equal(read_and_prepare(&xid, 1, false, true), XA_RBTRANSIENT);
+    assert_int_equal(xa->xa_close_entry(text, 1, TMNOFLAGS), XA_OK);
+    assert_int_equal(read_and_prepare(&xid, RMID, false, true), XA_RBTRANSIENT);
+    assert_int_equal(read_and_prepare(&xid, RMID, true, true), XA_RBTRANSIENT);
     keys_have("r", '0');
     assert_int_equal(xa->xa_start_entry(&xid, RMID, TMNOFLAGS), XA_OK);
     assert_int_equal(xa->xa_end_entry(&xid, RMID, TMSUCCESS), XA_OK);
@@ -182,6 +185,53 @@ static void a_prepare_checks_what_was_read(void **state)
     work(&xid, RMID, "text");
     assert_int_equal(xa->xa_prepare_entry(&xid, RMID, TMNOFLAGS), XA_RBINTEGRITY);
     assert_int_equal(in_doubt(RMID), 0);
+}
+
+/* T22. A slow machine may miss the name within one timeout, so the write is repeated. */
+static void a_branch_that_only_reads_holds_its_keys_and_is_named(void **state)
+{
+    (void)state;
+    XID xid = xid_of("r");
+    assert_int_equal(torc_put(plain, "read", 4, "old", 3, LONG_NS, NULL), 0);
+    assert_int_equal(read_and_prepare(&xid, RMID, false, false), XA_OK);
+    unsigned tries = 0;
+    do {
+        assert_true(++tries < 300);
+        assert_int_not_equal(torc_put(plain, "read", 4, "new", 3, LONG_NS / 300, NULL), 0);
+    } while (strstr(torc_client_status_text(plain, TORC_STATUS_HELD),
+                 "xa/4660.72.00 holds the key read;") == NULL);
+    assert_int_equal(xa->xa_commit_entry(&xid, RMID, TMNOFLAGS), XA_OK);
+    assert_int_equal(torc_put(plain, "read", 4, "new", 3, LONG_NS, NULL), 0);
+}
+
+/* Two rmids share no branch, as two processes would not. */
+static void a_manager_in_another_process_ends_branches(void **state)
+{
+    (void)state;
+    enum { PROGRAM = 1, MANAGER };
+    XID xid = xid_of("apart");
+    assert_int_equal(open_with(PROGRAM, "prepare=end"), XA_OK);
+    assert_int_equal(open_with(MANAGER, "prepare=end"), XA_OK);
+    work(&xid, PROGRAM, "p");
+    assert_int_equal(xa->xa_prepare_entry(&xid, MANAGER, TMNOFLAGS), XA_OK);
+    assert_int_equal(xa->xa_commit_entry(&xid, MANAGER, TMNOFLAGS), XA_OK);
+    work(&xid, PROGRAM, "p");
+    assert_int_equal(xa->xa_commit_entry(&xid, MANAGER, TMONEPHASE), XA_OK);
+    work(&xid, PROGRAM, "p");
+    assert_int_equal(xa->xa_rollback_entry(&xid, MANAGER, TMNOFLAGS), XA_OK);
+
+    assert_int_equal(xa->xa_start_entry(&xid, PROGRAM, TMNOFLAGS), XA_OK);
+    add(current(PROGRAM), "p");
+    assert_int_equal(xa->xa_end_entry(&xid, PROGRAM, TMSUSPEND | TMMIGRATE), XA_NOMIGRATE);
+    assert_int_equal(xa->xa_end_entry(&xid, PROGRAM, TMFAIL), XA_OK);
+    assert_int_equal(xa->xa_prepare_entry(&xid, MANAGER, TMNOFLAGS), XA_RBROLLBACK);
+    assert_int_equal(xa->xa_start_entry(&xid, PROGRAM, TMNOFLAGS), XA_OK); /* without any work */
+    assert_int_equal(xa->xa_end_entry(&xid, PROGRAM, TMSUCCESS), XA_OK);
+    assert_int_equal(xa->xa_prepare_entry(&xid, MANAGER, TMNOFLAGS), XA_OK);
+    assert_int_equal(xa->xa_commit_entry(&xid, MANAGER, TMNOFLAGS), XA_OK);
+    keys_have("p", '2');
+    for (int rmid = PROGRAM; rmid <= MANAGER; rmid++)
+        assert_int_equal(xa->xa_close_entry(text, rmid, TMNOFLAGS), XA_OK);
 }
 
 static void an_xid_is_prepared_once(void **state)
@@ -258,10 +308,10 @@ static void a_decision_without_an_answer_can_be_repeated(void **state)
 /* ---- accounts and buckets ---- */
 
 /* Opens a resource manager as a new account, which has the keys that begin with "shop/". */
-static void open_as(int rmid, const char *name)
+static void open_as(int rmid, const char *name, uint32_t rights)
 {
     struct torc_account account = {
-        .rights = TORC_RIGHT_READ | TORC_RIGHT_WRITE, .prefixes = 1, .prefix = {{5, "shop/"}}};
+        .rights = TORC_RIGHT_READ | rights, .prefixes = 1, .prefix = {{5, "shop/"}}};
     char secret[TORC_ACCOUNT_SECRET_BYTES];
     struct torc_changed changed;
     snprintf(account.name, sizeof account.name, "%s", name);
@@ -278,8 +328,8 @@ static void a_branch_belongs_to_its_account(void **state)
 {
     (void)state;
     XID xid = xid_of("owned");
-    open_as(1, "one");
-    open_as(2, "two");
+    open_as(1, "one", TORC_RIGHT_WRITE);
+    open_as(2, "two", TORC_RIGHT_WRITE);
     assert_int_equal(open_with(3, "prefix=shop/xa/"), XA_OK);
     work(&xid, 1, "bank/");
     assert_int_equal(xa->xa_prepare_entry(&xid, 1, TMNOFLAGS), XA_RBOTHER);
@@ -300,6 +350,19 @@ static void a_branch_belongs_to_its_account(void **state)
     unlink(path_of("two"));
 }
 
+static void an_account_that_may_not_write_votes_read_only(void **state)
+{
+    (void)state;
+    XID xid = xid_of("reader");
+    open_as(1, "reader", 0);
+    assert_int_equal(xa->xa_start_entry(&xid, 1, TMNOFLAGS), XA_OK);
+    assert_int_equal(torc_tx_get(current(1), "shop/", 5, text, 1, LONG_NS, NULL), -TORC_ENOTFOUND);
+    assert_int_equal(xa->xa_end_entry(&xid, 1, TMSUCCESS), XA_OK);
+    assert_int_equal(xa->xa_prepare_entry(&xid, 1, TMNOFLAGS), XA_RDONLY);
+    assert_int_equal(xa->xa_close_entry(text, 1, TMNOFLAGS), XA_OK);
+    unlink(path_of("reader"));
+}
+
 static int change_orders(enum torc_bucket_verb verb)
 {
     struct torc_changed changed;
@@ -312,7 +375,7 @@ static void a_bucket_with_a_branch_is_not_removed(void **state)
     (void)state;
     XID xid = xid_of("stays");
     assert_int_equal(change_orders(TORC_BUCKET_CREATE), 0);
-    assert_int_equal(open_with(1, "bucket=orders"), XA_OK);
+    assert_int_equal(open_with(1, "bucket=orders prepare=end"), XA_OK);
     work(&xid, 1, "o");
     assert_int_equal(xa->xa_prepare_entry(&xid, 1, TMNOFLAGS), XA_OK);
     assert_int_equal(change_orders(TORC_BUCKET_REMOVE), -TORC_EREFUSED);
@@ -393,6 +456,36 @@ static void a_failed_branch_is_never_committed(void **state)
     keys_have("f", '0');
 }
 
+static void *abort_in_thread(void *context)
+{
+    struct other *other = context;
+    other->code = open_with(RMID, "");
+    if (other->code == XA_OK && other->ends)
+        other->code = xa->xa_end_entry(&other->xid, RMID, TMFAIL);
+    if (other->code == XA_OK)
+        other->code = xa->xa_rollback_entry(&other->xid, RMID, TMNOFLAGS);
+    return NULL;
+}
+
+static void another_thread_aborts_a_branch_that_is_in_use(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 4; i++) {
+        struct other other = {.xid = xid_of("slow"), .ends = i % 2 != 0};
+        assert_int_equal(xa->xa_start_entry(&other.xid, RMID, TMNOFLAGS), XA_OK);
+        struct torc_transaction *tx = current(RMID);
+        assert_int_equal(pthread_create(&other.thread, NULL, abort_in_thread, &other), 0);
+        pthread_join(other.thread, NULL);
+        assert_int_equal(other.code, XA_OK);
+        add(tx, "late");
+        assert_int_equal(torc_xa_current(RMID, NULL, NULL), -TORC_ENOTFOUND);
+        if (i >= 2)
+            assert_int_equal(xa->xa_end_entry(&other.xid, RMID, TMSUCCESS), XA_RBROLLBACK);
+        assert_int_equal(xa->xa_commit_entry(&other.xid, RMID, TMONEPHASE), XAER_NOTA);
+    }
+    keys_have("late", '0');
+}
+
 /* Reads two of three keys, and moves 1 between them. Returns the code of the last call. */
 static int move_one(XID *xid, unsigned from)
 {
@@ -468,10 +561,10 @@ static void the_largest_branch_is_prepared_and_committed(void **state)
 static void wrong_calls_are_refused(void **state)
 {
     (void)state;
-    const char *const words[] = {
-        "seeds", "color=red", "timeout_ms=0", "timeout_ms=5s", "prefix=xa1"};
+    const char *const words[] = {"seeds", "color=red", "timeout_ms=0", "timeout_ms=5s",
+        "prefix=xa1", "prepare=now", "prepare=end read_only=release"};
     XID xid = xid_of("wrong"), null = {.formatID = -1, .gtrid_length = 1}, large = xid;
-    for (unsigned i = 0; i < 5; i++)
+    for (unsigned i = 0; i < sizeof words / sizeof *words; i++)
         assert_int_equal(open_with(1, words[i]), XAER_INVAL);
     assert_int_equal(xa->xa_open_entry(NULL, 1, TMNOFLAGS), XAER_INVAL);
     assert_int_equal(open_with(1, "bucket=missing"), XAER_RMERR);
@@ -500,6 +593,10 @@ int main(int count, char **words)
         cmocka_unit_test(a_branch_ends_as_its_manager_decides),
         cmocka_unit_test(a_prepare_checks_what_was_read),
         cmocka_unit_test(an_xid_is_prepared_once),
+        cmocka_unit_test(a_branch_that_only_reads_holds_its_keys_and_is_named),
+        cmocka_unit_test(a_manager_in_another_process_ends_branches),
+        cmocka_unit_test(another_thread_aborts_a_branch_that_is_in_use),
+        cmocka_unit_test(an_account_that_may_not_write_votes_read_only),
         cmocka_unit_test(a_scan_returns_the_xids_of_its_prefix),
         cmocka_unit_test(a_branch_belongs_to_its_account),
         cmocka_unit_test(a_bucket_with_a_branch_is_not_removed),

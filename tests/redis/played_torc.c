@@ -460,6 +460,12 @@ int torc_client_locate(const struct torc_client *client, const void *key, size_t
     return played.has_no_ring ? -TORC_EAGAIN : 0;
 }
 
+const char *torc_client_status_text(const struct torc_client *client, int status)
+{
+    (void)client;
+    return torc_status_text(status);
+}
+
 const char *torc_client_trouble(const struct torc_client *client)
 {
     (void)client;

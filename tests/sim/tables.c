@@ -165,8 +165,9 @@ static void table_begin(struct tables *tables)
     tables->begun_ns = world_now_ns(tables->world);
     for (struct handle *handle = tables->handle; handle < tables->handle + HANDLES; handle++) {
         handle->tables = tables;
-        table_load_join(tables->load, &(struct table_store){store_act, store_bucket, store_now_ns,
-                                          handle, prng_next(&tables->prng), store_loss_epoch});
+        table_load_join(
+            tables->load, &(struct table_store){store_act, store_bucket, store_now_ns, NULL, handle,
+                              prng_next(&tables->prng), store_loss_epoch});
     }
 }
 

@@ -205,6 +205,7 @@ static void decide(struct tx_job *job, struct tx_branch *branch)
     const struct torc_action anchor = tx_action(&branch->anchor, TORC_DO_LOOK);
     const struct client_ending_call call = {
         .verb = branch->commits ? CLIENT_BRANCH_COMMIT : CLIENT_BRANCH_ROLLBACK,
+        .is_heuristic = (branch - job->all->branch) % 8 == 1,
         .any_account = true,
         .anchor = wire_key_of(&anchor),
         .deadline_ns = tx_deadline(job),

@@ -173,6 +173,8 @@ char *cli_ask(cli_question *question, struct torc_client *client, uint32_t node,
 
 #define cli_waited_for client_waited_for
 #define cli_reason     client_reason
+/* Returns why the last call of a client has failed with that status. */
+const char *cli_reason_of(const struct torc_client *client, enum torc_status status);
 /* Returns "done", "refused" or "unknown". */
 const char *cli_outcome_name(enum torc_outcome outcome);
 /* Returns the exit status for the result of a call on one key. */

@@ -143,6 +143,12 @@ char *cli_ask(cli_question *question, struct torc_client *client, uint32_t node,
 
 /* ---- results of calls ---- */
 
+const char *cli_reason_of(const struct torc_client *client, enum torc_status status)
+{
+    return status == TORC_STATUS_HELD ? torc_client_status_text(client, status)
+                                      : cli_reason(status);
+}
+
 const char *cli_outcome_name(enum torc_outcome outcome)
 {
     return outcome == TORC_DONE ? "done" : outcome == TORC_REFUSED ? "refused" : "unknown";

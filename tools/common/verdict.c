@@ -5,7 +5,7 @@
 #include <string.h>
 
 #define TEXT_BYTES          512u
-#define IN_DOUBT_S          3600
+#define IN_DOUBT_S          10
 #define NEARLY_FULL_PERCENT 85
 
 static bool field_is(const json_t *json, const char *name, const char *text)

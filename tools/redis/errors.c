@@ -7,7 +7,7 @@
 static void reply_refusal(
     struct reply *reply, const struct login *login, const char *where, enum torc_status status)
 {
-    const char *text = torc_status_text((int)status);
+    const char *text = torc_client_status_text(login->client, (int)status);
     const char *cause = torc_client_trouble(login->client);
     switch (status) {
     case TORC_STATUS_FORBIDDEN:

@@ -112,6 +112,12 @@ static uint64_t store_loss_epoch(void *context, uint16_t bucket)
     return torc_client_loss_epoch(handles->login->client, bucket);
 }
 
+static const char *store_status_text(void *context, int status)
+{
+    const struct table_handles *handles = context;
+    return torc_client_status_text(handles->login->client, status);
+}
+
 static uint64_t store_now_ns(void *context)
 {
     const struct table_handles *handles = context;
@@ -149,6 +155,7 @@ static int handle_find(const struct command *command, const char *name, struct t
         .bucket = store_bucket,
         .now_ns = store_now_ns,
         .loss_epoch = store_loss_epoch,
+        .status_text = store_status_text,
         .context = handles,
         .seed = (door->now_ns + handles->uses) * UINT64_C(0xBF58476D1CE4E5B9) ^ door->now_ms ^
                 (uintptr_t)handles << 16};

@@ -47,6 +47,18 @@ static void report_unknown(struct act *act, enum torc_status status)
                     .outcome = TORC_OUTCOME_UNKNOWN, .status = status, .refused = SIZE_MAX});
 }
 
+static void note_held(const struct act *act, bool has_failed)
+{
+    const struct client_core *core = act->job.acts->core;
+    const struct client_held held = {.key = act->held.key.data,
+        .key_bytes = act->held.key.bytes,
+        .bucket = client_core_bucket_id(core, act->held.bucket),
+        .deadline_ns = act->deadline_ns,
+        .has_failed = has_failed};
+    if (core->config.held != NULL)
+        core->config.held(core->config.held_context, &held);
+}
+
 static void refuse(struct act *act)
 {
     const struct act_failure *failure = &act->failure;
@@ -56,6 +68,8 @@ static void refuse(struct act *act)
         act_job_pause(&act->job, 0);
         return;
     }
+    if ((knows_more ? act->last_status : failure->status) == TORC_STATUS_HELD)
+        note_held(act, true);
     report(act, &(struct torc_acted){.outcome = TORC_REFUSED,
                     .status = knows_more ? act->last_status : failure->status,
                     .refused = failure->refused});
@@ -139,6 +153,18 @@ static size_t action_of(const struct act *act, const struct act_part *part, uint
     return SIZE_MAX;
 }
 
+/* `index` is that of the action whose key is held, or SIZE_MAX. */
+static void meet_hold(struct act *act, size_t index)
+{
+    struct torc_bytes list = act->source;
+    struct torc_action action = wire_part_first(act->first);
+    if (index == SIZE_MAX || act->phase == ACT_REREADING)
+        return;
+    for (size_t i = 0; i <= index && wire_action_next(&list, &action); i++)
+        act->held = wire_key_of(&action);
+    note_held(act, false);
+}
+
 /* T5. The counts are hints: after a division they are at other places, and are learnt again. */
 static void note_voids(struct client_acts *acts, uint32_t place, uint64_t count)
 {
@@ -185,6 +211,7 @@ static void part_failed(struct act_part *part, const struct client_result *resul
         fail_for_now(act, status);
     } else if (status == TORC_STATUS_HELD) {
         acts->counters.held++;
+        meet_hold(act, action_of(act, part, number));
         acts->hot_place = act_part_place(part) + 1;
         fail_for_now(act, status);
     } else if (status == TORC_STATUS_TOO_LARGE && number >> WIRE_REFUSAL_LENGTH_SHIFT != 0) {

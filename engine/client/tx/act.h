@@ -55,8 +55,8 @@ struct client_acts {
 struct client_list_call {
     struct torc_list list; /* copied, with all its bytes; `timeout_ns` is not used */
     /*
-     * If it has a key, the list is an XA branch under this anchor. DONE then means prepared, unless
-     * no action writes: such a list only reads. REFUSED with MISMATCH and without an action: the
+     * If it has a key, the list is an XA branch under this anchor. DONE then means prepared, also
+     * if no action writes. REFUSED with MISMATCH and without an action: the
      * anchor has a branch already; with INVALID: its bucket is less durable than a key's.
      */
     struct wire_key branch;
@@ -88,13 +88,16 @@ void client_acts_interrupt(struct client_acts *acts, const void *context);
 struct client_ending_call {
     enum client_ending_verb {
         /* Of the branch under `anchor`. REFUSED with NOT_FOUND: there is none; with MISMATCH: the
-         * branch that is to be rolled back is committed. */
+         * branch that is to be rolled back is committed. With NOT_FOUND, `version` is the
+         * enum wire_tx_state of its heuristic outcome, if it has one (T23). */
         CLIENT_BRANCH_COMMIT,
         CLIENT_BRANCH_ROLLBACK,
+        CLIENT_BRANCH_DISMISS, /* removes that outcome */
         /* T6, with the admin right, for a doubt. `version` in the result is an enum wire_tx_state.
          */
         CLIENT_VOID,
     } verb;
+    bool is_heuristic;        /* the outcome is kept, if the level allows that */
     bool any_account;         /* the branch may be another account's; needs the admin right */
     struct wire_key anchor;   /* copied; its bucket is a number */
     struct wire_tx_name name; /* VOID */

@@ -184,7 +184,7 @@ int act_copy(struct client_acts *acts, const struct client_list_call *call, stru
         .flags = list->flags,
         .level = (uint8_t)list->level,
         .results_limit = first_results_limit(&survey, list->count),
-        .writes = survey.writes,
+        .writes = survey.writes || call->branch.key.bytes != 0,
         .knows_versions = survey.knows_versions,
         .result = (struct torc_done *)(act + 1)};
     struct wire_writer writer = {.out = (uint8_t *)(act->result + list->count), .capacity = bytes};
@@ -354,7 +354,10 @@ static void write_actions(struct act *act, struct torc_bytes held)
         .held = held};
     for (uint32_t i = 0; i < act->parts; i++) {
         act->part[i].operation = is_named && i != act->anchor ? WIRE_OP_HOLD : WIRE_OP_COMMIT;
-        put_head(&act->part[i], &head);
+        struct wire_part own = head;
+        if (act->part[i].operation == WIRE_OP_HOLD && act->job.acts->core->ring->level >= LEVEL_0_3)
+            own.flags |= WIRE_PART_TIMED;
+        put_head(&act->part[i], &own);
     }
     struct torc_bytes list = act->source;
     struct torc_action action = wire_part_first(act->first);

@@ -74,7 +74,7 @@ struct act {
     uint32_t results_limit; /* C7: bytes for the results of its COMMIT; 0: they are surely short */
     uint64_t loss_epoch;    /* with TORC_LIST_UNLESS_LOSS: at the submission */
     uint8_t level;
-    bool writes;              /* an action does, even if the list is only tried */
+    bool writes;              /* an action does, even if only tried; or it is a branch */
     bool knows_versions;      /* each action is an EXPECT of a key that exists */
     struct torc_done *result; /* [count] */
 
@@ -97,6 +97,7 @@ struct act {
 
     /* Earlier attempts. */
     enum torc_status last_status;
+    struct wire_key held;                  /* the last key that was HELD, in `source` */
     uint32_t failures, conflicts, changes; /* all; HELD with holds; T16 */
     bool only_reads;                       /* it has tried holds for reading in vain */
     bool wants_keys;                       /* it has tried an entry in vain, */

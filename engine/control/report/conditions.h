@@ -83,7 +83,7 @@ enum condition_source {
     X(replicas_missing, WARNING, FIGURES, 0, 600,                                                  \
         "partitions have fewer replicas than configured",                                          \
         "torc status says why, and torc transfers shows the copies in progress")                   \
-    X(branch_in_doubt, WARNING, FIGURES, 0, 0, "an XA branch has been prepared for over an hour",  \
+    X(branch_in_doubt, WARNING, FIGURES, 0, 0, "an XA branch has been prepared for over 10 s",     \
         "start its transaction manager, or see torc tx list")                                      \
     X(catching_up, NOTICE, NODE, UNREADY, NEVER, "this node does not have its replicas yet",       \
         "stop no other node; torc transfers shows the progress")                                   \

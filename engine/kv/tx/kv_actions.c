@@ -120,8 +120,9 @@ static uint16_t kv_end_step(
     if (step->verb == WIRE_END_WRITE || step->verb == WIRE_END_DROP)
         return kv_hold_end(acting->kv, acting->vnode, step, command->sequence, ending);
     if (step->verb != WIRE_END_FORGET)
-        return kv_branch_decide(acting->kv, acting->vnode, step, command, &acting->results);
-    kv_commit_record_forget(acting->kv, acting->vnode, step, command->sequence);
+        return kv_branch_decide(
+            acting->kv, acting->vnode, step, command, &acting->results, &acting->refusal);
+    kv_commit_record_forget(acting->kv, acting->vnode, step, command);
     return TORC_STATUS_OK;
 }
 

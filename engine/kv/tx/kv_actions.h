@@ -53,15 +53,27 @@ void kv_ask(
  * remains, it may be earlier than the first key's expiry. */
 uint64_t kv_keys_due(const struct kv_store *kv, uint32_t vnode);
 
+/* What this member knows beyond the log. Only reads of held keys ask, never entries. */
+struct kv_reader {
+    /* T21: true if the anchor has lately answered that this transaction is prepared. */
+    bool (*is_in_doubt)(void *context, const struct wire_tx_name *name);
+    /* T17: true if a key with this expiry may be overdue by the clock, or is so `for_sure`. */
+    bool (*is_overdue)(void *context, uint32_t vnode, uint64_t expiry_ms, bool for_sure);
+};
+void kv_read_with(struct kv_store *kv, const struct kv_reader *reader, void *context);
+
 /* ---- for the resolver ---- */
 
 struct kv_doubts {
     uint32_t holds;    /* held keys */
     uint32_t records;  /* commit records */
     uint32_t prepared; /* of those */
+    uint32_t marked;   /* of those: they were prepared at the last kv_branches_mark already */
     uint64_t items;    /* that a walk looks at, with the pages of collections */
 };
 struct kv_doubts kv_doubts_of(const struct kv_store *kv, uint32_t vnode);
+/* `version` is that of the last applied entry. */
+void kv_branches_mark(struct kv_store *kv, uint32_t vnode, uint64_t version);
 
 /* Call it right after a plain read or a scan was HELD. The key is valid until the next kv_act or
  * kv_ask. */

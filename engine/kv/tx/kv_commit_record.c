@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Commit records, and the two counts of a vnode (T5 to T7, T9, T13, T18).
+ * Commit records, and the two counts of a vnode (T5 to T7, T9, T13, T18, T23).
  *
  * The suffix of a record's key is the transaction's id and a byte 0. That of an XA branch is zeros
  * and a byte 1, so that its anchor alone finds it. The value is a struct kv_commit_head and the
@@ -43,7 +43,8 @@ static void kv_record_find(const struct kv_store *kv, uint32_t vnode, struct wir
 
 static bool kv_record_is_of(const struct kv_commit_record *record, const struct wire_tx_name *name)
 {
-    return record->item != NULL && wire_tx_same(&record->head.name, name);
+    return record->item != NULL && !kv_is_heuristic(record->head.state) &&
+           wire_tx_same(&record->head.name, name);
 }
 
 /* Copies the held keys to the scratch, behind the room for a head. */
@@ -133,18 +134,42 @@ void kv_void(struct kv_store *kv, uint32_t vnode, const struct torc_command *com
     wire_record_put(results, &record);
 }
 
-void kv_commit_record_forget(
-    struct kv_store *kv, uint32_t vnode, const struct wire_end_step *step, uint64_t sequence)
+/* Removes a record. T23: of an operator's decision, `outcome` stays. That needs no more memory. */
+static void kv_record_end(struct kv_store *kv, uint32_t vnode, struct kv_commit_record *record,
+    enum wire_tx_state outcome, const struct torc_command *command)
+{
+    if (!record->head.is_heuristic || MUTANT(heuristic_outcome_dropped)) {
+        kv_item_remove(kv, vnode, record->item, record->name.hash, command->sequence);
+        return;
+    }
+    record->head.state = outcome;
+    record->head.keys = 0;
+    kv_record_store(kv, vnode, record, 0, command);
+}
+
+void kv_commit_record_forget(struct kv_store *kv, uint32_t vnode, const struct wire_end_step *step,
+    const struct torc_command *command)
 {
     struct kv_commit_record record;
     kv_record_find(kv, vnode, step->key, &step->name, &record);
     if (kv_record_is_of(&record, &step->name) &&
         (record.head.state == WIRE_TX_COMMITTED || MUTANT(prepared_record_forgotten)))
-        kv_item_remove(kv, vnode, record.item, record.name.hash, sequence);
+        kv_record_end(kv, vnode, &record, WIRE_TX_HEURISTIC_COMMIT, command);
+}
+
+/* T9: a committed record stays until its keys are written, but then leaves no outcome. */
+static void kv_outcome_dismiss(struct kv_store *kv, uint32_t vnode, struct kv_commit_record *record,
+    const struct torc_command *command)
+{
+    record->head.is_heuristic = false;
+    if (record->head.state == WIRE_TX_COMMITTED)
+        kv_record_store(kv, vnode, record, kv_record_held(kv, record).bytes, command);
+    else
+        kv_record_end(kv, vnode, record, WIRE_TX_NEVER, command);
 }
 
 uint16_t kv_branch_decide(struct kv_store *kv, uint32_t vnode, const struct wire_end_step *step,
-    const struct torc_command *command, struct wire_writer *results)
+    const struct torc_command *command, struct wire_writer *results, uint64_t *refusal)
 {
     struct kv_commit_record record;
     kv_record_find(kv, vnode, step->key, &(struct wire_tx_name){.flags = WIRE_TX_BRANCH}, &record);
@@ -152,18 +177,31 @@ uint16_t kv_branch_decide(struct kv_store *kv, uint32_t vnode, const struct wire
         (record.head.name.account != step->name.account &&
             (step->name.number & WIRE_END_ANY_ACCOUNT) == 0 && !MUTANT(branch_of_any_account)))
         return TORC_STATUS_NOT_FOUND;
+    if (step->verb == WIRE_END_DISMISS) {
+        if (!record.head.is_heuristic)
+            return TORC_STATUS_NOT_FOUND;
+        kv_outcome_dismiss(kv, vnode, &record, command);
+        wire_record_put(results, &(struct wire_record){.state = WIRE_TX_NEVER});
+        return TORC_STATUS_OK;
+    }
+    if (kv_is_heuristic(record.head.state)) {
+        *refusal = record.head.state;
+        return TORC_STATUS_NOT_FOUND;
+    }
     const bool is_committed = record.head.state == WIRE_TX_COMMITTED;
     if (step->verb == WIRE_END_ROLLBACK && is_committed && !MUTANT(committed_branch_rolled_back))
         return TORC_STATUS_MISMATCH;
     const struct torc_bytes held = kv_record_held(kv, &record);
+    const uint8_t state = step->verb == WIRE_END_ROLLBACK ? record.head.state : WIRE_TX_COMMITTED;
+    wire_record_put(
+        results, &(struct wire_record){.state = state, .name = record.head.name, .held = held});
+    record.head.is_heuristic = (step->name.number & WIRE_END_HEURISTIC) != 0;
     if (step->verb == WIRE_END_ROLLBACK) {
-        kv_item_remove(kv, vnode, record.item, record.name.hash, command->sequence);
+        kv_record_end(kv, vnode, &record, WIRE_TX_HEURISTIC_ROLLBACK, command);
     } else if (!is_committed) {
         record.head.state = WIRE_TX_COMMITTED;
         kv_record_store(kv, vnode, &record, held.bytes, command);
     }
-    wire_record_put(results,
-        &(struct wire_record){.state = record.head.state, .name = record.head.name, .held = held});
     return TORC_STATUS_OK;
 }
 
@@ -174,12 +212,13 @@ bool kv_commit_record_visit(
     kv_item_read(kv, record, 0, (uint8_t *)&head, sizeof head);
     const struct wire_key anchor = {
         {kv_item_key(kv, record, kv->value), kv_item_owner_bytes(record)}, record->bucket};
-    return visit->visit(
-        visit, &(struct wire_doubt){
-                   .state = head.state == WIRE_TX_COMMITTED ? WIRE_TX_COMMITTED : WIRE_TX_PREPARED,
-                   .keys = head.keys,
-                   .since_ms = wire_time_moved(head.since_ms, visit->day_ahead_ms),
-                   .name = head.name,
-                   .anchor = anchor,
-                   .key = anchor});
+    return visit->visit(visit,
+        &(struct wire_doubt){.state = head.state == WIRE_TX_COMMITTED || kv_is_heuristic(head.state)
+                                          ? head.state
+                                          : WIRE_TX_PREPARED,
+            .keys = head.keys,
+            .since_ms = wire_time_moved(head.since_ms, visit->day_ahead_ms),
+            .name = head.name,
+            .anchor = anchor,
+            .key = anchor});
 }

@@ -16,7 +16,14 @@ struct kv_doubts kv_doubts_of(const struct kv_store *kv, uint32_t vnode)
     return (struct kv_doubts){.holds = hidden->holds,
         .records = hidden->committed + hidden->prepared,
         .prepared = hidden->prepared,
+        .marked = hidden->marked,
         .items = kv->vnode[vnode].keys};
+}
+
+void kv_branches_mark(struct kv_store *kv, uint32_t vnode, uint64_t version)
+{
+    kv->hidden[vnode].mark = version;
+    kv->hidden[vnode].marked = kv->hidden[vnode].prepared;
 }
 
 struct kv_first_holder {
@@ -76,7 +83,7 @@ static bool kv_doubt_next(
         if (kv_item_kind(item) != KV_KIND_HOLD && kv_item_kind(item) != KV_KIND_COMMIT_RECORD)
             continue;
         const struct kv_doubt_item found = {
-            (uint32_t)(kv_item_hash(kv, item) * TORC_HASH_SPREAD >> 32), item->serial, item};
+            wire_doubt_position(kv_item_hash(kv, item)), item->serial, item};
         if (kv_doubt_before(last, &found) && (next.item == NULL || kv_doubt_before(&found, &next)))
             next = found;
     }
@@ -144,8 +151,8 @@ void kv_doubts_answer(const struct kv_store *kv, uint32_t vnode, const struct kv
     struct wire_doubts_ask ask, struct wire_writer *results)
 {
     const struct kv_hidden *hidden = &kv->hidden[vnode];
-    const uint32_t holds = 1u << WIRE_TX_HOLDS_TO_READ | 1u << WIRE_TX_HOLDS_TO_WRITE;
-    const uint32_t present = (hidden->holds != 0 ? holds : 0) |
+    const uint32_t present = (hidden->holds != 0 ? WIRE_TX_HOLDS : 0) |
+                             (hidden->heuristic != 0 ? WIRE_TX_HEURISTICS : 0) |
                              (hidden->committed != 0 ? 1u << WIRE_TX_COMMITTED : 0) |
                              (hidden->prepared != 0 ? 1u << WIRE_TX_PREPARED : 0);
     struct wire_doubts_head head = {0};

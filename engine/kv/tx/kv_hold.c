@@ -81,26 +81,56 @@ static bool kv_holder_find(const struct kv_store *kv, const struct kv_item *hold
     return false;
 }
 
-bool kv_hold_bars_read(
-    const struct kv_store *kv, const struct kv_item *hold, const struct torc_command *read)
+void kv_read_with(struct kv_store *kv, const struct kv_reader *reader, void *context)
 {
-    if (hold == NULL || (WIRE_OP_IS_READ(read->operation) && MUTANT(held_key_read)))
-        return false;
-    const bool is_local = WIRE_OP_IS_READ(read->operation) && (read->flags & KV_READS_LOCALLY) != 0;
-    return !is_local && kv_head_of(kv, hold).writes != 0;
+    kv->reader = reader;
+    kv->reader_context = context;
+}
+
+/* No entry is due when a held key expires, so a read asks the clock. */
+static bool kv_is_overdue(
+    const struct kv_store *kv, uint32_t vnode, const struct kv_item *item, bool for_sure)
+{
+    return item != NULL && kv_item_expires(item) && kv->reader != NULL &&
+           kv->reader->is_overdue(kv->reader_context, vnode, kv_item_expiry(item), for_sure);
+}
+
+bool kv_held_is_over(const struct kv_store *kv, uint32_t vnode, const struct kv_item *item)
+{
+    return (item->key_bytes & KV_HELD) != 0 && kv_is_overdue(kv, vnode, item, true);
+}
+
+uint16_t kv_hold_shows(const struct kv_store *kv, uint32_t vnode, const struct kv_item *hold,
+    const struct kv_item *item, const struct torc_command *read)
+{
+    const struct kv_hold_head head = kv_head_of(kv, hold);
+    bool is_over;
+    if (!WIRE_OP_IS_READ(read->operation))
+        is_over = head.is_timed && item != NULL && kv_item_expires(item) &&
+                  kv_item_expiry(item) <= read->time_ms;
+    else if ((read->flags & KV_READS_LOCALLY) != 0 || MUTANT(held_key_read))
+        return kv_is_overdue(kv, vnode, item, true) ? TORC_STATUS_NOT_FOUND : TORC_STATUS_OK;
+    else
+        is_over = kv_is_overdue(kv, vnode, item, false);
+    return head.writes != 0 || is_over ? TORC_STATUS_HELD : TORC_STATUS_OK;
 }
 
 bool kv_hold_bars_scan(const struct kv_store *kv, uint32_t vnode, const struct kv_item *hold,
     const struct torc_command *scan)
 {
     const struct kv_hold_head head = kv_head_of(kv, hold);
+    struct kv_holder_at at = {0};
     struct kv_change change;
-    if (!kv_hold_bars_read(kv, hold, scan) || head.change_bytes < sizeof change ||
-        MUTANT(scan_passes_holds))
+    if (kv_hold_shows(kv, vnode, hold, NULL, scan) != TORC_STATUS_HELD ||
+        head.change_bytes < sizeof change || MUTANT(scan_passes_holds))
         return false;
     kv_item_read(kv, hold, sizeof head + head.holder_bytes, (uint8_t *)&change, sizeof change);
-    return change.what != KV_CHANGE_NOTHING &&
-           (change.what != KV_CHANGE_DELETE) != (kv_owner_of(kv, vnode, hold) != NULL);
+    const struct kv_item *owner = kv_owner_of(kv, vnode, hold);
+    const bool exists = owner != NULL && !kv_held_is_over(kv, vnode, owner);
+    if (change.what == KV_CHANGE_NOTHING || (change.what != KV_CHANGE_DELETE) == exists)
+        return false;
+    return kv->reader == NULL || !kv_holder_next(kv, hold, head, &at) ||
+           !kv->reader->is_in_doubt(kv->reader_context, &at.holder.name);
 }
 
 bool kv_hold_visit(const struct kv_store *kv, const struct kv_item *hold, struct kv_visit *visit)
@@ -177,6 +207,7 @@ static void kv_hold_put(struct wire_writer *writer, const struct kv_draft *draft
     wire_bytes_put(writer, &holder, sizeof holder);
     wire_bytes_put(writer, part->anchor.key.data, part->anchor.key.bytes);
     head.holders++;
+    head.is_timed |= (part->flags & WIRE_PART_TIMED) != 0;
     head.holder_bytes = (uint16_t)(writer->bytes - sizeof head);
     if (head.writes != 0)
         kv_changes_put(writer, draft, key);

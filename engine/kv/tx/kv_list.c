@@ -274,6 +274,22 @@ static bool kv_do(struct kv_step *step, bool is_skipped)
 
 /* ---- the list ---- */
 
+/* False: the list must wait for the hold of the step's key. */
+static bool kv_pass_hold(const struct kv_step *step)
+{
+    struct kv_draft_key *key = step->key;
+    const uint16_t status = kv_hold_shows(
+        step->draft->of.kv, step->draft->of.vnode, key->hold, key->item, &step->call->command);
+    if (status == TORC_STATUS_NOT_FOUND) {
+        TORC_ASSERT(step->draft->only_reads && !key->changed);
+        key->ended = kv_item_version(key->item);
+        key->item = NULL;
+        key->exists = key->is_collection = false;
+        key->expiry_ms = 0;
+    }
+    return status != TORC_STATUS_HELD;
+}
+
 /* `follows_ok`: the action before this one had the status OK. */
 static bool kv_step_run(struct kv_step *step, bool follows_ok, struct wire_writer *results)
 {
@@ -285,8 +301,7 @@ static bool kv_step_run(struct kv_step *step, bool follows_ok, struct wire_write
         return kv_refuse(step, TORC_STATUS_TOO_LARGE);
     if (step->key->first_action == 0)
         step->key->first_action = (uint16_t)step->count;
-    if (step->key->hold != NULL &&
-        kv_hold_bars_read(draft->of.kv, step->key->hold, &step->call->command))
+    if (step->key->hold != NULL && !kv_pass_hold(step))
         return kv_refuse(step, TORC_STATUS_HELD);
     if (step->key->item != NULL)
         step->done.version = kv_item_version(step->key->item);

@@ -101,7 +101,8 @@ struct demand {
     const struct account *account; /* NULL: the sender has the cluster's key */
     unsigned rights;               /* enum account_right */
     bool has_foreign_key;
-    uint32_t cost; /* in requests */
+    uint32_t cost;          /* in requests */
+    uint16_t below_level_3; /* the status that refuses it then, or OK */
 };
 
 static void demand_key(struct demand *demand, struct wire_key key)
@@ -133,6 +134,8 @@ static uint16_t read_part(const struct wire_request *request, struct demand *dem
         wire_part_read(request->operation, first, lists_request_body(request), &part);
     if (fault != TORC_STATUS_OK)
         return (uint16_t)fault;
+    if ((part.flags & WIRE_PART_TIMED) != 0)
+        demand->below_level_3 = TORC_STATUS_UPGRADE;
     const bool may_expire = has_list_expiry(request) || request->operation == WIRE_OP_LOOKUP;
     if (may_expire && demand->account == NULL)
         return TORC_STATUS_OK;
@@ -165,6 +168,10 @@ static uint16_t read_steps(const struct wire_request *request, struct demand *de
     while (wire_end_next(&steps, &step)) {
         demand_name(demand, &step.name);
         demand_key(demand, step.key);
+        if (step.verb == WIRE_END_DISMISS) /* as release 0.2 answers */
+            demand->below_level_3 = TORC_STATUS_INVALID;
+        else if (step.verb >= WIRE_END_COMMIT && (step.name.number & WIRE_END_HEURISTIC) != 0)
+            demand->below_level_3 = TORC_STATUS_UPGRADE;
         if (step.verb >= WIRE_END_COMMIT && (step.name.number & WIRE_END_ANY_ACCOUNT) != 0)
             demand->rights |= ACCOUNT_ADMIN;
     }
@@ -238,6 +245,8 @@ static uint16_t body_refusal(
     if (id != 0 && account == NULL)
         return forbid(set, ACCOUNT_REFUSED_unknown, id, client);
     const uint16_t status = read_body(request, &demand);
+    if (demand.below_level_3 != TORC_STATUS_OK && set->ring->level < LEVEL_0_3)
+        return demand.below_level_3;
     if (status != TORC_STATUS_OK || account == NULL)
         return status;
     if (!wire_operations[request->operation].by_range)

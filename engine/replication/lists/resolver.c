@@ -63,6 +63,27 @@ static const struct resolver_verdict *verdict_of(
     return NULL;
 }
 
+static bool is_in_doubt(void *set, const struct wire_tx_name *name)
+{
+    const struct resolver_verdict *verdict = verdict_of(set, name);
+    return (verdict != NULL && verdict->state == WIRE_TX_PREPARED) || MUTANT(scan_needs_no_verdict);
+}
+
+static bool is_overdue(void *context, uint32_t vnode, uint64_t expiry_ms, bool for_sure)
+{
+    const struct vnode_set *set = context;
+    const uint64_t due_ms = vnode_cluster_time(set, vnode, expiry_ms);
+    return due_ms <= set->clock.overdue_ms && (!for_sure || due_ms <= set->time_ms);
+}
+
+void resolver_connect(struct vnode_set *set)
+{
+    static const struct kv_reader reader = {is_in_doubt, is_overdue};
+    set->resolver_ns = UINT64_MAX;
+    if (set->services.store != NULL)
+        kv_read_with(set->services.store, &reader, set);
+}
+
 static struct wire_key copy_key(struct wire_key key, uint8_t bytes[TORC_LIST_KEY_BYTES_MAX])
 {
     TORC_ASSERT(key.key.bytes <= TORC_LIST_KEY_BYTES_MAX);
@@ -231,7 +252,7 @@ static void send_if_due(struct vnode_set *set, struct resolver_job *job)
 
 static void read_piece(struct vnode_set *set, struct resolver_walk *walk)
 {
-    const struct wire_doubts_ask ask = {.from = walk->next, .states = UINT32_MAX};
+    const struct wire_doubts_ask ask = {.from = walk->next, .states = ~WIRE_TX_HEURISTICS};
     struct kv_call call = {
         .command = resolver_command(set, walk->vnode, (struct wire_key){{&ask, sizeof ask}, 0}),
         .out_bytes = WALK_PIECE_BYTES};
@@ -247,17 +268,6 @@ static void read_piece(struct vnode_set *set, struct resolver_walk *walk)
     walk->is_last = head.next == 0;
 }
 
-/* A branch that was prepared before the cluster knew the time counts from its first walk. */
-static void note_branch(const struct vnode_set *set, struct resolver_walk *walk, uint64_t since_ms)
-{
-    if (since_ms == 0)
-        since_ms = set->lists->resolver.vnode[walk->vnode].prepared_ms;
-    if (since_ms == 0)
-        since_ms = day_ms_of(set);
-    if (walk->prepared_ms == 0 || since_ms < walk->prepared_ms)
-        walk->prepared_ms = since_ms;
-}
-
 /* Gives the job the next old doubt, or reads one more piece. */
 static void walk_on(struct vnode_set *set, struct resolver_walk *walk, struct resolver_job *job)
 {
@@ -266,8 +276,8 @@ static void walk_on(struct vnode_set *set, struct resolver_walk *walk, struct re
     while (walk->is_active && !job->is_active && wire_doubt_next(&walk->doubts, &doubt)) {
         if (doubt.state != WIRE_TX_PREPARED)
             begin(set, job, walk->vnode, &doubt);
-        else
-            note_branch(set, walk, doubt.since_ms);
+        else if (doubt.since_ms - 1 < walk->prepared_ms - 1) /* 0, unknown, is the latest */
+            walk->prepared_ms = doubt.since_ms;
     }
     if (!walk->is_active || job->is_active)
         return;
@@ -278,11 +288,23 @@ static void walk_on(struct vnode_set *set, struct resolver_walk *walk, struct re
         set->lists->resolver.vnode[walk->vnode].prepared_ms = walk->prepared_ms;
 }
 
-static void count_branches(struct vnode_set *set, uint32_t count, uint64_t since_ms)
+/* The age is never too high: what a walk has found counts only until a marked branch ends. */
+static void count_branches(struct vnode_set *set, uint32_t vnode, struct kv_doubts doubts)
 {
     struct resolver_branches *branches = &set->lists->resolver.counting;
-    const uint64_t age = since_ms != 0 ? age_ms(set, since_ms) : 0;
-    branches->count += count;
+    struct resolver_vnode *state = &set->lists->resolver.vnode[vnode];
+    if (doubts.marked != state->marked || state->marked == 0)
+        state->prepared_ms = 0;
+    if (doubts.marked == 0 || state->marked == 0) {
+        kv_branches_mark(set->services.store, vnode,
+            vnode_service_number(set, vnode, set->chains.chain[vnode].applied));
+        state->marked_ns = set->chains.now_ns;
+        doubts.marked = doubts.prepared;
+    }
+    state->marked = doubts.marked;
+    const uint64_t age = state->prepared_ms != 0 ? age_ms(set, state->prepared_ms)
+                                                 : (set->chains.now_ns - state->marked_ns) / MS_NS;
+    branches->count += doubts.prepared;
     branches->oldest_ms = age > branches->oldest_ms ? age : branches->oldest_ms;
 }
 
@@ -299,9 +321,9 @@ static void plan_walk(struct vnode_set *set, uint32_t vnode)
     }
     const bool is_head = chain_is_head(&set->chains.chain[vnode]);
     if (!is_head || doubts.prepared == 0)
-        state->prepared_ms = 0;
+        state->marked = 0;
     else
-        count_branches(set, doubts.prepared, state->prepared_ms);
+        count_branches(set, vnode, doubts);
     if (is_head && state->walk_ns == 0) {
         const uint64_t pause_ns =
             resolver->old_ms * (MS_NS + MS_NS / 10) + doubts.items * WALK_KEY_NS;

@@ -58,7 +58,11 @@ struct resolver_walk {
 
 struct resolver_vnode {
     uint64_t walk_ns;     /* when the next walk is due; 0: none is */
-    uint64_t prepared_ms; /* when the oldest branch of the last walk was prepared; 0: none was */
+    uint64_t prepared_ms; /* when the oldest branch of the last walk was prepared; 0: unknown */
+    /* Walks are rare in a large vnode. So the store also counts the branches that are left of those
+     * that were prepared at `marked_ns`. */
+    uint64_t marked_ns;
+    uint32_t marked;
 };
 
 /* The prepared branches of the vnodes that are heads. */
@@ -83,6 +87,9 @@ struct resolver {
 };
 
 /* ---- resolver.c ---- */
+
+/* Call it once. Lets reads of held keys use the verdicts and the clock. */
+void resolver_connect(struct vnode_set *set);
 
 /* Call it when this member answers HELD for a key. It ends what the store last returned. */
 void resolver_met_hold(struct vnode_set *set, uint32_t vnode, struct wire_key key);

@@ -42,13 +42,13 @@ static void older_releases_are_judged_by_their_figures(void **state)
     ASSERT_JUDGED("member.2 name=b state=severed", "warning", member_isolated);
     ASSERT_JUDGED("cluster.foreign_nodes 1", "warning", two_histories);
     ASSERT_JUDGED("digests.needs_restart 1", "warning", replicas_differ);
-    ASSERT_JUDGED("store.prepared_oldest_s 3600", "warning", branch_in_doubt);
+    ASSERT_JUDGED("store.prepared_oldest_s 10", "warning", branch_in_doubt);
     ASSERT_JUDGED("memory.survives_loss no", "ok", no_spare_memory);
     ASSERT_JUDGED("cluster.transfers paused", "ok", transfers_paused);
     ASSERT_JUDGED("round_trip.us 1001\nround_trip.heartbeat_us 1000\nround_trip.lease_us 10000",
         "ok", timers_too_short);
     assert_true(
-        gives("store.prepared_oldest_s 3599\nstore.fullest_percent 85\nmember.2 state=draining\n"
+        gives("store.prepared_oldest_s 9\nstore.fullest_percent 85\nmember.2 state=draining\n"
               "round_trip.us 1000\nround_trip.heartbeat_us 500\nround_trip.lease_us 10000",
             "ok", NULL));
 }

@@ -18,6 +18,7 @@ static struct {
 
 struct call {
     struct cli *cli;
+    const struct torc_client *client;
     enum kv_verb verb;
     const void *key;
     size_t key_bytes, value_bytes;
@@ -215,18 +216,17 @@ static void explain_late(const struct call *call, const char *why)
             seconds, why);
     else
         cli_say(call->cli, "not done within %g s: %s%s", seconds, why,
-            strstr(why, "torc status") != NULL ? ""
-                                               : "; torc status shows which nodes are missing");
+            strstr(why, "torc ") != NULL ? "" : "; torc status shows which nodes are missing");
 }
 
 /* Prints one line on stderr, unless the call succeeded. */
 static void explain(const struct call *call)
 {
     const struct torc_result *result = &call->result;
-    const char *text = torc_status_text((int)result->status);
+    const char *text = torc_client_status_text(call->client, (int)result->status);
     const char *waited = cli_waited_for(result->status);
     if (result->outcome == TORC_OUTCOME_UNKNOWN)
-        explain_late(call, cli_reason(result->status));
+        explain_late(call, waited != NULL ? waited : text);
     else if (result->outcome == TORC_REFUSED && result->status == TORC_STATUS_TIMED_OUT)
         explain_late(
             call, "the node that serves the key does not answer, so nothing was sent to it");
@@ -290,6 +290,7 @@ static int run_kv(struct cli *cli)
     call.key = cli_key(cli, &call.key_bytes);
     int status = call.key == NULL ? CLI_USAGE : take_arguments(&call);
     struct torc_client *client = status == CLI_DONE ? cli_connect(cli, &status) : NULL;
+    call.client = client;
     const bool wants_never = wanted.has_ttl && wanted.expiry == TORC_EXPIRY_NEVER;
     if (client != NULL && wants_never && bucket_has_ttl(cli, client))
         status = CLI_FAIL(cli, CLI_NO,

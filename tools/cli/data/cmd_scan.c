@@ -174,7 +174,8 @@ static int say_failure(const struct walk *walk, const struct torc_result *result
     cli_say(walk->cli,
         "stopped after %" PRIu64 " keys, in partition %" PRIu64
         ": %s%s; to continue, add --from %" PRIu64,
-        walk->done, partition, cli_reason(result->status), skip, walk->scan.cursor);
+        walk->done, partition, cli_reason_of(walk->client, result->status), skip,
+        walk->scan.cursor);
     if (result->status == TORC_STATUS_TIMED_OUT)
         return CLI_UNREACHABLE;
     return result->outcome == TORC_REFUSED ? CLI_NO : CLI_UNKNOWN;

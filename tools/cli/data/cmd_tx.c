@@ -45,12 +45,20 @@ static enum torc_status find_branches(
     return last;
 }
 
+static const char *state_name(uint64_t state)
+{
+    return state == WIRE_TX_PREPARED           ? "prepared"
+           : state == WIRE_TX_HEURISTIC_COMMIT ? "committed"
+                                               : "rolled back";
+}
+
 static json_t *row_of(const struct client_branch *branch, const char *bucket)
 {
     const uint64_t now_ms = cli_wall_ms(), since_ms = branch->since_ms;
     json_t *row = json_object();
     cli_set_bytes(row, "xid", branch->anchor.key.data, branch->anchor.key.bytes);
     cli_set_text(row, "bucket", bucket);
+    cli_set_text(row, "state", state_name(branch->state));
     cli_set_number(row, "account", branch->account);
     cli_set_number(row, "keys", branch->keys);
     json_object_set_new(row, "age_ms",
@@ -64,13 +72,15 @@ static void print_row(const json_t *row, struct torc_bytes xid)
     printf("%-9s %5lld %7lld  %-14s ", status_time(status_number(row, "age_ms"), time),
         status_number(row, "keys"), status_number(row, "account"), status_text(row, "bucket"));
     cli_print_word(stdout, xid.data, xid.bytes);
+    if (strcmp(status_text(row, "state"), "prepared") != 0)
+        printf("  (%s by an operator)", status_text(row, "state"));
     putchar('\n');
 }
 
 static void print_branches(
     const struct cli *cli, struct torc_client *client, const struct client_branches *branches)
 {
-    json_t *rows = json_array();
+    json_t *rows = json_array(), *ended = json_array();
     for (size_t i = 0; i < branches->count; i++) {
         const struct client_branch *branch = &branches->branch[i];
         struct torc_bucket_info bucket;
@@ -78,16 +88,17 @@ static void print_branches(
             (cli->bucket != NULL && strcmp(bucket.name, cli->bucket) != 0))
             continue;
         json_t *row = row_of(branch, bucket.name);
-        if (!cli->json && json_array_size(rows) == 0)
+        if (!cli->json && json_array_size(rows) + json_array_size(ended) == 0)
             printf("%-9s %5s %7s  %-14s %s\n", "age", "keys", "account", "bucket", "xid");
         if (!cli->json)
             print_row(row, branch->anchor.key);
-        json_array_append_new(rows, row);
+        json_array_append_new(branch->state == WIRE_TX_PREPARED ? rows : ended, row);
     }
     if (cli->json)
-        cli_print_json(json_pack("{s:O}", "branches", rows));
+        cli_print_json(json_pack("{s:O, s:O}", "branches", rows, "heuristic", ended));
     else if (json_array_size(rows) == 0)
         puts("no branch is prepared");
+    json_decref(ended);
     json_decref(rows);
 }
 
@@ -111,6 +122,10 @@ static int explain(const struct cli *cli, const struct torc_acted *acted, int co
     if (acted->outcome == TORC_OUTCOME_UNKNOWN)
         return CLI_FAIL(cli, CLI_UNKNOWN, "the outcome is not known, so repeat the command: %s",
             cli_reason(acted->status));
+    if (acted->version != WIRE_TX_NEVER)
+        return CLI_FAIL(cli, CLI_NO, "the branch is %s by an operator", state_name(acted->version));
+    if (acted->status == TORC_STATUS_NOT_FOUND && cli->variant == CLIENT_BRANCH_DISMISS)
+        return CLI_FAIL(cli, CLI_NO, "no operator has ended such a branch in this bucket");
     if (acted->status == TORC_STATUS_NOT_FOUND)
         return CLI_FAIL(cli, CLI_NO, "bucket %s has no such branch: torc tx list shows them",
             cli->bucket != NULL ? cli->bucket : "default");
@@ -122,22 +137,23 @@ static int explain(const struct cli *cli, const struct torc_acted *acted, int co
 
 static int decide(const struct cli *cli, struct torc_client *client)
 {
-    const bool commits = cli->variant == CLIENT_BRANCH_COMMIT;
+    const uint8_t outcome = cli->variant == CLIENT_BRANCH_COMMIT ? WIRE_TX_HEURISTIC_COMMIT
+                                                                 : WIRE_TX_HEURISTIC_ROLLBACK;
     struct torc_account account;
     struct torc_acted acted = {.outcome = TORC_REFUSED};
-    struct client_ending_call call = {
-        .verb = commits ? CLIENT_BRANCH_COMMIT : CLIENT_BRANCH_ROLLBACK,
+    struct client_ending_call call = {.verb = (enum client_ending_verb)cli->variant,
+        .is_heuristic = true,
         .any_account = torc_client_account(client, cli->timeout_ns, &account) != 0 ||
                        (account.rights & TORC_RIGHT_ADMIN) != 0,
         .anchor.key = {cli->argument[0], strlen(cli->argument[0])}};
     if (cli->bucket != NULL && !cli_find_bucket(cli, client, cli->bucket, &call.anchor.bucket))
         return CLI_NO;
     const int code = client_end_transaction(client, &call, cli->timeout_ns, &acted);
-    if (code != 0)
+    if (code != 0 && acted.version != outcome) /* else the command is repeated */
         return explain(cli, &acted, code);
     /* The nodes release the keys that are left. */
     (void)client_await_endings(client, cli->timeout_ns);
-    const char *state = commits ? "committed" : "rolled back";
+    const char *state = call.verb == CLIENT_BRANCH_DISMISS ? "forgotten" : state_name(outcome);
     if (cli->json)
         cli_print_json(json_pack("{s:s}", "state", state));
     else
@@ -171,7 +187,10 @@ static const struct cli_subcommand subcommands[] = {
     {"list", "", "", run_list, 0, "show the prepared branches of all buckets, the oldest first"},
     {"commit", "XID", "", run_decide, CLIENT_BRANCH_COMMIT,
         "let the writes of a prepared branch take effect"},
-    {"rollback", "XID", "", run_decide, CLIENT_BRANCH_ROLLBACK, "drop them"}, {0}};
+    {"rollback", "XID", "", run_decide, CLIENT_BRANCH_ROLLBACK, "drop them"},
+    {"forget", "XID", "", run_decide, CLIENT_BRANCH_DISMISS,
+        "remove the outcome that commit or rollback has kept for the manager"},
+    {0}};
 
 const struct cli_verb cli_verbs_tx[] = {
     {.name = "tx",
@@ -182,8 +201,8 @@ const struct cli_verb cli_verbs_tx[] = {
             "bucket NAME holds for those below. A word in quotes is a JSON string. All actions "
             "take effect at one moment, or none does.\n\n"
             "A prepared XA branch holds its keys until its transaction manager decides. End "
-            "one here only if that manager will not return, and as its other resources ended: "
-            "torc keeps no trace of the branch. An account without the admin right sees and "
+            "one here only if that manager will not return, and as its other resources ended. "
+            "The outcome is kept for the manager. An account without the admin right sees and "
             "ends only its own branches. docs/using/xa.md has the rules.",
         .subcommands = subcommands,
         .exits = CLI_ITEMS({"0", "done"}, {"1", "refused, or there is no such branch"},
@@ -195,7 +214,8 @@ const struct cli_verb cli_verbs_tx[] = {
                         "value_hex; of an add number"},
             {"branches", "list: xid, xid_hex, bucket, account (its id; 0: none), "
                          "keys (that it holds), age_ms (null: not known)"},
-            {"state", "commit, rollback: \"committed\" or \"rolled back\""}),
+            {"heuristic", "list: the same, with state, of branches that an operator has ended"},
+            {"state", "commit, rollback: \"committed\" or \"rolled back\"; forget: \"forgotten\""}),
         .examples = CLI_ITEMS({"tx run transfer.txt", "all its lines, or none"},
             {"tx list", "which branches are in doubt"},
             {"tx rollback xa/1.6162.63 --bucket orders", "releases the keys of one"}),

@@ -236,13 +236,13 @@ static int run_publish(struct cli *cli)
     action.value = (struct torc_bytes){cli->argument[0], strlen(cli->argument[0])};
     const int code = torc_act(client,
         &(struct torc_list){.action = &action, .count = 1, .timeout_ns = cli->timeout_ns}, &acted);
+    if (code != 0 && acted.outcome != 0)
+        cli_say(cli, "%s", cli_reason_of(client, acted.status));
     torc_client_close(client);
     if (acted.outcome == 0)
         return CLI_FAIL(cli, CLI_USAGE, "%s", torc_strerror(code));
     if (code != 0)
-        return CLI_FAIL(cli,
-            cli_exit_of(&(struct torc_result){.outcome = acted.outcome, .status = acted.status}),
-            "%s", cli_reason(acted.status));
+        return cli_exit_of(&(struct torc_result){.outcome = acted.outcome, .status = acted.status});
     if (cli->json) {
         json_t *json = json_object();
         cli_set_number(json, "version", acted.version);

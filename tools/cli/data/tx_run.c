@@ -174,11 +174,12 @@ static void print_result(const struct torc_action *action, const struct torc_don
     putchar('\n');
 }
 
-static int report(const struct script *script, const struct torc_acted *acted)
+static int report(
+    const struct script *script, const struct torc_client *client, const struct torc_acted *acted)
 {
     const struct cli *cli = script->cli;
     const size_t line = acted->refused < script->count ? script->line[acted->refused] : 0;
-    const char *reason = cli_reason(acted->status);
+    const char *reason = cli_reason_of(client, acted->status);
     json_t *rows = json_array();
     for (size_t i = 0; i < acted->count; i++) {
         if (cli->json)
@@ -217,7 +218,7 @@ static int run_script(struct script *script, struct torc_client *client)
     const int code = torc_act(client, &list, &acted);
     if (code == -TORC_ETOOBIG)
         return CLI_FAIL(cli, CLI_USAGE, "a transaction has at most %u keys", TORC_LIST_KEYS_MAX);
-    return acted.outcome != 0 ? report(script, &acted)
+    return acted.outcome != 0 ? report(script, client, &acted)
                               : CLI_FAIL(cli, CLI_NO, "%s", torc_strerror(code));
 }
 

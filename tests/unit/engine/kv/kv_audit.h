@@ -82,7 +82,7 @@ static inline void audit_vnode(struct kv_store *kv, uint32_t vnode)
     TORC_ASSERT(audit.hidden.items == hidden->items && audit.hidden.remains == hidden->remains);
     TORC_ASSERT(audit.hidden.holds == hidden->holds && audit.hidden.held == hidden->held);
     TORC_ASSERT(audit.hidden.committed == hidden->committed);
-    TORC_ASSERT(audit.hidden.prepared == hidden->prepared);
+    TORC_ASSERT(audit.hidden.prepared == hidden->prepared + hidden->heuristic);
     TORC_ASSERT(hidden->remains != 0 ? audit.pages >= audit.reached : audit.pages == audit.reached);
 }
 

@@ -37,6 +37,7 @@ struct model_key {
     struct model_value future;
     uint32_t committed; /* bit i: it is the anchor of a record of transaction i */
     uint8_t branch_state, branch;
+    bool is_heuristic;
 };
 
 /* A key while a list runs. */

@@ -185,7 +185,9 @@ static void do_void(struct model *model, struct model_key *anchor)
         lists_command(WIRE_OP_VOID, anchor->name, (struct torc_bytes){&name, sizeof name}));
     uint8_t state = (anchor->committed >> name.number & 1) * WIRE_TX_COMMITTED;
     if (name.flags == WIRE_TX_BRANCH)
-        state = anchor->branch == name.number ? anchor->branch_state : WIRE_TX_NEVER;
+        state = anchor->branch == name.number && !kv_is_heuristic(anchor->branch_state)
+                    ? anchor->branch_state
+                    : WIRE_TX_NEVER;
     struct wire_record record = {0};
     assert_true(outcome.status == TORC_STATUS_OK && wire_record_read(outcome.body, &record));
     assert_int_equal(record.state, state);
@@ -210,9 +212,20 @@ static void do_end(
     } else if (verb == WIRE_END_FORGET) {
         key->committed &= name.flags == 0 ? ~bit : UINT32_MAX;
         if (name.flags != 0 && key->branch == name.number && key->branch_state == WIRE_TX_COMMITTED)
+            key->branch_state = key->is_heuristic ? WIRE_TX_HEURISTIC_COMMIT : WIRE_TX_NEVER;
+    } else if (verb == WIRE_END_DISMISS && key->is_heuristic) {
+        key->is_heuristic = false;
+        if (key->branch_state == WIRE_TX_COMMITTED)
+            model->counts[key->vnode].decided++; /* the record is written again */
+        else
             key->branch_state = WIRE_TX_NEVER;
+    } else if (verb == WIRE_END_DISMISS || kv_is_heuristic(key->branch_state)) {
+        status = TORC_STATUS_NOT_FOUND;
     } else if (key->branch_state == WIRE_TX_PREPARED) {
-        key->branch_state = verb == WIRE_END_COMMIT ? WIRE_TX_COMMITTED : WIRE_TX_NEVER;
+        key->is_heuristic = (name.number & WIRE_END_HEURISTIC) != 0;
+        key->branch_state = verb == WIRE_END_COMMIT ? WIRE_TX_COMMITTED
+                            : key->is_heuristic     ? WIRE_TX_HEURISTIC_ROLLBACK
+                                                    : WIRE_TX_NEVER;
         model->counts[key->vnode].decided += verb == WIRE_END_COMMIT;
     } else if (key->branch_state == WIRE_TX_NEVER || verb == WIRE_END_ROLLBACK) {
         status = key->branch_state == WIRE_TX_NEVER ? TORC_STATUS_NOT_FOUND : TORC_STATUS_MISMATCH;
@@ -231,7 +244,7 @@ static void do_some_end(struct model *model, struct model_key *key)
     } else if (key->committed != 0) {
         name.number = (uint64_t)__builtin_ctz(key->committed);
     } else {
-        verb = (uint8_t)(WIRE_END_FORGET + draw(model, 3));
+        verb = (uint8_t)(WIRE_END_FORGET + draw(model, 4));
         name = (struct wire_tx_name){.number = key->branch, .flags = WIRE_TX_BRANCH};
     }
     name.number = draw(model, 5) == 0 ? draw(model, MODEL_NAMES) : name.number;

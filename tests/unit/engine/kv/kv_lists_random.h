@@ -150,12 +150,13 @@ static void vnode_check(struct model *model, uint32_t vnode)
 {
     struct wire_verdict verdict = {
         .voids = model->counts[vnode].voids, .decided = model->counts[vnode].decided};
-    uint32_t holders = 0;
+    uint32_t holders = 0, outcomes = 0;
     for (struct model_key *key = model->key; key != model->key + MODEL_KEYS; key++) {
         if (key->vnode != vnode)
             continue;
         key_check(model, key, true);
         holders += (uint32_t)__builtin_popcount(key->holders);
+        outcomes += kv_is_heuristic(key->branch_state);
         verdict.holds += key->holders != 0;
         verdict.prepared += key->branch_state == WIRE_TX_PREPARED;
         verdict.committed +=
@@ -164,7 +165,8 @@ static void vnode_check(struct model *model, uint32_t vnode)
     const struct kv_outcome outcome =
         ask(model, vnode, lists_command(WIRE_OP_VERDICT, lists_key("four"), lists_bytes(0)));
     assert_memory_equal(outcome.body.data, &verdict, sizeof verdict);
-    assert_int_equal(doubts_count(model, vnode), holders + verdict.committed + verdict.prepared);
+    assert_int_equal(
+        doubts_count(model, vnode), holders + outcomes + verdict.committed + verdict.prepared);
     audit_vnode(model->store[0].kv, vnode);
 }
 

@@ -197,8 +197,8 @@ struct site *site_new(uint64_t seed, uint32_t blocks)
     for (struct site_client *client = site->client; client < site->client + SITE_CLIENTS;
          client++) {
         *client = (struct site_client){.site = site,
-            .store = {client_act, client_bucket, client_now_ns, client, prng_next(&site->random),
-                client_loss_epoch},
+            .store = {client_act, client_bucket, client_now_ns, NULL, client,
+                prng_next(&site->random), client_loss_epoch},
             .capacity = 4096,
             .lists_left = UINT64_MAX};
         assert_int_equal(table_open(&client->store, 0, "t", &client->table), 0);
