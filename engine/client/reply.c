@@ -56,6 +56,11 @@ static void later(
     core->counters.busy += reply->status == TORC_STATUS_BUSY;
     core->counters.not_ready += reply->status == TORC_STATUS_NOT_READY;
     request->hint = (uint8_t)reply->status;
+    /* C7: the results that occupy the head's room may be waiting for this write's slot. */
+    if (request->large != CLIENT_NO_LARGE && reply->status == TORC_STATUS_BUSY &&
+        client_reserves_room(request->operation, request->argument) &&
+        !client_list_empty(&core->large_waiting))
+        client_large_release(core, request);
     if (request->large != CLIENT_NO_LARGE && core->large[request->large].active) {
         struct client_large *large = &core->large[request->large];
         if (!client_is_read(request) && large->header.awaited_behind != 0 &&

@@ -55,7 +55,7 @@ void client_results_release(struct client_core *core, const struct client_reques
 {
     const struct client_fetching *fetching = answer->context;
     const uint32_t bytes = sizeof(struct wire_request) + sizeof fetching->ticket;
-    const bool is_reserved = fetching->operation == WIRE_OP_COMMIT && fetching->argument != 0;
+    const bool is_reserved = client_reserves_room(fetching->operation, fetching->argument);
     struct torc_tx *tx =
         is_reserved && core->ring->chain_length[answer->partition] != 0 ? client_tx(core) : NULL;
     if (tx == NULL)
@@ -121,7 +121,11 @@ static void fetch(struct client_core *core, struct client_request *request,
         .key = request->key,
         .value = request->value,
         .argument = request->argument};
+    /* Else its reservation could expire behind all the large writes that wait for a slot. */
+    const bool keeps_slot = request->large != CLIENT_NO_LARGE &&
+                            client_reserves_room(request->operation, request->argument);
     renew(core, request);
+    request->wants_large = keeps_slot;
     request->operation = WIRE_OP_ANSWER;
     request->done = fetched;
     request->context = fetching;

@@ -13,6 +13,12 @@ void client_results_of_write(
 void client_results_of_read(
     struct client_core *core, struct client_request *request, const struct wire_reply *reply);
 
+/* True for a write that the head appends only once it has reserved room for the results. */
+static inline bool client_reserves_room(uint8_t operation, uint64_t argument)
+{
+    return operation == WIRE_OP_COMMIT && argument != 0;
+}
+
 /* Call when an ANSWER has all the results: frees the room that the head has reserved for them. */
 void client_results_release(struct client_core *core, const struct client_request *answer);
 

@@ -12,10 +12,11 @@
 #include "tests/harness/divide.h"
 #include "tests/harness/group.h"
 
-#define MS        TALE_MS
-#define CLIENTS   8u
-#define JOB_BYTES (log_bytes_min() / 12) /* the head reserves room for two, and members keep five  \
-                                          */
+#define MS      TALE_MS
+#define CLIENTS 8u
+#define JOB_BYTES                                                                                  \
+    (log_bytes_min() / 12) /* the head reserves room for two, and members keep five                \
+                            */
 
 static struct world *world;
 static struct actor *actor[CLIENTS];
@@ -147,6 +148,64 @@ static void others_pass_a_slow_client(void **state)
     finish();
 }
 
+static void count_job(void *context, const struct torc_acted *acted)
+{
+    assert_int_equal(acted->status, TORC_STATUS_OK);
+    assert_int_equal(acted->done->value.bytes, JOB_BYTES);
+    ++*(unsigned *)context;
+}
+
+/* Client 0, which has one slot for large values, replaces job i by so many bytes. */
+static void begin_swap(unsigned i, size_t bytes, void *jobs)
+{
+    static const char value[8192];
+    const struct torc_action swap = {
+        .verb = TORC_DO_PUT, .flags = TORC_RETURNS, .key = key_of(i), .value = {value, bytes}};
+    const struct client_list_call call = {.list = {.action = &swap, .count = 1},
+        .deadline_ns = world_now_ns(world) + actor[0]->caller->timeout_ns,
+        .done = count_job,
+        .context = jobs};
+    assert_int_equal(client_acts_submit(&actor[0]->acts, &call), 0);
+}
+
+static void a_write_without_room_lets_its_client_fetch(void **state)
+{
+    (void)state;
+    unsigned jobs = 0;
+    start((struct world_config){.nodes = 3});
+    for (unsigned i = 0; i < 3; i++)
+        push(i, JOB_BYTES);
+    stuck = 1;
+    begin_pop(0);
+    begin_swap(1, 1, &jobs);
+    world_run(world, 10 * MS);
+    begin_swap(2, 8192, &jobs);
+    world_run(world, 100 * MS);
+    assert_int_not_equal(WORLD_COUNTER(world, 1, busy_log), 0);
+    stuck = 0;
+    world_run(world, WRITE_RESULTS_NEEDED_NS / 2);
+    assert_int_equal(jobs, 2);
+    gets_its_job(0);
+    finish();
+}
+
+static void a_large_write_fetches_before_the_next_is_sent(void **state)
+{
+    (void)state;
+    unsigned jobs = 0;
+    start((struct world_config){.nodes = 3});
+    for (unsigned i = 1; i < CLIENTS; i++)
+        push(i, JOB_BYTES);
+    push(0, 1);
+    begin_pop(0);
+    for (unsigned i = 1; i < CLIENTS; i++)
+        begin_swap(i, 8192, &jobs);
+    world_run(world, WRITE_RESULTS_NEEDED_NS / 2);
+    assert_int_equal(jobs, CLIENTS - 1);
+    assert_int_equal(WORLD_COUNTER(world, 1, busy_log), 0);
+    finish();
+}
+
 static void no_limit_is_sent_below_level_3(void **state)
 {
     (void)state;
@@ -201,6 +260,8 @@ TEST_GROUP(results)
         cmocka_unit_test(pops_wait_for_room),
         cmocka_unit_test(the_room_of_lost_clients_expires),
         cmocka_unit_test(others_pass_a_slow_client),
+        cmocka_unit_test(a_write_without_room_lets_its_client_fetch),
+        cmocka_unit_test(a_large_write_fetches_before_the_next_is_sent),
         cmocka_unit_test(no_limit_is_sent_below_level_3),
         cmocka_unit_test(needed_results_stay_whole),
     };
