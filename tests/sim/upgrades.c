@@ -33,6 +33,7 @@ struct upgrades {
     unsigned releases;
     uint64_t ring_epoch;                       /* of the last ring that was judged */
     uint32_t knows_newer[WORLD_NODES_MAX + 1]; /* by node: bits of peers that asked for addresses */
+    uint32_t recovering[WORLD_NODES_MAX + 1];  /* and of those that announced LEVEL_RECOVERY */
     bool is_jumbo_asked, are_results_asked;
     char broken[200];
 };
@@ -62,8 +63,7 @@ static void load_judges(struct upgrades *upgrades, const char *paths)
             fprintf(stderr, "torc-sim: TORC_JUDGE: %s\n", judge == NULL ? dlerror() : "too many");
             exit(2);
         }
-        if ((!world->ipv6 || judge->level >= LEVEL_ADDRESSES) &&
-            (!upgrades->plan->recovers || judge->level >= LEVEL_RECOVERY))
+        if (!world->ipv6 || judge->level >= LEVEL_ADDRESSES)
             upgrades->release[upgrades->releases++] = (struct old_release){
                 judge, judge->state_create(plan_places(world), WORLD_NODES_MAX + 1)};
     }
@@ -153,8 +153,11 @@ static void note_question(
                 request->operation == WIRE_OP_COMMIT && request->argument != 0;
         if (frame->type == WIRE_FRAME_WRITE_FRAGMENT)
             upgrades->is_jumbo_asked |= frame->flags >= WIRE_FRAGMENT_JUMBO;
-        if (frame->type == WIRE_FRAME_PRESENT && view->header.sender <= WORLD_NODES_MAX &&
-            reads_addresses(upgrades, heard, present, view->header.sender))
+        if (frame->type != WIRE_FRAME_PRESENT || view->header.sender > WORLD_NODES_MAX)
+            continue;
+        if (present->level >= LEVEL_RECOVERY)
+            upgrades->recovering[heard->id] |= 1u << view->header.sender;
+        if (reads_addresses(upgrades, heard, present, view->header.sender))
             upgrades->knows_newer[heard->id] |= 1u << view->header.sender;
     }
 }
@@ -184,7 +187,13 @@ static bool was_asked_for(const struct upgrades *upgrades, const struct world_he
     uint32_t peers = upgrades->knows_newer[heard->id];
     if (header->type == WIRE_REPLY)
         return reply_was_asked_for(upgrades, header);
-    if (header->type != WIRE_PRESENT || wire_present_address((const void *)(header + 1)) == NULL)
+    if (header->type == WIRE_CHUNK) /* the CRC of this kind lacks the cluster id */
+        return ((const struct wire_chunk *)(header + 1))->kind == WIRE_INFO_RECOVERY;
+    if (header->type == WIRE_CONTROL &&
+        ((const struct wire_frame *)(header + 1))->type == WIRE_FRAME_RECOVERY)
+        peers = upgrades->recovering[heard->id];
+    else if (header->type != WIRE_PRESENT ||
+             wire_present_address((const void *)(header + 1)) == NULL)
         return false;
     for (unsigned id = 1; id <= upgrades->plan->world.nodes; id++)
         if (header->receiver_incarnation == world_incarnation(upgrades->world, id))
