@@ -348,7 +348,7 @@ static int report(const struct import *import, json_t *databases)
         {import->field_expiries, "without_field_expiries",
             "hashes lack the expiries of their fields", true},
         {import->differing, "differing", "keys DIFFER", true},
-        {import->extra, "only_in_torc", "keys are ONLY in torc", true},
+        {import->extra, "only_in_torc", "keys are ONLY in torc", !import->cli->overwrite},
         {import->given_ttl, "with_bucket_ttl", "keys got the --ttl of their bucket", false}};
     bool is_verified = !skips_verifying && import->writer.keys != 0, has_fault = false;
     for (size_t i = 0; i < CLI_COUNT(kinds); i++) {
