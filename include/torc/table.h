@@ -144,8 +144,8 @@ struct torc_table_result {
 /*
  * Makes a handle for the table `name` in a bucket (torc_client_bucket; 0 is the first). It sends
  * nothing, so the table need not exist yet. Keep the handle: it caches the table's description.
- * -TORC_EINVAL: the name is empty, too long or no UTF-8, or has a slash or a control character;
- * -TORC_ENOMEM.
+ * Slashes may divide the name, as in "shop/carts". -TORC_EINVAL: the name is too long or no UTF-8,
+ * or has a control character, an empty part, or c, g, s or u as a later part; -TORC_ENOMEM.
  */
 int torc_table_open(
     struct torc_client *client, uint16_t bucket, const char *name, struct torc_table **table);

@@ -13,26 +13,36 @@
 /* The description of a table has the key "NAME/", and begins with this text. */
 static const char description_start[] = "{\"torc_table\":";
 
+#define FIRST_COPY "/c/0"
+
 /* The keys of one piece that may be descriptions. */
 struct candidates {
-    char (*key)[TORC_TABLE_NAME_BYTES_MAX + 2];
+    char (*key)[TORC_TABLE_NAME_BYTES_MAX + sizeof FIRST_COPY];
     size_t count;
     int error;
 };
 
-static bool may_be_description(const char *key, size_t bytes)
+/* Returns the length of the name of the table that a key may describe, or 0. Many other keys may
+ * end with a slash, so a name with slashes is found by the copy of its description. */
+static size_t name_bytes_of(const char *key, size_t bytes)
 {
+    const size_t ending = strlen(FIRST_COPY);
     size_t name = 0;
-    while (name < bytes && (uint8_t)key[name] >= ' ' && key[name] != '/')
-        name++;
-    return name + 1 == bytes && name <= TORC_TABLE_NAME_BYTES_MAX && key[name] == '/';
+    if (bytes > ending && memcmp(key + bytes - ending, FIRST_COPY, ending) == 0)
+        name = bytes - ending;
+    else if (memchr(key, '/', bytes) == key + bytes - 1)
+        name = bytes - 1;
+    for (size_t i = 0; i < name; i++)
+        if ((uint8_t)key[i] < ' ')
+            return 0;
+    return name <= TORC_TABLE_NAME_BYTES_MAX ? name : 0;
 }
 
 static bool candidates_take(void *context, const struct torc_scanned *piece)
 {
     struct candidates *found = context;
     for (struct torc_scanned_key key = {0}; torc_scanned_next(piece, &key);) {
-        if (!may_be_description(key.key, key.key_bytes))
+        if (name_bytes_of(key.key, key.key_bytes) == 0)
             continue;
         void *grown = realloc(found->key, (found->count + 1) * sizeof *found->key);
         if (grown == NULL) {
@@ -66,8 +76,9 @@ static int table_search(
             if (error == 0 && acted.done->value.bytes >= sizeof description_start &&
                 memcmp(acted.done->value.data, description_start, sizeof description_start - 1) ==
                     0) {
-                memcpy(name, found.key[i], get.key.bytes - 1);
-                name[get.key.bytes - 1] = 0;
+                const size_t bytes = name_bytes_of(found.key[i], get.key.bytes);
+                memcpy(name, found.key[i], bytes);
+                name[bytes] = 0;
                 error = -TORC_EINUSE;
             }
         }

@@ -20,11 +20,16 @@ static const char *const shown_names[] = {"building", "ready", "removing", "remo
 bool table_name_is_valid(const char *name)
 {
     size_t bytes = 0;
-    while (bytes <= TORC_TABLE_NAME_BYTES_MAX && (uint8_t)name[bytes] >= ' ' &&
-           name[bytes] != '/' && name[bytes] != 0x7f)
+    while (bytes <= TORC_TABLE_NAME_BYTES_MAX && (uint8_t)name[bytes] >= ' ' && name[bytes] != 0x7f)
         bytes++;
     if (bytes == 0 || bytes > TORC_TABLE_NAME_BYTES_MAX || name[bytes] != 0)
         return false;
+    /* The table a/s/1 would have keys among those of the table a. */
+    for (const char *part = name; part <= name + bytes; part += strcspn(part, "/") + 1) {
+        const size_t length = strcspn(part, "/");
+        if (length == 0 || (part != name && length == 1 && strchr("cgsu", *part) != NULL))
+            return false;
+    }
     json_t *valid = json_string(name);
     json_decref(valid);
     return valid != NULL;
@@ -279,13 +284,15 @@ struct table_key table_copy_key(const char *name, uint32_t copy)
 
 size_t table_key_describes(struct torc_bytes key)
 {
-    const char *text = key.data, *slash = memchr(text, '/', key.bytes);
-    const size_t name = slash != NULL ? (size_t)(slash - text) : 0, rest = key.bytes - name;
-    if (name == 0 || name > TORC_TABLE_NAME_BYTES_MAX || memchr(text, 0, name) != NULL)
-        return 0;
+    const char *end = (const char *)key.data + key.bytes;
     const bool is_copy =
-        rest == 4 && memcmp(slash, "/c/", 3) == 0 && (unsigned)(slash[3] - '0') < TABLE_COPIES;
-    return rest == 1 || is_copy ? name : 0;
+        key.bytes > 4 && memcmp(end - 4, "/c/", 3) == 0 && (unsigned)(end[-1] - '0') < TABLE_COPIES;
+    const size_t bytes = key.bytes - (is_copy ? 4 : 1);
+    char name[TORC_TABLE_NAME_BYTES_MAX + 1] = "";
+    if (bytes >= sizeof name || (!is_copy && end[-1] != '/'))
+        return 0;
+    memcpy(name, key.data, bytes);
+    return strlen(name) == bytes && table_name_is_valid(name) ? bytes : 0;
 }
 
 struct table_key table_shard_key(const struct table_schema *schema, uint32_t shard)

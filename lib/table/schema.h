@@ -44,6 +44,9 @@ struct table_schema {
 extern const struct table_index table_primary;
 
 bool table_name_is_valid(const char *name);
+#define TABLE_NAME_RULE                                                                            \
+    "a table's name has 1 to 64 bytes of UTF-8 without control characters. Slashes may divide it " \
+    "into parts, of which only the first can be c, g, s or u"
 
 /* Each returns a schema with one user, or NULL. */
 struct table_schema *table_schema_new(

@@ -28,7 +28,7 @@ static void test_errors_begin_with_their_kind(void **state)
     (void)state;
     static const struct line lines[] = {{"TABLE.CREATE t\r\n", "-DUPLICATE "},
         {"TABLE.COUNT other\r\n", "-ERR there is no table"},
-        {"TABLE.COUNT a/b\r\n", "-ERR a table's"}, {"TABLE.FIND t {} LIMIT\r\n", "-ERR syntax"},
+        {"TABLE.COUNT a/s\r\n", "-ERR a table's"}, {"TABLE.FIND t {} LIMIT\r\n", "-ERR syntax"},
         {"TABLE.FIND t LIMIT 0\r\n", "-ERR value"},
         {"TABLE.COUNT t {} LIMIT 1\r\n", "-ERR this call takes no limit"},
         {"TABLE.FIND t \"{}\\x00\"\r\n", "-ERR an argument has a byte 0"},

@@ -8,6 +8,7 @@
 #include "engine/base/assert.h"
 #include "engine/wire/actions.h"
 #include "lib/table/name.h"
+#include "lib/table/schema.h"
 #include "lib/table/store.h"
 #include "tools/redis/commands.h"
 #include "tools/redis/connection.h"
@@ -340,9 +341,7 @@ static void run_table(struct command *command)
     TORC_ASSERT(refusal != NULL || texts.text[1] != NULL); /* by the arity */
     int error = refusal == NULL ? handle_find(command, texts.text[1], &table) : 0;
     if (error != 0)
-        refusal = error == -TORC_ENOMEM ? ERROR_NO_MEMORY
-                                        : "ERR a table's name has 1 to 64 bytes of UTF-8, without "
-                                          "a slash or control character";
+        refusal = error == -TORC_ENOMEM ? ERROR_NO_MEMORY : "ERR " TABLE_NAME_RULE;
     if ((command->kind->flags & COMMAND_LONG) == 0)
         call.timeout_ns = command->deadline_ns > now_ns ? command->deadline_ns - now_ns : 1;
     if (refusal == NULL)

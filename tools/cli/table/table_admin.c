@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <torc/account.h>
+
 #include "tools/cli/table/table.h"
 
 static const char *text_of(const json_t *object, const char *field)
@@ -149,10 +151,27 @@ static bool names_take(void *context, const struct torc_scanned *piece)
     for (struct torc_scanned_key key = {0}; torc_scanned_next(piece, &key);) {
         table_name_text name = "";
         memcpy(name, key.key, table_key_describes((struct torc_bytes){key.key, key.key_bytes}));
-        if (*name != 0)
+        /* Many other keys may end with a slash. Tables with one in their name all have copies. */
+        if (*name != 0 && (strchr(name, '/') == NULL || key.key_bytes > strlen(name) + 1))
             table_buffer_add(context, name, sizeof name);
     }
     return true;
+}
+
+/* Scans all keys, or each prefix of the client's account. Returns 0 or an error. */
+static int names_scan(const struct table_command *command, struct table_buffer *names)
+{
+    struct torc_scan scan = {.timeout_ns = command->cli->timeout_ns};
+    struct torc_account account = {0};
+    int error = torc_client_account(command->client, scan.timeout_ns, &account);
+    if (error == -TORC_ENOTFOUND || (error == 0 && account.prefixes == 0))
+        return torc_scan(command->client, &scan, names_take, names, NULL);
+    for (uint32_t i = 0; i < account.prefixes && error == 0; i++) {
+        scan.prefix = account.prefix[i].text;
+        scan.prefix_bytes = account.prefix[i].bytes;
+        error = torc_scan(command->client, &scan, names_take, names, NULL);
+    }
+    return error;
 }
 
 static int name_order(const void *one, const void *other)
@@ -181,8 +200,7 @@ int table_run_list(struct table_command *command)
 {
     struct table_buffer names = {0};
     int status = CLI_DONE;
-    const int error = torc_scan(command->client,
-        &(struct torc_scan){.timeout_ns = command->cli->timeout_ns}, names_take, &names, NULL);
+    const int error = names_scan(command, &names);
     if (error != 0 || names.failed)
         status = CLI_FAIL(command->cli, CLI_NO, "the keys of the bucket could not be listed: %s",
             torc_strerror(error != 0 ? error : -TORC_ENOMEM));
