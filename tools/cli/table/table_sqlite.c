@@ -65,6 +65,18 @@ static bool database_open(struct table_file *file, const char *path, int flags)
     return holds(file, code);
 }
 
+static bool step(struct table_file *file)
+{
+    const int code = sqlite3_step(file->statement);
+    return holds(file, code) && code == SQLITE_ROW;
+}
+
+static const char *column(const struct table_file *file, int index)
+{
+    const char *text = (const char *)sqlite3_column_text(file->statement, index);
+    return text != NULL ? text : "";
+}
+
 /* ---- writing ---- */
 
 static const char *volatile unfinished; /* the file that is being written */
@@ -93,9 +105,38 @@ static bool has_no_journal(const struct cli *cli, const char *path)
     return true;
 }
 
-/* True if there is no such file, or if it is empty or an earlier export. */
+/* Writes the first value of a query on an earlier export; "" if it has none, or is damaged. */
+static void earlier_ask(const char *path, const char *query, char *answer, size_t bytes)
+{
+    struct table_file earlier = {.has_failed = true}; /* so it prints nothing */
+    /* A reader without the right to write would leave a write-ahead log behind. */
+    const bool has_row =
+        database_open(&earlier, path, SQLITE_OPEN_READWRITE) &&
+        sqlite3_db_config(earlier.database, SQLITE_DBCONFIG_ENABLE_VIEW, 0, NULL) == SQLITE_OK &&
+        prepare(&earlier, sqlite3_mprintf("%s", query)) && step(&earlier);
+    snprintf(answer, bytes, "%s", has_row ? column(&earlier, 0) : "");
+    sqlite3_finalize(earlier.statement);
+    sqlite3_close(earlier.database);
+}
+
+static bool has_no_additions(const struct cli *cli, const char *path)
+{
+    char added[128];
+    earlier_ask(path,
+        "SELECT name FROM sqlite_master WHERE type IN ('table', 'view') AND name <> 'torc/table' "
+        "AND name NOT GLOB 'sqlite_*' AND name NOT IN (SELECT name FROM \"torc/table\")",
+        added, sizeof added);
+    return *added == 0 || CLI_FAIL(cli, false,
+                              "%s has the table or view %s, which no export wrote, so it is not "
+                              "replaced; name another file",
+                              path, added);
+}
+
+/* True if there is no such file, or if it is empty or only an earlier export. */
 static bool may_replace(const struct cli *cli, const char *path)
 {
+    if (!has_no_journal(cli, path))
+        return false;
     struct stat status;
     uint8_t head[72];
     if (lstat(path, &status) != 0)
@@ -105,7 +146,7 @@ static bool may_replace(const struct cli *cli, const char *path)
     if (file >= 0)
         close(file);
     if (count == 0 || (count == sizeof head && memcmp(head + 68, "torc", 4) == 0))
-        return true;
+        return has_no_additions(cli, path);
     return CLI_FAIL(cli, false,
         "%s exists and is not an exported table, so it is not replaced; name another file", path);
 }
@@ -118,7 +159,7 @@ bool table_file_create(struct table_file *file, const struct cli *cli, const cha
     char *part = NULL;
     if (strcmp(path, "-") == 0)
         return CLI_FAIL(cli, false, "an export needs a file; torc table find prints lines of JSON");
-    if (!may_replace(cli, path) || !has_no_journal(cli, path))
+    if (!may_replace(cli, path))
         return false;
     const int made = asprintf(&part, "%s.part-XXXXXX", path) >= 0 ? mkostemp(part, O_CLOEXEC) : -2;
     if (made < 0) {
@@ -131,9 +172,9 @@ bool table_file_create(struct table_file *file, const struct cli *cli, const cha
     const struct sigaction once = {.sa_handler = interrupt, .sa_flags = SA_RESETHAND};
     sigaction(SIGINT, &once, NULL);
     sigaction(SIGTERM, &once, NULL);
-    /* SQLite reserves these names. */
-    snprintf(file->name, sizeof file->name, "%s%s",
-        sqlite3_strnicmp(schema->name, "sqlite_", 7) == 0 ? "_" : "", schema->name);
+    const bool is_reserved = sqlite3_strnicmp(schema->name, "sqlite_", 7) == 0 ||
+                             sqlite3_stricmp(schema->name, "torc/table") == 0;
+    snprintf(file->name, sizeof file->name, "%s%s", is_reserved ? "_" : "", schema->name);
     char *sql = sqlite3_mprintf(
         "PRAGMA application_id = %d; PRAGMA journal_mode = OFF; PRAGMA cache_size = -65536; BEGIN;"
         "CREATE TABLE \"torc/table\" (name TEXT, description TEXT);"
@@ -247,8 +288,12 @@ bool table_file_finish(struct table_file *file, const struct table_schema *schem
         (file->is_incomplete && !free_path_choose(file)))
         return false;
     /* A program may have opened or replaced the earlier file during the export. */
-    if (!may_replace(file->cli, file->path) || !has_no_journal(file->cli, file->path))
+    if (!may_replace(file->cli, file->path))
         return false;
+    char earlier[sizeof file->name];
+    earlier_ask(file->path, "SELECT name FROM \"torc/table\"", earlier, sizeof earlier);
+    if (*earlier != 0 && strcmp(earlier, file->name) != 0)
+        cli_say(file->cli, "%s was an export of another table, %s", file->path, earlier);
     if (rename(file->part, file->path) != 0)
         return CLI_FAIL(file->cli, false, "%s cannot be written: %s", file->path, strerror(errno));
     unfinished = NULL;
@@ -258,18 +303,6 @@ bool table_file_finish(struct table_file *file, const struct table_schema *schem
 }
 
 /* ---- reading ---- */
-
-static bool step(struct table_file *file)
-{
-    const int code = sqlite3_step(file->statement);
-    return holds(file, code) && code == SQLITE_ROW;
-}
-
-static const char *column(const struct table_file *file, int index)
-{
-    const char *text = (const char *)sqlite3_column_text(file->statement, index);
-    return text != NULL ? text : "";
-}
 
 json_t *table_file_open(
     struct table_file *file, const struct cli *cli, const char *path, uint64_t *documents)
