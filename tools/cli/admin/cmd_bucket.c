@@ -277,7 +277,8 @@ static int run_change(struct cli *cli)
         return CLI_FAIL(cli, CLI_USAGE, "--partitions needs a command without other settings");
     if ((given & OF_PARTITIONS) != 0 && (given & ~(uint32_t)OF_PARTITIONS) != 0)
         return CLI_FAIL(cli, CLI_USAGE,
-            "--replicas, --durability and --on-loss need a command without other settings");
+            "--replicas, --durability, --on-loss and --shared need a command without other "
+            "settings");
     return run_request(cli);
 }
 
