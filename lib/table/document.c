@@ -90,8 +90,9 @@ json_t *table_document_read(const char *text, struct table_fault *fault)
 {
     json_t *json = table_object_read(text, TABLE_TEXT_BYTES_MAX, "document", fault);
     if (json == NULL && strnlen(text, TABLE_TEXT_BYTES_MAX + 1) > TABLE_TEXT_BYTES_MAX)
-        table_fault_set(fault, -TORC_ETOOBIG, "the document has more than %u bytes",
-            TORC_TABLE_DOCUMENT_BYTES_MAX);
+        table_fault_set(fault, -TORC_ETOOBIG,
+            "the document has more than %u bytes, or more than %u with its white space and escapes",
+            TORC_TABLE_DOCUMENT_BYTES_MAX, TABLE_TEXT_BYTES_MAX);
     if (json == NULL || document_check(json, fault))
         return json;
     json_decref(json);

@@ -120,6 +120,14 @@ test('fuzz-raft-message', fuzz_raft_message, args: ['-max_total_time=2', '-max_l
     '-timeout=5', '-rss_limit_mb=1024', '-print_final_stats=1', '-verbosity=1', '-error_exitcode=1'],
   suite: 'fuzz', timeout: 60)
 
+fuzz_table_input = executable('fuzz-table-input', cli_input_sources,
+  files('table_input_fuzz.c', '../../drivers/config/printable.c'), dependencies: [table_dep, libcsv],
+  c_args: fuzz_args + '-D_GNU_SOURCE', link_args: fuzz_args)
+test('fuzz-table-input', fuzz_table_input, args: ['-max_total_time=3', '-max_len=512', '-timeout=5',
+    '-rss_limit_mb=1024', '-print_final_stats=1', '-verbosity=1', '-error_exitcode=1',
+    '-dict=' + meson.current_source_dir() / 'table_input.dict'],
+  suite: 'fuzz', timeout: 60)
+
 if lua.found()
   fuzz_redis_door = executable('fuzz-redis-door', files('redis_door_fuzz.c'), redis_door_sources,
     link_with: redis_table, include_directories: [include, root],

@@ -84,6 +84,8 @@ foreach part : ['commands', 'members', 'loss']
   test('lab-tables-' + part, own_net, args: [files('lab_tables'), part], env: lab_env,
     depends: [torcd, torc, get_variable('torc_redis', [])], suite: ['cluster', 'lab'], timeout: 300)
 endforeach
+test('lab-files', own_net, args: files('lab_files'), env: lab_env, depends: [torcd, torc], suite: ['cluster', 'lab'],
+  timeout: 300)
 foreach part : ['ipv4', 'ipv6', 'nat']
   test('lab-addresses-' + part, files('lab_addresses'), args: part, env: lab_env, depends: [torcd, torc],
     suite: ['cluster', 'lab'], timeout: 300)

@@ -9,7 +9,11 @@ cli_dep = declare_dependency(link_with: cli_parts, include_directories: [include
   dependencies: [libtorc_dep, host_config_dep, options_dep, load_generator_dep])
 # All but main.
 hiredis = [dependency('hiredis', include_type: 'system'), dependency('libssl')]
-torc_verbs = static_library('torc_verbs', files(
+libcsv = cc.find_library('csv', has_headers: 'csv.h')
+# The readers of users' files. A fuzz target compiles them, too.
+cli_input_sources = files('text_file.c', 'table/csv_columns.c', 'table/csv_reader.c', 'table/csv_rows.c',
+  'table/exact_number.c', 'table/json_reader.c', 'table/mongo_types.c', 'table/table_input.c')
+torc_verbs = static_library('torc_verbs', cli_input_sources, files(
   # the cluster and its members
   'admin/bucket_view.c', 'admin/change.c', 'admin/cmd_account.c', 'admin/cmd_bucket.c', 'admin/cmd_cluster.c',
   'admin/cmd_compare.c', 'admin/cmd_member.c', 'admin/cmd_partition.c', 'admin/cmd_ring.c', 'admin/cmd_snapshot.c',
@@ -31,12 +35,11 @@ torc_verbs = static_library('torc_verbs', files(
   # copies of a Redis
   'import/cmd_import.c', 'import/redis_link.c', 'import/redis_servers.c', 'import/redis_source.c', 'import/redis_url.c',
   # tables
-  'table/cmd_table.c', 'table/table_admin.c', 'table/table_export.c', 'table/table_import.c', 'table/table_input.c',
-  'table/table_sqlite.c',
+  'table/cmd_table.c', 'table/table_admin.c', 'table/table_export.c', 'table/table_import.c', 'table/table_sqlite.c',
   ),
   c_args: '-D_GNU_SOURCE',
   include_directories: [include, root],
   dependencies: [cli_dep, hiredis, redis_layout_dep, status_json_dep, host_config_dep, host_storage_dep, net_frame_dep, disk_posix_dep,
-    backup_dep, table_dep, sqlite])
+    backup_dep, table_dep, sqlite, libcsv])
 torc_verbs_dep = declare_dependency(link_with: torc_verbs, dependencies: [cli_dep, hiredis, redis_layout_dep, status_json_dep, processor_dep,
-  host_config_dep, host_storage_dep, net_frame_dep, disk_posix_dep, threads, backup_dep, table_dep, sqlite])
+  host_config_dep, host_storage_dep, net_frame_dep, disk_posix_dep, threads, backup_dep, table_dep, sqlite, libcsv])

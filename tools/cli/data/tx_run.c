@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tools/cli/data/tx_run.h"
 
-#include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include <torc/actions.h>
 
 #include "engine/wire/actions.h"
+#include "tools/cli/text_file.h"
 
 #define SCRIPT_BYTES_MAX (64u << 20)
+#define LINE_BYTES_MAX   (7 * (size_t)TORC_VALUE_BYTES_MAX) /* a byte may be written as \u0000 */
+#define WORDS_MAX        4u
 
 static const struct command {
     const char *name, *usage;
@@ -22,7 +23,7 @@ static const struct command {
 
 struct script {
     const struct cli *cli;
-    json_t *words;   /* an array of strings for each line */
+    json_t *words;   /* an array of strings for each action */
     json_t *buckets; /* for each action the name of its bucket, or null */
     json_t *bucket;  /* of the next action */
     size_t count;
@@ -32,13 +33,21 @@ struct script {
 
 /* ---- the file ---- */
 
+struct line {
+    size_t number;
+    json_t *words; /* at most one more than a command takes */
+    bool is_quoted[WORDS_MAX + 1];
+};
+
 /* Appends the words of a line. Returns what is wrong with it, or NULL. */
-static const char *split(const char *at, const char *end, json_t *words)
+static const char *split(const char *at, const char *end, struct line *line)
 {
-    while (at < end && (*at != '#' || json_array_size(words) != 0)) {
+    json_t *words = line->words;
+    while (at < end && json_array_size(words) <= WORDS_MAX) {
+        line->is_quoted[json_array_size(words)] = *at == '"';
         json_error_t error;
         size_t bytes = 0;
-        while (at + bytes < end && strchr(" \t\r", at[bytes]) == NULL)
+        while (at + bytes < end && strchr(" \t\r\n", at[bytes]) == NULL)
             bytes++;
         if (*at == '"') {
             json_t *word = json_loadb(at, (size_t)(end - at),
@@ -50,7 +59,7 @@ static const char *split(const char *at, const char *end, json_t *words)
             json_array_append_new(words, json_stringn_nocheck(at, bytes));
         }
         at += bytes;
-        if (at < end && (*at == 0 || strchr(" \t\r", *at++) == NULL))
+        if (at < end && (*at == 0 || strchr(" \t\r\n", *at++) == NULL))
             return "words must be separated by spaces";
     }
     return NULL;
@@ -85,17 +94,22 @@ static const char *take_arguments(const json_t *words, struct torc_action *actio
                                                                         : fault;
 }
 
+/* Warns of "put title Apollo 3". */
+static void expiry_warn(const struct cli *cli, const struct line *line)
+{
+    const char *ttl = word_at(line->words, 3).data;
+    if (ttl != NULL && !line->is_quoted[2] && ttl[strspn(ttl, "0123456789.")] == 0)
+        cli_say(cli,
+            "line %zu: the key expires after %s seconds. Write %ss if that is meant, or else the "
+            "whole value in double quotes",
+            line->number, ttl, ttl);
+}
+
 /* False after a line on stderr. */
-static bool take_line(struct script *script, const char *at, const char *end)
+static bool take_words(struct script *script, json_t *words, size_t line)
 {
     const struct command *command = commands;
-    json_t *words = json_array();
-    json_array_append_new(script->words, words);
-    const size_t line = json_array_size(script->words);
-    const char *fault = split(at, end, words);
     const size_t count = json_array_size(words);
-    if (fault != NULL || count == 0)
-        return fault == NULL || CLI_FAIL(script->cli, false, "line %zu: %s", line, fault);
     while (strcmp(command->name, word_at(words, 0).data) != 0)
         if (++command == commands + CLI_COUNT(commands))
             return CLI_FAIL(script->cli, false,
@@ -115,28 +129,54 @@ static bool take_line(struct script *script, const char *at, const char *end)
     *action = (struct torc_action){.verb = command->verb, .key = word_at(words, 1)};
     script->line[script->count++] = line;
     json_array_append(script->buckets, script->bucket);
-    fault = take_arguments(words, action);
+    json_array_append(script->words, words);
+    const char *fault = take_arguments(words, action);
+    if (fault != NULL && count == WORDS_MAX && action->expiry == 0)
+        return CLI_FAIL(script->cli, false,
+            "line %zu: a value with spaces needs double quotes, and a TTL %s", line, fault);
     return fault == NULL || CLI_FAIL(script->cli, false, "line %zu: %s", line, fault);
+}
+
+static bool take_line(struct script *script, const struct text_file *file, struct torc_bytes text)
+{
+    const char *at = text.data, *end = at + text.bytes;
+    struct line line = {.number = (size_t)file->at.line};
+    if (text.bytes > LINE_BYTES_MAX)
+        return CLI_FAIL(
+            script->cli, false, "line %zu is too long: a value has at most 1 MiB", line.number);
+    while (at < end && (*at == ' ' || *at == '\t' || *at == '\r' || *at == '\n'))
+        at++;
+    if (at == end || *at == '#')
+        return true;
+    if (file->converts && memchr(text.data, TEXT_FILE_INVALID, text.bytes) != NULL)
+        return CLI_FAIL(
+            script->cli, false, "line %zu has bytes that are no character", line.number);
+    line.words = json_array();
+    const char *fault = split(at, end, &line);
+    const bool is_sound = fault == NULL
+                              ? take_words(script, line.words, line.number)
+                              : CLI_FAIL(script->cli, false, "line %zu: %s", line.number, fault);
+    if (is_sound)
+        expiry_warn(script->cli, &line);
+    json_decref(line.words);
+    return is_sound;
 }
 
 static bool read_script(struct script *script, const char *path)
 {
-    FILE *file = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
-    char *text = file != NULL ? malloc(SCRIPT_BYTES_MAX + 1) : NULL;
-    const size_t bytes = text != NULL ? fread(text, 1, SCRIPT_BYTES_MAX + 1, file) : 0;
-    bool is_sound = text != NULL && !ferror(file) && bytes <= SCRIPT_BYTES_MAX;
-    if (!is_sound)
-        cli_say(script->cli, "%s: %s", path,
-            bytes > SCRIPT_BYTES_MAX ? "it is longer than 64 MiB" : strerror(errno));
-    for (size_t at = 0; is_sound && at < bytes;) {
-        const char *end = memchr(text + at, '\n', bytes - at);
-        end = end != NULL ? end : text + bytes;
-        is_sound = take_line(script, text + at, end);
-        at = (size_t)(end - text) + 1;
+    struct text_file file;
+    bool is_sound = text_file_open(&file, script->cli, path, NULL);
+    while (is_sound && text_file_peek(&file, 1).bytes != 0) {
+        text_file_accept(&file, TEXT_FILE_BOM); /* of files that were joined */
+        const struct torc_bytes text = text_file_peek_line(&file, LINE_BYTES_MAX);
+        if (file.size > SCRIPT_BYTES_MAX || file.taken > SCRIPT_BYTES_MAX)
+            is_sound = CLI_FAIL(script->cli, false, "%s: it is longer than 64 MiB", path);
+        else
+            is_sound = take_line(script, &file, text);
+        text_file_pass(&file, text.bytes);
     }
-    free(text);
-    if (file != NULL && file != stdin)
-        fclose(file);
+    is_sound &= !file.has_failed;
+    text_file_close(&file);
     return is_sound &&
            (script->count != 0 || CLI_FAIL(script->cli, false, "%s has no action", path));
 }

@@ -23,6 +23,51 @@ static const char *index_add(const char *fields, enum table_index_change kind)
     return NULL;
 }
 
+static const char *set_add(json_t **set, const char *text)
+{
+    if (*set == NULL)
+        *set = json_object();
+    return json_object_set(*set, text, json_null()) == 0 ? NULL : "must be UTF-8";
+}
+
+static const char *separator_set(const char *text)
+{
+    if (strcmp(text, "tab") == 0 || strcmp(text, "\\t") == 0)
+        text = "\t";
+    wanted.input.separator = *text;
+    return strlen(text) == 1 && strchr("\"\r\n", *text) == NULL
+               ? NULL
+               : "must be tab, or one ASCII character other than a quote";
+}
+
+static const char *header_set(const char *text)
+{
+    wanted.input.header = TABLE_NO_HEADER;
+    if (strcmp(text, "none") == 0 ||
+        cli_take_number(text, 1, INT64_MAX, &wanted.input.header) == NULL)
+        return NULL;
+    return "must be the number of a line, from 1, or none";
+}
+
+static const char *const format_names[] = {
+    [TABLE_FORMAT_JSON] = "json", [TABLE_FORMAT_MONGO] = "mongo", [TABLE_FORMAT_CSV] = "csv"};
+
+static const char *decimal_set(const char *text)
+{
+    wanted.input.decimal = strcmp(text, "comma") == 0 ? ',' : '.';
+    return wanted.input.decimal == ',' || strcmp(text, "point") == 0 ? NULL
+                                                                     : "must be point or comma";
+}
+
+CLI_TAKE_WORD(take_format, wanted.input.format, format_names)
+CLI_TAKE(take_encoding, wanted.input.encoding = value)
+CLI_TAKE(take_array, wanted.input.array = value)
+CLI_TAKE(take_rename_id, wanted.input.rename_id = value)
+CLI_PARSE(take_separator, separator_set(value))
+CLI_PARSE(take_header, header_set(value))
+CLI_PARSE(take_decimal, decimal_set(value))
+CLI_PARSE(take_text, set_add(&wanted.input.text, value))
+CLI_PARSE(take_null, set_add(&wanted.input.null, value))
 CLI_TAKE(take_one, wanted.one = true)
 CLI_TAKE(take_sort, wanted.options.sort = value)
 CLI_PARSE(take_skip, cli_take_number(value, 0, INT64_MAX, &wanted.options.skip))
@@ -59,6 +104,24 @@ static const struct cli_row rows[] = {
         "import: leave out these documents, such as 1-500,502. An import that stops prints them", 0,
         take_omit},
     {"--overwrite", NULL, "import: replace documents with the same _id", 0, take_overwrite},
+    {"--format", "json|mongo|csv",
+        "import: JSON as it is, output of mongoexport, or CSV (detected)", 0, take_format},
+    {"--encoding", "NAME", "import: such as windows-1252 (UTF-8, UTF-16 or UTF-32)", 0,
+        take_encoding},
+    {"--array", "FIELD", "import: the array that has the documents, such as data.items", 0,
+        take_array},
+    {"--rename-id", "FIELD", "import: store the file's _id in this field, and give new ones", 0,
+        take_rename_id},
+    {"--separator", "CHARACTER", "import of CSV: between the cells, or tab (detected)", 0,
+        take_separator},
+    {"--header", "LINE", "import of CSV: the line that names the columns, or none (detected)", 0,
+        take_header},
+    {"--decimal", "point|comma",
+        "import of CSV: the decimal mark; thousands may then be separated (detected)", 0,
+        take_decimal},
+    {"--text", "COLUMN", "import of CSV: store this column as text; may be repeated", 0, take_text},
+    {"--null", "TEXT", "import of CSV: a cell that means no value, such as n/a; may be repeated", 0,
+        take_null},
     {"--from", "BACKUP", "export: read a backup file, and no cluster", 0, take_from}, {0}};
 
 /* ---- calls ---- */
@@ -152,16 +215,17 @@ static int run_with_document(struct table_command *command, enum torc_table_verb
     call.document = command->argument[has_query];
     if (strcmp(call.document, "-") != 0)
         return run_call(command, call);
+    const struct table_input_options as_it_is = {.format = TABLE_FORMAT_JSON};
     struct table_input input;
     struct table_buffer document = {0};
     const char *text =
-        table_input_open(&input, command->cli, "-") ? table_input_next(&input) : NULL;
+        table_input_open(&input, command->cli, "-", &as_it_is) ? table_input_next(&input) : NULL;
     table_buffer_add_text(&document, text != NULL ? text : "");
     call.document = table_buffer_text(&document);
     int status = CLI_NO;
-    if (text != NULL && table_input_next(&input) == NULL && !input.has_failed)
+    if (text != NULL && table_input_next(&input) == NULL && !input.file.has_failed)
         status = run_call(command, call);
-    else if (!input.has_failed)
+    else if (!input.file.has_failed)
         cli_say(
             command->cli, "expected one document on standard input; torc table import takes many");
     table_buffer_free(&document);
@@ -348,9 +412,7 @@ static int with_table(struct cli *cli, int (*run)(struct table_command *command)
             "%s takes --sort only with --one, since it otherwise changes all matches",
             cli->subcommand);
     if (command->name != NULL && !table_name_is_valid(command->name))
-        return CLI_FAIL(cli, CLI_USAGE,
-            "a table's name has 1 to %u bytes of UTF-8, without a slash or control character",
-            TORC_TABLE_NAME_BYTES_MAX);
+        return CLI_FAIL(cli, CLI_USAGE, TABLE_NAME_RULE);
     const bool has_index = run == table_run_index && cli->arguments == 2;
     const char *fault = has_index ? index_add(cli->argument[1], TABLE_INDEX_PLAIN) : NULL;
     if (fault != NULL)
@@ -429,9 +491,13 @@ static const struct cli_subcommand subcommands[] = {
     {"repair", "NAME", "", on_repair, 0,
         "makes indexes agree with the documents after a loss of data, also while clients write. "
         "Lost shards begin empty"},
-    {"import", "NAME FILE", "--index --unique --shards --omit --overwrite", on_import, 0,
+    {"import", "NAME FILE",
+        "--index --unique --shards --omit --overwrite --format --encoding --array --rename-id "
+        "--separator --header --decimal --text --null",
+        on_import, 0,
         "inserts the documents of a FILE, or of - for standard input: lines of "
-        "JSON, a JSON array, or an exported file. Creates the table if it is missing"},
+        "JSON, a JSON array, GeoJSON, output of mongoexport, CSV, or an exported file. Creates the "
+        "table if it is missing"},
     {"export", "NAME FILE [--from BACKUP]", "--from", on_export, 0,
         "writes an SQLite file with the columns _id and document"},
     {0}};

@@ -3,18 +3,17 @@
  * torc table.
  *
  *   cmd_table.c     the words, and calls on documents   table_import.c   files into a table
- *   table_admin.c   list, indexes, check, repair        table_input.c    documents from JSON files
- *   table_export.c  a table into an SQLite file         table_sqlite.c   the format of that file
+ *   table_admin.c   list, indexes, check, repair        table_input.h    documents from JSON and
+ * CSV table_export.c  a table into an SQLite file         table_sqlite.c   the format of that file
  */
 #ifndef CLI_TABLE_TABLE_H
 #define CLI_TABLE_TABLE_H
-
-#include <iconv.h>
 
 #include "lib/backup/backup.h"
 #include "lib/table/client.h"
 #include "lib/table/schema.h"
 #include "tools/cli/backup/progress.h"
+#include "tools/cli/table/table_input.h"
 
 struct table_command {
     const struct cli *cli;
@@ -27,6 +26,7 @@ struct table_command {
     struct torc_table_call options; /* sort, skip, limit, after, level, shards */
     bool one, overwrite;
     const char *from, *omit;
+    struct table_input_options input;
     uint32_t indexes;
     struct table_index_option {
         const char *fields;
@@ -61,36 +61,6 @@ int table_run_import(struct table_command *command);
 int table_run_export(struct table_command *command);
 /* Creates and drops the indexes that the options name. */
 int table_indexes_change(struct table_command *command);
-
-/* ---- table_input.c ---- */
-
-/* A file of JSON documents: one after the other, or in an array. Functions that fail have printed a
- * line on stderr. */
-struct table_input {
-    const struct cli *cli;
-    const char *path;
-    int file;
-    uint64_t size, taken; /* bytes of the file, 0 if unknown; that were read */
-    bool is_sqlite;       /* it has no text */
-    /* Called before a read that may block. False: stop reading. */
-    bool (*waits)(void *context);
-    void *context;
-
-    struct table_buffer raw, text, document; /* not converted yet; UTF-8; the last one */
-    size_t at;                               /* in `text` */
-    uint64_t line, document_line;            /* of `at`; where the last document began */
-    iconv_t converter;
-    bool converts, has_ended, has_failed, follows_return;
-    enum { INPUT_OUTSIDE, INPUT_WANTS_ITEM, INPUT_WANTS_COMMA } place;
-};
-
-/* "-" is standard input. Call table_input_close in any case. */
-bool table_input_open(struct table_input *input, const struct cli *cli, const char *path);
-/* Returns the next document, valid until the next call. NULL: the end, or input->has_failed. */
-const char *table_input_next(struct table_input *input);
-/* Passes the next document, or its line if it is broken. False as NULL above. */
-bool table_input_pass(struct table_input *input);
-void table_input_close(struct table_input *input);
 
 /* ---- table_sqlite.c ---- */
 

@@ -29,6 +29,7 @@ struct import {
     uint64_t documents;     /* of that file */
     const char *omit;       /* what is left of --omit, behind `omitted` */
     struct range omitted;
+    const char *first;         /* the document that was read before the table was prepared */
     uint64_t passed, imported; /* documents that were sent or omitted; that were written */
     uint32_t in_flight;
     size_t bytes_in_flight;
@@ -134,10 +135,11 @@ static void item_end(struct item *item, const struct torc_table_result *result)
     } else {
         backup_bar_draw(&import->command->bar, 1, 1, 0);
         if (import->failures < SAID_MAX && item->line != 0)
-            cli_say(cli, "%s:%" PRIu64 ": %s", import->input.path, item->line, result->message);
-        else if (import->failures < SAID_MAX)
             cli_say(
-                cli, "%s: row %" PRIu64 ": %s", import->input.path, item->number, result->message);
+                cli, "%s:%" PRIu64 ": %s", import->input.file.path, item->line, result->message);
+        else if (import->failures < SAID_MAX)
+            cli_say(cli, "%s: row %" PRIu64 ": %s", import->input.file.path, item->number,
+                result->message);
         import->failed[import->failures++] = item->number;
         import->unknown += result->error == -TORC_EUNKNOWN;
         if (import->status != CLI_UNKNOWN)
@@ -200,8 +202,8 @@ static void wait_until(struct import *import, uint32_t in_flight, size_t bytes)
     while (import->in_flight > in_flight || import->bytes_in_flight > bytes) {
         torc_client_poll(import->command->client, 100000000);
         const struct table_input *input = &import->input;
-        const uint64_t all = input->is_sqlite ? import->documents : input->size;
-        const uint64_t done = input->is_sqlite ? import->passed : input->taken;
+        const uint64_t all = input->is_sqlite ? import->documents : input->file.size;
+        const uint64_t done = input->is_sqlite ? import->passed : input->file.taken;
         if (import->failures == 0)
             backup_bar_draw(&import->command->bar, all != 0 ? done : 0, all + 1, import->imported);
     }
@@ -234,16 +236,21 @@ static uint32_t slot_await(struct import *import, const char *text)
     return slot;
 }
 
-/* False: the input has ended or failed. */
-static bool document_send(struct import *import)
+/* Returns the next document that is not omitted. NULL: the input has ended or failed. */
+static const char *document_read(struct import *import)
 {
     struct table_input *input = &import->input;
-    const bool omits = is_omitted(import, import->passed + 1);
-    if (omits && !input->is_sqlite)
-        return table_input_pass(input);
-    const char *text = input->is_sqlite ? table_file_next(&import->file) : table_input_next(input);
-    if (text == NULL || omits)
-        return text != NULL;
+    for (; is_omitted(import, import->passed + 1); import->passed++)
+        if (is_interrupted != 0 ||
+            (input->is_sqlite ? table_file_next(&import->file) == NULL : !table_input_pass(input)))
+            return NULL;
+    return input->is_sqlite ? table_file_next(&import->file) : table_input_next(input);
+}
+
+/* False: the import must stop. */
+static bool document_send(struct import *import, const char *text)
+{
+    const struct table_input *input = &import->input;
     const uint32_t slot = slot_await(import, text);
     if (import->failures != 0)
         return false;
@@ -262,6 +269,31 @@ static bool document_send(struct import *import)
 }
 
 /* ---- the table ---- */
+
+/* Reads the first document, and checks it as an insert does. Removing the table after a refusal
+ * would not do, since another client may write to it by then. */
+static bool first_read(struct import *import)
+{
+    struct table_input *input = &import->input;
+    import->first = document_read(import);
+    if (import->first == NULL)
+        return !input->file.has_failed && !import->file.has_failed;
+    struct table_fault fault = {0};
+    struct table_buffer stored = {0};
+    json_t *document = table_document_read(import->first, &fault), *id = json_integer(1);
+    json_t *merged = table_document_merge(id, NULL, document);
+    table_json_put(&stored, merged);
+    if (stored.bytes > TORC_TABLE_DOCUMENT_BYTES_MAX)
+        table_fault_set(&fault, -TORC_ETOOBIG, "the document has more than %u bytes",
+            TORC_TABLE_DOCUMENT_BYTES_MAX);
+    table_buffer_free(&stored);
+    json_decref(merged);
+    json_decref(document);
+    json_decref(id);
+    return fault.error == 0 ||
+           text_file_fail(&input->file,
+               input->is_sqlite ? import->passed + 1 : input->document_line, "%s", fault.message);
+}
 
 /* Adds the indexes of an exported table to those of the options. */
 static void indexes_adopt(struct table_command *command, const json_t *exported)
@@ -305,6 +337,9 @@ static int table_prepare(struct table_command *command, const json_t *exported)
                                                               : CLI_NO;
     if (result.error != -TORC_ENOTFOUND)
         return CLI_FAIL(command->cli, table_exit_of(&result), "%s", result.message);
+    if (command->indexes > TORC_TABLE_INDEXES_MAX)
+        return CLI_FAIL(
+            command->cli, CLI_USAGE, "a table has at most %u indexes", TORC_TABLE_INDEXES_MAX);
     indexes_adopt(command, exported);
     int status = table_command_call(command, create, &result);
     if (status == CLI_DONE)
@@ -337,7 +372,7 @@ static int export_adopt(struct import *import, const json_t *exported)
 {
     const struct cli *cli = import->command->cli;
     if (json_is_true(json_object_get(exported, "incomplete")))
-        cli_say(cli, "%s is an incomplete export: its table was damaged", import->input.path);
+        cli_say(cli, "%s is an incomplete export: its table was damaged", import->input.file.path);
     import->highest = json_integer_value(json_object_get(exported, "last_id"));
     const int error = counter_raise(import);
     if (error != 0)
@@ -382,18 +417,19 @@ static void documents_import(struct import *import)
     const struct sigaction once = {.sa_handler = interrupt, .sa_flags = SA_RESETHAND};
     sigaction(SIGINT, &once, NULL);
     sigaction(SIGTERM, &once, NULL);
-    import->input.waits = input_waits;
-    import->input.context = import;
-    while (import->failures == 0 && is_interrupted == 0 && document_send(import)) {
+    import->input.file.waits = input_waits;
+    import->input.file.context = import;
+    for (const char *text = import->first; text != NULL && document_send(import, text);) {
         import->passed++;
         if (import->in_flight == WINDOW || import->bytes_in_flight > WINDOW_BYTES)
             wait_until(import, WINDOW / 2, WINDOW_BYTES / 2);
+        text = import->failures == 0 && is_interrupted == 0 ? document_read(import) : NULL;
     }
     wait_until(import, 0, 0);
     backup_bar_draw(&import->command->bar, 1, 1, 0);
     if (import->status == CLI_DONE && is_interrupted != 0)
         import->status = CLI_FAIL(import->command->cli, CLI_NO, "interrupted");
-    if (import->status == CLI_DONE && (import->input.has_failed || import->file.has_failed))
+    if (import->status == CLI_DONE && (import->input.file.has_failed || import->file.has_failed))
         import->status = CLI_NO;
     /* Inserts would pass the imported ids, too, but leave wide gaps. */
     if (import->status != CLI_UNKNOWN)
@@ -413,10 +449,16 @@ int table_run_import(struct table_command *command)
     if (*rest != 0)
         return CLI_FAIL(cli, CLI_USAGE, "--omit: expected rising ranges from 1, such as 1-500,502");
     json_t *exported = NULL;
-    import.status = table_input_open(&import.input, cli, command->argument[0]) ? CLI_DONE : CLI_NO;
+    import.status = table_input_open(&import.input, cli, command->argument[0], &command->input)
+                        ? CLI_DONE
+                        : CLI_NO;
     if (import.status == CLI_DONE && import.input.is_sqlite) {
         exported = table_file_open(&import.file, cli, command->argument[0], &import.documents);
         import.status = exported != NULL ? CLI_DONE : CLI_NO;
+    }
+    if (import.status == CLI_DONE && !first_read(&import)) {
+        import.status = CLI_NO;
+        report(&import);
     }
     if (import.status == CLI_DONE)
         import.status = table_prepare(command, exported);

@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The readers of torc table import get any file. The first byte selects options, and the second the
+ * documents to omit. Each document must be an object, and each failure must have a message. JSON
+ * that Jansson reads as one object must come back equal.
+ */
+#include <stdarg.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "engine/base/assert.h"
+#include "lib/table/document.h"
+#include "tools/cli/table/table_input.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static char message[1024];
+
+void cli_say(const struct cli *cli, const char *format, ...)
+{
+    va_list arguments;
+    (void)cli;
+    va_start(arguments, format);
+    vsnprintf(message, sizeof message, format, arguments);
+    va_end(arguments);
+}
+
+/* Returns an array of the documents. */
+static json_t *documents_read(
+    const char *path, const struct table_input_options *options, unsigned omits)
+{
+    struct table_input input;
+    json_t *documents = json_array();
+    *message = 0;
+    for (bool goes_on = table_input_open(&input, NULL, path, options) && !input.is_sqlite; goes_on;
+         omits >>= 1) {
+        const char *text = (omits & 1) == 0 ? table_input_next(&input) : NULL;
+        goes_on = (omits & 1) == 0 ? text != NULL : table_input_pass(&input);
+        if (text == NULL)
+            continue;
+        json_t *document = json_loads(text, TABLE_JSON_FLAGS, NULL);
+        TORC_ASSERT(json_is_object(document));
+        json_array_append_new(documents, document);
+    }
+    TORC_ASSERT(!input.file.has_failed || *message != 0);
+    table_input_close(&input);
+    return documents;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    static const struct table_input_options options[] = {{.format = TABLE_FORMAT_JSON}, {0},
+        {.format = TABLE_FORMAT_MONGO, .rename_id = "a"}, {.array = "a"}, {.array = "a.b"},
+        {.format = TABLE_FORMAT_CSV}, {.separator = ';', .decimal = ',', .header = TABLE_NO_HEADER},
+        {.encoding = "latin1", .header = 2}};
+    char path[32];
+    if (size < 2)
+        return 0;
+    const int file = memfd_create("input", 0);
+    const ssize_t written = write(file, data + 2, size - 2);
+    TORC_ASSERT(written == (ssize_t)size - 2);
+    snprintf(path, sizeof path, "/proc/self/fd/%d", file);
+    json_decref(documents_read(path, &options[data[0] % CLI_COUNT(options)], data[1]));
+
+    json_t *whole = json_loadb((const char *)data + 2, size - 2, TABLE_JSON_FLAGS, NULL);
+    if (json_is_object(whole) && memchr(data + 2, 0, size - 2) == NULL) {
+        json_t *documents = documents_read(path, &options[0], 0);
+        TORC_ASSERT(
+            json_array_size(documents) == 1 && json_equal(json_array_get(documents, 0), whole));
+        json_decref(documents);
+    }
+    json_decref(whole);
+    close(file);
+    return 0;
+}

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Gives each column of CSV one type, from all its cells. So 98765 is a text in a column with 01234.
+ */
+#ifndef CLI_TABLE_CSV_COLUMNS_H
+#define CLI_TABLE_CSV_COLUMNS_H
+
+#include "tools/cli/table/table_input.h"
+
+/* What a cell is, if one character is the decimal mark. */
+enum csv_kind {
+    CSV_WHOLE,     /* 12 */
+    CSV_FRACTION,  /* 1.5 */
+    CSV_AMBIGUOUS, /* 1.234, where the mark may separate thousands */
+    CSV_GROUPED,   /* 1,234.5 */
+    CSV_CODE,      /* 007, +49 */
+    CSV_INEXACT,   /* it has too many digits */
+    CSV_BOOLEAN,
+    CSV_WORD,
+    CSV_KINDS
+};
+
+/* Begin with all bytes 0. */
+struct csv_column {
+    const char *name;
+    uint64_t cells; /* that were counted */
+    enum { CSV_UNDECIDED, CSV_TEXTS, CSV_BOOLEANS, CSV_NUMBERS } type;
+
+    /* Private. */
+    char decimal;
+    struct csv_tally {
+        uint64_t count, line; /* of the first */
+        char example[32];
+    } point[CSV_KINDS], comma[CSV_KINDS]; /* with each decimal mark */
+};
+
+/* Cells are those of csv_rows_cell, and not empty. */
+bool csv_is_number(struct torc_bytes cell);
+void csv_column_count(struct csv_column *column, struct torc_bytes cell, uint64_t line);
+/* Decides the types after all cells were counted. `decimal` may be 0. False: the file has failed.
+ */
+bool csv_columns_decide(
+    struct csv_column *columns, size_t count, struct text_file *file, char separator, char decimal);
+/* Returns a new value. NULL: the cell does not have the column's type, or memory is short. */
+json_t *csv_column_value(const struct csv_column *column, struct torc_bytes cell);
+
+#endif

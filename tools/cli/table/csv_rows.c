@@ -1,0 +1,241 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "tools/cli/table/csv_rows.h"
+
+#include "drivers/config/printable.h"
+
+#define ROW_BYTES_MAX (2 * (size_t)TORC_TABLE_DOCUMENT_BYTES_MAX)
+#define SAMPLE_ROWS   200u
+_Static_assert(3 * ROW_BYTES_MAX < TEXT_FILE_REWIND_MAX, "a sample is read again");
+
+/* ---- rows ---- */
+
+static void cell_end(void *text, size_t bytes, void *context)
+{
+    struct csv_rows *rows = context;
+    if (++rows->cells > CSV_COLUMNS_MAX)
+        return;
+    table_buffer_add(&rows->text, text, bytes);
+    table_buffer_add(&rows->text, "", 1);
+    rows->start[rows->cells] = (uint32_t)rows->text.bytes;
+    rows->filled += bytes != 0;
+    rows->width = bytes != 0 ? rows->cells : rows->width;
+}
+
+static void row_end(int terminator, void *context)
+{
+    (void)terminator;
+    ((struct csv_rows *)context)->is_complete = true;
+}
+
+static void parser_begin(struct csv_rows *rows, char separator)
+{
+    csv_free(&rows->parser);
+    csv_init(&rows->parser, CSV_STRICT | CSV_REPALL_NL);
+    csv_set_blk_size(&rows->parser, 65536);
+    csv_set_delim(&rows->parser, (unsigned char)separator);
+    rows->separator = separator;
+}
+
+/* Is strict only within quotes, where a wrong quote would join rows. So 5" is a cell. */
+static bool parse(struct csv_rows *rows, const char *text, size_t bytes)
+{
+    struct csv_parser *parser = &rows->parser;
+    for (size_t at = 0;;) {
+        at += csv_parse(parser, text + at, bytes - at, cell_end, row_end, rows);
+        if (at == bytes || csv_error(parser) != CSV_EPARSE || parser->quoted)
+            return at == bytes;
+        csv_set_opts(parser, CSV_REPALL_NL);
+        at += csv_parse(parser, text + at, 1, cell_end, row_end, rows);
+        csv_set_opts(parser, CSV_STRICT | CSV_REPALL_NL);
+    }
+}
+
+/* Reads a row, which may be empty. Returns what is wrong with it, or NULL. */
+static const char *row_read(struct csv_rows *rows)
+{
+    rows->line = rows->file->at.line;
+    rows->cells = rows->filled = rows->width = rows->text.bytes = 0;
+    rows->is_complete = false;
+    for (size_t bytes = 0; !rows->is_complete;) {
+        const struct torc_bytes line = text_file_peek_line(rows->file, ROW_BYTES_MAX);
+        bytes += line.bytes;
+        if (bytes > ROW_BYTES_MAX)
+            return "has more than 1 MiB, or a quote that is not closed";
+        if (!parse(rows, line.data, line.bytes))
+            return csv_error(&rows->parser) == CSV_EPARSE
+                       ? "has text behind a closing quote; write a quote within quotes as \"\", or "
+                         "name the --separator"
+                       : "does not fit into memory";
+        if (line.bytes == 0 && (!parse(rows, "\n", 1) || !rows->is_complete))
+            return "has a quote that is not closed; the file may be cut off";
+        text_file_pass(rows->file, line.bytes);
+    }
+    if (rows->cells > CSV_COLUMNS_MAX)
+        return "has more than 16384 cells";
+    return rows->text.failed ? "does not fit into memory" : NULL;
+}
+
+static bool is_utf8(const struct table_buffer *text)
+{
+    size_t length = 1;
+    uint32_t code;
+    for (size_t at = 0; at < text->bytes && length != 0; at += length)
+        length =
+            text->data[at] < 0x80 ? 1 : printable_decode(text->data + at, text->bytes - at, &code);
+    return length != 0;
+}
+
+bool csv_rows_next(struct csv_rows *rows)
+{
+    while (text_file_peek(rows->file, 1).bytes != 0) {
+        const char *fault = row_read(rows);
+        if (fault == NULL && !is_utf8(&rows->text))
+            fault = "is in an unknown encoding; name it, as in --encoding windows-1252";
+        if (fault != NULL)
+            return text_file_fail(rows->file, rows->line, "the row of CSV %s", fault);
+        if (rows->filled != 0)
+            return !rows->file->has_failed;
+    }
+    return false;
+}
+
+struct torc_bytes csv_rows_cell(const struct csv_rows *rows, size_t index)
+{
+    if (index >= rows->cells)
+        return (struct torc_bytes){"", 0};
+    return (struct torc_bytes){
+        rows->text.data + rows->start[index], rows->start[index + 1] - rows->start[index] - 1};
+}
+
+/* ---- the layout ---- */
+
+/* The first rows that are not empty, as one separator divides them. */
+struct sample {
+    char separator;
+    size_t rows;
+    struct {
+        uint64_t line;
+        size_t cells, filled, width;
+    } row[SAMPLE_ROWS];
+    size_t cells, votes; /* the most frequent number of cells above 1; the rows that have it */
+};
+
+static struct sample sample_take(struct csv_rows *rows, char separator)
+{
+    struct text_file *file = rows->file;
+    struct sample sample = {.separator = separator};
+    const uint64_t end = file->at.offset + ROW_BYTES_MAX;
+    parser_begin(rows, separator);
+    text_file_mark(file);
+    while (sample.rows < SAMPLE_ROWS && file->at.offset < end &&
+           text_file_peek(file, 1).bytes != 0 && row_read(rows) == NULL) {
+        if (rows->filled == 0)
+            continue;
+        sample.row[sample.rows].line = rows->line;
+        sample.row[sample.rows].cells = rows->cells;
+        sample.row[sample.rows].filled = rows->filled;
+        sample.row[sample.rows++].width = rows->width;
+        size_t votes = 0;
+        for (size_t i = 0; i < sample.rows; i++)
+            votes += sample.row[i].cells == rows->cells;
+        if (rows->cells > 1 && votes > sample.votes) {
+            sample.cells = rows->cells;
+            sample.votes = votes;
+        }
+    }
+    text_file_rewind(file);
+    size_t undivided = 0; /* rows below the first divided one */
+    for (size_t i = 0, divided = 0; i < sample.rows; i++) {
+        divided += sample.row[i].cells > 1;
+        undivided += divided != 0 && sample.row[i].cells == 1;
+    }
+    /* Then it is a character in some cells of the only column. */
+    if (sample.row[0].cells == 1 && (sample.votes == 1 || undivided >= sample.votes))
+        sample.cells = sample.votes = 0;
+    return sample;
+}
+
+/* Takes the separator that gives the most rows one number of cells. */
+static bool separator_choose(struct csv_rows *rows, struct sample *best)
+{
+    char rival = 0;
+    *best = sample_take(rows, ',');
+    for (const char *separator = ";\t|"; *separator != 0; separator++) {
+        const struct sample sample = sample_take(rows, *separator);
+        if (sample.votes > best->votes) {
+            *best = sample;
+            rival = 0;
+        } else if (sample.votes == best->votes && sample.votes != 0) {
+            rival = *separator;
+        }
+    }
+    return rival == 0 || text_file_fail(rows->file, rows->file->at.line,
+                             "both '%c' and '%c' may separate the cells of this CSV; name one with "
+                             "--separator",
+                             best->separator, rival);
+}
+
+/* Returns the first row that is no title. A title fills at most half of the columns, or ends
+ * before the last one and has an empty line below it. */
+static size_t header_find(const struct sample *sample)
+{
+    size_t columns = 0;
+    for (size_t i = 0; i < sample->rows; i++)
+        if (sample->row[i].cells == sample->cells && sample->row[i].filled > columns)
+            columns = sample->row[i].filled;
+    for (size_t i = 0; i < sample->rows; i++) {
+        const bool is_apart =
+            i + 1 < sample->rows && sample->row[i + 1].line > sample->row[i].line + 1;
+        if (is_apart && sample->row[i].width < columns)
+            continue;
+        if (2 * sample->row[i].filled > columns ||
+            (sample->cells == 2 && sample->row[i].width == 2)) /* the first may have no name */
+            return i;
+    }
+    return 0;
+}
+
+/* Passes a line such as "sep=;", which Excel reads. Returns its separator, or 0. */
+static char declaration_take(struct text_file *file)
+{
+    const struct torc_bytes line = text_file_peek_line(file, 8);
+    if (line.bytes != 6 || memcmp(line.data, "sep=", 4) != 0)
+        return 0;
+    text_file_pass(file, line.bytes);
+    return ((const char *)line.data)[4];
+}
+
+bool csv_rows_open(
+    struct csv_rows *rows, struct text_file *file, const struct table_input_options *options)
+{
+    struct sample sample;
+    char separator = declaration_take(file);
+    if (options->separator != 0)
+        separator = options->separator;
+    rows->file = file;
+    if (options->header != TABLE_NO_HEADER)
+        text_file_pass_to(file, options->header);
+    if (separator != 0)
+        sample = sample_take(rows, separator);
+    else if (!separator_choose(rows, &sample))
+        return false;
+    if (sample.votes == 0 && options->format != TABLE_FORMAT_CSV)
+        return text_file_fail(file, file->at.line,
+            "expected a JSON object, or CSV with several columns; name its --separator, or read "
+            "one column with --format csv");
+    const size_t header = options->header == 0 ? header_find(&sample) : 0;
+    if (header != 0) {
+        text_file_pass_to(file, sample.row[header].line);
+        text_file_warn(file, file->at.line,
+            "this line is taken for the header, and those above are left out; --header LINE names "
+            "another");
+    }
+    parser_begin(rows, sample.separator);
+    return !file->has_failed;
+}
+
+void csv_rows_close(struct csv_rows *rows)
+{
+    csv_free(&rows->parser);
+    table_buffer_free(&rows->text);
+}

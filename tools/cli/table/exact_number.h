@@ -1,0 +1,10 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#ifndef CLI_TABLE_EXACT_NUMBER_H
+#define CLI_TABLE_EXACT_NUMBER_H
+
+#include <jansson.h>
+
+/* Returns a new number for a text in JSON's syntax. NULL: it is none, or a digit would be lost. */
+json_t *exact_number(const char *text);
+
+#endif

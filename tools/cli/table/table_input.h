@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Documents from a file of any size. A function that fails has printed a line on stderr, and has
+ * set file.has_failed.
+ *
+ *   table_input.c   tells the format              csv_rows.c      rows, the separator, the header
+ *   json_reader.c   finds the documents in JSON   csv_columns.c   the types of columns
+ *   mongo_types.c   MongoDB's Extended JSON       csv_reader.c    rows as documents
+ */
+#ifndef CLI_TABLE_TABLE_INPUT_H
+#define CLI_TABLE_TABLE_INPUT_H
+
+#include "tools/cli/text_file.h"
+
+enum table_format { TABLE_FORMAT_ANY, TABLE_FORMAT_JSON, TABLE_FORMAT_MONGO, TABLE_FORMAT_CSV };
+
+#define TABLE_NO_HEADER UINT64_MAX
+
+/* The options of torc table import with these names. 0: not given. */
+struct table_input_options {
+    enum table_format format;
+    const char *encoding, *array, *rename_id;
+    char separator, decimal;
+    uint64_t header;     /* a line, or TABLE_NO_HEADER */
+    json_t *text, *null; /* objects whose keys are the options' values */
+};
+
+struct table_input {
+    struct text_file file;
+    bool is_sqlite;         /* it has no text */
+    uint64_t document_line; /* where the last document began */
+
+    /* Private. */
+    struct table_input_options options;
+    struct json_reader *json;
+    struct csv_reader *csv;
+    struct table_buffer document;
+    bool has_begun, has_warned;
+};
+
+/* "-" is standard input. CSV is read to its end. Call table_input_close in any case. */
+bool table_input_open(struct table_input *input, const struct cli *cli, const char *path,
+    const struct table_input_options *options);
+/* Returns the next document, valid until the next call. NULL: the end, or a failure. */
+const char *table_input_next(struct table_input *input);
+/* Passes the next document, or its line if it is broken. False as NULL above. */
+bool table_input_pass(struct table_input *input);
+void table_input_close(struct table_input *input);
+
+#endif
