@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "engine/wire/eras.h"
 #include "engine/wire/wire.h"
 
 /* A command has `bytes`, and `each` more for every unit of its head's count. */
@@ -40,6 +41,7 @@ static const struct layout {
     [COMMAND_QUOTA] = {.bytes = sizeof(struct command_quota)},
     [COMMAND_QUOTAS] = {sizeof(struct command_quotas), sizeof(struct command_own_quota), 1,
         COMMAND_QUOTAS_MAX},
+    [COMMAND_ERA] = {.bytes = sizeof(struct command_era)},
     [COMMAND_MEMBERS] = {.bytes = sizeof(struct command_members)},
     [COMMAND_REVISION] = {.bytes = sizeof(struct command_revision)},
     [COMMAND_SESSIONS] = {.bytes = sizeof(struct command_sessions)},
@@ -188,6 +190,8 @@ bool command_sound(const void *bytes, size_t count)
         return members_sound(bytes);
     case COMMAND_REVISION:
         return ((const struct command_revision *)bytes)->reserved == 0;
+    case COMMAND_ERA:
+        return ((const struct command_era *)bytes)->reached <= WIRE_ERA_REPORTED_MAX;
     case COMMAND_ISOLATE:
         return ((const struct command_isolate *)bytes)->on <= 1;
     case COMMAND_REASON:
@@ -237,6 +241,8 @@ uint16_t command_level(const void *command)
         return LEVEL_ADDRESSES;
     case COMMAND_CLOCK:
         return LEVEL_TIME_OFFSET;
+    case COMMAND_ERA:
+        return LEVEL_0_3;
     case COMMAND_MEMBERS:
     case COMMAND_REVISION:
     case COMMAND_QUOTAS:

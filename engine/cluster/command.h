@@ -54,6 +54,7 @@ enum command_type {
     COMMAND_SETTINGS = 30, /* a class changes its replicas, durability or on_loss */
     COMMAND_LOCATE = 31,   /* as MOVE, with IPv6 addresses and racks */
     COMMAND_DIVIDE = 36,   /* a class is to have more partitions, or one division goes on */
+    COMMAND_ERA = 44,      /* the versions of a partition have reached another era */
 };
 
 struct COMMAND_PACKED command_head {
@@ -310,6 +311,12 @@ struct COMMAND_PACKED command_members {
     uint8_t reserved[6];
 };
 static_assert(sizeof(struct command_members) == 16, "members");
+
+struct COMMAND_PACKED command_era {
+    struct command_head head;
+    uint64_t reached; /* up to WIRE_ERA_REPORTED_MAX */
+};
+static_assert(sizeof(struct command_era) == 16, "era");
 
 struct COMMAND_PACKED command_revision {
     struct command_head head;

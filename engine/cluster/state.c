@@ -123,6 +123,14 @@ static void tune_apply(
     state->class[0].min_members = tune->min_members;
 }
 
+/* It changes no chain, so the epoch stays. */
+static void clock_apply(
+    struct state *state, const struct command_clock *clock, struct state_result *result)
+{
+    result->changed = state->day_offset_ms != clock->day_offset_ms;
+    state->day_offset_ms = clock->day_offset_ms;
+}
+
 /* ---- apply ---- */
 
 static void dispatch_limit(struct state *state, const void *command, struct state_result *result)
@@ -140,6 +148,9 @@ static void dispatch_limit(struct state *state, const void *command, struct stat
     case COMMAND_MEMBERS:
         state_apply_members(state, command, result);
         break;
+    case COMMAND_ERA:
+        state_apply_era(state, command, result);
+        break;
     default:
         TORC_ASSERT(false);
     }
@@ -147,7 +158,6 @@ static void dispatch_limit(struct state *state, const void *command, struct stat
 
 static void dispatch(struct state *state, const void *command, struct state_result *result)
 {
-    const struct command_clock *clock = command;
     switch ((enum command_type)command_type(command)) {
     case COMMAND_FORM:
         form_apply(state, command, result);
@@ -176,9 +186,8 @@ static void dispatch(struct state *state, const void *command, struct state_resu
     case COMMAND_LEVEL:
         state_apply_level(state, command, result);
         break;
-    case COMMAND_CLOCK: /* it changes no chain, so the epoch stays */
-        result->changed = state->day_offset_ms != clock->day_offset_ms;
-        state->day_offset_ms = clock->day_offset_ms;
+    case COMMAND_CLOCK:
+        clock_apply(state, command, result);
         break;
     case COMMAND_CLAIM:
         state_apply_claim(state, command, result);
@@ -195,6 +204,7 @@ static void dispatch(struct state *state, const void *command, struct state_resu
     case COMMAND_CLASS:
         state_apply_class(state, command, result);
         break;
+    case COMMAND_ERA:
     case COMMAND_QUOTA:
     case COMMAND_QUOTAS:
     case COMMAND_SESSIONS:
@@ -243,6 +253,8 @@ void state_apply(
     }
     const uint16_t level = state->level;
     dispatch(state, command, result);
+    if (result->gives_up)
+        result->ring |= state_begin_era(state, 0);
     state->epoch += result->ring;
     result->changed |= result->ring;
     state->changes += result->changed;

@@ -112,6 +112,12 @@ struct COMMAND_PACKED state_transfers {
     uint64_t bandwidth;
 };
 
+/* See engine/wire/eras.h. Both are 0 below level 3. */
+struct COMMAND_PACKED state_eras {
+    uint32_t lowest;  /* in which a head may give out a version */
+    uint32_t reached; /* the highest that any partition is known to have reached */
+};
+
 struct state {
     uint64_t cluster, config_hash; /* these four are as the cluster was formed */
     uint16_t members_max;
@@ -140,6 +146,7 @@ struct state {
         sessions_max; /* that every member that is up has memory for in a vnode; 0: not known */
     uint64_t settings_epoch; /* in which a class last entered a stage (rule 17); 0: none has */
     struct state_division division;
+    struct state_eras eras;
     int64_t day_offset_ms;         /* the time of day minus the cluster time (rule 14) */
     struct account_table accounts; /* with memory for ACCOUNTS_MAX rows */
     uint16_t account_last;         /* id of the account that was added last */
@@ -152,6 +159,7 @@ struct state_result {
     uint16_t status; /* enum torc_status: OK, INVALID, FULL, NOT_FOUND, MISMATCH */
     bool changed;    /* something */
     bool ring;       /* the ring: the epoch grew */
+    bool gives_up;   /* the data of a chain, or a part of it */
     bool too_large;  /* it was refused only because this node lacks memory for more partitions */
     uint32_t lost_count;
     uint32_t lost[STATE_LOST]; /* partitions that would be lost, the first of lost_count */

@@ -59,8 +59,15 @@ static void chain_drop(struct state *state, uint32_t partition)
     chain->joined = 0;
 }
 
+/* Lets the chain continue without the data that it waits for. */
+static void chain_give_up(struct state_chain *chain, struct state_result *result)
+{
+    chain->flags |= STATE_CHAIN_RESET;
+    result->gives_up = result->changed = true;
+}
+
 /* Takes all members out. The chain remembers its head as the member that had its data. */
-static void chain_lose(struct state *state, uint32_t partition)
+static void chain_lose(struct state *state, uint32_t partition, struct state_result *result)
 {
     struct state_chain *chain = &state->chain[partition];
     TORC_ASSERT(chain->length > 0);
@@ -71,7 +78,7 @@ static void chain_lose(struct state *state, uint32_t partition)
     chain->flags &= (uint8_t)~STATE_CHAIN_SHORT;
 
     if (state_class_of(state, partition)->on_loss == RING_ON_LOSS_EMPTY)
-        chain->flags |= STATE_CHAIN_RESET;
+        chain_give_up(chain, result);
 }
 
 /* ---- members come and go ---- */
@@ -98,7 +105,7 @@ void state_strip(struct state *state, uint16_t slot, bool disk, struct state_res
             state_replicas(state, p)[position].worker = 0; /* it may have fewer workers now */
             chain->leaver = 0;
         } else if (position >= 0 && chain->length == 1) {
-            chain_lose(state, p);
+            chain_lose(state, p, result);
         } else if (position >= 0) {
             chain_cut(state, p, position);
             if (needs_log) /* the others may have kept theirs */
@@ -134,7 +141,7 @@ void state_settle(struct state *state, struct state_result *result)
                     chain_cut(state, p, i);
             chain->flags &= (uint8_t) ~(STATE_CHAIN_SHORT | STATE_CHAIN_RESET);
         } else if (chain->length > 0 && state_class_of(state, p)->on_loss == RING_ON_LOSS_EMPTY) {
-            chain_lose(state, p); /* with on_loss `wait`, the chain waits as it is */
+            chain_lose(state, p, result); /* with on_loss `wait`, the chain waits as it is */
         }
         if (chain->length + chain->joined != before)
             state_touch(state, p, result);
@@ -277,11 +284,10 @@ void state_apply_reset(
             continue;
         }
         if (chain->length > 0 && !halted_up(state, p)) { /* else the best log there is counts */
-            chain_lose(state, p);
+            chain_lose(state, p, result);
             state_touch(state, p, result);
         }
-        chain->flags |= STATE_CHAIN_RESET;
-        result->changed = true;
+        chain_give_up(chain, result);
         if (result->lost_count < STATE_LOST)
             result->lost[result->lost_count] = state_name_of(state, p);
         result->lost_count++;

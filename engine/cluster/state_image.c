@@ -99,6 +99,7 @@ static struct image_head head_of(const struct state *state)
         .sessions_max = state->sessions_max,
         .form = form_of(state),
         .division = state->division,
+        .eras = state->eras,
         .has_accounts = version_of(state) == IMAGE_LONG && state->accounts.changes != 0};
 }
 

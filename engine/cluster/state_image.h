@@ -40,7 +40,8 @@ struct COMMAND_PACKED image_head {
     uint8_t has_accounts;
     uint16_t sessions_max;
     struct state_division division;
-    uint8_t unused[29];
+    struct state_eras eras;
+    uint8_t unused[21];
     uint64_t settings_epoch;
 };
 

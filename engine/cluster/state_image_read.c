@@ -8,6 +8,7 @@
 #include <xxhash.h>
 
 #include "engine/cluster/state_image.h"
+#include "engine/wire/eras.h"
 #include "engine/wire/wire.h"
 
 /* An image, and where its parts are. */
@@ -51,8 +52,10 @@ static bool counts_sound(const struct image_head *head)
     return head->version >= IMAGE_VERSION && head->version <= IMAGE_LONG &&
            (head->level >= IMAGE_LONG_LEVEL ? head->version == IMAGE_LONG
                                             : head->version != IMAGE_LONG || head->claimed == 0) &&
-           head->has_accounts <= 1 && head->classes >= 1 && head->classes <= RING_CLASSES_MAX &&
-           head->buckets >= 1 && head->buckets <= RING_BUCKETS_MAX && head->level <= LEVEL_MAX;
+           head->has_accounts <= 1 && head->eras.lowest <= head->eras.reached &&
+           head->eras.reached <= (head->level >= LEVEL_0_3 ? WIRE_ERA_MAX : 0) &&
+           head->classes >= 1 && head->classes <= RING_CLASSES_MAX && head->buckets >= 1 &&
+           head->buckets <= RING_BUCKETS_MAX && head->level <= LEVEL_MAX;
 }
 
 /* False if the record has something that only a later release knows, and would act on. */
@@ -307,6 +310,7 @@ bool state_image_read(struct state *state, const uint8_t *bytes, size_t count)
     state->claimed = head->claimed != 0;
     state->level = head->level;
     state->sessions_max = head->sessions_max;
+    state->eras = head->eras;
     state->slots = head->slots;
     state->epoch = head->epoch;
     state->changes = head->changes;

@@ -77,6 +77,11 @@ void state_apply_quotas(
     struct state *state, const struct command_quotas *command, struct state_result *result);
 void state_apply_sessions(
     struct state *state, const struct command_sessions *command, struct state_result *result);
+void state_apply_era(
+    struct state *state, const struct command_era *command, struct state_result *result);
+/* V2: moves all partitions behind the highest era, and `skipped` more. True: the ring has changed.
+ */
+bool state_begin_era(struct state *state, uint32_t skipped);
 void state_apply_level(
     struct state *state, const struct command_raise *command, struct state_result *result);
 void state_apply_divide(

@@ -6,6 +6,7 @@
  */
 #include "engine/base/mutant.h"
 #include "engine/cluster/state_internal.h"
+#include "engine/wire/eras.h"
 
 #define SKIPPED_IDS     256u /* of buckets, and of accounts, for each forced election */
 #define SKIPPED_CHANGES 65536u
@@ -29,6 +30,8 @@ void state_recover(struct state *state, uint32_t recoveries, const bool *is_lost
     if (!MUTANT(recovery_keeps_ids))
         skip_ids(state, recoveries - before);
     state->epoch = MUTANT(recovery_keeps_epoch) ? state->epoch + 1 : wire_epoch_first(recoveries);
+    if (!MUTANT(recovery_keeps_versions))
+        (void)state_begin_era(state, (recoveries - before) * WIRE_ERAS_PER_RECOVERY);
     state->changes++;
     for (uint32_t p = 0; p < state->places; p++)
         state->chain[p].epoch = state->epoch;

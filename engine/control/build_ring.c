@@ -85,6 +85,7 @@ struct ring *build_ring(struct membership *m, void *memory)
         m->ring.chain[p] = ring_chain_of(state, p);
     struct ring *ring = ring_build_chains(&spec, m->ring.chain, memory, &why);
     TORC_ASSERT(ring != NULL && ring->epoch == state->epoch && ring->partitions == state->places);
+    ring->era = state->eras.lowest;
     ring->generation = history_generation(m);
     m->counters.rings_skipped += state->epoch - m->ring.published - 1;
     m->ring.published = state->epoch;

@@ -163,6 +163,9 @@ static void report(struct membership *m, const struct peer *leader)
                                       .chain_epoch = m->state.settings_epoch});
     for (uint32_t w = 0; w < m->control->shared->workers; w++) {
         const struct shared_worker *worker = &m->control->shared->worker[w];
+        const uint32_t era = (uint32_t)__atomic_load_n(&worker->era, __ATOMIC_RELAXED);
+        if (era > m->state.eras.reached && m->state.level >= LEVEL_0_3)
+            reporting_add(&reporting, &(struct wire_fact){.what = WIRE_FACT_ERA, .partition = era});
         for (uint32_t i = 0; i < worker->report_count; i++)
             report_vnode(&reporting, &worker->report[i]);
     }

@@ -14,6 +14,7 @@
 #include "engine/replication/operations/divide.h"
 #include "engine/replication/send/datagram.h"
 #include "engine/services/table.h"
+#include "engine/wire/eras.h"
 
 #define ADOPT_GLANCE 64u /* chains that are compared at once: most rings change few */
 
@@ -425,6 +426,7 @@ void worker_adopt(struct worker *worker, const struct ring *ring)
     TORC_ASSERT(ring->epoch >= worker->epoch);
     adopt_members(worker, ring);
     adopt_chains(worker, ring);
+    vnode_raise_follow_ring(&worker->vnodes);
     /* A chain gets a leaver without a new epoch. Reading each vnode for this would take long. */
     for (uint32_t p = 0; p < ring->partitions; p++) {
         if (TORC_LIKELY(ring->leaver[p] == 0))
@@ -505,6 +507,16 @@ static bool report_memory(struct worker *worker, uint32_t vnode, const struct to
     return is_head && is_news;
 }
 
+/* V1 */
+static void report_era(struct shared_worker *side, const struct chain *chain)
+{
+    const uint64_t era = (chain->applied + chain->ahead) / WIRE_ERA_VERSIONS;
+    if (TORC_LIKELY(era <= side->era) || era > WIRE_ERA_REPORTED_MAX || MUTANT(era_unreported))
+        return;
+    __atomic_store_n(&side->era, era, __ATOMIC_RELAXED);
+    __atomic_store_n(&side->reports, side->reports + 1, __ATOMIC_RELEASE);
+}
+
 static void adopt_report(void *context, uint32_t vnode)
 {
     struct worker *worker = context;
@@ -551,6 +563,7 @@ static void adopt_report(void *context, uint32_t vnode)
     __atomic_store_n(&report->bytes, usage.bytes, __ATOMIC_RELAXED);
     __atomic_store_n(&report->quota, usage.quota, __ATOMIC_RELAXED);
     __atomic_store_n(&report->chain_epoch, now.chain_epoch, __ATOMIC_RELEASE);
+    report_era(worker->side, chain);
     if (asks)
         __atomic_store_n(&worker->side->usage_news, worker->side->usage_news + 1, __ATOMIC_RELEASE);
     if (news && (now.caught_up | now.gave_up | now.cleared | now.differs) != 0)

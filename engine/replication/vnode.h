@@ -248,6 +248,7 @@ struct vnode_set {
     struct vnode_burst burst;
     bool accepted[UINT8_MAX + 1]; /* by operation: class 0 accepts it with argument 0 */
     uint64_t *limits; /* [vnodes] argument of the last LIMITS entry applied; 0: none yet */
+    uint32_t era;     /* of the ring, when all vnodes were last compared with it */
     uint64_t *raised; /* [vnodes] number of the entry that raised chain.ahead; 0: none did */
     struct wire_time_base *time_base;        /* [vnodes] */
     uint64_t first_blocks[RING_CLASSES_MAX]; /* quota of a vnode of each class until then */
@@ -536,6 +537,9 @@ bool vnode_asks_to_leave(const struct vnode_set *set, uint32_t vnode);
 
 /* Checks `count` vnodes for idle sessions, stuck chains and the like. Call it now and then. */
 void vnode_scan(struct vnode_set *set, uint32_t count);
+
+/* Call after a ring was adopted. In a new era, heads take no write before their RAISE entry. */
+void vnode_raise_follow_ring(struct vnode_set *set);
 
 /* ---- answers ---- */
 

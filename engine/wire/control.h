@@ -146,7 +146,8 @@ enum wire_fact_what {
     WIRE_FACT_USAGE = 9,     /* from the head: what the vnode uses and needs (wire_usage) */
     WIRE_FACT_PLACES = 10,   /* the sender has memory for `partition` partitions of all classes */
     WIRE_FACT_PREPARED =
-        12, /* the sender obeys the stage of settings that began in `chain_epoch` */
+        12,             /* the sender obeys the stage of settings that began in `chain_epoch` */
+    WIRE_FACT_ERA = 20, /* a vnode of the sender has reached the era `partition` (eras.h) */
 };
 /* Why a recovered log may lack acknowledged entries: bits of wire_fact.suspect. */
 enum wire_kept_suspect {

@@ -9,6 +9,7 @@
 
 #include "engine/base/assert.h"
 #include "engine/wire/check.h"
+#include "engine/wire/eras.h"
 #include "engine/wire/fragments.h"
 
 static bool is_zero(const uint8_t *bytes, size_t count)
@@ -171,6 +172,9 @@ static bool fact_sound(const struct wire_fact *fact)
         return fact->suspect <= 1;
     if (fact->what == WIRE_FACT_CLEARED)
         return fact->suspect == 0 && fact->worker != 0;
+    if (fact->what == WIRE_FACT_ERA)
+        return fact->partition <= WIRE_ERA_REPORTED_MAX &&
+               (fact->suspect | fact->worker | fact->chain_epoch) == 0;
     if (fact->what == WIRE_FACT_PREPARED)
         return fact->partition == 0 && fact->suspect == 0 && fact->worker == 0;
     if (fact->what == WIRE_FACT_DIVIDED || fact->what == WIRE_FACT_PLACES)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "engine/wire/operations.h"
 
+#include "engine/wire/eras.h"
 #include "engine/wire/level.h"
 #include "engine/wire/wire.h"
 
@@ -47,7 +48,8 @@ static bool clock_is_sound(const struct wire_request *request)
 
 static bool raise_is_sound(const struct wire_request *request)
 {
-    return has_no_session(request) && request->argument != 0 && request->argument <= UINT32_MAX &&
+    return has_no_session(request) && request->argument != 0 &&
+           request->argument >> WIRE_RAISE_ERA_SHIFT <= WIRE_ERA_MAX &&
            (uint16_t)request->argument <= WIRE_RECOVERIES_MAX;
 }
 

@@ -273,7 +273,8 @@ static void packets_from_before_a_restart_are_dropped(void **state)
     for (unsigned id = 1; id <= 3; id++)
         world_start(world, id);
     assert_true(world_serving(world, 1000 * MS));
-    world_run(world, 10 * MS);
+    world_run(world, 100 * MS); /* all chains have their RAISE entry */
+    const uint64_t received = WORLD_COUNTER(world, 2, entries_received);
     world_story(world, false);
     tale_deliver(world, &forward);
     tale_deliver(world, &write);
@@ -282,7 +283,7 @@ static void packets_from_before_a_restart_are_dropped(void **state)
                    "[     0] c0 > 1  write p0 put k3 r2\n"
                    "[     5] 1 > c0  reply p0 r2 WRONG_EPOCH\n");
     assert_int_equal(WORLD_COUNTER(world, 2, drop_stale_sender), 1);
-    assert_int_equal(WORLD_COUNTER(world, 2, entries_received), 0);
+    assert_int_equal(WORLD_COUNTER(world, 2, entries_received), received);
     assert_int_equal(WORLD_COUNTER(world, 1, drop_stale_receiver), 1);
     world_destroy(world);
 }

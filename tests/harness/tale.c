@@ -34,7 +34,11 @@ struct hand tale_hand(struct world *world, unsigned client, char key[16])
 {
     struct hand hand = hand_new(world, client);
     hand_key(world, 0, 0, key);
-    assert_true(hand_open(&hand, 0, 77 + client));
+    if (!hand_open(&hand, 0, 77 + client)) { /* BUSY: the head begins a new era first */
+        assert_int_not_equal(world_ring(world)->era, 0);
+        world_run(world, TALE_MS);
+        assert_true(hand_open(&hand, 0, 77 + client));
+    }
     world_run(world, 10 * TALE_MS);
     return hand;
 }

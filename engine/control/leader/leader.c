@@ -387,6 +387,14 @@ static void lead_hand_over(struct membership *m)
         m->leader.handed_ns = membership_now(m);
 }
 
+/* V1. It goes before any command that may give up data. */
+static bool lead_era(struct membership *m)
+{
+    return m->leader.era > m->state.eras.reached && m->state.level >= LEVEL_0_3 &&
+           consensus_propose(m, &(struct command_era){.head = command_head(COMMAND_ERA, 0),
+                                    .reached = m->leader.era});
+}
+
 static void lead_propose(struct membership *m)
 {
     if (!m->state.formed) {
@@ -398,8 +406,8 @@ static void lead_propose(struct membership *m)
         consensus_fail(m, FAULT_CONFIG);
         return;
     }
-    if (lead_down(m) || lead_add(m) || lead_tune(m) || address_propose(m) || lead_up(m) ||
-        lead_claim(m))
+    if (lead_era(m) || lead_down(m) || lead_add(m) || lead_tune(m) || address_propose(m) ||
+        lead_up(m) || lead_claim(m))
         return;
     if (m->state.claimed &&
         (divide_propose_phase(m) || isolated_propose(m) || clock_vote_propose(m) ||

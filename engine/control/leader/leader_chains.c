@@ -46,6 +46,10 @@ void leader_note_fact(struct membership *m, uint32_t id, const struct wire_fact 
         settings_note_prepared(m, id, given->chain_epoch);
         return;
     }
+    if (given->what == WIRE_FACT_ERA) {
+        m->leader.era = given->partition > m->leader.era ? given->partition : m->leader.era;
+        return;
+    }
     if (given->what == WIRE_FACT_USAGE) {
         quotas_note(m, id, given);
         return;

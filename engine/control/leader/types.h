@@ -70,6 +70,7 @@ struct leader {
     bool emptied_looked;      /* this leader has filled in emptied_ns, */
     uint64_t emptied_changes; /* the last time at this state.changes */
     struct survivors_check survivors[DEPARTURES];
+    uint32_t era;           /* the highest that a member has reported */
     uint64_t parting_ns;    /* since when a voter is to go; 0: none is */
     uint64_t *leaving;      /* by slot: the incarnation that is about to stop; 0: none */
     uint64_t *prepared;     /* by slot: the newest settings_epoch that it has prepared for */

@@ -88,6 +88,9 @@ bool kv_hold_of(
 bool kv_record_of(struct kv_store *kv, uint32_t vnode, const struct torc_command *at,
     const struct wire_tx_name *name, struct wire_record *record);
 
+/* V3: raises the void count to at least `count`, which refuses all undecided transactions. */
+void kv_void_below(struct kv_store *kv, uint32_t vnode, uint64_t count);
+
 /* ---- removed buckets ---- */
 
 /* T9: `forget` spares committed records, which the resolver still needs. This says what has become

@@ -134,6 +134,12 @@ void kv_void(struct kv_store *kv, uint32_t vnode, const struct torc_command *com
     wire_record_put(results, &record);
 }
 
+void kv_void_below(struct kv_store *kv, uint32_t vnode, uint64_t count)
+{
+    struct kv_counts *counts = &kv->hidden[vnode].counts;
+    counts->voids = count > counts->voids ? count : counts->voids;
+}
+
 /* Removes a record. T23: of an operator's decision, `outcome` stays. That needs no more memory. */
 static void kv_record_end(struct kv_store *kv, uint32_t vnode, struct kv_commit_record *record,
     enum wire_tx_state outcome, const struct torc_command *command)

@@ -44,6 +44,11 @@ struct feed_vnode {
     uint64_t added_version, changes_floor;
     uint64_t born;    /* epoch from which its versions have counted without a break */
     uint64_t changed; /* its version when the chain changed last */
+    /* Its first RAISE entry that skipped versions. A log that resumed without its end has one. */
+    struct feed_skip {
+        uint64_t number, version; /* of that entry; 0: there was none */
+        uint64_t ahead;           /* of the chain, before that entry */
+    } skip;
     struct feed_division division[FEED_DIVISIONS]; /* the last ones, oldest first */
 };
 

@@ -97,7 +97,8 @@ static void put_events(struct reading *reading, uint64_t offset,
 }
 
 /* True if the last entry that the reader has seen may be another one than the member has under this
- * version. A chain that resumes from a damaged log uses versions again, in a later epoch. */
+ * version. A chain that resumes from a damaged log skips versions, or uses them again in a later
+ * epoch. */
 static bool is_of_lost_entry(
     const struct vnode_set *set, uint32_t vnode, const struct wire_position *position)
 {
@@ -107,10 +108,14 @@ static bool is_of_lost_entry(
         (position->word & WIRE_POSITION_VERSION) + (position->word > WIRE_POSITION_VERSION);
     if (seen > watches_version(set, vnode))
         return chain->applied == chain->log.last;
-    if (seen <= chain->ahead || MUTANT(watch_outlives_damage))
+    const struct feed_skip *skip = &set->watches->feed.of[vnode].skip;
+    const uint64_t ahead = seen < skip->version ? skip->ahead : chain->ahead;
+    if (seen <= ahead || MUTANT(watch_outlives_damage))
         return false;
+    if (seen < skip->version && seen - ahead >= skip->number)
+        return true;
     /* If versions were skipped since, this is an earlier entry, whose epoch is no higher. */
-    const uint64_t epoch = history_epoch(history, seen - chain->ahead);
+    const uint64_t epoch = history_epoch(history, seen - ahead);
     return epoch > position->epoch || (epoch == 0 && history->count == WIRE_HISTORY_MAX);
 }
 

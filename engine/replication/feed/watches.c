@@ -102,6 +102,13 @@ void watches_restart(struct vnode_set *set, uint32_t vnode, uint64_t version)
     follow_class(set, vnode);
 }
 
+void watches_skip(struct vnode_set *set, uint32_t vnode, uint64_t number, uint64_t ahead)
+{
+    struct feed_skip *skip = &set->watches->feed.of[vnode].skip;
+    if (skip->number == 0)
+        *skip = (struct feed_skip){number, number + ahead, set->chains.chain[vnode].ahead};
+}
+
 void watches_chain_changed(struct vnode_set *set, uint32_t vnode)
 {
     struct feed_vnode *of = &set->watches->feed.of[vnode];

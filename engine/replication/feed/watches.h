@@ -33,6 +33,8 @@ void watches_connect(struct vnode_set *set);
 void watches_follow_ring(struct vnode_set *set);
 /* Call when the vnode gets a state without applying entries: that of this version. */
 void watches_restart(struct vnode_set *set, uint32_t vnode, uint64_t version);
+/* Call before the RAISE entry with that number gives the chain a new `ahead`. */
+void watches_skip(struct vnode_set *set, uint32_t vnode, uint64_t number, uint64_t ahead);
 /* Call when the vnode has a new chain epoch. */
 void watches_chain_changed(struct vnode_set *set, uint32_t vnode);
 /* Call before the vnode leaves its chain. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The RAISE entry (R7 in docs/internals/recovery.md). After a forced election, a program may know
+ * The RAISE entry (R7, V2 and V3 in docs/internals/recovery.md). After a loss, a program may know
  * the version of a write that only the lost members had. If that version came again, its
  * compare-and-set would hit a value that it never saw. So a head takes no write until it has
  * applied a RAISE entry, which skips versions as a restored record does (backup_versions.c).
@@ -10,11 +10,11 @@
  */
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
+#include "engine/kv/tx/kv_actions.h"
+#include "engine/replication/feed/watches.h"
 #include "engine/replication/vnode_internal.h"
+#include "engine/wire/eras.h"
 #include "engine/wire/level.h"
-
-/* Versions that each forced election skips: a million writes per second for 19 hours. */
-#define SKIPPED_VERSIONS (UINT64_C(1) << 36)
 
 /* A vnode that is recovered from its log may have a class that the ring does not have yet. */
 static uint16_t ring_revision(const struct vnode_set *set, uint32_t vnode)
@@ -31,8 +31,19 @@ void vnode_raise_check(struct vnode_set *set, uint32_t vnode)
         return;
     if ((wire_epoch_recoveries(chain->epoch) > set->vnode[vnode].recoveries &&
             !MUTANT(recovery_keeps_versions)) ||
+        vnode_service_number(set, vnode, chain->applied + 1) < set->ring->era * WIRE_ERA_VERSIONS ||
         ring_revision(set, vnode) > set->services.revision[vnode])
         chain->refuses |= CHAIN_REFUSES_UNRAISED;
+}
+
+void vnode_raise_follow_ring(struct vnode_set *set)
+{
+    if (set->era == set->ring->era)
+        return;
+    set->era = set->ring->era;
+    for (uint32_t vnode = 0; vnode < set->chains.vnodes; vnode++)
+        if (set->vnode[vnode].use == VNODE_IN_CHAIN)
+            vnode_raise_check(set, vnode);
 }
 
 void vnode_raise_append(struct vnode_set *set, uint32_t vnode)
@@ -45,9 +56,20 @@ void vnode_raise_append(struct vnode_set *set, uint32_t vnode)
         return;
     struct wire_request request = {.length = sizeof request,
         .operation = WIRE_OP_RAISE,
-        .argument = wire_epoch_recoveries(chain->epoch) | (uint32_t)ring_revision(set, vnode)
-                                                              << WIRE_RAISE_REVISION_SHIFT};
+        .argument = wire_epoch_recoveries(chain->epoch) |
+                    (uint32_t)ring_revision(set, vnode) << WIRE_RAISE_REVISION_SHIFT |
+                    (uint64_t)set->ring->era << WIRE_RAISE_ERA_SHIFT};
     vnode_append_own(set, vnode, &request);
+}
+
+/* V3. A client may carry the count of another partition that has entered the era already, and no
+ * VOID passes a count that far ahead. So each partition begins with a count of its own. */
+static void void_undecided(struct vnode_set *set, const struct chain *chain, uint64_t first_version)
+{
+    const uint64_t own = ((uint64_t)chain->class << 16 | chain->partition) << 8;
+    TORC_ASSERT(own < WIRE_ERA_VERSIONS);
+    if (services_is_store(&set->services, chain->vnode) && !MUTANT(era_keeps_transactions))
+        kv_void_below(set->services.store, chain->vnode, first_version + own);
 }
 
 void vnode_raise_apply(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry)
@@ -56,13 +78,24 @@ void vnode_raise_apply(struct vnode_set *set, uint32_t vnode, const struct wire_
     struct vnode *state = &set->vnode[vnode];
     const uint16_t recoveries = (uint16_t)entry->request.argument;
     const uint16_t revision = (uint16_t)(entry->request.argument >> WIRE_RAISE_REVISION_SHIFT);
+    const uint64_t first_version =
+        (entry->request.argument >> WIRE_RAISE_ERA_SHIFT) * WIRE_ERA_VERSIONS;
+    uint64_t ahead = chain->ahead;
     if (revision > set->services.revision[vnode])
         set->services.revision[vnode] = revision;
     if (recoveries > state->recoveries) {
-        const uint64_t ahead = chain->ahead + (recoveries - state->recoveries) * SKIPPED_VERSIONS;
-        chain->ahead = ahead < WIRE_RESTORED_MAX ? ahead : WIRE_RESTORED_MAX;
-        set->raised[vnode] = entry->sequence;
+        ahead += WIRE_ERA_VERSIONS * WIRE_ERAS_PER_RECOVERY * (recoveries - state->recoveries);
         state->recoveries = recoveries;
     }
+    if (entry->sequence + ahead < first_version)
+        ahead = first_version - entry->sequence;
+    if (ahead != chain->ahead) {
+        ahead = ahead < WIRE_RESTORED_MAX ? ahead : WIRE_RESTORED_MAX;
+        watches_skip(set, vnode, entry->sequence, ahead);
+        chain->ahead = ahead;
+        set->raised[vnode] = entry->sequence;
+    }
+    if (first_version != 0)
+        void_undecided(set, chain, first_version);
     vnode_raise_check(set, vnode);
 }
