@@ -6,7 +6,7 @@
  *
  *   one partition   ALONE
  *   only reads      READING -> REREADING
- *   else            OPENING -> HOLDING -> COMMITTING -> an ending, which the caller does not await
+ *   else            OPENING -> HOLDING -> COMMITTING -> an ending (-> ENDING, by T20)
  */
 #include <string.h>
 #include <torc/error.h>
@@ -25,6 +25,7 @@ static void advance(struct act *act);
 static void free_act(struct act_job *job)
 {
     struct act *act = (struct act *)job;
+    act_wait_cancel(&act->wait);
     act_unplan(act);
     act_free_keys(job->acts, act);
     act_job_free(job);
@@ -117,6 +118,10 @@ static void end_holds(struct act *act, enum wire_end_verb verb)
         step.key = (struct wire_key){key->key.key, key->id};
         if (act->part[key->part].may_hold)
             act_ending_add(ending, &step);
+        if (verb == WIRE_END_WRITE && act->part[key->part].is_awaited) {
+            act->wait.job = &act->job;
+            act_ending_await(ending, &act->wait, act->part[key->part].version);
+        }
     }
     if (verb == WIRE_END_WRITE && act->has_record)
         act_ending_forgets(ending, &act->name, (struct wire_key){anchor->key.key, anchor->id});
@@ -285,6 +290,33 @@ static void part_answered(void *context, const struct client_result *result)
     advance(act);
 }
 
+static void report_committed(struct act *act)
+{
+    if (gather(act))
+        succeed(act);
+    else
+        report_unknown(act, TORC_STATUS_TOO_OLD);
+}
+
+/* T20 */
+static void await_ends(struct act *act)
+{
+    act->phase = ACT_ENDING;
+    act_job_pause(&act->job, act->wait.ending != NULL ? act->deadline_ns : 0);
+}
+
+/* Call when that wait is over, or has met the deadline. */
+static void report_ends(struct act *act)
+{
+    if (act->wait.open == 0) {
+        report_committed(act);
+        return;
+    }
+    act->job.acts->unknown = &act->job;
+    report_unknown(
+        act, act->wait.ending != NULL ? TORC_STATUS_TIMED_OUT : TORC_STATUS_UNKNOWN_SESSION);
+}
+
 /* The answer to the request that decides: the only one, or the COMMIT at the anchor. */
 static void decided(void *context, const struct client_result *result)
 {
@@ -308,12 +340,14 @@ static void decided(void *context, const struct client_result *result)
     /* END goes first, so that it arrives before the caller's next request for these keys. */
     if (act->phase == ACT_COMMITTING && act->branch.key.bytes == 0)
         end_holds(act, WIRE_END_WRITE);
+    if (act->wait.open != 0) {
+        keep_results(part, result);
+        await_ends(act);
+        return;
+    }
     part->unread = (struct torc_bytes){result->value, result->value_bytes};
     part->version = result->version;
-    if (gather(act))
-        succeed(act);
-    else
-        report_unknown(act, TORC_STATUS_TOO_OLD);
+    report_committed(act);
 }
 
 /* ---- phases ---- */
@@ -502,6 +536,8 @@ static void resume_act(struct act_job *job)
         succeed(act);
     } else if (act->phase == ACT_ANSWERED) {
         refuse(act);
+    } else if (act->phase == ACT_ENDING) {
+        report_ends(act);
     } else if (act->phase == ACT_PAUSED) {
         act->began_ns = job->acts->now_ns;
         begin_attempt(act);
@@ -516,7 +552,8 @@ static void stop_act(struct act_job *job)
     const bool may_commit = act->phase == ACT_ALONE || act->phase == ACT_COMMITTING;
     if (act->phase == ACT_REPORTED) {
         free_act(job);
-    } else if (may_commit && !job->is_paused) { /* an assertion has failed in its answer */
+    } else if (act->phase == ACT_ENDING || (may_commit && !job->is_paused)) {
+        /* It has committed, or an assertion has failed in its answer. */
         report_unknown(act, TORC_STATUS_STOPPED);
     } else {
         fail_finally(act, TORC_STATUS_STOPPED);
@@ -568,27 +605,43 @@ int client_acts_submit(struct client_acts *acts, const struct client_list_call *
 int client_acts_settle(struct client_acts *acts, uint64_t deadline_ns)
 {
     struct act *act = (struct act *)acts->unknown;
-    const int status =
-        act != NULL ? client_core_settle(acts->core, NULL, deadline_ns) : -TORC_EINVAL;
+    if (act == NULL)
+        return -TORC_EINVAL;
+    const int status = act->wait.open == 0 ? client_core_settle(acts->core, NULL, deadline_ns)
+                       : act->wait.ending == NULL ? -TORC_EFORGOTTEN
+                                                  : 0;
     if (status != 0)
         return status;
     acts->unknown = NULL;
     acts->lists++;
+    act->deadline_ns = deadline_ns;
+    act->is_settled = true;
+    if (act->wait.open != 0) {
+        await_ends(act);
+        return 0;
+    }
     acts->calls++;
     act->job.calls++;
-    act->deadline_ns = deadline_ns;
     act->phase = act->parts == 1 ? ACT_ALONE : ACT_COMMITTING;
-    act->is_settled = true;
     return 0;
+}
+
+/* Returns the settled list with that context, or NULL. */
+static struct act *find_settled(const struct act_jobs *jobs, const void *context)
+{
+    for (struct act_job *job = jobs->first; job != NULL; job = job->next) {
+        struct act *act = (struct act *)job;
+        if (job->kind == &kind && act->is_settled && act->context == context)
+            return act;
+    }
+    return NULL;
 }
 
 void client_acts_interrupt(struct client_acts *acts, const void *context)
 {
-    for (const struct act_job *job = acts->running.first; job != NULL; job = job->next) {
-        const struct act *act = (const struct act *)job;
-        if (job->kind == &kind && act->is_settled && act->context == context) {
-            client_core_interrupt(acts->core, &act->part[act->anchor]);
-            return;
-        }
-    }
+    struct act *act = find_settled(&acts->running, context);
+    if (act != NULL)
+        client_core_interrupt(acts->core, &act->part[act->anchor]);
+    else if ((act = find_settled(&acts->paused, context)) != NULL)
+        report_ends(act);
 }

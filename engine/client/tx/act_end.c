@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Endings: the ENDs that follow a decision (T8, T9). Nobody waits for them, and what they leave
+ * Endings: the ENDs that follow a decision (T8, T9). Only T20 waits for them. What they leave
  * undone falls to the resolver. Each round groups the open steps by the ring in use.
  *
  * Decisions: a VOID, or the END that decides a branch. The record in its answer begins an ending.
@@ -12,6 +12,7 @@
 #include "engine/client/core.h"
 #include "engine/client/lists.h"
 #include "engine/client/tx/act_job.h"
+#include "engine/wire/eras.h"
 
 /* How long steps are tried. Holds are often dropped in a partition that does not answer, and such
  * calls must not fill the core. */
@@ -31,6 +32,7 @@ struct ending_step {
     struct wire_end_step step;
     struct act_ending *ending;
     struct ending_step *next; /* in the same request */
+    uint64_t held_at;         /* as in act_ending_await; 0: nobody waits for it */
     uint32_t place;
     enum step_state state;
 };
@@ -42,13 +44,54 @@ struct act_ending {
     bool has_failed;             /* in this round */
     bool is_given_up;            /* a step cannot be done */
     struct wire_end_step forget; /* verb 0: none */
+    struct act_wait *wait;       /* or NULL */
     struct wire_writer keys;
     uint8_t *bodies;
     struct ending_step step[];
 };
 
+/* ---- T20 ---- */
+
+void act_ending_await(struct act_ending *ending, struct act_wait *wait, uint64_t held_at)
+{
+    wait->open++;
+    wait->ending = ending;
+    if (ending == NULL)
+        return;
+    TORC_ASSERT(ending->steps != 0);
+    ending->step[ending->steps - 1].held_at = held_at;
+    ending->wait = wait;
+}
+
+void act_wait_cancel(struct act_wait *wait)
+{
+    if (wait->ending != NULL)
+        wait->ending->wait = NULL;
+    wait->ending = NULL;
+}
+
+static void end_wait(struct act_wait *wait)
+{
+    act_wait_cancel(wait);
+    act_job_pause(wait->job, 0);
+}
+
+/* Counts the steps of an END that was answered with this version. A committed hold is dropped only
+ * after a loss, and each loss skips an era (V2). */
+static void count_awaited(const struct ending_step *first, uint64_t version)
+{
+    struct act_wait *wait = first->ending->wait;
+    for (const struct ending_step *step = first; step != NULL; step = step->next)
+        wait->open -= step->held_at != 0 && version - step->held_at < WIRE_ERA_VERSIONS;
+    if (wait->open == 0)
+        end_wait(wait);
+}
+
 static void free_ending(struct act_job *job)
 {
+    const struct act_ending *ending = (struct act_ending *)job;
+    if (ending->wait != NULL)
+        end_wait(ending->wait);
     if (job->acts->forgetting == job)
         job->acts->forgetting = NULL;
     job->acts->endings--;
@@ -88,7 +131,8 @@ static void round_over(struct act_ending *ending)
         if (ending->forget.verb != 0)
             forget(acts, &ending->forget);
         free_ending(&ending->job);
-    } else if (ending->is_given_up || acts->now_ns >= ending->deadline_ns) {
+    } else if (ending->is_given_up ||
+               (ending->wait == NULL && acts->now_ns >= ending->deadline_ns)) {
         free_ending(&ending->job);
     } else {
         ending->job.awaits_ring = true;
@@ -112,8 +156,11 @@ static void end_answered(void *context, const struct client_result *result)
     act_job_answered(&ending->job);
     mark(first, result->outcome == TORC_DONE ? STEP_DONE : STEP_OPEN);
     ending->has_failed |= result->outcome != TORC_DONE;
-    ending->is_given_up |=
-        result->outcome == TORC_REFUSED && result->status != TORC_STATUS_WRONG_PARTITION;
+    ending->is_given_up |= result->outcome == TORC_REFUSED &&
+                           result->status != TORC_STATUS_WRONG_PARTITION &&
+                           ending->job.acts->now_ns < ending->deadline_ns;
+    if (ending->wait != NULL && result->outcome == TORC_DONE)
+        count_awaited(first, result->version);
     if (ending->job.calls == 0)
         round_over(ending);
 }
@@ -161,6 +208,8 @@ static void begin_round(struct act_job *job)
     int status = 0;
     if (job->acts->forgetting == job)
         job->acts->forgetting = NULL;
+    if (ending->wait != NULL)
+        ending->deadline_ns = job->acts->now_ns + ENDING_NS;
     ending->has_failed = false;
     for (struct ending_step *step = ending->step; step < end; step++)
         step->place = client_core_place(job->acts->core, step->step.key.bucket, step->step.key.key);

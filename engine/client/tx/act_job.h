@@ -47,11 +47,22 @@ void act_job_answered(struct act_job *job);
 
 struct act_ending;
 
+/* T20: a job's wait for some steps of an ending. */
+struct act_wait {
+    struct act_job *job;       /* resumes when the wait is over */
+    struct act_ending *ending; /* NULL: it is over */
+    uint32_t open;             /* steps that are not known to have written their keys */
+};
+
 /* Returns an ending with room for so many steps and bytes of keys. NULL: there is no memory, and
  * the resolver will do its work. The calls below take NULL. */
 struct act_ending *act_ending_new(struct client_acts *acts, uint32_t steps, size_t key_bytes);
 /* Copies a step, whose bucket is an id. */
 void act_ending_add(struct act_ending *ending, const struct wire_end_step *step);
+/* Adds the last step to the wait. `held_at` is the version in the answer to its HOLD. */
+void act_ending_await(struct act_ending *ending, struct act_wait *wait, uint64_t held_at);
+/* Call before the memory of a wait is freed. Its ending continues. */
+void act_wait_cancel(struct act_wait *wait);
 /* T9: the record under `anchor` is removed after all steps. That takes the room of one step. */
 void act_ending_forgets(
     struct act_ending *ending, const struct wire_tx_name *name, struct wire_key anchor);

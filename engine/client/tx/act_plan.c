@@ -213,18 +213,34 @@ int act_copy(struct client_acts *acts, const struct client_list_call *call, stru
 
 /* ---- parts ---- */
 
+/* T1. The bits of an order above the place: what the partition's data survives. */
+#define RANK_WAITS    (1u << ACT_PLACE_BITS)
+#define RANK_REPLICA  (2 * RANK_WAITS)
+#define RANK_REPLICAS (UINT8_MAX * RANK_REPLICA)
+#define RANK_DISK     (RANK_REPLICAS + RANK_REPLICA)
+
+static uint32_t rank_of(const struct ring_class *class)
+{
+    const bool is_on_disk = class->durability == RING_DURABILITY_DISK;
+    return (is_on_disk != MUTANT(tx_anchor_least_durable) ? RANK_DISK : 0) |
+           class->replicas * RANK_REPLICA |
+           (is_on_disk || class->on_loss == RING_ON_LOSS_WAIT ? RANK_WAITS : 0);
+}
+
+/* True if one order is below another one in these bits. */
+static bool is_below(uint32_t order, uint32_t other, uint32_t bits)
+{
+    return (order & bits) < (other & bits);
+}
+
 /* Gives a key the id of its bucket and the order of its partition. False: no such bucket. */
 static bool locate(const struct client_core *core, struct act_key *key)
 {
     const struct ring_bucket *bucket = client_core_bucket(core, key->key.bucket);
     if (bucket == NULL)
         return false;
-    const struct ring_class *class = &core->ring->class[bucket->class];
-    const uint32_t durability = class->durability == RING_DURABILITY_DISK ? 2
-                                : class->on_loss == RING_ON_LOSS_WAIT     ? 1
-                                                                          : 0;
     key->id = bucket->id;
-    key->order = (MUTANT(tx_anchor_least_durable) ? 2 - durability : durability) << ACT_PLACE_BITS |
+    key->order = rank_of(&core->ring->class[bucket->class]) |
                  client_core_place(core, bucket->id, key->key.key);
     return true;
 }
@@ -283,12 +299,12 @@ static enum torc_status make_parts(struct act *act)
 /* T1, T14. The anchor needs no hold, so a busy partition is best; then the first one written. */
 static uint32_t choose_anchor(const struct act *act)
 {
-    const uint32_t last = act->parts - 1, durability = act->part[last].order >> ACT_PLACE_BITS;
+    const uint32_t last = act->parts - 1, rank = act->part[last].order >> ACT_PLACE_BITS;
     uint32_t written = act->parts;
     if (act_is_ordered(act))
         return last;
     for (const struct act_key *key = act->key; key < act->key + act->keys; key++) {
-        if (key->order >> ACT_PLACE_BITS != durability)
+        if (key->order >> ACT_PLACE_BITS != rank)
             continue;
         if (act_part_place(&act->part[key->part]) + 1 == act->job.acts->hot_place)
             return key->part;
@@ -303,11 +319,22 @@ static enum torc_status add_branch(struct act *act)
     struct act_key key = {.key = act->branch};
     if (!locate(act->job.acts->core, &key))
         return TORC_STATUS_NO_BUCKET;
-    if (key.order >> ACT_PLACE_BITS < act->part[act->parts - 1].order >> ACT_PLACE_BITS &&
-        !MUTANT(branch_less_durable))
-        return TORC_STATUS_INVALID;
+    for (uint32_t i = 0; i < act->parts; i++)
+        if (is_below(key.order, act->part[i].order, RANK_DISK | RANK_WAITS) &&
+            !MUTANT(branch_less_durable))
+            return TORC_STATUS_INVALID;
     act->part[act->parts++] = part_of(act, &key);
     return TORC_STATUS_OK;
+}
+
+/* T20: marks the written parts that survive a failure which the commit record does not. */
+static void mark_awaited(struct act *act)
+{
+    const uint32_t anchor = act->part[act->anchor].order;
+    for (struct act_part *part = act->part; part < act->part + act->parts; part++)
+        part->is_awaited = part->writes && !MUTANT(tx_weak_anchor_answers) &&
+                           (is_below(anchor, part->order, RANK_REPLICAS) ||
+                               is_below(anchor, part->order, RANK_WAITS));
 }
 
 /* T1, T5, T10: each attempt has a name of its own. */
@@ -453,8 +480,10 @@ enum torc_status act_plan(struct act *act)
         return status;
     act->anchor = act->branch.key.bytes != 0 ? act->parts - 1 : choose_anchor(act);
     act->phase = first_phase(act);
-    if (act->phase == ACT_HOLDING)
+    if (act->phase == ACT_HOLDING) {
         name_attempt(act);
+        mark_awaited(act);
+    }
     return make_bodies(act, write_actions);
 }
 

@@ -22,13 +22,14 @@ struct act_key {
 /* The request for one partition. */
 struct act_part {
     struct act *act;
-    uint32_t order;         /* T14: durability, and below it the place in the ring */
+    uint32_t order;         /* T14: the rank of its class, and below it the place in the ring */
     struct wire_key key;    /* of the request, with the number of its bucket */
     struct wire_key before; /* while the body is written: of the last action, with the id */
     uint16_t id;            /* of the request's bucket */
     struct wire_writer body;
     uint8_t operation;
     bool writes, expires;
+    bool is_awaited;  /* T20: the caller's answer waits for its END */
     bool may_hold;    /* its HOLD may have taken effect */
     uint8_t *results; /* allocated, unless the list has one part */
     struct torc_bytes unread;
@@ -49,6 +50,7 @@ enum act_phase {
     ACT_OPENING,    /* the sessions that HOLDING and COMMITTING will need */
     ACT_HOLDING,    /* all parts but the anchor's */
     ACT_COMMITTING, /* the anchor's part */
+    ACT_ENDING,     /* T20: it has committed, and waits for ENDs */
     ACT_ANSWERED,   /* while it was submitted; the next step reports `failure` */
     ACT_REPORTED,
 };
@@ -93,6 +95,7 @@ struct act {
     bool has_record;
     bool is_settled; /* its outcome was reported as unknown */
     struct act_failure failure;
+    struct act_wait wait;
     struct act_part only;
 
     /* Earlier attempts. */
