@@ -15,7 +15,9 @@
     X(unknown_delete)                                                                              \
     X(evicted_key)                                                                                 \
     X(expiring_key)                                                                                \
-    X(transaction_after_loss)                                                                      \
+    X(loss_below_level_3)                                                                          \
+    X(decision_lost)                                                                               \
+    X(sum_after_loss)                                                                              \
     X(last_read_refused)                                                                           \
     X(time_lost)                                                                                   \
     X(clock_stopped_short)                                                                         \
@@ -27,7 +29,8 @@
     X(table_write_split)                                                                           \
     X(table_index_undone)                                                                          \
     X(table_gone)                                                                                  \
-    X(watch_after_loss)                                                                            \
+    X(event_before_recovery)                                                                       \
+    X(queue_lost)                                                                                  \
     X(sessions_refused)                                                                            \
     X(repeated_command)                                                                            \
     X(question_repeated)                                                                           \

@@ -374,13 +374,15 @@ static bool is_in_doubt(const struct disaster *disaster, const struct history_op
 static void judge_versions(struct run *run)
 {
     const struct disaster *disaster = &run->disaster;
+    const uint64_t lowest = fate_recovered_version(run->fate);
+    const uint64_t raised = lowest > UINT32_MAX ? lowest : UINT32_MAX;
     uint64_t *seen = calloc(run->plan.keys, sizeof *seen);
     for (size_t i = 0; i < run->history.count; i++) { /* by their start */
         const struct history_op *op = &run->history.op[i];
         const bool writes = op->kind == HISTORY_PUT || op->kind == HISTORY_CAS;
         uint64_t *highest = &seen[op->key % run->plan.keys];
         if (is_in_doubt(disaster, op) && op->end_ns < disaster->recovered_ns &&
-            op->version <= UINT32_MAX && op->version > *highest)
+            op->version < raised && op->version > *highest)
             *highest = op->version;
         if (op->start_ns > disaster->recovered_ns && writes && op->outcome == TORC_DONE &&
             op->version <= *highest)

@@ -8,6 +8,7 @@
 
 #include "engine/node/internal.h"
 #include "engine/ring/range.h"
+#include "engine/wire/eras.h"
 #include "tests/harness/excuses.h"
 #include "tests/sim/changes.h"
 #include "tests/sim/plan.h"
@@ -52,6 +53,9 @@ struct fate {
     struct fate_change *change;
     size_t changes, change_capacity;
     uint32_t recoveries;
+    uint64_t recovered_ns, recovered_version;
+    uint64_t early_epoch; /* the last one below level 3 */
+    unsigned early_losses;
     bool *is_doomed; /* [places] a forced election left out all full members of the chain */
     struct fate_division *division;
     unsigned divisions;
@@ -116,6 +120,8 @@ static bool runs(const struct fate *fate, const struct state_member *member)
 static void remember(struct fate *fate)
 {
     const struct state *state = &fate->state;
+    if (state->level < LEVEL_0_3)
+        fate->early_epoch = state->epoch;
     for (uint32_t p = 0; p < state->places; p++) {
         fate->before[p] = state->chain[p];
         fate->alone[p] =
@@ -131,6 +137,7 @@ static void began_anew(struct fate *fate, uint32_t place)
         broken(fate, "partition %s: the chain begins anew although disks have all of it",
             fate_partition(fate, place, name));
     fate->is_doomed[place] = false;
+    fate->early_losses += fate->before[place].epoch <= fate->early_epoch;
     if (fate->losses == fate->capacity) {
         fate->capacity = fate->capacity * 2 + 16;
         fate->loss = realloc(fate->loss, fate->capacity * sizeof *fate->loss);
@@ -315,6 +322,9 @@ static void rewind_to(struct fate *fate, const struct membership *live)
                                            : 0))
             fate->loss[kept++] = fate->loss[i];
     fate->losses = kept;
+    fate->early_losses += state->level < LEVEL_0_3;
+    fate->recovered_ns = world_now_ns(fate->world);
+    fate->recovered_version = state->eras.lowest * WIRE_ERA_VERSIONS;
     for (uint32_t p = 0; p < state->places; p++) {
         if (p < places && state->chain[p].begun > fate->before[p].begun)
             began_anew(fate, p); /* by an entry that was not committed before */
@@ -416,6 +426,51 @@ unsigned fate_losses(const struct fate *fate)
     return fate->losses;
 }
 
+unsigned fate_early_losses(const struct fate *fate)
+{
+    return fate->early_losses;
+}
+
+uint64_t fate_recovered_ns(const struct fate *fate)
+{
+    return fate->recovered_ns;
+}
+
+uint64_t fate_recovered_version(const struct fate *fate)
+{
+    return fate->recovered_version;
+}
+
+/* The newest ring of a running node may lack a division or the bucket. Then the key may be hit. */
+static bool hits(const struct fate *fate, const struct fate_loss *loss, struct state_key key)
+{
+    const struct ring *ring = world_ring(fate->world);
+    const uint32_t place = state_key_place(ring, &key);
+    if (place == RING_NO_PLACE)
+        return true;
+    const struct ring_class *class = ring_class_of(ring, place);
+    const uint32_t range = ring_range_of(class, place - class->first);
+    return loss->name >> 16 == class->number &&
+           (ring_range_is_within(ring_roots(class), range, loss->range) ||
+               ring_range_is_within(ring_roots(class), loss->range, range));
+}
+
+uint32_t fate_key_life(const struct fate *fate, struct state_key key, uint64_t ns)
+{
+    uint32_t life = 0;
+    for (unsigned i = 0; i < fate->losses && fate->loss[i].at_ns <= ns; i++)
+        life += hits(fate, &fate->loss[i], key);
+    return life;
+}
+
+uint64_t fate_key_lost_ns(const struct fate *fate, struct state_key key, uint64_t from_ns)
+{
+    for (unsigned i = 0; i < fate->losses; i++)
+        if (fate->loss[i].at_ns >= from_ns && hits(fate, &fate->loss[i], key))
+            return fate->loss[i].at_ns;
+    return UINT64_MAX;
+}
+
 const char *fate_broken(const struct fate *fate)
 {
     return fate->broken[0] != 0 ? fate->broken : NULL;
@@ -471,4 +526,27 @@ struct history fate_split(
             add_maybe(&out, &op, life * keys->keys + key);
     }
     return out;
+}
+
+const struct history_op *fate_repeated_version(
+    const struct fate *fate, const struct history *lives, uint32_t keys)
+{
+    struct seen {
+        uint32_t key; /* with its life */
+        uint64_t highest, earlier;
+    } *seen = calloc(keys, sizeof *seen);
+    const struct history_op *repeated = NULL;
+    for (size_t i = 0; i < lives->count && repeated == NULL; i++) {
+        const struct history_op *op = &lives->op[i];
+        struct seen *of = &seen[op->key % keys];
+        if (op->kind == HISTORY_GET || op->outcome != TORC_DONE || op->status != TORC_STATUS_OK)
+            continue;
+        if (op->key != of->key) /* writes are in the order of their starts */
+            *of = (struct seen){op->key, of->highest, of->highest};
+        of->highest = op->version > of->highest ? op->version : of->highest;
+        if (op->version <= of->earlier && !EXCUSED(loss_below_level_3, fate->early_losses != 0))
+            repeated = op;
+    }
+    free(seen);
+    return repeated;
 }

@@ -20,6 +20,7 @@
 #include "tests/harness/story.h"
 #include "tests/harness/world.h"
 #include "tests/sim/history.h"
+#include "tests/sim/state.h"
 
 struct fate;
 struct raft;
@@ -60,6 +61,16 @@ uint64_t fate_first_lacked_ns(const struct fate *fate, const struct raft *raft);
 unsigned fate_losses(const struct fate *fate);
 /* True if the chain at a place of the newest state began anew after that time. */
 bool fate_is_lost_since(const struct fate *fate, uint32_t place, uint64_t ns);
+/* How often the key's chain had begun anew by that time. */
+uint32_t fate_key_life(const struct fate *fate, struct state_key key, uint64_t ns);
+/* When the key's chain first began anew, from that time on; UINT64_MAX: it has not. */
+uint64_t fate_key_lost_ns(const struct fate *fate, struct state_key key, uint64_t from_ns);
+/* Losses and forced elections below level 3, which begin no era. The count never falls. */
+unsigned fate_early_losses(const struct fate *fate);
+/* When the last forced election was won; 0: there was none. */
+uint64_t fate_recovered_ns(const struct fate *fate);
+/* The lowest version after the last forced election, at level 3; 0: there was none. */
+uint64_t fate_recovered_version(const struct fate *fate);
 
 /* The first thing that was lost or decided otherwise than it may be, as a sentence; NULL: none. */
 const char *fate_broken(const struct fate *fate);
@@ -77,5 +88,10 @@ struct fate_keys {
 };
 struct history fate_split(
     const struct fate *fate, const struct history *history, const struct fate_keys *keys);
+
+/* V2: returns a write in such a history whose version is not above those of the key's earlier
+ * lives, or NULL. */
+const struct history_op *fate_repeated_version(
+    const struct fate *fate, const struct history *lives, uint32_t keys);
 
 #endif

@@ -244,6 +244,14 @@ static void run_check_history(struct run *run)
     disaster_judge(run);
     struct history lives = run_lives(run);
     char why[200];
+    const struct history_op *repeated = fate_repeated_version(run->fate, &lives, run->plan.keys);
+    if (repeated != NULL) {
+        snprintf(why, sizeof why,
+            "%s got the version %llu, and had reached that before a loss (V2)",
+            crew_key(run->crew, repeated->key % run->plan.keys),
+            (unsigned long long)repeated->version);
+        run_fail(run, "version", why);
+    }
     buckets_add_evictions(&run->plan, &lives);
     if (!expiry_check(&lives, &run->days, why, sizeof why))
         run_fail(run, "expiry", why);
@@ -258,7 +266,7 @@ static void run_check_history(struct run *run)
     if (!scans_check(run->scans, &lives))
         run_fail(run, "scan", "a frozen scan shows two moments of a partition");
     history_free(&lives);
-    transactions_check(run->transactions, run->options->history);
+    transactions_check(run->transactions, &run->disaster, run->options->history);
     if (transactions_broken(run->transactions) != NULL)
         run_fail(run, "serializability", transactions_broken(run->transactions));
 }

@@ -13,7 +13,7 @@
 
 #define BURSTS   160u      /* of all clients in a run */
 #define BURST    16u       /* jobs of one, at most */
-#define ERAS_MAX 16u       /* later losses bring no new keys, and nothing is judged then */
+#define ERAS_MAX 16u       /* later losses below level 3 bring no new keys, and end the checks */
 #define SLACK_NS (20 * MS) /* a call may end so long after its deadline: a wheel's tick */
 #define FINAL_NS (20 * S)
 
@@ -29,8 +29,8 @@ void tx_break(struct transactions *all, const char *format, ...)
 
 static unsigned era_of(const struct transactions *all)
 {
-    const unsigned losses = fate_losses(all->fate);
-    return losses < ERAS_MAX && !all->plan->recovers ? losses : ERAS_MAX;
+    const unsigned losses = fate_early_losses(all->fate);
+    return losses < ERAS_MAX ? losses : ERAS_MAX;
 }
 
 bool tx_is_judged(const struct tx_job *job)
@@ -55,6 +55,10 @@ void tx_record(struct tx_job *job)
 {
     job->record = serial_begin(&job->all->history,
         (struct serial_tx){.start_ns = world_now_ns(job->all->world), .client = job->client});
+    job->all->call = realloc(job->all->call, job->all->history.txs * sizeof *job->all->call);
+    job->all->call[job->record] = (struct tx_call){.until_ns = UINT64_MAX, .keys = job->uses};
+    for (unsigned i = 0; i < job->uses; i++)
+        job->all->call[job->record].key[i] = job->use[i].id;
 }
 
 uint64_t tx_deadline(struct tx_job *job)
@@ -84,6 +88,14 @@ static void end_record(struct tx_job *job, uint32_t record, enum torc_outcome ou
     job->all->history.tx[record].end_ns = world_now_ns(job->all->world);
 }
 
+/* Call when the job's call has ended, or its client has crashed. */
+static void note_end(const struct tx_job *job)
+{
+    const uint32_t record = job->branch != NULL ? job->branch->record : job->record;
+    if (record != TX_NO_RECORD && job->all->call[record].until_ns == UINT64_MAX)
+        job->all->call[record].until_ns = world_now_ns(job->all->world);
+}
+
 bool tx_ended(struct tx_job *job, enum torc_outcome outcome, enum torc_status status)
 {
     struct transactions *all = job->all;
@@ -98,8 +110,11 @@ bool tx_ended(struct tx_job *job, enum torc_outcome outcome, enum torc_status st
             last_read_refused, status == TORC_STATUS_UPGRADE || status == TORC_STATUS_NO_BUCKET))
         tx_break(all, "a read ended as %s although everything healed", torc_status_name(status));
     job->is_busy = false;
+    note_end(job);
+    (void)tx_sums_period(all, era_of(all));
+    all->bank.open -= job->transfers && outcome != TORC_OUTCOME_UNKNOWN;
     end_record(job, job->record, outcome);
-    return outcome == TORC_DONE && !EXCUSED(transaction_after_loss, !tx_is_judged(job));
+    return outcome == TORC_DONE && !EXCUSED(loss_below_level_3, !tx_is_judged(job));
 }
 
 static void list_ended(void *context, const struct torc_acted *acted)
@@ -108,6 +123,9 @@ static void list_ended(void *context, const struct torc_acted *acted)
     if (!tx_ended(job, acted->outcome, acted->status))
         return;
     job->all->counts.lists++;
+    for (size_t i = 0; i < acted->count && job->record != TX_NO_RECORD; i++)
+        if (acted->done[i].version > job->all->call[job->record].version)
+            job->all->call[job->record].version = acted->done[i].version;
     if (job->next != NULL)
         job->next(job, acted);
 }
@@ -158,6 +176,8 @@ void tx_commit(struct tx_job *job, const struct torc_action *action, size_t coun
     void (*next)(struct tx_job *job, const struct torc_acted *acted))
 {
     struct transactions *all = job->all;
+    job->transfers = job->record == TX_NO_RECORD;
+    all->bank.open += job->transfers;
     if (all->branches == TX_BRANCHES || all->is_stopped || prng_below(&all->prng, 10) != 0) {
         tx_submit(job, action, count, next);
         return;
@@ -165,10 +185,13 @@ void tx_commit(struct tx_job *job, const struct torc_action *action, size_t coun
     struct tx_branch *branch = job->branch = &all->branch[all->branches];
     const bool meets_resolver = prng_below(&all->prng, 50) == 0;
     *branch = (struct tx_branch){.anchor = tx_name(job, 'x', all->branches++),
+        .begun_ns = world_now_ns(all->world),
         .record = job->record,
         .may_come = true,
         .due_ns = UINT64_MAX,
         .pause_ns = meets_resolver ? 1200 * MS : prng_below(&all->prng, 2 * MS)};
+    if (job->record != TX_NO_RECORD)
+        all->call[job->record].branch = branch;
     job->record = TX_NO_RECORD;
     const struct torc_action anchor = tx_action(&branch->anchor, TORC_DO_LOOK);
     submit(job, (struct client_list_call){.list = {.action = action, .count = count},
@@ -183,13 +206,20 @@ static bool is_unavailable(const struct transactions *all, enum torc_status stat
            (status == TORC_STATUS_UPGRADE && fate_state(all->fate)->level < LEVEL_ACTIONS);
 }
 
+static bool may_be_lost(const struct transactions *all, const struct tx_branch *branch)
+{
+    return branch->begun_ns <= fate_recovered_ns(all->fate) ||
+           fate_key_lost_ns(all->fate, tx_state_key(&branch->anchor), branch->begun_ns) !=
+               UINT64_MAX;
+}
+
 static void decided(void *context, const struct torc_acted *acted)
 {
     struct tx_job *job = context;
     struct tx_branch *branch = job->branch;
     const bool is_missing = acted->status == TORC_STATUS_NOT_FOUND;
     job->all->counts.branches += tx_ended(job, acted->outcome, acted->status);
-    if (is_missing && branch->is_certain && tx_is_judged(job))
+    if (is_missing && branch->is_certain && !EXCUSED(decision_lost, may_be_lost(job->all, branch)))
         tx_break(job->all, "the prepared branch %s is gone (T13)", branch->anchor.name);
     branch->is_certain = branch->is_certain && acted->outcome == TORC_REFUSED;
     if (acted->outcome == TORC_DONE || (is_missing && !branch->may_come)) {
@@ -229,8 +259,12 @@ static struct tx_job *new_job(
     for (struct tx_job *job = all->job[client]; job < all->job[client] + jobs; job++) {
         if (job->is_busy)
             continue;
-        *job = (struct tx_job){
-            .all = all, .acts = acts, .client = client, .era = era_of(all), .record = TX_NO_RECORD};
+        *job = (struct tx_job){.all = all,
+            .acts = acts,
+            .client = client,
+            .era = era_of(all),
+            .period = tx_sums_period(all, era_of(all)),
+            .record = TX_NO_RECORD};
         return job;
     }
     return NULL;
@@ -298,6 +332,8 @@ static void crashed(void *context, unsigned client)
 {
     struct transactions *all = context;
     for (struct tx_job *job = all->job[client]; job < all->job[client] + TX_JOBS; job++) {
+        if (job->is_busy)
+            note_end(job);
         if (job->is_busy && job->branch != NULL) {
             job->branch->is_certain = false;
             decide_later(all, job->branch);
@@ -332,6 +368,7 @@ void transactions_destroy(struct transactions *all)
         return;
     serial_free(&all->history);
     free(all->key);
+    free(all->call);
     free(all);
 }
 
@@ -373,6 +410,8 @@ void transactions_finish(struct transactions *all)
         }
         for (unsigned b = 0; b < all->branches && i % 15 == 0; b++) {
             all->branch[b].pause_ns = 0;
+            /* A forced recovery may undo the decision. */
+            all->branch[b].may_come |= all->branch[b].begun_ns <= fate_recovered_ns(all->fate);
             if (all->branch[b].may_come)
                 decide_later(all, &all->branch[b]);
         }
@@ -383,19 +422,25 @@ void transactions_finish(struct transactions *all)
     run_until_idle(all);
 }
 
-void transactions_check(struct transactions *all, FILE *out)
+void transactions_check(struct transactions *all, const struct disaster *disaster, FILE *out)
 {
     char why[sizeof all->broken];
     if (all == NULL)
         return;
-    const char **names = calloc(all->keys + 1, sizeof *names);
-    for (uint32_t i = 0; i < all->keys; i++)
-        names[i] = all->key[i].name;
+    struct serial_history history = tx_survivors(all, disaster);
+    char(*text)[sizeof all->key->name + 12] = calloc(history.keys + 1, sizeof *text);
+    const char **names = calloc(history.keys + 1, sizeof *names);
+    for (uint32_t i = 0; i < history.keys; i++) {
+        snprintf(text[i], sizeof *text, "%s#%u", all->key[i % all->keys].name, i / all->keys);
+        names[i] = text[i];
+    }
     if (out != NULL)
-        serial_write(&all->history, names, out);
-    if (!serial_check(&all->history, names, why, sizeof why))
+        serial_write(&history, names, out);
+    if (!serial_check(&history, names, why, sizeof why))
         tx_break(all, "%s", why);
     free((void *)names);
+    free(text);
+    serial_free(&history);
 }
 
 const char *transactions_broken(const struct transactions *all)

@@ -6,13 +6,14 @@
  *   transfers keep their sum, also in each backup that counts as whole (T18)
  *   the end   leaves no hold and no commit record
  *
- * A chain that is lost takes its part of a transaction with it. So the workload continues with new
- * keys after each loss, and a call counts only if it ended before the next one.
+ * The workload keeps its keys through losses and forced recoveries, and all that survives is judged
+ * (tx_survivors.c). Only below level 3 does a loss bring new keys.
  */
 #ifndef TESTS_SIM_TRANSACTIONS_H
 #define TESTS_SIM_TRANSACTIONS_H
 
 #include "tests/sim/crew.h"
+#include "tests/sim/disaster.h"
 #include "tests/sim/fate.h"
 
 struct transactions;
@@ -27,7 +28,7 @@ void transactions_stop(struct transactions *all);
 /* Call after all faults have ended. Runs the world until all is ended, and reads all keys. */
 void transactions_finish(struct transactions *all);
 /* Checks the history, and writes it to `out` unless that is NULL. */
-void transactions_check(struct transactions *all, FILE *out);
+void transactions_check(struct transactions *all, const struct disaster *disaster, FILE *out);
 /* Returns the rule that did not hold, or NULL. */
 const char *transactions_broken(const struct transactions *all);
 

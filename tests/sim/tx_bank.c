@@ -10,6 +10,7 @@
 #include "engine/client/lists.h"
 #include "engine/kv/kv.h"
 #include "engine/ring/range.h"
+#include "tests/harness/excuses.h"
 #include "tests/sim/tx_jobs.h"
 
 #define STAMP TX_ACCOUNTS
@@ -92,10 +93,11 @@ static void audited(struct tx_job *job, const struct torc_acted *acted)
     int64_t sum = 0;
     for (unsigned i = 0; i < TX_ACCOUNTS; i++)
         sum += amount_of(done[i].value);
-    if (sum != 0)
+    if (!tx_sums_allow(job, sum))
         tx_break(job->all, "client %u read accounts whose sum is %" PRId64, job->client, sum);
     if (acted->count > COPY && done[COPY].status == TORC_STATUS_OK &&
-        amount_of(done[COPY].value) != amount_of(done[STAMP].value))
+        amount_of(done[COPY].value) != amount_of(done[STAMP].value) &&
+        !EXCUSED(sum_after_loss, job->all->bank.sums_max != 0))
         tx_break(job->all, "client %u read two stamps that differ", job->client);
     job->all->counts.audits++;
 }
@@ -161,7 +163,7 @@ static void answered(void *context, const struct client_result *result)
         ask(job);
     } else if (backup->decided == 0 && backup->ranges == 0) {
         job->all->counts.backups++;
-        if (backup->sum != 0)
+        if (!tx_sums_allow(job, backup->sum))
             tx_break(job->all, "a whole backup has accounts whose sum is %" PRId64, backup->sum);
     }
 }

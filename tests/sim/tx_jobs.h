@@ -20,7 +20,7 @@ struct tx_key {
     char name[24];
     uint16_t bucket;
     bool is_list;     /* else a string of numbers */
-    unsigned era;     /* the chains that had been lost before it was named */
+    unsigned era;     /* the losses below level 3 before it was named */
     uint32_t numbers; /* that were given out for it */
 };
 
@@ -45,10 +45,33 @@ struct tx_backup {
     char prefix[16];
 };
 
+/* What the history lacks of a transaction. */
+struct tx_call {
+    uint64_t until_ns;              /* its client sent no HOLD or COMMIT later */
+    uint64_t version;               /* the highest in its results */
+    const struct tx_branch *branch; /* or NULL */
+    uint32_t keys, key[TX_JOB_KEYS];
+};
+
+#define TX_SUMS 64u
+
+/* The accounts. A period ends with each loss that may have changed their sum. */
+struct tx_bank {
+    unsigned era, losses, recoveries; /* at the last look, */
+    uint64_t looked_ns;               /* and its time */
+    unsigned period;
+    unsigned open;     /* transfers without a known outcome */
+    unsigned sums_max; /* different sums that this period may show; 0: nothing was lost */
+    unsigned sums;
+    int64_t sum[TX_SUMS];
+};
+
 struct tx_job {
     struct transactions *all;
     struct client_acts *acts;
     unsigned client, era;
+    unsigned period; /* of the accounts, when it began */
+    bool transfers;  /* its call changes accounts */
     bool is_busy;
     bool is_final; /* all faults have ended, so it must be answered */
     uint64_t deadline_ns;
@@ -63,6 +86,7 @@ struct tx_job {
 
 struct tx_branch {
     struct tx_key anchor;
+    uint64_t begun_ns;
     uint32_t record;
     bool commits;    /* it was prepared, and is to be committed */
     bool is_certain; /* its record must exist */
@@ -87,6 +111,8 @@ struct transactions {
     unsigned branches;
     uint64_t decision_ns; /* no branch is due before */
     struct serial_history history;
+    struct tx_call *call; /* [history.txs] */
+    struct tx_bank bank;
     struct tx_key *key;
     uint32_t keys, numbers;
     uint32_t slot[TX_SLOTS]; /* 1 + its present key; 0: none */
@@ -103,11 +129,16 @@ static inline struct torc_action tx_action(const struct tx_key *key, enum torc_d
         .key = {key->name, __builtin_strlen(key->name)}};
 }
 
+static inline struct state_key tx_state_key(const struct tx_key *key)
+{
+    return (struct state_key){.name = key->name, .bucket = key->bucket};
+}
+
 /* ---- transactions.c ---- */
 
 __attribute__((format(printf, 2, 3))) void tx_break(
     struct transactions *all, const char *format, ...);
-/* True if no chain was lost since the job began. */
+/* True unless a loss below level 3 has brought new keys since the job began. */
 bool tx_is_judged(const struct tx_job *job);
 /* Names the nth key of a kind, in the job's era. */
 struct tx_key tx_name(const struct tx_job *job, char kind, unsigned nth);
@@ -126,6 +157,18 @@ void tx_submit(struct tx_job *job, const struct torc_action *action, size_t coun
 /* The same for a list that writes. Now and then it becomes a branch, and `next` is not called. */
 void tx_commit(struct tx_job *job, const struct torc_action *action, size_t count,
     void (*next)(struct tx_job *job, const struct torc_acted *acted));
+
+/* ---- tx_survivors.c ---- */
+
+/* Returns what can be judged of the history. Key k in the life l of its chain is l * keys + k. */
+struct serial_history tx_survivors(const struct transactions *all, const struct disaster *disaster);
+
+/* ---- tx_sums.c ---- */
+
+/* Returns the present period of the accounts. Call it before `open` falls. */
+unsigned tx_sums_period(struct transactions *all, unsigned era);
+/* True if the accounts may have had that sum at one moment since the job began. */
+bool tx_sums_allow(const struct tx_job *job, int64_t sum);
 
 /* ---- these begin a job ---- */
 

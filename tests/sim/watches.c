@@ -66,9 +66,23 @@ struct token {
 
 static void complain(struct watching *all, const char *what, unsigned user, struct token token)
 {
-    if (all->broken[0] == 0 && !EXCUSED(watch_after_loss, fate_recoveries(all->fate) != 0))
+    if (all->broken[0] == 0)
         snprintf(all->broken, sizeof all->broken, "client %u: number %u of client %u %s", user,
             token.number, token.writer, what);
+}
+
+/* True if a forced recovery may have undone the write, its refusal, or its pop. */
+static bool may_be_undone(const struct watching *all, const struct numbered *one)
+{
+    return EXCUSED(event_before_recovery, one->begun_ns <= fate_recovered_ns(all->fate));
+}
+
+static bool may_be_lost(const struct watching *all, const struct numbered *push)
+{
+    return may_be_undone(all, push) ||
+           EXCUSED(queue_lost,
+               all->may_lose || fate_key_lost_ns(all->fate, (struct state_key){.name = QUEUE},
+                                    push->begun_ns) != UINT64_MAX);
 }
 
 static struct numbered *numbered_of(struct user *user, struct torc_bytes value, struct token *token)
@@ -118,9 +132,9 @@ static bool take_event(void *context, const struct torc_event *event)
     if (one == NULL)
         return true;
     all->counts.events++;
-    if ((one->seen >> user->index & 1) != 0)
+    if ((one->seen >> user->index & 1) != 0 && !may_be_undone(all, one))
         complain(all, "came twice", user->index, token);
-    if (one->outcome == TORC_REFUSED)
+    if (one->outcome == TORC_REFUSED && !may_be_undone(all, one))
         complain(all, "came although it was refused", user->index, token);
     one->seen |= (uint8_t)(1u << user->index);
     const struct token missing = {token.writer, first_missing(user, token.writer, token.number)};
@@ -176,7 +190,7 @@ static void take_pop(struct user *user, const struct torc_acted *acted)
     if (one == NULL)
         return;
     all->counts.pops++;
-    if ((one->seen != 0 && fate_losses(all->fate) == 0) || one->outcome == TORC_REFUSED)
+    if ((one->seen != 0 || one->outcome == TORC_REFUSED) && !may_be_undone(all, one))
         complain(all, "was popped twice, or although it was refused", user->index, token);
     one->seen = 1;
 }
@@ -191,7 +205,8 @@ static void acted(void *context, const struct torc_acted *acted)
     }
     for (uint32_t i = user->numbers - user->listed; i < user->numbers; i++) {
         user->numbered[i].outcome = acted->outcome;
-        if (user->numbered[i].seen != 0 && acted->outcome == TORC_REFUSED)
+        if (user->numbered[i].seen != 0 && acted->outcome == TORC_REFUSED &&
+            !may_be_undone(user->all, &user->numbered[i]))
             complain(user->all, "took effect, and was refused", user->index,
                 (struct token){user->index, i});
     }
@@ -391,8 +406,9 @@ static void check_queue(struct watching *all)
     for (unsigned writer = 0; writer < all->users; writer++)
         for (uint32_t i = 0; i < all->user[writer].numbers; i++) {
             const struct numbered *one = &all->user[writer].numbered[i];
-            lost += one->deed == DEED_PUSH && one->outcome == TORC_DONE && one->seen == 0;
-            if (lost > all->unknown_pops && !all->may_lose && fate_losses(all->fate) == 0)
+            lost += one->deed == DEED_PUSH && one->outcome == TORC_DONE && one->seen == 0 &&
+                    !may_be_lost(all, one);
+            if (lost > all->unknown_pops)
                 complain(
                     all, "or an earlier one was pushed, and is lost", 0, (struct token){writer, i});
         }
@@ -401,8 +417,7 @@ static void check_queue(struct watching *all)
 void watching_finish(struct watching *watching)
 {
     struct token token;
-    if (watching == NULL || fate_state(watching->fate)->level < LEVEL_ACTIONS ||
-        fate_recoveries(watching->fate) != 0)
+    if (watching == NULL || fate_state(watching->fate)->level < LEVEL_ACTIONS)
         return;
     bool has_ended = world_run_until(watching->world, is_idle, watching, FINISH_NS);
     watching->is_healed = true;
