@@ -4,6 +4,9 @@
  */
 #include "tests/cluster/watch_fixture.h"
 
+#include "engine/ring/image.h"
+#include "engine/wire/eras.h"
+
 /* ---- gaps ---- */
 
 static void events_that_were_dropped_are_a_gap(void **state)
@@ -137,6 +140,51 @@ static void versions_that_were_used_again_are_a_gap(void **state)
     finish();
 }
 
+/* Stops a watch whose cursor is so many entries ahead. Then another bucket loses its only replica.
+ */
+static void stop_and_begin_era(uint64_t lost_entries)
+{
+    struct wire_admin word = {.verb = WIRE_VERB_BUCKET, .first = WIRE_BUCKET_CREATE};
+    const struct ring_image_class class = {.replicas = 1, .partitions = 4, .hash = TORC_HASH_XXH3};
+    struct follower *follower = start(
+        (struct world_config){.nodes = 4, .partitions = 1, .places = 5, .spare = 4}, "k", PREFIX);
+    memcpy(word.bucket, &(struct ring_bucket){.name = "scratch"}, sizeof(struct ring_bucket));
+    memcpy(word.class, &class, sizeof class);
+    assert_int_equal(operator_ask(scene.world, &word).status, TORC_STATUS_OK);
+    write_some(3);
+    has_all();
+    follower->watch->part[0].version += lost_entries;
+    follower_stop(follower);
+    write_some(2);
+    world_kill(scene.world, 4); /* it is not in the chain of the watch */
+    world_run(scene.world, 800 * MS);
+    word = (struct wire_admin){.verb = WIRE_VERB_RESET,
+        .first = 1u << 16,
+        .last = 1u << 16 | 3,
+        .epoch = world_newest(scene.world)->epoch};
+    assert_int_equal(operator_ask(scene.world, &word).status, TORC_STATUS_OK);
+    world_run(scene.world, 100 * MS);
+    write_some(1);
+    assert_true(scene.writer->result.version > WIRE_ERA_VERSIONS);
+}
+
+static void versions_that_were_skipped_are_a_gap(void **state)
+{
+    (void)state;
+    stop_and_begin_era(100);
+    resumes_with_gap();
+    finish();
+}
+
+static void the_loss_of_another_bucket_is_no_gap(void **state)
+{
+    (void)state;
+    stop_and_begin_era(0);
+    follower_resume(scene.follower);
+    has_all();
+    finish();
+}
+
 static void a_cursor_of_an_earlier_cluster_is_a_gap(void **state)
 {
     (void)state;
@@ -240,6 +288,8 @@ TEST_GROUP(watch_gap)
         cmocka_unit_test(earlier_events_do_not_hide_a_time_without_a_feed),
         cmocka_unit_test(a_partition_that_was_lost_is_a_gap),
         cmocka_unit_test(versions_that_were_used_again_are_a_gap),
+        cmocka_unit_test(versions_that_were_skipped_are_a_gap),
+        cmocka_unit_test(the_loss_of_another_bucket_is_no_gap),
         cmocka_unit_test(a_cursor_of_an_earlier_cluster_is_a_gap),
         cmocka_unit_test(an_account_gets_only_its_own_events),
         cmocka_unit_test(feeds_and_watches_need_the_upgrade),

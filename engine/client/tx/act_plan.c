@@ -223,7 +223,7 @@ static uint32_t rank_of(const struct ring_class *class)
 {
     const bool is_on_disk = class->durability == RING_DURABILITY_DISK;
     return (is_on_disk != MUTANT(tx_anchor_least_durable) ? RANK_DISK : 0) |
-           class->replicas * RANK_REPLICA |
+           (MUTANT(tx_anchor_of_any_replicas) ? 0 : class->replicas * RANK_REPLICA) |
            (is_on_disk || class->on_loss == RING_ON_LOSS_WAIT ? RANK_WAITS : 0);
 }
 
