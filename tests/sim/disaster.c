@@ -145,6 +145,35 @@ static void cut_from_clients(struct run *run, unsigned nodes)
             cut_both(run->world, id, WORLD_CLIENT_HOST + client);
 }
 
+struct holds {
+    const struct run *run;
+    uint64_t before;
+};
+
+static uint64_t holds_of_lost(const struct run *run)
+{
+    uint64_t sum = 0;
+    for (unsigned id = 1; id <= run->plan.world.nodes; id++)
+        if ((run->disaster.lost & BIT(id)) != 0)
+            sum += WORLD_COUNTER(run->world, id, tx_holds);
+    return sum;
+}
+
+/* True if the lost side has just answered a HOLD. Its COMMIT will reach only the survivors. */
+static bool has_new_hold(struct world *world, void *context)
+{
+    const struct holds *holds = context;
+    (void)world;
+    return holds_of_lost(holds->run) != holds->before;
+}
+
+/* Such a node has nothing that a fence could keep out, and rightly returns as a new member. */
+static bool has_no_state(const struct run *run, unsigned id)
+{
+    const struct membership *m = control_of(run->world, id);
+    return m != NULL && raft_durable(m->consensus.raft) == 0;
+}
+
 static void lose(struct run *run)
 {
     struct disaster *disaster = &run->disaster;
@@ -153,13 +182,16 @@ static void lose(struct run *run)
     cut_from_survivors(run);
     if (draw(run, 2) == 0)
         world_run(run->world, heartbeats(run, draw(run, 500)));
+    if (run->plan.transactions)
+        (void)world_run_until(run->world, has_new_hold, &(struct holds){run, holds_of_lost(run)},
+            heartbeats(run, 300));
     disaster->gone_ns = world_now_ns(run->world);
     cut_from_clients(run, disaster->lost);
     for (unsigned id = 1; id <= run->plan.world.nodes; id++) {
         if ((disaster->lost & BIT(id)) == 0) {
             if (draw(run, 5) == 0 || world_level_max(run->world, id) < LEVEL_RECOVERY)
                 restart(run, id, 0);
-        } else if (!keep_running && draw(run, 4) == 0) {
+        } else if ((!keep_running && draw(run, 4) == 0) || has_no_state(run, id)) {
             empty(run, id);
             disaster->lost &= ~BIT(id);
         } else if (!keep_running) {

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/client/tx/act_plan.h"
 #include "tests/harness/doubts.h"
 #include "tests/harness/excuses.h"
 #include "tests/sim/buckets.h"
@@ -11,11 +12,12 @@
 #define MS UINT64_C(1000000)
 #define S  (1000 * MS)
 
-#define BURSTS   160u      /* of all clients in a run */
-#define BURST    16u       /* jobs of one, at most */
-#define ERAS_MAX 16u       /* later losses below level 3 bring no new keys, and end the checks */
-#define SLACK_NS (20 * MS) /* a call may end so long after its deadline: a wheel's tick */
-#define FINAL_NS (20 * S)
+#define BURSTS      160u      /* of all clients in a run */
+#define BURST       16u       /* jobs of one, at most */
+#define ERAS_MAX    16u       /* later losses below level 3 bring no new keys, and end the checks */
+#define SLACK_NS    (20 * MS) /* a call may end so long after its deadline: a wheel's tick */
+#define LATE_BURSTS 3u        /* of each client, after the last reset */
+#define FINAL_NS    (20 * S)
 
 void tx_break(struct transactions *all, const char *format, ...)
 {
@@ -117,15 +119,22 @@ bool tx_ended(struct tx_job *job, enum torc_outcome outcome, enum torc_status st
     return outcome == TORC_DONE && !EXCUSED(loss_below_level_3, !tx_is_judged(job));
 }
 
+/* Callers get this version only of a list in one partition. The results follow their list. */
+static uint64_t version_of_commit(const struct tx_job *job, const struct torc_acted *acted)
+{
+    const struct act *act = (const struct act *)acted->done - 1;
+    TORC_ASSERT(act->context == job);
+    return act_has_effect(act) ? act->part[act->anchor].version : 0;
+}
+
 static void list_ended(void *context, const struct torc_acted *acted)
 {
     struct tx_job *job = context;
     if (!tx_ended(job, acted->outcome, acted->status))
         return;
     job->all->counts.lists++;
-    for (size_t i = 0; i < acted->count && job->record != TX_NO_RECORD; i++)
-        if (acted->done[i].version > job->all->call[job->record].version)
-            job->all->call[job->record].version = acted->done[i].version;
+    if (job->record != TX_NO_RECORD)
+        job->all->call[job->record].version = version_of_commit(job, acted);
     if (job->next != NULL)
         job->next(job, acted);
 }
@@ -400,6 +409,12 @@ void transactions_finish(struct transactions *all)
 {
     if (all == NULL)
         return;
+    if (fate_losses(all->fate) != 0) { /* many chains are reset only once all has healed */
+        all->is_stopped = false;
+        crew_wake(all->crew);
+        world_run(all->world, LATE_BURSTS * all->tick_ns);
+        all->is_stopped = true;
+    }
     run_until_idle(all);
     for (unsigned i = 0; world_doubts(all->world, all->plan->world.nodes) != 0; i++) {
         if (i == 40) {
