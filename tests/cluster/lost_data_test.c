@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * What the loss of a partition, or of most voters, does to the data that survives (V1 to V3, T1,
- * T20).
+ * T20, T24).
  */
 #include <string.h>
 
@@ -167,40 +167,84 @@ static void a_lock_that_was_lost_guards_no_commit(void **state)
     caller_finds(other, "k", "old");
 }
 
-static void no_half_transfer_commits_after_a_recovery(void **state)
+static char from[16], to[16];
+
+static void begin_transfer(void)
 {
-    (void)state;
-    char from[16], to[16];
-    start(RING_DURABILITY_MEMORY);
-    hand_key(world, 0, 0, from);
-    hand_key(world, 1, 0, to);
     const struct torc_action transfer[] = {
         {.verb = TORC_DO_ADD, .key = caller_text(from), .number = -30},
         {.verb = TORC_DO_ADD, .key = caller_text(to), .number = 30}};
-    assert_int_equal(actor_list(actor, transfer, 2), TORC_STATUS_OK);
-    world_run(world, 50 * MS);
-    for (unsigned id = 1; id <= 2; id++) {
-        world_cut(world, id, 3, true);
-        world_cut(world, 3, id, true);
-    }
-    world_cut(world, WORLD_CLIENT_HOST + 1, 3, true);
-    world_run(world, 600 * MS);
-    withheld = WIRE_OP_COMMIT;
     actor_begin_list(actor, transfer, 2);
-    world_run(world, 500 * MS);
-    assert_int_equal(world_doubts(world, config.nodes), 2);
-    world_kill(world, 1);
+}
+
+/* Node 1 is the anchor's head, and will be the survivor. */
+static void start_with_transfer(void)
+{
+    start(RING_DURABILITY_MEMORY);
+    assert_int_equal(divide_member(world, 0, 0), 1);
+    hand_key(world, 0, 0, from);
+    hand_key(world, 1, 0, to);
+    begin_transfer();
+    assert_int_equal(actor_await(actor), TORC_STATUS_OK);
+    world_run(world, 50 * MS);
+}
+
+static void cut_survivor_off(void)
+{
+    for (unsigned id = 2; id <= 3; id++) {
+        world_cut(world, id, 1, true);
+        world_cut(world, 1, id, true);
+    }
+}
+
+/* Asserts that the second transfer ends so, and takes effect once and as a whole. */
+static void recover_with(enum torc_outcome outcome)
+{
     world_kill(world, 2);
+    world_kill(world, 3);
     world_heal(world);
     struct rescue *rescue = rescue_create(world, &config, 6);
-    const struct rescue_report report = rescue_ask(rescue, 3);
+    const struct rescue_report report = rescue_ask(rescue, 1);
     rescue_accept(rescue, &report);
     assert_int_equal(rescue_wait(rescue), TORC_STATUS_OK);
     withheld = 0;
-    assert_int_equal(actor_await(actor), TORC_STATUS_OK);
+    (void)actor_await(actor);
     caller_finds(other, from, "-60");
     caller_finds(other, to, "60");
+    assert_int_equal(actor->acted.outcome, outcome);
     rescue_destroy(rescue);
+}
+
+static void no_half_transfer_commits_after_a_recovery(void **state)
+{
+    (void)state;
+    start_with_transfer();
+    cut_survivor_off();
+    world_cut(world, WORLD_CLIENT_HOST + 1, 1, true);
+    world_run(world, 600 * MS);
+    withheld = WIRE_OP_COMMIT;
+    begin_transfer();
+    world_run(world, 500 * MS);
+    assert_int_equal(world_doubts(world, config.nodes), 2);
+    recover_with(TORC_DONE);
+}
+
+static void no_transfer_commits_twice_after_a_recovery(void **state)
+{
+    (void)state;
+    start_with_transfer();
+    withheld = WIRE_OP_COMMIT;
+    begin_transfer();
+    world_run(world, MS);
+    cut_survivor_off();
+    withheld = 0;
+    world_run(world, 50 * MS); /* only the survivor's log gets the COMMIT */
+    withheld = WIRE_OP_COMMIT;
+    world_run(world, 3000 * MS); /* the others void it */
+    withheld = WIRE_OP_HOLD;
+    world_run(world, 1500 * MS);
+    assert_int_equal(actor->acts.counters.voided, 1);
+    recover_with(TORC_OUTCOME_UNKNOWN);
 }
 
 static void one_replica_does_not_decide_for_three(void **state)
@@ -277,6 +321,7 @@ TEST_GROUP(lost_data)
         TEST(one_record_cannot_use_up_the_eras),
         TEST(a_lock_that_was_lost_guards_no_commit),
         TEST(no_half_transfer_commits_after_a_recovery),
+        TEST(no_transfer_commits_twice_after_a_recovery),
         TEST(one_replica_does_not_decide_for_three),
         TEST(a_weaker_anchor_waits_for_the_ends),
         TEST(that_wait_ends_at_the_deadline),

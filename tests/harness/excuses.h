@@ -16,6 +16,7 @@
     X(evicted_key)                                                                                 \
     X(expiring_key)                                                                                \
     X(loss_below_level_3)                                                                          \
+    X(refusal_undone)                                                                              \
     X(decision_lost)                                                                               \
     X(sum_after_loss)                                                                              \
     X(last_read_refused)                                                                           \

@@ -124,7 +124,7 @@ static uint64_t version_of_commit(const struct tx_job *job, const struct torc_ac
 {
     const struct act *act = (const struct act *)acted->done - 1;
     TORC_ASSERT(act->context == job);
-    return act_has_effect(act) ? act->part[act->anchor].version : 0;
+    return act_has_effect(act) && act->parts > 1 ? act->part[act->anchor].version : 0;
 }
 
 static void list_ended(void *context, const struct torc_acted *acted)

@@ -48,7 +48,7 @@ struct tx_backup {
 /* What the history lacks of a transaction. */
 struct tx_call {
     uint64_t until_ns;              /* its client sent no HOLD or COMMIT later */
-    uint64_t version;               /* of its COMMIT; 0: not known */
+    uint64_t version;               /* of its COMMIT; 0: not known, or it held no key */
     const struct tx_branch *branch; /* or NULL */
     uint32_t keys, key[TX_JOB_KEYS];
 };

@@ -149,6 +149,17 @@ static void place_append(struct survey *survey, uint32_t index)
     }
 }
 
+/* True if a read has a number twice, whose first attempt the lost side may have refused. */
+static bool shows_undone_refusal(const struct survey *survey, const struct serial_step *read)
+{
+    const uint32_t *number = survey->history->number;
+    for (uint32_t i = read->first; i < read->first + read->count; i++)
+        for (uint32_t j = read->first; j < i; j++)
+            if (number[i] == number[j] && number[i] <= survey->all->numbers)
+                return is_in_doubt(survey, survey->number[number[i]].tx);
+    return false;
+}
+
 struct serial_history tx_survivors(const struct transactions *all, const struct disaster *disaster)
 {
     const struct serial_history *history = &all->history;
@@ -171,7 +182,8 @@ struct serial_history tx_survivors(const struct transactions *all, const struct 
         const struct serial_step *step = &history->step[i];
         if (step->appends)
             place_append(&survey, i);
-        if (survey.life[i] == UNSURE)
+        if (survey.life[i] == UNSURE ||
+            EXCUSED(refusal_undone, shows_undone_refusal(&survey, step)))
             continue;
         const uint32_t key = survey.life[i] * all->keys + step->key;
         if (step->appends)

@@ -325,6 +325,8 @@ static void decided(void *context, const struct client_result *result)
     const bool is_unknown = result->outcome != TORC_DONE;
     act_job_answered(&act->job);
     if (is_unknown && (result->outcome == TORC_REFUSED || !act_has_effect(act))) {
+        if (act->refused_epoch == 0 && act_has_effect(act))
+            act->refused_epoch = act->job.acts->core->ring->epoch;
         part_failed(part, result);
         attempt_failed(act);
         return;
@@ -529,6 +531,15 @@ static void begin_attempt(struct act *act)
 
 /* ---- the job ---- */
 
+/* T24: a COMMIT that the lost nodes refused may have waited in a survivor's log, and taken effect.
+ */
+static bool refusal_is_undone(const struct act *act)
+{
+    return act->refused_epoch != 0 && !MUTANT(tx_trusts_lost_refusal) &&
+           wire_epoch_recoveries(act->refused_epoch) !=
+               wire_epoch_recoveries(act->job.acts->core->ring->epoch);
+}
+
 static void resume_act(struct act_job *job)
 {
     struct act *act = (struct act *)job;
@@ -538,6 +549,9 @@ static void resume_act(struct act_job *job)
         refuse(act);
     } else if (act->phase == ACT_ENDING) {
         report_ends(act);
+    } else if (act->phase == ACT_PAUSED && refusal_is_undone(act)) {
+        job->acts->unknown = job;
+        report_unknown(act, TORC_STATUS_UNKNOWN_SESSION);
     } else if (act->phase == ACT_PAUSED) {
         act->began_ns = job->acts->now_ns;
         begin_attempt(act);
@@ -607,9 +621,9 @@ int client_acts_settle(struct client_acts *acts, uint64_t deadline_ns)
     struct act *act = (struct act *)acts->unknown;
     if (act == NULL)
         return -TORC_EINVAL;
-    const int status = act->wait.open == 0 ? client_core_settle(acts->core, NULL, deadline_ns)
-                       : act->wait.ending == NULL ? -TORC_EFORGOTTEN
-                                                  : 0;
+    if (act->parts == 0 || (act->wait.open != 0 && act->wait.ending == NULL))
+        return -TORC_EFORGOTTEN; /* T24, T20: no request is left that could tell */
+    const int status = act->wait.open == 0 ? client_core_settle(acts->core, NULL, deadline_ns) : 0;
     if (status != 0)
         return status;
     acts->unknown = NULL;

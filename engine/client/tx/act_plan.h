@@ -106,8 +106,9 @@ struct act {
     bool wants_keys;                       /* it has tried an entry in vain, */
     bool reads_by_key;                     /* so each key is a part of this attempt */
     bool is_submitting;
-    uint64_t began_ns; /* of this attempt; 0: it is the first */
-    uint64_t took_ns;  /* the last one; 0: not known */
+    uint64_t began_ns;      /* of this attempt; 0: it is the first */
+    uint64_t took_ns;       /* the last one; 0: not known */
+    uint64_t refused_epoch; /* T24: of the ring, when a COMMIT was first refused; 0: none was */
     uint64_t waited_ns;
 };
 
