@@ -7,7 +7,8 @@ file and planted bug in the table of rules (docs/internals/rules.md) exists. Eve
 sources is in that table. Every function in a table of docs/internals/architecture.md is in a source file that
 its row links. The C code in docs/using/client.md is in an example, which a test compiles and runs. Every
 message that docs/operating/troubleshooting.md explains is in the sources. README.md has no figure that
-docs/reference/performance.md lacks. The simulator lists, counts and documents the same excuses.
+docs/reference/performance.md lacks. The simulator lists, counts and documents the same excuses, and
+each one that is a limit names an entry of docs/reference/limits.md.
 
 usage: docs.py ROOT | docs.py --self-test
 """
@@ -133,9 +134,18 @@ def broken_excuses(root: pathlib.Path) -> Iterator[str]:
         yield f"docs/internals/simulator.md: tests/harness/excuses.h does not list {name}"
 
 
+def broken_limits(root: pathlib.Path) -> Iterator[str]:
+    stated = re.findall(r"^- \*\*(.*?)\.\*\*", (root / "docs/reference/limits.md").read_text(), re.M)
+    page = (root / "docs/internals/simulator.md").read_text()
+    for row, reason in re.findall(r"^\| (.*?) \|.*\*\*Limit(.*)$", page, re.M):
+        if not any(f"[{name}](../reference/limits.md#" in reason for name in stated):
+            yield f"docs/internals/simulator.md: the limit of {row} links to no entry of docs/reference/limits.md"
+
+
 def complain(root: pathlib.Path) -> list[str]:
     return [*broken_links(root), *broken_rules(root), *broken_functions(root), *broken_code(root),
-            *broken_messages(root), *broken_commands(root), *broken_figures(root), *broken_excuses(root)]
+            *broken_messages(root), *broken_commands(root), *broken_figures(root), *broken_excuses(root),
+            *broken_limits(root)]
 
 
 def check(root: pathlib.Path) -> int:
@@ -165,7 +175,10 @@ def self_test() -> int:
             "tools/a.c": 'say("disk %d "\n    "is full");\n',
             "tests/harness/excuses.h": "    X(unused)\n    X(hidden)\n",
             "tests/sim/a.c": "EXCUSED(hidden, true)\n",
-            "docs/internals/simulator.md": "### Excuses\n| Name |\n| `unused` |\n| `stale` |\n",
+            "docs/internals/simulator.md": "### Excuses\n| Name |\n"
+                                           "| `unused` | **Limit:** [Size](../reference/limits.md#a) |\n"
+                                           "| `stale` | **Limit:** [Speed](../reference/limits.md#a) |\n",
+            "docs/reference/limits.md": "## A\n- **Size.** Small.\n",
         }.items():
             (root / name).parent.mkdir(parents=True, exist_ok=True)
             (root / name).write_text(text)
@@ -173,7 +186,8 @@ def self_test() -> int:
     wanted = ("gone.md leads to no file", "has no such heading", "no file engine/b.c",
               "no planted bug unknown", "has no rule 7", "a_gone is in no file", "code: b();",
               "message disk is lost", "a.c cannot be executed",
-              "the figure 2.97", "uses the excuse unused", "hidden has no row", "does not list stale")
+              "the figure 2.97", "uses the excuse unused", "hidden has no row", "does not list stale",
+              "limit of `stale`")
     if len(found) == len(wanted) and all(w in f for w, f in zip(wanted, found)):
         return 0
     print("wanted:", *wanted, "found:", *found, sep="\n  ")
