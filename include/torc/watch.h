@@ -37,7 +37,8 @@ enum torc_event_kind {
      */
     TORC_EVENT_GAP = 17,
     /* The last one. `status` says why: NO_BUCKET; NO_SERVICE, the bucket has no feed, or has a
-     * service; FORBIDDEN; UPGRADE; TIMED_OUT; STOPPED, the client was closed. */
+     * service; FORBIDDEN, also if the account was removed; UPGRADE; TIMED_OUT; STOPPED, the client
+     * was closed. */
     TORC_EVENT_END = 18,
 };
 

@@ -140,6 +140,7 @@ uint64_t client_watchers_step(struct torc_client *client, uint64_t wake_ns);
 void client_watchers_restart(struct torc_client *client);
 void client_watchers_stop(struct torc_client *client);
 void client_watchers_free(struct torc_client *client);
+struct client_watch *client_watch_of(struct torc_watcher *watcher);
 
 /* ---- client_renew.c ---- */
 

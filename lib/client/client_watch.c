@@ -75,6 +75,11 @@ size_t torc_watcher_cursor(const struct torc_watcher *watcher, char *text, size_
                            : 0;
 }
 
+struct client_watch *client_watch_of(struct torc_watcher *watcher)
+{
+    return &watcher->watch;
+}
+
 uint64_t client_watchers_step(struct torc_client *client, uint64_t wake_ns)
 {
     const struct torc_watcher *first = client->watchers;

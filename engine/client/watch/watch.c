@@ -16,6 +16,7 @@
 #define PERIOD_MIN_NS UINT64_C(1000000)
 #define SLOW_PERIODS  8u /* of a call whose answer may be long */
 #define PAUSE_NS      UINT64_C(10000000)
+#define DENIED_NS     (2 * PERIOD_NS) /* of silence; a denial alone is unsigned, and proves nothing */
 #define LOOK_NS       UINT64_C(500000000) /* for a ring that has the bucket, its feed, or a cursor */
 
 #define WATCH_FLAGS (TORC_WATCH_PREFIX | TORC_WATCH_MESSAGES | TORC_WATCH_NO_VALUES)
@@ -183,15 +184,28 @@ static enum torc_status ring_fault(const struct client_watch *watch)
     return needs_feed && !ring_bucket_has_feed(bucket) ? TORC_STATUS_NO_SERVICE : TORC_STATUS_OK;
 }
 
-static bool has_waited(const struct client_watch *watch, uint64_t since_ns)
+/* Call with the time of the last answer. A watch whose account is denied ends even without a
+ * timeout. */
+static void judge_silence(struct client_watch *watch, uint64_t since_ns)
 {
-    return watch->timeout_ns != 0 && watch->core->now_ns - since_ns >= watch->timeout_ns;
+    const uint64_t silent_ns = watch->core->now_ns - since_ns;
+    const bool times_out = watch->timeout_ns != 0 && silent_ns >= watch->timeout_ns;
+    if (client_core_is_denied(watch->core) && (times_out || silent_ns >= DENIED_NS))
+        client_watch_end(watch, TORC_STATUS_FORBIDDEN);
+    else if (times_out && watch->outlasts_timeout)
+        watch->timed_out_ns = watch->core->now_ns;
+    else if (times_out)
+        client_watch_end(watch, TORC_STATUS_TIMED_OUT);
 }
 
-static void time_out(struct client_watch *watch)
+bool client_watch_is_stalled(const struct client_watch *watch)
 {
-    client_watch_end(
-        watch, client_core_is_denied(watch->core) ? TORC_STATUS_FORBIDDEN : TORC_STATUS_TIMED_OUT);
+    if (watch->timed_out_ns == 0)
+        return false;
+    for (uint32_t i = 0; i < watch->parts; i++)
+        if (watch->part[i].heard_ns + watch->timeout_ns <= watch->timed_out_ns)
+            return true;
+    return !watch->has_begun;
 }
 
 /* Asks for a newer ring. False: the nodes have answered, and waiting has not helped. */
@@ -207,8 +221,8 @@ static bool awaits_ring(struct client_watch *watch)
     const uint64_t waited_ns = core->now_ns - watch->lacks_ns;
     if (core->ring != NULL && rings != watch->lacks_rings && waited_ns >= LOOK_NS)
         return false;
-    if (rings == watch->lacks_rings && has_waited(watch, watch->lacks_ns))
-        time_out(watch);
+    if (rings == watch->lacks_rings)
+        judge_silence(watch, watch->lacks_ns);
     client_core_look(core);
     return true;
 }
@@ -405,8 +419,7 @@ static void ask(struct client_watch *watch)
         const uint32_t part = pop(watch, &watch->idle);
         const struct ring_replica *replica = replica_of(watch, class, part);
         struct watch_call *call = replica != NULL ? call_to(watch, &open, replica) : NULL;
-        if (has_waited(watch, watch->part[part].heard_ns))
-            time_out(watch);
+        judge_silence(watch, watch->part[part].heard_ns);
         if (call != NULL)
             call->part[call->count++] = part;
         else

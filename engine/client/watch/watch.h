@@ -57,16 +57,18 @@ struct client_watch {
     client_watch_event event;
     void *context;
     uint64_t timeout_ns;
-    uint64_t lacks_ns;    /* with lacks_ring: since when */
-    uint64_t lacks_rings; /* answers with a ring until then */
-    uint64_t resume_ns;   /* of the paused parts; UINT64_MAX: there are none */
-    uint32_t generation;  /* of the cluster that the positions are of, as in struct ring */
-    uint32_t flags;       /* enum torc_watch_flag */
-    uint32_t roots;       /* of the class that the ranges are of; 0: there are none yet */
+    uint64_t timed_out_ns; /* with outlasts_timeout: the last timeout; 0: none */
+    uint64_t lacks_ns;     /* with lacks_ring: since when */
+    uint64_t lacks_rings;  /* answers with a ring until then */
+    uint64_t resume_ns;    /* of the paused parts; UINT64_MAX: there are none */
+    uint32_t generation;   /* of the cluster that the positions are of, as in struct ring */
+    uint32_t flags;        /* enum torc_watch_flag */
+    uint32_t roots;        /* of the class that the ranges are of; 0: there are none yet */
     uint16_t bucket;
-    bool has_begun;  /* the parts suit the ring, and are in lists or calls */
-    bool is_single;  /* all its keys are in one partition */
-    bool lacks_ring; /* that suits it */
+    bool has_begun;        /* the parts suit the ring, and are in lists or calls */
+    bool is_single;        /* all its keys are in one partition */
+    bool lacks_ring;       /* that suits it */
+    bool outlasts_timeout; /* set by its owner, who asks client_watch_is_stalled instead */
     bool is_ready;
     bool has_ended;
     uint32_t starting; /* parts that READY waits for */
@@ -88,6 +90,9 @@ int client_watch_init(struct client_watch *watch, struct client_core *core,
 
 /* Call after each step of the core. Returns when the core needs its next step for the watch. */
 uint64_t client_watch_step(struct client_watch *watch);
+
+/* True from a timeout that the watch has outlasted until all its partitions have answered again. */
+bool client_watch_is_stalled(const struct client_watch *watch);
 
 /* Ends the watch. Unless `status` is OK, it gets END. Its memory is in use until calls_busy is 0.
  */

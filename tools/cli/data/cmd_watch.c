@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/client/watch/watch.h"
 #include "lib/client/client_host.h"
 #include "tools/cli/cli.h"
 
@@ -26,7 +27,7 @@ struct following {
     const struct cli *cli;
     uint64_t events;
     enum torc_status status; /* of END */
-    bool has_ended, has_gap;
+    bool has_ended, has_gap, is_stalled;
     char *saved; /* the cursor that its file has */
 };
 
@@ -140,6 +141,15 @@ static void interrupt(int signal)
     is_interrupted = 1;
 }
 
+static void note_stall(struct following *following, bool is_stalled)
+{
+    if (is_stalled != following->is_stalled && !following->has_ended)
+        cli_say(following->cli, "%s",
+            is_stalled ? "a partition does not answer, so its events are delayed: see torc status"
+                       : "all partitions answer again");
+    following->is_stalled = is_stalled;
+}
+
 static int say_end(const struct following *following, const struct torc_watcher *watcher)
 {
     const struct cli *cli = following->cli;
@@ -150,14 +160,15 @@ static int say_end(const struct following *following, const struct torc_watcher 
     else if (text != NULL && *text != 0 && cursor_path == NULL)
         cli_say(cli, "to continue, add --from %s", text);
     free(text);
+    if (following->is_stalled && !following->has_ended && !following->has_gap)
+        return CLI_UNREACHABLE;
     if (following->status == TORC_STATUS_OK)
         return following->has_gap ? CLI_INCOMPLETE : CLI_DONE;
     if (following->status == TORC_STATUS_NO_SERVICE)
         return CLI_FAIL(cli, CLI_NO,
             "bucket %s has no feed of changes: run torc bucket change %s --feed, or add --messages",
             bucket, bucket);
-    return CLI_FAIL(cli, following->status == TORC_STATUS_TIMED_OUT ? CLI_UNREACHABLE : CLI_NO,
-        "%s", cli_reason(following->status));
+    return CLI_FAIL(cli, CLI_NO, "%s", cli_reason(following->status));
 }
 
 static int follow(struct following *following, struct torc_client *client, struct torc_watch *watch)
@@ -166,6 +177,7 @@ static int follow(struct following *following, struct torc_client *client, struc
     const struct sigaction action = {
         .sa_handler = interrupt, .sa_flags = SA_RESTART | SA_RESETHAND};
     struct torc_watcher *watcher;
+    watch->timeout_ns = cli->timeout_ns;
     watch->bucket = client->bucket;
     watch->cursor = from != NULL ? from : following->saved;
     const int code = torc_client_watch(client, watch, take_event, following, &watcher);
@@ -174,11 +186,13 @@ static int follow(struct following *following, struct torc_client *client, struc
             "the cursor is damaged, or is of a watch with another key, bucket or --messages");
     if (code != 0)
         return CLI_FAIL(cli, code == -TORC_ETOOBIG ? CLI_USAGE : CLI_NO, "%s", torc_strerror(code));
+    client_watch_of(watcher)->outlasts_timeout = true;
     (void)sigaction(SIGINT, &action, NULL);
     (void)sigaction(SIGTERM, &action, NULL);
     int status = CLI_DONE;
     for (uint64_t save_ns = 0; status == CLI_DONE;) {
         (void)torc_client_poll(client, POLL_NS);
+        note_stall(following, client_watch_is_stalled(client_watch_of(watcher)));
         const bool ends = following->has_ended || is_interrupted;
         if (fflush(stdout) != 0 || ferror(stdout)) { /* so that no cursor passes a lost event */
             status = CLI_FAIL(cli, CLI_NO, "cannot write the events: %s", strerror(errno));
@@ -278,10 +292,12 @@ const struct cli_verb cli_verbs_watch[] = {
             "A line has put, delete, expiry, eviction or message, a tab, the key, and perhaps a "
             "tab and the value. Changes need a bucket with --feed. A put has its value if that "
             "is a string of up to 1 KiB. The line gap says that events were missed. The watch "
-            "goes on while nodes fail or restart. Ctrl-C ends it, and prints its cursor.",
+            "goes on while nodes fail or restart, and says so if a partition has not answered "
+            "within --timeout. Ctrl-C ends it, and prints its cursor.",
         .exits = CLI_ITEMS({"0", "it was ended, and has missed no event"},
             {"1", "refused, or the bucket has no feed"}, {"2", "wrong usage"},
-            {"4", "no node answered"}, {"5", "it was ended, and had a gap"}),
+            {"4", "no node answered, or it was ended while a partition did not"},
+            {"5", "it was ended, and had a gap"}),
         .fields = CLI_ITEMS({"event", "ready, put, delete, expiry, eviction, message, gap or end"},
             {"key, key_hex, version, value, value_hex", "as torc get prints them"},
             {"cursor", "in the last line: the value for --from to continue with"}),
