@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "drivers/host/addresses.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include <torc/error.h>
@@ -26,51 +27,25 @@ static struct address_text ip_text(uint32_t ip)
 
 /* ---- at the start ---- */
 
-/* True if this node cannot start with what its name resolves to. Then `why` has the reason. */
-static bool own_name_fails(struct host_config *config, char why[ENDPOINT_ERROR_BYTES])
+/* False if this node cannot start with what its name resolves to. */
+static bool has_name(struct host_config *config, char *error, size_t error_bytes)
 {
     const struct ring_member *self = &config->member[config->self];
+    const char *name = config->host_name[config->self];
+    char why[ENDPOINT_ERROR_BYTES];
     struct endpoint_found found;
     host_config_resolve_self(config, &found);
     if (found.count == 0) {
         endpoint_not_found(&found, why);
-        return true;
+        return FAIL_WITH(false, error, error_bytes, "this node's name %.100s: %s", name, why);
     }
     if (host_binds(config) || config->driver->socket_bytes == 0 || is_local(self->address.ip))
-        return false;
-    snprintf(why, ENDPOINT_ERROR_BYTES,
-        "it resolves to %s, which is not an address of this machine; correct DNS or /etc/hosts, or "
+        return true;
+    return FAIL_WITH(false, error, error_bytes,
+        "this node's name %.100s: it resolves to %s, which is not an address of this machine; "
+        "correct DNS or /etc/hosts, or "
         "set net.bind if that address is forwarded to this machine",
-        ip_text(self->address.ip).text);
-    return true;
-}
-
-/* A container's name may resolve only after its start, and to its former address until then. */
-static int await_own_name(struct torc_node *node, char *error, size_t error_bytes)
-{
-    struct host_config *config = &node->config;
-    const char *name = config->host_name[config->self];
-    const uint64_t until_ns = host_now_ns() + OWN_WAIT_S * UINT64_C(1000000000);
-    char why[ENDPOINT_ERROR_BYTES], line[HOST_TRACE_LINE];
-    if (!own_name_fails(config, why))
-        return 0;
-    snprintf(line, sizeof line, "waiting up to %u s for this node's name %.100s: %s", OWN_WAIT_S,
-        name, why);
-    host_trace(&node->trace, "%s", line);
-    if (node->progress != NULL)
-        node->progress(node->progress_context, line);
-    do {
-        if (host_now_ns() >= until_ns)
-            return FAIL_WITH(
-                -TORC_ENODEV, error, error_bytes, "this node's name %.100s: %s", name, why);
-        os_sleep(OWN_POLL_NS);
-    } while (own_name_fails(config, why));
-    host_config_resolve_others(config);
-    if (config->family == ENDPOINT_IPV6 && config->driver->id != NET_DRIVER_SOCKET)
-        return FAIL_WITH(-TORC_ECONFIG, error, error_bytes,
-            "this node's name %.100s has only an IPv6 address, which needs net.driver: socket",
-            name);
-    return 0;
+        name, ip_text(self->address.ip).text);
 }
 
 /* Packets for an address of this machine arrive only at a socket with that address and port. */
@@ -93,13 +68,18 @@ static int check_bind(struct torc_node *node, char *error, size_t error_bytes)
     return 0;
 }
 
-/* Refuses to start if the kernel has no route to any other member. */
+/* 0 if the kernel has the address, and a route to some other member; -TORC_EAGAIN: not yet. */
 static int check_routes(const struct host_config *config, char *error, size_t error_bytes)
 {
     const uint32_t from = host_bound_address(config).ip;
     const struct ring_member *first = NULL;
-    int cause = 0;
-    if (config->driver->socket_bytes == 0 || !is_local(from))
+    int cause = socket_try_route(from, (struct torc_addr){0});
+    if (cause == EADDRNOTAVAIL)
+        return FAIL_WITH(-TORC_EAGAIN, error, error_bytes,
+            "%s is not an address of this machine; add it to an interface or correct the "
+            "configuration; if it is forwarded to this machine, set net.bind",
+            ip_text(from).text);
+    if (cause != 0)
         return 0; /* the driver says what is wrong */
     for (uint32_t i = config->members; i-- > 0;) {
         if (i == config->self || config->member[i].address.ip == 0)
@@ -111,23 +91,57 @@ static int check_routes(const struct host_config *config, char *error, size_t er
     }
     if (first == NULL)
         return 0;
-    return FAIL_WITH(-TORC_ENODEV, error, error_bytes,
+    return FAIL_WITH(endpoint_is_loopback(from) ? -TORC_ENODEV : -TORC_EAGAIN, error, error_bytes,
         "no other member can be reached from %s, such as %s at %s (%s); add a route (ip route get "
         "%s shows it), or correct the addresses",
         ip_text(from).text, first->name, address_text(first->address).text, strerror(cause),
         ip_text(first->address.ip).text);
 }
 
+/* -TORC_EAGAIN: what `error` names may still come. */
+static int check_network(struct host_config *config, char *error, size_t error_bytes)
+{
+    const bool is_named = config->member[config->self].is_named;
+    if (is_named && !has_name(config, error, error_bytes))
+        return -TORC_EAGAIN;
+    if (is_named && config->family == ENDPOINT_IPV6 && config->driver->id != NET_DRIVER_SOCKET)
+        return FAIL_WITH(-TORC_ECONFIG, error, error_bytes,
+            "this node's name %.100s has only an IPv6 address, which needs net.driver: socket",
+            config->host_name[config->self]);
+    return config->driver->socket_bytes != 0 ? check_routes(config, error, error_bytes) : 0;
+}
+
+/* After a power failure, a server may be up before its switch. A container's name may resolve only
+ * after its start, and to its former address until then. */
+static int await_network(struct torc_node *node, char *error, size_t error_bytes)
+{
+    const uint64_t until_ns = host_now_ns() + OWN_WAIT_S * UINT64_C(1000000000);
+    char line[HOST_TRACE_LINE];
+    int result = check_network(&node->config, error, error_bytes);
+    if (result != -TORC_EAGAIN)
+        return result;
+    snprintf(line, sizeof line, "waiting up to %u s for the network: %s", OWN_WAIT_S, error);
+    host_trace(&node->trace, "%s", line);
+    if (node->progress != NULL)
+        node->progress(node->progress_context, line);
+    while (result == -TORC_EAGAIN && host_now_ns() < until_ns) {
+        os_sleep(OWN_POLL_NS);
+        if (node->config.member[node->config.self].is_named &&
+            !has_name(&node->config, error, error_bytes))
+            continue;
+        host_config_resolve_others(&node->config); /* in the family of this node's address */
+        result = check_network(&node->config, error, error_bytes);
+    }
+    return result == -TORC_EAGAIN ? -TORC_ENODEV : result;
+}
+
 int host_addresses_open(struct torc_node *node, char *error, size_t error_bytes)
 {
     const struct host_config *config = &node->config;
     bool has_names = false;
-    int result =
-        config->member[config->self].is_named ? await_own_name(node, error, error_bytes) : 0;
+    int result = await_network(node, error, error_bytes);
     if (result == 0)
         result = check_bind(node, error, error_bytes);
-    if (result == 0)
-        result = check_routes(config, error, error_bytes);
     for (uint32_t i = 0; i < config->members; i++)
         has_names |= config->member[i].is_named;
     if (result != 0 || !has_names)

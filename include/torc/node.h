@@ -88,10 +88,10 @@ int torc_node_add_service(
 
 /*
  * Allocates the memory, reads the logs on disk, opens the port and starts the threads. Returns 0
- * once the threads run; that can take minutes if the logs are large. An error leaves the node as it
- * was and fills in `error` as torc_node_create does. -TORC_ENOMEM: `error` lists the memory that
- * the node needs; -TORC_EINUSE; -TORC_ENODEV; -TORC_EPERM; -TORC_ECONFIG; -TORC_EIO; -TORC_EINVAL:
- * the node was started before.
+ * once the threads run; that can take minutes if the logs are large. It waits up to a minute for
+ * the node's name, address and routes. An error leaves the node as it was and fills in `error` as
+ * torc_node_create does. -TORC_ENOMEM: `error` lists the memory that the node needs; -TORC_EINUSE;
+ * -TORC_ENODEV; -TORC_EPERM; -TORC_ECONFIG; -TORC_EIO; -TORC_EINVAL: the node was started before.
  */
 int torc_node_start(struct torc_node *node, char *error);
 
