@@ -4,14 +4,17 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/harness/world_inside.h"
+
 #define STEP_NS 100000000u
 #define STEPS   100u
 
-/* NULL: the node is down. */
+/* NULL: the node would not answer. */
 static json_t *status_of(struct world *world, unsigned id)
 {
     uint32_t bytes;
-    if (id > WORLD_NODES_MAX || world_node(world, id) == NULL)
+    if (id > WORLD_NODES_MAX || world_node(world, id) == NULL ||
+        world->node[id].paused_ns > world->now_ns || world->node[id].stalled_ns > world->now_ns)
         return NULL;
     char *text = strdup(node_status_text(world_node(world, id), &bytes));
     json_t *status = status_json(text);
@@ -29,8 +32,10 @@ static void add_node(struct world *world, json_t *status, unsigned id)
 json_t *health_verdict(struct world *world, unsigned id)
 {
     const unsigned asked = id != HEALTH_CLUSTER ? id : world_leader(world);
-    json_t *status = asked != 0 ? status_of(world, asked) : json_object(), *member;
+    json_t *status = asked != 0 ? status_of(world, asked) : NULL, *member;
     size_t i;
+    if (status == NULL)
+        status = json_object(); /* it names no leader */
     if (id != HEALTH_CLUSTER)
         add_node(world, status, id);
     json_array_foreach(json_object_get(status, "members"), i, member)

@@ -8,6 +8,7 @@
 #include "tests/harness/excuses.h"
 #include "tests/sim/buckets.h"
 #include "tests/sim/expiry.h"
+#include "tests/sim/outage.h"
 #include "tests/sim/run_internal.h"
 #include "tests/sim/state.h"
 
@@ -326,6 +327,9 @@ void run_finish(struct run *run)
     if (run->plan.ends != 0)
         run_expire(run);
     run_read_all(run);
+    const char *leftover = outage_leftover(run->world);
+    if (leftover != NULL)
+        run_fail(run, "health", leftover);
     run_until_rest(run);
     for (unsigned id = 1; id <= run->plan.world.nodes; id++)
         node_drain(world_node(run->world, id));

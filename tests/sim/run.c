@@ -12,6 +12,7 @@
 #include "tests/sim/checker.h"
 #include "tests/sim/divides.h"
 #include "tests/sim/expiry.h"
+#include "tests/sim/outage.h"
 #include "tests/sim/remains.h"
 #include "tests/sim/run_internal.h"
 
@@ -332,6 +333,19 @@ static void run_end_checks(struct run *run)
     echo_destroy(run->echo);
 }
 
+static void run_outage(uint64_t seed, struct run_result *result, FILE *trace)
+{
+    const char *why = outage_run(seed, NULL);
+    if (why == NULL)
+        return;
+    if (trace != NULL)
+        (void)outage_run(seed, trace);
+    result->passed = false;
+    result->failed_ns = UINT64_MAX; /* at the end of the trace */
+    snprintf(result->invariant, sizeof result->invariant, "health");
+    snprintf(result->why, sizeof result->why, "%s", why);
+}
+
 struct run_result run_seed(uint64_t seed, const struct run_options *options)
 {
     struct run run = {.options = options, .plan = plan_draw(seed, &options->plan)};
@@ -384,5 +398,7 @@ struct run_result run_seed(uint64_t seed, const struct run_options *options)
     run_end_checks(&run);
     world_destroy(run.world);
     history_free(&run.history);
+    if (run.result.passed && !options->no_checks)
+        run_outage(seed, &run.result, options->trace);
     return run.result;
 }
