@@ -472,6 +472,17 @@ bool disk_sim_flip(
     return true;
 }
 
+void disk_sim_lose_end(struct torc_disk *disk, uint32_t stream, uint64_t segment, uint64_t offset,
+    enum disk_sim_end how)
+{
+    struct sim_file *file = sim_find((struct sim *)disk, stream, segment);
+    if (file == NULL || offset > file->end)
+        abort();
+    memset(file->data + offset, 0, file->end - offset);
+    if (how == DISK_SIM_CUT)
+        file->end = offset;
+}
+
 void disk_sim_unreadable(struct torc_disk *disk, uint32_t stream, uint64_t segment, uint64_t offset)
 {
     struct sim *sim = (struct sim *)disk;

@@ -205,3 +205,39 @@ void scar_tear(struct world *world, unsigned id)
         abort();
     free(segment.data);
 }
+
+/* ---- a synced end that is lost ---- */
+
+struct scar_boundary {
+    uint64_t segment, offset;
+    unsigned batches; /* before it */
+};
+
+/* Finds the end of the first `max` batches of the newest segment, or of all that it has. */
+static struct scar_boundary boundary_after(struct torc_disk *disk, uint32_t stream, unsigned max)
+{
+    struct torc_disk_segment listed[SCAR_SEGMENTS];
+    const int count = disk->ops->list(disk, stream, listed, SCAR_SEGMENTS);
+    if (count <= 0 || count > (int)SCAR_SEGMENTS)
+        return (struct scar_boundary){0};
+    struct scar_segment segment = segment_open(disk, stream, &listed[count - 1]);
+    struct scar_boundary end = {.segment = segment.listed.segment, .offset = TORC_DISK_BLOCK};
+    for (const struct disk_batch *batch;
+         end.batches < max && (batch = batch_at(&segment, end.offset)) != NULL; end.batches++)
+        end.offset += batch->bytes;
+    free(segment.data);
+    return end;
+}
+
+unsigned scar_batches(struct world *world, unsigned id, uint32_t stream)
+{
+    return boundary_after(world_disk(world, id), stream, UINT16_MAX).batches;
+}
+
+void scar_shorten(
+    struct world *world, unsigned id, uint32_t stream, unsigned batches, enum disk_sim_end how)
+{
+    struct torc_disk *disk = world_disk(world, id);
+    const struct scar_boundary end = boundary_after(disk, stream, batches);
+    disk_sim_lose_end(disk, stream, end.segment, end.offset, how);
+}

@@ -5,6 +5,7 @@
 #ifndef TESTS_HARNESS_SCAR_H
 #define TESTS_HARNESS_SCAR_H
 
+#include "drivers/disk/sim.h"
 #include "tests/harness/world.h"
 
 /* One bit of each record of that kind (enum journal_kind) and partition flips. Returns how many. */
@@ -20,5 +21,11 @@ void scar_return(struct world *world, unsigned id, uint32_t partition);
 
 /* Behind the last batch of worker 0's log there is a sector of a write that was cut short. */
 void scar_tear(struct world *world, unsigned id);
+
+/* The number of batches in the newest segment of a stream. */
+unsigned scar_batches(struct world *world, unsigned id, uint32_t stream);
+/* That segment keeps only its first `batches`, and nothing shows that it had more. */
+void scar_shorten(
+    struct world *world, unsigned id, uint32_t stream, unsigned batches, enum disk_sim_end how);
 
 #endif

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "drivers/disk/sim.h"
+#include "tests/harness/scar.h"
 
 #define MS              1000000ull
 #define AILS_SEGMENTS   64u
@@ -40,6 +41,18 @@ void weather_ails_log(struct weather_disk *disk, struct world *world, const stru
     } else if (disk_sim_flip(of, stream, one.segment, at, 0x40)) {
         weather_disk_tell(disk, id, "has a damaged log");
     }
+}
+
+void weather_ails_end_of_log(
+    struct weather_disk *disk, struct world *world, unsigned id, struct prng *prng)
+{
+    const uint32_t stream = TORC_DISK_STREAM_WORKER + prng_below(prng, world_workers_of(world, id));
+    const enum disk_sim_end how = prng_below(prng, 2) == 0 ? DISK_SIM_CUT : DISK_SIM_ZEROED;
+    const unsigned batches = scar_batches(world, id, stream);
+    if (batches == 0)
+        return;
+    scar_shorten(world, id, stream, prng_below(prng, batches), how);
+    weather_disk_tell(disk, id, "loses the synced end of a log");
 }
 
 /* Bytes that are written in both copies; 0: they differ, so one of them may be all there is. */

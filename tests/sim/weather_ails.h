@@ -10,6 +10,9 @@
 /* The data's log of a node that is down is damaged somewhere, and nobody says so. */
 void weather_ails_log(struct weather_disk *disk, struct world *world, const struct plan *plan,
     unsigned id, struct prng *prng);
+/* One log of a node that is down loses its synced end, from a batch boundary on. */
+void weather_ails_end_of_log(
+    struct weather_disk *disk, struct world *world, unsigned id, struct prng *prng);
 /* Perhaps one copy of its Raft log, or another node has no space for a while. */
 void weather_ails_else(struct weather_disk *disk, struct world *world, const struct plan *plan,
     unsigned id, struct prng *prng);

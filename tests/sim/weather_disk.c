@@ -82,10 +82,16 @@ void weather_disk_crash(
         disk->settled_ns = disk->return_ns[id] + DISK_SETTLED_NS;
         return;
     }
-    const bool damages = prng_below(prng, 4) == 0 && spared && !plan->recovers;
+    const uint32_t harm = prng_below(prng, 4);
+    const bool damages = harm == 0 && spared && !plan->recovers;
+    /* At lower levels the leader cannot tell a short log that lacks a CUT from a long one. */
+    const bool shortens =
+        harm == 1 && spared && !plan->recovers && world_newest(world)->level >= LEVEL_0_3;
     disk_kill(disk, world, id, plan, prng);
     if (damages)
         weather_ails_log(disk, world, plan, id, prng);
+    if (shortens)
+        weather_ails_end_of_log(disk, world, id, prng);
     if (plan->ails)
         weather_ails_else(disk, world, plan, id, prng);
     for (unsigned other = 1; other <= plan->world.nodes; other++)
