@@ -330,11 +330,16 @@ static bool range(const struct cli *cli, const char *text, struct torc_change *w
     what->last = UINT32_MAX; /* of whatever class */
     if (strcmp(text, "all") == 0)
         return true;
-    const unsigned long first = strtoul(text, &end, 10);
+    unsigned long class = 0, first = strtoul(text, &end, 10);
+    if (end[0] == '.' && end[1] >= '0' && end[1] <= '9') {
+        class = first;
+        first = strtoul(end + 1, &end, 10);
+    }
     const unsigned long last = *end == '-' ? strtoul(end + 1, &end, 10) : first;
-    what->first = (uint32_t)first;
-    what->last = (uint32_t)last;
-    if (*text >= '0' && *text <= '9' && *end == 0 && first <= last && last < TORC_PARTITIONS_MAX)
+    what->first = (uint32_t)(class << 16 | first);
+    what->last = (uint32_t)(class << 16 | last);
+    if (*text >= '0' && *text <= '9' && *end == 0 && first <= last && last < TORC_PARTITIONS_MAX &&
+        class < RING_CLASSES_MAX)
         return true;
     cli_say(cli, "%s: expected the index of a partition, a range such as 3-7, or all", text);
     return false;
