@@ -61,6 +61,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: calls keep failing"
           description: "see the other conditions, and refused_* and busy_* in torc stats"
+      - alert: TorcLostWrites
+        expr: max by (cluster) (torc_condition{job="torc",condition="lost_writes"}) > 0
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "partitions have lost acknowledged writes"
+          description: "save or discard the copy that has them; see \"Lost writes\" in troubleshooting.md"
       - alert: TorcTwoHistories
         expr: max by (cluster) (torc_condition{job="torc",condition="two_histories"} or on (cluster, instance) torc_foreign_nodes{job="torc"}) > 0
         for: 0s

@@ -342,6 +342,18 @@ static int posix_lock(struct torc_disk *disk, uint16_t level)
     return level_writer_raise(&((struct posix *)disk)->level, level);
 }
 
+static int posix_mark_stop(struct torc_disk *disk, const struct torc_disk_stop *stop)
+{
+    struct posix *posix = (struct posix *)disk;
+    level_writer_end(&posix->level); /* its thread owns the directory */
+    return directory_mark_stop(&posix->directory, &posix->config, stop);
+}
+
+static const struct torc_disk_stop *posix_last_stop(const struct torc_disk *disk)
+{
+    return &((const struct posix *)disk)->directory.stop;
+}
+
 static const struct torc_disk_ops posix_ops = {.name = "posix",
     .submit = posix_submit,
     .complete = posix_complete,
@@ -349,7 +361,9 @@ static const struct torc_disk_ops posix_ops = {.name = "posix",
     .read = posix_read,
     .close = posix_close,
     .convert = posix_convert,
-    .lock = posix_lock};
+    .lock = posix_lock,
+    .mark_stop = posix_mark_stop,
+    .last_stop = posix_last_stop};
 
 /* Not every file system supports writes past the page cache. */
 static void posix_choose_direct(struct posix *posix, char *why, size_t why_bytes)

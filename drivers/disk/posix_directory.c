@@ -16,8 +16,19 @@
 
 static_assert(sizeof(struct directory_identity) == 48, "identity");
 
-#define DIRECTORY_NEW  "identity.new"
-#define DIRECTORY_LOCK "lock"
+#define DIRECTORY_NEW      "identity.new"
+#define DIRECTORY_LOCK     "lock"
+#define DIRECTORY_STOP     "stopped"
+#define DIRECTORY_STOP_NEW "stopped.new"
+
+/* DIR/stopped */
+struct directory_stop {
+    char magic[4];
+    uint32_t crc; /* CRC32C over the rest */
+    uint8_t disk[16];
+    struct torc_disk_stop stop;
+};
+static_assert(sizeof(struct directory_stop) == 552, "stop mark");
 
 /* State while a directory is opened. */
 struct opening {
@@ -112,20 +123,27 @@ static int identity_read(const struct opening *opening, struct directory_identit
     return error != 0 ? error : 1;
 }
 
-static int identity_store(const struct opening *opening, const struct directory_identity *identity)
+/* Writes a file under the name `draft`, and renames it. So a crash leaves the old or the new one.
+ */
+static int file_replace(const struct disk_posix_faults *faults, int folder, const char *name,
+    const char *draft, const void *data, size_t bytes)
 {
-    const struct disk_posix_faults *faults = opening->faults;
-    const int folder = opening->directory->fd;
-    const int fd = calls_open(faults, folder, DIRECTORY_NEW, O_WRONLY | O_CREAT | O_TRUNC);
+    const int fd = calls_open(faults, folder, draft, O_WRONLY | O_CREAT | O_TRUNC);
     if (fd < 0)
         return fd;
-    int error = calls_write(faults, fd, identity, sizeof *identity, 0);
+    int error = calls_write(faults, fd, data, bytes, 0);
     if (error == 0)
         error = calls_sync(faults, fd);
     (void)close(fd);
     if (error == 0)
-        error = calls_rename(faults, folder, DIRECTORY_NEW, DIRECTORY_IDENTITY);
+        error = calls_rename(faults, folder, draft, name);
     return error == 0 ? calls_sync(faults, folder) : error;
+}
+
+static int identity_store(const struct opening *opening, const struct directory_identity *identity)
+{
+    return file_replace(opening->faults, opening->directory->fd, DIRECTORY_IDENTITY, DIRECTORY_NEW,
+        identity, sizeof *identity);
 }
 
 static int identity_make(const struct opening *opening, struct directory_identity *identity)
@@ -266,6 +284,44 @@ static int directory_check_rights(const struct opening *opening)
         barred.name, strerror(barred.error));
 }
 
+static struct directory_stop stop_file_of(
+    const struct directory *directory, const struct torc_disk_stop *stop)
+{
+    struct directory_stop file = {.magic = {'T', 'S', 'T', 'P'}, .stop = *stop};
+    const size_t from = offsetof(struct directory_stop, disk);
+    memcpy(file.disk, directory->identity.disk, sizeof file.disk);
+    file.crc = crc32_iscsi((unsigned char *)&file + from, (int)(sizeof file - from), 0xffffffffu);
+    return file;
+}
+
+/* A mark that is unreadable, damaged or of another directory is ignored: the node then starts as
+ * after a crash. */
+static void stop_read(struct directory *directory)
+{
+    struct directory_stop file;
+    const int fd = openat(directory->fd, DIRECTORY_STOP, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return;
+    const ssize_t bytes = pread(fd, &file, sizeof file, 0);
+    (void)close(fd);
+    if (bytes != (ssize_t)sizeof file)
+        return;
+    const struct directory_stop expected = stop_file_of(directory, &file.stop);
+    if (memcmp(&file, &expected, sizeof file) == 0)
+        directory->stop = file.stop;
+}
+
+int directory_mark_stop(struct directory *directory, const struct disk_posix_config *config,
+    const struct torc_disk_stop *stop)
+{
+    const struct directory_stop file = stop_file_of(directory, stop);
+    const int error = file_replace(
+        config->faults, directory->fd, DIRECTORY_STOP, DIRECTORY_STOP_NEW, &file, sizeof file);
+    if (error == 0)
+        directory->stop = *stop;
+    return error;
+}
+
 int directory_open(struct directory *directory, const struct disk_posix_config *config,
     struct torc_disk *disk, char *why, size_t why_bytes)
 {
@@ -285,6 +341,7 @@ int directory_open(struct directory *directory, const struct disk_posix_config *
         directory_close(directory);
         return error;
     }
+    stop_read(directory);
     disk->former = on_disk->version == DIRECTORY_FORMER;
     disk->identity =
         (struct torc_disk_identity){.cluster = on_disk->cluster, .node = on_disk->node};

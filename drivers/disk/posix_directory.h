@@ -30,6 +30,7 @@ struct directory {
     int fd;      /* of the directory; -1: not open */
     int lock_fd; /* locked while open */
     struct directory_identity identity;
+    struct torc_disk_stop stop;
 };
 
 /* As disk_posix_open. Fills in what `disk` says of the directory. */
@@ -41,6 +42,9 @@ int directory_convert(struct directory *directory, const struct disk_posix_confi
 /* Rewrites and syncs the identity with that level. Returns 0 or a negative errno. */
 int directory_raise(
     struct directory *directory, const struct disk_posix_config *config, uint16_t level);
+/* As the driver's `mark_stop`. */
+int directory_mark_stop(struct directory *directory, const struct disk_posix_config *config,
+    const struct torc_disk_stop *stop);
 void directory_close(struct directory *directory);
 
 #endif

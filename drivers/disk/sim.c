@@ -47,6 +47,7 @@ struct sim {
     struct prng prng;
     uint64_t now_ns, hangs_ns, more_ns; /* the last two: as disk_sim_sick was told */
     struct disk_sim_lock lock;
+    struct torc_disk_stop stop;
     struct sim_file *file;
     struct sim_request *request; /* in the order of submit */
     struct sim_range *range;
@@ -417,6 +418,17 @@ static int sim_lock(struct torc_disk *disk, uint16_t level)
     return sim->lock.level >= level;
 }
 
+static int sim_mark_stop(struct torc_disk *disk, const struct torc_disk_stop *stop)
+{
+    ((struct sim *)disk)->stop = *stop;
+    return 0;
+}
+
+static const struct torc_disk_stop *sim_last_stop(const struct torc_disk *disk)
+{
+    return &((const struct sim *)disk)->stop;
+}
+
 struct disk_sim_lock *disk_sim_lock(struct torc_disk *disk)
 {
     return &((struct sim *)disk)->lock;
@@ -446,6 +458,7 @@ void disk_sim_wipe(struct torc_disk *disk)
     for (uint32_t i = 0; i < sim->files; i++)
         sim_unmap(sim->file[i].data, sim->file[i].bytes);
     sim->files = sim->unreadables = sim->lock.level = 0;
+    sim->stop = (struct torc_disk_stop){0};
     for (unsigned i = 0; i < sizeof disk->identity.disk; i++)
         disk->identity.disk[i] = (uint8_t)prng_next(&sim->prng);
     disk->fresh = true;
@@ -600,7 +613,9 @@ struct torc_disk *disk_sim_create(
         .list = sim_list,
         .read = sim_read,
         .close = disk_sim_destroy,
-        .lock = sim_lock};
+        .lock = sim_lock,
+        .mark_stop = sim_mark_stop,
+        .last_stop = sim_last_stop};
     struct sim *sim = calloc(1, sizeof *sim);
     if (sim == NULL)
         abort();

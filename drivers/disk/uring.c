@@ -382,6 +382,18 @@ static int uring_lock(struct torc_disk *disk, uint16_t level)
     return files->ops->lock(files, level);
 }
 
+static int uring_mark_stop(struct torc_disk *disk, const struct torc_disk_stop *stop)
+{
+    struct torc_disk *files = ((struct uring *)disk)->files;
+    return files->ops->mark_stop(files, stop);
+}
+
+static const struct torc_disk_stop *uring_last_stop(const struct torc_disk *disk)
+{
+    const struct torc_disk *files = ((const struct uring *)disk)->files;
+    return files->ops->last_stop(files);
+}
+
 static const struct torc_disk_ops uring_ops = {.name = "uring",
     .submit = uring_submit,
     .complete = uring_complete,
@@ -390,7 +402,9 @@ static const struct torc_disk_ops uring_ops = {.name = "uring",
     .lend = uring_lend,
     .close = uring_close,
     .convert = uring_convert,
-    .lock = uring_lock};
+    .lock = uring_lock,
+    .mark_stop = uring_mark_stop,
+    .last_stop = uring_last_stop};
 
 /* ---- opening and closing ---- */
 

@@ -53,6 +53,19 @@ void host_disk_lend(struct torc_node *node)
     }
 }
 
+void host_disk_mark_stop(struct torc_node *node)
+{
+    struct torc_disk_stop stop;
+    if (node->disk == NULL || !node_stop_mark(node->engine, &stop))
+        return;
+    const int error = node->disk->ops->mark_stop(node->disk, &stop);
+    if (error != 0)
+        host_trace(&node->trace,
+            "disk: the stop cannot be recorded in data_dir: %s; the node will start as after a "
+            "crash",
+            strerror(-error));
+}
+
 void host_disk_tell(struct torc_node *node)
 {
     const struct host_disk *disk = &node->config.disk;

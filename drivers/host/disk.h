@@ -48,6 +48,9 @@ void host_disk_woken(const struct host_disk_end *end);
  * the node must not start. */
 int host_disk_restore(struct torc_node *node, char *error, size_t error_bytes);
 
+/* Writes the stop mark. Call it when all threads of the node have ended. */
+void host_disk_mark_stop(struct torc_node *node);
+
 /* Says how much the logs may take, and whether there is room for that. */
 void host_disk_tell(struct torc_node *node);
 /* Once the engine is there, before it runs: lets the driver prepare the memory that is written

@@ -451,6 +451,7 @@ int torc_node_stop(struct torc_node *node, uint32_t drain_ms)
         leave(node, now_ns + max_ns / 2);
     bool drained = drain(node, now_ns + max_ns);
     end_threads(node);
+    host_disk_mark_stop(node);
     host_addresses_close(node);
     close_port(node);
     host_data_dir_close(node);

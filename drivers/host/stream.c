@@ -12,6 +12,7 @@ int host_stream_open(
 {
     *host = (struct host_stream){.stream = {.identity = disk->identity,
                                      .number = number,
+                                     .stop = disk->ops->last_stop(disk),
                                      .read = host_stream_read,
                                      .context = host},
         .disk = disk,

@@ -21,6 +21,8 @@ static const struct layout {
     [COMMAND_CLAIM] = {sizeof(struct command_head), 0, 0, COMMAND_CLAIM_SPREADS + LEVEL_MAX},
     [COMMAND_STEPS] = {sizeof(struct command_steps), sizeof(struct command_step), 1,
         COMMAND_STEPS_MAX},
+    [COMMAND_LOGS] = {offsetof(struct command_logs, log), sizeof(struct command_log), 1,
+        COMMAND_LOGS_MAX},
     [COMMAND_RESET] = {.bytes = sizeof(struct command_reset)},
     [COMMAND_ISOLATE] = {.bytes = sizeof(struct command_isolate)},
     [COMMAND_REASON] = {.bytes = sizeof(struct command_reason)},
@@ -233,6 +235,8 @@ uint16_t command_level(const void *command)
         return LEVEL_SETTINGS;
     case COMMAND_DIVIDE:
         return LEVEL_DIVISION;
+    case COMMAND_LOGS:
+        return LEVEL_0_3;
     case COMMAND_LEVEL:
         return ((const struct command_raise *)command)->level;
     case COMMAND_ADD:

@@ -54,6 +54,7 @@ enum command_type {
     COMMAND_SETTINGS = 30, /* a class changes its replicas, durability or on_loss */
     COMMAND_LOCATE = 31,   /* as MOVE, with IPv6 addresses and racks */
     COMMAND_DIVIDE = 36,   /* a class is to have more partitions, or one division goes on */
+    COMMAND_LOGS = 40,     /* steps of chains that follow from recovered logs */
     COMMAND_ERA = 44,      /* the versions of a partition have reached another era */
 };
 
@@ -390,6 +391,7 @@ enum command_step_type {
     COMMAND_RESUME =
         7, /* a chain all of whose full members restarted goes on from this one's log */
     /* Reserved: 8 to 10. */
+    COMMAND_AHEAD = 11, /* this member's log has committed entries that the resumed chain lacks */
 };
 
 struct COMMAND_PACKED command_step {
@@ -408,6 +410,19 @@ struct COMMAND_PACKED command_steps {
 static_assert(
     sizeof(struct command_steps) + COMMAND_STEPS_MAX * sizeof(struct command_step) <= COMMAND_BYTES,
     "steps");
+
+/* A RESUME or AHEAD, from level 3 on. */
+struct COMMAND_PACKED command_log {
+    struct command_step step;
+    uint64_t last; /* number of the last entry in the member's log */
+};
+#define COMMAND_LOGS_MAX 56u
+struct COMMAND_PACKED command_logs {
+    struct command_head head; /* its count: of logs */
+    uint64_t epoch;
+    struct command_log log[COMMAND_LOGS_MAX];
+};
+static_assert(sizeof(struct command_logs) <= COMMAND_BYTES, "logs");
 
 struct COMMAND_PACKED command_reset {
     struct command_head head;

@@ -156,6 +156,16 @@ static void dispatch_limit(struct state *state, const void *command, struct stat
     }
 }
 
+static void dispatch_chains(struct state *state, const void *command, struct state_result *result)
+{
+    if (command_type(command) == COMMAND_STEPS)
+        state_apply_steps(state, command, result);
+    else if (command_type(command) == COMMAND_LOGS)
+        state_apply_logs(state, command, result);
+    else
+        state_apply_reset(state, command, result);
+}
+
 static void dispatch(struct state *state, const void *command, struct state_result *result)
 {
     switch ((enum command_type)command_type(command)) {
@@ -193,10 +203,9 @@ static void dispatch(struct state *state, const void *command, struct state_resu
         state_apply_claim(state, command, result);
         break;
     case COMMAND_STEPS:
-        state_apply_steps(state, command, result);
-        break;
+    case COMMAND_LOGS:
     case COMMAND_RESET:
-        state_apply_reset(state, command, result);
+        dispatch_chains(state, command, result);
         break;
     case COMMAND_TUNE:
         tune_apply(state, command, result);

@@ -77,6 +77,14 @@ static inline bool state_overlaps(
     4u /* the leader found no memory for a write, so such writes are FULL                          \
         */
 
+/* Where a chain last went on from a recovered log (rule 10c). All 0: it has not, or an operator has
+ * accepted the loss. */
+struct COMMAND_PACKED state_resumed {
+    uint64_t epoch; /* chain epoch that began then */
+    uint64_t last;  /* number of that log's last entry */
+    uint32_t ahead; /* id of a member that returned with later committed entries; 0: none has */
+};
+
 struct state_chain {
     uint64_t epoch; /* chain epoch */
     uint64_t begun; /* epoch at which it began empty, or was divided; 0: never claimed */
@@ -90,6 +98,7 @@ struct state_chain {
     uint32_t quota;     /* its own, in blocks: lower or higher than its class's; 0: that one */
     uint16_t parent;    /* as in struct ring_branch */
     uint32_t range;     /* likewise, if its class is divided */
+    struct state_resumed resumed;
 };
 
 /* The partitions that an operator has asked for, and the division that is under way. */
@@ -351,8 +360,13 @@ static inline bool state_may_restart(const struct state *state, uint32_t place)
 /* The position of a slot among the full members of a chain, or -1. */
 int state_position(const struct state *state, uint32_t place, uint16_t slot);
 bool state_is_joiner(const struct state *state, uint32_t place, uint16_t slot);
+/* True if the halted chain waits for the log of this member. */
+bool state_awaits_log(const struct state *state, uint32_t place, uint16_t slot);
 /* The number of full members that serve the chain. 0: it waits. */
 unsigned state_full_up(const struct state *state, uint32_t place);
+
+/* True if the step AHEAD for this member would change the chain. */
+bool state_may_note_ahead(const struct state *state, uint32_t place, uint16_t slot);
 
 /* True if a full member that is about to stop may leave the chain to the others. */
 bool state_may_leave(const struct state *state, uint32_t place, uint16_t slot);

@@ -20,6 +20,12 @@ bool state_is_joiner(const struct state *state, uint32_t partition, uint16_t slo
     return slot != STATE_NO_SLOT && state_joiner(state, partition) == slot;
 }
 
+bool state_awaits_log(const struct state *state, uint32_t place, uint16_t slot)
+{
+    const int position = state_position(state, place, slot);
+    return position >= 0 && state_restarted(state, place, position);
+}
+
 void state_touch(struct state *state, uint32_t partition, struct state_result *result)
 {
     struct state_chain *chain = &state->chain[partition];
@@ -262,8 +268,9 @@ static bool halted_up(const struct state *state, uint32_t partition)
     return false;
 }
 
-/* The operator accepts the loss of chains that no member serves. A command that comes late or twice
- * must not reset a chain that has begun anew since. */
+/* The operator accepts the loss of chains that no member serves, and of entries that a serving
+ * chain lacks (rule 10c). A command that comes late or twice must not reset a chain that has begun
+ * anew since. */
 void state_apply_reset(
     struct state *state, const struct command_reset *reset, struct state_result *result)
 {
@@ -276,18 +283,24 @@ void state_apply_reset(
     bool changed = false;
     for (uint32_t p = first; p < state->places && state_name_of(state, p) <= reset->last; p++) {
         struct state_chain *chain = &state->chain[p];
-        if (state_full_up(state, p) > 0 || !state->claimed ||
+        const bool serves = state_full_up(state, p) > 0;
+        if ((serves && chain->resumed.ahead == 0) || !state->claimed ||
             (chain->flags & STATE_CHAIN_RESET) != 0)
             continue;
         if (chain->epoch > reset->epoch && !MUTANT(reset_of_any_epoch)) {
             changed = true;
             continue;
         }
-        if (chain->length > 0 && !halted_up(state, p)) { /* else the best log there is counts */
+        if (!serves && chain->length > 0 && !halted_up(state, p)) { /* else the best log counts */
             chain_lose(state, p, result);
             state_touch(state, p, result);
         }
-        chain_give_up(chain, result);
+        if (serves) {
+            chain->resumed = (struct state_resumed){0};
+            state_touch(state, p, result);
+        } else {
+            chain_give_up(chain, result);
+        }
         if (result->lost_count < STATE_LOST)
             result->lost[result->lost_count] = state_name_of(state, p);
         result->lost_count++;
@@ -326,12 +339,21 @@ static bool step_fits(
                   : member->state == STATE_UP && step->worker < member->workers;
 }
 
-/* Tells clients, by the ring in which the chain serves again, if its data was given up. */
+/* Tells clients, by the ring in which the chain serves again, if it has lost data. */
 static void loss_note(struct state *state, uint32_t partition)
 {
-    if ((state->chain[partition].flags & STATE_CHAIN_RESET) != 0 && state->level >= LEVEL_0_3)
+    const struct state_chain *chain = &state->chain[partition];
+    const bool has_lost = (chain->flags & STATE_CHAIN_RESET) != 0 || chain->resumed.ahead != 0;
+    if (has_lost && state->level >= LEVEL_0_3)
         state->class[state_class_of(state, partition)->number].loss_epoch =
             (uint32_t)(state->epoch + 1);
+}
+
+bool state_may_note_ahead(const struct state *state, uint32_t place, uint16_t slot)
+{
+    const struct state_resumed *resumed = &state->chain[place].resumed;
+    return resumed->epoch != 0 && state->member[slot].state == STATE_UP &&
+           (resumed->ahead == 0 || state_is_joiner(state, place, slot));
 }
 
 /* True if the chain's members have changed. A step that is not allowed changes nothing. */
@@ -383,6 +405,7 @@ static bool step_apply(
         chain->begun = state->epoch + 1;
         chain->flags &= (uint8_t)~STATE_CHAIN_RESET;
         chain->lost = STATE_NO_SLOT;
+        chain->resumed = (struct state_resumed){0};
         return true;
     case COMMAND_RESUME: /* this member's log has all committed entries (rule 10) */
         if (position < 0 || !state_restarted(state, p, position) || state_full_up(state, p) > 0)
@@ -393,6 +416,15 @@ static bool step_apply(
         state_replicas(state, p)[0] = named;
         chain->length = 1;
         chain->flags = 0;
+        return true;
+    case COMMAND_AHEAD:
+        if (!state_may_note_ahead(state, p, step->slot))
+            return false;
+        if (state_is_joiner(state, p, step->slot))
+            chain_drop(state, p);
+        chain->resumed.ahead = state->member[step->slot].id;
+        result->gives_up = true;
+        loss_note(state, p);
         return true;
     }
     return false;
@@ -407,6 +439,28 @@ void state_apply_steps(
             continue;
         if (step_apply(state, &step, result))
             state_touch(state, step.partition, result);
+    }
+    if (!result->ring)
+        state_refuse(result, TORC_STATUS_MISMATCH, "no step fits the chains any more");
+}
+
+void state_apply_logs(
+    struct state *state, const struct command_logs *logs, struct state_result *result)
+{
+    for (unsigned i = 0; i < logs->head.count; i++) {
+        const struct command_step step = logs->log[i].step;
+        if (step.behind > logs->epoch || !step_fits(state, &step, logs->epoch - step.behind))
+            continue;
+        struct state_chain *chain = &state->chain[step.partition];
+        const bool is_accepted = (chain->flags & STATE_CHAIN_RESET) != 0;
+        if (!step_apply(state, &step, result))
+            continue;
+        state_touch(state, step.partition, result);
+        /* A known loss stays on record, or the next total stop would hide it. */
+        if (step.type != COMMAND_RESUME || chain->resumed.ahead != 0)
+            continue;
+        const struct state_resumed resumed = {.epoch = chain->epoch, .last = logs->log[i].last};
+        chain->resumed = is_accepted ? (struct state_resumed){0} : resumed;
     }
     if (!result->ring)
         state_refuse(result, TORC_STATUS_MISMATCH, "no step fits the chains any more");

@@ -60,7 +60,8 @@ bool state_may_divide(const struct state *state, uint32_t place)
 {
     const struct state_chain *chain = &state->chain[place];
     return chain->length > 0 && chain->joined == 0 && chain->leaver == 0 &&
-           state_full_up(state, place) == chain->length && has_halves(state, place);
+           chain->resumed.ahead == 0 && state_full_up(state, place) == chain->length &&
+           has_halves(state, place);
 }
 
 bool state_division_sound(const struct state *state)
@@ -221,6 +222,7 @@ static void division_end(struct state *state, uint16_t share, struct state_resul
     if (!MUTANT(undivided_copy_counts))
         state->chain[parent].begun = division->epoch;
     state->chain[parent].leaver = 0;
+    state->chain[parent].resumed = (struct state_resumed){0};
     state->chain[parent].flags &= (uint8_t)~STATE_CHAIN_CAPPED;
     state->chain[child] = state->chain[parent];
     state->chain[child].begun = division->epoch;

@@ -10,6 +10,8 @@
 
 static uint16_t version_of(const struct state *state)
 {
+    if (state->level >= LEVEL_0_3)
+        return IMAGE_RESUMED;
     if (state->level >= IMAGE_LONG_LEVEL)
         return IMAGE_LONG;
     for (uint16_t i = 0; !state->claimed && i < state->slots; i++)
@@ -30,7 +32,7 @@ size_t state_image_bytes(const struct state *state)
 size_t state_image_bytes_max(const struct state *state)
 {
     const struct ring_class longest = {.replicas = (uint8_t)state->replicas_max};
-    const struct image_sizes sizes = image_sizes_of(IMAGE_LONG);
+    const struct image_sizes sizes = image_sizes_of(IMAGE_RESUMED);
     return rows_bytes(sizes, state->slots_max, RING_CLASSES_MAX, RING_BUCKETS_MAX) +
            chain_bytes(sizes, &longest) * state->places_max + state_accounts_bytes(ACCOUNTS_MAX);
 }
@@ -100,7 +102,7 @@ static struct image_head head_of(const struct state *state)
         .form = form_of(state),
         .division = state->division,
         .eras = state->eras,
-        .has_accounts = version_of(state) == IMAGE_LONG && state->accounts.changes != 0};
+        .has_accounts = version_of(state) >= IMAGE_LONG && state->accounts.changes != 0};
 }
 
 static struct image_member member_of(const struct state_member *member)
@@ -140,6 +142,7 @@ static size_t chain_write(const struct state *state, uint32_t partition, uint8_t
         .lost = chain->lost,
         .parent = chain->parent,
         .restarted = chain->restarted,
+        .resumed = chain->resumed,
         .quota = chain->quota};
     memcpy(out, &record, sizes.chain);
     for (unsigned i = 0; i < chain_capacity(class); i++) {

@@ -8,6 +8,7 @@
  *   version 2   ends behind the buckets
  *   version 3   is written instead of 2 once there was an account
  *   version 4   has longer records, and its head says whether accounts follow
+ *   version 5   has longer chains, from level 3 on
  */
 #ifndef CLUSTER_STATE_IMAGE_H
 #define CLUSTER_STATE_IMAGE_H
@@ -21,8 +22,9 @@
 #define IMAGE_FORMER   1u
 #define IMAGE_ACCOUNTS 3u
 #define IMAGE_LONG     4u
+#define IMAGE_RESUMED  5u
 
-#define IMAGE_LONG_LEVEL 2u /* from this level on, images have version 4 */
+#define IMAGE_LONG_LEVEL 2u /* from this level on, images have version 4 or 5 */
 
 struct COMMAND_PACKED image_head {
     uint32_t magic;
@@ -36,7 +38,7 @@ struct COMMAND_PACKED image_head {
     uint16_t buckets;         /* 1 to RING_BUCKETS_MAX; of version 1: 0, and there is the first */
     uint16_t level;           /* to LEVEL_MAX; of version 1: 0 */
     struct command_form form; /* the shape, and what the first class began with */
-    /* Only in version 4. */
+    /* From version 4 on. */
     uint8_t has_accounts;
     uint16_t sessions_max;
     struct state_division division;
@@ -59,7 +61,7 @@ struct COMMAND_PACKED image_class {
     struct state_transfers transfers; /* of the first class; else 0 */
     int64_t day_offset_ms;            /* of the first class; else 0 */
     char service[32];
-    /* Only in version 4. */
+    /* From version 4 on. */
     uint32_t divisions;  /* its last so many partitions are children */
     uint32_t loss_epoch; /* 0 below level 3 */
     uint8_t unused[20];
@@ -77,7 +79,7 @@ struct COMMAND_PACKED image_member {
     uint16_t lease;
     uint64_t incarnation, disk, past[STATE_PAST];
     char name[COMMAND_NAME];
-    /* Only in version 4. */
+    /* From version 4 on. */
     struct ipv6 ipv6;
     uint8_t unused[16];
 };
@@ -91,10 +93,11 @@ struct COMMAND_PACKED image_chain {
     uint8_t length, joined, leaver, flags;
     uint16_t lost;
     uint16_t restarted;
-    /* Only in version 4. */
+    /* From version 4 on. */
     uint32_t quota;
     uint16_t parent; /* of a child; else 0 */
     uint8_t unused[10];
+    struct state_resumed resumed; /* from version 5 on */
     /* struct image_replica[N + 2] of its class */
 };
 
@@ -105,10 +108,11 @@ struct image_sizes {
 
 static inline struct image_sizes image_sizes_of(uint16_t version)
 {
-    if (version == IMAGE_LONG)
+    if (version >= IMAGE_LONG)
         return (struct image_sizes){.head = sizeof(struct image_head),
             .member = sizeof(struct image_member),
-            .chain = sizeof(struct image_chain),
+            .chain = version == IMAGE_LONG ? offsetof(struct image_chain, resumed)
+                                           : sizeof(struct image_chain),
             .class = sizeof(struct image_class)};
     return (struct image_sizes){.head = offsetof(struct image_head, has_accounts),
         .member = offsetof(struct image_member, name) + COMMAND_NAME,

@@ -49,8 +49,9 @@ static bool counts_sound(const struct image_head *head)
 {
     if (head->version == IMAGE_FORMER)
         return (head->classes | head->buckets | head->level) == 0;
-    return head->version >= IMAGE_VERSION && head->version <= IMAGE_LONG &&
-           (head->level >= IMAGE_LONG_LEVEL ? head->version == IMAGE_LONG
+    return head->version >= IMAGE_VERSION && head->version <= IMAGE_RESUMED &&
+           (head->level >= LEVEL_0_3) == (head->version == IMAGE_RESUMED) &&
+           (head->level >= IMAGE_LONG_LEVEL ? head->version >= IMAGE_LONG
                                             : head->version != IMAGE_LONG || head->claimed == 0) &&
            head->has_accounts <= 1 && head->eras.lowest <= head->eras.reached &&
            head->eras.reached <= (head->level >= LEVEL_0_3 ? WIRE_ERA_MAX : 0) &&
@@ -167,7 +168,8 @@ bool state_image_form(const uint8_t *image, size_t bytes, struct command_form *f
     if (!head_read(image, bytes, &head))
         return false;
     *form = head.form;
-    return head.magic == IMAGE_MAGIC && head.version >= IMAGE_FORMER && head.version <= IMAGE_LONG;
+    return head.magic == IMAGE_MAGIC && head.version >= IMAGE_FORMER &&
+           head.version <= IMAGE_RESUMED;
 }
 
 uint32_t state_image_places(const uint8_t *bytes, size_t count)
@@ -222,6 +224,7 @@ static struct state_chain read_chain(struct image_sizes sizes, const struct ring
         .lost = record.lost,
         .parent = record.parent,
         .restarted = record.restarted,
+        .resumed = record.resumed,
         .quota = record.quota};
 }
 

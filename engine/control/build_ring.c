@@ -81,8 +81,11 @@ struct ring *build_ring(struct membership *m, void *memory)
     TORC_ASSERT(m->levels.locked >= state->level); /* U5 */
     for (uint16_t i = 0; i < state->slots; i++)
         m->ring.member[i] = ring_member_of(&state->member[i]);
-    for (uint32_t p = 0; p < state->places; p++)
+    m->ring.has_lost_writes = false;
+    for (uint32_t p = 0; p < state->places; p++) {
         m->ring.chain[p] = ring_chain_of(state, p);
+        m->ring.has_lost_writes |= state->chain[p].resumed.ahead != 0;
+    }
     struct ring *ring = ring_build_chains(&spec, m->ring.chain, memory, &why);
     TORC_ASSERT(ring != NULL && ring->epoch == state->epoch && ring->partitions == state->places);
     ring->era = state->eras.lowest;

@@ -140,7 +140,7 @@ static void applied_command(struct membership *m, const struct raft_entry *entry
         levels_dismiss_older(m);
     /* Not after steps of chains: there are so many that no client could fetch all pieces of one
      * text. */
-    if (type != COMMAND_STEPS && type != COMMAND_DIVIDE)
+    if (type != COMMAND_STEPS && type != COMMAND_LOGS && type != COMMAND_DIVIDE)
         info_status_outdated(m);
     if (m->leader.leading)
         operator_applied(m, entry->index);

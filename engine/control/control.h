@@ -167,6 +167,9 @@ uint64_t control_step(struct control *control, uint64_t now_ns);
 enum torc_node_state control_state(const struct control *control);
 void control_trouble(const struct control *control, char *text, size_t bytes);
 
+/* True if this incarnation may write a stop mark (rule 10b). Call it after the last step. */
+bool control_may_mark_stop(const struct control *control);
+
 /* Call after a step. Returns a fault that was not reported yet, or NULL. */
 const char *control_news(struct control *control);
 

@@ -178,8 +178,12 @@ static void report(struct membership *m, const struct peer *leader)
         if (divide_has_more_places(m))
             reporting_add(&reporting, &fact);
         m->heartbeat.kept_at_ns = membership_now(m) + KEPT_HEARTBEATS * m->config.heartbeat_ns;
-        for (uint32_t p = 0; recovered_next(m, &p, &fact); p++)
-            reporting_add(&reporting, &fact);
+        for (uint32_t p = 0; p < m->state.places; p++) {
+            struct wire_fact kept[2];
+            const unsigned count = kept_logs_facts(m, p, kept);
+            for (unsigned i = 0; i < count; i++)
+                reporting_add(&reporting, &kept[i]);
+        }
     }
     reporting_flush(&reporting);
 }

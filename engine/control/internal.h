@@ -93,4 +93,11 @@ bool build_ring_wanted(const struct membership *m);
 /* Builds the ring of the cluster state in `memory`. */
 struct ring *build_ring(struct membership *m, void *memory);
 
+/* ---- kept_logs.c ---- */
+
+/* Tells the workers which recovered logs are ahead of their chains. Call it before each ring. */
+void kept_logs_protect(const struct membership *m);
+/* Fills in what this node reports of its recovered log of a chain. Returns the number of facts. */
+unsigned kept_logs_facts(const struct membership *m, uint32_t place, struct wire_fact fact[2]);
+
 #endif

@@ -84,6 +84,7 @@ struct ring_source {
     struct ring_member *member;    /* by slot */
     struct ring_chain_spec *chain; /* [partitions] */
     uint64_t published;            /* epoch of the newest ring published; 0: none */
+    bool has_lost_writes;          /* a chain of the published ring has resumed.ahead */
     uint64_t adopted;              /* epoch that all workers of this node use */
 };
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 engine_sources += files('build_ring.c', 'clocks.c', 'consensus.c', 'control.c', 'fixed_config.c', 'heartbeat.c',
-  'lease_length.c', 'levels.c', 'membership.c', 'publish.c')
+  'kept_logs.c', 'lease_length.c', 'levels.c', 'membership.c', 'publish.c')
 engine_sources += files('admin/accounts.c', 'admin/admin.c', 'admin/bucket_request.c', 'admin/recovery.c',
   'admin/recovery_survey.c', 'admin/settings_request.c', 'admin/staged.c', 'admin/divide_request.c')
 engine_sources += files('leader/buckets.c', 'leader/capacity.c', 'leader/classes.c',

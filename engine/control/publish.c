@@ -64,6 +64,7 @@ void control_publish(struct control *control)
     if (free == NULL)
         return; /* a grace period is still running; the next step tries again */
     struct ring *ring = build_ring(control->membership, free->memory);
+    kept_logs_protect(control->membership);
     free->busy = 1;
     ring->revision = ++control->revision;
     control->old = ring_publish(&control->shared->ring, ring);

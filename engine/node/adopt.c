@@ -306,6 +306,17 @@ static uint32_t adopt_take(
     return vnode;
 }
 
+/* Rule 10c: true if a worker of this node has recovered committed entries that the chain lacks. A
+ * join on any worker would replace them on disk. */
+static bool adopt_is_ahead(const struct worker *worker, const struct ring *ring, uint32_t place)
+{
+    const struct ring_class *class = ring_class_of(ring, place);
+    const struct shared_kept *kept =
+        shared_kept_named(worker->shared, (uint32_t) class->number << 16 | (place - class->first));
+    return kept != NULL && __atomic_load_n(&kept->is_ahead, __ATOMIC_ACQUIRE) &&
+           __atomic_load_n(&kept->is_present, __ATOMIC_ACQUIRE) != 0 && !MUTANT(log_ahead_dropped);
+}
+
 /* Adopts one chain that has changed. */
 static void adopt_chain(struct worker *worker, const struct ring *ring, uint32_t place,
     uint16_t self, enum adopt_short_chains short_chains)
@@ -321,6 +332,8 @@ static void adopt_chain(struct worker *worker, const struct ring *ring, uint32_t
     bool same =
         vnode != VNODE_NONE && set->chains.cold[vnode].begun == adopt_begun(set, vnode, place);
     worker->seen_epoch[place] = ring->chain_epoch[place];
+    if (set->by_place[place] == VNODE_NONE && adopt_is_ahead(worker, ring, place))
+        return;
     if (vnode != VNODE_NONE && !is_present &&
         adopt_keeps(worker, ring, vnode, place, self, short_chains)) {
         /* The vnode keeps its data, but stops serving: the chain may have continued without it. */

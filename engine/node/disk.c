@@ -51,3 +51,17 @@ void node_disk_renew(struct node *node, unsigned worker, uint64_t segment)
     if (disk != NULL)
         journal_renew(disk->journal, segment);
 }
+
+bool node_stop_mark(const struct node *node, struct torc_disk_stop *stop)
+{
+    if (node->restore == NULL || restore_needs_former(node) ||
+        !control_may_mark_stop(node->control))
+        return false;
+    *stop = (struct torc_disk_stop){.incarnation = node->control->config.incarnation};
+    for (uint32_t i = 0; i < node->shared.workers; i++) {
+        const struct journal *journal = node->worker[i]->vnodes.disk->journal;
+        if (journal->segments > 0)
+            stop->batch[TORC_DISK_STREAM_WORKER + i] = disk_writer_synced(journal->writer);
+    }
+    return true;
+}

@@ -253,6 +253,9 @@ void node_drain(struct node *node);
 void node_leave(struct node *node);
 /* Any thread. Returns the progress of node_leave. */
 enum shared_left node_left(const struct node *node);
+/* Call it after the last step of all threads. Fills in the stop mark, which the host gives to the
+ * disk. False: the old mark has to stay. */
+bool node_stop_mark(const struct node *node, struct torc_disk_stop *stop);
 
 /* The host tells control what the driver counts: appended to the node's stats. Control's thread. */
 void node_net_stats(

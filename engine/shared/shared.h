@@ -94,9 +94,13 @@ struct shared_transfer {
  */
 struct shared_kept {
     uint64_t last;       /* number of the last entry */
+    uint64_t last_epoch; /* its chain epoch */
+    uint64_t committed;  /* the commit index on disk */
     uint64_t begun;      /* of its chain */
     uint32_t is_present; /* 1: there is something */
-    uint16_t worker;     /* that has it */
+    bool is_marked;      /* it has all that the incarnation `stopped` had synced */
+    bool is_ahead;   /* written by control before each ring: workers leave it alone (rule 10c) */
+    uint16_t worker; /* that has it */
     uint16_t
         suspect; /* enum wire_kept_suspect; DAMAGED without `is_present`: a snapshot may be lost */
 };
@@ -182,6 +186,7 @@ struct shared {
     struct shared_kept *kept;
     const uint32_t *kept_name; /* [kept_others] class << 16 and partition, in rising order */
     uint32_t kept_first, kept_others;
+    uint64_t stopped;   /* the incarnation that wrote the stop mark; 0: none */
     uint16_t kept_else; /* `suspect` of partitions without an entry: enum wire_kept_suspect */
     uint32_t workers;
     struct shared_worker *worker; /* [workers] */
@@ -189,5 +194,22 @@ struct shared {
     /* By slot, written by all workers: the time up to which an account has used its rate. */
     uint64_t account_used_ns[ACCOUNTS_MAX] __attribute__((aligned(64)));
 } __attribute__((aligned(64)));
+
+/* Returns the entry of `kept` for class << 16 and partition; NULL: there is none. */
+static inline struct shared_kept *shared_kept_named(const struct shared *shared, uint32_t name)
+{
+    uint32_t low = 0, high = shared->kept_others;
+    if (shared->kept != NULL && name < shared->kept_first)
+        return &shared->kept[name];
+    while (low < high) {
+        const uint32_t middle = low + (high - low) / 2;
+        if (shared->kept_name[middle] < name)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    const bool is_found = low < shared->kept_others && shared->kept_name[low] == name;
+    return is_found ? &shared->kept[shared->kept_first + low] : NULL;
+}
 
 #endif

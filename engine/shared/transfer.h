@@ -38,7 +38,9 @@
     X(NO_REPORT, no_report, "the leader waits for a node to report its memory or its disk")        \
     X(LEADER, leader, "the leader is about to start these copies")                                 \
     /* of transfers that have begun; nodes send these numbers, so new ones go last */              \
-    X(REFUSED, refused, "the target's service refuses the data: compare its version on both nodes")
+    X(REFUSED, refused,                                                                            \
+        "the target's service refuses the data: compare its version on both nodes")                \
+    X(AHEAD, ahead, "the target has writes that the partition lost: torc status says what to do")
 
 enum transfer_why {
     TRANSFER_MOVES = 0, /* nothing stands in its way */

@@ -8,6 +8,7 @@ void recovery_begin(
 {
     *pass = (struct recovery_pass){.stream = stream, .position = from, .next = from, .to = to};
     disk_scan_begin(&pass->scan, &stream->identity, stream->number);
+    pass->scan.marked = disk_scan_marked(stream->stop, stream->number);
 }
 
 bool recovery_next(struct recovery_pass *pass)

@@ -25,6 +25,7 @@ struct recovery_stream {
     uint32_t number;
     uint32_t segments;
     const struct torc_disk_segment *segment; /* as the driver lists them */
+    const struct torc_disk_stop *stop;       /* the directory's stop mark; may be NULL */
     /*
      * Returns the data of segment[position], 8-aligned, and sets *bytes. That may be less than the
      * listed size. It is valid until the next call for that reader, or for another stream.

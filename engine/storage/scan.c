@@ -70,7 +70,8 @@ struct scan_behind {
 
 static struct scan_behind scan_look_behind(const struct disk_scan *scan)
 {
-    struct scan_behind behind = {.synced = scan->next_first == 0 ? 0 : scan->next_first - 1};
+    struct scan_behind behind = {
+        .synced = scan->next_first == 0 ? scan->marked : scan->next_first - 1};
     if (MUTANT(disk_old_end_torn))
         behind.synced = 0;
     for (uint64_t at = scan->offset; at < scan->view.bytes; at += TORC_DISK_BLOCK) {

@@ -40,6 +40,7 @@ struct disk_scan {
     bool broken;       /* the current batch is damaged */
     bool ended;        /* the segment has no more batches */
     bool tear;         /* a torn end is to be reported */
+    uint64_t marked;   /* set by the caller: batches up to this one are known to have been synced */
     /* results */
     uint64_t batches, damaged_batches, damaged_heads;
     uint64_t last_segment; /* highest number fed */
@@ -68,6 +69,13 @@ struct disk_scan_item {
 
 void disk_scan_begin(
     struct disk_scan *scan, const struct torc_disk_identity *identity, uint32_t stream);
+
+/* Returns the stream's last batch in a stop mark, which may be NULL; 0: there is none. */
+static inline uint64_t disk_scan_marked(const struct torc_disk_stop *stop, uint32_t stream)
+{
+    const uint64_t batch = stop != NULL && stream < TORC_DISK_STREAMS_MAX ? stop->batch[stream] : 0;
+    return batch < DISK_NUMBER_MAX ? batch : 0;
+}
 
 /*
  * Feeds the next segment: its number and first batch as the driver listed them, `bytes` of it at

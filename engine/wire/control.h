@@ -146,14 +146,18 @@ enum wire_fact_what {
     WIRE_FACT_USAGE = 9,     /* from the head: what the vnode uses and needs (wire_usage) */
     WIRE_FACT_PLACES = 10,   /* the sender has memory for `partition` partitions of all classes */
     WIRE_FACT_PREPARED =
-        12,             /* the sender obeys the stage of settings that began in `chain_epoch` */
-    WIRE_FACT_ERA = 20, /* a vnode of the sender has reached the era `partition` (eras.h) */
+        12, /* the sender obeys the stage of settings that began in `chain_epoch` */
+    WIRE_FACT_KEPT_EPOCH = 13, /* behind a KEPT, at level 3: the epoch of its last entry */
+    WIRE_FACT_ERA = 20,        /* a vnode of the sender has reached the era `partition` (eras.h) */
 };
-/* Why a recovered log may lack acknowledged entries: bits of wire_fact.suspect. */
+/* What is known of a recovered log: bits of wire_fact.suspect. */
 enum wire_kept_suspect {
     WIRE_KEPT_TORN = 1,    /* the end of its log was cut */
     WIRE_KEPT_DAMAGED = 2, /* some of it could not be read */
     WIRE_KEPT_NOTHING = 4, /* there is nothing */
+    /* From level 3 on. */
+    WIRE_KEPT_PROVEN = 8, /* a stop mark proves that it lacks nothing (rule 10b) */
+    WIRE_KEPT_AHEAD = 16, /* it has committed entries that the chain lacks (rule 10c) */
 };
 struct WIRE_PACKED wire_fact {
     uint32_t partition;   /* its class << 16, and its number */

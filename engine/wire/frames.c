@@ -167,7 +167,7 @@ static enum wire_drop check_read_down(const struct wire_frame *frame)
 static bool fact_sound(const struct wire_fact *fact)
 {
     if (fact->what == WIRE_FACT_KEPT)
-        return fact->suspect <= 7 && fact->worker < TORC_WORKERS_MAX;
+        return fact->suspect < 2 * WIRE_KEPT_AHEAD && fact->worker < TORC_WORKERS_MAX;
     if (fact->what == WIRE_FACT_USAGE)
         return fact->suspect <= 1;
     if (fact->what == WIRE_FACT_CLEARED)
@@ -182,7 +182,8 @@ static bool fact_sound(const struct wire_fact *fact)
     if (fact->what == WIRE_FACT_STOPPING && (fact->partition != 0 || fact->chain_epoch != 0))
         return false;
     return (fact->what == WIRE_FACT_STOPPING || fact->what == WIRE_FACT_CAUGHT_UP ||
-               fact->what == WIRE_FACT_GAVE_UP || fact->what == WIRE_FACT_DIFFERS) &&
+               fact->what == WIRE_FACT_GAVE_UP || fact->what == WIRE_FACT_DIFFERS ||
+               fact->what == WIRE_FACT_KEPT_EPOCH) &&
            fact->suspect == 0 && fact->worker == 0;
 }
 

@@ -84,6 +84,12 @@ struct torc_disk_segment {
     uint64_t bytes; /* size of the file */
 };
 
+/* What a node had synced when it last stopped in order. */
+struct torc_disk_stop {
+    uint64_t incarnation;                  /* of the node then; 0: no stop is recorded */
+    uint64_t batch[TORC_DISK_STREAMS_MAX]; /* the last one of each stream; 0: not recorded */
+};
+
 struct torc_disk;
 
 /*
@@ -134,6 +140,14 @@ struct torc_disk_ops {
      * failure; 0: call again later; -TORC_EIO: it never will. Only one thread may call it.
      */
     int (*lock)(struct torc_disk *disk, uint16_t level);
+    /*
+     * Replaces the stop mark, and waits until the new one survives a power failure. Returns 0 or a
+     * negative errno; then the old mark may remain. No other call may run.
+     */
+    int (*mark_stop)(struct torc_disk *disk, const struct torc_disk_stop *stop);
+    /* Returns the stop mark, which the driver owns; all 0 if it is missing or damaged. Any thread.
+     */
+    const struct torc_disk_stop *(*last_stop)(const struct torc_disk *disk);
 };
 
 /* The first member of every driver's object. */

@@ -22,7 +22,13 @@ static void the_sound_one_counts(void **state)
 {
     (void)state;
     struct hand hand;
-    struct world *world = durable_small(13, &hand, 3);
+    struct world *world = world_create(&(struct world_config){.seed = 13,
+        .nodes = 3,
+        .partitions = 1,
+        .older = 1, /* at level 3, the epoch of the last entry would decide as well */
+        .class = {.durability = RING_DURABILITY_DISK, .kv_blocks = 2000}});
+    durable_whole(world);
+    durable_open(&hand, world, 1);
     const unsigned head = durable_dropped(world, &hand);
     world_run(world, 200 * MS);
     for (unsigned id = 1; id <= 3; id++)

@@ -282,7 +282,9 @@ static void a_joiner_is_none_before_its_disk_has_it_all(void **state)
     for (unsigned id = 1; id <= 5; id++)
         if (id != stay[0] && id != stay[1])
             world_start(world, id);
-    world_run(world, 1000 * MS);
+    world_run(world, 500 * MS);
+    tale_operate(world, &(struct wire_admin){.verb = WIRE_VERB_RESET, .epoch = UINT64_MAX});
+    world_run(world, 500 * MS); /* one log counts only by an operator's command */
     for (unsigned i = 90; i < 100; i++)
         durable_is_there(&hand, 0, i % 10, i);
     world_destroy(world);
@@ -295,9 +297,11 @@ static void what_was_dropped_does_not_come_back(void **state)
     struct hand hand;
     struct world *world = durable_small(13, &hand, 3);
     const unsigned head = durable_dropped(world, &hand);
+    const uint64_t last = world_meeting(world, head)->worker[0].report[0].last;
     for (unsigned id = 1; id <= 3; id++)
         world_kill(world, id);
     world_start(world, head);
+    assert_int_equal(world_meeting(world, head)->kept[0].last, last); /* other logs would hide it */
     world_run(world, 100 * MS);
     for (unsigned id = 1; id <= 3; id++)
         if (id != head)

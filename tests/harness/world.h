@@ -139,6 +139,8 @@ uint64_t world_life(unsigned client);                   /* of a client by hand *
  * incarnation with nothing in memory.
  */
 void world_kill(struct world *world, unsigned id);
+/* The same after the stop mark was written, as at the end of an orderly stop. */
+void world_stop(struct world *world, unsigned id);
 void world_start(struct world *world, unsigned id);
 
 /* The member as nodes that start from now on have it in their configuration. */

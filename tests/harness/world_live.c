@@ -161,6 +161,15 @@ uint16_t world_level_max(const struct world *world, unsigned id)
     return level_own(world->node[id].node->control->membership);
 }
 
+void world_stop(struct world *world, unsigned id)
+{
+    struct torc_disk *disk = world->node[id].disk;
+    struct torc_disk_stop stop;
+    if (node_stop_mark(world->node[id].node, &stop))
+        (void)disk->ops->mark_stop(disk, &stop);
+    world_kill(world, id);
+}
+
 void world_wipe(struct world *world, unsigned id)
 {
     if (world->node[id].node != NULL)

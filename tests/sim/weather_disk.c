@@ -38,9 +38,10 @@ static void disk_kill(struct weather_disk *disk, struct world *world, unsigned i
     const uint64_t away_ns = 1 + prng_next(prng) % (2 * plan->down_for_ns);
     if (disk->return_ns[id] != 0)
         return;
-    world_kill(world, id);
+    const bool is_orderly = away_ns % 4 == 0 && world_node(world, id) != NULL;
+    (is_orderly ? world_stop : world_kill)(world, id);
     disk->return_ns[id] = world_now_ns(world) + away_ns;
-    weather_disk_tell(disk, id, "crashes");
+    weather_disk_tell(disk, id, is_orderly ? "stops" : "crashes");
 }
 
 static bool all_up(const struct weather_disk *disk, const struct plan *plan)

@@ -2,7 +2,7 @@
  *
  * The leader's choice of a joiner's member and worker. The plan counts replicas, not their sizes.
  * If the data of a short chain does not fit the member that the plan has chosen, another member
- * joins as a stand-in.
+ * joins as a stand-in. So does one if the chosen member's log is ahead of the chain (rule 10c).
  */
 #include <string.h>
 
@@ -71,9 +71,12 @@ uint32_t joiners_begin_class(struct steps *steps, const struct ring_class *class
     return joiners;
 }
 
-static bool is_short(const struct state *state, uint32_t place)
+/* True if the chain is short, and its planned member may be unable to join. */
+static bool takes_stand_in(const struct membership *m, uint32_t place)
 {
-    return state->chain[place].length < state_class_of(state, place)->replicas;
+    const struct state_chain *chain = &m->state.chain[place];
+    return chain->length < state_class_of(&m->state, place)->replicas &&
+           (m->quotas.lending.has_borrower || chain->resumed.ahead != 0);
 }
 
 /* The most vnodes of the chain's class that a stand-in may hold. In class 0 its data has to fit,
@@ -108,7 +111,7 @@ static uint16_t choose_stand_in(const struct steps *steps, uint32_t place, uint1
     for (uint16_t i = 0; i < m->state.slots && least != 0; i++) {
         if (m->plan.member[i].state != PLAN_USABLE || state_position(&m->state, place, i) >= 0 ||
             steps->held[i] >= stand_in_capacity(m, place, i) || quotas_lack_memory(m, place, i) ||
-            !recovered_is_reported(m, place, i))
+            !recovered_is_reported(m, place, i) || recovered_is_ahead(m, place, i))
             continue;
         const uint64_t cost =
             (uint64_t)shares_rack(&m->state, place, i) << 32 | steps->counts->receives[i];
@@ -123,12 +126,12 @@ static uint16_t choose_stand_in(const struct steps *steps, uint32_t place, uint1
 uint16_t joiners_stand_in(const struct steps *steps, uint32_t place)
 {
     const struct membership *m = steps->m;
-    if (!m->quotas.lending.has_borrower || !is_short(&m->state, place) ||
-        MUTANT(short_chain_insists))
+    if (!takes_stand_in(m, place) || MUTANT(short_chain_insists))
         return STATE_NO_SLOT;
     quotas_plan_again_later(steps->m);
-    return quotas_fit_nowhere(m, place) ? STATE_NO_SLOT
-                                        : choose_stand_in(steps, place, STATE_NO_SLOT);
+    return m->quotas.lending.has_borrower && quotas_fit_nowhere(m, place)
+               ? STATE_NO_SLOT
+               : choose_stand_in(steps, place, STATE_NO_SLOT);
 }
 
 /*
@@ -140,7 +143,8 @@ void joiners_add(struct steps *steps, uint32_t place, uint16_t planned)
 {
     struct membership *m = steps->m;
     struct transfer_counts *counts = steps->counts;
-    const bool fits = quotas_admit_join(m, place, planned) &&
+    const bool fits = !recovered_is_ahead(m, place, planned) &&
+                      quotas_admit_join(m, place, planned) &&
                       m->plan.member[planned].state == PLAN_USABLE &&
                       steps->held[planned] < m->plan.member[planned].capacity;
     const uint16_t slot = fits ? planned : joiners_stand_in(steps, place);
@@ -182,7 +186,6 @@ bool joiners_stands_in(const struct steps *steps, uint32_t place, uint16_t slot)
 {
     const struct membership *m = steps->m;
     const struct plan_member *member = &m->plan.member[slot];
-    return m->quotas.lending.has_borrower && is_short(&m->state, place) &&
-           member->state == PLAN_USABLE && steps->held[slot] <= stand_in_capacity(m, place, slot) &&
-           !MUTANT(stand_in_dropped);
+    return takes_stand_in(m, place) && member->state == PLAN_USABLE &&
+           steps->held[slot] <= stand_in_capacity(m, place, slot) && !MUTANT(stand_in_dropped);
 }

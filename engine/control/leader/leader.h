@@ -122,10 +122,10 @@ uint8_t recovered_worker(
     const struct membership *m, uint32_t partition, uint16_t slot, uint8_t otherwise);
 /* Forgets what members have reported of a chain. */
 void recovered_forget(struct membership *m, uint32_t partition);
-/* Adds steps for chains that can continue from a recovered log. */
-void recovered_steps(struct steps *steps);
-/* The next chain from *partition on that this node recovered. False: there are no more. */
-bool recovered_next(const struct membership *m, uint32_t *partition, struct wire_fact *fact);
+/* True if the member must not join the chain, since its log is ahead (rule 10c). */
+bool recovered_is_ahead(const struct membership *m, uint32_t partition, uint16_t slot);
+/* Proposes the steps that follow from new reports. False: there are none. */
+bool recovered_propose(struct membership *m);
 
 /* ---- copies.c ---- */
 

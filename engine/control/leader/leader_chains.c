@@ -38,7 +38,7 @@ static bool fact_counts(const struct state *state, const struct chain_fact *fact
 
 void leader_note_fact(struct membership *m, uint32_t id, const struct wire_fact *given)
 {
-    if (given->what == WIRE_FACT_KEPT) {
+    if (given->what == WIRE_FACT_KEPT || given->what == WIRE_FACT_KEPT_EPOCH) {
         recovered_note(m, id, given);
         return;
     }
@@ -280,7 +280,8 @@ struct fit_context {
 static bool helper_fits(void *context, uint32_t partition, uint16_t slot)
 {
     const struct fit_context *fit = context;
-    return quotas_admit_join(fit->m, fit->class->first + partition, slot);
+    const uint32_t place = fit->class->first + partition;
+    return !recovered_is_ahead(fit->m, place, slot) && quotas_admit_join(fit->m, place, slot);
 }
 
 static bool partition_has_stand_in(void *context, uint32_t partition)
@@ -512,25 +513,17 @@ bool leader_plan_is_done(const struct membership *m)
            m->plan.planned_changes == m->state.changes;
 }
 
-static bool steps_propose_of(struct membership *m, void (*add)(struct steps *steps))
-{
-    struct steps steps = {.m = m};
-    add(&steps);
-    return steps_propose(&steps);
-}
-
 bool leader_plan_chains(struct membership *m)
 {
     if (m->consensus.inflight != 0)
         return false;
     if (m->leader.facts > 0 && steps_of_facts(m))
         return true;
-    if (m->leader.recovered_news) {
-        m->leader.recovered_news = false;
-        if (steps_propose_of(m, recovered_steps))
-            return true;
-    }
-    if (steps_propose_of(m, leave_steps))
+    if (recovered_propose(m))
+        return true;
+    struct steps leaves = {.m = m};
+    leave_steps(&leaves);
+    if (steps_propose(&leaves))
         return true;
     if (leave_is_under_way(m))
         return false; /* what the plan wants of the same chains would hold it up */

@@ -1,100 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Where durability is `disk`: what members that restarted kept of their chains, and the chains that
- * go on from it (rule 10).
- *
- * "If all full members of the newest ring went down, control restarts the chain from one of those
- * that kept its log whole; with several back, the longest. A member whose last batch was cut, or
- * whose log has unrepaired damage, restarts a chain only when every full member of the newest ring
- * is back, or by the operator's word."
+ * The leader, where durability is `disk`: collects what restarted members report of their logs
+ * (kept_logs.c), and decides from which log a halted chain goes on (rules 10a to 10c).
  */
 #include <string.h>
 
 #include "engine/base/mutant.h"
 #include "engine/control/leader/leader.h"
 #include "engine/control/peers/peers.h"
-
-/* ---- a member that restarted ---- */
-
-/* True if the halted chain waits for the log of this member. */
-static bool is_awaited(const struct state *state, uint32_t partition, uint16_t slot)
-{
-    const int position = state_position(state, partition, slot);
-    return position >= 0 && state_restarted(state, partition, position);
-}
-
-static struct wire_fact kept_fact(const struct shared_kept *kept, uint32_t name)
-{
-    struct wire_fact fact = {
-        .partition = name, .what = WIRE_FACT_KEPT, .suspect = (uint8_t)kept->suspect};
-    if (__atomic_load_n(&kept->is_present, __ATOMIC_ACQUIRE) != 0) {
-        fact.worker = kept->worker;
-        fact.chain_epoch = kept->last;
-    } else {
-        fact.suspect |= WIRE_KEPT_NOTHING;
-    }
-    return fact;
-}
-
-static struct wire_fact kept_named(const struct shared *shared, uint32_t name, uint64_t *begun)
-{
-    uint32_t low = 0, high = shared->kept_others;
-    while (low < high) {
-        const uint32_t middle = low + (high - low) / 2;
-        if (shared->kept_name[middle] < name)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    const struct shared_kept none = {.suspect = shared->kept_else}, *kept = &none;
-    if (name < shared->kept_first)
-        kept = &shared->kept[name];
-    else if (low < shared->kept_others && shared->kept_name[low] == name)
-        kept = &shared->kept[shared->kept_first + low];
-    *begun = kept->begun;
-    return kept_fact(kept, name);
-}
-
-/* What this node's disk kept of the chain at that place. */
-static struct wire_fact kept_here(const struct membership *m, uint32_t place)
-{
-    const struct state *state = &m->state;
-    const struct ring_class *class = state_class_of(state, place);
-    uint64_t begun, childs;
-    struct wire_fact fact = kept_named(m->control->shared, state_name_of(state, place), &begun);
-    if (state_is_halving(state, place) && begun == state->division.epoch) {
-        /* Half of its keys are in the child, which has no chain to be reported for. */
-        const uint32_t child = (uint32_t) class->number << 16 | class->partitions;
-        const struct wire_fact half = kept_named(m->control->shared, child, &childs);
-        /* The child's chain will have the parent's worker. With fewer workers, recovery may have
-         * given it to another one. */
-        const bool is_beside = childs == begun && half.worker == fact.worker;
-        fact.suspect |= is_beside ? half.suspect & ~WIRE_KEPT_NOTHING : WIRE_KEPT_DAMAGED;
-    } else if (class->divisions != 0 && (fact.suspect & WIRE_KEPT_NOTHING) == 0 &&
-               begun < state->chain[place].begun) { /* it is from before the division */
-        fact = (struct wire_fact){.partition = fact.partition,
-            .what = WIRE_FACT_KEPT,
-            .suspect = WIRE_KEPT_NOTHING | WIRE_KEPT_DAMAGED};
-    }
-    return fact;
-}
-
-bool recovered_next(const struct membership *m, uint32_t *partition, struct wire_fact *fact)
-{
-    const struct state *state = &m->state;
-    const uint16_t self = own_slot(m);
-    if (m->control->shared->kept == NULL)
-        return false;
-    for (; self != STATE_NO_SLOT && *partition < state->places; (*partition)++) {
-        *fact = kept_here(m, *partition);
-        if (is_awaited(state, *partition, self) || ((fact->suspect & WIRE_KEPT_NOTHING) == 0 &&
-                                                       state_position(state, *partition, self) < 0))
-            return true;
-    }
-    return false;
-}
-
-/* ---- the leader ---- */
 
 static struct recovered_chain *kept_of(const struct membership *m, uint32_t partition)
 {
@@ -113,15 +26,29 @@ static struct recovered_chain *kept_find(
     return NULL;
 }
 
-/* An entry for a new report: a free one, or one whose member the chain does not wait for. */
+bool recovered_is_ahead(const struct membership *m, uint32_t partition, uint16_t slot)
+{
+    const uint64_t resumed = m->state.chain[partition].resumed.epoch;
+    const struct recovered_chain *kept =
+        resumed != 0 && m->leader.recovered != NULL ? kept_find(m, partition, slot) : NULL;
+    return kept != NULL && kept->ahead_of == resumed;
+}
+
+/* An entry for a new report: a free one, or one whose member the chain does not wait for. That of a
+ * log that is ahead is taken last. */
 static struct recovered_chain *kept_spare(const struct membership *m, uint32_t partition)
 {
-    struct recovered_chain *kept = kept_of(m, partition);
-    for (unsigned i = 0; i < m->state.stride; i++)
-        if (kept[i].incarnation == 0 || kept_find(m, partition, kept[i].slot) != &kept[i] ||
-            !is_awaited(&m->state, partition, kept[i].slot))
+    struct recovered_chain *kept = kept_of(m, partition), *ahead = NULL;
+    for (unsigned i = 0; i < m->state.stride; i++) {
+        if (kept[i].incarnation == 0 || kept_find(m, partition, kept[i].slot) != &kept[i])
             return &kept[i];
-    return NULL;
+        if (state_awaits_log(&m->state, partition, kept[i].slot))
+            continue;
+        if (!recovered_is_ahead(m, partition, kept[i].slot))
+            return &kept[i];
+        ahead = &kept[i];
+    }
+    return ahead;
 }
 
 void recovered_note(struct membership *m, uint32_t id, const struct wire_fact *fact)
@@ -134,16 +61,21 @@ void recovered_note(struct membership *m, uint32_t id, const struct wire_fact *f
         partition == RING_NO_PLACE || m->state.member[slot].incarnation != incarnation)
         return; /* the member repeats its report as long as it may matter */
     struct recovered_chain *kept = kept_find(m, partition, slot);
-    if (kept == NULL)
-        kept = kept_spare(m, partition);
+    if (kept == NULL && fact->what == WIRE_FACT_KEPT && (kept = kept_spare(m, partition)) != NULL)
+        *kept = (struct recovered_chain){.incarnation = incarnation, .slot = slot};
     if (kept == NULL)
         return;
-    *kept = (struct recovered_chain){.incarnation = incarnation,
-        .last = fact->chain_epoch,
-        .slot = slot,
-        .worker = fact->worker,
-        .suspect = fact->suspect};
-    m->leader.recovered_news |= is_awaited(&m->state, partition, slot);
+    if (fact->what == WIRE_FACT_KEPT_EPOCH) {
+        kept->last_epoch = fact->chain_epoch;
+        kept->has_epoch = true;
+    } else {
+        kept->last = fact->chain_epoch;
+        kept->worker = fact->worker;
+        kept->suspect = fact->suspect;
+        if ((fact->suspect & WIRE_KEPT_AHEAD) != 0)
+            kept->ahead_of = m->state.chain[partition].resumed.epoch;
+    }
+    m->leader.recovered_news |= state_awaits_log(&m->state, partition, slot) || kept->ahead_of != 0;
 }
 
 uint8_t recovered_worker(
@@ -188,20 +120,25 @@ bool recovered_is_reported(struct membership *m, uint32_t partition, uint16_t sl
            peer->kept.heartbeats == REPORT_HEARTBEATS;
 }
 
-/* The longest logs that the members of a halted chain have reported. */
+/* What the members of a halted chain have reported. */
 struct choice {
-    const struct recovered_chain *any;   /* of all */
-    const struct recovered_chain *sound; /* of those that lost nothing that was synced */
-    const struct recovered_chain *whole; /* of those that lack nothing */
-    unsigned reported;                   /* members that have reported */
-    bool silent;                         /* a member is up and has not */
+    const struct recovered_chain *any;   /* the longest log */
+    const struct recovered_chain *sound; /* the longest of those that are whole or torn */
+    unsigned reported;                   /* members */
+    unsigned empty, torn, whole, proven; /* of them, without damage; proven logs are whole, too */
+    unsigned lost;                       /* members whose disks a forced recovery has given up */
+    bool silent;                         /* a member is up and has not reported */
 };
 
+/* Epochs come first: a log that lost a CUT with its end has entries that the chain dropped. */
 static const struct recovered_chain *longer(
     const struct recovered_chain *one, const struct recovered_chain *other)
 {
-    const bool wins = one == NULL || other->last > one->last;
-    return wins != (one != NULL && MUTANT(shortest_resumes)) ? other : one;
+    if (one == NULL)
+        return other;
+    const bool wins = other->last_epoch != one->last_epoch ? other->last_epoch > one->last_epoch
+                                                           : other->last > one->last;
+    return wins != MUTANT(shortest_resumes) ? other : one;
 }
 
 static struct choice choose(const struct membership *m, uint32_t partition)
@@ -211,46 +148,96 @@ static struct choice choose(const struct membership *m, uint32_t partition)
     struct choice choice = {0};
     for (unsigned i = 0; i < state->chain[partition].length; i++) {
         const uint16_t slot = replica[i].member;
-        if (state->member[slot].state != STATE_UP || !is_awaited(state, partition, slot))
+        if (state_was_lost(&state->member[slot])) {
+            choice.lost++;
+            continue;
+        }
+        if (state->member[slot].state != STATE_UP || !state_awaits_log(state, partition, slot))
             continue;
         const struct recovered_chain *kept = kept_find(m, partition, slot);
-        if (kept == NULL) {
+        if (kept == NULL || (state->level >= LEVEL_0_3 && !kept->has_epoch &&
+                                (kept->suspect & WIRE_KEPT_NOTHING) == 0)) {
             choice.silent = true;
             continue;
         }
+        const unsigned suspect = MUTANT(suspect_ignored) ? 0 : kept->suspect;
         choice.reported++;
-        if ((kept->suspect & WIRE_KEPT_DAMAGED) == 0 || MUTANT(damaged_wins))
-            choice.sound = longer(choice.sound, kept);
         choice.any = longer(choice.any, kept);
-        if (kept->suspect == 0 || MUTANT(suspect_ignored))
-            choice.whole = longer(choice.whole, kept);
+        if ((suspect & WIRE_KEPT_DAMAGED) != 0 && !MUTANT(damaged_wins))
+            continue;
+        if ((suspect & WIRE_KEPT_NOTHING) != 0) {
+            choice.empty++;
+            continue;
+        }
+        choice.sound = longer(choice.sound, kept);
+        choice.torn += (suspect & WIRE_KEPT_TORN) != 0;
+        choice.whole += (suspect & WIRE_KEPT_TORN) == 0;
+        choice.proven += (suspect & WIRE_KEPT_PROVEN) != 0;
     }
     return choice;
 }
 
-/* The member that the chain goes on from; NULL: it waits. */
-static const struct recovered_chain *resumes(const struct membership *m, uint32_t partition)
+static bool may_resume(const struct state_chain *chain, const struct choice *choice)
 {
-    const struct state_chain *chain = &m->state.chain[partition];
-    const struct choice choice = choose(m, partition);
-    if (choice.whole != NULL)
-        return choice.whole;
-    const bool all = choice.reported == chain->length && (chain->flags & STATE_CHAIN_SHORT) == 0;
-    const bool accepted = (chain->flags & STATE_CHAIN_RESET) != 0 && !choice.silent;
-    if (!accepted && !(all && choice.sound != NULL))
-        return NULL;
-    /* One that was damaged may be longer for want of the record that cut it. */
-    const bool sound = choice.sound != NULL && (choice.sound->suspect & WIRE_KEPT_NOTHING) == 0;
-    return sound ? choice.sound : choice.any;
+    /* An operator has accepted the loss. */
+    if ((chain->flags & STATE_CHAIN_RESET) != 0 && !choice->silent)
+        return true;
+    /* Rule 10b: a stop mark proves a log. */
+    if (choice->proven > 0)
+        return true;
+    /* Rule 10a: a log that lost its end may look whole, so a second log has to confirm it. */
+    if (choice->whole > 0 && (choice->whole + choice->torn >= 2 || MUTANT(one_log_resumes)))
+        return true;
+    if (choice->reported + choice->lost < chain->length)
+        return false;
+    /* No other log can come. Without a whole one, a member that lost its disk may have had more. */
+    const bool has_all_disks = choice->lost == 0 && (chain->flags & STATE_CHAIN_SHORT) == 0;
+    return choice->whole > 0 || (has_all_disks && choice->torn + choice->empty > 0);
 }
 
-void recovered_steps(struct steps *steps)
+/* The log that the chain goes on from; NULL: it serves, or it waits. */
+static const struct recovered_chain *resumes(const struct membership *m, uint32_t partition)
 {
-    const struct membership *m = steps->m;
-    for (uint32_t p = 0; logs_count(m) && p < m->state.places && steps->count < COMMAND_STEPS_MAX;
-         p++) {
-        const struct recovered_chain *kept = state_halted(&m->state, p) ? resumes(m, p) : NULL;
-        if (kept != NULL)
-            steps_add(steps, COMMAND_RESUME, p, kept->slot, recovered_worker(m, p, kept->slot, 0));
+    if (!state_halted(&m->state, partition))
+        return NULL;
+    const struct choice choice = choose(m, partition);
+    if (!may_resume(&m->state.chain[partition], &choice))
+        return NULL;
+    /* One that was damaged may be longer for want of the record that cut it. */
+    return choice.sound != NULL ? choice.sound : choice.any;
+}
+
+/* A log that is ahead of the chain and needs the step AHEAD; NULL: there is none. */
+static const struct recovered_chain *newly_ahead(const struct membership *m, uint32_t partition)
+{
+    const struct recovered_chain *kept = kept_of(m, partition);
+    for (unsigned i = 0; i < m->state.stride; i++)
+        if (kept[i].ahead_of != 0 && recovered_is_ahead(m, partition, kept[i].slot) &&
+            state_may_note_ahead(&m->state, partition, kept[i].slot))
+            return &kept[i];
+    return NULL;
+}
+
+bool recovered_propose(struct membership *m)
+{
+    if (!m->leader.recovered_news || !logs_count(m))
+        return false;
+    struct steps steps = {.m = m};
+    struct command_logs logs = {.epoch = m->state.epoch};
+    for (uint32_t p = 0; p < m->state.places && steps.count < COMMAND_LOGS_MAX; p++) {
+        const struct recovered_chain *ahead = newly_ahead(m, p);
+        const struct recovered_chain *kept = ahead != NULL ? ahead : resumes(m, p);
+        if (kept == NULL)
+            continue;
+        logs.log[steps.count].last = kept->last;
+        steps_add(&steps, ahead != NULL ? COMMAND_AHEAD : COMMAND_RESUME, p, kept->slot,
+            recovered_worker(m, p, kept->slot, 0));
     }
+    m->leader.recovered_news = steps.count == COMMAND_LOGS_MAX;
+    if (steps.count == 0 || m->state.level < LEVEL_0_3)
+        return steps_propose(&steps);
+    logs.head = command_head(COMMAND_LOGS, steps.count);
+    for (unsigned i = 0; i < steps.count; i++)
+        logs.log[i].step = ((const struct command_steps *)steps.command)->step[i];
+    return consensus_propose(m, &logs);
 }

@@ -162,6 +162,8 @@ static enum transfer_why why_queued(struct queue *queue, const struct transfer_q
         return TRANSFER_PAUSED;
     if (transfer->source == STATE_NO_SLOT || state_halted(&m->state, transfer->place))
         return TRANSFER_NO_SOURCE;
+    if (recovered_is_ahead(m, transfer->place, to))
+        return TRANSFER_AHEAD;
     if (queue->stops)
         return TRANSFER_STOPPING;
     if (queue->lacks_report)

@@ -17,7 +17,7 @@
 enum severity {
     SEVERITY_NOTICE = 0,
     SEVERITY_WARNING = 1,  /* an operator should act */
-    SEVERITY_CRITICAL = 2, /* calls fail */
+    SEVERITY_CRITICAL = 2, /* calls fail, or acknowledged data is lost */
     SEVERITIES
 };
 
@@ -55,6 +55,8 @@ enum condition_source {
         "restart the node")                                                                        \
     X(calls_failing, CRITICAL, NODE, QUIET, 30, "calls keep failing",                              \
         "see the other conditions, and refused_* and busy_* in torc stats")                        \
+    X(lost_writes, CRITICAL, CLUSTER, 0, 0, "partitions have lost acknowledged writes",            \
+        "save or discard the copy that has them; see \"Lost writes\" in troubleshooting.md")       \
     X(two_histories, WARNING, FIGURES, URGENT, 0,                                                  \
         "some nodes have the data of another cluster of this name, and are kept apart",            \
         "is a volume not mounted? See \"Two histories\" in troubleshooting.md")                    \

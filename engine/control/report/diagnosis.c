@@ -366,6 +366,28 @@ static void report_non_members(struct membership *m)
     }
 }
 
+/* Rule 10c. Names the first partition, and counts all. */
+static void report_lost_writes(struct membership *m)
+{
+    const struct condition *condition = CONDITION(lost_writes);
+    uint32_t first = 0, count = 0;
+    for (uint32_t p = 0; m->ring.has_lost_writes && p < m->state.places; p++)
+        if (m->state.chain[p].resumed.ahead != 0 && count++ == 0)
+            first = p;
+    if (count == 0)
+        return;
+    const uint32_t name = state_name_of(&m->state, first);
+    char buffer[HEALTH_FACT_BYTES];
+    struct text text;
+    text_init(&text, buffer, sizeof buffer);
+    text_format(&text, "%s (%u); member %u has those of partition ", condition->message, count,
+        m->state.chain[first].resumed.ahead);
+    if (name >> 16 != 0)
+        text_format(&text, "%u.", name >> 16);
+    text_format(&text, "%u: %s", name & UINT16_MAX, condition->remedy);
+    health_report(&m->control->facts, condition, buffer);
+}
+
 /* ---- all ---- */
 
 static enum torc_node_state state_of(const struct membership *m, bool is_degraded, bool is_refused)
@@ -402,6 +424,7 @@ void diagnosis_update(struct membership *m)
             CONDITION(node_refused));
     const bool others = m->consensus.fault != FAULT_FENCED &&
                         report_peers(m, refusal != NULL ? refusal->why : PEER_FINE);
+    report_lost_writes(m);
     report_unsigned(m);
     report_isolated(m);
     report_non_members(m);

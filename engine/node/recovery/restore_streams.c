@@ -12,6 +12,7 @@
 #include "engine/base/text.h"
 #include "engine/node/internal.h"
 #include "engine/node/recovery/restore_streams.h"
+#include "engine/node/recovery/verdict.h"
 #include "engine/services/table.h"
 #include "engine/services/user.h"
 
@@ -342,13 +343,21 @@ static int assign_all(struct node *node)
 
 /* ---- the end ---- */
 
-/* True if a batch was lost in any stream. */
-static bool end_damaged(const struct restore *restore)
+/* Sets the facts about all streams but `own`, which may be 0. */
+static void end_other_streams(const struct restore *restore, uint32_t own, bool facts[LOG_FACTS])
 {
-    for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX; i++)
-        if (restore->stream[i].damaged > 0)
-            return true;
-    return false;
+    for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX; i++) {
+        facts[FACT_OTHER_LOST] |= i != own && restore->stream[i].damaged > 0;
+        facts[FACT_OTHER_TORN] |= i != own && restore->stream[i].torn;
+    }
+}
+
+/* Returns the verdict as an enum journal_suspect. */
+static uint8_t suspect_of(enum log_verdict verdict)
+{
+    if (verdict == VERDICT_DAMAGED || verdict == VERDICT_OUTDATED)
+        return JOURNAL_DAMAGED;
+    return verdict == VERDICT_TORN ? JOURNAL_TORN : 0;
 }
 
 /* True if the vnode may have moved to another stream, and lost its snapshot there. Orphans
@@ -371,13 +380,17 @@ static bool end_may_have_moved(
     return false;
 }
 
-/* Writes a DOUBT behind a complete log, since the other stream may free its damaged segment. */
-static void end_outdated(struct vnode_set *set, uint32_t slot, uint8_t suspect)
+/* True if the stream's last lost batch may have had the vnode's last records. */
+static bool end_may_be_lost(
+    const struct vnode_disk *disk, const struct restore_vnode *vnode, uint64_t lost)
 {
-    const struct vnode_on_disk *on_disk = &set->disk->vnode[slot];
-    if (!on_disk->gap && !on_disk->ended && (on_disk->suspect & JOURNAL_DAMAGED) == 0 &&
-        !MUTANT(outdated_forgotten))
-        (void)vnode_disk_note(set, slot, JOURNAL_DOUBT, on_disk->suspect | suspect);
+    const uint64_t last = disk->journal->vnode[vnode->slot].batch;
+    if (lost == 0)
+        return false;
+    /* Records behind an ANEW prove nothing: the lost batch may have completed that snapshot. */
+    if (disk->vnode[vnode->slot].ended && lost >= vnode->base.batch && !MUTANT(anew_hides_damage))
+        return true;
+    return last < lost || (last == lost && !MUTANT(salvaged_proves));
 }
 
 /* Ends the recovery of a vnode. `kept` is its index in shared.kept. */
@@ -386,45 +399,46 @@ static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
     struct restore *restore = node->restore;
     const struct restore_vnode *vnode = &restore->vnode[index];
     if (vnode->worker == RESTORE_NOWHERE) {
-        /*
-         * No snapshot of the partition is whole. A lost batch may have held the record that
-         * completed one, so the member cannot claim that it never had the partition.
-         */
-        if (end_damaged(restore) && !MUTANT(lost_snapshot_unmissed))
-            node->shared.kept[kept].suspect = JOURNAL_DAMAGED;
+        if (!MUTANT(lost_snapshot_unmissed))
+            node->shared.kept[kept].suspect = node->shared.kept_else;
         return;
     }
     const struct restore_stream *stream = &restore->stream[vnode->stream];
     struct vnode_set *set = &node->worker[vnode->worker]->vnodes;
-    const bool same_stream = vnode->stream == TORC_DISK_STREAM_WORKER + vnode->worker;
+    struct vnode_on_disk *on_disk = &set->disk->vnode[vnode->slot];
     struct journal_vnode *journal = &set->disk->journal->vnode[vnode->slot];
-    /* A vnode whose last record is from the damaged batch may have had one more there. */
-    const bool in_it = journal->batch == stream->damaged && !MUTANT(salvaged_proves);
-    /* Records behind an ANEW prove nothing: the lost batch may have completed that snapshot. */
-    const bool began_anew = set->disk->vnode[vnode->slot].ended &&
-                            stream->damaged >= vnode->base.batch && !MUTANT(anew_hides_damage);
-    const bool behind =
-        stream->damaged > 0 && (in_it || began_anew || journal->batch < stream->damaged);
-    const bool outdated =
-        !MUTANT(former_believed) &&
-        end_may_have_moved(restore, vnode, same_stream, set->disk->vnode[vnode->slot].ended);
+    struct chain *chain = &set->chains.chain[vnode->slot];
+    const bool same_stream = vnode->stream == TORC_DISK_STREAM_WORKER + vnode->worker;
     const bool is_unborn = restore_is_unborn(node, vnode);
-    const bool damaged = behind || is_unborn || outdated;
-    const uint8_t suspect = (stream->torn ? JOURNAL_TORN : 0) | (damaged ? JOURNAL_DAMAGED : 0);
-    if (behind && journal->batch < stream->damaged)
+    bool facts[LOG_FACTS] = {
+        [FACT_SNAPSHOT] = true,
+        [FACT_GAP] = on_disk->gap || is_unborn || (on_disk->suspect & JOURNAL_DAMAGED) != 0,
+        [FACT_LOST_END] = end_may_be_lost(set->disk, vnode, stream->damaged),
+        [FACT_MOVED] = end_may_have_moved(restore, vnode, same_stream, on_disk->ended) &&
+                       !MUTANT(former_believed),
+        [FACT_CLOSED] = !same_stream || on_disk->ended,
+        [FACT_TORN] = stream->torn || (on_disk->suspect & JOURNAL_TORN) != 0,
+        [FACT_MARKED] = node->shared.stopped != 0,
+    };
+    end_other_streams(restore, vnode->stream, facts);
+    const enum log_verdict verdict = log_verdict(facts);
+
+    if (journal->batch < stream->damaged)
         journal->batch = stream->damaged; /* the lost batch may have had its records */
-    set->chains.chain[vnode->slot].partition = (uint16_t)restore_name(restore, index);
-    if (outdated && same_stream && !behind && !is_unborn)
-        end_outdated(set, vnode->slot, suspect);
-    vnode_restore_end(set, vnode->slot, &vnode->base, same_stream, suspect);
+    chain->partition = (uint16_t)restore_name(restore, index);
+    if (verdict == VERDICT_OUTDATED && !MUTANT(outdated_forgotten))
+        (void)vnode_disk_note(set, vnode->slot, JOURNAL_DOUBT, on_disk->suspect | JOURNAL_DAMAGED);
+    vnode_restore_end(set, vnode->slot, &vnode->base, same_stream, suspect_of(verdict));
     node->shared.kept[kept] = (struct shared_kept){.last = log_last(set->chains.log, vnode->slot),
+        .last_epoch = chain->last_epoch,
+        .committed = chain->committed,
         .begun = set->chains.cold[vnode->slot].begun,
         .is_present = !is_unborn,
+        .is_marked = verdict == VERDICT_MARKED,
         .worker = vnode->worker,
-        .suspect = set->disk->vnode[vnode->slot].suspect & (JOURNAL_TORN | JOURNAL_DAMAGED)};
-    set->disk->vnode[vnode->slot].kept = kept;
-    restore->report.vnodes_damaged +=
-        (set->disk->vnode[vnode->slot].suspect & JOURNAL_DAMAGED) != 0;
+        .suspect = suspect_of(verdict)};
+    on_disk->kept = kept;
+    restore->report.vnodes_damaged += suspect_of(verdict) == JOURNAL_DAMAGED;
 }
 
 /* Notes the segments of a worker that no longer exists, to remove them later. */
@@ -443,8 +457,7 @@ static void end_stream(struct restore *restore, const struct recovery_stream *st
     }
 }
 
-/* True if a vnode is on disk only in the stream of a worker that no longer exists. */
-static bool former_needed(const struct node *node)
+bool restore_needs_former(const struct node *node)
 {
     for (uint32_t i = 0; i < node->shared.workers; i++)
         if (__atomic_load_n(&node->shared.worker[i].elsewhere, __ATOMIC_RELAXED) != 0)
@@ -459,13 +472,23 @@ uint32_t restore_requests(struct node *node, struct torc_disk_request *request)
     if (TORC_LIKELY(restore->removed == restore->formers) || now_ns < restore->remove_ns)
         return 0;
     restore->remove_ns = now_ns + RESTORE_REMOVE_NS;
-    if (former_needed(node))
+    if (restore_needs_former(node))
         return 0;
     struct restore_former *run = &restore->former[restore->removed];
     *request = (struct torc_disk_request){
         .what = TORC_DISK_DELETE, .stream = run->stream, .segment = run->segment};
     restore->removed += run->segment++ == run->last;
     return 1;
+}
+
+/* Returns the incarnation of the stop mark; 0: there is none, or one of its streams is gone. */
+static uint64_t end_stopped(const struct recovery_stream *stream)
+{
+    const struct torc_disk_stop *stop = stream[TORC_DISK_STREAM_WORKER].stop;
+    for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX; i++)
+        if (stream[i].segments == 0 && disk_scan_marked(stop, i) != 0)
+            return 0;
+    return stop != NULL ? stop->incarnation : 0;
 }
 
 /* Hands what was found to the journals, and to control. */
@@ -480,9 +503,15 @@ static void end_all(struct node *node, const struct recovery_stream *stream)
         if (own->segments > 0)
             journal_begin(
                 disk->journal, found->next_batch, found->next_segment, own->segment, own->segments);
+        else /* a new stream must not look shorter than a removed one in the stop mark */
+            journal_begin(disk->journal, disk_scan_marked(own->stop, own->number) + 1, 1, NULL, 0);
         restore->report.entries += disk->restored;
         node->worker[i]->side->counters.disk_restored = disk->restored;
     }
+    bool without_snapshot[LOG_FACTS] = {false};
+    end_other_streams(restore, 0, without_snapshot);
+    node->shared.kept_else = suspect_of(log_verdict(without_snapshot));
+    node->shared.stopped = end_stopped(stream);
     restore_index_sort(restore);
     for (uint32_t p = 0; p < restore->partitions; p++)
         end_vnode(node, p, p);
@@ -490,8 +519,6 @@ static void end_all(struct node *node, const struct recovery_stream *stream)
         end_vnode(node, restore->partitions + restore->order[i], restore->partitions + i);
     node->shared.kept_name = restore->sorted;
     node->shared.kept_others = restore->others;
-    if (end_damaged(restore))
-        node->shared.kept_else = JOURNAL_DAMAGED;
     for (uint32_t i = 0; i < node->shared.workers; i++)
         node->shared.worker[i].elsewhere = node->worker[i]->vnodes.disk->journal->elsewhere;
     for (uint32_t i = TORC_DISK_STREAM_WORKER + node->shared.workers; i < TORC_DISK_STREAMS_MAX;

@@ -92,6 +92,8 @@ struct restore {
     uint64_t remove_ns;           /* not before */
 };
 
+/* True if a vnode is on disk only in the stream of a worker that no longer exists. */
+bool restore_needs_former(const struct node *node);
 /* For worker 0: gets a request to remove such a segment, if it is due. Returns 0 or 1. */
 uint32_t restore_requests(struct node *node, struct torc_disk_request *request);
 

@@ -191,7 +191,7 @@ void vnode_restore_end(struct vnode_set *set, uint32_t vnode, const struct vnode
     struct vnode_on_disk *on_disk = &disk->vnode[vnode];
     const uint64_t last = log_last(set->chains.log, vnode);
     vnode_limits_rest(set, vnode);
-    on_disk->suspect |= (uint8_t)(suspect | (on_disk->gap ? JOURNAL_DAMAGED : 0));
+    on_disk->suspect |= suspect;
     const bool damaged = (on_disk->suspect & JOURNAL_DAMAGED) != 0;
     const bool anew = !same_stream || damaged || on_disk->ended;
     set->vnode[vnode].differs = (on_disk->suspect & JOURNAL_DIFFERS) != 0;

@@ -117,13 +117,14 @@ static const struct cli_subcommand subcommands[] = {
         "a partition that has lost all its replicas is not served: it waits for a "
         "node that has its data. If no such node will return, this lets it start "
         "again without that data. torc status lists these partitions. A partition "
-        "stays as it is if a running node has its data"},
+        "stays as it is if a running node has its data. This also discards a copy that a node "
+        "keeps aside, since it has writes that the partition lost"},
     {0}};
 
 const struct cli_verb cli_verbs_partition[] = {
     {.name = "partition",
         .what = "divide a partition, or give up the lost data of partitions",
-        .more = "P is the number of a partition, P-Q a range. For divide, 2.7 is partition 7 of "
+        .more = "P is the number of a partition, P-Q a range. 2.7 is partition 7 of "
                 "class 2, as torc ring lists them. To divide all partitions of a bucket, use torc "
                 "bucket change NAME --partitions N.",
         .subcommands = subcommands,

@@ -73,6 +73,7 @@ static int read_stream(const struct log_reader *reader, uint32_t stream)
                      : reader->disk->ops->list(reader->disk, stream, listed, (uint32_t)count);
     disk_scan_begin(&scan, &reader->disk->identity,
         stream == TORC_DISK_STREAM_COPY ? TORC_DISK_STREAM_RAFT : stream);
+    scan.marked = disk_scan_marked(reader->disk->ops->last_stop(reader->disk), stream);
     for (int i = 0; i < result; i++) {
         struct log_segment segment = {.stream = stream, .listed = listed[i]};
         read_segment(reader, &scan, &segment, i + 1 < result ? listed[i + 1].first_batch : 0);

@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * A member that restarted with logs: what it reports of them to the leader (resume_chains.c), and
+ * which of them its workers must leave alone.
+ */
+#include "engine/base/mutant.h"
+#include "engine/control/internal.h"
+
+static bool is_present(const struct shared_kept *kept)
+{
+    return kept != NULL && __atomic_load_n(&kept->is_present, __ATOMIC_ACQUIRE) != 0;
+}
+
+/* Rule 10b: true if the incarnation before this one wrote the stop mark. An older mark says nothing
+ * of what later incarnations synced. */
+static bool mark_is_current(const struct membership *m)
+{
+    const struct state_member *self = &m->state.member[own_slot(m)];
+    const uint64_t previous = self->past[(self->past_next + STATE_PAST - 1) % STATE_PAST];
+    return self->incarnation == m->control->config.incarnation &&
+           (previous == m->control->shared->stopped || MUTANT(old_stop_mark_counts));
+}
+
+/* A log for which a chain still waits may have lost its end before this incarnation began. */
+bool control_may_mark_stop(const struct control *control)
+{
+    const struct membership *m = control->membership;
+    const uint16_t self = own_slot(m);
+    if (m->levels.locked < LEVEL_0_3 || self == STATE_NO_SLOT ||
+        m->state.member[self].incarnation != control->config.incarnation)
+        return false;
+    for (uint32_t p = 0; p < m->state.places; p++)
+        if (state_awaits_log(&m->state, p, self))
+            return false;
+    return true;
+}
+
+/* Rule 10c. In the chain, all entries behind resumed.last have resumed.epoch or a later one. */
+static bool is_ahead(const struct state_chain *chain, const struct shared_kept *kept)
+{
+    return is_present(kept) && kept->begun == chain->begun &&
+           kept->last_epoch < chain->resumed.epoch && kept->committed > chain->resumed.last;
+}
+
+void kept_logs_protect(const struct membership *m)
+{
+    const struct shared *shared = m->control->shared;
+    for (uint32_t p = 0; shared->kept != NULL && p < m->state.places; p++) {
+        struct shared_kept *kept = shared_kept_named(shared, state_name_of(&m->state, p));
+        if (kept != NULL)
+            __atomic_store_n(&kept->is_ahead, is_ahead(&m->state.chain[p], kept), __ATOMIC_RELEASE);
+    }
+}
+
+/* Returns the enum wire_kept_suspect of this node's log of a chain. `kept` may be NULL. */
+static unsigned suspect_of(
+    const struct membership *m, uint32_t place, const struct shared_kept *kept)
+{
+    const struct state *state = &m->state;
+    const struct shared *shared = m->control->shared;
+    const struct ring_class *class = state_class_of(state, place);
+    if (kept == NULL)
+        return WIRE_KEPT_NOTHING | shared->kept_else;
+    if (!is_present(kept))
+        return WIRE_KEPT_NOTHING | kept->suspect;
+    unsigned suspect = kept->suspect;
+    if (state_is_halving(state, place) && kept->begun == state->division.epoch) {
+        /* Half of its keys are in the child, which has no chain to be reported for. That chain will
+         * have the parent's worker. With fewer workers, recovery may have chosen another one. */
+        const struct shared_kept *half =
+            shared_kept_named(shared, (uint32_t) class->number << 16 | class->partitions);
+        const bool is_beside =
+            half != NULL && half->begun == kept->begun && half->worker == kept->worker;
+        suspect |= is_beside ? half->suspect : WIRE_KEPT_DAMAGED;
+    } else if (kept->begun < state->chain[place].begun) { /* from before a division or a reset */
+        return WIRE_KEPT_NOTHING | (class->divisions != 0 ? WIRE_KEPT_DAMAGED : suspect);
+    }
+    if (is_ahead(&state->chain[place], kept))
+        return suspect | WIRE_KEPT_AHEAD;
+    return suspect == 0 && kept->is_marked && mark_is_current(m) ? WIRE_KEPT_PROVEN : suspect;
+}
+
+unsigned kept_logs_facts(const struct membership *m, uint32_t place, struct wire_fact fact[2])
+{
+    const struct state *state = &m->state;
+    const uint16_t self = own_slot(m);
+    if (m->control->shared->kept == NULL || self == STATE_NO_SLOT)
+        return 0;
+    const bool is_awaited = state_awaits_log(state, place, self);
+    if (!is_awaited && state_position(state, place, self) >= 0)
+        return 0;
+    const uint32_t name = state_name_of(state, place);
+    const struct shared_kept *kept = shared_kept_named(m->control->shared, name);
+    fact[0] = (struct wire_fact){
+        .partition = name, .what = WIRE_FACT_KEPT, .suspect = (uint8_t)suspect_of(m, place, kept)};
+    if (kept == NULL || (fact[0].suspect & WIRE_KEPT_NOTHING) != 0)
+        return is_awaited ? 1 : 0;
+    fact[0].worker = kept->worker;
+    fact[0].chain_epoch = kept->last;
+    fact[1] = (struct wire_fact){
+        .partition = name, .what = WIRE_FACT_KEPT_EPOCH, .chain_epoch = kept->last_epoch};
+    return is_awaited && state->level >= LEVEL_0_3 ? 2 : 1;
+}

@@ -1,0 +1,373 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Rules 10a to 10c: all members of a chain go down, and logs lose their synced ends.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "engine/cluster/state.h"
+#include "engine/node/recovery/verdict.h"
+#include "tests/harness/durable.h"
+#include "tests/harness/group.h"
+#include "tests/harness/health.h"
+#include "tests/harness/scar.h"
+#include "tests/harness/upgrade.h"
+#include "tests/harness/world_inside.h"
+
+#define MS   TALE_MS
+#define PUTS 8u
+
+/* Three voters, or five for a longer chain: they have a leader with one member of partition 0. */
+struct scene {
+    struct world *world;
+    struct hand hand;
+    unsigned nodes, replicas;
+    unsigned member[3];  /* ids, from the head on */
+    unsigned batches[3]; /* in their logs at the last checkpoint */
+};
+
+static void checkpoint(struct scene *scene)
+{
+    for (unsigned i = 0; i < scene->replicas; i++)
+        scene->batches[i] = scar_batches(scene->world, scene->member[i], TORC_DISK_STREAM_WORKER);
+}
+
+static void put_all(struct scene *scene, unsigned value)
+{
+    for (unsigned i = 0; i < PUTS; i++)
+        durable_put(&scene->hand, 0, i, value);
+    world_run(scene->world, 5 * MS);
+}
+
+static void all_are(struct scene *scene, unsigned value)
+{
+    for (unsigned i = 0; i < PUTS; i++)
+        durable_is_there(&scene->hand, 0, i, value);
+}
+
+/* All keys have the value 1 at the checkpoint, and then get 2. `older` is as in world_config. */
+static struct scene scene_of(unsigned replicas, unsigned older)
+{
+    struct scene scene = {.nodes = 2 * replicas - 1, .replicas = replicas};
+    scene.world = world_create(&(struct world_config){.seed = 1,
+        .nodes = scene.nodes,
+        .voters = scene.nodes,
+        .replicas = replicas,
+        .partitions = 1,
+        .older = older,
+        .claim = TORC_CLAIM_SPREAD,
+        .class = {.durability = RING_DURABILITY_DISK, .kv_blocks = 2000}});
+    durable_whole(scene.world);
+    durable_open(&scene.hand, scene.world, 1);
+    const struct state *state = world_newest(scene.world);
+    for (unsigned i = 0; i < replicas; i++)
+        scene.member[i] = state->member[state_replicas(state, 0)[i].member].id;
+    put_all(&scene, 1);
+    checkpoint(&scene);
+    put_all(&scene, 2);
+    return scene;
+}
+
+static void end_all(const struct scene *scene, void (*end)(struct world *, unsigned))
+{
+    for (unsigned id = 1; id <= scene->nodes; id++)
+        if (world_node(scene->world, id) != NULL)
+            end(scene->world, id);
+}
+
+/* The log of the member at that position goes back to the checkpoint. */
+static void shorten(const struct scene *scene, unsigned position, enum disk_sim_end how)
+{
+    scar_shorten(scene->world, scene->member[position], TORC_DISK_STREAM_WORKER,
+        scene->batches[position], how);
+}
+
+/* Starts the first `count` members of the chain, and all nodes outside it. */
+static void start_first(const struct scene *scene, unsigned count)
+{
+    for (unsigned id = 1; id <= scene->nodes; id++) {
+        bool starts = world_node(scene->world, id) == NULL;
+        for (unsigned i = count; i < scene->replicas; i++)
+            starts &= scene->member[i] != id;
+        if (starts)
+            world_start(scene->world, id);
+    }
+    world_run(scene->world, 600 * MS);
+}
+
+static const struct state_chain *chain_of(const struct scene *scene)
+{
+    return &world_newest(scene->world)->chain[0];
+}
+
+static const struct shared_kept *log_of(const struct scene *scene, unsigned position)
+{
+    return &world_meeting(scene->world, scene->member[position])->kept[0];
+}
+
+static void accept_loss(const struct scene *scene)
+{
+    const struct wire_admin reset = {.verb = WIRE_VERB_RESET, .epoch = UINT64_MAX};
+    assert_int_equal(operator_ask(scene->world, &reset).status, TORC_STATUS_OK);
+    world_run(scene->world, 200 * MS);
+}
+
+/* The chain waits while only its head is back, and has `value` with a second member. */
+static void needs_second_log(struct scene *scene, unsigned value)
+{
+    start_first(scene, 1);
+    assert_true(state_halted(world_newest(scene->world), 0));
+    start_first(scene, 2);
+    all_are(scene, value);
+    world_destroy(scene->world);
+}
+
+/* ---- 10a ---- */
+
+static void one_short_log_loses_nothing(void **state)
+{
+    (void)state;
+    for (unsigned older = 0; older <= 1; older++) {
+        struct scene scene = scene_of(3, older);
+        end_all(&scene, world_kill);
+        shorten(&scene, 0, older ? DISK_SIM_ZEROED : DISK_SIM_CUT);
+        needs_second_log(&scene, 2);
+    }
+}
+
+static void a_torn_log_counts_if_it_is_longer(void **state)
+{
+    (void)state;
+    struct scene scene = scene_of(3, 0);
+    end_all(&scene, world_kill);
+    shorten(&scene, 0, DISK_SIM_CUT);
+    scar_tear(scene.world, scene.member[1]);
+    needs_second_log(&scene, 2);
+}
+
+/* The former head loses the CUT of three entries that only it had. The chain has fewer. */
+static void a_later_epoch_counts_before_a_higher_number(void **state)
+{
+    (void)state;
+    struct hand hand;
+    struct world *world = durable_small(13, &hand, 3);
+    const unsigned head = durable_dropped(world, &hand), other = head % 3 + 1;
+    for (unsigned id = 1; id <= 3; id++)
+        world_kill(world, id);
+    scar_shorten(world, head, TORC_DISK_STREAM_WORKER, 0, DISK_SIM_ZEROED);
+    world_start(world, head);
+    world_start(world, other);
+    assert_true(
+        world_meeting(world, head)->kept[0].last > world_meeting(world, other)->kept[0].last);
+    world_run(world, 600 * MS);
+    durable_is_there(&hand, 0, 1, 77);
+    world_destroy(world);
+}
+
+static void an_operator_ends_the_wait(void **state)
+{
+    (void)state;
+    struct scene scene = scene_of(2, 0);
+    end_all(&scene, world_kill);
+    start_first(&scene, 1);
+    assert_true(state_halted(world_newest(scene.world), 0));
+    accept_loss(&scene);
+    all_are(&scene, 2);
+    world_destroy(scene.world);
+}
+
+static void no_chain_waits_for_an_erased_disk(void **state)
+{
+    (void)state;
+    struct scene scene = scene_of(2, 0);
+    end_all(&scene, world_kill);
+    world_wipe(scene.world, scene.member[1]);
+    needs_second_log(&scene, 2);
+}
+
+/* ---- 10b ---- */
+
+static void a_log_counts_alone_after_an_orderly_stop(void **state)
+{
+    (void)state;
+    struct scene scene = scene_of(2, 0);
+    end_all(&scene, world_stop);
+    start_first(&scene, 1);
+    all_are(&scene, 2);
+    world_destroy(scene.world);
+}
+
+static void a_lower_level_has_no_stop_mark(void **state)
+{
+    (void)state;
+    struct scene scene = scene_of(2, 1);
+    end_all(&scene, world_stop);
+    needs_second_log(&scene, 2);
+}
+
+static void a_log_that_ends_before_its_mark_is_damaged(void **state)
+{
+    (void)state;
+    struct scene scene = scene_of(2, 0);
+    end_all(&scene, world_stop);
+    shorten(&scene, 0, DISK_SIM_ZEROED);
+    for (unsigned turn = 0; turn < 2; turn++) {
+        start_first(&scene, 1);
+        assert_int_equal(log_of(&scene, 0)->suspect, WIRE_KEPT_DAMAGED);
+        end_all(&scene, world_stop);
+    }
+    needs_second_log(&scene, 2);
+}
+
+static void an_old_stop_mark_proves_nothing(void **state)
+{
+    (void)state;
+    struct scene scene = scene_of(2, 0);
+    end_all(&scene, world_stop);
+    start_first(&scene, 2);
+    put_all(&scene, 3);
+    checkpoint(&scene);
+    put_all(&scene, 4);
+    end_all(&scene, world_kill);
+    shorten(&scene, 0, DISK_SIM_CUT);
+    needs_second_log(&scene, 4);
+}
+
+static void a_stop_while_the_chain_waits_proves_nothing(void **state)
+{
+    (void)state;
+    struct scene scene = scene_of(2, 0);
+    end_all(&scene, world_kill);
+    shorten(&scene, 0, DISK_SIM_CUT);
+    start_first(&scene, 1);
+    end_all(&scene, world_stop);
+    needs_second_log(&scene, 2);
+}
+
+/* ---- 10c ---- */
+
+/* Two logs are short. The chain goes on from them, and grows beyond the third. */
+static struct scene scene_with_loss(void)
+{
+    struct scene scene = scene_of(3, 0);
+    end_all(&scene, world_kill);
+    shorten(&scene, 0, DISK_SIM_CUT);
+    shorten(&scene, 1, DISK_SIM_ZEROED);
+    start_first(&scene, 2);
+    all_are(&scene, 1);
+    put_all(&scene, 3);
+    put_all(&scene, 4);
+    assert_int_equal(chain_of(&scene)->resumed.ahead, 0);
+    return scene;
+}
+
+static void third_log_is_kept(const struct scene *scene)
+{
+    assert_int_equal(chain_of(scene)->resumed.ahead, scene->member[2]);
+    ASSERT_CONDITION(scene->world, HEALTH_CLUSTER, lost_writes);
+    assert_true(log_of(scene, 2)->is_present);
+    assert_true(log_of(scene, 2)->last >= chain_of(scene)->resumed.last + PUTS);
+    assert_int_equal(chain_of(scene)->joined, 0);
+}
+
+static void a_log_that_is_ahead_waits_for_the_operator(void **state)
+{
+    (void)state;
+    struct scene scene = scene_with_loss();
+    start_first(&scene, 3);
+    third_log_is_kept(&scene);
+    assert_int_not_equal(world_newest(scene.world)->class[0].loss_epoch, 0);
+    assert_int_not_equal(world_newest(scene.world)->eras.lowest, 0);
+    assert_false(state_may_divide(world_newest(scene.world), 0));
+    node_disk_renew(world_node(scene.world, scene.member[2]), 0, UINT64_MAX);
+    world_run(scene.world, 100 * MS);
+    end_all(&scene, world_kill);
+    start_first(&scene, 3);
+    third_log_is_kept(&scene);
+    assert_int_equal(chain_of(&scene)->length, 3);
+    accept_loss(&scene);
+    durable_whole(scene.world);
+    assert_int_equal(chain_of(&scene)->resumed.ahead, 0);
+    assert_true(health_await_ok(scene.world));
+    assert_false(log_of(&scene, 2)->is_present);
+    all_are(&scene, 4);
+    world_destroy(scene.world);
+}
+
+/* Members fail until only the one with the third log could fill the chain. */
+static void a_log_that_is_ahead_does_not_join(void **state)
+{
+    (void)state;
+    struct scene scene = scene_with_loss();
+    start_first(&scene, 3);
+    for (unsigned i = 0; i < 2; i++) {
+        world_kill(scene.world, scene.member[i]);
+        world_run(scene.world, 600 * MS);
+        third_log_is_kept(&scene);
+        assert_int_equal(chain_of(&scene)->length, 3 - i);
+    }
+    put_all(&scene, 5);
+    accept_loss(&scene);
+    assert_int_equal(chain_of(&scene)->length, 3);
+    all_are(&scene, 5);
+    world_destroy(scene.world);
+}
+
+static void a_snapshot_of_the_state_has_the_loss(void **state)
+{
+    (void)state;
+    struct scene scene = scene_with_loss();
+    start_first(&scene, 3);
+    struct state *newest = (struct state *)world_newest(scene.world);
+    const size_t bytes = state_image_bytes(newest);
+    uint8_t *image = malloc(bytes);
+    state_image_write(newest, image);
+    newest->chain[0].resumed = (struct state_resumed){0};
+    assert_true(state_image_read(newest, image, bytes));
+    third_log_is_kept(&scene);
+    free(image);
+    world_destroy(scene.world);
+}
+
+/* ---- the verdict ---- */
+
+static void each_combination_of_facts_matches_one_case(void **state)
+{
+    (void)state;
+    for (unsigned bits = 0; bits < 1u << LOG_FACTS; bits++) {
+        bool facts[LOG_FACTS];
+        unsigned matches = 0;
+        for (unsigned i = 0; i < LOG_FACTS; i++)
+            facts[i] = (bits >> i & 1) != 0;
+        for (const struct log_case *row = log_cases; row->name != NULL; row++)
+            matches += log_case_matches(row, facts);
+        assert_int_equal(matches, 1);
+        /* Any irregularity keeps a log from counting alone. */
+        assert_int_equal(log_verdict(facts) == VERDICT_MARKED,
+            bits == (1u << FACT_SNAPSHOT | 1u << FACT_MARKED));
+    }
+}
+
+TEST_GROUP(resume)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(one_short_log_loses_nothing),
+        cmocka_unit_test(a_torn_log_counts_if_it_is_longer),
+        cmocka_unit_test(a_later_epoch_counts_before_a_higher_number),
+        cmocka_unit_test(an_operator_ends_the_wait),
+        cmocka_unit_test(no_chain_waits_for_an_erased_disk),
+        cmocka_unit_test(a_log_counts_alone_after_an_orderly_stop),
+        cmocka_unit_test(a_lower_level_has_no_stop_mark),
+        cmocka_unit_test(a_log_that_ends_before_its_mark_is_damaged),
+        cmocka_unit_test(an_old_stop_mark_proves_nothing),
+        cmocka_unit_test(a_stop_while_the_chain_waits_proves_nothing),
+        cmocka_unit_test(a_log_that_is_ahead_waits_for_the_operator),
+        cmocka_unit_test(a_log_that_is_ahead_does_not_join),
+        cmocka_unit_test(a_snapshot_of_the_state_has_the_loss),
+        cmocka_unit_test(each_combination_of_facts_matches_one_case),
+    };
+    return GROUP_RUN(tests);
+}
