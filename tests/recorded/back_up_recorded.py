@@ -79,6 +79,15 @@ def check(keys: dict[tuple[str, str], list[Any]], said: dict[str, Any]) -> None:
         assert (found and found[2]) == expiry, (key, found, expiry)
 
 
+def check_stop_mark(torc: str, directory: Path) -> None:
+    """Only the mark shows that a log has lost its newest segment's batches."""
+    verify = [torc, "log", "verify", str(directory)]
+    subprocess.run(verify, capture_output=True, check=True)
+    with open(max(directory.glob("00001-*.seg")), "r+b") as segment:
+        segment.truncate(4096)
+    assert subprocess.run(verify, capture_output=True, check=False).returncode == 1
+
+
 def back_up_recording(torc: str, recording: Path) -> None:
     said = json.loads(recording.read_text(encoding="ascii"))
     with tempfile.TemporaryDirectory(prefix="torc-recorded-", dir="/var/tmp") as name:
@@ -94,6 +103,8 @@ def back_up_recording(torc: str, recording: Path) -> None:
             check(keys, said)
             assert set(gaps) == {"behind"}, gaps
         assert fingerprint(Path(name)) == before
+        for mark in Path(name).glob("d[0-9]/stopped"):
+            check_stop_mark(torc, mark.parent)
     print(f"{recording.stem}: {len(keys)} keys")
 
 

@@ -22,6 +22,7 @@ foreach recording : [
   'eeba10af/three-nodes-killed',
   'eeba10af/three-nodes-transactions',
   'eeba10af/three-nodes-reshaped',
+  'stop-mark/three-nodes-stopped',
 ]
   test('recorded-' + recording.split('disk-')[-1].replace('/', '-'), own_net, args: [files('open_recorded.py'),
     meson.project_build_root(), torc_session_calls, files(recording + '.json')], depends: [torcd, torc],

@@ -270,11 +270,29 @@ def reshaped(recording: Recording) -> None:
     recording.said["settings"] = {bucket: cluster.settings(bucket) for bucket in ("default", "changed")}
 
 
+def stopped_in_order(recording: Recording) -> None:
+    """Chains have resumed before Raft's snapshot and behind it. Then each member wrote a stop mark."""
+    cluster = recording.cluster
+    for turn in range(3):
+        if turn > 0:
+            cluster.kill()
+            cluster.start()
+        for i in range(20):
+            recording.put(f"turn-{turn}-{i}", f"{i}.", 1 + i)
+        if turn == 1:
+            cluster.must("snapshot")
+    for process in cluster.running.values():
+        process.terminate()
+    for node, process in cluster.running.items():
+        assert process.wait(PATIENCE_S) == 0 and (cluster.folder / f"d{node}/stopped").exists()
+
+
 RECORDINGS: dict[str, tuple[Callable[[Recording], None], int, int, int, int]] = {
     # nodes, workers, partitions, and partitions of other buckets
     "one-node-full-store": (full_store, 1, 1, 2, 0),
     "one-node-torn-end": (torn_end, 1, 2, 4, 0),
     "three-nodes-killed": (killed_under_load, 3, 2, 4, 0),
+    "three-nodes-stopped": (stopped_in_order, 3, 2, 4, 0),
     "three-nodes-every-feature": (every_feature, 3, 1, 4, 4),
     "three-nodes-transactions": (transactions, 3, 1, 2, 4),
     "three-nodes-reshaped": (reshaped, 3, 1, 2, 8)}
