@@ -15,6 +15,8 @@
  *   prefix=      of the keys under which branches are prepared; default: xa/
  *   keys=        a key file, as in struct torc_client_options
  *   timeout_ms=  of each call of the switch; default: 5000
+ *   idle_ms=     an unprepared branch may be rolled back once no thread has been associated with
+ *                it for so long; default: 3600000
  *   prepare=     manager (the default), or end: xa_end prepares, for a manager in another process
  *   read_only=   hold (the default): a branch that only reads is prepared like any other; or
  *                release: it votes XA_RDONLY, which allows write skew

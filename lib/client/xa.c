@@ -54,8 +54,18 @@ static int unknown_branch(const struct call *call)
     return xa_fail(XAER_NOTA, "there is no branch %s", call->anchor.text);
 }
 
-static int failed_branch(void)
+/* For a prepare or a commit in one phase that finds no branch. */
+static int missing_branch(const struct call *call, int code)
 {
+    return xa_fail(code,
+        "the branch %s has ended, or is in another process: then both need prepare=end in xa_open",
+        call->anchor.text);
+}
+
+static int failed_branch(const struct xa_branch *branch)
+{
+    if (branch->has_expired)
+        return xa_fail(XA_RBTIMEOUT, "the branch was not used for idle_ms, and is rolled back");
     return xa_fail(XA_RBROLLBACK, "the branch has failed, and can only be rolled back");
 }
 
@@ -81,6 +91,7 @@ static int abort_association(const struct call *call, struct xa_branch *branch)
     if (failed == NULL)
         return xa_fail(XAER_RMFAIL, "%s", torc_strerror(TORC_ENOMEM));
     *failed = (struct xa_branch){.next = branch->next,
+        .left_ns = client_now_ns(),
         .suspended = branch->suspended,
         .has_failed = true,
         .anchor = branch->anchor};
@@ -134,6 +145,7 @@ static int xa_close(char *text, int rmid, long flags)
 static int begin_branch(const struct call *call)
 {
     struct xa_resource *resource = call->resource;
+    xa_branches_expire(resource);
     struct xa_client *client = xa_client_take(resource);
     if (client == NULL)
         return XAER_RMFAIL;
@@ -175,7 +187,7 @@ static int associate(const struct call *call, long flags)
                                                      : "the branch is not suspended");
     branch->suspended -= (flags & TMRESUME) != 0;
     if (branch->has_failed)
-        return failed_branch();
+        return failed_branch(branch);
     branch->is_active = true;
     call->thread->branch = branch;
     return XA_OK;
@@ -206,12 +218,13 @@ static int dissociate(const struct call *call, long flags)
     const bool suspends = (flags & TMSUSPEND) != 0;
     const struct xa_branch *own = call->thread->branch;
     if (own != NULL && own->is_aborted && strcmp(own->anchor.text, call->anchor.text) == 0)
-        return failed_branch();
+        return failed_branch(own);
     if (branch == NULL)
         return unknown_branch(call);
     if (call->thread->branch == branch) {
         call->thread->branch = NULL;
         branch->is_active = false;
+        branch->left_ns = client_now_ns();
         pthread_cond_broadcast(&call->resource->released);
     } else if (!suspends && branch->suspended != 0) {
         branch->suspended--;
@@ -221,7 +234,7 @@ static int dissociate(const struct call *call, long flags)
         return xa_fail(XAER_PROTO, "this thread is not associated with the branch");
     }
     if (branch->has_failed)
-        return failed_branch();
+        return failed_branch(branch);
     branch->suspended += suspends;
     branch->has_failed = flags == TMFAIL;
     return XA_OK;
@@ -302,7 +315,7 @@ static int submit(const struct call *call, struct xa_branch *branch, bool prepar
 {
     struct torc_acted acted = {.outcome = TORC_REFUSED, .refused = SIZE_MAX};
     if (branch->has_failed && !MUTANT(xa_failed_branch_commits))
-        return failed_branch();
+        return failed_branch(branch);
     const struct xa_settings *settings = &call->resource->settings;
     struct torc_client *client = branch->client->client;
     if (torc_client_pending(client) != 0)
@@ -311,8 +324,8 @@ static int submit(const struct call *call, struct xa_branch *branch, bool prepar
     const bool is_empty = client_tx_is_empty(branch->tx);
     const bool holds_reads =
         !settings->releases_reads && branch->client->may_hold && !MUTANT(xa_reads_not_held);
-    const bool stays =
-        settings->prepares_at_end || client_tx_writes(branch->tx) || (holds_reads && !is_empty);
+    const bool must_stay = settings->prepares_at_end || client_tx_writes(branch->tx);
+    const bool stays = must_stay || (holds_reads && !is_empty);
     if (MUTANT(xa_reads_unchecked) && prepares && !stays)
         return XA_RDONLY;
     const struct wire_key anchor = prepares && stays && !MUTANT(xa_prepare_commits)
@@ -333,6 +346,11 @@ static int submit(const struct call *call, struct xa_branch *branch, bool prepar
     if (error != 0 && acted.status == TORC_STATUS_OK)
         return xa_fail(XA_RBOTHER, "%s", torc_strerror(error));
     const int code = code_of(client, &acted);
+    if (code == XA_RBOTHER && prepares && stays && !must_stay)
+        return xa_fail(code,
+            "the keys that were read cannot be held: %s; check the bucket and prefix of xa_open, "
+            "or add read_only=release",
+            torc_status_text(acted.status));
     return code == XA_OK && prepares && !stays ? XA_RDONLY : code;
 }
 
@@ -342,11 +360,7 @@ static int complete(const struct call *call, bool prepares)
     struct xa_branch *branch;
     int code = claim(call, false, &branch);
     if (branch == NULL)
-        return code == XAER_NOTA ? xa_fail(code,
-                                       "this process has no branch %s; a manager in another "
-                                       "process needs prepare=end",
-                                       call->anchor.text)
-                                 : code;
+        return code == XAER_NOTA ? missing_branch(call, code) : code;
     code = submit(call, branch, prepares);
     remove_branch(call, branch);
     return code;
@@ -362,18 +376,22 @@ static int xa_end(XID *xid, int rmid, long flags)
         return xa_fail(XAER_INVAL, "expected one of TMSUCCESS, TMFAIL and TMSUSPEND");
     pthread_mutex_lock(&call.resource->lock);
     code = dissociate(&call, flags);
-    const struct xa_branch *branch = *link_of(&call);
+    const bool prepares = call.resource->settings.prepares_at_end && code >= 0;
+    struct xa_branch *branch = *link_of(&call);
     const bool is_idle =
         branch != NULL && !branch->is_active && !branch->is_ending && branch->suspended == 0;
+    if (prepares && is_idle)
+        branch->is_ending = true; /* before a join that waits can take it */
     pthread_mutex_unlock(&call.resource->lock);
     if (code == XA_RBROLLBACK)
         free_aborted(call.thread);
-    if (!call.resource->settings.prepares_at_end || code < 0)
+    if (!prepares)
         return code;
     if (!is_idle)
         return code == XA_OK && (flags & TMMIGRATE) != 0 ? XA_NOMIGRATE : code;
     /* The manager's process cannot reach the branch here. So it is prepared now, or dropped. */
-    const int vote = complete(&call, true);
+    const int vote = submit(&call, branch, true);
+    remove_branch(&call, branch);
     return flags == TMFAIL ? code : vote;
 }
 
@@ -400,8 +418,7 @@ static int vote(const struct call *call)
     if (status != TORC_STATUS_OK)
         return xa_fail(XAER_RMFAIL, "%s", torc_status_text(status));
     if (state == WIRE_TX_NEVER || state == WIRE_TX_HEURISTIC_ROLLBACK)
-        return xa_fail(
-            XA_RBROLLBACK, "the branch %s has failed, or is rolled back", call->anchor.text);
+        return missing_branch(call, XA_RBROLLBACK);
     return XA_OK;
 }
 
@@ -448,8 +465,11 @@ static int xa_commit(XID *xid, int rmid, long flags)
         return code;
     if ((flags & TMONEPHASE) != 0 && !call.resource->settings.prepares_at_end)
         return complete(&call, false);
-    return is_here(&call) ? xa_fail(XAER_PROTO, "the branch is not prepared")
-                          : decide(&call, CLIENT_BRANCH_COMMIT);
+    if (is_here(&call))
+        return xa_fail(XAER_PROTO, "the branch is not prepared");
+    const int outcome = decide(&call, CLIENT_BRANCH_COMMIT);
+    return outcome == XAER_NOTA && (flags & TMONEPHASE) != 0 ? missing_branch(&call, outcome)
+                                                             : outcome;
 }
 
 static int xa_rollback(XID *xid, int rmid, long flags)

@@ -9,6 +9,9 @@
 #include "lib/client/client_act.h"
 #include "lib/client/client_host.h"
 
+#define EXPIRED_MAX 256u /* branches that are remembered, to tell a late manager why they failed   \
+                          */
+
 static pthread_mutex_t resources_lock = PTHREAD_MUTEX_INITIALIZER; /* also of their `threads` */
 static struct xa_resource *resources;
 
@@ -83,12 +86,59 @@ void xa_client_give(struct xa_resource *resource, struct xa_client *client)
     pthread_mutex_unlock(&resource->lock);
 }
 
-void xa_branch_free(struct xa_resource *resource, struct xa_branch *branch)
+static void drop_work(struct xa_resource *resource, const struct xa_branch *branch)
 {
     torc_tx_rollback(branch->tx);
     if (branch->client != NULL)
         xa_client_give(resource, branch->client);
+}
+
+void xa_branch_free(struct xa_resource *resource, struct xa_branch *branch)
+{
+    drop_work(resource, branch);
     free(branch);
+}
+
+/* ---- abandoned branches ---- */
+
+/* Fails one, and moves its work to `work`. False: there is none. Call it with the lock. */
+static bool expire_one(struct xa_resource *resource, struct xa_branch *work)
+{
+    const uint64_t now_ns = client_now_ns();
+    struct xa_branch *due = NULL, **oldest = NULL;
+    uint32_t expired = 0;
+    for (struct xa_branch **link = &resource->branches; *link != NULL; link = &(*link)->next) {
+        struct xa_branch *branch = *link;
+        if (branch->is_active || branch->is_ending)
+            continue;
+        if (branch->has_expired)
+            oldest = expired++ == 0 ? link : oldest;
+        else if (due == NULL && now_ns - branch->left_ns >= resource->settings.idle_ns)
+            due = branch;
+    }
+    if (due == NULL)
+        return false;
+    *work = *due;
+    due->client = NULL;
+    due->tx = NULL;
+    due->has_failed = due->has_expired = true;
+    if (expired >= EXPIRED_MAX) {
+        struct xa_branch *forgotten = *oldest;
+        *oldest = forgotten->next;
+        free(forgotten);
+    }
+    return true;
+}
+
+void xa_branches_expire(struct xa_resource *resource)
+{
+    pthread_mutex_lock(&resource->lock);
+    for (struct xa_branch work; expire_one(resource, &work);) {
+        pthread_mutex_unlock(&resource->lock);
+        drop_work(resource, &work);
+        pthread_mutex_lock(&resource->lock);
+    }
+    pthread_mutex_unlock(&resource->lock);
 }
 
 /* ---- resource managers ---- */
@@ -157,6 +207,7 @@ static void free_thread(struct xa_thread *thread)
         pthread_mutex_lock(&resource->lock);
         const bool is_aborted = thread->branch->is_aborted;
         thread->branch->is_active = false;
+        thread->branch->left_ns = client_now_ns();
         thread->branch->has_failed = true;
         pthread_cond_broadcast(&resource->released);
         pthread_mutex_unlock(&resource->lock);

@@ -20,7 +20,7 @@
 
 struct xa_settings {
     const char *seeds, *bucket, *prefix, *keys; /* in `words`, or constant. `keys` may be NULL */
-    uint64_t timeout_ns;
+    uint64_t timeout_ns, idle_ns;
     bool prepares_at_end, releases_reads;
     char text[MAXINFOSIZE], words[MAXINFOSIZE];
 };
@@ -53,12 +53,14 @@ struct xa_client {
 /* One that is not prepared yet. */
 struct xa_branch {
     struct xa_branch *next;
-    struct xa_client *client; /* NULL: another thread has aborted it */
+    struct xa_client *client; /* NULL: it has expired, or another thread has aborted it */
     struct torc_transaction *tx;
+    uint64_t left_ns;   /* when a thread last left it */
     uint32_t suspended; /* associations */
     bool is_active;     /* a thread is associated with it */
     bool is_ending;     /* a thread prepares or commits it */
     bool has_failed;    /* it can only be rolled back */
+    bool has_expired;   /* it has failed by settings.idle_ns */
     bool is_aborted;    /* it has left the list, and its associated thread frees it */
     struct xa_anchor anchor;
 };
@@ -93,5 +95,7 @@ struct xa_thread *xa_thread_find(int rmid);
 struct xa_client *xa_client_take(struct xa_resource *resource);
 void xa_client_give(struct xa_resource *resource, struct xa_client *client);
 void xa_branch_free(struct xa_resource *resource, struct xa_branch *branch);
+/* Rolls back the branches that no thread has used for settings.idle_ns. */
+void xa_branches_expire(struct xa_resource *resource);
 
 #endif

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define IDLE_MS        3600000u
 #define TIMEOUT_MS     5000u
 #define TIMEOUT_MS_MAX 3600000u
 #define SPACES         " \t\n"
@@ -38,13 +39,13 @@ const char *torc_xa_error(void)
 
 /* ---- the string of xa_open ---- */
 
-static int take_timeout(struct xa_settings *settings, const char *value)
+static int take_time(const char *name, const char *value, unsigned ms_max, uint64_t *ns)
 {
     char *end;
     const unsigned long ms = strtoul(value, &end, 10);
-    if (*end != 0 || ms == 0 || ms > TIMEOUT_MS_MAX)
-        return xa_fail(XAER_INVAL, "timeout_ms: expected a number from 1 to %u", TIMEOUT_MS_MAX);
-    settings->timeout_ns = ms * UINT64_C(1000000);
+    if (*end != 0 || ms == 0 || ms > ms_max)
+        return xa_fail(XAER_INVAL, "%s: expected a number from 1 to %u", name, ms_max);
+    *ns = ms * UINT64_C(1000000);
     return XA_OK;
 }
 
@@ -72,14 +73,17 @@ static int take_word(struct xa_settings *settings, char *name)
     else if (strcmp(name, "keys") == 0)
         settings->keys = value;
     else if (strcmp(name, "timeout_ms") == 0)
-        return take_timeout(settings, value);
+        return take_time(name, value, TIMEOUT_MS_MAX, &settings->timeout_ns);
+    else if (strcmp(name, "idle_ms") == 0)
+        return take_time(name, value, UINT32_MAX, &settings->idle_ns);
     else if (strcmp(name, "prepare") == 0)
         return take_choice(name, value, "manager", "end", &settings->prepares_at_end);
     else if (strcmp(name, "read_only") == 0)
         return take_choice(name, value, "hold", "release", &settings->releases_reads);
     else
         return xa_fail(XAER_INVAL,
-            "%s: expected seeds, bucket, prefix, keys, timeout_ms, prepare or read_only", name);
+            "%s: expected seeds, bucket, prefix, keys, timeout_ms, idle_ms, prepare or read_only",
+            name);
     return XA_OK;
 }
 
@@ -87,8 +91,10 @@ int xa_settings_read(struct xa_settings *settings, const char *text)
 {
     if (text == NULL || strnlen(text, MAXINFOSIZE) == MAXINFOSIZE)
         return xa_fail(XAER_INVAL, "expected a string of up to %d bytes", MAXINFOSIZE - 1);
-    *settings = (struct xa_settings){
-        .bucket = "default", .prefix = "xa/", .timeout_ns = TIMEOUT_MS * UINT64_C(1000000)};
+    *settings = (struct xa_settings){.bucket = "default",
+        .prefix = "xa/",
+        .timeout_ns = TIMEOUT_MS * UINT64_C(1000000),
+        .idle_ns = IDLE_MS * UINT64_C(1000000)};
     memcpy(settings->text, text, strlen(text));
     memcpy(settings->words, text, strlen(text));
     char *rest = NULL;

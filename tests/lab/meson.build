@@ -2,6 +2,7 @@
 #
 # Real processes over loopback, each cluster in a network of its own.
 lab_env = {'TORC_BUILD': meson.project_build_root(), 'TORCD': torcd.full_path()}
+xa_prepare = executable('xa-prepare', 'xa_prepare.c', dependencies: [table_dep, libtorc_dep])
 lab_tests = {
   # A node as a library, as a program that embeds it sees it; services of the program, and their commands.
   'cluster-node': executable('cluster-node', 'node_test.c', c_args: '-D_GNU_SOURCE',
@@ -25,8 +26,8 @@ lab_tests = {
   'cluster-torcd-keys': executable('cluster-torcd-keys', 'torcd_keys_test.c', 'torcd_process.c',
     c_args: '-D_GNU_SOURCE', dependencies: [libtorc_dep, net_dep, cmocka]),
   'client-xa': executable('client-xa', 'xa_test.c', 'torcd_process.c', c_args: '-D_GNU_SOURCE',
-    dependencies: [libtorc_dep, net_dep, cmocka]),
-  'lab-xa': [files('lab_xa'), executable('xa-prepare', 'xa_prepare.c', dependencies: libtorc_dep)],
+    link_args: '-Wl,--wrap=pthread_mutex_unlock', dependencies: [libtorc_dep, net_dep, cmocka]),
+  'lab-xa': [files('lab_xa'), xa_prepare],
   'cluster-table-transactions': executable('cluster-table-transactions', 'table_transactions_test.c', 'torcd_process.c',
     c_args: '-D_GNU_SOURCE', dependencies: [table_dep, libtorc_dep, net_dep, cmocka]),
   'cluster-memory-sum': [files('memory_sum.py'), torc.full_path(), torcd.full_path()],

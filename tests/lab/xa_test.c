@@ -363,6 +363,30 @@ static void an_account_that_may_not_write_votes_read_only(void **state)
     unlink(path_of("reader"));
 }
 
+static void errors_name_the_word_that_is_missing(void **state)
+{
+    (void)state;
+    XID xid = xid_of("hint");
+    open_as(1, "narrow", TORC_RIGHT_WRITE);
+    snprintf(text, sizeof text, "keys=%s", path_of("narrow")); /* it may not write xa/ */
+    assert_int_equal(open_with(2, text), XA_OK);
+    assert_int_equal(open_with(3, "prepare=end"), XA_OK);
+    assert_int_equal(xa->xa_start_entry(&xid, 2, TMNOFLAGS), XA_OK);
+    assert_int_equal(torc_tx_get(current(2), "shop/", 5, text, 1, LONG_NS, NULL), -TORC_ENOTFOUND);
+    assert_int_equal(xa->xa_end_entry(&xid, 2, TMSUCCESS), XA_OK);
+    assert_int_equal(xa->xa_prepare_entry(&xid, 1, TMNOFLAGS), XAER_NOTA);
+    assert_non_null(strstr(torc_xa_error(), "prepare=end"));
+    assert_int_equal(xa->xa_prepare_entry(&xid, 3, TMNOFLAGS), XA_RBROLLBACK);
+    assert_non_null(strstr(torc_xa_error(), "prepare=end"));
+    assert_int_equal(xa->xa_commit_entry(&xid, 3, TMONEPHASE), XAER_NOTA);
+    assert_non_null(strstr(torc_xa_error(), "prepare=end"));
+    assert_int_equal(xa->xa_prepare_entry(&xid, 2, TMNOFLAGS), XA_RBOTHER);
+    assert_non_null(strstr(torc_xa_error(), "read_only=release"));
+    for (int rmid = 1; rmid <= 3; rmid++)
+        assert_int_equal(xa->xa_close_entry(text, rmid, TMNOFLAGS), XA_OK);
+    unlink(path_of("narrow"));
+}
+
 static int change_orders(enum torc_bucket_verb verb)
 {
     struct torc_changed changed;
@@ -439,6 +463,42 @@ static void a_branch_moves_between_threads(void **state)
     keys_have("m", '1');
     assert_int_equal(torc_get(plain, "joined", 6, &sum, 1, LONG_NS, NULL), 0);
     assert_int_equal(sum, '2');
+}
+
+static _Thread_local struct other *overtaker; /* runs to its end at this thread's next unlock */
+
+int real_unlock(pthread_mutex_t *mutex) __asm__("__real_pthread_mutex_unlock");
+int yielding_unlock(pthread_mutex_t *mutex) __asm__("__wrap_pthread_mutex_unlock");
+__attribute__((used)) int yielding_unlock(pthread_mutex_t *mutex)
+{
+    const int code = real_unlock(mutex);
+    if (overtaker != NULL)
+        pthread_join(overtaker->thread, NULL);
+    overtaker = NULL;
+    return code;
+}
+
+static void *join_in_thread(void *context)
+{
+    struct other *other = context;
+    other->code = open_with(1, "prepare=end");
+    if (other->code == XA_OK)
+        other->code = xa->xa_start_entry(&other->xid, 1, TMJOIN);
+    return NULL;
+}
+
+static void a_waiting_join_does_not_overtake_a_prepare_at_end(void **state)
+{
+    (void)state;
+    struct other other = {.xid = xid_of("raced")};
+    assert_int_equal(open_with(1, "prepare=end"), XA_OK);
+    assert_int_equal(xa->xa_start_entry(&other.xid, 1, TMNOFLAGS), XA_OK);
+    assert_int_equal(pthread_create(&other.thread, NULL, join_in_thread, &other), 0);
+    overtaker = &other;
+    assert_int_equal(xa->xa_end_entry(&other.xid, 1, TMSUCCESS), XA_OK);
+    assert_int_equal(other.code, XAER_PROTO);
+    assert_int_equal(xa->xa_rollback_entry(&other.xid, 1, TMNOFLAGS), XA_OK);
+    assert_int_equal(xa->xa_close_entry(text, 1, TMNOFLAGS), XA_OK);
 }
 
 static void a_failed_branch_is_never_committed(void **state)
@@ -536,6 +596,37 @@ static void branches_in_conflict_lose_no_update(void **state)
 
 /* ---- limits ---- */
 
+static void an_abandoned_branch_expires_and_frees_its_client(void **state)
+{
+    (void)state;
+    XID xid[] = {xid_of("ended"), xid_of("suspended"), xid_of("last")};
+    struct torc_client *client[3];
+    assert_int_equal(open_with(1, "idle_ms=1"), XA_OK);
+    for (unsigned i = 0; i < 3; i++) {
+        usleep(2000);
+        assert_int_equal(xa->xa_start_entry(&xid[i], 1, TMNOFLAGS), XA_OK);
+        assert_int_equal(torc_xa_current(1, NULL, &client[i]), 0);
+        assert_ptr_equal(client[i], client[0]);
+        add(current(1), "idle");
+        assert_int_equal(xa->xa_end_entry(&xid[i], 1, i == 1 ? TMSUSPEND : TMSUCCESS), XA_OK);
+    }
+    assert_int_equal(xa->xa_start_entry(&xid[0], 1, TMJOIN), XA_RBTIMEOUT);
+    assert_int_equal(xa->xa_prepare_entry(&xid[0], 1, TMNOFLAGS), XA_RBTIMEOUT);
+    assert_int_equal(xa->xa_start_entry(&xid[1], 1, TMRESUME), XA_RBTIMEOUT);
+    assert_int_equal(xa->xa_rollback_entry(&xid[1], 1, TMNOFLAGS), XA_OK);
+    assert_int_equal(xa->xa_commit_entry(&xid[2], 1, TMONEPHASE), XA_OK);
+    keys_have("idle", '1');
+
+    for (xid->formatID = 0; xid->formatID <= 257; xid->formatID++) {
+        usleep(1000);
+        work(xid, 1, "idle");
+    }
+    for (xid->formatID = 0; xid->formatID < 2; xid->formatID++) /* 256 are remembered */
+        assert_int_equal(
+            xa->xa_prepare_entry(xid, 1, TMNOFLAGS), xid->formatID == 0 ? XAER_NOTA : XA_RBTIMEOUT);
+    assert_int_equal(xa->xa_close_entry(text, 1, TMNOFLAGS), XA_OK);
+}
+
 static void the_largest_branch_is_prepared_and_committed(void **state)
 {
     (void)state;
@@ -562,7 +653,7 @@ static void wrong_calls_are_refused(void **state)
 {
     (void)state;
     const char *const words[] = {"seeds", "color=red", "timeout_ms=0", "timeout_ms=5s",
-        "prefix=xa1", "prepare=now", "prepare=end read_only=release"};
+        "prefix=xa1", "idle_ms=0", "prepare=now", "prepare=end read_only=release"};
     XID xid = xid_of("wrong"), null = {.formatID = -1, .gtrid_length = 1}, large = xid;
     for (unsigned i = 0; i < sizeof words / sizeof *words; i++)
         assert_int_equal(open_with(1, words[i]), XAER_INVAL);
@@ -604,6 +695,9 @@ int main(int count, char **words)
         cmocka_unit_test(a_failed_branch_is_never_committed),
         cmocka_unit_test(branches_in_conflict_lose_no_update),
         cmocka_unit_test(the_largest_branch_is_prepared_and_committed),
+        cmocka_unit_test(errors_name_the_word_that_is_missing),
+        cmocka_unit_test(an_abandoned_branch_expires_and_frees_its_client),
+        cmocka_unit_test(a_waiting_join_does_not_overtake_a_prepare_at_end),
         cmocka_unit_test(wrong_calls_are_refused),
         cmocka_unit_test(a_decision_without_an_answer_can_be_repeated),
     };
