@@ -219,6 +219,9 @@ void cli_set_bytes(json_t *json, const char *name, const void *bytes, size_t cou
 /* Prints a key or a name. On a terminal, one that is not printable is quoted for the shell, as in
  * $'a\nb'. Returns the number of bytes printed. */
 size_t cli_print_word(FILE *to, const void *bytes, size_t count);
+/* The same on stdout, for a field of a line. One with a tab or line end is quoted in a pipe, too.
+ */
+void cli_print_field(const void *bytes, size_t count);
 /* Prints a value on stdout. On a terminal, what is not printable gets escapes, except newlines and
  * tabs. */
 void cli_print_value(const void *bytes, size_t count);

@@ -41,15 +41,38 @@ static size_t print_escaped(
     return printed;
 }
 
-size_t cli_print_word(FILE *to, const void *bytes, size_t count)
+static bool looks_quoted(const void *bytes, size_t count)
 {
-    const bool looks_quoted = count >= 2 && memcmp(bytes, "$'", 2) == 0;
-    if (!is_terminal(to) || (printable_span(bytes, count) == count && !looks_quoted))
-        return fwrite(bytes, 1, count, to);
+    return count >= 2 && memcmp(bytes, "$'", 2) == 0;
+}
+
+static size_t print_quoted(FILE *to, const void *bytes, size_t count)
+{
     fputs("$'", to);
     const size_t printed = print_escaped(to, bytes, count, "", "\\'");
     fputc('\'', to);
     return printed + 3;
+}
+
+size_t cli_print_word(FILE *to, const void *bytes, size_t count)
+{
+    if (!is_terminal(to) || (printable_span(bytes, count) == count && !looks_quoted(bytes, count)))
+        return fwrite(bytes, 1, count, to);
+    return print_quoted(to, bytes, count);
+}
+
+void cli_print_field(const void *bytes, size_t count)
+{
+    /* The tab, and all that some languages take for the end of a line. */
+    static const char *const separators[] = {
+        "\t", "\n", "\v", "\f", "\r", "\x1c", "\x1d", "\x1e", "\xc2\x85", "\u2028", "\u2029"};
+    bool needs_quotes = looks_quoted(bytes, count);
+    for (size_t i = 0; i < CLI_COUNT(separators) && count != 0; i++)
+        needs_quotes |= memmem(bytes, count, separators[i], strlen(separators[i])) != NULL;
+    if (needs_quotes)
+        print_quoted(stdout, bytes, count);
+    else
+        cli_print_word(stdout, bytes, count);
 }
 
 void cli_print_value(const void *bytes, size_t count)

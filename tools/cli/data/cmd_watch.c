@@ -106,11 +106,11 @@ static void print_line(const struct cli *cli, const struct torc_event *event)
     fputs(kind_names[event->kind], stdout);
     if (event->kind != TORC_EVENT_GAP) {
         putchar('\t');
-        cli_print_word(stdout, event->key.data, event->key.bytes);
+        cli_print_field(event->key.data, event->key.bytes);
     }
     if (event->has_value) {
         putchar('\t');
-        cli_print_word(stdout, event->value.data, event->value.bytes);
+        cli_print_field(event->value.data, event->value.bytes);
     }
     putchar('\n');
 }
@@ -290,7 +290,8 @@ const struct cli_verb cli_verbs_watch[] = {
         .what = "print the changes and messages of a key or a prefix as they happen",
         .more =
             "A line has put, delete, expiry, eviction or message, a tab, the key, and perhaps a "
-            "tab and the value. Changes need a bucket with --feed. A put has its value if that "
+            "tab and the value. A key or value that has a tab or line end, or begins with $', is "
+            "quoted as in $'a\\nb'. Changes need a bucket with --feed. A put has its value if that "
             "is a string of up to 1 KiB. The line gap says that events were missed. The watch "
             "goes on while nodes fail or restart, and says so if a partition has not answered "
             "within --timeout. Ctrl-C ends it, and prints its cursor.",
