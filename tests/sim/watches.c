@@ -175,6 +175,13 @@ static uint64_t step_watch(struct user *user, struct client_core *core)
 
 /* ---- writes ---- */
 
+/* True if a forced recovery may have turned the feed off, which ends watches with an error. */
+static bool lacks_feed(const struct watching *all)
+{
+    return all->is_healed && fate_recoveries(all->fate) != 0 &&
+           fate_state(all->fate)->bucket[0].feed == 0;
+}
+
 static void take_pop(struct user *user, const struct torc_acted *acted)
 {
     struct watching *all = user->all;
@@ -185,7 +192,7 @@ static void take_pop(struct user *user, const struct torc_acted *acted)
         return;
     struct torc_bytes elements = acted->done->elements;
     user->may_wait = !torc_elements_next(&elements, &element);
-    all->is_drained |= user->may_wait && all->is_healed;
+    all->is_drained |= user->may_wait && all->is_healed && !lacks_feed(all);
     struct numbered *one = !user->may_wait ? numbered_of(user, element.value, &token) : NULL;
     if (one == NULL)
         return;
@@ -292,7 +299,8 @@ static void begin_deed(struct user *user, struct client_acts *acts, const struct
 {
     struct watching *all = user->all;
     user->deed = all->is_healed ? DEED_POP : (enum deed)prng_below(&all->prng, DEED_POP + 1);
-    if (user->index == 0 && ring->bucket[0].feed == 0 && user->deed == DEED_PUT) {
+    if (user->index == 0 &&
+        ((ring->bucket[0].feed == 0 && user->deed == DEED_PUT) || lacks_feed(all))) {
         user->deed = DEED_FEED;
         user->is_busy = begin_feed(user, acts->core);
     } else if (user->may_wait && !all->is_healed && user->deed == DEED_POP) {
