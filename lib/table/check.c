@@ -275,7 +275,7 @@ static bool owner_read(struct table_call *call, void *subject, const struct torc
         is_owned |= are_equal(table_key_bytes(&owned), *key);
     }
     json_decref(document);
-    call->check.claims++;
+    call->check.claims += is_owned || !repairs(call);
     struct torc_action list[] = {
         {.verb = TORC_DO_EXPECT, .key = *key, .number = (int64_t)acted->done[3].version},
         {.verb = TORC_DO_DELETE, .key = *key}};
