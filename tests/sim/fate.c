@@ -490,11 +490,6 @@ static uint32_t life_at(const struct fate *fate, uint32_t place, uint64_t ns)
     return life;
 }
 
-bool fate_is_lost_since(const struct fate *fate, uint32_t place, uint64_t ns)
-{
-    return life_at(fate, place, UINT64_MAX) != life_at(fate, place, ns);
-}
-
 static void add_maybe(struct history *out, const struct history_op *op, uint32_t key)
 {
     struct history_op maybe = *op;

@@ -59,8 +59,6 @@ uint64_t fate_first_lacked_ns(const struct fate *fate, const struct raft *raft);
 
 /* How often chains began anew. */
 unsigned fate_losses(const struct fate *fate);
-/* True if the chain at a place of the newest state began anew after that time. */
-bool fate_is_lost_since(const struct fate *fate, uint32_t place, uint64_t ns);
 /* How often the key's chain had begun anew by that time. */
 uint32_t fate_key_life(const struct fate *fate, struct state_key key, uint64_t ns);
 /* When the key's chain first began anew, from that time on; UINT64_MAX: it has not. */

@@ -56,11 +56,8 @@ struct tables {
 static bool was_lost(void *context, const struct table_key *key)
 {
     const struct tables *tables = context;
-    const struct ring_class *class = &world_ring(tables->world)->class[0];
-    const struct ring_hash hash = ring_hash_key(class->hash, key->data, key->bytes);
-    const uint32_t place = ring_partition(class, &hash);
-    return place < fate_state(tables->fate)->class[0].partitions &&
-           fate_is_lost_since(tables->fate, place, tables->begun_ns);
+    const struct state_key named = {.name = key->data};
+    return fate_key_lost_ns(tables->fate, named, tables->begun_ns) != UINT64_MAX;
 }
 
 static void losses_tell(struct tables *tables)
