@@ -80,8 +80,9 @@ test('lab-backup-collections', own_net, args: files('lab_backup_collections'), e
   depends: [torcd, torc, collections_client], suite: ['cluster', 'lab'], timeout: 300)
 torc_stepped = executable('torc-stepped', torc_main, 'stepped_backup.c',
   c_args: torc_args, link_args: '-Wl,--wrap=frozen_run', dependencies: torc_verbs_dep)
+backup_client = executable('backup-client', 'backup_client.c', include_directories: include, link_with: [libtorc_backup, libtorc])
 test('lab-backup-rounds', own_net, args: files('lab_backup_rounds'), env: lab_env,
-  depends: [torcd, torc, torc_stepped, collections_client], suite: ['cluster', 'lab'], timeout: 300)
+  depends: [torcd, torc, torc_stepped, backup_client, collections_client], suite: ['cluster', 'lab'], timeout: 300)
 foreach part : ['commands', 'members', 'loss']
   test('lab-tables-' + part, own_net, args: [files('lab_tables'), part], env: lab_env,
     depends: [torcd, torc, get_variable('torc_redis', [])], suite: ['cluster', 'lab'], timeout: 300)

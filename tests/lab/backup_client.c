@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Uses libtorc-backup as an appliance does, beside libtorc. usage: backup-client SEEDS FILE
+ */
+#undef NDEBUG
+#include <assert.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <torc/backup.h>
+
+#define TIMEOUT_NS UINT64_C(60000000000)
+
+static bool stop(void *context, uint64_t done, uint64_t all, uint64_t keys)
+{
+    (void)context, (void)done, (void)all, (void)keys;
+    return false;
+}
+
+int main(int argc, char **argv)
+{
+    assert(argc == 3);
+    const char *path = argv[2];
+    struct torc_backup_options options = {
+        .seeds = argv[1], .timeout_ns = TIMEOUT_NS, .prefix = "appliance"};
+    struct torc_backup_result result;
+    struct torc_client *client;
+    struct torc_result got;
+    char value[8] = "";
+    assert(torc_client_create(argv[1], NULL, &client, NULL, 0) == 0);
+    assert(torc_put(client, "appliance", 9, "old", 3, TIMEOUT_NS, &got) == 0);
+    assert(torc_backup(path, NULL, NULL) == -TORC_EINVAL);
+    assert(torc_backup(path, &options, &result) == 0);
+    assert(result.keys == 1 && result.is_complete && strcmp(result.path, path) == 0);
+
+    assert(torc_put(client, "appliance", 9, "new", 3, TIMEOUT_NS, &got) == 0);
+    options.progress = stop;
+    assert(torc_backup(path, &options, &result) == -TORC_ESTOPPED);
+    options.progress = NULL;
+    assert(torc_restore(path, &options, &result) == -TORC_EREFUSED &&
+           strstr(result.message, "has keys") != NULL);
+    options.overwrite = true;
+    assert(torc_restore(path, &options, &result) == 0 && result.keys == 1 && *result.message == 0);
+    assert(torc_get(client, "appliance", 9, value, sizeof value, TIMEOUT_NS, &got) == 0 &&
+           strcmp(value, "old") == 0);
+
+    assert(torc_backup_verify(path, &options, &result) == 0);
+    assert(truncate(path, (off_t)result.bytes - 1) == 0);
+    assert(torc_backup_verify(path, &options, &result) == -TORC_EIO &&
+           strstr(result.message, "truncated") != NULL);
+    options.directories = (struct torc_names){&path, 1};
+    assert(torc_backup(path, &options, &result) == -TORC_EIO);
+    torc_client_close(client);
+    return 0;
+}
