@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "lib/backup/items.h"
+#include "engine/kv/tree/kv_collection.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -94,6 +95,29 @@ bool stored_key_walk(const struct stored_key *key, stored_visit *visit, void *co
     if (kv_elements_walk(&pages.pages, items->bytes, visit_element, &walk))
         return true;
     return !walk.is_stopped && say_damaged(items, key->key);
+}
+
+bool stored_key_walk_dense(const struct stored_key *key, stored_visit *visit, void *context)
+{
+    struct items *items = key->items;
+    struct kv_budget budget = {.steps = KV_LIST_STEPS};
+    struct table_pages pages;
+    struct kv_tree tree;
+    if (key->type != TORC_TYPE_SORTED)
+        return stored_key_walk(key, visit, context);
+    table_pages_open(&pages, &items->table, key->bucket, key->key);
+    if (!kv_tree_open(&tree, &pages.pages, &budget, key->type))
+        return say_damaged(items, key->key);
+    for (uint32_t rank = key->elements; rank-- > 0; budget.steps = KV_LIST_STEPS) {
+        struct kv_element element;
+        if (!kv_element_seek(&tree, rank, &element) ||
+            !kv_element_read(&tree, &element, items->bytes, element.value_bytes))
+            return say_damaged(items, key->key);
+        if (!visit(
+                context, &(struct torc_element){element.name, {items->bytes, element.value_bytes}}))
+            return false;
+    }
+    return true;
 }
 
 static bool take_collection(struct items *items, const struct table_item *root)

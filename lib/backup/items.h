@@ -32,6 +32,9 @@ typedef bool stored_visit(void *context, const struct torc_element *element);
 
 /* Visits the elements of a collection in their order. */
 bool stored_key_walk(const struct stored_key *key, stored_visit *visit, void *context);
+/* The same in the order of insertion that leaves the fullest pages: sorted elements by falling
+ * score, since their slots by score are at the front of the tree. */
+bool stored_key_walk_dense(const struct stored_key *key, stored_visit *visit, void *context);
 
 /* Returns the start of a key as text for a message. It may be in `text`. */
 #define STORED_KEY_TEXT_BYTES 200u

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "lib/backup/key_writer.h"
+#include "lib/client/client_host.h"
 #include "lib/client/client_reason.h"
 
 #include <stdlib.h>
@@ -13,17 +14,29 @@
 #define NAMED_MAX    64u /* elements of a list, if each may change a path of pages */
 #define LISTS_MAX    16u /* in flight for one collection */
 #define POLL_NS      UINT64_C(100000000)
+#define FULL_NS      UINT64_C(500000000) /* between two attempts */
+#define FULL_MAX     10u                 /* attempts */
 
 /* A key, until its last write has ended. */
 struct written {
     struct key_writer *writer;
     uint32_t calls, lists; /* in flight; submitted so far */
-    uint32_t key_bytes, value_bytes;
+    uint32_t key_bytes;
     uint16_t bucket;
     uint8_t type;
     bool is_open, counts;
     bool has_elements; /* in a list that was submitted or is being filled */
-    uint8_t bytes[];   /* the key, and a string's value */
+    uint8_t bytes[];   /* the key */
+};
+
+/* A list, or without actions a plain call. Its names and values follow the actions. */
+struct write_call {
+    struct write_call *next;
+    struct written *written;
+    struct torc_call plain;
+    size_t bytes, count;
+    uint32_t attempts;
+    struct torc_action action[];
 };
 
 static bool is_fine(const struct key_writer *writer)
@@ -54,24 +67,20 @@ static struct torc_bytes key_of(const struct written *written)
     return (struct torc_bytes){written->bytes, written->key_bytes};
 }
 
-static struct written *remember(
-    struct key_writer *writer, const struct stored_key *key, struct torc_bytes value)
+static struct written *remember(struct key_writer *writer, const struct stored_key *key)
 {
-    struct written *written = malloc(sizeof *written + key->key.bytes + value.bytes);
+    struct written *written = malloc(sizeof *written + key->key.bytes);
     if (written == NULL) {
         refuse(writer, key->key, -TORC_ENOMEM);
         return NULL;
     }
     *written = (struct written){.writer = writer,
         .key_bytes = (uint32_t)key->key.bytes,
-        .value_bytes = (uint32_t)value.bytes,
+
         .bucket = key->bucket,
         .type = key->type,
         .counts = true};
     memcpy(written->bytes, key->key.data, key->key.bytes);
-    if (value.bytes != 0)
-        memcpy(written->bytes + key->key.bytes, value.data, value.bytes);
-    writer->bytes += value.bytes;
     return written;
 }
 
@@ -80,63 +89,34 @@ static void forget_if_ended(struct written *written)
     if (written->calls != 0 || written->is_open)
         return;
     written->writer->keys += written->counts;
-    written->writer->bytes -= written->value_bytes;
     free(written);
 }
 
-static void call_ended(struct written *written, struct torc_result result)
+/* ---- calls ---- */
+
+static void call_ended(struct write_call *call, struct torc_result result)
 {
+    struct written *written = call->written;
+    struct key_writer *writer = written->writer;
+    if (result.outcome == TORC_REFUSED && result.status == TORC_STATUS_FULL &&
+        ++call->attempts < FULL_MAX && is_fine(writer)) {
+        call->next = writer->delayed;
+        writer->delayed = call;
+        return;
+    }
     /* TOO_OLD: the list took effect, and only its results are lost. */
     if (result.outcome != TORC_DONE &&
         (result.outcome != TORC_OUTCOME_UNKNOWN || result.status != TORC_STATUS_TOO_OLD))
-        written->counts = fail(written->writer, key_of(written), result, NULL);
+        written->counts = fail(writer, key_of(written), result, NULL);
+    writer->bytes -= call->bytes;
+    free(call);
     written->calls--;
     forget_if_ended(written);
 }
 
-static void await_room(struct key_writer *writer)
-{
-    while (writer->bytes > FLIGHT_BYTES && torc_client_pending(writer->client) > 0)
-        torc_client_poll(writer->client, POLL_NS);
-}
-
-/* ---- strings ---- */
-
-static void put_ended(void *context, const struct torc_called *called)
+static void plain_ended(void *context, const struct torc_called *called)
 {
     call_ended(context, called->result);
-}
-
-bool key_writer_put(struct key_writer *writer, const struct stored_key *key)
-{
-    await_room(writer);
-    struct written *written = remember(writer, key, key->value);
-    if (written == NULL)
-        return false;
-    const struct torc_call call = {.operation = TORC_OPERATION_PUT,
-        .flags = writer->used_up != 0 ? TORC_CALL_RESTORES : 0,
-        .bucket = key->bucket,
-        .key = written->bytes,
-        .key_bytes = written->key_bytes,
-        .value = written->bytes + written->key_bytes,
-        .value_bytes = written->value_bytes,
-        .argument = writer->used_up,
-        .expiry = key->expiry_ms,
-        .timeout_ns = writer->timeout_ns};
-    int code;
-    while ((code = torc_client_call(writer->client, &call, put_ended, written)) == -TORC_EAGAIN)
-        torc_client_poll(writer->client, POLL_NS);
-    written->calls = code == 0;
-    written->counts = code == 0 || refuse(writer, key->key, code);
-    forget_if_ended(written);
-    return is_fine(writer);
-}
-
-/* ---- collections ---- */
-
-static bool is_ordered(uint8_t type)
-{
-    return type == TORC_TYPE_LIST || type == TORC_TYPE_STREAM;
 }
 
 static void list_ended(void *context, const struct torc_acted *acted)
@@ -145,6 +125,104 @@ static void list_ended(void *context, const struct torc_acted *acted)
     const bool is_gone = acted->status == TORC_STATUS_MISMATCH && acted->refused == 0;
     call_ended(context, (struct torc_result){.outcome = is_gone ? TORC_DONE : acted->outcome,
                             .status = acted->status});
+}
+
+static void submit(struct key_writer *writer, struct write_call *call)
+{
+    const struct torc_list list = {.action = call->action,
+        .count = call->count,
+        .flags = TORC_LIST_NO_VERSIONS,
+        .timeout_ns = writer->timeout_ns};
+    int code = -TORC_ESTOPPED;
+    while (is_fine(writer) &&
+           (code = call->count != 0 ? torc_client_act(writer->client, &list, list_ended, call)
+                                    : torc_client_call(writer->client, &call->plain, plain_ended,
+                                          call)) == -TORC_EAGAIN)
+        torc_client_poll(writer->client, POLL_NS);
+    if (code == 0)
+        return;
+    refuse(writer, key_of(call->written), code);
+    call_ended(call, writer->failure);
+}
+
+static void await_calls(struct key_writer *writer)
+{
+    if (writer->delayed != NULL)
+        client_pause(writer->client, FULL_NS, UINT64_MAX);
+    struct write_call *call = writer->delayed;
+    writer->delayed = NULL;
+    if (call == NULL)
+        torc_client_poll(writer->client, POLL_NS);
+    for (struct write_call *next; call != NULL; call = next) {
+        next = call->next;
+        submit(writer, call);
+    }
+}
+
+/* Returns a call with a copy of `data`, to submit. NULL: the writer has failed. */
+static struct write_call *new_call(struct written *written, size_t actions, struct torc_bytes data)
+{
+    struct key_writer *writer = written->writer;
+    const size_t bytes =
+        sizeof(struct write_call) + actions * sizeof(struct torc_action) + data.bytes;
+    while (writer->bytes > FLIGHT_BYTES || writer->delayed != NULL)
+        await_calls(writer);
+    struct write_call *call = malloc(bytes);
+    if (call == NULL) {
+        written->counts = refuse(writer, key_of(written), -TORC_ENOMEM);
+        return NULL;
+    }
+    *call = (struct write_call){.written = written, .bytes = bytes, .count = actions};
+    if (data.bytes != 0)
+        memcpy(call->action + actions, data.data, data.bytes);
+    writer->bytes += bytes;
+    written->calls++;
+    return call;
+}
+
+/* ---- strings ---- */
+
+static bool write_plain(struct key_writer *writer, const struct stored_key *key, uint16_t operation)
+{
+    struct written *written = remember(writer, key);
+    struct write_call *call = written != NULL ? new_call(written, 0, key->value) : NULL;
+    if (call == NULL) {
+        free(written);
+        return false;
+    }
+    written->counts = operation == TORC_OPERATION_PUT;
+    call->plain = (struct torc_call){.operation = operation,
+        .flags = writer->used_up != 0 ? TORC_CALL_RESTORES : 0,
+        .bucket = key->bucket,
+        .key = written->bytes,
+        .key_bytes = written->key_bytes,
+        .value = call->action,
+        .value_bytes = key->value.bytes,
+        .argument = writer->used_up,
+        .expiry = key->expiry_ms,
+        .timeout_ns = writer->timeout_ns};
+    submit(writer, call);
+    return is_fine(writer);
+}
+
+bool key_writer_put(struct key_writer *writer, const struct stored_key *key)
+{
+    return write_plain(writer, key, TORC_OPERATION_PUT);
+}
+
+bool key_writer_delete(struct key_writer *writer, uint16_t bucket, struct torc_bytes key)
+{
+    return write_plain(
+        writer, &(struct stored_key){.key = key, .bucket = bucket}, TORC_OPERATION_DELETE);
+}
+
+/* ---- collections ---- */
+
+/* A backup's elements fill their pages only if they arrive in order. */
+static bool is_ordered(const struct key_writer *writer)
+{
+    return writer->used_up != 0 || writer->open->type == TORC_TYPE_LIST ||
+           writer->open->type == TORC_TYPE_STREAM;
 }
 
 static struct torc_bytes copy(struct key_writer *writer, struct torc_bytes bytes)
@@ -175,34 +253,31 @@ static void add_action(struct key_writer *writer, struct torc_action action)
 static void send_list(struct key_writer *writer, bool is_last)
 {
     struct written *written = writer->open;
-    const bool goes_alone = is_last || written->lists == 1 || is_ordered(written->type);
-    const struct torc_list list = {.action = writer->action,
-        .count = writer->count,
-        .flags = TORC_LIST_NO_VERSIONS,
-        .timeout_ns = writer->timeout_ns};
-    int code = 0;
+    const bool goes_alone = is_last || written->lists == 1 || is_ordered(writer);
+    if (written->lists++ == 0 &&
+        !is_last) /* the bucket's time to live may be shorter than the writing */
+        add_action(writer, (struct torc_action){.verb = TORC_DO_EXPIRE});
     while (written->calls >= (goes_alone ? 1 : LISTS_MAX))
-        torc_client_poll(writer->client, POLL_NS);
-    await_room(writer);
-    while (is_fine(writer) &&
-           (code = torc_client_act(writer->client, &list, list_ended, written)) == -TORC_EAGAIN)
-        torc_client_poll(writer->client, POLL_NS);
-    if (code == 0 && is_fine(writer)) {
-        written->calls++;
-        written->lists++;
-    } else {
-        written->counts = refuse(writer, key_of(written), code);
-    }
-    if (is_last) { /* libtorc holds a copy until it ends */
-        written->value_bytes = (uint32_t)writer->filled;
-        writer->bytes += writer->filled;
+        await_calls(writer);
+    struct write_call *call =
+        new_call(written, writer->count, (struct torc_bytes){writer->room, writer->filled});
+    if (call != NULL) {
+        const uint8_t *at =
+            mempcpy(call->action, writer->action, writer->count * sizeof *call->action);
+        for (struct torc_action *action = call->action; action < call->action + call->count;
+             action++) {
+            action->name.data = at;
+            action->value.data = at + action->name.bytes;
+            at += action->name.bytes + action->value.bytes;
+        }
+        submit(writer, call);
     }
     writer->count = writer->filled = 0;
 }
 
 bool key_writer_begin(struct key_writer *writer, const struct stored_key *key)
 {
-    writer->open = remember(writer, key, (struct torc_bytes){0});
+    writer->open = remember(writer, key);
     if (writer->open == NULL)
         return false;
     writer->open->is_open = true;
@@ -218,7 +293,8 @@ bool key_writer_add(void *context, const struct torc_element *element)
     if (element->name.bytes > TORC_NAME_BYTES_MAX || element->value.bytes > TORC_VALUE_BYTES_MAX)
         return refuse(writer, key_of(writer->open), -TORC_ETOOBIG);
     /* Even a long first element stays in the first list: later lists may overtake each other. */
-    if (writer->count >= (is_ordered(type) ? KEY_WRITER_ELEMENTS : NAMED_MAX) ||
+    if (writer->count >=
+            (is_ordered(writer) && type != TORC_TYPE_SORTED ? KEY_WRITER_ELEMENTS : NAMED_MAX) ||
         (writer->count != 0 && writer->open->has_elements && writer->filled + bytes > LIST_BYTES))
         send_list(writer, false);
     add_action(writer, collection_action(type, element));
@@ -254,8 +330,8 @@ bool key_writer_end(struct key_writer *writer, const struct stored_key *key)
 
 bool key_writer_settle(struct key_writer *writer)
 {
-    while (torc_client_pending(writer->client) > 0)
-        torc_client_poll(writer->client, POLL_NS);
+    while (torc_client_pending(writer->client) > 0 || writer->delayed != NULL)
+        await_calls(writer);
     return is_fine(writer);
 }
 

@@ -3,7 +3,8 @@
  * Writes whole keys to a cluster, many at a time, for restore and import. Each replaces a key of
  * any type. A large collection takes several lists, so others may see a part of it.
  *
- * The functions copy what they get. They return false once a key has failed.
+ * A write that is FULL is repeated for some seconds, since its partition may be about to get
+ * memory. The functions copy what they get. They return false once a key has failed.
  */
 #ifndef BACKUP_KEY_WRITER_H
 #define BACKUP_KEY_WRITER_H
@@ -16,14 +17,15 @@
 struct key_writer {
     struct torc_client *client;
     uint64_t timeout_ns;
-    uint64_t used_up; /* not 0: strings are records of a backup, whose versions end here */
+    uint64_t used_up; /* not 0: keys are of a backup, whose versions end here */
 
     uint64_t keys;              /* that were written completely */
     struct torc_result failure; /* of the first key that failed */
     const char *why;            /* if libtorc or the allocator refused it; else NULL */
     char failed_key[STORED_KEY_TEXT_BYTES];
 
-    size_t bytes; /* in flight */
+    size_t bytes;               /* in flight */
+    struct write_call *delayed; /* calls that were FULL */
     /* The collection that is being written, and its next list. */
     struct written *open;
     size_t count, filled;
@@ -33,6 +35,7 @@ struct key_writer {
 
 /* `key->bucket` is an id of the cluster. Writes a string. */
 bool key_writer_put(struct key_writer *writer, const struct stored_key *key);
+bool key_writer_delete(struct key_writer *writer, uint16_t bucket, struct torc_bytes key);
 
 /* A collection: begin, its elements in their order, end. Call `end` in any case. It reads the
  * expiry and a stream's highest id from `key`, which may be NULL to remove the key instead. */

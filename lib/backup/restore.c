@@ -56,7 +56,7 @@ static bool put(void *context, const struct stored_key *stored)
     if (key.type == TORC_TYPE_STRING)
         return key_writer_put(writer, &key);
     const bool is_whole =
-        key_writer_begin(writer, &key) && stored_key_walk(stored, key_writer_add, writer);
+        key_writer_begin(writer, &key) && stored_key_walk_dense(stored, key_writer_add, writer);
     return key_writer_end(writer, is_whole ? &key : NULL) && is_whole;
 }
 
@@ -73,29 +73,6 @@ static bool say_failure(const struct restore *restore)
 
 /* ---- versions ---- */
 
-static void note_raise(void *context, const struct torc_called *called)
-{
-    struct key_writer *writer = context;
-    if (called->result.outcome != TORC_DONE && writer->failure.outcome == 0)
-        writer->failure = called->result;
-}
-
-static bool raise_partition(struct restore *restore, uint16_t bucket, const char *key)
-{
-    const struct torc_call call = {.operation = TORC_OPERATION_DELETE,
-        .flags = TORC_CALL_RESTORES,
-        .bucket = bucket,
-        .key = key,
-        .key_bytes = strlen(key),
-        .argument = restore->writer.used_up,
-        .timeout_ns = restore->writer.timeout_ns};
-    int code;
-    while ((code = torc_client_call(restore->client, &call, note_raise, &restore->writer)) ==
-           -TORC_EAGAIN)
-        torc_client_poll(restore->client, RESTORE_PATIENCE_NS);
-    return code == 0 || BACKUP_FAIL(restore->job, TORC_EREFUSED, "%s", torc_strerror(code));
-}
-
 /*
  * Tells each partition of a bucket which versions are used up, by deletes of keys that do not
  * exist. Such keys are found by trying. They begin with a number, so that a delimiter cannot give
@@ -103,24 +80,23 @@ static bool raise_partition(struct restore *restore, uint16_t bucket, const char
  */
 static bool raise_versions(struct restore *restore, uint16_t bucket, uint32_t partitions)
 {
-    char(*keys)[24] = calloc(partitions, sizeof *keys);
-    uint8_t *seen = calloc(UINT16_MAX + 1, 1);
-    uint32_t found = 0;
-    bool fine = (keys != NULL && seen != NULL) || BACKUP_NO_MEMORY(restore->job);
-    for (uint64_t i = 0; fine && found < partitions; i++) {
-        uint32_t partition;
-        const int bytes = snprintf(keys[found], sizeof keys[found], "%" PRIu64 "\ntorc", i);
-        fine = client_locate(
-                   restore->client, bucket, keys[found], (size_t)bytes, NULL, &partition) == 0 ||
-               BACKUP_FAIL(restore->job, TORC_EREFUSED, "a bucket was removed meanwhile");
-        if (!fine || seen[(uint16_t)partition] != 0) /* its upper half is the class */
+    bool is_told[TORC_PARTITIONS_MAX] = {false};
+    for (uint64_t i = 0; partitions > 0; i++) {
+        char text[32];
+        const struct torc_bytes key = {
+            text, (size_t)snprintf(text, sizeof text, "%" PRIu64 "\ntorc", i)};
+        uint32_t partition; /* its upper half is the class */
+        if (client_locate(restore->client, bucket, text, key.bytes, NULL, &partition) != 0)
+            return BACKUP_FAIL(restore->job, TORC_EREFUSED, "a bucket was removed meanwhile");
+        if (is_told[(uint16_t)partition])
             continue;
-        seen[(uint16_t)partition] = 1;
-        fine = raise_partition(restore, bucket, keys[found++]);
+        is_told[(uint16_t)partition] = true;
+        partitions--;
+        if (!key_writer_delete(&restore->writer, bucket, key))
+            break;
     }
-    (void)key_writer_settle(&restore->writer);
-    free(seen);
-    free(keys);
+    const bool fine = key_writer_settle(&restore->writer);
+    restore->writer.failed_key[0] = 0; /* it is none of the user's */
     return fine;
 }
 
@@ -154,7 +130,7 @@ static bool raise_group(struct restore *restore, uint16_t bucket)
     const struct ring_class *class;
     uint32_t told = 0;
     while ((class = client_bucket_class(restore->client, bucket)) != NULL &&
-           class->partitions != told && restore->writer.failure.outcome == 0) {
+           class->partitions != told) {
         told = class->partitions;
         if (!raise_versions(restore, bucket, told))
             return false;
@@ -174,7 +150,7 @@ static bool raise_all(struct restore *restore)
         if (bucket == NULL || seen[bucket->class])
             continue;
         seen[bucket->class] = true;
-        if (!raise_group(restore, bucket->id) || restore->writer.failure.outcome != 0)
+        if (!raise_group(restore, bucket->id))
             return false;
     }
     return true;
