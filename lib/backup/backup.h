@@ -82,8 +82,15 @@ struct WIRE_PACKED backup_bucket {
     uint64_t memory;
     char name[32];
     char service[32];
+    /* Of its class. A block ends before these fields if they are 0, as they are below level 3. */
+    uint8_t group;
+    uint8_t on_loss; /* 1 + enum ring_on_loss; 0 in class 0 */
+    uint16_t divisions;
+    uint32_t reserved;
+    uint64_t loss_epoch; /* as torc_client_loss_epoch */
 };
-static_assert(sizeof(struct backup_bucket) == 96, "bucket");
+static_assert(sizeof(struct backup_bucket) == 112, "bucket");
+#define BACKUP_BUCKET_SHORT offsetof(struct backup_bucket, group)
 
 struct WIRE_PACKED backup_partition {
     uint16_t bucket; /* one of those that have the partition */
@@ -169,9 +176,9 @@ struct backup_writer {
 struct backup_writer *backup_create(struct backup_job *job, const char *path);
 bool backup_write_head(struct backup_writer *writer, uint64_t cluster, uint8_t flags);
 bool backup_has_bucket(const struct torc_backup_options *options, const char *name);
-/* `first` is the cluster's bucket 0. */
-bool backup_write_bucket(struct backup_writer *writer, const struct torc_bucket_info *bucket,
-    const struct torc_bucket_info *first);
+/* `class` are the cluster's classes, and `level` and `epoch` its own. */
+bool backup_write_bucket(struct backup_writer *writer, const struct ring_bucket *bucket,
+    const struct ring_class *class, uint16_t level, uint64_t epoch);
 /* Adds records of a frozen scan, but none of buckets that the file does not describe. */
 bool backup_write_records(
     struct backup_writer *writer, struct backup_partition partition, struct torc_bytes records);

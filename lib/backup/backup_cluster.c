@@ -108,13 +108,12 @@ static bool write_buckets(struct cluster *cluster)
 {
     struct backup_group *group = &cluster->group;
     const struct ring *ring = client_ring_table(group->client);
-    struct torc_bucket_info first, info;
+    struct torc_bucket_info info;
     bool counted[RING_CLASSES_MAX] = {false};
     const uint8_t flags = (cluster->account.buckets != 0 ? BACKUP_SOME_BUCKETS : 0) |
                           (cluster->account.prefixes != 0 ? BACKUP_SOME_KEYS : 0);
     if (!backup_write_head(group->writer, ring->cluster, flags))
         return false;
-    (void)torc_client_bucket_info(group->client, 0, &first);
     group->all_partitions = 0;
     for (uint32_t i = 0; torc_client_bucket_info(group->client, i, &info) == 0; i++) {
         if (ring->bucket[i].state != RING_BUCKET_SERVES || !may_read(&cluster->account, info.id) ||
@@ -124,7 +123,8 @@ static bool write_buckets(struct cluster *cluster)
             group->all_partitions += info.partitions;
         counted[info.group] = true;
         cluster->class[group->writer->summary.buckets] = info.group;
-        if (!backup_write_bucket(group->writer, &info, &first))
+        if (!backup_write_bucket(
+                group->writer, &ring->bucket[i], ring->class, ring->level, ring->epoch))
             return false;
     }
     return true;

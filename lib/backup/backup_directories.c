@@ -14,7 +14,6 @@
 #include "lib/backup/backup_source.h"
 #include "lib/backup/item_table.h"
 #include "lib/backup/stopped_node.h"
-#include "lib/client/client_host.h"
 
 struct directories {
     struct backup_job *job;
@@ -112,21 +111,18 @@ static bool write_buckets(struct directories *all)
 {
     const struct state *state = all->state;
     const struct torc_names *names = &all->options->buckets;
-    struct torc_bucket_info first, info;
     for (uint32_t i = 0; i < names->count; i++)
         if (state_bucket_named(state, names->item[i]) == NULL)
             return BACKUP_FAIL(
                 all->job, TORC_EREFUSED, "the cluster had no bucket %s", names->item[i]);
     if (!backup_write_head(all->writer, state->cluster, BACKUP_OF_DIRECTORIES))
         return false;
-    client_bucket_describe(&state->bucket[0], state_class(state, 0), &first);
     for (uint16_t i = 0; i < state->buckets; i++) {
         const struct ring_bucket *bucket = &state->bucket[i];
         if (bucket->state != RING_BUCKET_SERVES || !backup_has_bucket(all->options, bucket->name))
             continue;
         all->bucket[bucket->class][all->buckets[bucket->class]++] = bucket->id;
-        client_bucket_describe(bucket, state_class(state, bucket->class), &info);
-        if (!backup_write_bucket(all->writer, &info, &first))
+        if (!backup_write_bucket(all->writer, bucket, state->class, state->level, state->epoch))
             return false;
     }
     return true;

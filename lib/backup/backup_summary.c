@@ -80,9 +80,10 @@ static bool add_gap(struct backup_summary *summary, const uint8_t *body, uint32_
 static bool add_bucket(struct backup_summary *summary, const uint8_t *body, uint32_t bytes)
 {
     struct backup_bucket *bucket = &summary->bucket[summary->buckets];
-    if (bytes != sizeof *bucket || summary->buckets == RING_BUCKETS_MAX)
+    if ((bytes != sizeof *bucket && bytes != BACKUP_BUCKET_SHORT) ||
+        summary->buckets == RING_BUCKETS_MAX)
         return false;
-    memcpy(bucket, body, sizeof *bucket);
+    memcpy(bucket, body, bytes);
     bucket->name[sizeof bucket->name - 1] = bucket->service[sizeof bucket->service - 1] = 0;
     summary->index[bucket->id] = (uint16_t)++summary->buckets;
     return true;

@@ -15,7 +15,9 @@
 #include "drivers/os.h"
 #include "engine/kv/kv.h"
 #include "engine/wire/crc.h"
+#include "engine/wire/level.h"
 #include "lib/backup/backup.h"
+#include "lib/client/client_host.h"
 
 #define CRC_FROM   offsetof(struct backup_block, version)
 #define LINKS_MAX  40u    /* symbolic links in a row, as in Linux */
@@ -289,25 +291,36 @@ static uint8_t differs(const struct torc_bucket_info *first, const struct torc_b
     return bits;
 }
 
-bool backup_write_bucket(struct backup_writer *writer, const struct torc_bucket_info *bucket,
-    const struct torc_bucket_info *first)
+bool backup_write_bucket(struct backup_writer *writer, const struct ring_bucket *bucket,
+    const struct ring_class *class, uint16_t level, uint64_t epoch)
 {
-    struct backup_bucket block = {.id = bucket->id,
-        .part = (uint8_t)bucket->part,
-        .delimiter = (uint8_t)bucket->delimiter,
-        .read = (uint8_t)bucket->read,
-        .durability = (uint8_t)bucket->durability,
-        .hash = (uint8_t)bucket->hash,
-        .differs = differs(first, bucket),
-        .eviction = bucket->eviction != TORC_EVICTION_NONE,
-        .policy = bucket->eviction > TORC_EVICTION_EXPIRING_FIRST ? (uint8_t)bucket->eviction : 0,
-        .partitions = bucket->partitions,
-        .replicas = bucket->replicas,
-        .ttl_ms = bucket->ttl_ms,
-        .memory = bucket->memory};
-    memcpy(block.name, bucket->name, sizeof block.name);
-    memcpy(block.service, bucket->service, sizeof block.service);
-    return write_block(writer, BACKUP_BUCKET, &block, sizeof block);
+    const struct ring_class *own = &class[bucket->class];
+    struct torc_bucket_info first, info;
+    client_bucket_describe(bucket, class, &first);
+    client_bucket_describe(bucket, own, &info);
+    struct backup_bucket block = {.id = info.id,
+        .part = (uint8_t)info.part,
+        .delimiter = (uint8_t)info.delimiter,
+        .read = (uint8_t)info.read,
+        .durability = (uint8_t)info.durability,
+        .hash = (uint8_t)info.hash,
+        .differs = differs(&first, &info),
+        .eviction = info.eviction != TORC_EVICTION_NONE,
+        .policy = info.eviction > TORC_EVICTION_EXPIRING_FIRST ? (uint8_t)info.eviction : 0,
+        .partitions = info.partitions,
+        .replicas = info.replicas,
+        .ttl_ms = info.ttl_ms,
+        .memory = info.memory};
+    memcpy(block.name, info.name, sizeof block.name);
+    memcpy(block.service, info.service, sizeof block.service);
+    if (info.group != 0) {
+        block.group = (uint8_t)info.group;
+        block.on_loss = 1 + own->on_loss;
+        block.divisions = info.divisions;
+    }
+    block.loss_epoch = (uint64_t)wire_epoch_recoveries(epoch) << 32 | own->loss_epoch;
+    const bool is_long = level >= LEVEL_0_3 && (block.group != 0 || block.loss_epoch != 0);
+    return write_block(writer, BACKUP_BUCKET, &block, is_long ? sizeof block : BACKUP_BUCKET_SHORT);
 }
 
 /* Returns space for a record in the next block, or NULL. */

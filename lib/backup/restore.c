@@ -179,9 +179,14 @@ bool restore_file(
     restore->writer.used_up = used_up < WIRE_RESTORED_MAX ? used_up : WIRE_RESTORED_MAX;
     restore->writer.timeout_ns =
         timeout_ns > RESTORE_PATIENCE_NS ? timeout_ns : RESTORE_PATIENCE_NS;
-    bool fine = restore_buckets(&restore->buckets) && raise_all(restore) &&
-                backup_each_key(reader, put, restore);
-    if (!key_writer_settle(&restore->writer))
+    const bool has_buckets = restore_buckets(&restore->buckets);
+    bool fine = has_buckets && raise_all(restore) && backup_each_key(reader, put, restore);
+    const bool is_written = key_writer_settle(&restore->writer);
+    if (fine && is_written)
+        restore_groups(&restore->buckets);
+    if (has_buckets)
+        restore_compare(&restore->buckets);
+    if (!is_written)
         fine = say_failure(restore);
     report->keys = restore->writer.keys;
     report->ended = restore->ended;

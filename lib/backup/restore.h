@@ -24,10 +24,15 @@ struct restore_buckets {
     const struct backup_summary *file;
     struct restore_report *report;
     uint16_t id[RING_BUCKETS_MAX]; /* in the cluster, of each bucket of the file */
+    bool is_new[RING_BUCKETS_MAX];
 };
 
 /* Checks that the cluster is empty, and finds or creates the file's buckets. */
 bool restore_buckets(struct restore_buckets *buckets);
+/* Call after the keys are written. Divides partitions, and sets on_loss. Failures are warnings. */
+void restore_groups(struct restore_buckets *buckets);
+/* Warns of each bucket whose settings are not those of the file. */
+void restore_compare(const struct restore_buckets *buckets);
 
 /* Returns 1 if the bucket has a key, 0 if not, or an error. The client uses it afterwards. */
 int restore_has_keys(struct backup_job *job, struct torc_client *client, uint16_t id);

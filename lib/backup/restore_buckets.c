@@ -2,9 +2,13 @@
  *
  * Restores buckets. One that the cluster lacks is created. One that exists keeps its settings, and
  * differences are reported. The exception is an unused `default`, which exists in every cluster.
+ *
+ * The halves of a divided partition share its memory by their use. So a divided bucket is created
+ * with its first partitions, filled, and then divided again.
  */
 #include <string.h>
 
+#include "engine/placement/quota_fit.h"
 #include "lib/backup/restore.h"
 #include "lib/client/client_host.h"
 
@@ -65,6 +69,26 @@ static bool check_empty(const struct restore_buckets *buckets)
 
 /* ---- settings ---- */
 
+/* True if the bucket has its own partitions although no setting calls for them. */
+static bool has_only_own_memory(const struct backup_bucket *bucket)
+{
+    return bucket->memory != 0 && bucket->eviction == 0 && (bucket->differs & ~BACKUP_FEED) == 0;
+}
+
+/* Divisions round the quota of each partition. */
+static bool is_same_memory(const struct backup_bucket *bucket, const struct torc_bucket_info *has)
+{
+    const uint64_t slack = (uint64_t)QUOTA_BLOCK_BYTES * (bucket->partitions + has->partitions);
+    return has->memory + slack >= bucket->memory && has->memory <= bucket->memory + slack;
+}
+
+static bool has_other_on_loss(const struct restore_buckets *buckets,
+    const struct backup_bucket *bucket, const struct torc_bucket_info *has)
+{
+    return bucket->on_loss != 0 && has->group != 0 && has->durability == bucket->durability &&
+           client_ring_table(buckets->client)->class[has->group].on_loss != bucket->on_loss - 1;
+}
+
 /* Returns the settings with which to create the bucket. Those that are 0 come from the cluster. */
 static struct torc_bucket_info settings_of(
     const struct backup_summary *file, const struct backup_bucket *bucket)
@@ -78,7 +102,8 @@ static struct torc_bucket_info settings_of(
         .memory = bucket->memory};
     memcpy(wanted.name, bucket->name, sizeof wanted.name);
     /* A file without `default` does not say how many partitions its cluster had. */
-    if (file->index[0] == 0 || bucket->partitions != file->bucket[file->index[0] - 1].partitions)
+    if (file->index[0] == 0 || bucket->divisions != 0 || has_only_own_memory(bucket) ||
+        bucket->partitions != file->bucket[file->index[0] - 1].partitions)
         wanted.partitions = bucket->partitions;
     if ((bucket->differs & BACKUP_REPLICAS) != 0)
         wanted.replicas = bucket->replicas;
@@ -114,7 +139,9 @@ static void compare(const struct restore_buckets *buckets, const struct backup_b
         {"--read", (fields & TORC_BUCKET_READ) != 0}, {"--ttl", (fields & TORC_BUCKET_TTL) != 0},
         {"--evict", (fields & TORC_BUCKET_EVICTION) != 0},
         {"--feed", (fields & TORC_BUCKET_FEED) != 0},
-        {"--memory", has->memory < wanted.memory && has->group != 0},
+        {"--memory", has->memory < wanted.memory && !is_same_memory(bucket, has)},
+        {"--on-loss", has_other_on_loss(buckets, bucket, has)},
+        {"--hash", wanted.hash != 0 && wanted.hash != has->hash},
         {"--partitions",
             wanted.partitions != 0 && wanted.partitions != has->partitions && has->group != 0},
         {"--replicas", wanted.replicas != 0 && wanted.replicas != has->replicas},
@@ -167,30 +194,88 @@ static bool await(const struct restore_buckets *buckets, const struct torc_bucke
     return true;
 }
 
-/* Creates the bucket. If its own partitions do not fit, it gets as many as the cluster has. */
-static int request_any_partitions(const struct restore_buckets *buckets,
+/* True if the leader would put the bucket into partitions that exist, in spite of its memory. */
+static bool would_share(
+    const struct restore_buckets *buckets, const struct torc_bucket_info *wanted)
+{
+    struct torc_bucket_info first, has;
+    (void)torc_client_bucket_info(buckets->client, 0, &first);
+    for (uint32_t i = 0; torc_client_bucket_info(buckets->client, i, &has) == 0; i++)
+        if (has.eviction == TORC_EVICTION_NONE &&
+            has.partitions == (wanted->partitions != 0 ? wanted->partitions : first.partitions) &&
+            has.replicas == (wanted->replicas != 0 ? wanted->replicas : first.replicas) &&
+            has.hash == (wanted->hash != 0 ? wanted->hash : first.hash) &&
+            has.durability == (wanted->durability != 0 ? wanted->durability : first.durability) &&
+            strcmp(has.service, *wanted->service != 0 ? wanted->service : first.service) == 0)
+            return wanted->eviction == TORC_EVICTION_NONE;
+    return false;
+}
+
+/* A cache always gets partitions of its own. So a bucket that would not begins as an empty cache.
+ */
+static int request_own_group(const struct restore_buckets *buckets, struct torc_bucket_info *wanted,
+    struct torc_changed *result)
+{
+    if (wanted->memory == 0 || !would_share(buckets, wanted))
+        return request(buckets, TORC_BUCKET_CREATE, wanted, 0, result);
+    wanted->eviction = TORC_EVICTION_EXPIRING_FIRST;
+    const int code = request(buckets, TORC_BUCKET_CREATE, wanted, 0, result);
+    wanted->eviction = TORC_EVICTION_NONE;
+    wanted->memory = 0;
+    return code != 0 ? code
+                     : request(buckets, TORC_BUCKET_CHANGE, wanted, TORC_BUCKET_EVICTION, result);
+}
+
+/* Returns the first bucket of the file with the same partitions, other than the cluster's. Older
+ * files name no groups, but buckets with the same unusual settings shared them. */
+static uint32_t first_of_group(const struct backup_summary *file, uint32_t index)
+{
+    const struct backup_bucket *own = &file->bucket[index];
+    for (uint32_t i = 0; i < index && own->memory != 0; i++) {
+        const struct backup_bucket *other = &file->bucket[i];
+        const bool is_alike =
+            other->memory == own->memory && other->partitions == own->partitions &&
+            other->replicas == own->replicas && other->hash == own->hash &&
+            other->durability == own->durability && strcmp(other->service, own->service) == 0;
+        if (own->group != 0
+                ? other->group == own->group
+                : is_alike && (own->eviction | other->eviction) == 0 && !has_only_own_memory(own))
+            return i;
+    }
+    return index;
+}
+
+/* If the cluster refuses the bucket as it was, it gets other partitions, and then the memory that
+ * the leader chooses. */
+static int request_bucket(const struct restore_buckets *buckets, uint32_t index,
     struct torc_bucket_info *wanted, struct torc_changed *result)
 {
-    const uint32_t own = wanted->partitions;
-    int code = request(buckets, TORC_BUCKET_CREATE, wanted, 0, result);
-    if (code == -TORC_EREFUSED && own > client_ring_table(buckets->client)->class[0].partitions) {
-        wanted->partitions = 0;
-        code = request(buckets, TORC_BUCKET_CREATE, wanted, 0, result);
-        wanted->partitions = own;
+    const struct backup_bucket *bucket = &buckets->file->bucket[index];
+    const uint32_t first = first_of_group(buckets->file, index), own = wanted->partitions;
+    const bool has_more = own > client_ring_table(buckets->client)->class[0].partitions;
+    const uint32_t partitions[] = {own - bucket->divisions, own, has_more ? 0 : own};
+    struct torc_bucket_info mate;
+    int code = -TORC_EREFUSED;
+    if (first != index && find(buckets, buckets->file->bucket[first].name, &mate) &&
+        (buckets->is_new[first] || (mate.group != 0 && is_same_memory(bucket, &mate)))) {
+        wanted->group = mate.group;
+        wanted->memory = 0;
+        code = request(buckets, TORC_BUCKET_CREATE, wanted, CLIENT_BUCKET_IN_GROUP, result);
+    }
+    for (uint32_t i = 0; i < 6 && code == -TORC_EREFUSED; i++) {
+        wanted->partitions = partitions[i % 3];
+        wanted->memory = i < 3 ? bucket->memory : 0;
+        code = request_own_group(buckets, wanted, result);
     }
     return code;
 }
 
-static bool create(const struct restore_buckets *buckets, struct torc_bucket_info *wanted,
+static bool create(struct restore_buckets *buckets, uint32_t index, struct torc_bucket_info *wanted,
     struct torc_bucket_info *has)
 {
     struct torc_changed result = {0};
-    int code = request_any_partitions(buckets, wanted, &result);
-    if (code == -TORC_EREFUSED && wanted->memory != 0) {
-        /* The cluster lacks that much memory, or the bucket would share it. The leader decides. */
-        wanted->memory = 0;
-        code = request_any_partitions(buckets, wanted, &result);
-    }
+    const int code = request_bucket(buckets, index, wanted, &result);
+    buckets->is_new[index] = true;
     if (code != 0)
         return BACKUP_FAIL(buckets->job, TORC_EREFUSED,
             "bucket %s cannot be created: %s. Create it as you want it with torc bucket create, "
@@ -235,11 +320,62 @@ bool restore_buckets(struct restore_buckets *buckets)
         const struct backup_bucket *bucket = &buckets->file->bucket[i];
         struct torc_bucket_info wanted = settings_of(buckets->file, bucket), has;
         if (!find(buckets, wanted.name, &has)
-                ? !create(buckets, &wanted, &has)
+                ? !create(buckets, i, &wanted, &has)
                 : has.id == 0 && !change_default(buckets, &wanted, &has))
             return false;
-        compare(buckets, bucket, &has);
         buckets->id[i] = has.id;
     }
     return fine;
+}
+
+/* ---- after the keys ---- */
+
+/* Changes a setting of a bucket's partitions, and waits while the change makes progress. */
+static void change_group(
+    const struct restore_buckets *buckets, const struct backup_bucket *bucket, uint32_t field)
+{
+    struct torc_bucket_info wanted = settings_of(buckets->file, bucket), has;
+    struct torc_changed result = {0};
+    uint64_t until_ns = 0;
+    const int code =
+        request(buckets, TORC_BUCKET_CHANGE, &wanted, field | TORC_BUCKET_SHARED, &result);
+    if (code != 0)
+        BACKUP_WARN(buckets->job, "the settings of bucket %s cannot be restored: %s", bucket->name,
+            result.text[0] != 0 ? result.text : torc_strerror(code));
+    for (uint32_t seen = 0; code == 0 && find(buckets, bucket->name, &has); seen = has.partitions) {
+        const bool goes_on = field == TORC_BUCKET_PARTITIONS
+                                 ? has.partitions < bucket->partitions
+                                 : has_other_on_loss(buckets, bucket, &has);
+        until_ns = has.partitions != seen ? client_deadline(RESTORE_PATIENCE_NS) : until_ns;
+        if (!goes_on || !client_ring_look(buckets->client, until_ns))
+            return;
+    }
+}
+
+void restore_groups(struct restore_buckets *buckets)
+{
+    for (uint32_t i = 0; i < buckets->file->buckets; i++) {
+        const struct backup_bucket *bucket = &buckets->file->bucket[i];
+        struct torc_bucket_info has;
+        if (first_of_group(buckets->file, i) != i || !find(buckets, bucket->name, &has) ||
+            has.group == 0)
+            continue;
+        /* An interrupted restore may have created the bucket. */
+        const bool is_as_saved = is_same_memory(bucket, &has);
+        if (has.partitions < bucket->partitions && (is_as_saved || buckets->is_new[i]) &&
+            has.partitions - has.divisions == bucket->partitions - bucket->divisions)
+            change_group(buckets, bucket, TORC_BUCKET_PARTITIONS);
+        if (is_as_saved && buckets->is_new[i] && has_other_on_loss(buckets, bucket, &has))
+            change_group(buckets, bucket,
+                bucket->on_loss - 1 == RING_ON_LOSS_EMPTY ? TORC_BUCKET_LOSS_EMPTY
+                                                          : TORC_BUCKET_LOSS_WAIT);
+    }
+}
+
+void restore_compare(const struct restore_buckets *buckets)
+{
+    struct torc_bucket_info has;
+    for (uint32_t i = 0; i < buckets->file->buckets; i++)
+        if (find(buckets, buckets->file->bucket[i].name, &has))
+            compare(buckets, &buckets->file->bucket[i], &has);
 }

@@ -232,10 +232,13 @@ static struct wire_admin question_of(const struct torc_client *client, enum torc
         return division_question(wanted);
     if (verb == TORC_BUCKET_CHANGE && (fields & SETTINGS_FIELDS) != 0)
         return settings_question(wanted, fields);
-    if (verb == TORC_BUCKET_CREATE)
+    const bool joins = (fields & CLIENT_BUCKET_IN_GROUP) != 0;
+    fields &= ~CLIENT_BUCKET_IN_GROUP;
+    if (verb == TORC_BUCKET_CREATE && !joins)
         class = class_of(wanted, client_ring_table(client));
     const bool by_age = wanted->eviction == TORC_EVICTION_BY_AGE;
-    struct ring_bucket bucket = {.part = (uint8_t)wanted->part,
+    struct ring_bucket bucket = {.class = joins ? wanted->group : 0,
+        .part = (uint8_t)wanted->part,
         .delimiter = (uint8_t)wanted->delimiter,
         .read = (uint8_t)wanted->read,
         .eviction = by_age ? RING_EVICTION_ON : (uint8_t)wanted->eviction,

@@ -261,6 +261,9 @@ int client_recovery_accept(struct torc_client *client, struct torc_addr node, ui
 int client_locate(const struct torc_client *client, uint16_t bucket, const void *key,
     size_t key_bytes, char hash[TORC_DECIMAL_BYTES], uint32_t *partition);
 
+/* A field for TORC_BUCKET_CREATE: the bucket joins the class wanted->group. */
+#define CLIENT_BUCKET_IN_GROUP (UINT32_C(1) << 31)
+
 /* Describes a bucket of that class as torc_client_bucket_info does. */
 void client_bucket_describe(const struct ring_bucket *bucket, const struct ring_class *class,
     struct torc_bucket_info *info);
