@@ -2,7 +2,7 @@
  *
  * restore: the file is read twice. The first pass checks it, and finds its highest version. Then
  * the buckets are created, each partition raises its versions above that one, and the second pass
- * puts the keys, many at a time.
+ * puts the keys, many at a time. Tables take two more passes (restore_tables.h).
  */
 #include <inttypes.h>
 #include <stdlib.h>
@@ -14,7 +14,7 @@
 #include "engine/ring/range.h"
 #include "engine/wire/level.h"
 #include "lib/backup/key_writer.h"
-#include "lib/backup/restore.h"
+#include "lib/backup/restore_tables.h"
 #include "lib/client/client_host.h"
 
 /* Programs may remember versions that were given between the backup and the loss of the cluster. So
@@ -26,6 +26,9 @@ struct restore {
     struct torc_client *client;
     const struct backup_summary *file;
     struct restore_buckets buckets;
+    struct restore_tables *tables;
+    enum restore_turn turn;
+    bool has_shards;
     uint64_t ended, now_ms;
     struct key_writer writer;
 };
@@ -43,6 +46,11 @@ static bool put(void *context, const struct stored_key *stored)
     struct restore *restore = context;
     struct key_writer *writer = &restore->writer;
     if (restore->file->index[stored->bucket] == 0)
+        return true;
+    const enum restore_turn turn = restore_tables_turn(restore->tables, stored);
+    restore->has_shards |= turn == RESTORE_SHARDS;
+    writer->keys += turn == RESTORE_NEVER && restore->turn == RESTORE_FIRST;
+    if (turn != restore->turn)
         return true;
     if (stored->expiry_ms != 0 && stored->expiry_ms <= restore->now_ms) {
         restore->ended++;
@@ -158,6 +166,17 @@ static bool raise_all(struct restore *restore)
 
 /* ---- the whole ---- */
 
+static bool put_all(struct restore *restore, struct backup_reader *reader)
+{
+    restore->tables = restore_tables_survey(&restore->buckets, reader, &restore->writer);
+    if (restore->tables == NULL || !raise_all(restore) || !restore_tables_clear(restore->tables) ||
+        !backup_each_key(reader, put, restore) || !key_writer_settle(&restore->writer))
+        return false;
+    restore->turn = RESTORE_SHARDS;
+    return (!restore->has_shards || backup_each_key(reader, put, restore)) &&
+           restore_tables_publish(restore->tables);
+}
+
 bool restore_file(
     struct backup_reader *reader, struct torc_client *client, struct restore_report *report)
 {
@@ -180,7 +199,7 @@ bool restore_file(
     restore->writer.timeout_ns =
         timeout_ns > RESTORE_PATIENCE_NS ? timeout_ns : RESTORE_PATIENCE_NS;
     const bool has_buckets = restore_buckets(&restore->buckets);
-    bool fine = has_buckets && raise_all(restore) && backup_each_key(reader, put, restore);
+    bool fine = has_buckets && put_all(restore, reader);
     const bool is_written = key_writer_settle(&restore->writer);
     if (fine && is_written)
         restore_groups(&restore->buckets);
@@ -190,6 +209,7 @@ bool restore_file(
         fine = say_failure(restore);
     report->keys = restore->writer.keys;
     report->ended = restore->ended;
+    restore_tables_destroy(restore->tables);
     free(restore);
     return fine && backup_progress(job, 1, 1, report->keys);
 }
