@@ -14,6 +14,10 @@ cluster_world = static_library('cluster_world', world_sources, 'hand.c', 'forge.
   c_args: '-D_GNU_SOURCE', dependencies: world_deps)
 cluster_world_dep = declare_dependency(link_with: cluster_world, dependencies: world_deps)
 
+# libtorc and libtorc-backup in such a cluster.
+program_dep = declare_dependency(dependencies: backup_dep, link_args: '-Wl,--wrap=clock_gettime,--wrap=getrandom,--wrap=getentropy',
+  link_whole: static_library('program', files('program.c'), c_args: '-D_GNU_SOURCE', dependencies: backup_dep))
+
 # Clients of a table, over any store.
 table_load_dep = declare_dependency(dependencies: table_dep,
   link_with: static_library('table_load', files('table_load.c', 'excuses.c'), c_args: '-D_GNU_SOURCE', dependencies: table_dep))

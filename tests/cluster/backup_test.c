@@ -1,0 +1,358 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * lib/backup in simulated clusters: a backup fits an equal cluster, and no restore destroys a
+ * table.
+ */
+#include <string.h>
+#include <unistd.h>
+
+#include <torc/table.h>
+
+#include "engine/base/prng.h"
+#include "lib/backup/backup_counts.h"
+#include "lib/client/client_host.h"
+#include "tests/harness/group.h"
+#include "tests/harness/program.h"
+
+#define MS         UINT64_C(1000000)
+#define TIMEOUT_NS (5000 * MS)
+#define KIB        UINT64_C(1024)
+
+static const struct world_config config = {.nodes = 1,
+    .partitions = 4,
+    .places = 32,
+    .spare = 8,
+    .heartbeat_ns = 10 * MS,
+    .lease_ns = 100 * MS};
+static struct world *world;
+static struct torc_client *client;
+static struct backup_job job;
+static struct program_backup backup;
+static char warning[1024]; /* the last one */
+static struct torc_table *users;
+
+static void notice(void *context, enum torc_notice kind, const char *text)
+{
+    (void)context;
+    if (kind == TORC_NOTICE_WARNING)
+        snprintf(warning, sizeof warning, "%s", text);
+}
+
+static int begin(void **state)
+{
+    (void)state;
+    world = world_create(&config);
+    assert_true(world_serving(world, TIMEOUT_NS));
+    world_run(world, 200 * MS);
+    client = program_open(&(struct program_config){.world = world, .cluster = &config});
+    job =
+        (struct backup_job){.options = {.timeout_ns = TIMEOUT_NS, .prefix = "", .notice = notice}};
+    warning[0] = 0;
+    assert_int_equal(torc_client_ring(client, TIMEOUT_NS, &(struct torc_ring_info){0}), 0);
+    return torc_table_open(client, 0, "users", &users);
+}
+
+static int end(void **state)
+{
+    (void)state;
+    torc_table_close(users);
+    torc_client_close(client);
+    world_destroy(world);
+    return 0;
+}
+
+static void back_up(void)
+{
+    if (!program_back_up(client, &job, &backup))
+        fail_msg("%s", job.message);
+}
+
+static void restore(void)
+{
+    if (!program_restore(client, &job, &backup))
+        fail_msg("%s", job.message);
+    close(backup.file);
+}
+
+static void back_up_and_replace_cluster(void)
+{
+    back_up();
+    end(NULL);
+    begin(NULL);
+}
+
+/* ---- buckets and collections ---- */
+
+static uint16_t change(enum torc_bucket_verb verb, struct torc_bucket_info wanted, uint32_t fields)
+{
+    struct torc_changed result = {0};
+    if (torc_client_bucket_change(client, verb, &wanted, fields, TIMEOUT_NS, &result) != 0)
+        fail_msg("%s: %s", wanted.name, result.text);
+    world_run(world, 500 * MS);
+    backup_renew_ring(client, TIMEOUT_NS);
+    assert_int_equal(torc_client_bucket(client, wanted.name, TIMEOUT_NS, &wanted.id), 0);
+    return wanted.id;
+}
+#define CREATE(...) change(TORC_BUCKET_CREATE, (struct torc_bucket_info){__VA_ARGS__}, 0)
+#define CHANGE(fields, ...)                                                                        \
+    change(TORC_BUCKET_CHANGE, (struct torc_bucket_info){__VA_ARGS__}, fields)
+
+static struct torc_done act(uint16_t bucket, struct torc_action action)
+{
+    struct torc_acted acted;
+    action.bucket = bucket;
+    action.key = (struct torc_bytes){"large", 5};
+    const int code = torc_act(client,
+        &(struct torc_list){.action = &action, .count = 1, .timeout_ns = TIMEOUT_NS}, &acted);
+    return code == 0 ? *acted.done : (struct torc_done){.status = acted.status};
+}
+
+/* Adds elements with rising names and random values until the partition is full. Returns how many.
+ */
+static uint32_t fill(uint16_t bucket, uint8_t type, uint32_t most)
+{
+    struct prng prng = {type};
+    for (uint32_t count = 0; count < most; count++) {
+        char name[40];
+        uint8_t score[TORC_SCORE_BYTES];
+        torc_score_write(prng_below(&prng, 1000000), score);
+        const struct torc_done done =
+            act(bucket, (struct torc_action){.verb = TORC_DO_SET,
+                            .type = type,
+                            .name = {name, (size_t)sprintf(name, "%032u", count)},
+                            .value = {score, sizeof score}});
+        if (done.status == TORC_STATUS_FULL)
+            return count;
+        assert_int_equal(done.status, TORC_STATUS_OK);
+    }
+    return most;
+}
+
+static void assert_elements(uint16_t bucket, uint32_t count)
+{
+    assert_true(count > 500);
+    assert_int_equal(act(bucket, (struct torc_action){.verb = TORC_DO_LOOK}).number, count);
+}
+
+static void full_partitions_fit_again(void **state)
+{
+    static const uint8_t types[] = {TORC_TYPE_SORTED, TORC_TYPE_MAP, TORC_TYPE_HASH};
+    uint32_t count[3];
+    (void)state;
+    for (unsigned i = 0; i < 3; i++)
+        count[i] = fill(CREATE(.name = {(char)('a' + i)}, .partitions = 1, .memory = 256 * KIB),
+            types[i], UINT32_MAX);
+    back_up_and_replace_cluster();
+    world_faults(world, 30, 0, 0, MS / 10);
+    restore();
+    for (uint16_t i = 0; i < 3; i++)
+        assert_elements(i + 1, count[i]);
+}
+
+static void buckets_get_their_partitions_and_settings(void **state)
+{
+    struct torc_bucket_info was[7], is;
+    (void)state;
+    const uint32_t count =
+        fill(CREATE(.name = "jobs", .partitions = 1, .memory = 128 * KIB), TORC_TYPE_MAP, 1800);
+    CHANGE(TORC_BUCKET_PARTITIONS, .name = "jobs", .partitions = 3);
+    CREATE(.name = "limited", .partitions = 1, .memory = 64 * KIB);
+    CHANGE(TORC_BUCKET_PARTITIONS, .name = "limited", .partitions = config.partitions);
+    CREATE(.name = "former-cache", .eviction = TORC_EVICTION_BY_AGE, .memory = 32 * KIB);
+    CHANGE(TORC_BUCKET_EVICTION, .name = "former-cache");
+    CREATE(.name = "one", .hash = TORC_HASH_SHA1, .partitions = 2, .memory = 32 * KIB);
+    CREATE(.name = "other", .hash = TORC_HASH_SHA1, .ttl_ms = 9000);
+    const uint16_t lossy = CHANGE(TORC_BUCKET_LOSS_EMPTY | TORC_BUCKET_SHARED, .name = "one");
+    CREATE(.name = "plain", .part = TORC_PART_TAG);
+    for (unsigned i = 0; i < 7; i++)
+        assert_int_equal(torc_client_bucket_info(client, i, &was[i]), 0);
+    assert_true(was[1].divisions == 2 && was[2].divisions == 3 && was[4].group == was[5].group);
+    back_up_and_replace_cluster();
+    restore();
+    assert_string_equal(warning, "");
+    assert_elements(1, count);
+    assert_int_equal(client_bucket_class(client, lossy)->on_loss, RING_ON_LOSS_EMPTY);
+    for (unsigned i = 0; i < 7; i++) {
+        assert_int_equal(torc_client_bucket_info(client, i, &is), 0);
+        assert_int_equal(is.group, was[i].group);
+        assert_int_equal(is.partitions, was[i].partitions);
+        assert_int_equal(is.memory, was[i].memory);
+        assert_true(is.eviction == was[i].eviction && is.hash == was[i].hash &&
+                    is.ttl_ms == was[i].ttl_ms && is.part == was[i].part);
+    }
+}
+
+static void a_lost_memory_limit_is_named(void **state)
+{
+    (void)state;
+    CREATE(.name = "jobs", .partitions = 1, .memory = 64 * KIB);
+    back_up_and_replace_cluster();
+    CREATE(.name = "jobs");
+    restore();
+    assert_non_null(strstr(warning, "--memory"));
+}
+
+static void a_restore_outlasts_full_and_the_time_to_live(void **state)
+{
+    static const char ballast[100 * KIB];
+    (void)state;
+    const uint16_t bucket = CREATE(.name = "jobs", .partitions = 1, .memory = 128 * KIB);
+    const uint32_t count = fill(bucket, TORC_TYPE_MAP, 1500);
+    CHANGE(TORC_BUCKET_TTL, .name = "jobs", .ttl_ms = 1000);
+    back_up();
+    act(bucket, (struct torc_action){.verb = TORC_DO_DELETE});
+    torc_client_use(client, bucket);
+    assert_int_equal(torc_put_until(client, "b", 1, ballast, sizeof ballast, TORC_EXPIRY_IN(2000),
+                         TIMEOUT_NS, NULL),
+        0);
+    job.options.overwrite = true;
+    restore();
+    assert_elements(bucket, count);
+}
+
+/* ---- tables ---- */
+
+static struct torc_table_result run(int error, struct torc_table_call call)
+{
+    struct torc_table_result result;
+    if (torc_table_run(users, &call, &result) != error)
+        fail_msg("verb %d: %d, %s", call.verb, result.error, result.message);
+    return result;
+}
+#define RUN(...) run(0, (struct torc_table_call){.verb = __VA_ARGS__})
+
+static const char *insert(int error, unsigned mail)
+{
+    char text[32];
+    sprintf(text, "{\"mail\":%u}", mail);
+    return run(error, (struct torc_table_call){.verb = TORC_TABLE_INSERT_ONE, .document = text})
+        .json;
+}
+
+static void create_users(unsigned count)
+{
+    RUN(TORC_TABLE_CREATE, .shards = 4);
+    RUN(TORC_TABLE_CREATE_INDEX, .index = "mail", .unique = true);
+    for (unsigned i = 0; i < count; i++)
+        insert(0, i);
+    job.options.overwrite = true;
+}
+
+static bool add_keys(void *count, const struct torc_scanned *piece)
+{
+    *(uint64_t *)count += piece->keys;
+    return true;
+}
+
+static uint64_t count_keys(void)
+{
+    uint64_t count = 0;
+    assert_int_equal(
+        torc_scan(client, &(struct torc_scan){.timeout_ns = TIMEOUT_NS}, add_keys, &count, NULL),
+        0);
+    return count;
+}
+
+static void reopen_users(void)
+{
+    torc_table_close(users);
+    assert_int_equal(torc_table_open(client, 0, "users", &users), 0);
+}
+
+static void a_table_returns_to_its_backup_but_its_ids_do_not(void **state)
+{
+    char later[64];
+    (void)state;
+    create_users(20);
+    back_up();
+    reopen_users();
+    snprintf(later, sizeof later, "%s", insert(0, 20));
+    RUN(TORC_TABLE_DELETE, .query = "{\"mail\":3}");
+    RUN(TORC_TABLE_CREATE_INDEX, .index = "age");
+    restore();
+    assert_string_equal(warning, "");
+    assert_int_equal(RUN(TORC_TABLE_COUNT, .query = "{\"age\":null}").count, 20);
+    reopen_users();
+    assert_string_not_equal(insert(0, 20), later);
+    insert(-TORC_EINUSE, 3);
+}
+
+static void a_successor_leaves_nothing_and_other_keys_stay(void **state)
+{
+    (void)state;
+    create_users(20);
+    back_up();
+    assert_int_equal(torc_put(client, "users/u/alice", 13, "", 0, TIMEOUT_NS, NULL), 0);
+    const uint64_t keys = count_keys();
+    RUN(TORC_TABLE_REMOVE);
+    create_users(30);
+    restore();
+    assert_int_equal(count_keys(), keys);
+    assert_int_equal(RUN(TORC_TABLE_COUNT).count, 20);
+}
+
+static void assert_refused(const char *why)
+{
+    const uint64_t keys = count_keys();
+    assert_false(program_restore(client, &job, &backup));
+    assert_non_null(strstr(job.message, why));
+    assert_int_equal(count_keys(), keys);
+    close(backup.file);
+}
+
+static void other_data_does_not_replace_a_description(void **state)
+{
+    (void)state;
+    assert_int_equal(torc_put(client, "users/", 6, "x", 1, TIMEOUT_NS, NULL), 0);
+    back_up();
+    assert_int_equal(torc_delete(client, "users/", 6, TIMEOUT_NS, NULL), 0);
+    create_users(5);
+    assert_refused("would destroy table users");
+}
+
+static void a_table_goes_into_no_cache(void **state)
+{
+    (void)state;
+    create_users(5);
+    back_up_and_replace_cluster();
+    CHANGE(TORC_BUCKET_EVICTION, .name = "default", .eviction = TORC_EVICTION_BY_AGE);
+    assert_refused("would lose whole shards");
+}
+
+static void shards_alone_give_no_wrong_answer(void **state)
+{
+    (void)state;
+    create_users(20);
+    job.options.prefix = "users/s/";
+    back_up();
+    insert(0, 20);
+    RUN(TORC_TABLE_DELETE, .query = "{\"mail\":3}");
+    RUN(TORC_TABLE_CREATE_INDEX, .index = "age");
+    restore();
+    assert_non_null(strstr(warning, "torc table repair"));
+    assert_int_equal(RUN(TORC_TABLE_COUNT, .query = "{\"mail\":3}").count, 1);
+    assert_int_equal(RUN(TORC_TABLE_COUNT, .query = "{\"age\":null}").count, 20);
+    assert_int_not_equal(
+        torc_table_run(users,
+            &(struct torc_table_call){.verb = TORC_TABLE_INSERT_ONE, .document = "{\"mail\":3}"},
+            NULL),
+        0);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
+
+TEST_GROUP(backup)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(full_partitions_fit_again),
+        TEST(buckets_get_their_partitions_and_settings),
+        TEST(a_lost_memory_limit_is_named),
+        TEST(a_restore_outlasts_full_and_the_time_to_live),
+        TEST(a_table_returns_to_its_backup_but_its_ids_do_not),
+        TEST(a_successor_leaves_nothing_and_other_keys_stay),
+        TEST(other_data_does_not_replace_a_description),
+        TEST(a_table_goes_into_no_cache),
+        TEST(shards_alone_give_no_wrong_answer),
+    };
+    return GROUP_RUN(tests);
+}
