@@ -42,7 +42,7 @@ if get_option('fuzz')
 endif
 
 # Here, and not in its folder, so that it is build/tests/torc-sim.
-torc_sim = executable('torc-sim', 'sim/torc_sim.c', c_args: '-D_GNU_SOURCE', dependencies: sim_dep)
+torc_sim = executable('torc-sim', 'sim/torc_sim.c', c_args: '-D_GNU_SOURCE', dependencies: [sim_dep, program_dep])
 test('sim-check-history', python, args: [files('sim/check_history.py'), torc_check_history],
   suite: 'sim', timeout: 60)
 test('sim-check-transactions', python, args: [files('sim/check_transactions.py'), torc_check_history, torc_sim],
@@ -81,6 +81,8 @@ test('sim-upgrades-transactions', files('releases/judged'), args: [torc_sim, '--
 foreach how : ['sign', 'encrypt', 'changes']
   test('sim-' + how, torc_sim, args: ['--protect', how, '--seeds', '6', '--minutes', '0.05'], suite: 'sim', timeout: 300)
 endforeach
+test('sim-restores', torc_sim, args: ['--restores', '--tables', '--transactions', '--seeds', '3', '--minutes', '0.02'],
+  suite: 'sim', timeout: 300)
 test('sim-tables', torc_sim, args: ['--tables', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)
 test('sim-watches', torc_sim, args: ['--watches', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)
 test('sim-recover', torc_sim, args: ['--recover', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)

@@ -58,6 +58,7 @@
     X(frozen_scan_waits)                                                                           \
     X(memory_outgrown)                                                                             \
     X(reset_without_memory)                                                                        \
+    X(restore_without_memory)                                                                      \
     X(late_change)                                                                                 \
     X(parts_dropped)
 

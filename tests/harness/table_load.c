@@ -79,16 +79,34 @@ static void losses_note(struct table_load *load)
     table_buffer_free(&id);
 }
 
+static void updates_undo(struct table_load *load, uint64_t undone_ns)
+{
+    const struct update *update = (const void *)load->updates.data;
+    while (load->updates.bytes != 0 &&
+           update[load->updates.bytes / sizeof *update - 1].answered_ns >= undone_ns)
+        load->updates.bytes -= sizeof *update;
+}
+
+bool table_load_is_filled(const struct table_load *load)
+{
+    return load->phase >= RANDOM;
+}
+
+void table_load_rewind(struct table_load *load, uint64_t saved_ns)
+{
+    updates_undo(load, saved_ns);
+    load->phase = RANDOM;
+    load->at = 0;
+    load->stops = load->has_ended = load->is_checked = false;
+}
+
 void table_load_lose(struct table_load *load, uint64_t loss_epoch, uint64_t undone_ns)
 {
     load->loss_epoch = loss_epoch;
     load->damages++;
     if (undone_ns == UINT64_MAX)
         return;
-    const struct update *update = (const void *)load->updates.data;
-    while (load->updates.bytes != 0 &&
-           update[load->updates.bytes / sizeof *update - 1].answered_ns >= undone_ns)
-        load->updates.bytes -= sizeof *update;
+    updates_undo(load, undone_ns);
     if (load->phase < RANDOM || load->filled_ns >= undone_ns) {
         load->lost = (1u << TABLE_LOAD_FIXED) - 1;
         load->may_be_gone = true;

@@ -72,6 +72,9 @@ void table_load_step(struct table_load *load, uint32_t client);
 /* Call before any client meets a loss. Writes that were answered from `undone_ns` on may be undone
  * in any partition; UINT64_MAX: none are. */
 void table_load_lose(struct table_load *load, uint64_t loss_epoch, uint64_t undone_ns);
+bool table_load_is_filled(const struct table_load *load);
+/* After the last checks: a backup that began at `saved_ns` was restored, and random calls go on. */
+void table_load_rewind(struct table_load *load, uint64_t saved_ns);
 /* No call may be in flight. NULL is allowed. */
 void table_load_free(struct table_load *load);
 

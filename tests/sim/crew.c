@@ -79,8 +79,7 @@ struct crew {
 
 /* ---- values ---- */
 
-/* The number of a value that came back; HISTORY_NOTHING, noted as damage, if it is none. */
-static uint64_t value_number(struct crew *crew, const uint8_t *value, uint32_t bytes)
+uint64_t crew_value_number(struct crew *crew, const uint8_t *value, uint32_t bytes)
 {
     const uint64_t number = load_value_number(value, bytes);
     if (number > 0 && number <= crew->values && bytes == load_value_bytes(&crew->sizes, number) &&
@@ -158,7 +157,7 @@ static void call_done(void *context, const struct client_result *result)
     op->version = result->version;
     if (op->kind == HISTORY_GET && result->outcome == TORC_DONE)
         op->value = result->status == TORC_STATUS_OK
-                        ? value_number(crew, result->value, result->value_bytes)
+                        ? crew_value_number(crew, result->value, result->value_bytes)
                         : HISTORY_NOTHING;
     op->met_busy = client->core->counters.busy != call->busy_before;
     note_crowded(client, op);
@@ -438,6 +437,14 @@ void crew_stop(struct crew *crew)
 {
     crew->stopped = true;
     guests_stop(crew->guests);
+}
+
+void crew_resume(struct crew *crew)
+{
+    crew->stopped = crew->finals = false;
+    for (unsigned i = 0; i < crew->plan->clients; i++)
+        crew->client[i].next_ns = world_now_ns(crew->world) + draw_interval_ns(crew);
+    crew_wake(crew);
 }
 
 unsigned crew_pending(const struct crew *crew)

@@ -34,6 +34,10 @@ void crew_wake(struct crew *crew);
 
 /* No new calls, except those of workloads. */
 void crew_stop(struct crew *crew);
+void crew_resume(struct crew *crew);
+
+/* The number of a value that came back; HISTORY_NOTHING, noted as damage, if it is none. */
+uint64_t crew_value_number(struct crew *crew, const uint8_t *value, uint32_t bytes);
 
 /* Calls under way. */
 unsigned crew_pending(const struct crew *crew);

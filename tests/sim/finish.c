@@ -300,7 +300,8 @@ static bool run_lacks_partition(const struct run *run)
     return false;
 }
 
-void run_finish(struct run *run)
+/* Heals all faults, and lets the workloads make their last checks. False: the run ends here. */
+static bool run_end_workloads(struct run *run)
 {
     crew_stop(run->crew);
     scans_stop(run->scans);
@@ -315,13 +316,25 @@ void run_finish(struct run *run)
         run_fail(run, "liveness", "a call has no outcome although its deadline passed");
     if (EXCUSED(reset_without_memory, run_lacks_partition(run))) {
         run_check_past(run);
-        return;
+        return false;
     }
     tables_finish(run->tables);
     if (run->result.passed)
         transactions_finish(run->transactions);
     watching_finish(run->watching);
     run_look(run);
+    return true;
+}
+
+void run_finish(struct run *run)
+{
+    if (!run_end_workloads(run))
+        return;
+    if (backups_restore(run->backups)) {
+        run_new_weather(run, run->plan.length_ns / 2);
+        if (!run->result.passed || !run_end_workloads(run))
+            return;
+    }
     if (run->result.passed && sim_digests_damage(&run->digests, run->world, &run->plan))
         run_settle(run);
     if (run->plan.ends != 0)

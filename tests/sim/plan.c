@@ -365,6 +365,11 @@ static void draw_workloads(struct plan *plan, const struct plan_options *options
     plan->transactions = options->transactions || transactions;
     plan->watches = options->watches || watches;
     plan->tables = options->tables || tables;
+    plan->restores = options->restores;
+    if (plan->restores) { /* these checks know only the crew's writes */
+        plan->ends = 0;
+        plan->scans = plan->watches = false;
+    }
 }
 
 struct plan plan_draw(uint64_t seed, const struct plan_options *options)

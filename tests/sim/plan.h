@@ -43,6 +43,7 @@ struct plan {
     bool tables;       /* the clients also use a table */
     bool transactions; /* clients run them, too */
     bool watches;      /* they also publish, watch, push and pop */
+    bool restores;     /* an operator restores a backup, and the run goes on */
     bool long_pieces;  /* its frozen scans ask for several reads at once */
     unsigned ends;     /* of 100 puts: the key ends within ends_ms */
     uint32_t ends_ms;
@@ -90,6 +91,7 @@ struct plan_options {
     bool tables;       /* the clients also use a table */
     bool transactions; /* clients run them, too */
     bool watches;      /* they also publish, watch, push and pop */
+    bool restores;     /* an operator restores a backup, and the run goes on */
     bool upgrades;     /* nodes run two releases, whatever the seed draws */
     bool settings;     /* settings change, whatever the seed draws */
     bool crowds;       /* more clients than windows, whatever the seed draws */

@@ -172,13 +172,22 @@ static void run_weather(struct run *run, uint64_t ns)
     uint64_t end_ns = world_now_ns(run->world) + ns;
     while (run->result.passed && world_now_ns(run->world) < end_ns) {
         uint64_t next = weather_next_ns(run->weather);
+        next = backups_next_ns(run->backups) < next ? backups_next_ns(run->backups) : next;
         uint64_t until = next < end_ns ? next : end_ns;
         if (until > world_now_ns(run->world))
             world_run_until(run->world, run_over, run, until - world_now_ns(run->world));
         run->is_aimed = false;
         run_look(run);
         weather_turn(run->weather);
+        backups_turn(run->backups);
     }
+}
+
+void run_new_weather(struct run *run, uint64_t ns)
+{
+    weather_destroy(run->weather);
+    run->weather = weather_create(run->world, &run->plan, run->crew, run_story, run);
+    run_weather(run, ns);
 }
 
 /* The disaster comes at any moment, and the weather goes on after it. */
@@ -191,9 +200,7 @@ static void run_with_disaster(struct run *run)
         disaster_strike(run);
     if (!run->result.passed)
         return;
-    weather_destroy(run->weather);
-    run->weather = weather_create(run->world, &run->plan, run->crew, run_story, run);
-    run_weather(run, run->plan.length_ns - before_ns);
+    run_new_weather(run, run->plan.length_ns - before_ns);
 }
 
 static void run_tell_verdict(
@@ -242,6 +249,7 @@ static struct history run_lives(const struct run *run)
 
 static void run_check_history(struct run *run)
 {
+    backups_rename_values(run->backups);
     disaster_judge(run);
     struct history lives = run_lives(run);
     char why[200];
@@ -376,6 +384,7 @@ struct run_result run_seed(uint64_t seed, const struct run_options *options)
     if (run.plan.watches)
         run.watching = watching_create(run.world, &run.plan, run.crew, run.fate);
     run.weather = weather_create(run.world, &run.plan, run.crew, run_story, &run);
+    run.backups = backups_create(&run);
     if (run.plan.recovers)
         run_with_disaster(&run);
     else
@@ -389,6 +398,7 @@ struct run_result run_seed(uint64_t seed, const struct run_options *options)
         run_check_history(&run);
     run_count(&run);
     weather_destroy(run.weather);
+    backups_destroy(run.backups);
     disaster_end(&run.disaster);
     tables_destroy(run.tables);
     watching_destroy(run.watching);

@@ -6,6 +6,7 @@
 #define SIM_RUN_INTERNAL_H
 
 #include "tests/sim/admin.h"
+#include "tests/sim/backups.h"
 #include "tests/sim/days.h"
 #include "tests/sim/digests.h"
 #include "tests/sim/disaster.h"
@@ -45,6 +46,7 @@ struct run {
     struct planner *planner;   /* NULL, both: nobody plans */
     struct transfer_rules *transfers;
     struct transactions *transactions; /* NULL: nobody runs any */
+    struct backups *backups;
     struct stranger stranger;
     struct disaster disaster;
     struct sim_digests digests;
@@ -67,6 +69,9 @@ void run_story(void *context, const char *what);
 
 /* Fails the run if any actor or check has found something. */
 void run_look(struct run *run);
+
+/* After all has healed: lets the world go on for so long with new faults. */
+void run_new_weather(struct run *run, uint64_t ns);
 
 /* Heals all faults, and checks that everything finishes: liveness is an invariant, too. */
 void run_finish(struct run *run);

@@ -236,6 +236,46 @@ void tables_destroy(struct tables *tables)
     free(tables);
 }
 
+/* ---- backups ---- */
+
+struct tables_mark tables_mark(struct tables *tables)
+{
+    if (tables == NULL || !table_load_is_filled(tables->load))
+        return (struct tables_mark){0};
+    return (struct tables_mark){.begun_ns = world_now_ns(tables->world),
+        .number = tables->number,
+        .repaired = tables->load->repaired};
+}
+
+bool tables_end_mark(struct tables *tables, struct tables_mark *mark)
+{
+    if (tables == NULL)
+        return true;
+    losses_tell(tables);
+    mark->needs_repair = tables->load->damages != mark->repaired;
+    mark->lost = tables->load->lost;
+    return mark->number == tables->number && !tables->load->is_gone;
+}
+
+void tables_restored(struct tables *tables, const struct tables_mark *mark)
+{
+    if (tables == NULL)
+        return;
+    struct table_load *load = tables->load;
+    if (EXCUSED(table_gone, mark->number != tables->number || load->is_gone))
+        return;
+    table_load_rewind(load, mark->begun_ns);
+    if (mark->needs_repair) {
+        load->damages++;
+    } else { /* the backup has undone later losses */
+        tables->begun_ns = world_now_ns(tables->world);
+        load->lost = mark->lost;
+        load->repaired = load->damages;
+    }
+    tables->pause_ns = 16 * MS;
+    tables->is_stopped = tables->is_healed = tables->has_ended = false;
+}
+
 /* ---- the end ---- */
 
 void tables_stop(struct tables *tables)

@@ -26,6 +26,19 @@ void tables_stop(struct tables *tables);
 /* After everything has healed: runs the world until the last checks are done. */
 void tables_finish(struct tables *tables);
 
+/* The table during a backup. */
+struct tables_mark {
+    uint64_t begun_ns;
+    unsigned number; /* 0: the table was not filled yet */
+    uint32_t repaired, lost;
+    bool needs_repair;
+};
+struct tables_mark tables_mark(struct tables *tables);
+/* Call at the end of the backup. False: the workload could not continue from it. */
+bool tables_end_mark(struct tables *tables, struct tables_mark *mark);
+/* After tables_finish and a restore: the same handles go on. */
+void tables_restored(struct tables *tables, const struct tables_mark *mark);
+
 /* A rule that did not hold, as a sentence; NULL: all did. */
 const char *tables_broken(const struct tables *tables);
 /* Calls that ended well, if the last checks were done; else 0. */

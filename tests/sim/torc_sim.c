@@ -56,6 +56,7 @@ static void usage(FILE *out)
         "  --skew        keys gather in a few partitions, which borrow memory\n"
         "  --settings    an operator changes replicas, durability and on_loss\n"
         "  --recover     most voters are lost at some moment, and an operator recovers the rest\n"
+        "  --restores    an operator restores a backup, and the same clients go on\n"
         "  --tables      the clients also use a table, and build its indexes\n"
         "  --watches     the clients also publish, watch, push and pop\n"
         "  --divides     an operator divides partitions\n"
@@ -197,6 +198,8 @@ static void print_failure(uint64_t seed, const struct options *options, const st
         printf(" --settings");
     if (options->run.plan.tables)
         printf(" --tables");
+    if (options->run.plan.restores)
+        printf(" --restores");
     if (options->run.plan.watches)
         printf(" --watches");
     if (options->run.plan.divides)
@@ -248,7 +251,7 @@ static int run_all(const struct options *options)
 {
     uint64_t failures = 0, calls = 0, virtual_ns = 0, hash = 0, pieces = 0, moments = 0;
     uint64_t compared = 0, repaired = 0, upgraded = 0;
-    uint64_t recovered = 0, tables = 0, table_calls = 0;
+    uint64_t restored = 0, recovered = 0, tables = 0, table_calls = 0;
     struct watching_counts watched = {0};
     uint64_t plans = 0, stalls = 0, trains = 0, divisions = 0;
     struct transactions_counts judged = {0};
@@ -275,6 +278,7 @@ static int run_all(const struct options *options)
         plans += r.plans;
         stalls += r.stalls;
         trains += r.trains;
+        restored += r.is_restored;
         divisions += r.divisions;
         judged.lists += r.transactions.lists;
         judged.audits += r.transactions.audits;
@@ -297,6 +301,8 @@ static int run_all(const struct options *options)
         printf("%" PRIu64 " lists, %" PRIu64 " sums, %" PRIu64 " branches, %" PRIu64
                " whole backups\n",
             judged.lists, judged.audits, judged.branches, judged.backups);
+    if (options->run.plan.restores)
+        printf("%" PRIu64 " runs went on after a restore\n", restored);
     if (options->run.plan.digests)
         printf("%" PRIu64 " comparisons of chains, %" PRIu64 " damaged replicas repaired\n",
             compared, repaired);
@@ -343,6 +349,7 @@ enum {
     OPTION_SKEW,
     OPTION_SETTINGS,
     OPTION_TABLES,
+    OPTION_RESTORES,
     OPTION_WATCHES,
     OPTION_DIVIDES,
     OPTION_UPGRADES,
@@ -404,6 +411,9 @@ static int take_plan_flag(struct plan_options *plan, int option)
         return 0;
     case OPTION_SETTINGS:
         plan->settings = true;
+        return 0;
+    case OPTION_RESTORES:
+        plan->restores = true;
         return 0;
     case OPTION_TABLES:
         plan->tables = true;
@@ -504,7 +514,8 @@ int main(int argc, char **argv)
         {"trains", 0, NULL, OPTION_TRAINS}, {"topology", 0, NULL, OPTION_TOPOLOGY},
         {"recover", 0, NULL, OPTION_RECOVER}, {"addresses", 0, NULL, OPTION_ADDRESSES},
         {"help", 0, NULL, OPTION_HELP}, {"tables", 0, NULL, OPTION_TABLES},
-        {"watches", 0, NULL, OPTION_WATCHES}, {NULL, 0, NULL, 0}};
+        {"watches", 0, NULL, OPTION_WATCHES}, {"restores", 0, NULL, OPTION_RESTORES},
+        {NULL, 0, NULL, 0}};
     struct options options = {.seed = 1, .seeds = 1, .minutes = 1};
     int option;
     keep_memory();

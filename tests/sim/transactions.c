@@ -286,10 +286,8 @@ static void begin_any(struct tx_job *job)
         tx_appends_begin(job);
     else if (drawn < 83)
         tx_bank_begin(job);
-    else if (drawn < 97 || job->client % 2 != 0) /* a backup needs the admin right */
-        tx_bank_audit(job);
     else
-        tx_bank_back_up(job);
+        tx_bank_audit(job);
 }
 
 /* The first client keeps its last job for decisions, for which the others may wait. */
@@ -379,6 +377,11 @@ void transactions_destroy(struct transactions *all)
     free(all->key);
     free(all->call);
     free(all);
+}
+
+unsigned transactions_period(struct transactions *all)
+{
+    return all != NULL ? tx_sums_period(all, era_of(all)) : 0;
 }
 
 void transactions_stop(struct transactions *all)

@@ -32,6 +32,17 @@ void transactions_check(struct transactions *all, const struct disaster *disaste
 /* Returns the rule that did not hold, or NULL. */
 const char *transactions_broken(const struct transactions *all);
 
+struct backup_reader;
+struct torc_client;
+/* Call when a backup begins, and give the result to transactions_judge_backup if it is whole. */
+unsigned transactions_period(struct transactions *all);
+void transactions_judge_backup(
+    struct transactions *all, struct backup_reader *backup, unsigned period);
+/* Call before a restore, which would leave the keys that its backup lacks. */
+void transactions_delete_keys(struct transactions *all, struct torc_client *client);
+/* Lets the workload go on, with a history that begins with the backup's contents. */
+void transactions_restored(struct transactions *all, struct backup_reader *backup);
+
 /* What was done and judged. */
 struct transactions_counts {
     uint64_t lists, audits, branches, backups;

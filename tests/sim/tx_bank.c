@@ -7,18 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/client/lists.h"
-#include "engine/kv/kv.h"
-#include "engine/ring/range.h"
 #include "tests/harness/excuses.h"
 #include "tests/sim/tx_jobs.h"
 
 #define STAMP TX_ACCOUNTS
 #define COPY  (TX_ACCOUNTS + 1)
-
-#define BACKUP_PARTITIONS_MAX 24u
-#define BACKUP_PAUSE_MS       20u
-#define BACKUP_TRIES          200u /* of looks at a partition that has a commit record */
 
 static int64_t amount_of(struct torc_bytes value)
 {
@@ -106,104 +99,4 @@ void tx_bank_audit(struct tx_job *job)
 {
     name_keys(job, 0);
     read_keys(job, TX_ACCOUNTS + 2 * prng_below(&job->all->prng, 2), audited);
-}
-
-/* ---- backups, as by T18. Each phase goes through the partitions of the first class ---- */
-
-static void ask(struct tx_job *job);
-
-static void add_records(struct tx_backup *backup, const struct client_result *result)
-{
-    const uint8_t *at = result->value + sizeof(struct torc_scan_frozen_head);
-    for (struct kv_record record; at < result->value + result->value_bytes; at += record.bytes) {
-        memcpy(&record, at, sizeof record);
-        at += sizeof record + (record.key_bytes & (KV_EXPIRES - 1u));
-        backup->sum += amount_of((struct torc_bytes){at, record.bytes});
-    }
-}
-
-/* True if the phase has read all of the partition. */
-static bool take_answer(struct tx_backup *backup, const struct client_result *result)
-{
-    struct torc_scan_frozen_head head;
-    struct wire_verdict verdict;
-    if (backup->phase == TX_BACKUP_SCAN) {
-        memcpy(&head, result->value, sizeof head);
-        add_records(backup, result);
-        backup->question.snapshot = head.ended ? 0 : result->version;
-        backup->question.from = head.ended ? (struct torc_cursor){0} : head.next;
-        return head.ended != 0;
-    }
-    memcpy(&verdict, result->value, sizeof verdict);
-    if (backup->phase == TX_BACKUP_BEFORE && verdict.committed != 0) {
-        backup->tries++;
-        return false;
-    }
-    if (backup->phase != TX_BACKUP_PAUSE) {
-        backup->decided += backup->phase == TX_BACKUP_BEFORE ? verdict.decided : -verdict.decided;
-        backup->ranges += backup->phase == TX_BACKUP_BEFORE ? 1u : -1u;
-    }
-    return true;
-}
-
-static void answered(void *context, const struct client_result *result)
-{
-    struct tx_job *job = context;
-    struct tx_backup *backup = &job->backup;
-    if (!tx_ended(job, result->outcome, result->status))
-        return;
-    if (take_answer(backup, result))
-        backup->range =
-            ring_range_next(ring_roots(client_core_ring(job->acts->core)->class), backup->range);
-    if (backup->range == RING_NO_RANGE && backup->phase != TX_BACKUP_AFTER) {
-        backup->phase++;
-        backup->range = 0;
-    }
-    if (backup->range != RING_NO_RANGE) {
-        ask(job);
-    } else if (backup->decided == 0 && backup->ranges == 0) {
-        job->all->counts.backups++;
-        if (!tx_sums_allow(job, backup->sum))
-            tx_break(job->all, "a whole backup has accounts whose sum is %" PRId64, backup->sum);
-    }
-}
-
-static void ask(struct tx_job *job)
-{
-    struct tx_backup *backup = &job->backup;
-    struct client_core *core = job->acts->core;
-    const bool pauses = backup->phase == TX_BACKUP_PAUSE;
-    if (backup->tries >= BACKUP_TRIES)
-        return;
-    if (backup->question.snapshot == 0)
-        backup->range = ring_range_narrowed(client_core_ring(core)->class, backup->range);
-    backup->ask.pause_ms = pauses ? BACKUP_PAUSE_MS : 0;
-    struct client_call call = {.operation = WIRE_OP_VERDICT,
-        .key = &backup->ask,
-        .key_bytes = sizeof backup->ask,
-        .to = pauses ? CLIENT_TO_HEAD : CLIENT_TO_ANY,
-        .deadline_ns = tx_deadline(job),
-        .done = answered,
-        .context = job};
-    if (backup->phase == TX_BACKUP_SCAN) {
-        call.operation = WIRE_OP_SCAN;
-        call.key = &backup->question;
-        call.key_bytes = sizeof backup->question;
-        call.value = backup->prefix;
-        call.value_bytes = (uint32_t)strlen(backup->prefix);
-        call.level = WIRE_READ_TAIL;
-    }
-    job->is_busy = client_core_submit_range(core, &call, backup->range) == 0;
-}
-
-void tx_bank_back_up(struct tx_job *job)
-{
-    const struct ring *ring = client_core_ring(job->acts->core);
-    const struct tx_key first = tx_name(job, 'a', 0);
-    if (ring == NULL || ring->class->partitions > BACKUP_PARTITIONS_MAX || job->all->buckets != 0)
-        return;
-    job->backup.phase = prng_below(&job->all->prng, 2) == 0 ? TX_BACKUP_PAUSE : TX_BACKUP_BEFORE;
-    job->backup.question.wanted = TORC_SCAN_RECORDS;
-    memcpy(job->backup.prefix, first.name, strlen(first.name) - 1);
-    ask(job);
 }

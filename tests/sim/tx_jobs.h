@@ -34,17 +34,6 @@ struct tx_use {
     uint32_t number[TX_NUMBERS + 1];
 };
 
-struct tx_backup {
-    enum { TX_BACKUP_PAUSE, TX_BACKUP_BEFORE, TX_BACKUP_SCAN, TX_BACKUP_AFTER } phase;
-    uint32_t range, ranges;
-    uint64_t decided;
-    int64_t sum;
-    unsigned tries;
-    struct wire_verdict_ask ask;
-    struct torc_scan_frozen question;
-    char prefix[16];
-};
-
 /* What the history lacks of a transaction. */
 struct tx_call {
     uint64_t until_ns;              /* its client sent no HOLD or COMMIT later */
@@ -81,7 +70,6 @@ struct tx_job {
     unsigned uses;
     struct tx_use use[TX_JOB_KEYS];
     struct tx_key account[TX_ACCOUNTS + 2]; /* then the stamp, and its copy that expires */
-    struct tx_backup backup;
 };
 
 struct tx_branch {
@@ -176,6 +164,5 @@ void tx_appends_begin(struct tx_job *job);
 void tx_appends_read(struct tx_job *job, uint32_t key);
 void tx_bank_begin(struct tx_job *job);
 void tx_bank_audit(struct tx_job *job);
-void tx_bank_back_up(struct tx_job *job);
 
 #endif
