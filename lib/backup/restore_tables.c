@@ -49,7 +49,14 @@ static struct part part_of(struct torc_bytes key)
 {
     struct part part = {ROLE_NONE};
     char rest[24] = "";
-    const char *slash = memchr(key.data, '/', key.bytes);
+    const char *slash = NULL, *end = (const char *)key.data + key.bytes;
+    /* A name may have slashes. It ends before the first part c, g, s or u, or else before the last.
+     */
+    for (const char *at = key.data; (at = memchr(at, '/', (size_t)(end - at))) != NULL; at++) {
+        slash = at;
+        if (end - at > 2 && at[2] == '/' && strchr("cgsu", at[1]) != NULL)
+            break;
+    }
     const size_t name_bytes = slash != NULL ? (size_t)(slash - (const char *)key.data) : 0;
     if (name_bytes == 0 || name_bytes >= sizeof part.name ||
         memchr(key.data, 0, name_bytes) != NULL)

@@ -49,7 +49,7 @@ static int begin(void **state)
         (struct backup_job){.options = {.timeout_ns = TIMEOUT_NS, .prefix = "", .notice = notice}};
     warning[0] = 0;
     assert_int_equal(torc_client_ring(client, TIMEOUT_NS, &(struct torc_ring_info){0}), 0);
-    return torc_table_open(client, 0, "users", &users);
+    return torc_table_open(client, 0, "shop/users", &users);
 }
 
 static int end(void **state)
@@ -256,7 +256,7 @@ static uint64_t count_keys(void)
 static void reopen_users(void)
 {
     torc_table_close(users);
-    assert_int_equal(torc_table_open(client, 0, "users", &users), 0);
+    assert_int_equal(torc_table_open(client, 0, "shop/users", &users), 0);
 }
 
 static void a_table_returns_to_its_backup_but_its_ids_do_not(void **state)
@@ -282,7 +282,7 @@ static void a_successor_leaves_nothing_and_other_keys_stay(void **state)
     (void)state;
     create_users(20);
     back_up();
-    assert_int_equal(torc_put(client, "users/u/alice", 13, "", 0, TIMEOUT_NS, NULL), 0);
+    assert_int_equal(torc_put(client, "shop/users/u/alice", 18, "", 0, TIMEOUT_NS, NULL), 0);
     const uint64_t keys = count_keys();
     RUN(TORC_TABLE_REMOVE);
     create_users(30);
@@ -303,11 +303,11 @@ static void assert_refused(const char *why)
 static void other_data_does_not_replace_a_description(void **state)
 {
     (void)state;
-    assert_int_equal(torc_put(client, "users/", 6, "x", 1, TIMEOUT_NS, NULL), 0);
+    assert_int_equal(torc_put(client, "shop/users/", 11, "x", 1, TIMEOUT_NS, NULL), 0);
     back_up();
-    assert_int_equal(torc_delete(client, "users/", 6, TIMEOUT_NS, NULL), 0);
+    assert_int_equal(torc_delete(client, "shop/users/", 11, TIMEOUT_NS, NULL), 0);
     create_users(5);
-    assert_refused("would destroy table users");
+    assert_refused("would destroy table shop/users");
 }
 
 static void a_table_goes_into_no_cache(void **state)
@@ -323,7 +323,7 @@ static void shards_alone_give_no_wrong_answer(void **state)
 {
     (void)state;
     create_users(20);
-    job.options.prefix = "users/s/";
+    job.options.prefix = "shop/users/s/";
     back_up();
     insert(0, 20);
     RUN(TORC_TABLE_DELETE, .query = "{\"mail\":3}");
