@@ -285,6 +285,8 @@ static bool read_round(struct cluster *cluster, uint64_t *bytes)
 static bool repeat_round(struct cluster *cluster, uint64_t *bytes)
 {
     const uint64_t until_ns = client_now_ns() + (cluster->renew_ns != 0 ? QUIET_NS : 0);
+    if (!backup_progress(cluster->job, 1, 1, cluster->spooled_keys))
+        return false;
     bool fine;
     while ((fine = read_counts(cluster, &cluster->before)) && cluster->before.committed != 0 &&
            client_now_ns() < until_ns)
