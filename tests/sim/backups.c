@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "engine/wire/tx.h"
 #include "tests/harness/excuses.h"
 #include "tests/harness/program.h"
 #include "tests/sim/buckets.h"
@@ -27,7 +28,11 @@ struct backups {
     struct program_config program;
     struct backup_job job;
     struct prng prng;
-    uint64_t next_ns, restored_ns;
+    uint64_t next_ns, stop_ns, restored_ns;
+    struct span {
+        uint64_t from_ns, until_ns;
+    } * span; /* of each backup that may have paused transactions */
+    unsigned spans;
     struct saved last, chosen;
     bool asks_for_repair; /* the restore has */
 };
@@ -37,6 +42,14 @@ static void notice(void *context, enum torc_notice kind, const char *text)
     struct backups *backups = context;
     backups->asks_for_repair |= kind == TORC_NOTICE_WARNING && strstr(text, "table repair") != NULL;
     run_story(backups->run, text);
+}
+
+/* A backup that finds no quiet moment would make a short run many times longer. */
+static bool has_time(void *context, uint64_t done, uint64_t all, uint64_t keys)
+{
+    const struct backups *backups = context;
+    (void)done, (void)all, (void)keys;
+    return world_now_ns(backups->run->world) < backups->stop_ns;
 }
 
 static uint64_t turn_weather(void *context)
@@ -64,7 +77,11 @@ struct backups *backups_create(struct run *run)
     TORC_ASSERT(backups != NULL);
     *backups = (struct backups){.run = run,
         .program = {run->world, &plan->world, number, turn_weather, run},
-        .job.options = {.prefix = "", .overwrite = true, .notice = notice, .context = backups},
+        .job.options = {.prefix = "",
+            .overwrite = true,
+            .notice = notice,
+            .progress = has_time,
+            .context = backups},
         .prng = {plan->seed ^ 0xbac0ull}};
     draw_next(backups);
     return backups;
@@ -80,14 +97,26 @@ static void forget(struct saved *saved)
 
 void backups_destroy(struct backups *backups)
 {
-    if (backups != NULL)
-        forget(&backups->chosen);
+    if (backups == NULL)
+        return;
+    forget(&backups->chosen);
+    free(backups->span);
     free(backups);
 }
 
 uint64_t backups_next_ns(const struct backups *backups)
 {
     return backups != NULL ? backups->next_ns : UINT64_MAX;
+}
+
+bool backups_may_pause(const struct backups *backups, uint64_t from_ns, uint64_t until_ns)
+{
+    /* A head that misses the end of a pause ends it by itself. */
+    for (unsigned i = 0; backups != NULL && i < backups->spans; i++)
+        if (backups->span[i].from_ns <= until_ns &&
+            from_ns <= backups->span[i].until_ns + WIRE_PAUSE_MS_MAX * MS)
+            return true;
+    return false;
 }
 
 /* ---- backups ---- */
@@ -146,10 +175,16 @@ void backups_turn(struct backups *backups)
         .key = calloc(run->plan.keys, sizeof *last->key), .table = tables_mark(run->tables)};
     backups->job.options.timeout_ns = TIMEOUT_NS + 10 * run->plan.world.far_ns;
     backups->job.options.no_pause = prng_below(&backups->prng, 4) == 0;
+    backups->stop_ns = start_ns + run->plan.length_ns;
     run_story(run, "operator: a backup begins");
     struct torc_client *client = program_open(&backups->program);
     const bool is_written = program_back_up(client, &backups->job, &last->file);
     torc_client_close(client);
+    backups->stop_ns = UINT64_MAX;
+    if (!backups->job.options.no_pause) {
+        backups->span = realloc(backups->span, (backups->spans + 1) * sizeof *backups->span);
+        backups->span[backups->spans++] = (struct span){start_ns, world_now_ns(run->world)};
+    }
     if (is_written ? !backup_open(&reader, &backups->job, last->file.path)
                    : backups->job.error == -TORC_EIO)
         run_fail(run, "backup", backups->job.message);
@@ -214,16 +249,17 @@ bool backups_restore(struct backups *backups)
     const struct world_config *config = &run->plan.world;
     struct backup_reader reader;
     transactions_check(run->transactions, &run->disaster, NULL);
-    if (config->sessions != 0) /* crashed clients may have all sessions */
-        world_run(run->world, RING_SESSION_KEPT_MS * MS);
     run_story(run, "operator: a restore begins");
     backups->restored_ns = world_now_ns(run->world);
     backups->job.options.timeout_ns = PATIENCE_NS;
     struct torc_client *client = program_open(&backups->program);
-    transactions_delete_keys(run->transactions, client);
-    const bool is_restored = program_restore(client, &backups->job, &backups->chosen.file);
+    const bool is_cleared = transactions_delete_keys(run->transactions, client);
+    const bool is_restored =
+        is_cleared && program_restore(client, &backups->job, &backups->chosen.file);
+    const char *why = backups->job.message;
     if (!is_restored &&
-        !EXCUSED(restore_without_memory, strstr(backups->job.message, "is full") != NULL))
+        !EXCUSED(sessions_refused, !is_cleared || strstr(why, "no free session") != NULL) &&
+        !EXCUSED(restore_without_memory, strstr(why, "is full") != NULL))
         run_fail(run, "restore", backups->job.message);
     note_puts(backups, client, is_restored);
     torc_client_close(client);

@@ -38,8 +38,9 @@ struct torc_client;
 unsigned transactions_period(struct transactions *all);
 void transactions_judge_backup(
     struct transactions *all, struct backup_reader *backup, unsigned period);
-/* Call before a restore, which would leave the keys that its backup lacks. */
-void transactions_delete_keys(struct transactions *all, struct torc_client *client);
+/* Call before a restore, which would leave the keys that its backup lacks. False: a partition has
+ * no free session. */
+bool transactions_delete_keys(struct transactions *all, struct torc_client *client);
 /* Lets the workload go on, with a history that begins with the backup's contents. */
 void transactions_restored(struct transactions *all, struct backup_reader *backup);
 

@@ -48,28 +48,31 @@ void transactions_judge_backup(
         tx_break(all, "a whole backup has accounts whose sum is %" PRId64, reading.sum);
 }
 
-static void delete_key(struct transactions *all, struct torc_client *client, struct tx_key key)
+static bool delete_key(struct transactions *all, struct torc_client *client, struct tx_key key)
 {
     struct torc_result result = {0};
     (void)torc_client_use(client, key.bucket);
     (void)torc_delete(client, key.name, strlen(key.name), TIMEOUT_NS, &result);
-    if (result.outcome != TORC_DONE && result.status != TORC_STATUS_NO_BUCKET)
+    if (result.outcome != TORC_DONE && result.status != TORC_STATUS_NO_BUCKET &&
+        result.status != TORC_STATUS_SESSIONS_FULL)
         tx_break(all, "a delete ended as %s although everything healed",
             torc_status_name(result.status));
+    return result.status != TORC_STATUS_SESSIONS_FULL;
 }
 
-void transactions_delete_keys(struct transactions *all, struct torc_client *client)
+bool transactions_delete_keys(struct transactions *all, struct torc_client *client)
 {
     if (all == NULL)
-        return;
+        return true;
     const struct tx_job job = {.all = all, .era = all->bank.era};
     struct tx_key copy = tx_name(&job, 's', 1);
     copy.bucket = all->buckets;
-    delete_key(all, client, copy);
+    bool fine = delete_key(all, client, copy);
     for (unsigned i = 0; i < TX_ACCOUNTS; i++)
-        delete_key(all, client, tx_name(&job, 'a', i));
+        fine = fine && delete_key(all, client, tx_name(&job, 'a', i));
     for (uint32_t i = 0; i < all->keys; i++)
-        delete_key(all, client, all->key[i]);
+        fine = fine && delete_key(all, client, all->key[i]);
+    return fine;
 }
 
 static bool append_numbers(void *context, const struct torc_element *element)
