@@ -327,7 +327,7 @@ static int run_all(const struct options *options)
            "core), hash %016" PRIx64 "\n",
         options->seeds, options->seed, failures, calls, (double)virtual_ns / 1e9, s,
         (double)virtual_ns / 1e9 / s, (double)virtual_ns / 1e9 / cpu_s, hash);
-    return failures > 0 ? 1 : 0;
+    return failures > 0 || (options->run.plan.restores && options->seeds > 1 && restored == 0);
 }
 
 enum {
