@@ -5,6 +5,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/touch.h"
 #include "engine/client/core.h"
+#include "engine/client/ping.h"
 
 /* The member of an id, through a small cache: answers come from the same few nodes. */
 static uint16_t member_of(struct client_core *core, uint32_t id)
@@ -69,7 +70,7 @@ static __attribute__((noinline, flatten)) void replies(
     for (const struct wire_frame *frame; (frame = wire_next(view, &cursor)) != NULL;) {
         const uint32_t partition = ring_place(core->ring, frame->class, frame->partition);
         if (partition == RING_NO_PLACE)
-            core->counters.drop_bad_reply++;
+            core->counters.drop_bad_reply += !client_ping_reply(core, frame);
         else if (frame->type == WIRE_FRAME_REPLY)
             client_reply(core, partition, (const struct wire_reply *)frame);
         else

@@ -9,6 +9,7 @@
 #include <torc/transfers.h>
 
 #include "engine/base/address_book.h"
+#include "engine/client/ping.h"
 #include "engine/ring/range.h"
 #include "lib/client/client_host.h"
 
@@ -232,6 +233,26 @@ int torc_client_transfers(
     struct torc_client *client, uint32_t node, uint64_t timeout_ns, char *text, size_t bytes)
 {
     return info_text(client, WIRE_INFO_TRANSFERS, node, timeout_ns, text, bytes);
+}
+
+uint16_t client_silent_port(struct torc_client *client, uint32_t node, uint64_t timeout_ns)
+{
+    uint8_t answered[TORC_WORKERS_MAX];
+    struct stats_wait wait = {0};
+    const struct ring *ring = client_ring_table(client);
+    const uint16_t index = ring != NULL ? ring_member_by_id(ring, node) : RING_NO_MEMBER;
+    if (index == RING_NO_MEMBER)
+        return 0;
+    const struct ring_member member = ring->member[index]; /* a poll may replace the ring */
+    if (!ring_member_serves(member.state) ||
+        client_core_ping(
+            client->core, index, answered, client_deadline(timeout_ns), stats_ended, &wait) != 0)
+        return 0;
+    client_poll_until(client, &wait.ended, UINT64_MAX);
+    for (uint16_t i = 0; i < member.workers; i++)
+        if (!answered[i])
+            return (uint16_t)(member.address.port + i);
+    return 0;
 }
 
 /* ---- changes ---- */

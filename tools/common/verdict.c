@@ -134,6 +134,13 @@ void verdict_add_node(json_t *status, uint32_t node, const json_t *own)
         add_at(status, CONDITION(node_unreachable), node, CONDITION(node_unreachable)->message);
 }
 
+void verdict_add_port(json_t *status, uint32_t node, uint16_t port)
+{
+    char message[48];
+    snprintf(message, sizeof message, "UDP port %u does not answer", port);
+    add_at(status, CONDITION(node_unreachable), node, message);
+}
+
 /* ---- what follows from figures ---- */
 
 /* Returns a figure of all members from the object `all`, if they were asked; else the node's `own`.

@@ -18,6 +18,9 @@
 /* Adds what a node says of itself in its own status. NULL: it was asked, and did not answer. */
 void verdict_add_node(json_t *status, uint32_t node, const json_t *own);
 
+/* Adds that a node answers, but its worker at that port does not. */
+void verdict_add_port(json_t *status, uint32_t node, uint16_t port);
+
 /* Adds the conditions of the cluster, and returns the worst severity. Call it once, last. */
 enum severity verdict_finish(json_t *status);
 

@@ -12,6 +12,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/client/core.h"
+#include "engine/client/ping.h"
 #include "engine/ring/image.h"
 
 #define DRAWS              8u
@@ -354,7 +355,10 @@ void client_fetch_step(struct client_core *core)
         return;
     fetch->next = 0;
     fetch->due_ns = core->now_ns + STATS_RETRY;
-    ask(core, fetch, CLIENT_FETCH_WINDOW);
+    if (fetch->kind == CLIENT_PING)
+        client_ping_send(core);
+    else
+        ask(core, fetch, CLIENT_FETCH_WINDOW);
 }
 
 /* ---- answers ---- */
@@ -558,7 +562,7 @@ void client_chunk(
         question_answered(core, number);
     if (is_answer(&core->ring_fetch, chunk->kind, number))
         ring_chunk(core, chunk, header->sender_incarnation);
-    else if (is_answer(&core->info_fetch, chunk->kind, number))
+    else if (chunk->kind != CLIENT_PING && is_answer(&core->info_fetch, chunk->kind, number))
         info_chunk(core, chunk);
     else
         core->counters.drop_unasked++;

@@ -201,6 +201,12 @@ static void ask_members(
         note_round_trip(status->json, node, id);
         if (node != NULL || code == -TORC_ETIMEDOUT)
             verdict_add_node(status->json, id, node);
+        if (node != NULL && status_number(member, "workers") > 1) {
+            const uint16_t port =
+                client_silent_port(client, id, patience(timeout_ns, until_ns, left - (uint32_t)i));
+            if (port != 0)
+                verdict_add_port(status->json, id, port);
+        }
         any |= known;
         complete &= known;
         json_decref(node);
