@@ -55,12 +55,15 @@ static void vnode_take_fragment(struct vnode_set *set, uint32_t vnode,
         .minor = fragment->number};
     const uint32_t fragment_bytes = wire_fragment_bytes(&fragment->frame);
     struct assembly *assembly = assembly_find(&set->requests, &name);
+    const uint16_t account = wire_session_account(&fragment->session);
 
-    if (assembly == NULL &&
-        assembly_may_start(&set->requests, wire_session_account(&fragment->session)))
+    if (assembly == NULL && fragment->offset == 0)
+        assembly_make_room(&set->requests, account);
+    if (assembly == NULL && assembly_may_start(&set->requests, account))
         assembly = assembly_start(&set->requests, &name, fragment->total, set->chains.now_ns);
     if (assembly == NULL) {
         COUNT(set->counters->busy_parts);
+        failing_note_reply(set, caller, TORC_STATUS_BUSY, VNODE_BUSY_DELAY_US);
         vnode_ack_fragments(set, caller, fragment_bytes, 0, 0, 10 * VNODE_BUSY_DELAY_US);
         return;
     }

@@ -73,6 +73,22 @@ static bool assembly_came(const struct assembly *assembly, uint32_t fragment)
     return assembly->came[fragment >> 6] >> (fragment & 63) & 1;
 }
 
+void assembly_make_room(struct assembly_pool *pool, uint16_t account)
+{
+    const bool may_start = assembly_may_start(pool, account);
+    if (may_start && pool->used < pool->count)
+        return;
+    for (uint32_t i = 0; i < pool->count; i++) {
+        struct assembly *assembly = &pool->assembly[i];
+        const uint64_t owner = assembly->name.major[0] >> WIRE_ACCOUNT_SHIFT;
+        if (assembly->used && owner != 0 && !assembly_came(assembly, 0) &&
+            (may_start || owner == account)) {
+            assembly_end(pool, assembly);
+            return;
+        }
+    }
+}
+
 bool assembly_add(struct assembly *assembly, uint32_t total, uint32_t offset, const uint8_t *bytes,
     uint64_t now_ns)
 {

@@ -52,6 +52,12 @@ struct assembly *assembly_find(struct assembly_pool *pool, const struct assembly
 /* For a pool of requests: false if the account uses half of it. True for account 0. */
 bool assembly_may_start(const struct assembly_pool *pool, uint16_t account);
 
+/*
+ * For a pool of requests: if `account` would get no buffer, ends an assembly that an account began
+ * without a first fragment. That one has the key, so it may have been refused, and never come.
+ */
+void assembly_make_room(struct assembly_pool *pool, uint16_t account);
+
 /* Begins an assembly of `total` bytes. NULL: none is free. */
 struct assembly *assembly_start(
     struct assembly_pool *pool, const struct assembly_name *name, uint32_t total, uint64_t now_ns);

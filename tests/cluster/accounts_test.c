@@ -6,15 +6,18 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/client/ping.h"
 #include "engine/cluster/state.h"
 #include "engine/control/control.h"
 #include "engine/kv/kv_scan_changes.h"
 #include "engine/kv/kv_store.h"
 #include "engine/node/internal.h"
 #include "engine/node/protect.h"
+#include "tests/harness/caller.h"
 #include "tests/harness/group.h"
 #include "tests/harness/guests.h"
 #include "tests/harness/load.h"
+#include "tests/harness/parts.h"
 #include "tests/harness/tale.h"
 
 #define MS   UINT64_C(1000000)
@@ -238,6 +241,30 @@ static void a_scan_of_items_has_only_the_buckets_of_its_account(void **state)
     world_destroy(world);
 }
 
+static void ping_ended(void *context, enum torc_status status, uint32_t bytes)
+{
+    (void)bytes;
+    *(enum torc_status *)context = status;
+}
+
+static void a_ping_needs_no_right_to_read(void **state)
+{
+    (void)state;
+    uint8_t answered[TORC_WORKERS_MAX];
+    enum torc_status status = TORC_STATUS_TIMED_OUT;
+    struct world *world = make_world((struct world_config){.workers = 2});
+    struct caller *caller = caller_create(world, 1, add(world, "one", ACCOUNT_WRITE, 0).id);
+    assert_int_equal(
+        client_core_ping(caller->core, 0, answered, UINT64_MAX, ping_ended, &status), 0);
+    caller_wake(caller);
+    world_run(world, 10 * MS);
+    assert_int_equal(status, TORC_STATUS_OK);
+    assert_memory_equal(answered, "\1\1\0", 3);
+    assert_int_equal(refusals(world, ACCOUNT_REFUSED_right), 0);
+    caller_destroy(caller);
+    world_destroy(world);
+}
+
 /* ---- shares ---- */
 
 static uint16_t open_status(struct world *world, uint16_t account, uint64_t nonce)
@@ -290,6 +317,26 @@ static void an_account_gets_half_of_the_buffers_for_large_values(void **state)
         (void)fragment_is_taken(world, greedy, number);
     assert_false(fragment_is_taken(world, greedy, 21));
     assert_true(fragment_is_taken(world, open_session(world, two), 1));
+    world_destroy(world);
+}
+
+/* If its key is forbidden, only the later fragments of a write reach the head. */
+static void refused_large_writes_keep_no_buffer_from_others(void **state)
+{
+    (void)state;
+    char key[16];
+    struct world *world = make_world((struct world_config){.partitions = 1});
+    for (unsigned i = 0; i < 2; i++) {
+        const struct wire_session session =
+            open_session(world, add(world, i == 0 ? "one" : "two", ALL, 0).id);
+        for (uint64_t number = 1; number <= 20; number++)
+            (void)fragment_is_taken(world, session, number);
+    }
+    struct hand hand = tale_hand(world, 0, key);
+    struct parts put = parts_put(&hand, 0, key, 3000, 1);
+    assert_true(parts_persist(&put, 50 * MS));
+    assert_true(parts_are_there(&put, key, 50 * MS));
+    parts_free(&put);
     world_destroy(world);
 }
 
@@ -473,8 +520,10 @@ TEST_GROUP(accounts)
         cmocka_unit_test(only_an_admin_administers_and_no_account_changes_accounts),
         cmocka_unit_test(a_late_copy_of_a_change_changes_nothing),
         cmocka_unit_test(a_full_table_refuses_more_and_survives_in_an_image),
+        cmocka_unit_test(a_ping_needs_no_right_to_read),
         cmocka_unit_test(an_account_gets_half_of_the_sessions),
         cmocka_unit_test(an_account_gets_half_of_the_buffers_for_large_values),
+        cmocka_unit_test(refused_large_writes_keep_no_buffer_from_others),
         cmocka_unit_test(a_frozen_scan_that_stands_still_makes_way),
         cmocka_unit_test(a_guest_does_what_his_account_allows),
     };

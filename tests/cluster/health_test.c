@@ -10,6 +10,7 @@
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"
 #include "tests/harness/health.h"
+#include "tests/harness/parts.h"
 
 #define MS TALE_MS
 #define S  (1000 * MS)
@@ -264,6 +265,27 @@ static void refused_clients_count_although_others_write(void **state)
     caller_destroy(refused);
 }
 
+static void large_writes_that_find_no_buffer_count(void **state)
+{
+    (void)state;
+    char key[16];
+    struct parts put[20];
+    struct world *world = cluster((struct world_config){.partitions = 1});
+    struct hand hand = tale_hand(world, 0, key);
+    for (unsigned i = 0; i < 20; i++)
+        put[i] = parts_put(&hand, 0, key, 3000, 1);
+    for (unsigned i = 0; i < 200; i++) {
+        parts_send(&put[i % 20], 0);
+        world_run(world, 20 * MS);
+        parts_listen(&put[i % 20]);
+    }
+    assert_int_not_equal(put[19].delay_us, 0);
+    for (unsigned i = 0; i < 20; i++)
+        parts_free(&put[i]);
+    assert_true(health_has(world, HEALTH_CLUSTER, CONDITION(calls_failing)));
+    end_healthy(world);
+}
+
 TEST_GROUP(health)
 {
     const struct CMUnitTest tests[] = {
@@ -280,6 +302,7 @@ TEST_GROUP(health)
         cmocka_unit_test(writes_that_are_not_committed_fail_without_a_known_cause),
         cmocka_unit_test(an_overloaded_chain_that_commits_is_healthy),
         cmocka_unit_test(refused_clients_count_although_others_write),
+        cmocka_unit_test(large_writes_that_find_no_buffer_count),
     };
     return GROUP_RUN(tests);
 }
