@@ -47,6 +47,7 @@
     X(plan_outdated)                                                                               \
     X(plan_held_up)                                                                                \
     X(order_during_division)                                                                       \
+    X(condition_needs_operator)                                                                    \
     X(order_without_memory)                                                                        \
     X(transfer_beyond_limit)                                                                       \
     X(transfer_seeks_mtu)                                                                          \

@@ -4,6 +4,7 @@
 #include "drivers/disk/sim.h"
 #include "engine/base/prng.h"
 #include "tests/harness/caller.h"
+#include "tests/harness/excuses.h"
 #include "tests/harness/health.h"
 #include "tests/harness/tale.h"
 
@@ -183,16 +184,30 @@ const char *outage_run(uint64_t seed, FILE *trace)
     return why;
 }
 
+/* Returns a condition that keeps the status from being OK, and that should end by itself. */
+static const struct condition *first_unhealed(struct world *world)
+{
+    json_t *status = health_verdict(world, HEALTH_CLUSTER);
+    const struct condition *found = NULL;
+    for (unsigned id = 0; id < CONDITION_COUNT && found == NULL; id++)
+        if (conditions[id].severity != SEVERITY_NOTICE &&
+            verdict_find(status, &conditions[id]) != NULL &&
+            !EXCUSED(condition_needs_operator, id == CONDITION_partitions_full ||
+                                                   id == CONDITION_lost_writes ||
+                                                   id == CONDITION_replicas_differ))
+            found = &conditions[id];
+    json_decref(status);
+    return found;
+}
+
 const char *outage_leftover(struct world *world)
 {
-    const struct condition *const passing[] = {
-        CONDITION(calls_failing), CONDITION(thread_stalled), CONDITION(no_lease)};
     const uint64_t from_ns = world_now_ns(world);
-    for (size_t i = 0; i < sizeof passing / sizeof passing[0]; i++)
-        while (world_whole(world) && health_has(world, HEALTH_CLUSTER, passing[i])) {
-            if (world_now_ns(world) - from_ns >= RECOVERY_NS)
-                return passing[i]->message;
-            world_run(world, STEP_NS);
-        }
+    const struct condition *condition;
+    while (world_whole(world) && (condition = first_unhealed(world)) != NULL) {
+        if (world_now_ns(world) - from_ns >= RECOVERY_NS)
+            return condition->message;
+        world_run(world, STEP_NS);
+    }
     return NULL;
 }
