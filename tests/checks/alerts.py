@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Runs the shipped alerts through promtool: each outage fires exactly the alerts that it should."""
 import json
+import os
 import shutil
 import subprocess
 import sys
@@ -39,10 +40,12 @@ def case(inputs, alerts):
          "exp_samples": samples}]}
 
 
-if shutil.which("promtool") is None:
-    print("needs promtool")
+cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
+promtool = shutil.which("promtool") or shutil.which(cache / "torc/prometheus/usr/bin/promtool")
+if promtool is None:
+    print("promtool is missing: tools/deps test provides it")
     sys.exit(77)
 with tempfile.NamedTemporaryFile("w") as file:
     json.dump({"rule_files": [str(RULES)], "tests": [case(*one) for one in CASES]}, file)
     file.flush()
-    sys.exit(subprocess.run(["promtool", "test", "rules", file.name], check=False).returncode)
+    sys.exit(subprocess.run([promtool, "test", "rules", file.name], check=False).returncode)

@@ -14,7 +14,7 @@ foreach check : ['layers', 'house', 'docs']
 endforeach
 
 test('conditions', python, args: [checks_root / 'contrib/prometheus/rules.py', '--check'], suite: ['unit', 'house'])
-test('alerts', python, args: files('alerts.py'), suite: ['unit', 'house'])
+test('alerts', python, args: files('alerts.py'), suite: 'plain')
 test('help', python, args: [files('help.py'), checks_root], suite: ['unit', 'house'])
 test('bench-page', python, args: ['-B', files('bench_page.py')], suite: ['unit', 'house'])
 test('symbols', python, args: [files('symbols.py'), nm.full_path(), engine], suite: ['unit', 'house'])
