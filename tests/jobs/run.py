@@ -20,7 +20,7 @@ PATIENCE = "5"  # times each test's timeout, which only ends tests that hang
 
 def verdict(result: str, output: str) -> tuple[str, str]:
     """passed, failed or skipped, and why. cmocka exits with 0 if it skips tests, or has none."""
-    lines = output.strip().splitlines()
+    lines = [line for line in output.strip().splitlines() if not re.match(r"\[ +(RUN|OK) +\]", line)]
     if result == "SKIP":
         return "skipped", lines[-1] if lines else ""
     if result not in ("OK", "EXPECTEDFAIL"):
@@ -28,7 +28,7 @@ def verdict(result: str, output: str) -> tuple[str, str]:
     if set(re.findall(r"(\d+) test\(s\) run", output)) == {"0"}:
         return "failed", "it ran no test"
     if skipped := set(re.findall(r"(?m)^\[  SKIPPED \] (\w+)$", output)):
-        return "skipped", "only " + ", ".join(sorted(skipped))
+        return "skipped", "its cases " + ", ".join(sorted(skipped))
     return "passed", ""
 
 

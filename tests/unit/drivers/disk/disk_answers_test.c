@@ -270,8 +270,6 @@ static void a_sync_apart_from_its_write_does_not_count(void **state)
     (void)state;
     struct torc_disk_completion done[3];
     struct answers answers;
-    if (files_driver != DISK_DRIVER_URING)
-        skip();
     answers_begin(&answers, false);
     answers.answer.entries = 3;
     answers_write(&answers, 0, 3, done);
@@ -293,8 +291,6 @@ static void an_older_kernels_ring_is_not_relied_on(void **state)
     struct disk_posix_config config;
     struct files files;
     char path[64];
-    if (files_driver != DISK_DRIVER_URING)
-        skip();
     files_folder(path);
     files_config(&config, path);
     config.faults = &hook;
@@ -315,10 +311,14 @@ TEST_GROUP(disk_answers)
         cmocka_unit_test(of_many_under_way_none_is_forgotten),
         cmocka_unit_test(a_segment_that_cannot_be_opened_is_named),
         cmocka_unit_test(a_limit_of_the_system_ends_a_write_in_its_middle),
+    };
+    const struct CMUnitTest uring_tests[] = {
         cmocka_unit_test(a_sync_apart_from_its_write_does_not_count),
         cmocka_unit_test(an_older_kernels_ring_is_not_relied_on),
     };
     if (argc == 2 && strcmp(argv[1], "uring") == 0)
         files_driver = DISK_DRIVER_URING;
-    return files_driver_works() ? GROUP_RUN(tests) : 77;
+    if (!files_driver_works())
+        return 77;
+    return GROUP_RUN(tests) + (files_driver == DISK_DRIVER_URING ? GROUP_RUN(uring_tests) : 0);
 }

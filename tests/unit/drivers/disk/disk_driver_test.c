@@ -225,8 +225,6 @@ static void writes_that_queued_up_share_a_sync(void **state)
     struct torc_disk_completion done;
     struct gate gate = {.open = true};
     const struct disk_posix_faults hook = {.before = gate_before, .context = &gate};
-    if (files_driver == DISK_DRIVER_URING) /* each is synced by itself, all at once */
-        skip();
     (void)pthread_mutex_init(&gate.mutex, NULL);
     (void)pthread_cond_init(&gate.changed, NULL);
     files_folder(path);
@@ -358,8 +356,6 @@ static void without_direct_writes_the_cache_serves(void **state)
     struct refusal refusal = {DISK_POSIX_open_direct, EINVAL};
     const struct disk_posix_faults hook = {.before = refusal_before, .context = &refusal};
     struct files files;
-    if (files_driver != DISK_DRIVER_URING)
-        skip();
     files_folder(path);
     files_config(&config, path);
     config.faults = &hook;
@@ -381,8 +377,6 @@ static void without_io_uring_system_calls_serve(void **state)
     struct refusal refusal = {DISK_POSIX_uring_setup, EPERM};
     const struct disk_posix_faults hook = {.before = refusal_before, .context = &refusal};
     struct files files;
-    if (files_driver != DISK_DRIVER_URING)
-        skip();
     files_folder(path);
     (void)rmdir(path);
     files_config(&config, path);
@@ -451,14 +445,22 @@ TEST_GROUP(disk_driver)
         cmocka_unit_test(an_error_at_any_call_loses_nothing_that_was_promised),
         cmocka_unit_test(short_reads_and_writes_go_on_where_they_ended),
         cmocka_unit_test(a_file_whose_sync_failed_is_not_touched_again),
-        cmocka_unit_test(writes_that_queued_up_share_a_sync),
         cmocka_unit_test(a_killed_process_keeps_its_promises),
         cmocka_unit_test(what_is_no_request_is_refused),
+        cmocka_unit_test(a_full_disk_is_named_and_space_is_taken_up_again),
+    };
+    const struct CMUnitTest uring_tests[] = {
         cmocka_unit_test(without_direct_writes_the_cache_serves),
         cmocka_unit_test(without_io_uring_system_calls_serve),
-        cmocka_unit_test(a_full_disk_is_named_and_space_is_taken_up_again),
+    };
+    /* With io_uring each write is synced by itself. */
+    const struct CMUnitTest posix_tests[] = {
+        cmocka_unit_test(writes_that_queued_up_share_a_sync),
     };
     if (argc == 2 && strcmp(argv[1], "uring") == 0)
         files_driver = DISK_DRIVER_URING;
-    return files_driver_works() ? GROUP_RUN(tests) : 77;
+    if (!files_driver_works())
+        return 77;
+    return GROUP_RUN(tests) +
+           (files_driver == DISK_DRIVER_URING ? GROUP_RUN(uring_tests) : GROUP_RUN(posix_tests));
 }

@@ -60,8 +60,6 @@ static void a_spare_becomes_the_next_segment(void **state)
     struct said said;
     struct files_faults faults = {0};
     const struct disk_posix_faults hook = {.before = files_before, .context = &faults};
-    if (files_driver != DISK_DRIVER_URING)
-        skip();
     files_folder(path);
     files_config(&config, path);
     config.faults = &hook;
@@ -91,8 +89,6 @@ static void a_spare_of_a_former_life_is_removed(void **state)
     struct files files;
     struct disk_scan scan;
     struct said said;
-    if (files_driver != DISK_DRIVER_URING)
-        skip();
     files_folder(path);
     files_config(&config, path);
     assert_int_equal(files_open(&files, &config), 0);
@@ -169,12 +165,16 @@ TEST_GROUP(disk_spare)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_former_streams_files_are_removed),
-        cmocka_unit_test(a_spare_becomes_the_next_segment),
-        cmocka_unit_test(a_spare_of_a_former_life_is_removed),
         cmocka_unit_test(a_workers_spare_is_emptied_and_kept),
         cmocka_unit_test(a_spare_that_became_a_segment_is_not_emptied),
     };
+    const struct CMUnitTest uring_tests[] = {
+        cmocka_unit_test(a_spare_becomes_the_next_segment),
+        cmocka_unit_test(a_spare_of_a_former_life_is_removed),
+    };
     if (argc == 2 && strcmp(argv[1], "uring") == 0)
         files_driver = DISK_DRIVER_URING;
-    return files_driver_works() ? GROUP_RUN(tests) : 77;
+    if (!files_driver_works())
+        return 77;
+    return GROUP_RUN(tests) + (files_driver == DISK_DRIVER_URING ? GROUP_RUN(uring_tests) : 0);
 }
