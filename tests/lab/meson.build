@@ -120,8 +120,8 @@ if get_option('b_sanitize') == 'none'
     suite: ['bench', 'plain'], is_parallel: false, timeout: 300)
   # Nobody installs a library with a sanitizer in it, nor links one without the sanitizer.
   test('examples', files('examples'), env: lab_env,
-    depends: [libtorc, libtorc_static, libtorc_table, libtorc_node, torcd, torc],
+    depends: [libtorc, libtorc_static, libtorc_backup, libtorc_table, libtorc_node, torcd, torc],
     suite: ['cluster', 'plain'], is_parallel: false, timeout: 180)
   test('client-install', files('client_install'), env: lab_env,
-    depends: [libtorc, libtorc_static, libtorc_node, torcd, torc], suite: ['cluster', 'plain'], is_parallel: false, timeout: 60)
+    depends: [libtorc, libtorc_static, libtorc_backup, libtorc_node, torcd, torc], suite: ['cluster', 'plain'], is_parallel: false, timeout: 60)
 endif
