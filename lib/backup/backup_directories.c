@@ -8,9 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/cluster/log_tally.h"
 #include "engine/kv/kv.h"
 #include "engine/services/service.h"
 #include "engine/storage/journal.h"
+#include "engine/wire/control.h"
 #include "lib/backup/backup_source.h"
 #include "lib/backup/item_table.h"
 #include "lib/backup/stopped_node.h"
@@ -215,26 +217,36 @@ static bool is_member(const struct state *state, uint32_t place, const struct st
     return chain->length != 0 ? state_position(state, place, slot) >= 0 : chain->lost == slot;
 }
 
-/* True if a member's replica has every acknowledged write. A log whose end was cut may lack the
- * last ones (rule 10), unless no member of the chain has more, and none has lost its disk. */
-static bool is_current(
-    const struct directories *all, uint32_t place, const struct stopped_node *node)
+static bool is_undamaged_member(
+    const struct state *state, uint32_t place, const struct stopped_node *node)
+{
+    return is_member(state, place, node) &&
+           (node->replica[place].log.suspect & JOURNAL_DAMAGED) == 0;
+}
+
+/* Returns the enum wire_kept_suspect of a member's log. One that differs counts like a torn one. */
+static unsigned suspect_of(const struct node_salvaged *log, const struct state_member *member)
+{
+    if (log->suspect != 0)
+        return (log->suspect & JOURNAL_DAMAGED) != 0 ? WIRE_KEPT_DAMAGED : WIRE_KEPT_TORN;
+    return log->stopped != 0 && log->stopped == member->incarnation ? WIRE_KEPT_PROVEN : 0;
+}
+
+/* True if the longest undamaged log of the members has every acknowledged write. */
+static bool has_enough_logs(const struct directories *all, uint32_t place)
 {
     const struct state *state = all->state;
-    const uint8_t suspect = node->replica[place].log.suspect;
-    if (!is_member(state, place, node) || (suspect & JOURNAL_DAMAGED) != 0)
-        return false;
-    unsigned present = 0; /* bits, by position */
-    for (uint32_t i = 0; i < all->nodes && suspect != 0; i++) {
-        const struct stopped_node *other = &all->node[i];
-        const int position =
-            state_position(state, place, state_slot(state, other->disk->identity.node));
-        if (other->replica[place].exists && is_member(state, place, other) && position >= 0)
-            present |= 1u << position;
+    struct log_tally tally = {0};
+    bool is_counted[TORC_NODES_MAX] = {false}; /* by slot: a copy confirms nothing */
+    for (uint32_t i = 0; i < all->nodes; i++) {
+        const struct stopped_node *node = &all->node[i];
+        const uint16_t slot = state_slot(state, node->disk->identity.node);
+        if (!node->replica[place].exists || !is_member(state, place, node) || is_counted[slot])
+            continue;
+        is_counted[slot] = true;
+        (void)log_tally_add(&tally, suspect_of(&node->replica[place].log, &state->member[slot]));
     }
-    const struct state_chain *chain = &state->chain[place];
-    return suspect == 0 ||
-           (present == (1u << chain->length) - 1 && (chain->flags & STATE_CHAIN_SHORT) == 0);
+    return log_tally_suffices(&tally, state, place);
 }
 
 static bool is_older(const struct directories *all, uint32_t place, const struct stopped_node *one,
@@ -243,7 +255,9 @@ static bool is_older(const struct directories *all, uint32_t place, const struct
     const struct node_salvaged *a = &one->replica[place].log, *b = &other->replica[place].log;
     const uint64_t ranks[][2] = {
         {(a->suspect & JOURNAL_DIFFERS) == 0, (b->suspect & JOURNAL_DIFFERS) == 0},
-        {a->begun, b->begun}, {is_current(all, place, one), is_current(all, place, other)},
+        {a->begun, b->begun},
+        {is_undamaged_member(all->state, place, one),
+            is_undamaged_member(all->state, place, other)},
         {a->last_epoch, b->last_epoch}, {a->last, b->last}};
     for (size_t i = 0; i < sizeof ranks / sizeof *ranks; i++)
         if (ranks[i][0] != ranks[i][1])
@@ -269,7 +283,9 @@ static enum backup_reason choose_source(struct directories *all, uint32_t place)
         return BACKUP_NO_REPLICA;
     if ((best->replica[place].log.suspect & JOURNAL_DAMAGED) != 0)
         return BACKUP_DAMAGED;
-    return all->state_is_final && is_current(all, place, best) ? BACKUP_FINE : BACKUP_BEHIND;
+    const bool is_current =
+        all->state_is_final && is_member(all->state, place, best) && has_enough_logs(all, place);
+    return is_current ? BACKUP_FINE : BACKUP_BEHIND;
 }
 
 /* ---- transactions ---- */

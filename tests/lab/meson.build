@@ -36,6 +36,7 @@ lab_tests = {
   'lab-live': files('lab_live'),
   'lab-disk': files('lab_disk'),
   'lab-short-logs': files('lab_short_logs'),
+  'lab-backup-short-logs': files('lab_backup_short_logs'),
   'lab-disk-trouble': files('lab_disk_trouble'),
   'lab-disk-hangs': files('lab_disk_hangs'),
   'lab-members': files('lab_members'),

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
+#include "engine/cluster/log_tally.h"
 #include "engine/control/leader/leader.h"
 #include "engine/control/peers/peers.h"
 
@@ -124,10 +125,8 @@ bool recovered_is_reported(struct membership *m, uint32_t partition, uint16_t sl
 struct choice {
     const struct recovered_chain *any;   /* the longest log */
     const struct recovered_chain *sound; /* the longest of those that are whole or torn */
-    unsigned reported;                   /* members */
-    unsigned empty, torn, whole, proven; /* of them, without damage; proven logs are whole, too */
-    unsigned lost;                       /* members whose disks a forced recovery has given up */
-    bool silent;                         /* a member is up and has not reported */
+    struct log_tally tally;
+    bool silent; /* a member is up and has not reported */
 };
 
 /* Epochs come first: a log that lost a CUT with its end has entries that the chain dropped. */
@@ -148,11 +147,8 @@ static struct choice choose(const struct membership *m, uint32_t partition)
     struct choice choice = {0};
     for (unsigned i = 0; i < state->chain[partition].length; i++) {
         const uint16_t slot = replica[i].member;
-        if (state_was_lost(&state->member[slot])) {
-            choice.lost++;
-            continue;
-        }
-        if (state->member[slot].state != STATE_UP || !state_awaits_log(state, partition, slot))
+        if (state_was_lost(&state->member[slot]) || state->member[slot].state != STATE_UP ||
+            !state_awaits_log(state, partition, slot))
             continue;
         const struct recovered_chain *kept = kept_find(m, partition, slot);
         if (kept == NULL || (state->level >= LEVEL_0_3 && !kept->has_epoch &&
@@ -160,39 +156,11 @@ static struct choice choose(const struct membership *m, uint32_t partition)
             choice.silent = true;
             continue;
         }
-        const unsigned suspect = MUTANT(suspect_ignored) ? 0 : kept->suspect;
-        choice.reported++;
         choice.any = longer(choice.any, kept);
-        if ((suspect & WIRE_KEPT_DAMAGED) != 0 && !MUTANT(damaged_wins))
-            continue;
-        if ((suspect & WIRE_KEPT_NOTHING) != 0) {
-            choice.empty++;
-            continue;
-        }
-        choice.sound = longer(choice.sound, kept);
-        choice.torn += (suspect & WIRE_KEPT_TORN) != 0;
-        choice.whole += (suspect & WIRE_KEPT_TORN) == 0;
-        choice.proven += (suspect & WIRE_KEPT_PROVEN) != 0;
+        if (log_tally_add(&choice.tally, MUTANT(suspect_ignored) ? 0 : kept->suspect))
+            choice.sound = longer(choice.sound, kept);
     }
     return choice;
-}
-
-static bool may_resume(const struct state_chain *chain, const struct choice *choice)
-{
-    /* An operator has accepted the loss. */
-    if ((chain->flags & STATE_CHAIN_RESET) != 0 && !choice->silent)
-        return true;
-    /* Rule 10b: a stop mark proves a log. */
-    if (choice->proven > 0)
-        return true;
-    /* Rule 10a: a log that lost its end may look whole, so a second log has to confirm it. */
-    if (choice->whole > 0 && (choice->whole + choice->torn >= 2 || MUTANT(one_log_resumes)))
-        return true;
-    if (choice->reported + choice->lost < chain->length)
-        return false;
-    /* No other log can come. Without a whole one, a member that lost its disk may have had more. */
-    const bool has_all_disks = choice->lost == 0 && (chain->flags & STATE_CHAIN_SHORT) == 0;
-    return choice->whole > 0 || (has_all_disks && choice->torn + choice->empty > 0);
 }
 
 /* The log that the chain goes on from; NULL: it serves, or it waits. */
@@ -201,7 +169,9 @@ static const struct recovered_chain *resumes(const struct membership *m, uint32_
     if (!state_halted(&m->state, partition))
         return NULL;
     const struct choice choice = choose(m, partition);
-    if (!may_resume(&m->state.chain[partition], &choice))
+    const bool is_accepted =
+        (m->state.chain[partition].flags & STATE_CHAIN_RESET) != 0 && !choice.silent;
+    if (!is_accepted && !log_tally_suffices(&choice.tally, &m->state, partition))
         return NULL;
     /* One that was damaged may be longer for want of the record that cut it. */
     return choice.sound != NULL ? choice.sound : choice.any;

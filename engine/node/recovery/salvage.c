@@ -43,10 +43,12 @@ int node_salvage_find(
     TORC_ASSERT(set->ring == NULL); /* the node has made no step */
     if (!apply_rest(set, found->slot))
         return -TORC_ENOMEM;
+    const bool is_marked = node->shared.kept[set->disk->vnode[found->slot].kept].is_marked;
     *replica = (struct node_salvaged){.begun = set->chains.cold[found->slot].begun,
         .last_epoch = chain->last_epoch,
         .last = chain->applied,
         .time_ms = chain->time_ms,
+        .stopped = is_marked ? node->shared.stopped : 0,
         .suspect = set->disk->vnode[found->slot].suspect,
         .worker = found->worker,
         .vnode = found->slot};

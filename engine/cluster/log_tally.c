@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "engine/cluster/log_tally.h"
+
+#include "engine/base/mutant.h"
+#include "engine/wire/control.h"
+
+bool log_tally_add(struct log_tally *tally, unsigned suspect)
+{
+    tally->reported++;
+    if ((suspect & WIRE_KEPT_DAMAGED) != 0 && !MUTANT(damaged_wins))
+        return false;
+    if ((suspect & WIRE_KEPT_NOTHING) != 0) {
+        tally->empty++;
+        return false;
+    }
+    tally->torn += (suspect & WIRE_KEPT_TORN) != 0;
+    tally->whole += (suspect & WIRE_KEPT_TORN) == 0;
+    tally->proven += (suspect & WIRE_KEPT_PROVEN) != 0;
+    return true;
+}
+
+bool log_tally_suffices(const struct log_tally *tally, const struct state *state, uint32_t place)
+{
+    /* Rule 10b: a stop mark proves a log. */
+    if (tally->proven > 0)
+        return true;
+    /* Rule 10a: a log that lost its end may look whole, so a second log has to confirm it. */
+    if (tally->whole > 0 && (tally->whole + tally->torn >= 2 || MUTANT(one_log_resumes)))
+        return true;
+    const struct state_chain *chain = &state->chain[place];
+    unsigned lost = 0; /* members whose disks a forced recovery has given up */
+    for (unsigned i = 0; i < chain->length; i++)
+        lost += state_was_lost(&state->member[state_replicas(state, place)[i].member]);
+    if (tally->reported + lost < chain->length)
+        return false;
+    /* No other log can come. Without a whole one, a member that lost its disk may have had more. */
+    const bool has_all_disks = lost == 0 && (chain->flags & STATE_CHAIN_SHORT) == 0;
+    return tally->whole > 0 || (has_all_disks && tally->torn + tally->empty > 0);
+}

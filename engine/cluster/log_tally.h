@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Rules 10a and 10b: whether the known logs of a chain have all its acknowledged writes. The leader
+ * asks this before a chain resumes, and so does a backup from data directories.
+ */
+#ifndef CLUSTER_LOG_TALLY_H
+#define CLUSTER_LOG_TALLY_H
+
+#include "engine/cluster/state.h"
+
+/* Counts full members of one chain. Begin with all 0. */
+struct log_tally {
+    unsigned reported;
+    unsigned empty, torn, whole, proven; /* of them, without damage; proven logs are whole, too */
+};
+
+/* Counts a member by its enum wire_kept_suspect. True if its log is whole or torn. */
+bool log_tally_add(struct log_tally *tally, unsigned suspect);
+
+/* True if the longest of the whole and torn logs needs no further confirmation. */
+bool log_tally_suffices(const struct log_tally *tally, const struct state *state, uint32_t place);
+
+#endif
