@@ -138,6 +138,21 @@ static void one_short_log_loses_nothing(void **state)
     }
 }
 
+/* The chain must not shrink to the member that the leader admits last. */
+static void one_short_log_loses_nothing_if_all_return_at_once(void **state)
+{
+    (void)state;
+    for (unsigned position = 0; position < 2; position++) {
+        struct scene scene = scene_of(2, 0);
+        for (unsigned i = 0; i < 2; i++)
+            world_kill(scene.world, scene.member[i]);
+        shorten(&scene, position, DISK_SIM_CUT);
+        start_first(&scene, 2);
+        all_are(&scene, 2);
+        world_destroy(scene.world);
+    }
+}
+
 static void a_torn_log_counts_if_it_is_longer(void **state)
 {
     (void)state;
@@ -234,6 +249,19 @@ static void an_old_stop_mark_proves_nothing(void **state)
     end_all(&scene, world_kill);
     shorten(&scene, 0, DISK_SIM_CUT);
     needs_second_log(&scene, 4);
+}
+
+/* The disk loses whole segments, so the log ends at the old mark again. */
+static void a_log_that_is_back_at_an_old_mark_proves_nothing(void **state)
+{
+    (void)state;
+    struct scene scene = scene_of(2, 0);
+    end_all(&scene, world_stop);
+    start_first(&scene, 2);
+    put_all(&scene, 3);
+    end_all(&scene, world_kill);
+    scar_lose_segment(scene.world, scene.member[0], TORC_DISK_STREAM_WORKER);
+    needs_second_log(&scene, 3);
 }
 
 static void a_stop_while_the_chain_waits_proves_nothing(void **state)
@@ -355,6 +383,7 @@ TEST_GROUP(resume)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_short_log_loses_nothing),
+        cmocka_unit_test(one_short_log_loses_nothing_if_all_return_at_once),
         cmocka_unit_test(a_torn_log_counts_if_it_is_longer),
         cmocka_unit_test(a_later_epoch_counts_before_a_higher_number),
         cmocka_unit_test(an_operator_ends_the_wait),
@@ -363,6 +392,7 @@ TEST_GROUP(resume)
         cmocka_unit_test(a_lower_level_has_no_stop_mark),
         cmocka_unit_test(a_log_that_ends_before_its_mark_is_damaged),
         cmocka_unit_test(an_old_stop_mark_proves_nothing),
+        cmocka_unit_test(a_log_that_is_back_at_an_old_mark_proves_nothing),
         cmocka_unit_test(a_stop_while_the_chain_waits_proves_nothing),
         cmocka_unit_test(a_log_that_is_ahead_waits_for_the_operator),
         cmocka_unit_test(a_log_that_is_ahead_does_not_join),

@@ -128,6 +128,15 @@ static void snapshot_add(
     }
 }
 
+static void disk_do(struct torc_disk *disk, const struct torc_disk_request *request)
+{
+    struct torc_disk_completion done;
+    (void)disk->ops->submit(disk, request, 1);
+    disk_sim_now(disk, disk_sim_next_ns(disk));
+    if (disk->ops->complete(disk, request->stream, &done, 1) != 1 || done.outcome != TORC_DISK_OK)
+        abort();
+}
+
 static void batch_write(const struct scar_segment *segment, struct disk_builder *builder,
     uint64_t number, uint64_t offset)
 {
@@ -145,11 +154,7 @@ static void batch_write(const struct scar_segment *segment, struct disk_builder 
         .offset = offset,
         .data = builder->memory,
         .bytes = disk_batch_seal(builder, &seal)};
-    struct torc_disk_completion done;
-    (void)disk->ops->submit(disk, &request, 1);
-    disk_sim_now(disk, disk_sim_next_ns(disk));
-    if (disk->ops->complete(disk, place.stream, &done, 1) != 1 || done.outcome != TORC_DISK_OK)
-        abort();
+    disk_do(disk, &request);
 }
 
 void scar_return(struct world *world, unsigned id, uint32_t partition)
@@ -240,4 +245,13 @@ void scar_shorten(
     struct torc_disk *disk = world_disk(world, id);
     const struct scar_boundary end = boundary_after(disk, stream, batches);
     disk_sim_lose_end(disk, stream, end.segment, end.offset, how);
+}
+
+void scar_lose_segment(struct world *world, unsigned id, uint32_t stream)
+{
+    struct torc_disk *disk = world_disk(world, id);
+    const struct torc_disk_request request = {.what = TORC_DISK_DELETE,
+        .stream = stream,
+        .segment = boundary_after(disk, stream, 0).segment};
+    disk_do(disk, &request);
 }

@@ -27,5 +27,7 @@ unsigned scar_batches(struct world *world, unsigned id, uint32_t stream);
 /* That segment keeps only its first `batches`, and nothing shows that it had more. */
 void scar_shorten(
     struct world *world, unsigned id, uint32_t stream, unsigned batches, enum disk_sim_end how);
+/* That segment disappears. */
+void scar_lose_segment(struct world *world, unsigned id, uint32_t stream);
 
 #endif

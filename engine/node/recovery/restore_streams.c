@@ -481,13 +481,17 @@ uint32_t restore_requests(struct node *node, struct torc_disk_request *request)
     return 1;
 }
 
-/* Returns the incarnation of the stop mark; 0: there is none, or one of its streams is gone. */
+/* Returns the incarnation of the stop mark; 0: there is none, or one of its streams is gone or has
+ * a later segment. A start in between may have freed the damage that made a log doubtful. */
 static uint64_t end_stopped(const struct recovery_stream *stream)
 {
     const struct torc_disk_stop *stop = stream[TORC_DISK_STREAM_WORKER].stop;
-    for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX; i++)
-        if (stream[i].segments == 0 && disk_scan_marked(stop, i) != 0)
+    for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX; i++) {
+        const uint64_t marked = disk_scan_marked(stop, i);
+        const uint32_t count = stream[i].segments;
+        if (marked != 0 && (count == 0 || stream[i].segment[count - 1].first_batch > marked))
             return 0;
+    }
     return stop != NULL ? stop->incarnation : 0;
 }
 

@@ -18,7 +18,7 @@ enum log_fact {
     FACT_TORN,     /* its stream ends in a torn batch, now or by a DOUBT */
     FACT_OTHER_LOST, /* another stream lost a batch */
     FACT_OTHER_TORN, /* another stream ends in a torn batch */
-    FACT_MARKED,     /* there is a stop mark, and all its streams exist */
+    FACT_MARKED,     /* there is a stop mark, and all its streams end in the marked segments */
     LOG_FACTS
 };
 
