@@ -262,8 +262,6 @@ void state_apply(
     }
     const uint16_t level = state->level;
     dispatch(state, command, result);
-    if (result->gives_up)
-        result->ring |= state_begin_era(state, 0);
     state->epoch += result->ring;
     result->changed |= result->ring;
     state->changes += result->changed;

@@ -168,7 +168,7 @@ struct state_result {
     uint16_t status; /* enum torc_status: OK, INVALID, FULL, NOT_FOUND, MISMATCH */
     bool changed;    /* something */
     bool ring;       /* the ring: the epoch grew */
-    bool gives_up;   /* the data of a chain, or a part of it */
+    bool new_era;    /* it has noted a loss */
     bool too_large;  /* it was refused only because this node lacks memory for more partitions */
     uint32_t lost_count;
     uint32_t lost[STATE_LOST]; /* partitions that would be lost, the first of lost_count */

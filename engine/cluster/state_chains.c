@@ -66,10 +66,11 @@ static void chain_drop(struct state *state, uint32_t partition)
 }
 
 /* Lets the chain continue without the data that it waits for. */
-static void chain_give_up(struct state_chain *chain, struct state_result *result)
+static void chain_give_up(struct state *state, uint32_t partition, struct state_result *result)
 {
-    chain->flags |= STATE_CHAIN_RESET;
-    result->gives_up = result->changed = true;
+    state->chain[partition].flags |= STATE_CHAIN_RESET;
+    result->changed = true;
+    state_note_loss(state, partition, result);
 }
 
 /* Takes all members out. The chain remembers its head as the member that had its data. */
@@ -84,7 +85,7 @@ static void chain_lose(struct state *state, uint32_t partition, struct state_res
     chain->flags &= (uint8_t)~STATE_CHAIN_SHORT;
 
     if (state_class_of(state, partition)->on_loss == RING_ON_LOSS_EMPTY)
-        chain_give_up(chain, result);
+        chain_give_up(state, partition, result);
 }
 
 /* ---- members come and go ---- */
@@ -299,7 +300,7 @@ void state_apply_reset(
             chain->resumed = (struct state_resumed){0};
             state_touch(state, p, result);
         } else {
-            chain_give_up(chain, result);
+            chain_give_up(state, p, result);
         }
         if (result->lost_count < STATE_LOST)
             result->lost[result->lost_count] = state_name_of(state, p);
@@ -337,16 +338,6 @@ static bool step_fits(
     bool leaves = step->type == COMMAND_LEAVE || step->type == COMMAND_DROP;
     return leaves ? member->state != STATE_FREE
                   : member->state == STATE_UP && step->worker < member->workers;
-}
-
-/* Tells clients, by the ring in which the chain serves again, if it has lost data. */
-static void loss_note(struct state *state, uint32_t partition)
-{
-    const struct state_chain *chain = &state->chain[partition];
-    const bool has_lost = (chain->flags & STATE_CHAIN_RESET) != 0 || chain->resumed.ahead != 0;
-    if (has_lost && state->level >= LEVEL_0_3)
-        state->class[state_class_of(state, partition)->number].loss_epoch =
-            (uint32_t)(state->epoch + 1);
 }
 
 bool state_may_note_ahead(const struct state *state, uint32_t place, uint16_t slot)
@@ -399,7 +390,6 @@ static bool step_apply(
     case COMMAND_RESTART:
         if (!state_may_restart(state, p))
             return false;
-        loss_note(state, p);
         state_replicas(state, p)[0] = named;
         chain->length = 1;
         chain->begun = state->epoch + 1;
@@ -410,7 +400,8 @@ static bool step_apply(
     case COMMAND_RESUME: /* this member's log has all committed entries (rule 10) */
         if (position < 0 || !state_restarted(state, p, position) || state_full_up(state, p) > 0)
             return false;
-        loss_note(state, p);
+        if (chain->resumed.ahead != 0) /* that record stays, so no further loss would show */
+            state_note_loss(state, p, result);
         while (chain->length > 0)
             chain_cut(state, p, 0);
         state_replicas(state, p)[0] = named;
@@ -423,8 +414,7 @@ static bool step_apply(
         if (state_is_joiner(state, p, step->slot))
             chain_drop(state, p);
         chain->resumed.ahead = state->member[step->slot].id;
-        result->gives_up = true;
-        loss_note(state, p);
+        state_note_loss(state, p, result);
         return true;
     }
     return false;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The eras of versions (V1 and V2 in docs/internals/recovery.md).
+ * Notes each loss: in the eras of versions (V1 and V2 in docs/internals/recovery.md), and in the
+ * loss epoch of its class.
  */
 #include "engine/base/mutant.h"
 #include "engine/cluster/state_internal.h"
@@ -14,13 +15,29 @@ void state_apply_era(
         state->eras.reached = (uint32_t)command->reached;
 }
 
-bool state_begin_era(struct state *state, uint32_t skipped)
+/* Moves all partitions behind the highest era, and `skipped` more. */
+static void begin_era(struct state *state, uint32_t skipped)
 {
-    if (state->level < LEVEL_0_3 || MUTANT(loss_keeps_era))
-        return false;
+    if (MUTANT(loss_keeps_era))
+        return;
     /* A partition may have entered the next era without a report. */
     const uint32_t unused = state->eras.reached + 2 + skipped;
     TORC_ASSERT(unused > state->eras.lowest);
     state->eras.lowest = state->eras.reached = unused < WIRE_ERA_MAX ? unused : WIRE_ERA_MAX;
-    return true;
+}
+
+void state_note_loss(struct state *state, uint32_t place, struct state_result *result)
+{
+    if (state->level < LEVEL_0_3)
+        return;
+    state->class[state_class_of(state, place)->number].loss_epoch = (uint32_t)(state->epoch + 1);
+    if (!result->new_era)
+        begin_era(state, 0);
+    result->new_era = result->ring = true;
+}
+
+void state_note_recovery(struct state *state, uint32_t elections)
+{
+    if (state->level >= LEVEL_0_3)
+        begin_era(state, elections * WIRE_ERAS_PER_RECOVERY);
 }

@@ -79,9 +79,11 @@ void state_apply_sessions(
     struct state *state, const struct command_sessions *command, struct state_result *result);
 void state_apply_era(
     struct state *state, const struct command_era *command, struct state_result *result);
-/* V2: moves all partitions behind the highest era, and `skipped` more. True: the ring has changed.
- */
-bool state_begin_era(struct state *state, uint32_t skipped);
+/* Call when a chain may have lost acknowledged writes. From level 3 on, the next ring has a new era
+ * (V2), and a new loss epoch for the chain's class. */
+void state_note_loss(struct state *state, uint32_t place, struct state_result *result);
+/* The same for all chains, after forced elections. Clients find their count in the ring's epoch. */
+void state_note_recovery(struct state *state, uint32_t elections);
 void state_apply_level(
     struct state *state, const struct command_raise *command, struct state_result *result);
 void state_apply_divide(

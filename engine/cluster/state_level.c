@@ -31,6 +31,9 @@ void state_apply_level(
     state->level = command->level;
     result->ring = true;
     fence_chains(state, result);
+    for (uint32_t p = 0; p < state->places; p++) /* these have yet to serve without their data */
+        if ((state->chain[p].flags & STATE_CHAIN_RESET) != 0)
+            state_note_loss(state, p, result);
 }
 
 uint16_t state_revision(const struct state *state, const char *service)

@@ -6,7 +6,6 @@
  */
 #include "engine/base/mutant.h"
 #include "engine/cluster/state_internal.h"
-#include "engine/wire/eras.h"
 
 #define SKIPPED_IDS     256u /* of buckets, and of accounts, for each forced election */
 #define SKIPPED_CHANGES 65536u
@@ -31,7 +30,7 @@ void state_recover(struct state *state, uint32_t recoveries, const bool *is_lost
         skip_ids(state, recoveries - before);
     state->epoch = MUTANT(recovery_keeps_epoch) ? state->epoch + 1 : wire_epoch_first(recoveries);
     if (!MUTANT(recovery_keeps_versions))
-        (void)state_begin_era(state, (recoveries - before) * WIRE_ERAS_PER_RECOVERY);
+        state_note_recovery(state, recoveries - before);
     state->changes++;
     for (uint32_t p = 0; p < state->places; p++)
         state->chain[p].epoch = state->epoch;

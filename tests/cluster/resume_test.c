@@ -113,6 +113,8 @@ static void accept_loss(const struct scene *scene)
     const struct wire_admin reset = {.verb = WIRE_VERB_RESET, .epoch = UINT64_MAX};
     assert_int_equal(operator_ask(scene->world, &reset).status, TORC_STATUS_OK);
     world_run(scene->world, 200 * MS);
+    assert_int_not_equal(world_newest(scene->world)->class[0].loss_epoch, 0);
+    assert_int_not_equal(world_newest(scene->world)->eras.lowest, 0);
 }
 
 /* The chain waits while only its head is back, and has `value` with a second member. */
@@ -308,13 +310,15 @@ static void a_log_that_is_ahead_waits_for_the_operator(void **state)
     start_first(&scene, 3);
     third_log_is_kept(&scene);
     assert_int_not_equal(world_newest(scene.world)->class[0].loss_epoch, 0);
-    assert_int_not_equal(world_newest(scene.world)->eras.lowest, 0);
+    const uint32_t era = world_newest(scene.world)->eras.lowest;
+    assert_int_not_equal(era, 0);
     assert_false(state_may_divide(world_newest(scene.world), 0));
     node_disk_renew(world_node(scene.world, scene.member[2]), 0, UINT64_MAX);
     world_run(scene.world, 100 * MS);
     end_all(&scene, world_kill);
     start_first(&scene, 3);
     third_log_is_kept(&scene);
+    assert_true(world_newest(scene.world)->eras.lowest > era); /* it may have lost more */
     assert_int_equal(chain_of(&scene)->length, 3);
     accept_loss(&scene);
     durable_whole(scene.world);

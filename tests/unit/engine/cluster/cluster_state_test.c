@@ -275,6 +275,51 @@ static void a_cache_starts_empty_by_itself(void **unused)
 
 /* ---- steps ---- */
 
+static void reach_level_3(struct states *states)
+{
+    const struct command_raise raise = {.head = command_head(COMMAND_LEVEL, 0), .level = LEVEL_0_3};
+    assert_true(states_apply(states, &raise, sizeof raise)->ring);
+}
+
+/* Asserts that the last command has noted the first loss, and that no restart notes another. */
+static void has_one_loss(struct states *states)
+{
+    const uint64_t epoch = states->state.epoch;
+    unsigned restarted = 0;
+    for (uint32_t p = 0; p < states->state.places; p++)
+        restarted += states_step(states, COMMAND_RESTART, p, 1)->ring;
+    assert_int_equal(restarted, 4);
+    assert_int_equal(states->state.eras.lowest, 2);
+    assert_int_equal(states->state.class[0].loss_epoch, epoch);
+}
+
+static void chains_that_are_given_up_together_are_one_loss(void **unused)
+{
+    (void)unused;
+    for (unsigned waits = 0; waits < 2; waits++) {
+        struct states states;
+        states_serve(&states, 8, 1, 2, waits ? COMMAND_LOSS_WAIT : COMMAND_LOSS_EMPTY);
+        reach_level_3(&states);
+        assert_true(states_down(&states, 1, 1)->ring);
+        if (waits)
+            assert_true(states_reset(&states, 0, 7)->ring);
+        has_one_loss(&states);
+        states_end(&states);
+    }
+}
+
+static void a_loss_counts_if_its_chains_restart_at_level_3(void **unused)
+{
+    (void)unused;
+    struct states states;
+    states_serve(&states, 8, 1, 2, COMMAND_LOSS_EMPTY);
+    assert_true(states_down(&states, 1, 1)->ring);
+    assert_int_equal(states.state.eras.lowest | states.state.class[0].loss_epoch, 0);
+    reach_level_3(&states);
+    has_one_loss(&states);
+    states_end(&states);
+}
+
 static void a_member_joins_is_promoted_and_another_leaves(void **unused)
 {
     (void)unused;
@@ -447,6 +492,8 @@ TEST_GROUP(cluster_state)
         cmocka_unit_test(of_members_that_go_down_at_once_all_stay),
         cmocka_unit_test(a_chain_whose_last_member_restarted_waits_until_the_loss_is_accepted),
         cmocka_unit_test(a_cache_starts_empty_by_itself),
+        cmocka_unit_test(chains_that_are_given_up_together_are_one_loss),
+        cmocka_unit_test(a_loss_counts_if_its_chains_restart_at_level_3),
         cmocka_unit_test(a_member_joins_is_promoted_and_another_leaves),
         cmocka_unit_test(a_step_from_a_chain_epoch_that_is_gone_changes_nothing),
         cmocka_unit_test(nobody_leaves_to_those_who_are_down),
