@@ -165,6 +165,7 @@ local extra = {
     mark_epoch = ProtoField.uint64("torc.mark.epoch", "epoch"),
     cluster_time = ProtoField.uint64("torc.heartbeat.time_ns", "time_ns"),
     mark_number = ProtoField.uint64("torc.mark.number", "first number"),
+    join_ahead = ProtoField.uint64("torc.join_ask.ahead", "ahead"),
     committed_partition = ProtoField.uint16("torc.committed.partition", "partition"),
     committed_number = ProtoField.uint64("torc.committed.number", "sequence"),
 }
@@ -255,6 +256,7 @@ local follows = {
             tree:add_le(extra.mark_epoch, bytes(at, 8))
             tree:add_le(extra.mark_number, bytes(at + 8, 8))
         end
+        if (bytes:len() - from) % 16 == 8 then tree:add_le(extra.join_ahead, bytes(bytes:len() - 8, 8)) end
     end,
     HEARTBEAT = function(bytes, at, tree)
         local time_bytes = bytes(1, 1):uint() % 2 * 8

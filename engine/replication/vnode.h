@@ -145,6 +145,7 @@ struct vnode_fetch {
     uint64_t number;
     /* A delta: what changed since the state after this entry. 0: a whole state. */
     uint64_t since;
+    uint64_t since_ahead;               /* chain.ahead of that state */
     struct epoch_history since_history; /* epoch history of that state */
     struct wire_epoch_start mixed; /* target of an earlier delta that broke off; first 0: none */
     uint64_t asked_ns;

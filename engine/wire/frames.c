@@ -104,7 +104,7 @@ static enum wire_drop check_join_ask(const struct wire_frame *frame)
         return WIRE_DROP_bad_request;
     const uint32_t used =
         (uint32_t)sizeof *ask + ask->marks * (uint32_t)sizeof(struct wire_epoch_start);
-    if (frame->length != used)
+    if (frame->length != used && frame->length != used + sizeof(uint64_t))
         return WIRE_DROP_bad_frame_length;
     return wire_history_is_sound((const struct wire_epoch_start *)(ask + 1), ask->marks, ask->last)
                ? WIRE_TAKEN

@@ -40,6 +40,7 @@ struct WIRE_PACKED wire_join_ask {
     uint32_t marks;   /* epochs in its history, 0..WIRE_HISTORY_MAX; both of their numbers grow */
     uint32_t quota;   /* blocks that the joiner has memory for; 0 below LEVEL_OWN_QUOTAS */
     /* struct wire_epoch_start[marks] */
+    /* uint64_t: `ahead` of its state; only from level 3 on, and if it is not 0 */
 };
 static_assert(sizeof(struct wire_join_ask) == 48, "join ask");
 

@@ -94,7 +94,7 @@ static void check_alike(struct world *world)
         assert_true(digest(world, id) == digest(world, 1));
 }
 
-/* A member whose log, and state, are of before: it may not take the changes since alone. */
+/* A member returns with a state from before the versions were raised. */
 static void who_was_away_gets_the_new_versions(void **state)
 {
     (void)state;

@@ -13,6 +13,7 @@
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/operations/divide.h"
 #include "engine/replication/vnode_internal.h"
+#include "engine/wire/level.h"
 
 #define SNAPSHOT_THAW_BUDGET 256u
 #define SNAPSHOT_TX_KEPT     8u  /* send buffers that pieces leave to others */
@@ -225,6 +226,15 @@ static bool join_common(
     return true;
 }
 
+static uint64_t ahead_of(const struct wire_join_ask *ask)
+{
+    const size_t offset = sizeof *ask + ask->marks * sizeof(struct wire_epoch_start);
+    uint64_t ahead = 0;
+    if (ask->frame.length > offset)
+        memcpy(&ahead, (const uint8_t *)ask + offset, sizeof ahead);
+    return ahead;
+}
+
 /*
  * True if the joiner may keep its state, and gets only what changed since. The last entry that it
  * applied must have the same epoch in both histories: then all earlier entries are equal, too. And
@@ -243,11 +253,14 @@ static bool join_builds_on(
     if ((epoch == 0 || epoch != history_epoch(&frozen->history, ask->applied)) &&
         !MUTANT(delta_base_unchecked))
         return false;
-    /* Versions were raised after the joiner's state, so its service has other numbers. */
-    if (ask->applied < frozen->raised && !MUTANT(delta_over_raise))
-        return false;
-    const uint64_t since = vnode_service_number(set, frozen->vnode, ask->applied);
-    return ops->frozen_since(set->service, frozen->vnode, since) == 0;
+    /* If versions were raised after the joiner's state, only the joiner knows its version. */
+    uint64_t ahead = frozen->ahead;
+    if (ask->applied < frozen->raised && !MUTANT(delta_over_raise)) {
+        ahead = ahead_of(ask);
+        if (set->ring == NULL || set->ring->level < LEVEL_0_3 || ahead > frozen->ahead)
+            return false;
+    }
+    return ops->frozen_since(set->service, frozen->vnode, ask->applied + ahead) == 0;
 }
 
 /* True if the worker's log is nearly full, and a snapshot of this vnode would free a segment. */

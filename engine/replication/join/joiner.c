@@ -16,6 +16,7 @@
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/operations/divide.h"
 #include "engine/replication/vnode_internal.h"
+#include "engine/wire/level.h"
 
 #define JOIN_ASK_NS    2000000u   /* until a JOIN_ASK is repeated */
 #define JOIN_PAUSE_NS  10000000u  /* until a joiner looks again whether transfers are paused */
@@ -95,12 +96,14 @@ static bool join_mend(struct vnode_set *set, uint32_t vnode)
             .epoch = history_epoch(&fetch->history, fetch->number), .first = fetch->number};
     *fetch = (struct vnode_fetch){.vnode = vnode,
         .since = fetch->since,
+        .since_ahead = fetch->since_ahead,
         .since_history = fetch->since_history,
         .mixed = mixed};
     chain_join_drop(&set->chains, vnode, ++set->join_serial, fetch->since);
     cold->agreed = false;
     chain_set_history(&set->chains, vnode, &fetch->since_history);
     chain->applied = fetch->since;
+    chain->ahead = fetch->since_ahead;
     state->join = VNODE_JOIN_MEND;
     return true;
 }
@@ -252,10 +255,14 @@ static void join_ask(struct vnode_set *set, uint32_t vnode)
     if (join_awaits_source(set, vnode) || !fetch_reserve(set, vnode) || !has_memory)
         return;
     cold->blocked_by = TRANSFER_MOVES;
-    uint32_t epochs = cold->history.count;
-    struct wire_join_ask *ask = vnode_datagram_start(set, vnode,
-        set->chains.chain[vnode].link[CHAIN_UP], WIRE_FRAME_JOIN_ASK,
-        (uint32_t)(sizeof *ask + epochs * sizeof(struct wire_epoch_start)), &datagram);
+    const uint32_t epochs = cold->history.count;
+    const uint64_t ahead = set->chains.chain[vnode].ahead;
+    const size_t marks_bytes = epochs * sizeof(struct wire_epoch_start);
+    const bool tells = ahead != 0 && set->ring != NULL && set->ring->level >= LEVEL_0_3;
+    const size_t ahead_bytes = tells ? sizeof ahead : 0;
+    struct wire_join_ask *ask =
+        vnode_datagram_start(set, vnode, set->chains.chain[vnode].link[CHAIN_UP],
+            WIRE_FRAME_JOIN_ASK, (uint32_t)(sizeof *ask + marks_bytes + ahead_bytes), &datagram);
     if (ask == NULL)
         return;
     ask->serial = cold->serial;
@@ -263,7 +270,8 @@ static void join_ask(struct vnode_set *set, uint32_t vnode)
     ask->applied = set->chains.chain[vnode].applied;
     ask->marks = epochs;
     ask->quota = vnode_limits_of_ask(set, vnode);
-    memcpy(ask + 1, cold->history.start, epochs * sizeof(struct wire_epoch_start));
+    memcpy(ask + 1, cold->history.start, marks_bytes);
+    memcpy((uint8_t *)(ask + 1) + marks_bytes, &ahead, ahead_bytes);
     vnode_datagram_send(set, &datagram);
 }
 
@@ -303,6 +311,7 @@ static void join_begin_fetch(
         .part = WIRE_SNAPSHOT_HISTORY};
     if (agreed->verdict == WIRE_JOIN_DELTA) {
         fetch->since = chain->applied;
+        fetch->since_ahead = chain->ahead;
         fetch->since_history = set->chains.cold[vnode].history;
         history_cut(&fetch->since_history, fetch->since);
     }
