@@ -13,6 +13,7 @@
 #include "engine/base/mutant.h"
 #include "engine/client/lists.h"
 #include "engine/client/results.h"
+#include "engine/wire/pause.h"
 
 #define LEASE_WAIT_NS 1000000u
 #define HELD_STEP_NS  500000u /* by which the pause grows with each HELD, */
@@ -153,6 +154,14 @@ static bool is_hint(const struct client_request *request, const struct wire_repl
                request->hint == TORC_STATUS_HELD);
 }
 
+/* T10. To repeat such a HOLD would keep its number in use, and so the session's window from moving.
+ * Its outcome is unknown, since a copy may arrive after the pause. */
+static bool meets_pause(const struct client_request *request, const struct wire_reply *reply)
+{
+    return request->operation == WIRE_OP_HOLD && reply->status == TORC_STATUS_BUSY &&
+           reply->delay_us == WIRE_PAUSED_DELAY_US;
+}
+
 static void repeat_at_once(struct client_core *core, struct client_request *request)
 {
     client_unlist(core, request);
@@ -172,6 +181,8 @@ static void again(
         read_refused(core, request, reply);
     else if (is_hint(request, reply))
         repeat_at_once(core, request);
+    else if (meets_pause(request, reply))
+        end_with(core, request, TORC_OUTCOME_UNKNOWN, reply);
     else
         later(core, request, reply);
 }

@@ -484,6 +484,38 @@ static void slow_attempts_get_long_pauses(void **state)
     assert_in_range(attempts, all, 8 * all);
 }
 
+static void note_first_sums(void *ended_ns, const struct torc_acted *acted)
+{
+    assert_int_equal(acted->outcome, TORC_DONE);
+    assert_true(acted->done[0].number == 1 && acted->done[1].number == 1);
+    *(uint64_t *)ended_ns = world_now_ns(world);
+}
+
+static void writes_pass_a_transaction_that_a_backup_has_paused(void **state)
+{
+    (void)state;
+    struct wire_verdict verdict;
+    char other[16];
+    two->caller->to = CLIENT_TO_HEAD;
+    for (unsigned i = 0; i < 2; i++)
+        assert_int_equal(caller_verdict(two->caller, i, 500, &verdict), TORC_STATUS_OK);
+    const uint64_t begun_ns = world_now_ns(world);
+    uint64_t ended_ns = 0;
+    const struct torc_action adds[] = {ADD(key[0], 1), ADD(key[1], 1)};
+    const struct client_list_call call = {.list = {.action = adds, .count = 2},
+        .deadline_ns = begun_ns + 3000 * MS,
+        .done = note_first_sums,
+        .context = &ended_ns};
+    assert_int_equal(client_acts_submit(&one->acts, &call), 0);
+    for (unsigned i = 0; i < 600; i++) { /* more than the windows of both sessions */
+        hand_key(world, i % 2, 1, other);
+        assert_int_equal(actor_list(one, LIST(PUT(other, "x"))), TORC_STATUS_OK);
+    }
+    assert_in_range(world_now_ns(world) - begun_ns, 0, 250 * MS);
+    world_run(world, 700 * MS);
+    assert_in_range(ended_ns - begun_ns, 490 * MS, 650 * MS);
+}
+
 static void a_division_comes_between_hold_and_commit(void **state)
 {
     (void)state;
@@ -583,6 +615,7 @@ TEST_GROUP(act)
         TEST(a_reader_is_not_starved_by_a_writer),
         TEST(no_client_starves_at_hot_keys),
         TEST(slow_attempts_get_long_pauses),
+        TEST(writes_pass_a_transaction_that_a_backup_has_paused),
         TEST(a_division_comes_between_hold_and_commit),
         cmocka_unit_test_prestate_setup_teardown(
             the_anchor_is_in_the_most_durable_class, start, finish, &world),

@@ -288,8 +288,11 @@ static void a_paused_head_takes_holds_later(void **state)
     const uint64_t begun_ns = world_now_ns(caller->world);
     store(caller, 1);
     assert_true(world_now_ns(caller->world) - begun_ns < 10 * MS);
-    assert_int_equal(caller_hold(caller, (struct wire_tx_name){1, 1, 0, 0, 0}, "a", "k", "v"), 0);
-    assert_in_range(world_now_ns(caller->world) - begun_ns, 99 * MS, 130 * MS);
+    const struct wire_tx_name name = {1, 1, 0, 0, 0};
+    world_run(caller->world, begun_ns + 99 * MS - world_now_ns(caller->world));
+    assert_int_equal(caller_hold(caller, name, "a", "k", "v"), TORC_STATUS_BUSY);
+    world_run(caller->world, 2 * MS);
+    assert_int_equal(caller_hold(caller, name, "a", "k", "v"), TORC_STATUS_OK);
     assert_int_equal(caller_verdict(caller, 0, 0, &verdict), TORC_STATUS_OK);
     assert_int_equal(verdict.holds, 1);
     finish(caller);

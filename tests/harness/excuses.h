@@ -53,7 +53,6 @@
     X(transfer_seeks_mtu)                                                                          \
     X(calls_unbounded)                                                                             \
     X(write_put_off)                                                                               \
-    X(write_behind_pause)                                                                          \
     X(scan_held)                                                                                   \
     X(too_few_voters)                                                                              \
     X(waits_for_session)                                                                           \

@@ -5,7 +5,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "engine/wire/tx.h"
 #include "tests/harness/excuses.h"
 #include "tests/harness/program.h"
 #include "tests/sim/buckets.h"
@@ -29,10 +28,6 @@ struct backups {
     struct backup_job job;
     struct prng prng;
     uint64_t next_ns, stop_ns, restored_ns;
-    struct span {
-        uint64_t from_ns, until_ns;
-    } * span; /* of each backup that may have paused transactions */
-    unsigned spans;
     struct saved last, chosen;
     bool asks_for_repair; /* the restore has */
 };
@@ -100,23 +95,12 @@ void backups_destroy(struct backups *backups)
     if (backups == NULL)
         return;
     forget(&backups->chosen);
-    free(backups->span);
     free(backups);
 }
 
 uint64_t backups_next_ns(const struct backups *backups)
 {
     return backups != NULL ? backups->next_ns : UINT64_MAX;
-}
-
-bool backups_may_pause(const struct backups *backups, uint64_t from_ns, uint64_t until_ns)
-{
-    /* A head that misses the end of a pause ends it by itself. */
-    for (unsigned i = 0; backups != NULL && i < backups->spans; i++)
-        if (backups->span[i].from_ns <= until_ns &&
-            from_ns <= backups->span[i].until_ns + WIRE_PAUSE_MS_MAX * MS)
-            return true;
-    return false;
 }
 
 /* ---- backups ---- */
@@ -181,10 +165,6 @@ void backups_turn(struct backups *backups)
     const bool is_written = program_back_up(client, &backups->job, &last->file);
     torc_client_close(client);
     backups->stop_ns = UINT64_MAX;
-    if (!backups->job.options.no_pause) {
-        backups->span = realloc(backups->span, (backups->spans + 1) * sizeof *backups->span);
-        backups->span[backups->spans++] = (struct span){start_ns, world_now_ns(run->world)};
-    }
     if (is_written ? !backup_open(&reader, &backups->job, last->file.path)
                    : backups->job.error == -TORC_EIO)
         run_fail(run, "backup", backups->job.message);

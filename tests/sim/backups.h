@@ -23,8 +23,6 @@ void backups_destroy(struct backups *backups);
 uint64_t backups_next_ns(const struct backups *backups);
 /* Makes a backup if one is due. The cluster and its faults go on meanwhile. */
 void backups_turn(struct backups *backups);
-/* True if a backup may have paused transactions between these times. */
-bool backups_may_pause(const struct backups *backups, uint64_t from_ns, uint64_t until_ns);
 
 /* Call once all has healed, and all workloads have ended. True: a backup was restored, and the
  * workloads run again. */

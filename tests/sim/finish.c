@@ -182,10 +182,6 @@ static void run_check_service(struct run *run)
             op->end_ns <= from_ns + longest_ns + 200 * MS &&
             EXCUSED(write_put_off, rules_saw_put_off(run->rules, from_ns, op->end_ns)))
             continue;
-        if (op->kind != HISTORY_GET && op->met_busy &&
-            EXCUSED(write_behind_pause,
-                backups_may_pause(run->backups, op->end_ns - longest_ns, op->end_ns)))
-            continue;
         char why[160];
         snprintf(why, sizeof why, "key %u: a call from %llu us on took %llu us", op->key,
             (unsigned long long)(op->start_ns - RUN_BEGIN_NS) / 1000,

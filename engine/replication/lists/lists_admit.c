@@ -12,9 +12,9 @@
 #include "engine/replication/vnode_internal.h"
 #include "engine/wire/level.h"
 #include "engine/wire/operations.h"
+#include "engine/wire/pause.h"
 
-#define PAUSED_DELAY_US  10000u /* until a client repeats a HOLD during a pause */
-#define NO_ROOM_DELAY_US 2000u  /* or a COMMIT whose results found no room */
+#define NO_ROOM_DELAY_US 2000u /* until a client repeats a COMMIT whose results found no room */
 
 /* ---- keys ---- */
 
@@ -295,7 +295,7 @@ void lists_admit_write(struct vnode_set *set, uint32_t vnode, const struct wire_
 {
     if (request->operation == WIRE_OP_HOLD &&
         set->chains.now_ns < set->lists->paused_until_ns[vnode] && !MUTANT(pause_takes_holds)) {
-        vnode_reply(set, caller, TORC_STATUS_BUSY, 0, PAUSED_DELAY_US);
+        vnode_reply(set, caller, TORC_STATUS_BUSY, 0, WIRE_PAUSED_DELAY_US);
         return;
     }
     const bool is_sound =
