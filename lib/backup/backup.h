@@ -64,6 +64,10 @@ enum backup_differs {
     BACKUP_DURABILITY = 4,
     BACKUP_SERVICE = 8,
     BACKUP_FEED = 16, /* it has one, whether or not the first bucket does */
+    /* on_loss of a bucket in class 0, from level 3 on. Its block stays short for earlier releases.
+     */
+    BACKUP_WAITS = 32,
+    BACKUP_EMPTIES = 64,
 };
 
 struct WIRE_PACKED backup_bucket {

@@ -11,8 +11,9 @@
 
 #define FLIGHT_BYTES (UINT32_C(16) << 20)
 #define LIST_BYTES   (UINT32_C(128) << 10) /* of names and values; a longer element goes alone */
-#define NAMED_MAX    64u /* elements of a list, if each may change a path of pages */
-#define LISTS_MAX    16u /* in flight for one collection */
+#define NAMED_MAX    64u  /* elements of a list, if each may change a path of pages */
+#define EDGE_MAX     256u /* or if all are added at an edge of the tree; these always fit an entry */
+#define LISTS_MAX    16u  /* in flight for one collection */
 #define POLL_NS      UINT64_C(100000000)
 #define FULL_NS      UINT64_C(500000000) /* between two attempts */
 #define FULL_MAX     10u                 /* attempts */
@@ -22,6 +23,7 @@ struct written {
     struct key_writer *writer;
     uint32_t calls, lists; /* in flight; submitted so far */
     uint32_t key_bytes;
+    uint32_t actions_max; /* in one entry; falls with each TOO_LARGE */
     uint16_t bucket;
     uint8_t type;
     bool is_open, counts;
@@ -35,7 +37,9 @@ struct write_call {
     struct written *written;
     struct torc_call plain;
     size_t bytes, count;
+    size_t first, sent; /* the actions in flight */
     uint32_t attempts;
+    bool has_short_parts; /* after FULL: a long list may be larger than a whole cache */
     struct torc_action action[];
 };
 
@@ -76,7 +80,7 @@ static struct written *remember(struct key_writer *writer, const struct stored_k
     }
     *written = (struct written){.writer = writer,
         .key_bytes = (uint32_t)key->key.bytes,
-
+        .actions_max = KEY_WRITER_ELEMENTS + 3,
         .bucket = key->bucket,
         .type = key->type,
         .counts = true};
@@ -94,19 +98,39 @@ static void forget_if_ended(struct written *written)
 
 /* ---- calls ---- */
 
+/* True if the call is to be submitted again. A list that is too large goes in parts, each of which
+ * begins with the list's EXPECT. */
+static bool goes_on(struct write_call *call, struct torc_result result)
+{
+    const bool may_split = call->sent > NAMED_MAX && call->action->verb == TORC_DO_EXPECT;
+    call->has_short_parts |= may_split && result.status == TORC_STATUS_FULL;
+    if (result.outcome == TORC_REFUSED && result.status == TORC_STATUS_TOO_LARGE) {
+        call->written->actions_max = (uint32_t)call->sent * 3 / 4;
+        return may_split;
+    }
+    if (result.outcome == TORC_REFUSED)
+        return result.status == TORC_STATUS_FULL && ++call->attempts < FULL_MAX;
+    if (result.outcome != TORC_DONE || call->first + call->sent == call->count)
+        return false;
+    call->first += call->sent - 1;
+    call->action[call->first] = call->action[0];
+    call->attempts = 0;
+    return true;
+}
+
 static void call_ended(struct write_call *call, struct torc_result result)
 {
     struct written *written = call->written;
     struct key_writer *writer = written->writer;
-    if (result.outcome == TORC_REFUSED && result.status == TORC_STATUS_FULL &&
-        ++call->attempts < FULL_MAX && is_fine(writer)) {
+    /* The list took effect, and only its results are lost. */
+    if (result.outcome == TORC_OUTCOME_UNKNOWN && result.status == TORC_STATUS_TOO_OLD)
+        result.outcome = TORC_DONE;
+    if (is_fine(writer) && goes_on(call, result)) {
         call->next = writer->delayed;
         writer->delayed = call;
         return;
     }
-    /* TOO_OLD: the list took effect, and only its results are lost. */
-    if (result.outcome != TORC_DONE &&
-        (result.outcome != TORC_OUTCOME_UNKNOWN || result.status != TORC_STATUS_TOO_OLD))
+    if (result.outcome != TORC_DONE || call->first + call->sent != call->count)
         written->counts = fail(writer, key_of(written), result, NULL);
     writer->bytes -= call->bytes;
     free(call);
@@ -129,8 +153,11 @@ static void list_ended(void *context, const struct torc_acted *acted)
 
 static void submit(struct key_writer *writer, struct write_call *call)
 {
-    const struct torc_list list = {.action = call->action,
-        .count = call->count,
+    const size_t left = call->count - call->first;
+    const size_t most = call->has_short_parts ? NAMED_MAX : call->written->actions_max;
+    call->sent = left < most ? left : most;
+    const struct torc_list list = {.action = call->action + call->first,
+        .count = call->sent,
         .flags = TORC_LIST_NO_VERSIONS,
         .timeout_ns = writer->timeout_ns};
     int code = -TORC_ESTOPPED;
@@ -147,7 +174,10 @@ static void submit(struct key_writer *writer, struct write_call *call)
 
 static void await_calls(struct key_writer *writer)
 {
-    if (writer->delayed != NULL)
+    bool was_full = false;
+    for (const struct write_call *each = writer->delayed; each != NULL; each = each->next)
+        was_full |= each->attempts != 0;
+    if (was_full)
         client_pause(writer->client, FULL_NS, UINT64_MAX);
     struct write_call *call = writer->delayed;
     writer->delayed = NULL;
@@ -225,6 +255,17 @@ static bool is_ordered(const struct key_writer *writer)
            writer->open->type == TORC_TYPE_STREAM;
 }
 
+/* Lists that wait for each other are as long as possible. The first one cannot go in parts. */
+static size_t list_length(const struct key_writer *writer)
+{
+    const struct written *written = writer->open;
+    if (!is_ordered(writer))
+        return NAMED_MAX;
+    if (written->lists == 0)
+        return written->type == TORC_TYPE_SORTED ? NAMED_MAX : EDGE_MAX;
+    return written->actions_max < KEY_WRITER_ELEMENTS ? written->actions_max : KEY_WRITER_ELEMENTS;
+}
+
 static struct torc_bytes copy(struct key_writer *writer, struct torc_bytes bytes)
 {
     uint8_t *to = writer->room + writer->filled;
@@ -293,8 +334,7 @@ bool key_writer_add(void *context, const struct torc_element *element)
     if (element->name.bytes > TORC_NAME_BYTES_MAX || element->value.bytes > TORC_VALUE_BYTES_MAX)
         return refuse(writer, key_of(writer->open), -TORC_ETOOBIG);
     /* Even a long first element stays in the first list: later lists may overtake each other. */
-    if (writer->count >=
-            (is_ordered(writer) && type != TORC_TYPE_SORTED ? KEY_WRITER_ELEMENTS : NAMED_MAX) ||
+    if (writer->count >= list_length(writer) ||
         (writer->count != 0 && writer->open->has_elements && writer->filled + bytes > LIST_BYTES))
         send_list(writer, false);
     add_action(writer, collection_action(type, element));

@@ -11,7 +11,7 @@
 
 #include "lib/backup/items.h"
 
-#define KEY_WRITER_ELEMENTS 256u /* in one list, at most */
+#define KEY_WRITER_ELEMENTS 1024u /* in one list, at most */
 
 /* The caller sets the first three fields, and the others to 0. */
 struct key_writer {
@@ -25,7 +25,7 @@ struct key_writer {
     char failed_key[STORED_KEY_TEXT_BYTES];
 
     size_t bytes;               /* in flight */
-    struct write_call *delayed; /* calls that were FULL */
+    struct write_call *delayed; /* calls that were FULL, or have actions left */
     /* The collection that is being written, and its next list. */
     struct written *open;
     size_t count, filled;

@@ -85,8 +85,11 @@ static bool is_same_memory(const struct backup_bucket *bucket, const struct torc
 static bool has_other_on_loss(const struct restore_buckets *buckets,
     const struct backup_bucket *bucket, const struct torc_bucket_info *has)
 {
-    return bucket->on_loss != 0 && has->group != 0 && has->durability == bucket->durability &&
-           client_ring_table(buckets->client)->class[has->group].on_loss != bucket->on_loss - 1;
+    const uint8_t on_loss = client_ring_table(buckets->client)->class[has->group].on_loss;
+    if (bucket->on_loss == 0)
+        return (bucket->differs &
+                   (on_loss == RING_ON_LOSS_EMPTY ? BACKUP_WAITS : BACKUP_EMPTIES)) != 0;
+    return has->durability == bucket->durability && on_loss != bucket->on_loss - 1;
 }
 
 /* Returns the settings with which to create the bucket. Those that are 0 come from the cluster. */
@@ -144,8 +147,8 @@ static void compare(const struct restore_buckets *buckets, const struct backup_b
         {"--hash", wanted.hash != 0 && wanted.hash != has->hash},
         {"--partitions",
             wanted.partitions != 0 && wanted.partitions != has->partitions && has->group != 0},
-        {"--replicas", wanted.replicas != 0 && wanted.replicas != has->replicas},
-        {"--durability", wanted.durability != 0 && wanted.durability != has->durability},
+        {"--replicas", bucket->replicas != has->replicas},
+        {"--durability", bucket->durability != has->durability},
         {"--service", strcmp(bucket->service, has->service) != 0}};
     char list[LIST_TEXT_BYTES];
     json_t *options = json_array();
@@ -365,7 +368,8 @@ void restore_groups(struct restore_buckets *buckets)
         if (has.partitions < bucket->partitions && (is_as_saved || buckets->is_new[i]) &&
             has.partitions - has.divisions == bucket->partitions - bucket->divisions)
             change_group(buckets, bucket, TORC_BUCKET_PARTITIONS);
-        if (is_as_saved && buckets->is_new[i] && has_other_on_loss(buckets, bucket, &has))
+        if (is_as_saved && buckets->is_new[i] && bucket->on_loss != 0 &&
+            has_other_on_loss(buckets, bucket, &has))
             change_group(buckets, bucket,
                 bucket->on_loss - 1 == RING_ON_LOSS_EMPTY ? TORC_BUCKET_LOSS_EMPTY
                                                           : TORC_BUCKET_LOSS_WAIT);

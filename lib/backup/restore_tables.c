@@ -209,14 +209,24 @@ static bool note_live(
     if (schema == NULL)
         return true;
     struct restored_table *table = find_or_add(tables, index, part);
-    const struct table_key counter = table_key(part->name, "id");
-    const bool fine = table != NULL && get(tables, index, table_key_bytes(&counter), &value);
-    if (fine) {
+    if (table != NULL)
         table_schema_set(&table->live, schema);
-        (void)kv_number_read(value.data, value.bytes, &table->counter);
-    }
     table_schema_release(schema);
-    return fine;
+    return table != NULL;
+}
+
+/* The counter may be all that an interrupted restore has left of a table. */
+static bool note_counter(struct restore_tables *tables, struct restored_table *table)
+{
+    const struct table_key key = table_key(table->name, "id");
+    struct torc_bytes value;
+    if (!may_have_tables(tables, table->index))
+        return true;
+    (void)torc_client_use(tables->buckets->client, tables->buckets->id[table->index]);
+    if (!get(tables, table->index, table_key_bytes(&key), &value))
+        return false;
+    (void)kv_number_read(value.data, value.bytes, &table->counter);
+    return true;
 }
 
 static bool note_saved(void *context, const struct stored_key *key)
@@ -303,7 +313,7 @@ struct restore_tables *restore_tables_survey(
     if (fine && (tables->first != NULL || buckets->file->collections != 0))
         fine = backup_each_key(reader, note_saved, tables);
     for (struct restored_table *table = tables->first; fine && table != NULL; table = table->next)
-        fine = judge(tables, table);
+        fine = judge(tables, table) && note_counter(tables, table);
     if (fine)
         return tables;
     restore_tables_destroy(tables);

@@ -10,6 +10,8 @@
 
 #include "engine/base/prng.h"
 #include "lib/backup/backup_counts.h"
+#include "lib/backup/key_writer.h"
+#include "lib/backup/restore.h"
 #include "lib/client/client_host.h"
 #include "tests/harness/group.h"
 #include "tests/harness/program.h"
@@ -192,6 +194,52 @@ static void a_lost_memory_limit_is_named(void **state)
     assert_non_null(strstr(warning, "--memory"));
 }
 
+static void other_settings_of_the_cluster_are_named(void **state)
+{
+    (void)state;
+    back_up_and_replace_cluster();
+    CHANGE(TORC_BUCKET_LOSS_EMPTY, .name = "default");
+    struct backup_reader reader;
+    assert_true(backup_open(&reader, &job, backup.path));
+    reader.summary->bucket[0].replicas++;
+    reader.summary->bucket[0].durability = TORC_DURABILITY_DISK;
+    assert_true(restore_file(&reader, client, &(struct restore_report){0}));
+    assert_non_null(strstr(warning, "--replicas, --durability"));
+    backup_close(&reader);
+    restore();
+    assert_non_null(strstr(warning, "default differs from the backup in --on-loss:"));
+}
+
+/* Each list waits for the one before. So many sorted elements exceed the bounds of one entry. */
+static void large_collections_take_few_lists(void **state)
+{
+    enum { COUNT = 8000 };
+    static struct key_writer writer;
+    (void)state;
+    const uint16_t bucket = CREATE(.name = "jobs", .partitions = 1, .memory = 3072 * KIB);
+    for (unsigned is_sorted = 0; is_sorted < 2; is_sorted++) {
+        const struct stored_key key = {.key = {"large", 5},
+            .bucket = bucket,
+            .type = is_sorted ? TORC_TYPE_SORTED : TORC_TYPE_MAP};
+        const uint64_t lists = client->acts.counters.lists;
+        writer = (struct key_writer){.client = client, .timeout_ns = TIMEOUT_NS, .used_up = 1};
+        assert_true(key_writer_begin(&writer, &key));
+        for (uint32_t i = 0; i < COUNT; i++) {
+            char name[101];
+            uint8_t score[TORC_SCORE_BYTES];
+            torc_score_write(COUNT - i, score);
+            const struct torc_element element = {
+                {name, (size_t)sprintf(name, "%0*u", is_sorted ? 100 : 8, i)},
+                {score, sizeof score}};
+            assert_true(key_writer_add(&writer, &element));
+        }
+        assert_true(key_writer_end(&writer, &key) && key_writer_settle(&writer));
+        assert_in_range(
+            client->acts.counters.lists - lists, is_sorted ? 11 : 1, is_sorted ? 25 : 10);
+        assert_elements(bucket, COUNT);
+    }
+}
+
 static void a_restore_outlasts_full_and_the_time_to_live(void **state)
 {
     static const char ballast[100 * KIB];
@@ -277,6 +325,33 @@ static void a_table_returns_to_its_backup_but_its_ids_do_not(void **state)
     insert(-TORC_EINUSE, 3);
 }
 
+static bool stop_at_first_key(void *context, uint64_t done, uint64_t all, uint64_t keys)
+{
+    (void)context, (void)done, (void)all, (void)keys;
+    return false;
+}
+
+static void ids_stay_used_after_an_interrupted_restore(void **state)
+{
+    struct backup_reader reader;
+    char later[64];
+    (void)state;
+    create_users(5);
+    back_up();
+    reopen_users();
+    snprintf(later, sizeof later, "%s", insert(0, 5));
+    assert_true(backup_open(&reader, &job, backup.path));
+    const uint64_t keys = count_keys();
+    job.options.progress = stop_at_first_key;
+    assert_false(restore_file(&reader, client, &(struct restore_report){0}));
+    assert_true(count_keys() < keys);
+    backup_close(&reader);
+    job.options.progress = NULL;
+    restore();
+    reopen_users();
+    assert_string_not_equal(insert(0, 5), later);
+}
+
 static void a_successor_leaves_nothing_and_other_keys_stay(void **state)
 {
     (void)state;
@@ -347,8 +422,11 @@ TEST_GROUP(backup)
         TEST(full_partitions_fit_again),
         TEST(buckets_get_their_partitions_and_settings),
         TEST(a_lost_memory_limit_is_named),
+        TEST(other_settings_of_the_cluster_are_named),
+        TEST(large_collections_take_few_lists),
         TEST(a_restore_outlasts_full_and_the_time_to_live),
         TEST(a_table_returns_to_its_backup_but_its_ids_do_not),
+        TEST(ids_stay_used_after_an_interrupted_restore),
         TEST(a_successor_leaves_nothing_and_other_keys_stay),
         TEST(other_data_does_not_replace_a_description),
         TEST(a_table_goes_into_no_cache),
