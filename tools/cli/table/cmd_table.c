@@ -322,6 +322,7 @@ static int run_find(struct table_command *command)
     const uint64_t limit = call.limit != 0 ? call.limit : UINT64_MAX;
     struct torc_table_result page;
     struct table_extras extras = {.as_lines = true};
+    struct table_buffer cursor = {0}; /* a page that fails is asked for again */
     uint64_t count = 0;
     do {
         const uint64_t room =
@@ -342,8 +343,11 @@ static int run_find(struct table_command *command)
         }
         count += page.count;
         call.skip = 0;
-        call.after = page.cursor;
+        cursor.bytes = 0;
+        table_buffer_add_text(&cursor, page.cursor != NULL ? page.cursor : "");
+        call.after = table_buffer_text(&cursor);
     } while (page.cursor != NULL && count < limit && ferror(stdout) == 0);
+    table_buffer_free(&cursor);
     if (page.error == 0 || count != 0)
         find_end(cli, &page, count, extras);
     if (page.error == 0 && extras.salvages)
