@@ -270,6 +270,8 @@ def table_calls(result: dict[str, Any]) -> str:
              number(sqlite[call])] for call, (name, plain) in rates.items()]
     rows += [[f"`find` of 20 by an index among {documents:,}, µs", number(1e6 / torc[call]), "",
               number(1e6 / sqlite[call])] for call, documents in (("find_tenth", count // 10), ("find", count))]
+    rows += [[f"`find` of 20 by an index on items among {documents:,}, µs", number(1e6 / torc[call]), "", ""]
+             for call, documents in (("find_items_tenth", count // 10), ("find_items", count)) if call in torc]
     rows.append(["bytes per document and replica", number(torc["bytes"]), "", number(sqlite["bytes"])])
     return (f"{table(['', 'torc, 3 nodes', 'relative', 'local SQLite'], rows)}\n\n"
             f"With the same {result['window']} calls in flight, the client makes {number(torc['put'])} plain puts or "

@@ -5,7 +5,8 @@
  *
  *   bench-tables DOCUMENTS SECONDS SQLITE-FILE
  *
- * Documents have 100 bytes and two indexes. It prints one JSON object.
+ * Documents have 100 bytes and two indexes; at the end, an indexed array of three numbers. It
+ * prints one JSON object.
  */
 #include <err.h>
 #include <sqlite3.h>
@@ -24,7 +25,7 @@
 #define PLAIN_KEYS 10000u
 #define KEY_BYTES  12u
 
-enum call { PUT, GET, INSERT, FIND_ONE, UPDATE_ONE, FIND };
+enum call { PUT, GET, INSERT, FIND_ONE, UPDATE_ONE, FIND, INSERT_ITEMS, FIND_ITEMS };
 
 static struct torc_client *client;
 static struct prng prng = {1};
@@ -48,7 +49,11 @@ struct arguments {
 static struct arguments arguments_draw(enum call call)
 {
     struct arguments drawn = {.age = 10 + prng_below(&prng, 80)};
-    drawn.id = call == INSERT ? (uint32_t)++documents : 1 + prng_below(&prng, (uint32_t)documents);
+    drawn.id = call == INSERT || call == INSERT_ITEMS ? (uint32_t)++documents
+                                                      : 1 + prng_below(&prng, (uint32_t)documents);
+    if (call == INSERT_ITEMS)
+        snprintf(drawn.document, sizeof drawn.document, "{\"_id\":%u,\"tags\":[%u,%u,%u]}",
+            drawn.id, drawn.age, drawn.id % 97, drawn.id % 101);
     if (call != INSERT && call != FIND)
         return drawn;
     const uint32_t mixed = drawn.id * 2654435761u;
@@ -102,7 +107,7 @@ static int submit(struct torc_table *table, enum call call)
     struct torc_table_call wanted = {
         .verb = TORC_TABLE_FIND_ONE, .query = query, .timeout_ns = TIMEOUT_NS};
     snprintf(query, sizeof query, "{\"_id\":%u}", drawn.id);
-    if (call == INSERT) {
+    if (call == INSERT || call == INSERT_ITEMS) {
         wanted.verb = TORC_TABLE_INSERT_ONE;
         wanted.query = NULL;
         wanted.document = drawn.document;
@@ -113,6 +118,10 @@ static int submit(struct torc_table *table, enum call call)
     } else if (call == FIND) {
         snprintf(query, sizeof query, "{\"state\":\"%s\",\"name\":{\"gt\":\"%s\"}}", drawn.state,
             drawn.name);
+        wanted.verb = TORC_TABLE_FIND;
+        wanted.limit = 20;
+    } else if (call == FIND_ITEMS) {
+        snprintf(query, sizeof query, "{\"tags\":{\"$eq\":%u}}", drawn.age);
         wanted.verb = TORC_TABLE_FIND;
         wanted.limit = 20;
     }
@@ -126,7 +135,8 @@ static double rate(struct torc_table *table, enum call call, uint64_t count)
     uint64_t calls = 0;
     for (bool is_over = false; !is_over || in_flight > 0; torc_client_poll(client, 1000000)) {
         is_over = count != 0 ? calls == count : now() - begun >= seconds;
-        for (; !is_over && in_flight < (call == FIND ? 1 : WINDOW) && (count == 0 || calls < count);
+        for (; !is_over && in_flight < (call == FIND || call == FIND_ITEMS ? 1 : WINDOW) &&
+               (count == 0 || calls < count);
              calls++) {
             const int error = submit(table, call);
             if (error != 0)
@@ -194,7 +204,15 @@ static void torc_measure(uint64_t count)
     run(table, (struct torc_table_call){.verb = TORC_TABLE_REMOVE_INDEX, .index = "age"});
     run(table, (struct torc_table_call){
                    .verb = TORC_TABLE_CREATE_INDEX, .index = "email", .unique = true});
-    printf(", \"insert_unique\": %.0f}", rate(table, INSERT, count / 20));
+    printf(", \"insert_unique\": %.0f", rate(table, INSERT, count / 20));
+    run(table, (struct torc_table_call){.verb = TORC_TABLE_REMOVE});
+    run(table, (struct torc_table_call){.verb = TORC_TABLE_CREATE});
+    run(table, (struct torc_table_call){.verb = TORC_TABLE_CREATE_INDEX, .index = "tags[]"});
+    documents = 0;
+    rate(table, INSERT_ITEMS, count / 10);
+    printf(", \"find_items_tenth\": %.0f", rate(table, FIND_ITEMS, 0));
+    rate(table, INSERT_ITEMS, count - count / 10);
+    printf(", \"find_items\": %.0f}", rate(table, FIND_ITEMS, 0));
     torc_table_close(table);
 }
 

@@ -133,6 +133,11 @@ struct torc_changed {
 int torc_client_change(struct torc_client *client, const struct torc_change *change,
     uint64_t timeout_ns, struct torc_changed *result);
 
+/* Returns the cluster's level as the client last learned it; 0 before its first answer. It never
+ * waits, but below the highest level it asks for the current one. Call it in the client's thread.
+ */
+uint32_t torc_client_level(struct torc_client *client);
+
 #ifdef __cplusplus
 }
 #endif

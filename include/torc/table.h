@@ -10,9 +10,11 @@
  *           .query = "{\"state\": \"uk\"}", .sort = "-name", .limit = 20}, &result) == 0)
  *       puts(result.json);
  *
- * A query is an object whose conditions must all hold. A condition is a value, or an object with
- * eq, gt, gte, lt, lte or in. "a.b" names a nested field, and a missing field counts as null. A
- * range matches only values of its own type. Indexes change the speed of a call, never its result.
+ * A query is an object whose conditions must all hold. It may use $eq, $ne, $gt, $gte, $lt, $lte,
+ * $in, $nin, $all, $exists, $elemMatch, $and and $or, which look into arrays as in MongoDB. A plain
+ * value, or an object with eq, gt, gte, lt, lte or in, never matches an array. "a.b" names a nested
+ * field, and a missing field counts as null. A range matches only values of its own type. Indexes
+ * change the speed of a call, never its result.
  *
  * Threads: a table belongs to its client, so the rules of torc/client.h apply to both together.
  */
@@ -31,10 +33,14 @@ extern "C" {
 #define TORC_TABLE_DEPTH_MAX          100u    /* of the arrays and objects in a document */
 #define TORC_TABLE_ID_BYTES_MAX       40u     /* of an _id that is a string */
 #define TORC_TABLE_INDEXES_MAX        8u
+#define TORC_TABLE_ITEM_INDEXES_MAX   4u   /* of those, on the items of arrays */
+#define TORC_TABLE_ITEMS_MAX          128u /* per document and index; more make queries slower */
+#define TORC_TABLE_SELECTED_MAX       64u  /* fields that a find selects */
 #define TORC_TABLE_FIELDS_MAX         4u   /* of an index or a sort */
 #define TORC_TABLE_FIELD_BYTES_MAX    127u /* of a field that a query, index or sort names */
 #define TORC_TABLE_QUERY_BYTES_MAX    1048576u
 #define TORC_TABLE_CONDITIONS_MAX     32u       /* fields of a query */
+#define TORC_TABLE_OPERATORS_MAX      4096u     /* of a query or an update */
 #define TORC_TABLE_IN_MAX             1000u     /* values of one `in` */
 #define TORC_TABLE_FOUND_MAX          100000u   /* documents that one find skips and returns, */
 #define TORC_TABLE_FOUND_BYTES_MAX    67108864u /* and their bytes */
@@ -52,11 +58,13 @@ enum torc_table_verb {
     /* query, document: UPDATE_ONE if a document matches. Else inserts the document, with the fields
      * for which the query names one value. Calls with the same query insert only one. */
     TORC_TABLE_UPSERT = 2,
-    /* query, sort, skip, after, level. Result: the document, or null. */
+    /* query, sort, skip, after, level, fields. Result: the document, or null. */
     TORC_TABLE_FIND_ONE = 3,
-    /* query, sort, skip, limit, after, level. Result: an array, and a cursor if more match. */
+    /* query, sort, skip, limit, after, level, fields. Result: an array, and a cursor if more match.
+     */
     TORC_TABLE_FIND = 4,
     /* query, sort, document: sets its top-level fields, and removes those in its array "_unset".
+     * Or applies its operators $set, $unset, $inc, $push and $pull, which take nested fields.
      * Result: the new document, or null. */
     TORC_TABLE_UPDATE_ONE = 5,
     /* query, document: the same for each document that matches, each by itself. Result: a count. */
@@ -81,7 +89,8 @@ enum torc_table_verb {
     TORC_TABLE_CREATE = 32,
     TORC_TABLE_DESCRIBE = 33,
     /* index, unique: returns when the index is ready; clients may write meanwhile. A unique index
-     * exempts documents in which one of its fields is null, missing, an array or an object. */
+     * exempts documents in which one of its fields is null, missing, an array or an object.
+     * "tags[]" covers the items of an array; programs of release 0.2 then refuse the table. */
     TORC_TABLE_CREATE_INDEX = 34,
     /* index */
     TORC_TABLE_REMOVE_INDEX = 35,
@@ -112,14 +121,18 @@ struct torc_table_call {
     struct torc_transaction *tx;
     /* For each request to the cluster, and for retries after conflicts; 0: 5 s. */
     uint64_t timeout_ns;
-    uint64_t reserved[4]; /* 0 */
+    /* The fields to return with _id, as "name,address.city", or to leave out, as "-photo,-_id".
+     * NULL: all. */
+    const char *fields;
+    uint64_t reserved[3]; /* 0 */
 };
 
 /* How a call ended. */
 struct torc_table_result {
     /*
      *   0                 done, also if no document matched
-     *   -TORC_EINVAL      the call is malformed, or the bucket cannot hold a table
+     *   -TORC_EINVAL      the call is malformed, an operator does not fit a document, or the
+     *                     bucket cannot hold a table
      *   -TORC_ETOOBIG     it is beyond one of the limits above
      *   -TORC_ENOTFOUND   there is no such table or index
      *   -TORC_EINUSE      the _id, a unique value or the table's name is taken
@@ -138,7 +151,10 @@ struct torc_table_result {
     const char *json;    /* the result, with a final 0; "null" after an error */
     size_t json_bytes;
     const char *cursor; /* FIND: for `after`; NULL: no more documents match */
-    uint64_t reserved[4];
+    /* NULL, or one line: judging by the documents that it read, the call succeeded with another
+     * meaning than was probably intended. */
+    const char *warning;
+    uint64_t reserved[3];
 };
 
 /*

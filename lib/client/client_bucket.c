@@ -4,6 +4,7 @@
  */
 #include <stdio.h>
 #include <string.h>
+#include <torc/admin.h>
 
 #include "engine/base/mutant.h"
 #include "engine/client/lists.h"
@@ -135,6 +136,14 @@ int torc_client_bucket_info(
     client_bucket_describe(&ring->bucket[index], &ring->class[ring->bucket[index].class], info);
     info->id = client_core_bucket_number(client->core, info->id);
     return 0;
+}
+
+uint32_t torc_client_level(struct torc_client *client)
+{
+    const struct ring *ring = client != NULL ? client_ring_table(client) : NULL;
+    if (ring != NULL && ring->level < LEVEL_MAX)
+        client_core_look(client->core);
+    return ring != NULL ? ring->level : 0;
 }
 
 uint64_t torc_client_loss_epoch(const struct torc_client *client, uint16_t bucket)

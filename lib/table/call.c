@@ -297,6 +297,9 @@ static void call_free(struct table_call *call)
 {
     struct torc_table *table = call->table;
     table_query_free(&call->query);
+    table_update_free(call->update);
+    free(call->selection);
+    table_buffer_free(&call->warning.text);
     json_decref(call->document);
     json_decref(call->check.examples);
     table_description_free(&call->description);
@@ -355,7 +358,8 @@ void table_continue(struct table_call *call)
         .count = call->count,
         .json = table_buffer_text(&call->json),
         .json_bytes = call->json.bytes,
-        .cursor = call->cursor.bytes != 0 ? table_buffer_text(&call->cursor) : NULL};
+        .cursor = call->cursor.bytes != 0 ? table_buffer_text(&call->cursor) : NULL,
+        .warning = table_warning(call)};
     (void)TABLE_HAS_MEMORY(call, !call->json.failed && !call->cursor.failed);
     if (call->fault.error != 0)
         result = (struct torc_table_result){.error = call->fault.error,
@@ -382,11 +386,12 @@ enum {
     UNIQUE = 1 << 8,
     SHARDS = 1 << 9,
     TX = 1 << 10,
-    FRESH = 1 << 11, /* no field: the verb does not use a cached description */
-    FINDING = QUERY | SORT | SKIP | AFTER | LEVEL | TX,
+    FIELDS = 1 << 11,
+    FRESH = 1 << 12, /* no field: the verb does not use a cached description */
+    FINDING = QUERY | SORT | SKIP | AFTER | LEVEL | TX | FIELDS,
 };
 static const char *const field_names[] = {"query", "document", "sort", "skip", "limit", "cursor",
-    "read level", "index", "unique", "number of shards", "transaction"};
+    "read level", "index", "unique", "number of shards", "transaction", "selected fields"};
 
 static const struct verb_rule {
     table_step *begin;
@@ -417,12 +422,13 @@ static bool call_check(const struct torc_table_call *given, struct table_fault *
 {
     if ((size_t)given->verb >= sizeof verb_rules / sizeof *verb_rules ||
         verb_rules[given->verb].begin == NULL || (unsigned)given->level > TORC_READ_LOCAL ||
-        (given->reserved[0] | given->reserved[1] | given->reserved[2] | given->reserved[3]) != 0)
+        (given->reserved[0] | given->reserved[1] | given->reserved[2]) != 0)
         return table_fault_set(fault, -TORC_EINVAL, "unknown verb, read level or reserved field");
     const unsigned takes = verb_rules[given->verb].takes;
     const bool has[] = {given->query != NULL, given->document != NULL, given->sort != NULL,
         given->skip != 0, given->limit != 0, given->after != NULL, given->level != 0,
-        given->index != NULL, given->unique, given->shards != 0, given->tx != NULL};
+        given->index != NULL, given->unique, given->shards != 0, given->tx != NULL,
+        given->fields != NULL};
     for (unsigned i = 0; i < sizeof has / sizeof *has; i++) {
         if (has[i] && (takes & 1u << i) == 0)
             return table_fault_set(fault, -TORC_EINVAL, "this call takes no %s", field_names[i]);
@@ -444,20 +450,44 @@ static bool call_check(const struct torc_table_call *given, struct table_fault *
     return true;
 }
 
+static bool document_read(struct table_call *call, const char *text)
+{
+    struct table_fault *fault = &call->fault;
+    const enum torc_table_verb verb = call->given.verb;
+    call->document = table_document_read(text, fault);
+    if (call->document == NULL)
+        return false;
+    const bool updates = verb != TORC_TABLE_INSERT_ONE && verb != TORC_TABLE_REPLACE_ONE;
+    if (!updates && json_object_get(call->document, "_unset") != NULL)
+        return table_fault_set(fault, -TORC_EINVAL, "only an update takes _unset");
+    if (verb == TORC_TABLE_INSERT_ONE)
+        return true;
+    const char *name = table_update_operator(call->document);
+    if (name != NULL && !updates && table_update_is_operator(name))
+        return table_fault_set(fault, -TORC_EINVAL,
+            "only an update takes %s; a replacement would store it, and drop all other fields",
+            name);
+    if (name != NULL && updates &&
+        (call->update = table_update_read(call->document, fault)) == NULL)
+        return false;
+    table_warn_of_update(call);
+    return true;
+}
+
 static bool call_read(struct table_call *call, const struct torc_table_call *given)
 {
     struct table_fault *fault = &call->fault;
     if (!call_check(given, fault) || !table_query_read(&call->query, given, fault) ||
-        (given->index != NULL && !table_fields_read(given->index, &call->fields, fault)))
+        (given->index != NULL && !table_index_fields_read(given->index, &call->fields, fault)))
         return false;
-    if (given->document == NULL)
-        return true;
-    call->document = table_document_read(given->document, fault);
-    if (given->verb != TORC_TABLE_INSERT_ONE && given->verb != TORC_TABLE_REPLACE_ONE)
-        return call->document != NULL && table_update_check(call->document, fault);
-    if (json_object_get(call->document, "_unset") != NULL)
-        return table_fault_set(fault, -TORC_EINVAL, "only an update takes _unset");
-    return call->document != NULL;
+    if (given->unique && table_items_field(&call->fields) != NULL)
+        return table_fault_set(fault, -TORC_EINVAL,
+            "an index on items cannot be unique; a backslash before [] makes them part of a name");
+    if (given->fields != NULL &&
+        (call->selection = table_selection_read(given->fields, fault)) == NULL)
+        return false;
+    call->warning.has_sort = given->sort != NULL;
+    return given->document == NULL || document_read(call, given->document);
 }
 
 int table_submit(struct torc_table *table, const struct torc_table_call *given,
@@ -473,7 +503,7 @@ int table_submit(struct torc_table *table, const struct torc_table_call *given,
     }
     call->given = *given;
     call->given.query = call->given.document = call->given.after = NULL;
-    call->given.sort = call->given.index = NULL;
+    call->given.sort = call->given.index = call->given.fields = NULL;
     call->given.timeout_ns = given->timeout_ns != 0 ? given->timeout_ns : TABLE_TIMEOUT_NS;
     call->extras = extras != NULL ? *extras : (struct table_extras){0};
     call->callback = callback;
@@ -482,7 +512,9 @@ int table_submit(struct torc_table *table, const struct torc_table_call *given,
         /* With the time, so that the child of a fork has other tokens than its parent. */
         if (call->document != NULL || given->verb == TORC_TABLE_CREATE)
             call->token = prng_next(&table->random) ^ table->store.now_ns(table->store.context);
-        call->next = call->begin = verb_rules[given->verb].begin;
+        call->warning.then = verb_rules[given->verb].begin;
+        call->next = call->begin =
+            call->extras.inspects && given->query != NULL ? table_warn_inspect : call->warning.then;
         call->is_stale = table->schema == NULL || call->extras.salvages ||
                          (verb_rules[given->verb].takes & FRESH) != 0;
         if (!call->is_stale)

@@ -11,7 +11,9 @@
 #include "engine/base/prng.h"
 #include "lib/table/document.h"
 #include "lib/table/plan.h"
+#include "lib/table/selection.h"
 #include "lib/table/store.h"
+#include "lib/table/update.h"
 
 #define TABLE_TIMEOUT_NS UINT64_C(5000000000) /* of a call that names none */
 #define TABLE_ROOM_BYTES 256u /* of a buffer that most calls fill; more is allocated */
@@ -85,6 +87,7 @@ struct table_walk {
     uint32_t probed;          /* elements that are wanted of the names in flight; else 0 */
     uint64_t elements, bytes; /* received */
     enum { TABLE_WALK_FILLS, TABLE_WALK_GIVES, TABLE_WALK_ENDED } phase;
+    const struct table_index *index; /* whose spans are read or listed */
     bool is_torn;     /* D14: documents may have moved between two pieces of a shard */
     bool passes_lost; /* set by the caller: a missing shard counts as empty, */
     uint32_t lost;    /* and this is 1 + its number */
@@ -122,13 +125,25 @@ struct table_sweep {
     void (*visit)(struct table_call *call, struct table_lane *lane);
 };
 
+struct table_warning {
+    struct table_buffer text;       /* the first one */
+    table_step *then;               /* after table_warn_inspect */
+    uint64_t selected;              /* bit i: a document had field i of the selection; */
+    uint8_t keys;                   /* of the sort or the new index */
+    bool has_sort;                  /* the caller has named one */
+    bool has_filtered, has_ordered; /* any document */
+    bool has_swept;                 /* the table, to build an index */
+};
+
 struct table_call {
     struct torc_table *table;
     struct torc_table_call given; /* without its texts */
     struct table_extras extras;
     torc_table_callback callback;
     void *context;
-    json_t *document; /* NULL also while an insert is in flight */
+    json_t *document;                  /* NULL also while an insert is in flight */
+    struct table_update *update;       /* NULL unless `document` has operators */
+    struct table_selection *selection; /* NULL: all fields */
     uint64_t token;
 
     struct table_schema *schema; /* changes only between steps */
@@ -144,6 +159,7 @@ struct table_call {
     uint64_t count;
     struct table_buffer json, cursor, scratch;
 
+    struct table_warning warning;
     struct table_description description;
     struct table_search search;
     struct table_walk walk;
@@ -220,6 +236,22 @@ static inline struct torc_action table_action(
 #define TABLE_NO_NAME       ((struct torc_bytes){0})
 #define TABLE_REVISION_NAME ((struct torc_bytes)TORC_TEXT("r"))
 
+/* ---- warn.c ---- */
+
+/* The first warning of a call counts. */
+__attribute__((format(printf, 2, 3))) void table_warn(
+    struct table_call *call, const char *format, ...);
+/* True if the query matches a stored document. Notes what may deserve a warning. */
+bool table_matches(struct table_call *call, const json_t *document);
+/* Note that for call->document; a document that is sorted or indexed; one that is returned. */
+void table_warn_of_update(struct table_call *call);
+void table_warn_of_keys(struct table_call *call, const json_t *document);
+void table_warn_of_selection(struct table_call *call, const json_t *document);
+/* Reads some outliers of the query's index, and continues with warning.then. */
+table_step table_warn_inspect;
+/* Returns the warning of a call that has ended, or NULL. */
+const char *table_warning(struct table_call *call);
+
 /* ---- description.c ---- */
 
 /* Reads the description, and continues with call->begin. */
@@ -266,6 +298,15 @@ void table_walk_free(struct table_walk *walk);
 /* Returns the action that selects a span. */
 struct torc_action table_span_action(const struct table_key *key, const struct table_span *span);
 
+/* Begins a list on the spans of the walk's plan: reads the revision, and counts outliers. Returns
+ * the number of actions. */
+#define TABLE_HEAD_ACTIONS (1 + TABLE_OUTLIERS_MAX)
+uint32_t table_head_put(
+    const struct table_call *call, const struct table_key *key, struct torc_action *list);
+/* D2, D15: returns the results behind those actions. NULL: the call will begin again. */
+const struct torc_done *table_head_check(
+    struct table_call *call, uint32_t shard, const struct torc_acted *acted);
+
 /* ---- find.c ---- */
 
 /* Finds the first `wanted` documents of the query, for the step `then`. */
@@ -310,6 +351,7 @@ struct table_write {
     struct {
         uint8_t verb, index;
     } sent[TABLE_WRITE_ACTIONS];
+    uint16_t items_at, items; /* the actions on elements of items, which `sent` leaves out */
     uint8_t old_room[TABLE_ROOM_BYTES], room[TABLE_ROOM_BYTES]; /* not zeroed */
 };
 

@@ -73,6 +73,24 @@ static void one_end(struct table_call *call)
     table_buffer_add(&call->json, text.data, text.bytes);
 }
 
+/* Returns what the call makes of a document, which gets this _id. NULL: the call has failed. */
+static json_t *updated(struct table_call *call, json_t *id, json_t *old)
+{
+    if (call->update == NULL) {
+        json_t *new = table_document_merge(
+            id, call->given.verb == TORC_TABLE_REPLACE_ONE ? NULL : old, call->document);
+        return TABLE_HAS_MEMORY(call, new != NULL) ? new : NULL;
+    }
+    struct table_fault fault;
+    if (json_object_get(old, "_id") == NULL &&
+        !TABLE_HAS_MEMORY(call, json_object_set(old, "_id", id) == 0))
+        return NULL;
+    json_t *new = table_update_apply(call->update, old, &fault);
+    if (new == NULL)
+        table_fail(call, fault.error, "%s", fault.message);
+    return new;
+}
+
 /* ---- ids ---- */
 
 static void ids_ask(struct table_call *call);
@@ -168,10 +186,10 @@ static bool matches_taker(struct table_call *call, const struct table_write *wri
 {
     const struct table_fields *fields =
         &(write->index != NULL ? write->index : &table_primary)->fields;
-    bool matches = call->query.conditions == fields->count;
+    bool matches = call->query.filter.terms == fields->count;
     for (uint32_t i = 0; matches && i < fields->count; i++)
         matches = table_query_condition(&call->query, &fields->field[i]) != NULL;
-    return matches && table_query_matches(&call->query, write->new);
+    return matches && table_filter_matches(&call->query.filter, write->new, &call->query.scratch);
 }
 
 static void insert_taken(struct table_call *call, struct table_write *write, const char *why)
@@ -209,8 +227,12 @@ static void insert_with(struct table_call *call, json_t *id)
         return;
     if (call->given.verb == TORC_TABLE_UPSERT) {
         json_t *base = table_query_document(&call->query);
-        write->new = base != NULL ? table_document_merge(id, base, call->document) : NULL;
+        write->new = base != NULL ? updated(call, id, base) : NULL;
         json_decref(base);
+        if (!table_filter_matches(&call->query.filter, write->new, &call->query.scratch))
+            table_warn(call,
+                "the new document does not match the query, so the same upsert would insert "
+                "another; {\"$set\": {\"a.b\": VALUE}} keeps the other fields of a");
     } else if (json_object_set_nocheck(call->document, "_id", id) == 0) {
         write->new = json_incref(call->document);
     }
@@ -231,7 +253,8 @@ static void insert_with(struct table_call *call, json_t *id)
 void table_insert(struct table_call *call)
 {
     const struct table_condition *condition = table_query_condition(&call->query, &table_field_id);
-    json_t *id = json_object_get(call->document, "_id");
+    json_t *id = json_object_get(
+        call->update != NULL ? json_object_get(call->document, "$set") : call->document, "_id");
     if (condition != NULL && condition->equal != NULL)
         id = condition->equal;
     if (id != NULL)
@@ -296,15 +319,13 @@ static void change_send(
         return;
     if (!deletes(call)) {
         json_t *id = json_object_get(document, "_id");
-        const json_t *given = json_object_get(call->document, "_id");
         char shown[TABLE_SHOWN_BYTES];
-        if (given != NULL && !json_equal(given, id))
+        write->new = updated(call, id, document);
+        if (write->new == NULL)
+            return;
+        if (!json_equal(json_object_get(write->new, "_id"), id))
             table_fail(call, -TORC_EINVAL, "the _id of a document cannot change; it is %s",
                 table_json_shown(id, shown));
-        write->new = table_document_merge(
-            id, call->given.verb == TORC_TABLE_REPLACE_ONE ? NULL : document, call->document);
-        if (!TABLE_HAS_MEMORY(call, write->new != NULL))
-            return;
     }
     table_write_send(call, write);
 }
@@ -341,7 +362,7 @@ static json_t *many_select(struct table_call *call, struct torc_bytes value)
         (table_compare(id, table_buffer_bytes(last)) > 0 || MUTANT(table_updates_twice))) {
         last->bytes = 0;
         table_buffer_add(last, id.data, id.bytes);
-        if (TABLE_HAS_MEMORY(call, !last->failed) && table_query_matches(&call->query, document))
+        if (TABLE_HAS_MEMORY(call, !last->failed) && table_matches(call, document))
             return document;
     }
     json_decref(document);
@@ -357,8 +378,7 @@ static bool many_read(struct table_call *call, void *subject, const struct torc_
     write->is_postponed =
         done->type != TORC_TYPE_MAP && !table_revision_fits(call, write->shard, done);
     json_t *document = done->status == TORC_STATUS_OK ? table_load(call, done->value) : NULL;
-    if (document != NULL &&
-        (table_query_matches(&call->query, document) || MUTANT(table_changes_unmatched)))
+    if (document != NULL && (table_matches(call, document) || MUTANT(table_changes_unmatched)))
         change_send(call, write, document, done->value);
     else
         json_decref(document);
@@ -441,7 +461,7 @@ void table_change_many(struct table_call *call)
     bool has_claims = false;
     for (uint32_t i = 0; i < schema->indexes; i++)
         has_claims |= schema->index[i].unique;
-    if (deletes(call) && call->query.conditions == 0 && !has_claims) {
+    if (deletes(call) && call->query.filter.terms == 0 && !has_claims) {
         for (uint32_t shard = 0; shard < schema->shards; shard++)
             empty_shard(call, shard);
         return;

@@ -136,6 +136,47 @@ static void rival_ask(struct table_call *call, struct table_subject *asked, stru
     table_send(call, list, 2, rival_read, asked);
 }
 
+/* D16: reads or writes all elements of a document in an index on items, which need their own list.
+ */
+static void items_send(
+    struct table_call *call, struct table_subject *asked, enum torc_do verb, table_handler *handler)
+{
+    const struct table_key *key = &asked->lane->key;
+    struct table_name name[TORC_TABLE_ITEMS_MAX];
+    struct torc_action list[2 + TORC_TABLE_ITEMS_MAX];
+    uint8_t revision[TABLE_REVISION_BYTES];
+    json_t *document = table_load(call, asked->document.value);
+    const uint32_t names = table_names_of(asked->index, document, &call->scratch, name);
+    json_decref(document);
+    list[0] = verb == TORC_DO_SET ? table_expect_revision(call, key, revision)
+                                  : table_action(TORC_DO_ELEMENT, key, TABLE_REVISION_NAME);
+    list[1] = table_expect_token(key, asked->document);
+    for (uint32_t i = 0; i < names; i++) {
+        list[2 + i] = table_action(verb, key, table_name_bytes(&name[i]));
+        if (verb == TORC_DO_SET)
+            list[2 + i].value = asked->document.name;
+    }
+    if (TABLE_HAS_MEMORY(call, !call->scratch.failed))
+        table_send(call, list, 2 + names, handler, asked);
+}
+
+static bool items_read(struct table_call *call, void *subject, const struct torc_acted *acted)
+{
+    struct table_subject *asked = subject;
+    if (acted->outcome != TORC_DONE)
+        return corrected(call, subject, acted);
+    if (!table_revision_fits(call, asked->lane->shard, &acted->done[0]))
+        return true;
+    for (size_t i = 2; i < acted->count; i++)
+        if (!are_equal(acted->done[i].value, asked->document.name))
+            asked->lack = TABLE_LACKS_ELEMENT;
+    if (asked->lack != TABLE_LACKS_NOTHING && repairs(call))
+        items_send(call, asked, TORC_DO_SET, corrected);
+    else
+        batch_release(call, asked->lane);
+    return true;
+}
+
 static bool entries_read(struct table_call *call, void *subject, const struct torc_acted *acted)
 {
     struct table_lane *lane = subject;
@@ -149,6 +190,11 @@ static bool entries_read(struct table_call *call, void *subject, const struct to
         struct table_subject *asked = &lane->subject[i];
         const struct torc_done *done = &acted->done[i];
         const bool is_claim = done->type == TORC_TYPE_STRING;
+        if (asked->index != NULL && table_items_field(&asked->index->fields) != NULL) {
+            lane->pending++;
+            items_send(call, asked, TORC_DO_ELEMENT, items_read);
+            continue;
+        }
         if (done->status == TORC_STATUS_OK &&
             hash_of(is_claim ? table_claim_owner(done->value) : done->value) == asked->expected)
             asked->lack = TABLE_LACKS_NOTHING;
@@ -189,6 +235,12 @@ static void document_visit(struct table_call *call, struct table_lane *lane)
              index < schema->index + schema->indexes; index++) {
             if (index->state != TABLE_READY && !table_repair_covers(call, index))
                 continue;
+            if (table_items_field(&index->fields) != NULL) {
+                lane->subject[count] =
+                    (struct table_subject){.lane = lane, .document = element, .index = index};
+                list[count++] = list[0]; /* each subject has an action */
+                continue;
+            }
             struct table_entry *own = &entry[count];
             *own = table_entry_of(schema, index, document, &call->scratch);
             lane->subject[count] = (struct table_subject){
@@ -218,6 +270,19 @@ static bool elements_removed(struct table_call *call, void *subject, const struc
     return true;
 }
 
+/* True if the document to which an element leads has that element. `index` may be NULL. */
+static bool is_due(
+    struct table_call *call, const struct table_index *index, struct torc_element element)
+{
+    struct table_name name[TORC_TABLE_ITEMS_MAX];
+    json_t *document = index != NULL ? table_document_load(element.value) : NULL;
+    uint32_t left = document != NULL ? table_names_of(index, document, &call->scratch, name) : 0;
+    json_decref(document);
+    while (left > 0 && !are_equal(table_name_bytes(&name[left - 1]), element.name))
+        left--;
+    return left > 0;
+}
+
 static void element_visit(struct table_call *call, struct table_lane *lane)
 {
     struct torc_action list[TABLE_LANE_ACTIONS];
@@ -231,13 +296,7 @@ static void element_visit(struct table_call *call, struct table_lane *lane)
             element.name.bytes >= TABLE_INDEX_HEAD
                 ? table_schema_index(call->schema, (uint16_t)(name[1] << 8 | name[2]))
                 : NULL;
-        json_t *document = table_document_load(element.value);
-        struct table_entry entry = {0};
-        if (index != NULL && document != NULL)
-            entry = table_entry_of(call->schema, index, document, &call->scratch);
-        json_decref(document);
-        if (!TABLE_HAS_MEMORY(call, !call->scratch.failed) ||
-            are_equal(table_name_bytes(&entry.name), element.name))
+        if (is_due(call, index, element) || !TABLE_HAS_MEMORY(call, !call->scratch.failed))
             continue;
         if (repairs(call))
             list[count++] = table_action(TORC_DO_UNSET, &lane->key, element.name);

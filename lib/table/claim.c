@@ -43,7 +43,7 @@ struct table_name table_claim_document(struct table_call *call, struct torc_byte
 struct table_key table_claim_of(
     struct table_call *call, const struct table_index *index, const json_t *document)
 {
-    if (document == NULL)
+    if (document == NULL || !index->unique)
         return (struct table_key){0};
     const struct table_entry entry = table_entry_of(call->schema, index, document, &call->scratch);
     (void)TABLE_HAS_MEMORY(call, !call->scratch.failed);

@@ -9,6 +9,7 @@
 #include <sys/random.h>
 #include <time.h>
 
+#include <torc/admin.h>
 #include <torc/scan.h>
 #include <torc/tx.h>
 
@@ -36,6 +37,11 @@ static uint64_t client_loss_epoch(void *client, uint16_t bucket)
     return torc_client_loss_epoch(client, bucket);
 }
 
+static uint32_t client_level(void *client)
+{
+    return torc_client_level(client);
+}
+
 static const char *status_text(void *client, int status)
 {
     return torc_client_status_text(client, status);
@@ -57,7 +63,8 @@ int torc_table_open(
         .now_ns = now_ns,
         .status_text = status_text,
         .context = client,
-        .loss_epoch = client_loss_epoch};
+        .loss_epoch = client_loss_epoch,
+        .level = client_level};
     if (client == NULL)
         return -TORC_EINVAL;
     if (getentropy(&store.seed, sizeof store.seed) != 0)
@@ -81,6 +88,9 @@ static void keep(void *context, const struct torc_table_result *result)
     table_buffer_add(kept, result->message, strlen(result->message) + 1);
     const size_t cursor_at = kept->bytes;
     table_buffer_add(kept, cursor, strlen(cursor) + 1);
+    const size_t warning_at = kept->bytes;
+    if (result->warning != NULL)
+        table_buffer_add(kept, result->warning, strlen(result->warning) + 1);
     waiter->has_ended = true;
     waiter->result = *result;
     if (kept->failed) {
@@ -94,6 +104,7 @@ static void keep(void *context, const struct torc_table_result *result)
     waiter->result.json = (const char *)kept->data;
     waiter->result.message = waiter->result.json + result->json_bytes + 1;
     waiter->result.cursor = *cursor != 0 ? waiter->result.json + cursor_at : NULL;
+    waiter->result.warning = result->warning != NULL ? waiter->result.json + warning_at : NULL;
 }
 
 int table_run(struct torc_table *table, const struct torc_table_call *call,

@@ -35,19 +35,18 @@ json_t *table_object_read(
     return NULL;
 }
 
-/* True if arrays and objects are nested at most `levels` deep. */
-static bool is_shallow(const json_t *json, unsigned levels)
+bool table_is_shallow(const json_t *json, unsigned levels)
 {
-    if (!json_is_array(json) && !json_is_object(json))
+    if (!table_is_container(json))
         return true;
     if (levels == 0)
         return false;
     for (size_t i = 0; i < json_array_size(json); i++)
-        if (!is_shallow(json_array_get(json, i), levels - 1))
+        if (!table_is_shallow(json_array_get(json, i), levels - 1))
             return false;
     json_t *object = (json_t *)json;
     for (void *at = json_object_iter(object); at != NULL; at = json_object_iter_next(object, at))
-        if (!is_shallow(json_object_iter_value(at), levels - 1))
+        if (!table_is_shallow(json_object_iter_value(at), levels - 1))
             return false;
     return true;
 }
@@ -81,7 +80,7 @@ static bool document_check(const json_t *json, struct table_fault *fault)
     if (!is_sound)
         return table_fault_set(
             fault, -TORC_EINVAL, "_unset must be an array with names of fields other than _id");
-    return is_shallow(json, TORC_TABLE_DEPTH_MAX) ||
+    return table_is_shallow(json, TORC_TABLE_DEPTH_MAX) ||
            table_fault_set(fault, -TORC_ETOOBIG, "the document is nested more than %u levels deep",
                TORC_TABLE_DEPTH_MAX);
 }
@@ -99,21 +98,13 @@ json_t *table_document_read(const char *text, struct table_fault *fault)
     return NULL;
 }
 
-bool table_update_check(const json_t *update, struct table_fault *fault)
+bool table_is_operator(const char *name)
 {
-    static const char *const operators[] = {"$set", "$setOnInsert", "$unset", "$rename", "$inc",
-        "$mul", "$min", "$max", "$currentDate", "$bit", "$push", "$addToSet", "$pop", "$pull",
-        "$pullAll"};
-    json_t *object = (json_t *)update;
-    for (void *at = json_object_iter(object); at != NULL; at = json_object_iter_next(object, at)) {
-        const char *key = json_object_iter_key(at);
-        for (size_t i = 0; *key == '$' && i < sizeof operators / sizeof *operators; i++)
-            if (strcmp(key, operators[i]) == 0)
-                return table_fault_set(fault, -TORC_EINVAL,
-                    "an update takes no %s; write it as {\"age\": 36, \"_unset\": [\"state\"]}",
-                    key);
-    }
-    return true;
+    static const char *const data[] = {"$id", "$ref", "$db", "$schema", "$defs"};
+    for (size_t i = 0; *name == '$' && i < sizeof data / sizeof *data; i++)
+        if (strncmp(name, data[i], strlen(data[i])) == 0 && strcspn(name, ".") == strlen(data[i]))
+            return false;
+    return *name == '$';
 }
 
 json_t *table_document_load(struct torc_bytes value)

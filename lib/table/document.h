@@ -19,8 +19,23 @@ json_t *table_object_read(
 /* The same for a document or an update, whose _id, _unset and depth it checks. */
 json_t *table_document_read(const char *text, struct table_fault *fault);
 
-/* Refuses the operators of other databases, which would be stored as fields. */
-bool table_update_check(const json_t *update, struct table_fault *fault);
+/* True if arrays and objects are nested at most `levels` deep. */
+bool table_is_shallow(const json_t *json, unsigned levels);
+
+static inline bool table_is_container(const json_t *json)
+{
+    return json_is_array(json) || json_is_object(json);
+}
+
+/* "": it is no object, or an empty one. */
+static inline const char *table_first_key(json_t *json)
+{
+    void *first = json_is_object(json) ? json_object_iter(json) : NULL;
+    return first != NULL ? json_object_iter_key(first) : "";
+}
+
+/* True for a name with $, except those that references and JSON Schema use for data. */
+bool table_is_operator(const char *name);
 
 /* Parses the value of a document's element. NULL: it is damaged, or memory is short. */
 json_t *table_document_load(struct torc_bytes value);

@@ -136,7 +136,9 @@ static void search_examine(struct table_call *call, struct torc_bytes value)
 {
     struct table_query *query = &call->query;
     json_t *document = table_load(call, value);
-    if (document != NULL && (MUTANT(table_trusts_index) || table_query_matches(query, document))) {
+    if (document != NULL && (MUTANT(table_trusts_index) || table_matches(call, document))) {
+        if (call->warning.has_sort)
+            table_warn_of_keys(call, document);
         call->scratch.bytes = 0;
         table_values_put(&call->scratch, &query->order, document);
         const struct torc_bytes key = table_buffer_bytes(&call->scratch);
@@ -167,7 +169,9 @@ static void search_on(struct table_call *call)
 {
     struct table_search *search = &call->search;
     bool is_over = false;
-    if (call->walk.is_torn)
+    if (call->walk.plan.repeats)
+        search->repeats = TABLE_REPEATS_MANY;
+    else if (call->walk.is_torn)
         search->repeats = TABLE_REPEATS_FEW;
     for (struct torc_element element; !is_over && table_walk_next(call, &element);) {
         const struct torc_bytes group = {
@@ -305,10 +309,10 @@ static bool document_read(struct table_call *call, void *subject, const struct t
         !table_revision_fits(call, call->search.shard, &acted->done[acted->count - 1]))
         return true;
     bool matches = done->status == TORC_STATUS_OK, is_owner = matches;
-    if (matches && (index->number != 0 || call->query.conditions > 1 ||
+    if (matches && (index->number != 0 || call->query.filter.size > 1 ||
                        done->value.bytes <= TABLE_TOKEN_BYTES)) {
         json_t *document = table_load(call, done->value);
-        matches = document != NULL && table_query_matches(&call->query, document);
+        matches = document != NULL && table_matches(call, document);
         is_owner = matches || has_values(call, index, document);
         json_decref(document);
     }
@@ -394,6 +398,21 @@ void table_search(struct table_call *call, uint32_t wanted, table_step *then)
 
 /* ---- find ---- */
 
+/* Appends a document, or its selected fields. */
+static void found_put(struct table_call *call, struct torc_bytes value)
+{
+    if (call->selection == NULL) {
+        const struct torc_bytes text = table_document_text(value);
+        table_buffer_add(&call->json, text.data, text.bytes);
+        return;
+    }
+    json_t *document = table_load(call, value);
+    table_warn_of_selection(call, document);
+    table_selection_apply(call->selection, document);
+    table_json_put(&call->json, document);
+    json_decref(document);
+}
+
 static void find_end(struct table_call *call)
 {
     const struct table_search *search = &call->search;
@@ -413,9 +432,8 @@ static void find_end(struct table_call *call)
     const bool is_array = !is_one && !as_lines;
     table_buffer_add_text(&call->json, is_array ? "[" : "");
     for (uint64_t i = call->given.skip; i < search->matches; i++) {
-        const struct torc_bytes text = table_document_text(table_match_value(&search->match[i]));
         table_buffer_add_text(&call->json, is_array && call->count > 0 ? "," : "");
-        table_buffer_add(&call->json, text.data, text.bytes);
+        found_put(call, table_match_value(&search->match[i]));
         table_buffer_add_text(&call->json, as_lines ? "\n" : "");
         call->count++;
     }
@@ -455,7 +473,7 @@ static void count_on(struct table_call *call)
     }
     for (struct torc_element element; table_walk_next(call, &element);) {
         json_t *document = table_load(call, element.value);
-        call->count += document != NULL && table_query_matches(&call->query, document);
+        call->count += document != NULL && table_matches(call, document);
         json_decref(document);
     }
     call->next = call->walk.phase != TABLE_WALK_ENDED ? count_on : NULL;
@@ -467,57 +485,65 @@ static bool ranks_read(struct table_call *call, void *subject, const struct torc
         return false;
     const uint32_t shard = (uint32_t)(uintptr_t)subject;
     uint64_t *version = call->search.version;
-    table_revision_fits(call, shard, &acted->done[0]);
+    const struct torc_done *done = table_head_check(call, shard, acted);
+    if (done == NULL)
+        return true;
     if (version != NULL && version[shard] == 0)
         version[shard] = acted->done[0].version;
     else if (version != NULL && version[shard] != acted->done[0].version)
         call->next = count_by_id;
-    for (size_t i = 1; i < acted->count; i++)
-        call->count += (uint64_t)acted->done[i].number;
+    for (; done < acted->done + acted->count; done++)
+        call->count += (uint64_t)done->number;
     return true;
 }
 
-static void ranks_ask(struct table_call *call, const struct table_plan *plan, uint32_t shard)
+static void ranks_ask(struct table_call *call, uint32_t shard)
 {
+    const struct table_plan *plan = &call->walk.plan;
     const struct table_key key = table_shard_key(call->schema, shard);
-    struct torc_action list[1 + COUNT_SPANS];
-    list[0] = table_action(TORC_DO_ELEMENT, &key, TABLE_REVISION_NAME);
+    struct torc_action list[TABLE_HEAD_ACTIONS + COUNT_SPANS];
+    const uint32_t head = table_head_put(call, &key, list);
     for (uint32_t span = 0; span < plan->spans;) {
-        uint32_t count = 1;
-        for (; span < plan->spans && count <= COUNT_SPANS; span++) {
+        uint32_t count = head;
+        for (; span < plan->spans && count < head + COUNT_SPANS; span++) {
             if (plan->span[span].shard != TABLE_ALL_SHARDS && plan->span[span].shard != shard)
                 continue;
             list[count] = table_span_action(&key, &plan->span[span]);
             list[count++].flags |= TORC_COUNTS;
         }
-        if (count > 1)
+        if (count > head)
             table_send(call, list, count, ranks_read, (void *)(uintptr_t)shard);
     }
 }
 
 void table_count(struct table_call *call)
 {
-    struct table_plan plan = table_plan_narrowest(call->schema, &call->query), spanned = plan;
+    const struct table_plan plan = table_plan_narrowest(call->schema, &call->query);
+    struct table_walk *walk = &call->walk;
     call->count = 0;
     if (looks_up(call, &plan)) {
         table_search(call, 1, count_found);
         return;
     }
-    if (!TABLE_HAS_MEMORY(call, table_plan_spans(&spanned, call->schema, &call->query))) {
+    table_walk_free(walk);
+    walk->plan = plan;
+    walk->index = plan.index;
+    if (plan.repeats) {
+        count_by_id(call);
+    } else if (!TABLE_HAS_MEMORY(call, table_plan_spans(&walk->plan, call->schema, &call->query))) {
         /* the call has failed */
-    } else if (spanned.is_exact && spanned.spans > 0) {
+    } else if (walk->plan.is_exact && walk->plan.spans > 0) {
         table_search_free(&call->search);
-        if (spanned.spans > COUNT_SPANS && !table_plan_is_stable(&plan, &call->query)) {
+        if (walk->plan.spans > COUNT_SPANS && !table_plan_is_stable(&plan, &call->query)) {
             call->search.version = calloc(call->schema->shards, sizeof *call->search.version);
             (void)TABLE_HAS_MEMORY(call, call->search.version != NULL);
         }
         for (uint32_t shard = 0; shard < call->schema->shards; shard++)
-            ranks_ask(call, &spanned, shard);
+            ranks_ask(call, shard);
     } else {
         table_walk_begin(call, plan, TORC_TABLE_FOUND_MAX);
         call->next = count_on;
     }
-    free(spanned.span);
 }
 
 /* ---- explain ---- */

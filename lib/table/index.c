@@ -7,9 +7,11 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
+#include "engine/wire/level.h"
 #include "lib/table/call.h"
 
 #define BUILD_BATCH 16u /* documents of one list; with a unique index, one */
+#define BUILD_NAMES 48u /* a list with so many elements takes no further document */
 
 /* ---- the description ---- */
 
@@ -82,28 +84,34 @@ static bool built(struct table_call *call, void *subject, const struct torc_acte
 static void build_visit(struct table_call *call, struct table_lane *lane)
 {
     const struct table_index *index = index_of(call);
-    struct torc_action list[2 + 2 * BUILD_BATCH];
-    struct table_entry entry[BUILD_BATCH];
+    struct torc_action list[2 + BUILD_BATCH + BUILD_NAMES + TORC_TABLE_ITEMS_MAX];
+    struct table_name name[BUILD_NAMES + TORC_TABLE_ITEMS_MAX];
+    struct table_key claim;
     uint8_t revision[TABLE_REVISION_BYTES];
     size_t count = 0;
     list[count++] = table_expect_revision(call, &lane->key, revision);
     if (MUTANT(table_builds_before_raise))
         list[0].value.bytes = 0;
     struct torc_element element;
-    for (uint32_t i = 0; i < (index->unique ? 1 : BUILD_BATCH) && table_lane_take(lane, &element);
+    for (uint32_t i = 0, names = 0; i < (index->unique ? 1 : BUILD_BATCH) && names < BUILD_NAMES &&
+                                    table_lane_take(lane, &element);
          i++) {
         json_t *document = table_load(call, element.value);
         if (document == NULL)
             return;
-        entry[i] = table_entry_of(call->schema, index, document, &call->scratch);
+        table_warn_of_keys(call, document);
         list[count++] =
             MUTANT(table_builds_without_token) ? list[0] : table_expect_token(&lane->key, element);
-        list[count] = table_action(TORC_DO_SET, &lane->key, table_name_bytes(&entry[i].name));
-        list[count++].value = element.name;
-        if (entry[i].claim.bytes != 0) {
+        for (uint32_t left = table_names_of(index, document, &call->scratch, name + names);
+             left > 0; left--) {
+            list[count] = table_action(TORC_DO_SET, &lane->key, table_name_bytes(&name[names++]));
+            list[count++].value = element.name;
+        }
+        claim = table_claim_of(call, index, document);
+        if (claim.bytes != 0) {
             lane->subject[0].document = element;
             table_claim_put(&call->scratch, document);
-            list[count] = table_action(TORC_DO_PUT, &entry[i].claim, TABLE_NO_NAME);
+            list[count] = table_action(TORC_DO_PUT, &claim, TABLE_NO_NAME);
             list[count].flags = TORC_IF_ABSENT | TORC_MUST;
             list[count++].value = table_buffer_bytes(&call->scratch);
         }
@@ -124,6 +132,7 @@ static void build_end(struct table_call *call)
 static void build(struct table_call *call)
 {
     table_sweep(call, call->index, table_index_prefix(&table_primary), 0, build_visit);
+    call->warning.has_swept = true;
     call->next = build_end;
 }
 
@@ -215,9 +224,24 @@ static const char *fields_text(struct table_call *call)
     return table_buffer_text(&call->scratch);
 }
 
+/* False: the call has failed. */
+static bool may_index_items(struct table_call *call)
+{
+    const struct table_store *store = &call->table->store;
+    if (store->level(store->context) < LEVEL_0_3) /* D17 */
+        table_fail_by(
+            call, &(struct torc_acted){.outcome = TORC_REFUSED, .status = TORC_STATUS_UPGRADE});
+    else if (table_schema_item_indexes(call->schema) >= TORC_TABLE_ITEM_INDEXES_MAX)
+        table_fail(call, -TORC_ETOOBIG, "a table has at most %u indexes on items",
+            TORC_TABLE_ITEM_INDEXES_MAX);
+    return call->fault.error == 0;
+}
+
 static void index_add(struct table_call *call)
 {
     const struct table_schema *schema = call->schema;
+    if (table_items_field(&call->fields) != NULL && !may_index_items(call))
+        return;
     if (schema->indexes == TORC_TABLE_INDEXES_MAX || schema->numbers >= TABLE_NUMBER_MAX) {
         table_fail(call, -TORC_ETOOBIG, "a table has at most %u indexes at a time, and %u in all",
             TORC_TABLE_INDEXES_MAX, TABLE_NUMBER_MAX);

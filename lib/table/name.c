@@ -195,6 +195,14 @@ size_t table_value_bytes(struct torc_bytes bytes, bool descending)
     return length <= bytes.bytes ? length : 0;
 }
 
+struct torc_bytes table_value_take(struct torc_bytes *rest, bool descending)
+{
+    const struct torc_bytes value = {rest->data, table_value_bytes(*rest, descending)};
+    *rest =
+        (struct torc_bytes){(const uint8_t *)rest->data + value.bytes, rest->bytes - value.bytes};
+    return value;
+}
+
 struct table_name table_name_of(struct torc_bytes bytes)
 {
     struct table_name name = {0};
@@ -216,13 +224,18 @@ struct table_name table_name_beyond(struct torc_bytes prefix)
 
 const struct table_field table_field_id = {.path = "_id", .bytes = 4};
 
-/* Reads a field up to one of the characters `stops`. Returns the rest, or NULL. */
-static const char *field_take(
-    const char *text, const char *stops, struct table_field *field, struct table_fault *fault)
+static const char *field_take(const char *text, const char *stops, bool is_of_index,
+    struct table_field *field, struct table_fault *fault)
 {
     const char *at = text;
     *field = (struct table_field){0};
     for (; *at != 0 && strchr(stops, *at) == NULL; at++) {
+        if (is_of_index && at[0] == '[' && at[1] == ']' &&
+            (at[2] == '.' || strchr(stops, at[2]) != NULL)) {
+            field->has_items = true;
+            at++;
+            continue;
+        }
         if (field->bytes == TORC_TABLE_FIELD_BYTES_MAX) {
             table_fault_set(fault, -TORC_ETOOBIG, "the name of a field has more than %u bytes",
                 TORC_TABLE_FIELD_BYTES_MAX);
@@ -238,12 +251,19 @@ static const char *field_take(
     return at;
 }
 
-bool table_field_read(const char *text, struct table_field *field, struct table_fault *fault)
+const char *table_field_take(
+    const char *text, const char *stops, struct table_field *field, struct table_fault *fault)
 {
-    return field_take(text, "", field, fault) != NULL;
+    return field_take(text, stops, false, field, fault);
 }
 
-bool table_fields_read(const char *text, struct table_fields *fields, struct table_fault *fault)
+bool table_field_read(const char *text, struct table_field *field, struct table_fault *fault)
+{
+    return field_take(text, "", false, field, fault) != NULL;
+}
+
+static bool fields_read(
+    const char *text, bool is_of_index, struct table_fields *fields, struct table_fault *fault)
 {
     /* Signs separate fields only if the text begins with one, so "first-name" is one field. */
     const char *stops = *text == '+' || *text == '-' ? ",+-" : ",";
@@ -261,10 +281,12 @@ bool table_fields_read(const char *text, struct table_fields *fields, struct tab
         if (fields->count > 0 && *at == ',')
             at += 1 + strspn(at + 1, " ");
         const bool descending = *at == '-';
-        at = field_take(at + (*at == '+' || *at == '-'), stops, field, fault);
+        at = field_take(at + (*at == '+' || *at == '-'), stops, is_of_index, field, fault);
         if (at == NULL)
             return false;
         field->descending = descending;
+        if (field->has_items && table_items_field(fields) != NULL)
+            return table_fault_set(fault, -TORC_EINVAL, "an index has at most one field with []");
         bool is_wrong = field->bytes == 1 || *text == '{' || *text == '['; /* or JSON */
         for (uint32_t i = 0; i < fields->count; i++)
             is_wrong |= table_field_is(field, &fields->field[i]);
@@ -274,6 +296,17 @@ bool table_fields_read(const char *text, struct table_fields *fields, struct tab
         fields->count++;
     } while (*at != 0);
     return true;
+}
+
+bool table_fields_read(const char *text, struct table_fields *fields, struct table_fault *fault)
+{
+    return fields_read(text, false, fields, fault);
+}
+
+bool table_index_fields_read(
+    const char *text, struct table_fields *fields, struct table_fault *fault)
+{
+    return fields_read(text, true, fields, fault);
 }
 
 static bool is_sign(char byte)
@@ -310,11 +343,25 @@ void table_fields_put(struct table_buffer *buffer, const struct table_fields *fi
         for (unsigned at = 0; at + 1 < field->bytes; at++) {
             const char byte = field->path[at];
             if ((byte != 0 && strchr("\\.,+-", byte) != NULL) ||
+                (byte == '[' && field->path[at + 1] == ']') ||
                 (byte == ' ' && at + 2 == field->bytes))
                 byte_add(buffer, '\\');
             byte_add(buffer, byte != 0 ? (uint8_t)byte : '.');
         }
+        table_buffer_add_text(buffer, field->has_items ? "[]" : "");
     }
+}
+
+const char *table_field_shown(const struct table_field *field, char text[TABLE_FIELD_TEXT_BYTES])
+{
+    char *out = text;
+    for (const char *at = field->path; at + 1 < field->path + field->bytes; at++) {
+        if (*at == '.' || *at == '\\')
+            *out++ = '\\';
+        *out++ = (char)(*at != 0 ? *at : '.');
+    }
+    *out = 0;
+    return text;
 }
 
 bool table_field_is(const struct table_field *one, const struct table_field *other)
@@ -327,7 +374,8 @@ bool table_fields_equal(const struct table_fields *one, const struct table_field
     bool equal = one->count == other->count;
     for (uint32_t i = 0; equal && i < one->count; i++)
         equal = table_field_is(&one->field[i], &other->field[i]) &&
-                one->field[i].descending == other->field[i].descending;
+                one->field[i].descending == other->field[i].descending &&
+                one->field[i].has_items == other->field[i].has_items;
     return equal;
 }
 

@@ -77,6 +77,9 @@ void table_encoded_put(struct table_buffer *buffer, struct torc_bytes value, boo
 /* Returns the length of the value with which `bytes` begins; 0: it is cut off, or malformed. */
 size_t table_value_bytes(struct torc_bytes bytes, bool descending);
 
+/* Takes that value from the front of `rest`. */
+struct torc_bytes table_value_take(struct torc_bytes *rest, bool descending);
+
 /* The name of an element. */
 struct table_name {
     uint8_t bytes;
@@ -97,6 +100,7 @@ struct table_field {
     char path[TORC_TABLE_FIELD_BYTES_MAX + 1];
     uint8_t bytes;
     bool descending;
+    bool has_items; /* in an index: each item of an array gets an element */
 };
 
 /* Of an index or an order, which may end with an additional _id. */
@@ -119,19 +123,47 @@ __attribute__((format(printf, 3, 0))) bool table_fault_format(
 __attribute__((format(printf, 3, 4))) bool table_fault_set(
     struct table_fault *fault, int error, const char *format, ...);
 
+/* Sets the fault for lack of memory unless `has`, which it returns. */
+#define TABLE_ALLOCATED(fault, has)                                                                \
+    ((has) || (table_fault_set(fault, -TORC_ENOMEM, "out of memory"), false))
+
+/* Reads a field up to one of the characters `stops`. Returns the rest, or NULL. */
+const char *table_field_take(
+    const char *text, const char *stops, struct table_field *field, struct table_fault *fault);
 /* Read "a.b"; and "+a-b" or "a,-b". */
 bool table_field_read(const char *text, struct table_field *field, struct table_fault *fault);
 bool table_fields_read(const char *text, struct table_fields *fields, struct table_fault *fault);
+/* The same for an index, in which one field may be written as "tags[]" or "authors[].name". */
+bool table_index_fields_read(
+    const char *text, struct table_fields *fields, struct table_fault *fault);
 /* Refuses a user's fields with a blank between them, which would become part of a name. */
 bool table_blanks_check(const char *text, struct table_fault *fault);
 /* Appends "+a-b". */
 void table_fields_put(struct table_buffer *buffer, const struct table_fields *fields);
 
-/* The direction does not count. */
+/* Writes "a.b" for a message. Returns `text`. */
+#define TABLE_FIELD_TEXT_BYTES (2 * TORC_TABLE_FIELD_BYTES_MAX + 1)
+const char *table_field_shown(const struct table_field *field, char text[TABLE_FIELD_TEXT_BYTES]);
+
+static inline bool table_field_is_nested(const struct table_field *field)
+{
+    return strlen(field->path) + 1 < field->bytes;
+}
+
+/* Returns the field with `has_items`, or NULL. */
+static inline const struct table_field *table_items_field(const struct table_fields *fields)
+{
+    for (uint32_t i = 0; i < fields->count; i++)
+        if (fields->field[i].has_items)
+            return &fields->field[i];
+    return NULL;
+}
+
+/* Only the path counts. */
 bool table_field_is(const struct table_field *one, const struct table_field *other);
 bool table_fields_equal(const struct table_fields *one, const struct table_fields *other);
 
-/* NULL: the document has no such field. */
+/* The value for sorts and plain indexes. NULL: there is none, or an array is on the way. */
 const json_t *table_field_get(const struct table_field *field, const json_t *document);
 /* Appends the document's values of these fields. */
 void table_values_put(

@@ -8,7 +8,8 @@
 #include "lib/table/query.h"
 #include "lib/table/schema.h"
 
-#define TABLE_ALL_SHARDS UINT32_MAX
+#define TABLE_ALL_SHARDS   UINT32_MAX
+#define TABLE_OUTLIERS_MAX 3u /* spans that a list counts, so that it still fits one read */
 
 /* The names from `from` on, and below `to`. */
 struct table_span {
@@ -27,9 +28,15 @@ struct table_plan {
     uint32_t grouping;
     uint32_t leads; /* fields of the order that this covers */
     bool reverse;
+    /* D15: outliers are documents whose arrays may match, though their elements do not show it. */
+    bool reads_outliers; /* else each list must show that there are none */
+    bool repeats;        /* a document may have several elements in the spans */
+    bool inspects;       /* set by the caller: `outlier` is for the plain conditions instead */
     /* From table_plan_spans: */
     struct table_span *span; /* in the order of reading */
     uint32_t spans;
+    struct table_span *outlier; /* in the memory of `span`; none if the plan reads them */
+    uint32_t outliers;
     bool is_exact; /* each document in the spans matches */
 };
 

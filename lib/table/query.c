@@ -9,230 +9,36 @@
 
 /* ---- conditions ---- */
 
-enum comparison { EQ, IN, GT, GTE, LT, LTE, COMPARISONS };
-static const char *const comparison_names[] = {"eq", "in", "gt", "gte", "lt", "lte"};
-
-static bool is_above(struct torc_bytes value, struct table_bound bound, int direction)
-{
-    if (value.bytes > bound.value.bytes)
-        value.bytes = bound.value.bytes;
-    const int order = table_compare(value, bound.value);
-    return order == 0 ? bound.inclusive : (order > 0) == (direction > 0);
-}
-
-static bool is_within(const struct table_condition *condition, struct torc_bytes value)
-{
-    return is_above(value, condition->low, 1) && is_above(value, condition->high, -1);
-}
-
-static int point_order(const void *one, const void *other)
-{
-    return table_compare(*(const struct torc_bytes *)one, *(const struct torc_bytes *)other);
-}
-
-/* Returns the first and the last tag of a value's type. */
-static const uint8_t *type_of(struct torc_bytes value)
-{
-    static const uint8_t tags[][2] = {{TABLE_TAG_NULL, TABLE_TAG_NULL},
-        {TABLE_TAG_FALSE, TABLE_TAG_TRUE}, {TABLE_TAG_LOW, TABLE_TAG_HIGH},
-        {TABLE_TAG_STRING, TABLE_TAG_STRING}};
-    unsigned type = 0;
-    while (type < 3 && *(const uint8_t *)value.data > tags[type][1])
-        type++;
-    return tags[type];
-}
-
-/* Takes the next encoded value. */
-static struct torc_bytes value_take(struct torc_bytes *rest, bool descending)
-{
-    const struct torc_bytes value = {rest->data, table_value_bytes(*rest, descending)};
-    *rest =
-        (struct torc_bytes){(const uint8_t *)rest->data + value.bytes, rest->bytes - value.bytes};
-    return value;
-}
-
-/* Sets the bounds from the next values of `rest`. False: they have different types. */
-static bool bounds_take(
-    struct table_condition *condition, json_t *const operand[], struct torc_bytes *rest)
-{
-    const uint8_t *type = NULL;
-    bool is_possible = true;
-    for (enum comparison at = GT; at <= LTE; at++) {
-        if (operand[at] == NULL)
-            continue;
-        const struct table_bound bound = {value_take(rest, false), at == GTE || at == LTE};
-        struct table_bound *side = at <= GTE ? &condition->low : &condition->high;
-        if (type == NULL) {
-            type = type_of(bound.value);
-            condition->low = (struct table_bound){{type, 1}, true};
-            condition->high = (struct table_bound){{type + 1, 1}, true};
-        }
-        is_possible &= type == type_of(bound.value);
-        if (is_above(bound.value, *side, at <= GTE ? 1 : -1))
-            *side = bound;
-    }
-    condition->is_range = type != NULL;
-    return is_possible;
-}
-
-/* Keeps those of the values in `rest` that `eq`, `in` and the bounds all allow. */
-static bool points_take(
-    struct table_condition *condition, json_t *const operand[], struct torc_bytes rest)
-{
-    const bool has_both = operand[EQ] != NULL && operand[IN] != NULL;
-    const struct torc_bytes equal = has_both ? value_take(&rest, false) : (struct torc_bytes){0};
-    struct torc_bytes *point = operand[IN] != NULL
-                                   ? malloc((json_array_size(operand[IN]) + 1) * sizeof *point)
-                                   : &condition->only;
-    uint32_t count = 0;
-    condition->point = point;
-    if (point == NULL)
-        return false;
-    while (rest.bytes > 0) {
-        const struct torc_bytes value = value_take(&rest, false);
-        if ((!has_both || table_compare(value, equal) == 0) &&
-            (!condition->is_range || is_within(condition, value)))
-            point[count++] = value;
-    }
-    if (count > 1)
-        qsort(point, count, sizeof *point, point_order);
-    for (uint32_t i = 0; i < count; i++)
-        if (i == 0 || table_compare(point[i], point[condition->points - 1]) != 0)
-            point[condition->points++] = point[i];
-    condition->is_range = false;
-    return true;
-}
-
-static bool operands_read(
-    const char *name, json_t *json, json_t *operand[], struct table_fault *fault)
-{
-    if (json_is_object(json_array_get(json, 0)) &&
-        (strcmp(name + (*name == '$'), "or") == 0 || strcmp(name + (*name == '$'), "and") == 0))
-        return table_fault_set(fault, -TORC_EINVAL,
-            "a query has no %s: all its conditions must hold, and \"in\" allows several values of "
-            "a field",
-            name);
-    if (!json_is_object(json))
-        operand[EQ] = json;
-    else if (json_object_size(json) == 0)
-        return table_fault_set(fault, -TORC_EINVAL, "the condition on %s is empty", name);
-    for (void *at = json_object_iter(json); at != NULL; at = json_object_iter_next(json, at)) {
-        const char *key = json_object_iter_key(at);
-        enum comparison found = EQ;
-        while (found < COMPARISONS && strcmp(key, comparison_names[found]) != 0)
-            found++;
-        if (found == COMPARISONS)
-            return table_fault_set(fault, -TORC_EINVAL,
-                "the condition on %s has \"%.40s\"; expected eq, gt, gte, lt, lte or in. A nested "
-                "field is written as \"a.b\"",
-                name, key);
-        operand[found] = json_object_iter_value(at);
-    }
-    if (operand[IN] != NULL && !json_is_array(operand[IN]))
-        return table_fault_set(fault, -TORC_EINVAL, "\"in\" on %s needs an array", name);
-    if (json_array_size(operand[IN]) > TORC_TABLE_IN_MAX)
-        return table_fault_set(
-            fault, -TORC_ETOOBIG, "\"in\" on %s has more than %u values", name, TORC_TABLE_IN_MAX);
-    return true;
-}
-
-/* False: the value is an array or an object. */
-static bool operand_put(struct table_condition *condition, const json_t *value)
-{
-    if (value != NULL)
-        table_value_put(&condition->memory, value, false);
-    return !json_is_array(value) && !json_is_object(value);
-}
-
-static bool condition_read(
-    struct table_condition *condition, const char *name, json_t *json, struct table_fault *fault)
-{
-    json_t *operand[COMPARISONS] = {0};
-    if (!table_field_read(name, &condition->field, fault) ||
-        !operands_read(name, json, operand, fault))
-        return false;
-    bool are_scalars = true;
-    for (enum comparison at = GT; at <= LTE; at++)
-        are_scalars &= operand_put(condition, operand[at]);
-    are_scalars &= operand_put(condition, operand[EQ]);
-    for (size_t i = 0; i < json_array_size(operand[IN]); i++)
-        are_scalars &= operand_put(condition, json_array_get(operand[IN], i));
-    if (!are_scalars)
-        return table_fault_set(fault, -TORC_EINVAL,
-            "the condition on %s compares with an array or object; use \"in\" for several values, "
-            "and \"a.b\" for a nested field",
-            name);
-    struct torc_bytes rest = table_buffer_bytes(&condition->memory);
-    condition->equal = operand[EQ] == NULL && json_array_size(operand[IN]) == 1
-                           ? json_array_get(operand[IN], 0)
-                           : operand[EQ];
-    if (condition->memory.failed)
-        return table_fault_set(fault, -TORC_ENOMEM, "out of memory");
-    if (!bounds_take(condition, operand, &rest))
-        condition->is_range = false;
-    else if ((operand[EQ] != NULL || operand[IN] != NULL) && !points_take(condition, operand, rest))
-        return table_fault_set(fault, -TORC_ENOMEM, "out of memory");
-    return true;
-}
-
 static bool conditions_read(struct table_query *query, const char *text, struct table_fault *fault)
 {
-    json_t *json = table_object_read(text, TORC_TABLE_QUERY_BYTES_MAX, "query", fault);
-    query->json = json;
-    if (json == NULL)
-        return false;
-    if (json_object_size(json) > TORC_TABLE_CONDITIONS_MAX)
-        return table_fault_set(fault, -TORC_ETOOBIG, "the query has more than %u conditions",
-            TORC_TABLE_CONDITIONS_MAX);
-    if (json_object_size(json) == 0)
-        return true;
-    query->condition = malloc(json_object_size(json) * sizeof *query->condition);
-    query->conditions = 0;
-    if (query->condition == NULL)
-        return table_fault_set(fault, -TORC_ENOMEM, "out of memory");
-    for (void *at = json_object_iter(json); at != NULL; at = json_object_iter_next(json, at)) {
-        struct table_condition *condition = &query->condition[query->conditions++];
-        const char *name = json_object_iter_key(at);
-        *condition = (struct table_condition){
-            .memory = table_buffer_in(condition->room, sizeof condition->room)};
-        if (!condition_read(condition, name, json_object_iter_value(at), fault))
-            return false;
-        if (table_query_condition(query, &condition->field) != condition)
-            return table_fault_set(fault, -TORC_EINVAL, "the query names %s twice", name);
-    }
-    return true;
+    query->json = table_object_read(text, TORC_TABLE_QUERY_BYTES_MAX, "query", fault);
+    return query->json != NULL && table_filter_read(&query->filter, query->json, fault);
+}
+
+/* Less for a condition that leaves less of an index. */
+static uint32_t breadth(const struct table_condition *condition)
+{
+    return 2 * (condition->is_range ? TORC_TABLE_IN_MAX + 1 : condition->points) +
+           condition->enters_arrays;
 }
 
 const struct table_condition *table_query_condition(
     const struct table_query *query, const struct table_field *field)
 {
-    for (uint32_t i = 0; i < query->conditions; i++)
-        if (table_field_is(&query->condition[i].field, field))
-            return &query->condition[i];
-    return NULL;
+    const struct table_condition *best = NULL;
+    for (const struct table_condition *at = query->filter.implied; at != NULL; at = at->next)
+        if (table_field_is(&at->field, field) && !(field->has_items && at->spans_items) &&
+            (best == NULL || breadth(at) < breadth(best)))
+            best = at;
+    return best;
 }
 
 const struct table_condition *table_query_pinned(
     const struct table_query *query, const struct table_field *field)
 {
     const struct table_condition *condition = table_query_condition(query, field);
-    return condition != NULL && condition->points == 1 ? condition : NULL;
-}
-
-bool table_query_matches(struct table_query *query, const json_t *document)
-{
-    for (uint32_t i = 0; i < query->conditions; i++) {
-        const struct table_condition *condition = &query->condition[i];
-        query->scratch.bytes = 0;
-        table_value_put(&query->scratch, table_field_get(&condition->field, document), false);
-        const struct torc_bytes value = table_buffer_bytes(&query->scratch);
-        if (condition->is_range
-                ? !is_within(condition, value)
-                : condition->points == 0 || bsearch(&value, condition->point, condition->points,
-                                                sizeof value, point_order) == NULL)
-            return false;
-    }
-    return true;
+    return condition != NULL && condition->points == 1 && !condition->enters_arrays ? condition
+                                                                                    : NULL;
 }
 
 static uint64_t hash_more(uint64_t hash, const void *data, size_t bytes)
@@ -243,8 +49,8 @@ static uint64_t hash_more(uint64_t hash, const void *data, size_t bytes)
 uint64_t table_query_hash(const struct table_query *query)
 {
     uint64_t sum = 0;
-    for (uint32_t i = 0; i < query->conditions; i++) {
-        const struct table_condition *condition = &query->condition[i];
+    for (const struct table_condition *condition = query->filter.implied; condition != NULL;
+         condition = condition->next) {
         uint64_t hash = hash_more(0, condition->field.path, condition->field.bytes);
         for (uint32_t at = 0; at < condition->points; at++)
             hash = hash_more(hash, condition->point[at].data, condition->point[at].bytes);
@@ -260,8 +66,8 @@ uint64_t table_query_hash(const struct table_query *query)
 json_t *table_query_document(const struct table_query *query)
 {
     json_t *document = json_object();
-    for (uint32_t i = 0; i < query->conditions && document != NULL; i++) {
-        const struct table_condition *condition = &query->condition[i];
+    for (const struct table_term *term = query->filter.first; term != NULL; term = term->next) {
+        const struct table_condition *condition = &term->condition;
         const char *name = condition->field.path, *end = name + condition->field.bytes;
         json_t *object = document;
         if (condition->equal == NULL)
@@ -271,7 +77,7 @@ json_t *table_query_document(const struct table_query *query)
                 json_object_set_new(object, name, json_object());
             object = json_object_get(object, name);
         }
-        if (json_object_set(object, name, condition->equal) != 0) {
+        if (json_object_set_new(object, name, json_deep_copy(condition->equal)) != 0) {
             json_decref(document);
             return NULL;
         }
@@ -287,9 +93,11 @@ static bool order_read(struct table_query *query, const char *sort, struct table
     given.count = 0;
     if (sort != NULL && !table_fields_read(sort, &given, fault))
         return false;
-    for (uint32_t i = 0; sort == NULL && i < query->conditions; i++)
-        if (query->condition[i].points != 1 && given.count < TORC_TABLE_FIELDS_MAX)
-            given.field[given.count++] = query->condition[i].field;
+    for (const struct table_condition *at = query->filter.implied; sort == NULL && at != NULL;
+         at = at->next)
+        if ((at->enters_arrays ? at->is_range && at->covers != 0 : at->points != 1) &&
+            given.count < TORC_TABLE_FIELDS_MAX && table_query_condition(query, &at->field) == at)
+            given.field[given.count++] = at->field;
     struct table_fields *order = &query->order;
     bool descending = false;
     for (uint32_t i = 0; i < given.count; i++) {
@@ -338,7 +146,7 @@ static bool cursor_read(struct table_query *query, const char *text, struct tabl
         return table_fault_set(fault, -TORC_ENOMEM, "out of memory");
     struct torc_bytes rest = table_buffer_bytes(&query->after);
     for (uint32_t i = 0; is_sound && i < query->order.count; i++)
-        is_sound = value_take(&rest, query->order.field[i].descending).bytes != 0;
+        is_sound = table_value_take(&rest, query->order.field[i].descending).bytes != 0;
     return (is_sound && rest.bytes == 0) ||
            table_fault_set(
                fault, -TORC_EINVAL, "the cursor is not from a find with this query and sort");
@@ -352,8 +160,8 @@ bool table_query_read(
     if (call->verb != TORC_TABLE_UPSERT) {
         json_decref(query->json);
         query->json = NULL;
-        for (uint32_t i = 0; i < query->conditions; i++)
-            query->condition[i].equal = NULL;
+        for (struct table_term *term = query->filter.first; term != NULL; term = term->next)
+            term->condition.equal = NULL;
     }
     return order_read(query, call->sort, fault) &&
            (call->after == NULL || cursor_read(query, call->after, fault));
@@ -361,12 +169,7 @@ bool table_query_read(
 
 void table_query_free(struct table_query *query)
 {
-    for (uint32_t i = 0; i < query->conditions; i++) {
-        if (query->condition[i].point != &query->condition[i].only)
-            free(query->condition[i].point);
-        table_buffer_free(&query->condition[i].memory);
-    }
-    free(query->condition);
+    table_filter_free(&query->filter);
     json_decref(query->json);
     table_buffer_free(&query->after);
     table_buffer_free(&query->scratch);

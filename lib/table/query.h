@@ -5,30 +5,12 @@
 #ifndef TABLE_QUERY_H
 #define TABLE_QUERY_H
 
-#include "lib/table/name.h"
-
-/* An encoded value, or a tag that stands for all values that begin with it. */
-struct table_bound {
-    struct torc_bytes value;
-    bool inclusive;
-};
-
-struct table_condition {
-    struct table_field field;
-    json_t *equal;                /* of an upsert: the one value that it names, or NULL */
-    bool is_range;                /* else the field must have one of the `point` */
-    struct table_bound low, high; /* of a range */
-    struct torc_bytes *point;     /* encoded; rising */
-    uint32_t points;
-    struct table_buffer memory;
-    struct torc_bytes only; /* `point`, unless the condition has `in` */
-    uint8_t room[48];       /* the first memory */
-};
+#include "lib/table/filter.h"
 
 struct table_query {
     json_t *json; /* only an upsert keeps it */
-    struct table_condition *condition;
-    uint32_t conditions;
+    struct table_filter filter;
+    uint64_t has_outliers;     /* D15: a bit for each such index, by its number modulo 64 */
     struct table_buffer after; /* the values of `order` in the cursor; empty: none */
     struct table_buffer scratch;
     /* Ends with _id. Has no other field for which the query names one value. */
@@ -41,15 +23,12 @@ bool table_query_read(
     struct table_query *query, const struct torc_table_call *call, struct table_fault *fault);
 void table_query_free(struct table_query *query);
 
-/* NULL: the query has no condition on this field. */
+/* Returns the narrowest condition on this field that all matches meet, or NULL. */
 const struct table_condition *table_query_condition(
     const struct table_query *query, const struct table_field *field);
-/* The same, but only a condition that allows exactly one value. */
+/* The same, but only a condition that allows exactly one value, and no array. */
 const struct table_condition *table_query_pinned(
     const struct table_query *query, const struct table_field *field);
-
-/* If memory is short, query->scratch has failed. */
-bool table_query_matches(struct table_query *query, const json_t *document);
 
 /* Equal for queries that differ only in their spelling. */
 uint64_t table_query_hash(const struct table_query *query);

@@ -6,8 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/mutant.h"
 #include "engine/ring/ring.h"
 #include "lib/table/document.h"
+#include "lib/table/path.h"
 
 #define CLAIM_VALUES_MAX 48u /* longer values are replaced by their hash */
 
@@ -81,7 +83,7 @@ struct table_schema *table_schema_new(
     return schema;
 }
 
-static bool index_read(json_t *json, struct table_index *index)
+static bool index_read(json_t *json, json_int_t format, struct table_index *index)
 {
     const char *fields, *state;
     int number, unique;
@@ -89,7 +91,8 @@ static bool index_read(json_t *json, struct table_index *index)
     if (json_unpack(json, "{si ss sb ss}", "number", &number, "fields", &fields, "unique", &unique,
             "state", &state) != 0 ||
         number < 1 || number > (int)TABLE_NUMBER_MAX ||
-        !table_fields_read(fields, &index->fields, &fault))
+        !(format == TABLE_FORMAT ? table_fields_read : table_index_fields_read)(
+            fields, &index->fields, &fault))
         return false;
     index->number = (uint16_t)number;
     index->unique = unique != 0;
@@ -101,7 +104,7 @@ static bool index_read(json_t *json, struct table_index *index)
     return true;
 }
 
-static struct table_schema *schema_unpack(const char *name, json_t *json)
+static struct table_schema *schema_unpack(const char *name, json_int_t format, json_t *json)
 {
     json_int_t incarnation, revision;
     json_t *indexes, *shards;
@@ -123,8 +126,8 @@ static struct table_schema *schema_unpack(const char *name, json_t *json)
     for (uint32_t i = 0; i < schema->shards; i++)
         schema->suffix[i] = (uint32_t)json_integer_value(json_array_get(shards, i));
     for (; schema->indexes < json_array_size(indexes); schema->indexes++) {
-        if (!index_read(
-                json_array_get(indexes, schema->indexes), &schema->index[schema->indexes])) {
+        if (!index_read(json_array_get(indexes, schema->indexes), format,
+                &schema->index[schema->indexes])) {
             free(schema);
             return NULL;
         }
@@ -137,9 +140,11 @@ struct table_schema *table_schema_read(
 {
     json_t *json = text.bytes != 0 ? json_loadb(text.data, text.bytes, 0, NULL) : NULL;
     const json_int_t format = json_integer_value(json_object_get(json, "torc_table"));
-    struct table_schema *schema = format == TABLE_FORMAT ? schema_unpack(name, json) : NULL;
+    struct table_schema *schema = format == TABLE_FORMAT || format == TABLE_FORMAT_ITEMS
+                                      ? schema_unpack(name, format, json)
+                                      : NULL;
     json_decref(json);
-    if (format > TABLE_FORMAT)
+    if (format > TABLE_FORMAT_ITEMS)
         table_fault_set(fault, -TORC_EVERSION, "table %s needs a newer release of torc", name);
     else if (schema == NULL)
         table_fault_set(fault, -TORC_EIO, "the key %s/ is not the description of a table", name);
@@ -198,7 +203,10 @@ void table_schema_put(struct table_buffer *buffer, const struct table_schema *sc
     json_t *shards = json_array();
     for (uint32_t i = 0; i < schema->shards; i++)
         buffer->failed |= json_array_append_new(shards, json_integer(schema->suffix[i])) != 0;
-    json_t *json = json_pack("{si sI sI sb si so so}", "torc_table", TABLE_FORMAT, "incarnation",
+    const bool has_items =
+        table_schema_item_indexes(schema) != 0 && !MUTANT(table_items_in_old_format);
+    json_t *json = json_pack("{si sI sI sb si so so}", "torc_table",
+        has_items ? TABLE_FORMAT_ITEMS : TABLE_FORMAT, "incarnation",
         (json_int_t)schema->incarnation, "revision", (json_int_t)schema->revision, "removed",
         schema->removed, "numbers", schema->numbers, "indexes", indexes_json(schema, state_names),
         "shards", shards);
@@ -218,6 +226,14 @@ json_t *table_schema_describe(const struct table_schema *schema)
 {
     return json_pack("{ss si so}", "name", schema->name, "shards", schema->shards, "indexes",
         indexes_json(schema, shown_names));
+}
+
+uint32_t table_schema_item_indexes(const struct table_schema *schema)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < schema->indexes; i++)
+        count += table_items_field(&schema->index[i].fields) != NULL;
+    return count;
 }
 
 const struct table_index *table_schema_index(const struct table_schema *schema, uint16_t number)
@@ -343,6 +359,20 @@ uint32_t table_shard_of(const struct table_schema *schema, const struct table_na
         uint32_t)((ring_hash_quick(document->data, document->bytes) >> 32) * schema->shards >> 32);
 }
 
+/* Completes the name whose prefix and values are in `scratch`. */
+static inline struct table_name name_end(
+    const struct table_index *index, const json_t *document, struct table_buffer *scratch)
+{
+    const struct table_fields *fields = &index->fields;
+    if (index->number != 0) {
+        if (scratch->bytes > TABLE_INDEX_HEAD + TABLE_VALUES_BYTES)
+            scratch->bytes = TABLE_INDEX_HEAD + TABLE_VALUES_BYTES;
+        table_value_put(
+            scratch, json_object_get(document, "_id"), fields->field[fields->count - 1].descending);
+    }
+    return table_name_of(table_buffer_bytes(scratch));
+}
+
 struct table_entry table_entry_of(const struct table_schema *schema,
     const struct table_index *index, const json_t *document, struct table_buffer *scratch)
 {
@@ -360,12 +390,65 @@ struct table_entry table_entry_of(const struct table_schema *schema,
         entry.claim = table_claim_key(schema, index,
             (struct torc_bytes){
                 scratch->data + entry.name.bytes, scratch->bytes - entry.name.bytes});
-    if (index->number != 0) {
-        if (scratch->bytes > TABLE_INDEX_HEAD + TABLE_VALUES_BYTES)
-            scratch->bytes = TABLE_INDEX_HEAD + TABLE_VALUES_BYTES;
-        table_value_put(
-            scratch, json_object_get(document, "_id"), fields->field[fields->count - 1].descending);
-    }
-    entry.name = table_name_of(table_buffer_bytes(scratch));
+    entry.name = name_end(index, document, scratch);
     return entry;
+}
+
+struct naming {
+    const struct table_index *index;
+    const json_t *document;
+    struct table_buffer *scratch;
+    struct table_name *name;
+    uint32_t count;
+};
+
+static struct table_name name_with(const struct naming *naming, const json_t *item)
+{
+    const struct table_name prefix = table_index_prefix(naming->index);
+    naming->scratch->bytes = 0;
+    table_buffer_add(naming->scratch, prefix.data, prefix.bytes);
+    for (uint32_t i = 0; i < naming->index->fields.count; i++) {
+        const struct table_field *field = &naming->index->fields.field[i];
+        table_value_put(naming->scratch,
+            field->has_items ? item : table_field_get(field, naming->document), field->descending);
+    }
+    return name_end(naming->index, naming->document, naming->scratch);
+}
+
+/* True: the items are too many. */
+static bool item_add(void *context, const json_t *item)
+{
+    struct naming *naming = context;
+    if (table_is_container(item))
+        return false;
+    const struct table_name name = name_with(naming, item);
+    uint32_t at = 0;
+    for (uint32_t end = naming->count; at < end;) {
+        const uint32_t middle = (at + end) / 2;
+        const int order =
+            table_compare(table_name_bytes(&name), table_name_bytes(&naming->name[middle]));
+        if (order == 0)
+            return false;
+        if (order < 0)
+            end = middle;
+        else
+            at = middle + 1;
+    }
+    if (naming->count == TORC_TABLE_ITEMS_MAX)
+        return !MUTANT(table_drops_further_items);
+    memmove(&naming->name[at + 1], &naming->name[at], (naming->count++ - at) * sizeof name);
+    naming->name[at] = name;
+    return false;
+}
+
+uint32_t table_names_of(const struct table_index *index, const json_t *document,
+    struct table_buffer *scratch, struct table_name name[TORC_TABLE_ITEMS_MAX])
+{
+    struct naming naming = {index, document, scratch, name, 0};
+    const struct table_field *items = table_items_field(&index->fields);
+    if (items != NULL &&
+        !table_path_any(items, 0, document, &(struct table_visitor){item_add, &naming, true}))
+        return naming.count;
+    name[0] = name_with(&naming, document); /* any container stands for too many items */
+    return 1;
 }

@@ -8,6 +8,7 @@
 #include "lib/table/name.h"
 
 #define TABLE_FORMAT         1u
+#define TABLE_FORMAT_ITEMS   2u /* D17: while the table has an index on items */
 #define TABLE_COPIES         8u /* of the description */
 #define TABLE_GUARDS         1024u
 #define TABLE_REVISION_BYTES 8u
@@ -65,6 +66,8 @@ void table_schema_put(struct table_buffer *buffer, const struct table_schema *sc
 /* Returns the description as users see it. NULL: no memory. */
 json_t *table_schema_describe(const struct table_schema *schema);
 
+/* Returns the number of indexes on items. */
+uint32_t table_schema_item_indexes(const struct table_schema *schema);
 /* NULL: there is none. */
 const struct table_index *table_schema_index(const struct table_schema *schema, uint16_t number);
 /* Writes the value of a shard's element "r". */
@@ -114,8 +117,11 @@ struct table_entry {
     struct table_key claim; /* empty unless the index is unique, and the document is not exempt */
 };
 
-/* If memory is short, `scratch` has failed. */
+/* Not for an index on items. If memory is short, `scratch` has failed. */
 struct table_entry table_entry_of(const struct table_schema *schema,
     const struct table_index *index, const json_t *document, struct table_buffer *scratch);
+/* D16: writes the rising names of a document's elements in any index, and returns their number. */
+uint32_t table_names_of(const struct table_index *index, const json_t *document,
+    struct table_buffer *scratch, struct table_name name[TORC_TABLE_ITEMS_MAX]);
 
 #endif

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Tables over any store that runs lists of actions: libtorc, a simulated client, or a store in the
- * same process. docs/internals/tables.md has the rules D1 to D14.
+ * same process. docs/internals/tables.md has the rules D1 to D17.
  *
  *   name.c      values and fields as bytes    call.c    a call's steps and requests
  *   document.c  JSON in and out               walk.c    merges the shards
@@ -10,6 +10,9 @@
  *   schema.c    the description, and keys     sweep.c   visits each shard; index.c and check.c
  *   client.c    the store of libtorc          create.c  creates and removes a table
  *   claim.c     claims of unique values       repair.c  makes a table whole after a loss
+ *   filter.c    terms of a query              update.c  operators of updates
+ *   condition.c values that a field may have  warn.c    calls that may mean something else
+ *   path.c      fields through arrays         selection.c   fields that a find returns
  *   description.c   reads and publishes the description, and compares shards with it
  */
 #ifndef TABLE_STORE_H
@@ -34,6 +37,8 @@ struct table_store {
     uint64_t seed; /* differs between all handles */
     /* As torc_client_loss_epoch. */
     uint64_t (*loss_epoch)(void *context, uint16_t bucket);
+    /* The level of the cluster. Called only after a list was answered. */
+    uint32_t (*level)(void *context);
 };
 
 /* As torc_table_open. torc_table_submit and torc_table_close work with the handle. */
@@ -57,6 +62,8 @@ struct table_extras {
     bool as_lines;
     /* FIND, COUNT: read the documents that a damaged table still has, without its indexes. */
     bool salvages;
+    /* For the warning, also read some documents that an index hides from a plain condition. */
+    bool inspects;
     /* NULL, or a counter of the documents and elements that the call has finished. */
     uint64_t *progress;
     /* TABLE_CHECK, TABLE_REPAIR: check only that these keys are claims of documents. Valid until

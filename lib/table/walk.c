@@ -52,6 +52,42 @@ struct torc_action table_span_action(const struct table_key *key, const struct t
     return action;
 }
 
+uint32_t table_head_put(
+    const struct table_call *call, const struct table_key *key, struct torc_action *list)
+{
+    const struct table_plan *plan = &call->walk.plan;
+    list[0] = table_action(TORC_DO_ELEMENT, key, TABLE_REVISION_NAME);
+    for (uint32_t i = 0; i < plan->outliers; i++) {
+        list[1 + i] = table_span_action(key, &plan->outlier[i]);
+        list[1 + i].flags |= TORC_COUNTS;
+    }
+    return 1 + plan->outliers;
+}
+
+static const struct torc_done *head_check(
+    struct table_call *call, uint32_t shard, const struct torc_done *done, uint32_t outliers)
+{
+    struct table_walk *walk = &call->walk;
+    if (walk->passes_lost && done->type == TORC_TYPE_NONE)
+        walk->lost = shard + 1;
+    else if (!table_revision_fits(call, shard, done))
+        return NULL;
+    for (uint32_t i = 1; i <= outliers; i++) {
+        if (done[i].number == 0 || MUTANT(table_ignores_outliers))
+            continue;
+        call->query.has_outliers |= UINT64_C(1) << walk->index->number % 64;
+        call->is_stale = true;
+        return NULL;
+    }
+    return done + 1 + outliers;
+}
+
+const struct torc_done *table_head_check(
+    struct table_call *call, uint32_t shard, const struct torc_acted *acted)
+{
+    return head_check(call, shard, acted->done, call->walk.plan.outliers);
+}
+
 /* Returns the first span from `span` on that concerns the shard. */
 static uint32_t span_from(const struct table_plan *plan, uint32_t span, uint32_t shard)
 {
@@ -112,13 +148,12 @@ static int name_order(const void *one, const void *other)
 }
 
 /* Sets stream->listed to the documents that the elements name, unless some did not fit the list. */
-static void listing_keep(
-    struct table_call *call, struct table_stream *stream, const struct torc_acted *acted)
+static void listing_keep(struct table_call *call, struct table_stream *stream,
+    const struct torc_done *first, const struct torc_done *end)
 {
-    const struct torc_done *end = acted->done + acted->count;
     struct torc_element element;
     size_t count = 0, bytes = 0;
-    for (const struct torc_done *done = acted->done + 1; done < end; done++) {
+    for (const struct torc_done *done = first; done < end; done++) {
         if (done->more)
             return;
         for (struct torc_bytes rest = done->elements; torc_elements_next(&rest, &element); count++)
@@ -128,7 +163,7 @@ static void listing_keep(
     if (!TABLE_HAS_MEMORY(call, stream->listed != NULL))
         return;
     uint8_t *at = (uint8_t *)(stream->listed + count);
-    for (const struct torc_done *done = acted->done + 1; done < end; done++) {
+    for (const struct torc_done *done = first; done < end; done++) {
         for (struct torc_bytes rest = done->elements; torc_elements_next(&rest, &element);) {
             const struct torc_bytes name = element.value;
             if (table_compare(name, table_name_bytes(&call->walk.plan.span->from)) < 0)
@@ -139,6 +174,11 @@ static void listing_keep(
         }
     }
     qsort(stream->listed, stream->names, sizeof *stream->listed, name_order);
+    count = stream->names;
+    stream->names = 0;
+    for (size_t i = 0; i < count; i++) /* D16: several items may name one document */
+        if (i == 0 || table_compare(stream->listed[i], stream->listed[i - 1]) != 0)
+            stream->listed[stream->names++] = stream->listed[i];
 }
 
 /* A stream without a listing reads all documents of its shard. */
@@ -152,9 +192,11 @@ static bool listing_read(struct table_call *call, void *subject, const struct to
     if (!is_too_long) {
         if (acted->outcome != TORC_DONE)
             return false;
-        if (!table_revision_fits(call, stream->shard, &acted->done[0]))
+        const struct torc_done *first = head_check(
+            call, stream->shard, acted->done, (uint32_t)acted->count - 1 - stream->asked);
+        if (first == NULL)
             return true;
-        listing_keep(call, stream, acted);
+        listing_keep(call, stream, first, acted->done + acted->count);
     }
     if (stream->listed != NULL && stream->names == 0)
         stream->span = call->walk.plan.spans;
@@ -169,18 +211,19 @@ static void listings_ask(struct table_call *call, struct table_name first)
 {
     struct table_walk *walk = &call->walk;
     struct table_plan *plan = &walk->plan;
-    struct torc_action *list = malloc((1 + plan->spans) * sizeof *list);
+    struct torc_action *list = malloc((TABLE_HEAD_ACTIONS + plan->spans) * sizeof *list);
     if (!TABLE_HAS_MEMORY(call, list != NULL))
         return;
     for (struct table_stream *stream = walk->stream; stream < walk->stream + walk->streams;
          stream++) {
         const struct table_key key = table_shard_key(call->schema, stream->shard);
-        list[0] = table_action(TORC_DO_ELEMENT, &key, TABLE_REVISION_NAME);
+        const uint32_t head = table_head_put(call, &key, list);
         for (uint32_t i = 0; i < plan->spans; i++) {
-            list[1 + i] = table_span_action(&key, &plan->span[i]);
-            list[1 + i].flags |= TORC_PARTLY;
+            list[head + i] = table_span_action(&key, &plan->span[i]);
+            list[head + i].flags |= TORC_PARTLY;
         }
-        table_send(call, list, 1 + plan->spans, listing_read, stream);
+        stream->asked = plan->spans;
+        table_send(call, list, head + plan->spans, listing_read, stream);
     }
     free(list);
     *plan = (struct table_plan){.index = &table_primary, .span = plan->span, .spans = 1};
@@ -203,9 +246,8 @@ static bool stream_read(struct table_call *call, void *subject, const struct tor
     }
     if (acted->outcome != TORC_DONE)
         return false;
-    if (walk->passes_lost && acted->done[0].type == TORC_TYPE_NONE)
-        walk->lost = stream->shard + 1;
-    else if (!table_revision_fits(call, stream->shard, &acted->done[0]))
+    const struct torc_done *done = table_head_check(call, stream->shard, acted);
+    if (done == NULL)
         return true;
     if (stream->listed != NULL) {
         listed_take(call, stream, acted);
@@ -215,8 +257,7 @@ static bool stream_read(struct table_call *call, void *subject, const struct tor
         !table_plan_is_stable(&walk->plan, &call->query) && !MUTANT(table_ignores_moves))
         walk->is_torn = stream->is_torn = true;
     stream->version = acted->done[0].version;
-    for (const struct torc_done *done = acted->done + 1; done < acted->done + acted->count;
-         done++) {
+    for (; done < acted->done + acted->count; done++) {
         struct torc_bytes elements = done->elements;
         struct torc_element element = {0};
         uint32_t count = 0;
@@ -257,15 +298,17 @@ static void stream_ask(struct table_call *call, struct table_stream *stream, uin
         stream->buffer.bytes = stream->left = 0;
     }
     const struct table_key key = table_shard_key(call->schema, stream->shard);
-    struct torc_action list[1 + LIST_SPANS];
-    list[0] = table_action(TORC_DO_ELEMENT, &key, TABLE_REVISION_NAME);
+    struct torc_action list[TABLE_HEAD_ACTIONS + LIST_SPANS];
+    const uint32_t head = table_head_put(call, &key, list);
     const uint32_t most = stream->asks_singly ? 1 : LIST_SPANS;
     size_t bytes = 0;
+    for (uint32_t i = 1; i < head; i++)
+        bytes += list[i].name.bytes + list[i].last.bytes + 16;
     stream->asked = 0;
     for (uint32_t span = stream->span;
          span < plan->spans && stream->asked < most && bytes < LIST_SPANS_BYTES;
          span = span_from(plan, span + 1, stream->shard)) {
-        struct torc_action *range = &list[++stream->asked];
+        struct torc_action *range = &list[head + stream->asked++];
         *range = table_span_action(&key, &plan->span[span]);
         range->flags |= TORC_PARTLY | (plan->reverse ? TORC_REVERSE : 0) |
                         (stream->is_bare               ? TORC_NO_VALUES
@@ -279,7 +322,7 @@ static void stream_ask(struct table_call *call, struct table_stream *stream, uin
         }
         bytes += range->name.bytes + range->last.bytes + 16;
     }
-    table_send(call, list, 1 + stream->asked, stream_read, stream);
+    table_send(call, list, head + stream->asked, stream_read, stream);
 }
 
 /* ---- beginning ---- */
@@ -290,6 +333,7 @@ static bool walk_prepare(struct table_call *call, struct table_plan plan)
     struct table_walk *walk = &call->walk;
     table_walk_free(walk);
     walk->plan = plan;
+    walk->index = plan.index;
     walk->stream = calloc(call->schema->shards, sizeof *walk->stream);
     walk->heap = calloc(call->schema->shards, sizeof *walk->heap);
     return TABLE_HAS_MEMORY(call, walk->stream != NULL && walk->heap != NULL &&
@@ -311,7 +355,7 @@ void table_walk_begin(struct table_call *call, struct table_plan plan, uint64_t 
     for (uint32_t shard = 0; shard < shards; shard++) {
         const uint32_t span = span_from(&walk->plan, 0, shard);
         /* Without any span, one shard must still show that the table exists. */
-        if (span == walk->plan.spans && (span != 0 || shard != 0))
+        if (span == walk->plan.spans && (span != 0 || shard != 0) && walk->plan.outliers == 0)
             continue;
         struct table_stream *stream = &walk->stream[walk->streams++];
         stream->shard = shard;

@@ -2,6 +2,7 @@
  *
  * Changes one document with its index elements and claims, by one list (D1, D2, D4).
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include "engine/base/assert.h"
@@ -11,7 +12,19 @@
 enum { AT_REVISION, AT_DOCUMENT }; /* the first actions of the list */
 #define NO_INDEX UINT8_MAX
 
+_Static_assert(
+    1 + 2 * TORC_TABLE_INDEXES_MAX + 2 * TORC_TABLE_ITEM_INDEXES_MAX * TORC_TABLE_ITEMS_MAX <=
+        TORC_LIST_ELEMENTS_MAX,
+    "one list can replace all elements of a document");
+
+/* An element of an item that a write adds or removes. */
+struct item_change {
+    struct table_name name;
+    bool adds;
+};
+
 struct listing {
+    struct table_buffer items; /* struct item_change */
     struct table_call *call;
     struct table_write *write;
     struct table_key shard, guard;
@@ -65,6 +78,35 @@ static bool shares_values(const struct table_write *write, const struct table_fi
         shares = table_field_get(&fields->field[i], write->old) ==
                  table_field_get(&fields->field[i], write->new);
     return shares;
+}
+
+/* D16: notes the elements that only one of the two documents has. */
+static void items_add(struct listing *listing, uint8_t i)
+{
+    struct table_call *call = listing->call;
+    const struct table_write *write = listing->write;
+    const struct table_index *index = &call->schema->index[i];
+    const char *top = table_items_field(&index->fields)->path;
+    if (shares_values(write, &index->fields) &&
+        json_object_get(write->old, top) == json_object_get(write->new, top))
+        return;
+    struct table_name old[TORC_TABLE_ITEMS_MAX], new[TORC_TABLE_ITEMS_MAX];
+    uint32_t olds = 0, news = 0;
+    if (write->old != NULL)
+        olds = table_names_of(index, write->old, &call->scratch, old);
+    if (write->new != NULL && index->state != TABLE_REMOVING)
+        news = table_names_of(index, write->new, &call->scratch, new);
+    while (olds != 0 || news != 0) {
+        const int order = olds == 0   ? -1
+                          : news == 0 ? 1
+                                      : table_compare(table_name_bytes(&old[olds - 1]),
+                                            table_name_bytes(&new[news - 1]));
+        olds -= order >= 0;
+        news -= order <= 0;
+        const struct item_change change = {order < 0 ? new[news] : old[olds], order < 0};
+        if (order != 0)
+            table_buffer_add(&listing->items, &change, sizeof change);
+    }
 }
 
 static void elements_add(struct listing *listing, uint8_t i)
@@ -127,7 +169,8 @@ static void guard_add(struct listing *listing)
 {
     const struct table_call *call = listing->call;
     const bool inserts = listing->write->old == NULL;
-    if (!call->guard.is_used || (!inserts && listing->moved == 0) || MUTANT(table_without_guard))
+    if (!call->guard.is_used || (!inserts && listing->moved == 0 && listing->items.bytes == 0) ||
+        MUTANT(table_without_guard))
         return;
     listing->guard = table_guard_key(call);
     if (inserts)
@@ -230,7 +273,9 @@ static bool documents_load(struct table_call *call, struct table_write *write)
 static bool write_ended(struct table_call *call, void *subject, const struct torc_acted *acted)
 {
     struct table_write *write = subject;
-    const size_t refuser = table_refuser(acted);
+    size_t refuser = table_refuser(acted);
+    if (refuser >= write->items_at)
+        refuser = refuser - write->items_at >= write->items ? refuser - write->items : SIZE_MAX;
     /* D11: a loss during the list refuses it, except in a transaction. */
     const bool met_loss = acted->outcome == TORC_REFUSED && acted->status == TORC_STATUS_CHANGED;
     if (call->given.tx != NULL && write->claims == TABLE_WITH_CLAIMS &&
@@ -289,6 +334,33 @@ static bool value_set(struct table_call *call, struct table_write *write)
     return false;
 }
 
+/* Sends the list with the changes of items behind the other actions on the shard. */
+static void listing_send(struct listing *listing, size_t on_shard)
+{
+    struct table_write *write = listing->write;
+    const struct item_change *change = (const void *)listing->items.data;
+    const size_t items = listing->items.bytes / sizeof *change;
+    write->items_at = (uint16_t)on_shard;
+    write->items = (uint16_t)items;
+    if (items == 0) {
+        table_send(listing->call, listing->action, listing->count, write_ended, write);
+        return;
+    }
+    struct torc_action *list = malloc((listing->count + items) * sizeof *list);
+    if (!TABLE_HAS_MEMORY(listing->call, list != NULL))
+        return;
+    for (size_t i = 0; i < listing->count; i++)
+        list[i < on_shard ? i : i + items] = listing->action[i];
+    for (size_t i = 0; i < items; i++) {
+        list[on_shard + i] = table_action(change[i].adds ? TORC_DO_SET : TORC_DO_UNSET,
+            &listing->shard, table_name_bytes(&change[i].name));
+        if (change[i].adds)
+            list[on_shard + i].value = table_name_bytes(&write->name);
+    }
+    table_send(listing->call, list, listing->count + items, write_ended, write);
+    free(list);
+}
+
 static void write_send(struct table_call *call, struct table_write *write)
 {
     const struct table_schema *schema = call->schema;
@@ -297,20 +369,26 @@ static void write_send(struct table_call *call, struct table_write *write)
     listing.write = write;
     listing.shard = table_shard_key(schema, write->shard);
     listing.moved = 0;
+    listing.items = (struct table_buffer){0};
     listing.id = table_buffer_in(listing.id_room, sizeof listing.id_room);
     listing.count = 0;
     /* The shard comes first. So it is the anchor of a transaction, and is not held. */
     document_add(&listing);
     for (uint32_t i = 0; i < schema->indexes; i++)
-        elements_add(&listing, (uint8_t)i);
+        if (table_items_field(&schema->index[i].fields) != NULL)
+            items_add(&listing, (uint8_t)i);
+        else
+            elements_add(&listing, (uint8_t)i);
     const size_t on_shard = listing.count;
     for (uint32_t i = 0; i < schema->indexes && write->claims == TABLE_WITH_CLAIMS; i++)
         claims_add(&listing, (uint8_t)i);
     if (listing.count == on_shard && write->claims == TABLE_WITH_CLAIMS)
         write->claims = TABLE_WITHOUT_CLAIMS;
     guard_add(&listing);
-    if (TABLE_HAS_MEMORY(call, !call->scratch.failed && !listing.id.failed))
-        table_send(call, listing.action, listing.count, write_ended, write);
+    if (TABLE_HAS_MEMORY(
+            call, !call->scratch.failed && !listing.id.failed && !listing.items.failed))
+        listing_send(&listing, on_shard);
+    table_buffer_free(&listing.items);
     table_buffer_free(&listing.id);
     documents_drop(call, write);
 }

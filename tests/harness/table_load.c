@@ -33,7 +33,7 @@ struct update {
     int64_t value;
 };
 
-static const char *const indexes[] = {"u", "k", "+a-b", "-key"}; /* the first is unique */
+static const char *const indexes[] = {"u", "k", "+a-b", "-key", "l[]"}; /* the first is unique */
 #define INDEXES ((uint32_t)(sizeof indexes / sizeof *indexes))
 
 __attribute__((format(printf, 2, 3))) static void violation(
@@ -166,7 +166,8 @@ static void step_ended(struct table_load *load, const struct torc_table_result *
     load->has_ended = is_full && load->is_calm && load->phase < UNIQUE;
     if (result->error != 0 && load->phase == UNIQUE)
         load->keeps_unique = !is_full && result->error != -TORC_EINUSE;
-    if (result->error != 0 && result->error != -TORC_EINUSE && !(is_full && load->phase == BUILD))
+    if (result->error != 0 && result->error != -TORC_EINUSE &&
+        !((is_full || result->status == TORC_STATUS_UPGRADE) && load->phase == BUILD))
         return;
     if (load->phase == READ) {
         documents_check(load, result->json);
@@ -306,7 +307,8 @@ static void churn_draw(struct table_load *load, struct request *request)
     const enum torc_table_verb verb = verbs[prng_below(&load->random, 8)];
     request->call.verb = verb;
     if (verb == TORC_TABLE_INSERT_ONE)
-        DOCUMENT(request, "{\"_id\":\"c%u\",\"a\":%u,\"b\":%u,\"u\":%u}", id, a, b, u);
+        DOCUMENT(request, "{\"_id\":\"c%u\",\"a\":%u,\"b\":%u,\"u\":%u,\"l\":[%u,%u]}", id, a, b, u,
+            a, b);
     else if (verb == TORC_TABLE_UPDATE || verb == TORC_TABLE_DELETE)
         QUERY(request, "{\"a\":%u,\"b\":{\"gte\":%u}}", a, id % 4);
     else if (verb == TORC_TABLE_DELETE_ONE)
@@ -314,7 +316,8 @@ static void churn_draw(struct table_load *load, struct request *request)
     else
         QUERY(request, "{\"_id\":\"c%u\"}", id);
     if (verb == TORC_TABLE_UPDATE)
-        DOCUMENT(request, "{\"b\":%u}", b);
+        DOCUMENT(request, "{\"$set\":{\"b\":%u},\"%s\":{\"l\":%u}}", b,
+            u % 2 == 0 ? "$push" : "$pull", id % 4);
     else if (verb == TORC_TABLE_UPDATE_ONE || verb == TORC_TABLE_REPLACE_ONE)
         DOCUMENT(request, "{\"a\":%u,\"b\":%u,\"%s\":%u}", a, b, id % 3 == b ? "v" : "u", u);
 }
@@ -337,6 +340,8 @@ static void random_draw(struct table_load_client *client, struct request *reques
         call->verb = drawn % 2 == 0 ? TORC_TABLE_FIND : TORC_TABLE_COUNT;
         call->level = (enum torc_read_level)prng_below(&load->random, 2);
         QUERY(request, drawn < 9 ? "{\"k\":%u}" : "{\"u\":%u}", drawn < 9 ? 1 : fixed);
+        if (drawn < 9 && fixed < 2)
+            QUERY(request, "{\"l\":{\"%s\":7}}", fixed == 0 ? "$eq" : "$gte");
     } else if (drawn < 14) {
         client->kind = UPSERTED;
         call->verb = TORC_TABLE_UPSERT;
@@ -397,7 +402,7 @@ static void step_draw(struct table_load_client *client, struct request *request)
             .verb = TORC_TABLE_CREATE, .shards = 1 + prng_below(&load->random, 4)};
     } else if (load->phase == FILL) {
         request->call.verb = TORC_TABLE_INSERT_ONE;
-        DOCUMENT(request, "{\"_id\":-%u,\"k\":1,\"u\":%u}", load->at + 1, load->at);
+        DOCUMENT(request, "{\"_id\":-%u,\"k\":1,\"l\":[7,8],\"u\":%u}", load->at + 1, load->at);
     } else if (load->phase == UNIQUE || load->phase == BUILD) {
         request->call = (struct torc_table_call){
             .verb = TORC_TABLE_CREATE_INDEX, .index = indexes[load->at], .unique = load->at == 0};

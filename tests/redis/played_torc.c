@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tests/redis/played_torc.h"
 
+#include <torc/admin.h>
 #include <torc/service.h>
 
 #include "engine/kv/tx/kv_actions.h"
+#include "engine/wire/level.h"
 #include "tests/unit/engine/kv/kv_fixture.h"
 
 #define BUCKETS     20u
@@ -482,6 +484,12 @@ int torc_client_bucket_info(
         return -TORC_ENOTFOUND;
     *info = played.buckets[index];
     return 0;
+}
+
+uint32_t torc_client_level(struct torc_client *client)
+{
+    (void)client;
+    return LEVEL_0_3;
 }
 
 uint64_t torc_client_loss_epoch(const struct torc_client *client, uint16_t bucket)

@@ -11,7 +11,7 @@ unit_folders = {
     'host_steer', 'host_storage', 'host_trace'],
   'drivers/net': ['net_dpdk_advice', 'net_dpdk_device', 'net_dpdk_rss', 'net_dpdk_sweep', 'net_frame_build',
     'net_frame_parse', 'net_neighbours', 'net_socket', 'net_train'],
-  'lib/table': ['table_calls', 'table_races', 'table_repair', 'table_sqlite'],
+  'lib/table': ['table_calls', 'table_operators', 'table_races', 'table_random', 'table_repair', 'table_sqlite'],
   'engine/base': ['base_address', 'base_histogram', 'base_mailbox', 'base_parts'],
   'engine/client': ['client_admin', 'client_bucket', 'client_call', 'client_follow', 'client_history',
     'client_large', 'client_level', 'client_read',
@@ -78,6 +78,7 @@ foreach driver : ['posix', 'uring']
 endforeach
 # It starts some thousand members, whose memory would all be touched at once.
 test('unit-host-storage', test_unit, args: 'host_storage', suite: 'unit', timeout: 120, env: {'MALLOC_PERTURB_': '0'})
+test('table-mingo', files('lib/table/table_mingo'), args: [test_unit, '300'], suite: 'applications', timeout: 600)
 # It opens ports.
 test('unit-net-socket', test_unit, args: 'net_socket', suite: 'unit', is_parallel: false)
 

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <torc/admin.h>
+
 #include "engine/base/assert.h"
 #include "engine/wire/actions.h"
 #include "lib/table/name.h"
@@ -113,6 +115,12 @@ static uint64_t store_loss_epoch(void *context, uint16_t bucket)
     return torc_client_loss_epoch(handles->login->client, bucket);
 }
 
+static uint32_t store_level(void *context)
+{
+    const struct table_handles *handles = context;
+    return torc_client_level(handles->login->client);
+}
+
 static const char *store_status_text(void *context, int status)
 {
     const struct table_handles *handles = context;
@@ -156,6 +164,7 @@ static int handle_find(const struct command *command, const char *name, struct t
         .bucket = store_bucket,
         .now_ns = store_now_ns,
         .loss_epoch = store_loss_epoch,
+        .level = store_level,
         .status_text = store_status_text,
         .context = handles,
         .seed = (door->now_ns + handles->uses) * UINT64_C(0xBF58476D1CE4E5B9) ^ door->now_ms ^
@@ -194,7 +203,7 @@ static const struct form *form_of(const struct command *command)
     return form;
 }
 
-#define WORDS_MAX 16u
+#define WORDS_MAX 20u
 
 /* The words of a request as C strings. */
 struct texts {
@@ -229,6 +238,8 @@ static const char *option_read(struct torc_table_call *call, struct word name, c
     const bool is_number = word_number(word_of(value), &number) && number >= 0;
     if (word_is(name, "sort")) {
         call->sort = value;
+    } else if (word_is(name, "fields")) {
+        call->fields = value;
     } else if (word_is(name, "after")) {
         call->after = value;
     } else if (word_is(name, "read")) {
@@ -250,15 +261,16 @@ static const char *option_read(struct torc_table_call *call, struct word name, c
     return NULL;
 }
 
-static const char *call_read(
-    struct torc_table_call *call, const struct form *form, const struct texts *texts)
+static const char *call_read(struct torc_table_call *call, struct table_extras *extras,
+    const struct form *form, const struct texts *texts)
 {
     uint32_t at = 2;
     call->verb = form->verb;
     for (const char *kind = form->words; *kind != 0 && at < texts->count; kind++) {
         const char *text = texts->text[at];
         const bool is_word = (*text | 0x20) >= 'a' && (*text | 0x20) <= 'z';
-        if (*kind == 'Q' && is_word && at + 1 < texts->count)
+        if (*kind == 'Q' && is_word &&
+            (at + 1 < texts->count || word_is(word_of(text), "withwarning")))
             break;
         *(*kind == 'd' ? &call->document : *kind == 'i' ? &call->index : &call->query) = text;
         at++;
@@ -268,6 +280,8 @@ static const char *call_read(
         const struct word name = word_of(texts->text[at]);
         if (word_is(name, "unique"))
             call->unique = true;
+        else if (word_is(name, "withwarning"))
+            extras->inspects = true;
         else
             error = ++at < texts->count ? option_read(call, name, texts->text[at]) : ERROR_SYNTAX;
     }
@@ -303,9 +317,8 @@ static void reply_fault(struct command *command, const struct torc_table_result 
     }
 }
 
-static void ended(void *context, const struct torc_table_result *result)
+static void reply_result(struct command *command, const struct torc_table_result *result)
 {
-    struct command *command = context;
     struct reply *reply = &command->reply;
     const enum torc_table_verb verb = form_of(command)->verb;
     if (result->error != 0) {
@@ -326,6 +339,24 @@ static void ended(void *context, const struct torc_table_result *result)
     } else {
         reply_number(reply, (int64_t)result->count);
     }
+}
+
+static void ended(void *command, const struct torc_table_result *result)
+{
+    reply_result(command, result);
+    connection_answered(command);
+}
+
+static void ended_with_warning(void *context, const struct torc_table_result *result)
+{
+    struct command *command = context;
+    if (result->error == 0)
+        reply_array(&command->reply, 2);
+    reply_result(command, result);
+    if (result->warning != NULL)
+        reply_text(&command->reply, result->warning);
+    else if (result->error == 0)
+        reply_null(&command->reply);
     connection_answered(command);
 }
 
@@ -334,10 +365,11 @@ static void run_table(struct command *command)
     const uint64_t now_ns = command->connection->door->now_ns;
     struct texts texts = {0};
     struct torc_table_call call = {0};
+    struct table_extras extras = {0};
     struct torc_table *table = NULL;
     const char *refusal = texts_take(&texts, &command->words);
     if (refusal == NULL)
-        refusal = call_read(&call, form_of(command), &texts);
+        refusal = call_read(&call, &extras, form_of(command), &texts);
     TORC_ASSERT(refusal != NULL || texts.text[1] != NULL); /* by the arity */
     int error = refusal == NULL ? handle_find(command, texts.text[1], &table) : 0;
     if (error != 0)
@@ -345,7 +377,8 @@ static void run_table(struct command *command)
     if ((command->kind->flags & COMMAND_LONG) == 0)
         call.timeout_ns = command->deadline_ns > now_ns ? command->deadline_ns - now_ns : 1;
     if (refusal == NULL)
-        error = torc_table_submit(table, &call, ended, command);
+        error = table_submit(
+            table, &call, &extras, extras.inspects ? ended_with_warning : ended, command);
     table_buffer_free(&texts.memory);
     if (refusal != NULL)
         command_refuse(command, refusal);
@@ -370,7 +403,7 @@ const struct command_kind table_kinds[] = {
     KIND("count", -2, READS | COMMAND_LONG, "counts the documents that match a query"),
     KIND("create", -2, WRITES_MANY, "creates a table"),
     KIND("createindex", -3, WRITES_MANY, "builds an index of a table"),
-    KIND("delete", 3, WRITES_MANY, "deletes the documents that match a query"),
+    KIND("delete", -3, WRITES_MANY, "deletes the documents that match a query"),
     KIND("deleteone", -3, WRITES, "deletes the first document that matches a query"),
     KIND("describe", 2, READS, "returns the shards and indexes of a table"),
     KIND("explain", -2, READS, "returns how a query would run"),
@@ -382,7 +415,7 @@ const struct command_kind table_kinds[] = {
     KIND("remove", 2, WRITES_MANY, "removes a table"),
     KIND("removeindex", 3, WRITES_MANY, "removes an index of a table"),
     KIND("replaceone", -4, WRITES, "replaces the first document that matches a query"),
-    KIND("update", 4, WRITES_MANY, "sets fields in the documents that match a query"),
+    KIND("update", -4, WRITES_MANY, "sets fields in the documents that match a query"),
     KIND("updateone", -4, WRITES, "sets fields in the first document that matches a query"),
-    KIND("upsert", 4, WRITES, "updates the first document that matches a query, or inserts one"),
+    KIND("upsert", -4, WRITES, "updates the first document that matches a query, or inserts one"),
     {.name = NULL}};

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "drivers/config/printable.h"
 #include "tools/cli/table/table.h"
 
 /* ---- options ---- */
@@ -15,7 +16,7 @@ static const char *index_add(const char *fields, enum table_index_change kind)
 {
     static struct table_fault fault;
     struct table_fields read;
-    if (!table_blanks_check(fields, &fault) || !table_fields_read(fields, &read, &fault))
+    if (!table_blanks_check(fields, &fault) || !table_index_fields_read(fields, &read, &fault))
         return fault.message;
     if (wanted.indexes == CLI_COUNT(wanted.index))
         return "a table has at most 8 indexes";
@@ -72,6 +73,7 @@ CLI_TAKE(take_one, wanted.one = true)
 CLI_TAKE(take_sort, wanted.options.sort = value)
 CLI_PARSE(take_skip, cli_take_number(value, 0, INT64_MAX, &wanted.options.skip))
 CLI_PARSE(take_limit, cli_take_number(value, 1, INT64_MAX, &wanted.options.limit))
+CLI_TAKE(take_fields, wanted.options.fields = value)
 CLI_TAKE(take_after, wanted.options.after = value)
 CLI_TAKE_WORD(take_read, wanted.options.level, cli_level_names)
 CLI_PARSE(take_index, index_add(value, TABLE_INDEX_PLAIN))
@@ -86,6 +88,9 @@ static const struct cli_row rows[] = {
     {"--one", NULL, "find, update, delete: only the first document that matches", 0, take_one},
     {"--sort", "FIELDS", "the order of the documents (by the fields with a range, then by _id)", 0,
         take_sort},
+    {"--fields", "NAMES",
+        "find: print only _id and these fields, such as name,address.city, or all but -photo,-_id",
+        0, take_fields},
     {"--skip", "N", "find: pass the first N documents", 0, take_skip},
     {"--limit", "N", "find: at most N documents (all)", 0, take_limit},
     {"--after", "CURSOR", "find: continue a find that ended at its limit", 0, take_after},
@@ -138,12 +143,19 @@ int table_command_try(struct table_command *command, struct torc_table_call call
 {
     call.timeout_ns = command->cli->timeout_ns;
     extras.progress = &command->done;
+    extras.inspects = call.verb != TORC_TABLE_EXPLAIN;
     const bool examines = call.verb == TABLE_CHECK || call.verb == TABLE_REPAIR;
     const int error = (examines ? table_run_with_claims : table_run)(
         command->table, &call, &extras, bar_draw, command, result);
     if (command->all != 0)
         backup_bar_draw(&command->bar, 1, 1, 0);
     command->done = command->all = 0;
+    if (result->warning != NULL && strcmp(result->warning, command->warned) != 0) {
+        snprintf(command->warned, sizeof command->warned, "%s", result->warning);
+        char line[4 * TABLE_MESSAGE_BYTES];
+        fprintf(stderr, "torc table: warning: %s\n",
+            printable_line(result->warning, line, sizeof line));
+    }
     return error;
 }
 
@@ -477,14 +489,15 @@ static const struct cli_subcommand subcommands[] = {
         "stores a document, and prints it with its _id; with a QUERY, as upsert"},
     {"upsert", "NAME QUERY DOCUMENT", "", on_insert, 0,
         "updates the first document that matches, or else inserts one"},
-    {"find", "NAME [QUERY]", "--one --sort --skip --limit --after --read", on_find, 0,
+    {"find", "NAME [QUERY]", "--one --sort --fields --skip --limit --after --read", on_find, 0,
         "prints the documents that match, one per line"},
     {"count", "NAME [QUERY]", "--read", on_count, 0, "prints their number"},
-    {"explain", "NAME [QUERY]", "--one --sort --skip --limit --after --read", on_explain, 0,
-        "shows which index a find would use"},
+    {"explain", "NAME [QUERY]", "--one --sort --fields --skip --limit --after --read", on_explain,
+        0, "shows which index a find would use"},
     {"update", "NAME QUERY DOCUMENT", "--one --sort", on_update, 0,
         "sets fields in the documents that match, and removes those in the array "
-        "\"_unset\". Prints their number; with --one, the document"},
+        "\"_unset\"; or applies $set, $unset, $inc, $push and $pull. Prints their number; with "
+        "--one, the document"},
     {"replace", "NAME QUERY DOCUMENT", "--one --sort", on_replace, 0,
         "replaces all fields of the first document that matches"},
     {"delete", "NAME QUERY [--one]", "--one --sort", on_delete, 0,
@@ -520,11 +533,13 @@ const struct cli_verb cli_verbs_table[] = {
             "A DOCUMENT is a JSON object of up to 512 KiB, or - to read one from standard input. "
             "Its field _id is an integer or a short text, and is given to it if it has none.\n\n"
             "A QUERY is a JSON object whose conditions must all hold; {} matches every document. "
-            "A condition is a value, or an object with eq, gt, gte, lt, lte or in. \"a.b\" names a "
-            "nested field, and a missing field counts as null.\n\n"
+            "It may use $eq, $ne, $gt, $gte, $lt, $lte, $in, $nin, $all, $exists, $elemMatch, $and "
+            "and $or, which look into arrays. A plain value, or an object with eq, gt, gte, lt, "
+            "lte or in, never matches an array. \"a.b\" names a nested field, and a missing field "
+            "counts as null.\n\n"
             "FIELDS are written as +state-name or state,-name: ascending by state, then descending "
             "by name. An index also serves queries on its first fields alone. Indexes change the "
-            "speed of a query, never its result.",
+            "speed of a query, never its result. The index tags[] covers the items of an array.",
         .subcommands = subcommands,
         .fields = CLI_ITEMS({"count", "documents that were found, changed, imported or exported"},
             {"document", "calls on one document: that document, or null"},

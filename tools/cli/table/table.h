@@ -25,6 +25,7 @@ struct table_command {
 
     struct torc_table_call options; /* sort, skip, limit, after, level, shards */
     bool one, overwrite;
+    char warned[TABLE_MESSAGE_BYTES]; /* the last warning, which further pages would repeat */
     const char *from, *omit;
     struct table_input_options input;
     uint32_t indexes;
@@ -39,7 +40,7 @@ struct table_command {
 
 /* ---- cmd_table.c ---- */
 
-/* Runs a call and draws the bar. Prints nothing else. */
+/* Runs a call and draws the bar. Prints only its warning. */
 int table_command_try(struct table_command *command, struct torc_table_call call,
     struct table_extras extras, struct torc_table_result *result);
 /* The same. Returns the exit status, after a line on stderr unless that is CLI_DONE. */

@@ -235,7 +235,7 @@ static bool index_create(struct table_file *file, const struct table_index *inde
     for (uint32_t i = 0; i < index->fields.count && sql != NULL; i++) {
         const struct table_field *field = &index->fields.field[i];
         struct table_buffer path = {0};
-        is_possible &= path_put(&path, field);
+        is_possible &= path_put(&path, field) && !field->has_items;
         sql = sqlite3_mprintf("%zjson_extract(document, %Q)%s%s", sql, table_buffer_text(&path),
             field->descending ? " DESC" : "", i + 1 < index->fields.count ? ", " : ")");
         table_buffer_free(&path);

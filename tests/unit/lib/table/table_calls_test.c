@@ -320,7 +320,7 @@ static void what_is_beyond_a_limit_is_refused_by_name(void **state)
     FAILS(site, CALL(FIND, .limit = 1000000), ETOOBIG, "100000 documents");
     FAILS(site, CALL(FIND, .skip = UINT64_MAX, .limit = 2), ETOOBIG, "100000 documents");
     FAILS(site, CALL(CREATE, .shards = 10240), ETOOBIG, "1024 shards");
-    FAILS(site, CALL(FIND, .query = json("{'a':{'$gt':1}}")), EINVAL, "expected eq, gt");
+    FAILS(site, CALL(FIND, .query = json("{'a':{'ne':1}}")), EINVAL, "expected eq, gt");
     FAILS(site, CALL(FIND, .query = json("{'a\\n\\u001b':{}}")), EINVAL, "on a?? is empty");
     FAILS(site, CALL(FIND, .query = json("{'a':[1]}")), EINVAL, "array");
     FAILS(site, CALL(FIND, .query = "[]"), EINVAL, "object");
@@ -328,9 +328,12 @@ static void what_is_beyond_a_limit_is_refused_by_name(void **state)
     FAILS(site, CALL(INSERT_ONE, .document = json("{'a':1,'a':2}")), EINVAL, "duplicate");
     FAILS(site, CALL(INSERT_ONE, .document = json("{'_id':1.5}")), EINVAL, "integer");
     FAILS(site, CALL(DELETE, .limit = 1), EINVAL, "no limit");
-    FAILS(site, CALL(UPDATE, .document = json("{'$set':{'a':1}}")), EINVAL, "no $set");
-    FAILS(site, CALL(UPDATE, .document = json("{'a':1,'$pull':{'b':1}}")), EINVAL, "no $pull");
-    FAILS(site, CALL(FIND, .query = json("{'$or':[{'a':1}]}")), EINVAL, "has no $or");
+    FAILS(site, CALL(UPDATE, .document = json("{'$mul':{'a':1}}")), EINVAL, "$mul");
+    FAILS(site, CALL(UPDATE, .document = json("{'a':1,'$pull':{'b':1}}")), EINVAL, "into $set");
+    FAILS(site, CALL(FIND, .query = json("{'$where':'1'}")), EINVAL, "no $where");
+    FAILS(site, CALL(FIND, .query = json("{'a':{'$regex':'1'}}")), EINVAL, "expected $eq");
+    FAILS(site, CALL(FIND, .query = repeated("{\"$or\":[{}", ",{}", 5000, "]}")), ETOOBIG,
+        "4096 operators");
     FAILS(site, CALL(INSERT_ONE, .document = json("{'_id':1.0}")), EINVAL, "it is 1.0");
     FAILS(site, CALL(FIND, .sort = "state -name"), EINVAL, "blanks");
     FAILS(site, CALL(CREATE_INDEX, .index = "+state ,name"), EINVAL, "blanks");

@@ -6,6 +6,7 @@
 
 #include "engine/kv/tx/kv_actions.h"
 #include "engine/ring/ring.h"
+#include "engine/wire/level.h"
 #include "engine/wire/tx.h"
 #include "tests/harness/memory_fixture.h"
 
@@ -161,6 +162,12 @@ static uint64_t client_loss_epoch(void *context, uint16_t bucket)
     return client->site->loss_epoch;
 }
 
+static uint32_t client_level(void *context)
+{
+    const struct site_client *client = context;
+    return client->site->level;
+}
+
 bool site_step(struct site *site)
 {
     size_t at = prng_below(&site->random, (uint32_t)site->lists), tries = 0;
@@ -192,13 +199,14 @@ struct site *site_new(uint64_t seed, uint32_t blocks)
     site->kv = kv_create(&arena, 1, blocks, 0);
     site->memory = arena.base;
     site->random.state = seed;
+    site->level = LEVEL_0_3;
     site->bucket = (struct torc_bucket_info){.hash = TORC_HASH_XXH3, .name = "default"};
     site->list = malloc(LISTS_MAX * sizeof(struct site_list *));
     for (struct site_client *client = site->client; client < site->client + SITE_CLIENTS;
          client++) {
         *client = (struct site_client){.site = site,
             .store = {client_act, client_bucket, client_now_ns, NULL, client,
-                prng_next(&site->random), client_loss_epoch},
+                prng_next(&site->random), client_loss_epoch, client_level},
             .capacity = 4096,
             .lists_left = UINT64_MAX};
         assert_int_equal(table_open(&client->store, 0, "t", &client->table), 0);
@@ -211,7 +219,7 @@ void site_free(struct site *site)
     assert_int_equal(site->lists, 0);
     for (uint32_t i = 0; i < SITE_CLIENTS; i++)
         torc_table_close(site->client[i].table);
-    for (unsigned i = 0; i < 3; i++)
+    for (unsigned i = 0; i < 4; i++)
         free(site->texts[i]);
     free(site->list);
     free(site->memory);
@@ -221,11 +229,12 @@ void site_free(struct site *site)
 static void ended(void *context, const struct torc_table_result *result)
 {
     struct site *site = context;
-    const char **text[] = {&site->result.json, &site->result.message, &site->result.cursor};
+    const char **text[] = {
+        &site->result.json, &site->result.message, &site->result.cursor, &site->result.warning};
     site->result = *result;
     site->has_ended = true;
     assert_int_equal(strlen(result->json), result->json_bytes);
-    for (unsigned i = 0; i < 3; i++) {
+    for (unsigned i = 0; i < 4; i++) {
         free(site->texts[i]);
         *text[i] = site->texts[i] = *text[i] != NULL ? strdup(*text[i]) : NULL;
     }

@@ -29,6 +29,7 @@ struct site {
     void *memory;
     struct prng random;
     uint64_t sequence, now_ns, loss_epoch;
+    uint32_t level;
     struct torc_bucket_info bucket;
     struct site_client client[SITE_CLIENTS];
     struct site_list **list;
@@ -42,7 +43,7 @@ struct site {
     /* Of the last call that site_run or site_begin made: */
     struct torc_table_result result;
     bool has_ended;
-    char *texts[3];
+    char *texts[4];
 };
 
 struct site *site_new(uint64_t seed, uint32_t blocks);
