@@ -115,6 +115,7 @@ static void request_refused(struct table_request *request, int code)
 /* Returns the actions with their bytes in one block, or NULL. */
 static struct torc_action *actions_copy(const struct torc_action *action, size_t count)
 {
+    TORC_ASSERT(count != 0);
     size_t bytes = count * sizeof *action;
     for (size_t i = 0; i < count; i++)
         bytes += action[i].key.bytes + action[i].name.bytes + action[i].last.bytes +

@@ -132,7 +132,13 @@ void table_warn_of_keys(struct table_call *call, const json_t *document)
         const struct table_field *field = &keys->field[i];
         if ((call->warning.keys >> i & 1) == 0 && seen_in(field, document) != 0)
             call->warning.keys |= 1u << i;
-        if (field->has_items || !json_is_array(table_path_plain(field, 0, document)))
+        const json_t *value = table_path_plain(field, 0, document);
+        if (json_is_object(value))
+            table_warn(call,
+                "documents have an object at %s, and all objects count as equal here; name one of "
+                "its fields, as %s.NAME",
+                table_field_shown(field, name), name);
+        if (field->has_items || !json_is_array(value))
             continue;
         table_field_shown(field, name);
         if (keys == &call->fields)

@@ -143,6 +143,7 @@ static void traps_get_a_warning(void **state)
         site, CALL(FIND, QUERY("{'l':{'$eq':1},'gone':null}"), .sort = "day", .fields = "l"), NULL);
     assert_warns(site, CALL(FIND, .sort = "day desc"), "-day");
     assert_warns(site, CALL(FIND, .sort = "l"), "sort does not look");
+    assert_warns(site, CALL(FIND, .sort = "t"), "t.NAME");
     assert_warns(site, CALL(FIND, .fields = "dya"), "dya");
     assert_warns(site, CALL(COUNT, QUERY("{'l':1}")), "$eq");
     assert_warns(site, CALL(COUNT, QUERY("{'l[0]':1}")), "a.0");
