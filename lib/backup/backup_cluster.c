@@ -24,6 +24,7 @@
 #define UNPAUSED_ROUNDS 16u /* of an account that may not pause */
 #define PAUSED_ROUNDS   3u  /* in one pause */
 #define PAUSES_MAX      4u
+#define REWINDS_MAX     3u
 #define SHORT_BYTES     (UINT64_C(1) << 20) /* of a round, after which the pause begins */
 #define RENEW_NS        (WIRE_PAUSE_MS_MAX * UINT64_C(1000000) / 3)
 #define QUIET_NS        UINT64_C(1000000000) /* for transactions to end in a pause */
@@ -104,6 +105,29 @@ static bool check_buckets(const struct cluster *cluster)
     return true;
 }
 
+static bool is_wanted(
+    const struct cluster *cluster, const struct ring_bucket *bucket, const char *name)
+{
+    return bucket->state == RING_BUCKET_SERVES && may_read(&cluster->account, bucket->id) &&
+           backup_has_bucket(cluster->options, name);
+}
+
+/* True if a bucket is newer than the file's list. It may have a part of a saved transaction. */
+static bool lacks_bucket(const struct cluster *cluster)
+{
+    const struct backup_group *group = &cluster->group;
+    const struct ring *ring = client_ring_table(group->client);
+    struct torc_bucket_info info;
+    for (uint32_t i = 0; torc_client_bucket_info(group->client, i, &info) == 0; i++)
+        if (group->writer->summary.index[info.id] == 0 &&
+            is_wanted(cluster, &ring->bucket[i], info.name) &&
+            frozen_has_items(group->client, info.id)) {
+            BACKUP_WARN(cluster->job, "bucket %s was created during the backup", info.name);
+            return true;
+        }
+    return false;
+}
+
 static bool write_buckets(struct cluster *cluster)
 {
     struct backup_group *group = &cluster->group;
@@ -116,8 +140,7 @@ static bool write_buckets(struct cluster *cluster)
         return false;
     group->all_partitions = 0;
     for (uint32_t i = 0; torc_client_bucket_info(group->client, i, &info) == 0; i++) {
-        if (ring->bucket[i].state != RING_BUCKET_SERVES || !may_read(&cluster->account, info.id) ||
-            !backup_has_bucket(cluster->options, info.name))
+        if (!is_wanted(cluster, &ring->bucket[i], info.name))
             continue;
         if (!counted[info.group] || reads_alone(cluster, info.id))
             group->all_partitions += info.partitions;
@@ -363,16 +386,34 @@ static bool begin(struct cluster *cluster)
     return read_round(cluster, &bytes);
 }
 
+/* Reads all rounds. Begins again, if the file allows it, after a new bucket or the cluster's first
+ * transaction. */
+static bool read_rounds(struct cluster *cluster)
+{
+    struct backup_writer *writer = cluster->group.writer;
+    for (uint32_t rewinds = 0;; rewinds++) {
+        if (!begin(cluster) ||
+            (cluster->spool != NULL && writer->summary.gaps == NULL && !catch_up(cluster)))
+            return false;
+        if (cluster->spool != NULL && !cluster->is_whole)
+            return true;
+        cluster->is_whole = cluster->is_whole && !lacks_bucket(cluster);
+        if (cluster->is_whole || cluster->options->no_pause || writer->summary.gaps != NULL ||
+            writer->part == NULL || rewinds == REWINDS_MAX || MUTANT(backup_never_rewinds))
+            return true;
+        backup_spool_destroy(cluster->spool);
+        cluster->spool = NULL;
+        cluster->spooled_keys = 0;
+        if (!backup_rewind(writer))
+            return false;
+    }
+}
+
 static bool read_cluster(struct cluster *cluster)
 {
     struct backup_writer *writer = cluster->group.writer;
-    bool fine = begin(cluster);
+    bool fine = read_rounds(cluster);
     const bool wants_whole = !cluster->options->no_pause && writer->summary.gaps == NULL;
-    if (fine && wants_whole && !cluster->is_whole && cluster->spool == NULL &&
-        writer->part != NULL && !MUTANT(backup_never_rewinds))
-        fine = backup_rewind(writer) && begin(cluster); /* the first transaction came */
-    if (fine && cluster->spool != NULL && writer->summary.gaps == NULL)
-        fine = catch_up(cluster);
     if (fine && cluster->spool != NULL && !backup_spool_write(cluster->spool))
         fine = false;
     if (fine && wants_whole && !cluster->is_whole)

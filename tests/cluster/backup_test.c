@@ -414,6 +414,35 @@ static void shards_alone_give_no_wrong_answer(void **state)
         0);
 }
 
+/* ---- transactions ---- */
+
+static bool transfer_to_new_bucket(void *context, uint64_t done, uint64_t all, uint64_t keys)
+{
+    uint16_t *bucket = context;
+    (void)done, (void)all, (void)keys;
+    if (*bucket != 0)
+        return true;
+    *bucket = CREATE(.name = "late", .partitions = 1, .memory = 64 * KIB);
+    const struct torc_action transfer[] = {{.verb = TORC_DO_ADD, .key = {"large", 5}, .number = -7},
+        {.verb = TORC_DO_ADD, .bucket = *bucket, .key = {"large", 5}, .number = 7}};
+    const struct torc_list list = {.action = transfer, .count = 2, .timeout_ns = TIMEOUT_NS};
+    return torc_act(client, &list, &(struct torc_acted){0}) == 0;
+}
+
+static void a_transfer_to_a_new_bucket_is_saved_whole(void **state)
+{
+    uint16_t bucket = 0;
+    (void)state;
+    create_users(5); /* its transactions make the backup read in rounds */
+    job.options.progress = transfer_to_new_bucket;
+    job.options.context = &bucket;
+    back_up_and_replace_cluster();
+    restore();
+    assert_string_equal(warning, "");
+    assert_int_equal(act(0, (struct torc_action){.verb = TORC_DO_ADD}).number, -7);
+    assert_int_equal(act(bucket, (struct torc_action){.verb = TORC_DO_ADD}).number, 7);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 TEST_GROUP(backup)
@@ -425,6 +454,7 @@ TEST_GROUP(backup)
         TEST(other_settings_of_the_cluster_are_named),
         TEST(large_collections_take_few_lists),
         TEST(a_restore_outlasts_full_and_the_time_to_live),
+        TEST(a_transfer_to_a_new_bucket_is_saved_whole),
         TEST(a_table_returns_to_its_backup_but_its_ids_do_not),
         TEST(ids_stay_used_after_an_interrupted_restore),
         TEST(a_successor_leaves_nothing_and_other_keys_stay),
