@@ -3,6 +3,7 @@
 
 #include "drivers/disk/sim.h"
 #include "engine/base/prng.h"
+#include "engine/cluster/state.h"
 #include "tests/harness/caller.h"
 #include "tests/harness/excuses.h"
 #include "tests/harness/health.h"
@@ -184,6 +185,19 @@ const char *outage_run(uint64_t seed, FILE *trace)
     return why;
 }
 
+/* True if the operator has left fewer members than a bucket has replicas. */
+static bool lacks_members(const struct world *world)
+{
+    const struct state *state = world_newest(world);
+    unsigned members = 0;
+    for (uint16_t i = 0; i < state->slots; i++)
+        members += state->member[i].state != STATE_FREE;
+    for (uint32_t place = 0; place < state->places; place++)
+        if (state_class_of(state, place)->replicas > members)
+            return true;
+    return false;
+}
+
 /* Returns a condition that keeps the status from being OK, and that should end by itself. */
 static const struct condition *first_unhealed(struct world *world)
 {
@@ -192,9 +206,10 @@ static const struct condition *first_unhealed(struct world *world)
     for (unsigned id = 0; id < CONDITION_COUNT && found == NULL; id++)
         if (conditions[id].severity != SEVERITY_NOTICE &&
             verdict_find(status, &conditions[id]) != NULL &&
-            !EXCUSED(condition_needs_operator, id == CONDITION_partitions_full ||
-                                                   id == CONDITION_lost_writes ||
-                                                   id == CONDITION_replicas_differ))
+            !EXCUSED(condition_needs_operator,
+                id == CONDITION_partitions_full || id == CONDITION_lost_writes ||
+                    id == CONDITION_replicas_differ ||
+                    (id == CONDITION_replicas_missing && lacks_members(world))))
             found = &conditions[id];
     json_decref(status);
     return found;
