@@ -40,9 +40,9 @@ executable('bench-lists', files('lists.c'), c_args: '-D_GNU_SOURCE', include_dir
 bench_divide = executable('bench-divide', files('divide.c'), c_args: '-D_GNU_SOURCE',
   include_directories: [include, root], dependencies: engine_dep)
 if get_option('b_sanitize') == 'none'
-  # Three divisions of a million keys.
-  test('bench-divide', files('within'), args: ['1', 'kv_divide', bench_divide], suite: ['bench', 'guard'],
-    timeout: 120)
+  # Three divisions, each with at most 290 instructions per key.
+  test('bench-divide', files('within'), args: ['87000000', 'kv_divide', bench_divide, '100000'],
+    suite: ['bench', 'guard'], timeout: 120)
 endif
 
 # Guards of what a put costs beside instructions. The counts are the same on every machine, and these
