@@ -166,6 +166,13 @@ groups:
         annotations:
           summary: "an XA branch has been prepared for over 10 s"
           description: "start its transaction manager, or see torc tx list"
+      - alert: TorcLossesNearLimit
+        expr: max by (cluster) (torc_condition{job="torc",condition="losses_near_limit"}) > 0
+        for: 0s
+        labels: {severity: warning}
+        annotations:
+          summary: "the cluster nears its limit of losses, beyond which versions may repeat"
+          description: "write the data into a new cluster; a restore would keep its versions"
       - alert: TorcTransfersPaused
         expr: max by (cluster) (torc_condition{job="torc",condition="transfers_paused"} or on (cluster, instance) torc_transfers_paused{job="torc"}) > 0
         for: 60m

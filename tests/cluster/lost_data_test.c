@@ -11,6 +11,7 @@
 #include "tests/harness/actor.h"
 #include "tests/harness/divide.h"
 #include "tests/harness/group.h"
+#include "tests/harness/health.h"
 #include "tests/harness/rescue.h"
 #include "tests/harness/upgrade.h"
 
@@ -311,6 +312,18 @@ static void a_hold_that_was_dropped_is_not_acknowledged(void **state)
     assert_int_equal(actor->acted.outcome, TORC_OUTCOME_UNKNOWN);
 }
 
+static void the_status_warns_before_the_eras_end(void **state)
+{
+    (void)state;
+    start(RING_DURABILITY_MEMORY);
+    assert_false(health_has(world, HEALTH_CLUSTER, CONDITION(losses_near_limit)));
+    for (unsigned id = 1; id <= config.nodes; id++) { /* in place of 30,000 losses */
+        struct state *own = (struct state *)world_state(world, id);
+        own->eras.lowest = own->eras.reached = 60000;
+    }
+    ASSERT_CONDITION(world, HEALTH_CLUSTER, losses_near_limit);
+}
+
 #define TEST(name) cmocka_unit_test_teardown(name, finish)
 
 TEST_GROUP(lost_data)
@@ -319,6 +332,7 @@ TEST_GROUP(lost_data)
         TEST(versions_rise_through_each_loss),
         TEST(versions_rise_above_restored_ones),
         TEST(one_record_cannot_use_up_the_eras),
+        TEST(the_status_warns_before_the_eras_end),
         TEST(a_lock_that_was_lost_guards_no_commit),
         TEST(no_half_transfer_commits_after_a_recovery),
         TEST(no_transfer_commits_twice_after_a_recovery),

@@ -87,6 +87,9 @@ enum condition_source {
         "torc status says why, and torc transfers shows the copies in progress")                   \
     X(branch_in_doubt, WARNING, FIGURES, 0, 0, "an XA branch has been prepared for over 10 s",     \
         "start its transaction manager, or see torc tx list")                                      \
+    X(losses_near_limit, WARNING, CLUSTER, 0, 0,                                                   \
+        "the cluster nears its limit of losses, beyond which versions may repeat",                 \
+        "write the data into a new cluster; a restore would keep its versions")                    \
     X(catching_up, NOTICE, NODE, UNREADY, NEVER, "this node does not have its replicas yet",       \
         "stop no other node; torc transfers shows the progress")                                   \
     X(peer_refused, NOTICE, CLUSTER, QUIET, NEVER, "a node runs, but cannot take part",            \

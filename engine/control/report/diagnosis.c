@@ -4,6 +4,7 @@
  */
 #include "engine/control/peers/peers.h"
 #include "engine/control/report/report.h"
+#include "engine/wire/eras.h"
 
 #define SILENT_NS    2000000000u /* without an answer: longer than an election takes */
 #define SILENT_NAMED 4u
@@ -425,6 +426,8 @@ void diagnosis_update(struct membership *m)
     const bool others = m->consensus.fault != FAULT_FENCED &&
                         report_peers(m, refusal != NULL ? refusal->why : PEER_FINE);
     report_lost_writes(m);
+    if (m->state.eras.lowest >= WIRE_ERA_REPORTED_MAX / 8 * 7)
+        health_report(facts, CONDITION(losses_near_limit), NULL);
     report_unsigned(m);
     report_isolated(m);
     report_non_members(m);
