@@ -78,8 +78,8 @@ void disk_sim_fail(struct torc_disk *disk, uint32_t stream, uint32_t what, uint3
 bool disk_sim_flip(
     struct torc_disk *disk, uint32_t stream, uint64_t segment, uint64_t offset, uint8_t bits);
 
-/* The segment loses all from `offset` on, although that was synced. The file ends there, or reads as
- * zeros. Call it while no request is under way. */
+/* The segment loses all from `offset` on, although that was synced. The file ends there, or reads
+ * as zeros. Call it while no request is under way. */
 enum disk_sim_end { DISK_SIM_CUT, DISK_SIM_ZEROED };
 void disk_sim_lose_end(struct torc_disk *disk, uint32_t stream, uint64_t segment, uint64_t offset,
     enum disk_sim_end how);

@@ -9,8 +9,7 @@
 #include "lib/client/client_act.h"
 #include "lib/client/client_host.h"
 
-#define EXPIRED_MAX 256u /* branches that are remembered, to tell a late manager why they failed   \
-                          */
+#define EXPIRED_MAX 256u /* branches remembered, to tell a late manager why they failed */
 
 static pthread_mutex_t resources_lock = PTHREAD_MUTEX_INITIALIZER; /* also of their `threads` */
 static struct xa_resource *resources;
