@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <sys/queue.h>
 
+#include "engine/client/core.h"
 #include "engine/client/lists.h"
 #include "engine/client/tx/act.h"
 #include "tests/harness/excuses.h"
@@ -195,6 +196,10 @@ static uint64_t step(void *context, unsigned client, struct client_acts *acts)
     load->is_calm = tables->is_healed;
     load->stops = tables->is_healed && load->calls >= CALLS_MIN;
     tables->has_ended = load->has_ended;
+    /* The load repairs until all clients know of the last loss. One that never uses the lost
+     * partition has no reason of its own to fetch the ring. */
+    if (tables->is_healed && client_core_loss_epoch(acts->core, 0) != load->loss_epoch)
+        client_ring_want(acts->core);
     for (unsigned i = client; i < HANDLES; i += tables->clients) {
         struct handle *handle = &tables->handle[i];
         handle->acts = acts;
