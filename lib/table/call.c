@@ -464,7 +464,8 @@ static bool document_read(struct table_call *call, const char *text)
     if (verb == TORC_TABLE_INSERT_ONE)
         return true;
     const char *name = table_update_operator(call->document);
-    if (name != NULL && !updates && table_update_is_operator(name))
+    if (name != NULL && !updates && table_update_is_operator(name) &&
+        json_is_object(json_object_get(call->document, name)))
         return table_fault_set(fault, -TORC_EINVAL,
             "only an update takes %s; a replacement would store it, and drop all other fields",
             name);

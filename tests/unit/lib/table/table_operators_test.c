@@ -70,6 +70,7 @@ static void an_update_applies_all_its_operators_or_none(void **state)
     FAILS(site, CALL(UPDATE, DOCUMENT("{'$set':{'l.999999999':1}}")), ETOOBIG, "524288 bytes");
     FAILS(site, CALL(REPLACE_ONE, DOCUMENT("{'$set':{'a':1}}")), EINVAL, "only an update");
     RETURNS(site, CALL(FIND_ONE), after);
+    SUCCEEDS(site, CALL(REPLACE_ONE, DOCUMENT("{'$min':1,'$max':5}"))); /* plain fields */
     site_free(site);
 }
 
