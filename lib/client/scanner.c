@@ -31,6 +31,7 @@ struct scanner_lane {
 
 static void free_chunks(struct scanner *scanner, struct scanner_chunk *first)
 {
+    TORC_ASSERT(first != NULL);
     for (struct scanner_chunk *chunk = first, *next; chunk != NULL; chunk = next) {
         next = chunk->next;
         scanner->bytes -= chunk->piece.result.value_bytes;

@@ -288,7 +288,7 @@ static void an_operators_decision_stays_until_it_is_dismissed(void **state)
         assert_int_equal(counts(caller, 0).committed + counts(caller, 0).prepared, 0);
         for (unsigned id = 1; id <= 3; id++)
             upgrade_node(caller->world, id, LEVEL_MAX); /* each replica is copied */
-        for (uint8_t verb = WIRE_END_COMMIT; verb <= WIRE_END_ROLLBACK; verb++) {
+        for (int verb = WIRE_END_COMMIT; verb <= WIRE_END_ROLLBACK; verb++) {
             assert_int_equal(caller_end(caller, verb, manager, anchor), TORC_STATUS_NOT_FOUND);
             assert_int_equal(caller->result.value_bytes, 1);
             assert_int_equal(*caller->result.value,
