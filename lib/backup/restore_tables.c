@@ -47,7 +47,7 @@ struct restore_tables {
 
 static struct part part_of(struct torc_bytes key)
 {
-    struct part part = {ROLE_NONE};
+    struct part part = {.role = ROLE_NONE};
     char rest[24] = "";
     const char *slash = NULL, *end = (const char *)key.data + key.bytes;
     /* A name may have slashes. It ends before the first part c, g, s or u, or else before the last.
@@ -369,7 +369,8 @@ bool restore_tables_clear(struct restore_tables *tables)
 enum restore_turn restore_tables_turn(
     const struct restore_tables *tables, const struct stored_key *key)
 {
-    const struct part part = tables->first != NULL ? part_of(key->key) : (struct part){ROLE_NONE};
+    const struct part part =
+        tables->first != NULL ? part_of(key->key) : (struct part){.role = ROLE_NONE};
     const struct restored_table *table =
         find(tables, tables->buckets->file->index[key->bucket] - 1u, &part);
     int64_t counter;
