@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -244,22 +245,41 @@ static void an_unknown_commit_is_settled(void **state)
     assert_int_equal(torc_settle(client, LONG_NS, NULL), -TORC_EINVAL);
 }
 
+/* Pops a value of so many bytes while the nodes are stopped, so that the outcome is unknown. */
+static void pop_in_vain(size_t bytes)
+{
+    static char value[100000];
+    const struct torc_action pop[] = {{.verb = TORC_DO_GET, .key = TORC_TEXT("h1")},
+        {.verb = TORC_DO_DELETE, .key = TORC_TEXT("h1")}};
+    struct torc_list list = list_of(pop, 2);
+    assert_int_equal(torc_put(client, "h1", 2, value, bytes, LONG_NS, NULL), 0);
+    signal_nodes(SIGSTOP);
+    list.timeout_ns = SHORT_NS;
+    assert_int_equal(torc_act(client, &list, NULL), -TORC_EUNKNOWN);
+    signal_nodes(SIGCONT);
+}
+
 static void a_list_is_settled_although_its_results_are_gone(void **state)
 {
     (void)state;
     static char value[TORC_VALUE_BYTES_MAX - 1000];
     const struct torc_action action[] = {{.verb = TORC_DO_GET, .key = TORC_TEXT("h1")},
         {.verb = TORC_DO_EXPIRE, .key = TORC_TEXT("h1")}};
-    struct torc_list list = list_of(action, 2);
-    assert_int_equal(torc_put(client, "h1", 2, value, sizeof value, LONG_NS, NULL), 0);
-    signal_nodes(SIGSTOP);
-    list.timeout_ns = SHORT_NS;
-    assert_int_equal(torc_act(client, &list, NULL), -TORC_EUNKNOWN);
-    signal_nodes(SIGCONT);
-    list.timeout_ns = LONG_NS;
-    for (unsigned i = 0; i < 10; i++) /* a worker keeps 8 MiB of results */
+    const struct torc_list list = list_of(action, 2);
+    pop_in_vain(3000); /* within the room that a first attempt reserves */
+    sleep(4);          /* until that reservation has ended */
+    assert_int_equal(torc_put(other, "h1", 2, value, sizeof value, LONG_NS, NULL), 0);
+    for (unsigned i = 0; i < 20; i++) /* more results than a worker keeps */
         assert_int_equal(torc_act(other, &list, NULL), 0);
     assert_int_equal(torc_settle(client, LONG_NS, NULL), 0);
+}
+
+static void a_pop_without_room_for_its_result_is_settled_as_refused(void **state)
+{
+    (void)state;
+    pop_in_vain(100000);
+    assert_int_equal(torc_settle(client, LONG_NS, NULL), -TORC_EREFUSED);
+    assert_int_equal(torc_delete(client, "h1", 2, LONG_NS, NULL), 0); /* it is still there */
 }
 
 /* The linker calls this for malloc. It fails for blocks of exactly that size. */
@@ -332,6 +352,7 @@ int main(void)
         cmocka_unit_test(many_commits_are_in_flight_and_a_close_frees_their_keys),
         cmocka_unit_test(an_unknown_commit_is_settled),
         cmocka_unit_test(a_list_is_settled_although_its_results_are_gone),
+        cmocka_unit_test(a_pop_without_room_for_its_result_is_settled_as_refused),
         cmocka_unit_test(results_without_memory_tell_whether_the_list_took_effect),
     };
     return cmocka_run_group_tests(tests, start, finish);
