@@ -121,6 +121,15 @@ void rules_destroy(struct rules *rules)
     free(rules);
 }
 
+struct rules *rules_renew(struct rules *rules, const struct world_config *config)
+{
+    struct rules *renewed = rules_create(rules->world, config, rules->fate);
+    /* Deferred entries stay in the logs, also once the node that counted them has restarted. */
+    renewed->defers = rules->defers;
+    rules_destroy(rules);
+    return renewed;
+}
+
 static uint32_t row_of(struct rules *rules, uint16_t class, uint16_t partition)
 {
     uint32_t *row = &rules->row[(size_t) class * rules->places + partition];

@@ -29,6 +29,8 @@ struct fate;
 struct rules *rules_create(
     struct world *world, const struct world_config *config, const struct fate *fate);
 void rules_destroy(struct rules *rules);
+/* Replaces `rules` with ones that have seen no entry and no ring yet. */
+struct rules *rules_renew(struct rules *rules, const struct world_config *config);
 
 /* After a step of that worker. */
 void rules_check(struct rules *rules, unsigned id, unsigned worker);

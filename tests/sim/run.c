@@ -95,8 +95,7 @@ static void run_watch_control(void *context, unsigned id)
         /* The lost side may have committed other entries. */
         run->disaster.recoveries = fate_recoveries(run->fate);
         run_look(run);
-        rules_destroy(run->rules);
-        run->rules = rules_create(run->world, &run->plan.world, run->fate);
+        run->rules = rules_renew(run->rules, &run->plan.world);
     }
     upgrades_look(run->upgrades, id);
     days_follow(&run->days, id);
