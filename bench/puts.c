@@ -11,7 +11,7 @@
 #define PUTS        8u
 #define PATIENCE_NS UINT64_C(60000000000)
 
-static void done(void *context, const struct torc_result *result)
+static void put_ended(void *context, const struct torc_result *result)
 {
     (void)context;
     if (result->outcome != TORC_DONE)
@@ -31,7 +31,7 @@ int main(int argc, char **argv)
     for (unsigned round = 0; round < ROUNDS; round++) {
         for (unsigned i = 0; i < PUTS; i++)
             if (torc_client_put(client, &keys[i], sizeof keys[i], value, sizeof value, PATIENCE_NS,
-                    done, NULL) != 0)
+                    put_ended, NULL) != 0)
                 errx(1, "a put was not accepted");
         while (torc_client_pending(client) > 0)
             (void)torc_client_poll(client, PATIENCE_NS);
