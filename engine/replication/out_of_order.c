@@ -117,10 +117,10 @@ enum chain_result chain_forward_fragment(struct chain_set *set, uint32_t vnode, 
     const bool is_next = fragment->sequence == log_last(set->log, vnode) + 1;
     struct assembly *assembly = assembly_find(&set->fragments, &name);
     /*
-     * The last free assembly is reserved for the next entry of a vnode. That entry is appended as
+     * The last buffer is reserved for the next entry of a vnode. That entry is appended as
      * soon as it is complete, so assemblies never all wait for an entry that finds none.
      */
-    if (assembly == NULL && (is_next || set->fragments.used + 1 < set->fragments.count))
+    if (assembly == NULL && (is_next || assembly_spares_last(&set->fragments, fragment->total)))
         assembly = assembly_start(&set->fragments, &name, fragment->total, set->now_ns);
     if (assembly == NULL) {
         COUNT(set->counters->drop_withheld);

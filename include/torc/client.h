@@ -52,9 +52,10 @@ struct torc_client;
 
 /* A field that is 0 has its default. */
 struct torc_client_options {
-    uint32_t requests;       /* most calls in flight; 1 to 1,048,576; default 4096 */
-    uint32_t large_values;   /* most values in flight that need several packets; default 8 */
-    uint32_t packet_window;  /* most packets in flight to one worker; 1 to 64; default 64 */
+    uint32_t requests;      /* most calls in flight; 1 to 1,048,576; default 4096 */
+    uint32_t large_values;  /* most values in flight that need several packets; default 64, of which
+                               8 may exceed 32 KiB */
+    uint32_t packet_window; /* most packets in flight to one worker; 1 to 64; default 64 */
     uint32_t partitions_max; /* largest ring that is accepted; default 65,536 */
     struct torc_addr local;  /* address for answers; default: any address, a free port */
     /*

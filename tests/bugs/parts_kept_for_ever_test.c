@@ -25,7 +25,7 @@ static void send_parts(struct world *world, uint64_t number)
             forge_frame(&forge, WIRE_FRAME_FORWARD_FRAGMENT, 0, sizeof *part + WIRE_FRAGMENT_BYTES);
         part->entry_epoch = part->frame.epoch;
         part->sequence = number + i;
-        part->total = 5000;
+        part->total = TORC_VALUE_BYTES_MAX;
         forge_send(&forge);
     }
     world_run(world, MS);

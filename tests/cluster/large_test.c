@@ -146,7 +146,7 @@ static void more_at_once_than_there_are_buffers_wait(void **state)
     struct parts parts[9];
     hand.awaited = 1;
     for (unsigned i = 0; i < 9; i++) {
-        parts[i] = parts_put(&hand, 0, key, 3000, (uint8_t)i);
+        parts[i] = parts_put(&hand, 0, key, 1000000, (uint8_t)i);
         parts_send(&parts[i], 0);
     }
     world_run(world, MS);
@@ -170,7 +170,7 @@ static void requests_given_up_make_room(void **state)
     struct hand hand = tale_hand(world, 0, key);
     hand.awaited = 1;
     for (unsigned i = 0; i < 8; i++) {
-        struct parts parts = parts_put(&hand, 0, key, 3000, (uint8_t)i);
+        struct parts parts = parts_put(&hand, 0, key, 1000000, (uint8_t)i);
         parts_send(&parts, 0);
         parts_free(&parts);
     }
