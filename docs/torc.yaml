@@ -45,7 +45,7 @@ cluster:                      # the same on all nodes, with members in the same 
                               # address: IPv4, IPv6 or a host name (docs/operating/addresses.md); port: 7400 by default,
                               # also written 10.77.0.1:7400; worker i listens on UDP port + i
     - {id: 1, name: n1, address: 10.77.0.1, port: 7400, workers: 2, rack: 0 }  # rack: default, 0: unknown; or a name
-    - {id: 2, name: n2, address: 10.77.0.2, port: 7400, workers: 2}
+    - {id: 2, name: n2, address: 10.77.0.2, port: 7400, workers: 2, witness: false }  # witness: default; true: it holds no data
     - {id: 3, name: n3, address: 10.77.0.3, port: 7400, workers: 2}   # workers: default 1
 
 memory:

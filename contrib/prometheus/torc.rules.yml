@@ -159,6 +159,13 @@ groups:
         annotations:
           summary: "partitions have fewer replicas than configured"
           description: "torc status says why, and torc transfers shows the copies in progress"
+      - alert: TorcCriticalVoter
+        expr: max by (cluster) (torc_condition{job="torc",condition="critical_voter"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "the failure of one voter would stop the cluster"
+          description: "three members must vote; a witness suffices as the third (torc member add --witness)"
       - alert: TorcBranchInDoubt
         expr: max by (cluster) (torc_condition{job="torc",condition="branch_in_doubt"} or on (cluster, instance) torc_prepared_oldest_seconds{job="torc"} > 3600) > 0
         for: 0s

@@ -156,9 +156,24 @@ static void default_lease(struct host_config *config)
         cluster->heartbeat_ns = HOST_HEARTBEAT_MAX_NS;
 }
 
+/* Returns the number of members that are no witnesses. */
+static uint32_t count_holders(const struct host_config *config)
+{
+    uint32_t holders = 0;
+    for (uint32_t i = 0; i < config->members; i++)
+        holders += !config->member[i].is_witness;
+    return holders;
+}
+
 static int check_cluster(const struct host_config *config, const struct config_report *report)
 {
     const struct host_cluster *cluster = &config->cluster;
+    if (count_holders(config) == 0)
+        return config_wrong(
+            report, "cluster.members", "all are witnesses; list a member that holds data, too");
+    if (cluster->membership == HOST_MEMBERSHIP_STATIC && count_holders(config) < config->members)
+        return config_wrong(report, "cluster.membership",
+            "a static cluster has no witnesses; write live, or leave the line out");
     if (cluster->membership == HOST_MEMBERSHIP_STATIC && cluster->replicas > config->members)
         return config_wrong(report, "cluster.replicas",
             "%llu is more than the %u members, and membership is static; write a number from 1 to "
@@ -228,14 +243,16 @@ uint32_t config_worker_vnodes(uint32_t vnodes, uint16_t workers)
 static void derive_slots(struct host_config *config)
 {
     struct quota_fit_member member[TORC_NODES_MAX];
+    uint32_t holders = 0;
     for (uint32_t i = 0; i < config->members; i++)
-        member[i] = (struct quota_fit_member){
-            .workers = config->member[i].workers, .rack = config->member[i].rack};
-    const bool is_small = config->members > 3 && config->members <= HOST_MEMBERS_FEW;
-    const uint32_t away = is_small ? config->members / 2 : 1;
+        if (!config->member[i].is_witness)
+            member[holders++] = (struct quota_fit_member){
+                .workers = config->member[i].workers, .rack = config->member[i].rack};
+    const bool is_small = holders > 3 && holders <= HOST_MEMBERS_FEW;
+    const uint32_t away = is_small ? holders / 2 : 1;
     const struct quota_fit_input in = {.partitions = (uint32_t)config->cluster.partitions,
         .replicas = (uint16_t)config->cluster.replicas,
-        .members = (uint16_t)(config->members - away + 1), /* quota_fit_slots lets one more go */
+        .members = (uint16_t)(holders - away + 1), /* quota_fit_slots lets one more go */
         .member = member};
     const uint32_t vnodes = quota_fit_slots(&in) + (uint32_t)config->more_partitions;
     config->slots = config_worker_vnodes(vnodes, config->member[config->self].workers);
@@ -303,6 +320,16 @@ static int derive_quota(struct host_config *config, const struct config_report *
     return 0;
 }
 
+/* A witness holds no replica. It ignores the section `memory`, so that all files can be alike. */
+static int size_witness(struct host_config *config)
+{
+    config->slots = config->kv_vnodes = 1;
+    config->kv_blocks = KV_BLOCKS_MIN;
+    config->sessions = (uint16_t)config->cluster.sessions;
+    config->log_bytes = log_bytes_min();
+    return 0;
+}
+
 /*
  * Returns the hash of all that must be the same on every node. Members change, so they are no part
  * of it. Nodes may differ in the last three lines, but older releases compare them. So these lines
@@ -363,6 +390,8 @@ int config_check(struct host_config *config, const struct config_report *report)
     if (config->cluster.membership == HOST_MEMBERSHIP_STATIC &&
         config->cluster.durability == RING_DURABILITY_MEMORY)
         config->data_dir[0] = 0;
+    if (config->member[config->self].is_witness)
+        return size_witness(config);
     derive_slots(config);
     derive_sessions(config);
     return derive_quota(config, report);

@@ -25,6 +25,7 @@
 struct config_member {
     struct endpoint address;
     uint64_t id, port, workers; /* port 0: not given as a key of its own */
+    uint64_t witness;
     char rack[RING_NAME_BYTES];
     char name[32];
 };

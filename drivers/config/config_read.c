@@ -271,6 +271,7 @@ static int set_member(const struct config_report *report, const struct scope *sc
     if (port == 0)
         out->address.port = member->port != 0 ? (uint16_t)member->port : TORC_PORT_DEFAULT;
     out->ipv6 = member->address.ipv6;
+    out->is_witness = member->witness != 0;
     out->is_named = member->address.name[0] != 0;
     memcpy(config->host_name[index], member->address.name, ENDPOINT_NAME_BYTES);
     (void)ring_rack_read(member->rack, &out->rack);

@@ -86,6 +86,7 @@ static const struct config_field member_fields[] = {
     {"port", MEMBER_AT(port), CONFIG_NUMBER, 1, 65535, NULL, ""},
     {"workers", MEMBER_AT(workers), CONFIG_NUMBER, 1, TORC_WORKERS_MAX, NULL, "1"},
     {"rack", MEMBER_AT(rack), CONFIG_RACK, 1, RING_NAME_BYTES - 1, NULL, "0"},
+    {"witness", MEMBER_AT(witness), CONFIG_SWITCH, 0, 0, NULL, "false"},
     {0},
 };
 static const struct config_field memory_fields[] = {

@@ -23,7 +23,7 @@ static const struct layout {
         COMMAND_STEPS_MAX},
     [COMMAND_LOGS] = {offsetof(struct command_logs, log), sizeof(struct command_log), 1,
         COMMAND_LOGS_MAX},
-    [COMMAND_RESET] = {.bytes = sizeof(struct command_reset)},
+    [COMMAND_RESET] = {sizeof(struct command_reset), 0, 0, COMMAND_RESET_FROM_LOGS},
     [COMMAND_ISOLATE] = {.bytes = sizeof(struct command_isolate)},
     [COMMAND_REASON] = {.bytes = sizeof(struct command_reason)},
     [COMMAND_MOVE] = {sizeof(struct command_move), sizeof(struct command_address), 1,
@@ -158,7 +158,7 @@ bool command_sound(const void *bytes, size_t count)
     case COMMAND_FORM:
         return head->count == 0 || name_sound((const char *)bytes + sizeof(struct command_form));
     case COMMAND_ADD:
-        return add->staged <= 1 && name_sound(add->name) &&
+        return add->staged <= 1 && add->witness <= 1 && name_sound(add->name) &&
                (head->count == 0 ||
                    ipv6_fits(add->ip, &((const struct command_add_ipv6 *)bytes)->ipv6));
     case COMMAND_LOCATE:
@@ -239,7 +239,11 @@ uint16_t command_level(const void *command)
         return LEVEL_0_3;
     case COMMAND_LEVEL:
         return ((const struct command_raise *)command)->level;
+    case COMMAND_RESET:
+        return head->count != 0 ? LEVEL_0_3 : 0;
     case COMMAND_ADD:
+        if (((const struct command_add *)command)->witness != 0)
+            return LEVEL_0_3;
         return head->count != 0 ? LEVEL_ADDRESSES : 0;
     case COMMAND_LOCATE:
         return LEVEL_ADDRESSES;

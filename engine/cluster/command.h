@@ -60,9 +60,8 @@ enum command_type {
 
 struct COMMAND_PACKED command_head {
     uint8_t type;  /* enum command_type */
-    uint8_t count; /* of the members of DOWN, MOVE and LOCATE, of STEPS' steps; FORM, ADD and CLAIM:
-                      see there; else
-                      0 */
+    uint8_t count; /* of the members of DOWN, MOVE and LOCATE, of STEPS' steps; FORM, ADD, CLAIM and
+                      RESET: see there; else 0 */
     uint16_t bytes;
     uint32_t reserved;
 };
@@ -105,7 +104,8 @@ struct COMMAND_PACKED command_add {
     uint16_t port;
     uint16_t workers;
     uint16_t rack;   /* 0: none */
-    uint16_t staged; /* 1: it gets no replica before the plan is committed; else 0 */
+    uint8_t staged;  /* 1: it gets no replica before the plan is committed; else 0 */
+    uint8_t witness; /* 1: it never gets one; else 0 */
     char name[COMMAND_NAME];
 };
 static_assert(sizeof(struct command_add) == 60, "add");
@@ -424,6 +424,8 @@ struct COMMAND_PACKED command_logs {
 };
 static_assert(sizeof(struct command_logs) <= COMMAND_BYTES, "logs");
 
+/* The count of a RESET that concerns only chains of which a member that is up may have a log. */
+#define COMMAND_RESET_FROM_LOGS 1u
 struct COMMAND_PACKED command_reset {
     struct command_head head;
     uint32_t first, last; /* partitions: class << 16 and the number in it */

@@ -304,6 +304,14 @@ uint16_t state_members_up(const struct state *state)
     return count;
 }
 
+uint16_t state_holders(const struct state *state)
+{
+    uint16_t count = 0;
+    for (uint16_t i = 0; i < state->slots; i++)
+        count += state->member[i].state != STATE_FREE && !state->member[i].is_witness;
+    return count;
+}
+
 /* ---- invariants ---- */
 
 bool state_chain_is_sound(const struct state_chain *chain, const struct ring_replica *replica,
@@ -337,7 +345,8 @@ static bool chain_sound(const struct state *state, uint32_t place)
         return false;
     for (unsigned i = 0; i < (unsigned)chain->length + chain->joined; i++) {
         const struct state_member *member = &state->member[replica[i].member];
-        if (member->state == STATE_FREE || replica[i].worker >= member->workers)
+        if (member->state == STATE_FREE || member->is_witness ||
+            replica[i].worker >= member->workers)
             return false;
     }
     return true;

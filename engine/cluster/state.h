@@ -55,6 +55,7 @@ struct state_member {
     uint8_t past_next;    /* where the next past incarnation is kept */
     uint8_t why;          /* enum command_why: while it is STATE_ISOLATED */
     uint8_t stage;        /* enum command_stage: what the next commit does with it */
+    bool is_witness;      /* it may vote and lead, and never holds a replica (W1) */
     uint64_t incarnation; /* 0: never heard */
     uint64_t disk;
     uint64_t past[STATE_PAST];
@@ -284,16 +285,22 @@ const struct state_member *state_member(const struct state *state, uint32_t id);
 /* The number of members, and of those that are up. */
 uint16_t state_members(const struct state *state);
 uint16_t state_members_up(const struct state *state);
+/* The number of members that are no witnesses. */
+uint16_t state_holders(const struct state *state);
+static inline bool state_has_witness(const struct state *state)
+{
+    return state_holders(state) < state_members(state);
+}
 /* True if the member ran under that incarnation before the one that the state has. */
 bool state_is_past(const struct state_member *member, uint64_t incarnation);
 /* True if a forced election has counted the member as lost, and no UP has followed. Its incarnation
  * may still run, if that had no state then. It counts as a new one (R9). */
 bool state_was_lost(const struct state_member *member);
 
-/* True if the member may get replicas: it is up, and neither drained nor isolated. */
+/* True if the member may get replicas: it is up, and not drained, isolated or a witness. */
 static inline bool state_is_usable(const struct state_member *member)
 {
-    return member->state == STATE_UP && member->flags == 0;
+    return member->state == STATE_UP && member->flags == 0 && !member->is_witness;
 }
 
 /* True if the member is up and isolated. */
@@ -362,6 +369,8 @@ int state_position(const struct state *state, uint32_t place, uint16_t slot);
 bool state_is_joiner(const struct state *state, uint32_t place, uint16_t slot);
 /* True if the halted chain waits for the log of this member. */
 bool state_awaits_log(const struct state *state, uint32_t place, uint16_t slot);
+/* True if a full member is up that has restarted, and may have kept its log. */
+bool state_is_resumable(const struct state *state, uint32_t partition);
 /* The number of full members that serve the chain. 0: it waits. */
 unsigned state_full_up(const struct state *state, uint32_t place);
 

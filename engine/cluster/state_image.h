@@ -81,7 +81,8 @@ struct COMMAND_PACKED image_member {
     char name[COMMAND_NAME];
     /* From version 4 on. */
     struct ipv6 ipv6;
-    uint8_t unused[16];
+    uint8_t is_witness; /* 0 in a cluster below level 3 */
+    uint8_t unused[15];
 };
 
 struct COMMAND_PACKED image_replica {

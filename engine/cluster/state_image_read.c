@@ -197,6 +197,7 @@ static void read_member(struct state_member *member, const uint8_t *at, struct i
         .stage = record.flags >> STAGE_SHIFT,
         .past_next = record.past_next % STATE_PAST,
         .why = record.why,
+        .is_witness = record.is_witness != 0,
         .lease = record.lease,
         .incarnation = record.incarnation,
         .disk = record.disk,

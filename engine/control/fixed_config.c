@@ -117,6 +117,14 @@ void fixed_config_revision_differs(struct membership *m)
     consensus_fail(m, FAULT_CONFIG);
 }
 
+void fixed_config_is_no_witness(struct membership *m)
+{
+    text_print(m->consensus.misfit, sizeof m->consensus.misfit,
+        "this node is a witness by its configuration, but not in the cluster: take the key witness "
+        "out, or remove the member and add it with --witness");
+    consensus_fail(m, FAULT_CONFIG);
+}
+
 static void check_revision(struct membership *m, const struct ring_class *class)
 {
     const struct service_range own = revisions_own(m, class->service);

@@ -46,7 +46,7 @@ bool levels_first(struct membership *m, uint16_t *level)
         if (its < *level && !MUTANT(first_level_of_leader))
             *level = its;
     }
-    return true;
+    return *level >= LEVEL_0_3 || !state_has_witness(&m->state);
 }
 
 /* True if the member is up, and still runs as far as the leader can tell. */

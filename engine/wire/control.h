@@ -26,6 +26,7 @@ enum wire_present_flag {
         512,                    /* in an answer: the sender's state lacks the requester's disk */
     WIRE_PRESENT_LOGS = 0x1000, /* the sender keeps logs of partitions on its disk */
     WIRE_PRESENT_NAME_ADDRESS = 8192, /* in an answer: ask again, with a struct wire_address */
+    WIRE_PRESENT_WITNESS = 0x4000,    /* the sender has no memory for replicas */
     WIRE_PRESENT_ALWAYS = 0x8c80,     /* four bits that release 0.1 requires of its peers */
 };
 /* In `generation`: the sender has voted in a forced election, and its log is still older. */
@@ -264,6 +265,9 @@ enum wire_verb {
 #define WIRE_DIVIDE_WIDEST UINT32_MAX
 enum wire_admin_flag {
     WIRE_ADMIN_FORCE = 1, /* REMOVE, DRAIN, PLAN_COMMIT: even if one copy is left */
+    /* From level 3 on. Older nodes would ignore these, so a client checks the level first. */
+    WIRE_ADMIN_WITNESS = 2,   /* ADD, PLAN_ADD: the member never holds a replica */
+    WIRE_ADMIN_FROM_LOGS = 4, /* RESET: only chains of which a member that is up may have a log */
 };
 enum wire_account_verb { WIRE_ACCOUNT_ADD = 1, WIRE_ACCOUNT_RENEW = 2, WIRE_ACCOUNT_REMOVE = 3 };
 #define WIRE_ACCOUNT_BYTES 320u /* of a struct account (engine/seal/account.h) */

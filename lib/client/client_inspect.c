@@ -11,6 +11,7 @@
 #include "engine/base/address_book.h"
 #include "engine/client/ping.h"
 #include "engine/ring/range.h"
+#include "engine/wire/level.h"
 #include "lib/client/client_host.h"
 
 #define LOOK_AGAIN_NS 10000000u
@@ -301,6 +302,12 @@ int client_change_ask(struct torc_client *client, const struct wire_admin *quest
     struct change_wait wait = {.result = result};
     const uint64_t until = client_deadline(timeout_ns);
     int status = torc_client_ring(client, timeout_ns, &info);
+    if (status == 0 && (question->flags & (WIRE_ADMIN_WITNESS | WIRE_ADMIN_FROM_LOGS)) != 0 &&
+        torc_client_level(client) < LEVEL_0_3) {
+        *result = (struct torc_changed){.status = TORC_STATUS_UPGRADE};
+        snprintf(result->text, sizeof result->text, "%s", torc_status_text(result->status));
+        return -TORC_EREFUSED;
+    }
     if (status == 0)
         status = client_core_admin(client->core, question, until, change_ended, &wait);
     if (status != 0)
@@ -355,6 +362,8 @@ int torc_client_change(struct torc_client *client, const struct torc_change *cha
         .workers = change->workers,
         .rack = change->rack,
         .flags = (change->flags & TORC_CHANGE_FORCE) != 0 ? WIRE_ADMIN_FORCE : 0};
+    if ((change->flags & TORC_CHANGE_WITNESS) != 0)
+        question.flags |= WIRE_ADMIN_WITNESS;
     if (ip_is_handle(change->address.ip) &&
         !address_book_find(change->address, (struct ipv6 *)question.bucket))
         return -TORC_EINVAL;

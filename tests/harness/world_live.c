@@ -264,7 +264,8 @@ static bool has_homeless_replica(const struct membership *m)
         bool is_homeless = state->chain[p].length < state_class_of(state, p)->replicas;
         unsigned others = 0;
         for (uint16_t slot = 0; slot < state->slots; slot++) {
-            if (state->member[slot].state != STATE_UP || state_position(state, p, slot) >= 0)
+            if (state->member[slot].state != STATE_UP || state->member[slot].is_witness ||
+                state_position(state, p, slot) >= 0)
                 continue;
             others++;
             is_homeless &= quotas_lack_memory(m, p, slot);
@@ -330,9 +331,7 @@ const struct ring *world_live_ring(const struct world *world)
 
 static uint16_t replicas_of(const struct state *state, uint32_t place)
 {
-    uint16_t members = 0;
-    for (uint16_t i = 0; i < state->slots; i++)
-        members += state->member[i].state != STATE_FREE;
+    const uint16_t members = state_holders(state);
     const uint16_t replicas = state_class_of(state, place)->replicas;
     return replicas < members ? replicas : members;
 }
@@ -358,6 +357,8 @@ static bool live_balanced(const struct world *world, const struct state *state)
             continue;
         if (state->member[i].state != STATE_UP)
             return false;
+        if (state->member[i].is_witness)
+            continue;
         low = replicas < low ? replicas : low;
         high = replicas > high ? replicas : high;
     }

@@ -57,6 +57,7 @@ lab_tests = {
   'lab-histories': files('lab_histories'),
   'lab-recover': [files('lab_recover'), 'memory'],
   'lab-recover-disk': [files('lab_recover'), 'disk'],
+  'lab-pair': [files('lab_pair'), executable('take-over', 'take_over.c', dependencies: libtorc_dep)],
   'lab-rolling': files('lab_rolling'),
   'lab-http': files('../http/lab_http'),
   'client-cli': files('client_cli'),

@@ -66,6 +66,7 @@ static struct wire_admin word_add(const struct admin *admin, uint32_t id)
         .workers = (uint16_t)world_workers_of(admin->world, id)};
     snprintf(word.name, sizeof word.name, "n%u", id);
     word.rack = member->rack;
+    word.flags = member->is_witness ? WIRE_ADMIN_WITNESS : 0;
     memcpy(word.bucket, &member->ipv6, sizeof member->ipv6);
     return word;
 }

@@ -178,7 +178,7 @@ static void look_at_lost(
 static bool is_any_absent(const struct state *state)
 {
     for (uint16_t i = 0; i < state->slots; i++)
-        if ((state->member[i].flags & STATE_LEAVING) == 0 &&
+        if ((state->member[i].flags & STATE_LEAVING) == 0 && !state->member[i].is_witness &&
             (state->member[i].state == STATE_DOWN || state_is_isolated(&state->member[i])))
             return true;
     return false;

@@ -357,6 +357,19 @@ static void draw_addresses(struct plan *plan, const struct plan_options *options
             draw(&prng, 200, 2000) * (world->heartbeat_ns != 0 ? world->heartbeat_ns : MS);
 }
 
+/* One node is a witness, in one run of five. Three nodes are a pair then. */
+static void draw_witness(struct plan *plan)
+{
+    struct prng prng = {plan->seed ^ 0x3171e55ull};
+    struct world_config *world = &plan->world;
+    if (prng_below(&prng, 5) != 0 || world->nodes < 3 || world->older != 0 || world->racks != 0 ||
+        world->members != 0 || world->class.min_members >= world->nodes)
+        return;
+    world->witness = draw(&prng, 1, world->nodes);
+    if (world->replicas == world->nodes)
+        world->replicas--;
+}
+
 static void draw_workloads(struct plan *plan, const struct plan_options *options)
 {
     struct prng prng = {plan->seed ^ 0x3041c10adull};
@@ -391,6 +404,7 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
     divides_draw(&plan, options->divides && may_divide, may_divide);
     upgrades_draw(&plan, options->upgrades, !options->transactions && !options->tables);
     draw_addresses(&plan, options);
+    draw_witness(&plan);
     if (options->recover)
         disaster_draw(&plan);
     draw_workloads(&plan, options);
@@ -403,7 +417,7 @@ void plan_describe(const struct plan *plan, char *text, size_t bytes)
 {
     const struct world_config *w = &plan->world;
     snprintf(text, bytes,
-        "%s%s%s%u nodes x %s%u workers, Q %u, N %u%s, %u clients, %u keys, %llu calls/s; loss %u "
+        "%s%s%s%s%u nodes x %s%u workers, Q %u, N %u%s, %u clients, %u keys, %llu calls/s; loss %u "
         "dup "
         "%u "
         "corrupt %u straggle %u of 1000, jitter %llu "
@@ -412,12 +426,12 @@ void plan_describe(const struct plan *plan, char *text, size_t bytes)
         : w->older_level == 0 ? "two releases, "
                               : "two releases from level 2, ",
         w->class.durability == RING_DURABILITY_DISK ? "on disk, " : "",
-        plan->careful ? "careful, " : "", w->nodes, w->unequal ? "1 to " : "", w->workers,
-        w->partitions, w->replicas, w->class.on_loss == RING_ON_LOSS_EMPTY ? " on_loss empty" : "",
-        plan->clients, plan->keys, (unsigned long long)plan->calls_per_s, w->loss, w->duplication,
-        w->corruption, w->straggle, (unsigned long long)w->jitter_ns / 1000,
-        plan->cut_every_ns > 0 ? ", partitions" : "", plan->pause_every_ns > 0 ? ", pauses" : "",
-        plan->clock_every_ns > 0 ? ", clocks" : "",
+        plan->careful ? "careful, " : "", w->witness != 0 ? "a witness among " : "", w->nodes,
+        w->unequal ? "1 to " : "", w->workers, w->partitions, w->replicas,
+        w->class.on_loss == RING_ON_LOSS_EMPTY ? " on_loss empty" : "", plan->clients, plan->keys,
+        (unsigned long long)plan->calls_per_s, w->loss, w->duplication, w->corruption, w->straggle,
+        (unsigned long long)w->jitter_ns / 1000, plan->cut_every_ns > 0 ? ", partitions" : "",
+        plan->pause_every_ns > 0 ? ", pauses" : "", plan->clock_every_ns > 0 ? ", clocks" : "",
         plan->crash_every_ns > 0 ? ", client crashes" : "",
         plan->restart_every_ns > 0 ? ", restarts" : "", plan->sever_every_ns > 0 ? ", no data" : "",
         plan->stall_every_ns > 0 ? ", stalls" : "", plan->hang_every_ns > 0 ? ", sick disks" : "",

@@ -283,6 +283,7 @@ static struct wire_admin word_stage(struct planner *planner, const struct state 
         word.ip = address.ip;
         word.port = address.port;
         word.rack = member->rack;
+        word.flags = member->is_witness ? WIRE_ADMIN_WITNESS : 0;
         memcpy(word.bucket, &member->ipv6, sizeof member->ipv6);
         word.workers = (uint16_t)world_workers_of(planner->world, id);
     } else if ((state->member[slot].flags & STATE_DRAINING) == 0) {

@@ -177,6 +177,30 @@ static void judge_members(json_t *status)
     add_if(status, CONDITION(two_histories), status_number(status, "cluster.foreign_nodes") > 0);
 }
 
+/* Replicas on two members promise that either may fail, which takes three voters. */
+static void judge_voters(json_t *status)
+{
+    size_t i;
+    const json_t *row, *leader = NULL;
+    unsigned voters = 0, holders = 0;
+    bool has_replicas = status_number(status, "cluster.replicas") > 1;
+    json_array_foreach(json_object_get(status, "buckets"), i, row)
+    {
+        has_replicas |= status_number(row, "replicas") > 1;
+    }
+    json_array_foreach(json_object_get(status, "members"), i, row)
+    {
+        leader = field_is(row, "role", "leader") ? row : leader;
+        voters += row == leader || field_is(row, "role", "voter");
+        holders += status_number(row, "replicas") > 0;
+    }
+    if (has_replicas && holders > 1 && voters < 3 && leader != NULL)
+        add_detail(status, CONDITION(critical_voter),
+            "the failure of member %lld (%s)%s would stop the cluster",
+            status_number(leader, "node"), status_text(leader, "name"),
+            voters == 1 ? ", the only voter," : " or of the other voter");
+}
+
 static void add_partitions(
     json_t *status, const struct condition *condition, long long count, const char *state)
 {
@@ -237,6 +261,7 @@ enum severity verdict_finish(json_t *status)
     add_reported(status, 0, status);
     json_object_del(status, "node.conditions");
     judge_members(status);
+    judge_voters(status);
     judge_partitions(status);
     judge_settings(status);
     const json_t *first = json_array_get(list_of(status), 0);

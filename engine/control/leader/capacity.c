@@ -219,6 +219,8 @@ bool capacity_compute(struct membership *m, const struct state_member *members)
         const struct state_member *member = &members[i];
         struct member_memory memory;
         capacity->member[i] = (struct quota_fit_member){0};
+        if (member->is_witness && !MUTANT(witness_limits_quota))
+            continue;
         capacity->complete &= member->state != STATE_DOWN;
         if (member->state != STATE_UP)
             continue;

@@ -99,11 +99,11 @@ static const char *logs_fault(struct membership *m)
             member->id == own_id(m) ? m->leader.recovered != NULL : peer != NULL && peer->logs;
         if (member->state == STATE_FREE || (member->state == STATE_UP && keeps_logs))
             continue;
-        const bool restarts = member->state == STATE_UP && state_members(&m->state) > 1;
+        const bool restarts = member->state == STATE_UP && state_holders(&m->state) > 1;
         text_print(m->capacity.fault, sizeof m->capacity.fault, "node %u (%s) %s%s", member->id,
             member->name,
             member->state != STATE_UP ? "is down: start it or remove it"
-            : state_members(&m->state) == 1
+            : state_holders(&m->state) == 1
                 ? "keeps no logs, and its restart would lose the data: add a second node first, "
                   "with cluster.durability disk"
                 : "keeps no logs: set cluster.durability to disk on each node, and ",

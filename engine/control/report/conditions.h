@@ -85,6 +85,8 @@ enum condition_source {
     X(replicas_missing, WARNING, FIGURES, 0, 600,                                                  \
         "partitions have fewer replicas than configured",                                          \
         "torc status says why, and torc transfers shows the copies in progress")                   \
+    X(critical_voter, WARNING, FIGURES, 0, 600, "the failure of one voter would stop the cluster", \
+        "three members must vote; a witness suffices as the third (torc member add --witness)")    \
     X(branch_in_doubt, WARNING, FIGURES, 0, 0, "an XA branch has been prepared for over 10 s",     \
         "start its transaction manager, or see torc tx list")                                      \
     X(losses_near_limit, WARNING, CLUSTER, 0, 0,                                                   \

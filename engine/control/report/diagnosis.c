@@ -318,6 +318,8 @@ const char *diagnosis_exclusion(struct membership *m, uint32_t id)
         return "other_address";
     if (is_refused_for(m, peer, PEER_FEW_MEMBERS))
         return "members_max";
+    if (peer->is_witness && !state_member(&m->state, id)->is_witness)
+        return "not_witness";
     if (is_dropped(m, peer))
         return dropped_was_unsigned(m) ? "unsigned" : "other_key";
     return is_refused_for(m, peer, PEER_OLDER_RELEASE) ? "older_release" : NULL;

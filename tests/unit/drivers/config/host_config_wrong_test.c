@@ -39,7 +39,7 @@
 #define REDIS_STYLE                                                                                \
     "this file is YAML, unlike redis.conf: write \"key: value\" (settings for Redis clients are "  \
     "those of torc-redis); expected " REQUIRED_KEYS
-#define MEMBER_KEYS "the keys id, name, address, port, workers, rack"
+#define MEMBER_KEYS "the keys id, name, address, port, workers, rack, witness"
 
 static const struct {
     unsigned line;       /* this line of the good file */
