@@ -97,6 +97,7 @@ static uint32_t kv_kept_take(
         kept->next = kv->keeps.unused;
         kv->keeps.unused = number;
         frozen->kept--;
+        kv_home_vacate(kv, frozen->vnode, home);
         return kept->item;
     }
     return 0;
@@ -119,7 +120,8 @@ static uint32_t kv_sweep_step(struct kv_store *kv, struct kv_frozen *frozen)
         return KV_SWEEP_GIVE;
     if (last)
         return 0;
-    frozen->swept++;
+    const uint32_t next = kv_home_next(kv, frozen->vnode, frozen->swept + 1);
+    frozen->swept = next < frozen->done.home ? next : frozen->done.home;
     return 1;
 }
 
@@ -234,6 +236,15 @@ static struct kv_frozen *kv_frozen_of(struct kv_store *kv, uint32_t vnode)
         if (kv->frozen[i].used && kv->frozen[i].vnode == vnode)
             return &kv->frozen[i];
     return NULL;
+}
+
+bool kv_frozen_keeps_any(struct kv_store *kv, uint32_t vnode, uint32_t home)
+{
+    const struct kv_frozen *frozen = kv_frozen_of(kv, vnode);
+    uint32_t kept = frozen != NULL ? *kv_kept_first(kv, frozen, home) : 0;
+    while (kept != 0 && !kv_kept_is(kv, &kv->kept[kept], frozen, home))
+        kept = kv->kept[kept].next;
+    return kept != 0;
 }
 
 void kv_frozen_break(struct kv_store *kv, uint32_t vnode)
@@ -519,7 +530,12 @@ static int kv_reader_home(struct kv_reader *reader)
 {
     struct kv_position *position = &reader->position;
     struct kv_found found;
-    kv_home_prefetch(reader->kv, reader->frozen->vnode, position->home + 1);
+    const uint32_t vnode = reader->frozen->vnode;
+    const bool has_removals = reader->scan == NULL || reader->since != 0;
+    const uint32_t next =
+        has_removals ? kv_home_next_since(reader->kv, vnode, position->home + 1, reader->since)
+                     : kv_home_next(reader->kv, vnode, position->home + 1);
+    kv_home_prefetch(reader->kv, vnode, next);
     if ((reader->scan == NULL || reader->scan->key[0] == KV_SCAN_CHANGES) &&
         !kv_reader_begin(reader))
         return 0;
@@ -537,7 +553,7 @@ static int kv_reader_home(struct kv_reader *reader)
             position->from = 0;
         }
     } while (found.count == KV_FROZEN_FOUND);
-    *position = (struct kv_position){.home = position->home + 1};
+    *position = (struct kv_position){.home = next};
     return 1;
 }
 

@@ -111,7 +111,7 @@ static int kv_restore_removed(
         kv_due_look(kv, kv_home_part(kv, vnode, home, part));
     for (; expired != 0; expired--)
         kv_due_drop(kv, vnode, kv_home_part(kv, vnode, home, 0), UINT64_MAX);
-    *kv_removed_at(kv, vnode, home) = record->version;
+    kv_removed_set(kv, vnode, home, record->version);
     restoring->anew = 1 + home;
     if (restoring->since == 0 && home == 0) {
         restoring->has_removals = true;
@@ -292,7 +292,8 @@ static void kv_clear_next(struct kv_store *kv, uint32_t vnode)
         kv->expiring[vnode] != 0 ? kv_home_parts(kv, vnode, restoring->cleared) : 0;
     for (uint32_t part = 0; part < parts; part++)
         kv_due_look(kv, kv_home_part(kv, vnode, restoring->cleared, part));
-    *kv_removed_at(kv, vnode, restoring->cleared++) = 0;
+    kv_removed_set(kv, vnode, restoring->cleared, 0);
+    restoring->cleared = kv_home_next_since(kv, vnode, restoring->cleared + 1, UINT64_MAX);
 }
 
 bool kv_clear(struct torc_service *service, uint32_t vnode, uint32_t budget)

@@ -25,6 +25,7 @@
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/kv/kv.h"
+#include "engine/kv/kv_bitmap.h"
 #include "engine/kv/kv_number.h"
 #include "engine/kv/kv_observe.h"
 
@@ -232,6 +233,9 @@ struct kv_store {
     uint32_t runs[KV_RUN_MAX + 1];  /* unused neighbours, by length; `next` goes through all */
     const struct kv_reader *reader; /* or NULL */
     void *reader_context;
+    /* Home buckets, numbered as in `removed`. Walks skip all others, so they cost by keys. */
+    struct kv_bitmap occupied;      /* with an item, in the index or kept for a snapshot */
+    struct kv_bitmap with_removals; /* whose `removed` is not 0 */
 };
 
 extern const struct torc_service_ops kv_ops;
@@ -407,10 +411,13 @@ static inline struct kv_bucket *kv_home_at(
     return &kv->home[(size_t)vnode * kv->homes + number];
 }
 
-static inline uint64_t *kv_removed_at(const struct kv_store *kv, uint32_t vnode, uint32_t home)
+static inline const uint64_t *kv_removed_at(
+    const struct kv_store *kv, uint32_t vnode, uint32_t home)
 {
     return &kv->removed[(size_t)vnode * kv->homes + home];
 }
+
+void kv_removed_set(struct kv_store *kv, uint32_t vnode, uint32_t home, uint64_t sequence);
 
 /* The last entry that took a key out of a home bucket, or may have. */
 static inline uint64_t kv_removed(const struct kv_store *kv, uint32_t vnode, uint32_t home)
@@ -531,6 +538,14 @@ uint32_t kv_index_pop(struct kv_store *kv, uint32_t vnode, uint32_t home);
  * has `bit`, to `low` the others. Either may be `from`. */
 void kv_index_pour(struct kv_store *kv, struct kv_bucket *from, struct kv_bucket *low,
     struct kv_bucket *high, uint32_t bit);
+
+/* Returns the first occupied home bucket from `home` on; kv->homes: there is none. */
+uint32_t kv_home_next(const struct kv_store *kv, uint32_t vnode, uint32_t home);
+/* The same, but it also stops at each one that may have lost a key after the entry `since`. */
+uint32_t kv_home_next_since(
+    const struct kv_store *kv, uint32_t vnode, uint32_t home, uint64_t since);
+/* Call when a home bucket may have lost its last item. */
+void kv_home_vacate(struct kv_store *kv, uint32_t vnode, uint32_t home);
 
 /* Visits the items of a home bucket in all its segments. The index must not change meanwhile. */
 struct kv_walk {
