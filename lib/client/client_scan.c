@@ -16,10 +16,11 @@
 #include "lib/client/client_host.h"
 #include "lib/client/client_scan.h"
 
-#define SCAN_INSIDE    1u  /* stands for a place in cursors of frozen scans */
-#define SCAN_AGAIN_MAX 16u /* times that torc_scan begins one partition anew */
-#define SCAN_AGAIN_NS  UINT64_C(20000000)
-#define SCAN_READ_NS   500000u /* a frozen scan's piece has one read for so much of a round trip */
+#define SCAN_INSIDE       1u  /* stands for a place in cursors of frozen scans */
+#define SCAN_AGAIN_MAX    16u /* times that torc_scan begins one partition anew */
+#define SCAN_AGAIN_NS     UINT64_C(20000000)
+#define SCAN_READ_NS      500000u /* a frozen scan's piece has one read for so much of a round trip */
+#define SCAN_RECORD_READS 32u     /* but so many with records, which saves most system calls */
 
 static_assert(TORC_OPERATION_SCAN == WIRE_OP_SCAN, "the operation is that on the wire");
 static_assert(TORC_SCAN_PARTITION == TORC_SCAN_PLACES, "a partition's places");
@@ -219,7 +220,9 @@ static void keep_frozen_question(struct torc_client *client, const struct torc_s
         question.wanted = KV_SCAN_CHANGES;
         kv_since_write(&question, *since);
     }
-    const uint64_t reads = question.snapshot != 0 ? client->piece_ns / SCAN_READ_NS : 0;
+    uint64_t reads = question.snapshot != 0 ? client->piece_ns / SCAN_READ_NS : 0;
+    if (question.snapshot != 0 && scan->records && reads < SCAN_RECORD_READS)
+        reads = SCAN_RECORD_READS;
     question.reads = (uint8_t)(reads < TORC_SCAN_READS_MAX ? reads : TORC_SCAN_READS_MAX);
     slot->scan.timed_ns = reads > 1 ? 0 : client_now_ns();
     memcpy(&question.from, scan->moment.at, sizeof question.from);

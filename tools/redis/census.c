@@ -119,7 +119,7 @@ static void scan(void *context)
     struct census *census = context;
     struct scanner *scanner = &census->scanner;
     const enum scanner_state state = scanner_step(scanner);
-    const struct torc_scanned piece = scanner->batch.first.piece;
+    const struct torc_scanned piece = scanner->batch.piece;
     const bool is_done = piece.result.outcome == TORC_DONE;
     if (state == SCANNER_ASKING)
         return;

@@ -37,7 +37,7 @@ void flush_free(struct flush *flush)
 static void list(void *context)
 {
     struct flush *flush = context;
-    const struct torc_scanned *piece = &flush->scanner.batch.first.piece;
+    const struct torc_scanned *piece = &flush->scanner.batch.piece;
     const enum scanner_state state = scanner_step(&flush->scanner);
     if (state == SCANNER_IDLE)
         door_wait(flush->command, go_on);
@@ -84,7 +84,7 @@ static void delete_keys(struct flush *flush)
             .timeout_ns = flush->scanner.scan.timeout_ns};
         if (torc_client_call(command->connection->login->client, &call, deleted, flush) != 0)
             break;
-        flush->has_key = torc_scanned_next(&flush->scanner.batch.first.piece, &flush->key);
+        flush->has_key = torc_scanned_next(&flush->scanner.batch.piece, &flush->key);
         flush->deleting++;
     }
     if (flush->deleting == 0)

@@ -152,7 +152,7 @@ static bool take_batch(struct scan *scan)
 {
     struct scanner *scanner = &scan->scanner;
     const struct connection *connection = scan->command->connection;
-    const struct torc_scanned piece = scanner->batch.first.piece;
+    const struct torc_scanned piece = scanner->batch.piece;
     const int error = scanner->batch.error;
     if (piece.result.outcome == TORC_DONE) {
         take_keys(scan, &piece);

@@ -185,7 +185,7 @@ static int say_failure(const struct walk *walk, const struct torc_result *result
 static int walk_on(struct walk *walk, const struct scanner_batch *batch)
 {
     struct torc_scanned_key key = {0};
-    walk->piece = batch->first.piece;
+    walk->piece = batch->piece;
     if (batch->error == -TORC_ENOMEM)
         return CLI_FAIL(walk->cli, CLI_NO, "out of memory");
     if (batch->error == -TORC_EINVAL)

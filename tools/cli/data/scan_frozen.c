@@ -36,10 +36,11 @@ static bool take_key(void *context, const struct stored_key *key)
 static bool take(void *context, const struct frozen_partition *partition)
 {
     struct print *print = context;
-    print->keys += partition->keys;
-    for (const struct scanner_chunk *chunk = partition->first; chunk != NULL; chunk = chunk->next)
-        for (struct torc_scanned_key key = {0}; torc_scanned_next(&chunk->piece, &key);)
-            scan_print_key(print->cli, &key);
+    const struct torc_scanned piece = {.result = {.value = partition->chunk.data,
+                                           .value_bytes = (uint32_t)partition->chunk.bytes}};
+    print->keys += partition->ends ? partition->keys : 0;
+    for (struct torc_scanned_key key = {0}; torc_scanned_next(&piece, &key);)
+        scan_print_key(print->cli, &key);
     return true;
 }
 
