@@ -4,7 +4,7 @@
 # Part of tools/lab: the options of up, and the configuration files made from them.
 
 lab_nodes=3 lab_net=auto lab_workers=1 lab_queues= lab_partitions=64 lab_replicas=
-lab_hash=xxh3 lab_claim=spread lab_kv=128MiB lab_log=16MiB lab_hugepages=false lab_idle=adaptive
+lab_hash=xxh3 lab_claim=spread lab_memory='kv: 128MiB' lab_log=16MiB lab_hugepages=false lab_idle=adaptive
 lab_bucket_partitions=0 lab_protect=none lab_witnesses=0 lab_holders=
 lab_membership=live lab_durability=memory lab_disk_log=512MiB lab_disk_driver=auto lab_on_loss=wait lab_heartbeat=10ms lab_lease=100ms
 lab_build=$root/build
@@ -50,13 +50,14 @@ set_option() {
     --protect) want_one "$1" "$2" none sign encrypt && lab_protect=$2 ;;
     --workers) want_workers "$1" "$2" && lab_workers=$2 ;;
     --queues) want_number "$1" "$2" 1 64 && lab_queues=$2 ;;
-    --partitions) want_number "$1" "$2" 1 65536 && lab_partitions=$2 ;;
+    --partitions) { [ "$2" = auto ] || want_number "$1" "$2" 1 65536; } && lab_partitions=$2 ;;
     --bucket-partitions) want_number "$1" "$2" 0 65536 && lab_bucket_partitions=$2 ;;
     --witnesses) want_number "$1" "$2" 0 6 && lab_witnesses=$2 ;;
     --replicas) want_number "$1" "$2" 1 8 && lab_replicas=$2 ;;
     --hash) want_one "$1" "$2" xxh3 sha1 && lab_hash=$2 ;;
     --claim) want_one "$1" "$2" spread blocks && lab_claim=$2 ;;
-    --kv) want_size "$1" "$2" && lab_kv=$2 ;;
+    --kv) want_size "$1" "$2" && lab_memory="kv: $2" ;;
+    --memory) want_size "$1" "$2" && lab_memory="total: $2" ;;
     --log) want_size "$1" "$2" && lab_log=$2 ;;
     --idle) want_one "$1" "$2" adaptive poll && lab_idle=$2 ;;
     --membership) want_one "$1" "$2" static live && lab_membership=$2 ;;
@@ -185,7 +186,7 @@ $(config_live)
   members:
 $(config_members)
 memory:
-  kv: $lab_kv
+  $lab_memory
   log: $lab_log
 $( ((lab_bucket_partitions == 0)) || echo "  partitions: $lab_bucket_partitions")
 $(config_net "$1")

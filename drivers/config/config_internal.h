@@ -59,6 +59,10 @@ int config_check(struct host_config *config, const struct config_report *report)
 /* A part of config_check, once it knows this node and its driver. Looks names up. */
 int config_check_addresses(struct host_config *config, const struct config_report *report);
 
+/* Further parts of it: the first replaces `auto`, the second sets what follows from `memory`. */
+void config_derive_partitions(struct host_config *config);
+int config_derive_memory(struct host_config *config, const struct config_report *report);
+
 /* Returns how many of its node's vnodes one worker may hold: its share, and a few that are leaving.
  */
 uint32_t config_worker_vnodes(uint32_t vnodes, uint16_t workers);

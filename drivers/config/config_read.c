@@ -97,9 +97,9 @@ static const char *instead_of_redis(const char *key)
 {
     static const struct {
         const char *key, *instead;
-    } settings[] = {{"maxmemory", "memory.kv"}, {"maxmemory-policy", "torc bucket create --evict"},
-        {"appendonly", "cluster.durability"}, {"dir", "data_dir"},
-        {"requirepass", "a key file (torc help key)"}};
+    } settings[] = {{"maxmemory", "memory.total"},
+        {"maxmemory-policy", "torc bucket create --evict"}, {"appendonly", "cluster.durability"},
+        {"dir", "data_dir"}, {"requirepass", "a key file (torc help key)"}};
     for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
         if (words_alike(key, settings[i].key))
             return settings[i].instead;

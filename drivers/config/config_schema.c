@@ -55,7 +55,7 @@ static const struct config_field tls_fields[] = {
 };
 static const struct config_field cluster_fields[] = {
     {"name", AT(cluster.name), CONFIG_NAME, 1, HOST_CLUSTER_NAME_BYTES - 1, NULL, NULL},
-    {"partitions", AT(cluster.partitions), CONFIG_NUMBER, 1, TORC_PARTITIONS_MAX, NULL, NULL},
+    {"partitions", AT(cluster.partitions), CONFIG_AUTO, 1, TORC_PARTITIONS_MAX, NULL, NULL},
     {"replicas", AT(cluster.replicas), CONFIG_NUMBER, 1, TORC_REPLICAS_MAX, NULL, NULL},
     {"service", AT(cluster.service), CONFIG_NAME, 1, TORC_SERVICE_NAME_BYTES - 1, NULL, "kv"},
     {"hash", AT(cluster.hash), CONFIG_CHOICE, 0, 0, hashes, "xxh3"},
@@ -90,7 +90,8 @@ static const struct config_field member_fields[] = {
     {0},
 };
 static const struct config_field memory_fields[] = {
-    {"kv", AT(kv_bytes), CONFIG_SIZE, MIB, 16 * TIB, NULL, "64MiB"},
+    {"total", AT(total_bytes), CONFIG_SHARE, MIB, 16 * TIB, NULL, ""},
+    {"kv", AT(kv_bytes), CONFIG_SIZE, MIB, 16 * TIB, NULL, ""},
     {"log", AT(log_bytes), CONFIG_SIZE, MIB, TIB, NULL, "16MiB"},
     {"sessions", AT(sessions_bytes), CONFIG_SIZE, MIB, TIB, NULL, ""},
     {"partitions", AT(more_partitions), CONFIG_NUMBER, 0, TORC_PARTITIONS_MAX, NULL, "0"},

@@ -110,6 +110,8 @@ struct torc_node {
 int host_layout(struct torc_node *node, char *error, size_t error_bytes);
 /* Gives the memory back, also after host_layout failed. No thread runs any more. */
 void host_layout_free(struct torc_node *node);
+/* Fails as host_layout would for the configuration, but takes no memory. */
+int host_layout_check(const struct torc_node *node, char *error, size_t error_bytes);
 
 /* data_dir.c: opens the eventfds, and the disk and Raft's storage if there is a data_dir. */
 int host_data_dir_open(struct torc_node *node, char *error, size_t error_bytes);

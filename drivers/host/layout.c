@@ -6,6 +6,7 @@
 
 #include <torc/error.h>
 
+#include "drivers/host/fit.h"
 #include "drivers/os.h"
 
 static void worker_init(struct torc_node *node, unsigned number, const struct host_parts *parts)
@@ -38,7 +39,10 @@ int host_layout(struct torc_node *node, char *error, size_t error_bytes)
     struct node_memory_term terms[HOST_TERMS];
     char sum[400];
     const char *why = "a value is outside its limits";
-    int result = host_plan_ring(&node->engine_config.ring, &node->plan, &why);
+    int result = host_fit(&node->config, &node->engine_config, &shape, error, error_bytes);
+    if (result != 0)
+        return result;
+    result = host_plan_ring(&node->engine_config.ring, &node->plan, &why);
     if (result != 0)
         return FAIL_WITH(result, error, error_bytes,
             "cluster: its partitions cannot be assigned to its members: %s",
@@ -71,6 +75,15 @@ int host_layout(struct torc_node *node, char *error, size_t error_bytes)
     for (unsigned i = 0; i < node->workers; i++)
         worker_init(node, i, &parts);
     return 0;
+}
+
+int host_layout_check(const struct torc_node *node, char *error, size_t error_bytes)
+{
+    struct node_config engine;
+    struct host_estimate estimate;
+    host_config_node(&node->config, &engine);
+    host_services_config(node, &engine);
+    return host_estimate(&node->config, &engine, &estimate, error, error_bytes);
 }
 
 void host_layout_free(struct torc_node *node)

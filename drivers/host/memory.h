@@ -33,6 +33,8 @@ void host_memory_free(struct host_memory *memory);
  * kernel's paths: "" but in tests. memory_available.c.
  */
 uint64_t host_memory_available(const char *root);
+/* The same if nothing were in use. */
+uint64_t host_memory_limit(const char *root);
 
 /* "log streams 16.0 MiB + kv 64.0 MiB = 80.0 MiB" */
 void host_memory_sum(

@@ -37,7 +37,7 @@ if has_dpdk
 endif
 # The configuration by itself, for those who run no node.
 host_config = static_library('torc_host_config', config_sources,
-  files('cores.c', 'measure.c', 'memory.c', 'memory_available.c', 'steer.c'), link_with: host_text,
+  files('cores.c', 'fit.c', 'measure.c', 'memory.c', 'memory_available.c', 'steer.c'), link_with: host_text,
   c_args: host_args, include_directories: [include, root], dependencies: host_deps, pic: true)
 host_config_dep = declare_dependency(link_with: [host_config, net_frame],
   include_directories: [include, root], dependencies: [host_deps, net_dep])

@@ -39,9 +39,10 @@ bool fixed_config_fits(struct membership *m, const struct ring_class *class)
         "another", [TORC_HASH_XXH3] = "xxh3", [TORC_HASH_SHA1] = "sha1"};
     const struct ring_spec *spec = &m->control->config.spec;
     const uint32_t roots = ring_roots(class);
+    const uint32_t most = m->config.roots_max != 0 ? m->config.roots_max : spec->partitions;
     const struct shape_key keys[] = {
         /* more means memory for divisions */
-        {"partitions", spec->partitions < roots ? spec->partitions : roots, roots, NULL},
+        {"partitions", most < roots ? spec->partitions : roots, roots, NULL},
         {"hash", spec->hash, class->hash, hashes},
         {"sessions", spec->class.sessions, class->sessions, NULL},
         {"session_window", spec->class.session_window, class->session_window, NULL},

@@ -36,6 +36,7 @@ struct node_disk_config {
 };
 
 #define NODE_SERVICES_MAX WIRE_SERVICES
+#define NODE_FROZEN_SHARE 32u /* this part of store_blocks is added for snapshots' old values */
 
 struct node_config {
     const struct ring
@@ -61,6 +62,7 @@ struct node_config {
     uint32_t vnodes_max;       /* of one worker */
     uint32_t places_max;       /* partitions of all classes; equal on every node */
     uint32_t kv_vnodes;        /* quotas of kv_blocks that a worker has memory for; 0: vnodes_max */
+    uint32_t store_blocks;     /* of a worker, for all its vnodes; 0: kv_vnodes quotas */
     uint16_t resolver_ms;      /* after which the resolver ends a transaction; 0: RESOLVER_OLD_MS */
     uint16_t join_percent;     /* of a worker's time, for all its joins; 0: 50 */
     struct membership_config membership; /* its members_max is the one above */

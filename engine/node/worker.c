@@ -71,9 +71,11 @@ static uint32_t worker_quotas(const struct node_config *config, uint32_t vnodes)
     return config->kv_vnodes > vnodes ? config->kv_vnodes : vnodes;
 }
 
-/* Returns the blocks for keys and values: the first quota of class 0 for each vnode. */
+/* Returns the blocks for keys and values: by default, the first quota of class 0 for each vnode. */
 static uint64_t worker_blocks(const struct node_config *config, uint32_t vnodes)
 {
+    if (config->store_blocks != 0)
+        return config->store_blocks;
     const uint32_t quotas = config->kv_vnodes > 0 ? config->kv_vnodes : vnodes;
     return (uint64_t)quotas * config->plan->class[0].kv_blocks;
 }
@@ -92,9 +94,11 @@ static void worker_services(struct services *services, struct arena *arena,
      * fails, but at most an eighth of the store. With less, a joiner may have to begin again.
      */
     const uint64_t eighth = (uint64_t)quotas * quota / 8;
+    const uint32_t frozen = eighth < quota ? (uint32_t)eighth : quota;
     const struct torc_service_config service_config = {.vnodes = quotas,
         .blocks = quota,
-        .frozen_blocks = eighth < quota ? (uint32_t)eighth : quota};
+        .frozen_blocks =
+            config->store_blocks != 0 ? config->store_blocks / NODE_FROZEN_SHARE : frozen};
     services_create(services, arena, node_service(config), config->services, config->service_count,
         &service_config);
 }

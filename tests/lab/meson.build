@@ -113,6 +113,8 @@ endif
 if get_option('b_sanitize') == 'none'
   test('lab-cache', files('lab_cache'), env: lab_env, depends: [torcd, torc],
     suite: ['cluster', 'plain', 'long'], is_parallel: false, timeout: 180)
+  test('lab-size', own_net, args: files('lab_size'), env: lab_env, depends: [torcd, torc],
+    suite: ['cluster', 'plain'], is_parallel: false, timeout: 300)
   # These need time rather than a sanitizer, which has seen the same nodes above.
   test('lab-pause', files('lab_pause'), env: lab_env, depends: [torcd, torc, torc_check_history],
     suite: ['cluster', 'plain'], is_parallel: false, timeout: 180)

@@ -317,6 +317,7 @@ int main(int argc, char **argv)
     if (!arguments.check) {
         result = run(node);
     } else if (host_services_check(node, error, sizeof error) != 0 ||
+               host_layout_check(node, error, sizeof error) != 0 ||
                !http_check(&http, error, sizeof error)) {
         complain(error);
         result = EXIT_FAILURE;
