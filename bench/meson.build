@@ -69,6 +69,11 @@ if engine_lto
     depends: [torcd, bench_embedded, bench_puts, bench_puts_shared], suite: ['bench', 'guard'], timeout: 300)
 endif
 
+bench_values = executable('bench-values', 'values.c', c_args: '-D_GNU_SOURCE', include_directories: [include, root],
+  link_with: libtorc)
+test('bench-size', files('../tests/harness/own_net'), args: [files('size'), '--once', '--memory', '288', meson.project_build_root()],
+  depends: [torcd, torc, bench_values], suite: ['bench', 'long'], is_parallel: false, timeout: 600)
+
 # DPDK's own flags name an old -march: ours, given again behind them, wins.
 if get_option('dpdk')
   bench_callgrind = cc.has_header('valgrind/callgrind.h') ? ['-DBENCH_HAVE_CALLGRIND'] : []
