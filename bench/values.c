@@ -55,7 +55,8 @@ static void put_ended(void *context, const struct torc_result *result)
 {
     struct call *call = context;
     if (result->outcome != TORC_DONE)
-        errx(1, "the put of key %" PRIu64 " ended with %s", call->key, torc_status_name(result->status));
+        errx(1, "the put of key %" PRIu64 " ended with %s", call->key,
+            torc_status_name(result->status));
     ledger[call->key] = call->value[0];
     release(call);
 }

@@ -16,7 +16,7 @@ cores: 2-3                    # default: torc chooses; a processor for each work
 
 cluster:                      # the same on all nodes, with members in the same order
   name: lab                   # letters, digits, . _ -; nodes with another name belong to another cluster
-  partitions: 64              # 1 to 65536, in a new cluster; later, how many of them this node has memory for (docs/operating/sizing.md)
+  partitions: auto            # by the workers of all members, or 1 to 65536, in a new cluster; later, how many of them this node has memory for (docs/operating/sizing.md)
   replicas: 3                 # 1 to 8: replicas of each partition in a new cluster; torc bucket change alters them later, and durability and on_loss
   service: kv                 # default: the key-value store; or the name of one of services, which then serves the bucket default; cannot be changed later
   hash: xxh3                  # default; or sha1: the hash that assigns keys to partitions
@@ -49,12 +49,13 @@ cluster:                      # the same on all nodes, with members in the same 
     - {id: 3, name: n3, address: 10.77.0.3, port: 7400, workers: 2}   # workers: default 1
 
 memory:
-  kv: 64MiB                   # default; for keys and values of this node; may differ between nodes. `torc check`
-                              # shows what the node needs altogether
+  total: 4GiB                 # all memory of this process, or a share of the server's, such as 80%; may differ
+                              # between nodes. `torc check` shows how much data fits
+# kv: 64MiB                   # the default without total: for keys and values alone
   log: 16MiB                  # default; for each worker: writes that are still in progress. As much again
                               # keeps the results of lists of actions
   sessions: 32MiB             # for clients that write, beyond cluster.sessions; default: enough for 2,700 in each
-                              # partition, but at most 128MiB
+                              # partition, but at most an eighth of total, or without that 128MiB
   partitions: 0               # default; partitions that this node can hold of buckets with partitions of their own
                               # (docs/operating/buckets.md); each costs about 500 KiB.
                               # With a data_dir the node then writes logs, as the section disk says

@@ -76,9 +76,12 @@ static void check_idle_cpus(struct check *check)
         return;
     }
     const unsigned workers = check->self->workers + idle;
-    check_say(check, "idle_cpus", CHECK_ADVICE, "%u of %u processors stay idle", idle, check->cpus);
-    check_mend(check, "set workers: %u for this member, unless other programs need them",
-        workers < TORC_WORKERS_MAX ? workers : TORC_WORKERS_MAX);
+    const bool are_most = 2 * idle > check->cpus;
+    check_say(check, "idle_cpus", are_most ? CHECK_ADVICE : CHECK_OK,
+        "%u of %u processors stay idle", idle, check->cpus);
+    if (are_most)
+        check_mend(check, "set workers: %u for this member, unless other programs need them",
+            workers < TORC_WORKERS_MAX ? workers : TORC_WORKERS_MAX);
 }
 
 static void check_isolation(struct check *check)

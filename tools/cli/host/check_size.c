@@ -9,8 +9,9 @@
 #include "drivers/host/memory.h"
 #include "tools/cli/host/check.h"
 
-#define REPLICAS_FEW 8u /* of a worker: with fewer, one more or less changes its load by much */
-#define LOG_PER_DATA 3u /* bytes on disk, at the peak of a compaction */
+#define REPLICAS_FEW 8u    /* of a worker: with fewer, one more or less changes its load by much */
+#define LOG_PER_DATA 3u    /* bytes on disk, at the peak of a compaction */
+#define SAVING_MIB   1024u /* that is worth a restart */
 #define MIB          (UINT64_C(1) << 20)
 #define SIZE_BYTES   32u
 
@@ -77,7 +78,7 @@ static void check_total(struct check *check, const struct host_estimate *estimat
         check_say(check, "memory_total", CHECK_SKIPPED, "there is no memory.kv to replace");
         return;
     }
-    const bool saves = mib * MIB < estimate->total_bytes / 8 * 7;
+    const bool saves = (mib + SAVING_MIB) * MIB < estimate->total_bytes;
     check_say(check, "memory_total", saves ? CHECK_ADVICE : CHECK_OK,
         "memory.total: %lluMiB would hold as much as this memory.kv", (unsigned long long)mib);
     if (saves)
