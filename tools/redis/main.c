@@ -112,6 +112,8 @@ static bool resolve_seeds(
     struct torc_addr address[SEEDS_MAX];
     if (seeds_read(text, &seeds, error, ERROR_BYTES) != 0)
         return false;
+    seeds_await(&seeds, INT64_MAX);
+    seeds_end(&seeds);
     for (uint32_t i = 0, count = seeds_list(&seeds, address); i < count; i++) {
         out += strlen(torc_address_text(address[i], out));
         *out++ = i + 1 < count ? ',' : 0;
