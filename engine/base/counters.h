@@ -92,6 +92,7 @@
     X(refused_full,                                                                                \
         "refused as FULL: writes to partitions that have used up their share of memory.kv")        \
     X(evicted, "keys of buckets with --evict that were removed to make room for others")           \
+    X(refused_no_session, "refused: writes of a session that has ended, or never began")           \
     X(refused_sessions_full, "refused: new clients, as all sessions of the partition are in use")  \
     X(sessions_ended, "idle sessions that ended for a new client")                                 \
     X(disk_waits, "times writes waited for the disk")                                              \

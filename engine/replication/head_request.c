@@ -187,10 +187,12 @@ void head_answer_known(struct vnode_set *set, uint32_t vnode, enum session_verdi
         vnode_reply(set, caller, TORC_STATUS_BUSY, 0, VNODE_BUSY_DELAY_US);
         break;
     default:
-        if (vnode_session_to_come(set, vnode, &caller->session))
+        if (vnode_session_to_come(set, vnode, &caller->session)) {
             vnode_reply(set, caller, TORC_STATUS_BUSY, 0, VNODE_BUSY_DELAY_US);
-        else
-            vnode_reply(set, caller, TORC_STATUS_UNKNOWN_SESSION, 0, 0);
+            break;
+        }
+        COUNT(set->counters->refused_no_session);
+        vnode_reply(set, caller, TORC_STATUS_UNKNOWN_SESSION, 0, 0);
     }
 }
 
