@@ -79,7 +79,7 @@ net:
   join_percent: 50            # default; share of its time that a worker may use to fetch missing data
   xdp:                        # only with driver: xdp, which uses the card that has this node's address
     mode: auto                # default: the first that the card has of zero_copy, copy and generic
-    first_queue: 0            # default; the card's queues before this one are left to the kernel
+    first_queue: 0            # default; the card's queue for worker 0; earlier ones are left to the kernel
   dpdk:                       # only with driver: dpdk
     device: net_af_packet0,iface=eth0   # as for EAL's --vdev or --allow, such as 0000:03:00.0
     hugepages: false          # default; true: faster, needs free hugepages; required for a card without an IOMMU

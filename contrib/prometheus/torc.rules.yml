@@ -117,6 +117,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the network link is down"
           description: "check the cable and the switch"
+      - alert: TorcBypassLost
+        expr: (torc_condition{job="torc",condition="bypass_lost"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: this node's packets do not bypass the kernel"
+          description: "its log names the cause"
       - alert: TorcNoLease
         expr: (torc_condition{job="torc",condition="no_lease"}) > 0
         for: 1m

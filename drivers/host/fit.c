@@ -26,7 +26,7 @@ static uint64_t measure(const struct host_config *config, const struct node_conf
         return 0;
     while (term->name != NULL)
         term++;
-    *term = (struct node_memory_term){"network driver", 0};
+    *term = (struct node_memory_term){"network driver", net_driver_bytes(config)};
     const uint64_t reading =
         host_keeps_logs(config) ? SEGMENTS_READ * engine->disk.segment_bytes : 0;
     estimate->bytes = block + term->bytes;

@@ -53,8 +53,9 @@ struct host_services {
 enum { HOST_WATCHER_PORT, HOST_WATCHER_KEYS, HOST_WATCHER_SPACE, HOST_WATCHERS };
 
 struct host_port_watch {
-    bool is_new; /* true: `link` and `stats` belong to control; false: to the watcher */
+    bool is_new; /* true: the next three belong to control; false: to the watcher */
     enum torc_link_state link;
+    const char *bypass_fault;
     struct torc_net_stats stats;
 
     /* The watcher's own. */

@@ -39,7 +39,7 @@ endif
 host_config = static_library('torc_host_config', config_sources,
   files('cores.c', 'fit.c', 'measure.c', 'memory.c', 'memory_available.c', 'steer.c'), link_with: host_text,
   c_args: host_args, include_directories: [include, root], dependencies: host_deps, pic: true)
-host_config_dep = declare_dependency(link_with: [host_config, net_frame],
+host_config_dep = declare_dependency(link_with: [host_config, net_frame, net_xdp],
   include_directories: [include, root], dependencies: [host_deps, net_dep])
 host_thread_sources = files('watch.c', 'watch_disk.c', 'watch_port.c', 'watcher.c', 'worker.c')
 host_worker_sources = files('steer.c') + host_thread_sources

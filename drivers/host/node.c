@@ -163,7 +163,7 @@ static int open_port(struct torc_node *node, char *error, size_t error_bytes)
     }
     node->steered = !net->steers || net->queues < node->workers;
     TORC_ASSERT(strcmp(net->ops->name, driver->name) == 0 && net->queues <= node->config.queues);
-    TORC_ASSERT(node->steered == net_driver_needs_mailboxes(driver, net->queues, node->workers));
+    TORC_ASSERT(!node->steered || net_driver_needs_mailboxes(driver, net->queues, node->workers));
     return 0;
 }
 

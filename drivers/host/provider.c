@@ -59,7 +59,8 @@ static int xdp_provider_open(struct torc_node *node, char *error, size_t error_b
         .packet_bytes = host_packet_bytes(config, torc_interface_mtu(self->address)),
         .first_queue = (uint32_t)config->xdp.first_queue,
         .mode = (enum torc_xdp_mode)config->xdp.mode,
-        .gathers = true,
+        .is_node = true,
+        .polls = config->idle == HOST_IDLE_POLL,
     };
     char how[160];
     const int result = torc_xdp_open(&xdp, &node->port.net, error, error_bytes);
@@ -71,6 +72,14 @@ static int xdp_provider_open(struct torc_node *node, char *error, size_t error_b
     torc_xdp_describe(node->port.net, how, sizeof how);
     host_trace(&node->trace, "xdp: %s", how);
     return 0;
+}
+
+static const char *xdp_provider_look(struct torc_node *node)
+{
+    char advice[256];
+    while (torc_xdp_advice(node->port.net, advice, sizeof advice))
+        host_trace(&node->trace, "xdp: %s", advice);
+    return torc_xdp_fault(node->port.net);
 }
 
 static void xdp_provider_report(struct torc_node *node)
@@ -187,7 +196,10 @@ static void dpdk_provider_close(struct torc_net *net)
 
 const struct host_provider host_providers[NET_DRIVERS] = {
     [NET_DRIVER_SOCKET] = {.wakes = true, .open = socket_provider_open},
-    [NET_DRIVER_XDP] = {.wakes = true, .open = xdp_provider_open, .report = xdp_provider_report},
+    [NET_DRIVER_XDP] = {.wakes = true,
+        .open = xdp_provider_open,
+        .report = xdp_provider_report,
+        .look = xdp_provider_look},
 #ifdef TORC_HAVE_DPDK
     [NET_DRIVER_DPDK] = {.open = dpdk_provider_open,
         .close = dpdk_provider_close,

@@ -23,7 +23,7 @@ net_frame_dep = declare_dependency(link_with: net_frame, include_directories: [i
 # AF_XDP, by system calls alone.
 net_xdp = static_library('torc_net_xdp',
   files('xdp/netlink.c', 'xdp/xdp.c', 'xdp/xdp_channel.c', 'xdp/xdp_hops.c', 'xdp/xdp_interface.c', 'xdp/xdp_program.c',
-        'xdp/xdp_queue.c'), c_args: '-D_GNU_SOURCE', include_directories: [include, root], pic: true)
+        'xdp/xdp_health.c', 'xdp/xdp_queue.c', 'xdp/xdp_rules.c'), c_args: '-D_GNU_SOURCE', include_directories: [include, root], pic: true)
 net_xdp_frame = net_frame.extract_objects('ether/frame.c', 'ether/frame_build.c', 'ether/frame_checksum.c')
 net_xdp_dep = declare_dependency(link_with: [net_xdp, net_frame, net_socket], dependencies: [engine_dep, threads])
 

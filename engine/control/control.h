@@ -139,6 +139,7 @@ struct control {
     struct torc_net_stats net;
     enum torc_link_state link;
     uint64_t rx_kernel, tx_kernel;              /* see node_kernel_stats */
+    const char *bypass_fault;                   /* see node_bypass_fault */
     uint64_t store_refused;                     /* writes refused as FULL so far, */
     uint64_t store_refused_ns;                  /* and when the last of them was seen */
     struct usage_totals totals, cluster_totals; /* this node's, and as leader the sum of all, */

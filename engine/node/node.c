@@ -375,6 +375,11 @@ void node_kernel_stats(struct node *node, uint64_t received, uint64_t sent)
     node->control->tx_kernel = sent;
 }
 
+void node_bypass_fault(struct node *node, const char *fault)
+{
+    node->control->bypass_fault = fault;
+}
+
 void node_disk_stats(struct node *node, const struct control_disk *stats)
 {
     node->control->disk = *stats;

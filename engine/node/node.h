@@ -264,6 +264,8 @@ void node_net_stats(
     struct node *node, const struct torc_net_stats *stats, enum torc_link_state link);
 /* The same for packets that a driver which bypasses the kernel had to leave to it. */
 void node_kernel_stats(struct node *node, uint64_t received, uint64_t sent);
+/* The same for why that driver fails to bypass it: a constant line, or NULL. */
+void node_bypass_fault(struct node *node, const char *fault);
 /* The same for the host's disk (engine/control/control.h). */
 struct control_disk;
 void node_disk_stats(struct node *node, const struct control_disk *stats);

@@ -123,10 +123,6 @@ int port_lend(
         if (atomic_exchange(&port->queue[i].is_lent, true))
             continue;
         *descriptor = port->dpdk != NULL ? -1 : torc_xdp_descriptor(port->net, i);
-        if (port->dpdk == NULL && *descriptor < 0) {
-            port->queue[i].is_lent = false;
-            return FAIL_WITH(-TORC_EIO, error, error_bytes, "xdp: epoll: %s", strerror(errno));
-        }
         *net = &port->queue[i].net;
         return 0;
     }

@@ -135,6 +135,12 @@ static void a_link_that_is_down_is_a_warning(void **state)
     ASSERT_CONDITION(world, HEALTH_CLUSTER, link_down);
     assert_false(health_is_ok(world));
     node_net_stats(world_node(world, 2), &(struct torc_net_stats){0}, TORC_LINK_UP);
+    assert_true(health_await_ok(world));
+    node_bypass_fault(world_node(world, 2), "xdp: the interface was removed");
+    ASSERT_CONDITION(world, HEALTH_CLUSTER, bypass_lost);
+    assert_false(health_is_ok(world));
+    assert_true(health_is_ready(world, 2));
+    node_bypass_fault(world_node(world, 2), NULL);
     end_healthy(world);
 }
 

@@ -3,6 +3,8 @@
 # AF_XDP and DPDK's ports as far as a machine without a NIC has them. What needs root is skipped without.
 test_xdp = executable('test-xdp', 'xdp_test.c', dependencies: [group_dep, libtorc_dep])
 test('nic-xdp', test_xdp, args: 'xdp', suite: 'nic', timeout: 120)
+test('nic-xdp-large', executable('test-xdp-large', 'xdp_large_test.c', dependencies: [group_dep, libtorc_dep]),
+  args: 'xdp_large', suite: 'nic', timeout: 120)
 test('lab-matrix-xdp', lab_matrix, args: 'xdp', env: lab_env, depends: [torcd, torc], suite: 'nic',
   is_parallel: false, timeout: 300)
 test('nic-xdp-cards', files('xdp_cards'), env: lab_env, depends: [torcd, torc], suite: ['nic', 'long'],
@@ -50,6 +52,8 @@ if get_option('dpdk')
     is_parallel: false, timeout: 180)
   test('lab-matrix-dpdk', lab_matrix, args: 'dpdk', env: lab_env, depends: [torcd, torc], suite: 'nic',
     is_parallel: false, timeout: 300)
+  test('lab-generators', files('lab_generators'), env: lab_env, depends: [torcd, torc], suite: 'nic',
+    is_parallel: false, timeout: 180)
   test('lab-mtu', files('lab_mtu'), env: lab_env, depends: [torcd, torc], suite: 'nic',
     is_parallel: false, timeout: 180)
 endif

@@ -73,6 +73,8 @@ enum condition_source {
         "torc member add adds it to the cluster")                                                  \
     X(link_down, WARNING, NODE, UNREADY, 60, "the network link is down",                           \
         "check the cable and the switch")                                                          \
+    X(bypass_lost, WARNING, NODE, QUIET, 600, "this node's packets do not bypass the kernel",      \
+        "its log names the cause")                                                                 \
     X(no_lease, WARNING, NODE, UNREADY, 60, "this node has no lease",                              \
         "check its network path to the leader")                                                    \
     X(disk_awaited, WARNING, NODE, UNREADY, 600, "waiting for this node's disk",                   \

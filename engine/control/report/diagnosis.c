@@ -438,6 +438,8 @@ void diagnosis_update(struct membership *m)
     if (m->control->link != TORC_LINK_UP)
         health_report(facts, CONDITION(link_down),
             m->control->link == TORC_LINK_MTU_SMALL ? HEALTH_MTU_SMALL : NULL);
+    if (m->control->bypass_fault != NULL)
+        health_report(facts, CONDITION(bypass_lost), m->control->bypass_fault);
     if (m->control->disk.damaged_segments != 0)
         health_note(facts, CONDITION(disk_damaged)); /* the host logs each case */
     progress_diagnose(m);

@@ -113,6 +113,8 @@ def nothing_missing():
     same("states", {line["state"] for line in found.values()}, {"ok", "skipped"})
     for name in ["cpus", "clock", "memory", "open_files", "address", "mtu", "receive_buffers"]:
         same(name, found[name]["state"], "ok")
+    near = lines(config(), {"sys/class/net/lo/device/numa_node": "1\n"})
+    same("with sockets, too, workers run on the card's NUMA node", near["numa"]["state"], "ok")
 
 
 def processors():
@@ -257,7 +259,7 @@ def mailboxes():
     def mib(queues):
         what = lines(dpdk("net_null0", f"  queues: {queues}\n"))["memory"]["what"]
         return float(what.split("takes ")[1].split()[0])
-    same("two queues take about as much as one", abs(mib(2) - mib(1)) < 1, True)
+    same("a second queue adds only its 32 MiB of buffers", abs(mib(2) - mib(1) - 32) <= 1, True)
 
 
 def hugepages():
@@ -283,8 +285,8 @@ def devices_upon_interfaces():
           {**raw, "sys/class/net/eth9/operstate": "down\n"})
     lacks("mtu", "ip link set dev eth9 mtu 1500", dpdk("net_af_packet0,iface=eth9"),
           {**raw, "sys/class/net/eth9/mtu": "1200\n"})
-    lacks("rights", "setcap cap_net_raw+ep", dpdk("net_af_packet0,iface=eth9"))
-    lacks("rights", "setcap cap_net_admin+ep", dpdk("net_tap0"), raw)
+    lacks("rights", "/dpdk.conf", dpdk("net_af_packet0,iface=eth9"))
+    lacks("rights", "/dpdk.conf", dpdk("net_tap0"), raw)
 
 
 def in_words():

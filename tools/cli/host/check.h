@@ -91,6 +91,8 @@ void check_size(struct check *check); /* part of check_host */
 void check_net(struct check *check);
 void check_device(struct check *check); /* part of check_net */
 void check_xdp(struct check *check);    /* part of check_device, for that driver */
+/* As check_mend, with the command that installs a drop-in of torcd.service. */
+void check_mend_rights(struct check *check, const char *drop_in);
 /* Has the card a kernel driver with which DPDK can use it? */
 bool check_card_is_bound(const struct check *check, const char *card);
 
