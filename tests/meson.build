@@ -63,6 +63,7 @@ if get_option('bench')
 endif
 test('sim-range', python, args: [sim_replay, 'range', torc_sim, '20'], suite: 'sim', timeout: 180)
 test('sim-disk', torc_sim, args: ['--disk', '--seeds', '8', '--minutes', '0.05'], suite: 'sim', timeout: 300)
+test('sim-joins', torc_sim, args: ['--joins', '--seeds', '24'], suite: 'sim', timeout: 300)
 test('sim-digests', torc_sim, args: ['--digests', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)
 test('sim-scans', torc_sim, args: ['--scans', '--seeds', '15', '--minutes', '0.05'], suite: ['sim', 'long'], timeout: 300)
 test('sim-plans', torc_sim, args: ['--plans', '--seeds', '15', '--minutes', '0.02'], suite: ['sim', 'long'], timeout: 300)

@@ -109,6 +109,7 @@ static uint32_t kv_sweep_step(struct kv_store *kv, struct kv_frozen *frozen)
     if (frozen->dropping != 0) {
         frozen->dropping = kv_chain_shorten(kv, frozen->dropping);
         kv->kept_blocks--;
+        frozen->blocks--;
         return KV_SWEEP_GIVE;
     }
     if (frozen->kept == 0)
@@ -155,11 +156,11 @@ static void kv_frozen_fail(struct kv_store *kv, struct kv_frozen *frozen)
 
 /* Returns how many blocks this snapshot may keep now. Blocks that older snapshots may still need do
  * not count. Otherwise two snapshots could make each other fail again and again. A snapshot that
- * yields to others may keep all that are free. */
+ * yields to others, or is paced, may keep all that are free. */
 static uint64_t kv_frozen_free(const struct kv_store *kv, const struct kv_frozen *frozen)
 {
     uint64_t blocks = kv->kept_max - kv->kept_blocks;
-    for (uint32_t i = 0; i < TORC_FROZEN_MOST && !frozen->yields; i++) {
+    for (uint32_t i = 0; i < TORC_FROZEN_MOST && !frozen->yields && !frozen->is_paced; i++) {
         const struct kv_frozen *other = &kv->frozen[i];
         if (!other->used || other->broken || other->thawing || other->yields ||
             other->age >= frozen->age)
@@ -202,6 +203,7 @@ bool kv_frozen_keep(struct kv_store *kv, uint32_t vnode, uint32_t home, uint32_t
     TORC_ASSERT(blocks <= frozen->may_keep);
     frozen->may_keep -= blocks;
     kv->kept_blocks += blocks;
+    frozen->blocks += blocks;
     kv_kept_add(kv, frozen, home, item);
     return true;
 }
@@ -287,6 +289,30 @@ void kv_frozen_yields(struct torc_service *service, uint32_t vnode)
     struct kv_frozen *frozen = kv_frozen_of(kv_of(service), vnode);
     if (frozen != NULL)
         frozen->yields = true;
+}
+
+void kv_frozen_pace(struct kv_store *kv, uint32_t vnode, bool is_paced)
+{
+    struct kv_frozen *frozen = kv_frozen_of(kv, vnode);
+    if (frozen != NULL)
+        frozen->is_paced = is_paced;
+}
+
+bool kv_frozen_is_short(struct kv_store *kv, uint32_t vnode)
+{
+    if (kv->vnode[vnode].frozen == 0)
+        return false;
+    const struct kv_frozen *frozen = &kv->frozen[kv->vnode[vnode].frozen - 1];
+    uint32_t left = kv->kept_max;
+    for (uint32_t i = 0; i < TORC_FROZEN_MOST; i++)
+        left -= kv->frozen[i].yields ? 0 : kv->frozen[i].blocks;
+    return frozen->blocks >= left && frozen->may_keep > left;
+}
+
+uint32_t kv_frozen_progress(struct kv_store *kv, uint32_t vnode, uint32_t whole)
+{
+    const struct kv_frozen *frozen = kv_frozen_of(kv, vnode);
+    return frozen != NULL ? (uint32_t)((uint64_t)whole * frozen->done.home / kv->homes) : whole;
 }
 
 int kv_frozen_since(struct torc_service *service, uint32_t vnode, uint64_t since)

@@ -144,12 +144,12 @@ struct kv_evictions {
 struct kv_restoring {
     uint64_t since; /* the records are a delta to the state after this entry; 0: a whole state */
     uint64_t filling_hash;
-    uint32_t filling;  /* item that lacks its end, not in the index yet; 0: none */
-    uint32_t filled;   /* bytes of its key and value that are there */
-    uint32_t dropping; /* chain of blocks still to free, counted as used */
-    uint32_t cleared;  /* home buckets that kv_clear has emptied */
-    uint32_t anew;     /* 1 + the last home bucket that a delta gave anew; 0: none */
-    bool has_removals; /* the whole state includes records of removals */
+    uint32_t filling;        /* item that lacks its end, not in the index yet; 0: none */
+    uint32_t filled;         /* bytes of its key and value that are there */
+    uint32_t dropping;       /* chain of blocks still to free, counted as used */
+    uint32_t cleared;        /* home buckets that kv_clear has emptied */
+    uint64_t anew, anew_end; /* the last range of hashes that a delta has emptied */
+    bool has_removals;       /* the whole state includes records of removals */
 };
 
 /* A position in a frozen snapshot, which is ordered by home bucket, then by kv_item_written. This
@@ -178,11 +178,13 @@ struct kv_frozen {
     uint64_t age; /* the lower, the older */
     uint32_t vnode;
     uint32_t kept;     /* items */
+    uint32_t blocks;   /* of these, and of `dropping` */
     uint32_t swept;    /* nothing is kept of home buckets before it */
     uint32_t dropping; /* chain of blocks of what was kept */
     bool used;
     bool broken;
     bool thawing;
+    bool is_paced;
     bool yields; /* it breaks if other snapshots need its blocks */
 };
 

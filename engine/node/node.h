@@ -49,6 +49,7 @@ struct node_config {
     uint32_t packet_bytes; /* largest UDP payload to send: a multiple of 8, WIRE_PACKET_BYTES_MIN to
                               WIRE_JUMBO_BYTES */
     uint32_t receive_packets;     /* receive descriptors of one worker: the sum of all credits */
+    uint64_t backlog_bytes;       /* for each join of a tail; 0: by the size of the store */
     uint64_t log_bytes;           /* memory of one worker's log stream */
     uint32_t parked_packets;      /* out-of-order frames that one worker may keep */
     uint32_t present_interval_ns; /* between two PRESENT frames to a silent member */

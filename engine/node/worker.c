@@ -103,6 +103,13 @@ static void worker_services(struct services *services, struct arena *arena,
         &service_config);
 }
 
+static uint64_t worker_backlog_bytes(const struct node_config *config, uint32_t vnodes)
+{
+    if (config->backlog_bytes != 0)
+        return config->backlog_bytes;
+    return backlog_bytes_for(worker_blocks(config, vnodes) * KV_BLOCK_BYTES);
+}
+
 static struct session_shape worker_sessions(const struct node_config *config, uint32_t vnodes)
 {
     const struct ring_class *class = &config->plan->class[0];
@@ -151,6 +158,7 @@ static struct worker *worker_take(struct arena *arena, const struct node_config 
     park_init(&w->vnodes.chains.park, arena, config->parked_packets);
     size->rest += worker_cut(arena, &mark);
     chain_set_create(&w->vnodes.chains, arena, config->log_bytes, vnodes, class->window);
+    backlogs_create(w->vnodes.backlog, arena, worker_backlog_bytes(config, vnodes));
     w->vnodes.lists = lists_create(arena, config->log_bytes, vnodes);
     size->log += worker_cut(arena, &mark);
     w->vnodes.sessions = session_create(arena, worker_sessions(config, vnodes));
@@ -238,6 +246,7 @@ struct worker *worker_create(
     worker->vnodes.lends = config->membership.kv_blocks != 0 && config->membership.slots != 0;
     worker->vnodes.hash = config->plan->class[0].hash;
     worker->vnodes.join_percent = config->join_percent > 0 ? config->join_percent : 50;
+    worker->vnodes.join_stall_ns = config->membership.data_away_ns;
     chains->outlet = &worker->outlet;
     worker->vnodes.counters = chains->counters = &worker->side->counters;
     worker->vnodes.durations = &worker->side->durations;

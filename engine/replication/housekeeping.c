@@ -62,6 +62,8 @@ void vnode_scan(struct vnode_set *set, uint32_t count)
             vnode_scan_rare(set, vnode);
         if (TORC_UNLIKELY((chain->special & CHAIN_JOINED) != 0))
             vnode_joiner_scan(set, vnode);
+        if (TORC_UNLIKELY((chain->special & CHAIN_JOINER) != 0))
+            vnode_join_tell_progress(set, vnode);
         if (TORC_UNLIKELY(chain->read_first != VNODE_NO_WAIT))
             vnode_waits_ask(set, vnode);
         if ((chain->special & CHAIN_LEASED) != 0) { /* entries may have waited for a lease */

@@ -118,9 +118,9 @@ struct vnode_frozen {
     uint32_t vnode;
     uint8_t for_whom; /* enum vnode_frozen_for */
     bool thawing;
-    bool delta;      /* of the service's state, only changes since the joiner's state are read */
-    bool ended;      /* its last piece was sent */
-    uint32_t pieces; /* sent to a joiner */
+    bool delta; /* of the service's state, only changes since the joiner's state are read */
+    bool ended; /* a scan's last piece was sent */
+    struct torc_cursor asked; /* where the joiner's last request began */
     /* What is left of the joiner's last request. */
     uint16_t owed;      /* pieces */
     uint16_t owed_part; /* of the next one, as is the cursor */
@@ -286,6 +286,8 @@ struct vnode_set {
     uint64_t resolver_ns;            /* when the resolver does something next */
     struct watches *watches;         /* feed/watches.h */
     struct failing failing;
+    struct backlog backlog[BACKLOGS];
+    uint64_t join_stall_ns; /* writers wait no longer for a joiner that makes no progress */
 };
 
 /* True if this node may answer linearizable reads now (rule 6): see worker_read_lease. */
@@ -452,11 +454,12 @@ enum chain_result vnode_snapshot_piece(
 /* ---- join_state.c ---- */
 
 struct vnode_transfer {
-    uint64_t progress;         /* changes with each progress */
-    enum transfer_why why;     /* what blocks it, however briefly */
-    enum transfer_why awaits;  /* the reason if it makes no progress */
-    uint32_t tries;            /* joiner: times that it began again */
-    uint64_t copied, begun_ns; /* joiner: of the snapshot that it fetches; 0: none */
+    uint64_t progress;             /* changes with each progress */
+    enum transfer_why why;         /* what blocks it, however briefly */
+    enum transfer_why awaits;      /* the reason if it makes no progress */
+    enum transfer_writers writers; /* tail */
+    uint32_t tries;                /* joiner: times that it began again */
+    uint64_t copied, begun_ns;     /* joiner: of the snapshot that it fetches; 0: none */
 };
 /* The state of a join. The vnode is a joiner, or its tail. */
 struct vnode_transfer vnode_transfer(const struct vnode_set *set, uint32_t vnode);

@@ -119,6 +119,8 @@ void vnode_apply_alone(struct vnode_set *set, struct chain *chain, const struct 
 void vnode_join_begin(struct vnode_set *set, uint32_t vnode);
 /* Call it when the vnode is no joiner any more. */
 void vnode_join_end(struct vnode_set *set, uint32_t vnode);
+/* Call it now and then: a joiner that writes its snapshot tells the tail that it goes on. */
+void vnode_join_tell_progress(struct vnode_set *set, uint32_t vnode);
 /* Runs the timers of joiners. */
 void vnode_join_timers(struct vnode_set *set);
 
@@ -145,6 +147,17 @@ void join_pace_congested(struct vnode_fetch *fetch);
 void join_pace_received(struct vnode_set *set, struct vnode_fetch *fetch, uint32_t bytes);
 /* Returns when to send the first request, or the next one after all pieces have come. */
 uint64_t join_pace_next_ns(struct vnode_set *set, const struct vnode_fetch *fetch);
+
+/* backpressure.c: at a tail with a joiner */
+
+/* True until the joiner has all pieces, or has had the time to request the last ones again. */
+bool join_is_copying(const struct vnode_set *set, uint32_t vnode);
+/* True while an operator slows the copy, so that it must not slow writers. */
+bool join_exempts_writers(const struct vnode_set *set, uint32_t vnode);
+/* Decides whether the next entry may be committed. */
+void join_pace_commits(struct vnode_set *set, uint32_t vnode);
+/* True if the joiner has made no progress for too long. Call it now and then. */
+bool join_check_stall(struct vnode_set *set, uint32_t vnode);
 
 /* Returns the vnode's snapshot of that kind; NULL: it has none, or one that is thawing. */
 struct vnode_frozen *vnode_frozen_of(
@@ -219,9 +232,12 @@ uint64_t vnode_releases(const struct vnode_set *set, uint32_t vnode);
 void vnode_frozen_tidy(struct vnode_set *set);
 /* Sends the pieces of long requests that are due. Call it after vnode_join_timers. */
 void vnode_feed_timer(struct vnode_set *set);
-/* At the tail: makes a joiner that fell behind begin again; reports one that caught up. */
-void vnode_joiner_look(struct vnode_set *set, uint32_t vnode);
-/* The same, and repeats frames that may have been lost. Call it now and then. */
+/* Call it at the tail when all that is committed is applied. Makes a joiner that fell behind begin
+ * again, and reports one that caught up. True: more is committed now, so apply it and call again.
+ */
+bool vnode_joiner_look(struct vnode_set *set, uint32_t vnode);
+/* Ends copies that are stalled, and repeats frames that may have been lost. Call it now and then.
+ */
 void vnode_joiner_scan(struct vnode_set *set, uint32_t vnode);
 
 /* For reads that wait: refuses all; answers those that are ready; repeats the request. */

@@ -81,6 +81,7 @@ struct shared_report {
 struct shared_transfer {
     uint64_t chain_epoch;    /* of the transfer */
     uint32_t why;            /* enum transfer_why */
+    uint32_t writers;        /* tail: enum transfer_writers */
     uint32_t tries;          /* joiner: times that it began again, up to 4 */
     uint64_t bytes;          /* of keys and values that the vnode holds */
     uint64_t copied;         /* joiner: bytes of the snapshot that it is fetching, */

@@ -28,7 +28,7 @@
     X(CHAIN_WAITS, chain_waits, "the source waits for the other replicas of the partition")        \
     X(PROMOTION, promotion, "the copy is complete, and waits for the leader")                      \
     X(NO_ANSWER, no_answer, "packets between the two nodes are lost: check the network")           \
-    X(WRITES, writes, "clients write faster than it catches up: raise the bandwidth")              \
+    X(WRITES, writes, "clients outrun the limit, which never slows them: raise the bandwidth")     \
     /* of transfers that have not begun */                                                         \
     X(STOPPING, stopping, "a node that is stopping leaves its partitions first")                   \
     X(CHAIN_BUSY, chain_busy, "another change of the same partition comes first")                  \
@@ -66,6 +66,28 @@ static inline const char *transfer_why_name(enum transfer_why why)
     static const char *const names[TRANSFER_WHY_END] = {"none", TRANSFER_WHYS(TRANSFER_NAME)};
 #undef TRANSFER_NAME
     return names[why];
+}
+
+/* What a transfer does to the writers of its partition (rule 7b), as its source sees it. */
+#define TRANSFER_WRITERS(X)                                                                        \
+    X(FREE, free, "they do not wait for the copy")                                                 \
+    X(SLOWED, slowed, "they go at the pace of the copy, so that it ends")                          \
+    X(HELD, held, "they wait for the whole copy, since writes made its last snapshot fail")        \
+    X(EXEMPT, exempt, "a pause or a bandwidth limit never slows them, so the copy may not end")    \
+    X(RELEASED, released, "the target made no progress for data_away, so its copy was cancelled")
+
+enum transfer_writers {
+#define TRANSFER_ENUM(upper, name, text) WRITERS_##upper,
+    TRANSFER_WRITERS(TRANSFER_ENUM)
+#undef TRANSFER_ENUM
+};
+
+static inline const char *transfer_writers_name(enum transfer_writers writers)
+{
+#define TRANSFER_NAME(upper, name, text) #name,
+    static const char *const names[] = {TRANSFER_WRITERS(TRANSFER_NAME)};
+#undef TRANSFER_NAME
+    return names[writers];
 }
 
 /* Bandwidth of a node for transfers, as control tells its workers: bytes a second, or one of: */

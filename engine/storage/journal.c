@@ -9,12 +9,14 @@ bool journal_record_is_known(uint16_t kind, const void *body, uint32_t bytes)
     static const uint32_t min[] = {[JOURNAL_BEGIN] = sizeof(struct journal_begin),
         [JOURNAL_PIECE] = sizeof(struct journal_piece),
         [JOURNAL_ENTRY] = sizeof(struct journal_head) + sizeof(struct journal_former),
-        [JOURNAL_HEIR] = sizeof(struct journal_heir)};
+        [JOURNAL_HEIR] = sizeof(struct journal_heir),
+        [JOURNAL_DELTA] = sizeof(struct journal_delta),
+        [JOURNAL_CHANGES] = sizeof(struct journal_piece)};
     const struct journal_piece *piece = body;
-    if (kind < JOURNAL_BEGIN || kind > JOURNAL_HEIR || bytes < sizeof(struct journal_head) ||
+    if (kind < JOURNAL_BEGIN || kind > JOURNAL_CHANGES || bytes < sizeof(struct journal_head) ||
         bytes < min[kind])
         return false;
-    return kind != JOURNAL_PIECE ||
+    return (kind != JOURNAL_PIECE && kind != JOURNAL_CHANGES) ||
            (piece->reserved == 0 && (piece->ends <= 1 || piece->ends == JOURNAL_ENDS_ALL));
 }
 

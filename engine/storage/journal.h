@@ -13,6 +13,8 @@
  *   LEFT      the vnode left this worker
  *   DOUBT     the log is suspect: records before here may be missing; 0: no longer
  *   HEIR      the vnode was divided behind its last entry
+ *   DELTA     a joiner begins to receive what changed since this number
+ *   CHANGES   a piece of that delta
  *   PLACES    how many records each vnode has, which shows later whether one is missing
  *
  * One batch has the records of all vnodes that came meanwhile. When a batch and all before it are
@@ -39,7 +41,9 @@ enum journal_kind {
     JOURNAL_DOUBT = 8,
     JOURNAL_PLACES = 9,
     JOURNAL_ANEW = 10,
-    JOURNAL_HEIR = 11, /* from LEVEL_DIVISION on */
+    JOURNAL_HEIR = 11,    /* from LEVEL_DIVISION on */
+    JOURNAL_DELTA = 12,   /* from LEVEL_0_3 on */
+    JOURNAL_CHANGES = 13, /* likewise: a struct journal_piece, with the number of the new state */
 };
 
 /* Every record begins with it. */
@@ -78,6 +82,13 @@ struct WIRE_PACKED journal_heir {
     uint16_t reserved[3];
 };
 static_assert(sizeof(struct journal_heir) == 64, "heir");
+
+/* Its number is that of the last entry in the old state. */
+struct WIRE_PACKED journal_delta {
+    struct journal_head head;
+    uint64_t version; /* by which the service knows that entry */
+};
+static_assert(sizeof(struct journal_delta) == 24, "delta");
 
 struct WIRE_PACKED journal_piece {
     struct journal_head head;

@@ -296,6 +296,7 @@ static void draw_hardware(struct plan *plan, const struct plan_options *options)
     struct prng prng = {plan->seed ^ 0x4a2d3a2eull};
     const bool unequal = prng_below(&prng, 4) != 0;
     const bool trains = prng_below(&prng, 2) == 0;
+    plan->world.backlog_bytes = 1024u << plan->seed % 11;
     plan->world.memory_shrinks = true;
     plan->world.cuts_trains = trains || options->trains;
     if (unequal || options->unequal)

@@ -14,6 +14,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/seal/keys.h"
+#include "tests/harness/rejoin.h"
 #include "tests/harness/story.h"
 #include "tests/sim/run.h"
 
@@ -23,7 +24,7 @@ struct options {
     uint64_t seed, seeds;
     struct run_options run;
     const char *mutant, *protect;
-    bool json, trace;
+    bool json, trace, joins;
     double minutes;
 };
 
@@ -63,6 +64,7 @@ static void usage(FILE *out)
         "  --upgrades    nodes run two releases, and the level rises if they let it\n"
         "  --protect HOW offer, sign or encrypt: all packets; changes: by key files that change\n"
         "                all the time. A stranger sends recorded packets again\n"
+        "  --joins       only joins under full load, on slow links; fails if none slowed writers\n"
         "  --trace       tell every frame and event\n"
         "  --json        one JSON object a line\n"
         "  --mutant NAME run with that planted bug (a build with -Dmutants=true)\n"
@@ -330,6 +332,28 @@ static int run_all(const struct options *options)
     return failures > 0 || (options->run.plan.restores && options->seeds > 1 && restored == 0);
 }
 
+static int run_joins(const struct options *options)
+{
+    uint64_t failures = 0, slowed = 0, attempts = 0;
+    for (uint64_t i = 0; i < options->seeds; i++) {
+        const struct rejoin_config config = rejoin_draw(options->seed + i);
+        struct rejoin rejoin = rejoin_begin(&config);
+        if (options->trace)
+            world_story_to(rejoin.world, stdout);
+        rejoin_restart(&rejoin);
+        const char *wrong = rejoin_end(&rejoin);
+        if (wrong != NULL)
+            printf("%s: torc-sim --joins --seed %" PRIu64 " --trace\n", wrong, config.world.seed);
+        failures += wrong != NULL;
+        slowed += rejoin.waits != 0;
+        attempts += rejoin.attempts;
+    }
+    printf("%" PRIu64 " joins: %" PRIu64 " failed, %" PRIu64 " reached backpressure, %" PRIu64
+           " attempts\n",
+        options->seeds, failures, slowed, attempts);
+    return failures > 0 || (options->seeds > 1 && slowed == 0);
+}
+
 enum {
     OPTION_SEED = 1,
     OPTION_SEEDS,
@@ -337,6 +361,7 @@ enum {
     OPTION_MINUTES,
     OPTION_TRACE,
     OPTION_JSON,
+    OPTION_JOINS,
     OPTION_MUTANT,
     OPTION_BENCHMARK,
     OPTION_DISK,
@@ -472,6 +497,9 @@ static int take_option(struct options *options, int option, const char *text)
     case OPTION_HISTORY:
         options->run.history = fopen(text, "we");
         return options->run.history != NULL ? 0 : bad(text, strerror(errno));
+    case OPTION_JOINS:
+        options->joins = true;
+        return 0;
     case OPTION_JSON:
         options->json = true;
         return 0;
@@ -503,19 +531,19 @@ int main(int argc, char **argv)
     static const struct option longs[] = {{"seed", 1, NULL, OPTION_SEED},
         {"seeds", 1, NULL, OPTION_SEEDS}, {"nodes", 1, NULL, OPTION_NODES},
         {"minutes", 1, NULL, OPTION_MINUTES}, {"trace", 0, NULL, OPTION_TRACE},
-        {"json", 0, NULL, OPTION_JSON}, {"mutant", 1, NULL, OPTION_MUTANT},
-        {"benchmark", 0, NULL, OPTION_BENCHMARK}, {"disk", 0, NULL, OPTION_DISK},
-        {"transactions", 0, NULL, OPTION_TRANSACTIONS}, {"history", 1, NULL, OPTION_HISTORY},
-        {"scans", 0, NULL, OPTION_SCANS}, {"plans", 0, NULL, OPTION_PLANS},
-        {"protect", 1, NULL, OPTION_PROTECT}, {"digests", 0, NULL, OPTION_DIGESTS},
-        {"crowds", 0, NULL, OPTION_CROWDS}, {"skew", 0, NULL, OPTION_SKEW},
-        {"settings", 0, NULL, OPTION_SETTINGS}, {"divides", 0, NULL, OPTION_DIVIDES},
-        {"upgrades", 0, NULL, OPTION_UPGRADES}, {"unequal", 0, NULL, OPTION_UNEQUAL},
-        {"trains", 0, NULL, OPTION_TRAINS}, {"topology", 0, NULL, OPTION_TOPOLOGY},
-        {"recover", 0, NULL, OPTION_RECOVER}, {"addresses", 0, NULL, OPTION_ADDRESSES},
-        {"help", 0, NULL, OPTION_HELP}, {"tables", 0, NULL, OPTION_TABLES},
-        {"watches", 0, NULL, OPTION_WATCHES}, {"restores", 0, NULL, OPTION_RESTORES},
-        {NULL, 0, NULL, 0}};
+        {"json", 0, NULL, OPTION_JSON}, {"joins", 0, NULL, OPTION_JOINS},
+        {"mutant", 1, NULL, OPTION_MUTANT}, {"benchmark", 0, NULL, OPTION_BENCHMARK},
+        {"disk", 0, NULL, OPTION_DISK}, {"transactions", 0, NULL, OPTION_TRANSACTIONS},
+        {"history", 1, NULL, OPTION_HISTORY}, {"scans", 0, NULL, OPTION_SCANS},
+        {"plans", 0, NULL, OPTION_PLANS}, {"protect", 1, NULL, OPTION_PROTECT},
+        {"digests", 0, NULL, OPTION_DIGESTS}, {"crowds", 0, NULL, OPTION_CROWDS},
+        {"skew", 0, NULL, OPTION_SKEW}, {"settings", 0, NULL, OPTION_SETTINGS},
+        {"divides", 0, NULL, OPTION_DIVIDES}, {"upgrades", 0, NULL, OPTION_UPGRADES},
+        {"unequal", 0, NULL, OPTION_UNEQUAL}, {"trains", 0, NULL, OPTION_TRAINS},
+        {"topology", 0, NULL, OPTION_TOPOLOGY}, {"recover", 0, NULL, OPTION_RECOVER},
+        {"addresses", 0, NULL, OPTION_ADDRESSES}, {"help", 0, NULL, OPTION_HELP},
+        {"tables", 0, NULL, OPTION_TABLES}, {"watches", 0, NULL, OPTION_WATCHES},
+        {"restores", 0, NULL, OPTION_RESTORES}, {NULL, 0, NULL, 0}};
     struct options options = {.seed = 1, .seeds = 1, .minutes = 1};
     int option;
     keep_memory();
@@ -529,5 +557,5 @@ int main(int argc, char **argv)
     if (options.mutant != NULL && !mutant_switch_on(options.mutant))
         return bad(options.mutant, "no such mutant in this build: tests/mutants.txt names them; "
                                    "meson setup -Dmutants=true builds them in");
-    return run_all(&options);
+    return options.joins ? run_joins(&options) : run_all(&options);
 }

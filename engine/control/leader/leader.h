@@ -526,6 +526,7 @@ uint16_t transfers_source(const struct state *state, uint32_t place, uint16_t ta
 struct transfer_side {
     bool is_target;
     enum transfer_why why;
+    enum transfer_writers writers;
     uint32_t tries;
     uint64_t bytes, copied, copy_ns;
 };

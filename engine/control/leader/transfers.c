@@ -104,6 +104,7 @@ bool transfers_own(const struct membership *m, uint32_t place, struct transfer_s
     /* The target sends nothing to a source that is marked as down, even if that still runs. */
     if (m->state.member[source->member].state != STATE_UP && !MUTANT(down_source_unnamed))
         side->why = transfer_cause(side->why, TRANSFER_NODE_SILENT);
+    side->writers = (enum transfer_writers)__atomic_load_n(&report->writers, __ATOMIC_RELAXED);
     side->tries = __atomic_load_n(&report->tries, __ATOMIC_RELAXED);
     side->bytes = __atomic_load_n(&report->bytes, __ATOMIC_RELAXED);
     side->copied = __atomic_load_n(&report->copied, __ATOMIC_RELAXED);

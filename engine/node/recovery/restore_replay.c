@@ -90,10 +90,16 @@ int restore_record(struct node *node, const struct recovery_pass *pass, struct r
         journal_restored(set->disk->journal, vnode->slot, item);
         return vnode_restore_piece(set, vnode->slot, &vnode->base, head, item->bytes);
     }
-    if (item->kind != JOURNAL_PIECE) {
+    if (item->kind == JOURNAL_CHANGES)
+        rest_all(node);
+    else if (item->kind != JOURNAL_PIECE)
         restore_wake(node, vnode);
+    if (item->kind != JOURNAL_PIECE)
         journal_restored(set->disk->journal, vnode->slot, item);
-    }
+    /* Rule 7c: the log ends before an incomplete delta, as before an incomplete snapshot. */
+    if (item->kind == JOURNAL_DELTA &&
+        head->place - vnode->base.place >= vnode->base.delta_places && !MUTANT(half_delta_replayed))
+        return vnode_restore_record(set, vnode->slot, JOURNAL_ANEW, head, item->bytes);
     if (item->kind == JOURNAL_HEIR)
         return restore_heir(node, pass, vnode);
     return vnode_restore_record(set, vnode->slot, item->kind, head, item->bytes);

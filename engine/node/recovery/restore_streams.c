@@ -188,7 +188,7 @@ static void look_whole(struct restore_vnode *vnode, const struct recovery_pass *
     vnode->orphans &= ~stream_bit(pass->stream->number);
     vnode->whole = vnode->coming;
     vnode->whole.whole_at = recovery_place(pass);
-    vnode->whole.base.places = head->place - vnode->whole.base.place;
+    vnode->whole.unbroken = vnode->whole.base.places = head->place - vnode->whole.base.place;
     if (!look_newer(vnode, &vnode->whole, vnode->whole.stream))
         return;
     vnode->base = vnode->whole.base;
@@ -196,6 +196,25 @@ static void look_whole(struct restore_vnode *vnode, const struct recovery_pass *
     vnode->segment = vnode->whole.segment;
     vnode->whole_at = vnode->whole.whole_at;
     vnode->parent = 0;
+}
+
+/* Finds the end of the last delta that follows the vnode's snapshot without a gap (rule 7c). */
+static void look_delta(struct restore_vnode *vnode, const struct recovery_pass *pass)
+{
+    const uint16_t kind = pass->item.kind;
+    const struct journal_head *head = pass->item.body;
+    struct restore_coming *whole = &vnode->whole;
+    if (whole->stream != pass->stream->number || whole->unbroken == 0 || kind == JOURNAL_PLACES ||
+        kind == JOURNAL_LEFT)
+        return;
+    if (head->place - whole->base.place != ++whole->unbroken || kind == JOURNAL_ANEW) {
+        whole->unbroken = 0;
+    } else if (kind == JOURNAL_CHANGES &&
+               ((const struct journal_piece *)head)->ends == JOURNAL_ENDS_ALL) {
+        whole->base.delta_places = whole->unbroken;
+        if (vnode->stream == whole->stream && vnode->whole_at == whole->whole_at)
+            vnode->base.delta_places = whole->unbroken;
+    }
 }
 
 /* Follows the records of snapshots, to find the newest complete one of each vnode. */
@@ -208,6 +227,7 @@ static void look_record(struct restore *restore, const struct recovery_pass *pas
     struct restore_coming *coming = &vnode->coming;
 
     look_orphans(restore, pass);
+    look_delta(vnode, pass);
     if (item->kind == JOURNAL_BEGIN) {
         const struct journal_begin *begin = item->body;
 

@@ -20,7 +20,8 @@ struct restore_coming {
     uint64_t whole_at; /* once it is whole: the recovery_place of its end */
     uint32_t stream;   /* 0: none, or pieces are missing */
     uint32_t segment;
-    bool ended; /* all pieces were there */
+    uint32_t unbroken; /* once it is whole: records behind its BEGIN; 0: a gap or an ANEW came */
+    bool ended;        /* all pieces were there */
 };
 
 /* A partition's last records in the stream that is being read. */

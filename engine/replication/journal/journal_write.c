@@ -25,11 +25,15 @@ struct vnode_disk *vnode_disk_create(
     struct vnode_disk *disk = ARENA_ARRAY(arena, struct vnode_disk, 1);
     struct vnode_on_disk *vnode = ARENA_ARRAY(arena, struct vnode_on_disk, config->vnodes);
     uint32_t *kept = ARENA_ARRAY(arena, uint32_t, partitions);
+    struct vnode_delta *delta = ARENA_ARRAY(arena, struct vnode_delta, VNODE_FETCHES);
     struct journal *journal = journal_create(arena, config);
     if (disk == NULL)
         return NULL;
-    *disk = (struct vnode_disk){
-        .journal = journal, .vnode = vnode, .kept = kept, .committed_first = VNODE_NONE};
+    *disk = (struct vnode_disk){.journal = journal,
+        .vnode = vnode,
+        .kept = kept,
+        .delta = delta,
+        .committed_first = VNODE_NONE};
     for (uint32_t i = 0; i < config->vnodes; i++)
         vnode[i] = (struct vnode_on_disk){.cut = VNODE_NO_CUT};
     for (uint32_t i = 0; i < partitions; i++)
@@ -275,7 +279,7 @@ void vnode_disk_void(struct vnode_set *set, uint32_t vnode)
     journal_void(disk->journal, vnode);
     journal_forget(disk->journal, vnode);
     disk->vnode[vnode].whole = 0;
-    disk->vnode[vnode].inherits = false;
+    disk->vnode[vnode].inherits = disk->vnode[vnode].in_delta = false;
     chain_clear_durable(&set->chains, vnode);
     disk->vnode[vnode].based = disk->vnode[vnode].has_snapshot = false;
     disk->vnode[vnode].cut = VNODE_NO_CUT;

@@ -15,7 +15,11 @@
 uint64_t vnode_limits_expected(const struct vnode_set *set, uint32_t vnode)
 {
     const struct vnode *state = &set->vnode[vnode];
-    const bool lasts = set->chains.now_ns < state->expects_ns || MUTANT(raise_expected_for_ever);
+    /* A joiner's entries may wait in the backlog of its tail. */
+    const bool lags =
+        (set->chains.chain[vnode].special & CHAIN_JOINER) != 0 && set->chains.cold[vnode].agreed;
+    const bool lasts =
+        set->chains.now_ns < state->expects_ns || lags || MUTANT(raise_expected_for_ever);
     if (state->use != VNODE_IN_CHAIN || !lasts || MUTANT(earlier_raise_forgotten))
         return 0;
     return state->expects;
