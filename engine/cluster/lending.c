@@ -199,7 +199,7 @@ static void relieve(struct changes *changes)
             const struct lending_worker *worker =
                 lending_worker(lending, (struct ring_replica){slot, i});
             const uint64_t lacks = worker->left < 0 ? (uint64_t)-worker->left : 0;
-            const bool lends = worker->own != 0 || lending->has_borrower;
+            const bool lends = worker->own != 0 || lending_counts_use(lending);
             if (lacks == 0 || lending->member[slot].blocks == 0 || !lends ||
                 worker->slack[LENDING_RELIEF] < lacks)
                 continue;

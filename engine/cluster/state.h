@@ -14,7 +14,7 @@
  *   state_transfers.c  limits on transfers
  *   state_level.c    the level                   state_recover.c  a forced election
  *   state_quotas.c   quotas of classes and chains, and the limit of sessions
- *   state_divide.c   partitions that divide
+ *   state_divide.c   partitions that divide      state_order.c    chains that change their order
  * A chain's `place` is its index among the partitions of all classes. A replica's `position` is its
  * index in the chain. A member's `slot` is its index in the state and in the ring.
  *
@@ -78,6 +78,8 @@ static inline bool state_overlaps(
     4u /* the leader found no memory for a write, so such writes are FULL                          \
         */
 
+#define STATE_CHAIN_PAUSED 8u /* for a change of its order, until its next epoch */
+
 /* Where a chain last went on from a recovered log (rule 10c). All 0: it has not, or an operator has
  * accepted the loss. */
 struct COMMAND_PACKED state_resumed {
@@ -99,6 +101,7 @@ struct state_chain {
     uint32_t quota;     /* its own, in blocks: lower or higher than its class's; 0: that one */
     uint16_t parent;    /* as in struct ring_branch */
     uint32_t range;     /* likewise, if its class is divided */
+    uint32_t divide_above; /* blocks up to which the leader leaves it undivided (D12) */
     struct state_resumed resumed;
 };
 
@@ -111,7 +114,8 @@ struct COMMAND_PACKED state_division {
     uint16_t partition; /* the parent, if there is a phase or `is_chosen` */
     uint8_t phase;      /* enum ring_division_phase */
     uint8_t is_chosen;  /* 1: the operator has named the parent */
-    uint16_t reserved;
+    uint8_t by_size;    /* 1: the leader has set the last goal; it stays like `class` */
+    uint8_t reserved;
 };
 
 /* Limits on transfers, as in struct wire_transfer_limits. Each is 1 + what an operator set; 0: the
@@ -156,6 +160,7 @@ struct state {
         sessions_max; /* that every member that is up has memory for in a vnode; 0: not known */
     uint64_t settings_epoch; /* in which a class last entered a stage (rule 17); 0: none has */
     struct state_division division;
+    uint32_t divide_above[RING_CLASSES_MAX]; /* blocks of a partition, by class (D11); 0: off */
     struct state_eras eras;
     int64_t day_offset_ms;         /* the time of day minus the cluster time (rule 14) */
     struct account_table accounts; /* with memory for ACCOUNTS_MAX rows */
@@ -243,6 +248,8 @@ uint32_t state_range_of(const struct state *state, uint32_t place);
 bool state_is_divided(const struct state *state);
 /* True if the chain may begin a division: all its members serve, and none joins or leaves. */
 bool state_may_divide(const struct state *state, uint32_t place);
+/* True if the leader should divide the partition, now that it uses so many blocks. */
+bool state_is_large(const struct state *state, uint32_t place, uint32_t blocks);
 /* Refuses a GOAL that no memory would help, or answers one that changes nothing. False: it would be
  * applied. */
 bool state_goal_is_answered(
@@ -357,6 +364,14 @@ static inline bool state_halted(const struct state *state, uint32_t place)
 {
     return state->chain[place].restarted != 0;
 }
+
+static inline bool state_is_paused(const struct state *state, uint32_t place)
+{
+    return (state->chain[place].flags & STATE_CHAIN_PAUSED) != 0;
+}
+
+/* True if the chain's order may change: all its members serve, and nothing else changes it. */
+bool state_may_reorder(const struct state *state, uint32_t place);
 
 /* True if the chain has no member, and may begin again without its data. */
 static inline bool state_may_restart(const struct state *state, uint32_t place)

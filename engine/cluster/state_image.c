@@ -67,6 +67,7 @@ static struct image_class class_of(const struct state *state, uint16_t number)
         .partitions = class->partitions,
         .divisions = class->divisions,
         .loss_epoch = class->loss_epoch,
+        .divide_above = state->divide_above[number],
         .hash = class->hash,
         .on_loss = class->on_loss,
         .durability = class->durability,
@@ -142,6 +143,7 @@ static size_t chain_write(const struct state *state, uint32_t partition, uint8_t
         .flags = chain->flags,
         .lost = chain->lost,
         .parent = chain->parent,
+        .divide_above = chain->divide_above,
         .restarted = chain->restarted,
         .resumed = chain->resumed,
         .quota = chain->quota};

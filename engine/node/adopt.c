@@ -442,8 +442,10 @@ void worker_adopt(struct worker *worker, const struct ring *ring)
     adopt_members(worker, ring);
     adopt_chains(worker, ring);
     vnode_raise_follow_ring(&worker->vnodes);
-    /* A chain gets a leaver without a new epoch. Reading each vnode for this would take long. */
+    /* A chain gets a leaver or pauses without a new epoch. Reading each vnode would take long. */
     for (uint32_t p = 0; p < ring->partitions; p++) {
+        if ((ring->chain_flags[p] & RING_CHAIN_PAUSED) != 0)
+            vnode_pause_soon(&worker->vnodes);
         if (TORC_LIKELY(ring->leaver[p] == 0))
             continue;
         const uint32_t vnode = worker->vnodes.by_place[p];

@@ -363,6 +363,24 @@ static void worker_scan_transactions(struct worker *worker)
     __atomic_store_n(&worker->side->prepared_ms, branches->oldest_ms, __ATOMIC_RELAXED);
 }
 
+/* O5 */
+static void worker_report_frozen_scan(struct worker *worker)
+{
+    uint64_t scanned = 0;
+    for (uint32_t i = 0; i < VNODE_FROZEN; i++) {
+        const struct vnode_frozen *frozen = &worker->vnodes.frozen[i];
+        if (frozen->id == 0 || frozen->for_whom != VNODE_FOR_SCAN || frozen->ended ||
+            frozen->thawing)
+            continue;
+        const struct chain *chain = &worker->vnodes.chains.chain[frozen->vnode];
+        scanned = 1 + ((uint64_t)chain->class << 16 | chain->partition);
+    }
+    if (scanned == worker->side->scanned)
+        return;
+    __atomic_store_n(&worker->side->scanned, scanned, __ATOMIC_RELAXED);
+    __atomic_store_n(&worker->side->reports, worker->side->reports + 1, __ATOMIC_RELEASE);
+}
+
 static void worker_scan(struct worker *worker, uint64_t now_ns)
 {
     __atomic_store_n(&worker->side->counters.log_moved_bytes,
@@ -375,6 +393,7 @@ static void worker_scan(struct worker *worker, uint64_t now_ns)
     COUNT(worker->side->scans);
     __atomic_store_n(&worker->side->failing, failing_example(&worker->vnodes), __ATOMIC_RELAXED);
     worker_scan_transactions(worker);
+    worker_report_frozen_scan(worker);
     watches_tidy(&worker->vnodes);
     worker_share_credit(worker);
     worker_check_silence(worker);

@@ -69,6 +69,7 @@ enum chain_refuses {
     CHAIN_REFUSES_OUTSIDE = 16,  /* it has left the chain, and keeps its data on disk */
     CHAIN_REFUSES_NO_QUOTA = 32, /* it has no quota that fits yet: limits.c */
     CHAIN_REFUSES_DIVIDING = 64, /* it pauses for its division: divide.c */
+    CHAIN_REFUSES_PAUSED = 128,  /* it pauses for a change of order: pause.c */
 };
 
 /* All that a put reads or writes of a vnode, in two cache lines: of thousands of vnodes, none is in
@@ -142,7 +143,7 @@ struct chain_cold {
     bool agreed;        /* on the common prefix */
     bool heard;         /* the joiner has acknowledged something since then */
     bool counted;       /* commits wait for the joiner, until the end of the chain epoch */
-    bool reported;      /* as caught up */
+    bool reported;      /* as caught up; of a paused head: all members have */
     uint8_t blocked_by; /* enum transfer_why: what stopped this side at its last attempt */
     uint8_t pressure;   /* enum chain_pressure */
     struct chain_copy copy;

@@ -13,7 +13,7 @@ engine_sources += files('operations/backup_versions.c',
   'operations/clock.c', 'operations/digest.c', 'operations/divide.c', 'operations/expiry.c',
   'operations/frozen_scan.c', 'operations/limits.c', 'operations/limits_late.c',
   'operations/limits_need.c', 'operations/limits_restart.c',
-  'operations/raise.c', 'operations/removed_buckets.c')
+  'operations/pause.c', 'operations/raise.c', 'operations/removed_buckets.c')
 engine_sources += files('send/datagram.c', 'send/outbox.c', 'send/pending.c', 'send/reply.c', 'send/send.c',
   'send/send_rare.c')
 engine_sources += files('session/head_sessions.c', 'session/session.c', 'session/session_apply.c',

@@ -221,6 +221,7 @@ struct vnode_set {
     uint32_t clear_first; /* slots that are being cleared */
     uint32_t lost_slots;  /* partitions of a ring that found no slot */
     bool crowded;         /* one of them waits until other vnodes have lower quotas */
+    bool is_pausing;      /* a head may have yet to pause, or to report that */
     bool has_resumed;     /* a recovered head waits for vnode_limits_admit_resumed */
     bool out_of_memory;   /* for a snapshot, although all quotas fit: some vnode exceeds its own */
     bool lends;           /* this node reports its memory, so the leader answers what vnodes need */
@@ -436,6 +437,8 @@ void vnode_stay_outside(struct vnode_set *set, uint32_t vnode);
 
 /* Gives the chain up for this chain epoch (rule 6). Call it if the ring names this leaver. */
 void vnode_give_up(struct vnode_set *set, uint32_t vnode);
+/* Call it if the ring marks the chain of a vnode as paused (pause.c). */
+void vnode_pause_soon(struct vnode_set *set);
 
 /* Call it in each loop: clears, thaws, and runs timers. Lowers *wake_ns. */
 void vnode_tidy(struct vnode_set *set, uint64_t *wake_ns);

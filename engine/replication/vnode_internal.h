@@ -183,6 +183,8 @@ bool vnode_is_digest_mark(const struct wire_entry *entry);
 void vnode_digest_begin(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry);
 /* Continues the digest if it is time, and lowers set->join_ns to its next step. */
 void vnode_digest_timer(struct vnode_set *set);
+/* Likewise, for heads whose chains change their order (pause.c). */
+void vnode_pause_timer(struct vnode_set *set);
 /* Gives up the digest in progress, if it is in the way of such a snapshot of the vnode. */
 void vnode_digest_make_way(struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom);
 /*

@@ -54,6 +54,7 @@ enum ring_chain_flag {
     RING_CHAIN_WAITING =
         1, /* all full members are down; it waits for one that kept its log, or for an operator */
     RING_CHAIN_CAPPED = 2, /* its quota cannot rise now */
+    RING_CHAIN_PAUSED = 4, /* its head is to pause, so that its order can change */
 };
 
 /* What becomes of a chain all of whose full members lost their memory. */

@@ -136,6 +136,7 @@ struct shared_worker {
     uint64_t reports;    /* grows when a caught_up or a gave_up below changed */
     uint64_t era;        /* the highest that the versions of its vnodes have reached */
     uint64_t usage_news; /* grows when the leader should hear of a head's memory soon */
+    uint64_t scanned;    /* 1 + name of the partition that a frozen scan reads; 0: none */
     uint64_t division_share;  /* the child's part of the quota; written before `divided` */
     uint64_t divided;         /* chain epoch in which it has done its phase of a division */
     uint64_t disk;            /* where durability is disk: enum disk_writer_state of its log */

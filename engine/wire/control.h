@@ -137,7 +137,7 @@ struct WIRE_PACKED wire_grant_time {
 static_assert(sizeof(struct wire_grant_time) == 24, "grant time");
 
 enum wire_fact_what {
-    WIRE_FACT_CAUGHT_UP = 1, /* from the tail: its joiner may be promoted */
+    WIRE_FACT_CAUGHT_UP = 1, /* from a tail: its joiner has; from a paused head: all have */
     WIRE_FACT_GAVE_UP = 2,   /* from the leaver: it no longer serves the chain */
     WIRE_FACT_KEPT = 3,      /* after a restart: what the sender's disk has of the chain */
     WIRE_FACT_STOPPING = 4,  /* the sender is about to stop: take it out of its chains */
@@ -150,6 +150,9 @@ enum wire_fact_what {
         12, /* the sender obeys the stage of settings that began in `chain_epoch` */
     WIRE_FACT_KEPT_EPOCH = 13, /* behind a KEPT, at level 3: the epoch of its last entry */
     WIRE_FACT_ERA = 20,        /* a vnode of the sender has reached the era `partition` (eras.h) */
+    WIRE_FACT_SCANNED = 24,    /* from the tail, at level 3: a frozen scan reads the partition */
+    WIRE_FACT_LARGE = 25,      /* from the head, at level 3: the partition is due for a division.
+                                  `chain_epoch` has its blocks in the upper half */
 };
 /* What is known of a recovered log: bits of wire_fact.suspect. */
 enum wire_kept_suspect {
@@ -261,6 +264,7 @@ enum wire_verb {
     /* The class of the bucket `name` is to have `last` partitions. `first`: the one to divide, or
      * WIRE_DIVIDE_WIDEST. Without a name, the class is `id`. */
     WIRE_VERB_DIVIDE = 25,
+    WIRE_VERB_DIVIDE_ABOVE = 26, /* that class divides partitions above `last` blocks; 0: none */
 };
 #define WIRE_DIVIDE_WIDEST UINT32_MAX
 enum wire_admin_flag {

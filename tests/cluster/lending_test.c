@@ -269,6 +269,11 @@ static bool has_planned(struct world *world, uint32_t place, uint16_t slot)
     return target->member[0] == slot || target->member[1] == slot;
 }
 
+static bool is_being_repaired(struct world *world, void *loss)
+{
+    return world_newest(world)->chain[((const struct loss *)loss)->place].joined != 0;
+}
+
 /* Racks have the slots 0 and 1, 2 and 3, 4 and 5. Slot 1 survives; 0 and `spare` have memory. */
 static void a_stand_in_is_in_another_rack_if_possible(void **state)
 {
@@ -286,9 +291,10 @@ static void a_stand_in_is_in_another_rack_if_possible(void **state)
         (void)fill_next(world, &other, cases[i].full, 70);
         struct loss loss = {(uint32_t)large, cases[i].chain[1]};
         world_kill(world, 1u + loss.slot);
+        assert_true(world_run_until(world, is_being_repaired, &loss, 7000 * MS));
+        stand_ins += !has_planned(world, loss.place, cases[i].spare);
         assert_true(world_run_until(world, is_made_good, &loss, 7000 * MS));
         assert_true(state_position(world_newest(world), loss.place, cases[i].spare) >= 0);
-        stand_ins += !has_planned(world, loss.place, cases[i].spare);
         world_destroy(world);
     }
     assert_int_not_equal(stand_ins, 0);

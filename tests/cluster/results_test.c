@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "engine/base/prng.h"
+#include "engine/control/leader/leader.h"
+#include "engine/node/internal.h"
 #include "engine/replication/lists/write_results.h"
 #include "engine/replication/log.h"
 #include "tests/harness/actor.h"
@@ -124,6 +126,29 @@ static void the_room_of_lost_clients_expires(void **state)
     assert_false(actor[2]->has_ended);
     for (unsigned i = 2; i < CLIENTS; i++)
         gets_its_job(i);
+    finish();
+}
+
+static void a_head_stays_until_its_results_are_fetched(void **state)
+{
+    (void)state;
+    start((struct world_config){.nodes = 3});
+    world_run(world, 200 * MS);
+    push(0, JOB_BYTES);
+    stuck = 1;
+    begin_pop(0);
+    world_run(world, 5 * MS);
+    struct membership *leader = world_node(world, world_leader(world))->control->membership;
+    const unsigned head = divide_member(world, 0, 0);
+    for (unsigned i = 0; i < 3; i++)
+        leader->plan.target[0].member[i] = state_replicas(&leader->state, 0)[2 - i].member;
+    leader->plan.planned_changes = 0;
+    world_run(world, 150 * MS);
+    assert_int_equal(divide_member(world, 0, 0), head);
+    stuck = 0;
+    gets_its_job(0);
+    world_run(world, 100 * MS);
+    assert_int_equal(divide_member(world, 0, 2), head);
     finish();
 }
 
@@ -259,6 +284,7 @@ TEST_GROUP(results)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(pops_wait_for_room),
         cmocka_unit_test(the_room_of_lost_clients_expires),
+        cmocka_unit_test(a_head_stays_until_its_results_are_fetched),
         cmocka_unit_test(others_pass_a_slow_client),
         cmocka_unit_test(a_write_without_room_lets_its_client_fetch),
         cmocka_unit_test(a_large_write_fetches_before_the_next_is_sent),

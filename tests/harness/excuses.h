@@ -48,7 +48,8 @@
     X(plan_held_up)                                                                                \
     X(order_during_division)                                                                       \
     X(condition_needs_operator)                                                                    \
-    X(order_without_memory)                                                                        \
+    X(order_kept)                                                                                  \
+    X(child_changes_worker)                                                                        \
     X(transfer_beyond_limit)                                                                       \
     X(transfer_seeks_mtu)                                                                          \
     X(calls_unbounded)                                                                             \

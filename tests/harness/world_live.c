@@ -349,7 +349,7 @@ static bool live_balanced(const struct world *world, const struct state *state)
     uint32_t low = UINT32_MAX, high = 0;
     for (uint32_t p = 0; p < state->places; p++)
         if (state->chain[p].length != replicas_of(state, p) || state->chain[p].joined != 0 ||
-            state->chain[p].leaver != 0 || state_halted(state, p))
+            state->chain[p].leaver != 0 || state_halted(state, p) || state_is_paused(state, p))
             return false;
     for (uint16_t i = 0; i < state->slots; i++) {
         uint32_t replicas = state_replicas_of(state, i);

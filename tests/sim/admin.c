@@ -48,6 +48,8 @@ static const char *verb_name(uint32_t verb)
         return "settings";
     if (verb == WIRE_VERB_DIVIDE)
         return "divide";
+    if (verb == WIRE_VERB_DIVIDE_ABOVE)
+        return "divide above";
     if (verb == WIRE_VERB_UPGRADE)
         return "upgrade";
     return names[verb < 7 ? verb : 0];
@@ -218,7 +220,7 @@ static void draw_order(struct admin *admin)
 static bool word_members(const struct admin *admin, struct wire_admin *word)
 {
     const struct state *state = fate_state(admin->fate);
-    if (planner_mend(state, word))
+    if (planner_mend(state, word) || divides_mend(state, word))
         return true;
     for (uint32_t id = 1; id <= admin->plan->world.nodes && state->formed; id++) {
         uint16_t slot = state_slot(state, id);

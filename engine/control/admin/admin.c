@@ -508,7 +508,7 @@ void operator_receive(struct membership *m, const struct wire_view *view, struct
         commit_plan(m, &to, admin->first);
     else if (admin->verb == WIRE_VERB_UPGRADE)
         upgrade(m, &to);
-    else if (admin->verb == WIRE_VERB_DIVIDE)
+    else if (admin->verb == WIRE_VERB_DIVIDE || admin->verb == WIRE_VERB_DIVIDE_ABOVE)
         divide(m, &to, admin);
     else if (admin->verb == WIRE_VERB_COMPARE)
         digests_request(m, &to, admin);

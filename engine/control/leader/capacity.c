@@ -337,8 +337,9 @@ const char *capacity_class_fault(struct membership *m, const struct ring_class *
 int64_t capacity_left_of_worker(struct membership *m, uint16_t slot, uint8_t worker)
 {
     const struct worker_load *load = worker_load(m, slot, worker);
-    struct member_memory memory;
-    if (!capacity_is_configured(m) || !capacity_of_member(m, slot, &memory))
+    struct member_memory memory = {.kv_blocks = m->config.kv_blocks}; /* capacity_own takes long */
+    if (!capacity_is_configured(m) ||
+        (slot != own_slot(m) && !capacity_of_member(m, slot, &memory)))
         return INT64_MAX;
     return (int64_t)memory.kv_blocks - (int64_t)load->blocks -
            (int64_t)load->first * m->state.class[0].kv_blocks;

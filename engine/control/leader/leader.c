@@ -39,6 +39,7 @@ void leader_begin(struct membership *m)
     quotas_begin(m);
     digests_begin(m);
     divide_begin(m);
+    order_begin(m);
 }
 
 void leader_end(struct membership *m)

@@ -117,6 +117,10 @@ enum condition_source {
     X(setting_unapplied, NOTICE, NODE, QUIET, NEVER,                                               \
         "a setting of the configuration is not in force",                                          \
         "run torc bucket change default, or edit the files")                                       \
+    X(partition_large, NOTICE, FIGURES, 0, NEVER, "a partition of over 1 GiB takes long to copy",  \
+        "unless programs use libtorc 0.1, run torc bucket change default --divide-above 512MiB")   \
+    X(heads_uneven, NOTICE, FIGURES, 0, NEVER, "some members are the heads of too few partitions", \
+        "torc upgrade finish evens them out")                                                      \
     X(critical_rack, NOTICE, FIGURES, 0, NEVER,                                                    \
         "the loss of one rack would leave no majority of voters",                                  \
         "run members in three racks, and at least three voters")                                   \

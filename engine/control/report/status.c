@@ -308,6 +308,8 @@ static void status_memory(struct membership *m, struct text *text)
         m->state.sessions_max > m->state.class[0].sessions ? m->state.sessions_max
                                                            : m->state.class[0].sessions);
     quotas_tell(m, text);
+    if (divide_is_advised(m))
+        text_add(text, "memory.division_advised yes\n");
     text_format(text, "memory.survives_loss %s\n", spare ? "yes" : "no");
 }
 
@@ -357,8 +359,12 @@ static void status_contents(struct membership *m, struct text *text)
         const struct ring_class *class = state_class(&m->state, bucket->class);
         if (bucket->state != RING_BUCKET_SERVES || buckets++ >= STATUS_BUCKETS)
             continue;
-        text_format(text, "bucket.%u name=%s class=%u partitions=%u replicas=%u\n", bucket->id,
+        text_format(text, "bucket.%u name=%s class=%u partitions=%u replicas=%u", bucket->id,
             bucket->name, bucket->class, class->partitions, class->replicas);
+        if (m->state.divide_above[bucket->class] != 0)
+            text_add_field(text, " divide_above=",
+                (uint64_t)m->state.divide_above[bucket->class] * QUOTA_BLOCK_BYTES);
+        text_add(text, "\n");
     }
     text_add_line(text, "cluster.buckets ", buckets);
 }

@@ -91,7 +91,7 @@ static void the_quota_never_goes_below_what_partitions_hold(void **state)
     (void)state;
     struct sim *sim = begin(6, alike);
     (void)CAPACITY_UNTIL(sim, quota_of(sim) == BLOCKS / 9, 1000 * MS);
-    sim->filled = 1700;
+    sim->filled = 1800;
     sim_run(sim, 300 * MS);
     assert_true(story_says(sim, "memory.survives_loss", "no"));
     assert_int_equal(sim_ask(sim, WIRE_VERB_DRAIN, 6, 1), TORC_STATUS_FULL);
@@ -101,11 +101,19 @@ static void the_quota_never_goes_below_what_partitions_hold(void **state)
     (void)CAPACITY_UNTIL(sim, sim_is_down(sim, 5), 100 * MS);
     for (unsigned i = 0; i < 500; i++) {
         sim_run(sim, MS);
-        assert_true(quota_of(sim) > 1700);
+        assert_true(quota_of(sim) > 1800);
     }
     assert_true(story_says(sim, "chain.", "why=no_memory"));
-    sim->filled = 1000; /* keys were deleted */
-    (void)CAPACITY_UNTIL(sim, sim_balanced(sim, 3), 2000 * MS);
+    sim->filled = 1650; /* keys were deleted: the data fits, though no equal share does */
+    (void)SIM_UNTIL(sim, sim_balanced(sim, 3), 2000 * MS);
+    sim_run(sim, 100 * MS);
+    for (uint16_t slot = 0; slot < 5; slot++) {
+        uint32_t quotas = 0;
+        for (uint32_t p = 0; p < SIM_PARTS; p++)
+            if (state_position(sim_newest(sim), p, slot) >= 0)
+                quotas += state_quota(sim_newest(sim), p);
+        assert_in_range(quotas, 9 * sim->filled, BLOCKS);
+    }
     sim_end(sim);
 }
 
