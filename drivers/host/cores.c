@@ -152,6 +152,23 @@ void host_cores_plan(struct host_cores *plan, const struct host_config *config,
     plan->others = plan->workers;
 }
 
+void host_cores_plan_beside(struct host_cores *plan, const struct host_config *config,
+    const cpu_set_t *allowed, const char *root)
+{
+    *plan = (struct host_cores){.workers = *allowed, .others = *allowed, .numa = -1};
+    read_cpus(root, "/sys/devices/system/cpu/isolated", &plan->isolated);
+    if (config->cores[0] != 0)
+        (void)cpu_list_parse(&plan->workers, config->cores);
+    else if (CPU_COUNT(allowed) > 1)
+        return;
+    cpu_set_t usable = without(allowed, &plan->workers);
+    if (CPU_COUNT(allowed) == 1 || CPU_COUNT(&usable) == 0) {
+        read_cpus(root, "/sys/devices/system/cpu/online", &usable);
+        prefer(&usable, without(&usable, allowed), 1);
+    }
+    choose_others(plan, CPU_COUNT(&usable) > 0 ? &usable : allowed, root);
+}
+
 void host_cores_of_worker(const struct host_cores *plan, unsigned worker, cpu_set_t *set)
 {
     *set = plan->workers;

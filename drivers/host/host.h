@@ -9,7 +9,7 @@
  *   watch.c    control's thread: its steps, and lines for the log
  *   watcher.c  threads for calls that may block; watch_port.c and watch_disk.c have such calls
  *   cores.c    the processors on which the threads run
- *   worker.c   a worker's thread
+ *   worker.c   a worker's thread; program.c: workers in the program's threads
  *   storage.c  Raft's log on disk
  *   disk.c     the workers' logs on disk; disk_restore.c reads them at start
  *   scrub.c    a thread that searches the logs for damage
@@ -31,6 +31,7 @@
 #include "drivers/host/cores.h"
 #include "drivers/host/measure.h"
 #include "drivers/host/memory.h"
+#include "drivers/host/program.h"
 #include "drivers/host/protect.h"
 #include "drivers/host/provider.h"
 #include "drivers/host/question.h"
@@ -64,6 +65,12 @@ struct host_port_watch {
     bool logged_passing;
 };
 
+/* The steps of an orderly stop. */
+struct host_leave {
+    enum { HOST_HANDS_OVER, HOST_LINGERS, HOST_DRAINS } phase;
+    uint64_t phase_end_ns, end_ns;
+};
+
 struct torc_node {
     struct host_config config;
     struct host_trace trace;
@@ -72,6 +79,8 @@ struct torc_node {
     struct host_protect *protect;         /* while it runs; NULL: there is no such path */
     const char *const *eal_arguments;
     const struct host_provider *provider;
+    struct host_program program;
+    struct host_leave leave;
     struct host_port port;
     struct host_addresses addresses;
     struct node_config engine_config;

@@ -53,15 +53,20 @@ static void step(struct host_worker *worker, uint32_t rx_count, uint32_t tx_coun
     if (disk)
         (void)host_disk_fetch(&worker->disk, worker->engine);
     node_worker_step(worker->engine, worker->number, burst);
-    if (seal != NULL)
+    if (seal != NULL) {
+        /* Without RCU, the ring from before the step may be free once the step has adopted another.
+         */
+        if (worker->is_in_poll)
+            node_seal_accounts(worker->engine, seal);
         seal_send(seal, burst);
+    }
     if (disk)
         host_disk_ask(&worker->disk, worker->engine);
     call_control(worker);
 }
 
 /* One loop if the port steers packets to their workers. True if there was work. */
-static bool loop_direct(struct host_worker *worker)
+static inline __attribute__((always_inline)) bool loop_direct(struct host_worker *worker)
 {
     struct torc_net *net = worker->net;
     const struct torc_net_ops *ops = net->ops;
@@ -137,6 +142,11 @@ static void idle(struct host_worker *worker, bool busy)
     if (disk.fd >= 0)
         host_disk_woken(&worker->disk);
     ring_online();
+}
+
+bool host_worker_step(struct host_worker *worker)
+{
+    return loop_direct(worker);
 }
 
 void host_worker_turn(struct host_worker *worker)

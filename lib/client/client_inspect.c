@@ -26,7 +26,8 @@ const struct ring *client_ring_table(const struct torc_client *client)
 
 int torc_client_ring(struct torc_client *client, uint64_t timeout_ns, struct torc_ring_info *info)
 {
-    if (client == NULL || info == NULL || client->inside)
+    if (client == NULL || info == NULL || client->inside ||
+        (timeout_ns != 0 && !client_may_wait(client)))
         return -TORC_EINVAL;
     const uint64_t until = client_deadline(timeout_ns);
     const int status = client_ready(client);
@@ -177,7 +178,7 @@ static int info_text(struct torc_client *client, enum wire_info_kind kind, uint3
 {
     struct torc_ring_info info;
     struct stats_wait wait = {0};
-    if (text == NULL || bytes == 0)
+    if (!client_may_wait(client) || text == NULL || bytes == 0)
         return -TORC_EINVAL;
     const uint64_t until = client_deadline(timeout_ns);
     int status = torc_client_ring(client, timeout_ns, &info);
@@ -301,7 +302,8 @@ int client_change_ask(struct torc_client *client, const struct wire_admin *quest
     struct torc_ring_info info;
     struct change_wait wait = {.result = result};
     const uint64_t until = client_deadline(timeout_ns);
-    int status = torc_client_ring(client, timeout_ns, &info);
+    int status =
+        client_may_wait(client) ? torc_client_ring(client, timeout_ns, &info) : -TORC_EINVAL;
     if (status == 0 && (question->flags & (WIRE_ADMIN_WITNESS | WIRE_ADMIN_FROM_LOGS)) != 0 &&
         torc_client_level(client) < LEVEL_0_3) {
         *result = (struct torc_changed){.status = TORC_STATUS_UPGRADE};
@@ -398,7 +400,7 @@ int client_recovery_report(struct torc_client *client, struct torc_addr node, ui
     char *text, size_t bytes)
 {
     struct stats_wait wait = {0};
-    int status = client_ready(client);
+    int status = client_may_wait(client) ? client_ready(client) : -TORC_EINVAL;
     if (status == 0)
         status = client_core_info_at(client->core, node, WIRE_INFO_RECOVERY, (uint8_t *)text,
             (uint32_t)(bytes - 1), client_deadline(timeout_ns), stats_ended, &wait);
@@ -415,7 +417,7 @@ int client_recovery_accept(struct torc_client *client, struct torc_addr node, ui
 {
     const struct wire_admin question = {.verb = WIRE_VERB_RECOVER, .first = number};
     struct change_wait wait = {.result = result};
-    int status = client_ready(client);
+    int status = client_may_wait(client) ? client_ready(client) : -TORC_EINVAL;
     if (status == 0)
         status = client_core_admin_at(client->core, node, incarnation, &question,
             client_deadline(timeout_ns), change_ended, &wait);

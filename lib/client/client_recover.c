@@ -178,7 +178,8 @@ static int run_round(struct takeover *takeover)
 int torc_client_recover(struct torc_client *client, const uint32_t *lost, uint32_t count,
     uint64_t timeout_ns, struct torc_changed *result)
 {
-    if (client == NULL || lost == NULL || count == 0 || count >= TORC_NODES_MAX || result == NULL)
+    if (!client_may_wait(client) || lost == NULL || count == 0 || count >= TORC_NODES_MAX ||
+        result == NULL)
         return -TORC_EINVAL;
     *result = (struct torc_changed){.text = "no survivor has answered: check the seeds"};
     struct takeover *takeover = calloc(1, sizeof *takeover);

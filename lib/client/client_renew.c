@@ -120,6 +120,7 @@ static int open_socket(struct torc_client *client, char *error, size_t error_byt
         return status;
     client_close_socket(client);
     client->net = net;
+    client->program = NULL;
     client->is_on_port = false;
     memset(client->tx, 0, sizeof client->tx); /* buffers of the former socket */
     client->descriptor = torc_socket_descriptor(net, 0);
@@ -134,8 +135,9 @@ static void free_slots(struct torc_client *client)
 {
     const uint32_t count = client->requests;
     for (uint32_t i = 0; i < count; i++)
-        client->slots[i] = (struct client_call_slot){
-            .client = client, .next_free = i + 1 < count ? i + 1 : CLIENT_NO_SLOT};
+        client->slots[i] = (struct client_call_slot){.client = client,
+            .copied = client->slots[i].copied,
+            .next_free = i + 1 < count ? i + 1 : CLIENT_NO_SLOT};
     client->slot_free = 0;
     client->unsettled.is_kept = false;
     client->unsettled.slot = NULL;

@@ -267,6 +267,12 @@ int client_scan(struct torc_client *client, const struct torc_scan *scan, const 
         .frozen = scan->frozen,
         .has_moment = scan->moment.snapshot != 0,
         .count = scan->count};
+    if ((client->flags & TORC_CLIENT_COPIES) != 0 && scan->prefix_bytes != 0) {
+        uint8_t *copy = client_slot_memory(slot, scan->prefix_bytes);
+        if (copy == NULL)
+            return -TORC_ENOMEM;
+        slot->scan.prefix = memcpy(copy, scan->prefix, scan->prefix_bytes);
+    }
     if (scan->frozen)
         keep_frozen_question(client, scan, since, slot);
     const uint32_t range = range_to_ask(slot);
@@ -365,7 +371,7 @@ int torc_scan(struct torc_client *client, const struct torc_scan *scan, torc_sca
     void *context, uint64_t *cursor)
 {
     struct torc_ring_info info;
-    if (client == NULL || client->inside || piece == NULL || !is_sound(scan))
+    if (!client_may_wait(client) || piece == NULL || !is_sound(scan))
         return -TORC_EINVAL;
     struct walk walk = {
         .piece = piece, .context = context, .cursor = scan->cursor, .moment = scan->moment};

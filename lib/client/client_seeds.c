@@ -31,8 +31,8 @@ static bool list_seeds(struct torc_client *client)
     return true;
 }
 
-int client_seeds_open(struct torc_client *client, const char *text, const struct torc_port *port,
-    char *error, size_t error_bytes)
+int client_seeds_open(struct torc_client *client, const char *text,
+    const struct torc_client_options *options, char *error, size_t error_bytes)
 {
     struct torc_addr all[SEEDS_MAX];
     const struct ipv6 any = {0};
@@ -43,7 +43,8 @@ int client_seeds_open(struct torc_client *client, const char *text, const struct
     uint32_t ipv6 = 0;
     for (uint32_t i = 0; i < count; i++)
         ipv6 += ip_is_handle(all[i].ip);
-    if (ipv6 > 0 && client->local.ip == 0 && client->net == NULL && !port_has_queues(port)) {
+    if (ipv6 > 0 && client->local.ip == 0 && client->net == NULL && options->net == NULL &&
+        !port_has_queues(options->port)) {
         client->local.ip = ipv6_handle(&any); /* such a socket takes both families */
         address_book_add(client->local, &any);
         address_book_add((struct torc_addr){.ip = client->local.ip}, &any);
