@@ -64,6 +64,10 @@ endif
 bench_embedded = executable('bench-embedded', 'embedded.c', dependencies: libtorc_node_dep)
 bench_puts = executable('bench-puts', 'puts.c', link_args: engine_lto_args, dependencies: libtorc_dep)
 bench_puts_shared = executable('bench-puts-shared', 'puts.c', include_directories: include, link_with: libtorc)
+bench_loop = executable('bench-loop', 'loop.c', '../tests/lab/memory_net.c', link_with: libtorc, dependencies: libtorc_node_dep)
+if engine_lto and march == 'x86-64-v3' and get_option('optimization') == '3'
+  test('bench-loop', files('loop'), args: bench_loop, suite: ['bench', 'guard'], timeout: 300)
+endif
 if engine_lto
   test('bench-libraries', files('libraries'), args: ['--max', '1.05', meson.project_build_root()],
     depends: [torcd, bench_embedded, bench_puts, bench_puts_shared], suite: ['bench', 'guard'], timeout: 300)

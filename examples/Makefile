@@ -6,7 +6,7 @@ CFLAGS ?= -O2 -Wall -Wextra
 HEADERS := $(shell $(PKG_CONFIG) --cflags torc)
 
 CLIENTS := hello bypass import book sell transfer list ranking follow logstats
-WITH_NODES := appliance cache
+WITH_NODES := appliance cache loop
 
 all: $(CLIENTS) visits.so stats.so $(WITH_NODES) library
 
@@ -24,7 +24,18 @@ $(WITH_NODES): %: %.c
 library: library.c
 	$(CC) $(CFLAGS) $(HEADERS) $< -o $@ $(shell $(PKG_CONFIG) --libs torc-table)
 
+# These need DPDK, rustc or go, and are built only by name.
+nat: nat.c nat_port.c nat_port.h
+	$(CC) $(CFLAGS) nat.c nat_port.c -o $@ $(shell $(PKG_CONFIG) --cflags --libs torc-node torc libdpdk)
+
+client-rust: client.rs
+	rustc --edition 2021 -O -L $(shell $(PKG_CONFIG) --variable=libdir torc) $< -o $@
+
+client-go: client.go
+	go build -o $@ $<
+
 clean:
+	rm -f nat client-rust client-go
 	rm -f $(CLIENTS) visits.so stats.so $(WITH_NODES) library
 
 .PHONY: all clean

@@ -9,6 +9,8 @@ lab_tests = {
     dependencies: [libtorc_node_dep, libtorc_dep, cmocka]),
   'cluster-node-threads': executable('cluster-node-threads', 'node_threads_test.c', c_args: '-D_GNU_SOURCE',
     dependencies: [libtorc_node_dep, libtorc_dep, cmocka]),
+  'cluster-loop': executable('cluster-loop', 'loop_test.c', 'memory_net.c', c_args: '-D_GNU_SOURCE',
+    dependencies: [libtorc_node_dep, libtorc_dep, cmocka]),
   'cluster-calls': executable('cluster-calls', 'calls_test.c', c_args: '-D_GNU_SOURCE',
     dependencies: [libtorc_node_dep, libtorc_dep, cmocka]),
   'cluster-own-scan': executable('cluster-own-scan', 'own_scan_test.c', c_args: '-D_GNU_SOURCE',
@@ -126,6 +128,8 @@ if get_option('b_sanitize') == 'none'
   test('examples', files('examples'), env: lab_env,
     depends: [libtorc, libtorc_static, libtorc_backup, libtorc_table, libtorc_node, torcd, torc],
     suite: ['cluster', 'plain'], is_parallel: false, timeout: 180)
+  test('examples-languages', own_net, args: files('languages'), env: lab_env, depends: [libtorc, torcd, torc],
+    suite: ['cluster', 'plain'], timeout: 300)
   test('client-install', files('client_install'), env: lab_env,
     depends: [libtorc, libtorc_static, libtorc_backup, libtorc_node, torcd, torc], suite: ['cluster', 'plain'], is_parallel: false, timeout: 60)
 endif

@@ -22,6 +22,12 @@ if get_option('dpdk')
       suite: 'nic', is_parallel: false, timeout: 30)
   endforeach
   # It makes buffers as a card's driver does, and sees DPDK's headers.
+  test('nic-dpdk-shared', executable('nic-test-dpdk-shared', 'dpdk_shared_test.c', c_args: '-D_GNU_SOURCE',
+      link_with: libtorc, dependencies: [libtorc_node_dep, libdpdk, net_ring, cmocka]),
+    depends: libtorc_dpdk, suite: 'nic', is_parallel: false, timeout: 60)
+  example_nat = executable('example-nat', '../../examples/nat.c', '../../examples/nat_port.c',
+    link_with: libtorc, dependencies: [libtorc_node_dep, libdpdk])
+  test('lab-nat', files('lab_nat'), args: [example_nat, torcd, torc], suite: 'nic', is_parallel: false, timeout: 300)
   test('nic-dpdk-external', executable('nic-test-dpdk-external', 'dpdk_external_test.c',
       c_args: ['-D_GNU_SOURCE'] + (march != '' ? ['-march=' + march] : []),
       dependencies: [libdpdk.partial_dependency(compile_args: true, includes: true), net_dpdk_dep, cmocka]),
