@@ -64,9 +64,10 @@ disk:                         # used with durability: disk
   driver: auto                # default: uring (io_uring) with idle: poll, else posix (threads); posix also where io_uring
                               # is missing; torc stats shows the choice (disk.driver)
   sqpoll: false               # default; true: io_uring without system calls, which uses a processor
-  log: 4GiB                   # default; for each worker: maximum size of its log on disk; best three times its
-                              # share of memory.kv, and more than twice
-  segment: 64MiB              # default; size of the log's files; at most an eighth of log
+  log: 4GiB                   # budget for each worker's log on disk, which is compacted at half of it; default: four
+                              # times its data with memory.total, else 4GiB
+  segment: 64MiB              # size of the log's files, at most an eighth of log; default: 16MiB with memory.total,
+                              # else 64MiB; more for very large workers
   snapshots_kept: 1           # default; 1 to 8 of each partition, as far as they fit into a quarter of log; if the newest
                               # is damaged, the one before it is used
   scrub: 8MiB                 # default; bytes read per second to find damage; 0KiB: none

@@ -9,14 +9,19 @@
 
 #include "drivers/config/cpu_list.h"
 #include "engine/replication/log.h"
+#include "engine/storage/journal.h"
 
-#define PATH_BYTES             64u
-#define HOST_DISK_SEGMENTS_MIN 8u
-#define HOST_LEASE_NS          400000000u
-#define HOST_LEASE_POLL_NS     10000000u
-#define HOST_LEASE_HEARTBEATS  10u
-#define HOST_HEARTBEAT_MIN_NS  1000000u
-#define HOST_HEARTBEAT_MAX_NS  1000000000u
+#define PATH_BYTES            64u
+#define MIB                   (UINT64_C(1) << 20)
+#define DISK_LOG_BYTES        (4096 * MIB) /* the defaults beside memory.kv */
+#define DISK_SEGMENT_BYTES    (64 * MIB)
+#define DISK_SEGMENT_SMALL    (16 * MIB) /* memory.total has to pay for two per worker */
+#define DISK_LOG_PER_STORE    4u
+#define HOST_LEASE_NS         400000000u
+#define HOST_LEASE_POLL_NS    10000000u
+#define HOST_LEASE_HEARTBEATS 10u
+#define HOST_HEARTBEAT_MIN_NS 1000000u
+#define HOST_HEARTBEAT_MAX_NS 1000000000u
 
 static const char *member_path(char path[PATH_BYTES], uint32_t index, const char *key)
 {
@@ -205,12 +210,12 @@ static int check_disk(const struct host_config *config, const struct config_repo
             "that has its data: write wait, or leave the line out");
     if (disk->segment_bytes % TORC_DISK_BLOCK != 0)
         return config_wrong(report, "disk.segment", "must be a multiple of 4KiB");
-    if (disk->log_bytes < HOST_DISK_SEGMENTS_MIN * disk->segment_bytes)
+    if (disk->log_bytes != 0 && disk->log_bytes < JOURNAL_BUDGET_MIN * disk->segment_bytes)
         return config_wrong(report, "disk.log",
             "less than %u times disk.segment, so old segments could not be removed while new ones "
             "are written; set it to at least %lluMiB, or make disk.segment smaller",
-            HOST_DISK_SEGMENTS_MIN,
-            (unsigned long long)(HOST_DISK_SEGMENTS_MIN * disk->segment_bytes >> 20));
+            JOURNAL_BUDGET_MIN,
+            (unsigned long long)(JOURNAL_BUDGET_MIN * disk->segment_bytes >> 20));
     return 0;
 }
 
@@ -245,6 +250,24 @@ static uint32_t fixed_hash_of(struct host_cluster cluster)
     return (uint32_t)hash_of(&cluster) | 1u;
 }
 
+/* J2. Segments grow with the memory, not with disk.log, since a start reads them whole. */
+static void derive_disk(struct host_config *config)
+{
+    struct host_disk *disk = &config->disk;
+    const bool has_total = config->total_bytes != 0;
+    if (disk->log_bytes == 0)
+        disk->log_bytes = has_total ? JOURNAL_BUDGET_AUTO : DISK_LOG_BYTES;
+    if (disk->segment_bytes != 0)
+        return;
+    disk->segment_bytes = has_total ? DISK_SEGMENT_SMALL : DISK_SEGMENT_BYTES;
+    while (disk->segment_bytes * JOURNAL_BUDGET_MIN > disk->log_bytes)
+        disk->segment_bytes /= 2;
+    const uint64_t store =
+        (has_total ? config->total_bytes : config->kv_bytes) / config->member[config->self].workers;
+    while (disk->segment_bytes * JOURNAL_BUDGET_MAX < DISK_LOG_PER_STORE * store)
+        disk->segment_bytes *= 2;
+}
+
 int config_check(struct host_config *config, const struct config_report *report)
 {
     default_lease(config);
@@ -277,5 +300,8 @@ int config_check(struct host_config *config, const struct config_report *report)
     if (config->cluster.membership == HOST_MEMBERSHIP_STATIC &&
         config->cluster.durability == RING_DURABILITY_MEMORY)
         config->data_dir[0] = 0;
-    return config_derive_memory(config, report);
+    result = config_derive_memory(config, report);
+    if (result == 0)
+        derive_disk(config);
+    return result;
 }

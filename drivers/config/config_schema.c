@@ -100,8 +100,8 @@ static const struct config_field memory_fields[] = {
 static const struct config_field disk_fields[] = {
     {"driver", AT(disk.driver), CONFIG_CHOICE, 0, 0, disks, "auto"},
     {"sqpoll", AT(disk.sqpoll), CONFIG_SWITCH, 0, 0, NULL, "false"},
-    {"log", AT(disk.log_bytes), CONFIG_SIZE, 64 * MIB, 64 * TIB, NULL, "4GiB"},
-    {"segment", AT(disk.segment_bytes), CONFIG_SIZE, 16 * MIB, 4096 * MIB, NULL, "64MiB"},
+    {"log", AT(disk.log_bytes), CONFIG_SIZE, 64 * MIB, 64 * TIB, NULL, ""},
+    {"segment", AT(disk.segment_bytes), CONFIG_SIZE, 16 * MIB, 4096 * MIB, NULL, ""},
     {"snapshots_kept", AT(disk.snapshots_kept), CONFIG_NUMBER, 1, 8, NULL, "1"},
     {"scrub", AT(disk.scrub_bytes), CONFIG_SIZE, 0, TIB, NULL, "8MiB"},
     {0},

@@ -98,6 +98,7 @@
     X(refused_sessions_full, "refused: new clients, as all sessions of the partition are in use")  \
     X(sessions_ended, "idle sessions that ended for a new client")                                 \
     X(disk_waits, "times writes waited for the disk")                                              \
+    X(disk_paced, "times writes waited for a snapshot's share of the disk")                        \
     X(disk_batches, "batches written to disk")                                                     \
     X(disk_bytes, "bytes written to disk")                                                         \
     X(disk_restored, "writes restored from disk at start")                                         \

@@ -25,9 +25,13 @@ const void *node_disk_memory(const struct node *node, unsigned worker, uint64_t 
 void node_disk_complete(struct node *node, unsigned worker,
     const struct torc_disk_completion *completion, uint32_t count)
 {
-    const struct vnode_disk *disk = node->worker[worker]->vnodes.disk;
-    for (uint32_t i = 0; i < count && disk != NULL; i++)
-        (void)journal_complete(disk->journal, &completion[i]);
+    struct vnode_disk *disk = node->worker[worker]->vnodes.disk;
+    for (uint32_t i = 0; i < count && disk != NULL; i++) {
+        const struct torc_disk_completion *done = &completion[i];
+        if (journal_complete(disk->journal, done) && done->what == TORC_DISK_DELETE &&
+            done->outcome == TORC_DISK_OK)
+            disk->tidy_ns = disk->oldest_ns = 0; /* a timer would be too slow for a fast disk */
+    }
 }
 
 void node_disk_state(const struct node *node, unsigned worker, struct node_disk_state *state)

@@ -89,11 +89,8 @@ static const char *node_disk_wrong(const struct node_config *config)
         (disk->buffers & (disk->buffers - 1)) != 0)
         return "a worker's batches on disk must be a power of 2, and at most 64";
     if (disk->segment_bytes < TORC_DISK_BLOCK + (uint64_t)disk->batch_bytes ||
-        disk->segment_bytes % TORC_DISK_BLOCK != 0 ||
-        disk->stream_bytes / disk->segment_bytes < NODE_DISK_SEGMENTS / 2 ||
-        disk->stream_bytes / disk->segment_bytes > JOURNAL_SEGMENTS_MAX / 2)
-        return "disk.log must hold at least 8 times disk.segment, and disk.segment at least one "
-               "batch";
+        disk->segment_bytes % TORC_DISK_BLOCK != 0)
+        return "disk.segment must be a multiple of 4096 bytes, and hold at least one batch";
     if (disk->snapshots_kept == 0 || disk->snapshots_kept > JOURNAL_SNAPSHOTS_MAX)
         return "disk.snapshots_kept must be from 1 to 8";
     return NULL;

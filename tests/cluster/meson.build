@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 
 cluster_groups = [
-  'accounts', 'act', 'act_refusals', 'addresses', 'agenda', 'bucket', 'busy', 'cache', 'chain', 'classes', 'clocks', 'crowd', 'commits', 'congestion', 'damage', 'decoder', 'delta', 'digest',
+  'accounts', 'act', 'act_refusals', 'addresses', 'agenda', 'bucket', 'busy', 'cache', 'chain', 'classes', 'clocks', 'crowd', 'commits', 'compaction', 'congestion', 'damage', 'decoder', 'delta', 'digest',
   'divide', 'divide_disk', 'drops', 'durable', 'evict',
   'evict_order', 'health', 'isolated', 'join', 'backpressure', 'lookup',
   'kept', 'large', 'lending', 'level', 'liar', 'limits', 'hidden_items', 'lists', 'lists_accounts', 'live', 'loss', 'lost_data', 'member', 'members_max', 'mtu', 'nat', 'order', 'outdated_log', 'path', 'plan', 'protect', 'questions', 'recovery', 'resolver', 'restored', 'results', 'resume', 'round_trip', 'salvage', 'service', 'services',

@@ -6,13 +6,14 @@
  *   journal_write.c     entries, commit indexes and cuts; what was synced
  *   journal_snapshot.c  snapshots: of vnodes that have none in this stream, and of those whose old
  *                       ones hold segments
+ *   journal_pace.h      how entries and snapshots share the disk
  *   journal_delta.c     what a joiner has missed
  *   journal_heir.c      divisions
  *   disk_full.c         heads that wait for a disk to have space again
  *   durability_change.c vnodes that begin or stop writing
  *   journal_replay.c    at start
  *
- * Context: the worker that owns the vnodes; during recovery, the thread that starts the node.
+ * Context: the worker that owns the vnodes; during recovery, the thread that replays for it.
  */
 #ifndef JOURNAL_VNODE_JOURNAL_H
 #define JOURNAL_VNODE_JOURNAL_H
@@ -40,6 +41,7 @@ struct vnode_on_disk {
     uint8_t suspect;   /* enum journal_suspect: from recovery until it is complete in a chain */
     uint8_t suspect_written; /* the same, as written last */
     bool inherits;           /* it builds on a snapshot from before its division */
+    bool overrun;            /* its last snapshot failed, since too much changed meanwhile */
     bool known;              /* the stream has records of it, so it needs a LEFT when it leaves */
 };
 
@@ -65,6 +67,9 @@ struct vnode_disk {
     uint32_t *kept;    /* [places] recovered vnodes that are in no chain yet, or VNODE_NONE */
     uint32_t unplaced; /* recovered vnodes whose partitions are in no ring yet */
     struct vnode_save save;
+    uint64_t owed;             /* bytes of snapshots that are due for the entries written */
+    uint32_t round_first;      /* vnodes taken from chains.unwritten that have not had their turn */
+    bool is_saving;            /* a snapshot is being written, or waits only for a buffer */
     struct vnode_delta *delta; /* [VNODE_FETCHES] */
     uint64_t restored;         /* entries */
     uint32_t committed_first;  /* list of vnodes whose commit index is not written yet */
@@ -212,6 +217,8 @@ bool vnode_disk_entries(struct vnode_set *set, uint32_t vnode);
 bool vnode_disk_all_committed(struct vnode_set *set);
 /* Writes a bounded number of bytes of snapshots. */
 void vnode_save_step(struct vnode_set *set);
+/* True if the open batch takes another piece of a snapshot. */
+bool vnode_save_has_room(const struct vnode_set *set);
 void vnode_save_end(struct vnode_set *set, uint32_t vnode);
 
 #endif

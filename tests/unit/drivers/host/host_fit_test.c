@@ -30,7 +30,7 @@ static int estimate_of(const char *memory, const char *cluster, unsigned workers
     char text[1024];
     struct host_config config;
     const int bytes = snprintf(text, sizeof text,
-        "{node: 1, data_dir: /none, disk: {segment: 16MiB}, memory: {%s}, cluster: {name: c, %s, "
+        "{node: 1, data_dir: /none, memory: {%s}, cluster: {name: c, %s, "
         "replicas: 3, members: ["
         "{id: 1, name: a, address: 127.0.0.1, workers: %u},"
         "{id: 2, name: b, address: 127.0.0.2, workers: %u},"
