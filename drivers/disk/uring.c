@@ -335,6 +335,8 @@ static int64_t uring_read(struct torc_disk *disk, uint32_t stream,
     const struct torc_disk_segment *segment, void *data, uint64_t bytes)
 {
     struct torc_disk *files = ((struct uring *)disk)->files;
+    __atomic_store_n(
+        &files->rereads, __atomic_load_n(&disk->rereads, __ATOMIC_RELAXED), __ATOMIC_RELAXED);
     const int64_t count = files->ops->read(files, stream, segment, data, bytes);
     __atomic_store_n(
         &disk->unreadable, __atomic_load_n(&files->unreadable, __ATOMIC_RELAXED), __ATOMIC_RELAXED);

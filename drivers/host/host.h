@@ -6,6 +6,7 @@
  *   addresses.c checks this node's address, and follows the names of members
  *   measure.c  how much memory the node needs
  *   layout.c   takes this memory and divides it
+ *   start.c    threads that touch the memory and read the logs; the progress of the start
  *   watch.c    control's thread: its steps, and lines for the log
  *   watcher.c  threads for calls that may block; watch_port.c and watch_disk.c have such calls
  *   cores.c    the processors on which the threads run
@@ -36,6 +37,7 @@
 #include "drivers/host/provider.h"
 #include "drivers/host/question.h"
 #include "drivers/host/scrub.h"
+#include "drivers/host/start.h"
 #include "drivers/host/steer.h"
 #include "drivers/host/storage.h"
 #include "drivers/host/trace.h"
@@ -104,9 +106,11 @@ struct torc_node {
     pthread_t control;
     bool control_running;
     uint64_t stepped_ns; /* when control's last step began; any thread reads it */
-    /* Called while the node reads its logs, after each piece, with a line for people; or NULL. */
+    /* Called by the starting thread whenever the start advances, with a line for people; or NULL.
+     */
     void (*progress)(void *context, const char *line);
     void *progress_context;
+    char progress_line[HOST_TRACE_LINE]; /* the last one */
     struct host_question question;
     bool stop_control; /* set by stop, read by control; each worker has one of its own */
     int state;         /* enum torc_node_state; STARTING stands for all in which it runs */

@@ -41,9 +41,10 @@ host_config = static_library('torc_host_config', config_sources,
 host_config_dep = declare_dependency(link_with: [host_config, net_frame, net_xdp],
   include_directories: [include, root], dependencies: [host_deps, net_dep])
 host_thread_sources = files('watch.c', 'watch_disk.c', 'watch_port.c', 'watcher.c', 'worker.c')
+host_start_sources = files('disk_restore.c', 'start.c', 'stream.c')  # for tests/stress
 host_worker_sources = files('steer.c') + host_thread_sources
 host = static_library('torc_host', files('addresses.c', 'crash.c', 'disk.c', 'layout.c', 'node.c', 'program.c', 'protect.c', 'provider.c', 'question.c', 'disk_restore.c', 'repeats.c', 'scrub.c', 'service.c', 'trace.c',
-  'data_dir.c'), host_thread_sources, link_whole: [host_config, host_storage, host_seal] + disk_files,
+  'data_dir.c', 'start.c'), host_thread_sources, link_whole: [host_config, host_storage, host_seal] + disk_files,
   c_args: host_args, include_directories: [include, root], dependencies: host_deps, pic: true)
 host_dep = declare_dependency(link_with: [host, net_frame],
   dependencies: [engine_dep, host_nets, host_deps, crypt_dep])

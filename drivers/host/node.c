@@ -327,6 +327,7 @@ static int read_disk(struct torc_node *node, char *error, size_t error_bytes)
 /* Starts the node. The log's thread runs already. */
 static int start(struct torc_node *node, char *error)
 {
+    host_progress(node, "opening the port and the data directory");
     int result = host_services_check(node, error, TORC_NODE_ERROR_BYTES);
     if (result == 0)
         result = host_protect_open(node, error, TORC_NODE_ERROR_BYTES);
@@ -397,6 +398,7 @@ int torc_node_start(struct torc_node *node, char *error)
             "the thread that writes the log cannot be started: %s", strerror(cause));
     if (result == 0)
         result = start(node, error);
+    host_progress(node, "");
     if (result != 0) {
         host_addresses_close(node);
         host_trace_end(&node->trace);
@@ -522,6 +524,8 @@ void torc_node_trouble(const struct torc_node *node, char *text, size_t bytes)
     text[0] = 0;
     if (host_is_running(node) && !host_program_trouble(node, text, bytes))
         node_trouble(node->engine, text, bytes);
+    else
+        host_progress_text(node, text, bytes);
 }
 
 uint32_t torc_node_id(const struct torc_node *node)

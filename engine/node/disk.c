@@ -12,6 +12,8 @@ uint32_t node_disk_requests(
     const struct vnode_disk *disk = node->worker[worker]->vnodes.disk;
     if (disk == NULL)
         return 0;
+    if (TORC_UNLIKELY(node->restore->stream[TORC_DISK_STREAM_WORKER + worker].first_moved != 0))
+        restore_release_moved(node, worker);
     const uint32_t removals = worker == 0 && max > 0 ? restore_requests(node, request) : 0;
     return removals + journal_requests(disk->journal, request + removals, max - removals);
 }

@@ -177,7 +177,7 @@ static struct node *node_take(struct arena *arena, const struct node_config *con
     struct restore *restore = NULL;
     struct shared_kept *kept = NULL;
     if (node_keeps_logs(config)) {
-        restore = restore_create(arena, config->plan->partitions, node_places(config));
+        restore = restore_create(arena, config->plan->partitions, node_places(config), workers);
         kept = ARENA_ARRAY(arena, struct shared_kept, node_places(config));
     }
     if (node == NULL)
@@ -218,6 +218,13 @@ uint64_t node_memory_bytes(
         terms[i] = sum[i];
     return control + all.log + all.sessions + all.service + all.assemblies + all.links + all.disk +
            all.rest;
+}
+
+uint64_t node_worker_bytes(const struct node_config *config)
+{
+    struct arena counting = {0};
+    (void)worker_create(&counting, config, NULL, 0);
+    return counting.used;
 }
 
 struct node *node_create(

@@ -31,7 +31,7 @@ struct node_disk_config {
     uint32_t batch_bytes;    /* the largest write; a multiple of 4096, room for the largest entry */
     uint32_t buffers;        /* batches of a worker that are open or under way; a power of 2 */
     uint64_t segment_bytes;  /* a multiple of 4096 */
-    uint64_t stream_bytes;   /* that the segments of one worker may take on disk */
+    uint64_t stream_bytes;   /* budget for one worker's segments, or JOURNAL_BUDGET_AUTO */
     uint32_t snapshots_kept; /* of each vnode, the newest counted */
 };
 
@@ -110,6 +110,10 @@ struct node_memory_term {
  */
 uint64_t node_memory_bytes(
     const struct node_config *config, struct node_memory_term *terms, const char **why);
+
+/* Returns the bytes of one worker. The workers' parts are the end of the node's memory, in order.
+ */
+uint64_t node_worker_bytes(const struct node_config *config);
 
 /*
  * A node in `memory` (zeroed, 64-byte aligned, node_memory_bytes of it; the caller's, until the
@@ -198,6 +202,7 @@ void node_disk_renew(struct node *node, unsigned worker, uint64_t segment);
 struct node_restore_report {
     uint64_t segments, batches; /* on disk */
     uint64_t vnodes, entries;   /* restored; entries: replayed on top of snapshots */
+    uint64_t moved;             /* vnodes that another worker gets than the one that wrote them */
     uint64_t torn;              /* streams whose unsynced end was cut off */
     uint64_t damaged;           /* batches, and heads of segments */
     uint64_t vnodes_damaged;    /* that lost records; their chains replace them */
@@ -223,6 +228,22 @@ const char *node_kept_fault(struct node *node);
  *   -TORC_ENOMEM     more than this node has memory for: fewer workers, a smaller log
  */
 int node_restore(struct node *node, const struct recovery_stream *stream);
+
+enum node_restore_pass { NODE_RESTORE_LOOK, NODE_RESTORE_REPLAY };
+
+/* Work that can run in parallel. Job i is best run on the processors of worker i. */
+struct node_jobs {
+    uint32_t count; /* at most the number of workers */
+    void (*run)(void *argument, uint32_t job);
+    void *argument;
+};
+/* Runs each job once, on any threads, and returns when all have ended. */
+typedef void node_run_jobs(
+    void *context, enum node_restore_pass pass, const struct node_jobs *jobs);
+
+/* Like node_restore, with the host's threads. One thread at a time reads a stream. */
+int node_restore_parallel(
+    struct node *node, const struct recovery_stream *stream, node_run_jobs *run, void *context);
 const struct node_restore_report *node_restore_report(const struct node *node);
 
 /* Any thread. One of STARTING, SERVING, DEGRADED and REFUSED; the other states are the host's. */

@@ -148,7 +148,7 @@ struct shared_worker {
     uint64_t prepared_ms;     /* the age of the oldest one */
     uint64_t logged;    /* epoch of a ring under which its vnodes had synced what rule 17 demands */
     uint64_t renewed;   /* the last `renew` that was carried out */
-    uint64_t elsewhere; /* vnodes that are on disk only in logs of former workers */
+    uint64_t elsewhere; /* vnodes that are on disk only in logs of other workers */
     uint64_t round_trip;  /* the longest of its links, in us << 32 | the peer's id; 0: none */
     uint64_t newer_epoch; /* newest chain epoch of a peer's frame, if newer than ours; for tests */
     uint64_t evicted[RING_CLASSES_MAX]; /* keys, by class, of chains whose head was here */

@@ -145,7 +145,7 @@ const char *torc_node_state_name(enum torc_node_state state);
 
 /*
  * Writes a sentence that says what is wrong and what to do, or "". Writes at most `bytes`, with the
- * final 0.
+ * final 0. While another thread is in torc_node_start, it writes the progress of the start.
  */
 void torc_node_trouble(const struct torc_node *node, char *text, size_t bytes);
 

@@ -229,6 +229,8 @@ static void no_chain_goes_on_from_halves_on_two_workers(void **unused)
     world_workers(world, head, 2);
     for (unsigned id = 1; id <= 3; id++)
         world_start(world, id);
+    const struct shared_kept *kept = world_node(world, head)->shared.kept;
+    assert_true(kept[9].is_present && kept[9].worker == kept[parent].worker);
     world_run(world, S);
     divide_await_end(world);
     assert_int_equal(load_all(load, LOAD_GET, NULL, NULL), 90);

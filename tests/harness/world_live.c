@@ -66,7 +66,7 @@ void world_live_restore(struct world *world, struct world_node *node)
     if (!world->logs)
         return;
     for (uint32_t i = 0; i < WORLD_WORKERS_MAX; i++) {
-        if (host_stream_open(&host[i], node->disk, TORC_DISK_STREAM_WORKER + i, 0) != 0)
+        if (host_stream_open(&host[i], node->disk, TORC_DISK_STREAM_WORKER + i) != 0)
             abort();
         stream[TORC_DISK_STREAM_WORKER + i] = host[i].stream;
     }

@@ -10,7 +10,7 @@
 
 #define US               1000ull
 #define DISK_SETTLED_NS  2000000000ull
-#define DISK_FAILURES_OF 2000u /* of 65536 requests, at most */
+#define DISK_FAILURES_OF 2000u       /* of 65536 requests, at most */
 #define DISK_RATE_MIN    25000000ull /* bytes per second; up to 32 times that */
 
 void weather_disk_begin(struct world *world, const struct plan *plan, struct prng *prng)
