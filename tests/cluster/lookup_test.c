@@ -41,11 +41,11 @@ static void read_all(void *context, unsigned id, unsigned worker)
 static void no_key_is_missing_during_joins_and_divisions(void **unused)
 {
     (void)unused;
-    for (uint8_t durability = 0; durability <= RING_DURABILITY_DISK; durability++) {
+    for (unsigned durability = 0; durability <= RING_DURABILITY_DISK; durability++) {
         struct world *world = divide_world((struct world_config){.seed = 1,
             .workers = 2,
             .lease_ns = 40 * MS,
-            .class.durability = durability,
+            .class.durability = (uint8_t)durability,
             .class.kv_blocks = 1024});
         struct reader reader = {.world = world};
         struct hand hand;
