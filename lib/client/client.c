@@ -18,6 +18,7 @@
 #include "lib/client/client_act.h"
 #include "lib/client/client_host.h"
 #include "lib/client/port.h"
+#include "lib/log/client.h"
 
 #define LOOK_NS      1000000000u /* between two checks of the key file */
 #define REFRESH_NS   1000000000u /* between two looks for a newer ring, while calls are made */
@@ -246,6 +247,7 @@ static void leave(struct torc_client *client, void *unused)
     client_core_stop(client->core);
     client_acts_stop(&client->acts);
     client_watchers_stop(client);
+    client_logs_stop(client);
     for (unsigned i = 0; i < 4 && more && client_is_valid(client); i++) {
         struct torc_burst burst = {.tx = client->tx, .now_ns = client_now_ns()};
         burst.tx_count = ops->buffers(client->net, 0, client->tx, TORC_TX_BURST);
@@ -268,6 +270,7 @@ void torc_client_close(struct torc_client *client)
     if (!client_is_inherited(client) &&
         (!client_is_valid(client) || !client_guard(client, leave, NULL)))
         client_abandon(client);
+    client_logs_free(client);
     client_close_socket(client);
     free_client(client);
 }
@@ -489,8 +492,9 @@ uint32_t torc_client_pending(const struct torc_client *client)
 {
     if (client == NULL || client_is_inherited(client))
         return 0;
-    return client_core_pending(client->core) - (client->unsettled.slot != NULL) -
-           client->acts.calls + client->acts.lists;
+    const uint32_t pending = client_core_pending(client->core) - (client->unsettled.slot != NULL) -
+                             client->acts.calls + client->acts.lists;
+    return client->logs != NULL ? client_logs_pending(client, pending) : pending;
 }
 
 /* ---- turns ---- */
@@ -536,11 +540,15 @@ static void turn(struct torc_client *client, void *unused)
     if (burst.now_ns >= client->seeds_ns)
         client_seeds_follow(client, burst.now_ns);
     client_acts_step(&client->acts, burst.now_ns);
+    if (client->logs != NULL)
+        client_logs_send(client);
     client_core_step(client->core, &burst);
     if (client_acts_wake_ns(&client->acts) < burst.wake_ns)
         burst.wake_ns = client_acts_wake_ns(&client->acts);
     if (client->watchers != NULL)
         burst.wake_ns = client_watchers_step(client, burst.wake_ns);
+    if (client->logs != NULL)
+        burst.wake_ns = client_logs_receive(client, burst.wake_ns);
     if (!client_is_valid(client)) /* a callback may have forked: these nonces are the parent's */
         burst.tx_used = 0;
     if (seal != NULL)

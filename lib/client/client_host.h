@@ -117,6 +117,7 @@ struct torc_client {
     struct seeds seeds;
     struct client_accounts accounts;
     struct torc_watcher *watchers;
+    struct torc_log *logs;
     struct client_usage *usage;     /* of the torc_client_usage under way */
     struct client_holders *holders; /* allocated, or NULL */
     struct client_unsettled unsettled;

@@ -14,6 +14,7 @@
 #include "drivers/net/socket/socket.h"
 #include "drivers/os.h"
 #include "lib/client/client_host.h"
+#include "lib/log/client.h"
 
 /* ---- processes ---- */
 
@@ -175,6 +176,7 @@ int client_start(struct torc_client *client, size_t core_bytes, char *error, siz
     client_acts_init(&client->acts, client->core, (struct client_memory){malloc, free});
     free_slots(client);
     client_watchers_restart(client);
+    client_logs_stop(client);
     seeds_end(&client->seeds); /* a child needs a thread of its own */
     int status =
         is_drawn ? 0 : FAIL_WITH(-TORC_EIO, error, error_bytes, "getrandom: %s", strerror(errno));

@@ -18,3 +18,5 @@ foreach name : cluster_groups
 endforeach
 test('cluster-backup', executable('test-backup', 'backup_test.c', dependencies: [program_dep, cluster_world_dep, group_dep]),
   args: 'backup', suite: 'cluster', timeout: 120)
+test('cluster-log', executable('test-log', 'log_test.c', dependencies: [program_dep, cluster_world_dep, group_dep]),
+  args: 'log', suite: 'cluster', timeout: 120)
