@@ -18,8 +18,9 @@ static const struct {
 } families[] = {
     {"Keys", cli_verbs_kv},
     {NULL, cli_verbs_scan},
-    {"Transactions, tables, messages and services", cli_verbs_tx},
+    {"Transactions, tables, logs, messages and services", cli_verbs_tx},
     {NULL, cli_verbs_table},
+    {NULL, cli_verbs_log},
     {NULL, cli_verbs_watch},
     {NULL, cli_verbs_call},
     {"Backup and migration", cli_verbs_backup},
@@ -38,7 +39,6 @@ static const struct {
     {"Security", cli_verbs_key},
     {NULL, cli_verbs_account},
     {"This host", cli_verbs_check},
-    {NULL, cli_verbs_log},
     {"Benchmarks", cli_verbs_load},
     {NULL, cli_verbs_bench},
 };
