@@ -84,6 +84,7 @@ foreach how : ['sign', 'encrypt', 'changes']
 endforeach
 test('sim-restores', torc_sim, args: ['--restores', '--tables', '--transactions', '--seed', '5', '--seeds', '4', '--minutes', '0.02'],
   suite: 'sim', timeout: 300)
+test('sim-logs', torc_sim, args: ['--logs', '--restores', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)
 test('sim-tables', torc_sim, args: ['--tables', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)
 test('sim-watches', torc_sim, args: ['--watches', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)
 test('sim-recover', torc_sim, args: ['--recover', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)

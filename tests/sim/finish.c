@@ -307,6 +307,7 @@ static bool run_end_workloads(struct run *run)
     transactions_stop(run->transactions);
     planner_stop(run->planner);
     tables_stop(run->tables);
+    logs_stop(run->logs);
     watching_stop(run->watching);
     stranger_stop(&run->stranger);
     run_heal(run); /* while the crew still writes */
@@ -319,6 +320,7 @@ static bool run_end_workloads(struct run *run)
         return false;
     }
     tables_finish(run->tables);
+    logs_finish(run->logs);
     if (run->result.passed)
         transactions_finish(run->transactions);
     watching_finish(run->watching);

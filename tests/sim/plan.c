@@ -379,6 +379,7 @@ static void draw_workloads(struct plan *plan, const struct plan_options *options
     plan->transactions = options->transactions || transactions;
     plan->watches = options->watches || watches;
     plan->tables = options->tables || tables;
+    plan->logs = prng_below(&prng, 10) == 0 || options->logs;
     plan->restores = options->restores;
     if (plan->restores) { /* these checks know only the crew's writes */
         plan->ends = 0;
@@ -403,7 +404,8 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
     /* fate.c cannot take back a division, as a forced election may. */
     const bool may_divide = !is_rough(seed, options) && !options->recover;
     divides_draw(&plan, options->divides && may_divide, may_divide);
-    upgrades_draw(&plan, options->upgrades, !options->transactions && !options->tables);
+    upgrades_draw(
+        &plan, options->upgrades, !options->transactions && !options->tables && !options->logs);
     draw_addresses(&plan, options);
     draw_witness(&plan);
     if (options->recover)
@@ -446,8 +448,9 @@ void plan_describe(const struct plan *plan, char *text, size_t bytes)
         w->cuts_trains ? ", cut trains" : "", plan->scans ? ", scans" : "",
         plan->planner_every_ns > 0 ? ", plans" : "");
     size_t used = strlen(text);
-    snprintf(text + used, bytes - used, "%s%s%s", plan->transactions ? ", transactions" : "",
-        plan->watches ? ", watches" : "", plan->tables ? ", a table" : "");
+    snprintf(text + used, bytes - used, "%s%s%s%s", plan->transactions ? ", transactions" : "",
+        plan->watches ? ", watches" : "", plan->tables ? ", a table" : "",
+        plan->logs ? ", a log" : "");
     used = strlen(text);
     if (w->port_mbit > 0)
         snprintf(text + used, bytes - used, ", ports of %u Mbit/s and %u bytes%s", w->port_mbit,

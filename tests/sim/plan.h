@@ -41,6 +41,7 @@ struct plan {
     struct plan_bucket bucket[PLAN_BUCKETS];
     bool scans;        /* a client more, which scans all the time */
     bool tables;       /* the clients also use a table */
+    bool logs;         /* and an ordered log */
     bool transactions; /* clients run them, too */
     bool watches;      /* they also publish, watch, push and pop */
     bool restores;     /* an operator restores a backup, and the run goes on */
@@ -89,6 +90,7 @@ struct plan_options {
     int protect;       /* enum seal_mode of all packets; PLAN_KEY_FILES: it changes all the time */
     bool scans;        /* a client more, which scans all the time */
     bool tables;       /* the clients also use a table */
+    bool logs;         /* and an ordered log */
     bool transactions; /* clients run them, too */
     bool watches;      /* they also publish, watch, push and pop */
     bool restores;     /* an operator restores a backup, and the run goes on */

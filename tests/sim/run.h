@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #include "tests/harness/excuses.h"
+#include "tests/sim/logs.h"
 #include "tests/sim/plan.h"
 #include "tests/sim/transactions.h"
 #include "tests/sim/watches.h"
@@ -36,6 +37,7 @@ struct run_result {
     uint64_t pieces, moments;    /* that a client that scans got */
     uint64_t compared, repaired; /* chains; replicas that were changed on purpose */
     uint64_t table_calls;        /* 0: no table was checked */
+    struct logs_counts logs;
     struct watching_counts watched;
     uint64_t divisions;
     struct excuse_counts excused;

@@ -58,6 +58,7 @@ static void usage(FILE *out)
         "  --settings    an operator changes replicas, durability and on_loss\n"
         "  --recover     most voters are lost at some moment, and an operator recovers the rest\n"
         "  --restores    an operator restores a backup, and the same clients go on\n"
+        "  --logs        the clients also use an ordered log, with checkpoints and a standby\n"
         "  --tables      the clients also use a table, and build its indexes\n"
         "  --watches     the clients also publish, watch, push and pop\n"
         "  --divides     an operator divides partitions\n"
@@ -115,7 +116,9 @@ static void print_json(uint64_t seed, const struct run_result *r)
         seed, r->passed ? "true" : "false", r->hash, r->calls, r->done, r->refused, r->unknown,
         r->never, r->packets, r->virtual_ns, r->invariant);
     print_json_text(r->why);
-    fputs("\", \"excuses\": {", stdout);
+    printf("\", \"log\": {\"applied\": %" PRIu64 ", \"loaded\": %" PRIu64 ", \"copied\": %" PRIu64
+           "}, \"excuses\": {",
+        r->logs.applied, r->logs.loaded, r->logs.copied);
     for (enum excuse i = 0; i < EXCUSES; i++)
         printf("%s\"%s\": %" PRIu64, i != 0 ? ", " : "", excuse_name(i), r->excused.uses[i]);
     fputs("}}\n", stdout);
@@ -200,6 +203,8 @@ static void print_failure(uint64_t seed, const struct options *options, const st
         printf(" --settings");
     if (options->run.plan.tables)
         printf(" --tables");
+    if (options->run.plan.logs)
+        printf(" --logs");
     if (options->run.plan.restores)
         printf(" --restores");
     if (options->run.plan.watches)
@@ -249,10 +254,17 @@ static void print_excuses(const struct excuse_total total[EXCUSES])
                 total[i].uses, total[i].runs);
 }
 
+/* True if several runs have never restored a backup, or loaded a checkpoint, although asked to. */
+static bool was_idle(const struct options *options, uint64_t restored, uint64_t loaded)
+{
+    const struct plan_options *plan = &options->run.plan;
+    return options->seeds > 1 && ((plan->restores && restored == 0) || (plan->logs && loaded == 0));
+}
+
 static int run_all(const struct options *options)
 {
     uint64_t failures = 0, calls = 0, virtual_ns = 0, hash = 0, pieces = 0, moments = 0;
-    uint64_t compared = 0, repaired = 0, upgraded = 0;
+    uint64_t compared = 0, repaired = 0, upgraded = 0, loaded = 0;
     uint64_t restored = 0, recovered = 0, tables = 0, table_calls = 0;
     struct watching_counts watched = {0};
     uint64_t plans = 0, stalls = 0, trains = 0, divisions = 0;
@@ -274,6 +286,7 @@ static int run_all(const struct options *options)
         recovered += r.is_recovered;
         tables += r.table_calls != 0;
         table_calls += r.table_calls;
+        loaded += r.logs.loaded;
         watched.events += r.watched.events;
         watched.gaps += r.watched.gaps;
         watched.pops += r.watched.pops;
@@ -329,7 +342,7 @@ static int run_all(const struct options *options)
            "core), hash %016" PRIx64 "\n",
         options->seeds, options->seed, failures, calls, (double)virtual_ns / 1e9, s,
         (double)virtual_ns / 1e9 / s, (double)virtual_ns / 1e9 / cpu_s, hash);
-    return failures > 0 || (options->run.plan.restores && options->seeds > 1 && restored == 0);
+    return failures > 0 || was_idle(options, restored, loaded);
 }
 
 static int run_joins(const struct options *options)
@@ -374,6 +387,7 @@ enum {
     OPTION_SKEW,
     OPTION_SETTINGS,
     OPTION_TABLES,
+    OPTION_LOGS,
     OPTION_RESTORES,
     OPTION_WATCHES,
     OPTION_DIVIDES,
@@ -439,6 +453,9 @@ static int take_plan_flag(struct plan_options *plan, int option)
         return 0;
     case OPTION_RESTORES:
         plan->restores = true;
+        return 0;
+    case OPTION_LOGS:
+        plan->logs = true;
         return 0;
     case OPTION_TABLES:
         plan->tables = true;
@@ -543,7 +560,7 @@ int main(int argc, char **argv)
         {"topology", 0, NULL, OPTION_TOPOLOGY}, {"recover", 0, NULL, OPTION_RECOVER},
         {"addresses", 0, NULL, OPTION_ADDRESSES}, {"help", 0, NULL, OPTION_HELP},
         {"tables", 0, NULL, OPTION_TABLES}, {"watches", 0, NULL, OPTION_WATCHES},
-        {"restores", 0, NULL, OPTION_RESTORES}, {NULL, 0, NULL, 0}};
+        {"restores", 0, NULL, OPTION_RESTORES}, {"logs", 0, NULL, OPTION_LOGS}, {NULL, 0, NULL, 0}};
     struct options options = {.seed = 1, .seeds = 1, .minutes = 1};
     int option;
     keep_memory();
