@@ -5,7 +5,7 @@ PKG_CONFIG ?= pkg-config
 CFLAGS ?= -O2 -Wall -Wextra
 HEADERS := $(shell $(PKG_CONFIG) --cflags torc)
 
-CLIENTS := hello bypass import book sell transfer list ranking follow logstats
+CLIENTS := hello bypass import book sell transfer list ranking follow logstats tally
 WITH_NODES := appliance cache loop
 
 all: $(CLIENTS) visits.so stats.so $(WITH_NODES) library
@@ -21,6 +21,13 @@ $(CLIENTS): %: %.c
 $(WITH_NODES): %: %.c
 	$(CC) $(CFLAGS) $(HEADERS) $< -o $@ $(shell $(PKG_CONFIG) --libs torc-node torc)
 
+all: exchange.so $(shell $(PKG_CONFIG) --exists sqlite3 && echo replica)
+
+exchange.so: order_book.h region.h
+
+replica: replica.c
+	$(CC) $(CFLAGS) $(HEADERS) $< -o $@ $(shell $(PKG_CONFIG) --libs torc sqlite3)
+
 library: library.c
 	$(CC) $(CFLAGS) $(HEADERS) $< -o $@ $(shell $(PKG_CONFIG) --libs torc-table)
 
@@ -35,7 +42,7 @@ client-go: client.go
 	go build -o $@ $<
 
 clean:
-	rm -f nat client-rust client-go
+	rm -f exchange.so replica nat client-rust client-go
 	rm -f $(CLIENTS) visits.so stats.so $(WITH_NODES) library
 
 .PHONY: all clean

@@ -91,6 +91,14 @@ foreach part : ['commands', 'members', 'loss']
   test('lab-tables-' + part, own_net, args: [files('lab_tables'), part], env: lab_env,
     depends: [torcd, torc, get_variable('torc_redis', [])], suite: ['cluster', 'lab'], timeout: 300)
 endforeach
+state_machines = [shared_module('exchange', '../../examples/exchange.c', name_prefix: '', include_directories: include)]
+foreach name : ['replica', 'tally']
+  state_machines += executable(name, '../../examples' / name + '.c', c_args: '-D_GNU_SOURCE', dependencies: [libtorc_dep, sqlite])
+endforeach
+foreach part : ['commands', 'sqlite', 'exchange']
+  test('lab-log-' + part, own_net, args: [files('lab_log'), part], env: lab_env, depends: [torcd, torc, state_machines],
+    suite: ['cluster', 'lab'], timeout: 300)
+endforeach
 test('lab-files', own_net, args: files('lab_files'), env: lab_env, depends: [torcd, torc], suite: ['cluster', 'lab'],
   timeout: 300)
 foreach part : ['ipv4', 'ipv6', 'nat']

@@ -11,6 +11,7 @@ unit_folders = {
     'host_steer', 'host_storage', 'host_trace'],
   'drivers/net': ['net_dpdk_advice', 'net_dpdk_device', 'net_dpdk_rss', 'net_dpdk_sweep', 'net_frame_build',
     'net_frame_parse', 'net_neighbours', 'net_socket', 'net_train'],
+  'examples': ['region'],
   'lib/table': ['table_calls', 'table_operators', 'table_races', 'table_random', 'table_repair', 'table_sqlite'],
   'engine/base': ['base_address', 'base_histogram', 'base_mailbox', 'base_parts'],
   'engine/client': ['client_admin', 'client_bucket', 'client_call', 'client_follow', 'client_history',
