@@ -128,6 +128,54 @@ static void a_division_in_a_full_cluster_costs_no_replica(void **state)
     world_destroy(world);
 }
 
+static bool third_is_drained(struct world *world, void *unused)
+{
+    const struct state *state = world_newest(world);
+    (void)unused;
+    for (uint32_t p = 0; p < state->places; p++)
+        assert_true(state->chain[p].length >= 3);
+    return state_replicas_of(state, 2) == 0;
+}
+
+static const struct wire_admin drain_third = {.verb = WIRE_VERB_DRAIN, .id = 3, .first = 1};
+
+static void a_drain_shortens_no_chain_before_the_quota_falls(void **state)
+{
+    struct world *world = new_world((struct world_config){.nodes = 4, .partitions = 12});
+    struct membership *leader = leader_of(world);
+    const struct command_member drain = command_member(COMMAND_DRAIN, 3, COMMAND_DRAIN_ON);
+    (void)state;
+    assert_true(consensus_propose(leader, &drain));
+    assert_true(world_run_until(world, third_is_drained, NULL, 2000 * MS));
+    world_destroy(world);
+}
+
+static void a_drain_shortens_no_chain_while_transfers_are_paused(void **state)
+{
+    struct world *world = new_world((struct world_config){.nodes = 3});
+    const struct wire_admin pause = {
+        .verb = WIRE_VERB_TRANSFER_LIMITS, .bucket = {WIRE_TRANSFERS_PAUSE}};
+    (void)state;
+    assert_int_equal(operator_ask(world, &pause).status, TORC_STATUS_OK);
+    assert_int_equal(operator_ask(world, &drain_third).status, TORC_STATUS_OK);
+    assert_false(world_run_until(world, third_is_drained, NULL, 100 * MS));
+    world_destroy(world);
+}
+
+/* Each ring costs all workers and clients time by its partitions, so steps must come in batches. */
+static void a_restart_with_1024_partitions_takes_few_rings(void **state)
+{
+    struct world *world = filled((struct world_config){
+        .partitions = 1024, .workers = 4, .class = {.kv_blocks = 16, .sessions = 2}});
+    const uint64_t epoch = world_newest(world)->epoch;
+    (void)state;
+    restart(world, 2);
+    assert_int_equal(joins_of(world, 1) + joins_of(world, 2) + joins_of(world, 3), 1024);
+    assert_even_heads(world, 2);
+    assert_in_range(world_newest(world)->epoch - epoch, 1, 1024 / 3);
+    world_destroy(world);
+}
+
 /* ---- one chain ---- */
 
 struct scene {
@@ -244,6 +292,23 @@ static void a_late_command_changes_nothing(void **state)
     end(&scene, "old");
 }
 
+static void a_late_report_changes_nothing(void **state)
+{
+    struct scene scene;
+    (void)state;
+    begin(&scene);
+    pause_unheard(&scene);
+    struct membership *leader = leader_of(scene.world);
+    struct wire_fact late = {
+        .what = WIRE_FACT_CAUGHT_UP, .chain_epoch = leader->state.chain[0].epoch - 1};
+    leader_note_fact(leader, scene.head, &late);
+    late.what = WIRE_FACT_DIFFERS;
+    leader_note_fact(leader, scene.head, &late);
+    assert_int_equal(leader->leader.facts, 0);
+    world_run(scene.world, 10 * MS);
+    end(&scene, "old");
+}
+
 static void the_order_waits_for_a_frozen_scan(void **state)
 {
     struct scene scene;
@@ -270,10 +335,14 @@ TEST_GROUP(reorder)
         cmocka_unit_test(replacing_64_replicas_takes_64_copies),
         cmocka_unit_test(below_level_3_heads_stay_until_finish),
         cmocka_unit_test(a_division_in_a_full_cluster_costs_no_replica),
+        cmocka_unit_test(a_drain_shortens_no_chain_before_the_quota_falls),
+        cmocka_unit_test(a_drain_shortens_no_chain_while_transfers_are_paused),
+        cmocka_unit_test(a_restart_with_1024_partitions_takes_few_rings),
         cmocka_unit_test(a_paused_chain_serves_reads_and_no_writes),
         cmocka_unit_test(the_order_waits_for_entries_in_flight),
         cmocka_unit_test(a_pause_without_a_report_ends),
         cmocka_unit_test(a_late_command_changes_nothing),
+        cmocka_unit_test(a_late_report_changes_nothing),
         cmocka_unit_test(the_order_waits_for_a_frozen_scan),
     };
     return GROUP_RUN(tests);

@@ -509,7 +509,7 @@ static void add_classes(struct steps *steps)
 }
 
 /*
- * True if a chain lacks a replica and no join runs or can begin. With `claim: blocks` the target
+ * True if the target is not reached, and no join runs or can begin. With `claim: blocks` the target
  * stays the first layout, whatever memory the members have. So it may wait for a member that has no
  * memory to return, and has to be made anew.
  */
@@ -518,7 +518,7 @@ static bool blocks_are_stuck(const struct steps *steps)
     const struct membership *m = steps->m;
     return m->state.claim == TORC_CLAIM_BLOCKS && capacity_is_configured(m) &&
            m->plan.shown.members == 0 && steps->count == 0 && m->plan.progress.joining == 0 &&
-           m->plan.progress.below > 0 && !MUTANT(blocks_beyond_memory);
+           m->plan.progress.joins > 0 && !MUTANT(blocks_beyond_memory);
 }
 
 static bool steps_of_plan(struct membership *m)

@@ -396,6 +396,8 @@ static void a_first_chain_does_not_wait_for_a_member_without_memory(void **state
     assert_true(steps_propose(&steps));
     (void)SIM_UNTIL(sim, chain->length == 1, 100 * MS);
     (void)SIM_UNTIL(sim, chain->length == 2, 1000 * MS);
+    sim_run(sim, 200 * MS);
+    assert_int_equal(steps.m->plan.progress.joins, 0);
     sim_end(sim);
 }
 
