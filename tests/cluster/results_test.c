@@ -152,6 +152,23 @@ static void a_head_stays_until_its_results_are_fetched(void **state)
     finish();
 }
 
+/* A member that leaves its chain never fills the room of its last entries. */
+static void unfilled_room_holds_up_no_change_of_order(void **state)
+{
+    static _Alignas(4096) uint8_t memory[16384];
+    struct arena arena;
+    struct answers answers;
+    (void)state;
+    arena_init(&arena, memory, sizeof memory);
+    answers_create(&answers, &arena, 4096, 100);
+    struct answer *room = answers_reserve(&answers, (struct answer_name){.partition = 7}, 100, 0);
+    room->needed_ns = MS;
+    assert_false(answers_are_needed(&answers, 7, 0));
+    answers_fill(&answers, room, key_of(0));
+    assert_true(answers_are_needed(&answers, 7, 0));
+    assert_false(answers_are_needed(&answers, 8, 0) || answers_are_needed(&answers, 7, MS));
+}
+
 static void others_pass_a_slow_client(void **state)
 {
     (void)state;
@@ -285,6 +302,7 @@ TEST_GROUP(results)
         cmocka_unit_test(pops_wait_for_room),
         cmocka_unit_test(the_room_of_lost_clients_expires),
         cmocka_unit_test(a_head_stays_until_its_results_are_fetched),
+        cmocka_unit_test(unfilled_room_holds_up_no_change_of_order),
         cmocka_unit_test(others_pass_a_slow_client),
         cmocka_unit_test(a_write_without_room_lets_its_client_fetch),
         cmocka_unit_test(a_large_write_fetches_before_the_next_is_sent),

@@ -98,7 +98,8 @@ bool answers_are_needed(const struct answers *answers, uint32_t partition, uint6
 {
     for (uint64_t at = answers->oldest; at < answers->next;) {
         const struct answer *answer = answer_at(answers, at);
-        if (answer->needed_ns > now_ns && answer->name.partition == partition)
+        if (answer->needed_ns > now_ns && !answer->name.is_unfilled &&
+            answer->name.partition == partition)
             return true;
         at += room_for(answer->bytes);
     }
