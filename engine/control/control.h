@@ -135,6 +135,8 @@ struct control {
     uint32_t stats_capacity;
     uint64_t stats_ns;
     uint64_t stats_generation;
+    struct wire_top *top; /* rows of the last round of sampling */
+    uint32_t top_rows;
     char renewal[24]; /* text: the number of the last request for snapshots */
     struct torc_net_stats net;
     enum torc_link_state link;

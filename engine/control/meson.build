@@ -18,4 +18,4 @@ engine_sources += files('report/diagnosis.c', 'report/digests_text.c', 'report/h
   'report/recovery_text.c',
   'report/ring_image.c', 'report/settings_text.c',
   'report/staged_text.c', 'report/stats.c', 'report/status.c', 'report/transfers_text.c',
-  'report/usage.c')
+  'report/top.c', 'report/usage.c')

@@ -437,7 +437,8 @@ static uint8_t *kv_reader_take(struct kv_reader *reader, uint32_t bytes)
 static bool kv_reader_write(struct kv_reader *reader, const struct kv_item *item)
 {
     struct kv_position *position = &reader->position;
-    uint32_t left = item->value_bytes - position->from;
+    const bool has_value = reader->scan == NULL || reader->scan->key[0] != KV_SCAN_SIZES;
+    uint32_t left = has_value ? item->value_bytes - position->from : 0;
     uint64_t expiry = kv_item_expiry(item) & (MUTANT(snapshot_cuts_expiry) ? WIRE_TIME_MAX : ~0ull);
     expiry = reader->scan != NULL ? wire_time_moved(expiry, reader->scan->day_ahead_ms) : expiry;
     uint32_t key_bytes = position->from == 0 ? kv_item_key_bytes(item) : 0;
@@ -458,7 +459,7 @@ static bool kv_reader_write(struct kv_reader *reader, const struct kv_item *item
     kv_item_copy(reader->kv, item, kv_item_key_bytes(item) - key_bytes + position->from,
         kv_reader_take(reader, key_bytes + part), key_bytes + part);
     position->from += part;
-    return position->from == item->value_bytes;
+    return part == left;
 }
 
 /* True if the position is within an item that does not exist, or that the scan may not show. */

@@ -288,7 +288,7 @@ void kv_scan_frozen(struct kv_store *kv, uint32_t vnode, const struct torc_comma
     const uint8_t wanted = command->key[0];
     struct torc_scan_frozen_head head;
     answer->status = TORC_STATUS_INVALID;
-    if (wanted < TORC_SCAN_KEYS || wanted > KV_SCAN_CHANGES || command->argument != 0 ||
+    if (wanted < TORC_SCAN_KEYS || wanted > KV_SCAN_SIZES || command->argument != 0 ||
         out_bytes < sizeof head + TORC_FROZEN_BYTES_MIN)
         return;
     struct torc_scan_frozen question;

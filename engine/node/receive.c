@@ -489,6 +489,8 @@ void worker_receive(struct worker *worker, const struct torc_rx *rx, uint32_t co
     COUNT_ADD(worker->side->counters.rx_packets, count);
     receive_open(worker, rx, count, drop);
     vnode_prefetch(&worker->vnodes, worker->view, count);
+    if (TORC_UNLIKELY(worker->sampler.period != 0))
+        worker_sample(worker, rx, count);
     receive_handle(worker, rx, count, drop);
     vnode_apply_all(&worker->vnodes);
 }

@@ -146,6 +146,7 @@ static struct worker *worker_take(struct arena *arena, const struct node_config 
     w->incarnations = ARENA_ARRAY(arena, uint64_t, w->members);
     w->report = ARENA_ARRAY(arena, struct shared_report, vnodes);
     w->transfer = ARENA_ARRAY(arena, struct shared_transfer, vnodes);
+    w->sampler.sample = ARENA_ARRAY(arena, struct shared_sample, SHARED_SAMPLES);
     w->silence = ARENA_ARRAY(arena, struct worker_silence, links);
     w->path = ARENA_ARRAY(arena, struct worker_path, links);
     w->silent = ARENA_ARRAY(arena, uint32_t, 2 * (size_t)w->members);
@@ -250,6 +251,8 @@ struct worker *worker_create(
     chains->outlet = &worker->outlet;
     worker->vnodes.counters = chains->counters = &worker->side->counters;
     worker->vnodes.durations = &worker->side->durations;
+    if (worker->vnodes.disk != NULL)
+        worker->vnodes.disk->journal->latency.histogram = &worker->side->durations.sync;
     worker->timed.vnode = chains->created = CHAIN_NO_ITEM;
     chains->active = CHAIN_NO_LINK;
     chains->stalled = CHAIN_NO_ITEM;
@@ -329,6 +332,8 @@ static void worker_share_disk(struct worker *worker)
     if (failed >> 32 != side->disk_failed >> 32)
         __atomic_store_n(&side->disk_failed, failed, __ATOMIC_RELAXED);
     __atomic_store_n(&side->disk_live, journal->live, __ATOMIC_RELAXED);
+    __atomic_store_n(&side->disk_log_bytes,
+        (uint64_t)journal->segments * journal->config.writer.segment_bytes, __ATOMIC_RELAXED);
     __atomic_store_n(&side->disk_sync_ms,
         journal_latency(journal, worker->vnodes.chains.now_ns) / 1000000, __ATOMIC_RELAXED);
     __atomic_store_n(&side->elsewhere, journal->elsewhere, __ATOMIC_RELAXED);
@@ -399,6 +404,7 @@ static void worker_scan(struct worker *worker, uint64_t now_ns)
     worker_check_silence(worker);
     worker_check_paths(worker);
     worker_digests(worker);
+    worker_sampler_check(worker);
     if (worker->vnodes.disk != NULL)
         worker_share_disk(worker);
     if (__atomic_load_n(&worker->shared->fenced, __ATOMIC_RELAXED) != 0)

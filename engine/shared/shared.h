@@ -12,6 +12,7 @@
 #include "engine/ring/ring.h"
 #include "engine/shared/cluster_time.h"
 #include "engine/shared/publish.h"
+#include "engine/shared/samples.h"
 #include "engine/wire/wire.h"
 
 #define SHARED_MAILBOX_SLOTS  64u
@@ -162,6 +163,8 @@ struct shared_worker {
     uint64_t drops[WIRE_DROP_COUNT];
     struct durations durations;
     struct account_refusals refusals;
+    struct shared_samples samples;
+    uint64_t disk_log_bytes; /* that the segments of its log take */
 } __attribute__((aligned(64)));
 
 /* How far a node that is about to stop has left its chains (control/leader/leave.c). */

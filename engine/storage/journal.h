@@ -210,6 +210,7 @@ struct journal_latency {
     uint64_t probe;    /* batch number of the last test */
     uint64_t closed;   /* the newest batch that has its time in closed_ns */
     uint64_t closed_ns[DISK_WRITER_BUFFERS_MAX]; /* of batches in flight, by their number */
+    struct histogram *histogram;                 /* of all syncs; may be NULL */
 };
 
 struct journal {

@@ -169,7 +169,7 @@ static bool take_batch(struct run *run, const struct scanner_batch *batch)
         if (buffered == NULL)
             return BACKUP_NO_MEMORY(run->scan->job);
         chunk_queue_begin(&buffered->queue, &run->pool);
-        if (run->scanner.wants_items)
+        if (run->scanner.items == KV_SCAN_CHANGES)
             take_moment(&buffered->partition, chunk);
     }
     buffered->partition.keys += batch->piece.keys;
@@ -248,8 +248,11 @@ int frozen_run(struct frozen_scan *scan)
     run->scanner = (struct scanner){.scan = scan->scan,
         .bucket = client->bucket,
         .client = client,
-        .wants_items = scan->scan.records && frozen_has_items(client, client->bucket),
         .heard_ns = client_now_ns()};
+    if (scan->scan.records && frozen_has_items(client, client->bucket))
+        run->scanner.items = scan->needs_no_values && client_ring_table(client)->level >= LEVEL_0_3
+                                 ? KV_SCAN_SIZES
+                                 : KV_SCAN_CHANGES;
     run->failure = TORC_STATUS_TIMED_OUT;
     run->pool.job = scan->job;
     run->pool.beside = scan->beside;

@@ -39,6 +39,7 @@ struct frozen_scan {
     /* With `scan.records`, collections come as their roots and pages. By partition, this has the
      * moments since which changes are wanted, or 0 for all items; NULL: all are 0. */
     const struct frozen_moment *since;
+    bool needs_no_values; /* then an item may come as one record without its value */
     /* Is called at least ten times a second, unless `take` blocks; may be NULL. */
     void (*tick)(void *context);
     /* Gets all chunks of one partition, then those of another. False: the scan ends. */

@@ -289,6 +289,10 @@ uint32_t client_bucket_partitions(const struct torc_client *client);
 const struct ring *client_ring_table(const struct torc_client *client);
 /* Pings the workers of a member that serves. Returns the port of a silent one, or 0. */
 uint16_t client_silent_port(struct torc_client *client, uint32_t node, uint64_t timeout_ns);
+
+/* As torc_client_stats, but the answer has rows of struct wire_top. */
+int client_top(
+    struct torc_client *client, uint32_t node, uint64_t timeout_ns, char *rows, size_t bytes);
 /* Asks for a newer ring until one comes. False: `until_ns` came first. The client must have a ring.
  */
 bool client_ring_look(struct torc_client *client, uint64_t until_ns);

@@ -237,6 +237,12 @@ int torc_client_transfers(
     return info_text(client, WIRE_INFO_TRANSFERS, node, timeout_ns, text, bytes);
 }
 
+int client_top(
+    struct torc_client *client, uint32_t node, uint64_t timeout_ns, char *rows, size_t bytes)
+{
+    return info_text(client, WIRE_INFO_TOP, node, timeout_ns, rows, bytes);
+}
+
 uint16_t client_silent_port(struct torc_client *client, uint32_t node, uint64_t timeout_ns)
 {
     uint8_t answered[TORC_WORKERS_MAX];

@@ -209,16 +209,16 @@ static bool is_sound(const struct torc_scan *scan)
 }
 
 static void keep_frozen_question(struct torc_client *client, const struct torc_scan *scan,
-    const uint64_t *since, struct client_call_slot *slot)
+    struct client_scan_items items, struct client_call_slot *slot)
 {
     struct torc_scan_frozen question = {.wanted = TORC_SCAN_KEYS,
         .all_buckets = scan->all_buckets,
         .snapshot = scan->moment.snapshot};
     if (scan->count || scan->records)
         question.wanted = scan->count ? TORC_SCAN_COUNT : TORC_SCAN_RECORDS;
-    if (since != NULL) {
-        question.wanted = KV_SCAN_CHANGES;
-        kv_since_write(&question, *since);
+    if (items.wanted != 0) {
+        question.wanted = items.wanted;
+        kv_since_write(&question, items.since);
     }
     uint64_t reads = question.snapshot != 0 ? client->piece_ns / SCAN_READ_NS : 0;
     if (question.snapshot != 0 && scan->records && reads < SCAN_RECORD_READS)
@@ -239,8 +239,8 @@ static bool has_range(struct torc_client *client, const struct ring_class *class
     return range < class->partitions;
 }
 
-int client_scan(struct torc_client *client, const struct torc_scan *scan, const uint64_t *since,
-    torc_scanned_callback callback, void *context)
+int client_scan(struct torc_client *client, const struct torc_scan *scan,
+    struct client_scan_items items, torc_scanned_callback callback, void *context)
 {
     if (client == NULL || callback == NULL || !is_sound(scan))
         return -TORC_EINVAL;
@@ -274,7 +274,7 @@ int client_scan(struct torc_client *client, const struct torc_scan *scan, const 
         slot->scan.prefix = memcpy(copy, scan->prefix, scan->prefix_bytes);
     }
     if (scan->frozen)
-        keep_frozen_question(client, scan, since, slot);
+        keep_frozen_question(client, scan, items, slot);
     const uint32_t range = range_to_ask(slot);
     struct client_call call = call_of(slot);
     const int code =
@@ -287,7 +287,7 @@ int client_scan(struct torc_client *client, const struct torc_scan *scan, const 
 int torc_client_scan(struct torc_client *client, const struct torc_scan *scan,
     torc_scanned_callback callback, void *context)
 {
-    return client_scan(client, scan, NULL, callback, context);
+    return client_scan(client, scan, (struct client_scan_items){0}, callback, context);
 }
 
 bool torc_scanned_next(const struct torc_scanned *scanned, struct torc_scanned_key *key)

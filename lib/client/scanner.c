@@ -108,7 +108,7 @@ static void ask(struct scanner *scanner, struct scanner_lane *lane)
     lane->asked_ns = client_now_ns();
     (void)torc_client_use(scanner->client, scanner->bucket);
     const int code = client_scan(scanner->client, &scan,
-        scanner->wants_items ? &lane->batch.part.since : NULL, take_piece, lane);
+        (struct client_scan_items){scanner->items, lane->batch.part.since}, take_piece, lane);
     lane->state = code == 0 ? LANE_ASKING : code == -TORC_EAGAIN ? LANE_IDLE : LANE_FAILED;
     if (lane->state == LANE_FAILED)
         fail(scanner, &lane->batch, TORC_STATUS_INVALID, code);

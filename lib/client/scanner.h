@@ -20,7 +20,7 @@
 /* What a lane reads: from `cursor` to the end of `range`, even if that is divided meanwhile. */
 struct scanner_part {
     uint64_t cursor;
-    uint64_t since; /* with `wants_items`, as for client_scan */
+    uint64_t since; /* as in struct client_scan_items */
     uint64_t not_before_ns;
     uint32_t range;
     uint32_t number, losses; /* the caller's */
@@ -44,7 +44,7 @@ struct scanner {
     struct torc_client *client;
     uint32_t lanes_max;
     bool in_order; /* a scan can continue at the cursor of any batch. Stop at a failure */
-    bool wants_items;
+    uint8_t items; /* `wanted` of struct client_scan_items */
 
     struct scanner_batch batch;
     TAILQ_HEAD(scanner_lanes, scanner_lane) reading, queued;

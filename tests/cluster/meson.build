@@ -5,7 +5,7 @@ cluster_groups = [
   'divide', 'divide_disk', 'drops', 'durable', 'evict',
   'evict_order', 'health', 'isolated', 'join', 'backpressure', 'lookup',
   'kept', 'large', 'lending', 'level', 'liar', 'limits', 'hidden_items', 'lists', 'lists_accounts', 'live', 'loss', 'lost_data', 'member', 'members_max', 'mtu', 'nat', 'order', 'outdated_log', 'path', 'plan', 'protect', 'questions', 'recovery', 'resolver', 'restored', 'results', 'resume', 'round_trip', 'salvage', 'service', 'services',
-  'session', 'settings', 'settle', 'size', 'stop', 'storm', 'time', 'transfers', 'wait', 'watch', 'watch_gap',
+  'session', 'settings', 'settle', 'size', 'stop', 'storm', 'time', 'top', 'transfers', 'wait', 'watch', 'watch_gap',
   'divide_size', 'reorder', 'witness', 'workers',
 ]
 cluster_sources = []

@@ -82,6 +82,8 @@ collections_client = executable('collections-client', 'collections_client.c', c_
   include_directories: root, dependencies: libtorc_dep)
 test('lab-backup-collections', own_net, args: files('lab_backup_collections'), env: lab_env,
   depends: [torcd, torc, collections_client], suite: ['cluster', 'lab'], timeout: 300)
+test('lab-top', own_net, args: files('lab_top'), env: lab_env, depends: [torcd, torc, collections_client],
+  suite: ['cluster', 'lab'], timeout: 300)
 torc_stepped = executable('torc-stepped', torc_main, 'stepped_backup.c',
   c_args: torc_args, link_args: '-Wl,--wrap=frozen_run', dependencies: torc_verbs_dep)
 backup_client = executable('backup-client', 'backup_client.c', include_directories: include, link_with: [libtorc_backup, libtorc])

@@ -26,6 +26,7 @@ static const struct {
     {"Backup and migration", cli_verbs_backup},
     {NULL, cli_verbs_import},
     {"Monitoring", cli_verbs_status},
+    {NULL, cli_verbs_top},
     {NULL, cli_verbs_stats},
     {NULL, cli_verbs_ring},
     {"Administration", cli_verbs_bucket},

@@ -24,6 +24,9 @@
     X(full_partitions, "partitions whose tail is on the node, and that refuse writes as FULL")     \
     X(prepared, "prepared XA branches whose anchors have their head on the node")                  \
     X(prepared_oldest_s, "how long the oldest of them has been prepared")                          \
+    X(disk_log_bytes, "disk space that the logs of the partitions take")                           \
+    X(disk_live_bytes, "of that, the newest snapshots")                                            \
+    X(disk_free_bytes, "disk space that is left for these logs")                                   \
     X(refused, "writes refused as FULL")
 
 /*

@@ -48,9 +48,6 @@ int scan_frozen(struct cli *cli)
 {
     const char *prefix = cli->prefix != NULL ? cli->prefix : "";
     int status = CLI_USAGE;
-    if (strlen(prefix) > TORC_SCAN_FROZEN_PREFIX_BYTES_MAX)
-        return CLI_FAIL(cli, CLI_USAGE, "with --frozen, a prefix has at most %u bytes",
-            TORC_SCAN_FROZEN_PREFIX_BYTES_MAX);
     struct print *print = calloc(1, sizeof *print);
     struct torc_client *client = print != NULL ? cli_connect(cli, &status) : NULL;
     if (client != NULL) {
