@@ -259,6 +259,25 @@ static void a_restore_outlasts_full_and_the_time_to_live(void **state)
     assert_elements(bucket, count);
 }
 
+static void a_long_restore_waits_longer_for_memory(void **state)
+{
+    static const char value[100 * KIB];
+    static struct key_writer writer;
+    (void)state;
+    const struct stored_key key = {.key = {"a", 1},
+        .value = {value, sizeof value},
+        .bucket = CREATE(.name = "jobs", .partitions = 1, .memory = 128 * KIB)};
+    torc_client_use(client, key.bucket);
+    assert_int_equal(torc_put_until(client, "b", 1, value, sizeof value, TORC_EXPIRY_IN(12000),
+                         TIMEOUT_NS, NULL),
+        0);
+    for (uint64_t keys = 0; keys <= 1000000; keys += 1000000) {
+        writer = (struct key_writer){.client = client, .timeout_ns = TIMEOUT_NS, .keys = keys};
+        assert_true(key_writer_put(&writer, &key));
+        assert_int_equal(key_writer_settle(&writer), keys != 0);
+    }
+}
+
 /* ---- tables ---- */
 
 static struct torc_table_result run(int error, struct torc_table_call call)
@@ -543,6 +562,7 @@ TEST_GROUP(backup)
         TEST(other_settings_of_the_cluster_are_named),
         TEST(large_collections_take_few_lists),
         TEST(a_restore_outlasts_full_and_the_time_to_live),
+        TEST(a_long_restore_waits_longer_for_memory),
         TEST(a_transfer_to_a_new_bucket_is_saved_whole),
         TEST(chunks_beyond_the_memory_go_to_a_file),
         TEST(rounds_of_a_partition_larger_than_the_memory_are_merged),
