@@ -10,8 +10,10 @@
 
 #include <cmocka.h>
 
+#include "drivers/disk/sim.h"
 #include "engine/node/internal.h"
 #include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/vnode_internal.h"
 #include "engine/ring/image.h"
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"
@@ -303,18 +305,40 @@ static void an_incomplete_delta_is_skipped(void **state)
     recover_and_end(&absence, absence.digest);
 }
 
+static void change_source_and_end(const struct absence *absence)
+{
+    world_kill(absence->world, 2);
+    world_run(absence->world, 200 * MS);
+    world_lose_if(absence->world, NULL, NULL);
+    world_start(absence->world, 2);
+    durable_whole(absence->world);
+    assert_int_equal(WORLD_COUNTER(absence->world, 3, disk_snapshots), 0);
+    world_kill(absence->world, 3);
+    world_start(absence->world, 3);
+    assert_int_equal(node_restore_report(world_node(absence->world, 3))->vnodes_damaged, 0);
+    world_kill(absence->world, 3);
+    recover_and_end(absence, digest(absence->world, 1));
+}
+
 static void a_second_delta_continues_one_that_broke_off(void **state)
 {
     (void)state;
     const struct absence absence = with_half_a_delta();
-    world_kill(absence.world, 2);
-    world_run(absence.world, 200 * MS);
+    change_source_and_end(&absence);
+}
+
+static void a_delta_may_break_off_while_its_end_waits_for_the_disk(void **state)
+{
+    (void)state;
+    const struct absence absence = with_half_a_delta();
+    struct vnode_set *set = &world_node(absence.world, 3)->worker[0]->vnodes;
+    disk_sim_sick(world_disk(absence.world, 3), world_now_ns(absence.world) + 500 * MS, 0);
+    while (journal_add_places(set->disk->journal, 0) != NULL)
+        (void)disk_writer_close(set->disk->journal->writer); /* until no buffer is left */
     world_lose_if(absence.world, NULL, NULL);
-    world_start(absence.world, 2);
-    durable_whole(absence.world);
-    assert_int_equal(WORLD_COUNTER(absence.world, 3, disk_snapshots), 0);
-    world_kill(absence.world, 3);
-    recover_and_end(&absence, digest(absence.world, 1));
+    world_run(absence.world, 200 * MS);
+    assert_int_equal(vnode_fetch_of(set, 0)->part, WIRE_SNAPSHOT_END);
+    change_source_and_end(&absence);
 }
 
 static void a_damaged_delta_makes_the_log_suspect(void **state)
@@ -341,6 +365,7 @@ TEST_GROUP(delta)
         cmocka_unit_test(a_delta_writes_at_most_twice_its_size),
         cmocka_unit_test(an_incomplete_delta_is_skipped),
         cmocka_unit_test(a_second_delta_continues_one_that_broke_off),
+        cmocka_unit_test(a_delta_may_break_off_while_its_end_waits_for_the_disk),
         cmocka_unit_test(a_damaged_delta_makes_the_log_suspect),
     };
     return GROUP_RUN(tests);

@@ -95,12 +95,27 @@ static bool end_entries(struct vnode_set *set, const struct vnode_fetch *fetch)
     return true;
 }
 
+/* A delta may break off while its last piece waits for a buffer. Then recovery must not take it for
+ * complete, since the next one is for the old state again. */
+static void revoke_end(struct vnode_delta *delta)
+{
+    for (uint32_t at = delta->written; at < delta->used;) {
+        struct collected *next = (struct collected *)(delta->records + at);
+        struct journal_piece *piece = (struct journal_piece *)&next->head;
+        if (next->kind == JOURNAL_CHANGES && piece->ends == JOURNAL_ENDS_ALL)
+            piece->ends = 1;
+        at += collected_bytes(next->bytes);
+    }
+}
+
 void vnode_delta_begin(struct vnode_set *set, const struct vnode_fetch *fetch)
 {
-    const bool continues = fetch->since != 0 && set->vnode[fetch->vnode].durable &&
-                           set->ring->level >= LEVEL_0_3 &&
-                           (delta_of(set, fetch) != NULL ? vnode_delta_make_room(set, fetch)
-                                                         : end_entries(set, fetch));
+    struct vnode_delta *broken = delta_of(set, fetch);
+    if (broken != NULL)
+        revoke_end(broken);
+    const bool continues =
+        fetch->since != 0 && set->vnode[fetch->vnode].durable && set->ring->level >= LEVEL_0_3 &&
+        (broken != NULL ? vnode_delta_make_room(set, fetch) : end_entries(set, fetch));
     struct vnode_delta *delta = continues ? delta_of(set, fetch) : NULL;
     if (delta == NULL) {
         vnode_disk_void(set, fetch->vnode);
