@@ -195,6 +195,29 @@ static void writing_a_long_snapshot_is_no_stall(void **unused)
     }
 }
 
+static void a_joiner_with_a_full_disk_slows_no_writer(void **unused)
+{
+    struct rejoin_config config = outrun(REJOIN_STORE);
+    (void)unused;
+    config.world.spare = 7;
+    config.world.data_away_ns = 3000 * MS;
+    config.world.class.durability = RING_DURABILITY_DISK;
+    config.world.older_level = LEVEL_0_3 - 1;
+    for (config.world.older = 0; config.world.older <= 1; config.world.older++) {
+        struct rejoin rejoin = start(config);
+        await_report(&rejoin, "writers=slowed");
+        struct torc_disk *disk = world_disk(rejoin.world, REJOIN_TARGET);
+        const struct vnode_set *set = &world_node(rejoin.world, REJOIN_TARGET)->worker[0]->vnodes;
+        disk_sim_hold(disk, 1);
+        disk_sim_fail(disk, TORC_DISK_STREAM_WORKER, 0, 0, TORC_DISK_NO_SPACE);
+        world_run(rejoin.world, 600 * MS);
+        assert_true(set->no_space);
+        assert_in_range(calls_in(&rejoin, 100 * MS), 200, UINT32_MAX);
+        load_destroy(rejoin.load);
+        world_destroy(rejoin.world);
+    }
+}
+
 TEST_GROUP(backpressure)
 {
     const struct CMUnitTest tests[] = {
@@ -204,6 +227,7 @@ TEST_GROUP(backpressure)
         cmocka_unit_test(a_limit_or_a_pause_slows_no_writer),
         cmocka_unit_test(a_stalled_joiner_is_cancelled),
         cmocka_unit_test(writing_a_long_snapshot_is_no_stall),
+        cmocka_unit_test(a_joiner_with_a_full_disk_slows_no_writer),
     };
     return GROUP_RUN(tests);
 }

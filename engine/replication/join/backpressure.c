@@ -7,6 +7,7 @@
  * the snapshot.
  */
 #include "engine/base/mutant.h"
+#include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/vnode_internal.h"
 #include "engine/wire/level.h"
 
@@ -60,6 +61,8 @@ static enum transfer_writers judge_next(const struct vnode_set *set, uint32_t vn
     const struct chain_cold *cold = &set->chains.cold[vnode];
     const struct backlog *backlog = cold->copy.backlog;
     const uint64_t next = set->chains.chain[vnode].committed + 1;
+    if (!cold->heard && vnode_disk_is_full_downstream(set, vnode))
+        return WRITERS_FREE; /* no wait would end this join */
     if (join_is_copying(set, vnode)) {
         if (cold->pressure == CHAIN_HELD)
             return WRITERS_HELD;

@@ -408,7 +408,8 @@ static uint32_t piece_capacity(const struct link *link)
 static void snapshot_failed(struct vnode_set *set, uint32_t vnode)
 {
     struct chain_cold *cold = &set->chains.cold[vnode];
-    if (cold->agreed && cold->copy.is_paced && cold->pressure < CHAIN_HELD)
+    if (cold->agreed && cold->copy.is_paced && cold->pressure < CHAIN_HELD &&
+        !vnode_disk_is_full_downstream(set, vnode))
         cold->pressure++;
     join_cancel(set, vnode);
 }

@@ -27,7 +27,7 @@ struct vnode_on_disk {
     uint64_t committed;     /* commit index that was written last */
     uint64_t cut;           /* a truncation that is not written yet; VNODE_NO_CUT: none */
     uint64_t whole;         /* batch that completes its newest snapshot, until that is synced */
-    uint64_t full_ns;       /* at a head: when the last DISK_FULL came */
+    uint64_t full_until_ns; /* until when the last DISK_FULL counts */
     uint64_t suspect_batch; /* batch that has `suspect_written` */
     uint64_t told_batch;    /* joiner: the last synced batch when it reported progress */
     uint32_t kept;          /* recovered: its index in shared.kept */
@@ -203,6 +203,8 @@ int vnode_restore_heir(struct vnode_set *set, struct vnode_halves halves,
 /* disk_full.c: handles DISK_FULL; now and then, repeats it or ends its effect. */
 enum chain_result vnode_disk_full(struct vnode_set *set, uint32_t vnode, uint32_t from);
 void vnode_disk_full_scan(struct vnode_set *set, uint32_t vnode);
+/* True while a later member of the chain, or a tail's joiner, reports a full disk. */
+bool vnode_disk_is_full_downstream(const struct vnode_set *set, uint32_t vnode);
 
 /* Adds a record of the vnode, as journal_add does. */
 struct journal_head *vnode_disk_add(
