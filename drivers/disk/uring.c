@@ -408,6 +408,16 @@ static const struct torc_disk_ops uring_ops = {.name = "uring",
     .mark_stop = uring_mark_stop,
     .last_stop = uring_last_stop};
 
+void disk_uring_leave_thread(struct torc_disk *disk, uint32_t stream)
+{
+    if (disk->ops != &uring_ops)
+        return;
+    struct uring *uring = (struct uring *)disk;
+    const uint32_t slot = disk_posix_slot(stream, uring->slots);
+    if (slot != UINT32_MAX)
+        uring_settle(uring, &uring->stream[slot]);
+}
+
 /* ---- opening and closing ---- */
 
 /* Checks the kernel: an older one sets a ring up, but fails its requests. */

@@ -107,6 +107,7 @@ int torc_node_detach(struct torc_node *node, unsigned number)
     struct host_worker *worker = worker_of(node, number);
     if (!is_callers(worker) || worker->is_in_poll)
         return -TORC_EINVAL;
+    host_worker_leave_thread(worker);
     attached -= attached != 0; /* a new thread may have the id of one that ended attached */
     __atomic_store_n(&worker->owner, OWNER_NONE, __ATOMIC_RELEASE);
     return 0;

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <sys/eventfd.h>
 
+#include "drivers/disk/open.h"
 #include "drivers/host/crash.h"
 #include "drivers/os.h"
 #include "engine/base/assert.h"
@@ -158,6 +159,12 @@ void host_worker_turn(struct host_worker *worker)
     idle(worker, busy);
 }
 
+void host_worker_leave_thread(struct host_worker *worker)
+{
+    if (worker->disk.disk != NULL)
+        disk_leave_thread(worker->disk.disk, TORC_DISK_STREAM_WORKER + worker->number);
+}
+
 static void *worker_main(void *argument)
 {
     struct host_worker *worker = argument;
@@ -169,6 +176,7 @@ static void *worker_main(void *argument)
     while (!__atomic_load_n(&worker->stop, __ATOMIC_RELAXED))
         host_worker_turn(worker);
     ring_reader_unregister();
+    host_worker_leave_thread(worker);
     host_crash_leave(crash_stack);
     if (worker->provider->thread_stop != NULL)
         worker->provider->thread_stop();

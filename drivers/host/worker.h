@@ -56,6 +56,9 @@ void host_worker_turn(struct host_worker *worker);
 /* One loop of a worker in a program's thread. True if there was work. */
 bool host_worker_step(struct host_worker *worker);
 
+/* Call after a thread's last step. It may wait for the disk. */
+void host_worker_leave_thread(struct host_worker *worker);
+
 /* Starts the thread, which runs until `stop` is set. 0 or an errno. */
 int host_worker_start(struct host_worker *worker);
 

@@ -185,7 +185,7 @@ unsigned torc_node_workers(const struct torc_node *node);
  * A thread may have several workers, also of several nodes, and detaches them before it ends.
  * Another thread may then attach them. Both return 0, or -TORC_EINVAL: the node does not run or has
  * no `net`, there is no such worker, or it is not this thread's to detach. -TORC_EINUSE: it is
- * attached already.
+ * attached already. With io_uring, a detach waits for the worker's writes to the disk.
  */
 int torc_node_attach(struct torc_node *node, unsigned worker);
 int torc_node_detach(struct torc_node *node, unsigned worker);
