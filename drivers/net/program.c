@@ -63,9 +63,12 @@ static void program_send(
 
 static void program_wait(struct torc_net *net, unsigned number, uint64_t timeout_ns)
 {
-    struct torc_net *given = program_of(net)->given;
-    if (given->ops->wait != NULL && program_of(net)->queue[number].count == 0)
-        given->ops->wait(given, number, timeout_ns);
+    struct program_net *program = program_of(net);
+    if (program->given->ops->wait == NULL || program->queue[number].count != 0)
+        return;
+    program->is_waiting = true;
+    program->given->ops->wait(program->given, number, timeout_ns);
+    program->is_waiting = false;
 }
 
 static enum torc_link_state program_link(struct torc_net *net)

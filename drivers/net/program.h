@@ -18,6 +18,7 @@ struct program_queue {
 struct program_net {
     struct torc_net net; /* its close frees the wrapper only */
     struct torc_net *given;
+    bool is_waiting; /* in the program's `wait`, which may run its whole loop */
     struct program_queue queue[];
 };
 

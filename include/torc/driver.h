@@ -14,8 +14,9 @@
  *   - needs receive, release, buffers and send. A release follows each receive that returned
  *     packets, perhaps some polls later. `tx` is the same array in all calls for a queue, all 0 at
  *     first, and `max` is TORC_TX_BURST. Buffers are aligned to 2 bytes at least.
- *   - may have link and stats, which a thread of the node calls, and wait, which only a client
- * calls.
+ *   - may have link and stats, which a thread of the node calls.
+ *   - may have wait, which only a client calls. It may run the program's loop: meanwhile a poll of
+ *     that client does nothing, and its waiting calls return -TORC_EINVAL.
  *   - is never closed by torc. All its buffers are free again once its node or client has ended.
  *   - gets wake_fd from torc_node_start: eventfds, or -1 with `idle: poll`. A loop that sleeps
  * waits for them, too, and reads a readable one before it polls. Other loops ignore them.

@@ -499,6 +499,12 @@ uint32_t torc_client_pending(const struct torc_client *client)
 
 /* ---- turns ---- */
 
+void client_want_ring(struct torc_client *client)
+{
+    client_core_look(client->core);
+    client->wake_ns = 0;
+}
+
 /* A change of a bucket's settings refuses no call, so nothing else would bring its ring. */
 static void refresh_ring(struct torc_client *client, uint64_t now_ns)
 {
@@ -595,7 +601,7 @@ bool client_may_wait(const struct torc_client *client)
     if (client == NULL || client->inside)
         return false;
     if (client->program != NULL)
-        return client->program->given->ops->wait != NULL;
+        return client->program->given->ops->wait != NULL && !client->program->is_waiting;
     return torc_node_attached == NULL || torc_node_attached() == 0;
 }
 
@@ -656,7 +662,9 @@ int torc_client_poll(struct torc_client *client, uint64_t timeout_ns)
 {
     if (client == NULL || client->inside || (timeout_ns != 0 && !client_may_wait(client)))
         return -TORC_EINVAL;
-    if (timeout_ns == 0 && client->program != NULL && is_idle(client))
+    /* A turn within a wait would take the packet that is to end it. */
+    if (timeout_ns == 0 && client->program != NULL &&
+        (client->program->is_waiting || is_idle(client)))
         return 0;
     return poll_for(client, timeout_ns);
 }

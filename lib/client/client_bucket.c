@@ -62,10 +62,8 @@ int torc_client_bucket(
     do {
         found = bucket_named(client_ring_table(client), name);
     } while (found == NULL && client_ring_look(client, until));
-    if (found == NULL && timeout_ns == 0) { /* for the next call */
-        client_core_look(client->core);
-        client->wake_ns = 0;
-    }
+    if (found == NULL && timeout_ns == 0) /* for the next call */
+        client_want_ring(client);
     if (found == NULL)
         return -TORC_ENOTFOUND;
     *bucket = client_core_bucket_number(client->core, found->id);
@@ -142,7 +140,7 @@ uint32_t torc_client_level(struct torc_client *client)
 {
     const struct ring *ring = client != NULL ? client_ring_table(client) : NULL;
     if (ring != NULL && ring->level < LEVEL_MAX)
-        client_core_look(client->core);
+        client_want_ring(client);
     return ring != NULL ? ring->level : 0;
 }
 

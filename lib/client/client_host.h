@@ -293,6 +293,8 @@ uint16_t client_silent_port(struct torc_client *client, uint32_t node, uint64_t 
 /* As torc_client_stats, but the answer has rows of struct wire_top. */
 int client_top(
     struct torc_client *client, uint32_t node, uint64_t timeout_ns, char *rows, size_t bytes);
+/* Makes a turn due, which asks for a newer ring. */
+void client_want_ring(struct torc_client *client);
 /* Asks for a newer ring until one comes. False: `until_ns` came first. The client must have a ring.
  */
 bool client_ring_look(struct torc_client *client, uint64_t until_ns);

@@ -235,7 +235,7 @@ static bool has_range(struct torc_client *client, const struct ring_class *class
     if (class->divisions != 0)
         return ring_range_exists(ring_roots(class), range);
     if (range >= class->partitions)
-        client_core_look(client->core);
+        client_want_ring(client);
     return range < class->partitions;
 }
 

@@ -20,6 +20,7 @@
 
 #include <torc/actions.h>
 #include <torc/client.h>
+#include <torc/log.h>
 #include <torc/node.h>
 #include <torc/scan.h>
 
@@ -37,8 +38,8 @@ static struct torc_node *node[NODES];
 static struct torc_client *waiting; /* its driver's wait runs the loop */
 static struct torc_client *polled;  /* never waits, and copies */
 static const char *always_there;    /* a key that each turn must find */
-static bool skips_worker;           /* worker 1 of the first node */
-static atomic_uint unpolled_lines;
+static unsigned skipped;            /* a bit for each worker that turns leave out */
+static atomic_uint unpolled_lines, failed_writes;
 
 /* Looks a key up in the worker that has it. */
 static struct torc_lookup find(unsigned index, uint16_t bucket, const char *key)
@@ -60,7 +61,7 @@ static void turn(void)
 {
     bool is_idle = true;
     for (unsigned i = 0; i < NODES * WORKERS; i++) {
-        if (node[i / WORKERS] == NULL || (skips_worker && i == 1))
+        if (node[i / WORKERS] == NULL || (skipped >> i & 1) != 0)
             continue;
         const int64_t pause_ns = torc_node_poll(node[i / WORKERS], i % WORKERS);
         assert_true(pause_ns >= 0);
@@ -87,6 +88,7 @@ static void note_line(void *unused, const char *line)
 {
     (void)unused;
     unpolled_lines += strstr(line, "worker 1 is not polled") != NULL;
+    failed_writes += strstr(line, ".seg: ") != NULL;
     fprintf(stderr, "%s\n", line);
 }
 
@@ -289,6 +291,59 @@ static void a_scan_copies_its_prefix(void **unused)
     assert_int_equal(found, 11);
 }
 
+static void apply_entry(void *applied, const struct torc_log_entry *entry)
+{
+    assert_int_equal(entry->data.bytes, sizeof(unsigned));
+    assert_memory_equal(entry->data.data, applied, sizeof(unsigned));
+    ++*(unsigned *)applied;
+}
+
+static void a_log_is_written_and_followed(void **unused)
+{
+    (void)unused;
+    unsigned applied = 0, done = 0;
+    struct torc_log *writer, *reader;
+    struct torc_log_options options = {.name = "log", .context = &applied};
+    assert_int_equal(torc_log_open(polled, &options, &writer), 0);
+    options.apply = apply_entry;
+    assert_int_equal(torc_log_open(polled, &options, &reader), 0);
+    for (unsigned i = 0; i < 10; i++) {
+        const struct torc_bytes entry = {&i, sizeof i};
+        assert_int_equal(torc_log_append(writer, entry, 0, count_done, &done), 0);
+        AWAIT(done == i + 1 && applied == i + 1);
+    }
+    assert_int_equal(torc_log_sync(reader, count_done, &done), 0);
+    AWAIT(done == 11);
+    torc_log_close(writer);
+    torc_log_close(reader);
+}
+
+/* Else the loop would skip that turn for good. */
+static void a_wish_for_a_newer_ring_makes_a_turn_due(void **unused)
+{
+    (void)unused;
+    const struct torc_scan beyond = {.cursor = 100 * TORC_SCAN_PLACES, .timeout_ns = TIMEOUT_NS};
+    AWAIT(torc_client_wake_ns(polled) > 0);
+    assert_int_equal(torc_client_scan(polled, &beyond, take_piece, NULL), -TORC_EINVAL);
+    assert_int_equal(torc_client_wake_ns(polled), 0);
+}
+
+/* As a loop that serves all of its clients. */
+static void wait_and_poll_own_client(struct torc_net *net, unsigned queue, uint64_t timeout_ns)
+{
+    wait_in_loop(net, queue, timeout_ns);
+    assert_int_equal(torc_client_poll(waiting, 0), 0);
+    assert_int_equal(torc_client_poll(waiting, 1), -TORC_EINVAL);
+}
+
+static void a_wait_may_poll_its_own_client(void **unused)
+{
+    (void)unused;
+    waiting_net.ops.wait = wait_and_poll_own_client;
+    assert_int_equal(torc_put(waiting, "k", 1, "v", 1, TIMEOUT_NS, NULL), 0);
+    waiting_net.ops.wait = wait_in_loop;
+}
+
 static void calls_go_on_after_a_pool_was_empty(void **unused)
 {
     (void)unused;
@@ -353,6 +408,40 @@ static void a_worker_belongs_to_one_thread(void **unused)
     put_keys(0);
 }
 
+static void *poll_once(void *unused)
+{
+    for (unsigned i = 0; i < WORKERS; i++)
+        if (torc_node_attach(node[1], i) != 0 || torc_node_poll(node[1], i) < 0 ||
+            torc_node_detach(node[1], i) != 0)
+            abort();
+    return unused;
+}
+
+static void poll_in_new_thread(void)
+{
+    pthread_t other;
+    assert_int_equal(pthread_create(&other, NULL, poll_once, NULL), 0);
+    assert_int_equal(pthread_join(other, NULL), 0);
+}
+
+/* io_uring cancels the requests of a thread that ends. */
+static void writes_to_the_disk_outlast_their_thread(void **unused)
+{
+    (void)unused;
+    unsigned done = 0;
+    skipped = 3u << WORKERS;
+    for (unsigned i = 0; i < WORKERS; i++)
+        assert_int_equal(torc_node_detach(node[1], i), 0);
+    for (unsigned i = 0; i < 20; i++) {
+        assert_int_equal(torc_client_put(polled, "k", 1, "v", 1, TIMEOUT_NS, count_done, &done), 0);
+        AWAIT((poll_in_new_thread(), done > i || failed_writes > 0));
+        assert_int_equal(failed_writes, 0);
+    }
+    for (unsigned i = 0; i < WORKERS; i++)
+        assert_int_equal(torc_node_attach(node[1], i), 0);
+    skipped = 0;
+}
+
 static bool names_worker(void)
 {
     char text[256];
@@ -364,11 +453,11 @@ static void a_worker_that_is_not_polled_is_named(void **unused)
 {
     (void)unused;
     struct torc_lookup lookup = {.key = "k", .key_bytes = 1};
-    skips_worker = true;
+    skipped = 1u << 1;
     AWAIT(names_worker() && unpolled_lines > 0);
     assert_int_equal(torc_node_state(node[0]), TORC_NODE_DEGRADED);
     assert_int_equal(torc_node_lookup(node[0], 1, 0, &lookup, 1), -TORC_EAGAIN);
-    skips_worker = false;
+    skipped = 0;
     AWAIT(torc_node_state(node[0]) == TORC_NODE_SERVING);
 }
 
@@ -434,6 +523,10 @@ int main(void)
         cmocka_unit_test(a_large_value_travels_in_trains_and_is_left_to_the_client),
         cmocka_unit_test(a_held_key_is_found_and_a_map_is_refused),
         cmocka_unit_test(a_scan_copies_its_prefix),
+        cmocka_unit_test(a_log_is_written_and_followed),
+        cmocka_unit_test(a_wish_for_a_newer_ring_makes_a_turn_due),
+        cmocka_unit_test(writes_to_the_disk_outlast_their_thread),
+        cmocka_unit_test(a_wait_may_poll_its_own_client),
         cmocka_unit_test(calls_go_on_after_a_pool_was_empty),
         cmocka_unit_test(calls_that_would_wait_are_refused),
         cmocka_unit_test(a_worker_belongs_to_one_thread),
