@@ -522,10 +522,10 @@ void torc_node_trouble(const struct torc_node *node, char *text, size_t bytes)
     if (bytes == 0)
         return;
     text[0] = 0;
-    if (host_is_running(node) && !host_program_trouble(node, text, bytes))
-        node_trouble(node->engine, text, bytes);
-    else
+    if (!host_is_running(node))
         host_progress_text(node, text, bytes);
+    else if (!host_program_trouble(node, text, bytes))
+        node_trouble(node->engine, text, bytes);
 }
 
 uint32_t torc_node_id(const struct torc_node *node)
