@@ -46,6 +46,20 @@ static int restore_refused(const struct restore *restore, int error)
             restore->node->config.data_dir, report->service);
         return -TORC_ECONFIG;
     }
+    if (error == -TORC_ENOMEM && report->slots_lacking > 0) {
+        const struct host_config *config = &restore->node->config;
+        /* Each worker's share is rounded up, which may hide nearly one slot of each. */
+        const uint64_t enough =
+            config->more_partitions + report->slots_lacking + restore->node->workers;
+        (void)snprintf(restore->error, restore->error_bytes,
+            "data_dir: it has more partitions than this configuration provides for: set "
+            "memory.partitions to %" PRIu64 " or more%s",
+            enough,
+            config->has_auto_partitions
+                ? ", or cluster.partitions to the cluster's number, since auto now gives fewer"
+                : "");
+        return error;
+    }
     if (error == -TORC_ENOMEM && report->moved > 0 &&
         restore_writers(restore) != restore->node->workers) {
         (void)snprintf(restore->error, restore->error_bytes,

@@ -388,6 +388,9 @@ static int assign_all(struct node *node)
     const uint32_t count = restore->partitions + restore->others;
     restore_link_heirs(restore);
     restore_assign(node);
+    for (uint32_t p = 0; p < count; p++)
+        restore->report.slots_lacking +=
+            restore->vnode[p].stream != 0 && restore->vnode[p].worker == RESTORE_NOWHERE;
     for (uint32_t p = 0; p < count; p++) {
         if (restore->vnode[p].stream == 0)
             continue;
