@@ -57,6 +57,14 @@ static int authorize(void *context, int action, const char *table, const char *c
                : SQLITE_OK;
 }
 
+/* Behind the highest rowid, SQLite would draw the next ones at random. */
+static void watch_rowid(
+    void *is_highest, int action, const char *schema, const char *table, sqlite3_int64 rowid)
+{
+    (void)action, (void)schema, (void)table;
+    *(bool *)is_highest |= rowid == INT64_MAX;
+}
+
 static void open_database(void)
 {
     static const char *const local[] = {
@@ -89,7 +97,11 @@ static void execute(const char *sql, sqlite3_callback print)
 {
     must(sqlite3_exec(db, "begin", NULL, NULL, NULL));
     sqlite3_set_authorizer(db, authorize, NULL);
-    const int code = sqlite3_exec(db, sql, print, NULL, NULL);
+    bool is_highest = false;
+    sqlite3_update_hook(db, watch_rowid, &is_highest);
+    int code = sqlite3_exec(db, sql, print, NULL, NULL);
+    code = is_highest ? SQLITE_RANGE : code;
+    sqlite3_update_hook(db, NULL, NULL);
     sqlite3_set_authorizer(db, NULL, NULL);
     if (code == SQLITE_NOMEM || code == SQLITE_FULL || code == SQLITE_IOERR ||
         code == SQLITE_CANTOPEN)
@@ -97,7 +109,7 @@ static void execute(const char *sql, sqlite3_callback print)
     if (print != NULL && code == SQLITE_OK)
         puts("ok");
     else if (print != NULL)
-        printf("error: %s\n", sqlite3_errmsg(db));
+        printf("error: %s\n", is_highest ? "the highest rowid is reserved" : sqlite3_errmsg(db));
     if (!sqlite3_get_autocommit(db))
         must(sqlite3_exec(db, code == SQLITE_OK ? "commit" : "rollback", NULL, NULL, NULL));
 }
