@@ -532,7 +532,7 @@ enum torc_bucket_field {
      * It needs a call of its own, which returns at once: torc_client_transfers shows the rest. */
     TORC_BUCKET_PARTITIONS = 8192,
     /* Before a bucket gets a time to live or begins to evict, torc_client_bucket_change scans it,
-     * and refuses the change if it has a table (torc/table.h). This bit skips the scan, as
+     * and refuses the change if it has a table or an ordered log. This bit skips the scan, as
      * torc_client_bucket_submit does. */
     TORC_BUCKET_FORCE = 16384,
 };

@@ -9,9 +9,9 @@
  *   for (;;)
  *       torc_client_poll(client, 1000000000);
  *
- * A log is a stream under the key NAME, and begins with its first entry. It must fit one partition,
- * so checkpoints or torc_log_trim must shorten it. Keys that begin with NAME/checkpoint are its
- * own.
+ * A log is a stream under the key NAME/batches, and begins with its first entry. It must fit one
+ * partition, so checkpoints or torc_log_trim must shorten it. Keys that begin with NAME/checkpoint
+ * are its own, too. Appends need a cluster at level 3.
  *
  * A handle belongs to the thread that uses its client. Callbacks run as in torc/client.h. They may
  * allocate, block, and make all calls of this header. Their arguments are valid until they return.
@@ -114,7 +114,7 @@ enum torc_log_append_flag {
  * Copies an entry, and appends it once, behind the handle's earlier ones. Callbacks come in that
  * order. If an append fails, all that were made before its callback and follow it are refused.
  *   DONE      it is in the log. `apply` has got it, unless a checkpoint had it or the handle ends
- *   REFUSED   FULL, CHANGED, FORBIDDEN, or the status with which the handle ends
+ *   REFUSED   FULL, CHANGED, FORBIDDEN, UPGRADE, or the status with which the handle ends
  *   UNKNOWN   the handle ends; or TOO_OLD: the answer was lost, and the log trimmed meanwhile
  * -TORC_EAGAIN: 4 MiB are waiting; poll first. -TORC_ETOOBIG.
  */

@@ -29,7 +29,7 @@ static struct torc_action removal(
 /* L7: the batch with that position stays, as the anchor of those who have applied it. */
 static void send_trim(struct olog_request *request, struct olog_anchor anchor, uint64_t position)
 {
-    const struct olog_id kept = olog_id(olog_number(position) + MUTANT(olog_trims_anchor));
+    const struct olog_id kept = olog_id(olog_number(position) + MUTANT(olog_trims_anchor), 0);
     struct torc_action action[] = {[1] = removal(request->log, &kept, TRIMS_MAX)};
     olog_ask(request, anchor, action, 1);
 }
@@ -49,6 +49,7 @@ int torc_log_trim(struct torc_log *log, uint64_t position, torc_callback callbac
     if (log->trimmer.position != 0)
         return -TORC_EINUSE;
     log->trimmer.position = position;
+    log->trimmer.last.number = 0;
     log->trimmer.call = olog_call_begin(log, callback, context);
     return 0;
 }
@@ -59,6 +60,33 @@ static void end_trim(struct torc_log *log, enum torc_outcome outcome, enum torc_
         .outcome = outcome, .status = status, .version = log->trimmer.position};
     log->trimmer.position = 0;
     olog_call_end(log, log->trimmer.call, &result);
+}
+
+/* A position has no stamp, so a trim expects the log's last batch, which it reads first. */
+static void trimmer_send(struct olog_trimmer *trimmer)
+{
+    if (trimmer->last.number == 0)
+        olog_ask_last(&trimmer->request);
+    else
+        send_trim(&trimmer->request, trimmer->last, trimmer->position);
+}
+
+static void trimmer_receive(struct torc_log *log, enum olog_answer answer)
+{
+    struct olog_trimmer *trimmer = &log->trimmer;
+    if (answer == OLOG_DONE && trimmer->last.number == 0) {
+        struct olog_batch last = {0};
+        (void)olog_take_batch(&trimmer->request, &last);
+        trimmer->last = (struct olog_anchor){last.number, last.stamp};
+        if (log->status == TORC_STATUS_OK && last.number < olog_number(trimmer->position))
+            end_trim(log, TORC_REFUSED, TORC_STATUS_OUT_OF_RANGE);
+    } else if (is_trimmed(&trimmer->request, answer)) {
+        end_trim(log, TORC_DONE, TORC_STATUS_OK);
+    } else if (answer == OLOG_DIVERGED) {
+        olog_end(log, trimmer->request.status);
+    } else if (answer == OLOG_REFUSED) {
+        end_trim(log, TORC_REFUSED, trimmer->request.status);
+    }
 }
 
 /* ---- checkpoints ---- */
@@ -86,7 +114,7 @@ int torc_log_checkpoint(
         memcpy(saver->bytes, piece->data.data, piece->data.bytes);
     saver->piece = *piece;
     saver->piece.data.data = saver->bytes;
-    saver->id = piece->offset == 0 ? olog_draw_stamp(log) : saver->id;
+    saver->id = piece->offset == 0 ? olog_draw_nonce(log) : saver->id;
     saver->is_full = false;
     saver->phase = OLOG_READING;
     saver->call = olog_call_begin(log, callback, context);
@@ -170,6 +198,20 @@ static void send_deletes(struct torc_log *log)
     send_change(log, (struct olog_anchor){0}, &changed, action, count);
 }
 
+/* L7: a full partition takes no part in a transaction. Backups must notice one all the same, so the
+ * other part deletes the key behind the last piece, which does not exist. */
+static void publish_beside_log(struct torc_log *log, const struct olog_directory *changed)
+{
+    char key[OLOG_KEY_BYTES];
+    struct torc_action action[] = {
+        [3] = {.verb = TORC_DO_DELETE,
+            .bucket = log->options.checkpoint_bucket,
+            .key = olog_piece_key(log->name, changed->slot, changed->keys[changed->slot], key)}};
+    log->saver.request.has_part_per_key = true;
+    send_change(log, (struct olog_anchor){0}, changed, action, 1);
+    log->saver.request.has_part_per_key = false;
+}
+
 /* L7: the trim begins in the same transaction, so a backup has a log that fits its checkpoint. */
 static void send_publication(struct torc_log *log)
 {
@@ -179,10 +221,10 @@ static void send_publication(struct torc_log *log)
         .keys = {old->keys[0], old->keys[1]},
         .newest = old->next,
         .older = old->newest.at.position};
-    const struct olog_id kept = olog_id(olog_number(changed.older));
+    const struct olog_id kept = olog_id(olog_number(changed.older), 0);
     struct torc_action action[] = {[3] = removal(log, &kept, 1)};
     if (log->saver.is_full)
-        send_change(log, (struct olog_anchor){0}, &changed, action, 0);
+        publish_beside_log(log, &changed);
     else
         send_change(log, olog_anchor_at(changed.newest.at), &changed, action, 1);
 }
@@ -244,8 +286,7 @@ void olog_checkpoint_send(struct torc_log *log)
     struct olog_saver *saver = &log->saver;
     struct olog_trimmer *trimmer = &log->trimmer;
     if (trimmer->position != 0 && olog_is_ready(&trimmer->request))
-        send_trim(&trimmer->request, (struct olog_anchor){.number = olog_number(trimmer->position)},
-            trimmer->position);
+        trimmer_send(trimmer);
     if (saver->phase == OLOG_IDLE || !olog_is_ready(&saver->request))
         return;
     if (saver->phase == OLOG_READING)
@@ -266,12 +307,7 @@ void olog_checkpoint_receive(struct torc_log *log)
     const enum olog_answer trimmed = olog_take(&log->trimmer.request);
     if (saved != OLOG_NONE)
         saver_receive(log, saved);
-    if (is_trimmed(&log->trimmer.request, trimmed))
-        end_trim(log, TORC_DONE, TORC_STATUS_OK);
-    else if (trimmed == OLOG_DIVERGED)
-        end_trim(log, TORC_REFUSED, TORC_STATUS_OUT_OF_RANGE);
-    else if (trimmed == OLOG_REFUSED)
-        end_trim(log, TORC_REFUSED, log->trimmer.request.status);
+    trimmer_receive(log, trimmed);
 }
 
 void olog_checkpoint_abort(struct torc_log *log)

@@ -22,7 +22,7 @@ static bool has_results(struct olog_request *request)
 
 /* ---- batches ---- */
 
-/* Sends the next batches of the source's answer. Each has its own number as the id. */
+/* Sends the next batches of the source's answer. Each has the id that it has there. */
 static void send_batches(struct olog_copy *copy)
 {
     struct torc_action action[2 + WRITE_BATCHES];
@@ -31,8 +31,8 @@ static void send_batches(struct olog_copy *copy)
     struct olog_batch batch;
     size_t count = 0, bytes = 0;
     copy->sent = copy->last;
-    if (copy->last.number == 0)
-        action[++count] = olog_on_stream(copy->to, TORC_DO_EXPECT, 0);
+    const struct olog_id end = olog_id(copy->last.number, copy->last.stamp);
+    action[++count] = olog_expect_end(copy->to, &end);
     while (count <= WRITE_BATCHES && torc_elements_next(&left, &element) &&
            (bytes == 0 || bytes + element.value.bytes <= WRITE_BYTES)) {
         if (!olog_batch_read(&element, &batch) ||

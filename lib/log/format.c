@@ -10,19 +10,28 @@
 static_assert(sizeof(struct olog_header) == 20 && sizeof(struct olog_directory) == 136, "stored");
 static_assert(TORC_LOG_ENTRY_BYTES_MAX >> 7 * OLOG_LENGTH_BYTES_MAX == 0, "each length fits");
 
-struct olog_id olog_id(uint64_t number)
+struct olog_id olog_id(uint64_t number, uint64_t stamp)
 {
-    return (struct olog_id){htobe64(1), htobe64(number)};
+    return (struct olog_id){htobe64(number), htobe64(stamp)};
+}
+
+static struct olog_id id_of(struct torc_bytes id)
+{
+    struct olog_id read = {0};
+    if (id.bytes == sizeof read)
+        memcpy(&read, id.data, sizeof read);
+    return read;
 }
 
 uint64_t olog_id_number(struct torc_bytes id)
 {
-    struct olog_id read;
-    if (id.bytes != sizeof read)
-        return 0;
-    memcpy(&read, id.data, sizeof read);
-    const uint64_t number = be64toh(read.number);
-    return be64toh(read.one) == 1 && number <= olog_number(UINT64_MAX) ? number : 0;
+    const uint64_t number = be64toh(id_of(id).number);
+    return number <= olog_number(UINT64_MAX) ? number : 0;
+}
+
+uint64_t olog_id_stamp(struct torc_bytes id)
+{
+    return be64toh(id_of(id).stamp);
 }
 
 uint8_t *olog_entry_write(uint8_t *to, struct torc_bytes data)
@@ -42,7 +51,8 @@ bool olog_batch_read(const struct torc_element *element, struct olog_batch *batc
     if (element->value.bytes <= sizeof *header || header->format != OLOG_FORMAT)
         return false;
     *batch = (struct olog_batch){.number = olog_id_number(element->name),
-        .stamp = header->stamp,
+        .stamp = olog_id_stamp(element->name),
+        .nonce = header->nonce,
         .time_ms = header->time_ms,
         .entries = {header + 1, element->value.bytes - sizeof *header}};
     struct torc_bytes left = batch->entries, data;
@@ -68,14 +78,15 @@ uint64_t olog_piece_checksum(uint64_t id, uint64_t offset, struct torc_bytes dat
     return XXH3_64bits_withSeed(data.data, data.bytes, id) + offset;
 }
 
-struct torc_bytes olog_directory_key(const char *name, char key[OLOG_KEY_BYTES])
+struct torc_bytes olog_key(const char *name, const char *ending, char key[OLOG_KEY_BYTES])
 {
-    return (struct torc_bytes){key, (size_t)snprintf(key, OLOG_KEY_BYTES, "%s/checkpoint", name)};
+    return (struct torc_bytes){key, (size_t)snprintf(key, OLOG_KEY_BYTES, "%s%s", name, ending)};
 }
 
 struct torc_bytes olog_piece_key(
     const char *name, uint32_t slot, uint32_t index, char key[OLOG_KEY_BYTES])
 {
-    const int bytes = snprintf(key, OLOG_KEY_BYTES, "%s/checkpoint/%u/%u", name, slot, index);
+    const int bytes =
+        snprintf(key, OLOG_KEY_BYTES, "%s" OLOG_DIRECTORY_ENDING "/%u/%u", name, slot, index);
     return (struct torc_bytes){key, (size_t)bytes};
 }

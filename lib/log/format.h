@@ -13,26 +13,30 @@
 #define OLOG_PIECE_BYTES      65536u /* of a checkpoint under one key, at most */
 #define OLOG_KEY_BYTES        (TORC_LOG_NAME_BYTES_MAX + 32u)
 
-/* The name of a stream's element. */
+/* What follows a log's name in its keys. A scan finds logs by them. */
+#define OLOG_STREAM_ENDING    "/batches"
+#define OLOG_DIRECTORY_ENDING "/checkpoint"
+
+/* The name of a stream's element, as TORC_CHAINED makes it. */
 struct olog_id {
-    uint64_t one, number;
+    uint64_t number, stamp;
 };
 
 /* Begins a batch. Each entry follows as its length in LEB128, and its bytes. */
 struct olog_header {
     uint32_t format;
-    uint64_t stamp; /* the writer's random number, plus its count of attempts */
+    uint64_t nonce; /* the writer's random number, plus its count of attempts */
     uint64_t time_ms;
 } __attribute__((packed));
 
 /* A batch that was checked. */
 struct olog_batch {
-    uint64_t number, stamp, time_ms;
+    uint64_t number, stamp, nonce, time_ms;
     struct torc_bytes entries;
 };
 
 struct olog_checkpoint {
-    uint64_t id; /* drawn like a stamp; 0: there is none */
+    uint64_t id; /* drawn like a nonce; 0: there is none */
     struct torc_log_mark at;
     uint64_t bytes, pieces;
 };
@@ -52,9 +56,11 @@ static inline uint64_t olog_number(uint64_t position)
     return position >> OLOG_INDEX_BITS;
 }
 
-struct olog_id olog_id(uint64_t number);
+/* With the stamp 0, it is a bound just before that batch. */
+struct olog_id olog_id(uint64_t number, uint64_t stamp);
 /* Returns the number of the batch with that id; 0: no batch can have it. */
 uint64_t olog_id_number(struct torc_bytes id);
+uint64_t olog_id_stamp(struct torc_bytes id);
 
 /* Writes an entry, and returns its end. */
 uint8_t *olog_entry_write(uint8_t *to, struct torc_bytes data);
@@ -84,7 +90,7 @@ bool olog_directory_read(struct torc_bytes value, struct olog_directory *directo
 uint64_t olog_piece_checksum(uint64_t id, uint64_t offset, struct torc_bytes data);
 
 /* These write a key, and return it. */
-struct torc_bytes olog_directory_key(const char *name, char key[OLOG_KEY_BYTES]);
+struct torc_bytes olog_key(const char *name, const char *ending, char key[OLOG_KEY_BYTES]);
 struct torc_bytes olog_piece_key(
     const char *name, uint32_t slot, uint32_t index, char key[OLOG_KEY_BYTES]);
 

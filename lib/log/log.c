@@ -40,11 +40,11 @@ int olog_open(
     *made = (struct torc_log){.host = *host,
         .options = *options,
         .attempt_ns = ATTEMPT_NS,
-        .stamp = host->random,
-        .key = {made->name, bytes},
+        .nonce = host->random,
         .writer.request.settles = true};
     made->options.name = memcpy(made->name, options->name, bytes + 1);
-    made->directory_key = olog_directory_key(made->name, made->directory_name);
+    made->key = olog_key(made->name, OLOG_STREAM_ENDING, made->stream_name);
+    made->directory_key = olog_key(made->name, OLOG_DIRECTORY_ENDING, made->directory_name);
     if (options->checkpoint_bucket == 0)
         made->options.checkpoint_bucket = options->bucket;
     if (options->read_interval_ns == 0)
@@ -54,7 +54,8 @@ int olog_open(
         made->attempt_ns = options->timeout_ns / 2 + 1;
     if (options->after.position != 0) {
         made->reader.at = options->after;
-        made->reader.whole = olog_number(options->after.position) - 1;
+        made->reader.awaited = olog_number(options->after.position);
+        made->reader.whole = made->reader.awaited - 1;
     }
     if (options->after.position != 0 || options->load == NULL)
         made->reader.phase = OLOG_FOLLOWING;
@@ -108,10 +109,10 @@ bool olog_is_due(struct torc_log *log, uint64_t due_ns)
     return false;
 }
 
-uint64_t olog_draw_stamp(struct torc_log *log)
+uint64_t olog_draw_nonce(struct torc_log *log)
 {
-    log->stamp += log->stamp == UINT64_MAX ? 2 : 1;
-    return log->stamp;
+    log->nonce += log->nonce == UINT64_MAX ? 2 : 1;
+    return log->nonce;
 }
 
 static bool drops_keys(const struct torc_log *log, uint16_t number)

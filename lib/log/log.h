@@ -76,7 +76,8 @@ struct olog_saver {
 struct olog_trimmer {
     struct olog_request request;
     struct olog_call call;
-    uint64_t position; /* 0: there is no call */
+    uint64_t position;       /* 0: there is no call */
+    struct olog_anchor last; /* of the log; number 0: it is still to be read */
 };
 
 struct torc_log {
@@ -92,14 +93,15 @@ struct torc_log {
     uint32_t callbacks;      /* in this olog_receive */
     uint64_t wake_ns;        /* when olog_send is due */
     uint64_t attempt_ns;     /* the time that one attempt of a request may take */
-    uint64_t stamp;          /* the last one that was drawn */
+    uint64_t nonce;          /* the last one that was drawn */
     struct torc_bytes key, directory_key;
     struct olog_writer writer;
     struct olog_reader reader;
     struct olog_loader loader;
     struct olog_saver saver;
     struct olog_trimmer trimmer;
-    char name[TORC_LOG_NAME_BYTES_MAX + 1], directory_name[OLOG_KEY_BYTES];
+    char name[TORC_LOG_NAME_BYTES_MAX + 1], stream_name[OLOG_KEY_BYTES],
+        directory_name[OLOG_KEY_BYTES];
 };
 
 /* ---- for hosts ---- */
@@ -147,7 +149,7 @@ static inline void olog_call_end(
 
 /* True if that time has come. Otherwise the handle is woken then. */
 bool olog_is_due(struct torc_log *log, uint64_t due_ns);
-uint64_t olog_draw_stamp(struct torc_log *log);
+uint64_t olog_draw_nonce(struct torc_log *log);
 
 /* Each part sends what is due, takes its answers, and ends its calls if they or the handle are
  * over.

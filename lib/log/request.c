@@ -73,6 +73,7 @@ static void submit(struct olog_request *request, const struct torc_action *actio
 {
     struct torc_log *log = request->log;
     const struct client_list_call call = {.list = {.action = action, .count = count},
+        .has_part_per_key = request->has_part_per_key,
         .deadline_ns = olog_now_ns(log) + log->attempt_ns,
         .done = done,
         .context = request};
@@ -120,7 +121,7 @@ static void answered(void *context, const struct torc_acted *acted)
     struct olog_request *request = context;
     struct torc_log *log = request->log;
     if (acted->status == TORC_STATUS_MISMATCH && acted->refused == 0 &&
-        request->anchor.number != 0) {
+        request->anchor.stamp != 0) {
         const struct torc_action first = olog_on_stream(log, TORC_DO_RANGE, TORC_NO_VALUES);
         submit(request, &first, 1, diagnosed);
     } else if (acted->outcome == TORC_REFUSED) {
@@ -182,17 +183,22 @@ struct torc_action olog_on_directory(const struct torc_log *log, enum torc_do ve
         .name = TORC_TEXT("directory")};
 }
 
+struct torc_action olog_expect_end(const struct torc_log *log, const struct olog_id *id)
+{
+    if (id->number == 0)
+        return olog_on_stream(log, TORC_DO_EXPECT, 0);
+    struct torc_action action = olog_on_stream(log, TORC_DO_APPEND, TORC_NO_VALUES | TORC_MUST);
+    action.name = (struct torc_bytes){id, sizeof *id};
+    return action;
+}
+
 void olog_ask(struct olog_request *request, struct olog_anchor anchor, struct torc_action *action,
     size_t count)
 {
-    const struct olog_id id = olog_id(anchor.number);
-    const struct olog_header header = {.format = OLOG_FORMAT, .stamp = anchor.stamp};
-    const size_t expects = anchor.number != 0;
+    const struct olog_id id = olog_id(anchor.number, anchor.stamp);
+    const size_t expects = anchor.stamp != 0 && !MUTANT(olog_any_history);
     action[0] = olog_on_stream(request->log, TORC_DO_EXPECT_ELEMENT, 0);
     action[0].name = (struct torc_bytes){&id, sizeof id};
-    action[0].value = (struct torc_bytes){&header, offsetof(struct olog_header, stamp)};
-    if (anchor.stamp != 0 && !MUTANT(olog_any_history))
-        action[0].value.bytes += sizeof header.stamp;
     begin(request, anchor);
     submit(request, action + 1 - expects, count + expects, answered);
     action[0] = (struct torc_action){0};
@@ -200,7 +206,7 @@ void olog_ask(struct olog_request *request, struct olog_anchor anchor, struct to
 
 void olog_ask_batches(struct olog_request *request, struct olog_anchor anchor, uint64_t number)
 {
-    const struct olog_id id = olog_id(number);
+    const struct olog_id id = olog_id(number, 0);
     struct torc_action action[] = {[1] = olog_on_stream(request->log, TORC_DO_LOOK, 0),
         olog_on_stream(request->log, TORC_DO_RANGE, TORC_BY_NAME | TORC_PARTLY)};
     if (anchor.number != 0)

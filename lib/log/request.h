@@ -8,7 +8,7 @@
 
 #include "lib/log/format.h"
 
-/* A batch that a request expects the log to have (L5). Number 0: none; stamp 0: any. */
+/* A batch that a request expects the log to have (L5). With the stamp 0 it expects none. */
 struct olog_anchor {
     uint64_t number, stamp;
 };
@@ -26,6 +26,7 @@ enum olog_answer {
 struct olog_request {
     struct torc_log *log;
     bool settles, is_sent;
+    bool has_part_per_key; /* as in client_list_call */
     enum olog_answer answer;
     enum torc_status status;
     struct olog_anchor anchor;
@@ -70,5 +71,7 @@ uint64_t olog_first_number(struct torc_bytes elements);
 /* These return an action on the stream, and on the directory. */
 struct torc_action olog_on_stream(const struct torc_log *log, enum torc_do verb, uint32_t flags);
 struct torc_action olog_on_directory(const struct torc_log *log, enum torc_do verb);
+/* Returns an action that refuses its list with MISMATCH if the log goes on behind that id. */
+struct torc_action olog_expect_end(const struct torc_log *log, const struct olog_id *id);
 
 #endif

@@ -28,8 +28,8 @@ struct olog_queued {
     struct buffer value, calls;
     uint32_t flags;
     uint64_t foreign;         /* IF_CURRENT: the reader's count when the entries were submitted */
-    uint64_t stamp;           /* of the last attempt; 0: the batch still takes entries */
-    uint64_t number;          /* 0: it is not known to be in the log */
+    uint64_t nonce;           /* of the last attempt; 0: the batch still takes entries */
+    uint64_t number, stamp;   /* 0: it is not known to be in the log */
     bool may_exist;           /* the last attempt was not refused */
     enum torc_status failure; /* OK: none */
 };
@@ -90,7 +90,7 @@ int torc_log_append(struct torc_log *log, struct torc_bytes data, uint32_t flags
     const uint64_t foreign = flags != 0 ? log->reader.foreign : 0;
     const size_t room = OLOG_LENGTH_BYTES_MAX + data.bytes;
     struct olog_queued *batch = writer->last;
-    if (batch == NULL || (batch->stamp != 0 && !MUTANT(olog_fills_sent_batch)) ||
+    if (batch == NULL || (batch->nonce != 0 && !MUTANT(olog_fills_sent_batch)) ||
         batch->flags != flags || batch->foreign != foreign ||
         batch->value.bytes + room > BATCH_BYTES)
         batch = prepare_spare(writer, flags, foreign);
@@ -156,16 +156,17 @@ void olog_writer_report(struct torc_log *log)
 const struct olog_call *olog_writer_recognize(struct torc_log *log, const struct olog_batch *batch)
 {
     for (struct olog_queued *own = log->writer.first;
-         own != NULL && own->stamp != 0 && own->number <= batch->number; own = own->next) {
+         own != NULL && own->nonce != 0 && own->number <= batch->number; own = own->next) {
         const uint8_t *entries = (const uint8_t *)own->value.data + sizeof(struct olog_header);
-        if (own->stamp == batch->stamp && (own->number == 0 || own->number == batch->number) &&
+        if (own->nonce == batch->nonce && (own->number == 0 || own->stamp == batch->stamp) &&
             own->value.bytes - sizeof(struct olog_header) == batch->entries.bytes &&
             (entries == batch->entries.data ||
                 memcmp(entries, batch->entries.data, batch->entries.bytes) == 0)) {
             own->number = batch->number;
+            own->stamp = batch->stamp;
             return own->calls.data;
         }
-        if (own->stamp == batch->stamp || own->number == batch->number)
+        if (own->nonce == batch->nonce || own->number == batch->number)
             olog_end(log, TORC_STATUS_MISMATCH);
     }
     return NULL;
@@ -196,18 +197,20 @@ static void send_batch(struct torc_log *log, struct olog_queued *batch)
         return;
     if (applied.number > writer->anchor.number || is_fenced)
         writer->anchor = applied;
-    batch->stamp = olog_draw_stamp(log);
+    batch->nonce = olog_draw_nonce(log);
     batch->may_exist = true;
     *(struct olog_header *)batch->value.data = (struct olog_header){.format = OLOG_FORMAT,
-        .stamp = batch->stamp,
+        .nonce = batch->nonce,
         .time_ms = log->host.day_ms(log->host.context)};
-    /* With half an id, the stream takes its next number. A new stream would take 0. */
-    const struct olog_id id = olog_id(writer->anchor.number + 1);
-    const bool is_exact = is_fenced || writer->anchor.number == 0;
-    struct torc_action action[] = {[1] = olog_on_stream(log, TORC_DO_APPEND, TORC_MUST)};
-    action[1].name = (struct torc_bytes){&id, is_exact ? sizeof id : sizeof id.one};
-    action[1].value = (struct torc_bytes){batch->value.data, batch->value.bytes};
-    olog_ask(&writer->request, writer->anchor, action, 1);
+    const struct olog_id end = olog_id(writer->anchor.number, writer->anchor.stamp);
+    struct torc_action action[3];
+    size_t count = 0;
+    if (is_fenced || writer->anchor.number == 0)
+        action[++count] = olog_expect_end(log, &end);
+    action[++count] = olog_on_stream(log, TORC_DO_APPEND, TORC_CHAINED | TORC_MUST);
+    action[count].name = (struct torc_bytes){&batch->nonce, sizeof batch->nonce};
+    action[count].value = (struct torc_bytes){batch->value.data, batch->value.bytes};
+    olog_ask(&writer->request, writer->anchor, action, count);
 }
 
 void olog_writer_send(struct torc_log *log)
@@ -228,21 +231,23 @@ void olog_writer_send(struct torc_log *log)
 
 /* ---- answers ---- */
 
-static void note_written(struct torc_log *log, uint64_t number)
+static void note_written(struct torc_log *log, uint64_t number, uint64_t stamp)
 {
     struct olog_writer *writer = &log->writer;
     struct olog_queued *own = writer->unwritten;
     const struct olog_header *header = own->value.data;
     const struct olog_batch batch = {.number = number,
-        .stamp = own->stamp,
+        .stamp = stamp,
+        .nonce = own->nonce,
         .time_ms = header->time_ms,
         .entries = {header + 1, own->value.bytes - sizeof *header}};
-    if (number == 0 || (own->number != 0 && own->number != number))
+    if (number == 0 || (own->number != 0 && own->stamp != stamp))
         olog_end(log, TORC_STATUS_MISMATCH);
     own->number = number;
+    own->stamp = stamp;
     writer->unwritten = own->next;
     writer->phase = OLOG_APPENDING;
-    writer->anchor = (struct olog_anchor){number, own->stamp};
+    writer->anchor = (struct olog_anchor){number, stamp};
     if (log->options.apply != NULL)
         olog_reader_offer(log, &batch, writer->request.anchor);
 }
@@ -265,7 +270,8 @@ static void appended(struct torc_log *log, enum olog_answer answer)
     const enum torc_status status = writer->request.status;
     writer->unwritten->may_exist = answer == OLOG_DONE || answer == OLOG_UNKNOWN;
     if (answer == OLOG_DONE)
-        note_written(log, olog_id_number(writer->request.done.value));
+        note_written(log, olog_id_number(writer->request.done.value),
+            olog_id_stamp(writer->request.done.value));
     else if (answer == OLOG_UNKNOWN)
         writer->phase = MUTANT(olog_repeats_forgotten) ? OLOG_APPENDING : OLOG_SEARCHING;
     else if (answer == OLOG_TRIMMED ||
@@ -282,15 +288,15 @@ static void searched(struct torc_log *log, enum olog_answer answer)
     bool has_gap = answer == OLOG_TRIMMED;
     for (struct olog_batch batch;
          answer == OLOG_DONE && olog_take_batch(&writer->request, &batch);) {
-        if (batch.stamp == own->stamp) {
-            note_written(log, batch.number);
+        if (batch.nonce == own->nonce) {
+            note_written(log, batch.number, batch.stamp);
             return;
         }
         has_gap |= batch.number != writer->anchor.number + 1;
         writer->anchor = (struct olog_anchor){batch.number, batch.stamp};
     }
     if (has_gap && own->number != 0) {
-        note_written(log, own->number);
+        note_written(log, own->number, own->stamp);
     } else if (has_gap) {
         writer->phase = OLOG_LOOKING;
         fail(log, TORC_STATUS_TOO_OLD);

@@ -284,7 +284,7 @@ static void another_history_ends_readers_and_writers(void **state)
     OPEN(&two, .name = "log");
     append(&two, "a");
     append(&one, "b");
-    assert_int_equal(remove_key("log"), 0);
+    assert_int_equal(remove_key("log/batches"), 0);
     OPEN(&three, .apply = apply);
     for (unsigned i = 0; i < 3; i++)
         append(&three, "x");
@@ -294,6 +294,38 @@ static void another_history_ends_readers_and_writers(void **state)
     OPEN(&two, .apply = apply, .after = one.at);
     assert_int_equal(try_append(&two, "c", 0), TORC_STATUS_MISMATCH);
     has(&three, "xxx");
+}
+
+/* Replaces the log by the batches of one writer per letter, as their repeated requests would. */
+static void replay(const char *order)
+{
+    (void)remove_key("log/batches");
+    for (; *order != 0; order++) {
+        const uint64_t nonce = (uint8_t)*order;
+        const struct {
+            struct olog_header header;
+            char entry[2];
+        } batch = {{.format = OLOG_FORMAT, .nonce = nonce}, {1, *order}};
+        struct torc_action add = olog_on_stream(one.log, TORC_DO_APPEND, TORC_CHAINED | TORC_MUST);
+        add.name = (struct torc_bytes){&nonce, sizeof nonce};
+        add.value = (struct torc_bytes){&batch, sizeof batch};
+        const struct torc_list list = {.action = &add, .count = 1, .timeout_ns = TIMEOUT_NS};
+        assert_int_equal(torc_act(client, &list, NULL), 0);
+    }
+}
+
+static void reordered_batches_are_another_history(void **state)
+{
+    (void)state;
+    replay("abc");
+    has(&one, "abc");
+    const struct torc_log_mark at = one.at;
+    replay("abcd");
+    OPEN(&two, .apply = apply, .after = at);
+    has(&two, "d");
+    replay("bacd");
+    OPEN(&two, .apply = apply, .after = at);
+    assert_int_equal(try_sync(&two), TORC_STATUS_MISMATCH);
 }
 
 /* ---- checkpoints ---- */
@@ -384,6 +416,8 @@ static void a_full_log_takes_a_checkpoint_and_a_trim(void **state)
     assert_null(strstr(one.state, "yy"));
     assert_int_equal(try_append(&one, "yyyy", 0), TORC_STATUS_FULL);
     save(&one);
+    assert_true(one.log->saver.is_full);
+    assert_int_equal(WORLD_COUNTER(world, 1, tx_committed), 1); /* which a backup notices */
     assert_int_equal(try_trim(&one, one.at.position), TORC_STATUS_OK);
     append(&one, "z");
     OPEN(&two, .apply = apply, .load = load, .checkpoint_bucket = bucket);
@@ -399,7 +433,7 @@ static void caches_and_other_keys_are_refused(void **state)
             .memory = 1 << 20,
             .eviction = TORC_EVICTION_BY_AGE})};
     const struct torc_action add = {
-        .verb = TORC_DO_APPEND, .type = TORC_TYPE_STREAM, .key = TORC_TEXT("stream")};
+        .verb = TORC_DO_APPEND, .type = TORC_TYPE_STREAM, .key = TORC_TEXT("stream/batches")};
     (void)state;
     for (size_t i = 0; i < 2; i++) {
         OPEN(&two, .bucket = bucket[i]);
@@ -409,7 +443,7 @@ static void caches_and_other_keys_are_refused(void **state)
     }
     OPEN(&two, .bucket = 77);
     assert_int_equal(try_append(&two, "a", 0), TORC_STATUS_NO_BUCKET);
-    assert_int_equal(torc_put(client, "string", 6, "", 0, TIMEOUT_NS, NULL), 0);
+    assert_int_equal(torc_put(client, "string/batches", 14, "", 0, TIMEOUT_NS, NULL), 0);
     OPEN(&two, .name = "string", .apply = apply);
     assert_int_equal(try_sync(&two), TORC_STATUS_WRONG_TYPE);
     assert_int_equal(
@@ -418,6 +452,25 @@ static void caches_and_other_keys_are_refused(void **state)
         0);
     OPEN(&two, .name = "stream");
     assert_int_equal(try_append(&two, "a", 0), TORC_STATUS_DAMAGED);
+}
+
+static void a_bucket_with_a_log_becomes_no_cache(void **state)
+{
+    static const struct torc_bucket_info wanted[] = {{.name = "entries", .ttl_ms = 9000},
+        {.name = "saved", .ttl_ms = 9000}, {.name = "default", .ttl_ms = 9000}};
+    struct torc_changed changed;
+    (void)state;
+    OPEN(&one, .apply = apply, .bucket = make_bucket((struct torc_bucket_info){.name = "entries"}),
+        .checkpoint_bucket = make_bucket((struct torc_bucket_info){.name = "saved"}));
+    append(&one, "a");
+    save(&one);
+    assert_int_equal(torc_put(client, "no/batches", 10, "LOG1.", 5, TIMEOUT_NS, NULL), 0);
+    for (size_t i = 0; i < 3; i++) {
+        const int error = torc_client_bucket_change(
+            client, TORC_BUCKET_CHANGE, &wanted[i], TORC_BUCKET_TTL, TIMEOUT_NS, &changed);
+        assert_int_equal(error != 0, i < 2);
+        assert_int_equal(strstr(changed.text, "has the log log,") != NULL, i < 2);
+    }
 }
 
 static void the_queue_and_entries_have_limits(void **state)
@@ -511,11 +564,13 @@ TEST_GROUP(log)
         TEST(a_former_primary_is_fenced),
         TEST(a_sync_needs_a_read_of_its_own),
         TEST(another_history_ends_readers_and_writers),
+        TEST(reordered_batches_are_another_history),
         TEST(a_reader_behind_the_trim_loads_or_ends),
         TEST(a_slow_loader_begins_again),
         TEST(an_abandoned_checkpoint_leaves_nothing),
         TEST(a_full_log_takes_a_checkpoint_and_a_trim),
         TEST(caches_and_other_keys_are_refused),
+        TEST(a_bucket_with_a_log_becomes_no_cache),
         TEST(the_queue_and_entries_have_limits),
         TEST(apply_may_block_and_close),
         TEST(calls_end_at_the_timeout_and_with_the_client),

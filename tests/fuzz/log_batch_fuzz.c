@@ -36,7 +36,7 @@ static void check_batch(struct torc_bytes id, struct torc_bytes value)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
     const struct torc_bytes all = {data, bytes};
-    const struct olog_id id = olog_id(1);
+    const struct olog_id id = olog_id(1, 1);
     struct olog_directory directory;
     check_batch((struct torc_bytes){&id, sizeof id}, all);
     if (bytes >= sizeof id)

@@ -31,8 +31,6 @@
     X(table_index_undone)                                                                          \
     X(table_gone)                                                                                  \
     X(log_forked)                                                                                  \
-    X(log_reordered)                                                                               \
-    X(log_was_full)                                                                                \
     X(event_before_recovery)                                                                       \
     X(queue_lost)                                                                                  \
     X(sessions_refused)                                                                            \

@@ -3,8 +3,6 @@
 
 #include <string.h>
 
-#include "tests/harness/excuses.h"
-
 static const char *check_outcome(const struct log_append *append)
 {
     if (append->outcome == TORC_REFUSED && append->state.count != 0)
@@ -37,10 +35,7 @@ const char *log_order_apply(struct log_order *order, struct log_state *state,
         .at = at};
     order->known = at.position > order->known ? at.position : order->known;
     if (first->count != 0 && first->at.position == at.position && first->at.stamp == at.stamp)
-        return memcmp(first, state, sizeof *state) == 0 ||
-                       EXCUSED(log_reordered, order->is_recovered)
-                   ? NULL
-                   : "readers differ at the same mark";
+        return memcmp(first, state, sizeof *state) == 0 ? NULL : "readers differ at the same mark";
     if (!order->is_forked && (first->count != 0 || state->count != order->count + 1))
         return "an entry is in the log twice, or readers differ in the order";
     append->state = *state;

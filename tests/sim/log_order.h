@@ -34,7 +34,7 @@ struct log_append {
 };
 
 struct log_order {
-    bool is_forked, is_recovered; /* by any loss; by a forced recovery */
+    bool is_forked; /* by a loss or a forced recovery */
     uint64_t known;
     uint32_t appends, count;
     struct log_append append[LOG_ORDER_ENTRIES];

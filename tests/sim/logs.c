@@ -44,10 +44,9 @@ struct logs {
     struct handle handle[HANDLES];
     struct torc_log *of_client[WORLD_CLIENTS_MAX]; /* with those that are closed, but not freed */
     struct olog_copy copy;
-    unsigned number, standbys, writers, losses, recoveries;
+    unsigned number, standbys, writers, losses;
     uint64_t pause_ns, forked_ns, wake_ns;
     uint64_t checkpoint; /* position of one that is published */
-    bool was_full;       /* one was published without a transaction */
     struct logs_counts counts;
     char broken[200];
 };
@@ -301,7 +300,6 @@ static void begin_log(struct logs *logs)
     TORC_ASSERT(logs->order != NULL);
     logs->number++;
     logs->checkpoint = logs->standbys = 0;
-    logs->was_full = false;
 }
 
 static void follow_losses(struct logs *logs)
@@ -313,8 +311,6 @@ static void follow_losses(struct logs *logs)
         logs->forked_ns = now_ns;
     }
     logs->losses = losses;
-    logs->order->is_recovered |= logs->recoveries != fate_recoveries(logs->fate);
-    logs->recoveries = fate_recoveries(logs->fate);
     if (logs->order->is_forked &&
         (logs->phase != WORKING || now_ns > logs->forked_ns + 8 * logs->pause_ns))
         begin_log(logs);
@@ -325,10 +321,8 @@ static uint64_t step(void *context, unsigned client, struct client_acts *acts)
     struct logs *logs = context;
     uint64_t due_ns = UINT64_MAX;
     follow_losses(logs);
-    for (struct torc_log *log = logs->of_client[client]; log != NULL; log = log->next) {
+    for (struct torc_log *log = logs->of_client[client]; log != NULL; log = log->next)
         (void)olog_receive(log);
-        logs->was_full |= log->saver.is_full;
-    }
     for (struct handle *handle = logs->handle; handle < logs->handle + HANDLES; handle++) {
         if (handle->client != client || (logs->phase != WORKING && logs->phase != READING))
             continue;
@@ -458,7 +452,7 @@ void logs_restored(struct logs *logs, const struct logs_mark *mark)
 {
     if (logs == NULL)
         return;
-    if (mark->number == logs->number && !EXCUSED(log_was_full, logs->was_full)) {
+    if (mark->number == logs->number) {
         logs->order->known = mark->position;
         logs->phase = READING;
         run_phase(logs);

@@ -150,7 +150,7 @@ static const struct cli_row rows[] = {
         "(off)",
         0, take_divide_above},
     {"--force", NULL,
-        "change --ttl, --evict: do not search the bucket for tables, which the change would "
+        "change --ttl, --evict: do not search the bucket for tables and logs, which that would "
         "damage. change --partitions, --divide-above: " PARTITION_FORCE_HELP,
         0, take_force},
     {"--part", "all|tag|delimiter:C",
