@@ -94,6 +94,7 @@ test('sim-transactions', torc_sim, args: ['--transactions', '--divides', '--seed
   suite: 'sim', timeout: 300)
 test('sim-transactions-disk', torc_sim, args: ['--transactions', '--disk', '--protect', 'sign', '--seed', '21000', '--seeds', '6', '--minutes', '0.05'],
   suite: ['sim', 'long'], timeout: 300)
+test('sim-full', python, args: [files('sim/full.py'), torc_sim], suite: 'sim', timeout: 300)
 test('sim-unequal', torc_sim, args: ['--unequal', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)
 test('sim-trains', torc_sim, args: ['--trains', '--protect', 'sign', '--seeds', '3', '--minutes', '0.02'], suite: 'sim',
   timeout: 300)

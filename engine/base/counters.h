@@ -86,6 +86,7 @@
     X(replicas_differed, "replicas on this node that differed from the others")                    \
     X(busy_reads, "refused BUSY: too many reads wait for the tail")                                \
     X(busy_sessions, "refused BUSY: too many clients open sessions, or have several writes each")  \
+    X(quotas_refused, "requests for a higher quota that this worker had no memory for")            \
     X(busy_quota, "refused BUSY: writes that wait for their partition to get more memory")         \
     X(reads_refused_lease, "refused: reads, while this node has no lease")                         \
     X(refused_no_lease, "refused: writes, while this node has no lease (on_loss: empty)")          \

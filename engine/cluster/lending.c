@@ -224,10 +224,13 @@ static bool has_room(const struct lending *lending, uint32_t place, int64_t bloc
     return has;
 }
 
-/* Q2: true if no other vnode on the chain's workers can use more than its quota. */
+/* Q2: true if no other vnode on the chain's workers can use more than its quota. From level 3 on,
+ * the members see to that. */
 static bool may_raise(const struct lending *lending, uint32_t place)
 {
     const struct ring_replica *replica = state_replicas(lending->state, place);
+    if (lending->state->level >= LEVEL_0_3)
+        return true;
     for (unsigned i = 0; i < replicas_of(lending->state, place); i++)
         if (!lending->member[replica[i].member].is_current ||
             lending_worker(lending, replica[i])->unsettled > (uint32_t)is_unsettled(lending, place))

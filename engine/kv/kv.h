@@ -82,6 +82,8 @@ bool kv_frozen_is_short(struct kv_store *kv, uint32_t vnode);
 /* Returns the share of `whole` that corresponds to what frozen_done has passed. */
 uint32_t kv_frozen_progress(struct kv_store *kv, uint32_t vnode, uint32_t whole);
 
+/* From now on a restore may fill its vnode up to `blocks`, whatever the quotas of others are. */
+void kv_restore_within(struct kv_store *kv, uint64_t blocks);
 /* Blocks that frozen snapshots keep, of all vnodes. */
 uint64_t kv_blocks_kept(const struct kv_store *kv);
 

@@ -205,6 +205,7 @@ struct kv_store {
     /* The vnode that was restored last, and the blocks that were left for it. */
     const struct kv_vnode *restored;
     uint64_t restore_free;
+    uint64_t restore_end;           /* 1 + the bound of kv_restore_within; 0: there is none */
     uint32_t special;               /* counts vnodes that are frozen, observed or borrow segments;
                                        while it is 0, commands skip these cases */
     uint32_t expiring_vnodes;       /* that have items with an expiry */

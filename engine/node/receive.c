@@ -130,6 +130,8 @@ static enum chain_result receive_rare_frame(
             &set->chains, vnode, link, (const struct wire_durable *)frame);
     case WIRE_FRAME_DISK_FULL:
         return vnode_disk_full(set, vnode, link);
+    case WIRE_FRAME_RESERVE:
+        return vnode_reserve(set, vnode, link, (const struct wire_reserve *)frame);
     case WIRE_FRAME_AWAITED:
         return head_answers_awaited(set, vnode, link);
     case WIRE_FRAME_JOIN_ASK:

@@ -218,6 +218,10 @@ static bool vnode_refused(
     } else if ((refuses &
                    (CHAIN_REFUSES_NO_QUOTA | CHAIN_REFUSES_DIVIDING | CHAIN_REFUSES_PAUSED)) != 0) {
         vnode_reply(set, caller, TORC_STATUS_BUSY, nonce, VNODE_BUSY_DELAY_US);
+        if (set->ledger.is_open) { /* among many new chains, its scan may be far off */
+            vnode_apply_all(set);
+            vnode_limits_scan(set, vnode);
+        }
     } else if (!set->chains.lease) {
         COUNT(set->counters->refused_no_lease);
         vnode_reply(set, caller, TORC_STATUS_NO_LEASE, nonce, VNODE_BUSY_DELAY_US);

@@ -275,12 +275,26 @@ bool vnode_has_former_quota(const struct vnode_set *set, uint32_t vnode);
 bool vnode_limits_are_known_since(const struct vnode_set *set, uint32_t vnode, uint64_t after);
 /* Returns the argument of LIMITS under which the entries behind a snapshot are to be applied. */
 uint64_t vnode_limits_of_snapshot(const struct vnode_set *set, uint32_t vnode);
-/* For a joiner: returns the highest quota of its old state and its log; 0: it has none. */
-uint64_t vnode_limits_brought(const struct vnode_set *set, uint32_t vnode);
-/* For a joiner: true if the worker has memory for its quota, beside those of other vnodes. */
-bool vnode_limits_admit(const struct vnode_set *set, uint32_t vnode);
 /* True if the vnode takes no write until it has a quota that fits. */
 bool vnode_limits_are_awaited(const struct vnode_set *set, uint32_t vnode);
+/* True if an entry that is not applied yet may evict a key. */
+bool vnode_eviction_matters(const struct vnode_set *set, uint32_t vnode);
+/* True if this is a head that may append entries which change how much memory the vnode needs. */
+bool vnode_may_resize(const struct vnode_set *set, uint32_t vnode);
+/* The head appends a LIMITS entry if its ring wants another quota. */
+void vnode_limits_scan(struct vnode_set *set, uint32_t vnode);
+/* Call it for a recovered vnode that enters its chain. As the head, it refuses writes until
+ * it has a quota that fits. */
+void vnode_limits_resume(struct vnode_set *set, uint32_t vnode);
+/* Call when the vnode's chain has changed. */
+void vnode_limits_change(struct vnode_set *set, uint32_t vnode);
+
+/* limits_join.c */
+
+/* For a joiner: returns the highest quota of its old state and its log; 0: it has none. */
+uint64_t vnode_limits_brought(const struct vnode_set *set, uint32_t vnode);
+/* For a joiner: reserves the ring's quota. False: the worker lacks the memory. */
+bool vnode_limits_admit(struct vnode_set *set, uint32_t vnode);
 /* For a tail: true if its quota, and each one behind entry `after`, is at most the ring's. Its
  * joiner gets the same quotas. */
 bool vnode_limits_lowered(const struct vnode_set *set, uint32_t vnode, uint64_t after);
@@ -290,38 +304,18 @@ uint32_t vnode_limits_of_ask(const struct vnode_set *set, uint32_t vnode);
  * service keeps each quota free, so such joiners would leave no memory for each other's snapshots.
  */
 void vnode_limits_yield(struct vnode_set *set, uint32_t vnode);
-/* True if an entry that is not applied yet may evict a key. */
-bool vnode_eviction_matters(const struct vnode_set *set, uint32_t vnode);
-/* True if this is a head that may append entries which change how much memory the vnode needs. */
-bool vnode_may_resize(const struct vnode_set *set, uint32_t vnode);
-/* The head appends a LIMITS entry if its ring wants another quota. */
-void vnode_limits_scan(struct vnode_set *set, uint32_t vnode);
+/* For a joiner: reserves so many blocks, or returns false. */
+bool vnode_limits_may_claim(struct vnode_set *set, uint32_t vnode, uint64_t blocks);
+/* For a joiner: false if its snapshot so far holds more than the ring's quota, and other
+ * vnodes may come to need this memory. */
+bool vnode_limits_snapshot_fits(const struct vnode_set *set, uint32_t vnode);
 
-/* limits_late.c */
-
-/* Returns the highest quota that a LIMITS entry on its way may have; 0: none is expected. */
-uint64_t vnode_limits_expected(const struct vnode_set *set, uint32_t vnode);
-/* Call when the vnode's chain has changed. */
-void vnode_limits_expect(struct vnode_set *set, uint32_t vnode);
-/* Call when a LIMITS entry was applied. */
-void vnode_limits_arrived(struct vnode_set *set, uint32_t vnode);
-
-/* limits_restart.c */
+/* limits_replay.c */
 
 /* Commits the next entry of a replay, and may apply it. False: it might find no memory. */
 bool vnode_limits_replay(struct vnode_set *set, uint32_t vnode);
 /* Returns the most blocks that the vnode uses until it has applied all entries of its log. */
 uint64_t vnode_limits_logged(const struct vnode_set *set, uint32_t vnode);
-/* True if a joiner may grow to so many blocks. Vnodes that wait count without their quotas. */
-bool vnode_limits_may_claim(const struct vnode_set *set, uint32_t vnode, uint64_t blocks);
-/* For a joiner: false if its snapshot so far holds more than the ring's quota, and other
- * vnodes may come to need this memory. */
-bool vnode_limits_snapshot_fits(const struct vnode_set *set, uint32_t vnode);
-/* Call it for a recovered vnode that enters its chain. As the head, it refuses writes until
- * vnode_limits_admit_resumed has found memory for its quota. */
-void vnode_limits_resume(struct vnode_set *set, uint32_t vnode);
-/* Returns `limits` for such a head. After a long wait, lowers its quota to what fits. */
-uint64_t vnode_limits_of_resumed(const struct vnode_set *set, uint32_t vnode, uint64_t limits);
 
 /* limits_need.c */
 

@@ -326,6 +326,7 @@ static enum wire_drop check_body(const struct wire_frame *frame, uint32_t type)
     case WIRE_FRAME_DURABLE:
     case WIRE_FRAME_DISK_FULL:
     case WIRE_FRAME_AWAITED:
+    case WIRE_FRAME_RESERVE:
     case WIRE_FRAME_KNOCK:
     case WIRE_FRAME_WELCOME:
     case WIRE_FRAME_COOKIE:

@@ -516,13 +516,12 @@ static bool has_promised_too_much(struct world *world, void *gone)
     return false;
 }
 
-static void a_chain_that_begins_again_waits_for_memory_that_was_lent(void **state)
+static void reset_beside_borrowers(unsigned older)
 {
-    (void)state;
     enum { PARTITIONS = 18 };
     struct hand hand;
-    struct world *world =
-        new_world((struct world_config){.nodes = 3, .partitions = PARTITIONS, .replicas = 1});
+    struct world *world = new_world((struct world_config){
+        .nodes = 3, .partitions = PARTITIONS, .replicas = 1, .older = older, .older_level = 2});
     const uint16_t lost = head_of(world, 0);
     unsigned lost_heads = 0, borrows = 1u << lost;
     for (uint32_t p = 0; p < PARTITIONS; p++) {
@@ -541,6 +540,13 @@ static void a_chain_that_begins_again_waits_for_memory_that_was_lent(void **stat
         if ((lost_heads >> p & 1) != 0)
             assert_int_equal(fill(&hand, world, p, 2), 2 * VALUE_BLOCKS);
     world_destroy(world);
+}
+
+static void a_chain_that_begins_again_waits_for_memory_that_was_lent(void **state)
+{
+    (void)state;
+    reset_beside_borrowers(0);
+    reset_beside_borrowers(7);
 }
 
 TEST_GROUP(lending)

@@ -411,6 +411,8 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
     if (options->recover)
         disaster_draw(&plan);
     draw_workloads(&plan, options);
+    if (!is_rough(seed, options))
+        crowds_draw_full(&plan, options);
     plan.world.key_files = options->protect == PLAN_KEY_FILES;
     plan.world.protect = options->protect > 0 ? (uint32_t)options->protect : 0;
     return plan;

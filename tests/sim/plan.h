@@ -98,6 +98,7 @@ struct plan_options {
     bool settings;     /* settings change, whatever the seed draws */
     bool crowds;       /* more clients than windows, whatever the seed draws */
     bool skew;         /* keys gather in a few partitions, likewise */
+    bool full;         /* stores are 50 to 99 % full, likewise */
     bool recover;      /* most voters are lost, and an operator recovers the cluster */
     bool divides;      /* partitions are divided, whatever the seed draws */
     bool digests;      /* replicas are compared, whatever the seed draws */

@@ -305,6 +305,7 @@ static void run_count(struct run *run)
     result->hash = hash;
     result->excused = excuses_take();
     result->packets = net_sim_counters(world_net(run->world))->sent;
+    result->refused_quota = rules_saw_quota_refused(run->rules);
     result->entries = rules_entries(run->rules);
     result->virtual_ns = world_now_ns(run->world);
     result->pieces = scans_pieces(run->scans);

@@ -29,6 +29,7 @@ struct run_result {
     bool is_upgraded;  /* the level rose before everything healed */
     bool is_recovered; /* by a forced election */
     bool is_restored;
+    bool refused_quota; /* a member voted no */
     char invariant[32]; /* name of what did not hold */
     char why[512];      /* and how, in a sentence */
     uint64_t hash;      /* of all packets and outcomes: the same seed gives the same, everywhere */

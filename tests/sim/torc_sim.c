@@ -55,6 +55,7 @@ static void usage(FILE *out)
         "  --addresses   members get other addresses, and clients are behind NAT\n"
         "  --crowds      more clients than windows, and nodes differ in their memory for sessions\n"
         "  --skew        keys gather in a few partitions, which borrow memory\n"
+        "  --full        stores are 50 to 99 percent full\n"
         "  --settings    an operator changes replicas, durability and on_loss\n"
         "  --recover     most voters are lost at some moment, and an operator recovers the rest\n"
         "  --restores    an operator restores a backup, and the same clients go on\n"
@@ -117,8 +118,8 @@ static void print_json(uint64_t seed, const struct run_result *r)
         r->never, r->packets, r->virtual_ns, r->invariant);
     print_json_text(r->why);
     printf("\", \"log\": {\"applied\": %" PRIu64 ", \"loaded\": %" PRIu64 ", \"copied\": %" PRIu64
-           "}, \"excuses\": {",
-        r->logs.applied, r->logs.loaded, r->logs.copied);
+           "}, \"refused_quota\": %s, \"excuses\": {",
+        r->logs.applied, r->logs.loaded, r->logs.copied, r->refused_quota ? "true" : "false");
     for (enum excuse i = 0; i < EXCUSES; i++)
         printf("%s\"%s\": %" PRIu64, i != 0 ? ", " : "", excuse_name(i), r->excused.uses[i]);
     fputs("}}\n", stdout);
@@ -199,6 +200,8 @@ static void print_failure(uint64_t seed, const struct options *options, const st
         printf(" --crowds");
     if (options->run.plan.skew)
         printf(" --skew");
+    if (options->run.plan.full)
+        printf(" --full");
     if (options->run.plan.settings)
         printf(" --settings");
     if (options->run.plan.tables)
@@ -385,6 +388,7 @@ enum {
     OPTION_PLANS,
     OPTION_CROWDS,
     OPTION_SKEW,
+    OPTION_FULL,
     OPTION_SETTINGS,
     OPTION_TABLES,
     OPTION_LOGS,
@@ -444,6 +448,9 @@ static int take_plan_flag(struct plan_options *plan, int option)
         return 0;
     case OPTION_CROWDS:
         plan->crowds = true;
+        return 0;
+    case OPTION_FULL:
+        plan->full = true;
         return 0;
     case OPTION_SKEW:
         plan->skew = true;
@@ -560,7 +567,8 @@ int main(int argc, char **argv)
         {"topology", 0, NULL, OPTION_TOPOLOGY}, {"recover", 0, NULL, OPTION_RECOVER},
         {"addresses", 0, NULL, OPTION_ADDRESSES}, {"help", 0, NULL, OPTION_HELP},
         {"tables", 0, NULL, OPTION_TABLES}, {"watches", 0, NULL, OPTION_WATCHES},
-        {"restores", 0, NULL, OPTION_RESTORES}, {"logs", 0, NULL, OPTION_LOGS}, {NULL, 0, NULL, 0}};
+        {"restores", 0, NULL, OPTION_RESTORES}, {"logs", 0, NULL, OPTION_LOGS},
+        {"full", 0, NULL, OPTION_FULL}, {NULL, 0, NULL, 0}};
     struct options options = {.seed = 1, .seeds = 1, .minutes = 1};
     int option;
     keep_memory();
