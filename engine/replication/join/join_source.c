@@ -274,6 +274,13 @@ static bool disk_awaits_snapshot(struct vnode_set *set, uint32_t vnode)
            journal_oldest(set->disk->journal) == vnode;
 }
 
+/* True if the joiner must get its quota with a snapshot: while a bucket moves to disk, it saves no
+ * state without one, and it gets no entry before it has saved. */
+static bool joiner_needs_quota(const struct vnode_set *set, uint32_t vnode)
+{
+    return set->chains.cold[vnode].unawaited && set->chains.chain[vnode].class != 0;
+}
+
 /* Answers a new JOIN_ASK: the joiner continues from the log, or gets a snapshot. */
 static void join_answer(struct vnode_set *set, uint32_t vnode, const struct wire_join_ask *ask)
 {
@@ -289,7 +296,7 @@ static void join_answer(struct vnode_set *set, uint32_t vnode, const struct wire
         !vnode_digest_wants_snapshot(set, vnode, common) &&
         vnode_limits_lowered(set, vnode, common) && vnode_sessions_fit_since(set, vnode, common) &&
         vnode_limits_are_known_since(set, vnode, ask->applied) &&
-        !vnode_log_divides(set, vnode, common)) {
+        !vnode_log_divides(set, vnode, common) && !joiner_needs_quota(set, vnode)) {
         chain_join_agree(chains, vnode, ask->serial, common);
         join_send(set, vnode, WIRE_JOIN_LOG, common, 0);
         return;
@@ -347,7 +354,8 @@ enum chain_result vnode_join_ask(
     const bool is_reserved = ask->quota == 0 || ask->quota >= vnode_limits_of_ask(set, vnode) ||
                              MUTANT(joiners_quota_ignored);
     const bool fits = is_reserved && vnode_limits_lowered(set, vnode, chain->applied) &&
-                      vnode_sessions_fit_since(set, vnode, chain->applied);
+                      vnode_sessions_fit_since(set, vnode, chain->applied) &&
+                      !(joiner_needs_quota(set, vnode) && vnode_disk_lacks_quota(set, vnode));
     cold->blocked_by = fits ? TRANSFER_MOVES : TRANSFER_QUOTA;
     if (cold->blocked_by != TRANSFER_MOVES)
         return CHAIN_TAKEN; /* the joiner asks again */
