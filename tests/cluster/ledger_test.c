@@ -270,6 +270,21 @@ static void a_full_worker_divides_even_so(void **state)
     world_destroy(world);
 }
 
+static void other_chains_make_room_if_one_keeps_its_quota(void **state)
+{
+    (void)state;
+    struct world *world = checked(
+        (struct world_config){.places = PARTITIONS + 1, .class.durability = RING_DURABILITY_DISK});
+    struct vnode_set *head = member(world, 0), *tail = member(world, 2);
+    fill_each(world, 3);
+    head->chains.chain[head->by_place[0]].refuses |= CHAIN_REFUSES_PAUSED; /* appends nothing */
+    leave_free(tail, 0);
+    assert_int_equal(divide_ask_one(world, PARTITIONS - 1).status, TORC_STATUS_OK);
+    divide_await_step(world, divide_member(world, 0, 2), VNODE_DIVISION_SYNCS);
+    assert_int_equal(tail->ledger.division, 3 * VALUE_BLOCKS / 2);
+    world_destroy(world);
+}
+
 static void a_head_with_less_memory_takes_the_quota_that_fits_at_once(void **state)
 {
     (void)state;
@@ -330,6 +345,7 @@ TEST_GROUP(ledger)
         cmocka_unit_test(a_division_reserves_the_memory_of_its_replay),
         cmocka_unit_test(the_ledger_takes_over_the_loans_of_level_2),
         cmocka_unit_test(a_full_worker_divides_even_so),
+        cmocka_unit_test(other_chains_make_room_if_one_keeps_its_quota),
         cmocka_unit_test(a_head_with_less_memory_takes_the_quota_that_fits_at_once),
         cmocka_unit_test(halves_that_exceed_their_parent_vote_before_they_write),
     };

@@ -49,6 +49,8 @@ static void lower_quotas(struct vnode_set *set, uint32_t except, uint64_t missin
     if (!shortage_lasts(set))
         set->ledger.short_since_ns = set->chains.now_ns;
     set->ledger.short_ns = set->chains.now_ns;
+    /* The first heads may need their quotas, or be unable to append. */
+    const bool asks_all = set->chains.now_ns - set->ledger.short_since_ns > PATIENCE_NS / 2;
     for (uint32_t i = 0; i < set->chains.vnodes && missing != 0; i++) {
         if (i == except || set->vnode[i].use != VNODE_IN_CHAIN ||
             (set->limits[i] & WIRE_LIMITS_GROWS) == 0 ||
@@ -57,7 +59,7 @@ static void lower_quotas(struct vnode_set *set, uint32_t except, uint64_t missin
         const uint64_t gives = blocks_min(slack_of(set, i), missing);
         if (gives != 0)
             reserve_release(set, i, set->vnode[i].reserved - gives);
-        missing -= gives;
+        missing -= asks_all ? 0 : gives;
     }
 }
 
