@@ -105,9 +105,12 @@ static bool take_failure(struct run *run, const struct scanner_batch *batch)
         !scan->removed(scan->context))
         scan->done = scan->partitions;
     run->scanner.bucket = scan->client->bucket;
-    part.losses += again || batch->last.moment.snapshot != 0;
+    /* While the caller takes chunks, lanes are as slow as it is. That ends by itself. */
+    if (STAILQ_EMPTY(&run->complete))
+        part.losses += again || batch->last.moment.snapshot != 0;
     /* The reason, such as a node that joins, may last. */
-    part.not_before_ns = client_now_ns() + (again ? part.losses * LOSS_NS : RETRY_NS);
+    part.not_before_ns =
+        client_now_ns() + (again && part.losses != 0 ? part.losses * LOSS_NS : RETRY_NS);
     return (part.losses >= LOSSES_MAX || read_rest(run, part)) &&
            (!is_final(run->failure) || say_failure(run));
 }

@@ -11,10 +11,12 @@
 #include "engine/base/prng.h"
 #include "lib/backup/backup_counts.h"
 #include "lib/backup/chunk_queue.h"
+#include "lib/backup/frozen.h"
 #include "lib/backup/key_writer.h"
 #include "lib/backup/restore.h"
 #include "lib/client/client_host.h"
 #include "tests/harness/group.h"
+#include "tests/harness/hand.h"
 #include "tests/harness/program.h"
 
 #define MS         UINT64_C(1000000)
@@ -551,6 +553,38 @@ static void rounds_of_a_partition_larger_than_the_memory_are_merged(void **state
     close(backup.file);
 }
 
+static bool take_slowly(void *keys, const struct frozen_partition *partition)
+{
+    world_run(world, 2100 * MS); /* other snapshots time out */
+    *(uint64_t *)keys += partition->ends ? partition->keys : 0;
+    return true;
+}
+
+static void a_slow_output_costs_no_partition(void **state)
+{
+    static const char value[1024 * KIB];
+    const struct world_config large = {.nodes = 1, .partitions = 2, .class.kv_blocks = 400000};
+    uint64_t keys = 0;
+    (void)state;
+    world = world_create(&large);
+    assert_true(world_serving(world, TIMEOUT_NS));
+    client = program_open(&(struct program_config){.world = world, .cluster = &large});
+    job = (struct backup_job){.options = {.timeout_ns = TIMEOUT_NS, .notice = notice}};
+    for (unsigned i = 0; i < 36; i++) {
+        char key[16];
+        hand_key(world, i == 0, i, key);
+        assert_int_equal(
+            torc_put(client, key, strlen(key), value, sizeof value, TIMEOUT_NS, NULL), 0);
+    }
+    struct frozen_scan scan = {
+        .job = &job, .client = client, .scan.records = true, .take = take_slowly, .context = &keys};
+    if (frozen_run(&scan) != 0)
+        fail_msg("%s", job.message);
+    assert_int_equal(keys, 36);
+    torc_client_close(client);
+    world_destroy(world);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 TEST_GROUP(backup)
@@ -566,6 +600,7 @@ TEST_GROUP(backup)
         TEST(a_transfer_to_a_new_bucket_is_saved_whole),
         TEST(chunks_beyond_the_memory_go_to_a_file),
         TEST(rounds_of_a_partition_larger_than_the_memory_are_merged),
+        cmocka_unit_test(a_slow_output_costs_no_partition),
         TEST(a_table_returns_to_its_backup_but_its_ids_do_not),
         TEST(ids_stay_used_after_an_interrupted_restore),
         TEST(a_successor_leaves_nothing_and_other_keys_stay),
