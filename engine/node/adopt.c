@@ -445,8 +445,7 @@ void worker_adopt(struct worker *worker, const struct ring *ring)
 {
     TORC_ASSERT(ring->revision > worker->revision && ring->members <= worker->members);
     TORC_ASSERT(ring->epoch >= worker->epoch);
-    log_limit_count(
-        worker->vnodes.chains.log, worker->vnodes.disk != NULL && ring->level < LEVEL_0_3);
+    log_limit_count(worker->vnodes.chains.log, ring->level < LEVEL_0_3);
     adopt_members(worker, ring);
     adopt_chains(worker, ring);
     vnode_raise_follow_ring(&worker->vnodes);

@@ -74,7 +74,7 @@ static inline bool log_fits(struct log_stream *log, uint32_t bytes, uint32_t ste
 bool log_is_fair(const struct log_stream *log, uint32_t vnode, uint32_t bytes, uint32_t steps);
 
 /* Admits only as many large entries as largest ones would fit. Releases before 0.3 need that to
- * replay a log. */
+ * replay a log, and as peers. */
 void log_limit_count(struct log_stream *log, bool is_limited);
 
 /* Counts the next entry of a vnode as appended and released, without storing it. False, and nothing

@@ -69,9 +69,10 @@ static uint32_t room_for(const struct assembly_pool *pool, uint32_t buffers, uin
     return pool->count;
 }
 
-bool assembly_spares_last(const struct assembly_pool *pool, uint32_t total)
+uint32_t assembly_buffers_behind(const struct assembly_pool *pool, uint32_t total)
 {
-    return room_for(pool, ALL_BUFFERS, total) + ASSEMBLY_SLICES < pool->count;
+    const uint32_t first = room_for(pool, ALL_BUFFERS, total);
+    return first < pool->count ? (pool->count - 1 - first) / ASSEMBLY_SLICES : 0;
 }
 
 struct assembly *assembly_start(

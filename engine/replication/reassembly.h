@@ -56,8 +56,8 @@ struct assembly *assembly_find(struct assembly_pool *pool, const struct assembly
  */
 void assembly_make_room(struct assembly_pool *pool, uint16_t account, uint32_t total);
 
-/* True if an entry of `total` bytes needs nothing of the last buffer. */
-bool assembly_spares_last(const struct assembly_pool *pool, uint32_t total);
+/* Returns how many buffers follow the one that an entry of `total` bytes would get. */
+uint32_t assembly_buffers_behind(const struct assembly_pool *pool, uint32_t total);
 
 /* Begins an assembly of `total` bytes. NULL: there is no room. An account uses at most half of the
  * buffers. */

@@ -308,7 +308,7 @@ static void the_last_assembly_is_for_an_entry_that_is_next(void **state)
 {
     (void)state;
     struct chain_fixture fixture;
-    fixture_chains(&fixture, 2, 1, 3, CHAINS_WINDOW);
+    fixture_chains(&fixture, 2, 2, 3, CHAINS_WINDOW);
     for (uint64_t i = 0; i < (CHAINS_PARTS - 1) * ASSEMBLY_SLICES; i++)
         assert_int_equal(
             fixture_forward_fragment(&fixture, 0, fixture_entry(0, 3 + i, LARGE), 0), CHAIN_TAKEN);
