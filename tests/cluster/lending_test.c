@@ -116,9 +116,11 @@ static void all_replicas_return_after_the_loss_of_a_node(void **state)
     struct world *world = new_world((struct world_config){.nodes = 4, .partitions = 8});
     assert_int_equal(fill(&hand, world, 0, 40), 4 * FIRST);
     unsigned lost = world_ring(world)->member[ring_chain(world_ring(world), 0)[1].member].id;
+    const uint32_t share = world_newest(world)->class[0].kv_blocks;
     world_kill(world, lost);
     assert_true(world_run_until(world, all_have_three, &lost, 7000 * MS));
     check_members(world, 0, 3, 4 * FIRST);
+    assert_true(world_newest(world)->class[0].kv_blocks < share);
     world_destroy(world);
 }
 

@@ -39,11 +39,11 @@ static void assert_even_heads(struct world *world, unsigned id)
     assert_in_range(heads, partitions / 3, partitions / 3 + 1);
 }
 
-/* Three members with data in their first 64 partitions. */
+/* Three members, by default, with data in their first 64 partitions. */
 static struct world *filled(struct world_config config)
 {
     config.places = config.partitions;
-    config.members = 3;
+    config.members = config.members != 0 ? config.members : 3;
     config.heartbeat_ns = 10 * MS;
     config.lease_ns = 100 * MS;
     config.claim = TORC_CLAIM_SPREAD;
@@ -74,6 +74,44 @@ static void an_idle_restart_copies_no_partition(void **state)
     assert_int_equal(joins_of(world, 2), 24);
     assert_int_equal(joins_of(world, 1) + copies_to(world, 2) + joins_of(world, 3), 0);
     assert_even_heads(world, 2);
+    world_destroy(world);
+}
+
+static void set_transfers(struct world *world, uint8_t how)
+{
+    const struct wire_admin word = {.verb = WIRE_VERB_TRANSFER_LIMITS, .bucket = {how}};
+    assert_int_equal(operator_ask(world, &word).status, TORC_STATUS_OK);
+}
+
+/* With more members than replicas, as the manual has it. The quota falls meanwhile. */
+static void a_slow_restart_copies_nothing_while_transfers_are_paused(void **state)
+{
+    struct world *world = filled((struct world_config){.nodes = 5,
+        .members = 5,
+        .partitions = 13,
+        .memory = 1,
+        .class = {.durability = RING_DURABILITY_DISK, .kv_blocks = FIRST}});
+    (void)state;
+    for (unsigned id = 4; id <= 5; id++) {
+        const uint16_t slot = state_slot(world_newest(world), id);
+        const uint32_t replicas = state_replicas_of(world_newest(world), slot);
+        const uint32_t quota = world_newest(world)->class[0].kv_blocks;
+        set_transfers(world, WIRE_TRANSFERS_PAUSE);
+        world_node(world, id)->control->shared->stopping = 1;
+        world_run(world, 200 * MS);
+        assert_int_equal(state_replicas_of(world_newest(world), slot), 0);
+        world_stop(world, id);
+        world_run(world, 6000 * MS);
+        assert_true(world_newest(world)->class[0].kv_blocks < quota);
+        world_start(world, id);
+        world_run(world, 500 * MS);
+        set_transfers(world, WIRE_TRANSFERS_RESUME);
+        await_rest(world);
+        world_run(world, 200 * MS);
+        assert_int_equal(joins_of(world, id), replicas);
+        assert_int_equal(WORLD_COUNTER(world, id, joins_by_snapshot), 0);
+        assert_int_equal(joins_of(world, 1) + joins_of(world, 2) + joins_of(world, 3), 0);
+    }
     world_destroy(world);
 }
 
@@ -153,10 +191,8 @@ static void a_drain_shortens_no_chain_before_the_quota_falls(void **state)
 static void a_drain_shortens_no_chain_while_transfers_are_paused(void **state)
 {
     struct world *world = new_world((struct world_config){.nodes = 3});
-    const struct wire_admin pause = {
-        .verb = WIRE_VERB_TRANSFER_LIMITS, .bucket = {WIRE_TRANSFERS_PAUSE}};
     (void)state;
-    assert_int_equal(operator_ask(world, &pause).status, TORC_STATUS_OK);
+    set_transfers(world, WIRE_TRANSFERS_PAUSE);
     assert_int_equal(operator_ask(world, &drain_third).status, TORC_STATUS_OK);
     assert_false(world_run_until(world, third_is_drained, NULL, 100 * MS));
     world_destroy(world);
@@ -332,6 +368,7 @@ TEST_GROUP(reorder)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_idle_restart_copies_no_partition),
+        cmocka_unit_test(a_slow_restart_copies_nothing_while_transfers_are_paused),
         cmocka_unit_test(replacing_64_replicas_takes_64_copies),
         cmocka_unit_test(below_level_3_heads_stay_until_finish),
         cmocka_unit_test(a_division_in_a_full_cluster_costs_no_replica),

@@ -248,8 +248,7 @@ static void the_status_names_a_class_that_fits_no_longer(void **state)
     sim_end(sim);
 }
 
-/* A member that returns is the tail of its chains. To reorder them, the plan looks for a member
- * that can hold a replica meanwhile, and prefers one that has none. */
+/* It has no spare vnode either, with which it would count as a stand-in. */
 static void a_member_too_small_for_a_replica_never_holds_one(void **state)
 {
     (void)state;
@@ -267,6 +266,8 @@ static void a_member_too_small_for_a_replica_never_holds_one(void **state)
     assert_false(sim_is_down(sim, 3));
     for (uint32_t p = 0; p < SIM_PARTS; p++)
         assert_int_equal(sim_newest(sim)->chain[p].length, 3);
+    struct membership *leader = sim->node[sim_leader(sim)].control->membership;
+    assert_int_equal(capacity_vnodes(leader, 3, &leader->state.class[0], CAPACITY_STEPS), 0);
     sim_end(sim);
 }
 

@@ -367,6 +367,27 @@ static void walk_check_capacity(const struct walk *walk)
     }
 }
 
+/* The target is as full as can be and no fuller, in chains within one of even. */
+static void walk_check_target(const struct walk *walk)
+{
+    const struct planned *planned = &walk->planned;
+    const uint32_t wanted = planned->in.partitions * planned->report.replicas;
+    uint32_t capacity = 0, placed = 0;
+    for (uint16_t member = 0; member < planned->in.members; member++) {
+        uint32_t load = 0;
+        for (uint32_t i = 0; i < planned->in.partitions; i++)
+            load += planned_has(&planned->target[i], member);
+        assert_in_range(load, 0, planned->member[member].capacity);
+        placed += load;
+        if (planned->member[member].state == PLAN_USABLE)
+            capacity += planned->member[member].capacity;
+    }
+    assert_int_equal(placed, capacity < wanted ? capacity : wanted);
+    const uint32_t shortest = placed / planned->in.partitions;
+    for (uint32_t i = 0; i < planned->in.partitions; i++)
+        assert_in_range(planned->target[i].length, shortest, shortest + 1);
+}
+
 /*
  * Members that have too little room for all: none ever holds more than it has room for, and no
  * healthy replica makes room for another.
@@ -388,9 +409,40 @@ static void little_room_is_used_and_never_exceeded(void **state)
         for (int event = 0; event < 4; event++) {
             walk_event(&walk);
             walk_revive(&walk);
+            walk_check_target(&walk);
             walk_settle(&walk);
+            walk_check_target(&walk);
             walk_check_capacity(&walk);
         }
+        walk_free(&walk);
+    }
+}
+
+/* Its disk has them, so any other choice would cost a copy. */
+static void a_member_that_returns_gets_its_former_replicas(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= WALKS; seed++) {
+        struct walk walk;
+        walk_init(&walk, seed, 64);
+        struct planned *planned = &walk.planned;
+        const uint32_t racks = 1 + prng_below(&walk.prng, 4);
+        const uint16_t back = (uint16_t)prng_below(&walk.prng, planned->in.members);
+        for (uint16_t i = 0; i < planned->in.members; i++)
+            planned->member[i].rack = (uint16_t)(i % racks);
+        planned_reach(planned);
+        const uint32_t held = walk_load(&walk, back);
+        for (uint32_t i = 0; i < planned->in.partitions; i++)
+            if (planned_has(&planned->chain[i], back))
+                planned_remove(&planned->chain[i], back);
+        planned_target(planned);
+        uint32_t gets = 0;
+        for (uint32_t i = 0; i < planned->in.partitions; i++)
+            gets += planned_has(&planned->target[i], back);
+        /* With one replica less, it may be at the level of the others. */
+        if (held > 1 && (gets != held || planned->report.joins != held))
+            fail_msg("seed %lu, %u racks: it gets %u of %u, in %u joins", (unsigned long)seed,
+                racks, gets, held, planned->report.joins);
         walk_free(&walk);
     }
 }
@@ -401,6 +453,7 @@ TEST_GROUP(ring_plan_walk)
         cmocka_unit_test(however_members_come_and_go_balance_is_reached_and_no_step_harms),
         cmocka_unit_test(chains_end_in_as_many_racks_as_there_are),
         cmocka_unit_test(little_room_is_used_and_never_exceeded),
+        cmocka_unit_test(a_member_that_returns_gets_its_former_replicas),
     };
     return GROUP_RUN(tests);
 }
