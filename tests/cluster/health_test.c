@@ -279,7 +279,7 @@ static void large_writes_that_find_no_buffer_count(void **state)
     struct world *world = cluster((struct world_config){.partitions = 1});
     struct hand hand = tale_hand(world, 0, key);
     for (unsigned i = 0; i < 20; i++)
-        put[i] = parts_put(&hand, 0, key, 3000, 1);
+        put[i] = parts_put(&hand, 0, key, 1000000, 1);
     for (unsigned i = 0; i < 200; i++) {
         parts_send(&put[i % 20], 0);
         world_run(world, 20 * MS);
