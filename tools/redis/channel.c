@@ -111,10 +111,17 @@ static enum channel_result find_words(struct channel *channel, struct words *wor
     return CHANNEL_OK;
 }
 
-enum channel_result channel_receive(struct channel *channel, struct words *words)
+enum channel_result channel_receive(struct channel *channel, bool waits, struct words *words)
 {
     struct head head;
     channel->message.used = 0;
+    if (!waits && buffer_add(&channel->message, BUFFER_SMALL_BYTES) != NULL) {
+        const ssize_t first =
+            recv(channel->socket, channel->message.bytes, BUFFER_SMALL_BYTES, MSG_DONTWAIT);
+        if (first <= 0)
+            return failure(first) == CHANNEL_BROKEN ? CHANNEL_BROKEN : CHANNEL_EMPTY;
+        channel->message.used = (size_t)first;
+    }
     enum channel_result result = fill(channel, sizeof head, BUFFER_SMALL_BYTES);
     if (result != CHANNEL_OK)
         return result;

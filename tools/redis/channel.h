@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Messages between torc-redis and the process that runs its scripts, over a blocking socket. A
+ * Messages between torc-redis and a process that runs its scripts, over a blocking socket. A
  * message is a kind and a list of words. The two take turns.
  */
 #ifndef REDIS_CHANNEL_H
@@ -10,6 +10,7 @@
 
 enum channel_result {
     CHANNEL_OK = 0,
+    CHANNEL_EMPTY,     /* no message has begun to arrive */
     CHANNEL_NO_MEMORY, /* the budget is used up */
     CHANNEL_TIMED_OUT, /* by the socket's own limit */
     CHANNEL_BROKEN,    /* the other process has ended, or sends nonsense */
@@ -33,7 +34,8 @@ void channel_begin(struct channel *channel, uint32_t kind);
 void channel_add(struct channel *channel, const void *word, size_t bytes);
 enum channel_result channel_send(struct channel *channel);
 
-/* Waits for a message. `words` is valid until the next use. */
-enum channel_result channel_receive(struct channel *channel, struct words *words);
+/* Receives a message; unless it `waits`, only one that has begun to arrive. `words` is valid until
+ * the next use. */
+enum channel_result channel_receive(struct channel *channel, bool waits, struct words *words);
 
 #endif

@@ -76,7 +76,7 @@ static const struct command_kind basic_kinds[] = {
     {"script", -2, 0, .group = "scripting", .summary = "loads scripts", .answer = answer_script},
     {"select", 2, COMMAND_FAST | COMMAND_ALONE, .group = "connection",
         .summary = "chooses a database", .run = run_select},
-    {"slowlog", -2, 0, .group = "server", .summary = "answers that nothing was slow",
+    {"slowlog", -2, 0, .group = "server", .summary = "lists the last slow commands",
         .answer = answer_slowlog},
     {"time", 1, COMMAND_FAST, .group = "server", .summary = "tells the time",
         .answer = answer_time},

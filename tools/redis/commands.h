@@ -96,6 +96,9 @@ void scripts_free(struct scripts *scripts);
 void answer_script(struct command *command);
 void run_eval(struct command *command);
 
+/* slowlog.c */
+void answer_slowlog(struct command *command);
+
 /* cluster.c */
 void answer_cluster(struct command *command);
 
@@ -103,7 +106,6 @@ void answer_cluster(struct command *command);
 void answer_command(struct command *command);
 void answer_config(struct command *command);
 void answer_latency(struct command *command);
-void answer_slowlog(struct command *command);
 void answer_time(struct command *command);
 void reply_time_of_day(struct reply *reply, uint64_t now_ms);
 

@@ -20,11 +20,10 @@
 #ifdef ARCHITECTURE
 
 /* The channel and the timer, then what the C library and the sanitizers need. */
-static const uint32_t allowed[] = {SYS_recvfrom, SYS_sendto, SYS_timer_settime, SYS_timer_gettime,
-    SYS_brk, SYS_mmap, SYS_mremap, SYS_munmap, SYS_madvise, SYS_mprotect, SYS_clock_gettime,
-    SYS_futex, SYS_getpid, SYS_gettid, SYS_getrandom, SYS_rt_sigaction, SYS_rt_sigprocmask,
-    SYS_rt_sigreturn, SYS_restart_syscall, SYS_sched_yield, SYS_sigaltstack, SYS_write,
-    SYS_exit_group};
+static const uint32_t allowed[] = {SYS_recvfrom, SYS_sendto, SYS_timer_settime, SYS_brk, SYS_mmap,
+    SYS_mremap, SYS_munmap, SYS_madvise, SYS_mprotect, SYS_clock_gettime, SYS_futex, SYS_getpid,
+    SYS_gettid, SYS_getrandom, SYS_rt_sigaction, SYS_rt_sigprocmask, SYS_rt_sigreturn,
+    SYS_restart_syscall, SYS_sched_yield, SYS_sigaltstack, SYS_write, SYS_exit_group};
 #define ALLOWED (sizeof allowed / sizeof *allowed)
 
 bool confine_process(void)

@@ -434,7 +434,7 @@ static void begin_commands(struct connection *connection)
             kind->answer(command);
             command->state = COMMAND_DONE;
         } else if (kind->answer == NULL && may_begin(connection, command)) {
-            command->state = COMMAND_RUNNING;
+            command_set_running(command);
             count_begun(connection, is_write(command), (kind->flags & COMMAND_ALONE) != 0);
         } else {
             return;
@@ -467,7 +467,7 @@ void connection_answered(struct command *command)
         return;
     }
     TORC_ASSERT(command->state == COMMAND_RUNNING);
-    command->state = COMMAND_DONE;
+    command_set_done(command);
     if ((command->kind->flags & COMMAND_LONG) != 0)
         for (struct command *i = connection->waiting; i != NULL; i = i->next)
             i->deadline_ns = connection->door->now_ns + door_answer_ns(connection->door);

@@ -58,7 +58,7 @@ struct command {
     int16_t database;   /* that it waits for */
     bool is_single;     /* it joins no list of a pipeline */
     uint32_t unsettled; /* of its writes */
-    uint64_t arrived_ns, deadline_ns;
+    uint64_t arrived_ns, begun_ns, deadline_ns;
     struct words words;
     struct reply reply;
     struct task task;                /* its one round, or its commit */
@@ -85,9 +85,7 @@ struct connection {
     struct connection *next, **link;
     struct connection *next_touched;
     uint64_t id;
-    uint64_t origin; /* the same for all connections from one host */
-    /* Its scripts have computed for so long in the turn that began at script_turn_ns. */
-    uint64_t script_ns, script_turn_ns;
+    uint64_t origin;     /* the same for all connections from one host */
     struct login *login; /* NULL: the client has to log in. Changes only while nothing runs */
 
     /* What comes in: `input` holds the request under way from `begin` to `end`. */
@@ -185,6 +183,25 @@ void command_drop_job(struct command *command);
 
 /* A long command has made progress: it gets its time again, and so do those behind it. */
 void command_extend(struct command *command);
+
+/* The same for a part of their time. */
+void command_postpone(struct command *command, uint64_t ns);
+
+/* Marks a command as running, and as answered. */
+static inline void command_set_running(struct command *command)
+{
+    command->state = COMMAND_RUNNING;
+    if (command->begun_ns == 0) /* else it has been in a list that was refused */
+        command->begun_ns = command->connection->door->now_ns;
+}
+
+static inline void command_set_done(struct command *command)
+{
+    const struct door *door = command->connection->door;
+    command->state = COMMAND_DONE;
+    if (door->now_ns - command->begun_ns >= door->settings->slow_ns)
+        slowlog_add(command);
+}
 
 /* Returns a running command that belongs to another, and has its words. `answered` gets it in the
  * place of connection_answered, and frees it. NULL: no memory. */

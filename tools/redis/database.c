@@ -48,6 +48,15 @@ bool database_find(struct login *login, int database, uint16_t *bucket)
     return true;
 }
 
+bool database_has_ttl(const struct login *login, uint16_t bucket)
+{
+    struct torc_bucket_info info;
+    for (uint32_t i = 0; torc_client_bucket_info(login->client, i, &info) == 0; i++)
+        if (info.id == bucket)
+            return info.ttl_ms != 0;
+    return false;
+}
+
 struct torc_bucket_info connection_bucket(const struct connection *connection)
 {
     struct torc_bucket_info info;

@@ -24,6 +24,7 @@ void door_end(struct door *door)
     pubsub_end(door);
     logins_free(door);
     table_handles_free(door->own.tables);
+    slowlog_free(&door->slowlog);
     scripts_free(door->scripts);
     door->scripts = NULL;
 }
@@ -39,12 +40,6 @@ void door_wait(struct command *command, void (*resume)(struct command *command))
     command->resume = resume;
     command->next_waiting = door->waiting;
     door->waiting = command;
-}
-
-enum sandbox_result door_run_script(
-    struct door *door, const struct sandbox_script *script, struct reply *reply)
-{
-    return sandbox_run(door->settings->sandbox, script, reply, &door->scripts_ns);
 }
 
 static void resume_tasks(struct login *login)
@@ -105,7 +100,6 @@ uint64_t door_wake_ns(const struct door *door)
 
 void door_step(struct door *door)
 {
-    door->scripts_ns = 0;
     if (door_has_held(door) && door->now_ns >= door->held_ns)
         resume_held(door);
     logins_check(door);

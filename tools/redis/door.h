@@ -21,6 +21,7 @@
 #include "tools/redis/login.h"
 #include "tools/redis/pubsub.h"
 #include "tools/redis/sandbox.h"
+#include "tools/redis/slowlog.h"
 
 /* The default of the setting `timeout`: clients repeat what is not answered, some of them after
  * 2 s. */
@@ -43,6 +44,7 @@ struct door_settings {
     enum door_order order;
     enum door_exec exec;
     uint64_t answer_ns;     /* that a command waits for the cluster; 0: DOOR_ANSWER_NS */
+    uint64_t slow_ns;       /* a command that takes so long enters the SLOWLOG */
     bool may_flush;         /* FLUSHDB and FLUSHALL work */
     bool needs_login;       /* also without a password */
     const char *password;   /* of the user "default"; "": none */
@@ -89,15 +91,14 @@ struct door {
     struct connection *connections; /* all of them */
     uint32_t clients;               /* how many */
     struct scripts *scripts;        /* that clients loaded; NULL: none */
-    uint64_t scripts_ns;            /* for how long scripts have run since the last door_step */
     struct connection *touched;     /* with answers to send, or ended: for server.c */
     struct command *waiting;        /* see door_wait */
     uint32_t writers;               /* connections with a write under way */
     uint64_t random;
-    uint64_t lists_ns;                      /* the cluster is believed to take no lists before */
-    uint8_t reply_types[COMMAND_KINDS_MAX]; /* the last that scripts got, for their guesses */
-    bool has_logged_parts;                  /* that a write was too large for one transaction */
+    uint64_t lists_ns;     /* the cluster is believed to take no lists before */
+    bool has_logged_parts; /* that a write was too large for one transaction */
     struct lanes lanes;
+    struct slowlog slowlog;
     struct blocking blocking;
     struct pubsub pubsub;
     struct unsettled_table unsettled;
@@ -124,10 +125,6 @@ struct login *door_open_login(struct door *door);
  * call. The next door_step calls `resume`, outside of any callback of a torc client.
  */
 void door_wait(struct command *command, void (*resume)(struct command *command));
-
-/* Calls sandbox_run, and counts its time in `scripts_ns`. */
-enum sandbox_result door_run_script(
-    struct door *door, const struct sandbox_script *script, struct reply *reply);
 
 static inline uint64_t door_answer_ns(const struct door *door)
 {

@@ -1,30 +1,22 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tools/redis/job.h"
 
-#include <inttypes.h>
 #include <stddef.h>
-#include <stdio.h>
 #include <xxhash.h>
 
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
-#include "engine/wire/actions.h"
 #include "tools/redis/commands.h"
 #include "tools/redis/connection.h"
 #include "tools/redis/errors.h"
 #include "tools/redis/script.h"
 
-#define GUESSES_MAX       2048u
+#define ROUND_TRIPS_FEW   4u /* of an attempt; further ones count as work, if each takes */
+#define PROMPT_SHARE      8u /* at most this part of the timeout */
 #define CONFLICTS_PATIENT 2u /* then plain writes of this door wait for the job */
 
 #define ERROR_BUSY_KEYS                                                                            \
     "TRYAGAIN the keys of this command were busy or kept changing for as long as it may take"
-
-struct question {
-    struct task task;
-    struct draft_list list;
-    struct torc_acted failure;
-};
 
 static struct door *door_of(const struct job *job)
 {
@@ -42,20 +34,19 @@ struct job *job_create(struct command *command, uint32_t steps, void (*ended)(st
         return NULL;
     *job = (struct job){.command = command,
         .ended = ended,
-        .portion = PLAN_WHOLE,
+        .fallback.portion = PLAN_WHOLE,
         .random = door_random(door),
-        .guesses_max = GUESSES_MAX,
+        .spare_ns = door->settings->sandbox->limit_ns,
         .is_stale = true,
-        .count = steps,
-        .lists.budget = &door->budget};
-    draft_init(&job->draft, &door->budget, 0);
+        .count = steps};
+    view_init(&job->view, command);
     return command->job = job;
 }
 
 void job_step(
     struct job *job, uint32_t i, const struct command_kind *kind, const struct words *words)
 {
-    struct buffer_budget *budget = job->lists.budget;
+    struct buffer_budget *budget = job->view.memory.budget;
     job->step[i] = (struct step){.kind = kind,
         .function = kind->plan,
         .plan = {.words = words, .memory.budget = budget},
@@ -70,9 +61,8 @@ void job_free(struct job *job)
     for (uint32_t i = 0; i < job->count; i++)
         step_clear(&job->step[i]);
     script_run_free(job->script);
-    draft_free(&job->draft);
-    scratch_free(&job->lists);
-    budget_return(job->lists.budget, job, sizeof *job + job->count * sizeof *job->step);
+    view_free(&job->view);
+    budget_return(job->view.memory.budget, job, sizeof *job + job->count * sizeof *job->step);
 }
 
 static void end(struct job *job, enum job_outcome outcome)
@@ -81,65 +71,58 @@ static void end(struct job *job, enum job_outcome outcome)
     job->has_ended = true;
 }
 
-/* The reply has an error. Clients repeat a command by its first word, which must not stay if a part
- * has taken effect. */
-static void fail(struct job *job, enum job_outcome outcome)
-{
-    struct reply *reply = &job->command->reply;
-    char cause[400];
-    if (job->has_parts && job->may_write && reply->buffer.used > 3 &&
-        reply->buffer.bytes[1] != 'U') {
-        snprintf(cause, sizeof cause, "%.*s", (int)reply->buffer.used - 3,
-            (const char *)reply->buffer.bytes + 1);
-        reply_rewind(reply, 0);
-        reply_error(reply, "ERR only a first part of this large command took effect: %s", cause);
-    }
-    end(job, outcome);
-}
-
 void job_fail(struct job *job)
 {
-    fail(job, JOB_FAILED);
+    fallback_admit_parts(job);
+    end(job, JOB_FAILED);
 }
 
-static void refuse(struct job *job, enum job_outcome outcome, const char *error)
+static void refuse(struct job *job, const char *error)
 {
     reply_error(&job->command->reply, "%s", error);
-    fail(job, outcome);
-}
-
-static void forget(struct job *job)
-{
-    draft_free(&job->draft);
-    draft_init(&job->draft, job->lists.budget, door_of(job)->now_ms);
-    scratch_free(&job->command->task_memory);
-    job->lacks_lists = door_lacks_lists(door_of(job));
-    job->bucket = job->command->bucket;
-    job->at = job->keys_used = 0;
-    job->is_stale = false;
+    job_fail(job);
 }
 
 /* Forgets all that was read and done, but for parts that have taken effect. */
 static void begin_again(struct job *job)
 {
-    forget(job);
     script_run_rewind(job->script);
-    for (uint32_t i = 0; i < job->count && !job->has_parts; i++)
-        step_clear(&job->step[i]);
-    if (job->has_parts) {
-        struct plan *plan = &job->step->plan;
-        plan->round = job->checkpoint.plan.round;
-        plan->state = job->checkpoint.plan.state;
-        plan->done = job->checkpoint.plan.done;
-        plan->count = job->checkpoint.plan.count;
-        plan->portion = job->portion;
-        job->step->done = NULL;
-        job->step->reply.buffer.used = job->checkpoint.reply_bytes;
-    }
+    view_free(&job->view);
+    view_init(&job->view, job->command);
+    scratch_free(&job->command->task_memory);
+    job->fallback.lacks_lists = door_lacks_lists(door_of(job));
+    job->bucket = job->command->bucket;
+    job->at = job->round_trips = job->steps_read_ahead = 0;
+    job->is_stale = false;
+    if (job->fallback.has_parts)
+        fallback_resume_part(job);
+    else
+        for (uint32_t i = 0; i < job->count; i++)
+            step_clear(&job->step[i]);
     for (const struct watched *i = job->watched; i != NULL; i = i->next)
-        if (!draft_watch(
-                &job->draft, i->bucket, (struct torc_bytes){i->key, i->key_bytes}, i->version))
+        if (!view_watch(&job->view, i->bucket, (struct torc_bytes){i->key, i->key_bytes},
+                i->version, job->conflicts != 0))
             end(job, JOB_WATCH_BROKEN);
+}
+
+/* A transaction has no savepoints. So the steps run again without this one, which keeps its error.
+ * What was read still counts, since that error may show it. */
+static void undo_step(struct job *job)
+{
+    view_drop_writes(&job->view);
+    job->step[job->at].is_undone = true;
+    for (uint32_t i = 0; i < job->at; i++)
+        if (!job->step[i].is_undone)
+            step_clear(&job->step[i]);
+    job->bucket = job->command->bucket;
+    job->at = 0;
+}
+
+void job_excuse(struct job *job, uint64_t worked_ns)
+{
+    const uint64_t ns = worked_ns < job->spare_ns ? worked_ns : job->spare_ns;
+    job->spare_ns -= ns;
+    command_postpone(job->command, ns);
 }
 
 /* ---- steps ---- */
@@ -150,51 +133,38 @@ void job_prepare(struct job *job, struct step *step, uint16_t bucket, uint64_t n
     plan->reply = &step->reply;
     plan->command = job->command;
     plan->connection = job->command->connection;
-    plan->now_ms = job->draft.now_ms;
+    plan->now_ms = job->view.now_ms;
     plan->random = XXH3_64bits_withSeed(&number, sizeof number, job->random);
     plan->bucket = bucket;
-    plan->portion = job->portion;
+    plan->portion = job->fallback.portion;
 }
 
-bool job_may_guess(struct job *job)
+/* The first round of a plan depends only on its words. So the strings that the following steps
+ * will wait for can come in the round trip of the one that asks. */
+static void read_ahead(struct job *job)
 {
-    if (job->guesses >= job->guesses_max || job->draft.key_count >= DRAFT_KEYS_MAX / 2 ||
-        job->draft.lacks_memory)
-        return false;
-    job->guesses++;
-    return true;
-}
-
-/* True if the job is a command such as DEL, whose keys can be treated one by one without lists. */
-static bool may_divide(const struct job *job)
-{
-    return job->is_alone && (job->command->kind->flags & COMMAND_EACH_KEY) != 0;
-}
-
-static unsigned mode_of(const struct job *job)
-{
-    if ((job->lacks_lists && !may_divide(job)) || job->needs_results)
-        return 0;
-    return STEP_MAY_DEFER | (job->is_alone ? STEP_MAY_PART : 0u);
-}
-
-/* Runs the steps behind the one that asks, for their questions. */
-static void guess(struct job *job)
-{
-    for (uint32_t i = job->at + 1; i < job->count; i++) {
-        struct step *step = &job->step[i];
-        if (step->kind->answer != NULL)
+    const bool defers = (fallback_step_mode(job) & STEP_MAY_DEFER) != 0;
+    if (job->at < job->steps_read_ahead)
+        return;
+    uint32_t at = job->at + 1;
+    for (; at < job->count && job->step[at].kind->run != run_select; at++) {
+        struct step *step = &job->step[at];
+        if (step->function == NULL)
             continue;
-        if (step->function == NULL || !job_may_guess(job))
-            return;
-        job_prepare(job, step, job->bucket, i);
-        (void)step_run(step, &job->draft, mode_of(job) | STEP_IS_GUESS);
+        job_prepare(job, step, job->bucket, at);
+        const enum plan_next next = plan_call(&step->plan, step->function);
+        if (next != PLAN_REPLIED && (next != PLAN_LAST || !defers))
+            for (uint32_t i = 0; i < step->plan.actions; i++)
+                view_read_ahead(&job->view, &step->plan.action[i], true);
         step_clear(step);
     }
+    job->steps_read_ahead = at;
 }
 
 static enum step_result run_step(struct job *job, struct step *step)
 {
+    if (step->is_undone)
+        return STEP_REPLIED;
     if (step->plan.round == 0)
         job_prepare(job, step, job->bucket, job->at);
     if (step->kind->run == run_eval)
@@ -206,15 +176,30 @@ static enum step_result run_step(struct job *job, struct step *step)
         script_preload(door_of(job), step->plan.words);
     if (step->function == NULL)
         return STEP_REPLIED;
-    const enum step_result result = step_run(step, &job->draft, mode_of(job));
+    const enum step_result result = step_run(step, &job->view, fallback_step_mode(job));
     if (result == STEP_REPLIED && !job->is_alone)
         plan_clear(&step->plan);
-    if (result != STEP_ASKS)
-        return result;
-    job->asks_to_write = plan_writes(&step->plan);
-    if (!job->draft.is_full)
-        guess(job);
-    return STEP_ASKS;
+    if (result == STEP_ASKS)
+        read_ahead(job);
+    return result;
+}
+
+/* Returns STEP_ASKS, STEP_PAUSES, or STEP_REPLIED if no step can run any more. */
+static enum step_result run_steps(struct job *job)
+{
+    const struct view *view = &job->view;
+    if (view->wanted != NULL)
+        return STEP_ASKS;
+    while (job->at < job->count && !job->has_ended && !view->lacks_memory && !view_is_full(view)) {
+        const enum step_result result = run_step(job, &job->step[job->at]);
+        if (result == STEP_ASKS || result == STEP_PAUSES)
+            return result;
+        if (result == STEP_UNDONE)
+            undo_step(job);
+        else
+            job->at++;
+    }
+    return STEP_REPLIED;
 }
 
 /* ---- lanes ---- */
@@ -238,7 +223,7 @@ static void turn_begins(struct lane_turn *turn)
 
 static bool may_lose(const struct job *job)
 {
-    return job->may_write || job->draft.has_writes || job->conflicts != 0;
+    return job->may_write || job->view.writes != 0 || job->conflicts != 0;
 }
 
 /* False: the job waits. It then begins again, since its time is that of its turn. */
@@ -247,12 +232,14 @@ static bool has_turn(struct job *job)
     struct lanes *lanes = &door_of(job)->lanes;
     if (job->turn.has_joined)
         return true;
-    for (const struct draft_key *key = job->draft.keys; key != NULL; key = key->next)
+    for (const struct view_key *key = job->view.keys; key != NULL; key = key->next)
         lanes_name(&job->turn, key->name.bucket, key->name.key);
     job->turn.only_reads = !may_lose(job);
     job->turn.begin = turn_begins;
     job->turn.deadline_ns = job->command->deadline_ns;
     job->is_stale = !lanes_join(lanes, &job->turn);
+    if (job->is_stale) /* those before it may need its process */
+        script_run_rewind(job->script);
     return !job->is_stale;
 }
 
@@ -261,15 +248,14 @@ static bool has_turn(struct job *job)
 static bool must_queue(const struct job *job)
 {
     const struct lanes *lanes = &door_of(job)->lanes;
-    const struct draft *draft = &job->draft;
+    const struct view *view = &job->view;
     bool must = job->needs_turn ||
-                (draft->has_writes && draft->key_count > 1 && !MUTANT(blind_writes_pass_lanes));
-    for (const struct draft_key *key = draft->keys; key != NULL && !must; key = key->next)
-        if (draft->has_writes)
+                (view->writes != 0 && view->keys_used > 1 && !MUTANT(blind_writes_pass_lanes));
+    for (const struct view_key *key = view->keys; key != NULL && !must; key = key->next)
+        if (view->writes != 0)
             must = lanes->insisting != 0 && lanes_have(lanes, key->name.bucket, key->name.key);
         else
-            must =
-                draft->key_count > 1 && lanes_have_writer(lanes, key->name.bucket, key->name.key);
+            must = view->keys_used > 1 && lanes_have_writer(lanes, key->name.bucket, key->name.key);
     return must;
 }
 
@@ -284,218 +270,85 @@ static void conflict(struct job *job)
         lanes_insist(&door_of(job)->lanes, &job->turn);
 }
 
-/* False: nothing smaller can be tried. */
-static bool shrink(struct job *job, bool is_commit)
+/* False: the job is to fail. */
+static bool falls_back(struct job *job, const struct task *task, enum torc_status refusal)
 {
-    const bool has_deferred = mode_of(job) != 0 && job->command->kind->run != run_eval;
-    if (job->is_alone || !is_commit) {
-        job->portion = job_smaller(job->portion);
-        if (job->portion != 0 || !is_commit)
-            return job->portion != 0 && (job->is_alone || !job->asks_to_write);
-        job->portion = 1;
-    }
-    /* Reads then leave the commit, and so do all writes to a string but the last. That one is a
-     * plain call, which takes a longer value than a list does. */
-    job->needs_results = true;
-    return has_deferred && !job->has_parts;
+    const enum fallback_way way = fallback_choose(job, task, refusal);
+    if (way == FALLBACK_SPLIT)
+        end(job, JOB_SPLIT);
+    job->is_stale = job->has_work = true;
+    return way != FALLBACK_NONE;
 }
 
-static void take_failure(struct job *job, const struct task *task, const struct torc_acted *acted)
+/* True if the view's requests have gone well. */
+static bool take_verdict(struct job *job)
 {
-    const enum torc_status refusal = acted->outcome == TORC_REFUSED ? acted->status : 0;
-    const bool is_commit = task == &job->command->task;
-    if ((refusal == TORC_STATUS_TOO_LARGE && shrink(job, is_commit)) ||
-        (refusal == TORC_STATUS_UPGRADE && !job->lacks_lists)) {
-        job->is_stale = true;
-        return;
-    }
-    task_reply_failure(&job->command->reply, task, acted);
-    if (refusal == TORC_STATUS_UPGRADE)
-        fail(job, JOB_NEEDS_UPGRADE);
-    else
-        fail(job, refusal == TORC_STATUS_TOO_LARGE ? JOB_TOO_LARGE : JOB_FAILED);
-}
-
-/* ---- questions ---- */
-
-/* As in Redis, an account needs the right for each key that its script declares. */
-static bool may_blame_guess(const struct job *job, enum torc_status status)
-{
-    return job->guesses != 0 && (status != TORC_STATUS_UPGRADE || job->lacks_lists) &&
-           (status != TORC_STATUS_FORBIDDEN || !job->asks_declared);
-}
-
-static void end_asking(struct job *job)
-{
-    if (--job->asking != 0)
-        return;
-    const struct question *failed = job->failed;
-    const bool has_time = door_of(job)->now_ns < job->command->deadline_ns;
-    if (job->verdict == DRAFT_WATCH_BROKEN)
+    const struct view *view = &job->view;
+    const enum torc_status refusal =
+        view->failure.outcome == TORC_REFUSED ? view->failure.status : TORC_STATUS_OK;
+    if (view->verdict == VIEW_WATCH_BROKEN) {
         end(job, JOB_WATCH_BROKEN);
-    else if (job->verdict == DRAFT_CHANGED)
+    } else if (view->verdict == VIEW_CONFLICT) {
         conflict(job);
-    else if (failed != NULL && has_time && may_blame_guess(job, failed->failure.status))
-        job->guesses_max = job->guesses / 4;
-    else if (failed != NULL)
-        take_failure(job, &failed->task, &failed->failure);
-    job_resume(job);
-}
-
-static void answered(struct task *task, const struct torc_acted *acted)
-{
-    struct question *question = (struct question *)task;
-    struct job *job = task->context;
-    if (acted->outcome == TORC_DONE) {
-        const enum draft_verdict verdict = draft_learn(&job->draft, &question->list, acted->done);
-        job->verdict = verdict > job->verdict ? verdict : job->verdict;
-    } else {
-        question->failure = *acted;
-        job->failed = question;
+    } else if (view->verdict == VIEW_FAILED && !falls_back(job, view->failed, refusal)) {
+        task_reply_failure(&job->command->reply, view->failed, &view->failure);
+        job_fail(job);
     }
-    end_asking(job);
-}
-
-/* Each key has a list of its own. They share packets, and none waits for another partition. */
-static void ask(struct job *job)
-{
-    struct draft *draft = &job->draft;
-    job->asking = 1;
-    job->failed = NULL;
-    job->verdict = DRAFT_AGREES;
-    for (struct draft_key *key = draft->keys; key != NULL; key = key->next) {
-        if (!key->state.is_wanted)
-            continue;
-        struct question *question = scratch_take(&job->lists, sizeof *question);
-        if (question == NULL || !draft_question(draft, key, &job->lists, &question->list)) {
-            draft->lacks_memory = true;
-            break;
-        }
-        question->task = (struct task){.command = job->command,
-            .action = question->list.action,
-            .count = question->list.count,
-            .flags = question->list.writes ? TORC_LIST_TRY : 0,
-            .may_divide = true,
-            .ended = answered,
-            .context = job};
-        job->asking++;
-        task_submit(&question->task);
-    }
-    draft_return(draft, DRAFT_GUESS);
-    job->keys_used = draft_keys_used(draft);
-    end_asking(job);
-}
-
-/* ---- the commit ---- */
-
-static void log_parts(const struct job *job)
-{
-    if (!job->may_write || door_of(job)->has_logged_parts)
-        return;
-    door_of(job)->has_logged_parts = true;
-    (void)fprintf(stderr,
-        "torc-redis: client %" PRIu64 " sent a %s that is too large for one transaction, so it "
-        "takes effect in parts. This is logged once\n",
-        job->command->connection->id, job->command->kind->name);
-}
-
-static void take_commit(struct job *job, const struct torc_done *done)
-{
-    for (uint32_t i = 0; i < job->commit.count; i++)
-        if (job->commit.into[i] != NULL)
-            *job->commit.into[i] = done[i];
-    for (uint32_t i = 0; i < job->count; i++)
-        if (job->step[i].done != NULL)
-            step_committed(&job->step[i]);
-    if (!job->is_alone || job->step->next != PLAN_PART) {
-        end(job, JOB_DONE);
-        return;
-    }
-    log_parts(job);
-    job->checkpoint = (struct job_checkpoint){job->step->plan, job->step->reply.buffer.used};
-    job->has_parts = job->is_stale = true;
-    command_extend(job->command);
-}
-
-static void committed(struct task *task, const struct torc_acted *acted)
-{
-    struct job *job = task->context;
-    const struct draft_list *list = &job->commit;
-    if (acted->outcome == TORC_DONE)
-        take_commit(job, acted->done);
-    else if (acted->outcome != TORC_REFUSED || acted->status != TORC_STATUS_MISMATCH)
-        take_failure(job, task, acted);
-    else if (acted->refused < list->watched ||
-             (list->watched != 0 && list->watched == list->expected))
-        end(job, JOB_WATCH_BROKEN);
-    else
-        conflict(job);
-    job_resume(job);
-}
-
-static void commit(struct job *job)
-{
-    struct command *command = job->command;
-    if (!draft_commit(&job->draft, &job->lists, &job->commit)) {
-        refuse(job, JOB_FAILED, ERROR_NO_MEMORY);
-    } else if (job->commit.count == 0) {
-        take_commit(job, NULL);
-        job->has_work = true;
-    } else {
-        command->task = (struct task){.command = command,
-            .action = job->commit.action,
-            .count = job->commit.count,
-            .flags = job->is_alone ? 0 : TORC_LIST_NO_VERSIONS,
-            .may_divide = may_divide(job) && job->commit.expected == 0,
-            .ended = committed,
-            .context = job};
-        task_submit(&command->task);
-    }
+    return view->verdict == VIEW_AGREES && !view->lacks_memory;
 }
 
 /* ---- all of it ---- */
 
-/* Only a script can guess a key that it will not use. */
-static bool is_too_large(const struct job *job)
+static void answered(struct view *view)
 {
-    if (job->script == NULL && !job->is_alone)
-        return job->draft.key_count > TORC_LIST_KEYS_MAX;
-    return (job->draft.is_full && job->guesses == 0) ||
-           (!job->is_alone && job->keys_used > TORC_LIST_KEYS_MAX);
+    struct job *job = view->command->job;
+    const uint64_t waited_ns = door_of(job)->now_ns - job->asked_ns;
+    if (take_verdict(job) && ++job->round_trips > ROUND_TRIPS_FEW &&
+        waited_ns <= door_answer_ns(door_of(job)) / PROMPT_SHARE)
+        job_excuse(job, waited_ns);
+    job_resume(job);
+}
+
+static void committed(struct view *view)
+{
+    struct job *job = view->command->job;
+    if (take_verdict(job)) {
+        for (uint32_t i = 0; i < job->count; i++)
+            if (job->step[i].done != NULL)
+                step_committed(&job->step[i]);
+        job->is_stale = fallback_end_part(job);
+        if (!job->is_stale)
+            end(job, JOB_DONE);
+    }
+    job_resume(job);
 }
 
 static void work(struct job *job)
 {
-    struct draft *draft = &job->draft;
-    enum step_result result = STEP_REPLIED;
-    scratch_free(&job->lists);
+    struct view *view = &job->view;
     if (job->is_stale && door_of(job)->now_ns >= job->command->deadline_ns &&
         (job->conflicts != 0 || job->turn.begin != NULL)) {
-        refuse(job, JOB_FAILED, ERROR_BUSY_KEYS);
+        refuse(job, ERROR_BUSY_KEYS);
         return;
     }
     if (job->is_stale)
         begin_again(job);
-    job->guesses = 0;
-    job->asks_declared = false;
-    for (; job->at < job->count && !job->has_ended && !draft->lacks_memory; job->at++) {
-        result = run_step(job, &job->step[job->at]);
-        if (result == STEP_ASKS || result == STEP_PAUSES || draft->is_full)
-            break;
-    }
+    const enum step_result result = run_steps(job);
     if (job->has_ended || result == STEP_PAUSES)
         return;
-    if (draft->lacks_memory)
-        refuse(job, JOB_FAILED, ERROR_NO_MEMORY);
-    else if (is_too_large(job))
-        refuse(job, JOB_TOO_LARGE, ERROR_TOO_LARGE);
-    else if ((result == STEP_ASKS ? may_lose(job) : !job->has_parts && must_queue(job)) &&
-             !has_turn(job))
-        return;
-    else if (result == STEP_ASKS)
-        ask(job);
-    else
-        commit(job);
+    if (view->lacks_memory) {
+        refuse(job, ERROR_NO_MEMORY);
+    } else if (view_is_full(view)) {
+        if (!falls_back(job, NULL, TORC_STATUS_TOO_LARGE))
+            refuse(job, ERROR_TOO_LARGE);
+    } else if (result == STEP_ASKS) {
+        job->asked_ns = door_of(job)->now_ns;
+        if (!may_lose(job) || has_turn(job))
+            view_ask(view, answered);
+    } else if (job->fallback.has_parts || !must_queue(job) || has_turn(job)) {
+        view_commit(
+            view, job->is_alone ? 0 : TORC_LIST_NO_VERSIONS, fallback_may_divide(job), committed);
+    }
 }
 
 /* If a call from here leads here again, the outer one repeats its loop. */
@@ -516,5 +369,6 @@ void job_resume(struct job *job)
     if (job->outcome == JOB_DONE || job->outcome == JOB_WATCH_BROKEN)
         lanes_advance(&job->turn, door->now_ns + door_answer_ns(door));
     lanes_leave(&door->lanes, &job->turn);
+    script_run_rewind(job->script);
     job->ended(job);
 }

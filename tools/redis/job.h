@@ -1,38 +1,30 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * A job runs a transaction: a command of several rounds, a script, or a MULTI.
+ * The executor. A job runs a transaction: a command of several rounds, a script, or a MULTI. Its
+ * steps run in their order on a view, and wait where that has to ask the cluster.
  *
- *        +---------------- a key has changed -----------------+
- *        v                                  |                 |
- *   run the steps -> guess further ones -> ask                |
- *        |   ^------------------------------+                 |
- *        +-> commit ------------------------------------------+-> reply
+ *   run the steps <-> ask
+ *     ^    |           |
+ *     |    +-> commit -|-> reply
+ *     +----------+-----+   a key has changed
  *
  * docs/internals/redis.md explains it.
  */
 #ifndef REDIS_JOB_H
 #define REDIS_JOB_H
 
+#include "tools/redis/fallback.h"
 #include "tools/redis/lanes.h"
 #include "tools/redis/step.h"
-#include "tools/redis/task.h"
 
 enum job_outcome {
     JOB_DONE,
     JOB_WATCH_BROKEN,
-    /* After these, command->reply has the error. */
-    JOB_FAILED,
-    JOB_TOO_LARGE,
-    JOB_NEEDS_UPGRADE,
+    JOB_FAILED, /* command->reply has the error */
+    JOB_SPLIT,  /* nothing has changed, and its MULTI is to run command by command */
 };
 
 struct watched;
-
-/* Where a plan begins again once a part of it has taken effect. */
-struct job_checkpoint {
-    struct plan plan;
-    size_t reply_bytes;
-};
 
 struct job {
     struct command *command;
@@ -41,30 +33,20 @@ struct job {
     void (*ended)(struct job *job);
     bool is_alone;   /* it has one step, which may take effect in parts */
     bool needs_turn; /* it joins the lanes even if it reads nothing */
-    uint32_t portion;
+    bool may_write;  /* so it takes turns */
     enum job_outcome outcome;
-
-    /* For scripts. */
-    struct draft draft;
+    struct view view;
+    struct fallback fallback;
     struct script_run *script; /* of the step under way; NULL before the first */
-    uint64_t random;
-    uint32_t guesses_max, guesses; /* steps behind the one that asks */
-    bool may_write;                /* so it takes turns */
-    bool asks_declared;            /* the questions are about the keys that a script has declared */
-    bool asks_to_write;            /* that step's round has a write */
+    uint32_t at, count;        /* steps */
+    uint64_t spare_ns;         /* by which its deadline may still move: see job_excuse */
 
     /* job.c's. */
-    bool lacks_lists, needs_results, has_parts;
     bool is_working, has_work, has_ended, is_stale;
-    uint32_t at, count; /* steps */
-    uint32_t asking, conflicts;
-    uint32_t keys_used; /* before the last questions */
+    uint32_t conflicts;
+    uint32_t round_trips, steps_read_ahead; /* of this attempt */
+    uint64_t random, asked_ns;
     uint16_t bucket;
-    struct scratch lists; /* under way */
-    struct draft_list commit;
-    struct question *failed; /* one of the last round; or NULL */
-    enum draft_verdict verdict;
-    struct job_checkpoint checkpoint;
     struct lane_turn turn;
     struct step step[];
 };
@@ -87,13 +69,8 @@ void job_free(struct job *job);
 /* Prepares a step, which has its kind and words. Equal numbers give equal chance. */
 void job_prepare(struct job *job, struct step *step, uint16_t bucket, uint64_t number);
 
-/* True if there is time and room for one more guess, which is counted. */
-bool job_may_guess(struct job *job);
-
-/* Returns the next smaller portion (plan.h); 0: there is none. */
-static inline uint32_t job_smaller(uint32_t portion)
-{
-    return portion == PLAN_WHOLE ? TORC_LIST_KEYS_MAX : portion / 2;
-}
+/* The job has worked for so long, which is no wait for the cluster. Its deadline and those of the
+ * commands behind it move, by up to the time limit of a script in all. */
+void job_excuse(struct job *job, uint64_t worked_ns);
 
 #endif

@@ -12,6 +12,7 @@
 #include <torc/account.h>
 
 #include "tools/redis/database.h"
+#include "tools/redis/sandbox.h"
 #include "tools/redis/unsettled.h"
 #include "tools/redis/words.h"
 
@@ -42,6 +43,7 @@ struct login {
     struct database_requests databases;
     struct table_handles *tables; /* NULL: it has used none */
     struct unsettled_counts unsettled;
+    struct sandbox_share scripts;
     struct census *census; /* NULL: none of its connections has sent INFO */
     char name[TORC_ACCOUNT_NAME_BYTES];
     char secret[TORC_ACCOUNT_SECRET_BYTES];

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Compiling a long script takes most of its time, and a script may run several times for one
- * command. So the process keeps the code of some. No script can reach it.
+ * Compiling a long script takes most of its time, so the process keeps the code of some. No script
+ * can reach it.
  */
 #include <string.h>
 #include <xxhash.h>

@@ -8,8 +8,8 @@ redis_door_sources = files(
   'backlog.c', 'buffer.c', 'cluster.c', 'commands.c', 'connection.c', 'database.c', 'door.c', 'errors.c', 'input.c',
   'login.c', 'numbers.c', 'reply.c', 'request.c', 'scratch.c', 'words.c',
   # plans, and how they reach the cluster
-  'draft.c', 'draft_lists.c', 'job.c', 'lanes.c', 'pipeline.c', 'plan.c', 'record.c', 'run.c', 'step.c', 'task.c',
-  'transaction.c', 'unsettled.c',
+  'element.c', 'fallback.c', 'job.c', 'lanes.c', 'pipeline.c', 'plan.c', 'record.c', 'run.c', 'step.c', 'task.c',
+  'transaction.c', 'unsettled.c', 'view.c', 'view_requests.c',
   # commands
   'auth_commands.c', 'connection_commands.c', 'database_commands.c', 'expiry_commands.c', 'key_commands.c',
   'number_commands.c', 'scan_commands.c', 'server_commands.c', 'string_commands.c',
@@ -20,7 +20,7 @@ redis_door_sources = files(
   'table_commands.c',
   # waiting, messages, and what operators ask
   'blocking.c', 'blocking_queue.c', 'blocking_words.c', 'census.c', 'client_command.c', 'info.c', 'pubsub.c',
-  'pubsub_commands.c',
+  'pubsub_commands.c', 'slowlog.c',
   # scripts
   'channel.c', 'confine.c', 'lua.c', 'lua_cmsgpack.c', 'lua_code.c', 'lua_libraries.c', 'lua_struct.c',
   'lua_values.c', 'sandbox.c', 'script.c', 'script_process.c', 'script_run.c')

@@ -66,7 +66,10 @@ static void ended(struct task *task, const struct torc_acted *acted)
             done += actions;
         }
         i->is_single = true;
-        i->state = repeats ? COMMAND_WAITING : COMMAND_DONE;
+        if (repeats)
+            i->state = COMMAND_WAITING;
+        else
+            command_set_done(i);
     }
     if (repeats)
         connection->waiting = first;
@@ -120,7 +123,7 @@ bool pipeline_begin(struct connection *connection)
         if (i->plan.actions != 0)
             memcpy(action + first->task.count, i->plan.action, i->plan.actions * sizeof *action);
         first->task.count += i->plan.actions;
-        i->state = COMMAND_RUNNING;
+        command_set_running(i);
     }
     connection->waiting = end;
     connection_list_begun(connection, (flags & COMMAND_WRITE) != 0);

@@ -69,7 +69,8 @@ static bool is_possible(struct plan *plan, const struct torc_action *action)
 
 enum plan_next plan_call(struct plan *plan, enum plan_next (*function)(struct plan *plan))
 {
-    plan->actions = 0;
+    plan->actions = plan->unseen = 0;
+    plan->needs_ranks = false;
     const enum plan_next next = function(plan);
     plan->round++;
     if (TORC_UNLIKELY(plan->lacks_memory)) {

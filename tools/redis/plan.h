@@ -91,6 +91,11 @@ struct plan {
      */
     uint32_t portion;
 
+    /* A round may set this: the plan will not look at the results of so many last actions. */
+    uint32_t unseen;
+    /* A round must set this if the plan will look at the rank that ELEMENT tells. */
+    bool needs_ranks;
+
     /* The plan's own: see PLAN_STATE. */
     union {
         max_align_t aligned;

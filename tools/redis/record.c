@@ -2,8 +2,10 @@
 #include "tools/redis/record.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "engine/base/mutant.h"
+#include "engine/wire/actions.h"
 #include "tools/redis/plan.h"
 
 struct record record_of(const struct torc_done *look)
@@ -135,4 +137,62 @@ bool record_change(const struct record *record, struct torc_action *action)
     action->expiry =
         record->is_moved || MUTANT(kept_expiry_rewritten) ? record->expiry : TORC_EXPIRY_KEPT;
     return record->is_touched;
+}
+
+/* ---- collections ---- */
+
+bool record_lacks(const struct record *record, const struct torc_action *action)
+{
+    return record->type == TORC_TYPE_NONE &&
+           (action->verb == TORC_DO_ELEMENT || action->verb == TORC_DO_UNSET ||
+               action->verb == TORC_DO_RANGE || action->verb == TORC_DO_FIND);
+}
+
+void record_settle(struct record *record, uint8_t type, int64_t number)
+{
+    if (type == TORC_TYPE_NONE)
+        *record = (struct record){0};
+    else
+        *record = (struct record){.type = type,
+            .existed = true,
+            .number = number,
+            .expiry = record->expiry,
+            .value = record->value};
+}
+
+void record_tail_learn(
+    struct record_tail *tail, const struct torc_action *action, const struct torc_done *done)
+{
+    const bool is_done = done != NULL && done->status == TORC_STATUS_OK;
+    const bool trims = tail->type == TORC_TYPE_STREAM && action->verb == TORC_DO_RANGE;
+    if (is_done && action->verb == TORC_DO_INSERT) {
+        *tail = (struct record_tail){.type = TORC_TYPE_LIST, .length = done->number};
+    } else if (is_done && action->verb == TORC_DO_APPEND && action->name.bytes == 0 &&
+               done->value.bytes == TORC_ID_BYTES) {
+        tail->type = TORC_TYPE_STREAM;
+        memcpy(tail->id, done->value.data, TORC_ID_BYTES);
+    } else if (wire_action_writes(action) && !trims && !MUTANT(tail_outlives_write)) {
+        tail->type = TORC_TYPE_NONE;
+    }
+}
+
+bool record_tail_run(struct record_tail *tail, struct torc_action *action, struct torc_done *done)
+{
+    if (action->type != tail->type || action->flags != 0 || action->expiry != TORC_EXPIRY_NEVER)
+        return false;
+    if (action->verb == TORC_DO_INSERT && (action->number == 0 || action->number == -1)) {
+        done->type = TORC_TYPE_LIST;
+        done->number = ++tail->length;
+        return true;
+    }
+    /* As in Redis, time stands still within a transaction. A count near its end is left to the
+     * cluster. */
+    if (action->verb != TORC_DO_APPEND || action->name.bytes != 0 ||
+        tail->id[TORC_ID_BYTES / 2] == UINT8_MAX)
+        return false;
+    for (size_t i = TORC_ID_BYTES - 1; ++tail->id[i] == 0; i--)
+        continue;
+    done->type = TORC_TYPE_STREAM;
+    done->value = action->name = (struct torc_bytes){tail->id, TORC_ID_BYTES};
+    return true;
 }

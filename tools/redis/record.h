@@ -42,4 +42,25 @@ struct torc_done record_run(struct record *record, const struct torc_action *act
  */
 bool record_change(const struct record *record, struct torc_action *action);
 
+/* True if an action on elements answers NOT_FOUND, since there is no such key. */
+bool record_lacks(const struct record *record, const struct torc_action *action);
+
+/* The cluster will get all that the record has changed, and then has such a key. */
+void record_settle(struct record *record, uint8_t type, int64_t number);
+
+/* What the cluster has told of the end of a collection whose record is outdated. With it, a loop
+ * that fills a list or a stream waits for the cluster only once. All 0: nothing. */
+struct record_tail {
+    uint8_t type;              /* enum torc_type */
+    int64_t length;            /* of a list */
+    uint8_t id[TORC_ID_BYTES]; /* of a stream: the highest, which the cluster's time has given */
+};
+
+/* Notes an action that the cluster runs. `done` is NULL while its result is not known. */
+void record_tail_learn(
+    struct record_tail *tail, const struct torc_action *action, const struct torc_done *done);
+
+/* True if the tail has the action's result. An APPEND then names its id, which is in the tail. */
+bool record_tail_run(struct record_tail *tail, struct torc_action *action, struct torc_done *done);
+
 #endif

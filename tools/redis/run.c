@@ -26,7 +26,8 @@ static void job_ended(struct job *job)
     command->planned(command);
 }
 
-static void begin_job(struct command *command, uint32_t portion, bool needs_turn)
+/* `refusal` is that of its one round as a task, or OK. */
+static void begin_job(struct command *command, enum torc_status refusal, bool needs_turn)
 {
     struct job *job = job_create(command, 1, job_ended);
     plan_clear(&command->plan);
@@ -40,7 +41,7 @@ static void begin_job(struct command *command, uint32_t portion, bool needs_turn
     job->step->function = command->function;
     job->is_alone = true;
     job->needs_turn = needs_turn;
-    job->portion = portion;
+    (void)fallback_choose(job, &command->task, refusal);
     job_resume(job);
 }
 
@@ -77,18 +78,14 @@ void command_last_round(struct command *command, const struct torc_done *done)
     command->reply.is_cut |= command->plan.lacks_memory;
 }
 
-/* `task->context` is set if the cluster was believed to take lists. */
 static void task_ended(struct task *task, const struct torc_acted *acted)
 {
     struct command *command = task->command;
     const enum torc_status refusal = acted->outcome == TORC_REFUSED ? acted->status : 0;
     if (TORC_LIKELY(acted->outcome == TORC_DONE)) {
         command_last_round(command, acted->done);
-    } else if (refusal == TORC_STATUS_UPGRADE && task->context != NULL) {
-        command_plan(command, command->function, command->planned);
-        return;
-    } else if (refusal == TORC_STATUS_TOO_LARGE) {
-        begin_job(command, job_smaller(PLAN_WHOLE), false);
+    } else if (fallback_exists(refusal)) {
+        begin_job(command, refusal, false);
         return;
     } else {
         reply_rewind(&command->reply, 0);
@@ -130,15 +127,14 @@ void command_plan(struct command *command, enum plan_next (*function)(struct pla
         .count = command->plan.actions,
         .flags = command->kind->run == NULL ? TORC_LIST_NO_VERSIONS : 0,
         .may_divide = (command->kind->flags & COMMAND_EACH_KEY) != 0,
-        .ended = task_ended,
-        .context = has_lists ? command : NULL};
+        .ended = task_ended};
     const bool is_direct = next == PLAN_LAST && command->task.count != 0;
     if (is_direct && has_lists && must_queue(command))
-        begin_job(command, PLAN_WHOLE, true);
+        begin_job(command, TORC_STATUS_OK, true);
     else if (is_direct && (has_lists || task_is_plain(&command->task)))
         task_submit(&command->task);
     else
-        begin_job(command, PLAN_WHOLE, false);
+        begin_job(command, TORC_STATUS_OK, false);
 }
 
 void command_drop_job(struct command *command)
@@ -155,6 +151,22 @@ void command_extend(struct command *command)
     command->deadline_ns = connection->door->now_ns + door_answer_ns(connection->door);
     for (struct command *i = connection->waiting; i != NULL; i = i->next)
         i->deadline_ns = command->deadline_ns;
+}
+
+static void postpone(struct command *command, uint64_t ns, uint64_t latest_ns)
+{
+    if (command->deadline_ns < latest_ns)
+        command->deadline_ns +=
+            ns < latest_ns - command->deadline_ns ? ns : latest_ns - command->deadline_ns;
+}
+
+void command_postpone(struct command *command, uint64_t ns)
+{
+    const struct connection *connection = command->connection;
+    const uint64_t latest_ns = connection->door->now_ns + door_answer_ns(connection->door);
+    postpone(command, ns, latest_ns);
+    for (struct command *i = connection->waiting; i != NULL; i = i->next)
+        postpone(i, ns, latest_ns);
 }
 
 struct command *command_part(struct command *parent, const struct command_kind *kind,

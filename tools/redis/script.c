@@ -176,16 +176,14 @@ void script_preload(struct door *door, const struct words *words)
         (void)script_remember(door, word_at(words, 2), hash);
 }
 
-/* False, after an error. A script that there is no time to check shows its errors when it runs. */
+/* False, after an error. */
 static bool compiles(struct door *door, struct word text, struct reply *reply)
 {
-    struct sandbox_script script = {.text = text, .only_compiles = true};
     struct reply answer = {.buffer.budget = &door->budget};
     bool only_reads = false;
-    if (!script_read_flags(&script.text, &only_reads, reply))
+    if (!script_read_flags(&text, &only_reads, reply))
         return false;
-    const bool is_bad = door->scripts_ns < door->settings->sandbox->limit_ns &&
-                        door_run_script(door, &script, &answer) == SANDBOX_FAILED;
+    const bool is_bad = !sandbox_compiles(door->settings->sandbox, text, &answer);
     if (is_bad)
         reply_move(reply, &answer);
     buffer_free(&answer.buffer);

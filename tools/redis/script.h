@@ -36,10 +36,10 @@ void script_preload(struct door *door, const struct words *words);
 /* Takes a first line "#!lua flags=..." off the text. False, after an error. */
 bool script_read_flags(struct word *text, bool *only_reads, struct reply *reply);
 
-/* Runs the step, which is an EVAL or one of its kin, as far as the job's draft has results. */
+/* Runs the step, which is an EVAL or one of its kin, until it has to wait. */
 enum step_result script_run(struct job *job, struct step *step);
 
-/* Forgets the script under way; frees the run. NULL is allowed. */
+/* Abandons the script under way; frees the run. NULL is allowed. */
 void script_run_rewind(struct script_run *run);
 void script_run_free(struct script_run *run);
 

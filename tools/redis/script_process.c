@@ -8,24 +8,13 @@
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
-#include <xxhash.h>
 
 #include "drivers/os.h"
-#include "engine/base/mutant.h"
 #include "tools/redis/channel.h"
 #include "tools/redis/confine.h"
 #include "tools/redis/lua.h"
-#include "tools/redis/sandbox.h"
 
 #define BUFFERS_MAX ((size_t)64 << 20) /* bytes for a script's commands and its reply */
-
-uint64_t script_call_hash(const struct words *words)
-{
-    uint64_t hash = 0;
-    for (uint32_t i = 0; i < words->count; i++)
-        hash = XXH3_64bits_withSeed(word_at(words, i).at, word_at(words, i).bytes, hash);
-    return hash;
-}
 
 /* ---- time ---- */
 
@@ -43,108 +32,81 @@ static void set_timer(timer_t timer, uint64_t limit_ns)
         give_up("set its timer");
 }
 
-static void extend_timer(timer_t timer, uint64_t more_ns)
-{
-    struct itimerspec left;
-    if (more_ns != 0 && timer_gettime(timer, &left) == 0)
-        set_timer(timer, (uint64_t)left.it_value.tv_sec * 1000000000u +
-                             (uint64_t)left.it_value.tv_nsec + more_ns);
-}
+/* ---- the process ---- */
 
-/* ---- commands that a script calls ---- */
-
-struct caller {
-    struct channel channel;
-    struct word transcript; /* what is left of it */
+struct process {
+    struct channel scripts, calls; /* two buffers for the one socket */
+    struct words received;         /* the last message */
     timer_t timer;
-    uint64_t limit_ns, calls;
-    enum sandbox_result failure; /* if the script does not return */
+    bool is_abandoned; /* `received` is the next script */
+    bool was_full;
 };
-
-static struct word replay(struct caller *caller, const struct words *words)
-{
-    struct script_note note;
-    memcpy(&note, caller->transcript.at, sizeof note);
-    const struct word reply = {caller->transcript.at + sizeof note, note.bytes};
-    if (note.call != script_call_hash(words) && !MUTANT(script_replay_unchecked))
-        return (struct word){0};
-    caller->transcript.at += sizeof note + note.bytes;
-    caller->transcript.bytes -= sizeof note + note.bytes;
-    return reply;
-}
 
 static struct word call(void *context, const struct words *words, bool is_resp3)
 {
-    struct caller *caller = context;
-    struct channel *channel = &caller->channel;
-    struct words answer;
-    caller->calls++;
-    extend_timer(caller->timer, script_time_ns(caller->limit_ns, caller->calls) -
-                                    script_time_ns(caller->limit_ns, caller->calls - 1));
-    if (caller->transcript.bytes != 0)
-        return replay(caller, words);
+    struct process *process = context;
+    struct channel *channel = &process->calls;
     channel_begin(channel, is_resp3 ? SCRIPT_CALL_RESP3 : SCRIPT_CALL);
     for (uint32_t i = 0; i < words->count; i++)
         channel_add(channel, word_at(words, i).at, word_at(words, i).bytes);
-    if (channel_send(channel) != CHANNEL_OK || channel_receive(channel, &answer) != CHANNEL_OK)
+    if (channel_send(channel) != CHANNEL_OK ||
+        channel_receive(channel, true, &process->received) != CHANNEL_OK)
         _exit(EXIT_FAILURE);
-    if (word_at(&answer, 0).bytes == 0)
-        caller->failure = SANDBOX_STOPPED;
-    return word_at(&answer, 0);
+    process->is_abandoned = channel->kind == SCRIPT_RUN;
+    return process->is_abandoned ? (struct word){0} : word_at(&process->received, 0);
 }
 
-/* ---- the process ---- */
-
-static enum sandbox_result run(struct lua *lua, const struct channel *channel,
-    const struct words *request, timer_t timer, struct reply *reply)
+/* False: the script has not returned. */
+static bool run(struct process *process, struct lua *lua, struct reply *reply)
 {
+    const struct words request = process->received;
     struct script_head head;
-    memcpy(&head, word_at(request, SCRIPT_HEAD).at, sizeof head);
-    struct caller caller = {.channel = channel_open(channel->socket, channel->message.budget),
-        .transcript = word_at(request, SCRIPT_TRANSCRIPT),
-        .timer = timer,
-        .limit_ns = head.limit_ns,
-        .failure = SANDBOX_FAILED};
-    const struct lua_script script = {.text = word_at(request, SCRIPT_TEXT),
-        .words = request,
+    memcpy(&head, word_at(&request, SCRIPT_HEAD).at, sizeof head);
+    const struct lua_script script = {.text = word_at(&request, SCRIPT_TEXT),
+        .words = &request,
         .first = SCRIPT_KEYS,
         .keys = head.keys,
         .only_compiles = head.only_compiles,
         .call = call,
-        .context = &caller};
+        .context = process};
     reply->is_resp3 = head.is_resp3;
+    process->is_abandoned = false;
     srand((unsigned)head.seed);
-    set_timer(timer, head.limit_ns);
-    const bool is_good = lua_run(lua, &script, reply);
-    set_timer(timer, 0);
-    channel_free(&caller.channel);
-    if (caller.transcript.bytes == 0)
-        return is_good ? SANDBOX_RETURNED : caller.failure;
-    reply_rewind(reply, 0);
-    return SANDBOX_DIVERGED;
+    set_timer(process->timer, head.limit_ns);
+    const bool has_returned = lua_run(lua, &script, reply);
+    set_timer(process->timer, 0);
+    process->was_full |= lua_was_full(lua);
+    return has_returned;
 }
 
 /* Lua is opened before the script comes, and closed behind its answer, so nobody waits for that. */
-static void serve_script(struct channel *channel, timer_t timer)
+static void serve_script(struct process *process)
 {
     struct buffer_budget budget = {.max = BUFFERS_MAX};
     struct reply reply = {.buffer.budget = &budget};
-    struct words request;
+    struct channel *channel = &process->scripts;
     struct lua *lua = lua_prepare();
     if (lua == NULL)
         give_up("allocate memory");
-    if (channel_receive(channel, &request) != CHANNEL_OK)
+    if (!process->is_abandoned && channel_receive(channel, true, &process->received) != CHANNEL_OK)
         _exit(EXIT_SUCCESS);
-    struct script_end end = {.result = (uint8_t)run(lua, channel, &request, timer, &reply)};
-    end.is_last = lua_was_full(lua);
-    channel_begin(channel, SCRIPT_END);
-    channel_add(channel, &end, sizeof end);
-    channel_add(channel, reply.buffer.bytes, reply.buffer.used);
-    if (channel_send(channel) != CHANNEL_OK || end.is_last != 0)
-        _exit(EXIT_FAILURE);
+    struct script_end end = {.has_returned = run(process, lua, &reply)};
+    if (process->is_abandoned) {
+        const struct channel used = *channel;
+        *channel = process->calls;
+        process->calls = used;
+    } else {
+        end.is_last = process->was_full;
+        channel_begin(channel, SCRIPT_END);
+        channel_add(channel, &end, sizeof end);
+        channel_add(channel, reply.buffer.bytes, reply.buffer.used);
+        if (channel_send(channel) != CHANNEL_OK || end.is_last != 0)
+            _exit(EXIT_FAILURE);
+        channel_free(channel);
+    }
     lua_free(lua);
     buffer_free(&reply.buffer);
-    channel_free(channel);
+    channel_free(&process->calls);
 }
 
 /* Scripts need none of the capabilities that torc-redis has for xdp or dpdk. */
@@ -158,10 +120,10 @@ static void drop_capabilities(void)
 void script_process_serve(int socket)
 {
     struct buffer_budget budget = {.max = UINT32_MAX};
-    struct channel channel = channel_open(socket, &budget);
+    struct process process = {
+        .scripts = channel_open(socket, &budget), .calls = channel_open(socket, &budget)};
     struct sigevent event = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SCRIPT_TIME_SIGNAL};
     sigset_t blocked;
-    timer_t timer;
     char hash[WORD_SHA1_BYTES];
     prctl(PR_SET_NAME, SCRIPT_PROCESS_NAME);
     prctl(PR_SET_DUMPABLE, 0); /* any client can make it crash */
@@ -173,12 +135,12 @@ void script_process_serve(int socket)
     sigaddset(&blocked, SIGTERM);
     sigaddset(&blocked, SIGINT);
     sigprocmask(SIG_SETMASK, &blocked, NULL);
-    if (timer_create(CLOCK_PROCESS_CPUTIME_ID, &event, &timer) != 0)
+    if (timer_create(CLOCK_PROCESS_CPUTIME_ID, &event, &process.timer) != 0)
         give_up("create a timer");
     word_sha1(word_of(""), hash); /* OpenSSL reads files at its first use */
     if (!confine_process())
         fprintf(stderr, "torc-redis: scripts run without a filter of system calls: %s\n",
             strerror(errno));
     for (;;)
-        serve_script(&channel, timer);
+        serve_script(&process);
 }

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * A script as a step of a job. Each command that it calls runs on the job's draft. Lua cannot wait,
- * so where the draft lacks a result, the script goes on with a guessed reply, only to show what
- * else it will need. When the cluster has answered, it runs again from its start. The replies so
- * far are in a transcript, so no command is applied twice.
+ * A script as a step of a job. Each command that it calls runs on the job's view, and its process
+ * waits for the reply. It takes that process only once its declared keys are read, so that scripts
+ * for an unavailable partition do not fill the pool, and returns it before the commit.
  */
 #include <string.h>
 
@@ -13,39 +12,26 @@
 #include "tools/redis/job.h"
 #include "tools/redis/script.h"
 
-#define KEY_WORD     3u        /* of EVAL: the keys, then the arguments */
-#define TURN_NS      10000000u /* that the scripts of a connection run before others are served */
-#define PREFETCH_MAX 32u       /* declared keys that are read before the script runs */
-#define GUESSES_MIN  16u       /* in a run, and */
-#define GUESSES_GAIN 4u        /* for each call that the run has got further */
+#define KEY_WORD     3u  /* of EVAL: the keys, then the arguments */
+#define PREFETCH_MAX 32u /* declared keys that are read before the script runs */
 
 #define ERROR_NO_TIME "TRYAGAIN the commands before this script took all its time"
 #define ERROR_SLOW    "TRYAGAIN the commands of this script took too long; nothing was changed"
 
-/* What SELECT has made of the calls behind it. */
-struct selection {
-    uint16_t bucket;
-    bool has_failed;
-};
-
 struct script_run {
+    struct sandbox_run lua;
     struct job *job;
-    bool has_begun, only_reads;
+    bool has_begun, only_reads, follows_write;
     char hash[WORD_SHA1_BYTES];
-    uint32_t keys;
-    struct selection selected, guessed;
-    struct buffer transcript;
-    uint32_t calls; /* in it */
+    uint32_t keys, calls;
+    uint64_t writes_before; /* of the view */
+    uint64_t sent_ns;       /* the last message to its process */
+    uint16_t bucket;
+    bool lacks_database; /* its SELECT has failed */
 
-    struct step call; /* the one behind the transcript */
-    struct words words;
-    struct scratch memory; /* of the words */
-    bool asks;             /* `call` waits for results */
-    bool lists;            /* it is to list keys, which no draft can */
-    bool follows_write;
-
-    struct step guess;
-    uint32_t guesses_left;
+    struct step call;
+    bool is_calling; /* `call` has begun */
+    bool lists;      /* it is to list keys, which no view can */
 };
 
 static struct door *door_of(const struct script_run *run)
@@ -53,20 +39,14 @@ static struct door *door_of(const struct script_run *run)
     return run->job->command->connection->door;
 }
 
-static struct word word_in(const struct buffer *buffer)
-{
-    return (struct word){buffer->bytes, buffer->used};
-}
-
 void script_run_rewind(struct script_run *run)
 {
     if (run == NULL)
         return;
     step_clear(&run->call);
-    step_clear(&run->guess);
-    scratch_free(&run->memory);
-    buffer_free(&run->transcript);
-    run->has_begun = run->asks = run->lists = false;
+    sandbox_leave(&run->lua);
+    run->job->view.caches_elements = false;
+    run->has_begun = run->is_calling = run->lists = run->lacks_database = false;
     run->calls = 0;
 }
 
@@ -74,7 +54,7 @@ void script_run_free(struct script_run *run)
 {
     script_run_rewind(run);
     if (run != NULL)
-        budget_return(run->memory.budget, run, sizeof *run);
+        budget_return(run->call.reply.buffer.budget, run, sizeof *run);
 }
 
 /* ---- the commands that a script calls ---- */
@@ -96,135 +76,102 @@ static void begin_listing(struct script_run *run, struct step *step)
             "ERR a script can call '%s' only before its first write, and not in a MULTI",
             step->kind->name);
     else
-        run->lists = step == &run->call;
+        run->lists = true;
 }
 
-/* Prepares the step. False: it has no plan to run. Its reply is empty only if it lists keys. */
-static bool begin_call(struct script_run *run, struct step *step, const struct words *words,
-    bool is_resp3, struct selection *selection)
+/* Gives run->call a plan to run, or its reply, or sets run->lists. */
+static void begin_call(struct script_run *run)
 {
+    struct step *step = &run->call;
+    const struct words *words = &run->lua.call;
     struct job *job = run->job;
     struct connection *connection = job->command->connection;
     const struct command_kind *kind = command_find(word_at(words, 0));
     struct reply *reply = &step->reply;
     step_clear(step);
     step->kind = kind;
-    reply->is_resp3 = is_resp3;
+    step->function = NULL;
+    run->is_calling = true;
+    reply->is_resp3 = run->lua.is_resp3;
     if (kind == NULL) {
         reply_error(reply, "ERR Unknown Redis command called from script");
     } else if (!command_fits(kind, words, reply)) {
         reply_rewind(reply, 0);
         reply_error(reply, "ERR Wrong number of args calling Redis command from script");
     } else if (kind->run == run_select) {
-        selection->has_failed =
-            !database_select(connection->login, words, reply, &selection->bucket);
-    } else if (selection->has_failed && !MUTANT(script_select_ignored)) {
+        run->lacks_database = !database_select(connection->login, words, reply, &run->bucket);
+    } else if (run->lacks_database && !MUTANT(script_select_ignored)) {
         reply_error(reply, "ERR this script has no database, since its SELECT failed");
     } else if (kind->plan != NULL && run->only_reads && (kind->flags & COMMAND_WRITE) != 0) {
         reply_error(reply, "ERR Write commands are not allowed from read-only scripts.");
     } else if (kind->plan != NULL) {
-        const uint32_t number = run->calls + (step == &run->guess ? job->guesses : 0);
         step->function = kind->plan;
         step->plan.words = words;
-        job_prepare(job, step, selection->bucket, (uint64_t)(job->at + 1) << 32 | number);
-        return true;
+        job_prepare(job, step, run->bucket, (uint64_t)(job->at + 1) << 32 | run->calls);
     } else if (kind->run == run_scan || kind->run == run_keys || kind->run == run_dbsize ||
                kind->run == run_randomkey) {
         begin_listing(run, step);
     } else if (kind->answer == answer_time) {
-        reply_time_of_day(reply, job->draft.now_ms);
+        reply_time_of_day(reply, job->view.now_ms);
     } else if (is_answered_in_scripts(kind)) {
         connection_answer_part(connection, kind, words, reply);
     } else {
         reply_error(reply, "ERR This Redis command is not allowed from script");
     }
-    return false;
 }
 
-/* Returns what a command of this kind is likely to answer: nothing, in the type of its last reply.
- */
-static struct word guessed_reply(const struct script_run *run, const struct command_kind *kind)
+static void listed(struct command *part)
 {
-    switch (door_of(run)->reply_types[kind - command_kinds()]) {
-    case ':':
-        return word_of(":1\r\n");
-    case '0':
-        return word_of(":0\r\n");
-    case '+':
-        return word_of("+OK\r\n");
-    case '*':
-        return word_of("*0\r\n");
-    default:
-        return word_of("$-1\r\n");
-    }
+    struct job *job = part->parent->job;
+    reply_take(&job->script->call.reply, &part->reply);
+    part->words = (struct words){0};
+    command_free(part);
+    job_resume(job);
 }
 
-/* The call has its reply, which this returns; an empty one without memory. */
-static struct word end_call(struct script_run *run)
+static enum step_result list_keys(struct script_run *run)
 {
-    const struct word reply = word_in(&run->call.reply.buffer);
-    struct draft *draft = &run->job->draft;
-    const struct command_kind *kind = run->call.kind;
-    draft->lacks_memory |=
-        run->call.reply.is_cut || !sandbox_note(&run->transcript, &run->words, reply);
-    run->asks = run->lists = false;
-    run->follows_write |= kind != NULL && (kind->flags & COMMAND_WRITE) != 0;
+    struct command *part = command_part(run->job->command, run->call.kind, run->lua.call, listed);
+    run->lists = false;
+    run->job->view.lacks_memory |= part == NULL;
+    if (part == NULL)
+        return STEP_ASKS;
+    part->bucket = run->bucket;
+    part->reply.is_resp3 = run->call.reply.is_resp3;
+    part->kind->run(part);
+    return STEP_PAUSES;
+}
+
+/* From now on the script takes its turn before it takes a process. */
+static void note_write(struct script_run *run)
+{
+    struct script *script =
+        run->job->may_write ? NULL : script_find(door_of(run), word_of(run->hash));
+    if (script != NULL)
+        script->has_written = true;
+    run->follows_write = run->job->may_write = true;
+}
+
+/* STEP_REPLIED: the script has got the reply. */
+static enum step_result serve_call(struct script_run *run)
+{
+    struct step *call = &run->call;
+    struct view *view = &run->job->view;
+    if (!run->is_calling)
+        begin_call(run);
+    if (run->lists)
+        return list_keys(run);
+    if (call->function != NULL && (call->kind->flags & COMMAND_WRITE) != 0)
+        note_write(run);
+    if (call->function != NULL && step_run(call, view, 0) != STEP_REPLIED)
+        return STEP_ASKS;
+    view->lacks_memory |= call->reply.is_cut;
+    if (view->lacks_memory || view_is_full(view))
+        return STEP_ASKS;
+    run->is_calling = false;
     run->calls++;
-    if (draft->lacks_memory)
-        return (struct word){0};
-    if (kind != NULL && reply.at[0] != '-')
-        door_of(run)->reply_types[kind - command_kinds()] =
-            reply.at[0] == ':' && reply.at[1] == '0' ? '0' : reply.at[0];
-    return reply;
-}
-
-static bool keep_words(struct script_run *run, const struct words *words)
-{
-    const struct word last = word_at(words, words->count - 1);
-    step_clear(&run->call);
-    scratch_free(&run->memory);
-    run->words = *words;
-    run->words.base =
-        scratch_copy(&run->memory, words->base, (size_t)(last.at - words->base) + last.bytes);
-    if (words->count > WORDS_FEW)
-        run->words.many =
-            scratch_copy(&run->memory, words->many, words->count * sizeof *words->many);
-    return run->words.base != NULL && (words->count <= WORDS_FEW || run->words.many != NULL);
-}
-
-static struct word guess(struct script_run *run, const struct words *words, bool is_resp3)
-{
-    struct step *step = &run->guess;
-    if (run->guesses_left == 0 || !job_may_guess(run->job))
-        return (struct word){0};
-    run->guesses_left--;
-    if (begin_call(run, step, words, is_resp3, &run->guessed) &&
-        step_run(step, &run->job->draft, STEP_IS_GUESS) != STEP_REPLIED)
-        return guessed_reply(run, step->kind);
-    return step->reply.is_cut ? (struct word){0} : word_in(&step->reply.buffer);
-}
-
-static struct word call(void *context, const struct words *words, bool is_resp3)
-{
-    struct script_run *run = context;
-    struct draft *draft = &run->job->draft;
-    if (run->asks)
-        return guess(run, words, is_resp3);
-    if (!keep_words(run, words)) {
-        draft->lacks_memory = true;
-        return (struct word){0};
-    }
-    if (!begin_call(run, &run->call, &run->words, is_resp3, &run->selected) ||
-        step_run(&run->call, draft, 0) == STEP_REPLIED) {
-        run->guesses_left += GUESSES_GAIN;
-        return run->lists ? (struct word){0} : end_call(run);
-    }
-    run->asks = true;
-    run->guessed = run->selected;
-    run->job->asks_to_write = plan_writes(&run->call.plan);
-    if (draft->is_full || run->job->guesses_max == 0)
-        return (struct word){0};
-    return guessed_reply(run, run->call.kind);
+    sandbox_answer(&run->lua, (struct word){call->reply.buffer.bytes, call->reply.buffer.used});
+    return STEP_REPLIED;
 }
 
 /* ---- the script ---- */
@@ -259,7 +206,6 @@ static bool begin(struct script_run *run, struct step *step)
     const struct words *words = step->plan.words;
     struct word text;
     int64_t keys = 0;
-    draft_mark(&run->job->draft, DRAFT_SCRIPT);
     if (!has_its_text(step) && word_at(words, 1).bytes != WORD_SHA1_BYTES - 1)
         reply_error(&step->reply, ERROR_NO_SCRIPT);
     else if (!word_number(word_at(words, 2), &keys))
@@ -275,159 +221,117 @@ static bool begin(struct script_run *run, struct step *step)
                                       : script_find(door_of(run), word_of(run->hash));
     run->job->may_write |= script != NULL && script->has_written;
     run->keys = (uint32_t)keys;
-    run->selected = (struct selection){.bucket = step->plan.bucket};
+    run->bucket = step->plan.bucket;
+    run->writes_before = run->job->view.writes;
     run->follows_write = run->job->at != 0;
-    run->has_begun = true;
+    run->has_begun = run->job->view.caches_elements = true;
     return true;
 }
 
-/* Guesses that the script reads its declared keys, which saves most scripts a run. True: the draft
- * has questions. */
-static bool prefetch(struct script_run *run, const struct step *step)
+static void read_declared_keys(const struct script_run *run, const struct step *step)
 {
-    struct job *job = run->job;
-    bool asks = false;
-    draft_mark(&job->draft, DRAFT_GUESS);
-    for (uint32_t i = 0; i < run->keys && i < PREFETCH_MAX && job_may_guess(job); i++) {
+    for (uint32_t i = 0; i < run->keys && i < PREFETCH_MAX; i++) {
         const struct word key = word_at(step->plan.words, KEY_WORD + i);
         const struct torc_action get = {
-            .verb = TORC_DO_GET, .bucket = run->selected.bucket, .key = word_bytes(key)};
-        struct torc_done done;
+            .verb = TORC_DO_GET, .bucket = run->bucket, .key = word_bytes(key)};
         if (key.bytes != 0 && key.bytes <= TORC_KEY_BYTES_MAX)
-            asks |= !draft_apply(&job->draft, &get, 1, DRAFT_NEEDS_RESULTS, &done, &run->memory);
+            view_read_ahead(&run->job->view, &get, false);
     }
-    job->asks_to_write = false;
-    job->asks_declared = asks;
-    if (!asks)
-        draft_return(&job->draft, DRAFT_GUESS);
-    return asks;
 }
 
-/* A script that fails changes nothing. What it has read still counts, since its reply shows it. */
+/* A script that fails changes nothing. */
 static enum step_result end(struct script_run *run, bool is_good)
 {
-    if (!is_good && !MUTANT(failed_script_writes))
-        draft_return(&run->job->draft, DRAFT_SCRIPT);
     script_run_rewind(run);
-    return STEP_REPLIED;
-}
-
-static void resume(struct command *command)
-{
-    job_resume(command->job);
-}
-
-/* False: the job has failed, or waits. Each script ends in time, but very many may be due at once,
- * and a pipeline of those that never wait for the cluster has to let others take turns. */
-static bool may_run(struct script_run *run)
-{
-    struct command *command = run->job->command;
-    struct connection *connection = command->connection;
-    const struct door *door = connection->door;
-    if (connection->script_turn_ns != door->now_ns) {
-        connection->script_turn_ns = door->now_ns;
-        connection->script_ns = 0;
-    }
-    if (door->now_ns >= command->deadline_ns ||
-        door->scripts_ns >= door->settings->sandbox->patience_ns) {
-        reply_error(&command->reply, "%s", run->calls == 0 ? ERROR_NO_TIME : ERROR_SLOW);
-        job_fail(run->job);
-        return false;
-    }
-    if (connection->script_ns >= TURN_NS)
-        door_wait(command, resume);
-    return connection->script_ns < TURN_NS;
-}
-
-static void listed(struct command *part)
-{
-    struct job *job = part->parent->job;
-    reply_take(&job->script->call.reply, &part->reply);
-    part->words = (struct words){0};
-    command_free(part);
-    job_resume(job);
-}
-
-static enum step_result list_keys(struct script_run *run)
-{
-    struct command *part = command_part(run->job->command, run->call.kind, run->words, listed);
-    run->job->draft.lacks_memory |= part == NULL;
-    if (part == NULL)
+    if (is_good || run->job->view.writes == run->writes_before || MUTANT(failed_script_writes))
         return STEP_REPLIED;
-    part->bucket = run->selected.bucket;
-    part->reply.is_resp3 = run->call.reply.is_resp3;
-    part->kind->run(part);
+    return STEP_UNDONE;
+}
+
+static void wake(struct sandbox_run *lua)
+{
+    const struct script_run *run = (struct script_run *)lua;
+    if (lua->state != SANDBOX_READY && lua->state != SANDBOX_UNAVAILABLE)
+        job_excuse(run->job, door_of(run)->now_ns - run->sent_ns);
+    job_resume(run->job);
+}
+
+static void join_pool(struct script_run *run, struct step *step)
+{
+    const struct command *command = run->job->command;
+    run->lua = (struct sandbox_run){.sandbox = door_of(run)->settings->sandbox,
+        .share = &command->connection->login->scripts,
+        .reply = &step->reply,
+        .deadline_ns = command->deadline_ns,
+        .wake = wake};
+    sandbox_join(&run->lua);
+}
+
+/* False, after an error: SCRIPT FLUSH has come meanwhile. */
+static bool start(struct script_run *run, struct step *step)
+{
+    struct sandbox_script script = {
+        .words = step->plan.words, .first = KEY_WORD, .keys = run->keys, .seed = step->plan.random};
+    if (!find_text(run, step, &script.text))
+        return false;
+    sandbox_start(&run->lua, &script);
+    return true;
+}
+
+static enum step_result fail_late(const struct script_run *run)
+{
+    struct reply *reply = &run->job->command->reply;
+    if (run->job->spare_ns == 0)
+        reply_error(reply, SANDBOX_ERROR_LATE,
+            (unsigned)(door_of(run)->settings->sandbox->limit_ns / 1000000));
+    else
+        reply_error(reply, "%s", run->lua.state == SANDBOX_CALLS ? ERROR_SLOW : ERROR_NO_TIME);
+    job_fail(run->job);
     return STEP_PAUSES;
 }
 
-static enum step_result run_once(struct script_run *run, struct step *step)
+/* The states follow each other in this order. */
+static enum step_result go_on(struct script_run *run, struct step *step)
 {
-    struct job *job = run->job;
-    struct door *door = door_of(run);
-    const uint64_t before_ns = door->scripts_ns;
-    struct sandbox_script script = {.words = step->plan.words,
-        .first = KEY_WORD,
-        .keys = run->keys,
-        .seed = step->plan.random,
-        .transcript = word_in(&run->transcript),
-        .call = call,
-        .context = run};
-    if (!find_text(run, step, &script.text))
+    const struct sandbox_run *lua = &run->lua;
+    struct command *command = run->job->command;
+    if (lua->state < SANDBOX_RETURNED && door_of(run)->now_ns >= command->deadline_ns)
+        return fail_late(run);
+    if (lua->state == SANDBOX_IDLE)
+        join_pool(run, step);
+    if (lua->state == SANDBOX_READY && !start(run, step))
         return end(run, false);
-    run->guesses_left = GUESSES_MIN;
-    const enum sandbox_result result = door_run_script(door, &script, &step->reply);
-    job->command->connection->script_ns += door->scripts_ns - before_ns;
-    struct script *known = job->draft.has_writes ? script_find(door, word_of(run->hash)) : NULL;
-    if (known != NULL)
-        known->has_written = true;
-    if (result == SANDBOX_UNAVAILABLE) {
-        reply_take(&job->command->reply, &step->reply);
-        job_fail(job);
-        return STEP_PAUSES;
+    if (lua->state == SANDBOX_CALLS) {
+        const enum step_result result = serve_call(run);
+        if (result != STEP_REPLIED)
+            return result;
     }
-    if (result == SANDBOX_DIVERGED) { /* as one that uses the address of a table may */
-        (void)end(run, false);
-        door_wait(job->command, resume);
+    run->sent_ns = door_of(run)->now_ns;
+    if (lua->state == SANDBOX_QUEUED || lua->state == SANDBOX_COMPUTES)
         return STEP_PAUSES;
-    }
-    if (run->lists && result == SANDBOX_STOPPED)
-        return list_keys(run);
-    if (!run->asks)
-        return end(run, result == SANDBOX_RETURNED);
-    if (result == SANDBOX_ENDED) /* perhaps for a guessed reply */
-        job->guesses_max = 0;
-    reply_rewind(&step->reply, 0);
-    return STEP_ASKS;
+    if (lua->state != SANDBOX_UNAVAILABLE)
+        return end(run, lua->state == SANDBOX_RETURNED);
+    reply_take(&command->reply, &step->reply);
+    job_fail(run->job);
+    return STEP_PAUSES;
 }
 
 enum step_result script_run(struct job *job, struct step *step)
 {
-    struct buffer_budget *budget = job->lists.budget;
-    if (job->script == NULL && (job->script = budget_take(budget, sizeof *job->script)) != NULL) {
-        const struct step empty = {.plan.memory.budget = budget, .reply.buffer.budget = budget};
-        *job->script = (struct script_run){.job = job,
-            .transcript.budget = budget,
-            .call = empty,
-            .memory.budget = budget,
-            .guess = empty};
-    }
+    struct buffer_budget *budget = job->view.memory.budget;
+    if (job->script == NULL && (job->script = budget_take(budget, sizeof *job->script)) != NULL)
+        *job->script = (struct script_run){
+            .job = job, .call = {.plan.memory.budget = budget, .reply.buffer.budget = budget}};
     struct script_run *run = job->script;
-    job->draft.lacks_memory |= run == NULL;
+    job->view.lacks_memory |= run == NULL;
     if (run == NULL)
         return STEP_REPLIED;
     if (!run->has_begun) {
         if (!begin(run, step))
             return STEP_REPLIED;
-        if (prefetch(run, step))
-            return STEP_ASKS;
+        read_declared_keys(run, step);
     }
-    if (run->asks && step_run(&run->call, &job->draft, 0) != STEP_REPLIED) {
-        job->asks_to_write = plan_writes(&run->call.plan);
-        return STEP_ASKS;
-    }
-    if ((run->asks || run->lists) && end_call(run).bytes == 0)
-        return STEP_REPLIED;
-    return may_run(run) ? run_once(run, step) : STEP_PAUSES;
+    return job->view.wanted != NULL || job->view.lacks_memory ? STEP_ASKS : go_on(run, step);
 }
 
 /* ---- EVAL and its kin, alone ---- */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * One turn: wait for events; receive from clients, which submits calls to torc; let the torc
- * clients send and receive, which answers commands; send the answers. What all clients of one user
- * sent in a turn shares packets to the cluster.
+ * One turn: wait for events; receive from clients and scripts, which submits calls to torc; let the
+ * torc clients send and receive, which answers commands; send the answers. What all clients of one
+ * user sent in a turn shares packets to the cluster.
  */
 #include "tools/redis/server.h"
 
@@ -24,9 +24,9 @@
 #define REST_NS         100000000u /* the same while anything else has a time limit */
 #define STOP_NS         700000000u /* for clients to take the last answers */
 
-/* The two lowest bits of an event's data. A peer's data is its pointer; that of the others has
+/* The three lowest bits of an event's data. A peer's data is its pointer; that of the others has
  * their descriptor above these bits. */
-enum source { SOURCE_PEER = 0, SOURCE_STOP, SOURCE_LISTENER, SOURCE_TORC };
+enum source { SOURCE_PEER = 0, SOURCE_STOP, SOURCE_LISTENER, SOURCE_TORC, SOURCE_SCRIPT };
 
 struct server {
     struct door door;
@@ -50,7 +50,7 @@ static void read_clocks(struct door *door)
 static bool watch(
     const struct server *server, int operation, int descriptor, uint32_t events, enum source source)
 {
-    struct epoll_event event = {.events = events, .data.u64 = (uint64_t)descriptor << 2 | source};
+    struct epoll_event event = {.events = events, .data.u64 = (uint64_t)descriptor << 3 | source};
     return epoll_ctl(server->epoll, operation, descriptor, &event) == 0;
 }
 
@@ -109,13 +109,15 @@ static uint64_t idle_ns(const struct server *server)
         const uint64_t wake_ns = torc_client_wake_ns(i->client);
         wait_ns = wake_ns < wait_ns ? wake_ns : wait_ns;
     }
-    return wait_ns;
+    const uint64_t scripts_ns = sandbox_idle_ns(door->settings->sandbox);
+    return scripts_ns < wait_ns ? scripts_ns : wait_ns;
 }
 
 static void take_event(struct server *server, const struct epoll_event *event)
 {
-    const int descriptor = (int)(event->data.u64 >> 2);
-    switch (event->data.u64 & 3) {
+    struct sandbox *sandbox = server->door.settings->sandbox;
+    const int descriptor = (int)(event->data.u64 >> 3);
+    switch (event->data.u64 & 7) {
     case SOURCE_STOP:
         begin_to_stop(server);
         return;
@@ -131,6 +133,10 @@ static void take_event(struct server *server, const struct epoll_event *event)
     case SOURCE_TORC:
         for (struct login *i = server->door.logins; i != NULL; i = i->next)
             i->is_readable |= torc_client_fd(i->client) == descriptor;
+        return;
+    case SOURCE_SCRIPT:
+        for (uint32_t i = 0; i < sandbox->places; i++)
+            sandbox->process[i].is_readable |= sandbox->process[i].socket == descriptor;
         return;
     default:
         peer_serve(event->data.ptr, event->events);
@@ -149,6 +155,14 @@ static void poll_logins(const struct server *server)
             torc_client_poll(i->client, 0);
         i->is_readable = false;
     }
+}
+
+static void watch_scripts(const struct server *server)
+{
+    struct sandbox *sandbox = server->door.settings->sandbox;
+    for (struct sandbox_process *i = sandbox->process; i != sandbox->process + sandbox->places; i++)
+        if (i->id != 0 && !i->is_watched)
+            i->is_watched = watch(server, EPOLL_CTL_ADD, i->socket, EPOLLIN, SOURCE_SCRIPT);
 }
 
 /* Returns the number of events, or -1 with errno. epoll_pwait2 came with Linux 5.11, and seccomp
@@ -172,12 +186,14 @@ static bool turn(struct server *server)
 {
     struct door *door = &server->door;
     struct epoll_event events[EVENTS_MAX];
+    watch_scripts(server);
     const int count = wait_for_events(server, events);
     if (count < 0 && errno != EINTR)
         return false;
     read_clocks(door);
     for (int i = 0; i < count; i++)
         take_event(server, &events[i]);
+    sandbox_step(door->settings->sandbox, door->now_ns);
     poll_logins(server);
     door_step(door);
     peers_settle(&server->peers);
@@ -197,6 +213,7 @@ static void close_all(struct server *server)
         peer_lose(i->owner);
     }
     door->now_ns += door_answer_ns(door); /* too late for all that has not begun */
+    sandbox_close(door->settings->sandbox);
     door_step(door);
     logins_stop(door);
     peers_settle(&server->peers);

@@ -78,18 +78,21 @@ void answer_config(struct command *command)
 {
     const struct door *door = command->connection->door;
     struct torc_group_usage usage;
-    char clients[24], memory[24], port[8];
+    char clients[24], memory[24], port[8], slow[24], entries[8];
     const struct {
         const char *name, *value;
     } settings[] = {{"appendonly", "no"}, {"databases", "16"}, {"maxclients", clients},
         {"maxmemory", memory},
         {"maxmemory-policy", connection_eviction_policy(command->connection)},
-        {"notify-keyspace-events", ""}, {"port", port}, {"save", ""}, {"timeout", "0"}};
+        {"notify-keyspace-events", ""}, {"port", port}, {"save", ""},
+        {"slowlog-log-slower-than", slow}, {"slowlog-max-len", entries}, {"timeout", "0"}};
     const unsigned count = sizeof settings / sizeof *settings;
     const struct word verb = word_at(&command->words, 1);
     size_t asked = 0;
     snprintf(clients, sizeof clients, "%u", door->settings->clients_max);
     snprintf(port, sizeof port, "%u", door->settings->port);
+    snprintf(slow, sizeof slow, "%" PRIu64, door->settings->slow_ns / 1000);
+    snprintf(entries, sizeof entries, "%u", SLOWLOG_ENTRIES);
     (void)census_memory(command->connection->login, &usage); /* as of the last INFO */
     snprintf(memory, sizeof memory, "%" PRIu64, usage.quota);
     if (!word_is(verb, "get") || command->words.count < 3) {
@@ -123,25 +126,14 @@ void answer_time(struct command *command)
     reply_time_of_day(&command->reply, command->connection->door->now_ms);
 }
 
-/* LATENCY, SLOWLOG: nothing is recorded. */
-void answer_slowlog(struct command *command)
-{
-    const struct word verb = word_at(&command->words, 1);
-    if (word_is(verb, "get") || word_is(verb, "latest") || word_is(verb, "history"))
-        reply_array(&command->reply, 0);
-    else if (word_is(verb, "len"))
-        reply_number(&command->reply, 0);
-    else if (word_is(verb, "reset"))
-        answer_ok(command);
-    else
-        command_reply_unknown_verb(command, word_at(&command->words, 0));
-}
-
+/* Nothing is recorded. */
 void answer_latency(struct command *command)
 {
     const struct word verb = word_at(&command->words, 1);
-    if (word_is(verb, "reset"))
+    if (word_is(verb, "latest") || word_is(verb, "history"))
+        reply_array(&command->reply, 0);
+    else if (word_is(verb, "reset"))
         reply_number(&command->reply, 0);
     else
-        answer_slowlog(command);
+        command_reply_unknown_verb(command, word_at(&command->words, 0));
 }

@@ -10,7 +10,7 @@ static void end_round(struct step *step)
     step->done = NULL;
 }
 
-enum step_result step_run(struct step *step, struct draft *draft, unsigned mode)
+enum step_result step_run(struct step *step, struct view *view, unsigned mode)
 {
     struct plan *plan = &step->plan;
     for (;;) {
@@ -19,19 +19,20 @@ enum step_result step_run(struct step *step, struct draft *draft, unsigned mode)
             if (step->next == PLAN_REPLIED)
                 return STEP_REPLIED;
             step->done = plan_take(plan, plan->actions * sizeof *step->done);
-            draft->lacks_memory |= step->done == NULL;
+            step->is_applied = false;
+            view->lacks_memory |= step->done == NULL;
         }
-        enum draft_use use = DRAFT_NEEDS_RESULTS;
+        enum view_use use = VIEW_NEEDS_RESULTS;
         if (step->next == PLAN_PART && (mode & STEP_MAY_PART) != 0)
-            use = DRAFT_DEFERS_PARTLY;
+            use = VIEW_DEFERS_PARTLY;
         else if (step->next == PLAN_LAST && (mode & STEP_MAY_DEFER) != 0)
-            use = DRAFT_DEFERS;
-        if ((mode & STEP_IS_GUESS) == 0)
-            draft_mark(draft, DRAFT_GUESS);
-        const bool is_known =
-            draft_apply(draft, plan->action, plan->actions, use, step->done, &plan->memory);
-        if (!is_known || use == DRAFT_DEFERS_PARTLY)
-            return use == DRAFT_NEEDS_RESULTS ? STEP_ASKS : STEP_DEFERRED;
+            use = VIEW_DEFERS;
+        const enum view_result result =
+            step->is_applied ? VIEW_KNOWN : view_apply(view, plan, use, step->done);
+        step->is_applied = result != VIEW_NOT_YET;
+        TORC_ASSERT(step->is_applied || use == VIEW_NEEDS_RESULTS);
+        if (result != VIEW_KNOWN || use == VIEW_DEFERS_PARTLY)
+            return use == VIEW_NEEDS_RESULTS ? STEP_ASKS : STEP_DEFERRED;
         end_round(step);
     }
 }
@@ -40,7 +41,7 @@ void step_committed(struct step *step)
 {
     struct plan *plan = &step->plan;
     for (uint32_t i = 0; i < plan->actions && step->next == PLAN_PART; i++)
-        plan->lacks_memory |= !draft_keep(&step->done[i], &plan->memory);
+        plan->lacks_memory |= !view_keep(&step->done[i], &plan->memory);
     end_round(step);
     if (step->next == PLAN_LAST) {
         step->next = plan_call(plan, step->function);
@@ -53,6 +54,6 @@ void step_clear(struct step *step)
 {
     plan_clear(&step->plan);
     buffer_free(&step->reply.buffer);
-    step->reply.is_cut = false;
+    step->reply.is_cut = step->is_undone = false;
     step->done = NULL;
 }

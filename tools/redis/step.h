@@ -1,24 +1,24 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * A step is one command of a transaction, whose plan runs on a draft.
+ * A step is one command of a transaction, whose plan runs on a view.
  */
 #ifndef REDIS_STEP_H
 #define REDIS_STEP_H
 
 #include "tools/redis/command.h"
-#include "tools/redis/draft.h"
+#include "tools/redis/view.h"
 
 enum step_result {
     STEP_REPLIED,
-    STEP_ASKS,     /* it needs results; the draft has its questions, behind the mark DRAFT_GUESS */
+    STEP_ASKS,     /* it goes on after view_ask */
     STEP_DEFERRED, /* it goes on after the commit */
     STEP_PAUSES,   /* a script: somebody will call job_resume */
+    STEP_UNDONE,   /* a script has replied with an error, and its writes have to go */
 };
 
 enum step_mode {
-    STEP_IS_GUESS = 1,  /* it sets no mark */
-    STEP_MAY_DEFER = 2, /* nothing needs its reply before the commit */
-    STEP_MAY_PART = 4,  /* it is the only step */
+    STEP_MAY_DEFER = 1, /* nothing needs its reply before the commit */
+    STEP_MAY_PART = 2,  /* it is the only step */
 };
 
 struct step {
@@ -28,11 +28,13 @@ struct step {
     struct reply reply;
     enum plan_next next;    /* of the round under way */
     struct torc_done *done; /* for its results; NULL: no round is under way */
+    bool is_applied;        /* that round */
+    bool is_undone;         /* it keeps its reply, and does not run again in this attempt */
 };
 
 /* Calls the plan until it has replied or lacks results. `mode` has bits of enum step_mode. The
- * caller looks at draft->lacks_memory. */
-enum step_result step_run(struct step *step, struct draft *draft, unsigned mode);
+ * caller looks at view->lacks_memory and view_is_full. */
+enum step_result step_run(struct step *step, struct view *view, unsigned mode);
 
 /* The commit has filled in the results of a deferred step, and they are valid now. A last round
  * gets its reply. */

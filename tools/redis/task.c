@@ -8,6 +8,7 @@
 #include "engine/wire/actions.h"
 #include "tools/redis/connection.h"
 #include "tools/redis/errors.h"
+#include "tools/redis/fallback.h"
 
 #define PARTS_MAX   256u        /* of a divided task that are under way */
 #define NO_LISTS_NS 1000000000u /* after which a cluster that has refused a list gets another */
@@ -71,7 +72,7 @@ static uint16_t operation_of(const struct torc_action *action, const struct torc
 static uint16_t operation_of_task(const struct task *task)
 {
     const struct torc_action *first = task->action;
-    if ((task->flags & TORC_LIST_TRY) != 0)
+    if (task->way != TASK_ALONE)
         return 0;
     if (task->count == 1)
         return operation_of(first, NULL);
@@ -82,7 +83,7 @@ static uint16_t operation_of_task(const struct task *task)
 
 static bool can_divide(const struct task *task)
 {
-    bool can = task->may_divide && task->count > 1 && (task->flags & TORC_LIST_TRY) == 0;
+    bool can = task->may_divide && task->count > 1 && task->way == TASK_ALONE;
     for (uint32_t i = 0; i < task->count && can; i++)
         can = operation_of(&task->action[i], NULL) != 0;
     return can;
@@ -160,14 +161,6 @@ static int submit_call(struct task *task, uint16_t operation, uint64_t timeout_n
 
 /* ---- lists ---- */
 
-static bool only_deletes(const struct task *task)
-{
-    for (uint32_t i = 0; i < task->count; i++)
-        if (task->action[i].verb != TORC_DO_DELETE)
-            return false;
-    return true;
-}
-
 /* True if the outcome is unknown at give_up_ns, and the list has got the rest of the time. */
 static bool goes_on(struct task *task, const struct torc_acted *acted)
 {
@@ -198,13 +191,27 @@ static void acted(void *context, const struct torc_acted *acted)
     begin_settling(task, &result);
     if (awaits && task->unsettled.command != NULL)
         return;
-    /* A transaction needs memory for its holds, and a full partition must still be emptied. */
-    if (is_refused && acted->status == TORC_STATUS_FULL && can_divide(task) && only_deletes(task))
-        divide(task);
-    else if (is_refused && acted->status == TORC_STATUS_UPGRADE && task_is_plain(task))
-        task_submit(task);
-    else
+    if (!is_refused || !fallback_to_calls(task, acted->status))
         task->ended(task, acted);
+    else if (can_divide(task))
+        divide(task);
+    else
+        task_submit(task);
+}
+
+static int submit_commit(struct task *task, uint64_t timeout_ns)
+{
+    int result = 0;
+    if (task->queued < task->count)
+        result = torc_tx_queue(*task->tx, task->action + task->queued, task->count - task->queued);
+    if (result != 0)
+        return result;
+    task->queued = task->count;
+    result = torc_client_tx_commit(*task->tx, timeout_ns, acted, task);
+    TORC_ASSERT(result != -TORC_EINUSE);
+    if (result != -TORC_EAGAIN)
+        *task->tx = NULL;
+    return result;
 }
 
 static int submit_list(struct task *task, uint64_t timeout_ns)
@@ -215,6 +222,10 @@ static int submit_list(struct task *task, uint64_t timeout_ns)
         .timeout_ns = timeout_ns};
     if (task->count > TORC_LIST_ACTIONS_MAX)
         return -TORC_ETOOBIG;
+    if (task->way == TASK_IN_TX)
+        return torc_client_tx_act(*task->tx, &list, acted, task);
+    if (task->way == TASK_COMMIT)
+        return submit_commit(task, timeout_ns);
     return torc_client_act(task->command->connection->login->client, &list, acted, task);
 }
 
@@ -246,6 +257,8 @@ static bool try_to_submit(struct task *task)
                                : submit_list(task, deadline_ns - door->now_ns);
     if (result == -TORC_ETOOBIG)
         refuse(task, TORC_STATUS_TOO_LARGE);
+    else if (result == -TORC_ENOMEM)
+        refuse(task, TASK_NO_MEMORY);
     else if (result != 0 && result != -TORC_EAGAIN)
         refuse(task, TORC_STATUS_INVALID);
     return result != -TORC_EAGAIN;
@@ -270,7 +283,7 @@ void task_submit(struct task *task)
 {
     TORC_ASSERT(task->count != 0 && task->unsettled.command == NULL);
     for (uint32_t i = 0; i < task->count && !task->writes; i++)
-        task->writes = wire_action_writes(&task->action[i]) && (task->flags & TORC_LIST_TRY) == 0;
+        task->writes = wire_action_writes(&task->action[i]) && task->way != TASK_IN_TX;
     if (TORC_UNLIKELY(door_lacks_lists(task->command->connection->door)) && can_divide(task))
         divide(task);
     else
@@ -352,8 +365,8 @@ static void divide(struct task *task)
 void task_reply_failure(
     struct reply *reply, const struct task *task, const struct torc_acted *acted)
 {
-    const struct torc_action *action =
-        &task->action[acted->refused < task->count ? acted->refused : 0];
+    const bool is_named = acted->refused < task->count && task->way != TASK_COMMIT;
+    const struct torc_action *action = &task->action[is_named ? acted->refused : 0];
     const struct torc_result result = {.outcome = acted->outcome, .status = acted->status};
     struct torc_call call = {.operation = task->writes ? TORC_OPERATION_PUT : TORC_OPERATION_GET,
         .bucket = action->bucket,
@@ -362,7 +375,7 @@ void task_reply_failure(
     bool has_collection = false;
     for (uint32_t i = 0; i < task->count; i++) {
         has_collection |= task->action[i].type != TORC_TYPE_NONE;
-        if (acted->refused >= task->count && !wire_action_same_key(action, &task->action[i]))
+        if (!is_named && !wire_action_same_key(action, &task->action[i]))
             call.key = NULL;
     }
     if (task->is_held)

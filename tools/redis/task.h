@@ -7,7 +7,7 @@
 #ifndef REDIS_TASK_H
 #define REDIS_TASK_H
 
-#include <torc/actions.h>
+#include <torc/tx.h>
 
 #include "tools/redis/reply.h"
 #include "tools/redis/unsettled.h"
@@ -15,11 +15,22 @@
 /* In place of a status: the door has no memory left. */
 #define TASK_NO_MEMORY ((enum torc_status)TORC_STATUS_OWN_LAST)
 
+enum task_way {
+    TASK_ALONE = 0,
+    TASK_IN_TX,  /* its writes stay in the transaction */
+    TASK_COMMIT, /* its actions are the last of the transaction, whose results end with theirs */
+};
+
 struct task {
     struct command *command; /* has the login and the deadline, and keeps the task's memory */
     const struct torc_action *action;
     uint32_t count;
     uint32_t flags; /* enum torc_list_flag */
+    enum task_way way;
+    /* TASK_COMMIT: so many first actions are not sent. They stand for what the transaction has, by
+     * their keys and by whether they write. */
+    uint32_t queued;
+    struct torc_transaction **tx; /* a commit that frees it leaves NULL */
     /* If the list cannot run as a whole, each action may run by itself, in any order. */
     bool may_divide;
     /* If not 0: it is refused at this time, which is before the command's deadline. Only a write

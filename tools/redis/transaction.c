@@ -284,11 +284,6 @@ static void refuse(struct command *exec, const char *error)
     command_refuse(exec, error);
 }
 
-static bool may_split(const struct connection *connection, const struct transaction *transaction)
-{
-    return transaction->watched == NULL && connection->door->settings->exec == DOOR_EXEC_SPLIT;
-}
-
 /* Commands without keys do their work now that it is sure. */
 static void reply_steps(struct command *exec, const struct job *job)
 {
@@ -321,7 +316,7 @@ static void job_ended(struct job *job)
     } else if (outcome == JOB_WATCH_BROKEN) {
         reply_null_array(&exec->reply);
         connection_answered(exec);
-    } else if (outcome != JOB_FAILED && may_split(exec->connection, transaction)) {
+    } else if (outcome == JOB_SPLIT) {
         command_extend(exec);
         split(exec);
     } else {
@@ -398,7 +393,7 @@ void run_exec(struct command *exec)
         reply_null_array(&exec->reply);
         connection_answered(exec);
     } else if ((steps == 0 && transaction->watched == NULL) ||
-               (stranger != NULL && may_split(connection, transaction))) {
+               (stranger != NULL && fallback_may_split(exec))) {
         split(exec);
     } else if (stranger != NULL) {
         reply_error(&exec->reply,

@@ -190,6 +190,7 @@ static enum plan_next plan_xadd(struct plan *plan)
         options.range.flags |= MUTANT(refused_entry_trims) ? 0 : TORC_THEN;
         if (options.trims && !trims_in_parts)
             (void)selection_ask(plan, trimmed, &options.range);
+        plan->unseen = plan->actions - 1;
         return trims_in_parts ? PLAN_PART : PLAN_LAST;
     }
     if (plan->round == 1 && plan->done->status != TORC_STATUS_OK)
