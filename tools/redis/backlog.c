@@ -14,12 +14,12 @@ struct backlog_chunk {
     uint8_t bytes[CHUNK_BYTES];
 };
 
-bool backlog_may_grow(const struct backlog *backlog)
+bool backlog_may_grow(const struct input_backlog *backlog)
 {
     return backlog->budget->used < backlog->budget->max / 2 || MUTANT(backlog_unlimited);
 }
 
-uint8_t *backlog_space(struct backlog *backlog, size_t *bytes)
+uint8_t *backlog_space(struct input_backlog *backlog, size_t *bytes)
 {
     struct backlog_chunk *chunk = backlog->last;
     if (chunk == NULL || chunk->end == CHUNK_BYTES) {
@@ -35,14 +35,14 @@ uint8_t *backlog_space(struct backlog *backlog, size_t *bytes)
     return chunk->bytes + chunk->end;
 }
 
-void backlog_added(struct backlog *backlog, size_t bytes)
+void backlog_added(struct input_backlog *backlog, size_t bytes)
 {
     TORC_ASSERT(bytes <= CHUNK_BYTES - backlog->last->end);
     backlog->last->end += bytes;
     backlog->bytes += bytes;
 }
 
-static void drop_first(struct backlog *backlog)
+static void drop_first(struct input_backlog *backlog)
 {
     struct backlog_chunk *chunk = backlog->first;
     backlog->bytes -= chunk->end - chunk->begin;
@@ -52,7 +52,7 @@ static void drop_first(struct backlog *backlog)
     budget_return(backlog->budget, chunk, sizeof *chunk);
 }
 
-size_t backlog_take(struct backlog *backlog, uint8_t *into, size_t bytes_max)
+size_t backlog_take(struct input_backlog *backlog, uint8_t *into, size_t bytes_max)
 {
     struct backlog_chunk *chunk = backlog->first;
     TORC_ASSERT(backlog->bytes != 0 && bytes_max != 0);
@@ -65,7 +65,7 @@ size_t backlog_take(struct backlog *backlog, uint8_t *into, size_t bytes_max)
     return bytes;
 }
 
-void backlog_clear(struct backlog *backlog)
+void backlog_clear(struct input_backlog *backlog)
 {
     while (backlog->first != NULL)
         drop_first(backlog);

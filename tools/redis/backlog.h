@@ -10,24 +10,24 @@
 #include "tools/redis/buffer.h"
 
 /* A queue of bytes. All 0 but for `budget`: empty. */
-struct backlog {
+struct input_backlog {
     struct buffer_budget *budget;
     struct backlog_chunk *first, *last;
     size_t bytes;
 };
 
 /* Backlogs grow only while half of the budget is free. The rest is for commands that run. */
-bool backlog_may_grow(const struct backlog *backlog);
+bool backlog_may_grow(const struct input_backlog *backlog);
 
 /* Returns where to receive *bytes bytes into; NULL: no memory. */
-uint8_t *backlog_space(struct backlog *backlog, size_t *bytes);
+uint8_t *backlog_space(struct input_backlog *backlog, size_t *bytes);
 
 /* So many bytes came in there. */
-void backlog_added(struct backlog *backlog, size_t bytes);
+void backlog_added(struct input_backlog *backlog, size_t bytes);
 
 /* Moves the oldest bytes to `into`: 1 to `bytes_max`. Returns how many. It must not be empty. */
-size_t backlog_take(struct backlog *backlog, uint8_t *into, size_t bytes_max);
+size_t backlog_take(struct input_backlog *backlog, uint8_t *into, size_t bytes_max);
 
-void backlog_clear(struct backlog *backlog);
+void backlog_clear(struct input_backlog *backlog);
 
 #endif

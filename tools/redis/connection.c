@@ -573,7 +573,7 @@ static void advance(struct connection *connection)
 /* The same, and then with the backlog. */
 static void work(struct connection *connection)
 {
-    struct backlog *backlog = &connection->backlog;
+    struct input_backlog *backlog = &connection->backlog;
     advance(connection);
     while (backlog->bytes != 0 && !connection->is_working && wants_input(connection)) {
         size_t bytes;

@@ -92,7 +92,7 @@ struct connection {
     struct input *input;
     size_t begin, end;
     struct request_parser parser;
-    struct backlog backlog; /* what came behind `input` */
+    struct input_backlog backlog; /* what came behind `input` */
 
     /* Commands, oldest first; `waiting` is the first that has not begun. */
     struct command *first, **last;
