@@ -427,6 +427,21 @@ static void test_a_script_may_outlast_the_timeout_but_not_its_limit(void **state
     clear(table);
 }
 
+static void test_a_script_that_keeps_losing_gets_no_more_time(void **state)
+{
+    (void)state;
+    struct table *table = lay();
+    table->settings.sandbox->limit_ns = 5000 * MS;
+    say(table, "EVAL \"for i = 1, 9 do redis.call('incr', i) end\" 0\r\n");
+    while (played_step(false) != 0) {
+        played_trouble(TORC_REFUSED, TORC_STATUS_MISMATCH, played_writes());
+        table->door.now_ns += 10 * MS;
+    }
+    assert_in_range(table->door.now_ns, DOOR_ANSWER_NS, DOOR_ANSWER_NS + 200 * MS);
+    check_start(table, "", "-TRYAGAIN the keys of this command were busy");
+    clear(table);
+}
+
 static void test_a_script_that_fails_in_a_multi_changes_nothing(void **state)
 {
     (void)state;
@@ -462,6 +477,7 @@ int main(void)
         cmocka_unit_test(test_a_process_that_is_killed_or_stopped_is_replaced),
         cmocka_unit_test(test_others_are_served_while_a_script_computes),
         cmocka_unit_test(test_a_script_may_outlast_the_timeout_but_not_its_limit),
+        cmocka_unit_test(test_a_script_that_keeps_losing_gets_no_more_time),
         cmocka_unit_test(test_a_script_that_fails_in_a_multi_changes_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -72,7 +72,7 @@ static const char *const families[][FAMILY] = {
     {"ZADD K CH V V V V", "ZADD K GT CH V V", "ZADD K XX LT CH V V", "ZADD K NX INCR -inf V",
         "ZADD K GT INCR inf V", "ZINCRBY K V V", "ZREM K V V", "ZSCORE K V", "ZREVRANK K V",
         "ZCARD K", "ZRANGE K 0 -1 WITHSCORES", "ZPOPMIN K"},
-    {"LPUSH K V", "RPUSH K V V", "RPUSHX K V", "LPOP K", "RPOP K", "LTRIM K 0 V", "LLEN K",
+    {"LPUSH K V", "RPUSH K V V", "LTRIM K V -1", "LPOP K", "RPOP K", "LTRIM K 0 V", "LLEN K",
         "LRANGE K 0 -1", "LINSERT K BEFORE V V", "LREM K 0 V", "RPOPLPUSH K K", "LINDEX K -1"},
     {"XADD K * f V", "XADD K MAXLEN V * f V", "XADD K MAXLEN 0 * f V", "XADD K NOMKSTREAM * f V",
         "XADD K V f V", "XADD K 1800000000000-254 f V", "XADD K 1800000000000-* f V", "XLEN K",
@@ -407,6 +407,9 @@ static void test_round_trips(void **state)
         {"EVAL \"for i = 1, 300 do redis.call('hset', 'h', i, i) end\" 0\r\n", 2},
         {"EVAL \"for i = 1, 300 do redis.call('lpush', 'l', i) end\" 0\r\n", 2},
         {"EVAL \"for i = 1, 300 do redis.call('xadd', 's', 'maxlen', 9, '*', i, i) end\" 0\r\n", 2},
+        {"EVAL \"for i = 1, 99 do redis.call('lpush', 't', i) redis.call('ltrim', 't', 0, 9) end\" "
+         "0\r\n",
+            2},
         {"EVAL \"return redis.call('rpop', KEYS[1])\" 1 none\r\n", 1},
     };
     struct table *table = lay();

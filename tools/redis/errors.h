@@ -17,6 +17,8 @@
 #define ERROR_FULL_COLLECTION                                                                      \
     "OOM a partition is out of memory. A collection lies in one partition: give queues a "         \
     "database with few partitions and more memory (torc bucket create --help)"
+#define ERROR_BUSY_KEYS                                                                            \
+    "TRYAGAIN the keys of this command were busy or kept changing for as long as it may take"
 #define ERROR_ACCOUNT_GONE "NOAUTH the account was renewed or removed: log in with a valid secret"
 
 /* Writes the error for a result that is not DONE. `call` is NULL for a scan or a flush, and has no

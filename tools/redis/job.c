@@ -15,9 +15,6 @@
 #define PROMPT_SHARE      8u /* at most this part of the timeout */
 #define CONFLICTS_PATIENT 2u /* then plain writes of this door wait for the job */
 
-#define ERROR_BUSY_KEYS                                                                            \
-    "TRYAGAIN the keys of this command were busy or kept changing for as long as it may take"
-
 static struct door *door_of(const struct job *job)
 {
     return job->command->connection->door;
@@ -121,6 +118,8 @@ static void undo_step(struct job *job)
 void job_excuse(struct job *job, uint64_t worked_ns)
 {
     const uint64_t ns = worked_ns < job->spare_ns ? worked_ns : job->spare_ns;
+    if (job->conflicts >= CONFLICTS_PATIENT) /* work that keeps losing is a wait */
+        return;
     job->spare_ns -= ns;
     command_postpone(job->command, ns);
 }

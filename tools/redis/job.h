@@ -39,11 +39,11 @@ struct job {
     struct fallback fallback;
     struct script_run *script; /* of the step under way; NULL before the first */
     uint32_t at, count;        /* steps */
-    uint64_t spare_ns;         /* by which its deadline may still move: see job_excuse */
+    uint32_t conflicts;
+    uint64_t spare_ns; /* by which its deadline may still move: see job_excuse */
 
     /* job.c's. */
     bool is_working, has_work, has_ended, is_stale;
-    uint32_t conflicts;
     uint32_t round_trips, steps_read_ahead; /* of this attempt */
     uint64_t random, asked_ns;
     uint16_t bucket;

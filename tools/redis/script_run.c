@@ -9,6 +9,7 @@
 #include "engine/base/mutant.h"
 #include "tools/redis/commands.h"
 #include "tools/redis/connection.h"
+#include "tools/redis/errors.h"
 #include "tools/redis/job.h"
 #include "tools/redis/script.h"
 
@@ -281,7 +282,9 @@ static bool start(struct script_run *run, struct step *step)
 static enum step_result fail_late(const struct script_run *run)
 {
     struct reply *reply = &run->job->command->reply;
-    if (run->job->spare_ns == 0)
+    if (run->job->conflicts != 0)
+        reply_error(reply, ERROR_BUSY_KEYS);
+    else if (run->job->spare_ns == 0)
         reply_error(reply, SANDBOX_ERROR_LATE,
             (unsigned)(door_of(run)->settings->sandbox->limit_ns / 1000000));
     else

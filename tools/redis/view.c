@@ -253,6 +253,7 @@ static bool run_on_element(struct view *view, struct view_key *key, const struct
     if (element == NULL || !element->is_known)
         return false;
     struct record *record = &key->state.record;
+    element->exists &= one->action.verb != TORC_DO_INSERT; /* its position was trimmed */
     const int64_t others = record->number - element->exists;
     one->into->type = record->type;
     view->lacks_memory |= !element_run(element, &one->action, one->into, &view->memory);
@@ -266,6 +267,33 @@ static bool run_on_element(struct view *view, struct view_key *key, const struct
     view_write_record(view, key);
     add_copy(view, key, one->action);
     record_settle(record, length != 0 ? one->action.type : TORC_TYPE_NONE, length);
+    return true;
+}
+
+/* What is cut off an end of a list follows from its length, and so does an empty range. */
+static bool run_trim(struct view *view, struct view_key *key, const struct view_pending *one)
+{
+    const uint32_t trims = TORC_REMOVES | TORC_COUNTS;
+    const struct torc_action *range = &one->action;
+    struct record *record = record_at(key);
+    if (record == NULL || record->type != TORC_TYPE_LIST || range->type != TORC_TYPE_LIST ||
+        range->verb != TORC_DO_RANGE || (range->flags & ~trims) != 0 || range->skip != 0 ||
+        range->limit != 0)
+        return false;
+    const int64_t length = record->number;
+    const int64_t first = range->number + (range->number < 0 ? length : 0);
+    const int64_t last = range->last_number + (range->last_number < 0 ? length : 0);
+    const int64_t from = first > 0 ? first : 0, to = last < length ? last + 1 : length;
+    const int64_t count = from < to ? to - from : 0;
+    if (count != 0 && (range->flags != trims || (from != 0 && to != length)))
+        return false;
+    *one->into = (struct torc_done){.type = TORC_TYPE_LIST, .number = count};
+    if (count == 0)
+        return true;
+    key->state.front += from == 0 ? count : 0;
+    view_write_record(view, key);
+    add_copy(view, key, *range);
+    record_settle(record, count != length ? TORC_TYPE_LIST : TORC_TYPE_NONE, length - count);
     return true;
 }
 
@@ -302,7 +330,7 @@ static bool run_here(struct view *view, struct view_key *key, struct view_pendin
         return true;
     }
     if (!record_tail_run(&key->state.tail, &one->action, one->into))
-        return run_on_element(view, key, one);
+        return run_on_element(view, key, one) || run_trim(view, key, one);
     view->lacks_memory |= !view_keep(one->into, one->memory);
     add_copy(view, key, one->action);
     return true;
