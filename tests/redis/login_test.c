@@ -4,7 +4,7 @@
  */
 #include "tests/redis/scripts.h"
 #include "tests/redis/table.h"
-#include "tools/redis/errors.h"
+#include "tools/redis/session/errors.h"
 
 #define WRONG     "-WRONGPASS invalid username-password pair or user is disabled.\r\n"
 #define NOAUTH    "-NOAUTH Authentication required.\r\n"

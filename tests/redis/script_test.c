@@ -12,7 +12,7 @@
 
 #include "tests/redis/scripts.h"
 #include "tests/redis/table.h"
-#include "tools/redis/confine.h"
+#include "tools/redis/scripts/confine.h"
 
 #define MS UINT64_C(1000000)
 

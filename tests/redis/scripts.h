@@ -7,7 +7,7 @@
 
 #include <poll.h>
 
-#include "tools/redis/door.h"
+#include "tools/redis/session/door.h"
 
 /* Does what server.c does for scripts, until none computes. Their speed has no effect on the order.
  */

@@ -4,7 +4,7 @@
  * write.
  */
 #include "tests/redis/table.h"
-#include "tools/redis/errors.h"
+#include "tools/redis/session/errors.h"
 
 #define TEXT_BYTES 400000u
 

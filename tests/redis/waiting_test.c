@@ -10,7 +10,7 @@
 #include "tests/harness/memory_fixture.h"
 #include "tests/redis/scripts.h"
 #include "tests/redis/world_host.h"
-#include "tools/redis/connection.h"
+#include "tools/redis/session/connection.h"
 
 #define MS    TALE_MS
 #define USERS 9u

@@ -14,7 +14,7 @@
 #include "tests/harness/memory_fixture.h"
 #include "tests/redis/scripts.h"
 #include "tests/redis/world_host.h"
-#include "tools/redis/connection.h"
+#include "tools/redis/session/connection.h"
 
 #define MS          UINT64_C(1000000)
 #define USERS       4u

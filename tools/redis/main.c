@@ -15,8 +15,8 @@
 
 #include "drivers/config/seeds.h"
 #include "tools/common/notify.h"
-#include "tools/redis/say.h"
-#include "tools/redis/server.h"
+#include "tools/redis/server/say.h"
+#include "tools/redis/server/server.h"
 #include "tools/redis/settings.h"
 
 #define OTHER_FILES                                                                                \

@@ -16,9 +16,9 @@
 #include "drivers/config/config_value.h"
 #include "drivers/config/nearest.h"
 #include "tools/common/daemon.h"
-#include "tools/redis/command.h"
-#include "tools/redis/door.h"
-#include "tools/redis/say.h"
+#include "tools/redis/commands/command.h"
+#include "tools/redis/server/say.h"
+#include "tools/redis/session/door.h"
 
 #define FILE_BYTES_MAX 65536u
 

@@ -2,7 +2,7 @@
  *
  * The commands of sorted sets that name members. sorted_ranges.c has those on ranges.
  */
-#include "tools/redis/commands.h"
+#include "tools/redis/commands/commands.h"
 #include "tools/redis/types/collection.h"
 
 /* ---- ZADD, ZINCRBY ---- */

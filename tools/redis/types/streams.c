@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
-#include "tools/redis/commands.h"
+#include "tools/redis/commands/commands.h"
 #include "tools/redis/types/stream.h"
 
 /* Entries that a trim with ~ removes at most, unless it has a LIMIT. That of XADD fits into a MULTI
