@@ -67,7 +67,7 @@ disk:                         # used with durability: disk
   log: 4GiB                   # budget for each worker's log on disk, which is compacted at half of it; default: four
                               # times its data with memory.total, else 4GiB
   segment: 64MiB              # size of the log's files, at most an eighth of log; default: 16MiB with memory.total,
-                              # else 64MiB; more for very large workers
+                              # else 64MiB; more for very large workers; at least memory.total / workers / 2048
   snapshots_kept: 1           # default; 1 to 8 of each partition, as far as they fit into a quarter of log; if the newest
                               # is damaged, the one before it is used
   scrub: 8MiB                 # default; bytes read per second to find damage; 0KiB: none

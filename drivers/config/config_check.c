@@ -216,6 +216,14 @@ static int check_disk(const struct host_config *config, const struct config_repo
             "are written; set it to at least %lluMiB, or make disk.segment smaller",
             JOURNAL_BUDGET_MIN,
             (unsigned long long)(JOURNAL_BUDGET_MIN * disk->segment_bytes >> 20));
+    /* With memory.kv, older releases took such a file, so host_disk_tell only warns. */
+    const uint64_t segment_min =
+        config->total_bytes / config->member[config->self].workers / JOURNAL_BUDGET_MAX;
+    if (disk->segment_bytes != 0 && disk->segment_bytes < segment_min)
+        return config_wrong(report, "disk.segment",
+            "too small for memory.total: a log has at most %u segments, so writes would stop "
+            "before the memory is full; set it to at least %lluMiB, or leave the line out",
+            JOURNAL_SEGMENTS_MAX, (unsigned long long)((segment_min + MIB - 1) / MIB));
     return 0;
 }
 

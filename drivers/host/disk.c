@@ -76,8 +76,7 @@ void host_disk_tell(struct torc_node *node)
     host_bytes_text(disk->log_bytes, log, sizeof log);
     host_bytes_text(disk->segment_bytes, segment, sizeof segment);
     host_bytes_text(max_bytes, sum, sizeof sum);
-    const uint64_t store = (node->config.total_bytes + node->config.kv_bytes) / node->workers;
-    if (store > JOURNAL_BUDGET_MAX / 2 * disk->segment_bytes)
+    if (node->config.kv_bytes / node->workers > JOURNAL_BUDGET_MAX / 2 * disk->segment_bytes)
         host_trace(&node->trace,
             "disk: disk.segment is small for this much memory: a log has at most %u segments, so "
             "writes may stop before the memory is full; leave disk.segment out",
