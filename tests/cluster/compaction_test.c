@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "drivers/disk/sim.h"
+#include "engine/kv/kv_frozen.h"
 #include "engine/node/internal.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "tests/harness/durable.h"
@@ -30,13 +31,14 @@ struct shape {
     uint32_t buffers;   /* of the journal; 0: the default */
     unsigned in_flight;
     unsigned times; /* that the clients write the data */
+    bool overruns;  /* the first attempt at each snapshot fails */
 };
 
 struct outcome {
     uint64_t longest; /* bytes written during one small put */
     uint64_t peak;    /* bytes of the batches in all segments */
     uint64_t written; /* bytes */
-    uint64_t snapshots, paced;
+    uint64_t snapshots, paced, overruns;
 };
 
 /* Segments hold about one batch here, so their unused ends must not count. */
@@ -84,7 +86,8 @@ static struct outcome run(struct shape shape)
 {
     struct world *world = one_node(&shape);
     const struct torc_disk *disk = world_disk(world, 1);
-    struct gauge gauge = {.journal = world_node(world, 1)->worker[0]->vnodes.disk->journal};
+    const struct vnode_set *set = &world_node(world, 1)->worker[0]->vnodes;
+    struct gauge gauge = {.journal = set->disk->journal};
     const unsigned keys = (unsigned)(shape.data_bytes / VALUE_BYTES);
     struct hand hand = hand_new(world, 1);
     struct outcome outcome = {0};
@@ -100,6 +103,10 @@ static struct outcome run(struct shape shape)
                                                .deadline_ns = 5000 * MS});
     world_watch(world, measure, &gauge);
     while (!load_run(load, MS / 10)) {
+        if (shape.overruns && set->disk->vnode[0].overruns == 0 && set->disk->save.frozen != NULL) {
+            kv_frozen_break(set->services.store, 0);
+            outcome.overruns++;
+        }
         const uint64_t before = disk_sim_counters(disk)->bytes;
         hand_send(&hand, 0, 0, WIRE_OP_PUT, ++hand.number, key, "v", 0);
         const struct hand_reply reply = hand_wait(&hand, hand.number, 5000 * MS);
@@ -175,6 +182,19 @@ static void a_snapshot_ends_although_its_partition_changes_fast(void **state)
     assert_in_range(outcome.longest, 1, 2 * MIB);
 }
 
+static void no_put_waits_for_the_attempt_after_an_overrun(void **state)
+{
+    (void)state;
+    const struct outcome outcome = run((struct shape){.partitions = 1,
+        .data_bytes = 8 * MIB,
+        .log_bytes = 9 * MIB,
+        .in_flight = 16,
+        .times = 6,
+        .overruns = true});
+    assert_true(outcome.overruns >= 3 && outcome.snapshots >= 3);
+    assert_in_range(outcome.longest, 1, 3 * MIB);
+}
+
 TEST_GROUP(compaction)
 {
     const struct CMUnitTest tests[] = {
@@ -182,6 +202,7 @@ TEST_GROUP(compaction)
         cmocka_unit_test(the_log_stays_bounded_on_a_saturated_disk),
         cmocka_unit_test(an_automatic_budget_writes_each_byte_about_twice),
         cmocka_unit_test(a_snapshot_ends_although_its_partition_changes_fast),
+        cmocka_unit_test(no_put_waits_for_the_attempt_after_an_overrun),
     };
     return GROUP_RUN(tests);
 }

@@ -15,6 +15,9 @@
 #define PACE_RATIO 2u
 #define PACE_SLACK (256u << 10) /* bytes of snapshots by which either side may be ahead */
 
+#define PACE_BACKOFF_BITS 3u
+#define PACE_OVERRUNS_MAX 16u
+
 /* True if all entries wait until the snapshot has had its share. */
 static inline bool pace_holds_entries(const struct vnode_disk *disk)
 {
@@ -22,14 +25,20 @@ static inline bool pace_holds_entries(const struct vnode_disk *disk)
 }
 
 /* True if the vnode's entries wait, since its snapshot could not keep the values they replace. The
- * store tells that in time; of a service with its own memory, only a failed attempt does. */
+ * store tells that in time; of a service with its own memory, only a failed attempt does. Then the
+ * vnode gets one entry per piece, and eight times fewer after each further failure. */
 static inline bool pace_holds_vnode(const struct vnode_set *set, uint32_t vnode)
 {
     const struct vnode_frozen *frozen = set->disk->save.frozen;
     if (TORC_LIKELY(frozen == NULL) || frozen->vnode != vnode)
         return false;
-    return set->disk->vnode[vnode].overrun ||
-           (set->services.store != NULL && kv_frozen_is_short(set->services.store, vnode));
+    const unsigned overruns = set->disk->vnode[vnode].overruns;
+    if (overruns != 0) {
+        const uint64_t allowed = set->disk->save.pieces >> (PACE_BACKOFF_BITS * (overruns - 1));
+        if (set->chains.cold[vnode].written >= frozen->number + allowed)
+            return true;
+    }
+    return set->services.store != NULL && kv_frozen_is_short(set->services.store, vnode);
 }
 
 /* True if the snapshot waits for the next batch, so that this one stays short for its entries. A
@@ -51,6 +60,12 @@ static inline void pace_count_entry(struct vnode_disk *disk, const struct wire_e
 static inline void pace_count_piece(struct vnode_disk *disk, uint64_t bytes)
 {
     disk->owed -= bytes < disk->owed ? bytes : disk->owed;
+}
+
+static inline void pace_count_overrun(struct vnode_on_disk *on_disk)
+{
+    if (on_disk->overruns < PACE_OVERRUNS_MAX)
+        on_disk->overruns++;
 }
 
 #endif

@@ -147,7 +147,7 @@ static uint32_t save_piece(struct vnode_set *set)
         return 0;
     if (vnode_piece_read(set, save->frozen, &piece) != 0) {
         vnode_save_end(set, vnode); /* too much has changed meanwhile: begin again */
-        set->disk->vnode[vnode].overrun = true;
+        pace_count_overrun(&set->disk->vnode[vnode]);
         vnode_disk_wants(set, vnode);
         return 0;
     }
@@ -176,7 +176,8 @@ static bool save_whole(struct vnode_set *set)
         return false;
     disk->vnode[vnode].whole = disk_writer_batch(disk->journal->writer);
     disk->vnode[vnode].has_snapshot = true;
-    disk->vnode[vnode].inherits = disk->vnode[vnode].overrun = false;
+    disk->vnode[vnode].inherits = false;
+    disk->vnode[vnode].overruns = 0;
     vnode_frozen_give(set, disk->save.frozen);
     disk->save.frozen = NULL;
     COUNT(set->counters->disk_snapshots);

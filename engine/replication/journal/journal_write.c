@@ -173,7 +173,7 @@ static bool written_vnode(struct vnode_set *set, uint32_t vnode, enum written_pa
         cold->written += fits;
         if (TORC_UNLIKELY(pace == WRITTEN_PACED) && fits) {
             pace_count_entry(set->disk, entry);
-            fits = !pace_holds_entries(set->disk);
+            fits = !pace_holds_entries(set->disk) && !pace_holds_vnode(set, vnode);
         }
     }
     if (on_disk->has_snapshot && set->disk->journal->vnode[vnode].place != place)
@@ -326,7 +326,8 @@ void vnode_disk_void(struct vnode_set *set, uint32_t vnode)
     journal_void(disk->journal, vnode);
     journal_forget(disk->journal, vnode);
     disk->vnode[vnode].whole = 0;
-    disk->vnode[vnode].inherits = disk->vnode[vnode].in_delta = disk->vnode[vnode].overrun = false;
+    disk->vnode[vnode].inherits = disk->vnode[vnode].in_delta = false;
+    disk->vnode[vnode].overruns = 0;
     chain_clear_durable(&set->chains, vnode);
     disk->vnode[vnode].based = disk->vnode[vnode].has_snapshot = false;
     disk->vnode[vnode].cut = VNODE_NO_CUT;

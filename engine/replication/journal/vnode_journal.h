@@ -41,7 +41,7 @@ struct vnode_on_disk {
     uint8_t suspect;   /* enum journal_suspect: from recovery until it is complete in a chain */
     uint8_t suspect_written; /* the same, as written last */
     bool inherits;           /* it builds on a snapshot from before its division */
-    bool overrun;            /* its last snapshot failed, since too much changed meanwhile */
+    uint8_t overruns;        /* snapshots in a row that failed, since too much changed meanwhile */
     bool known;              /* the stream has records of it, so it needs a LEFT when it leaves */
 };
 
