@@ -195,6 +195,19 @@ static void no_put_waits_for_the_attempt_after_an_overrun(void **state)
     assert_in_range(outcome.longest, 1, 3 * MIB);
 }
 
+/* The writes that wait would alone replace more than a snapshot can keep. */
+static void waiting_writes_do_not_overrun_each_attempt(void **state)
+{
+    (void)state;
+    const struct outcome outcome = run((struct shape){.partitions = 1,
+        .data_bytes = 2 * MIB,
+        .log_bytes = 9 * MIB,
+        .in_flight = 64,
+        .times = 15});
+    assert_true(outcome.snapshots >= 3);
+    assert_in_range(outcome.peak, 1, 12 * MIB);
+}
+
 TEST_GROUP(compaction)
 {
     const struct CMUnitTest tests[] = {
@@ -203,6 +216,7 @@ TEST_GROUP(compaction)
         cmocka_unit_test(an_automatic_budget_writes_each_byte_about_twice),
         cmocka_unit_test(a_snapshot_ends_although_its_partition_changes_fast),
         cmocka_unit_test(no_put_waits_for_the_attempt_after_an_overrun),
+        cmocka_unit_test(waiting_writes_do_not_overrun_each_attempt),
     };
     return GROUP_RUN(tests);
 }

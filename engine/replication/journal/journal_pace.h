@@ -30,9 +30,14 @@ static inline bool pace_holds_entries(const struct vnode_disk *disk)
 static inline bool pace_holds_vnode(const struct vnode_set *set, uint32_t vnode)
 {
     const struct vnode_frozen *frozen = set->disk->save.frozen;
-    if (TORC_LIKELY(frozen == NULL) || frozen->vnode != vnode)
+    if (TORC_LIKELY(!set->disk->is_saving) ||
+        set->chains.cold[vnode].written < set->chains.chain[vnode].applied)
         return false;
     const unsigned overruns = set->disk->vnode[vnode].overruns;
+    if (frozen == NULL) /* or all that waited would be applied early in the next attempt */
+        return overruns != 0;
+    if (frozen->vnode != vnode)
+        return false;
     if (overruns != 0) {
         const uint64_t allowed = set->disk->save.pieces >> (PACE_BACKOFF_BITS * (overruns - 1));
         if (set->chains.cold[vnode].written >= frozen->number + allowed)

@@ -232,9 +232,20 @@ static bool save_step(struct vnode_set *set)
     return true;
 }
 
+/* True while a failed attempt frees its memory, which the next one waits for. */
+static bool save_is_between_attempts(const struct vnode_set *set)
+{
+    for (const struct vnode_frozen *at = set->frozen; at < set->frozen + VNODE_FROZEN; at++)
+        if (at->id != 0 && at->for_whom == VNODE_FOR_DISK &&
+            set->disk->vnode[at->vnode].overruns != 0)
+            return true;
+    return false;
+}
+
 void vnode_save_step(struct vnode_set *set)
 {
-    set->disk->is_saving = save_step(set);
-    if (!set->disk->is_saving)
+    const bool is_writing = save_step(set);
+    set->disk->is_saving = is_writing || (set->disk->is_saving && save_is_between_attempts(set));
+    if (!is_writing)
         set->disk->owed = 0;
 }
