@@ -39,7 +39,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "partitions are full, and writes are refused"
-          description: "raise memory.kv, add a node, or delete keys"
+          description: "raise memory.total, add a node, or delete keys"
       - alert: TorcDiskFull
         expr: (torc_condition{job="torc",condition="disk_full"}) > 0
         for: 30s
@@ -200,7 +200,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "a partition uses over 85 % of its memory"
-          description: "raise memory.kv node by node, or add a node"
+          description: "raise memory.total node by node, or add a node"
       - alert: TorcDiskDamaged
         expr: increase(torc_disk_damaged_segments_total{job="torc"}[1h]) > 0
         for: 0s

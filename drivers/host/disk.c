@@ -91,7 +91,7 @@ void host_disk_tell(struct torc_node *node)
     if (node->config.kv_bytes / node->workers > disk->log_bytes / 2) {
         host_bytes_text(node->config.kv_bytes / node->workers * 3, sum, sizeof sum);
         host_trace(&node->trace,
-            "disk: disk.log is small for memory.kv: once memory.kv is used up, the logs grow "
+            "disk: disk.log is small for the memory: once that is used up, the logs grow "
             "beyond disk.log; set disk.log to %s",
             sum);
     }

@@ -71,7 +71,7 @@ static int restore_refused(const struct restore *restore, int error)
     }
     const char *what =
         error == -TORC_ECONFIG  ? disk_head_text(report->fault.head)
-        : error == -TORC_ENOMEM ? "holds more than fits into memory: set memory.kv and "
+        : error == -TORC_ENOMEM ? "holds more than fits into memory: set memory.total and "
                                   "memory.sessions back to their former values, and memory.log to "
                                   "twice its former value"
         : report->partition > 0

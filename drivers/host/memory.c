@@ -85,7 +85,7 @@ int host_memory_take(struct host_memory *memory, uint64_t bytes,
     host_memory_sum(bytes, terms, sum, sizeof sum);
     host_bytes_text(available, have, sizeof have);
     snprintf(error, error_bytes,
-        "memory: too little: %s available, needed: %s; lower memory.kv or memory.log", have, sum);
+        "memory: too little: %s available, needed: %s; lower memory.total or memory.kv", have, sum);
     return -TORC_ENOMEM;
 }
 

@@ -93,7 +93,7 @@
     X(refused_too_few, "refused: writes to partitions with fewer replicas than min_members")       \
     X(refused_no_space, "refused: writes, as the disk of a replica is full")                       \
     X(refused_full,                                                                                \
-        "refused as FULL: writes to partitions that have used up their share of memory.kv")        \
+        "refused as FULL: writes to partitions that have used up their share of memory")           \
     X(evicted, "keys of buckets with --evict that were removed to make room for others")           \
     X(refused_no_session, "refused: writes of a session that has ended, or never began")           \
     X(refused_sessions_full, "refused: new clients, as all sessions of the partition are in use")  \

@@ -17,7 +17,7 @@
     X(OLD_RING, old_ring, "one of the two nodes does not have the new ring yet")                   \
     X(NO_SLOT, no_slot, "the target has no free slot until another replica has left it")           \
     X(NO_MEMORY, no_memory,                                                                        \
-        "the target has too little memory.kv until other replicas shrink or leave")                \
+        "the target has too little memory until other replicas shrink or leave")                   \
     X(DISK_FULL, disk_full, "the target's disk is full: free some space there")                    \
     X(TARGET_BUSY, target_busy, "the target is receiving other replicas")                          \
     X(QUOTA, quota, "the partition has to shrink to its new quota first")                          \

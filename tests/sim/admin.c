@@ -282,7 +282,9 @@ static void answered(void *context, enum torc_status status, const struct wire_a
             "%s of member %u was granted, and refused when it came again: %.100s",
             verb_name(admin->word.verb), admin->word.id, answer->text);
     if (admin->mending && admin->word.verb == WIRE_VERB_BUCKET && admin->plan->world.memory != 0 &&
-        answer != NULL && strstr(answer->text, "memory.kv") != NULL)
+        answer != NULL &&
+        (strstr(answer->text, "memory.total") != NULL ||
+            strstr(answer->text, "too little memory") != NULL))
         admin->crowded = true;
     admin->busy = false;
     admin->granted = status == TORC_STATUS_OK && admin->plan->planner_every_ns == 0;

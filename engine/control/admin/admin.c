@@ -327,7 +327,7 @@ static bool has_nowhere_to_go(
         state_replicas_of(&m->state, slot) == 0 || capacity_suffices_without(m, slot))
         return false;
     operator_answer(m, to, TORC_STATUS_FULL,
-        "the other nodes have too little memory.kv for what it holds: add a node, or delete keys, "
+        "the other nodes have too little memory for what it holds: add a node, or delete keys, "
         "and try again");
     return true;
 }

@@ -330,7 +330,8 @@ const char *capacity_class_fault(struct membership *m, const struct ring_class *
         return NULL;
     if (takes_class(m, class, 2 * TORC_PARTITIONS_MAX))
         return capacity_slots_fault(m, class);
-    return "the nodes have too little memory for this bucket's partitions: raise memory.kv on each "
+    return "the nodes have too little memory for this bucket's partitions: raise memory.total on "
+           "each "
            "node, or lower --memory";
 }
 

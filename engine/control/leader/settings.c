@@ -139,11 +139,11 @@ static const char *replicas_fault(
                    ? NULL
                    : on_each_node(m, "the nodes have too little memory for more replicas: raise "
                                      "memory.partitions "
-                                     "and memory.kv");
+                                     "and memory.total");
     if (first_class_fits(m, replicas, 0))
         return NULL;
     if (!first_class_fits(m, replicas, TORC_PARTITIONS_MAX))
-        return "the nodes have too little memory.kv for more replicas of the data: raise that on "
+        return "the nodes have too little memory for more replicas of the data: raise that on "
                "each node, add a node, or delete keys";
     text_print(m->capacity.fault, sizeof m->capacity.fault,
         "the nodes have no memory for so many replicas: set cluster.replicas to %u on each node, "

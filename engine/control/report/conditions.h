@@ -48,7 +48,7 @@ enum condition_source {
         "start the members that are down")                                                         \
     X(partitions_full, CRITICAL, FIGURES, QUIET, 30,                                               \
         "partitions are full, and writes are refused",                                             \
-        "raise memory.kv, add a node, or delete keys")                                             \
+        "raise memory.total, add a node, or delete keys")                                          \
     X(disk_full, CRITICAL, NODE, 0, 30, "this node's disk is full",                                \
         "writes to its partitions are refused until there is free space")                          \
     X(thread_stalled, CRITICAL, NODE, UNREADY, 30, "a thread of this node is stalled",             \
@@ -101,14 +101,14 @@ enum condition_source {
     X(transfers_paused, NOTICE, FIGURES, 0, 3600,                                                  \
         "transfers are paused, so no lost replica is replaced", "torc transfers resume")           \
     X(memory_nearly_full, NOTICE, FIGURES, 0, 600, "a partition uses over 85 % of its memory",     \
-        "raise memory.kv node by node, or add a node")                                             \
+        "raise memory.total node by node, or add a node")                                          \
     X(no_spare_memory, NOTICE, FIGURES, 0, NEVER,                                                  \
         "after the loss of one node the others could not hold all replicas",                       \
         "add a node, or delete keys")                                                              \
     X(values_refused, NOTICE, NODE, QUIET, NEVER,                                                  \
         "writes were refused as FULL in the last minute, but no partition of this node is full "   \
         "now",                                                                                     \
-        "if it goes on, values are too large for a partition's share of memory.kv")                \
+        "if it goes on, values are too large for a partition's share of memory")                   \
     X(disk_damaged, NOTICE, NODE, 0, 0, "this node's disk has returned damaged data",              \
         "replace the disk if this happens again")                                                  \
     X(replica_differed, NOTICE, NODE, 0, 0,                                                        \

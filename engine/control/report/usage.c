@@ -237,8 +237,8 @@ void control_store_judge(struct control *control)
         totals_update(control);
     if (control->totals.full > 0)
         health_report(&control->facts, CONDITION(partitions_full),
-            "writes are refused as FULL: a partition has used up its share of memory.kv (torc "
-            "status shows which): add a node, restart nodes with more memory.kv, or delete "
+            "writes are refused as FULL: a partition has used up its share of memory (torc "
+            "status shows which): add a node, restart nodes with more memory, or delete "
             "keys");
     else if (refused_lately(control))
         health_report(&control->facts, CONDITION(values_refused), NULL);

@@ -261,7 +261,7 @@ static const struct cli_item chain_whys[] = {
     {"severed", "a node that should hold a replica is isolated: see above"},
     {"paused", "transfers are paused: torc transfers resume"},
     {"no_member_free", "no other node is up and has capacity: start or add one"},
-    {"no_memory", "the other nodes have too little memory.kv for one more replica: add a node, or "
+    {"no_memory", "the other nodes have too little memory for one more replica: add a node, or "
                   "delete keys"},
     {"cannot_leave", "a drained node cannot leave it, as no other node is up and has capacity: "
                      "start or add one"},

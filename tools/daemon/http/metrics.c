@@ -214,7 +214,7 @@ static const struct metric cluster_metrics[] = {
 static const struct metric node_metrics[] = {
     {"store.keys", "torc_keys", "gauge", "Keys in all replicas on the node."},
     {"store.bytes", "torc_memory_used_bytes", "gauge", "Memory that those keys use."},
-    {"store.quota", "torc_memory_limit_bytes", "gauge", "Memory that they may use, of memory.kv."},
+    {"store.quota", "torc_memory_limit_bytes", "gauge", "Memory that they may use."},
     {"store.fullest_percent", "torc_fullest_partition_percent", "gauge",
         "How much of its share of memory the fullest partition uses."},
     {"store.prepared", "torc_prepared_branches", "gauge",

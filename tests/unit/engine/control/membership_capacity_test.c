@@ -207,7 +207,7 @@ static void a_class_needs_memory_on_the_members(void **state)
     sim_run(sim, 300 * MS);
     struct membership *live = sim->node[sim_leader(sim)].control->membership;
     assert_int_equal(class_choose(live, &wanted, "kv", &number, &why), CLASS_REFUSED);
-    assert_non_null(strstr(why, "raise memory.kv"));
+    assert_non_null(strstr(why, "raise memory.total"));
     assert_null(strstr(why, "memory.partitions"));
     wanted.kv_blocks = 1000;
     for (uint16_t i = 0; i < live->state.slots; i++)
