@@ -6,11 +6,11 @@ data_dir: /var/lib/torc
 http: 127.0.0.1:7400
 cluster:
   name: torc
-  partitions: auto
+  partitions: 64
   replicas: 3             # as soon as there are three nodes
   durability: disk        # a write is answered once it is on the disk
   members:
     - {id: 1, name: n1, address: 127.0.0.1}
 memory:
-  total: 640MiB           # all that torcd takes; 80% suits a server of its own. "torc check" shows what fits
+  kv: 256MiB              # for keys and values
   partitions: 64          # for one bucket with partitions of its own, such as a cache

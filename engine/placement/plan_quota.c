@@ -3,18 +3,9 @@
  * Each member's quota of replicas, by water filling: all members rise to one level, each up to its
  * capacity. A rack has an upper bound, so that replicas of a chain do not share it, and a lower
  * one, so that each chain can have a replica in it. The rest below the next level goes to members
- * that hold so many already, so that it need not move. Then it goes to those below the level: one
- * that has restarted may have that replica on its disk.
+ * that hold so many already, so that it need not move.
  */
 #include "engine/placement/plan_inside.h"
-
-/* The order in which members get the rest. */
-enum { QUOTA_ABOVE, QUOTA_BELOW, QUOTA_AT, QUOTA_PASSES };
-
-static int quota_pass_of(const struct plan_tally *tally, uint32_t level)
-{
-    return tally->count > level ? QUOTA_ABOVE : tally->count < level ? QUOTA_BELOW : QUOTA_AT;
-}
 
 static uint32_t quota_upper(const struct plan_work *work, uint16_t member)
 {
@@ -66,12 +57,12 @@ static uint64_t quota_rest(struct plan_work *work, uint32_t level, uint64_t rest
         pool->ahead = pool->given > pool->sum ? pool->given - pool->sum : 0;
     }
     (void)quota_pour(work, level + 1);
-    for (int pass = 0; pass < QUOTA_PASSES; pass++) {
+    for (int pass = 0; pass < 2; pass++) {
         for (uint16_t member = 0; member < work->members && rest > 0; member++) {
             struct plan_pool *pool = &work->pool[work->tally[member].rack];
             if (quota_upper(work, member) <= level || pool->given >= pool->next)
                 continue;
-            if (quota_pass_of(&work->tally[member], level) != pass)
+            if ((work->tally[member].count > level) != (pass == 0))
                 continue;
             if (pool->ahead > 0) {
                 pool->ahead--;
@@ -132,12 +123,13 @@ static void quota_members(struct plan_work *work)
         tally->base = level[tally->rack];
         tally->quota = upper < tally->base ? upper : tally->base;
     }
-    for (int pass = 0; pass < QUOTA_PASSES; pass++) {
+    /* The rest of each rack goes first to members that hold more than its level already. */
+    for (int pass = 0; pass < 2; pass++) {
         for (uint16_t member = 0; member < work->members; member++) {
             struct plan_tally *tally = &work->tally[member];
             struct plan_pool *pool = &work->pool[tally->rack];
             if (quota_upper(work, member) <= tally->base || pool->sum >= pool->given ||
-                quota_pass_of(tally, tally->base) != pass)
+                (tally->count > tally->base) != (pass == 0))
                 continue;
             tally->quota++;
             pool->sum++;

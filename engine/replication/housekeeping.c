@@ -3,7 +3,6 @@
  * Work that is not urgent: a worker checks a few vnodes every now and then.
  */
 #include "engine/replication/journal/vnode_journal.h"
-#include "engine/replication/memory/memory.h"
 #include "engine/replication/operations/divide.h"
 #include "engine/replication/vnode_internal.h"
 
@@ -13,7 +12,7 @@ static void vnode_scan_rare(struct vnode_set *set, uint32_t vnode)
 {
     const uint32_t class = set->chains.chain[vnode].class;
     uint64_t limits = set->limits[vnode];
-    if (limits == 0 && set->disk == NULL && !vnode_limits_are_awaited(set, vnode))
+    if (limits == 0 && set->disk == NULL && !set->vnode[vnode].awaits_room)
         limits = set->first_blocks[class];
     set->has_resumed |= set->vnode[vnode].resumes;
     if (!vnode_limits_are_awaited(set, vnode))
@@ -59,14 +58,10 @@ void vnode_scan(struct vnode_set *set, uint32_t count)
             vnode_sessions_shrink(set, vnode);
         if (TORC_UNLIKELY((chain->refuses & CHAIN_REFUSES_UNRAISED) != 0))
             vnode_raise_append(set, vnode);
-        if (set->ledger.is_open)
-            reserve_scan(set, vnode);
         if (TORC_UNLIKELY(set->scan_rare != 0) && set->ring != NULL)
             vnode_scan_rare(set, vnode);
         if (TORC_UNLIKELY((chain->special & CHAIN_JOINED) != 0))
             vnode_joiner_scan(set, vnode);
-        if (TORC_UNLIKELY((chain->special & CHAIN_JOINER) != 0))
-            vnode_join_tell_progress(set, vnode);
         if (TORC_UNLIKELY(chain->read_first != VNODE_NO_WAIT))
             vnode_waits_ask(set, vnode);
         if ((chain->special & CHAIN_LEASED) != 0) { /* entries may have waited for a lease */
@@ -80,7 +75,5 @@ void vnode_scan(struct vnode_set *set, uint32_t count)
         vnode_report(set, vnode);
     }
     if (TORC_UNLIKELY(set->has_resumed))
-        level2_admit_resumed(set);
-    if (set->ledger.is_open)
-        ledger_follow_division(set);
+        vnode_limits_admit_resumed(set);
 }

@@ -30,7 +30,6 @@
     X(table_write_split)                                                                           \
     X(table_index_undone)                                                                          \
     X(table_gone)                                                                                  \
-    X(log_forked)                                                                                  \
     X(event_before_recovery)                                                                       \
     X(queue_lost)                                                                                  \
     X(sessions_refused)                                                                            \
@@ -49,8 +48,7 @@
     X(plan_held_up)                                                                                \
     X(order_during_division)                                                                       \
     X(condition_needs_operator)                                                                    \
-    X(order_kept)                                                                                  \
-    X(child_changes_worker)                                                                        \
+    X(order_without_memory)                                                                        \
     X(transfer_beyond_limit)                                                                       \
     X(transfer_seeks_mtu)                                                                          \
     X(calls_unbounded)                                                                             \

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "tools/redis/step.h"
+
+#include "engine/base/assert.h"
+
+static void end_round(struct step *step)
+{
+    step->plan.done = step->done;
+    step->plan.count = step->plan.actions;
+    step->done = NULL;
+}
+
+enum step_result step_run(struct step *step, struct draft *draft, unsigned mode)
+{
+    struct plan *plan = &step->plan;
+    for (;;) {
+        if (step->done == NULL) {
+            step->next = plan_call(plan, step->function);
+            if (step->next == PLAN_REPLIED)
+                return STEP_REPLIED;
+            step->done = plan_take(plan, plan->actions * sizeof *step->done);
+            draft->lacks_memory |= step->done == NULL;
+        }
+        enum draft_use use = DRAFT_NEEDS_RESULTS;
+        if (step->next == PLAN_PART && (mode & STEP_MAY_PART) != 0)
+            use = DRAFT_DEFERS_PARTLY;
+        else if (step->next == PLAN_LAST && (mode & STEP_MAY_DEFER) != 0)
+            use = DRAFT_DEFERS;
+        if ((mode & STEP_IS_GUESS) == 0)
+            draft_mark(draft, DRAFT_GUESS);
+        const bool is_known =
+            draft_apply(draft, plan->action, plan->actions, use, step->done, &plan->memory);
+        if (!is_known || use == DRAFT_DEFERS_PARTLY)
+            return use == DRAFT_NEEDS_RESULTS ? STEP_ASKS : STEP_DEFERRED;
+        end_round(step);
+    }
+}
+
+void step_committed(struct step *step)
+{
+    struct plan *plan = &step->plan;
+    for (uint32_t i = 0; i < plan->actions && step->next == PLAN_PART; i++)
+        plan->lacks_memory |= !draft_keep(&step->done[i], &plan->memory);
+    end_round(step);
+    if (step->next == PLAN_LAST) {
+        step->next = plan_call(plan, step->function);
+        TORC_ASSERT(step->next == PLAN_REPLIED);
+        step->reply.is_cut |= plan->lacks_memory;
+    }
+}
+
+void step_clear(struct step *step)
+{
+    plan_clear(&step->plan);
+    buffer_free(&step->reply.buffer);
+    step->reply.is_cut = false;
+    step->done = NULL;
+}
