@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <sys/mman.h>
 
 #include <torc/error.h>
@@ -58,16 +57,6 @@ static void *map_populated(uint64_t bytes)
     return base;
 }
 
-static void *map_unpopulated(uint64_t bytes)
-{
-    void *base = mmap(
-        NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-    if (base == MAP_FAILED)
-        return NULL;
-    madvise(base, bytes, MADV_NOHUGEPAGE);
-    return base;
-}
-
 int host_memory_take(struct host_memory *memory, uint64_t bytes,
     const struct node_memory_term *terms, char *error, size_t error_bytes)
 {
@@ -75,10 +64,7 @@ int host_memory_take(struct host_memory *memory, uint64_t bytes,
     const uint64_t available = host_memory_available("");
     memory->bytes = (bytes + PAGE_BYTES - 1) & ~(uint64_t)(PAGE_BYTES - 1);
     const bool fits = memory->bytes >= bytes && memory->bytes <= available;
-    if (getenv("TORC_UNPOPULATED") != NULL) /* for tests of nodes larger than their machine */
-        memory->base = map_unpopulated(memory->bytes);
-    else
-        memory->base = fits ? map_populated(memory->bytes) : NULL;
+    memory->base = fits ? map_populated(memory->bytes) : NULL;
     if (memory->base != NULL)
         return 0;
     host_memory_sum(bytes, terms, sum, sizeof sum);
