@@ -294,7 +294,7 @@ static void list_changing(struct cluster *cluster, const struct state *state)
     cluster->changing_epoch = state->epoch;
     cluster->changing_count = 0;
     for (uint32_t p = 0; p < state->places; p++)
-        if (state->chain[p].joined != 0 || state->chain[p].leaver != 0)
+        if (state->chain[p].joined != 0 || state->chain[p].leaver != 0 || state_is_paused(state, p))
             cluster->changing[cluster->changing_count++] = p;
 }
 
@@ -313,7 +313,8 @@ static void work(struct cluster *cluster, struct node *node)
         const uint32_t p = cluster->changing[i];
         const struct state_chain *chain = &state->chain[p];
         const struct ring_replica *replica = state_replicas(state, p);
-        if (chain->joined != 0 && replica[chain->length - 1].member == self)
+        if ((chain->joined != 0 && replica[chain->length - 1].member == self) ||
+            (state_is_paused(state, p) && replica[0].member == self))
             report(node, &used, p, chain->epoch, 0);
         if (chain->leaver != 0 && replica[chain->leaver - 1].member == self)
             report(node, &used, p, 0, chain->epoch);

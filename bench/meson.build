@@ -64,10 +64,19 @@ endif
 bench_embedded = executable('bench-embedded', 'embedded.c', dependencies: libtorc_node_dep)
 bench_puts = executable('bench-puts', 'puts.c', link_args: engine_lto_args, dependencies: libtorc_dep)
 bench_puts_shared = executable('bench-puts-shared', 'puts.c', include_directories: include, link_with: libtorc)
+bench_loop = executable('bench-loop', 'loop.c', '../tests/lab/memory_net.c', link_with: libtorc, dependencies: libtorc_node_dep)
+if engine_lto and march == 'x86-64-v3' and get_option('optimization') == '3'
+  test('bench-loop', files('loop'), args: bench_loop, suite: ['bench', 'guard'], timeout: 300)
+endif
 if engine_lto
   test('bench-libraries', files('libraries'), args: ['--max', '1.05', meson.project_build_root()],
     depends: [torcd, bench_embedded, bench_puts, bench_puts_shared], suite: ['bench', 'guard'], timeout: 300)
 endif
+
+bench_values = executable('bench-values', 'values.c', c_args: '-D_GNU_SOURCE', include_directories: [include, root],
+  link_with: libtorc)
+test('bench-size', files('../tests/harness/own_net'), args: [files('size'), '--once', '--memory', '288', meson.project_build_root()],
+  depends: [torcd, torc, bench_values], suite: ['bench', 'long'], is_parallel: false, timeout: 600)
 
 # DPDK's own flags name an old -march: ours, given again behind them, wins.
 if get_option('dpdk')
@@ -157,6 +166,23 @@ configure_file(input: 'torc-bench.sh', output: 'torc-bench',
   command: ['install', '-m', '755', '@INPUT@', '@OUTPUT@'])
 # The name under which earlier releases built torc with DPDK.
 executable('torc-dpdk', torc_main, c_args: torc_args, build_rpath: libtorc_rpath, dependencies: torc_verbs_dep)
+
+# bench/log
+bench_log = executable('bench-log', files('log.c', 'lockstep.c'), c_args: '-D_GNU_SOURCE', link_args: engine_lto_args,
+  dependencies: libtorc_dep)
+if engine_lto and march == 'x86-64-v3' and get_option('optimization') == '3'
+  # Workers' instructions per entry: with the writer's book alone, and with two readers that fetch each batch at once.
+  foreach books, most : {'1': 950, '3': 1550}
+    test('bench-log-' + books, files('within'),
+      args: [(most * 12800).to_string(), 'measured_step', bench_log, '12864', '64', '1', books], suite: ['bench', 'guard'], timeout: 120)
+  endforeach
+endif
+libraft = [dependency('raft', required: false, include_type: 'system'), dependency('libuv', required: false)]
+if libraft[0].found() and libraft[1].found()
+  has_version = cc.has_member('struct raft_uv_transport', 'version', prefix: '#include <raft/uv.h>', args: '-D_GNU_SOURCE')
+  executable('peer-raft-book', files('peer/raft_book.c'), include_directories: root, dependencies: libraft,
+    c_args: ['-D_GNU_SOURCE'] + (has_version ? ['-DRAFT_TRANSPORT_HAS_VERSION'] : []))
+endif
 
 # bench/tables
 executable('bench-tables', files('tables.c'), c_args: '-D_GNU_SOURCE', dependencies: [table_dep, libtorc_dep, sqlite])

@@ -92,6 +92,7 @@ def parts(quick: bool) -> dict[str, Part]:
             f"bench/restart --value {value} {size(f'--mib {mib}', '--mib 16 --rounds 1')}")
     found["join"] = script(f"bench/join {size('--keys 200000 --joins 2', '--keys 5000 --joins 1')}")
     found["transactions"] = script(f"bench/transactions {size('', '--seconds 0.1')}")
+    found["log"] = script(f"bench/log {size('', '--entries 12800 --rounds 1')}")
     found["tables"] = script(f"bench/tables {size('--documents 1000000', '--documents 10000 --seconds 0.1')}")
     for puts in SCALE_PUTS:
         found[f"scale-{puts}"] = Part(

@@ -228,6 +228,17 @@ def transactions(run: Run) -> str:
             f"Of those, each made {crowd['fewest']:,} to {crowd['most']:,} ({run.commands('transactions')}).")
 
 
+def log(run: Run) -> str:
+    cpu, counts = run["log"]["cpu_us"], run["log"]["instructions"]
+    rows = [[name, *(f"{figure:.2f}" for us in cpu.values() for figure in (us[name], us[name] / us["libraft"]))]
+            for name in cpu["64"]]
+    heads = [head for window in cpu for head in (f"CPU µs per entry, {window} in flight", "Relative")]
+    return (table(["Three books over", *heads], rows) +
+            f"\n\nWith 64 in flight, the workers run {counts['no reader']:,} instructions per entry; with two "
+            f"readers {counts['two readers']:,}, or {counts['two readers, eager']:,} if those are eager "
+            f"({run.commands('log')}).")
+
+
 def scale(run: Run) -> str:
     kinds = ["packets", "requests", "entries", "others", "replies"]
     rows = [[str(puts), *(f"{run[f'scale-{puts}'][kind]:.2f}" for kind in kinds),
@@ -285,6 +296,6 @@ def tables(run: Run) -> str:
 DOCUMENTS: dict[str, dict[str, Callable[[Run], str]]] = {
     "docs/reference/performance.md": {block.__name__: block for block in (
         machine, peers, workloads, memory, collections, queues, put, instructions, kinds, large, engine, cores, disk,
-        recovery, join, transactions, tables, scale, syscalls, plan, control)},
+        recovery, join, transactions, log, tables, scale, syscalls, plan, control)},
     "README.md": {"headline": headline},
 }

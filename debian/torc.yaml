@@ -6,11 +6,11 @@ data_dir: /var/lib/torc
 http: 127.0.0.1:7400
 cluster:
   name: torc
-  partitions: 64
+  partitions: auto
   replicas: 3             # as soon as there are three nodes
   durability: disk        # a write is answered once it is on the disk
   members:
     - {id: 1, name: n1, address: 127.0.0.1}
 memory:
-  kv: 256MiB              # for keys and values
+  total: 640MiB           # all that torcd takes; 80% suits a server of its own. "torc check" shows what fits
   partitions: 64          # for one bucket with partitions of its own, such as a cache

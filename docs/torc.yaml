@@ -16,7 +16,7 @@ cores: 2-3                    # default: torc chooses; a processor for each work
 
 cluster:                      # the same on all nodes, with members in the same order
   name: lab                   # letters, digits, . _ -; nodes with another name belong to another cluster
-  partitions: 64              # 1 to 65536, in a new cluster; later, how many of them this node has memory for (docs/operating/sizing.md)
+  partitions: auto            # by the workers of all members, or 1 to 65536, in a new cluster; later, how many of them this node has memory for (docs/operating/sizing.md)
   replicas: 3                 # 1 to 8: replicas of each partition in a new cluster; torc bucket change alters them later, and durability and on_loss
   service: kv                 # default: the key-value store; or the name of one of services, which then serves the bucket default; cannot be changed later
   hash: xxh3                  # default; or sha1: the hash that assigns keys to partitions
@@ -45,16 +45,17 @@ cluster:                      # the same on all nodes, with members in the same 
                               # address: IPv4, IPv6 or a host name (docs/operating/addresses.md); port: 7400 by default,
                               # also written 10.77.0.1:7400; worker i listens on UDP port + i
     - {id: 1, name: n1, address: 10.77.0.1, port: 7400, workers: 2, rack: 0 }  # rack: default, 0: unknown; or a name
-    - {id: 2, name: n2, address: 10.77.0.2, port: 7400, workers: 2}
+    - {id: 2, name: n2, address: 10.77.0.2, port: 7400, workers: 2, witness: false }  # witness: default; true: it holds no data
     - {id: 3, name: n3, address: 10.77.0.3, port: 7400, workers: 2}   # workers: default 1
 
 memory:
-  kv: 64MiB                   # default; for keys and values of this node; may differ between nodes. `torc check`
-                              # shows what the node needs altogether
+  total: 4GiB                 # all memory of this process, or a share of the server's, such as 80%; may differ
+                              # between nodes. `torc check` shows how much data fits
+# kv: 64MiB                   # the default without total: for keys and values alone
   log: 16MiB                  # default; for each worker: writes that are still in progress. As much again
                               # keeps the results of lists of actions
   sessions: 32MiB             # for clients that write, beyond cluster.sessions; default: enough for 2,700 in each
-                              # partition, but at most 128MiB
+                              # partition, but at most an eighth of total, or without that 128MiB
   partitions: 0               # default; partitions that this node can hold of buckets with partitions of their own
                               # (docs/operating/buckets.md); each costs about 500 KiB.
                               # With a data_dir the node then writes logs, as the section disk says
@@ -63,9 +64,10 @@ disk:                         # used with durability: disk
   driver: auto                # default: uring (io_uring) with idle: poll, else posix (threads); posix also where io_uring
                               # is missing; torc stats shows the choice (disk.driver)
   sqpoll: false               # default; true: io_uring without system calls, which uses a processor
-  log: 4GiB                   # default; for each worker: maximum size of its log on disk; best three times its
-                              # share of memory.kv, and more than twice
-  segment: 64MiB              # default; size of the log's files; at most an eighth of log
+  log: 4GiB                   # budget for each worker's log on disk, which is compacted at half of it; default: four
+                              # times its data with memory.total, else 4GiB
+  segment: 64MiB              # size of the log's files, at most an eighth of log; default: 16MiB with memory.total,
+                              # else 64MiB; more for very large workers; at least memory.total / workers / 2048
   snapshots_kept: 1           # default; 1 to 8 of each partition, as far as they fit into a quarter of log; if the newest
                               # is damaged, the one before it is used
   scrub: 8MiB                 # default; bytes read per second to find damage; 0KiB: none
@@ -78,7 +80,7 @@ net:
   join_percent: 50            # default; share of its time that a worker may use to fetch missing data
   xdp:                        # only with driver: xdp, which uses the card that has this node's address
     mode: auto                # default: the first that the card has of zero_copy, copy and generic
-    first_queue: 0            # default; the card's queues before this one are left to the kernel
+    first_queue: 0            # default; the card's queue for worker 0; earlier ones are left to the kernel
   dpdk:                       # only with driver: dpdk
     device: net_af_packet0,iface=eth0   # as for EAL's --vdev or --allow, such as 0000:03:00.0
     hugepages: false          # default; true: faster, needs free hugepages; required for a card without an IOMMU

@@ -5,8 +5,8 @@ PKG_CONFIG ?= pkg-config
 CFLAGS ?= -O2 -Wall -Wextra
 HEADERS := $(shell $(PKG_CONFIG) --cflags torc)
 
-CLIENTS := hello bypass import book sell transfer list ranking follow logstats
-WITH_NODES := appliance cache
+CLIENTS := hello bypass import book sell transfer list ranking follow logstats tally
+WITH_NODES := appliance cache loop
 
 all: $(CLIENTS) visits.so stats.so $(WITH_NODES) library
 
@@ -21,10 +21,28 @@ $(CLIENTS): %: %.c
 $(WITH_NODES): %: %.c
 	$(CC) $(CFLAGS) $(HEADERS) $< -o $@ $(shell $(PKG_CONFIG) --libs torc-node torc)
 
+all: exchange.so $(shell $(PKG_CONFIG) --exists sqlite3 && echo replica)
+
+exchange.so: order_book.h region.h
+
+replica: replica.c
+	$(CC) $(CFLAGS) $(HEADERS) $< -o $@ $(shell $(PKG_CONFIG) --libs torc sqlite3)
+
 library: library.c
 	$(CC) $(CFLAGS) $(HEADERS) $< -o $@ $(shell $(PKG_CONFIG) --libs torc-table)
 
+# These need DPDK, rustc or go, and are built only by name.
+nat: nat.c nat_port.c nat_port.h
+	$(CC) $(CFLAGS) nat.c nat_port.c -o $@ $(shell $(PKG_CONFIG) --cflags --libs torc-node torc libdpdk)
+
+client-rust: client.rs
+	rustc --edition 2021 -O -L $(shell $(PKG_CONFIG) --variable=libdir torc) $< -o $@
+
+client-go: client.go
+	go build -o $@ $<
+
 clean:
+	rm -f exchange.so replica nat client-rust client-go
 	rm -f $(CLIENTS) visits.so stats.so $(WITH_NODES) library
 
 .PHONY: all clean

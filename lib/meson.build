@@ -3,4 +3,5 @@
 # The libraries for programs. drivers/host and drivers/table link them, since programs look for them in those
 # folders of the build.
 subdir('client')
+subdir('log')
 subdir('table')

@@ -63,6 +63,7 @@ if get_option('bench')
 endif
 test('sim-range', python, args: [sim_replay, 'range', torc_sim, '20'], suite: 'sim', timeout: 180)
 test('sim-disk', torc_sim, args: ['--disk', '--seeds', '8', '--minutes', '0.05'], suite: 'sim', timeout: 300)
+test('sim-joins', torc_sim, args: ['--joins', '--seeds', '24'], suite: 'sim', timeout: 300)
 test('sim-digests', torc_sim, args: ['--digests', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)
 test('sim-scans', torc_sim, args: ['--scans', '--seeds', '15', '--minutes', '0.05'], suite: ['sim', 'long'], timeout: 300)
 test('sim-plans', torc_sim, args: ['--plans', '--seeds', '15', '--minutes', '0.02'], suite: ['sim', 'long'], timeout: 300)
@@ -83,6 +84,7 @@ foreach how : ['sign', 'encrypt', 'changes']
 endforeach
 test('sim-restores', torc_sim, args: ['--restores', '--tables', '--transactions', '--seed', '5', '--seeds', '4', '--minutes', '0.02'],
   suite: 'sim', timeout: 300)
+test('sim-logs', torc_sim, args: ['--logs', '--restores', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)
 test('sim-tables', torc_sim, args: ['--tables', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)
 test('sim-watches', torc_sim, args: ['--watches', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)
 test('sim-recover', torc_sim, args: ['--recover', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)
@@ -92,6 +94,7 @@ test('sim-transactions', torc_sim, args: ['--transactions', '--divides', '--seed
   suite: 'sim', timeout: 300)
 test('sim-transactions-disk', torc_sim, args: ['--transactions', '--disk', '--protect', 'sign', '--seed', '21000', '--seeds', '6', '--minutes', '0.05'],
   suite: ['sim', 'long'], timeout: 300)
+test('sim-full', python, args: [files('sim/full.py'), torc_sim], suite: 'sim', timeout: 300)
 test('sim-unequal', torc_sim, args: ['--unequal', '--seeds', '6', '--minutes', '0.02'], suite: 'sim', timeout: 300)
 test('sim-trains', torc_sim, args: ['--trains', '--protect', 'sign', '--seeds', '3', '--minutes', '0.02'], suite: 'sim',
   timeout: 300)

@@ -4,8 +4,8 @@
 # Part of tools/lab: the options of up, and the configuration files made from them.
 
 lab_nodes=3 lab_net=auto lab_workers=1 lab_queues= lab_partitions=64 lab_replicas=
-lab_hash=xxh3 lab_claim=spread lab_kv=128MiB lab_log=16MiB lab_hugepages=false lab_idle=adaptive
-lab_bucket_partitions=0 lab_protect=none
+lab_hash=xxh3 lab_claim=spread lab_memory='kv: 128MiB' lab_log=16MiB lab_hugepages=false lab_idle=adaptive
+lab_bucket_partitions=0 lab_protect=none lab_witnesses=0 lab_holders=
 lab_membership=live lab_durability=memory lab_disk_log=512MiB lab_disk_driver=auto lab_on_loss=wait lab_heartbeat=10ms lab_lease=100ms
 lab_build=$root/build
 lab_patience_s=${TORC_LAB_PATIENCE:-30}
@@ -50,12 +50,14 @@ set_option() {
     --protect) want_one "$1" "$2" none sign encrypt && lab_protect=$2 ;;
     --workers) want_workers "$1" "$2" && lab_workers=$2 ;;
     --queues) want_number "$1" "$2" 1 64 && lab_queues=$2 ;;
-    --partitions) want_number "$1" "$2" 1 65536 && lab_partitions=$2 ;;
+    --partitions) { [ "$2" = auto ] || want_number "$1" "$2" 1 65536; } && lab_partitions=$2 ;;
     --bucket-partitions) want_number "$1" "$2" 0 65536 && lab_bucket_partitions=$2 ;;
+    --witnesses) want_number "$1" "$2" 0 6 && lab_witnesses=$2 ;;
     --replicas) want_number "$1" "$2" 1 8 && lab_replicas=$2 ;;
     --hash) want_one "$1" "$2" xxh3 sha1 && lab_hash=$2 ;;
     --claim) want_one "$1" "$2" spread blocks && lab_claim=$2 ;;
-    --kv) want_size "$1" "$2" && lab_kv=$2 ;;
+    --kv) want_size "$1" "$2" && lab_memory="kv: $2" ;;
+    --memory) want_size "$1" "$2" && lab_memory="total: $2" ;;
     --log) want_size "$1" "$2" && lab_log=$2 ;;
     --idle) want_one "$1" "$2" adaptive poll && lab_idle=$2 ;;
     --membership) want_one "$1" "$2" static live && lab_membership=$2 ;;
@@ -81,9 +83,11 @@ parse_up() {
         set_option "$1" "${2:-}"
         shift $(($# > 1 ? 2 : 1))
     done
-    : "${lab_replicas:=$((lab_nodes < 3 ? lab_nodes : 3))}"
-    ((lab_replicas <= lab_nodes)) ||
-        die_usage "up: --replicas $lab_replicas needs at least as many nodes, not $lab_nodes"
+    lab_holders=$((lab_nodes - lab_witnesses))
+    ((lab_holders > 0)) || die_usage "up: --witnesses $lab_witnesses needs more nodes than $lab_nodes"
+    : "${lab_replicas:=$((lab_holders < 3 ? lab_holders : 3))}"
+    ((lab_replicas <= lab_holders)) ||
+        die_usage "up: --replicas $lab_replicas needs at least as many nodes, not $lab_holders"
     ((${lab_queues:-1} <= $(most_workers))) ||
         die_usage "up: --queues $lab_queues needs at least as many workers, not $lab_workers"
     local name
@@ -120,10 +124,12 @@ node_address() {
 }
 
 config_members() {
-    local node
+    local node kind
     for ((node = 1; node <= lab_nodes; node++)); do
-        printf '    - {id: %d, name: n%d, address: %s, port: %d, workers: %d}\n' \
-            "$node" "$node" "$(node_ip "$node")" "${lab_ports[node - 1]}" "$(node_workers "$node")"
+        kind=
+        ((node <= lab_holders || node > lab_holders + lab_witnesses)) || kind=', witness: true'
+        printf '    - {id: %d, name: n%d, address: %s, port: %d, workers: %d%s}\n' \
+            "$node" "$node" "$(node_ip "$node")" "${lab_ports[node - 1]}" "$(node_workers "$node")" "$kind"
     done
 }
 
@@ -180,7 +186,7 @@ $(config_live)
   members:
 $(config_members)
 memory:
-  kv: $lab_kv
+  $lab_memory
   log: $lab_log
 $( ((lab_bucket_partitions == 0)) || echo "  partitions: $lab_bucket_partitions")
 $(config_net "$1")

@@ -4,7 +4,7 @@
 subdir('common')
 subdir('daemon/http')
 torcd = executable('torcd', files('daemon/main.c', 'common/notify.c'),
-  c_args: '-D_GNU_SOURCE',
+  c_args: '-D_GNU_SOURCE', link_whole: has_dpdk ? net_dpdk_client : [],
   link_args: engine_lto_args, dependencies: [host_dep, http_dep, options_dep, processor_dep], install: true,
   install_dir: get_option('sbindir'))
 # The load generator, without I/O. Tests of simulated clusters use it, too.

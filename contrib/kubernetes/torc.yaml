@@ -20,7 +20,7 @@ data:
         - {id: 1, name: torc-0, address: torc-0.torc}
         - {id: 2, name: torc-1, address: torc-1.torc}
         - {id: 3, name: torc-2, address: torc-2.torc}
-    memory: {kv: 256MiB}
+    memory: {total: 80%}
 ---
 apiVersion: v1
 kind: Service
@@ -108,7 +108,7 @@ spec:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 2
           resources:
-            requests: {cpu: "1", memory: 1Gi} # torc check shows how much memory a node needs
+            requests: {cpu: "1", memory: 1Gi} # torc check shows how much data fits
             limits: {memory: 1Gi}
           securityContext:
             allowPrivilegeEscalation: false

@@ -39,7 +39,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "partitions are full, and writes are refused"
-          description: "raise memory.kv, add a node, or delete keys"
+          description: "raise memory.total, add a node, or delete keys"
       - alert: TorcDiskFull
         expr: (torc_condition{job="torc",condition="disk_full"}) > 0
         for: 30s
@@ -117,6 +117,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the network link is down"
           description: "check the cable and the switch"
+      - alert: TorcBypassLost
+        expr: (torc_condition{job="torc",condition="bypass_lost"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: this node's packets do not bypass the kernel"
+          description: "its log names the cause"
       - alert: TorcNoLease
         expr: (torc_condition{job="torc",condition="no_lease"}) > 0
         for: 1m
@@ -159,6 +166,13 @@ groups:
         annotations:
           summary: "partitions have fewer replicas than configured"
           description: "torc status says why, and torc transfers shows the copies in progress"
+      - alert: TorcCriticalVoter
+        expr: max by (cluster) (torc_condition{job="torc",condition="critical_voter"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "the failure of one voter would stop the cluster"
+          description: "three members must vote; a witness suffices as the third (torc member add --witness)"
       - alert: TorcBranchInDoubt
         expr: max by (cluster) (torc_condition{job="torc",condition="branch_in_doubt"} or on (cluster, instance) torc_prepared_oldest_seconds{job="torc"} > 3600) > 0
         for: 0s
@@ -186,7 +200,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "a partition uses over 85 % of its memory"
-          description: "raise memory.kv node by node, or add a node"
+          description: "raise memory.total node by node, or add a node"
       - alert: TorcDiskDamaged
         expr: increase(torc_disk_damaged_segments_total{job="torc"}[1h]) > 0
         for: 0s

@@ -96,12 +96,16 @@ void host_config_node(const struct host_config *config, struct node_config *node
     node->peer_workers_max = TORC_WORKERS_MAX;
     node->members_max = (uint16_t)config->members_max;
     node->vnodes_max = config->slots;
-    node->places_max = (uint32_t)cluster->partitions + CONTROL_MORE_PLACES;
+    /* The cluster may have formed with other members, so with any number that `auto` can give. */
+    const uint32_t roots =
+        config->has_auto_partitions ? HOST_AUTO_PARTITIONS_MAX : (uint32_t)cluster->partitions;
+    node->places_max = roots + CONTROL_MORE_PLACES;
     if (node->places_max > RING_PLACES_MAX)
         node->places_max = RING_PLACES_MAX;
     node->kv_vnodes = config_worker_vnodes(config->kv_vnodes, workers);
     node->membership = (struct membership_config){.voters = (uint16_t)cluster->voters,
         .rack_name = (const char(*)[RING_NAME_BYTES])config->rack_name,
+        .roots_max = roots,
         .slots = config->slots,
         .sessions = config->sessions,
         .kv_blocks = ((config->kv_vnodes + workers - 1) / workers + 1) * config->kv_blocks,

@@ -26,6 +26,11 @@
 #define HOST_PATH_BYTES   512u
 #define HOST_SERVICES_MAX NODE_SERVICES_MAX
 
+#define HOST_AUTO_PARTITIONS_MAX 4096u
+#define HOST_SESSIONS_SHARE      8u   /* by default, they take at most this part of memory.total */
+#define HOST_BLOCKS_MIN          128u /* of a vnode; less is a mistake in the unit */
+#define HOST_BLOCKS_MAX          (UINT32_MAX - 2u) /* of a worker: its store numbers them by 32 bits */
+
 enum host_idle { HOST_IDLE_ADAPTIVE = 1, HOST_IDLE_POLL = 2 };
 enum host_disk_driver { HOST_DISK_AUTO = 1, HOST_DISK_URING = 2, HOST_DISK_POSIX = 3 };
 enum host_membership { HOST_MEMBERSHIP_STATIC = 1, HOST_MEMBERSHIP_LIVE = 2 };
@@ -101,6 +106,7 @@ struct host_config {
     uint64_t http_login;  /* 1: required */
     struct host_tls tls;
     uint64_t members_max;     /* that this node has memory for; 0: the default */
+    uint64_t total_bytes;     /* of the whole process, which host_fit divides; or 0, and: */
     uint64_t kv_bytes;        /* of the whole node */
     uint64_t log_bytes;       /* of one worker */
     uint64_t sessions_bytes;  /* for sessions beyond cluster.sessions; 0: the default */
@@ -129,6 +135,7 @@ struct host_config {
     uint32_t kv_vnodes;   /* of this node that memory.kv is enough for under it */
     uint32_t slots;       /* for vnodes, of each worker */
     uint16_t sessions;    /* that each vnode has memory for */
+    bool has_auto_partitions;
 };
 
 static inline bool host_binds(const struct host_config *config)
@@ -167,11 +174,18 @@ int host_config_parse(
 void host_config_resolve_self(struct host_config *config, struct endpoint_found *found);
 void host_config_resolve_others(struct host_config *config);
 
+/* Returns the number of members that are no witnesses. */
+uint32_t host_config_holders(const struct host_config *config);
+
+/* As if the file had this memory.total, and no memory.kv. */
+void host_config_set_total(struct host_config *config, uint64_t bytes);
+
 void host_config_free(struct host_config *config);
 
 /*
  * Fills in the engine's configuration. `node->ring.member` points
  * into `config`. The incarnation, and the figures of the port, are for the caller to fill in.
+ * So is the size of the store under memory.total: see host_fit.
  */
 void host_config_node(const struct host_config *config, struct node_config *node);
 

@@ -7,9 +7,12 @@
 #include <string.h>
 
 #include "drivers/config/config_internal.h"
+#include "drivers/config/resolver.h"
 #include "drivers/net/socket/socket_address.h"
+#include "drivers/os.h"
 
-#define PATH_BYTES 64u
+#define PATH_BYTES     64u
+#define OTHERS_WAIT_NS 3000000000u /* a running node goes on looking for missing names */
 
 static const char *address_path(char path[PATH_BYTES], uint32_t index)
 {
@@ -28,11 +31,11 @@ static enum endpoint_family family_written(const struct host_config *config)
 
 /* Takes the first address of the member's name; for this node, one of this machine if there is one.
  */
-static void look_up(struct host_config *config, uint32_t index, struct endpoint_found *found)
+static void take_address(
+    struct host_config *config, uint32_t index, const struct endpoint_found *found)
 {
     struct ring_member *member = &config->member[index];
     uint32_t chosen = 0;
-    (void)endpoint_look_up(config->host_name[index], config->family, found);
     for (uint32_t i = found->count; i-- > 0;) {
         const struct endpoint_ip *at = &found->at[i];
         address_book_add((struct torc_addr){at->ip, member->address.port}, &at->ipv6);
@@ -47,7 +50,8 @@ static void look_up(struct host_config *config, uint32_t index, struct endpoint_
 void host_config_resolve_self(struct host_config *config, struct endpoint_found *found)
 {
     config->family = family_written(config);
-    look_up(config, config->self, found);
+    (void)endpoint_look_up(config->host_name[config->self], config->family, found);
+    take_address(config, config->self, found);
     if (found->count > 0)
         config->family = endpoint_family_of(found->at[0].ip);
 }
@@ -55,9 +59,22 @@ void host_config_resolve_self(struct host_config *config, struct endpoint_found 
 void host_config_resolve_others(struct host_config *config)
 {
     struct endpoint_found found;
-    for (uint32_t i = 0; i < config->members; i++)
-        if (config->member[i].is_named && i != config->self)
-            look_up(config, i, &found);
+    struct resolver *resolver = NULL;
+    for (uint32_t i = 0; i < config->members; i++) {
+        if (!config->member[i].is_named || i == config->self)
+            continue;
+        take_address(config, i, &(struct endpoint_found){0}); /* the family may have changed */
+        if (resolver == NULL)
+            resolver = resolver_start(config->members, config->family);
+        if (resolver != NULL)
+            resolver_ask(resolver, i, config->host_name[i]);
+    }
+    const uint64_t until_ns = os_clock_ns(CLOCK_MONOTONIC) + OTHERS_WAIT_NS;
+    while (resolver != NULL && resolver_wait(resolver, until_ns))
+        for (uint32_t i = 0; i < config->members; i++)
+            if (resolver_answer(resolver, i, &found))
+                take_address(config, i, &found);
+    resolver_end(resolver);
 }
 
 /* Refuses a host name that resolves to loopback, unless all members are there. A host's own

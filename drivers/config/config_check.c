@@ -8,25 +8,20 @@
 #include <xxhash.h>
 
 #include "drivers/config/cpu_list.h"
-#include "engine/kv/kv.h"
-#include "engine/placement/quota_fit.h"
 #include "engine/replication/log.h"
-#include "engine/replication/session/session.h"
+#include "engine/storage/journal.h"
 
-#define PATH_BYTES             64u
-#define HOST_DISK_SEGMENTS_MIN 8u
-#define HOST_LEASE_NS          400000000u
-#define HOST_LEASE_POLL_NS     10000000u
-#define HOST_LEASE_HEARTBEATS  10u
-#define HOST_HEARTBEAT_MIN_NS  1000000u
-#define HOST_HEARTBEAT_MAX_NS  1000000000u
-#define HOST_VNODES_SPARE      4u
-#define HOST_MEMBERS_FEW       10u
-#define SESSION_PLACES_DEFAULT 4096u /* for 2,700 sessions */
-#define SESSION_PLACES_MAX     65536u
-#define SESSION_BYTES_DEFAULT  (UINT64_C(128) << 20)
-#define KV_BLOCKS_MIN          128u              /* of a vnode; less is a mistake in the unit */
-#define KV_BLOCKS_MAX          (UINT32_MAX - 2u) /* of a worker: its store numbers them by 32 bits */
+#define PATH_BYTES            64u
+#define MIB                   (UINT64_C(1) << 20)
+#define DISK_LOG_BYTES        (4096 * MIB) /* the defaults beside memory.kv */
+#define DISK_SEGMENT_BYTES    (64 * MIB)
+#define DISK_SEGMENT_SMALL    (16 * MIB) /* memory.total has to pay for two per worker */
+#define DISK_LOG_PER_STORE    4u
+#define HOST_LEASE_NS         400000000u
+#define HOST_LEASE_POLL_NS    10000000u
+#define HOST_LEASE_HEARTBEATS 10u
+#define HOST_HEARTBEAT_MIN_NS 1000000u
+#define HOST_HEARTBEAT_MAX_NS 1000000000u
 
 static const char *member_path(char path[PATH_BYTES], uint32_t index, const char *key)
 {
@@ -156,9 +151,24 @@ static void default_lease(struct host_config *config)
         cluster->heartbeat_ns = HOST_HEARTBEAT_MAX_NS;
 }
 
+uint32_t host_config_holders(const struct host_config *config)
+{
+    uint32_t holders = 0;
+    for (uint32_t i = 0; i < config->members; i++)
+        holders += !config->member[i].is_witness;
+    return holders;
+}
+
 static int check_cluster(const struct host_config *config, const struct config_report *report)
 {
     const struct host_cluster *cluster = &config->cluster;
+    if (host_config_holders(config) == 0)
+        return config_wrong(
+            report, "cluster.members", "all are witnesses; list a member that holds data, too");
+    if (cluster->membership == HOST_MEMBERSHIP_STATIC &&
+        host_config_holders(config) < config->members)
+        return config_wrong(report, "cluster.membership",
+            "a static cluster has no witnesses; write live, or leave the line out");
     if (cluster->membership == HOST_MEMBERSHIP_STATIC && cluster->replicas > config->members)
         return config_wrong(report, "cluster.replicas",
             "%llu is more than the %u members, and membership is static; write a number from 1 to "
@@ -200,108 +210,24 @@ static int check_disk(const struct host_config *config, const struct config_repo
             "that has its data: write wait, or leave the line out");
     if (disk->segment_bytes % TORC_DISK_BLOCK != 0)
         return config_wrong(report, "disk.segment", "must be a multiple of 4KiB");
-    if (disk->log_bytes < HOST_DISK_SEGMENTS_MIN * disk->segment_bytes)
+    if (disk->log_bytes != 0 && disk->log_bytes < JOURNAL_BUDGET_MIN * disk->segment_bytes)
         return config_wrong(report, "disk.log",
             "less than %u times disk.segment, so old segments could not be removed while new ones "
             "are written; set it to at least %lluMiB, or make disk.segment smaller",
-            HOST_DISK_SEGMENTS_MIN,
-            (unsigned long long)(HOST_DISK_SEGMENTS_MIN * disk->segment_bytes >> 20));
+            JOURNAL_BUDGET_MIN,
+            (unsigned long long)(JOURNAL_BUDGET_MIN * disk->segment_bytes >> 20));
+    /* With memory.kv, older releases took such a file, so host_disk_tell only warns. */
+    const uint64_t segment_min =
+        config->total_bytes / config->member[config->self].workers / JOURNAL_BUDGET_MAX;
+    if (disk->segment_bytes != 0 && disk->segment_bytes < segment_min)
+        return config_wrong(report, "disk.segment",
+            "too small for memory.total: a log has at most %u segments, so writes would stop "
+            "before the memory is full; set it to at least %lluMiB, or leave the line out",
+            JOURNAL_SEGMENTS_MAX, (unsigned long long)((segment_min + MIB - 1) / MIB));
     return 0;
 }
 
 /* ---- what follows ---- */
-
-static uint32_t divide_up(uint64_t sum, uint64_t by)
-{
-    return (uint32_t)((sum + by - 1) / by);
-}
-
-uint32_t config_worker_vnodes(uint32_t vnodes, uint16_t workers)
-{
-    const uint32_t share = divide_up(vnodes, workers) + HOST_VNODES_SPARE;
-    return share < TORC_PARTITIONS_MAX ? share : TORC_PARTITIONS_MAX;
-}
-
-/* Sets the slots for vnodes: enough for this node's share while other members are away, which are
- * half of a small cluster, or one member of a large one. Each slot has sessions and a log, so there
- * are no more than that. */
-static void derive_slots(struct host_config *config)
-{
-    struct quota_fit_member member[TORC_NODES_MAX];
-    for (uint32_t i = 0; i < config->members; i++)
-        member[i] = (struct quota_fit_member){
-            .workers = config->member[i].workers, .rack = config->member[i].rack};
-    const bool is_small = config->members > 3 && config->members <= HOST_MEMBERS_FEW;
-    const uint32_t away = is_small ? config->members / 2 : 1;
-    const struct quota_fit_input in = {.partitions = (uint32_t)config->cluster.partitions,
-        .replicas = (uint16_t)config->cluster.replicas,
-        .members = (uint16_t)(config->members - away + 1), /* quota_fit_slots lets one more go */
-        .member = member};
-    const uint32_t vnodes = quota_fit_slots(&in) + (uint32_t)config->more_partitions;
-    config->slots = config_worker_vnodes(vnodes, config->member[config->self].workers);
-}
-
-/* Returns the bytes that this node needs for so many sessions in each vnode. */
-static uint64_t session_bytes(const struct host_config *config, uint32_t sessions)
-{
-    struct arena counting = {0};
-    (void)session_create(&counting, (struct session_shape){.vnodes = config->slots,
-                                        .sessions = sessions + SESSION_OPENS_MAX,
-                                        .windows = (uint32_t)config->cluster.sessions,
-                                        .window = (uint32_t)config->cluster.session_window});
-    return (uint64_t)counting.used * config->member[config->self].workers;
-}
-
-/* Sets the sessions of a vnode: those of the largest table that memory.sessions pays for. */
-static void derive_sessions(struct host_config *config)
-{
-    const bool is_set = config->sessions_bytes != 0;
-    const uint32_t least = (uint32_t)config->cluster.sessions;
-    const uint64_t bytes =
-        session_bytes(config, least) + (is_set ? config->sessions_bytes : SESSION_BYTES_DEFAULT);
-    config->sessions = (uint16_t)least;
-    for (uint32_t places = is_set ? SESSION_PLACES_MAX : SESSION_PLACES_DEFAULT;
-         session_fitting(places) > least + SESSION_OPENS_MAX; places /= 2) {
-        const uint32_t sessions = session_fitting(places) - SESSION_OPENS_MAX;
-        if (session_bytes(config, sessions) <= bytes) {
-            config->sessions = (uint16_t)sessions;
-            return;
-        }
-    }
-}
-
-/*
- * The quota with which a cluster begins: memory.kv for all partitions, and one that moves. It does
- * not depend on who the members are, so that members with the same memory.kv have their keys in the
- * same order and can send each other only what changed. The leader raises it where members hold
- * fewer partitions. Members of a static cluster all know each other, so there it is right at once.
- */
-static int derive_quota(struct host_config *config, const struct config_report *report)
-{
-    const struct host_cluster *cluster = &config->cluster;
-    const bool is_live = cluster->membership == HOST_MEMBERSHIP_LIVE;
-    const uint64_t replicas = cluster->partitions * cluster->replicas;
-    config->kv_vnodes =
-        is_live ? (uint32_t)cluster->partitions : divide_up(replicas, config->members);
-    const uint64_t vnodes = config->kv_vnodes + 1u;
-    uint64_t blocks = config->kv_bytes / KV_BLOCK_BYTES / vnodes;
-    if (blocks < KV_BLOCKS_MIN)
-        return config_wrong(report, "memory.kv",
-            "too small for %llu partitions; set it to at least %lluKiB",
-            (unsigned long long)vnodes - 1,
-            (unsigned long long)(vnodes * KV_BLOCKS_MIN * KV_BLOCK_BYTES / 1024));
-    /* An eighth of a worker's blocks is there once more, for what frozen snapshots keep. */
-    const uint16_t workers = config->member[config->self].workers;
-    const uint64_t blocks_max =
-        KV_BLOCKS_MAX / config_worker_vnodes(config->kv_vnodes, workers) / 9 * 8;
-    if (blocks > blocks_max)
-        return config_wrong(report, "memory.kv",
-            "more than the workers can address; set it to at most %lluGiB, or give this node "
-            "more workers",
-            (unsigned long long)((blocks_max * vnodes * KV_BLOCK_BYTES) >> 30));
-    config->kv_blocks = (uint32_t)blocks;
-    return 0;
-}
 
 /*
  * Returns the hash of all that must be the same on every node. Members change, so they are no part
@@ -332,9 +258,28 @@ static uint32_t fixed_hash_of(struct host_cluster cluster)
     return (uint32_t)hash_of(&cluster) | 1u;
 }
 
+/* J2. Segments grow with the memory, not with disk.log, since a start reads them whole. */
+static void derive_disk(struct host_config *config)
+{
+    struct host_disk *disk = &config->disk;
+    const bool has_total = config->total_bytes != 0;
+    if (disk->log_bytes == 0)
+        disk->log_bytes = has_total ? JOURNAL_BUDGET_AUTO : DISK_LOG_BYTES;
+    if (disk->segment_bytes != 0)
+        return;
+    disk->segment_bytes = has_total ? DISK_SEGMENT_SMALL : DISK_SEGMENT_BYTES;
+    while (disk->segment_bytes * JOURNAL_BUDGET_MIN > disk->log_bytes)
+        disk->segment_bytes /= 2;
+    const uint64_t store =
+        (has_total ? config->total_bytes : config->kv_bytes) / config->member[config->self].workers;
+    while (disk->segment_bytes * JOURNAL_BUDGET_MAX < DISK_LOG_PER_STORE * store)
+        disk->segment_bytes *= 2;
+}
+
 int config_check(struct host_config *config, const struct config_report *report)
 {
     default_lease(config);
+    config_derive_partitions(config);
     int result = check_members(config, report);
     if (result == 0)
         result = check_cluster(config, report);
@@ -363,7 +308,8 @@ int config_check(struct host_config *config, const struct config_report *report)
     if (config->cluster.membership == HOST_MEMBERSHIP_STATIC &&
         config->cluster.durability == RING_DURABILITY_MEMORY)
         config->data_dir[0] = 0;
-    derive_slots(config);
-    derive_sessions(config);
-    return derive_quota(config, report);
+    result = config_derive_memory(config, report);
+    if (result == 0)
+        derive_disk(config);
+    return result;
 }

@@ -25,6 +25,7 @@
 struct config_member {
     struct endpoint address;
     uint64_t id, port, workers; /* port 0: not given as a key of its own */
+    uint64_t witness;
     char rack[RING_NAME_BYTES];
     char name[32];
 };
@@ -57,6 +58,10 @@ int config_read(const struct config_report *report, struct host_config *config);
 int config_check(struct host_config *config, const struct config_report *report);
 /* A part of config_check, once it knows this node and its driver. Looks names up. */
 int config_check_addresses(struct host_config *config, const struct config_report *report);
+
+/* Further parts of it: the first replaces `auto`, the second sets what follows from `memory`. */
+void config_derive_partitions(struct host_config *config);
+int config_derive_memory(struct host_config *config, const struct config_report *report);
 
 /* Returns how many of its node's vnodes one worker may hold: its share, and a few that are leaving.
  */

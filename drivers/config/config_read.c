@@ -97,9 +97,9 @@ static const char *instead_of_redis(const char *key)
 {
     static const struct {
         const char *key, *instead;
-    } settings[] = {{"maxmemory", "memory.kv"}, {"maxmemory-policy", "torc bucket create --evict"},
-        {"appendonly", "cluster.durability"}, {"dir", "data_dir"},
-        {"requirepass", "a key file (torc help key)"}};
+    } settings[] = {{"maxmemory", "memory.total"},
+        {"maxmemory-policy", "torc bucket create --evict"}, {"appendonly", "cluster.durability"},
+        {"dir", "data_dir"}, {"requirepass", "a key file (torc help key)"}};
     for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
         if (words_alike(key, settings[i].key))
             return settings[i].instead;
@@ -271,6 +271,7 @@ static int set_member(const struct config_report *report, const struct scope *sc
     if (port == 0)
         out->address.port = member->port != 0 ? (uint16_t)member->port : TORC_PORT_DEFAULT;
     out->ipv6 = member->address.ipv6;
+    out->is_witness = member->witness != 0;
     out->is_named = member->address.name[0] != 0;
     memcpy(config->host_name[index], member->address.name, ENDPOINT_NAME_BYTES);
     (void)ring_rack_read(member->rack, &out->rack);

@@ -55,7 +55,7 @@ static const struct config_field tls_fields[] = {
 };
 static const struct config_field cluster_fields[] = {
     {"name", AT(cluster.name), CONFIG_NAME, 1, HOST_CLUSTER_NAME_BYTES - 1, NULL, NULL},
-    {"partitions", AT(cluster.partitions), CONFIG_NUMBER, 1, TORC_PARTITIONS_MAX, NULL, NULL},
+    {"partitions", AT(cluster.partitions), CONFIG_AUTO, 1, TORC_PARTITIONS_MAX, NULL, NULL},
     {"replicas", AT(cluster.replicas), CONFIG_NUMBER, 1, TORC_REPLICAS_MAX, NULL, NULL},
     {"service", AT(cluster.service), CONFIG_NAME, 1, TORC_SERVICE_NAME_BYTES - 1, NULL, "kv"},
     {"hash", AT(cluster.hash), CONFIG_CHOICE, 0, 0, hashes, "xxh3"},
@@ -86,10 +86,12 @@ static const struct config_field member_fields[] = {
     {"port", MEMBER_AT(port), CONFIG_NUMBER, 1, 65535, NULL, ""},
     {"workers", MEMBER_AT(workers), CONFIG_NUMBER, 1, TORC_WORKERS_MAX, NULL, "1"},
     {"rack", MEMBER_AT(rack), CONFIG_RACK, 1, RING_NAME_BYTES - 1, NULL, "0"},
+    {"witness", MEMBER_AT(witness), CONFIG_SWITCH, 0, 0, NULL, "false"},
     {0},
 };
 static const struct config_field memory_fields[] = {
-    {"kv", AT(kv_bytes), CONFIG_SIZE, MIB, 16 * TIB, NULL, "64MiB"},
+    {"total", AT(total_bytes), CONFIG_SHARE, MIB, 16 * TIB, NULL, ""},
+    {"kv", AT(kv_bytes), CONFIG_SIZE, MIB, 16 * TIB, NULL, ""},
     {"log", AT(log_bytes), CONFIG_SIZE, MIB, TIB, NULL, "16MiB"},
     {"sessions", AT(sessions_bytes), CONFIG_SIZE, MIB, TIB, NULL, ""},
     {"partitions", AT(more_partitions), CONFIG_NUMBER, 0, TORC_PARTITIONS_MAX, NULL, "0"},
@@ -98,8 +100,8 @@ static const struct config_field memory_fields[] = {
 static const struct config_field disk_fields[] = {
     {"driver", AT(disk.driver), CONFIG_CHOICE, 0, 0, disks, "auto"},
     {"sqpoll", AT(disk.sqpoll), CONFIG_SWITCH, 0, 0, NULL, "false"},
-    {"log", AT(disk.log_bytes), CONFIG_SIZE, 64 * MIB, 64 * TIB, NULL, "4GiB"},
-    {"segment", AT(disk.segment_bytes), CONFIG_SIZE, 16 * MIB, 4096 * MIB, NULL, "64MiB"},
+    {"log", AT(disk.log_bytes), CONFIG_SIZE, 64 * MIB, 64 * TIB, NULL, ""},
+    {"segment", AT(disk.segment_bytes), CONFIG_SIZE, 16 * MIB, 4096 * MIB, NULL, ""},
     {"snapshots_kept", AT(disk.snapshots_kept), CONFIG_NUMBER, 1, 8, NULL, "1"},
     {"scrub", AT(disk.scrub_bytes), CONFIG_SIZE, 0, TIB, NULL, "8MiB"},
     {0},

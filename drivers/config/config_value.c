@@ -12,8 +12,8 @@
 static const struct config_choice switches[] = {
     {"true", 1}, {"false", 0}, {"yes", 1}, {"no", 0}, {"on", 1}, {"off", 0}, {NULL, 0}};
 
-/* Decimal digits and nothing else. */
-static bool parse_digits(const char *text, uint64_t *value)
+/* Decimal digits, and then nothing but `unit`. */
+static bool parse_digits(const char *text, const char *unit, uint64_t *value)
 {
     uint64_t number = 0;
     const char *at = text;
@@ -24,7 +24,7 @@ static bool parse_digits(const char *text, uint64_t *value)
         number = number * 10 + digit;
     }
     *value = number;
-    return at != text && *at == 0;
+    return at != text && strcmp(at, unit) == 0;
 }
 
 static bool parse_choice(const struct config_choice *choice, const char *text, uint64_t *value)
@@ -41,12 +41,19 @@ static bool parse_choice(const struct config_choice *choice, const char *text, u
 static bool parse_number(const struct config_field *field, const char *text, uint64_t *value)
 {
     bool valid = false;
-    if (field->kind == CONFIG_SIZE)
+    if (field->kind == CONFIG_AUTO && words_alike(text, "auto")) {
+        *value = 0;
+        return true;
+    }
+    if (field->kind == CONFIG_SHARE &&
+        (parse_digits(text, "%", value) || parse_digits(text, " %", value)))
+        return *value >= 1 && *value <= CONFIG_PERCENT_MAX;
+    if (field->kind == CONFIG_SIZE || field->kind == CONFIG_SHARE)
         valid = units_size(text, value);
     else if (field->kind == CONFIG_DURATION)
         valid = units_duration(text, 0, value);
     else
-        valid = parse_digits(text, value);
+        valid = parse_digits(text, "", value);
     if (field->kind == CONFIG_POWER)
         valid = valid && *value != 0 && (*value & (*value - 1)) == 0;
     return valid && *value >= field->min && *value <= field->max;
@@ -129,15 +136,19 @@ void config_value_expected(const struct config_field *field, char *text, size_t 
     char max[32];
     switch (field->kind) {
     case CONFIG_NUMBER:
+    case CONFIG_AUTO:
     case CONFIG_POWER:
-        snprintf(text, bytes, "a %s from %llu to %llu",
+        snprintf(text, bytes, "a %s from %llu to %llu%s",
             field->kind == CONFIG_POWER ? "power of two" : "whole number",
-            (unsigned long long)field->min, (unsigned long long)field->max);
+            (unsigned long long)field->min, (unsigned long long)field->max,
+            field->kind == CONFIG_AUTO ? ", or auto" : "");
         return;
+    case CONFIG_SHARE:
     case CONFIG_SIZE:
         units_size_text(field->min, min, sizeof min);
         units_size_text(field->max, max, sizeof max);
-        snprintf(text, bytes, "a size from %s to %s, in KiB, MiB, GiB or TiB", min, max);
+        snprintf(text, bytes, "a size from %s to %s, in KiB, MiB, GiB or TiB%s", min, max,
+            field->kind == CONFIG_SHARE ? ", or a percentage such as 80%" : "");
         return;
     case CONFIG_DURATION:
         units_duration_text(field->min, min, sizeof min);

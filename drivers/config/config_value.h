@@ -13,10 +13,14 @@
 
 #include "drivers/config/endpoint.h"
 
+#define CONFIG_PERCENT_MAX 100u
+
 enum config_kind {
     CONFIG_NUMBER,   /* decimal digits -> uint64_t */
+    CONFIG_AUTO,     /* likewise, or auto -> 0 */
     CONFIG_POWER,    /* a power of two -> uint64_t */
     CONFIG_SIZE,     /* 64MiB -> uint64_t, bytes */
+    CONFIG_SHARE,    /* likewise, or 80% -> 1 to CONFIG_PERCENT_MAX, which is below `min` */
     CONFIG_DURATION, /* 10s -> uint64_t, nanoseconds */
     CONFIG_CHOICE,   /* one of a list -> uint64_t */
     CONFIG_SWITCH,   /* true or false -> uint64_t, 1 or 0 */

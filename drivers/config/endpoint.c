@@ -70,14 +70,18 @@ static void look_up_in(const char *name, int family, struct endpoint_found *foun
     found->error = getaddrinfo(name, NULL, &hints, &list);
     if (found->error != 0)
         return;
-    for (const struct addrinfo *i = list; i != NULL && found->count < ENDPOINT_FOUND_MAX;
-         i = i->ai_next) {
+    uint32_t room[2] = {ENDPOINT_FOUND_MAX, ENDPOINT_FOUND_MAX}; /* for IPv4, and for IPv6 */
+    for (const struct addrinfo *i = list; i != NULL; i = i->ai_next)
+        room[i->ai_family != AF_INET6] = ENDPOINT_FOUND_MAX / 2; /* the other family shares it */
+    for (const struct addrinfo *i = list; i != NULL; i = i->ai_next) {
         const struct endpoint_ip at = ip_of(i->ai_addr);
-        bool is_new = i->ai_addr->sa_family == family && is_of_host(&at);
+        uint32_t *left = &room[i->ai_family == AF_INET6];
+        bool is_new = *left > 0 && is_of_host(&at);
         for (uint32_t j = 0; j < found->count; j++)
             is_new &= found->at[j].ip != at.ip;
         if (is_new)
             found->at[found->count++] = at;
+        *left -= is_new;
     }
     freeaddrinfo(list);
     qsort(found->at, found->count, sizeof found->at[0], compare_ips);
@@ -87,9 +91,10 @@ bool endpoint_look_up(const char *name, enum endpoint_family family, struct endp
 {
     *found = (struct endpoint_found){0};
     if (family != ENDPOINT_IPV6)
-        look_up_in(name, AF_INET, found);
+        look_up_in(name, family == ENDPOINT_BOTH ? AF_UNSPEC : AF_INET, found);
     /* A name server that did not answer is not awaited twice. */
-    if (family != ENDPOINT_IPV4 && found->count == 0 && found->error != EAI_AGAIN)
+    if (family == ENDPOINT_IPV6 ||
+        (family == ENDPOINT_EITHER && found->count == 0 && found->error != EAI_AGAIN))
         look_up_in(name, AF_INET6, found);
     return found->count > 0;
 }

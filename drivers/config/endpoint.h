@@ -22,7 +22,7 @@
 enum endpoint_use { ENDPOINT_OF_NODE, ENDPOINT_TO_BIND };
 
 /* With ENDPOINT_EITHER, a name's IPv6 addresses count only if it has no IPv4 address. */
-enum endpoint_family { ENDPOINT_EITHER, ENDPOINT_IPV4, ENDPOINT_IPV6 };
+enum endpoint_family { ENDPOINT_EITHER, ENDPOINT_IPV4, ENDPOINT_IPV6, ENDPOINT_BOTH };
 
 struct endpoint {
     struct torc_addr address; /* port 0: the text has none; ip 0: a name that is not looked up */

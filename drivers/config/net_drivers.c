@@ -2,6 +2,7 @@
 #include "drivers/config/net_drivers.h"
 
 #include <stdio.h>
+#include <string.h>
 #include <strings.h>
 
 #include "drivers/config/config_internal.h"
@@ -9,7 +10,33 @@
 #include "drivers/net/socket/socket.h"
 #include "drivers/net/xdp/xdp.h"
 
+#define MTU_MAX 9000u
+
+static uint64_t socket_bytes(const struct host_config *config)
+{
+    return torc_socket_memory_bytes(
+        (uint32_t)config->queues, config->mtu != 0 ? (uint32_t)config->mtu : MTU_MAX);
+}
+
+static uint64_t xdp_bytes(const struct host_config *config)
+{
+    return socket_bytes(config) + XDP_MEMORY_BYTES(config->queues);
+}
+
 #ifdef TORC_HAVE_DPDK
+/* Without hugepages EAL maps at least DPDK_PLAIN_MIB, and VFIO pins all of that for a card. The
+ * pools of net_af_xdp grow within that with the interface's queues. */
+static uint64_t dpdk_bytes(const struct host_config *config)
+{
+    struct dpdk_device device;
+    (void)dpdk_device_parse(&device, config->dpdk.device); /* check_dpdk reports errors */
+    const uint64_t mib = dpdk_device_memory_mib(&device, (unsigned)config->queues,
+        (unsigned)config->dpdk.descriptors, (unsigned)config->mtu);
+    const bool takes_all = (device.cards > 0 && config->dpdk.hugepages == 0) ||
+                           strcmp(device.driver, "net_af_xdp") == 0;
+    return (takes_all && mib < DPDK_PLAIN_MIB ? DPDK_PLAIN_MIB : mib) << 20;
+}
+
 /* Without a gateway, a node with DPDK reaches only its own subnet. */
 static int check_dpdk_routes(const struct host_config *config, const struct config_report *report)
 {
@@ -45,17 +72,27 @@ static const struct net_driver drivers[] = {
         .id = NET_DRIVER_SOCKET,
         .receive_packets = 2 * SOCKET_BUFFER_BYTES / SOCKET_TRUESIZE, /* the kernel doubles it */
         .socket_bytes = SOCKET_BUFFER_BYTES,
-        .steers = true},
+        .steers = true,
+        .bytes = socket_bytes},
     {.name = "xdp",
         .id = NET_DRIVER_XDP,
         .receive_packets = XDP_RX_PACKETS,
         .socket_bytes = SOCKET_BUFFER_BYTES,
-        .steers = true},
+        .bytes = xdp_bytes},
 #ifdef TORC_HAVE_DPDK
-    {.name = "dpdk", .id = NET_DRIVER_DPDK, .receive_packets = 1024, .check = check_dpdk},
+    {.name = "dpdk",
+        .id = NET_DRIVER_DPDK,
+        .receive_packets = 1024,
+        .bytes = dpdk_bytes,
+        .check = check_dpdk},
 #endif
     {0},
 };
+
+uint64_t net_driver_bytes(const struct host_config *config)
+{
+    return config->driver->bytes(config);
+}
 
 const struct net_driver *net_driver_find(const char *name)
 {

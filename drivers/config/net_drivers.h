@@ -20,17 +20,21 @@ struct net_driver {
     enum net_driver_id id;
     uint32_t receive_packets; /* that a queue is expected to hold */
     uint32_t socket_bytes;    /* of each socket's buffers; 0: it bypasses the kernel's IP stack */
-    bool steers;              /* with a queue per worker, each packet arrives at its worker */
+    bool steers; /* with a queue per worker, each packet arrives at its worker on any card */
+    uint64_t (*bytes)(const struct host_config *config); /* see net_driver_bytes */
     /* Checks the driver's own keys, as config_check does; may be NULL. */
     int (*check)(const struct host_config *config, const struct config_report *report);
 };
 
-/* True if workers must pass packets on to each other. */
+/* True if workers may have to pass packets on to each other. */
 static inline bool net_driver_needs_mailboxes(
     const struct net_driver *driver, unsigned queues, unsigned workers)
 {
     return queues < workers || (queues > 1 && !driver->steers);
 }
+
+/* Returns the most memory that the configured driver takes beside the node's block, on any card. */
+uint64_t net_driver_bytes(const struct host_config *config);
 
 /* NULL if this build has no such driver. */
 const struct net_driver *net_driver_find(const char *name);

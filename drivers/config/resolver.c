@@ -8,10 +8,11 @@
 
 #include "drivers/os.h"
 
-/* The thread owns a look-up while it is ASKED, the caller otherwise. */
-enum lookup_phase { LOOKUP_IDLE, LOOKUP_ASKED, LOOKUP_ANSWERED };
+/* The threads own a look-up while it is ASKED or RUNNING, the caller otherwise. */
+enum lookup_phase { LOOKUP_IDLE, LOOKUP_ASKED, LOOKUP_RUNNING, LOOKUP_ANSWERED };
 
 struct lookup {
+    struct resolver *resolver;
     _Atomic enum lookup_phase phase;
     char name[ENDPOINT_NAME_BYTES];
     struct endpoint_found found;
@@ -19,8 +20,10 @@ struct lookup {
 
 struct resolver {
     sem_t work;
+    pthread_mutex_t lock; /* for `answered` */
+    pthread_cond_t answered;
     _Atomic bool has_ended;
-    _Atomic unsigned holders; /* the caller and the thread; the last one frees the resolver */
+    _Atomic unsigned holders; /* the caller and the threads; the last one frees the resolver */
     pid_t process;
     enum endpoint_family family;
     uint32_t names;
@@ -32,7 +35,41 @@ static void release(struct resolver *resolver)
     if (atomic_fetch_sub(&resolver->holders, 1) != 1)
         return;
     (void)sem_destroy(&resolver->work);
+    (void)pthread_cond_destroy(&resolver->answered);
+    (void)pthread_mutex_destroy(&resolver->lock);
     free(resolver);
+}
+
+static void look_up(struct lookup *lookup)
+{
+    struct resolver *resolver = lookup->resolver;
+    (void)endpoint_look_up(lookup->name, resolver->family, &lookup->found);
+    pthread_mutex_lock(&resolver->lock);
+    lookup->phase = LOOKUP_ANSWERED;
+    pthread_cond_signal(&resolver->answered);
+    pthread_mutex_unlock(&resolver->lock);
+}
+
+static void *lookup_main(void *argument)
+{
+    struct resolver *resolver = ((struct lookup *)argument)->resolver;
+    look_up(argument);
+    release(resolver);
+    return NULL;
+}
+
+static void lookup_start(struct resolver *resolver, struct lookup *lookup)
+{
+    pthread_t thread;
+    lookup->resolver = resolver;
+    lookup->phase = LOOKUP_RUNNING;
+    resolver->holders++;
+    if (os_thread_start(&thread, NULL, "names", lookup_main, lookup) == 0) {
+        (void)pthread_detach(thread);
+        return;
+    }
+    resolver->holders--;
+    look_up(lookup);
 }
 
 static void *resolver_main(void *argument)
@@ -40,13 +77,9 @@ static void *resolver_main(void *argument)
     struct resolver *resolver = argument;
     while (!resolver->has_ended) {
         (void)sem_wait(&resolver->work);
-        for (uint32_t i = 0; i < resolver->names && !resolver->has_ended; i++) {
-            struct lookup *lookup = &resolver->lookup[i];
-            if (lookup->phase != LOOKUP_ASKED)
-                continue;
-            (void)endpoint_look_up(lookup->name, resolver->family, &lookup->found);
-            lookup->phase = LOOKUP_ANSWERED;
-        }
+        for (uint32_t i = 0; i < resolver->names && !resolver->has_ended; i++)
+            if (resolver->lookup[i].phase == LOOKUP_ASKED)
+                lookup_start(resolver, &resolver->lookup[i]);
     }
     release(resolver);
     return NULL;
@@ -59,6 +92,8 @@ struct resolver *resolver_start(uint32_t names, enum endpoint_family family)
     if (resolver == NULL)
         return NULL;
     (void)sem_init(&resolver->work, 0, 0);
+    (void)pthread_mutex_init(&resolver->lock, NULL);
+    os_condition_init(&resolver->answered);
     resolver->holders = 2;
     resolver->process = getpid();
     resolver->family = family;
@@ -89,6 +124,23 @@ bool resolver_answer(struct resolver *resolver, uint32_t number, struct endpoint
     *found = lookup->found;
     lookup->phase = LOOKUP_IDLE;
     return true;
+}
+
+bool resolver_wait(struct resolver *resolver, uint64_t until_ns)
+{
+    const struct timespec until = os_timespec(until_ns);
+    bool has_answer = false, is_busy;
+    pthread_mutex_lock(&resolver->lock);
+    do {
+        is_busy = false;
+        for (uint32_t i = 0; i < resolver->names; i++) {
+            has_answer |= resolver->lookup[i].phase == LOOKUP_ANSWERED;
+            is_busy |= resolver->lookup[i].phase != LOOKUP_IDLE;
+        }
+    } while (is_busy && !has_answer &&
+             pthread_cond_timedwait(&resolver->answered, &resolver->lock, &until) == 0);
+    pthread_mutex_unlock(&resolver->lock);
+    return has_answer;
 }
 
 void resolver_end(struct resolver *resolver)

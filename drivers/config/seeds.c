@@ -8,15 +8,30 @@
 #include "drivers/os.h"
 #include "engine/base/address_book.h"
 
-#define SEED_BYTES 256u
+#define SEED_BYTES     256u
+#define OTHERS_WAIT_NS 250000000u /* once a name has resolved */
 
-/* Returns 0 if one of the names resolves. */
+void seeds_await(struct seeds *seeds, uint64_t until_ns)
+{
+    while (seeds->resolver != NULL && resolver_wait(seeds->resolver, until_ns))
+        (void)seeds_collect(seeds);
+}
+
+/* Returns 0 if one of the names resolves. Slow look-ups of the others go on. */
 static int look_up_all(struct seeds *seeds, char *error, size_t error_bytes)
 {
     char why[ENDPOINT_ERROR_BYTES];
     bool any = false;
-    for (uint32_t i = 0; i < seeds->count; i++)
-        any |= endpoint_look_up(seeds->seed[i].name, ENDPOINT_EITHER, &seeds->seed[i].found);
+    if (seeds->count > 1)
+        seeds_renew(seeds);
+    for (uint32_t i = 0; seeds->resolver == NULL && i < seeds->count; i++)
+        any |= endpoint_look_up(seeds->seed[i].name, ENDPOINT_BOTH, &seeds->seed[i].found);
+    while (!any && seeds->resolver != NULL && resolver_wait(seeds->resolver, INT64_MAX))
+        any = seeds_collect(seeds);
+    const uint64_t until_ns = os_clock_ns(CLOCK_MONOTONIC) + OTHERS_WAIT_NS;
+    seeds_await(seeds, until_ns);
+    if (!any || os_clock_ns(CLOCK_MONOTONIC) < until_ns) /* all look-ups have ended */
+        seeds_end(seeds);
     if (any)
         return 0;
     endpoint_not_found(&seeds->seed[0].found, why);
@@ -75,7 +90,7 @@ void seeds_renew(struct seeds *seeds)
         if (seeds->seed[i].name[0] == 0)
             continue;
         if (seeds->resolver == NULL)
-            seeds->resolver = resolver_start(seeds->count, ENDPOINT_EITHER);
+            seeds->resolver = resolver_start(seeds->count, ENDPOINT_BOTH);
         if (seeds->resolver != NULL)
             resolver_ask(seeds->resolver, i, seeds->seed[i].name);
     }
@@ -86,7 +101,10 @@ bool seeds_collect(struct seeds *seeds)
     struct endpoint_found found;
     bool has_changed = false;
     for (uint32_t i = 0; seeds->resolver != NULL && i < seeds->count; i++) {
-        if (!resolver_answer(seeds->resolver, i, &found) || found.count == 0)
+        if (!resolver_answer(seeds->resolver, i, &found))
+            continue;
+        seeds->seed[i].found.error = found.error;
+        if (found.count == 0)
             continue;
         has_changed |= memcmp(&found, &seeds->seed[i].found, sizeof found) != 0;
         seeds->seed[i].found = found;

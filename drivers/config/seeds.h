@@ -22,8 +22,8 @@ struct seeds {
 };
 
 /*
- * Reads a list. If it has only names, they are looked up at once, and one of them must resolve.
- * Returns 0, or -TORC_EINVAL with a line in `error`.
+ * Reads a list. If it has only names, it waits until one resolves, and briefly for the others.
+ * Returns 0, and then needs seeds_end; or -TORC_EINVAL with a line in `error`.
  */
 int seeds_read(const char *text, struct seeds *seeds, char *error, size_t error_bytes);
 
@@ -34,6 +34,8 @@ uint32_t seeds_list(const struct seeds *seeds, struct torc_addr out[SEEDS_MAX]);
 void seeds_renew(struct seeds *seeds);
 /* Takes what that thread has found. True if a name has other addresses now. */
 bool seeds_collect(struct seeds *seeds);
+/* The same, but waits for all look-ups, at most until `until_ns` of CLOCK_MONOTONIC. */
+void seeds_await(struct seeds *seeds, uint64_t until_ns);
 /* Ends that thread, or forgets the one of a parent process. */
 void seeds_end(struct seeds *seeds);
 

@@ -15,7 +15,18 @@ static int disk_uring_open(
     (void)snprintf(why, why_bytes, "this build has no io_uring");
     return -TORC_ENODEV;
 }
+
+static void disk_uring_leave_thread(struct torc_disk *disk, uint32_t stream)
+{
+    (void)disk;
+    (void)stream;
+}
 #endif
+
+void disk_leave_thread(struct torc_disk *disk, uint32_t stream)
+{
+    disk_uring_leave_thread(disk, stream);
+}
 
 int disk_open(enum disk_driver driver, const struct disk_posix_config *config,
     struct torc_disk **disk, char *why, size_t why_bytes)

@@ -17,4 +17,10 @@ enum disk_driver {
 int disk_open(enum disk_driver driver, const struct disk_posix_config *config,
     struct torc_disk **disk, char *why, size_t why_bytes);
 
+/*
+ * A stream's owner calls this before its thread may end, since io_uring fails the writes of a
+ * thread that has ended. It waits for those, and leaves their completions to the next owner.
+ */
+void disk_leave_thread(struct torc_disk *disk, uint32_t stream);
+
 #endif

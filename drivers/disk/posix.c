@@ -270,6 +270,11 @@ static int64_t posix_read(struct torc_disk *disk, uint32_t stream,
     const struct torc_disk_segment *segment, void *data, uint64_t bytes)
 {
     const struct segment_folder *folder = &((struct posix *)disk)->folder;
+    if (__atomic_load_n(&disk->rereads, __ATOMIC_RELAXED)) {
+        const int64_t count = segment_read_cached(folder, stream, segment, data, bytes);
+        if (count >= 0)
+            return count; /* else a direct read loses fewer blocks around a bad one */
+    }
     return segment_read(folder, stream, segment, data, bytes, &disk->unreadable);
 }
 

@@ -354,3 +354,15 @@ int64_t segment_read(const struct segment_folder *folder, uint32_t stream,
         count = segment_read_by(folder, stream, segment, data, bytes, 0, unreadable);
     return count < 0 ? -TORC_EIO : count;
 }
+
+int64_t segment_read_cached(const struct segment_folder *folder, uint32_t stream,
+    const struct torc_disk_segment *segment, void *data, uint64_t bytes)
+{
+    const int fd = segment_open(folder, stream, segment, 0);
+    if (fd < 0)
+        return fd;
+    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_SEQUENTIAL);
+    const ssize_t count = calls_read(folder->faults, fd, data, bytes, 0);
+    (void)close(fd);
+    return count;
+}

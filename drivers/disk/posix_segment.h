@@ -59,5 +59,8 @@ void segment_spares_forget(const struct segment_folder *folder, uint32_t first);
 /* Closes and removes a spare, also one that an earlier process left. */
 void segment_spare_drop(
     const struct segment_folder *folder, uint32_t stream, struct segment_spare *spare);
+/* Reads through the page cache. Returns the bytes, or a negative errno if any block is bad. */
+int64_t segment_read_cached(const struct segment_folder *folder, uint32_t stream,
+    const struct torc_disk_segment *segment, void *data, uint64_t bytes);
 
 #endif

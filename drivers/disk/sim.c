@@ -46,6 +46,7 @@ struct sim {
     struct disk_sim_counters counters;
     struct prng prng;
     uint64_t now_ns, hangs_ns, more_ns; /* the last two: as disk_sim_sick was told */
+    uint64_t busy_ns;                   /* until then, earlier requests use all of its rate */
     struct disk_sim_lock lock;
     struct torc_disk_stop stop;
     struct sim_file *file;
@@ -199,6 +200,17 @@ static enum torc_disk_outcome sim_outcome(struct sim *sim, const struct torc_dis
     return sim_chance(sim, sim->faults.failure) ? TORC_DISK_FAILED : TORC_DISK_OK;
 }
 
+/* Returns when the disk has taken the bytes, behind those of earlier requests. */
+static uint64_t sim_transfer(struct sim *sim, uint64_t bytes)
+{
+    if (sim->faults.rate == 0)
+        return sim->now_ns;
+    if (sim->busy_ns < sim->now_ns)
+        sim->busy_ns = sim->now_ns;
+    sim->busy_ns += bytes * 1000000000 / sim->faults.rate;
+    return sim->busy_ns;
+}
+
 static uint32_t sim_submit(
     struct torc_disk *disk, const struct torc_disk_request *request, uint32_t count)
 {
@@ -209,7 +221,8 @@ static uint32_t sim_submit(
         struct sim_request *under_way = &sim->request[sim->requests++];
         *under_way = (struct sim_request){.asked = request[i],
             .outcome = sim_outcome(sim, &request[i]),
-            .at_ns = sim->now_ns + sim->faults.delay_ns + sim_random(sim, sim->faults.jitter_ns)};
+            .at_ns = sim->faults.delay_ns + sim_random(sim, sim->faults.jitter_ns)};
+        under_way->at_ns += sim_transfer(sim, request[i].bytes);
         if (sim_chance(sim, sim->faults.straggle))
             under_way->at_ns += sim->faults.straggle_ns;
         under_way->at_ns += sim->more_ns;
@@ -443,6 +456,7 @@ void disk_sim_crash(struct torc_disk *disk, enum disk_sim_crash crash)
         free(sim->request[i].copy);
     }
     sim->requests = 0;
+    sim->busy_ns = 0;
     if (crash == DISK_SIM_POWER)
         sim_lose_ranges(sim);
     for (uint32_t i = 0; i < sim->files; i++)

@@ -22,6 +22,7 @@ struct disk_sim_faults {
     uint32_t straggle;
     uint32_t failure;  /* a request fails, and its segment with it */
     uint64_t capacity; /* bytes, reserved ones counted; 0: no limit */
+    uint64_t rate;     /* bytes per second that all streams together can write; 0: no limit */
 };
 
 struct disk_sim_counters {

@@ -335,6 +335,8 @@ static int64_t uring_read(struct torc_disk *disk, uint32_t stream,
     const struct torc_disk_segment *segment, void *data, uint64_t bytes)
 {
     struct torc_disk *files = ((struct uring *)disk)->files;
+    __atomic_store_n(
+        &files->rereads, __atomic_load_n(&disk->rereads, __ATOMIC_RELAXED), __ATOMIC_RELAXED);
     const int64_t count = files->ops->read(files, stream, segment, data, bytes);
     __atomic_store_n(
         &disk->unreadable, __atomic_load_n(&files->unreadable, __ATOMIC_RELAXED), __ATOMIC_RELAXED);
@@ -405,6 +407,16 @@ static const struct torc_disk_ops uring_ops = {.name = "uring",
     .lock = uring_lock,
     .mark_stop = uring_mark_stop,
     .last_stop = uring_last_stop};
+
+void disk_uring_leave_thread(struct torc_disk *disk, uint32_t stream)
+{
+    if (disk->ops != &uring_ops)
+        return;
+    struct uring *uring = (struct uring *)disk;
+    const uint32_t slot = disk_posix_slot(stream, uring->slots);
+    if (slot != UINT32_MAX)
+        uring_settle(uring, &uring->stream[slot]);
+}
 
 /* ---- opening and closing ---- */
 

@@ -26,4 +26,7 @@
 int disk_uring_open(
     const struct disk_posix_config *config, struct torc_disk **disk, char *why, size_t why_bytes);
 
+/* As disk_leave_thread. */
+void disk_uring_leave_thread(struct torc_disk *disk, uint32_t stream);
+
 #endif

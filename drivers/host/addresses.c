@@ -122,8 +122,7 @@ static int await_network(struct torc_node *node, char *error, size_t error_bytes
         return result;
     snprintf(line, sizeof line, "waiting up to %u s for the network: %s", OWN_WAIT_S, error);
     host_trace(&node->trace, "%s", line);
-    if (node->progress != NULL)
-        node->progress(node->progress_context, line);
+    host_progress(node, line);
     while (result == -TORC_EAGAIN && host_now_ns() < until_ns) {
         os_sleep(OWN_POLL_NS);
         if (node->config.member[node->config.self].is_named &&

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "drivers/net/dpdk/dpdk_device.h"
+#include "drivers/net/xdp/xdp_interface.h"
 #include "engine/base/mutant.h"
 
 #define LIST_BYTES 4096u
@@ -41,18 +42,21 @@ static void add_siblings(const char *root, unsigned cpu, cpu_set_t *set)
     CPU_OR(set, set, &siblings);
 }
 
-/* Returns the NUMA node of the card that the configuration names, or -1. */
+/* Returns the NUMA node of the node's card, or -1. */
 static int card_numa(const struct host_config *config, const char *root)
 {
     char path[PATH_BYTES], text[LIST_BYTES];
-    struct dpdk_device device;
-    if (config->driver->id != NET_DRIVER_DPDK ||
-        dpdk_device_parse(&device, config->dpdk.device) != NULL)
+    struct dpdk_device device = {0};
+    struct xdp_link card;
+    const bool is_dpdk = config->driver->id == NET_DRIVER_DPDK;
+    if (is_dpdk ? dpdk_device_parse(&device, config->dpdk.device) != NULL
+                : !xdp_card_of(config->member[config->self].address.ip, &card))
         return -1;
     if (device.cards > 0)
         snprintf(path, sizeof path, "/sys/bus/pci/devices/%s/numa_node", device.card[0]);
     else
-        snprintf(path, sizeof path, "/sys/class/net/%s/device/numa_node", device.iface);
+        snprintf(path, sizeof path, "/sys/class/net/%s/device/numa_node",
+            is_dpdk ? device.iface : card.name);
     read_line(root, path, text);
     return text[0] != 0 ? (int)strtol(text, NULL, 10) : -1;
 }
@@ -146,6 +150,23 @@ void host_cores_plan(struct host_cores *plan, const struct host_config *config,
     prefer(&plan->workers, balanced, 1);
     prefer(&plan->workers, plan->near, workers + 1);
     plan->others = plan->workers;
+}
+
+void host_cores_plan_beside(struct host_cores *plan, const struct host_config *config,
+    const cpu_set_t *allowed, const char *root)
+{
+    *plan = (struct host_cores){.workers = *allowed, .others = *allowed, .numa = -1};
+    read_cpus(root, "/sys/devices/system/cpu/isolated", &plan->isolated);
+    if (config->cores[0] != 0)
+        (void)cpu_list_parse(&plan->workers, config->cores);
+    else if (CPU_COUNT(allowed) > 1)
+        return;
+    cpu_set_t usable = without(allowed, &plan->workers);
+    if (CPU_COUNT(allowed) == 1 || CPU_COUNT(&usable) == 0) {
+        read_cpus(root, "/sys/devices/system/cpu/online", &usable);
+        prefer(&usable, without(&usable, allowed), 1);
+    }
+    choose_others(plan, CPU_COUNT(&usable) > 0 ? &usable : allowed, root);
 }
 
 void host_cores_of_worker(const struct host_cores *plan, unsigned worker, cpu_set_t *set)

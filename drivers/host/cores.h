@@ -32,6 +32,13 @@ struct host_cores {
 void host_cores_plan(struct host_cores *plan, const struct host_config *config,
     const cpu_set_t *allowed, const char *root);
 
+/*
+ * The same if the program runs the workers: on `cores`, or else on `allowed`. DPDK pins the thread
+ * that starts it, so other threads leave `allowed` if that is one processor, or within `cores`.
+ */
+void host_cores_plan_beside(struct host_cores *plan, const struct host_config *config,
+    const cpu_set_t *allowed, const char *root);
+
 /* Sets *set to the processors of one worker. */
 void host_cores_of_worker(const struct host_cores *plan, unsigned worker, cpu_set_t *set);
 

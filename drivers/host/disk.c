@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "drivers/host/host.h"
+#include "engine/storage/journal.h"
 
 /* ---- running ---- */
 
@@ -75,12 +76,22 @@ void host_disk_tell(struct torc_node *node)
     host_bytes_text(disk->log_bytes, log, sizeof log);
     host_bytes_text(disk->segment_bytes, segment, sizeof segment);
     host_bytes_text(max_bytes, sum, sizeof sum);
+    if (node->config.kv_bytes / node->workers > JOURNAL_BUDGET_MAX / 2 * disk->segment_bytes)
+        host_trace(&node->trace,
+            "disk: disk.segment is small for this much memory: a log has at most %u segments, so "
+            "writes may stop before the memory is full; leave disk.segment out",
+            JOURNAL_SEGMENTS_MAX);
+    if (disk->log_bytes == JOURNAL_BUDGET_AUTO) {
+        host_trace(&node->trace,
+            "disk: logs are compacted at twice the size of their data, in segments of %s", segment);
+        return;
+    }
     host_trace(&node->trace, "disk: %u workers x %s of log = %s at most, in segments of %s",
         node->workers, log, sum, segment);
     if (node->config.kv_bytes / node->workers > disk->log_bytes / 2) {
         host_bytes_text(node->config.kv_bytes / node->workers * 3, sum, sizeof sum);
         host_trace(&node->trace,
-            "disk: disk.log is small for memory.kv: once memory.kv is used up, the logs grow "
+            "disk: disk.log is small for the memory: once that is used up, the logs grow "
             "beyond disk.log; set disk.log to %s",
             sum);
     }

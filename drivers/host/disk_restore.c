@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include <torc/error.h>
 
@@ -9,14 +10,13 @@
 #include "drivers/host/host.h"
 #include "drivers/host/stream.h"
 
-#define TELL_NS 10000000000u /* between two lines of progress */
-
 struct restore {
     struct torc_node *node;
     struct host_stream host[TORC_DISK_STREAMS_MAX];
-    struct host_stream *reading; /* the only one whose scratch takes memory */
-    uint64_t keep_bytes; /* memory for segments of all streams: most are needed three times */
-    uint64_t read_bytes, read_ns, began_ns, reported_ns;
+    enum node_restore_pass pass;
+    struct host_stage stage;                 /* of that pass */
+    uint32_t counted[TORC_DISK_STREAMS_MAX]; /* segments that the stage has counted */
+    uint64_t began_ns, read_ns;              /* the second: of all threads together */
     char *error;
     size_t error_bytes;
 };
@@ -46,17 +46,32 @@ static int restore_refused(const struct restore *restore, int error)
             restore->node->config.data_dir, report->service);
         return -TORC_ECONFIG;
     }
-    if (error == -TORC_ENOMEM && restore_writers(restore) < restore->node->workers) {
+    if (error == -TORC_ENOMEM && report->slots_lacking > 0) {
+        const struct host_config *config = &restore->node->config;
+        /* Each worker's share is rounded up, which may hide nearly one slot of each. */
+        const uint64_t enough =
+            config->more_partitions + report->slots_lacking + restore->node->workers;
         (void)snprintf(restore->error, restore->error_bytes,
-            "data_dir: the log of worker %" PRIu32 " does not fit into one of %u workers: set "
-            "workers back to %" PRIu32 " (and memory.kv, if it was higher). To add workers, drain "
-            "this node, stop it, and empty its data_dir",
-            worker, (unsigned)restore->node->workers, restore_writers(restore));
+            "data_dir: it has more partitions than this configuration provides for: set "
+            "memory.partitions to %" PRIu64 " or more%s",
+            enough,
+            config->has_auto_partitions
+                ? ", or cluster.partitions to the cluster's number, since auto now gives fewer"
+                : "");
+        return error;
+    }
+    if (error == -TORC_ENOMEM && report->moved > 0 &&
+        restore_writers(restore) != restore->node->workers) {
+        (void)snprintf(restore->error, restore->error_bytes,
+            "data_dir: its partitions do not fit into the memory of %u workers, since each must "
+            "fit into one: raise the node's memory, or set workers back to %" PRIu32
+            " and divide the largest partitions",
+            (unsigned)restore->node->workers, restore_writers(restore));
         return error;
     }
     const char *what =
         error == -TORC_ECONFIG  ? disk_head_text(report->fault.head)
-        : error == -TORC_ENOMEM ? "holds more than fits into memory: set memory.kv and "
+        : error == -TORC_ENOMEM ? "holds more than fits into memory: set memory.total and "
                                   "memory.sessions back to their former values, and memory.log to "
                                   "twice its former value"
         : report->partition > 0
@@ -69,41 +84,58 @@ static int restore_refused(const struct restore *restore, int error)
     return error;
 }
 
-static void restore_tell(struct restore *restore, uint32_t stream, uint64_t segment)
-{
-    const struct torc_node *node = restore->node;
-    const uint64_t now_ns = host_now_ns();
-    char read[32], line[128];
-    host_bytes_text(restore->read_bytes, read, sizeof read);
-    snprintf(line, sizeof line,
-        "restoring: %s read; now at segment %" PRIu64 " of worker %" PRIu32 "'s log", read, segment,
-        stream - TORC_DISK_STREAM_WORKER);
-    if (node->progress != NULL)
-        node->progress(node->progress_context, line);
-    if (now_ns < restore->reported_ns + TELL_NS)
-        return;
-    restore->reported_ns = now_ns;
-    host_trace(&restore->node->trace, "%s", line);
-}
-
-/* host_stream_read, and tells of the progress. */
+/* host_stream_read, and counts the progress. Segments that a pass skips count as done. */
 static const void *restore_read(const struct recovery_stream *stream, enum recovery_reader reader,
     uint32_t position, uint64_t *bytes)
 {
     struct restore *restore = stream->context;
-    struct host_stream *host = &restore->host[stream->number];
-    if (restore->reading != host && restore->reading != NULL)
-        host_stream_rest(restore->reading);
-    restore->reading = host;
-    const bool was_kept = host->kept[position].data != NULL;
     const uint64_t began_ns = host_now_ns();
-    host->keep_bytes = restore->keep_bytes;
-    const void *data = host_stream_read(&host->stream, reader, position, bytes);
-    restore->keep_bytes = host->keep_bytes;
-    restore->read_bytes += was_kept ? 0 : *bytes;
-    restore->read_ns += host_now_ns() - began_ns;
-    restore_tell(restore, stream->number, stream->segment[position].segment);
+    const void *data =
+        host_stream_read(&restore->host[stream->number].stream, reader, position, bytes);
+    (void)__atomic_fetch_add(&restore->read_ns, host_now_ns() - began_ns, __ATOMIC_RELAXED);
+    uint64_t done = 0;
+    for (uint32_t *next = &restore->counted[stream->number]; *next <= position; ++*next)
+        done += stream->segment[*next].bytes;
+    host_stage_step(&restore->stage, done);
     return data;
+}
+
+static void restore_rest(const struct recovery_stream *stream)
+{
+    struct restore *restore = stream->context;
+    host_stream_rest(&restore->host[stream->number]);
+}
+
+static void restore_run(void *context, enum node_restore_pass pass, const struct node_jobs *jobs)
+{
+    struct restore *restore = context;
+    if (pass != restore->pass) {
+        restore->pass = pass;
+        restore->stage.bytes = 0;
+        memset(restore->counted, 0, sizeof restore->counted);
+    }
+    restore->stage.done = pass == NODE_RESTORE_LOOK ? "checked" : "replayed";
+    host_stage_run(restore->node, &restore->stage, jobs);
+}
+
+/* Reads as many streams at a time as half of the free memory has buffers for. The page cache gets
+ * the rest, since most segments are read three times. */
+static int restore_all(struct restore *restore, const struct recovery_stream *stream)
+{
+    struct torc_node *node = restore->node;
+    uint64_t scratch = 1;
+    for (const struct host_stream *at = restore->host; at < restore->host + TORC_DISK_STREAMS_MAX;
+         at++) {
+        scratch = at->scratch_bytes > scratch ? at->scratch_bytes : scratch;
+        for (uint32_t i = 0; i < at->stream.segments; i++)
+            restore->stage.total += at->stream.segment[i].bytes;
+    }
+    const uint64_t fit = host_memory_available("") / 2 / scratch;
+    restore->stage.threads = fit == 0 ? 1 : fit < node->workers ? (uint32_t)fit : node->workers;
+    __atomic_store_n(&node->disk->rereads, true, __ATOMIC_RELAXED);
+    const int result = node_restore_parallel(node->engine, stream, restore_run, restore);
+    __atomic_store_n(&node->disk->rereads, false, __ATOMIC_RELAXED);
+    return result;
 }
 
 static void restore_said(const struct restore *restore)
@@ -115,7 +147,12 @@ static void restore_said(const struct restore *restore)
     host_trace(&restore->node->trace,
         "restored: %" PRIu64 " partitions and %" PRIu64 " later writes, from %" PRIu64
         " segments in %.2f s, of which %.2f s for reading the disk",
-        report->vnodes, report->entries, report->segments, seconds, (double)restore->read_ns / 1e9);
+        report->vnodes, report->entries, report->segments, seconds,
+        (double)restore->read_ns / 1e9 / restore->stage.threads);
+    if (report->moved > 0)
+        host_trace(&restore->node->trace,
+            "restored: %" PRIu64 " partitions move to another worker, which writes them again",
+            report->moved);
     if (report->torn > 0)
         host_trace(&restore->node->trace,
             "restored: the last writes of %" PRIu64
@@ -136,17 +173,17 @@ static void restore_said(const struct restore *restore)
 int host_disk_restore(struct torc_node *node, char *error, size_t error_bytes)
 {
     struct restore restore = {.node = node,
-        .keep_bytes = host_memory_available("") / 2,
+        .stage = {.what = "restoring"},
         .began_ns = host_now_ns(),
-        .reported_ns = host_now_ns(),
         .error = error,
         .error_bytes = error_bytes};
     struct recovery_stream stream[TORC_DISK_STREAMS_MAX] = {0};
     int result = 0;
     for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX && result == 0; i++) {
-        result = host_stream_open(&restore.host[i], node->disk, i, 0);
+        result = host_stream_open(&restore.host[i], node->disk, i);
         stream[i] = restore.host[i].stream;
         stream[i].read = restore_read;
+        stream[i].rest = restore_rest;
         stream[i].context = &restore;
     }
     if (result == -TORC_EIO)
@@ -156,7 +193,7 @@ int host_disk_restore(struct torc_node *node, char *error, size_t error_bytes)
             disk_posix_error());
     else if (result != 0)
         (void)snprintf(error, error_bytes, "data_dir: not enough memory to read its logs");
-    else if ((result = node_restore(node->engine, stream)) != 0)
+    else if ((result = restore_all(&restore, stream)) != 0)
         result = restore_refused(&restore, result);
     else
         restore_said(&restore);

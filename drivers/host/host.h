@@ -6,10 +6,11 @@
  *   addresses.c checks this node's address, and follows the names of members
  *   measure.c  how much memory the node needs
  *   layout.c   takes this memory and divides it
+ *   start.c    threads that touch the memory and read the logs; the progress of the start
  *   watch.c    control's thread: its steps, and lines for the log
  *   watcher.c  threads for calls that may block; watch_port.c and watch_disk.c have such calls
  *   cores.c    the processors on which the threads run
- *   worker.c   a worker's thread
+ *   worker.c   a worker's thread; program.c: workers in the program's threads
  *   storage.c  Raft's log on disk
  *   disk.c     the workers' logs on disk; disk_restore.c reads them at start
  *   scrub.c    a thread that searches the logs for damage
@@ -31,10 +32,12 @@
 #include "drivers/host/cores.h"
 #include "drivers/host/measure.h"
 #include "drivers/host/memory.h"
+#include "drivers/host/program.h"
 #include "drivers/host/protect.h"
 #include "drivers/host/provider.h"
 #include "drivers/host/question.h"
 #include "drivers/host/scrub.h"
+#include "drivers/host/start.h"
 #include "drivers/host/steer.h"
 #include "drivers/host/storage.h"
 #include "drivers/host/trace.h"
@@ -53,14 +56,21 @@ struct host_services {
 enum { HOST_WATCHER_PORT, HOST_WATCHER_KEYS, HOST_WATCHER_SPACE, HOST_WATCHERS };
 
 struct host_port_watch {
-    bool is_new; /* true: `link` and `stats` belong to control; false: to the watcher */
+    bool is_new; /* true: the next three belong to control; false: to the watcher */
     enum torc_link_state link;
+    const char *bypass_fault;
     struct torc_net_stats stats;
 
     /* The watcher's own. */
     enum torc_link_state logged_link;
     uint64_t judged_received, judged_passed; /* the counters when steering was last judged */
     bool logged_passing;
+};
+
+/* The steps of an orderly stop. */
+struct host_leave {
+    enum { HOST_HANDS_OVER, HOST_LINGERS, HOST_DRAINS } phase;
+    uint64_t phase_end_ns, end_ns;
 };
 
 struct torc_node {
@@ -71,6 +81,8 @@ struct torc_node {
     struct host_protect *protect;         /* while it runs; NULL: there is no such path */
     const char *const *eal_arguments;
     const struct host_provider *provider;
+    struct host_program program;
+    struct host_leave leave;
     struct host_port port;
     struct host_addresses addresses;
     struct node_config engine_config;
@@ -94,9 +106,11 @@ struct torc_node {
     pthread_t control;
     bool control_running;
     uint64_t stepped_ns; /* when control's last step began; any thread reads it */
-    /* Called while the node reads its logs, after each piece, with a line for people; or NULL. */
+    /* Called by the starting thread whenever the start advances, with a line for people; or NULL.
+     */
     void (*progress)(void *context, const char *line);
     void *progress_context;
+    char progress_line[HOST_TRACE_LINE]; /* the last one */
     struct host_question question;
     bool stop_control; /* set by stop, read by control; each worker has one of its own */
     int state;         /* enum torc_node_state; STARTING stands for all in which it runs */
@@ -110,6 +124,8 @@ struct torc_node {
 int host_layout(struct torc_node *node, char *error, size_t error_bytes);
 /* Gives the memory back, also after host_layout failed. No thread runs any more. */
 void host_layout_free(struct torc_node *node);
+/* Fails as host_layout would for the configuration, but takes no memory. */
+int host_layout_check(const struct torc_node *node, char *error, size_t error_bytes);
 
 /* data_dir.c: opens the eventfds, and the disk and Raft's storage if there is a data_dir. */
 int host_data_dir_open(struct torc_node *node, char *error, size_t error_bytes);

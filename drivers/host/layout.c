@@ -6,7 +6,10 @@
 
 #include <torc/error.h>
 
+#include "drivers/host/fit.h"
 #include "drivers/os.h"
+
+#define TOUCH_BYTES (64u << 20) /* in one step */
 
 static void worker_init(struct torc_node *node, unsigned number, const struct host_parts *parts)
 {
@@ -31,6 +34,49 @@ static void worker_init(struct torc_node *node, unsigned number, const struct ho
     }
 }
 
+struct touch {
+    const struct host_memory *memory;
+    struct host_stage stage;
+    uint64_t first, each; /* offset of the first worker's part, and the bytes of each */
+    bool has_failed;
+};
+
+static void touch_range(struct touch *touch, uint64_t from, uint64_t to)
+{
+    for (; from < to && !__atomic_load_n(&touch->has_failed, __ATOMIC_RELAXED);
+         from += TOUCH_BYTES) {
+        const uint64_t bytes = to - from < TOUCH_BYTES ? to - from : TOUCH_BYTES;
+        if (!host_memory_touch(touch->memory, from, bytes))
+            __atomic_store_n(&touch->has_failed, true, __ATOMIC_RELAXED);
+        host_stage_step(&touch->stage, bytes);
+    }
+}
+
+static void touch_worker(void *argument, uint32_t worker)
+{
+    struct touch *touch = argument;
+    const uint64_t from = touch->first + worker * touch->each;
+    touch_range(touch, from, from + touch->each);
+}
+
+/* A page is placed on the NUMA node of the thread that touches it first. */
+static bool touch_all(struct torc_node *node, uint64_t engine_bytes)
+{
+    const uint64_t each = node_worker_bytes(&node->engine_config);
+    struct touch touch = {.memory = &node->memory,
+        .stage = {.what = "memory",
+            .done = "allocated",
+            .threads = node->workers,
+            .total = node->memory.bytes},
+        .first = engine_bytes - node->workers * each,
+        .each = each};
+    touch_range(&touch, 0, touch.first);
+    touch_range(&touch, engine_bytes, node->memory.bytes);
+    host_stage_run(node, &touch.stage,
+        &(struct node_jobs){.count = node->workers, .run = touch_worker, .argument = &touch});
+    return !touch.has_failed;
+}
+
 int host_layout(struct torc_node *node, char *error, size_t error_bytes)
 {
     const struct host_shape shape = {
@@ -38,7 +84,10 @@ int host_layout(struct torc_node *node, char *error, size_t error_bytes)
     struct node_memory_term terms[HOST_TERMS];
     char sum[400];
     const char *why = "a value is outside its limits";
-    int result = host_plan_ring(&node->engine_config.ring, &node->plan, &why);
+    int result = host_fit(&node->config, &node->engine_config, &shape, error, error_bytes);
+    if (result != 0)
+        return result;
+    result = host_plan_ring(&node->engine_config.ring, &node->plan, &why);
     if (result != 0)
         return FAIL_WITH(result, error, error_bytes,
             "cluster: its partitions cannot be assigned to its members: %s",
@@ -55,6 +104,9 @@ int host_layout(struct torc_node *node, char *error, size_t error_bytes)
     result = host_memory_take(&node->memory, bytes, terms, error, error_bytes);
     if (result != 0)
         return result;
+    if (!touch_all(node, engine_bytes))
+        return FAIL_WITH(-TORC_ENOMEM, error, error_bytes,
+            "memory: too little: the system did not provide %s; lower memory.total", sum);
 
     /* The engine's part of the block comes first, then the host's. */
     node->engine = node_create(&node->engine_config, node->memory.base, engine_bytes, &why);
@@ -71,6 +123,15 @@ int host_layout(struct torc_node *node, char *error, size_t error_bytes)
     for (unsigned i = 0; i < node->workers; i++)
         worker_init(node, i, &parts);
     return 0;
+}
+
+int host_layout_check(const struct torc_node *node, char *error, size_t error_bytes)
+{
+    struct node_config engine;
+    struct host_estimate estimate;
+    host_config_node(&node->config, &engine);
+    host_services_config(node, &engine);
+    return host_estimate(&node->config, &engine, &estimate, error, error_bytes);
 }
 
 void host_layout_free(struct torc_node *node)

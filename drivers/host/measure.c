@@ -74,28 +74,3 @@ uint64_t host_measure(const struct node_config *engine, const struct host_shape 
     terms[used + 1].name = NULL;
     return *engine_bytes + arena.used;
 }
-
-uint64_t host_measure_config(
-    const struct host_config *config, struct node_memory_term terms[HOST_TERMS], const char **why)
-{
-    const unsigned workers = config->member[config->self].workers;
-    const unsigned queues = (unsigned)config->queues;
-    const struct host_shape shape = {.workers = workers,
-        .queues = queues,
-        .steered = net_driver_needs_mailboxes(config->driver, queues, workers)};
-    struct node_config engine;
-    struct ring *plan;
-    uint64_t engine_bytes;
-    host_config_node(config, &engine);
-    engine.incarnation = engine.membership.disk = 1; /* any but 0 */
-    engine.packet_bytes = wire_interface_packet_bytes((uint32_t)config->mtu);
-    engine.receive_packets = config->driver->receive_packets;
-    node_config_defaults(&engine);
-    *why = "the cluster section is outside its limits, or there is not enough memory for it";
-    if (host_plan_ring(&engine.ring, &plan, why) != 0)
-        return 0;
-    engine.plan = plan;
-    const uint64_t bytes = host_measure(&engine, &shape, terms, &engine_bytes, why);
-    free(plan);
-    return bytes;
-}

@@ -41,11 +41,4 @@ void host_cut(struct arena *arena, const struct node_config *engine, const struc
 uint64_t host_measure(const struct node_config *engine, const struct host_shape *shape,
     struct node_memory_term terms[HOST_TERMS], uint64_t *engine_bytes, const char **why);
 
-/*
- * The same for a node that does not run, whose port is as the driver opens it. Allocates for a
- * moment.
- */
-uint64_t host_measure_config(
-    const struct host_config *config, struct node_memory_term terms[HOST_TERMS], const char **why);
-
 #endif

@@ -3,7 +3,9 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 
 #include <torc/error.h>
 
@@ -39,22 +41,34 @@ void host_memory_sum(
         snprintf(text + used, text_bytes - used, " = %s", size);
 }
 
-/* Returns memory whose pages are all present, or NULL. */
-static void *map_populated(uint64_t bytes)
+static void *map(const struct host_memory *memory)
 {
-    uint8_t *base = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    const int flags = MAP_PRIVATE | MAP_ANONYMOUS | (memory->is_sparse ? MAP_NORESERVE : 0);
+    void *base = mmap(NULL, memory->bytes, PROT_READ | PROT_WRITE, flags, -1, 0);
+    struct rlimit lockable;
     if (base == MAP_FAILED)
         return NULL;
-    madvise(base, bytes, MADV_HUGEPAGE); /* without huge pages, small ones are used */
-    if (madvise(base, bytes, MADV_POPULATE_WRITE) == 0)
-        return base;
-    if (errno != EINVAL) {
-        munmap(base, bytes);
-        return NULL;
-    }
-    for (uint64_t at = 0; at < bytes; at += PAGE_BYTES) /* a kernel before 5.14 */
-        *(volatile uint8_t *)(base + at) = 0;
+    /* Without huge pages, small ones are used. */
+    madvise(base, memory->bytes, memory->is_sparse ? MADV_NOHUGEPAGE : MADV_HUGEPAGE);
+    /* A finite limit is left to the drivers, which cannot work without it. */
+    if (getrlimit(RLIMIT_MEMLOCK, &lockable) == 0 && lockable.rlim_cur == RLIM_INFINITY)
+        (void)mlock2(base, memory->bytes, MLOCK_ONFAULT);
     return base;
+}
+
+bool host_memory_touch(const struct host_memory *memory, uint64_t offset, uint64_t bytes)
+{
+    /* A page belongs to the range that has its last byte. */
+    const uint64_t from = offset & ~(uint64_t)(PAGE_BYTES - 1);
+    const uint64_t to = (offset + bytes) & ~(uint64_t)(PAGE_BYTES - 1);
+    uint8_t *base = memory->base;
+    if (memory->is_sparse || madvise(base + from, to - from, MADV_POPULATE_WRITE) == 0)
+        return true;
+    if (errno != EINVAL)
+        return false;
+    for (uint64_t at = from; at < to; at += PAGE_BYTES) /* a kernel before 5.14 */
+        *(volatile uint8_t *)(base + at) = 0;
+    return true;
 }
 
 int host_memory_take(struct host_memory *memory, uint64_t bytes,
@@ -64,13 +78,14 @@ int host_memory_take(struct host_memory *memory, uint64_t bytes,
     const uint64_t available = host_memory_available("");
     memory->bytes = (bytes + PAGE_BYTES - 1) & ~(uint64_t)(PAGE_BYTES - 1);
     const bool fits = memory->bytes >= bytes && memory->bytes <= available;
-    memory->base = fits ? map_populated(memory->bytes) : NULL;
+    memory->is_sparse = getenv("TORC_UNPOPULATED") != NULL;
+    memory->base = fits || memory->is_sparse ? map(memory) : NULL;
     if (memory->base != NULL)
         return 0;
     host_memory_sum(bytes, terms, sum, sizeof sum);
     host_bytes_text(available, have, sizeof have);
     snprintf(error, error_bytes,
-        "memory: too little: %s available, needed: %s; lower memory.kv or memory.log", have, sum);
+        "memory: too little: %s available, needed: %s; lower memory.total or memory.kv", have, sum);
     return -TORC_ENOMEM;
 }
 

@@ -6,6 +6,7 @@
 #ifndef HOST_MEMORY_H
 #define HOST_MEMORY_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -14,17 +15,21 @@
 struct host_memory {
     void *base; /* zeroed; NULL: none */
     uint64_t bytes;
+    bool is_sparse; /* TORC_UNPOPULATED is set: for tests of nodes larger than their machine */
 };
 
 /* "16.0 MiB". */
 void host_bytes_text(uint64_t bytes, char *text, size_t text_bytes);
 
 /*
+ * Maps the block, without its pages. They cannot be swapped out if RLIMIT_MEMLOCK is unlimited.
  * 0, or -TORC_ENOMEM with one line in `error` that names what is needed, for what (`terms`, up to
  * one without a name), what there is, and what to change.
  */
 int host_memory_take(struct host_memory *memory, uint64_t bytes,
     const struct node_memory_term *terms, char *error, size_t error_bytes);
+/* Gets the pages of a range, from the NUMA node of the calling thread. False: there are too few. */
+bool host_memory_touch(const struct host_memory *memory, uint64_t offset, uint64_t bytes);
 void host_memory_free(struct host_memory *memory);
 
 /*
@@ -33,6 +38,8 @@ void host_memory_free(struct host_memory *memory);
  * kernel's paths: "" but in tests. memory_available.c.
  */
 uint64_t host_memory_available(const char *root);
+/* The same if nothing were in use. */
+uint64_t host_memory_limit(const char *root);
 
 /* "log streams 16.0 MiB + kv 64.0 MiB = 80.0 MiB" */
 void host_memory_sum(

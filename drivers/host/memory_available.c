@@ -106,14 +106,23 @@ static bool group_mount(
     return found;
 }
 
-/* Returns how much memory one group still allows. */
-static uint64_t group_available(const struct group_version *version, const char *folder)
+typedef uint64_t group_bytes(const struct group_version *version, const char *folder);
+
+static uint64_t group_limit(const struct group_version *version, const char *folder)
 {
-    uint64_t limit = UINT64_MAX, reclaimable = 0;
+    uint64_t limit = UINT64_MAX;
     for (size_t i = 0; i < 2 && version->limit[i] != NULL; i++) {
         const uint64_t one = file_number(folder, version->limit[i], "");
         limit = one < limit ? one : limit;
     }
+    return limit;
+}
+
+/* Returns how much memory one group still allows. */
+static uint64_t group_available(const struct group_version *version, const char *folder)
+{
+    uint64_t reclaimable = 0;
+    const uint64_t limit = group_limit(version, folder);
     const uint64_t usage = file_number(folder, version->usage, "");
     if (limit == UINT64_MAX || usage == UINT64_MAX)
         return UINT64_MAX;
@@ -126,7 +135,7 @@ static uint64_t group_available(const struct group_version *version, const char 
 }
 
 /* The limit of a group also applies to all groups below it, so the smallest counts. */
-static uint64_t groups_available(const struct group_version *version, const char *root)
+static uint64_t groups_least(const struct group_version *version, const char *root, group_bytes *of)
 {
     char group[PATH_BYTES], point[PATH_BYTES], top[PATH_BYTES], folder[2 * PATH_BYTES];
     uint64_t available = UINT64_MAX;
@@ -139,7 +148,7 @@ static uint64_t groups_available(const struct group_version *version, const char
     char *rest = below ? group + shown : group + strlen(group);
     for (;;) {
         (void)snprintf(folder, sizeof folder, "%s%s%s", root, point, rest);
-        const uint64_t one = group_available(version, folder);
+        const uint64_t one = of(version, folder);
         available = one < available ? one : available;
         char *end = strrchr(rest, '/');
         if (end == NULL)
@@ -148,13 +157,23 @@ static uint64_t groups_available(const struct group_version *version, const char
     }
 }
 
-uint64_t host_memory_available(const char *root)
+static uint64_t least(const char *root, const char *of_machine, group_bytes *of_group)
 {
-    const uint64_t machine = file_number(root, "proc/meminfo", "MemAvailable:");
+    const uint64_t machine = file_number(root, "proc/meminfo", of_machine);
     uint64_t available = machine == UINT64_MAX ? UINT64_MAX : machine * 1024;
     for (size_t i = 0; i < sizeof versions / sizeof *versions; i++) {
-        const uint64_t group = groups_available(&versions[i], root);
+        const uint64_t group = groups_least(&versions[i], root, of_group);
         available = group < available ? group : available;
     }
     return available;
+}
+
+uint64_t host_memory_available(const char *root)
+{
+    return least(root, "MemAvailable:", group_available);
+}
+
+uint64_t host_memory_limit(const char *root)
+{
+    return least(root, "MemTotal:", group_limit);
 }

@@ -33,18 +33,18 @@ node_parts = [engine, net_socket, net_xdp, net_frame, crypt]
 if has_dpdk
   host_args += '-DTORC_HAVE_DPDK'
   host_nets += net_dpdk_dep
-  node_parts += [net_dpdk]
 endif
 # The configuration by itself, for those who run no node.
 host_config = static_library('torc_host_config', config_sources,
-  files('cores.c', 'measure.c', 'memory.c', 'memory_available.c', 'steer.c'), link_with: host_text,
+  files('cores.c', 'fit.c', 'measure.c', 'memory.c', 'memory_available.c', 'steer.c'), link_with: host_text,
   c_args: host_args, include_directories: [include, root], dependencies: host_deps, pic: true)
-host_config_dep = declare_dependency(link_with: [host_config, net_frame],
+host_config_dep = declare_dependency(link_with: [host_config, net_frame, net_xdp],
   include_directories: [include, root], dependencies: [host_deps, net_dep])
 host_thread_sources = files('watch.c', 'watch_disk.c', 'watch_port.c', 'watcher.c', 'worker.c')
+host_start_sources = files('disk_restore.c', 'start.c', 'stream.c')  # for tests/stress
 host_worker_sources = files('steer.c') + host_thread_sources
-host = static_library('torc_host', files('addresses.c', 'crash.c', 'disk.c', 'layout.c', 'node.c', 'protect.c', 'provider.c', 'question.c', 'disk_restore.c', 'repeats.c', 'scrub.c', 'service.c', 'trace.c',
-  'data_dir.c'), host_thread_sources, link_whole: [host_config, host_storage, host_seal] + disk_files,
+host = static_library('torc_host', files('addresses.c', 'crash.c', 'disk.c', 'layout.c', 'node.c', 'program.c', 'protect.c', 'provider.c', 'question.c', 'disk_restore.c', 'repeats.c', 'scrub.c', 'service.c', 'trace.c',
+  'data_dir.c', 'start.c'), host_thread_sources, link_whole: [host_config, host_storage, host_seal] + disk_files,
   c_args: host_args, include_directories: [include, root], dependencies: host_deps, pic: true)
 host_dep = declare_dependency(link_with: [host, net_frame],
   dependencies: [engine_dep, host_nets, host_deps, crypt_dep])
@@ -52,10 +52,10 @@ host_dep = declare_dependency(link_with: [host, net_frame],
 install_data('../../docs/torc.yaml', install_dir: get_option('datadir') / 'doc' / 'torc')
 
 # Neither library can be unloaded, since a thread that looks a name up may outlive its client or node.
-# libtorc-node: a node to embed; all it needs of us is inside.
+# libtorc-node: a node to embed; all it needs of us is inside, but for libtorc-dpdk.
 node_map = meson.current_source_dir() / 'node.map'
 libtorc_node = shared_library('torc-node', link_whole: [host] + node_parts,
-  dependencies: [engine_deps, host_deps, crypt_deps, has_dpdk ? net_dpdk_dep.partial_dependency(link_args: true, links: true) : []],
+  dependencies: [engine_deps, host_deps, crypt_deps],
   link_args: ['-Wl,--version-script=' + node_map, '-Wl,--as-needed', '-Wl,-z,nodelete'] + engine_lto_args,
   link_depends: node_map, version: meson.project_version(), soversion: '0', install: true)
 libtorc_node_dep = declare_dependency(link_with: libtorc_node,
@@ -74,7 +74,7 @@ libtorc_dep = declare_dependency(link_with: libtorc_internal,
 libtorc = shared_library('torc', link_whole: libtorc_internal, dependencies: libtorc_deps, build_rpath: '$ORIGIN',
   link_args: ['-Wl,--version-script=' + client_map, '-Wl,--as-needed', '-Wl,-z,nodelete'] + engine_lto_args,
   link_depends: client_map, version: meson.project_version(), soversion: '0', install: true)
-# libtorc loads this one when a program asks for a DPDK port. In the build, our programs find it by libtorc_rpath.
+# libtorc and libtorc-node load this one when a program asks for a DPDK port. In the build, our programs find it by libtorc_rpath.
 libtorc_dpdk = []
 libtorc_rpath = '$ORIGIN/../drivers/host'
 if has_dpdk

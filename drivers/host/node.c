@@ -89,6 +89,8 @@ int torc_node_create(const struct torc_node_options *options, struct torc_node *
     node->workers = node->config.member[node->config.self].workers;
     memset(node->wake_fd, -1, sizeof node->wake_fd);
     result = find_keys(options, node->keys_path, error);
+    if (result == 0 && options->net != NULL)
+        result = host_program_choose(node, options, error);
     if (result == 0)
         result = host_services_load(node, error, TORC_NODE_ERROR_BYTES);
     if (result != 0)
@@ -102,8 +104,13 @@ void torc_node_destroy(struct torc_node *node)
 {
     if (node == NULL)
         return;
-    if (host_is_running(node))
-        torc_node_stop(node, 0);
+    for (unsigned i = 0; i < node->workers; i++)
+        (void)torc_node_detach(node, i);
+    if (torc_node_stop(node, 0) == -TORC_EINUSE) {
+        host_trace(&node->trace, "torc_node_destroy: a worker is still attached, so the node is "
+                                 "not freed; call torc_node_detach in its thread first");
+        return;
+    }
     host_layout_free(node);
     host_trace_end(&node->trace);
     host_services_unload(node);
@@ -143,7 +150,7 @@ static void close_port(struct torc_node *node)
 static int open_port(struct torc_node *node, char *error, size_t error_bytes)
 {
     const struct net_driver *driver = node->config.driver;
-    TORC_ASSERT(driver->id < NET_DRIVERS && node->provider->open != NULL);
+    TORC_ASSERT(node->provider->open != NULL);
     if (node->eal_arguments != NULL && driver->id != NET_DRIVER_DPDK)
         return FAIL_WITH(-TORC_EINVAL, error, error_bytes,
             "arguments for DPDK (%s ...) were given, but net.driver is %s; leave them out, or set "
@@ -163,7 +170,7 @@ static int open_port(struct torc_node *node, char *error, size_t error_bytes)
     }
     node->steered = !net->steers || net->queues < node->workers;
     TORC_ASSERT(strcmp(net->ops->name, driver->name) == 0 && net->queues <= node->config.queues);
-    TORC_ASSERT(node->steered == net_driver_needs_mailboxes(driver, net->queues, node->workers));
+    TORC_ASSERT(!node->steered || net_driver_needs_mailboxes(driver, net->queues, node->workers));
     return 0;
 }
 
@@ -172,7 +179,10 @@ static void log_cores(struct torc_node *node)
     char workers[128], others[128];
     cpu_list_format(&node->cores.workers, workers, sizeof workers);
     cpu_list_format(&node->cores.others, others, sizeof others);
-    if (node->cores.pinned)
+    if (node->program.net != NULL)
+        host_trace(
+            &node->trace, "cores: the program runs the workers, other threads on %s", others);
+    else if (node->cores.pinned)
         host_trace(&node->trace, "cores: workers on %s, other threads on %s", workers, others);
     else if (node->config.idle == HOST_IDLE_POLL)
         host_trace(&node->trace,
@@ -186,7 +196,10 @@ static int take_cores(struct torc_node *node, const cpu_set_t *allowed, char *er
 {
     struct host_cores *cores = &node->cores;
     cpu_set_t got;
-    host_cores_plan(cores, &node->config, allowed, "");
+    if (node->program.net != NULL)
+        host_cores_plan_beside(cores, &node->config, allowed, "");
+    else
+        host_cores_plan(cores, &node->config, allowed, "");
     /* The kernel leaves out processors that are offline, or outside the process's cpuset. */
     if (node->config.cores[0] != 0 &&
         (sched_setaffinity(0, sizeof got, &cores->workers) != 0 ||
@@ -239,15 +252,17 @@ static void end_threads(struct torc_node *node)
     if (node->control_running)
         pthread_join(node->control, NULL);
     node->control_running = false;
-    ring_retire_barrier();
+    if (node->program.net == NULL)
+        ring_retire_barrier();
 }
 
 static int start_threads(struct torc_node *node, char *error, size_t error_bytes)
 {
     int cause = 0;
     node->stepped_ns = host_now_ns(); /* a thread is not stalled before its first step */
-    while (cause == 0 && node->workers_running < node->workers) {
-        node->worker[node->workers_running].stepped_ns = node->stepped_ns;
+    for (unsigned i = 0; i < node->workers; i++)
+        node->worker[i].stepped_ns = node->stepped_ns;
+    while (cause == 0 && node->program.net == NULL && node->workers_running < node->workers) {
         cause = host_worker_start(&node->worker[node->workers_running]);
         node->workers_running += cause == 0;
     }
@@ -312,6 +327,7 @@ static int read_disk(struct torc_node *node, char *error, size_t error_bytes)
 /* Starts the node. The log's thread runs already. */
 static int start(struct torc_node *node, char *error)
 {
+    host_progress(node, "opening the port and the data directory");
     int result = host_services_check(node, error, TORC_NODE_ERROR_BYTES);
     if (result == 0)
         result = host_protect_open(node, error, TORC_NODE_ERROR_BYTES);
@@ -335,7 +351,7 @@ static int start(struct torc_node *node, char *error)
     const uint32_t carried = node->port.net->packet_bytes & ~(WIRE_ALIGN - 1);
     config->packet_bytes = carried < longest ? carried : longest;
     config->receive_packets = node->port.receive_packets;
-    config->retire = host_ring_retire;
+    config->retire = node->program.net == NULL ? host_ring_retire : NULL;
     host_services_config(node, config);
     log_start(node);
     result = host_data_dir_open(node, error, TORC_NODE_ERROR_BYTES);
@@ -382,6 +398,7 @@ int torc_node_start(struct torc_node *node, char *error)
             "the thread that writes the log cannot be started: %s", strerror(cause));
     if (result == 0)
         result = start(node, error);
+    host_progress(node, "");
     if (result != 0) {
         host_addresses_close(node);
         host_trace_end(&node->trace);
@@ -412,44 +429,64 @@ static const char *left_text(enum shared_left left)
            "take them over once this node's lease has ended";
 }
 
-/* Lets the other members take over first, so that no client waits for this node's lease to end.
- * Then the node answers for a little longer, so that clients learn the new ring. */
-static void leave(struct torc_node *node, uint64_t deadline_ns)
+static void begin_leave(struct torc_node *node, uint32_t drain_ms)
 {
-    enum shared_left left;
-    node_leave(node->engine);
-    while ((left = node_left(node->engine)) == SHARED_STAYS && host_now_ns() < deadline_ns)
-        os_sleep(DRAIN_POLL_NS);
-    host_trace(&node->trace, "%s", left_text(left));
-    const uint64_t now_ns = host_now_ns();
-    if ((left == SHARED_LEFT || left == SHARED_NEEDED) && now_ns < deadline_ns)
-        os_sleep(deadline_ns - now_ns < LINGER_NS ? deadline_ns - now_ns : LINGER_NS);
-}
-
-static bool drain(struct torc_node *node, uint64_t deadline_ns)
-{
-    node_drain(node->engine);
-    while (!node_drained(node->engine)) {
-        if (host_now_ns() >= deadline_ns)
-            return false;
-        os_sleep(DRAIN_POLL_NS);
-    }
-    return true;
-}
-
-int torc_node_stop(struct torc_node *node, uint32_t drain_ms)
-{
-    if (!host_is_running(node))
-        return -TORC_EINVAL;
+    const uint64_t now_ns = host_now_ns(), max_ns = (uint64_t)drain_ms * 1000000u;
     state_set(node, TORC_NODE_STOPPING);
     host_trace(&node->trace,
         "stopping: hands its partitions to the other members and finishes writes, for at most %u "
         "ms",
         drain_ms);
-    const uint64_t now_ns = host_now_ns(), max_ns = (uint64_t)drain_ms * 1000000u;
+    node->leave = (struct host_leave){.phase = drain_ms > 0 ? HOST_HANDS_OVER : HOST_LINGERS,
+        .phase_end_ns = now_ns + max_ns / 2,
+        .end_ns = now_ns + max_ns};
     if (drain_ms > 0)
-        leave(node, now_ns + max_ns / 2);
-    bool drained = drain(node, now_ns + max_ns);
+        node_leave(node->engine);
+}
+
+/* Lets the other members take over first, so that no client waits for this node's lease to end.
+ * Then the node answers for a little longer, so that clients learn the new ring. */
+int torc_node_leave(struct torc_node *node, uint32_t drain_ms)
+{
+    struct host_leave *leave = &node->leave;
+    if (host_is_running(node))
+        begin_leave(node, drain_ms);
+    if (state_get(node) != TORC_NODE_STOPPING)
+        return -TORC_EINVAL;
+    const uint64_t now_ns = host_now_ns();
+    if (leave->phase == HOST_HANDS_OVER) {
+        const enum shared_left left = node_left(node->engine);
+        if (left == SHARED_STAYS && now_ns < leave->phase_end_ns)
+            return -TORC_EAGAIN;
+        host_trace(&node->trace, "%s", left_text(left));
+        const uint64_t until_ns =
+            now_ns + (left == SHARED_LEFT || left == SHARED_NEEDED ? LINGER_NS : 0);
+        leave->phase = HOST_LINGERS;
+        leave->phase_end_ns = until_ns < leave->phase_end_ns ? until_ns : leave->phase_end_ns;
+    }
+    if (leave->phase == HOST_LINGERS) {
+        if (now_ns < leave->phase_end_ns)
+            return -TORC_EAGAIN;
+        leave->phase = HOST_DRAINS;
+        node_drain(node->engine);
+    }
+    if (node_drained(node->engine))
+        return 0;
+    return now_ns < leave->end_ns ? -TORC_EAGAIN : -TORC_ETIMEDOUT;
+}
+
+int torc_node_stop(struct torc_node *node, uint32_t drain_ms)
+{
+    if (!host_is_running(node) && state_get(node) != TORC_NODE_STOPPING)
+        return -TORC_EINVAL;
+    if (host_program_refuses_stop(node))
+        return -TORC_EINUSE;
+    if (node->program.net != NULL)
+        drain_ms = 0;
+    int result;
+    while ((result = torc_node_leave(node, drain_ms)) == -TORC_EAGAIN && drain_ms > 0)
+        os_sleep(DRAIN_POLL_NS);
+    const bool drained = result == 0;
     end_threads(node);
     host_disk_mark_stop(node);
     host_addresses_close(node);
@@ -470,7 +507,7 @@ enum torc_node_state torc_node_state(const struct torc_node *node)
     int state = state_get(node);
     if (state != TORC_NODE_STARTING)
         return (enum torc_node_state)state;
-    return node_state(node->engine);
+    return host_program_trouble(node, NULL, 0) ? TORC_NODE_DEGRADED : node_state(node->engine);
 }
 
 const char *torc_node_state_name(enum torc_node_state state)
@@ -485,7 +522,9 @@ void torc_node_trouble(const struct torc_node *node, char *text, size_t bytes)
     if (bytes == 0)
         return;
     text[0] = 0;
-    if (host_is_running(node))
+    if (!host_is_running(node))
+        host_progress_text(node, text, bytes);
+    else if (!host_program_trouble(node, text, bytes))
         node_trouble(node->engine, text, bytes);
 }
 
@@ -502,6 +541,11 @@ const char *torc_node_name(const struct torc_node *node)
 uint16_t torc_node_port(const struct torc_node *node)
 {
     return node->config.member[node->config.self].address.port;
+}
+
+unsigned torc_node_workers(const struct torc_node *node)
+{
+    return node->workers;
 }
 
 void torc_node_drivers(char *text, size_t bytes)

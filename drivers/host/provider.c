@@ -5,10 +5,8 @@
 #include <stdlib.h>
 
 #ifdef TORC_HAVE_DPDK
-#include "drivers/net/dpdk/dpdk.h"
+#include "drivers/net/dpdk/dpdk_client.h"
 #include "drivers/net/dpdk/dpdk_device.h"
-#include "drivers/net/dpdk/dpdk_eal.h"
-#include "drivers/net/dpdk/dpdk_telemetry.h"
 #include "drivers/net/train.h"
 #endif
 #include "drivers/host/host.h"
@@ -59,7 +57,8 @@ static int xdp_provider_open(struct torc_node *node, char *error, size_t error_b
         .packet_bytes = host_packet_bytes(config, torc_interface_mtu(self->address)),
         .first_queue = (uint32_t)config->xdp.first_queue,
         .mode = (enum torc_xdp_mode)config->xdp.mode,
-        .gathers = true,
+        .is_node = true,
+        .polls = config->idle == HOST_IDLE_POLL,
     };
     char how[160];
     const int result = torc_xdp_open(&xdp, &node->port.net, error, error_bytes);
@@ -71,6 +70,14 @@ static int xdp_provider_open(struct torc_node *node, char *error, size_t error_b
     torc_xdp_describe(node->port.net, how, sizeof how);
     host_trace(&node->trace, "xdp: %s", how);
     return 0;
+}
+
+static const char *xdp_provider_look(struct torc_node *node)
+{
+    char advice[256];
+    while (torc_xdp_advice(node->port.net, advice, sizeof advice))
+        host_trace(&node->trace, "xdp: %s", advice);
+    return torc_xdp_fault(node->port.net);
 }
 
 static void xdp_provider_report(struct torc_node *node)
@@ -92,7 +99,33 @@ static const char *const dpdk_steering_texts[] = {[TORC_DPDK_BY_CHANCE] = NULL,
     [TORC_DPDK_BY_RULES] = "the card steers packets by flow rules",
     [TORC_DPDK_BY_FILTERS] = "the kernel steers packets by socket filters"};
 
-static int dpdk_port_open(struct torc_node *node, char *error, size_t error_bytes)
+/* torcd contains the library. Other programs load it, so that they need no DPDK for other drivers.
+ */
+#pragma weak torc_dpdk_client
+static const struct dpdk_client *_Atomic library = &torc_dpdk_client;
+
+static bool dpdk_load(char *error, size_t error_bytes)
+{
+    if (library != NULL)
+        return true;
+    /* The program's own search path does not count here, so look beside libtorc-node first. */
+    (void)dlopen("$ORIGIN/" DPDK_CLIENT_LIBRARY, RTLD_NOW | RTLD_NODELETE);
+    library = dpdk_client_load(error, error_bytes);
+    return library != NULL;
+}
+
+static int telemetry_stats(void *context, char *text, size_t bytes)
+{
+    return torc_node_stats(context, text, bytes);
+}
+
+static int telemetry_ring(void *context, char *text, size_t bytes)
+{
+    return torc_node_ring(context, text, bytes);
+}
+
+static int dpdk_port_open(
+    struct torc_node *node, const struct torc_dpdk_eal_config *eal, char *error, size_t error_bytes)
 {
     const struct host_config *config = &node->config;
     const struct ring_member *self = &config->member[config->self];
@@ -109,13 +142,15 @@ static int dpdk_port_open(struct torc_node *node, char *error, size_t error_byte
         .polls = config->idle == HOST_IDLE_POLL,
         .packet_bytes = config->mtu != 0 ? host_packet_bytes(config, 0) : 0,
     };
-    int result = torc_dpdk_open(&dpdk, &node->port.net, error, error_bytes);
+    const struct torc_dpdk_telemetry telemetry = {
+        .stats = telemetry_stats, .ring = telemetry_ring, .context = node};
+    int result = library->open_node(eal, &dpdk, &telemetry, &node->port.net, error, error_bytes);
     if (result != 0)
         return result;
     /* Workers that share a queue share what it holds. */
     node->port.receive_packets =
-        torc_dpdk_receive_packets(node->port.net) * node->port.net->queues / self->workers;
-    node->port.steering = dpdk_steering_texts[torc_dpdk_steering(node->port.net)];
+        library->receive_packets(node->port.net) * node->port.net->queues / self->workers;
+    node->port.steering = dpdk_steering_texts[library->steering(node->port.net)];
     return 0;
 }
 
@@ -135,16 +170,6 @@ static void dpdk_provider_log(void *context, const char *line)
     host_trace(context, "DPDK: %s", line);
 }
 
-static int telemetry_stats(void *context, char *text, size_t bytes)
-{
-    return torc_node_stats(context, text, bytes);
-}
-
-static int telemetry_ring(void *context, char *text, size_t bytes)
-{
-    return torc_node_ring(context, text, bytes);
-}
-
 static int dpdk_provider_open(struct torc_node *node, char *error, size_t error_bytes)
 {
     const char *device = node->config.dpdk.device;
@@ -162,36 +187,37 @@ static int dpdk_provider_open(struct torc_node *node, char *error, size_t error_
         .log = dpdk_provider_log,
         .log_context = &node->trace,
     };
-    int result = torc_dpdk_eal_start(&eal, error, error_bytes);
-    if (result != 0)
-        return result;
-    result = dpdk_port_open(node, error, error_bytes);
-    if (result != 0) {
-        torc_dpdk_eal_stop();
-        return result;
-    }
-    const struct torc_dpdk_telemetry telemetry = {
-        .stats = telemetry_stats, .ring = telemetry_ring, .context = node};
-    torc_dpdk_telemetry_start(&telemetry);
-    return 0;
+    return dpdk_load(error, error_bytes) ? dpdk_port_open(node, &eal, error, error_bytes)
+                                         : -TORC_ENODEV;
 }
 
 static void dpdk_provider_close(struct torc_net *net)
 {
-    torc_dpdk_telemetry_stop();
-    net->ops->close(net);
-    torc_dpdk_eal_stop();
+    library->close_node(net);
+}
+
+static bool dpdk_thread_start(void)
+{
+    return library->thread_start();
+}
+
+static void dpdk_thread_stop(void)
+{
+    library->thread_stop();
 }
 
 #endif
 
 const struct host_provider host_providers[NET_DRIVERS] = {
     [NET_DRIVER_SOCKET] = {.wakes = true, .open = socket_provider_open},
-    [NET_DRIVER_XDP] = {.wakes = true, .open = xdp_provider_open, .report = xdp_provider_report},
+    [NET_DRIVER_XDP] = {.wakes = true,
+        .open = xdp_provider_open,
+        .report = xdp_provider_report,
+        .look = xdp_provider_look},
 #ifdef TORC_HAVE_DPDK
     [NET_DRIVER_DPDK] = {.open = dpdk_provider_open,
         .close = dpdk_provider_close,
-        .thread_start = torc_dpdk_thread_start,
-        .thread_stop = torc_dpdk_thread_stop},
+        .thread_start = dpdk_thread_start,
+        .thread_stop = dpdk_thread_stop},
 #endif
 };

@@ -29,6 +29,9 @@ struct host_provider {
     /* Control's thread, periodically: reports the driver's own counters without waiting. May be
      * NULL. */
     void (*report)(struct torc_node *node);
+    /* The port's watcher, periodically: logs the driver's advice. Returns a constant line if
+     * packets fail to bypass the kernel, else NULL. May be NULL. */
+    const char *(*look)(struct torc_node *node);
 };
 
 extern const struct host_provider host_providers[NET_DRIVERS];

@@ -24,7 +24,7 @@ int host_question_ask(struct torc_node *node, host_answer_fn *answer, void *cont
 {
     struct host_question *question = &node->question;
     int cause = 0;
-    if (!host_is_running(node))
+    if (!host_is_running(node) || torc_node_attached() != 0)
         return -TORC_EINVAL;
     pthread_mutex_lock(&question->turn); /* the wait for the turn does not count */
     const struct timespec until = os_timespec(os_clock_ns(CLOCK_MONOTONIC) + PATIENCE_NS);

@@ -12,12 +12,11 @@
 
 #include "drivers/host/host.h"
 #include "engine/base/counters.h"
-#include "engine/storage/scan.h"
+#include "engine/storage/journal.h"
 
 #define SCRUB_PAUSE_NS    50000000u    /* between two checks whether to end */
 #define SCRUB_ROUND_NS    1000000000u  /* minimum time to check all segments */
 #define SCRUB_RAFT_NS     60000000000u /* between two checks of Raft's log */
-#define SCRUB_SPARE       16u          /* segments beyond the number that disk.log allows */
 #define SCRUB_IOPRIO_IDLE (3 << 13)    /* the kernel has no header for it */
 
 static bool scrub_ends(const struct host_scrub *scrub)
@@ -154,8 +153,7 @@ int host_scrub_start(struct host_scrub *scrub, struct torc_node *node)
     sigset_t all, before;
     if (node->disk == NULL || disk->scrub_bytes == 0)
         return 0;
-    *scrub = (struct host_scrub){
-        .node = node, .segments = (uint32_t)(disk->log_bytes / disk->segment_bytes) + SCRUB_SPARE};
+    *scrub = (struct host_scrub){.node = node, .segments = JOURNAL_SEGMENTS_MAX};
     scrub->segment = calloc(scrub->segments, sizeof *scrub->segment);
     int error = scrub->segment == NULL ? ENOMEM : 0;
     sigfillset(&all);

@@ -114,8 +114,7 @@ static int storage_recover(
     uint8_t *image = malloc(read->bytes + 1); /* no snapshot is larger than the log */
     if (image == NULL)
         return -TORC_ENOMEM;
-    const int error =
-        raft_store_recover(storage->store, raft, &read->merged.stream, image, read->bytes);
+    const int error = raft_store_recover(storage->store, raft, &read->merged, image, read->bytes);
     free(image);
     if (error == 0)
         return raft_store_report(storage->store)->empty ? 0 : 1;
@@ -145,7 +144,7 @@ int host_storage_restore(void *context, struct raft *raft)
         storage_begin_anew(storage);
         raft_store_suspect(storage->store);
     }
-    host_stream_close(&read.merged);
+    storage_read_free(&read);
     if (result < 0 && storage->why[0] == '\0')
         (void)snprintf(storage->why, sizeof storage->why,
             "Raft's log cannot be read: %s; check data_dir and its disk", torc_strerror(result));

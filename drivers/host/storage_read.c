@@ -7,18 +7,18 @@
 #include <torc/error.h>
 
 /* Lists the segments that either copy has, each with the larger of its sizes. */
-static int merge_lists(struct host_stream *merged, const struct host_stream copy[DISK_COPIES])
+static int merge_lists(struct storage_read *read, const struct host_stream copy[DISK_COPIES])
 {
     const struct recovery_stream *one = &copy[0].stream, *other = &copy[1].stream;
     struct torc_disk_segment *list = calloc(one->segments + other->segments + 1, sizeof *list);
-    merged->stream.segment = list;
-    merged->kept = calloc(one->segments + other->segments + 1, sizeof *merged->kept);
-    if (list == NULL || merged->kept == NULL)
+    read->merged.segment = list;
+    read->kept = calloc(one->segments + other->segments + 1, sizeof *read->kept);
+    if (list == NULL || read->kept == NULL)
         return -TORC_ENOMEM;
     for (uint32_t i = 0, k = 0; i < one->segments || k < other->segments;) {
         const uint64_t ones = i < one->segments ? one->segment[i].segment : UINT64_MAX;
         const uint64_t others = k < other->segments ? other->segment[k].segment : UINT64_MAX;
-        struct torc_disk_segment *segment = &list[merged->stream.segments++];
+        struct torc_disk_segment *segment = &list[read->merged.segments++];
         *segment = ones <= others ? one->segment[i++] : other->segment[k];
         if (others <= ones && other->segment[k].bytes > segment->bytes)
             segment->bytes = other->segment[k].bytes;
@@ -45,7 +45,7 @@ static int read_copy(struct host_stream *host, uint32_t *position,
 
 /* Merges the copies of a segment, counts what they lack, and keeps the result. */
 static int merge_segment(
-    struct storage_read *read, struct disk_mirror_segment *both, struct host_segment *kept)
+    struct storage_read *read, struct disk_mirror_segment *both, struct storage_segment *kept)
 {
     const struct disk_mirror_copy *merged = disk_mirror_merge(both);
     for (uint32_t i = 0; i < DISK_COPIES; i++) {
@@ -66,20 +66,29 @@ static int merge_segment(
     return 0;
 }
 
+static const void *read_merged(const struct recovery_stream *stream, enum recovery_reader reader,
+    uint32_t position, uint64_t *bytes)
+{
+    const struct storage_read *read = stream->context;
+    (void)reader;
+    *bytes = read->kept[position].bytes;
+    return read->kept[position].data;
+}
+
 int storage_read(struct storage_read *read, struct torc_disk *disk)
 {
     struct host_stream copy[DISK_COPIES] = {0};
     uint32_t position[DISK_COPIES] = {0};
-    struct recovery_stream *stream = &read->merged.stream;
-    int error = host_stream_open(&copy[0], disk, TORC_DISK_STREAM_RAFT, 0);
+    struct recovery_stream *stream = &read->merged;
+    int error = host_stream_open(&copy[0], disk, TORC_DISK_STREAM_RAFT);
     if (error == 0)
-        error = host_stream_open(&copy[1], disk, TORC_DISK_STREAM_COPY, 0);
-    *read = (struct storage_read){.merged.stream = {.identity = disk->identity,
+        error = host_stream_open(&copy[1], disk, TORC_DISK_STREAM_COPY);
+    *read = (struct storage_read){.merged = {.identity = disk->identity,
                                       .number = TORC_DISK_STREAM_RAFT,
-                                      .read = host_stream_read,
-                                      .context = &read->merged}};
+                                      .read = read_merged,
+                                      .context = read}};
     if (error == 0)
-        error = merge_lists(&read->merged, copy);
+        error = merge_lists(read, copy);
     for (uint32_t i = 0; i < stream->segments && error == 0; i++) {
         const struct torc_disk_segment *listed = &stream->segment[i];
         struct disk_mirror_segment both = {.place = {.identity = disk->identity,
@@ -91,11 +100,19 @@ int storage_read(struct storage_read *read, struct torc_disk *disk)
         for (uint32_t k = 0; k < DISK_COPIES && error == 0; k++)
             error = read_copy(&copy[k], &position[k], &both, &both.half[k]);
         if (error == 0)
-            error = merge_segment(read, &both, &read->merged.kept[i]);
+            error = merge_segment(read, &both, &read->kept[i]);
         free(both.half[0].data);
         free(both.half[1].data);
     }
     host_stream_close(&copy[0]);
     host_stream_close(&copy[1]);
     return error;
+}
+
+void storage_read_free(struct storage_read *read)
+{
+    for (uint32_t i = 0; i < read->merged.segments; i++)
+        free(read->kept[i].data);
+    free(read->kept);
+    free((void *)read->merged.segment);
 }

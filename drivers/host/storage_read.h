@@ -10,15 +10,23 @@
 #include "drivers/host/stream.h"
 #include "engine/storage/mirror.h"
 
-struct storage_read {
-    struct host_stream merged; /* all its segments are kept, without the zeros at their ends */
-    uint64_t bytes;            /* of all of them */
-    uint64_t lacked;           /* batches and heads that one of the copies lacks */
-    uint64_t damaged;          /* of these, damaged ones; blocks */
-    uint64_t first_segment;    /* with a damaged one */
+/* Without the zeros at its end. */
+struct storage_segment {
+    uint8_t *data;
+    uint64_t bytes;
 };
 
-/* Returns 0, -TORC_EIO or -TORC_ENOMEM. Call host_stream_close of `merged` in any case. */
+struct storage_read {
+    struct recovery_stream merged;
+    struct storage_segment *kept; /* by position */
+    uint64_t bytes;               /* of all of them */
+    uint64_t lacked;              /* batches and heads that one of the copies lacks */
+    uint64_t damaged;             /* of these, damaged ones; blocks */
+    uint64_t first_segment;       /* with a damaged one */
+};
+
+/* Returns 0, -TORC_EIO or -TORC_ENOMEM. Call storage_read_free in any case. */
 int storage_read(struct storage_read *read, struct torc_disk *disk);
+void storage_read_free(struct storage_read *read);
 
 #endif

@@ -7,23 +7,20 @@
 
 #include <torc/error.h>
 
-int host_stream_open(
-    struct host_stream *host, struct torc_disk *disk, uint32_t number, uint64_t keep_bytes)
+int host_stream_open(struct host_stream *host, struct torc_disk *disk, uint32_t number)
 {
     *host = (struct host_stream){.stream = {.identity = disk->identity,
                                      .number = number,
                                      .stop = disk->ops->last_stop(disk),
                                      .read = host_stream_read,
                                      .context = host},
-        .disk = disk,
-        .keep_bytes = keep_bytes};
+        .disk = disk};
     const int count = disk->ops->list(disk, number, NULL, 0);
     if (count <= 0)
         return count;
     struct torc_disk_segment *segment = calloc((size_t)count, sizeof *segment);
     host->stream.segment = segment;
-    host->kept = calloc((size_t)count, sizeof *host->kept);
-    if (segment == NULL || host->kept == NULL)
+    if (segment == NULL)
         return -TORC_ENOMEM;
     if (disk->ops->list(disk, number, segment, (uint32_t)count) != count)
         return -TORC_EIO;
@@ -40,9 +37,6 @@ int host_stream_open(
 
 void host_stream_close(struct host_stream *host)
 {
-    for (uint32_t i = 0; i < host->stream.segments; i++)
-        free(host->kept[i].data);
-    free(host->kept);
     if (host->scratch != NULL)
         (void)munmap(host->scratch, host->scratch_bytes);
     free((void *)host->stream.segment);
@@ -51,27 +45,29 @@ void host_stream_close(struct host_stream *host)
 void host_stream_rest(struct host_stream *host)
 {
     (void)madvise(host->scratch, host->scratch_bytes, MADV_DONTNEED);
+    memset(host->buffer, 0, sizeof host->buffer);
 }
 
 const void *host_stream_read(const struct recovery_stream *stream, enum recovery_reader reader,
     uint32_t position, uint64_t *bytes)
 {
     struct host_stream *host = stream->context;
-    struct host_segment *kept = &host->kept[position];
-    const uint64_t capacity = disk_blocks(stream->segment[position].bytes);
-    if (kept->data != NULL) {
-        *bytes = kept->bytes;
-        return kept->data;
+    static_assert(RECOVERY_READERS == 2, "a reader has one other");
+    unsigned index = host->uses[1 - reader];
+    if (host->buffer[index].position != 1 + position)
+        index = 1 - index;
+    host->uses[reader] = index;
+    struct host_segment *buffer = &host->buffer[index];
+    uint8_t *data = host->scratch + index * (host->scratch_bytes / RECOVERY_READERS);
+    if (buffer->position != 1 + position) {
+        const uint64_t capacity = disk_blocks(stream->segment[position].bytes);
+        const int64_t read = host->disk->ops->read(
+            host->disk, stream->number, &stream->segment[position], data, capacity);
+        if (read < 0)
+            memset(data, TORC_DISK_UNREADABLE, capacity);
+        *buffer = (struct host_segment){
+            .position = 1 + position, .bytes = read < 0 ? capacity : (uint64_t)read};
     }
-    if (capacity != 0 && capacity <= host->keep_bytes &&
-        (kept->data = aligned_alloc(TORC_DISK_BLOCK, capacity)) != NULL)
-        host->keep_bytes -= capacity;
-    uint8_t *scratch = host->scratch + reader * (host->scratch_bytes / RECOVERY_READERS);
-    uint8_t *data = kept->data != NULL ? kept->data : scratch;
-    const int64_t read = host->disk->ops->read(
-        host->disk, stream->number, &stream->segment[position], data, capacity);
-    if (read < 0)
-        memset(data, TORC_DISK_UNREADABLE, capacity);
-    *bytes = kept->bytes = read < 0 ? capacity : (uint64_t)read;
+    *bytes = buffer->bytes;
     return data;
 }

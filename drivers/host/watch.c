@@ -36,7 +36,12 @@ static void wake_workers(const struct torc_node *node)
 {
     for (unsigned i = 0; i < node->workers; i++) {
         const int fd = node->wake_fd[TORC_DISK_STREAM_WORKER + i];
-        if (fd >= 0 && node_worker_called(node->engine, i))
+        const bool is_polled = node->program.net != NULL;
+        if ((fd < 0 && !is_polled) || !node_worker_called(node->engine, i))
+            continue;
+        if (is_polled)
+            __atomic_store_n(&node->worker[i].is_called, true, __ATOMIC_RELEASE);
+        if (fd >= 0)
             (void)eventfd_write(fd, 1); /* fails only if it will wake up anyway */
     }
 }
@@ -94,6 +99,7 @@ void *host_control_main(void *argument)
         wake_workers(node);
         if (now_ns >= watch_ns || node_state(node->engine) != node->logged_state) {
             host_port_tick(node);
+            host_program_watch(node, now_ns);
             watch_state(node);
             if (node->provider->report != NULL)
                 node->provider->report(node);

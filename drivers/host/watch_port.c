@@ -49,6 +49,7 @@ void host_port_look(struct torc_node *node)
     struct torc_net *net = node->port.net;
     struct torc_net_stats stats = {0};
     const enum torc_link_state link = net->ops->link(net);
+    const char *fault = node->provider->look != NULL ? node->provider->look(node) : NULL;
     net->ops->stats(net, &stats);
     if (node->steered) {
         steer_stats(&node->steer, &stats);
@@ -60,6 +61,7 @@ void host_port_look(struct torc_node *node)
     if (__atomic_load_n(&watch->is_new, __ATOMIC_ACQUIRE))
         return;
     watch->link = link;
+    watch->bypass_fault = fault;
     watch->stats = stats;
     __atomic_store_n(&watch->is_new, true, __ATOMIC_RELEASE);
 }
@@ -70,5 +72,6 @@ void host_port_tick(struct torc_node *node)
     if (!__atomic_load_n(&watch->is_new, __ATOMIC_ACQUIRE))
         return;
     node_net_stats(node->engine, &watch->stats, watch->link);
+    node_bypass_fault(node->engine, watch->bypass_fault);
     __atomic_store_n(&watch->is_new, false, __ATOMIC_RELEASE);
 }

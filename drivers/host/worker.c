@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <sys/eventfd.h>
 
+#include "drivers/disk/open.h"
 #include "drivers/host/crash.h"
 #include "drivers/os.h"
 #include "engine/base/assert.h"
@@ -53,15 +54,20 @@ static void step(struct host_worker *worker, uint32_t rx_count, uint32_t tx_coun
     if (disk)
         (void)host_disk_fetch(&worker->disk, worker->engine);
     node_worker_step(worker->engine, worker->number, burst);
-    if (seal != NULL)
+    if (seal != NULL) {
+        /* Without RCU, the ring from before the step may be free once the step has adopted another.
+         */
+        if (worker->is_in_poll)
+            node_seal_accounts(worker->engine, seal);
         seal_send(seal, burst);
+    }
     if (disk)
         host_disk_ask(&worker->disk, worker->engine);
     call_control(worker);
 }
 
 /* One loop if the port steers packets to their workers. True if there was work. */
-static bool loop_direct(struct host_worker *worker)
+static inline __attribute__((always_inline)) bool loop_direct(struct host_worker *worker)
 {
     struct torc_net *net = worker->net;
     const struct torc_net_ops *ops = net->ops;
@@ -139,6 +145,11 @@ static void idle(struct host_worker *worker, bool busy)
     ring_online();
 }
 
+bool host_worker_step(struct host_worker *worker)
+{
+    return loop_direct(worker);
+}
+
 void host_worker_turn(struct host_worker *worker)
 {
     const bool busy = worker->steer == NULL ? loop_direct(worker)
@@ -146,6 +157,12 @@ void host_worker_turn(struct host_worker *worker)
                                             : loop_guest(worker);
     ring_quiescent();
     idle(worker, busy);
+}
+
+void host_worker_leave_thread(struct host_worker *worker)
+{
+    if (worker->disk.disk != NULL)
+        disk_leave_thread(worker->disk.disk, TORC_DISK_STREAM_WORKER + worker->number);
 }
 
 static void *worker_main(void *argument)
@@ -159,6 +176,7 @@ static void *worker_main(void *argument)
     while (!__atomic_load_n(&worker->stop, __ATOMIC_RELAXED))
         host_worker_turn(worker);
     ring_reader_unregister();
+    host_worker_leave_thread(worker);
     host_crash_leave(crash_stack);
     if (worker->provider->thread_stop != NULL)
         worker->provider->thread_stop();

@@ -43,10 +43,21 @@ struct host_worker {
     struct host_disk_end disk;
     cpu_set_t cores; /* that the thread may run on */
     pthread_t thread;
+    /* In a program's loop (program.h). */
+    uintptr_t owner;      /* the attached thread; 0: none */
+    uint64_t unpolled_ns; /* the stepped_ns that control found too old */
+    bool is_called;       /* control has left something for the worker */
+    bool is_in_poll;
 } __attribute__((aligned(64)));
 
 /* One loop, and the sleep after it. The calling thread must be a registered reader of rings. */
 void host_worker_turn(struct host_worker *worker);
+
+/* One loop of a worker in a program's thread. True if there was work. */
+bool host_worker_step(struct host_worker *worker);
+
+/* Call after a thread's last step. It may wait for the disk. */
+void host_worker_leave_thread(struct host_worker *worker);
 
 /* Starts the thread, which runs until `stop` is set. 0 or an errno. */
 int host_worker_start(struct host_worker *worker);

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 #
 # Network drivers. net_dep: those that need nothing but the kernel.
-net_socket_sources = files('socket/path_mtu.c', 'socket/socket.c', 'socket/socket_address.c')
+net_socket_sources = files('program.c', 'socket/path_mtu.c', 'socket/socket.c', 'socket/socket_address.c')
 net_socket = static_library('torc_net_socket', net_socket_sources,
   c_args: '-D_GNU_SOURCE', include_directories: [include, root], pic: true)
 net_dep = declare_dependency(link_with: net_socket, include_directories: [include, root], dependencies: engine_dep)
@@ -23,7 +23,7 @@ net_frame_dep = declare_dependency(link_with: net_frame, include_directories: [i
 # AF_XDP, by system calls alone.
 net_xdp = static_library('torc_net_xdp',
   files('xdp/netlink.c', 'xdp/xdp.c', 'xdp/xdp_channel.c', 'xdp/xdp_hops.c', 'xdp/xdp_interface.c', 'xdp/xdp_program.c',
-        'xdp/xdp_queue.c'), c_args: '-D_GNU_SOURCE', include_directories: [include, root], pic: true)
+        'xdp/xdp_health.c', 'xdp/xdp_queue.c', 'xdp/xdp_rules.c'), c_args: '-D_GNU_SOURCE', include_directories: [include, root], pic: true)
 net_xdp_frame = net_frame.extract_objects('ether/frame.c', 'ether/frame_build.c', 'ether/frame_checksum.c')
 net_xdp_dep = declare_dependency(link_with: [net_xdp, net_frame, net_socket], dependencies: [engine_dep, threads])
 
@@ -43,7 +43,7 @@ if has_dpdk
   net_dpdk_dep = declare_dependency(link_with: [net_dpdk, net_xdp, net_frame],
     include_directories: [include, root],
     dependencies: [libdpdk.partial_dependency(link_args: true, links: true), net_ring, engine_dep])
-  # Built as a part of libtorc-dpdk (../host/meson.build).
+  # Built as a part of torcd, and of libtorc-dpdk (../host/meson.build).
   net_dpdk_client = static_library('torc_net_dpdk_client', files('dpdk/dpdk_client.c'),
     c_args: ['-D_GNU_SOURCE'] + (march != '' ? ['-march=' + march] : []),
     include_directories: [include, root], dependencies: libdpdk, pic: true)

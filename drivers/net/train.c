@@ -93,18 +93,6 @@ int train_open(unsigned interface, const struct frame_self *self, struct packet_
 
 /* ---- what the port shows ---- */
 
-/* Length of the packet that a payload begins with; 0 if it begins with none. */
-static uint32_t train_packet(const uint8_t *payload, uint32_t bytes)
-{
-    uint32_t magic;
-    uint16_t length;
-    if (bytes < TRAIN_PACKET_MIN)
-        return 0;
-    memcpy(&magic, payload, sizeof magic);
-    memcpy(&length, payload + TRAIN_LENGTH_AT, sizeof length);
-    return magic == TRAIN_MAGIC && length >= TRAIN_PACKET_MIN ? length : 0;
-}
-
 bool train_is(const uint8_t *payload, uint32_t bytes)
 {
     const uint32_t length = train_packet(payload, bytes);
@@ -204,22 +192,6 @@ bool train_read(
     if (now_ns >= train->until_ns)
         train->due = 0;
     return false;
-}
-
-/*
- * Length of the first packet with its signature; 0 if it is damaged. It is signed unless the train
- * ends or the next packet begins behind it. A signature never begins like a packet: its first word
- * begins below 2^30 every 4.3 s, counts one thread's packets, and so stays below TRAIN_MAGIC.
- */
-static uint32_t train_first(const uint8_t *payload, uint32_t bytes)
-{
-    const uint32_t length = train_packet(payload, bytes);
-    if (length == 0 || length > bytes)
-        return 0;
-    if (length == bytes || train_packet(payload + length, bytes - length) > 0 ||
-        MUTANT(train_cuts_signature))
-        return length;
-    return length + TRAIN_SIGNATURE <= bytes ? length + TRAIN_SIGNATURE : 0;
 }
 
 uint32_t train_take(struct train *train, struct torc_rx *rx, uint32_t max)

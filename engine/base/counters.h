@@ -74,6 +74,8 @@
     X(joins_by_log, "replicas that caught up from the log alone")                                  \
     X(joins_by_delta, "replicas that caught up with the changes since their last state")           \
     X(joins_by_snapshot, "replicas that were copied as a whole")                                   \
+    X(join_waits, "times that writes began to wait for the copy of a replica")                     \
+    X(joins_stalled, "copies of replicas that were cancelled since they made no progress")         \
     X(joins_again, "copies of replicas that had to start again")                                   \
     X(snapshots_begun, "snapshots made for a new replica")                                         \
     X(snapshot_pieces, "packets of snapshots sent")                                                \
@@ -84,17 +86,20 @@
     X(replicas_differed, "replicas on this node that differed from the others")                    \
     X(busy_reads, "refused BUSY: too many reads wait for the tail")                                \
     X(busy_sessions, "refused BUSY: too many clients open sessions, or have several writes each")  \
+    X(quotas_refused, "requests for a higher quota that this worker had no memory for")            \
     X(busy_quota, "refused BUSY: writes that wait for their partition to get more memory")         \
     X(reads_refused_lease, "refused: reads, while this node has no lease")                         \
     X(refused_no_lease, "refused: writes, while this node has no lease (on_loss: empty)")          \
     X(refused_too_few, "refused: writes to partitions with fewer replicas than min_members")       \
     X(refused_no_space, "refused: writes, as the disk of a replica is full")                       \
     X(refused_full,                                                                                \
-        "refused as FULL: writes to partitions that have used up their share of memory.kv")        \
+        "refused as FULL: writes to partitions that have used up their share of memory")           \
     X(evicted, "keys of buckets with --evict that were removed to make room for others")           \
+    X(refused_no_session, "refused: writes of a session that has ended, or never began")           \
     X(refused_sessions_full, "refused: new clients, as all sessions of the partition are in use")  \
     X(sessions_ended, "idle sessions that ended for a new client")                                 \
     X(disk_waits, "times writes waited for the disk")                                              \
+    X(disk_paced, "times writes waited for a snapshot's share of the disk")                        \
     X(disk_batches, "batches written to disk")                                                     \
     X(disk_bytes, "bytes written to disk")                                                         \
     X(disk_restored, "writes restored from disk at start")                                         \

@@ -12,6 +12,7 @@
 #define DURATIONS(X)                                                                               \
     X(commit, "writes, from arrival at the head until all replicas have them (samples)")           \
     X(read_word, "reads that had to ask the tail, until answered")                                 \
+    X(sync, "writes of a batch to disk, until it is synced")                                       \
     X(pause, "pauses of 1 ms or more in which the system did not run a worker")
 
 struct durations {

@@ -44,6 +44,7 @@ struct client_config {
     uint32_t destinations_max; /* worker cores of all members together */
     uint32_t session_window;   /* power of 2, at most CLIENT_SESSION_MAX; the ring may say less */
     uint32_t large;            /* values that fit no packet, under way at once; at least 1 */
+    uint32_t large_short;      /* so many of their slots hold only CLIENT_SHORT_BYTES */
     uint32_t packet_window;    /* packets in flight to one core, at most CLIENT_WINDOW_MAX */
     uint32_t first_window; /* the same before any has arrived; the congestion window then grows */
     uint32_t packet_requests; /* at most so many in one packet; 0: as many as fit */

@@ -464,7 +464,11 @@ void client_reply(struct client_core *core, uint32_t partition, const struct wir
 /* Sends, or goes on sending, a value in fragments. */
 void client_large_send(struct client_core *core, struct client_request *request);
 /* A slot for the request, or false: all are in use. */
-bool client_large_take(struct client_core *core, struct client_request *request);
+bool client_large_take(struct client_core *core, struct client_request *request, uint32_t bytes);
+/* Returns a free slot for a value of so many bytes, or NULL. */
+struct client_large *client_large_find(const struct client_core *core, uint32_t bytes);
+/* Returns the bytes that a request needs a slot for, as far as they are known before it is sent. */
+uint32_t client_large_bytes(const struct client_request *request);
 void client_large_release(struct client_core *core, struct client_request *request);
 /* Makes all fragments wanted. After halt, none is wanted or in flight. */
 void client_large_begin(struct client_core *core, struct client_large *large);

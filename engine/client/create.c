@@ -20,7 +20,10 @@ void client_config_defaults(struct client_config *config)
     DEFAULT(config->members_max, TORC_NODES_MAX);
     DEFAULT(config->destinations_max, 4096);
     DEFAULT(config->session_window, CLIENT_SESSION_MAX);
-    DEFAULT(config->large, 8);
+    if (config->large == 0) {
+        config->large = 64;
+        config->large_short = 56;
+    }
     DEFAULT(config->packet_window, CLIENT_WINDOW_MAX);
     DEFAULT(config->first_window, 16);
     DEFAULT(config->packet_requests, UINT16_MAX);
@@ -46,9 +49,9 @@ static bool config_is_sound(const struct client_config *config)
            within(config->destinations_max, 1, TORC_NODES_MAX * TORC_WORKERS_MAX) &&
            within(config->session_window, 1, CLIENT_SESSION_MAX) &&
            (config->session_window & (config->session_window - 1)) == 0 &&
-           within(config->large, 1, 1024) && within(config->packet_window, 1, CLIENT_WINDOW_MAX) &&
-           config->first_window > 0 && within(config->packet_requests, 1, UINT16_MAX) &&
-           within(config->part_window, 1, 64) &&
+           within(config->large, config->large_short + 1ull, 1024) &&
+           within(config->packet_window, 1, CLIENT_WINDOW_MAX) && config->first_window > 0 &&
+           within(config->packet_requests, 1, UINT16_MAX) && within(config->part_window, 1, 64) &&
            within(config->packet_bytes, WIRE_MTU_MIN - WIRE_IP_UDP_BYTES, UINT16_MAX) &&
            within(config->rto_min_ns, 1, config->rto_max_ns) && config->rto_initial_ns > 0 &&
            config->fetch_retry_ns > 0 && config->ring_poll_ns > 0;
@@ -111,7 +114,8 @@ static void cut(struct client_core *core, struct arena *arena, const struct clie
     core->alias = ARENA_ARRAY(arena, struct client_alias, CLIENT_ALIASES_MAX);
     core->large = ARENA_ARRAY(arena, struct client_large, config->large);
     for (uint32_t i = 0; i < config->large; i++) {
-        uint8_t *value = arena_take(arena, WIRE_KEPT_BYTES_MAX);
+        uint8_t *value =
+            arena_take(arena, i < config->large_short ? CLIENT_SHORT_BYTES : WIRE_KEPT_BYTES_MAX);
 
         if (core->large == NULL)
             continue;

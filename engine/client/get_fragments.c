@@ -125,7 +125,10 @@ __attribute__((noinline)) void client_get_fragment(
         core->counters.drop_bad_reply++;
         return;
     }
-    if (request->large == CLIENT_NO_LARGE && !client_large_take(core, request)) {
+    if (request->large < core->config.large_short && reply->total > CLIENT_SHORT_BYTES &&
+        !core->large[request->large].active)
+        client_large_release(core, request); /* the value has outgrown its slot */
+    if (request->large == CLIENT_NO_LARGE && !client_large_take(core, request, reply->total)) {
         client_packet_release(core, request);
         client_unlist(core, request);
         request->number = 0; /* it is sent again when a slot is free */

@@ -17,23 +17,32 @@
 
 #define JUMBO_TRIES 2u /* timeouts without progress, after which jumbo frames count as lost */
 
-bool client_large_take(struct client_core *core, struct client_request *request)
+uint32_t client_large_bytes(const struct client_request *request)
 {
-    if (core->large_active == core->config.large)
+    return client_is_read(request) ? WIRE_KEPT_BYTES_MAX : request->value_bytes;
+}
+
+struct client_large *client_large_find(const struct client_core *core, uint32_t bytes)
+{
+    const uint32_t first = bytes > CLIENT_SHORT_BYTES ? core->config.large_short : 0;
+    for (uint32_t i = first; i < core->config.large && core->large_active < core->config.large; i++)
+        if (core->large[i].request == CLIENT_NONE)
+            return &core->large[i];
+    return NULL;
+}
+
+bool client_large_take(struct client_core *core, struct client_request *request, uint32_t bytes)
+{
+    struct client_large *large = client_large_find(core, bytes);
+    if (large == NULL)
         return false;
-    for (uint32_t i = 0; i < core->config.large; i++) {
-        struct client_large *large = &core->large[i];
-        if (large->request != CLIENT_NONE)
-            continue;
-        large->request = client_index(core, request);
-        large->taken_ns = core->now_ns;
-        large->in_flight = large->base = large->fragments = large->restarts = 0;
-        large->pump = large->active = large->probing = false;
-        request->large = (uint16_t)i;
-        core->large_active++;
-        return true;
-    }
-    return false;
+    large->request = client_index(core, request);
+    large->taken_ns = core->now_ns;
+    large->in_flight = large->base = large->fragments = large->restarts = 0;
+    large->pump = large->active = large->probing = false;
+    request->large = (uint16_t)(large - core->large);
+    core->large_active++;
+    return true;
 }
 
 static struct client_destination *destination_of(

@@ -80,7 +80,8 @@ __attribute__((noinline)) bool client_settle_awaits_slot(
     for (uint32_t i = 0; i < core->config.large; i++)
         taken +=
             core->large[i].request != CLIENT_NONE && core->requests[core->large[i].request].settles;
-    if (2 * taken < core->config.large || MUTANT(settling_takes_all_slots))
+    if (2 * taken < core->config.large - core->config.large_short ||
+        MUTANT(settling_takes_all_slots))
         return false;
     client_delay(core, request, POLL_NS);
     return true;

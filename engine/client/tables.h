@@ -183,8 +183,9 @@ struct client_large {
     uint32_t sent_us[CLIENT_FRAGMENTS_MAX];
     uint16_t filled[CLIENT_FRAGMENTS_MAX]; /* get: bytes here of a fragment */
     uint8_t state[CLIENT_FRAGMENTS_MAX];
-    uint8_t *value; /* get: WIRE_KEPT_BYTES_MAX */
+    uint8_t *value; /* get: WIRE_KEPT_BYTES_MAX, or CLIENT_SHORT_BYTES in a short slot */
 };
+#define CLIENT_SHORT_BYTES 32768u
 
 /* A request that was sent recently. Most are answered before they could time out. So an element of
  * this queue, which needs no removal, stands in for a timer until it is old enough. */

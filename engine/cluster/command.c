@@ -23,7 +23,7 @@ static const struct layout {
         COMMAND_STEPS_MAX},
     [COMMAND_LOGS] = {offsetof(struct command_logs, log), sizeof(struct command_log), 1,
         COMMAND_LOGS_MAX},
-    [COMMAND_RESET] = {.bytes = sizeof(struct command_reset)},
+    [COMMAND_RESET] = {sizeof(struct command_reset), 0, 0, COMMAND_RESET_FROM_LOGS},
     [COMMAND_ISOLATE] = {.bytes = sizeof(struct command_isolate)},
     [COMMAND_REASON] = {.bytes = sizeof(struct command_reason)},
     [COMMAND_MOVE] = {sizeof(struct command_move), sizeof(struct command_address), 1,
@@ -43,6 +43,8 @@ static const struct layout {
     [COMMAND_QUOTA] = {.bytes = sizeof(struct command_quota)},
     [COMMAND_QUOTAS] = {sizeof(struct command_quotas), sizeof(struct command_own_quota), 1,
         COMMAND_QUOTAS_MAX},
+    [COMMAND_ORDER] = {sizeof(struct command_head), sizeof(struct command_reorder), 1,
+        COMMAND_ORDER_MAX},
     [COMMAND_ERA] = {.bytes = sizeof(struct command_era)},
     [COMMAND_MEMBERS] = {.bytes = sizeof(struct command_members)},
     [COMMAND_REVISION] = {.bytes = sizeof(struct command_revision)},
@@ -136,8 +138,11 @@ static bool members_sound(const struct command_members *command)
 
 static bool divide_sound(const struct command_divide *command)
 {
-    return command->what >= COMMAND_DIVIDE_GOAL && command->what <= COMMAND_DIVIDE_END &&
-           command->reserved == 0;
+    const bool has_blocks =
+        command->what == COMMAND_DIVIDE_ABOVE ||
+        (command->what == COMMAND_DIVIDE_GOAL && command->partition != WIRE_DIVIDE_WIDEST);
+    return command->what >= COMMAND_DIVIDE_GOAL && command->what <= COMMAND_DIVIDE_ABOVE &&
+           (has_blocks || command->blocks == 0);
 }
 
 bool command_sound(const void *bytes, size_t count)
@@ -158,7 +163,7 @@ bool command_sound(const void *bytes, size_t count)
     case COMMAND_FORM:
         return head->count == 0 || name_sound((const char *)bytes + sizeof(struct command_form));
     case COMMAND_ADD:
-        return add->staged <= 1 && name_sound(add->name) &&
+        return add->staged <= 1 && add->witness <= 1 && name_sound(add->name) &&
                (head->count == 0 ||
                    ipv6_fits(add->ip, &((const struct command_add_ipv6 *)bytes)->ipv6));
     case COMMAND_LOCATE:
@@ -226,6 +231,7 @@ static uint16_t bucket_level(const struct command_bucket *command)
 uint16_t command_level(const void *command)
 {
     const struct command_head *head = command;
+    const struct command_divide *divide = command;
     switch (head->type) {
     case COMMAND_CLAIM:
         return head->count > COMMAND_CLAIM_SPREADS ? head->count - COMMAND_CLAIM_SPREADS : 0;
@@ -234,12 +240,18 @@ uint16_t command_level(const void *command)
     case COMMAND_SETTINGS:
         return LEVEL_SETTINGS;
     case COMMAND_DIVIDE:
-        return LEVEL_DIVISION;
+        return divide->what == COMMAND_DIVIDE_ABOVE || divide->blocks != 0 ? LEVEL_0_3
+                                                                           : LEVEL_DIVISION;
     case COMMAND_LOGS:
+    case COMMAND_ORDER:
         return LEVEL_0_3;
     case COMMAND_LEVEL:
         return ((const struct command_raise *)command)->level;
+    case COMMAND_RESET:
+        return head->count != 0 ? LEVEL_0_3 : 0;
     case COMMAND_ADD:
+        if (((const struct command_add *)command)->witness != 0)
+            return LEVEL_0_3;
         return head->count != 0 ? LEVEL_ADDRESSES : 0;
     case COMMAND_LOCATE:
         return LEVEL_ADDRESSES;

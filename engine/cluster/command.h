@@ -56,13 +56,13 @@ enum command_type {
     COMMAND_DIVIDE = 36,   /* a class is to have more partitions, or one division goes on */
     COMMAND_LOGS = 40,     /* steps of chains that follow from recovered logs */
     COMMAND_ERA = 44,      /* the versions of a partition have reached another era */
+    COMMAND_ORDER = 46,    /* chains pause, or go on in another order */
 };
 
 struct COMMAND_PACKED command_head {
     uint8_t type;  /* enum command_type */
-    uint8_t count; /* of the members of DOWN, MOVE and LOCATE, of STEPS' steps; FORM, ADD and CLAIM:
-                      see there; else
-                      0 */
+    uint8_t count; /* of the members of DOWN, MOVE and LOCATE, of STEPS' steps; FORM, ADD, CLAIM and
+                      RESET: see there; else 0 */
     uint16_t bytes;
     uint32_t reserved;
 };
@@ -105,7 +105,8 @@ struct COMMAND_PACKED command_add {
     uint16_t port;
     uint16_t workers;
     uint16_t rack;   /* 0: none */
-    uint16_t staged; /* 1: it gets no replica before the plan is committed; else 0 */
+    uint8_t staged;  /* 1: it gets no replica before the plan is committed; else 0 */
+    uint8_t witness; /* 1: it never gets one; else 0 */
     char name[COMMAND_NAME];
 };
 static_assert(sizeof(struct command_add) == 60, "add");
@@ -338,6 +339,8 @@ enum command_divide_what {
     COMMAND_DIVIDE_PREPARE = 2, /* the leader has chosen the parent */
     COMMAND_DIVIDE_MOVE = 3,    /* all its members have a slot for the child */
     COMMAND_DIVIDE_END = 4,     /* all have moved the upper half: the child gets a chain */
+    /* From level 3 on. */
+    COMMAND_DIVIDE_ABOVE = 5, /* from an operator: the size above which the leader sets goals */
 };
 struct COMMAND_PACKED command_divide {
     struct command_head head;
@@ -346,8 +349,8 @@ struct COMMAND_PACKED command_divide {
     uint16_t share;     /* END: the child's part of the quota, in RING_DIVISION_SHARES */
     uint32_t partition; /* the parent; GOAL: or WIRE_DIVIDE_WIDEST */
     uint32_t goal;      /* GOAL: partitions that the class is to have */
-    uint32_t reserved;
-    uint64_t epoch; /* the parent's chain epoch; GOAL: 0 */
+    uint32_t blocks;    /* ABOVE: that size, or 0; GOAL of the leader: the parent's size; else 0 */
+    uint64_t epoch;     /* the parent's chain epoch; GOAL: 0 */
 };
 static_assert(sizeof(struct command_divide) == 32, "divide");
 
@@ -424,6 +427,26 @@ struct COMMAND_PACKED command_logs {
 };
 static_assert(sizeof(struct command_logs) <= COMMAND_BYTES, "logs");
 
+enum command_order_what {
+    COMMAND_ORDER_PAUSE = 1,   /* the head is to append no more entries in this chain epoch */
+    COMMAND_ORDER_PERMUTE = 2, /* it has reported that all are committed */
+    COMMAND_ORDER_CANCEL = 3,  /* the chain goes on as it is, in a new epoch */
+};
+struct COMMAND_PACKED command_reorder {
+    uint64_t epoch; /* of the chain */
+    uint16_t place;
+    uint8_t what;                    /* enum command_order_what */
+    uint8_t from[TORC_REPLICAS_MAX]; /* PERMUTE: by new position, the present one; else 0 */
+};
+#define COMMAND_ORDER_MAX 48u
+struct COMMAND_PACKED command_order {
+    struct command_head head; /* its count: of chains */
+    struct command_reorder chain[COMMAND_ORDER_MAX];
+};
+static_assert(sizeof(struct command_order) <= COMMAND_BYTES, "order");
+
+/* The count of a RESET that concerns only chains of which a member that is up may have a log. */
+#define COMMAND_RESET_FROM_LOGS 1u
 struct COMMAND_PACKED command_reset {
     struct command_head head;
     uint32_t first, last; /* partitions: class << 16 and the number in it */

@@ -199,7 +199,7 @@ static void relieve(struct changes *changes)
             const struct lending_worker *worker =
                 lending_worker(lending, (struct ring_replica){slot, i});
             const uint64_t lacks = worker->left < 0 ? (uint64_t)-worker->left : 0;
-            const bool lends = worker->own != 0 || lending->has_borrower;
+            const bool lends = worker->own != 0 || lending_counts_use(lending);
             if (lacks == 0 || lending->member[slot].blocks == 0 || !lends ||
                 worker->slack[LENDING_RELIEF] < lacks)
                 continue;
@@ -224,10 +224,13 @@ static bool has_room(const struct lending *lending, uint32_t place, int64_t bloc
     return has;
 }
 
-/* Q2: true if no other vnode on the chain's workers can use more than its quota. */
+/* Q2: true if no other vnode on the chain's workers can use more than its quota. From level 3 on,
+ * the members see to that. */
 static bool may_raise(const struct lending *lending, uint32_t place)
 {
     const struct ring_replica *replica = state_replicas(lending->state, place);
+    if (lending->state->level >= LEVEL_0_3)
+        return true;
     for (unsigned i = 0; i < replicas_of(lending->state, place); i++)
         if (!lending->member[replica[i].member].is_current ||
             lending_worker(lending, replica[i])->unsettled > (uint32_t)is_unsettled(lending, place))

@@ -65,7 +65,14 @@ struct lending {
     struct lending_worker *worker; /* [slots * TORC_WORKERS_MAX] */
     uint64_t used;                 /* by all chains of class 0, in one replica */
     bool has_borrower;             /* a chain has a higher quota than its class */
+    bool lacks_shares; /* set by the caller: no equal share fits all replicas and the fullest one */
 };
+
+/* Q3: true if the data decides what fits a worker, and not its number of equal shares. */
+static inline bool lending_counts_use(const struct lending *lending)
+{
+    return lending->has_borrower || lending->lacks_shares;
+}
 
 static inline struct lending_worker *lending_worker(
     const struct lending *lending, struct ring_replica replica)

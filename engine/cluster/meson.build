@@ -4,4 +4,4 @@ engine_sources += files('clock.c', 'command.c', 'isolation.c', 'lease.c', 'lendi
   'state_buckets.c', 'state_chains.c', 'state_classes.c', 'state_divide.c',
   'state_image.c', 'state_image_read.c',
   'state_eras.c', 'state_level.c', 'state_members.c', 'state_plan.c', 'state_quotas.c', 'state_recover.c', 'state_settings.c',
-  'state_transfers.c')
+  'state_order.c', 'state_transfers.c')

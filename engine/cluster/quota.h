@@ -5,7 +5,7 @@
  * otherwise, but never below what a vnode already uses.
  *
  * control/leader/capacity.c collects the facts and proposes the result,
- * replication/operations/limits.c applies it.
+ * replication/memory/limits.c applies it.
  *
  * Pure functions. Context: control.
  */

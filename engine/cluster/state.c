@@ -162,6 +162,8 @@ static void dispatch_chains(struct state *state, const void *command, struct sta
         state_apply_steps(state, command, result);
     else if (command_type(command) == COMMAND_LOGS)
         state_apply_logs(state, command, result);
+    else if (command_type(command) == COMMAND_ORDER)
+        state_apply_order(state, command, result);
     else
         state_apply_reset(state, command, result);
 }
@@ -204,6 +206,7 @@ static void dispatch(struct state *state, const void *command, struct state_resu
         break;
     case COMMAND_STEPS:
     case COMMAND_LOGS:
+    case COMMAND_ORDER:
     case COMMAND_RESET:
         dispatch_chains(state, command, result);
         break;
@@ -304,6 +307,14 @@ uint16_t state_members_up(const struct state *state)
     return count;
 }
 
+uint16_t state_holders(const struct state *state)
+{
+    uint16_t count = 0;
+    for (uint16_t i = 0; i < state->slots; i++)
+        count += state->member[i].state != STATE_FREE && !state->member[i].is_witness;
+    return count;
+}
+
 /* ---- invariants ---- */
 
 bool state_chain_is_sound(const struct state_chain *chain, const struct ring_replica *replica,
@@ -333,11 +344,13 @@ static bool chain_sound(const struct state *state, uint32_t place)
     if (!state_chain_is_sound(
             chain, replica, state_class_of(state, place), state->slots, state->epoch) ||
         (chain->restarted != 0 ? chain->joined != 0 : chain->length > 0 && is_reset) ||
-        (chain->leaver != 0 && chain->length < 2))
+        (chain->leaver != 0 && chain->length < 2) ||
+        (state_is_paused(state, place) && chain->joined != 0))
         return false;
     for (unsigned i = 0; i < (unsigned)chain->length + chain->joined; i++) {
         const struct state_member *member = &state->member[replica[i].member];
-        if (member->state == STATE_FREE || replica[i].worker >= member->workers)
+        if (member->state == STATE_FREE || member->is_witness ||
+            replica[i].worker >= member->workers)
             return false;
     }
     return true;

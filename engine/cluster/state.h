@@ -14,7 +14,7 @@
  *   state_transfers.c  limits on transfers
  *   state_level.c    the level                   state_recover.c  a forced election
  *   state_quotas.c   quotas of classes and chains, and the limit of sessions
- *   state_divide.c   partitions that divide
+ *   state_divide.c   partitions that divide      state_order.c    chains that change their order
  * A chain's `place` is its index among the partitions of all classes. A replica's `position` is its
  * index in the chain. A member's `slot` is its index in the state and in the ring.
  *
@@ -55,6 +55,7 @@ struct state_member {
     uint8_t past_next;    /* where the next past incarnation is kept */
     uint8_t why;          /* enum command_why: while it is STATE_ISOLATED */
     uint8_t stage;        /* enum command_stage: what the next commit does with it */
+    bool is_witness;      /* it may vote and lead, and never holds a replica (W1) */
     uint64_t incarnation; /* 0: never heard */
     uint64_t disk;
     uint64_t past[STATE_PAST];
@@ -77,6 +78,8 @@ static inline bool state_overlaps(
     4u /* the leader found no memory for a write, so such writes are FULL                          \
         */
 
+#define STATE_CHAIN_PAUSED 8u /* for a change of its order, until its next epoch */
+
 /* Where a chain last went on from a recovered log (rule 10c). All 0: it has not, or an operator has
  * accepted the loss. */
 struct COMMAND_PACKED state_resumed {
@@ -98,6 +101,7 @@ struct state_chain {
     uint32_t quota;     /* its own, in blocks: lower or higher than its class's; 0: that one */
     uint16_t parent;    /* as in struct ring_branch */
     uint32_t range;     /* likewise, if its class is divided */
+    uint32_t divide_above; /* blocks up to which the leader leaves it undivided (D12) */
     struct state_resumed resumed;
 };
 
@@ -110,7 +114,8 @@ struct COMMAND_PACKED state_division {
     uint16_t partition; /* the parent, if there is a phase or `is_chosen` */
     uint8_t phase;      /* enum ring_division_phase */
     uint8_t is_chosen;  /* 1: the operator has named the parent */
-    uint16_t reserved;
+    uint8_t by_size;    /* 1: the leader has set the last goal; it stays like `class` */
+    uint8_t reserved;
 };
 
 /* Limits on transfers, as in struct wire_transfer_limits. Each is 1 + what an operator set; 0: the
@@ -155,6 +160,7 @@ struct state {
         sessions_max; /* that every member that is up has memory for in a vnode; 0: not known */
     uint64_t settings_epoch; /* in which a class last entered a stage (rule 17); 0: none has */
     struct state_division division;
+    uint32_t divide_above[RING_CLASSES_MAX]; /* blocks of a partition, by class (D11); 0: off */
     struct state_eras eras;
     int64_t day_offset_ms;         /* the time of day minus the cluster time (rule 14) */
     struct account_table accounts; /* with memory for ACCOUNTS_MAX rows */
@@ -242,6 +248,8 @@ uint32_t state_range_of(const struct state *state, uint32_t place);
 bool state_is_divided(const struct state *state);
 /* True if the chain may begin a division: all its members serve, and none joins or leaves. */
 bool state_may_divide(const struct state *state, uint32_t place);
+/* True if the leader should divide the partition, now that it uses so many blocks. */
+bool state_is_large(const struct state *state, uint32_t place, uint32_t blocks);
 /* Refuses a GOAL that no memory would help, or answers one that changes nothing. False: it would be
  * applied. */
 bool state_goal_is_answered(
@@ -284,16 +292,22 @@ const struct state_member *state_member(const struct state *state, uint32_t id);
 /* The number of members, and of those that are up. */
 uint16_t state_members(const struct state *state);
 uint16_t state_members_up(const struct state *state);
+/* The number of members that are no witnesses. */
+uint16_t state_holders(const struct state *state);
+static inline bool state_has_witness(const struct state *state)
+{
+    return state_holders(state) < state_members(state);
+}
 /* True if the member ran under that incarnation before the one that the state has. */
 bool state_is_past(const struct state_member *member, uint64_t incarnation);
 /* True if a forced election has counted the member as lost, and no UP has followed. Its incarnation
  * may still run, if that had no state then. It counts as a new one (R9). */
 bool state_was_lost(const struct state_member *member);
 
-/* True if the member may get replicas: it is up, and neither drained nor isolated. */
+/* True if the member may get replicas: it is up, and not drained, isolated or a witness. */
 static inline bool state_is_usable(const struct state_member *member)
 {
-    return member->state == STATE_UP && member->flags == 0;
+    return member->state == STATE_UP && member->flags == 0 && !member->is_witness;
 }
 
 /* True if the member is up and isolated. */
@@ -351,6 +365,14 @@ static inline bool state_halted(const struct state *state, uint32_t place)
     return state->chain[place].restarted != 0;
 }
 
+static inline bool state_is_paused(const struct state *state, uint32_t place)
+{
+    return (state->chain[place].flags & STATE_CHAIN_PAUSED) != 0;
+}
+
+/* True if the chain's order may change: all its members serve, and nothing else changes it. */
+bool state_may_reorder(const struct state *state, uint32_t place);
+
 /* True if the chain has no member, and may begin again without its data. */
 static inline bool state_may_restart(const struct state *state, uint32_t place)
 {
@@ -362,6 +384,8 @@ int state_position(const struct state *state, uint32_t place, uint16_t slot);
 bool state_is_joiner(const struct state *state, uint32_t place, uint16_t slot);
 /* True if the halted chain waits for the log of this member. */
 bool state_awaits_log(const struct state *state, uint32_t place, uint16_t slot);
+/* True if a full member is up that has restarted, and may have kept its log. */
+bool state_is_resumable(const struct state *state, uint32_t partition);
 /* The number of full members that serve the chain. 0: it waits. */
 unsigned state_full_up(const struct state *state, uint32_t place);
 

@@ -31,6 +31,7 @@ void state_touch(struct state *state, uint32_t partition, struct state_result *r
     struct state_chain *chain = &state->chain[partition];
     TORC_ASSERT(chain->epoch <= state->epoch + 1);
     chain->epoch = state->epoch + 1;
+    chain->flags &= (uint8_t)~STATE_CHAIN_PAUSED;
     if (state_dividing(state) == partition &&
         (state->division.phase == RING_DIVISION_PREPARES || chain->length == 0))
         state->division.phase = RING_DIVISION_NONE; /* the leader begins it again */
@@ -227,7 +228,7 @@ static bool may_stop(const struct state *state, uint32_t partition, uint16_t slo
     const unsigned own = state->member[slot].state == STATE_UP;
     unsigned possible = 0;
     for (uint16_t i = 0; i < state->slots && possible < class->replicas; i++)
-        possible += state->member[i].state != STATE_FREE;
+        possible += state->member[i].state != STATE_FREE && !state->member[i].is_witness;
     const unsigned needed = MUTANT(stop_leaves_one) ? 1 : (possible + 1) / 2;
     return state_full_up(state, partition) + more >= own + needed;
 }
@@ -258,8 +259,7 @@ uint32_t state_leavable_of(const struct state *state, uint16_t slot, enum state_
 
 /* ---- reset ---- */
 
-/* True if a full member is up that has restarted, and may have kept its log. */
-static bool halted_up(const struct state *state, uint32_t partition)
+bool state_is_resumable(const struct state *state, uint32_t partition)
 {
     const struct ring_replica *replica = state_replicas(state, partition);
     for (int i = 0; i < state->chain[partition].length; i++)
@@ -288,11 +288,15 @@ void state_apply_reset(
         if ((serves && chain->resumed.ahead == 0) || !state->claimed ||
             (chain->flags & STATE_CHAIN_RESET) != 0)
             continue;
+        if (reset->head.count == COMMAND_RESET_FROM_LOGS && !state_is_resumable(state, p) &&
+            !MUTANT(takeover_empties))
+            continue;
         if (chain->epoch > reset->epoch && !MUTANT(reset_of_any_epoch)) {
             changed = true;
             continue;
         }
-        if (!serves && chain->length > 0 && !halted_up(state, p)) { /* else the best log counts */
+        if (!serves && chain->length > 0 &&
+            !state_is_resumable(state, p)) { /* else the best log counts */
             chain_lose(state, p, result);
             state_touch(state, p, result);
         }
@@ -336,8 +340,9 @@ static bool step_fits(
         return false;
     const struct state_member *member = &state->member[step->slot];
     bool leaves = step->type == COMMAND_LEAVE || step->type == COMMAND_DROP;
-    return leaves ? member->state != STATE_FREE
-                  : member->state == STATE_UP && step->worker < member->workers;
+    return leaves
+               ? member->state != STATE_FREE
+               : member->state == STATE_UP && !member->is_witness && step->worker < member->workers;
 }
 
 bool state_may_note_ahead(const struct state *state, uint32_t place, uint16_t slot)

@@ -64,6 +64,12 @@ bool state_may_divide(const struct state *state, uint32_t place)
            has_halves(state, place);
 }
 
+bool state_is_large(const struct state *state, uint32_t place, uint32_t blocks)
+{
+    const uint32_t limit = state->divide_above[state_class_of(state, place)->number];
+    return limit != 0 && blocks > limit && blocks > state->chain[place].divide_above;
+}
+
 bool state_division_sound(const struct state *state)
 {
     const struct state_division *division = &state->division;
@@ -161,6 +167,11 @@ static void goal_apply(
     if (division->is_chosen != 0)
         division->partition = (uint16_t)command->partition;
     division->goal = command->goal;
+    if (command->goal != has)
+        division->by_size = command->blocks != 0;
+    if (command->blocks != 0)
+        state->chain[state->class[division->class].first + division->partition].divide_above =
+            command->blocks - 1;
     if (command->goal == has && division->phase == RING_DIVISION_PREPARES)
         state_touch(state, state_dividing(state), result);
     if (command->goal == has && MUTANT(division_called_off_late) && division->phase != 0) {
@@ -210,6 +221,21 @@ static void share_quota(
 }
 
 /*
+ * D12. Each half gets the quota that it uses, and half of the rest. So their quotas differ by as
+ * much as their sizes, and by over 3/4 of the whole if one has over 7/8. The goal has noted the
+ * whole.
+ */
+static void spare_larger_half(struct state_chain *parent, struct state_chain *child)
+{
+    struct state_chain *larger = parent->quota > child->quota ? parent : child;
+    const uint64_t whole = parent->divide_above;
+    const uint64_t apart = 2 * (uint64_t)larger->quota - parent->quota - child->quota;
+    parent->divide_above = child->divide_above = 0;
+    if (4 * apart > 3 * whole && !MUTANT(one_tag_divides_for_ever))
+        larger->divide_above = 2 * whole < UINT32_MAX ? (uint32_t)(2 * whole) : UINT32_MAX;
+}
+
+/*
  * Both chains count as begun when the parent paused, so a member drops any copy that was not
  * divided. All members have the same log, so the child may have another head and tail for free.
  */
@@ -232,9 +258,10 @@ static void division_end(struct state *state, uint16_t share, struct state_resul
         state_replicas(state, child)[i] = state_replicas(state, parent)[(i + 1) % length];
     find_ranges(state, class);
     share_quota(state, class, parent, share);
+    spare_larger_half(&state->chain[parent], &state->chain[child]);
     division->phase = RING_DIVISION_NONE;
     if (class->partitions >= division->goal)
-        *division = (struct state_division){.class = division->class};
+        *division = (struct state_division){.class = division->class, .by_size = division->by_size};
     state_touch(state, parent, result);
     state_touch(state, child, result);
 }
@@ -256,11 +283,26 @@ static bool step_fits(const struct state *state, const struct command_divide *co
                                                : state_may_divide(state, place);
 }
 
+static void above_apply(
+    struct state *state, const struct command_divide *command, struct state_result *result)
+{
+    if (command->class_number >= state->classes) {
+        state_refuse(result, TORC_STATUS_NOT_FOUND, "the cluster has no such partitions");
+        return;
+    }
+    result->changed = state->divide_above[command->class_number] != command->blocks;
+    state->divide_above[command->class_number] = command->blocks;
+}
+
 void state_apply_divide(
     struct state *state, const struct command_divide *command, struct state_result *result)
 {
     struct state_division *division = &state->division;
-    if (command->what == COMMAND_DIVIDE_GOAL) {
+    if (command_level(command) == LEVEL_0_3 && state->level < LEVEL_0_3) {
+        state_refuse(result, TORC_STATUS_INVALID, "the cluster's level is too low");
+    } else if (command->what == COMMAND_DIVIDE_ABOVE) {
+        above_apply(state, command, result);
+    } else if (command->what == COMMAND_DIVIDE_GOAL) {
         goal_apply(state, command, result);
     } else if (!step_fits(state, command)) {
         state_refuse(result, TORC_STATUS_MISMATCH, "the step no longer fits the division");

@@ -15,7 +15,7 @@ static uint16_t version_of(const struct state *state)
     if (state->level >= IMAGE_LONG_LEVEL)
         return IMAGE_LONG;
     for (uint16_t i = 0; !state->claimed && i < state->slots; i++)
-        if (ip_is_handle(state->member[i].address.ip))
+        if (ip_is_handle(state->member[i].address.ip) || state->member[i].is_witness)
             return IMAGE_LONG; /* the cluster will begin at a level that has it */
     return state->accounts.changes != 0 ? IMAGE_ACCOUNTS : IMAGE_VERSION;
 }
@@ -67,6 +67,7 @@ static struct image_class class_of(const struct state *state, uint16_t number)
         .partitions = class->partitions,
         .divisions = class->divisions,
         .loss_epoch = class->loss_epoch,
+        .divide_above = state->divide_above[number],
         .hash = class->hash,
         .on_loss = class->on_loss,
         .durability = class->durability,
@@ -117,6 +118,7 @@ static struct image_member member_of(const struct state_member *member)
         .flags = (uint8_t)(member->flags | member->stage << STAGE_SHIFT),
         .past_next = member->past_next,
         .why = member->why,
+        .is_witness = member->is_witness,
         .lease = member->lease,
         .incarnation = member->incarnation,
         .disk = member->disk,
@@ -141,6 +143,7 @@ static size_t chain_write(const struct state *state, uint32_t partition, uint8_t
         .flags = chain->flags,
         .lost = chain->lost,
         .parent = chain->parent,
+        .divide_above = chain->divide_above,
         .restarted = chain->restarted,
         .resumed = chain->resumed,
         .quota = chain->quota};

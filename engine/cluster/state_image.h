@@ -62,9 +62,10 @@ struct COMMAND_PACKED image_class {
     int64_t day_offset_ms;            /* of the first class; else 0 */
     char service[32];
     /* From version 4 on. */
-    uint32_t divisions;  /* its last so many partitions are children */
-    uint32_t loss_epoch; /* 0 below level 3 */
-    uint8_t unused[20];
+    uint32_t divisions;    /* its last so many partitions are children */
+    uint32_t loss_epoch;   /* 0 below level 3 */
+    uint32_t divide_above; /* likewise */
+    uint8_t unused[16];
     uint16_t revision;
     uint8_t stage, replicas_wanted;
 };
@@ -81,7 +82,8 @@ struct COMMAND_PACKED image_member {
     char name[COMMAND_NAME];
     /* From version 4 on. */
     struct ipv6 ipv6;
-    uint8_t unused[16];
+    uint8_t is_witness; /* 0 in a cluster below level 3 */
+    uint8_t unused[15];
 };
 
 struct COMMAND_PACKED image_replica {
@@ -95,8 +97,9 @@ struct COMMAND_PACKED image_chain {
     uint16_t restarted;
     /* From version 4 on. */
     uint32_t quota;
-    uint16_t parent; /* of a child; else 0 */
-    uint8_t unused[10];
+    uint16_t parent;       /* of a child; else 0 */
+    uint32_t divide_above; /* 0 below level 3 */
+    uint8_t unused[6];
     struct state_resumed resumed; /* from version 5 on */
     /* struct image_replica[N + 2] of its class */
 };

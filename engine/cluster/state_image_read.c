@@ -20,6 +20,7 @@ struct image {
     struct image_class first;                  /* the first class's record; zeros in version 1 */
     uint16_t count;                            /* classes, the first included */
     struct ring_class class[RING_CLASSES_MAX]; /* without what all have in common */
+    uint32_t divide_above[RING_CLASSES_MAX];
 };
 
 /* The digest of what the bytes say, as state_digest makes it. */
@@ -80,6 +81,7 @@ static bool classes_open(const struct state *state, struct image *image)
     uint64_t places = 0;
     image->count = image->head.classes > 0 ? image->head.classes : 1;
     image->first = (struct image_class){0};
+    memset(image->divide_above, 0, sizeof image->divide_above);
     image->class[0] = (struct ring_class){.partitions = form->partitions,
         .replicas = (uint8_t)form->replicas,
         .hash = form->hash,
@@ -114,6 +116,7 @@ static bool classes_open(const struct state *state, struct image *image)
         if (!ring_class_change_is_sound(&image->class[i]))
             return false;
         places += record.partitions;
+        image->divide_above[i] = record.divide_above;
         if (i == 0)
             image->first = record;
     }
@@ -197,6 +200,7 @@ static void read_member(struct state_member *member, const uint8_t *at, struct i
         .stage = record.flags >> STAGE_SHIFT,
         .past_next = record.past_next % STATE_PAST,
         .why = record.why,
+        .is_witness = record.is_witness != 0,
         .lease = record.lease,
         .incarnation = record.incarnation,
         .disk = record.disk,
@@ -223,6 +227,7 @@ static struct state_chain read_chain(struct image_sizes sizes, const struct ring
         .flags = record.flags,
         .lost = record.lost,
         .parent = record.parent,
+        .divide_above = record.divide_above,
         .restarted = record.restarted,
         .resumed = record.resumed,
         .quota = record.quota};
@@ -308,6 +313,7 @@ bool state_image_read(struct state *state, const uint8_t *bytes, size_t count)
     state->day_offset_ms = image.first.day_offset_ms;
     state->transfers = image.first.transfers;
     state->division = head->division;
+    memcpy(state->divide_above, image.divide_above, sizeof state->divide_above);
     read_rows(state, &image);
     state_accounts_read(state, image.accounts, image.accounts_bytes);
     state->claimed = head->claimed != 0;

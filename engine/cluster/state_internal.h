@@ -96,6 +96,8 @@ void state_apply_steps(
     struct state *state, const struct command_steps *steps, struct state_result *result);
 void state_apply_logs(
     struct state *state, const struct command_logs *logs, struct state_result *result);
+void state_apply_order(
+    struct state *state, const struct command_order *order, struct state_result *result);
 void state_apply_reset(
     struct state *state, const struct command_reset *reset, struct state_result *result);
 void state_apply_class(

@@ -96,6 +96,7 @@ void state_apply_add(
         .workers = add->workers,
         .rack = add->rack,
         .state = STATE_DOWN,
+        .is_witness = add->witness != 0 && !MUTANT(witness_holds_replicas),
         .flags = add->staged != 0 && !MUTANT(plan_acts_early) ? STATE_DRAINING : 0,
         .stage = add->staged != 0 ? COMMAND_STAGE_ADD : COMMAND_STAGE_NONE};
     memcpy(state->member[slot].name, add->name, strlen(add->name) + 1); /* zeros stay behind it */

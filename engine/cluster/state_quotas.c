@@ -33,6 +33,9 @@ void state_apply_quota(
         keep_quotas(state);
     result->ring = class->kv_blocks != command->kv_blocks;
     class->kv_blocks = command->kv_blocks;
+    /* A witness may have formed the cluster, with a quota that fits only its own memory. */
+    if (!state->claimed && state_has_witness(state))
+        class->kv_first = class->kv_blocks;
     /* An operator sets the memory of the other classes, in equal shares. */
     for (uint32_t p = 0; p < class->partitions && class->number != 0 && result->ring; p++)
         state->chain[class->first + p].quota = 0;

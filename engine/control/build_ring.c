@@ -46,6 +46,8 @@ static struct ring_chain_spec ring_chain_of(const struct state *state, uint32_t 
         .leaver = chain->leaver,
         .flags = (chain->flags & STATE_CHAIN_CAPPED) != 0 ? RING_CHAIN_CAPPED : 0,
         .quota = chain->quota};
+    if (state_is_paused(state, partition))
+        out.flags |= RING_CHAIN_PAUSED;
     if (out.length == 0)
         out.flags |= RING_CHAIN_WAITING;
     memcpy(out.replica, state_replicas(state, partition),

@@ -115,6 +115,8 @@ bool fixed_config_members_fit(struct membership *m, uint16_t members_max);
 bool fixed_config_command_fits(struct membership *m, const void *command);
 /* Stops a leader that would act as another revision of the cluster's service than its members. */
 void fixed_config_revision_differs(struct membership *m);
+/* Stops this node, which has the memory of a witness although the cluster would give it data. */
+void fixed_config_is_no_witness(struct membership *m);
 /* The same for its logs, which it needs if class 0 is on disk. */
 bool fixed_config_logs_fit(struct membership *m, const struct ring_class *class);
 /* True if the configuration of the PRESENT's sender goes together with this node's. */

@@ -46,6 +46,8 @@ struct control *control_create(
                               CONTROL_STATS_CLASS * RING_CLASSES_MAX +
                               CONTROL_STATS_WORKER * plan->member[control->self].workers;
     control->stats = arena_take(arena, control->stats_capacity);
+    control->top = ARENA_ARRAY(arena, struct wire_top,
+        1 + (WIRE_TOP_KINDS - 1) * WIRE_TOP_ROWS * plan->member[control->self].workers);
     if (taken != NULL) {
         memcpy(control->member, config->spec.member, sizeof *control->member * plan->members);
         control->config.spec.member = control->member;

@@ -135,10 +135,13 @@ struct control {
     uint32_t stats_capacity;
     uint64_t stats_ns;
     uint64_t stats_generation;
+    struct wire_top *top; /* rows of the last round of sampling */
+    uint32_t top_rows;
     char renewal[24]; /* text: the number of the last request for snapshots */
     struct torc_net_stats net;
     enum torc_link_state link;
     uint64_t rx_kernel, tx_kernel;              /* see node_kernel_stats */
+    const char *bypass_fault;                   /* see node_bypass_fault */
     uint64_t store_refused;                     /* writes refused as FULL so far, */
     uint64_t store_refused_ns;                  /* and when the last of them was seen */
     struct usage_totals totals, cluster_totals; /* this node's, and as leader the sum of all, */

@@ -39,9 +39,10 @@ bool fixed_config_fits(struct membership *m, const struct ring_class *class)
         "another", [TORC_HASH_XXH3] = "xxh3", [TORC_HASH_SHA1] = "sha1"};
     const struct ring_spec *spec = &m->control->config.spec;
     const uint32_t roots = ring_roots(class);
+    const uint32_t most = m->config.roots_max != 0 ? m->config.roots_max : spec->partitions;
     const struct shape_key keys[] = {
         /* more means memory for divisions */
-        {"partitions", spec->partitions < roots ? spec->partitions : roots, roots, NULL},
+        {"partitions", most < roots ? spec->partitions : roots, roots, NULL},
         {"hash", spec->hash, class->hash, hashes},
         {"sessions", spec->class.sessions, class->sessions, NULL},
         {"session_window", spec->class.session_window, class->session_window, NULL},
@@ -114,6 +115,14 @@ void fixed_config_revision_differs(struct membership *m)
         "this node's service %s cannot act as the revision of the other members: install their "
         "shared object, or one with more earlier_revisions",
         m->state.class[0].service);
+    consensus_fail(m, FAULT_CONFIG);
+}
+
+void fixed_config_is_no_witness(struct membership *m)
+{
+    text_print(m->consensus.misfit, sizeof m->consensus.misfit,
+        "this node is a witness by its configuration, but not in the cluster: take the key witness "
+        "out, or remove the member and add it with --witness");
     consensus_fail(m, FAULT_CONFIG);
 }
 

@@ -8,8 +8,6 @@
 #include "engine/control/leader/leader.h"
 #include "engine/control/peers/peers.h"
 
-#define KEPT_HEARTBEATS 8u /* between two reports of what the disk kept */
-
 /* ---- leases ---- */
 
 void heartbeat_granted(struct membership *m, const struct wire_grant *grant)
@@ -116,7 +114,8 @@ static void report_vnode(struct reporting *reporting, const struct shared_report
     const struct state_chain *chain = &state->chain[partition];
     struct wire_fact fact = {
         .partition = state_name_of(state, (uint32_t)partition), .chain_epoch = chain->epoch};
-    if (caught_up == chain->epoch && chain->joined != 0) {
+    if (caught_up == chain->epoch &&
+        (chain->joined != 0 || state_is_paused(state, (uint32_t)partition))) {
         fact.what = WIRE_FACT_CAUGHT_UP;
         reporting_add(reporting, &fact);
     }
@@ -137,14 +136,25 @@ static void report_vnode(struct reporting *reporting, const struct shared_report
     }
 }
 
+static void report_large(struct reporting *reporting)
+{
+    const struct shared *shared = reporting->m->control->shared;
+    struct wire_fact fact;
+    for (uint32_t w = 0; w < shared->workers; w++)
+        for (uint32_t i = 0; i < shared->worker[w].report_count; i++)
+            if (divide_large_fact(reporting->m, &shared->worker[w].report[i], &fact))
+                reporting_add(reporting, &fact);
+}
+
 /* True if it is time to report what this node's disk kept: at once to a new leader, and when this
- * incarnation becomes a member; otherwise every KEPT_HEARTBEATS. */
+ * incarnation becomes a member; otherwise every RARE_HEARTBEATS. */
 static bool kept_is_due(struct membership *m, const struct peer *leader)
 {
     const struct state_member *self = state_member(&m->state, own_id(m));
     const bool counts = self != NULL && self->incarnation == m->control->config.incarnation;
     const uint64_t to = (uint64_t)counts << 32 | (leader != NULL ? leader->id : own_id(m));
-    if (m->control->shared->kept == NULL && !divide_has_more_places(m))
+    if (m->control->shared->kept == NULL && !divide_has_more_places(m) &&
+        !divide_is_by_size(&m->state))
         return false;
     if (m->heartbeat.kept_to != to) {
         m->heartbeat.kept_to = to;
@@ -166,6 +176,10 @@ static void report(struct membership *m, const struct peer *leader)
         const uint32_t era = (uint32_t)__atomic_load_n(&worker->era, __ATOMIC_RELAXED);
         if (era > m->state.eras.reached && m->state.level >= LEVEL_0_3)
             reporting_add(&reporting, &(struct wire_fact){.what = WIRE_FACT_ERA, .partition = era});
+        const uint64_t scanned = __atomic_load_n(&worker->scanned, __ATOMIC_RELAXED);
+        if (scanned != 0 && m->state.level >= LEVEL_0_3)
+            reporting_add(&reporting, &(struct wire_fact){.what = WIRE_FACT_SCANNED,
+                                          .partition = (uint32_t)(scanned - 1)});
         for (uint32_t i = 0; i < worker->report_count; i++)
             report_vnode(&reporting, &worker->report[i]);
     }
@@ -177,7 +191,9 @@ static void report(struct membership *m, const struct peer *leader)
         fact = (struct wire_fact){.what = WIRE_FACT_PLACES, .partition = m->state.places_max};
         if (divide_has_more_places(m))
             reporting_add(&reporting, &fact);
-        m->heartbeat.kept_at_ns = membership_now(m) + KEPT_HEARTBEATS * m->config.heartbeat_ns;
+        if (divide_is_by_size(&m->state))
+            report_large(&reporting);
+        m->heartbeat.kept_at_ns = membership_now(m) + RARE_HEARTBEATS * m->config.heartbeat_ns;
         for (uint32_t p = 0; p < m->state.places; p++) {
             struct wire_fact kept[2];
             const unsigned count = kept_logs_facts(m, p, kept);

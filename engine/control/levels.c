@@ -46,7 +46,7 @@ bool levels_first(struct membership *m, uint16_t *level)
         if (its < *level && !MUTANT(first_level_of_leader))
             *level = its;
     }
-    return true;
+    return *level >= LEVEL_0_3 || !state_has_witness(&m->state);
 }
 
 /* True if the member is up, and still runs as far as the leader can tell. */
@@ -127,10 +127,25 @@ bool levels_may_publish(const struct membership *m)
 
 void levels_note_client(struct membership *m, uint64_t packet_number, struct torc_addr from)
 {
-    if ((packet_number >> LEVEL_INFO_SHIFT & LEVEL_INFO_MASK) >= level_own(m))
+    const uint64_t level = packet_number >> LEVEL_INFO_SHIFT & LEVEL_INFO_MASK;
+    if (level >= level_own(m))
         return;
-    m->levels.old_client = from;
-    m->levels.old_client_ns = membership_now(m);
+    m->levels.older = (struct level_client){.address = from, .seen_ns = membership_now(m)};
+    if (level < LEVEL_DIVISION)
+        m->levels.undivided = m->levels.older;
+}
+
+static void tell_client(
+    struct membership *m, struct text *text, const char *key, struct level_client client)
+{
+    if (client.seen_ns == 0)
+        return;
+    text_add(text, key);
+    text_add(text, " ");
+    text_add_address(text, client.address.ip, client.address.port);
+    text_add(text, "\n");
+    text_add(text, key);
+    text_add_line(text, "_ms ", (membership_now(m) - client.seen_ns) / 1000000);
 }
 
 void levels_tell(struct membership *m, struct text *text)
@@ -140,12 +155,9 @@ void levels_tell(struct membership *m, struct text *text)
         text_add_line(text, "cluster.level_ready ", levels_verdict(m).level);
     text_add(text, "node.release " TORC_VERSION "\n");
     text_add_line(text, "node.level_max ", level_own(m));
-    if (m->levels.old_client_ns == 0)
-        return;
-    text_add(text, "node.old_client ");
-    text_add_address(text, m->levels.old_client.ip, m->levels.old_client.port);
-    text_add_line(
-        text, "\nnode.old_client_ms ", (membership_now(m) - m->levels.old_client_ns) / 1000000);
+    tell_client(m, text, "node.older_client", m->levels.older);
+    /* The tools of 0.2.0, too, refuse a division by this key. */
+    tell_client(m, text, "node.old_client", m->levels.undivided);
 }
 
 void levels_tell_member(struct membership *m, struct text *text, const struct state_member *member)

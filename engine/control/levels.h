@@ -13,12 +13,17 @@
 
 struct membership;
 
+/* The last client of some kind that fetched the ring. */
+struct level_client {
+    struct torc_addr address;
+    uint64_t seen_ns; /* 0: none did */
+};
+
 struct levels {
-    uint16_t locked;     /* the data directory keeps out releases below this level */
-    uint64_t locking_ns; /* since when it is being locked for a higher one; 0: it is not */
-    /* The last client of a release below this node's that fetched the ring; time 0: none did. */
-    struct torc_addr old_client;
-    uint64_t old_client_ns;
+    uint16_t locked;           /* the data directory keeps out releases below this level */
+    uint64_t locking_ns;       /* since when it is being locked for a higher one; 0: it is not */
+    struct level_client older; /* of a release below this node's */
+    struct level_client undivided; /* of those, one that cannot use divided partitions */
 };
 
 /* What a request to raise the level comes to. */

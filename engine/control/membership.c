@@ -98,6 +98,8 @@ static void take(struct membership *m, struct arena *arena)
     m->capacity.member = ARENA_ARRAY(arena, struct quota_fit_member, members);
     m->capacity.share = ARENA_ARRAY(arena, uint32_t, (RING_CLASSES_MAX - 1) * (size_t)members);
     m->plan.load = ARENA_ARRAY(arena, struct worker_load, (size_t)members * TORC_WORKERS_MAX);
+    m->leader.order.chain = ARENA_ARRAY(arena, struct order_chain, places);
+    m->plan.blocks = ARENA_ARRAY(arena, uint32_t, places);
     m->leader.cleared = ARENA_ARRAY(arena, uint16_t, places);
     m->plan.scratch = arena_take(arena, plan_scratch_bytes(places, members));
     m->ring.member = ARENA_ARRAY(arena, struct ring_member, members);

@@ -45,6 +45,7 @@ struct membership_config {
     uint16_t members_max; /* that this node has memory for; 0: TORC_NODES_MAX */
     uint16_t voters;      /* 0: the largest odd number up to 5 and the members */
     uint32_t capacity;    /* vnodes that each configured member may hold; 0: any number */
+    uint32_t roots_max;   /* partitions that the cluster may have formed with; 0: the configured */
     /* Of this node; 0: not reported, and the quota of vnodes stays as the cluster was formed. */
     uint32_t slots;         /* vnodes that each worker has memory for */
     uint32_t kv_blocks;     /* blocks that each worker has for keys and values */

@@ -7,7 +7,7 @@ engine_sources += files('leader/buckets.c', 'leader/capacity.c', 'leader/classes
   'leader/clock_vote.c', 'leader/copies.c', 'leader/digests.c',
   'leader/digests_member.c', 'leader/disks.c', 'leader/divide.c',
   'leader/isolated.c', 'leader/joiners.c', 'leader/leader.c', 'leader/leader_chains.c',
-  'leader/leave.c', 'leader/pace.c', 'leader/quotas.c', 'leader/quotas_member.c',
+  'leader/leave.c', 'leader/order.c', 'leader/pace.c', 'leader/quotas.c', 'leader/quotas_member.c',
   'leader/racks.c', 'leader/restarts.c', 'leader/resume_chains.c', 'leader/services.c',
   'leader/members_max.c', 'leader/revisions.c', 'leader/sessions.c', 'leader/settings.c', 'leader/spread.c',
   'leader/survivors.c', 'leader/transfers.c', 'leader/voters.c')
@@ -18,4 +18,4 @@ engine_sources += files('report/diagnosis.c', 'report/digests_text.c', 'report/h
   'report/recovery_text.c',
   'report/ring_image.c', 'report/settings_text.c',
   'report/staged_text.c', 'report/stats.c', 'report/status.c', 'report/transfers_text.c',
-  'report/usage.c')
+  'report/top.c', 'report/usage.c')

@@ -405,6 +405,8 @@ struct kv_store *kv_create(
     made.home = ARENA_ARRAY(arena, struct kv_bucket, homes);
     made.overflow = ARENA_ARRAY(arena, struct kv_bucket, made.overflows.count + 1);
     made.removed = ARENA_ARRAY(arena, uint64_t, homes);
+    made.occupied = kv_bitmap_create(arena, homes);
+    made.with_removals = kv_bitmap_create(arena, homes);
     made.due = ARENA_ARRAY(arena, struct kv_due, homes);
     made.due_first = ARENA_ARRAY(arena, uint32_t, homes);
     made.expiring = ARENA_ARRAY(arena, uint32_t, vnodes);

@@ -73,6 +73,17 @@ uint32_t kv_blocks(uint32_t key_bytes, uint32_t value_bytes);
 /* Of one vnode: keys, and blocks in use. */
 uint64_t kv_keys(const struct kv_store *kv, uint32_t vnode);
 uint64_t kv_blocks_used(const struct kv_store *kv, uint32_t vnode);
+/* Says whether the vnode's commands wait while kv_frozen_is_short. If they do, its snapshot may use
+ * the memory that older snapshots reserve. */
+void kv_frozen_pace(struct kv_store *kv, uint32_t vnode, bool is_paced);
+/* True while the vnode's snapshot keeps as many blocks as are left, and may need more than these.
+ * Reading frees them. */
+bool kv_frozen_is_short(struct kv_store *kv, uint32_t vnode);
+/* Returns the share of `whole` that corresponds to what frozen_done has passed. */
+uint32_t kv_frozen_progress(struct kv_store *kv, uint32_t vnode, uint32_t whole);
+
+/* From now on a restore may fill its vnode up to `blocks`, whatever the quotas of others are. */
+void kv_restore_within(struct kv_store *kv, uint64_t blocks);
 /* Blocks that frozen snapshots keep, of all vnodes. */
 uint64_t kv_blocks_kept(const struct kv_store *kv);
 

@@ -202,7 +202,7 @@ __attribute__((noinline)) void kv_take_out(struct kv_store *kv, uint32_t vnode,
     const uint64_t serial = item->serial;
     const bool is_timed = kv_item_is_timed(item);
     if (!MUTANT(removals_forgotten))
-        *kv_removed_at(kv, vnode, home_number) = sequence;
+        kv_removed_set(kv, vnode, home_number, sequence);
     if (TORC_UNLIKELY(kv_item_kind(item) == KV_KIND_HOLD))
         kv_free_owner(kv, vnode, item);
     kv_tally_out(kv, vnode, item);

@@ -54,7 +54,7 @@ bool kv_digest(struct torc_service *service, uint32_t vnode, struct torc_cursor 
     struct kv_position position;
     memcpy(&position, at, sizeof position);
     kv_counts_add(kv->hidden[vnode].counts, position, sum);
-    for (uint32_t i = 0; i < KV_DIGEST_HOMES && position.home < kv->homes; i++, position.home++) {
+    for (uint32_t i = 0; i < KV_DIGEST_HOMES && position.home < kv->homes; i++) {
         struct kv_walk walk = {.vnode = vnode, .home = position.home};
         for (uint32_t number; (number = kv_walk_next(kv, &walk)) != 0;) {
             const struct kv_item *item = kv_item_at(kv, number);
@@ -62,6 +62,7 @@ bool kv_digest(struct torc_service *service, uint32_t vnode, struct torc_cursor 
                 from += kv_fragment_add(kv, item, from, sum);
         }
         i += kv_home_parts(kv, vnode, position.home) - 1;
+        position.home = kv_home_next(kv, vnode, position.home + 1);
     }
     memcpy(at, &position, sizeof position);
     return position.home == kv->homes;
@@ -102,7 +103,7 @@ int kv_frozen_digest(
             return result;
         const uint32_t parts = kv_home_parts(kv, vnode, position.home);
         if (kv_found_digest(kv, &found, &position, &looks, sum) && found.count < KV_FROZEN_FOUND)
-            position = (struct kv_position){.home = position.home + 1};
+            position = (struct kv_position){.home = kv_home_next(kv, vnode, position.home + 1)};
         looks += parts;
     }
     memcpy(at, &position, sizeof position);

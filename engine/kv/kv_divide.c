@@ -76,9 +76,10 @@ bool kv_divide(struct kv_store *kv, struct kv_division *division, uint32_t budge
     TORC_ASSERT(kv->vnode[from].frozen == 0 && from != division->to);
     if (division->to != KV_NO_VNODE && !MUTANT(heir_without_counts))
         kv->hidden[division->to].counts = kv->hidden[from].counts; /* T19 */
-    for (uint64_t work = 0; work < budget && division->home < kv->homes; division->home++) {
+    for (uint64_t work = 0; work < budget && division->home < kv->homes;
+         division->home = kv_home_next_since(kv, from, division->home + 1, 0)) {
         if (division->to != KV_NO_VNODE && !MUTANT(heir_without_removals))
-            *kv_removed_at(kv, division->to, division->home) = kv_removed(kv, from, division->home);
+            kv_removed_set(kv, division->to, division->home, kv_removed(kv, from, division->home));
         kv_home_prefetch(kv, from, division->home + KV_DIVIDE_AHEAD);
         for (uint32_t part = 0; part < kv_home_parts(kv, from, division->home); part++)
             work += 1 + kv_divide_home(kv, division, kv_home_part(kv, from, division->home, part));

@@ -134,7 +134,10 @@ static void kv_search_run(struct kv_search *search, uint32_t vnode)
     const uint32_t segment = search->sample.segment;
     const uint32_t first = kv_home_of_spread(kv, search->sample.first);
     const uint32_t last = kv_home_of_spread(kv, search->sample.last);
+    const bool is_sparse = kv->vnode[vnode].keys < kv->homes; /* as with large values */
     for (uint32_t home = first; home <= last; home++) {
+        if (is_sparse && (home = kv_home_next(kv, vnode, home)) > last)
+            break;
         const uint32_t parts = kv_home_parts(kv, vnode, home);
         const bool inside = home != first && home != last;
         for (uint32_t part = 0; part < parts; part++)

@@ -53,7 +53,8 @@ void kv_forget(struct torc_service *service, uint32_t vnode, const struct torc_f
     const uint32_t last = kv_home_of_spread(kv, forget->last);
     if (forget->first == 0)
         kv->hidden[vnode].spared = 0;
-    for (uint32_t home = kv_home_of_spread(kv, forget->first); home <= last; home++)
+    for (uint32_t home = kv_home_of_spread(kv, forget->first); home <= last;
+         home = kv_home_next(kv, vnode, home + 1))
         for (uint32_t part = 0; part < kv_home_parts(kv, vnode, home); part++)
             kv_forget_home(kv, vnode, kv_home_part(kv, vnode, home, part), forget);
 }

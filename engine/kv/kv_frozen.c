@@ -97,6 +97,7 @@ static uint32_t kv_kept_take(
         kept->next = kv->keeps.unused;
         kv->keeps.unused = number;
         frozen->kept--;
+        kv_home_vacate(kv, frozen->vnode, home);
         return kept->item;
     }
     return 0;
@@ -108,6 +109,7 @@ static uint32_t kv_sweep_step(struct kv_store *kv, struct kv_frozen *frozen)
     if (frozen->dropping != 0) {
         frozen->dropping = kv_chain_shorten(kv, frozen->dropping);
         kv->kept_blocks--;
+        frozen->blocks--;
         return KV_SWEEP_GIVE;
     }
     if (frozen->kept == 0)
@@ -119,7 +121,8 @@ static uint32_t kv_sweep_step(struct kv_store *kv, struct kv_frozen *frozen)
         return KV_SWEEP_GIVE;
     if (last)
         return 0;
-    frozen->swept++;
+    const uint32_t next = kv_home_next(kv, frozen->vnode, frozen->swept + 1);
+    frozen->swept = next < frozen->done.home ? next : frozen->done.home;
     return 1;
 }
 
@@ -153,11 +156,11 @@ static void kv_frozen_fail(struct kv_store *kv, struct kv_frozen *frozen)
 
 /* Returns how many blocks this snapshot may keep now. Blocks that older snapshots may still need do
  * not count. Otherwise two snapshots could make each other fail again and again. A snapshot that
- * yields to others may keep all that are free. */
+ * yields to others, or is paced, may keep all that are free. */
 static uint64_t kv_frozen_free(const struct kv_store *kv, const struct kv_frozen *frozen)
 {
     uint64_t blocks = kv->kept_max - kv->kept_blocks;
-    for (uint32_t i = 0; i < TORC_FROZEN_MOST && !frozen->yields; i++) {
+    for (uint32_t i = 0; i < TORC_FROZEN_MOST && !frozen->yields && !frozen->is_paced; i++) {
         const struct kv_frozen *other = &kv->frozen[i];
         if (!other->used || other->broken || other->thawing || other->yields ||
             other->age >= frozen->age)
@@ -200,6 +203,7 @@ bool kv_frozen_keep(struct kv_store *kv, uint32_t vnode, uint32_t home, uint32_t
     TORC_ASSERT(blocks <= frozen->may_keep);
     frozen->may_keep -= blocks;
     kv->kept_blocks += blocks;
+    frozen->blocks += blocks;
     kv_kept_add(kv, frozen, home, item);
     return true;
 }
@@ -234,6 +238,15 @@ static struct kv_frozen *kv_frozen_of(struct kv_store *kv, uint32_t vnode)
         if (kv->frozen[i].used && kv->frozen[i].vnode == vnode)
             return &kv->frozen[i];
     return NULL;
+}
+
+bool kv_frozen_keeps_any(struct kv_store *kv, uint32_t vnode, uint32_t home)
+{
+    const struct kv_frozen *frozen = kv_frozen_of(kv, vnode);
+    uint32_t kept = frozen != NULL ? *kv_kept_first(kv, frozen, home) : 0;
+    while (kept != 0 && !kv_kept_is(kv, &kv->kept[kept], frozen, home))
+        kept = kv->kept[kept].next;
+    return kept != 0;
 }
 
 void kv_frozen_break(struct kv_store *kv, uint32_t vnode)
@@ -276,6 +289,30 @@ void kv_frozen_yields(struct torc_service *service, uint32_t vnode)
     struct kv_frozen *frozen = kv_frozen_of(kv_of(service), vnode);
     if (frozen != NULL)
         frozen->yields = true;
+}
+
+void kv_frozen_pace(struct kv_store *kv, uint32_t vnode, bool is_paced)
+{
+    struct kv_frozen *frozen = kv_frozen_of(kv, vnode);
+    if (frozen != NULL)
+        frozen->is_paced = is_paced;
+}
+
+bool kv_frozen_is_short(struct kv_store *kv, uint32_t vnode)
+{
+    if (kv->vnode[vnode].frozen == 0)
+        return false;
+    const struct kv_frozen *frozen = &kv->frozen[kv->vnode[vnode].frozen - 1];
+    uint32_t left = kv->kept_max;
+    for (uint32_t i = 0; i < TORC_FROZEN_MOST; i++)
+        left -= kv->frozen[i].yields ? 0 : kv->frozen[i].blocks;
+    return frozen->blocks >= left && frozen->may_keep > left;
+}
+
+uint32_t kv_frozen_progress(struct kv_store *kv, uint32_t vnode, uint32_t whole)
+{
+    const struct kv_frozen *frozen = kv_frozen_of(kv, vnode);
+    return frozen != NULL ? (uint32_t)((uint64_t)whole * frozen->done.home / kv->homes) : whole;
 }
 
 int kv_frozen_since(struct torc_service *service, uint32_t vnode, uint64_t since)
@@ -400,7 +437,8 @@ static uint8_t *kv_reader_take(struct kv_reader *reader, uint32_t bytes)
 static bool kv_reader_write(struct kv_reader *reader, const struct kv_item *item)
 {
     struct kv_position *position = &reader->position;
-    uint32_t left = item->value_bytes - position->from;
+    const bool has_value = reader->scan == NULL || reader->scan->key[0] != KV_SCAN_SIZES;
+    uint32_t left = has_value ? item->value_bytes - position->from : 0;
     uint64_t expiry = kv_item_expiry(item) & (MUTANT(snapshot_cuts_expiry) ? WIRE_TIME_MAX : ~0ull);
     expiry = reader->scan != NULL ? wire_time_moved(expiry, reader->scan->day_ahead_ms) : expiry;
     uint32_t key_bytes = position->from == 0 ? kv_item_key_bytes(item) : 0;
@@ -421,7 +459,7 @@ static bool kv_reader_write(struct kv_reader *reader, const struct kv_item *item
     kv_item_copy(reader->kv, item, kv_item_key_bytes(item) - key_bytes + position->from,
         kv_reader_take(reader, key_bytes + part), key_bytes + part);
     position->from += part;
-    return position->from == item->value_bytes;
+    return part == left;
 }
 
 /* True if the position is within an item that does not exist, or that the scan may not show. */
@@ -519,7 +557,12 @@ static int kv_reader_home(struct kv_reader *reader)
 {
     struct kv_position *position = &reader->position;
     struct kv_found found;
-    kv_home_prefetch(reader->kv, reader->frozen->vnode, position->home + 1);
+    const uint32_t vnode = reader->frozen->vnode;
+    const bool has_removals = reader->scan == NULL || reader->since != 0;
+    const uint32_t next =
+        has_removals ? kv_home_next_since(reader->kv, vnode, position->home + 1, reader->since)
+                     : kv_home_next(reader->kv, vnode, position->home + 1);
+    kv_home_prefetch(reader->kv, vnode, next);
     if ((reader->scan == NULL || reader->scan->key[0] == KV_SCAN_CHANGES) &&
         !kv_reader_begin(reader))
         return 0;
@@ -537,7 +580,7 @@ static int kv_reader_home(struct kv_reader *reader)
             position->from = 0;
         }
     } while (found.count == KV_FROZEN_FOUND);
-    *position = (struct kv_position){.home = position->home + 1};
+    *position = (struct kv_position){.home = next};
     return 1;
 }
 

@@ -21,6 +21,8 @@ bool kv_frozen_keep(struct kv_store *kv, uint32_t vnode, uint32_t home, uint32_t
  * kept. Returns the new item; NULL: the old one is not kept. */
 struct kv_item *kv_frozen_replace(struct kv_store *kv, uint32_t vnode, const struct kv_item *item,
     const struct torc_command *command);
+/* True if the vnode's snapshot keeps an item of that home bucket. */
+bool kv_frozen_keeps_any(struct kv_store *kv, uint32_t vnode, uint32_t home);
 /* Starts loading what kv_frozen_keep will touch. */
 void kv_frozen_prefetch(const struct kv_store *kv, const struct torc_ahead *ahead, uint32_t count);
 /* Breaks the vnode's snapshot, if there is one. */

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
+#include "engine/kv/kv_frozen.h"
 #include "engine/kv/kv_in_place.h"
 
 /* Finds an item with the command's key, whose kind has the value `kind` in the bits of `mask`. */
@@ -125,6 +126,8 @@ static void kv_tail_add(struct kv_store *kv, struct kv_tail *tail, uint16_t tag,
 void kv_index_add(struct kv_store *kv, uint32_t vnode, uint64_t hash, uint32_t number)
 {
     struct kv_tail tail = kv_tail_of(kv, kv_home(kv, vnode, hash));
+    if (tail.used == 0)
+        kv_bitmap_add(&kv->occupied, (uint64_t)vnode * kv->homes + kv_home_number(kv, hash));
     kv_tail_add(kv, &tail, kv_tag(hash), number);
 }
 
@@ -161,8 +164,13 @@ void kv_index_remove(struct kv_store *kv, struct kv_bucket *home, struct kv_slot
     slot.bucket->tag[slot.index] = last->tag[index];
     slot.bucket->block[slot.index] = last->block[index];
     last->tag[index] = 0;
-    if (index == 0 && before != NULL)
+    if (index != 0)
+        return;
+    const uint32_t number = (uint32_t)(home - kv->home);
+    if (before != NULL)
         kv_overflow_give(kv, before);
+    else
+        kv_home_vacate(kv, kv->segments[number / kv->homes].user, number % kv->homes);
 }
 
 uint32_t kv_index_pop(struct kv_store *kv, uint32_t vnode, uint32_t home)
@@ -179,7 +187,52 @@ uint32_t kv_index_pop(struct kv_store *kv, uint32_t vnode, uint32_t home)
             kv_overflow_give(kv, first);
         return bucket->block[used - 1];
     }
+    kv_home_vacate(kv, vnode, home);
     return 0;
+}
+
+/* ---- walks ---- */
+
+void kv_home_vacate(struct kv_store *kv, uint32_t vnode, uint32_t home)
+{
+    for (uint32_t part = 0; part < kv_home_parts(kv, vnode, home); part++)
+        if (kv_home_part(kv, vnode, home, part)->tag[0] != 0)
+            return;
+    if (kv->kept_blocks == 0 || !kv_frozen_keeps_any(kv, vnode, home) || MUTANT(kept_home_skipped))
+        kv_bitmap_remove(&kv->occupied, (uint64_t)vnode * kv->homes + home);
+}
+
+void kv_removed_set(struct kv_store *kv, uint32_t vnode, uint32_t home, uint64_t sequence)
+{
+    const uint64_t number = (uint64_t)vnode * kv->homes + home;
+    kv->removed[number] = sequence;
+    if (sequence != 0)
+        kv_bitmap_add(&kv->with_removals, number);
+    else
+        kv_bitmap_remove(&kv->with_removals, number);
+}
+
+static uint32_t kv_home_next_in(
+    const struct kv_store *kv, const struct kv_bitmap *bitmap, uint32_t vnode, uint32_t home)
+{
+    const uint64_t first = (uint64_t)vnode * kv->homes;
+    const uint64_t next = home < kv->homes ? kv_bitmap_next(bitmap, first + home) - first : home;
+    return next < kv->homes ? (uint32_t)next : kv->homes;
+}
+
+uint32_t kv_home_next(const struct kv_store *kv, uint32_t vnode, uint32_t home)
+{
+    return kv_home_next_in(kv, &kv->occupied, vnode, home);
+}
+
+uint32_t kv_home_next_since(
+    const struct kv_store *kv, uint32_t vnode, uint32_t home, uint64_t since)
+{
+    const uint32_t occupied = kv_home_next(kv, vnode, home);
+    if (occupied == home || kv->vnode[vnode].restored > since)
+        return home;
+    const uint32_t removed = kv_home_next_in(kv, &kv->with_removals, vnode, home);
+    return removed < occupied ? removed : occupied;
 }
 
 uint32_t kv_walk_next(const struct kv_store *kv, struct kv_walk *walk)

@@ -84,8 +84,37 @@ static bool kv_restore_has(
     return false;
 }
 
-/* Takes the record of a home bucket that lost keys. A delta empties the bucket, since the remaining
- * items follow. */
+/* Returns where home bucket `home` of `homes` begins, in the upper 32 bits of spread hashes. */
+static uint64_t kv_range_first(uint64_t home, uint32_t homes)
+{
+    return ((home << 32) + homes - 1) / homes;
+}
+
+static bool kv_restore_is_anew(const struct kv_restoring *restoring, uint64_t hash)
+{
+    const uint64_t spread = hash * TORC_HASH_SPREAD >> 32;
+    return spread >= restoring->anew && spread < restoring->anew_end;
+}
+
+/* Removes the items of a home bucket that are in the range. `version` is its last removal. */
+static void kv_restore_empty(struct kv_store *kv, uint32_t vnode, uint32_t home, uint64_t version)
+{
+    const struct kv_walk first = {.vnode = vnode, .home = home};
+    struct kv_walk walk = first;
+    if (version < *kv_removed_at(kv, vnode, home))
+        version = *kv_removed_at(kv, vnode, home);
+    for (uint32_t number; (number = kv_walk_next(kv, &walk)) != 0;) {
+        const uint64_t hash = kv_item_hash(kv, kv_item_at(kv, number));
+        if (!kv_restore_is_anew(&kv->restoring[vnode], hash) && !MUTANT(delta_empties_home))
+            continue;
+        kv_item_remove(kv, vnode, kv_item_at(kv, number), hash, version);
+        walk = first;
+    }
+    kv_removed_set(kv, vnode, home, version);
+}
+
+/* Takes the record of a home bucket that lost keys. The sender's index may have another size, so a
+ * delta empties that bucket's range of hashes (rule 7d). The remaining items follow. */
 static int kv_restore_removed(
     struct kv_store *kv, uint32_t vnode, const struct kv_record *record, uint64_t sequence)
 {
@@ -94,26 +123,20 @@ static int kv_restore_removed(
         record->from >= record->value_bytes || record->version > sequence ||
         (restoring->since != 0 && record->version <= restoring->since))
         return -TORC_EINVAL;
-    if (record->value_bytes != kv->homes) /* a log on disk may be older than the configuration */
-        return restoring->since == 0 ? 0 : -TORC_EINVAL;
-    const uint32_t home = record->from;
-    if (restoring->since == 0 &&
-        kv_walk_next(kv, &(struct kv_walk){.vnode = vnode, .home = home}) != 0)
-        return -TORC_EINVAL;
-    uint32_t number, expired = 0;
-    while ((number = kv_index_pop(kv, vnode, home)) != 0) {
-        expired += kv_item_is_timed(kv_item_at(kv, number));
-        kv_tally_out(kv, vnode, kv_item_at(kv, number));
-        kv->vnode[vnode].blocks_used -= kv_item_blocks(kv_item_at(kv, number));
-        kv_item_destroy(kv, number);
+    if (restoring->since != 0) {
+        restoring->anew = kv_range_first(record->from, record->value_bytes);
+        restoring->anew_end = kv_range_first(record->from + 1, record->value_bytes);
+        const uint32_t last = kv_home_of_spread(kv, (restoring->anew_end - 1) << 32);
+        for (uint32_t home = kv_home_of_spread(kv, restoring->anew << 32); home <= last; home++)
+            kv_restore_empty(kv, vnode, home, record->version);
+        return 0;
     }
-    for (uint32_t part = 0; expired != 0 && part < kv_home_parts(kv, vnode, home); part++)
-        kv_due_look(kv, kv_home_part(kv, vnode, home, part));
-    for (; expired != 0; expired--)
-        kv_due_drop(kv, vnode, kv_home_part(kv, vnode, home, 0), UINT64_MAX);
-    *kv_removed_at(kv, vnode, home) = record->version;
-    restoring->anew = 1 + home;
-    if (restoring->since == 0 && home == 0) {
+    if (record->value_bytes != kv->homes)
+        return 0; /* removals up to this state count as unknown */
+    if (kv_walk_next(kv, &(struct kv_walk){.vnode = vnode, .home = record->from}) != 0)
+        return -TORC_EINVAL;
+    kv_restore_empty(kv, vnode, record->from, record->version);
+    if (record->from == 0) {
         restoring->has_removals = true;
         kv->vnode[vnode].restored = 0;
     }
@@ -140,7 +163,7 @@ static bool kv_restore_replaces(
     const uint64_t since = kv->restoring[vnode].since;
     const uint64_t version = kv_serial_version(command->sequence);
     const uint32_t home = kv_home_number(kv, command->hash);
-    if (since != 0 && version <= since && kv->restoring[vnode].anew != 1 + home)
+    if (since != 0 && version <= since && !kv_restore_is_anew(&kv->restoring[vnode], command->hash))
         return false; /* the state had it */
     const struct kv_item *older = kv_index_find_kind(kv, vnode, command, kind);
     if (older == NULL)
@@ -208,7 +231,7 @@ void kv_restore_since(struct torc_service *service, uint32_t vnode, uint64_t sin
     struct kv_store *kv = kv_of(service);
     struct kv_restoring *restoring = &kv->restoring[vnode];
     restoring->since = since;
-    restoring->anew = 0;
+    restoring->anew_end = 0;
     if (restoring->filling == 0)
         return;
     kv->vnode[vnode].blocks_used -= kv_item_blocks(kv_item_at(kv, restoring->filling));
@@ -292,7 +315,8 @@ static void kv_clear_next(struct kv_store *kv, uint32_t vnode)
         kv->expiring[vnode] != 0 ? kv_home_parts(kv, vnode, restoring->cleared) : 0;
     for (uint32_t part = 0; part < parts; part++)
         kv_due_look(kv, kv_home_part(kv, vnode, restoring->cleared, part));
-    *kv_removed_at(kv, vnode, restoring->cleared++) = 0;
+    kv_removed_set(kv, vnode, restoring->cleared, 0);
+    restoring->cleared = kv_home_next_since(kv, vnode, restoring->cleared + 1, UINT64_MAX);
 }
 
 bool kv_clear(struct torc_service *service, uint32_t vnode, uint32_t budget)

@@ -220,7 +220,6 @@ static void kv_scan_look(struct kv_scan *scan, struct kv_scan_found *found, uint
 static bool kv_scan_home(struct kv_scan *scan, uint32_t home)
 {
     struct kv_scan_found found;
-    kv_home_prefetch(scan->kv, scan->vnode, home + 1);
     do {
         struct kv_walk walk = {.vnode = scan->vnode, .home = home};
         found.count = 0;
@@ -258,11 +257,13 @@ static uint32_t kv_scan_places(struct kv_scan *scan)
     uint32_t home = kv_home_of_spread(kv, scan->taken.spread);
     uint32_t next = scan->first;
     while (home < kv->homes && (scan->work < KV_SCAN_WORK || next <= scan->first)) {
+        const uint32_t ahead = kv_home_next(kv, scan->vnode, home + 1);
+        kv_home_prefetch(kv, scan->vnode, ahead);
         if (!kv_scan_home(scan, home)) {
             next = kv_place(scan->taken.spread);
             break;
         }
-        home += MUTANT(scan_skips) ? 2 : 1;
+        home = MUTANT(scan_skips) ? kv_home_next(kv, scan->vnode, ahead + 1) : ahead;
         next = home < kv->homes ? kv_place_of_home(kv, home) : TORC_SCAN_PLACES;
     }
     kv_scan_end_before(scan, next);
@@ -287,7 +288,7 @@ void kv_scan_frozen(struct kv_store *kv, uint32_t vnode, const struct torc_comma
     const uint8_t wanted = command->key[0];
     struct torc_scan_frozen_head head;
     answer->status = TORC_STATUS_INVALID;
-    if (wanted < TORC_SCAN_KEYS || wanted > KV_SCAN_CHANGES || command->argument != 0 ||
+    if (wanted < TORC_SCAN_KEYS || wanted > KV_SCAN_SIZES || command->argument != 0 ||
         out_bytes < sizeof head + TORC_FROZEN_BYTES_MIN)
         return;
     struct torc_scan_frozen question;

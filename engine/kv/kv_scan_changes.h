@@ -24,6 +24,7 @@
 #include "engine/kv/kv.h"
 
 #define KV_SCAN_CHANGES (KV_SCAN_ITEMS + 1u)
+#define KV_SCAN_SIZES   (KV_SCAN_ITEMS + 2u) /* level 3: as KV_SCAN_ITEMS, without values */
 #define KV_SCAN_ID_BITS 24u /* of a snapshot's id; the bits above them are the chain epoch */
 
 /* What the reader of a frozen scan may see. */
@@ -40,7 +41,7 @@ void kv_scan_frozen(struct kv_store *kv, uint32_t vnode, const struct torc_comma
 
 static inline bool kv_scan_is_of_items(uint8_t wanted)
 {
-    return wanted == KV_SCAN_ITEMS || wanted == KV_SCAN_CHANGES;
+    return wanted >= KV_SCAN_ITEMS && wanted <= KV_SCAN_SIZES;
 }
 
 static inline void kv_since_write(struct torc_scan_frozen *question, uint64_t since)

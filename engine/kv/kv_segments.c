@@ -164,10 +164,18 @@ static uint64_t kv_free_for(const struct kv_store *kv, const struct kv_vnode *ow
     return taken < kv->quotas_max ? kv->quotas_max - taken : 0;
 }
 
+void kv_restore_within(struct kv_store *kv, uint64_t blocks)
+{
+    kv->restore_end = blocks + 1;
+}
+
 bool kv_quota_restore(struct kv_store *kv, struct kv_vnode *owner, uint32_t blocks)
 {
     const uint64_t used = owner->blocks_used + blocks;
-    if (used > owner->quota || kv->quotas > kv->quotas_max) {
+    if (kv->restore_end != 0) {
+        if (used >= kv->restore_end)
+            return false;
+    } else if (used > owner->quota || kv->quotas > kv->quotas_max) {
         /* Until quotas change, others take no more than was counted. */
         if (kv->restored != owner || kv->restore_free < blocks)
             kv->restore_free = kv_free_for(kv, owner);

@@ -25,6 +25,7 @@
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/kv/kv.h"
+#include "engine/kv/kv_bitmap.h"
 #include "engine/kv/kv_number.h"
 #include "engine/kv/kv_observe.h"
 
@@ -143,12 +144,12 @@ struct kv_evictions {
 struct kv_restoring {
     uint64_t since; /* the records are a delta to the state after this entry; 0: a whole state */
     uint64_t filling_hash;
-    uint32_t filling;  /* item that lacks its end, not in the index yet; 0: none */
-    uint32_t filled;   /* bytes of its key and value that are there */
-    uint32_t dropping; /* chain of blocks still to free, counted as used */
-    uint32_t cleared;  /* home buckets that kv_clear has emptied */
-    uint32_t anew;     /* 1 + the last home bucket that a delta gave anew; 0: none */
-    bool has_removals; /* the whole state includes records of removals */
+    uint32_t filling;        /* item that lacks its end, not in the index yet; 0: none */
+    uint32_t filled;         /* bytes of its key and value that are there */
+    uint32_t dropping;       /* chain of blocks still to free, counted as used */
+    uint32_t cleared;        /* home buckets that kv_clear has emptied */
+    uint64_t anew, anew_end; /* the last range of hashes that a delta has emptied */
+    bool has_removals;       /* the whole state includes records of removals */
 };
 
 /* A position in a frozen snapshot, which is ordered by home bucket, then by kv_item_written. This
@@ -177,11 +178,13 @@ struct kv_frozen {
     uint64_t age; /* the lower, the older */
     uint32_t vnode;
     uint32_t kept;     /* items */
+    uint32_t blocks;   /* of these, and of `dropping` */
     uint32_t swept;    /* nothing is kept of home buckets before it */
     uint32_t dropping; /* chain of blocks of what was kept */
     bool used;
     bool broken;
     bool thawing;
+    bool is_paced;
     bool yields; /* it breaks if other snapshots need its blocks */
 };
 
@@ -202,6 +205,7 @@ struct kv_store {
     /* The vnode that was restored last, and the blocks that were left for it. */
     const struct kv_vnode *restored;
     uint64_t restore_free;
+    uint64_t restore_end;           /* 1 + the bound of kv_restore_within; 0: there is none */
     uint32_t special;               /* counts vnodes that are frozen, observed or borrow segments;
                                        while it is 0, commands skip these cases */
     uint32_t expiring_vnodes;       /* that have items with an expiry */
@@ -232,6 +236,9 @@ struct kv_store {
     uint32_t runs[KV_RUN_MAX + 1];  /* unused neighbours, by length; `next` goes through all */
     const struct kv_reader *reader; /* or NULL */
     void *reader_context;
+    /* Home buckets, numbered as in `removed`. Walks skip all others, so they cost by keys. */
+    struct kv_bitmap occupied;      /* with an item, in the index or kept for a snapshot */
+    struct kv_bitmap with_removals; /* whose `removed` is not 0 */
 };
 
 extern const struct torc_service_ops kv_ops;
@@ -407,10 +414,13 @@ static inline struct kv_bucket *kv_home_at(
     return &kv->home[(size_t)vnode * kv->homes + number];
 }
 
-static inline uint64_t *kv_removed_at(const struct kv_store *kv, uint32_t vnode, uint32_t home)
+static inline const uint64_t *kv_removed_at(
+    const struct kv_store *kv, uint32_t vnode, uint32_t home)
 {
     return &kv->removed[(size_t)vnode * kv->homes + home];
 }
+
+void kv_removed_set(struct kv_store *kv, uint32_t vnode, uint32_t home, uint64_t sequence);
 
 /* The last entry that took a key out of a home bucket, or may have. */
 static inline uint64_t kv_removed(const struct kv_store *kv, uint32_t vnode, uint32_t home)
@@ -531,6 +541,14 @@ uint32_t kv_index_pop(struct kv_store *kv, uint32_t vnode, uint32_t home);
  * has `bit`, to `low` the others. Either may be `from`. */
 void kv_index_pour(struct kv_store *kv, struct kv_bucket *from, struct kv_bucket *low,
     struct kv_bucket *high, uint32_t bit);
+
+/* Returns the first occupied home bucket from `home` on; kv->homes: there is none. */
+uint32_t kv_home_next(const struct kv_store *kv, uint32_t vnode, uint32_t home);
+/* The same, but it also stops at each one that may have lost a key after the entry `since`. */
+uint32_t kv_home_next_since(
+    const struct kv_store *kv, uint32_t vnode, uint32_t home, uint64_t since);
+/* Call when a home bucket may have lost its last item. */
+void kv_home_vacate(struct kv_store *kv, uint32_t vnode, uint32_t home);
 
 /* Visits the items of a home bucket in all its segments. The index must not change meanwhile. */
 struct kv_walk {

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
+#include "engine/wire/fragments.h"
 #include "engine/wire/operations.h"
 
 #define RATE_SAVED_NS  100000000u /* an idle account saves up the requests of this time */
@@ -17,25 +18,13 @@ static void count(
     account_refuse(&worker->side->refusals, why, id, from, worker->vnodes.chains.now_ns);
 }
 
-/* Returns the request that a frame begins, or NULL if it is a later fragment of a write. */
-static const struct wire_request *request_of(const struct wire_frame *frame)
-{
-    const struct wire_write_fragment *fragment = (const struct wire_write_fragment *)frame;
-    static_assert(sizeof(struct wire_request) + WIRE_EXPIRY_BYTES + TORC_KEY_BYTES_MAX <=
-                      WIRE_FRAGMENT_BYTES_MIN,
-        "the first fragment has the whole key");
-    if (frame->type != WIRE_FRAME_WRITE_FRAGMENT)
-        return (const struct wire_request *)(frame + 1);
-    return fragment->offset == 0 ? (const struct wire_request *)(fragment + 1) : NULL;
-}
-
 /* ---- sessions ---- */
 
 static uint64_t account_named_by(const struct wire_frame *frame)
 {
     if (frame->type == WIRE_FRAME_WRITE_FRAGMENT)
         return wire_session_account(&((const struct wire_write_fragment *)frame)->session);
-    const struct wire_request *request = request_of(frame);
+    const struct wire_request *request = wire_request_of(frame);
     return request->operation == WIRE_OP_SESSION_OPEN ? request->session.number
                                                       : wire_session_account(&request->session);
 }
@@ -63,7 +52,7 @@ const struct account *accounts_sender(
 
 static bool has_rights(const struct account *account, const struct wire_frame *frame)
 {
-    const struct wire_request *request = request_of(frame);
+    const struct wire_request *request = wire_request_of(frame);
     unsigned needed = frame->type == WIRE_FRAME_READ ? ACCOUNT_READ : ACCOUNT_WRITE;
     /* The results of a write are for its sender, whatever its rights are. */
     if (frame->type == WIRE_FRAME_READ && request->operation == WIRE_OP_ANSWER)
@@ -80,7 +69,7 @@ static bool has_rights(const struct account *account, const struct wire_frame *f
 /* True if the key of a request is the account's. Nothing has checked a first fragment yet. */
 static bool has_key(const struct account *account, const struct wire_frame *frame)
 {
-    const struct wire_request *request = request_of(frame);
+    const struct wire_request *request = wire_request_of(frame);
     if (request == NULL ||
         (frame->type == WIRE_FRAME_WRITE_FRAGMENT && MUTANT(large_key_unchecked)))
         return true;
@@ -99,7 +88,7 @@ static bool has_key(const struct account *account, const struct wire_frame *fram
 static const struct wire_frame *scan_within(
     const struct account *account, const struct wire_frame *frame, struct accounts_scan *scan)
 {
-    const struct wire_request *request = request_of(frame);
+    const struct wire_request *request = wire_request_of(frame);
     const uint8_t *key = wire_request_key(request), *text = wire_request_value(request);
     const uint32_t bytes = wire_request_value_bytes(request);
     const bool of_all_buckets = request->key_bytes == sizeof(struct torc_scan_frozen) &&
@@ -135,7 +124,7 @@ static uint64_t rate_wait_ns(
     struct worker *worker, const struct account *account, const struct wire_frame *frame)
 {
     uint64_t *shared = &worker->shared->account_used_ns[account->id % ACCOUNTS_MAX];
-    const struct wire_request *request = request_of(frame);
+    const struct wire_request *request = wire_request_of(frame);
     const bool continues =
         request == NULL ||
         ((request->operation == WIRE_OP_GET || request->operation == WIRE_OP_ANSWER) &&
@@ -164,7 +153,7 @@ static const struct wire_frame *refuse(struct worker *worker, const struct accou
     const struct wire_frame *frame, struct torc_addr from, enum account_refusal why,
     uint32_t delay_us)
 {
-    const struct wire_request *request = request_of(frame);
+    const struct wire_request *request = wire_request_of(frame);
     const uint16_t status =
         why == ACCOUNT_REFUSED_rate ? TORC_STATUS_RATE_LIMIT : TORC_STATUS_FORBIDDEN;
     count(worker, why, account->id, from);
@@ -179,7 +168,7 @@ const struct wire_frame *accounts_admit(struct worker *worker, const struct acco
     const struct wire_frame *admitted = frame;
     if (!has_rights(account, frame))
         return refuse(worker, account, frame, from, ACCOUNT_REFUSED_right, 0);
-    if (frame->type == WIRE_FRAME_READ && request_of(frame)->operation == WIRE_OP_SCAN)
+    if (frame->type == WIRE_FRAME_READ && wire_request_of(frame)->operation == WIRE_OP_SCAN)
         admitted = scan_within(account, frame, scan);
     else if (!has_key(account, frame))
         admitted = NULL;

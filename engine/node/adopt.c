@@ -11,6 +11,7 @@
 #include "engine/cluster/lending.h"
 #include "engine/node/worker.h"
 #include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/memory/memory.h"
 #include "engine/replication/operations/divide.h"
 #include "engine/replication/send/datagram.h"
 #include "engine/services/table.h"
@@ -281,13 +282,13 @@ static bool adopt_keeps(const struct worker *worker, const struct ring *ring, ui
 }
 
 /* Takes a slot for a vnode. A new class gets its memory from class 0, whose vnodes lower their
- * quotas one by one. So a vnode of the new class waits until this has happened here. */
+ * quotas one by one. Below level 3, a vnode of the new class waits until this has happened here. */
 static uint32_t adopt_take(
     struct vnode_set *set, const struct ring *ring, uint32_t place, uint8_t position)
 {
     const struct ring_class *class = ring_class_of(ring, place);
     if (set->served_by[class->number] == SERVICE_NONE ||
-        (class->number != 0 && !vnode_limits_admit_new(set, ring_quota(ring, place)))) {
+        (class->number != 0 && !level2_admit_new(set, ring_quota(ring, place)))) {
         set->crowded = true;
         return VNODE_NONE;
     }
@@ -297,7 +298,7 @@ static uint32_t adopt_take(
     /* Q6. Where chains begin empty without an operator, they do not wait: their quotas follow. */
     const bool begins =
         class->number == 0 && position < ring->chain_length[place] && !ring_class_is_leased(class);
-    const bool awaits_room = begins && !vnode_limits_admit_empty(set, place);
+    const bool awaits_room = begins && !level2_admit_empty(set, place);
     const uint32_t vnode = vnode_take(set, class->number, (uint16_t)(place - class->first), place);
     if (vnode != VNODE_NONE)
         set->vnode[vnode].awaits_room = awaits_room && set->services.store != NULL;
@@ -364,37 +365,43 @@ static void adopt_chain(struct worker *worker, const struct ring *ring, uint32_t
     adopt_change(worker, ring, vnode, place, position);
 }
 
-/* Drops the recovered vnodes that adopt_keeps no longer keeps. */
+/* True if a vnode waits for a slot or for memory, and none that is being cleared will free any. */
+static bool adopt_needs_room(const struct vnode_set *set)
+{
+    const bool waits = set->lost_slots != 0 || set->out_of_memory;
+    return (waits && set->clear_first == VNODE_NONE) ||
+           (!set->ledger.is_open && !level2_all_fit(set));
+}
+
+/* Drops recovered vnodes that adopt_keeps no longer keeps, for as long as there is a need. */
 static void adopt_drop_kept(struct worker *worker, const struct ring *ring, uint16_t self,
     enum adopt_short_chains short_chains)
 {
     const struct vnode_set *set = &worker->vnodes;
-    worker->keeps_unneeded = false;
-    for (uint32_t i = 0; i < worker->vnodes_max; i++)
-        if (set->vnode[i].use == VNODE_KEPT && set->vnode[i].place != RING_NO_PLACE)
-            adopt_chain(worker, ring, set->vnode[i].place, self, short_chains);
+    bool needs_room = adopt_needs_room(set);
+    for (uint32_t i = 0; i < worker->vnodes_max && needs_room; i++) {
+        if (set->vnode[i].use != VNODE_KEPT || set->vnode[i].place == RING_NO_PLACE)
+            continue;
+        adopt_chain(worker, ring, set->vnode[i].place, self, short_chains);
+        needs_room = set->vnode[i].use == VNODE_KEPT || adopt_needs_room(set);
+    }
 }
 
 /*
- * A node that restarts keeps all its data until it is up in the ring. Chains that went on
+ * M6: a node that restarts keeps all its data until it is up in the ring. Chains that went on
  * meanwhile do not need that data, but the node joins them faster with it. So the data stays until
- * its chain changes, or until other vnodes need the memory or the slot. The data of
- * complete chains is dropped first.
+ * its chain changes, or until other vnodes need the memory or the slot. The data of complete chains
+ * is dropped first.
  */
 static void adopt_kept(struct worker *worker, const struct ring *ring, uint16_t self)
 {
-    const struct vnode_set *set = &worker->vnodes;
-    if (self == RING_NO_MEMBER ||
-        (set->lost_slots == 0 && !set->out_of_memory && vnode_limits_all_fit(set)))
+    if (self == RING_NO_MEMBER)
         return;
     adopt_drop_kept(worker, ring, self, SHORT_CHAINS_KEPT);
-    const bool has_slots_soon = set->lost_slots == 0 || set->clear_first != VNODE_NONE;
-    const bool has_memory_soon =
-        !set->out_of_memory || set->clear_first != VNODE_NONE || MUTANT(short_kept_despite_failure);
-    if (has_slots_soon && has_memory_soon && vnode_limits_all_fit(set))
-        return;
     /* Else two nodes that each keep what the other joins would wait for each other's memory. */
-    adopt_drop_kept(worker, ring, self, SHORT_CHAINS_DROPPED);
+    if (!MUTANT(short_kept_despite_failure))
+        adopt_drop_kept(worker, ring, self, SHORT_CHAINS_DROPPED);
+    worker->keeps_unneeded = vnode_any_is_kept(&worker->vnodes);
 }
 
 static void adopt_chains(struct worker *worker, const struct ring *ring)
@@ -407,6 +414,7 @@ static void adopt_chains(struct worker *worker, const struct ring *ring)
     worker->vnodes.crowded = false;
     worker->vnodes.unreserved = VNODE_UNRESERVED_UNKNOWN;
     worker_adopt_places(worker, ring);
+    ledger_follow_ring(&worker->vnodes);
     for (uint32_t first = 0; first < ring->partitions; first += ADOPT_GLANCE) {
         const uint32_t left = ring->partitions - first;
         const uint32_t count = left < ADOPT_GLANCE ? left : ADOPT_GLANCE;
@@ -422,7 +430,7 @@ static void adopt_chains(struct worker *worker, const struct ring *ring)
     if (worker->keeps_unneeded && !MUTANT(kept_holds_memory))
         adopt_kept(worker, ring, self);
     if (worker->vnodes.has_resumed)
-        vnode_limits_admit_resumed(&worker->vnodes);
+        level2_admit_resumed(&worker->vnodes);
     worker->vnodes.out_of_memory = false;
 }
 
@@ -437,11 +445,14 @@ void worker_adopt(struct worker *worker, const struct ring *ring)
 {
     TORC_ASSERT(ring->revision > worker->revision && ring->members <= worker->members);
     TORC_ASSERT(ring->epoch >= worker->epoch);
+    log_limit_count(worker->vnodes.chains.log, ring->level < LEVEL_0_3);
     adopt_members(worker, ring);
     adopt_chains(worker, ring);
     vnode_raise_follow_ring(&worker->vnodes);
-    /* A chain gets a leaver without a new epoch. Reading each vnode for this would take long. */
+    /* A chain gets a leaver or pauses without a new epoch. Reading each vnode would take long. */
     for (uint32_t p = 0; p < ring->partitions; p++) {
+        if ((ring->chain_flags[p] & RING_CHAIN_PAUSED) != 0)
+            vnode_pause_soon(&worker->vnodes);
         if (TORC_LIKELY(ring->leaver[p] == 0))
             continue;
         const uint32_t vnode = worker->vnodes.by_place[p];

@@ -12,6 +12,8 @@ uint32_t node_disk_requests(
     const struct vnode_disk *disk = node->worker[worker]->vnodes.disk;
     if (disk == NULL)
         return 0;
+    if (TORC_UNLIKELY(node->restore->stream[TORC_DISK_STREAM_WORKER + worker].first_moved != 0))
+        restore_release_moved(node, worker);
     const uint32_t removals = worker == 0 && max > 0 ? restore_requests(node, request) : 0;
     return removals + journal_requests(disk->journal, request + removals, max - removals);
 }
@@ -25,9 +27,13 @@ const void *node_disk_memory(const struct node *node, unsigned worker, uint64_t 
 void node_disk_complete(struct node *node, unsigned worker,
     const struct torc_disk_completion *completion, uint32_t count)
 {
-    const struct vnode_disk *disk = node->worker[worker]->vnodes.disk;
-    for (uint32_t i = 0; i < count && disk != NULL; i++)
-        (void)journal_complete(disk->journal, &completion[i]);
+    struct vnode_disk *disk = node->worker[worker]->vnodes.disk;
+    for (uint32_t i = 0; i < count && disk != NULL; i++) {
+        const struct torc_disk_completion *done = &completion[i];
+        if (journal_complete(disk->journal, done) && done->what == TORC_DISK_DELETE &&
+            done->outcome == TORC_DISK_OK)
+            disk->tidy_ns = disk->oldest_ns = 0; /* a timer would be too slow for a fast disk */
+    }
 }
 
 void node_disk_state(const struct node *node, unsigned worker, struct node_disk_state *state)

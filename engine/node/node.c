@@ -89,11 +89,8 @@ static const char *node_disk_wrong(const struct node_config *config)
         (disk->buffers & (disk->buffers - 1)) != 0)
         return "a worker's batches on disk must be a power of 2, and at most 64";
     if (disk->segment_bytes < TORC_DISK_BLOCK + (uint64_t)disk->batch_bytes ||
-        disk->segment_bytes % TORC_DISK_BLOCK != 0 ||
-        disk->stream_bytes / disk->segment_bytes < NODE_DISK_SEGMENTS / 2 ||
-        disk->stream_bytes / disk->segment_bytes > JOURNAL_SEGMENTS_MAX / 2)
-        return "disk.log must hold at least 8 times disk.segment, and disk.segment at least one "
-               "batch";
+        disk->segment_bytes % TORC_DISK_BLOCK != 0)
+        return "disk.segment must be a multiple of 4096 bytes, and hold at least one batch";
     if (disk->snapshots_kept == 0 || disk->snapshots_kept > JOURNAL_SNAPSHOTS_MAX)
         return "disk.snapshots_kept must be from 1 to 8";
     return NULL;
@@ -180,7 +177,7 @@ static struct node *node_take(struct arena *arena, const struct node_config *con
     struct restore *restore = NULL;
     struct shared_kept *kept = NULL;
     if (node_keeps_logs(config)) {
-        restore = restore_create(arena, config->plan->partitions, node_places(config));
+        restore = restore_create(arena, config->plan->partitions, node_places(config), workers);
         kept = ARENA_ARRAY(arena, struct shared_kept, node_places(config));
     }
     if (node == NULL)
@@ -221,6 +218,13 @@ uint64_t node_memory_bytes(
         terms[i] = sum[i];
     return control + all.log + all.sessions + all.service + all.assemblies + all.links + all.disk +
            all.rest;
+}
+
+uint64_t node_worker_bytes(const struct node_config *config)
+{
+    struct arena counting = {0};
+    (void)worker_create(&counting, config, NULL, 0);
+    return counting.used;
 }
 
 struct node *node_create(
@@ -373,6 +377,11 @@ void node_kernel_stats(struct node *node, uint64_t received, uint64_t sent)
 {
     node->control->rx_kernel = received;
     node->control->tx_kernel = sent;
+}
+
+void node_bypass_fault(struct node *node, const char *fault)
+{
+    node->control->bypass_fault = fault;
 }
 
 void node_disk_stats(struct node *node, const struct control_disk *stats)

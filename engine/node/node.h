@@ -31,11 +31,12 @@ struct node_disk_config {
     uint32_t batch_bytes;    /* the largest write; a multiple of 4096, room for the largest entry */
     uint32_t buffers;        /* batches of a worker that are open or under way; a power of 2 */
     uint64_t segment_bytes;  /* a multiple of 4096 */
-    uint64_t stream_bytes;   /* that the segments of one worker may take on disk */
+    uint64_t stream_bytes;   /* budget for one worker's segments, or JOURNAL_BUDGET_AUTO */
     uint32_t snapshots_kept; /* of each vnode, the newest counted */
 };
 
 #define NODE_SERVICES_MAX WIRE_SERVICES
+#define NODE_FROZEN_SHARE 32u /* this part of store_blocks is added for snapshots' old values */
 
 struct node_config {
     const struct ring
@@ -48,6 +49,7 @@ struct node_config {
     uint32_t packet_bytes; /* largest UDP payload to send: a multiple of 8, WIRE_PACKET_BYTES_MIN to
                               WIRE_JUMBO_BYTES */
     uint32_t receive_packets;     /* receive descriptors of one worker: the sum of all credits */
+    uint64_t backlog_bytes;       /* for each join of a tail; 0: by the size of the store */
     uint64_t log_bytes;           /* memory of one worker's log stream */
     uint32_t parked_packets;      /* out-of-order frames that one worker may keep */
     uint32_t present_interval_ns; /* between two PRESENT frames to a silent member */
@@ -61,6 +63,7 @@ struct node_config {
     uint32_t vnodes_max;       /* of one worker */
     uint32_t places_max;       /* partitions of all classes; equal on every node */
     uint32_t kv_vnodes;        /* quotas of kv_blocks that a worker has memory for; 0: vnodes_max */
+    uint32_t store_blocks;     /* of a worker, for all its vnodes; 0: kv_vnodes quotas */
     uint16_t resolver_ms;      /* after which the resolver ends a transaction; 0: RESOLVER_OLD_MS */
     uint16_t join_percent;     /* of a worker's time, for all its joins; 0: 50 */
     struct membership_config membership; /* its members_max is the one above */
@@ -107,6 +110,10 @@ struct node_memory_term {
  */
 uint64_t node_memory_bytes(
     const struct node_config *config, struct node_memory_term *terms, const char **why);
+
+/* Returns the bytes of one worker. The workers' parts are the end of the node's memory, in order.
+ */
+uint64_t node_worker_bytes(const struct node_config *config);
 
 /*
  * A node in `memory` (zeroed, 64-byte aligned, node_memory_bytes of it; the caller's, until the
@@ -195,9 +202,11 @@ void node_disk_renew(struct node *node, unsigned worker, uint64_t segment);
 struct node_restore_report {
     uint64_t segments, batches; /* on disk */
     uint64_t vnodes, entries;   /* restored; entries: replayed on top of snapshots */
+    uint64_t moved;             /* vnodes that another worker gets than the one that wrote them */
     uint64_t torn;              /* streams whose unsynced end was cut off */
     uint64_t damaged;           /* batches, and heads of segments */
     uint64_t vnodes_damaged;    /* that lost records; their chains replace them */
+    uint32_t slots_lacking;     /* with -TORC_ENOMEM: vnodes for which no worker has a slot */
     uint32_t partition;         /* the partition on disk that does not exist; 0: none */
     char service[32];           /* with -TORC_ENOTFOUND: the service that this node lacks */
     struct recovery_fault fault;
@@ -220,6 +229,22 @@ const char *node_kept_fault(struct node *node);
  *   -TORC_ENOMEM     more than this node has memory for: fewer workers, a smaller log
  */
 int node_restore(struct node *node, const struct recovery_stream *stream);
+
+enum node_restore_pass { NODE_RESTORE_LOOK, NODE_RESTORE_REPLAY };
+
+/* Work that can run in parallel. Job i is best run on the processors of worker i. */
+struct node_jobs {
+    uint32_t count; /* at most the number of workers */
+    void (*run)(void *argument, uint32_t job);
+    void *argument;
+};
+/* Runs each job once, on any threads, and returns when all have ended. */
+typedef void node_run_jobs(
+    void *context, enum node_restore_pass pass, const struct node_jobs *jobs);
+
+/* Like node_restore, with the host's threads. One thread at a time reads a stream. */
+int node_restore_parallel(
+    struct node *node, const struct recovery_stream *stream, node_run_jobs *run, void *context);
 const struct node_restore_report *node_restore_report(const struct node *node);
 
 /* Any thread. One of STARTING, SERVING, DEGRADED and REFUSED; the other states are the host's. */
@@ -262,6 +287,8 @@ void node_net_stats(
     struct node *node, const struct torc_net_stats *stats, enum torc_link_state link);
 /* The same for packets that a driver which bypasses the kernel had to leave to it. */
 void node_kernel_stats(struct node *node, uint64_t received, uint64_t sent);
+/* The same for why that driver fails to bypass it: a constant line, or NULL. */
+void node_bypass_fault(struct node *node, const char *fault);
 /* The same for the host's disk (engine/control/control.h). */
 struct control_disk;
 void node_disk_stats(struct node *node, const struct control_disk *stats);

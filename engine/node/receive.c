@@ -130,6 +130,8 @@ static enum chain_result receive_rare_frame(
             &set->chains, vnode, link, (const struct wire_durable *)frame);
     case WIRE_FRAME_DISK_FULL:
         return vnode_disk_full(set, vnode, link);
+    case WIRE_FRAME_RESERVE:
+        return vnode_reserve(set, vnode, link, (const struct wire_reserve *)frame);
     case WIRE_FRAME_AWAITED:
         return head_answers_awaited(set, vnode, link);
     case WIRE_FRAME_JOIN_ASK:
@@ -489,6 +491,8 @@ void worker_receive(struct worker *worker, const struct torc_rx *rx, uint32_t co
     COUNT_ADD(worker->side->counters.rx_packets, count);
     receive_open(worker, rx, count, drop);
     vnode_prefetch(&worker->vnodes, worker->view, count);
+    if (TORC_UNLIKELY(worker->sampler.period != 0))
+        worker_sample(worker, rx, count);
     receive_handle(worker, rx, count, drop);
     vnode_apply_all(&worker->vnodes);
 }

@@ -24,6 +24,7 @@ void worker_report_transfer(struct worker *worker, uint32_t vnode)
     }
     const bool is_still = now_ns - report->moved_ns >= TRANSFER_STILL_NS;
     STORE(report->why, transfer_cause(now.why, is_still ? now.awaits : TRANSFER_MOVES));
+    STORE(report->writers, now.writers);
     STORE(report->tries, now.tries);
     STORE(report->bytes, vnode_usage(set, vnode).bytes);
     STORE(report->copied, now.copied);

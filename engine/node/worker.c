@@ -71,9 +71,11 @@ static uint32_t worker_quotas(const struct node_config *config, uint32_t vnodes)
     return config->kv_vnodes > vnodes ? config->kv_vnodes : vnodes;
 }
 
-/* Returns the blocks for keys and values: the first quota of class 0 for each vnode. */
+/* Returns the blocks for keys and values: by default, the first quota of class 0 for each vnode. */
 static uint64_t worker_blocks(const struct node_config *config, uint32_t vnodes)
 {
+    if (config->store_blocks != 0)
+        return config->store_blocks;
     const uint32_t quotas = config->kv_vnodes > 0 ? config->kv_vnodes : vnodes;
     return (uint64_t)quotas * config->plan->class[0].kv_blocks;
 }
@@ -92,11 +94,20 @@ static void worker_services(struct services *services, struct arena *arena,
      * fails, but at most an eighth of the store. With less, a joiner may have to begin again.
      */
     const uint64_t eighth = (uint64_t)quotas * quota / 8;
+    const uint32_t frozen = eighth < quota ? (uint32_t)eighth : quota;
     const struct torc_service_config service_config = {.vnodes = quotas,
         .blocks = quota,
-        .frozen_blocks = eighth < quota ? (uint32_t)eighth : quota};
+        .frozen_blocks =
+            config->store_blocks != 0 ? config->store_blocks / NODE_FROZEN_SHARE : frozen};
     services_create(services, arena, node_service(config), config->services, config->service_count,
         &service_config);
+}
+
+static uint64_t worker_backlog_bytes(const struct node_config *config, uint32_t vnodes)
+{
+    if (config->backlog_bytes != 0)
+        return config->backlog_bytes;
+    return backlog_bytes_for(worker_blocks(config, vnodes) * KV_BLOCK_BYTES);
 }
 
 static struct session_shape worker_sessions(const struct node_config *config, uint32_t vnodes)
@@ -135,6 +146,7 @@ static struct worker *worker_take(struct arena *arena, const struct node_config 
     w->incarnations = ARENA_ARRAY(arena, uint64_t, w->members);
     w->report = ARENA_ARRAY(arena, struct shared_report, vnodes);
     w->transfer = ARENA_ARRAY(arena, struct shared_transfer, vnodes);
+    w->sampler.sample = ARENA_ARRAY(arena, struct shared_sample, SHARED_SAMPLES);
     w->silence = ARENA_ARRAY(arena, struct worker_silence, links);
     w->path = ARENA_ARRAY(arena, struct worker_path, links);
     w->silent = ARENA_ARRAY(arena, uint32_t, 2 * (size_t)w->members);
@@ -147,6 +159,7 @@ static struct worker *worker_take(struct arena *arena, const struct node_config 
     park_init(&w->vnodes.chains.park, arena, config->parked_packets);
     size->rest += worker_cut(arena, &mark);
     chain_set_create(&w->vnodes.chains, arena, config->log_bytes, vnodes, class->window);
+    backlogs_create(w->vnodes.backlog, arena, worker_backlog_bytes(config, vnodes));
     w->vnodes.lists = lists_create(arena, config->log_bytes, vnodes);
     size->log += worker_cut(arena, &mark);
     w->vnodes.sessions = session_create(arena, worker_sessions(config, vnodes));
@@ -234,9 +247,12 @@ struct worker *worker_create(
     worker->vnodes.lends = config->membership.kv_blocks != 0 && config->membership.slots != 0;
     worker->vnodes.hash = config->plan->class[0].hash;
     worker->vnodes.join_percent = config->join_percent > 0 ? config->join_percent : 50;
+    worker->vnodes.join_stall_ns = config->membership.data_away_ns;
     chains->outlet = &worker->outlet;
     worker->vnodes.counters = chains->counters = &worker->side->counters;
     worker->vnodes.durations = &worker->side->durations;
+    if (worker->vnodes.disk != NULL)
+        worker->vnodes.disk->journal->latency.histogram = &worker->side->durations.sync;
     worker->timed.vnode = chains->created = CHAIN_NO_ITEM;
     chains->active = CHAIN_NO_LINK;
     chains->stalled = CHAIN_NO_ITEM;
@@ -316,6 +332,8 @@ static void worker_share_disk(struct worker *worker)
     if (failed >> 32 != side->disk_failed >> 32)
         __atomic_store_n(&side->disk_failed, failed, __ATOMIC_RELAXED);
     __atomic_store_n(&side->disk_live, journal->live, __ATOMIC_RELAXED);
+    __atomic_store_n(&side->disk_log_bytes,
+        (uint64_t)journal->segments * journal->config.writer.segment_bytes, __ATOMIC_RELAXED);
     __atomic_store_n(&side->disk_sync_ms,
         journal_latency(journal, worker->vnodes.chains.now_ns) / 1000000, __ATOMIC_RELAXED);
     __atomic_store_n(&side->elsewhere, journal->elsewhere, __ATOMIC_RELAXED);
@@ -350,6 +368,24 @@ static void worker_scan_transactions(struct worker *worker)
     __atomic_store_n(&worker->side->prepared_ms, branches->oldest_ms, __ATOMIC_RELAXED);
 }
 
+/* O5 */
+static void worker_report_frozen_scan(struct worker *worker)
+{
+    uint64_t scanned = 0;
+    for (uint32_t i = 0; i < VNODE_FROZEN; i++) {
+        const struct vnode_frozen *frozen = &worker->vnodes.frozen[i];
+        if (frozen->id == 0 || frozen->for_whom != VNODE_FOR_SCAN || frozen->ended ||
+            frozen->thawing)
+            continue;
+        const struct chain *chain = &worker->vnodes.chains.chain[frozen->vnode];
+        scanned = 1 + ((uint64_t)chain->class << 16 | chain->partition);
+    }
+    if (scanned == worker->side->scanned)
+        return;
+    __atomic_store_n(&worker->side->scanned, scanned, __ATOMIC_RELAXED);
+    __atomic_store_n(&worker->side->reports, worker->side->reports + 1, __ATOMIC_RELEASE);
+}
+
 static void worker_scan(struct worker *worker, uint64_t now_ns)
 {
     __atomic_store_n(&worker->side->counters.log_moved_bytes,
@@ -362,11 +398,13 @@ static void worker_scan(struct worker *worker, uint64_t now_ns)
     COUNT(worker->side->scans);
     __atomic_store_n(&worker->side->failing, failing_example(&worker->vnodes), __ATOMIC_RELAXED);
     worker_scan_transactions(worker);
+    worker_report_frozen_scan(worker);
     watches_tidy(&worker->vnodes);
     worker_share_credit(worker);
     worker_check_silence(worker);
     worker_check_paths(worker);
     worker_digests(worker);
+    worker_sampler_check(worker);
     if (worker->vnodes.disk != NULL)
         worker_share_disk(worker);
     if (__atomic_load_n(&worker->shared->fenced, __ATOMIC_RELAXED) != 0)

@@ -8,6 +8,7 @@
  *   adopt.c    a new ring: vnodes that come, change and go, links to peers
  *   credit.c   the credit of links, and their longest round trip
  *   timed.c    how long things take
+ *   sampler.c  which requests come, for torc top
  *   silence.c  which peers do not answer on the data path
  *   digests.c  comparisons of replicas, between control and the worker
  *   divisions.c  places that move when a partition is divided, and its report
@@ -17,6 +18,7 @@
 #define NODE_WORKER_H
 
 #include "engine/base/monotonic.h"
+#include "engine/base/prng.h"
 #include "engine/link/mtu.h"
 #include "engine/node/node.h"
 #include "engine/replication/vnode.h"
@@ -38,6 +40,14 @@ struct worker_timed {
     uint32_t place; /* of its partition */
     uint64_t sequence;
     uint64_t logged_ns;
+};
+
+struct worker_sampler {
+    uint32_t period; /* requests per sample, on average; 0: no round is under way */
+    uint32_t skip;   /* requests before the next sample */
+    uint64_t begun_ns;
+    struct prng prng;
+    struct shared_sample *sample; /* [SHARED_SAMPLES] */
 };
 
 /* A link's last acknowledged packet, and the number of checks since then. */
@@ -95,6 +105,7 @@ struct worker {
     struct chain_outlet outlet;
     struct monotonic clock;
     struct worker_timed timed;
+    struct worker_sampler sampler;
     uint64_t loop_ns;  /* when the last loop began */
     uint64_t renewing; /* the last request for snapshots (shared.renew) that was begun */
     uint64_t next_scan_ns;
@@ -159,6 +170,10 @@ void worker_report_transfer(struct worker *worker, uint32_t vnode);
 
 /* timed.c: at the end of each loop. */
 void worker_time(struct worker *worker, uint64_t now_ns, uint64_t slept_ns);
+
+/* sampler.c: call the first now and then, and the second during a round, with checked packets. */
+void worker_sampler_check(struct worker *worker);
+void worker_sample(struct worker *worker, const struct torc_rx *rx, uint32_t count);
 
 /* silence.c: now and then. */
 void worker_check_silence(struct worker *worker);

@@ -7,7 +7,8 @@
  *
  * Control commits the steps, a chain's joiner catches up and is promoted, and control asks again,
  * until there are no more steps. The target may be kept, or computed anew from the chains at any
- * moment between: both end, and in the same balance.
+ * moment between: both end, and in the same balance. The order within a chain is left to the
+ * caller.
  *
  * What a target is, in order of weight:
  *   1. every chain has min(N, usable) distinct usable members; if capacities do not suffice,
@@ -16,8 +17,7 @@
  *   3. replicas within one of even over the usable members, as far as 1 and 2 leave it open;
  *   4. of all such, one with the fewest replicas that move;
  *   5. heads and tails within one of even, as far as replicas are, by choice of who joins, who
- *      leaves and, since a chain is reordered only by leaving and joining behind the tail, by
- *      members of a chain that leave it and join it again: rotations, as few as were found;
+ *      leaves, and by *rotations*: members that move behind others, as few as were found;
  *   6. in chains of three, two members behind the same head are second about equally often, so
  *      that the heads of a lost member spread.
  *
@@ -41,6 +41,9 @@ struct plan_member {
     uint8_t state;     /* enum plan_state */
     uint16_t rack;     /* any number; alike for all where racks do not matter */
     uint32_t capacity; /* vnodes that it can hold, joiners included; UINT32_MAX: any number */
+    /* Only for plan_next. */
+    uint32_t repair_capacity; /* the same as a stand-in, in chains that lack a replica */
+    uint32_t room;            /* blocks that are free on its emptiest worker */
 };
 
 /* A chain: its full members, head first, and the joiner behind its tail. */
@@ -57,6 +60,7 @@ struct plan_input {
     uint8_t claim;       /* enum torc_claim: of a cluster that has no chains yet */
     const struct plan_member *member; /* [members] */
     const struct plan_chain *chain;   /* [partitions]; distinct members, indexes below `members` */
+    const uint32_t *blocks; /* [partitions] that a replica takes, for plan_next; NULL: none */
 };
 
 struct plan_report {
@@ -65,7 +69,7 @@ struct plan_report {
     uint16_t replicas;     /* min(N, usable): what every chain should have */
     uint32_t joins;        /* replicas that move: members of target chains not in the chain now */
     uint32_t leaves;       /* members of chains now that are not in the target chain */
-    uint32_t rotations;    /* members that leave a chain to join it again behind its tail */
+    uint32_t rotations;    /* members that stay in a chain, and move behind others */
     uint32_t short_chains; /* partitions with fewer than `replicas`, for want of capacity */
     uint32_t missing;      /* replicas that they lack in all */
     uint32_t
@@ -88,7 +92,7 @@ void plan_target(const struct plan_input *in, void *scratch, struct plan_chain *
     struct plan_report *report);
 
 /* Returns how many members of the target, from its head on, are full members already and in this
- * order. They need not join again. */
+ * order.  */
 int plan_settled(const struct plan_chain *chain, const struct plan_chain *target);
 
 enum plan_action {
@@ -105,33 +109,25 @@ struct plan_step {
 struct plan_limits {
     uint32_t joins;        /* joiners in the cluster at a time, those there are included */
     uint32_t joins_member; /* of these at one member: as joiners, and as tails that feed one */
-    uint32_t reorders;     /* chains in rotation at a time; 0: leave the order as it comes */
     uint8_t min_members;   /* of the class: no step leaves a chain with fewer full members */
-    /* Whether the member has memory for the chain's data. NULL: each has. */
-    bool (*fits)(void *context, uint32_t partition, uint16_t member);
-    /* Whether the caller finds a member for a join that its own member cannot take. NULL: never. */
-    bool (*has_stand_in)(void *context, uint32_t partition);
+    /* Whether the member must not join the chain. NULL: each may. */
+    bool (*is_barred)(void *context, uint32_t partition, uint16_t member);
     /* Whether the chain takes no joiner for now. NULL: each takes one. Joiners of such a chain, or
      * of one whose full members are gone, count against none of these limits. */
     bool (*is_held)(void *context, uint32_t partition);
     void *context;
 };
 
-/* The fewest full members that a rotation leaves in a chain: even heads are never worth the risk of
- * a single copy. */
-static inline uint8_t plan_rotation_minimum(uint8_t min_members)
-{
-    return min_members > 2 ? min_members : 2;
-}
-
 /* What is between the chains now and the target. All 0: it is reached. */
 struct plan_progress {
-    uint32_t joining;    /* chains with a joiner */
-    uint32_t joins;      /* members of target chains that are not full members yet */
-    uint32_t leaves;     /* members of chains that are not in the target chain */
-    uint32_t rotations;  /* members that must leave and join again, whatever the limits */
-    uint32_t below;      /* chains with fewer full members, not gone, than their target has */
+    uint32_t joining; /* chains with a joiner */
+    uint32_t joins;   /* members of target chains that are not full members yet */
+    uint32_t leaves;  /* members of chains that are not in the target chain */
+    uint32_t
+        rotations;  /* as in struct plan_report, of chains that have the members of their target */
+    uint32_t below; /* chains with fewer full members, not gone, than their target has */
     uint32_t sourceless; /* of these, chains without a full member that is not gone: no joins */
+    uint32_t unfit;      /* joins that were due, and whose data does not fit their member */
 };
 
 /*
@@ -140,14 +136,12 @@ struct plan_progress {
  * first.
  *
  *  - A member joins only a chain that has a full member to learn from, one joiner a chain.
- *  - A member leaves a chain only if N full members (or as many as the target has, if no usable
- *    member is outside the chain) stay; a member that is gone, as soon as another is not.
- *  - For rotations of a chain without a spare member, another member joins for the time being. Only
- *    if none can, a member leaves a chain of N: one chain at a time, while no other chain is short
- *    of its target, and never below plan_rotation_minimum. A chain whose target has fewer than N
- *    members is not rotated. A chain that fits none of the members with free capacity waits, and
- *    holds up no other chain.
- *  - A joiner that the target does not want, and no rotation needs, leaves.
+ *  - It needs capacity, and room for the chain's blocks. If the target names no such member for a
+ *    chain that lacks a replica, any other joins as a stand-in.
+ *  - A usable member leaves a chain only if N full members stay. So a target may stay out of reach.
+ *  - A draining member also leaves if no member is to replace it, and none can. A member that is
+ *    gone leaves as soon as another is not.
+ *  - A joiner leaves if the target does not want it, and it is no stand-in.
  *
  * The same chains, members, target and limits give the same steps; so do steps that were asked for
  * and not committed. `progress` may be NULL.

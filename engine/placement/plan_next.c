@@ -14,6 +14,7 @@ struct next_load {
     uint32_t chains;    /* as a joiner or a full member */
     uint32_t receiving; /* as the joiner */
     uint32_t feeding;   /* as the tail before a joiner */
+    uint64_t taken;     /* blocks of its room, by these steps */
 };
 
 struct next {
@@ -26,11 +27,6 @@ struct next {
     uint32_t steps_max;
     uint32_t count;
     uint32_t joining; /* joins that count against the limits, those of these steps included */
-    uint32_t turning; /* chains in rotation */
-    uint32_t turns;   /* of those, seen so far: the first ones go on */
-    bool lowered;     /* a chain is below what its target has, or a step makes it so */
-    bool postponed;   /* a join waits, since its chain is held or lacks memory */
-    int whole;        /* length of a chain if capacities suffice */
     struct plan_progress progress;
 };
 
@@ -40,8 +36,8 @@ struct next_chain {
     const struct plan_chain *target;
     uint32_t partition;
     int present;
+    int usable;       /* of those */
     uint16_t missing; /* the first member of the target that is not a full one, or none */
-    uint16_t rotated; /* the member that must leave now to join again, or none */
     uint16_t leaver;  /* a member that must leave, a draining one first, or none */
     uint16_t tail;    /* or none */
 };
@@ -57,12 +53,6 @@ static bool chain_has(const struct plan_chain *chain, uint16_t member)
     return position >= 0 && position < chain->length;
 }
 
-static bool next_has_capacity(const struct next *next, uint16_t member)
-{
-    return next_state(next, member) == PLAN_USABLE &&
-           next->load[member].chains < next->in->member[member].capacity;
-}
-
 static struct next_chain next_look(const struct next *next, uint32_t partition)
 {
     struct next_chain chain = {.now = &next->in->chain[partition],
@@ -70,24 +60,17 @@ static struct next_chain next_look(const struct next *next, uint32_t partition)
         .partition = partition,
         .present = next->present[partition],
         .missing = RING_NO_MEMBER,
-        .rotated = RING_NO_MEMBER,
         .leaver = RING_NO_MEMBER,
         .tail = RING_NO_MEMBER};
-    /* A chain that lacks members keeps its order: a rotation would take memory, or a member. */
-    const bool rotates = next->limits->reorders > 0 && chain.target->length >= next->in->replicas;
-    for (int i = plan_settled(chain.now, chain.target); i < chain.target->length; i++) {
-        uint16_t member = chain.target->member[i];
-        bool is_present = chain_has(chain.now, member);
-        if (is_present && chain.rotated == RING_NO_MEMBER && rotates)
-            chain.rotated = member;
-        if (!is_present && chain.missing == RING_NO_MEMBER)
-            chain.missing = member;
-    }
+    for (int i = chain.target->length; i-- > 0;)
+        if (!chain_has(chain.now, chain.target->member[i]))
+            chain.missing = chain.target->member[i];
     for (int i = 0; i < chain.now->length; i++) {
         uint16_t member = chain.now->member[i];
         if (next_state(next, member) == PLAN_GONE)
             continue;
         chain.tail = member;
+        chain.usable += next_state(next, member) == PLAN_USABLE;
         if (chain_has(chain.target, member))
             continue;
         bool draining = next_state(next, member) == PLAN_DRAINING;
@@ -108,199 +91,163 @@ static bool next_is_held(const struct next *next, uint32_t partition)
 static void next_emit(
     struct next *next, const struct next_chain *chain, enum plan_action action, uint16_t member)
 {
-    if (next->count == next->steps_max)
-        return;
-    if (action == PLAN_JOIN && next_is_held(next, chain->partition)) {
-        next->load[member].chains++; /* the capacity stays reserved */
-        next->postponed = true;
-        return;
-    }
+    TORC_ASSERT(next->count < next->steps_max);
     next->step[next->count++] = (struct plan_step){
         .partition = chain->partition, .member = member, .action = (uint8_t)action};
-    if (action != PLAN_JOIN)
+}
+
+/* ---- joins ---- */
+
+static uint32_t next_blocks(const struct next *next, const struct next_chain *chain)
+{
+    return next->in->blocks != NULL ? next->in->blocks[chain->partition] : 0;
+}
+
+static bool next_fits(const struct next *next, const struct next_chain *chain, uint16_t member)
+{
+    return next_blocks(next, chain) <= next->in->member[member].room;
+}
+
+/* True if the member can join the chain, and then holds at most `capacity` vnodes. */
+static bool next_admits(
+    const struct next *next, const struct next_chain *chain, uint16_t member, uint32_t capacity)
+{
+    const struct plan_limits *limits = next->limits;
+    return next_state(next, member) == PLAN_USABLE && next->load[member].chains < capacity &&
+           next_fits(next, chain, member) && !chain_has(chain->now, member) &&
+           (limits->is_barred == NULL ||
+               !limits->is_barred(limits->context, chain->partition, member));
+}
+
+static bool next_shares_rack(
+    const struct next *next, const struct next_chain *chain, uint16_t member)
+{
+    const uint16_t rack = next->in->member[member].rack;
+    for (int i = 0; i < chain->now->length && rack != 0; i++)
+        if (next->in->member[chain->now->member[i]].rack == rack &&
+            chain->now->member[i] != chain->leaver)
+            return !MUTANT(stand_in_of_any_rack);
+    return false;
+}
+
+/* Returns a member with memory for the chain, or none. It prefers another rack, and then the fewest
+ * running joins. */
+static uint16_t next_stand_in(const struct next *next, const struct next_chain *chain)
+{
+    uint16_t chosen = RING_NO_MEMBER;
+    uint64_t least = MUTANT(short_chain_insists) ? 0 : UINT64_MAX;
+    for (uint16_t i = 0; i < next->in->members && least != 0; i++) {
+        if (!next_admits(next, chain, i, next->in->member[i].repair_capacity))
+            continue;
+        const uint64_t cost =
+            (uint64_t)next_shares_rack(next, chain, i) << 32 | next->load[i].receiving;
+        if (cost < least) {
+            least = cost;
+            chosen = i;
+        }
+    }
+    return chosen;
+}
+
+/* Returns the first member of the target that can join, or none. */
+static uint16_t next_planned(struct next *next, const struct next_chain *chain)
+{
+    for (int i = 0; i < chain->target->length; i++) {
+        const uint16_t member = chain->target->member[i];
+        if (next_admits(next, chain, member, next->in->member[member].capacity))
+            return member;
+        next->progress.unfit += !chain_has(chain->now, member) && !next_fits(next, chain, member);
+    }
+    return RING_NO_MEMBER;
+}
+
+static bool next_may_feed(const struct next *next, const struct next_chain *chain)
+{
+    return next->joining < next->limits->joins &&
+           next->load[chain->tail].feeding < next->limits->joins_member;
+}
+
+/* Lets the member join, unless it has to wait. If these steps have used up its room, the next call
+ * knows what its other workers have. */
+static void next_join(struct next *next, const struct next_chain *chain, uint16_t member)
+{
+    struct next_load *load = &next->load[member];
+    const uint64_t taken = load->taken + next_blocks(next, chain);
+    if (!next_may_feed(next, chain) || load->receiving >= next->limits->joins_member ||
+        taken > next->in->member[member].room)
         return;
-    next->load[member].chains++;
-    next->load[member].receiving++;
+    load->chains += !MUTANT(stand_ins_uncounted);
+    if (next_is_held(next, chain->partition))
+        return; /* the capacity stays reserved */
+    next_emit(next, chain, PLAN_JOIN, member);
+    load->taken = taken;
+    load->receiving++;
     next->load[chain->tail].feeding++;
     next->joining++;
 }
 
-static bool next_is_within_limits(
-    const struct next *next, const struct next_chain *chain, uint16_t member)
+/* ---- one chain ---- */
+
+/* The planned member may have memory by now. But its use changes all the time, and each change of
+ * joiner begins the copy again. */
+static bool next_keeps_joiner(const struct next *next, const struct next_chain *chain)
 {
-    return next->joining < next->limits->joins &&
-           next->load[member].receiving < next->limits->joins_member &&
-           next->load[chain->tail].feeding < next->limits->joins_member;
+    const uint16_t joiner = chain->now->joiner;
+    const bool stands_in = chain->usable < next->in->replicas &&
+                           next->load[joiner].chains <= next->in->member[joiner].repair_capacity &&
+                           !MUTANT(stand_in_dropped);
+    return next_state(next, joiner) == PLAN_USABLE &&
+           (chain_has(chain->target, joiner) || stands_in);
 }
 
-static bool next_may_join(const struct next *next, const struct next_chain *chain, uint16_t member)
-{
-    return next_has_capacity(next, member) && next_is_within_limits(next, chain, member);
-}
-
-/* True if a member outside the chain has free capacity. */
-static bool next_has_outsider(const struct next *next, const struct next_chain *chain)
-{
-    for (uint16_t member = 0; member < next->in->members; member++)
-        if (next_has_capacity(next, member) && !chain_has(chain->now, member))
-            return true;
-    return false;
-}
-
-/* Returns a member that can join temporarily: outside the chain, with free capacity and memory for
- * its data, and in the fewest chains. RING_NO_MEMBER: there is none. */
-static uint16_t next_outsider(const struct next *next, const struct next_chain *chain)
-{
-    const struct plan_limits *limits = next->limits;
-    uint16_t best = RING_NO_MEMBER;
-    for (uint16_t member = 0; member < next->in->members; member++) {
-        if (!next_has_capacity(next, member) || chain_has(chain->now, member))
-            continue;
-        if (best != RING_NO_MEMBER && next->load[member].chains >= next->load[best].chains)
-            continue;
-        if (limits->fits == NULL || MUTANT(helper_without_memory) ||
-            limits->fits(limits->context, chain->partition, member))
-            best = member;
-    }
-    return best;
-}
-
-/* True if the chain needs an additional member, so that another can leave. */
-static bool next_wants_spare(const struct next *next, const struct next_chain *chain)
-{
-    if (chain->present > next->in->replicas)
-        return false;
-    if (chain->rotated != RING_NO_MEMBER)
-        return true;
-    return chain->leaver != RING_NO_MEMBER && chain->missing != RING_NO_MEMBER &&
-           !next_has_capacity(next, chain->missing);
-}
-
-/* Removes an unwanted joiner or a member that is gone. True if there is one. */
-static bool next_clear(struct next *next, const struct next_chain *chain)
+/* Returns an unwanted joiner, a member that is gone, or one too many; else none. */
+static uint16_t next_surplus(const struct next *next, const struct next_chain *chain)
 {
     const struct plan_chain *now = chain->now;
-    if (now->joiner != RING_NO_MEMBER) {
-        bool wanted = chain_has(chain->target, now->joiner) || next_wants_spare(next, chain);
-        if (next_state(next, now->joiner) != PLAN_USABLE || !wanted) {
-            next_emit(next, chain, PLAN_LEAVE, now->joiner);
-            return true;
-        }
-    }
-    for (int i = 0; i < now->length && chain->present > 0; i++) {
-        if (next_state(next, now->member[i]) == PLAN_GONE) {
-            next_emit(next, chain, PLAN_LEAVE, now->member[i]);
-            return true;
-        }
-    }
-    return false;
-}
-
-/* For a chain with more than N members: chooses the one that leaves. */
-static void next_leave(struct next *next, const struct next_chain *chain)
-{
-    bool turn = chain->rotated != RING_NO_MEMBER && chain->missing == RING_NO_MEMBER;
-    if (turn && next->turns++ < next->limits->reorders) {
-        next_emit(next, chain, PLAN_LEAVE, chain->rotated);
-        return;
-    }
-    if (chain->leaver == RING_NO_MEMBER)
-        return;
-    if (!turn || next_state(next, chain->leaver) == PLAN_DRAINING)
-        next_emit(next, chain, PLAN_LEAVE, chain->leaver);
-}
-
-/*
- * Shortens a chain below N, since no other member can join. Only one chain at a time may be short.
- * If capacities do not suffice for all, a chain that is longer than its target is exempt: the
- * shorter chains wait for it.
- */
-static void next_lower(struct next *next, const struct next_chain *chain, uint16_t member)
-{
-    int min_members = next->limits->min_members > 1 ? next->limits->min_members : 1;
-    int length = chain->target->length;
-    bool gives_way = length < next->whole && chain->present > length;
-    if ((next->lowered && !gives_way) || chain->present - 1 < min_members)
-        return;
-    next_emit(next, chain, PLAN_LEAVE, member);
-    next->lowered |= !gives_way;
-}
-
-/* For a chain that has the members of its target, but in another order. */
-static void next_turn(struct next *next, const struct next_chain *chain)
-{
-    if (next->turning >= next->limits->reorders)
-        return;
-    uint16_t outsider = next_outsider(next, chain);
-    if (!next_has_outsider(next, chain)) {
-        if (chain->present > plan_rotation_minimum(next->limits->min_members) ||
-            MUTANT(turn_leaves_one_copy))
-            next_lower(next, chain, chain->rotated);
-    } else if (outsider != RING_NO_MEMBER && next_may_join(next, chain, outsider)) {
-        next_emit(next, chain, PLAN_JOIN, outsider);
-        next->turning++;
-    }
-}
-
-/* For a chain that lacks a member of its target. A join for which there is no memory takes nothing
- * of the limits. */
-static void next_fill(struct next *next, const struct next_chain *chain)
-{
-    const struct plan_limits *limits = next->limits;
-    const bool has_capacity = next_has_capacity(next, chain->missing);
-    if (!next_is_within_limits(next, chain, chain->missing))
-        return;
-    const bool fits =
-        has_capacity && (limits->fits == NULL || MUTANT(unfit_join_counts) ||
-                            limits->fits(limits->context, chain->partition, chain->missing));
-    if (fits ||
-        (limits->has_stand_in != NULL && limits->has_stand_in(limits->context, chain->partition)))
-        next_emit(next, chain, PLAN_JOIN, chain->missing);
-    else
-        next->postponed |= has_capacity;
+    if (now->joiner != RING_NO_MEMBER && !next_keeps_joiner(next, chain))
+        return now->joiner;
+    for (int i = 0; i < now->length && chain->present > 0; i++)
+        if (next_state(next, now->member[i]) == PLAN_GONE)
+            return now->member[i];
+    const bool is_long =
+        chain->present > next->in->replicas ||
+        (MUTANT(replica_goes_for_memory) && chain->present > chain->target->length);
+    return is_long ? chain->leaver : RING_NO_MEMBER;
 }
 
 static void next_chain_step(struct next *next, uint32_t partition)
 {
-    struct next_chain chain = next_look(next, partition);
-    if (next_clear(next, &chain) || chain.present == 0)
+    const struct next_chain chain = next_look(next, partition);
+    uint16_t member = next_surplus(next, &chain);
+    if (member != RING_NO_MEMBER) {
+        next_emit(next, &chain, PLAN_LEAVE, member);
         return;
-    if (chain.present > next->in->replicas) {
-        next_leave(next, &chain);
-    } else if (chain.now->joiner != RING_NO_MEMBER) {
-        return;
-    } else if (chain.missing != RING_NO_MEMBER) {
-        next_fill(next, &chain);
-    } else if (chain.leaver != RING_NO_MEMBER) {
-        if (!next_has_outsider(next, &chain))
-            next_lower(next, &chain, chain.leaver);
-    } else if (chain.rotated != RING_NO_MEMBER) {
-        next_turn(next, &chain);
     }
+    const bool is_short = chain.present < next->in->replicas;
+    if (chain.present == 0 || chain.now->joiner != RING_NO_MEMBER ||
+        (!is_short && chain.missing == RING_NO_MEMBER) || !next_may_feed(next, &chain))
+        return;
+    member = next_planned(next, &chain);
+    if (member == RING_NO_MEMBER && is_short)
+        member = next_stand_in(next, &chain);
+    if (member != RING_NO_MEMBER)
+        next_join(next, &chain, member);
 }
 
-/* Breaks a deadlock of members without free capacity, by a step in one chain. */
-static void next_unlock(struct next *next)
+/* For a chain with a draining member, when nothing else moves: no planned member will replace it.
+ */
+static void next_drain(struct next *next, uint32_t partition)
 {
-    /* Set once a chain's data fits no outsider. Later chains may be waiting for that chain, so
-     * temporary replicas for them would be copied without end. They may still shrink. */
-    bool is_blocked = false;
-    for (uint32_t i = 0; i < next->in->partitions && next->count == 0 && !next->postponed; i++) {
-        struct next_chain chain = next_look(next, i);
-        if (chain.present == 0 || chain.leaver == RING_NO_MEMBER)
-            continue;
-        bool shrinks = chain.missing == RING_NO_MEMBER && chain.present <= next->in->replicas;
-        if (!shrinks && (is_blocked || !next_wants_spare(next, &chain)))
-            continue;
-        if (shrinks || !next_has_outsider(next, &chain)) {
-            next_lower(next, &chain, chain.leaver);
-            continue;
-        }
-        uint16_t outsider = next_outsider(next, &chain);
-        is_blocked = outsider == RING_NO_MEMBER;
-        if (!is_blocked && next_may_join(next, &chain, outsider))
-            next_emit(next, &chain, PLAN_JOIN, outsider);
-    }
+    const struct next_chain chain = next_look(next, partition);
+    if (chain.leaver == RING_NO_MEMBER || next_state(next, chain.leaver) != PLAN_DRAINING ||
+        chain.now->joiner != RING_NO_MEMBER)
+        return;
+    const uint16_t stand_in = next_stand_in(next, &chain);
+    if (stand_in != RING_NO_MEMBER)
+        next_join(next, &chain, stand_in);
+    else if (chain.missing == RING_NO_MEMBER && chain.present > 1 &&
+             chain.present > next->limits->min_members)
+        next_emit(next, &chain, PLAN_LEAVE, chain.leaver);
 }
 
 /* ---- before the steps ---- */
@@ -336,12 +283,12 @@ static void next_measure(struct next *next, uint32_t partition)
     struct plan_progress *progress = &next->progress;
     const struct plan_chain *now = &next->in->chain[partition];
     const struct plan_chain *target = &next->target[partition];
-    int settled = plan_settled(now, target);
-    for (int i = 0; i < target->length; i++) {
-        bool is_present = chain_has(now, target->member[i]);
-        progress->joins += !is_present;
-        progress->rotations += is_present && i >= settled && target->length >= next->in->replicas;
-    }
+    uint32_t joins = 0;
+    for (int i = 0; i < target->length; i++)
+        joins += !chain_has(now, target->member[i]);
+    progress->joins += joins;
+    if (joins == 0)
+        progress->rotations += (uint32_t)(target->length - plan_settled(now, target));
     for (int i = 0; i < now->length; i++)
         progress->leaves += !chain_has(target, now->member[i]);
     progress->joining += now->joiner != RING_NO_MEMBER;
@@ -357,17 +304,9 @@ static void next_begin(struct next *next, void *scratch)
     next->load = ARENA_ARRAY(&arena, struct next_load, in->members);
     next->present = ARENA_ARRAY(&arena, uint8_t, in->partitions);
     memset(next->load, 0, sizeof *next->load * in->members);
-    for (uint16_t i = 0; i < in->members && next->whole < in->replicas; i++)
-        next->whole += in->member[i].state == PLAN_USABLE && in->member[i].capacity > 0;
     for (uint32_t i = 0; i < in->partitions; i++) {
         next_count_chain(next, i);
         next_measure(next, i);
-    }
-    next->lowered = next->progress.below > 0;
-    for (uint32_t i = 0; i < in->partitions && next->progress.rotations > 0; i++) {
-        struct next_chain chain = next_look(next, i);
-        bool spare = chain.present > in->replicas || chain.now->joiner != RING_NO_MEMBER;
-        next->turning += spare && chain.rotated != RING_NO_MEMBER;
     }
 }
 
@@ -384,8 +323,9 @@ uint32_t plan_next(const struct plan_input *in, const struct plan_chain *target,
                 next_chain_step(&next, i);
         }
     }
-    if (next.count == 0 && next.progress.joining == 0)
-        next_unlock(&next);
+    const bool is_stuck = next.count == 0 && next.joining == 0 && next.progress.leaves != 0;
+    for (uint32_t i = 0; is_stuck && i < in->partitions && next.count < steps_max; i++)
+        next_drain(&next, i);
     if (progress != NULL)
         *progress = next.progress;
     return next.count;

@@ -3,9 +3,18 @@
  * Each member's quota of replicas, by water filling: all members rise to one level, each up to its
  * capacity. A rack has an upper bound, so that replicas of a chain do not share it, and a lower
  * one, so that each chain can have a replica in it. The rest below the next level goes to members
- * that hold so many already, so that it need not move.
+ * that hold so many already, so that it need not move. Then it goes to those below the level: one
+ * that has restarted may have that replica on its disk.
  */
 #include "engine/placement/plan_inside.h"
+
+/* The order in which members get the rest. */
+enum { QUOTA_ABOVE, QUOTA_BELOW, QUOTA_AT, QUOTA_PASSES };
+
+static int quota_pass_of(const struct plan_tally *tally, uint32_t level)
+{
+    return tally->count > level ? QUOTA_ABOVE : tally->count < level ? QUOTA_BELOW : QUOTA_AT;
+}
 
 static uint32_t quota_upper(const struct plan_work *work, uint16_t member)
 {
@@ -57,12 +66,12 @@ static uint64_t quota_rest(struct plan_work *work, uint32_t level, uint64_t rest
         pool->ahead = pool->given > pool->sum ? pool->given - pool->sum : 0;
     }
     (void)quota_pour(work, level + 1);
-    for (int pass = 0; pass < 2; pass++) {
+    for (int pass = 0; pass < QUOTA_PASSES; pass++) {
         for (uint16_t member = 0; member < work->members && rest > 0; member++) {
             struct plan_pool *pool = &work->pool[work->tally[member].rack];
             if (quota_upper(work, member) <= level || pool->given >= pool->next)
                 continue;
-            if ((work->tally[member].count > level) != (pass == 0))
+            if (quota_pass_of(&work->tally[member], level) != pass)
                 continue;
             if (pool->ahead > 0) {
                 pool->ahead--;
@@ -123,13 +132,12 @@ static void quota_members(struct plan_work *work)
         tally->base = level[tally->rack];
         tally->quota = upper < tally->base ? upper : tally->base;
     }
-    /* The rest of each rack goes first to members that hold more than its level already. */
-    for (int pass = 0; pass < 2; pass++) {
+    for (int pass = 0; pass < QUOTA_PASSES; pass++) {
         for (uint16_t member = 0; member < work->members; member++) {
             struct plan_tally *tally = &work->tally[member];
             struct plan_pool *pool = &work->pool[tally->rack];
             if (quota_upper(work, member) <= tally->base || pool->sum >= pool->given ||
-                (tally->count > tally->base) != (pass == 0))
+                quota_pass_of(tally, tally->base) != pass)
                 continue;
             tally->quota++;
             pool->sum++;

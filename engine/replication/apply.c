@@ -134,31 +134,25 @@ uint64_t vnode_releases(const struct vnode_set *set, uint32_t vnode)
     return committed;
 }
 
-/* Releases applied entries, and lets the joiner and the journal know of the commit index. */
-static void vnode_advanced(struct vnode_set *set, uint32_t vnode)
-{
-    log_release(set->chains.log, vnode, vnode_releases(set, vnode));
-    if ((set->chains.chain[vnode].special & CHAIN_JOINED) != 0)
-        vnode_joiner_look(set, vnode);
-    if (set->vnode[vnode].durable)
-        vnode_disk_committed(set, vnode);
-}
-
 /* Entries may have been released already. They stay readable until the next append, so nothing may
  * be appended between their commit and this call. */
 __attribute__((noinline)) void vnode_apply_committed(struct vnode_set *set, uint32_t vnode)
 {
     struct chain *chain = &set->chains.chain[vnode];
-    const uint64_t committed = MUTANT(apply_uncommitted) ? chain->log.last : chain->committed;
-    TORC_ASSERT(committed >= chain->applied && committed <= chain->log.last);
-    const uint64_t first = chain->applied + 1;
-    while (chain->applied < committed)
-        vnode_burst_add(set, chain, log_entry(set->chains.log, vnode, ++chain->applied));
-    if (set->burst.entries != 0)
-        vnode_apply_burst(set);
-    if ((chain->special & CHAIN_AWAITED) != 0)
-        head_answers_send(set, vnode, first);
-    vnode_advanced(set, vnode);
+    do {
+        const uint64_t committed = MUTANT(apply_uncommitted) ? chain->log.last : chain->committed;
+        TORC_ASSERT(committed >= chain->applied && committed <= chain->log.last);
+        const uint64_t first = chain->applied + 1;
+        while (chain->applied < committed)
+            vnode_burst_add(set, chain, log_entry(set->chains.log, vnode, ++chain->applied));
+        if (set->burst.entries != 0)
+            vnode_apply_burst(set);
+        if ((chain->special & CHAIN_AWAITED) != 0)
+            head_answers_send(set, vnode, first);
+    } while (TORC_UNLIKELY((chain->special & CHAIN_JOINED) != 0) && vnode_joiner_look(set, vnode));
+    log_release(set->chains.log, vnode, vnode_releases(set, vnode));
+    if (set->vnode[vnode].durable)
+        vnode_disk_committed(set, vnode);
     if (chain->read_first != VNODE_NO_WAIT)
         vnode_waits_answer(set, vnode);
 }

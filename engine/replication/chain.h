@@ -29,6 +29,7 @@
 #include "engine/base/counters.h"
 #include "engine/link/link.h"
 #include "engine/replication/epoch_history.h"
+#include "engine/replication/join/backlog.h"
 #include "engine/replication/log.h"
 #include "engine/replication/reassembly.h"
 #include "engine/replication/reorder.h"
@@ -68,6 +69,7 @@ enum chain_refuses {
     CHAIN_REFUSES_OUTSIDE = 16,  /* it has left the chain, and keeps its data on disk */
     CHAIN_REFUSES_NO_QUOTA = 32, /* it has no quota that fits yet: limits.c */
     CHAIN_REFUSES_DIVIDING = 64, /* it pauses for its division: divide.c */
+    CHAIN_REFUSES_PAUSED = 128,  /* it pauses for a change of order: pause.c */
 };
 
 /* All that a put reads or writes of a vnode, in two cache lines: of thousands of vnodes, none is in
@@ -108,6 +110,28 @@ struct chain {
 static_assert(sizeof(struct chain) == 128, "two cache lines");
 static_assert(PARK_NONE == 0, "in chain.unusual");
 
+/* What a tail does to writers so that a join ends (rule 7b). A failed attempt raises it. */
+enum chain_pressure {
+    CHAIN_UNPACED, /* the backlog may overflow; a delta follows then */
+    CHAIN_PACED,   /* commits go at the pace of the copy */
+    CHAIN_HELD,    /* nothing is committed while the snapshot is read */
+};
+
+/* A tail's present attempt to copy its state to the joiner. All 0 for a join by log. */
+struct chain_copy {
+    uint64_t snapshot;          /* its id */
+    struct backlog *backlog;    /* NULL: it has overflowed, or is needed no more */
+    uint64_t bytes;             /* of the pieces that were sent */
+    uint64_t begun_ns, sent_ns; /* when it began; when the last piece was first sent, or 0 */
+    uint64_t progress_ns;       /* when the joiner last made progress */
+    uint64_t ceiling;           /* bytes that the backlog may have while the joiner catches up */
+    uint64_t allowed;           /* while `is_paced`: the last entry that may be committed */
+    bool is_paced;
+    bool is_waiting; /* the next entry waits for the joiner */
+    bool is_fetched; /* the joiner has all pieces */
+    uint8_t writers; /* enum transfer_writers: the last thing that happened to them */
+};
+
 /* What a vnode needs only when its chain changes, or something went wrong. */
 struct chain_cold {
     uint64_t begun; /* epoch at which the chain began empty, or was divided */
@@ -117,11 +141,12 @@ struct chain_cold {
     uint64_t serial;    /* of the agreement */
     uint64_t joined;    /* the joiner has all up to it */
     bool agreed;        /* on the common prefix */
-    bool fetches;       /* the joiner has requested pieces since then */
     bool heard;         /* the joiner has acknowledged something since then */
     bool counted;       /* commits wait for the joiner, until the end of the chain epoch */
-    bool reported;      /* as caught up */
+    bool reported;      /* as caught up; of a paused head: all members have */
     uint8_t blocked_by; /* enum transfer_why: what stopped this side at its last attempt */
+    uint8_t pressure;   /* enum chain_pressure */
+    struct chain_copy copy;
     /* of a joiner */
     bool whole;          /* its state is complete, so it acknowledges and applies entries */
     bool has_gap;        /* it dropped an entry, and takes no other until it is whole */
@@ -265,9 +290,8 @@ uint64_t chain_releasable(const struct chain_set *set, uint32_t vnode);
 /* Notes the agreement: the joiner has all entries up to `number`, or gets them by a snapshot.
  * `number` is in [released, last] of the log. */
 void chain_join_agree(struct chain_set *set, uint32_t vnode, uint64_t serial, uint64_t number);
-/* Call it for each request for pieces. A joiner that fetches acknowledges nothing, but is not
- * stuck. Its first request shows that it takes entries now. */
-void chain_join_fetches(struct chain_set *set, uint32_t vnode);
+/* Copies committed entries to the backlog while they fit, so that the log can release them. */
+void chain_join_fill_backlog(struct chain_set *set, uint32_t vnode);
 /* Voids the agreement with a joiner that fell behind. Not allowed once commits wait for it. */
 void chain_join_cancel(struct chain_set *set, uint32_t vnode);
 /* True, once in each chain epoch, if the joiner has caught up and may be promoted (rule 8). Commits

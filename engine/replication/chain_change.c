@@ -58,8 +58,10 @@ uint64_t chain_releasable(const struct chain_set *set, uint32_t vnode)
     uint64_t number = chain->committed;
     if (TORC_LIKELY((chain->special & (CHAIN_JOINED | CHAIN_DISK)) == 0))
         return number;
-    if ((chain->special & CHAIN_JOINED) != 0 && cold->agreed && cold->joined < number)
-        number = cold->joined;
+    if ((chain->special & CHAIN_JOINED) != 0 && cold->agreed) {
+        const uint64_t kept = cold->copy.backlog != NULL ? cold->copy.backlog->last : cold->joined;
+        number = kept < number ? kept : number;
+    }
     return (chain->special & CHAIN_DISK) != 0 ? chain_spares(set, vnode, number) : number;
 }
 
@@ -114,6 +116,9 @@ static void chain_forget(struct chain_set *set, uint32_t vnode)
     cold->serial = cold->joined = cold->advertised = cold->upstream_durable = 0;
     cold->agreed = cold->heard = cold->counted = cold->reported = cold->whole = false;
     cold->blocked_by = 0;
+    cold->pressure = CHAIN_UNPACED;
+    chain_join_end_backlog(cold);
+    cold->copy = (struct chain_copy){0};
 }
 
 static uint8_t chain_special_of(const struct chain *chain, const struct chain_place *place)

@@ -95,13 +95,26 @@ void chain_join_commit(struct chain_set *set, uint32_t vnode);
 /* Returns the number up to which the successor is known to have all entries. */
 uint64_t chain_passed(const struct chain_set *set, uint32_t vnode);
 
-/* True if entries may be sent to the successor. */
+/* Frees the backlog of a tail, if it has one. */
+void chain_join_end_backlog(struct chain_cold *cold);
+
+/* Returns an entry that the successor may lack. */
+static inline const struct wire_entry *chain_unpassed(
+    const struct chain_set *set, uint32_t vnode, uint64_t number)
+{
+    if (TORC_LIKELY(number > log_released(set->log, vnode)))
+        return log_entry(set->log, vnode, number);
+    TORC_ASSERT(set->cold[vnode].copy.backlog != NULL);
+    return backlog_entry(set->cold[vnode].copy.backlog, number);
+}
+
+/* True if entries may be sent to the successor. A joiner gets none before it can apply them. */
 static inline bool chain_sends(const struct chain_set *set, uint32_t vnode)
 {
     uint8_t special = set->chain[vnode].special;
     if (TORC_LIKELY((special & (CHAIN_UNSYNCED | CHAIN_JOINED)) == 0))
         return true;
-    return (special & CHAIN_UNSYNCED) == 0 && set->cold[vnode].agreed;
+    return (special & CHAIN_UNSYNCED) == 0 && set->cold[vnode].heard;
 }
 
 /* True if the frame came from the neighbour in that direction. Else counts a drop. */

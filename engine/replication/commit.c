@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What a tail may commit while it has to wait for something (rules 4 and 8): for disks, for a
- * joiner that may be promoted, for a lease, or for its predecessor's SYNC (rule 9). chain_appended
+ * What a tail may commit while it has to wait for something (rules 4, 7b and 8): for disks, for a
+ * joiner, for a lease, or for its predecessor's SYNC (rule 9). chain_appended
  * has the usual commit.
  */
 #include "engine/base/mutant.h"
@@ -23,6 +23,9 @@ static uint64_t chain_may_commit(const struct chain_set *set, uint32_t vnode)
     /* A joiner that may be promoted must have all that is committed (rule 8). */
     if (cold->counted && cold->joined < last && !MUTANT(joiner_not_counted))
         return cold->joined;
+    /* Rule 7b spares the entries up to `base`, since reads wait for them (rule 5). */
+    if (cold->copy.is_paced && cold->copy.allowed < last && cold->base < last)
+        return cold->copy.allowed > cold->base ? cold->copy.allowed : cold->base;
     return last;
 }
 
@@ -49,7 +52,7 @@ __attribute__((noinline)) void chain_appended_special(struct chain_set *set, uin
     if ((chain->special & CHAIN_DISK) != 0)
         chain_unwritten(set, vnode);
     if ((chain->special & CHAIN_JOINER) != 0) {
-        if ((set->cold[vnode].whole || MUTANT(ack_unwhole)) && (chain->special & CHAIN_DISK) == 0)
+        if (set->cold[vnode].whole && (chain->special & CHAIN_DISK) == 0)
             chain_pend(set, vnode, CHAIN_UP);
         chain_join_commit(set, vnode);
         return;

@@ -18,7 +18,8 @@ static inline uint32_t head_entry_bytes(const struct wire_request *request)
 static inline uint64_t *chain_refuses(
     struct chain_set *set, const struct chain *chain, uint32_t bytes)
 {
-    if (TORC_LIKELY(chain_log_accepts(set, chain, bytes)))
+    if (TORC_LIKELY(chain_log_accepts(set, chain, bytes) &&
+                    log_is_fair(set->log, chain->vnode, bytes, chain->steps)))
         return NULL;
     TORC_ASSERT(set->counters != NULL);
     return log_window_full(set->log, &chain->log) ? &set->counters->busy_window

@@ -58,8 +58,8 @@ static void vnode_take_fragment(struct vnode_set *set, uint32_t vnode,
     const uint16_t account = wire_session_account(&fragment->session);
 
     if (assembly == NULL && fragment->offset == 0)
-        assembly_make_room(&set->requests, account);
-    if (assembly == NULL && assembly_may_start(&set->requests, account))
+        assembly_make_room(&set->requests, account, fragment->total);
+    if (assembly == NULL)
         assembly = assembly_start(&set->requests, &name, fragment->total, set->chains.now_ns);
     if (assembly == NULL) {
         COUNT(set->counters->busy_parts);

@@ -99,7 +99,9 @@ void head_append(struct vnode_set *set, uint32_t vnode, const struct wire_reques
 
 bool head_takes_entries(const struct vnode_set *set, uint32_t vnode)
 {
-    return !set->draining && (set->chains.chain[vnode].refuses & CHAIN_REFUSES_DIVIDING) == 0 &&
+    return !set->draining &&
+           (set->chains.chain[vnode].refuses & (CHAIN_REFUSES_DIVIDING | CHAIN_REFUSES_PAUSED)) ==
+               0 &&
            (!set->no_space || !set->vnode[vnode].durable || MUTANT(full_disk_ends_sessions));
 }
 
@@ -143,7 +145,8 @@ bool vnode_log_has(const struct vnode_set *set, uint32_t vnode, uint8_t operatio
 void head_create_rare(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
     struct torc_addr client, uint64_t hash, uint16_t position)
 {
-    TORC_ASSERT(wire_operations[request->operation].level <= set->ring->level); /* U1, U2 */
+    TORC_ASSERT(wire_operations[request->operation].level <= set->ring->level);  /* U1, U2 */
+    TORC_ASSERT((set->chains.chain[vnode].refuses & CHAIN_REFUSES_PAUSED) == 0); /* O1 */
     head_create(set, &set->chains.chain[vnode], request, client, hash, position,
         head_margin_ms(set, request));
     vnode_advance(set, vnode);
@@ -187,10 +190,12 @@ void head_answer_known(struct vnode_set *set, uint32_t vnode, enum session_verdi
         vnode_reply(set, caller, TORC_STATUS_BUSY, 0, VNODE_BUSY_DELAY_US);
         break;
     default:
-        if (vnode_session_to_come(set, vnode, &caller->session))
+        if (vnode_session_to_come(set, vnode, &caller->session)) {
             vnode_reply(set, caller, TORC_STATUS_BUSY, 0, VNODE_BUSY_DELAY_US);
-        else
-            vnode_reply(set, caller, TORC_STATUS_UNKNOWN_SESSION, 0, 0);
+            break;
+        }
+        COUNT(set->counters->refused_no_session);
+        vnode_reply(set, caller, TORC_STATUS_UNKNOWN_SESSION, 0, 0);
     }
 }
 
@@ -210,8 +215,13 @@ static bool vnode_refused(
     } else if ((refuses & CHAIN_REFUSES_UNRAISED) != 0) {
         vnode_reply(set, caller, TORC_STATUS_BUSY, nonce, VNODE_BUSY_DELAY_US);
         vnode_raise_append(set, vnode);
-    } else if ((refuses & (CHAIN_REFUSES_NO_QUOTA | CHAIN_REFUSES_DIVIDING)) != 0) {
+    } else if ((refuses &
+                   (CHAIN_REFUSES_NO_QUOTA | CHAIN_REFUSES_DIVIDING | CHAIN_REFUSES_PAUSED)) != 0) {
         vnode_reply(set, caller, TORC_STATUS_BUSY, nonce, VNODE_BUSY_DELAY_US);
+        if (set->ledger.is_open) { /* among many new chains, its scan may be far off */
+            vnode_apply_all(set);
+            vnode_limits_scan(set, vnode);
+        }
     } else if (!set->chains.lease) {
         COUNT(set->counters->refused_no_lease);
         vnode_reply(set, caller, TORC_STATUS_NO_LEASE, nonce, VNODE_BUSY_DELAY_US);

@@ -3,6 +3,7 @@
  * Work that is not urgent: a worker checks a few vnodes every now and then.
  */
 #include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/memory/memory.h"
 #include "engine/replication/operations/divide.h"
 #include "engine/replication/vnode_internal.h"
 
@@ -12,7 +13,7 @@ static void vnode_scan_rare(struct vnode_set *set, uint32_t vnode)
 {
     const uint32_t class = set->chains.chain[vnode].class;
     uint64_t limits = set->limits[vnode];
-    if (limits == 0 && set->disk == NULL && !set->vnode[vnode].awaits_room)
+    if (limits == 0 && set->disk == NULL && !vnode_limits_are_awaited(set, vnode))
         limits = set->first_blocks[class];
     set->has_resumed |= set->vnode[vnode].resumes;
     if (!vnode_limits_are_awaited(set, vnode))
@@ -58,10 +59,14 @@ void vnode_scan(struct vnode_set *set, uint32_t count)
             vnode_sessions_shrink(set, vnode);
         if (TORC_UNLIKELY((chain->refuses & CHAIN_REFUSES_UNRAISED) != 0))
             vnode_raise_append(set, vnode);
+        if (set->ledger.is_open)
+            reserve_scan(set, vnode);
         if (TORC_UNLIKELY(set->scan_rare != 0) && set->ring != NULL)
             vnode_scan_rare(set, vnode);
         if (TORC_UNLIKELY((chain->special & CHAIN_JOINED) != 0))
             vnode_joiner_scan(set, vnode);
+        if (TORC_UNLIKELY((chain->special & CHAIN_JOINER) != 0))
+            vnode_join_tell_progress(set, vnode);
         if (TORC_UNLIKELY(chain->read_first != VNODE_NO_WAIT))
             vnode_waits_ask(set, vnode);
         if ((chain->special & CHAIN_LEASED) != 0) { /* entries may have waited for a lease */
@@ -75,5 +80,7 @@ void vnode_scan(struct vnode_set *set, uint32_t count)
         vnode_report(set, vnode);
     }
     if (TORC_UNLIKELY(set->has_resumed))
-        vnode_limits_admit_resumed(set);
+        level2_admit_resumed(set);
+    if (set->ledger.is_open)
+        ledger_follow_division(set);
 }

@@ -4,11 +4,9 @@
 
 #include <string.h>
 
-#define LOG_PAGE 4096u
-#define LOG_LARGE_BYTES                                                                            \
-    ((uint32_t)((sizeof(struct log_record) + WIRE_ENTRY_BYTES_MAX + LOG_PAGE - 1) &                \
-                ~(LOG_PAGE - 1)))
-#define LOG_LARGE_UNITS  (LOG_LARGE_BYTES / WIRE_ALIGN)
+#define LOG_LARGE_PAGES                                                                            \
+    ((uint32_t)(sizeof(struct log_record) + WIRE_ENTRY_BYTES_MAX - 1) / LOG_PAGE_BYTES + 1)
+#define LOG_LARGE_BYTES  ((uint64_t)LOG_LARGE_PAGES * LOG_PAGE_BYTES)
 #define LOG_LARGE_MIN    LOG_CLASSES /* one for each class */
 #define LOG_SEGMENTS_MIN 8u
 #define LOG_SHARES       16u /* a step away from the tail costs one of so many shares */
@@ -56,7 +54,8 @@ struct log_stream *log_create(struct arena *arena, uint64_t bytes, uint32_t vnod
     uint32_t *handle = ARENA_ARRAY(arena, uint32_t, vnodes * handles);
     uint32_t *live = ARENA_ARRAY(arena, uint32_t, segments);
     uint32_t *free = ARENA_ARRAY(arena, uint32_t, segments);
-    uint32_t *large_free = ARENA_ARRAY(arena, uint32_t, large);
+    uint8_t *taken = ARENA_ARRAY(arena, uint8_t, (size_t)large * LOG_LARGE_PAGES);
+    uint32_t *pages_of = ARENA_ARRAY(arena, uint32_t, vnodes);
     if (log == NULL)
         return NULL;
     *log = (struct log_stream){.memory = memory,
@@ -64,52 +63,125 @@ struct log_stream *log_create(struct arena *arena, uint64_t bytes, uint32_t vnod
         .end = LOG_SEGMENT_BYTES,
         .live = live,
         .free = free,
-        .large_free = large_free,
+        .taken = taken,
+        .pages_of = pages_of,
         .index_stride = stride,
         .mask = window - 1,
         .vnodes = vnodes,
         .segments = segments,
-        .large_slots = large,
-        .large_first = segments << (LOG_SEGMENT_SHIFT - 3)};
+        .pages = large * LOG_LARGE_PAGES};
     for (uint32_t i = 0; i < vnodes; i++)
         *log_index(log, i) = (struct log_index){.handle = handle + i * handles};
     for (uint32_t i = segments; i-- > 1;) /* segment 0 is current, 1 the next */
         free[log->free_count++] = i;
-    for (uint32_t i = large; i-- > 0;)
-        large_free[log->large_free_count++] = i;
     uint64_t small = log_segments_capacity(log->segments);
     uint64_t small_step =
         small / LOG_SHARES > LOG_SMALL_BYTES ? small / LOG_SHARES : LOG_SMALL_BYTES;
-    uint32_t large_step = log->large_slots > LOG_SHARES ? log->large_slots / LOG_SHARES : 1;
+    uint32_t large_step = large > LOG_SHARES ? large / LOG_SHARES : 1;
     for (uint32_t steps = 0; steps < LOG_CLASSES; steps++) {
         log->limit[steps] = small - steps * small_step;
-        log->large_limit[steps] = log->large_slots - steps * large_step;
+        log->large_limit[steps] = large - steps * large_step;
     }
     return log;
 }
 
 /* ---- large entries ---- */
 
-bool log_fits_large(const struct log_stream *log, uint32_t bytes, uint32_t steps)
+static uint32_t log_pages(uint32_t record_bytes)
 {
+    return (record_bytes + LOG_PAGE_BYTES - 1) / LOG_PAGE_BYTES;
+}
+
+static uint64_t log_page_offset(const struct log_stream *log, uint32_t page)
+{
+    return (uint64_t)log->segments * LOG_SEGMENT_BYTES + (uint64_t)page * LOG_PAGE_BYTES;
+}
+
+/* Returns the first page in [from, end) that is taken (1) or free (0); `end` if there is none. */
+static uint32_t log_page_next(const struct log_stream *log, uint32_t from, uint32_t end, int taken)
+{
+    const uint8_t *at = memchr(log->taken + from, taken, end - from);
+    return at != NULL ? (uint32_t)(at - log->taken) : end;
+}
+
+/* Moves entries down into the first gap until it has `pages`. Returns where it begins then. */
+static uint32_t log_pages_compact(struct log_stream *log, uint32_t pages)
+{
+    uint32_t gap = log_page_next(log, 0, log->pages, 0), from;
+    while ((from = log_page_next(log, gap, log->pages, 1)) < gap + pages) {
+        TORC_ASSERT(from < log->pages);
+        const uint8_t *at = log->memory + log_page_offset(log, from);
+        const struct log_record record = *(const struct log_record *)at;
+        memmove(log->memory + log_page_offset(log, gap), at, record.bytes);
+        log_index(log, record.vnode)->handle[record.slot] = log_handle(log_page_offset(log, gap));
+        memset(log->taken + from, 0, log_pages(record.bytes));
+        memset(log->taken + gap, 1, log_pages(record.bytes));
+        log->moved += record.bytes;
+        gap += log_pages(record.bytes);
+    }
+    return gap;
+}
+
+/* Returns the lowest run of free pages, which is the most likely to be in the cache. */
+static uint32_t log_pages_find(struct log_stream *log, uint32_t pages)
+{
+    for (uint32_t end = 0;;) {
+        const uint32_t first = log_page_next(log, end, log->pages, 0);
+        if (first + pages > log->pages)
+            return log_pages_compact(log, pages);
+        end = log_page_next(log, first, first + pages, 1);
+        if (end == first + pages)
+            return first;
+    }
+}
+
+__attribute__((noinline)) bool log_fits_large(
+    struct log_stream *log, uint32_t bytes, uint32_t steps)
+{
+    const uint32_t pages = log_pages(log_record_bytes(bytes));
     TORC_ASSERT(bytes <= WIRE_ENTRY_BYTES_MAX);
-    return log->large_slots - log->large_free_count < log->large_limit[steps];
+    if (log->pages_used + pages > log->large_limit[steps] * LOG_LARGE_PAGES ||
+        (log->limits_count && log->large_count >= log->large_limit[steps]))
+        return false;
+    log->found = log_pages_find(log, pages);
+    return true;
 }
 
-uint64_t log_take_large(struct log_stream *log)
+bool log_is_fair(const struct log_stream *log, uint32_t vnode, uint32_t bytes, uint32_t steps)
 {
-    TORC_ASSERT(log->large_free_count != 0);
-    uint64_t slot = log->large_free[--log->large_free_count];
-    if (MUTANT(large_slot_twice))
-        slot = 0;
-    return (uint64_t)log->large_first * WIRE_ALIGN + slot * LOG_LARGE_BYTES;
+    const uint32_t wanted = log_record_bytes(bytes);
+    return wanted <= LOG_SMALL_BYTES ||
+           log->pages_of[vnode] + log->pages_used + log_pages(wanted) <=
+               log->large_limit[steps] * LOG_LARGE_PAGES;
 }
 
-void log_give_large(struct log_stream *log, uint32_t handle)
+void log_limit_count(struct log_stream *log, bool is_limited)
 {
-    uint32_t slot = (handle - log->large_first) / LOG_LARGE_UNITS;
-    log->large_free[log->large_free_count++] = slot;
-    TORC_ASSERT(log->large_free_count <= log->large_slots);
+    log->limits_count = is_limited;
+}
+
+__attribute__((noinline)) uint64_t log_take_large(
+    struct log_stream *log, uint16_t vnode, uint32_t bytes)
+{
+    const uint32_t pages = log_pages(bytes), end = log->found + pages;
+    TORC_ASSERT(end <= log->pages && log_page_next(log, log->found, end, 1) == end);
+    memset(log->taken + log->found, !MUTANT(large_slot_twice), pages);
+    log->pages_used += pages;
+    log->pages_of[vnode] += pages;
+    log->large_count++;
+    return log_page_offset(log, log->found);
+}
+
+__attribute__((noinline)) void log_give_large(struct log_stream *log, uint32_t handle)
+{
+    const uint64_t offset = (uint64_t)handle * WIRE_ALIGN - sizeof(struct log_record);
+    const struct log_record *record = (const struct log_record *)(log->memory + offset);
+    const uint32_t pages = log_pages(record->bytes);
+    TORC_ASSERT(log->pages_of[record->vnode] >= pages);
+    memset(log->taken + (offset - log_page_offset(log, 0)) / LOG_PAGE_BYTES, 0, pages);
+    log->pages_used -= pages;
+    log->pages_of[record->vnode] -= pages;
+    log->large_count--;
 }
 
 /* ---- segments ---- */
@@ -226,7 +298,7 @@ __attribute__((noinline)) void log_ensure_free(struct log_stream *log, uint32_t 
 
 uint64_t log_used_bytes(const struct log_stream *log)
 {
-    return log->used + (uint64_t)(log->large_slots - log->large_free_count) * LOG_LARGE_BYTES;
+    return log->used + (uint64_t)log->pages_used * LOG_PAGE_BYTES;
 }
 
 uint64_t log_capacity_bytes(const struct log_stream *log)

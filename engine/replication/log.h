@@ -5,13 +5,13 @@
  *
  * Memory is segments of LOG_SEGMENT_BYTES, each with a count of live bytes; a segment whose entries
  * are all released is free again, last freed first used, so that a busy stream stays in the cache.
- * Entries longer than a quarter segment take a large slot of their own. If a few old entries keep
- * segments in use, they are moved. So a slow vnode never blocks its stream.
+ * Entries longer than a quarter segment take a run of pages. If a few old entries keep segments in
+ * use, or free pages apart, they are moved. So a slow vnode never blocks its stream.
  *
  *   segment   | record | record | record | ... | unused: less than the next record wanted |
  *   record    prefix: bytes, vnode, slot | entry, padded to 8 with zeros
  *   index     per vnode: last | released | handles, by number & (window - 1)
- *   handle    (entry - memory) / 8; at or above large_first: in a large slot
+ *   handle    (entry - memory) / 8; the pages follow the segments
  *
  * Context: the worker that owns it.
  */
@@ -27,6 +27,7 @@
 #define LOG_SEGMENT_BYTES 32768u /* two in turn should stay in a core's cache */
 #define LOG_SEGMENT_SHIFT 15u
 #define LOG_SMALL_BYTES   (LOG_SEGMENT_BYTES / 4) /* longest record that lies in a segment */
+#define LOG_PAGE_BYTES    4096u
 #define LOG_CLASSES                                                                                \
     (TORC_REPLICAS_MAX + 2) /* the longest chain, with one more while it moves, and its joiner */
 #define LOG_WINDOW_MAX 65536u
@@ -45,8 +46,8 @@ struct log_index {
 /*
  * Creates a stream of about `bytes` for `vnodes` vnodes, each with at most `window` unreleased
  * entries (a power of 2, up to LOG_WINDOW_MAX). Half of the bytes are for large entries. In
- * addition, a vnode's handles take 4 * window bytes and a cache line, a segment 8 bytes and a slot
- * 4. The vnodes' indexes lie `stride` bytes apart from `first` on. NULL when the arena only counts.
+ * addition, a vnode's handles take 4 * window bytes and a cache line, a segment 8 bytes and a page
+ * 1. The vnodes' indexes lie `stride` bytes apart from `first` on. NULL when the arena only counts.
  * `bytes` is raised to log_bytes_min, which fits one largest entry for each position in the longest
  * chain.
  */
@@ -61,9 +62,20 @@ static inline struct log_index *log_index(const struct log_stream *log, uint32_t
  * Each step away from the tail lowers the limit by a sixteenth, and at least by one largest entry.
  * This prevents deadlock (the structured buffer pool of Merlin and Schweitzer, 1980): an entry
  * waits only for memory of entries that are at least as near their tails, and a tail waits for
- * nothing. Small and large entries have separate limits. May move the entries of one segment.
+ * nothing. Small and large entries have separate limits. May move entries.
  */
 static inline bool log_fits(struct log_stream *log, uint32_t bytes, uint32_t steps);
+
+/*
+ * For a head, after log_fits: true if the vnode's large entries take no more than this one leaves
+ * free. So a chain that does not commit gets at most half of what the others leave. The window
+ * bounds its small entries.
+ */
+bool log_is_fair(const struct log_stream *log, uint32_t vnode, uint32_t bytes, uint32_t steps);
+
+/* Admits only as many large entries as largest ones would fit. Releases before 0.3 need that to
+ * replay a log, and as peers. */
+void log_limit_count(struct log_stream *log, bool is_limited);
 
 /* Counts the next entry of a vnode as appended and released, without storing it. False, and nothing
  * changed: `sequence` is not the next, or some entries are not released. */
@@ -104,7 +116,7 @@ void log_cut(struct log_stream *log, uint32_t vnode, uint64_t sequence);
 /* Lets an empty log continue with `sequence` + 1. */
 void log_begin(struct log_stream *log, uint32_t vnode, uint64_t sequence);
 
-/* Bytes in use, and the capacity, of small and large entries. A large one counts as its slot. */
+/* Bytes in use, and the capacity, of small and large entries. A large one counts as its pages. */
 uint64_t log_used_bytes(const struct log_stream *log);
 uint64_t log_capacity_bytes(const struct log_stream *log);
 /* Bytes of old entries that were moved to free segments, since the start. */
@@ -133,18 +145,19 @@ struct log_stream {
     uint32_t free_count;
     uint32_t segments;
     uint32_t *free; /* stack of free segments; one is always left for moving entries */
-    uint32_t *large_free;
-    uint32_t large_free_count;
-    uint32_t large_slots;
-    uint32_t large_first; /* handles from here on are in large slots */
-    uint32_t reserved;
+    uint8_t *taken; /* per page: 1 if an entry has it */
+    uint32_t pages, pages_used;
+    uint32_t large_count; /* entries in pages */
+    uint32_t found;       /* first page of the run that log_fits found */
     uint64_t moved;
     uint64_t limit[LOG_CLASSES];       /* bytes in segments, by steps to the tail */
-    uint32_t large_limit[LOG_CLASSES]; /* large slots, likewise */
+    uint32_t large_limit[LOG_CLASSES]; /* largest entries that the pages may hold, likewise */
+    uint32_t *pages_of;                /* per vnode */
+    bool limits_count;
 };
 
-bool log_fits_large(const struct log_stream *log, uint32_t bytes, uint32_t steps);
-uint64_t log_take_large(struct log_stream *log);
+bool log_fits_large(struct log_stream *log, uint32_t bytes, uint32_t steps);
+uint64_t log_take_large(struct log_stream *log, uint16_t vnode, uint32_t bytes);
 /* Makes sure that the current segment has `bytes` left. The limit allows them. */
 void log_ensure_free(struct log_stream *log, uint32_t bytes);
 
@@ -183,7 +196,7 @@ static inline bool log_window_full(const struct log_stream *log, const struct lo
 
 static inline bool log_mostly_free(const struct log_stream *log)
 {
-    return log->large_free_count == log->large_slots && log->used < log->limit[0] / 4;
+    return log->large_count == 0 && log->used < log->limit[0] / 4;
 }
 
 static inline const struct wire_entry *log_entry(
@@ -270,7 +283,7 @@ static inline struct wire_entry *log_append(
         log->used += wanted;
         offset = log_take(log, wanted);
     } else {
-        offset = log_take_large(log);
+        offset = log_take_large(log, vnode, wanted);
     }
     struct log_record *record = (struct log_record *)(log->memory + offset);
     index->handle[slot] = log_handle(offset);

@@ -79,8 +79,9 @@ __attribute__((noinline)) enum chain_result chain_park(
     }
 }
 
-/* Drops fragments that were acknowledged. A tail repeats them for a joiner only after the snapshot,
- * and later entries must not fill the buffers and the link until then. */
+/* Drops fragments that were acknowledged. A tail of release 0.2 sends entries during a snapshot,
+ * but repeats them only after it, and later entries must not fill the buffers and the link until
+ * then. */
 static void chain_drop_assembly(struct chain_set *set, struct assembly *assembly)
 {
     const uint32_t vnode = assembly->name.vnode;
@@ -102,6 +103,21 @@ static bool chain_assembled_right(
            entry->epoch <= chain->epoch && entry->sequence == assembly->name.minor;
 }
 
+/*
+ * A complete entry keeps its buffer while it waits for the log, or for an earlier entry. So buffers
+ * are structured like the log's memory (log_fits): an entry leaves one for each step to the tail,
+ * and one more unless it is the next of its vnode.
+ */
+static bool chain_may_assemble(
+    const struct chain_set *set, uint32_t vnode, const struct wire_forward_fragment *fragment)
+{
+    const uint32_t steps_max = set->fragments.count / ASSEMBLY_SLICES - 2;
+    const uint32_t steps = MUTANT(middle_takes_all_buffers) ? 0 : set->chain[vnode].steps;
+    const bool is_early = fragment->sequence != log_last(set->log, vnode) + 1;
+    return assembly_buffers_behind(&set->fragments, fragment->total) >=
+           (steps < steps_max ? steps : steps_max) + is_early;
+}
+
 enum chain_result chain_forward_fragment(struct chain_set *set, uint32_t vnode, uint32_t from,
     const struct wire_forward_fragment *fragment)
 {
@@ -114,13 +130,8 @@ enum chain_result chain_forward_fragment(struct chain_set *set, uint32_t vnode, 
     }
     const struct assembly_name name = {.vnode = vnode, .minor = fragment->sequence};
     const uint32_t fragment_bytes = wire_fragment_bytes(&fragment->frame);
-    const bool is_next = fragment->sequence == log_last(set->log, vnode) + 1;
     struct assembly *assembly = assembly_find(&set->fragments, &name);
-    /*
-     * The last free assembly is reserved for the next entry of a vnode. That entry is appended as
-     * soon as it is complete, so assemblies never all wait for an entry that finds none.
-     */
-    if (assembly == NULL && (is_next || set->fragments.used + 1 < set->fragments.count))
+    if (assembly == NULL && chain_may_assemble(set, vnode, fragment))
         assembly = assembly_start(&set->fragments, &name, fragment->total, set->now_ns);
     if (assembly == NULL) {
         COUNT(set->counters->drop_withheld);

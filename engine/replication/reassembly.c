@@ -6,21 +6,26 @@
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 
-void assembly_pool_init(struct assembly_pool *pool, struct arena *arena, uint32_t count)
+#define SLICE_BYTES                                                                                \
+    ((uint32_t)(WIRE_ENTRY_BYTES_MAX / ASSEMBLY_SLICES / ARENA_ALIGN + 1) * ARENA_ALIGN)
+#define ALL_BUFFERS UINT32_MAX
+
+void assembly_pool_init(struct assembly_pool *pool, struct arena *arena, uint32_t buffers)
 {
+    const uint32_t count = buffers * ASSEMBLY_SLICES;
     struct assembly *assembly = ARENA_ARRAY(arena, struct assembly, count);
-    for (uint32_t i = 0; i < count; i++) {
-        uint8_t *bytes = arena_take(arena, wire_pad(WIRE_ENTRY_BYTES_MAX));
-        if (assembly != NULL)
-            assembly[i].bytes = bytes;
-    }
-    if (assembly != NULL)
-        *pool = (struct assembly_pool){.assembly = assembly, .count = count};
+    uint8_t *bytes = arena_take(arena, (size_t)count * SLICE_BYTES);
+    TORC_ASSERT(buffers <= 32);
+    if (assembly == NULL)
+        return;
+    for (size_t i = 0; i < count; i++)
+        assembly[i].bytes = bytes + i * SLICE_BYTES;
+    *pool = (struct assembly_pool){.assembly = assembly, .count = count};
 }
 
 struct assembly *assembly_find(struct assembly_pool *pool, const struct assembly_name *name)
 {
-    for (uint32_t i = 0; i < pool->count && pool->used > 0; i++) {
+    for (uint32_t i = 0, seen = 0; seen < pool->used; seen += pool->assembly[i++].used) {
         const struct assembly_name *other = &pool->assembly[i].name;
 
         if (pool->assembly[i].used && other->vnode == name->vnode && other->minor == name->minor &&
@@ -30,33 +35,62 @@ struct assembly *assembly_find(struct assembly_pool *pool, const struct assembly
     return NULL;
 }
 
-bool assembly_may_start(const struct assembly_pool *pool, uint16_t account)
+static uint16_t account_of(const struct assembly_name *name)
+{
+    return (uint16_t)(name->major[0] >> WIRE_ACCOUNT_SHIFT);
+}
+
+/* Returns a bit for each buffer in which the account may begin an assembly. */
+static uint32_t buffers_for(const struct assembly_pool *pool, uint16_t account)
 {
     uint32_t own = 0;
-    for (uint32_t i = 0; i < pool->count && account != 0; i++)
-        own += pool->assembly[i].used &&
-               pool->assembly[i].name.major[0] >> WIRE_ACCOUNT_SHIFT == account;
-    return 2 * own < pool->count || MUTANT(account_takes_all_assemblies);
+    if (account == 0 || MUTANT(account_takes_all_assemblies))
+        return ALL_BUFFERS;
+    for (uint32_t i = 0, seen = 0; seen < pool->used; seen += pool->assembly[i++].used)
+        if (pool->assembly[i].used && account_of(&pool->assembly[i].name) == account)
+            own |= 1u << i / ASSEMBLY_SLICES;
+    return 2 * (uint32_t)__builtin_popcount(own) * ASSEMBLY_SLICES < pool->count ? ALL_BUFFERS
+                                                                                 : own;
+}
+
+/* Returns the first slice of the lowest room in one of these buffers; pool->count: there is none.
+ */
+static uint32_t room_for(const struct assembly_pool *pool, uint32_t buffers, uint32_t total)
+{
+    for (uint32_t first = 0, at = 0; at < pool->count;) {
+        if (pool->assembly[at].used)
+            first = at += fragment_count(pool->assembly[at].total, SLICE_BYTES);
+        else if ((++at - first) * SLICE_BYTES >= total &&
+                 (buffers >> first / ASSEMBLY_SLICES & 1) != 0)
+            return first;
+        else if (at % ASSEMBLY_SLICES == 0)
+            first = at;
+    }
+    return pool->count;
+}
+
+uint32_t assembly_buffers_behind(const struct assembly_pool *pool, uint32_t total)
+{
+    const uint32_t first = room_for(pool, ALL_BUFFERS, total);
+    return first < pool->count ? (pool->count - 1 - first) / ASSEMBLY_SLICES : 0;
 }
 
 struct assembly *assembly_start(
     struct assembly_pool *pool, const struct assembly_name *name, uint32_t total, uint64_t now_ns)
 {
     TORC_ASSERT(total > 0 && total <= WIRE_ENTRY_BYTES_MAX);
-    for (uint32_t i = 0; i < pool->count; i++) {
-        struct assembly *assembly = &pool->assembly[i];
-        if (assembly->used)
-            continue;
-        *assembly = (struct assembly){.name = *name,
-            .used = true,
-            .total = total,
-            .touched_ns = now_ns,
-            .bytes = assembly->bytes};
-        assembly_cut(assembly, WIRE_FRAGMENT_BYTES);
-        pool->used++;
-        return assembly;
-    }
-    return NULL;
+    const uint32_t first = room_for(pool, buffers_for(pool, account_of(name)), total);
+    if (first == pool->count)
+        return NULL;
+    struct assembly *assembly = &pool->assembly[first];
+    *assembly = (struct assembly){.name = *name,
+        .used = true,
+        .total = total,
+        .touched_ns = now_ns,
+        .bytes = assembly->bytes};
+    assembly_cut(assembly, WIRE_FRAGMENT_BYTES);
+    pool->used++;
+    return assembly;
 }
 
 void assembly_cut(struct assembly *assembly, uint32_t fragment_bytes)
@@ -73,19 +107,19 @@ static bool assembly_came(const struct assembly *assembly, uint32_t fragment)
     return assembly->came[fragment >> 6] >> (fragment & 63) & 1;
 }
 
-void assembly_make_room(struct assembly_pool *pool, uint16_t account)
+void assembly_make_room(struct assembly_pool *pool, uint16_t account, uint32_t total)
 {
-    const bool may_start = assembly_may_start(pool, account);
-    if (may_start && pool->used < pool->count)
-        return;
-    for (uint32_t i = 0; i < pool->count; i++) {
+    for (uint32_t i = 0, left = pool->used; left > 0; i++) {
         struct assembly *assembly = &pool->assembly[i];
-        const uint64_t owner = assembly->name.major[0] >> WIRE_ACCOUNT_SHIFT;
-        if (assembly->used && owner != 0 && !assembly_came(assembly, 0) &&
-            (may_start || owner == account)) {
-            assembly_end(pool, assembly);
+        const uint16_t owner = account_of(&assembly->name);
+        left -= assembly->used;
+        if (!assembly->used || owner == 0 || assembly_came(assembly, 0))
+            continue;
+        const uint32_t buffers = buffers_for(pool, account);
+        if (room_for(pool, buffers, total) != pool->count)
             return;
-        }
+        if (buffers == ALL_BUFFERS || owner == account)
+            assembly_end(pool, assembly);
     }
 }
 
@@ -111,6 +145,8 @@ bool assembly_add(struct assembly *assembly, uint32_t total, uint32_t offset, co
 uint64_t assembly_bitmap(const struct assembly *assembly)
 {
     uint64_t bitmap = 0;
+    if (assembly->gapless + assembly->missing == assembly->fragments)
+        return 0;
     for (uint32_t i = 0; i < 64; i++) {
         uint32_t fragment = assembly->gapless + 1 + i;
         if (fragment < assembly->fragments && assembly_came(assembly, fragment))

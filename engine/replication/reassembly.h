@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Reassembles entries (FORWARD_FRAGMENT) and requests (WRITE_FRAGMENT) that fit no packet. A pool
- * has a fixed number of buffers of the largest size. An entry is named by its vnode and number, a
- * request by its vnode, session and number.
+ * has a fixed number of buffers of the largest size, and an assembly takes as many slices of one as
+ * it needs. An entry is named by its vnode and number, a request by its vnode, session and number.
  *
  * Context: the worker that owns them.
  */
@@ -17,7 +17,8 @@
 
 #define ASSEMBLY_FRAGMENTS_MAX                                                                     \
     ((WIRE_ENTRY_BYTES_MAX + WIRE_FRAGMENT_BYTES_MIN - 1) / WIRE_FRAGMENT_BYTES_MIN)
-#define ASSEMBLY_WORDS ((ASSEMBLY_FRAGMENTS_MAX + 63) / 64)
+#define ASSEMBLY_SLICES 16u /* of a buffer */
+#define ASSEMBLY_WORDS  ((ASSEMBLY_FRAGMENTS_MAX + 63) / 64)
 
 struct assembly_name {
     uint32_t vnode;
@@ -39,26 +40,27 @@ struct assembly {
 };
 
 struct assembly_pool {
-    struct assembly *assembly;
-    uint32_t count;
+    struct assembly *assembly; /* by their first slice */
+    uint32_t count;            /* slices */
     uint32_t used;
 };
 
-/* `count` assemblies; nothing is set when the arena only counts. */
-void assembly_pool_init(struct assembly_pool *pool, struct arena *arena, uint32_t count);
+/* Up to 32 buffers; nothing is set when the arena only counts. */
+void assembly_pool_init(struct assembly_pool *pool, struct arena *arena, uint32_t buffers);
 
 struct assembly *assembly_find(struct assembly_pool *pool, const struct assembly_name *name);
 
-/* For a pool of requests: false if the account uses half of it. True for account 0. */
-bool assembly_may_start(const struct assembly_pool *pool, uint16_t account);
-
 /*
- * For a pool of requests: if `account` would get no buffer, ends an assembly that an account began
- * without a first fragment. That one has the key, so it may have been refused, and never come.
+ * For a pool of requests: while one of `total` bytes would get no memory, ends assemblies that an
+ * account began without a first fragment. That has the key, so it may have been refused.
  */
-void assembly_make_room(struct assembly_pool *pool, uint16_t account);
+void assembly_make_room(struct assembly_pool *pool, uint16_t account, uint32_t total);
 
-/* Begins an assembly of `total` bytes. NULL: none is free. */
+/* Returns how many buffers follow the one that an entry of `total` bytes would get. */
+uint32_t assembly_buffers_behind(const struct assembly_pool *pool, uint32_t total);
+
+/* Begins an assembly of `total` bytes. NULL: there is no room. An account uses at most half of the
+ * buffers. */
 struct assembly *assembly_start(
     struct assembly_pool *pool, const struct assembly_name *name, uint32_t total, uint64_t now_ns);
 

@@ -9,6 +9,7 @@
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/replication/feed/watches.h"
+#include "engine/replication/memory/memory.h"
 #include "engine/replication/vnode_internal.h"
 
 int vnode_piece_read(
@@ -98,7 +99,9 @@ int vnode_piece_restore(struct vnode_set *set, uint32_t vnode, uint64_t number, 
     case WIRE_SNAPSHOT_SERVICE:
         number = vnode_service_number(set, vnode, number);
         watches_restart(set, vnode, number);
+        ledger_bound_restore(set, vnode);
         result = ops->restore(set->service, vnode, number, records, bytes);
+        ledger_count(set, vnode);
         return result == 0 && ends ? ops->restore_end(set->service, vnode) : result;
     default:
         return -TORC_EINVAL;

@@ -58,8 +58,8 @@ struct vnode {
     bool differs;           /* its state differs from that of the other replicas: digest.c */
     bool refused_full;      /* as tail, it answered FULL since its last report */
     bool halved;            /* it lacks keys that its ring still sends here: divide.c */
-    bool awaits_room;       /* its chain began on a worker that had lent its memory: limits.c */
-    bool resumes;           /* a recovered head whose quota does not fit yet: limits_restart.c */
+    bool awaits_room;       /* its chain began on a worker that had lent its memory (Q6) */
+    bool resumes;           /* recovered or divided, and its quota is not reserved yet */
     bool is_former;         /* recovered from disk format 1: see vnode_limits_formed */
     uint16_t read_last;     /* of the list that begins at chain.read_first */
     uint16_t recoveries;    /* forced elections for which it has skipped versions: raise.c */
@@ -80,7 +80,12 @@ struct vnode {
     uint16_t clearing;         /* bucket that is being cleared */
     uint64_t cleared_at;       /* number of the last CLEAR entry for `cleared` */
     uint64_t former_last;      /* last entry that was applied under the quota of disk format 1 */
-    /* limits_late.c */
+    /* ledger.c */
+    uint32_t reserved;       /* blocks that it can come to use */
+    uint32_t promised;       /* to its head or its tail, */
+    uint64_t promised_after; /* until it applies a LIMITS entry behind this one */
+    uint64_t limits_at;      /* the last LIMITS entry that it applied in this chain epoch */
+    /* limits_level2.c */
     uint64_t expects_ns; /* until when */
     uint32_t expects;    /* the highest quota of a ring that no entry has brought yet; 0: none */
     bool fell_early;     /* an entry has lowered the quota, and no ring has had that one since */
@@ -118,9 +123,9 @@ struct vnode_frozen {
     uint32_t vnode;
     uint8_t for_whom; /* enum vnode_frozen_for */
     bool thawing;
-    bool delta;      /* of the service's state, only changes since the joiner's state are read */
-    bool ended;      /* its last piece was sent */
-    uint32_t pieces; /* sent to a joiner */
+    bool delta; /* of the service's state, only changes since the joiner's state are read */
+    bool ended; /* a scan's last piece was sent */
+    struct torc_cursor asked; /* where the joiner's last request began */
     /* What is left of the joiner's last request. */
     uint16_t owed;      /* pieces */
     uint16_t owed_part; /* of the next one, as is the cursor */
@@ -204,6 +209,16 @@ struct vnode_wait {
     uint8_t request[VNODE_WAIT_BYTES];
 };
 
+/* What a worker has given away of its service_blocks: memory/ledger.c. */
+struct ledger {
+    uint64_t reserved;                 /* by all vnodes, and for the division */
+    uint64_t division;                 /* for the replay of a division */
+    uint64_t counted_ns;               /* when all vnodes were last counted */
+    uint64_t short_since_ns, short_ns; /* when it first and last asked for lower quotas */
+    bool is_open;                      /* else limits_level2.c decides */
+    bool has_division;                 /* the present one may begin */
+};
+
 struct shared_worker;
 
 struct vnode_disk;
@@ -221,10 +236,11 @@ struct vnode_set {
     uint32_t clear_first; /* slots that are being cleared */
     uint32_t lost_slots;  /* partitions of a ring that found no slot */
     bool crowded;         /* one of them waits until other vnodes have lower quotas */
-    bool has_resumed;     /* a recovered head waits for vnode_limits_admit_resumed */
-    bool out_of_memory;   /* for a snapshot, although all quotas fit: some vnode exceeds its own */
+    bool is_pausing;      /* a head may have yet to pause, or to report that */
+    bool has_resumed;     /* a recovered head waits for level2_admit_resumed */
+    bool out_of_memory;   /* a join or a quota needs the memory of recovered data */
     bool lends;           /* this node reports its memory, so the leader answers what vnodes need */
-    uint64_t unreserved;  /* blocks beyond all quotas: vnode_limits_admit_new */
+    uint64_t unreserved;  /* blocks beyond all quotas: level2_admit_new */
     uint64_t join_ns;     /* when the next joiner, or the digest, does something */
     uint64_t join_serial, snapshot_id;
     struct vnode_frozen frozen[VNODE_FROZEN];
@@ -286,6 +302,9 @@ struct vnode_set {
     uint64_t resolver_ns;            /* when the resolver does something next */
     struct watches *watches;         /* feed/watches.h */
     struct failing failing;
+    struct backlog backlog[BACKLOGS];
+    uint64_t join_stall_ns; /* writers wait no longer for a joiner that makes no progress */
+    struct ledger ledger;
 };
 
 /* True if this node may answer linearizable reads now (rule 6): see worker_read_lease. */
@@ -374,6 +393,10 @@ enum chain_result vnode_read_index_reply(struct vnode_set *set, uint32_t vnode, 
 enum chain_result vnode_read_down(
     struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_read_down *down);
 
+/* memory/reserve.c */
+enum chain_result vnode_reserve(
+    struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_reserve *frame);
+
 /* ---- vnode_change.c ---- */
 
 /* Frees all slots. Call it once, before anything else. */
@@ -392,17 +415,7 @@ void vnode_limits_note_ring(struct vnode_set *set);
  */
 void vnode_limits_formed(struct vnode_set *set, uint64_t blocks);
 
-/*
- * True if the worker has memory for a new vnode of another class than 0 with that quota, beside the
- * quotas of its other vnodes. Later calls count this one, too. Set `unreserved` to UNKNOWN whenever
- * other quotas may have changed.
- */
-#define VNODE_UNRESERVED_UNKNOWN UINT64_MAX
-bool vnode_limits_admit_new(struct vnode_set *set, uint64_t blocks);
-/* The same for a chain of class 0 that begins empty. False: its vnode is to await room. */
-bool vnode_limits_admit_empty(struct vnode_set *set, uint32_t place);
-/* True if the worker has memory for all its vnodes under the quotas of the ring. Vnodes that are
- * being cleared do not count. */
+/* True if the worker has memory for all its vnodes and what they can come to use. */
 bool vnode_limits_all_fit(const struct vnode_set *set);
 
 /* For a head: the blocks that the members of its chain may use, whatever its log has. */
@@ -412,8 +425,6 @@ uint32_t vnode_limits_holds(const struct vnode_set *set, uint32_t vnode);
 void vnode_limits_rest(struct vnode_set *set, uint32_t vnode);
 /* Puts its quota in force again. */
 void vnode_limits_wake(struct vnode_set *set, uint32_t vnode);
-/* Lets those recovered heads take writes whose quotas fit now. */
-void vnode_limits_admit_resumed(struct vnode_set *set);
 
 /* At a head: returns the removed bucket that has no keys in the vnode any more, or 0. */
 uint16_t vnode_cleared(const struct vnode_set *set, uint32_t vnode);
@@ -434,6 +445,8 @@ void vnode_stay_outside(struct vnode_set *set, uint32_t vnode);
 
 /* Gives the chain up for this chain epoch (rule 6). Call it if the ring names this leaver. */
 void vnode_give_up(struct vnode_set *set, uint32_t vnode);
+/* Call it if the ring marks the chain of a vnode as paused (pause.c). */
+void vnode_pause_soon(struct vnode_set *set);
 
 /* Call it in each loop: clears, thaws, and runs timers. Lowers *wake_ns. */
 void vnode_tidy(struct vnode_set *set, uint64_t *wake_ns);
@@ -452,11 +465,12 @@ enum chain_result vnode_snapshot_piece(
 /* ---- join_state.c ---- */
 
 struct vnode_transfer {
-    uint64_t progress;         /* changes with each progress */
-    enum transfer_why why;     /* what blocks it, however briefly */
-    enum transfer_why awaits;  /* the reason if it makes no progress */
-    uint32_t tries;            /* joiner: times that it began again */
-    uint64_t copied, begun_ns; /* joiner: of the snapshot that it fetches; 0: none */
+    uint64_t progress;             /* changes with each progress */
+    enum transfer_why why;         /* what blocks it, however briefly */
+    enum transfer_why awaits;      /* the reason if it makes no progress */
+    enum transfer_writers writers; /* tail */
+    uint32_t tries;                /* joiner: times that it began again */
+    uint64_t copied, begun_ns;     /* joiner: of the snapshot that it fetches; 0: none */
 };
 /* The state of a join. The vnode is a joiner, or its tail. */
 struct vnode_transfer vnode_transfer(const struct vnode_set *set, uint32_t vnode);

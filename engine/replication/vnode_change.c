@@ -7,6 +7,7 @@
 #include "engine/base/mutant.h"
 #include "engine/replication/feed/watches.h"
 #include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/memory/memory.h"
 #include "engine/replication/operations/divide.h"
 #include "engine/replication/vnode_internal.h"
 #include "engine/wire/operations.h"
@@ -153,7 +154,7 @@ void vnode_change(
     chain->made_ms =
         last > chain->applied ? wire_entry_time(log_entry(log, vnode, last)) : chain->time_ms;
     vnode_due_at(set, 0); /* it may be the head now */
-    vnode_limits_expect(set, vnode);
+    vnode_limits_change(set, vnode);
     vnode_fill_in_flight(set, vnode);
     watches_chain_changed(set, vnode);
     vnode_report(set, vnode);
@@ -218,6 +219,7 @@ void vnode_leave_chain(struct vnode_set *set, uint32_t vnode)
     chain->time_ms = 0;
     state->join_next = set->clear_first;
     set->clear_first = vnode;
+    ledger_count(set, vnode);
     vnode_report(set, vnode);
 }
 
@@ -277,6 +279,7 @@ void vnode_tidy(struct vnode_set *set, uint64_t *wake_ns)
         vnode_join_timers(set);
         vnode_feed_timer(set);
         vnode_digest_timer(set);
+        vnode_pause_timer(set);
     }
     uint64_t wake = set->clear_first != VNODE_NONE ? set->chains.now_ns : set->join_ns;
     if (set->chains.timed_ns < wake)

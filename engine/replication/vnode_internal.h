@@ -119,6 +119,8 @@ void vnode_apply_alone(struct vnode_set *set, struct chain *chain, const struct 
 void vnode_join_begin(struct vnode_set *set, uint32_t vnode);
 /* Call it when the vnode is no joiner any more. */
 void vnode_join_end(struct vnode_set *set, uint32_t vnode);
+/* Call it now and then: a joiner that writes its snapshot tells the tail that it goes on. */
+void vnode_join_tell_progress(struct vnode_set *set, uint32_t vnode);
 /* Runs the timers of joiners. */
 void vnode_join_timers(struct vnode_set *set);
 
@@ -146,6 +148,17 @@ void join_pace_received(struct vnode_set *set, struct vnode_fetch *fetch, uint32
 /* Returns when to send the first request, or the next one after all pieces have come. */
 uint64_t join_pace_next_ns(struct vnode_set *set, const struct vnode_fetch *fetch);
 
+/* backpressure.c: at a tail with a joiner */
+
+/* True until the joiner has all pieces, or has had the time to request the last ones again. */
+bool join_is_copying(const struct vnode_set *set, uint32_t vnode);
+/* True while an operator slows the copy, so that it must not slow writers. */
+bool join_exempts_writers(const struct vnode_set *set, uint32_t vnode);
+/* Decides whether the next entry may be committed. */
+void join_pace_commits(struct vnode_set *set, uint32_t vnode);
+/* True if the joiner has made no progress for too long. Call it now and then. */
+bool join_check_stall(struct vnode_set *set, uint32_t vnode);
+
 /* Returns the vnode's snapshot of that kind; NULL: it has none, or one that is thawing. */
 struct vnode_frozen *vnode_frozen_of(
     const struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom);
@@ -170,6 +183,8 @@ bool vnode_is_digest_mark(const struct wire_entry *entry);
 void vnode_digest_begin(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry);
 /* Continues the digest if it is time, and lowers set->join_ns to its next step. */
 void vnode_digest_timer(struct vnode_set *set);
+/* Likewise, for heads whose chains change their order (pause.c). */
+void vnode_pause_timer(struct vnode_set *set);
 /* Gives up the digest in progress, if it is in the way of such a snapshot of the vnode. */
 void vnode_digest_make_way(struct vnode_set *set, uint32_t vnode, enum vnode_frozen_for for_whom);
 /*
@@ -219,9 +234,12 @@ uint64_t vnode_releases(const struct vnode_set *set, uint32_t vnode);
 void vnode_frozen_tidy(struct vnode_set *set);
 /* Sends the pieces of long requests that are due. Call it after vnode_join_timers. */
 void vnode_feed_timer(struct vnode_set *set);
-/* At the tail: makes a joiner that fell behind begin again; reports one that caught up. */
-void vnode_joiner_look(struct vnode_set *set, uint32_t vnode);
-/* The same, and repeats frames that may have been lost. Call it now and then. */
+/* Call it at the tail when all that is committed is applied. Makes a joiner that fell behind begin
+ * again, and reports one that caught up. True: more is committed now, so apply it and call again.
+ */
+bool vnode_joiner_look(struct vnode_set *set, uint32_t vnode);
+/* Ends copies that are stalled, and repeats frames that may have been lost. Call it now and then.
+ */
 void vnode_joiner_scan(struct vnode_set *set, uint32_t vnode);
 
 /* For reads that wait: refuses all; answers those that are ready; repeats the request. */
@@ -257,12 +275,26 @@ bool vnode_has_former_quota(const struct vnode_set *set, uint32_t vnode);
 bool vnode_limits_are_known_since(const struct vnode_set *set, uint32_t vnode, uint64_t after);
 /* Returns the argument of LIMITS under which the entries behind a snapshot are to be applied. */
 uint64_t vnode_limits_of_snapshot(const struct vnode_set *set, uint32_t vnode);
-/* For a joiner: returns the highest quota of its old state and its log; 0: it has none. */
-uint64_t vnode_limits_brought(const struct vnode_set *set, uint32_t vnode);
-/* For a joiner: true if the worker has memory for its quota, beside those of other vnodes. */
-bool vnode_limits_admit(const struct vnode_set *set, uint32_t vnode);
 /* True if the vnode takes no write until it has a quota that fits. */
 bool vnode_limits_are_awaited(const struct vnode_set *set, uint32_t vnode);
+/* True if an entry that is not applied yet may evict a key. */
+bool vnode_eviction_matters(const struct vnode_set *set, uint32_t vnode);
+/* True if this is a head that may append entries which change how much memory the vnode needs. */
+bool vnode_may_resize(const struct vnode_set *set, uint32_t vnode);
+/* The head appends a LIMITS entry if its ring wants another quota. */
+void vnode_limits_scan(struct vnode_set *set, uint32_t vnode);
+/* Call it for a recovered vnode that enters its chain. As the head, it refuses writes until
+ * it has a quota that fits. */
+void vnode_limits_resume(struct vnode_set *set, uint32_t vnode);
+/* Call when the vnode's chain has changed. */
+void vnode_limits_change(struct vnode_set *set, uint32_t vnode);
+
+/* limits_join.c */
+
+/* For a joiner: returns the highest quota of its old state and its log; 0: it has none. */
+uint64_t vnode_limits_brought(const struct vnode_set *set, uint32_t vnode);
+/* For a joiner: reserves the ring's quota. False: the worker lacks the memory. */
+bool vnode_limits_admit(struct vnode_set *set, uint32_t vnode);
 /* For a tail: true if its quota, and each one behind entry `after`, is at most the ring's. Its
  * joiner gets the same quotas. */
 bool vnode_limits_lowered(const struct vnode_set *set, uint32_t vnode, uint64_t after);
@@ -272,38 +304,18 @@ uint32_t vnode_limits_of_ask(const struct vnode_set *set, uint32_t vnode);
  * service keeps each quota free, so such joiners would leave no memory for each other's snapshots.
  */
 void vnode_limits_yield(struct vnode_set *set, uint32_t vnode);
-/* True if an entry that is not applied yet may evict a key. */
-bool vnode_eviction_matters(const struct vnode_set *set, uint32_t vnode);
-/* True if this is a head that may append entries which change how much memory the vnode needs. */
-bool vnode_may_resize(const struct vnode_set *set, uint32_t vnode);
-/* The head appends a LIMITS entry if its ring wants another quota. */
-void vnode_limits_scan(struct vnode_set *set, uint32_t vnode);
+/* For a joiner: reserves so many blocks, or returns false. */
+bool vnode_limits_may_claim(struct vnode_set *set, uint32_t vnode, uint64_t blocks);
+/* For a joiner: false if its snapshot so far holds more than the ring's quota, and other
+ * vnodes may come to need this memory. */
+bool vnode_limits_snapshot_fits(const struct vnode_set *set, uint32_t vnode);
 
-/* limits_late.c */
-
-/* Returns the highest quota that a LIMITS entry on its way may have; 0: none is expected. */
-uint64_t vnode_limits_expected(const struct vnode_set *set, uint32_t vnode);
-/* Call when the vnode's chain has changed. */
-void vnode_limits_expect(struct vnode_set *set, uint32_t vnode);
-/* Call when a LIMITS entry was applied. */
-void vnode_limits_arrived(struct vnode_set *set, uint32_t vnode);
-
-/* limits_restart.c */
+/* limits_replay.c */
 
 /* Commits the next entry of a replay, and may apply it. False: it might find no memory. */
 bool vnode_limits_replay(struct vnode_set *set, uint32_t vnode);
 /* Returns the most blocks that the vnode uses until it has applied all entries of its log. */
 uint64_t vnode_limits_logged(const struct vnode_set *set, uint32_t vnode);
-/* True if a joiner may grow to so many blocks. Vnodes that wait count without their quotas. */
-bool vnode_limits_may_claim(const struct vnode_set *set, uint32_t vnode, uint64_t blocks);
-/* For a joiner: false if its snapshot so far holds more than the ring's quota, and other
- * vnodes may come to need this memory. */
-bool vnode_limits_snapshot_fits(const struct vnode_set *set, uint32_t vnode);
-/* Call it for a recovered vnode that enters its chain. As the head, it refuses writes until
- * vnode_limits_admit_resumed has found memory for its quota. */
-void vnode_limits_resume(struct vnode_set *set, uint32_t vnode);
-/* Returns `limits` for such a head. After a long wait, lowers its quota to what fits. */
-uint64_t vnode_limits_of_resumed(const struct vnode_set *set, uint32_t vnode, uint64_t limits);
 
 /* limits_need.c */
 

@@ -54,6 +54,7 @@ enum ring_chain_flag {
     RING_CHAIN_WAITING =
         1, /* all full members are down; it waits for one that kept its log, or for an operator */
     RING_CHAIN_CAPPED = 2, /* its quota cannot rise now */
+    RING_CHAIN_PAUSED = 4, /* its head is to pause, so that its order can change */
 };
 
 /* What becomes of a chain all of whose full members lost their memory. */
@@ -76,9 +77,10 @@ struct ring_member {
     struct torc_addr address;
     uint64_t incarnation; /* 0: not heard of yet */
     char name[RING_NAME_BYTES];
-    uint16_t rack; /* 0: none is named */
-    bool is_named; /* in a configuration: the address is that of a host name, and may change */
-    uint8_t reserved[5];
+    uint16_t rack;   /* 0: none is named */
+    bool is_named;   /* in a configuration: the address is that of a host name, and may change */
+    bool is_witness; /* in a configuration: it holds no replica */
+    uint8_t reserved[4];
     struct ipv6 ipv6; /* if address.ip is a handle */
 };
 

@@ -12,6 +12,7 @@
 #include "engine/ring/ring.h"
 #include "engine/shared/cluster_time.h"
 #include "engine/shared/publish.h"
+#include "engine/shared/samples.h"
 #include "engine/wire/wire.h"
 
 #define SHARED_MAILBOX_SLOTS  64u
@@ -81,6 +82,7 @@ struct shared_report {
 struct shared_transfer {
     uint64_t chain_epoch;    /* of the transfer */
     uint32_t why;            /* enum transfer_why */
+    uint32_t writers;        /* tail: enum transfer_writers */
     uint32_t tries;          /* joiner: times that it began again, up to 4 */
     uint64_t bytes;          /* of keys and values that the vnode holds */
     uint64_t copied;         /* joiner: bytes of the snapshot that it is fetching, */
@@ -135,6 +137,7 @@ struct shared_worker {
     uint64_t reports;    /* grows when a caught_up or a gave_up below changed */
     uint64_t era;        /* the highest that the versions of its vnodes have reached */
     uint64_t usage_news; /* grows when the leader should hear of a head's memory soon */
+    uint64_t scanned;    /* 1 + name of the partition that a frozen scan reads; 0: none */
     uint64_t division_share;  /* the child's part of the quota; written before `divided` */
     uint64_t divided;         /* chain epoch in which it has done its phase of a division */
     uint64_t disk;            /* where durability is disk: enum disk_writer_state of its log */
@@ -146,7 +149,7 @@ struct shared_worker {
     uint64_t prepared_ms;     /* the age of the oldest one */
     uint64_t logged;    /* epoch of a ring under which its vnodes had synced what rule 17 demands */
     uint64_t renewed;   /* the last `renew` that was carried out */
-    uint64_t elsewhere; /* vnodes that are on disk only in logs of former workers */
+    uint64_t elsewhere; /* vnodes that are on disk only in logs of other workers */
     uint64_t round_trip;  /* the longest of its links, in us << 32 | the peer's id; 0: none */
     uint64_t newer_epoch; /* newest chain epoch of a peer's frame, if newer than ours; for tests */
     uint64_t evicted[RING_CLASSES_MAX]; /* keys, by class, of chains whose head was here */
@@ -160,6 +163,8 @@ struct shared_worker {
     uint64_t drops[WIRE_DROP_COUNT];
     struct durations durations;
     struct account_refusals refusals;
+    struct shared_samples samples;
+    uint64_t disk_log_bytes; /* that the segments of its log take */
 } __attribute__((aligned(64)));
 
 /* How far a node that is about to stop has left its chains (control/leader/leave.c). */

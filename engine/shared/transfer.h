@@ -17,7 +17,7 @@
     X(OLD_RING, old_ring, "one of the two nodes does not have the new ring yet")                   \
     X(NO_SLOT, no_slot, "the target has no free slot until another replica has left it")           \
     X(NO_MEMORY, no_memory,                                                                        \
-        "the target has too little memory.kv until other replicas shrink or leave")                \
+        "the target has too little memory until other replicas shrink or leave")                   \
     X(DISK_FULL, disk_full, "the target's disk is full: free some space there")                    \
     X(TARGET_BUSY, target_busy, "the target is receiving other replicas")                          \
     X(QUOTA, quota, "the partition has to shrink to its new quota first")                          \
@@ -28,13 +28,13 @@
     X(CHAIN_WAITS, chain_waits, "the source waits for the other replicas of the partition")        \
     X(PROMOTION, promotion, "the copy is complete, and waits for the leader")                      \
     X(NO_ANSWER, no_answer, "packets between the two nodes are lost: check the network")           \
-    X(WRITES, writes, "clients write faster than it catches up: raise the bandwidth")              \
+    X(WRITES, writes, "clients outrun the limit, which never slows them: raise the bandwidth")     \
     /* of transfers that have not begun */                                                         \
     X(STOPPING, stopping, "a node that is stopping leaves its partitions first")                   \
     X(CHAIN_BUSY, chain_busy, "another change of the same partition comes first")                  \
     X(COUNT, count, "at the limit: torc transfers limit --count")                                  \
     X(PER_NODE, per_node, "at the limit: torc transfers limit --per-node")                         \
-    X(ORDER, order, "copies that only even out heads and tails run one at a time")                 \
+    X(ORDER, order, "a leader before release 0.3 evens out heads by one copy at a time")           \
     X(NO_REPORT, no_report, "the leader waits for a node to report its memory or its disk")        \
     X(LEADER, leader, "the leader is about to start these copies")                                 \
     /* of transfers that have begun; nodes send these numbers, so new ones go last */              \
@@ -66,6 +66,28 @@ static inline const char *transfer_why_name(enum transfer_why why)
     static const char *const names[TRANSFER_WHY_END] = {"none", TRANSFER_WHYS(TRANSFER_NAME)};
 #undef TRANSFER_NAME
     return names[why];
+}
+
+/* What a transfer does to the writers of its partition (rule 7b), as its source sees it. */
+#define TRANSFER_WRITERS(X)                                                                        \
+    X(FREE, free, "they do not wait for the copy")                                                 \
+    X(SLOWED, slowed, "they go at the pace of the copy, so that it ends")                          \
+    X(HELD, held, "they wait for the whole copy, since writes made its last snapshot fail")        \
+    X(EXEMPT, exempt, "a pause or a bandwidth limit never slows them, so the copy may not end")    \
+    X(RELEASED, released, "the target made no progress for data_away, so its copy was cancelled")
+
+enum transfer_writers {
+#define TRANSFER_ENUM(upper, name, text) WRITERS_##upper,
+    TRANSFER_WRITERS(TRANSFER_ENUM)
+#undef TRANSFER_ENUM
+};
+
+static inline const char *transfer_writers_name(enum transfer_writers writers)
+{
+#define TRANSFER_NAME(upper, name, text) #name,
+    static const char *const names[] = {TRANSFER_WRITERS(TRANSFER_NAME)};
+#undef TRANSFER_NAME
+    return names[writers];
 }
 
 /* Bandwidth of a node for transfers, as control tells its workers: bytes a second, or one of: */

@@ -9,12 +9,14 @@ bool journal_record_is_known(uint16_t kind, const void *body, uint32_t bytes)
     static const uint32_t min[] = {[JOURNAL_BEGIN] = sizeof(struct journal_begin),
         [JOURNAL_PIECE] = sizeof(struct journal_piece),
         [JOURNAL_ENTRY] = sizeof(struct journal_head) + sizeof(struct journal_former),
-        [JOURNAL_HEIR] = sizeof(struct journal_heir)};
+        [JOURNAL_HEIR] = sizeof(struct journal_heir),
+        [JOURNAL_DELTA] = sizeof(struct journal_delta),
+        [JOURNAL_CHANGES] = sizeof(struct journal_piece)};
     const struct journal_piece *piece = body;
-    if (kind < JOURNAL_BEGIN || kind > JOURNAL_HEIR || bytes < sizeof(struct journal_head) ||
+    if (kind < JOURNAL_BEGIN || kind > JOURNAL_CHANGES || bytes < sizeof(struct journal_head) ||
         bytes < min[kind])
         return false;
-    return kind != JOURNAL_PIECE ||
+    return (kind != JOURNAL_PIECE && kind != JOURNAL_CHANGES) ||
            (piece->reserved == 0 && (piece->ends <= 1 || piece->ends == JOURNAL_ENDS_ALL));
 }
 
@@ -42,6 +44,7 @@ struct journal *journal_create(struct arena *arena, const struct journal_config 
         .fresh = JOURNAL_LONG_AGO,
         .free_bytes = UINT64_MAX,
         .segment = segment,
+        .moved = JOURNAL_NEEDS_NOTHING,
         .life = 1};
     for (uint32_t i = 0; i < config->vnodes; i++)
         journal_forget(journal, i);
@@ -92,6 +95,16 @@ struct journal_head *journal_add_places(struct journal *journal, uint32_t count)
     return head;
 }
 
+bool journal_add_moved(struct journal *journal, enum journal_kind kind, struct journal_head head)
+{
+    struct journal_head *record = journal_record(journal, kind, sizeof head);
+    if (record == NULL)
+        return false;
+    *record = head;
+    journal->records++;
+    return true;
+}
+
 struct journal_head *journal_add(struct journal *journal, uint32_t vnode, enum journal_kind kind,
     const struct wire_frame *of, uint32_t bytes)
 {
@@ -115,6 +128,12 @@ uint32_t journal_free_bytes(const struct journal *journal)
 {
     return journal->segments + 2 < JOURNAL_SEGMENTS_MAX ? disk_writer_free_bytes(journal->writer)
                                                         : 0;
+}
+
+uint32_t journal_open_pieces(const struct journal *journal)
+{
+    const uint32_t slot = journal_slot(journal, disk_writer_batch(journal->writer));
+    return disk_writer_is_open(journal->writer) ? journal->saving[slot] : 0;
 }
 
 void journal_touch(struct journal *journal, uint32_t vnode, uint64_t number)

@@ -13,6 +13,8 @@
  *   LEFT      the vnode left this worker
  *   DOUBT     the log is suspect: records before here may be missing; 0: no longer
  *   HEIR      the vnode was divided behind its last entry
+ *   DELTA     a joiner begins to receive what changed since this number
+ *   CHANGES   a piece of that delta
  *   PLACES    how many records each vnode has, which shows later whether one is missing
  *
  * One batch has the records of all vnodes that came meanwhile. When a batch and all before it are
@@ -39,7 +41,9 @@ enum journal_kind {
     JOURNAL_DOUBT = 8,
     JOURNAL_PLACES = 9,
     JOURNAL_ANEW = 10,
-    JOURNAL_HEIR = 11, /* from LEVEL_DIVISION on */
+    JOURNAL_HEIR = 11,    /* from LEVEL_DIVISION on */
+    JOURNAL_DELTA = 12,   /* from LEVEL_0_3 on */
+    JOURNAL_CHANGES = 13, /* likewise: a struct journal_piece, with the number of the new state */
 };
 
 /* Every record begins with it. */
@@ -78,6 +82,13 @@ struct WIRE_PACKED journal_heir {
     uint16_t reserved[3];
 };
 static_assert(sizeof(struct journal_heir) == 64, "heir");
+
+/* Its number is that of the last entry in the old state. */
+struct WIRE_PACKED journal_delta {
+    struct journal_head head;
+    uint64_t version; /* by which the service knows that entry */
+};
+static_assert(sizeof(struct journal_delta) == 24, "delta");
 
 struct WIRE_PACKED journal_piece {
     struct journal_head head;
@@ -127,7 +138,10 @@ bool journal_record_is_known(uint16_t kind, const void *body, uint32_t bytes);
 
 #define JOURNAL_SNAPSHOTS_MAX   8u
 #define JOURNAL_SEGMENTS_MAX    4096u
-#define JOURNAL_GROUP_COMMIT_NS 5000000u /* a batch waits no longer than this for more entries */
+#define JOURNAL_BUDGET_MIN      8u         /* segments that a stream may take, at least */
+#define JOURNAL_BUDGET_MAX      2048u      /* and at most, unless its data needs more */
+#define JOURNAL_BUDGET_AUTO     UINT64_MAX /* as stream_bytes: compact at twice the live size */
+#define JOURNAL_GROUP_COMMIT_NS 5000000u   /* a batch waits no longer than this for more entries */
 #define JOURNAL_CONFIRM_NS      50000000u /* without entries, until an empty batch confirms the last */
 #define JOURNAL_SEGMENTS_LEFT   8u        /* of the maximum, reserved for snapshots */
 #define JOURNAL_RESERVE         2u        /* segments of a full disk that snapshots may use */
@@ -147,7 +161,7 @@ bool journal_record_is_known(uint16_t kind, const void *body, uint32_t bytes);
 
 struct journal_config {
     struct disk_writer_config writer;
-    uint64_t stream_bytes; /* maximum size of all segments */
+    uint64_t stream_bytes; /* budget for all segments; compaction begins at half of it */
     uint32_t snapshots;    /* kept for each vnode */
     uint32_t vnodes;
 };
@@ -163,7 +177,7 @@ struct journal_vnode {
     uint64_t touched;       /* batch whose list has this vnode at index `at` */
     uint32_t at;
     bool pinned;     /* its log is suspect, so segments from base[0] to `until` stay */
-    bool elsewhere;  /* its data is in the stream of a worker that no longer exists */
+    bool elsewhere;  /* its data is in another stream, whose worker reads this flag */
     uint32_t place;  /* of its newest record */
     uint32_t serial; /* reports of batches with an older serial are void */
 };
@@ -178,6 +192,14 @@ struct journal_segment {
     uint64_t segment, first_batch;
 };
 
+/* The batches that some vnodes need; JOURNAL_NOTHING: none. */
+struct journal_needs {
+    uint64_t from;                   /* all from this one on */
+    uint64_t pinned_from, pinned_to; /* for suspect logs */
+};
+#define JOURNAL_NEEDS_NOTHING                                                                      \
+    ((struct journal_needs){.from = JOURNAL_NOTHING, .pinned_from = JOURNAL_NOTHING})
+
 /* How long the disk takes for a sync: journal_latency.c. */
 struct journal_latency {
     uint64_t synced;   /* number of synced batches at the last check */
@@ -188,6 +210,7 @@ struct journal_latency {
     uint64_t probe;    /* batch number of the last test */
     uint64_t closed;   /* the newest batch that has its time in closed_ns */
     uint64_t closed_ns[DISK_WRITER_BUFFERS_MAX]; /* of batches in flight, by their number */
+    struct histogram *histogram;                 /* of all syncs; may be NULL */
 };
 
 struct journal {
@@ -221,7 +244,8 @@ struct journal {
     uint64_t confirm_ns;              /* when to confirm it with an empty batch; 0: no need */
     struct journal_latency latency;
     uint64_t life;
-    uint32_t elsewhere; /* number of vnodes with `elsewhere` */
+    uint32_t elsewhere;         /* number of vnodes with `elsewhere` */
+    struct journal_needs moved; /* by vnodes that other workers have restored from this stream */
 };
 
 /* NULL when the arena only counts. */
@@ -240,7 +264,10 @@ void journal_begin(struct journal *journal, uint64_t next_batch, uint64_t next_s
 struct journal_head *journal_add(struct journal *journal, uint32_t vnode, enum journal_kind kind,
     const struct wire_frame *of, uint32_t bytes);
 
-/* The same for a PLACES record with `count` places, which the caller sets. */
+/* Adds a record that is only a head, for a vnode that may have moved. False: no free buffer now. */
+bool journal_add_moved(struct journal *journal, enum journal_kind kind, struct journal_head head);
+
+/* Like journal_add, for a PLACES record with `count` places, which the caller sets. */
 struct journal_head *journal_add_places(struct journal *journal, uint32_t count);
 
 /* Says that the vnode's log is synced up to `number` once the open batch is. Call it in the loop in
@@ -250,6 +277,9 @@ void journal_touch(struct journal *journal, uint32_t vnode, uint64_t number);
 /* Returns the size of the largest record that a snapshot may add now; 0: none, also if the maximum
  * number of segments is reached. */
 uint32_t journal_free_bytes(const struct journal *journal);
+
+/* Returns the bytes of snapshots in the open batch. */
+uint32_t journal_open_pieces(const struct journal *journal);
 
 /* Voids what earlier batches would report of the vnode: its log was truncated or began again. */
 void journal_void(struct journal *journal, uint32_t vnode);
@@ -262,7 +292,7 @@ bool journal_synced(struct journal *journal, uint32_t *vnode, uint64_t *number);
 /* Call when the vnode's next record is the BEGIN of a snapshot; when this snapshot is synced. */
 void journal_snapshot_begins(struct journal *journal, uint32_t vnode);
 void journal_snapshot_whole(struct journal *journal, uint32_t vnode);
-/* The vnode was restored from the stream of a worker that no longer exists. That stream is needed
+/* The vnode was restored from the stream of another worker. That stream is needed
  * until a snapshot of the vnode is complete here, or the vnode is forgotten. */
 void journal_from_elsewhere(struct journal *journal, uint32_t vnode);
 /* Pins the segments of a vnode with a suspect log, until it has a complete snapshot here or is let
@@ -279,9 +309,9 @@ void journal_let_go(struct journal *journal, uint32_t vnode);
  * UINT32_MAX: no space is needed, or a snapshot would not free enough. */
 uint32_t journal_oldest(struct journal *journal);
 
-/* True if the stream has to free segments soon, or writes will be refused. */
+/* True if the stream has to free segments soon, or it exceeds its budget or its disk. */
 bool journal_is_nearly_full(const struct journal *journal);
-/* True while the remaining space is reserved for snapshots, which free some: write no entries. */
+/* True while the disk's last space is reserved for snapshots, which free some: write no entries. */
 bool journal_full(const struct journal *journal);
 /* The same, and no snapshot can free any: heads answer NO_SPACE. */
 bool journal_no_space(const struct journal *journal);

@@ -41,7 +41,7 @@ void journal_forget(struct journal *journal, uint32_t vnode)
     if (state->pinned)
         return;
     journal->elsewhere -= state->elsewhere;
-    state->elsewhere = false;
+    __atomic_store_n(&state->elsewhere, false, __ATOMIC_RELAXED);
     journal->live -= state->bytes;
     state->bytes = 0;
     for (uint32_t i = 0; i < JOURNAL_SNAPSHOTS_MAX; i++)
@@ -86,10 +86,22 @@ uint64_t journal_bytes(const struct journal *journal)
     return (journal->segments - journal->pinned) * journal->config.writer.segment_bytes;
 }
 
+/* J2. Half of the table of segments is left for a stream that outgrows its budget. */
+static uint64_t journal_budget(const struct journal *journal)
+{
+    const uint64_t segment = journal->config.writer.segment_bytes;
+    uint64_t budget = journal->config.stream_bytes;
+    if (budget == JOURNAL_BUDGET_AUTO && !MUTANT(budget_ignores_data))
+        budget = 4 * (journal->live + segment) * journal->config.snapshots;
+    if (budget < JOURNAL_BUDGET_MIN * segment)
+        return JOURNAL_BUDGET_MIN * segment;
+    return budget < JOURNAL_BUDGET_MAX * segment ? budget : JOURNAL_BUDGET_MAX * segment;
+}
+
 /* Returns the maximum size of the stream: its budget, or less if the disk has less. */
 static uint64_t journal_max(const struct journal *journal)
 {
-    const uint64_t bytes = journal_bytes(journal), budget = journal->config.stream_bytes;
+    const uint64_t bytes = journal_bytes(journal), budget = journal_budget(journal);
     return bytes >= budget || journal->free_bytes >= budget - bytes ? budget
                                                                     : bytes + journal->free_bytes;
 }
@@ -108,28 +120,26 @@ static bool journal_short(const struct journal *journal)
 }
 
 /*
- * True if the stream should free segments: it uses more than half of its maximum, and at least a
- * quarter of this is obsolete. Otherwise it would only write the same snapshots again.
+ * True if a stream of `bytes` should free segments: it uses more than half of its maximum, and at
+ * least a quarter of this is obsolete. Otherwise it would only write the same snapshots again.
  */
-static bool journal_pressed(const struct journal *journal)
+static bool journal_pressed(const struct journal *journal, uint64_t bytes)
 {
     const uint64_t segment = journal->config.writer.segment_bytes;
     const uint64_t live = journal->live + journal->live / 3 + segment;
-    const uint64_t bytes = journal_bytes(journal);
     return bytes > live && (bytes > journal_max(journal) / 2 || journal_short(journal));
 }
 
 bool journal_is_nearly_full(const struct journal *journal)
 {
-    return journal_pressed(journal) &&
+    return journal_pressed(journal, journal_bytes(journal)) &&
            (journal_bytes(journal) > journal_max(journal) / 4 * 3 || journal_short(journal));
 }
 
 bool journal_full(const struct journal *journal)
 {
     return journal->segments > JOURNAL_SEGMENTS_MAX - JOURNAL_SEGMENTS_LEFT ||
-           journal_short(journal) ||
-           (journal->cleans && journal_bytes(journal) > journal_max(journal) / 4 * 3);
+           journal_short(journal);
 }
 
 bool journal_no_space(const struct journal *journal)
@@ -182,12 +192,51 @@ static uint64_t journal_apart(const struct journal *journal, uint32_t kept)
     return apart > journal->live / 3 ? apart : journal->live / 3;
 }
 
+/* Returns how many of the oldest segments end before the batch, up to the next pinned one. */
+static uint32_t journal_before(const struct journal *journal, uint64_t batch)
+{
+    const uint32_t first = journal_first(journal);
+    const uint32_t end =
+        journal->pinned != 0 && first == 0 ? journal->pinned_at : journal->segments;
+    uint32_t count = 0;
+    while (first + count + 1 < end && journal->segment[first + count + 1].first_batch <= batch)
+        count++;
+    return count;
+}
+
+/*
+ * Returns how many of the oldest segments go once the last snapshots are synced. The next snapshot
+ * does not wait for that, or entries would outrun compaction in these pauses. 0 while space is too
+ * short for it, removals lag behind, or moved vnodes keep the segments anyway.
+ */
+static uint32_t journal_going(const struct journal *journal, uint32_t kept)
+{
+    uint64_t now = JOURNAL_NOTHING, soon = JOURNAL_NOTHING;
+    if (journal_short(journal) || journal->moved.from != JOURNAL_NOTHING)
+        return 0;
+    for (uint32_t i = 0; i < journal->config.vnodes; i++) {
+        const struct journal_vnode *state = &journal->vnode[i];
+        if (state->pinned)
+            continue;
+        const uint64_t needs = journal_needs(state, kept);
+        const uint64_t will_need = journal_needs(state, kept - (state->begins != JOURNAL_NOTHING));
+        now = needs < now ? needs : now;
+        soon = will_need < soon ? will_need : soon;
+    }
+    return journal_before(journal, now) > 1 ? 0 : journal_before(journal, soon);
+}
+
 uint32_t journal_oldest(struct journal *journal)
 {
-    const uint32_t second = journal_first(journal) + 1;
-    const bool pressed = journal_pressed(journal) && second < journal->segments;
-    const uint64_t second_begins = pressed ? journal->segment[second].first_batch : 0;
     const uint32_t kept = journal_kept(journal);
+    const uint64_t bytes = journal_bytes(journal), segment = journal->config.writer.segment_bytes;
+    const bool pressed =
+        journal_pressed(journal, bytes) && journal_first(journal) + 1 < journal->segments;
+    const uint32_t going = pressed ? journal_going(journal, kept) : 0;
+    const uint32_t second = journal_first(journal) + going + 1;
+    const bool needs_more =
+        pressed && second < journal->segments && journal_pressed(journal, bytes - going * segment);
+    const uint64_t second_begins = needs_more ? journal->segment[second].first_batch : 0;
     const uint64_t apart = journal_apart(journal, kept);
     uint64_t oldest = JOURNAL_NOTHING;
     uint32_t found = UINT32_MAX;
@@ -244,7 +293,8 @@ static void journal_count_pinned(struct journal *journal, uint64_t from, uint64_
 /* Returns the oldest batch that a vnode needs, except vnodes with pinned segments. */
 static uint64_t journal_needed(struct journal *journal, uint32_t snapshots)
 {
-    uint64_t needed = JOURNAL_NOTHING, pinned_from = JOURNAL_NOTHING, pinned_to = 0;
+    uint64_t needed = journal->moved.from;
+    uint64_t pinned_from = journal->moved.pinned_from, pinned_to = journal->moved.pinned_to;
     journal->largest = 0;
     for (uint32_t i = 0; i < journal->config.vnodes; i++) {
         const struct journal_vnode *state = &journal->vnode[i];

@@ -6,10 +6,13 @@
  */
 #include "engine/storage/journal.h"
 
+#include "engine/base/histogram.h"
 #include "engine/base/mutant.h"
 
 static void latency_ended(struct journal_latency *latency, uint64_t took_ns)
 {
+    if (latency->histogram != NULL)
+        histogram_record(latency->histogram, took_ns);
     if (took_ns > JOURNAL_SYNC_MAX_NS)
         took_ns = JOURNAL_SYNC_MAX_NS;
     /* A probe was alone on the disk: it shows how the disk does now, whatever was before. */

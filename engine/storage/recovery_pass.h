@@ -9,7 +9,7 @@
  *       error = handle(&pass.item);       records, damage and a torn end, as scan.h says
  *   error = recovery_end(&pass, error, &fault);
  *
- * Context: the thread that starts the node. The host reads the segments, and owns their memory.
+ * Context: one thread for each stream. The host reads the segments, and owns their memory.
  */
 #ifndef STORAGE_RECOVERY_PASS_H
 #define STORAGE_RECOVERY_PASS_H
@@ -28,10 +28,12 @@ struct recovery_stream {
     const struct torc_disk_stop *stop;       /* the directory's stop mark; may be NULL */
     /*
      * Returns the data of segment[position], 8-aligned, and sets *bytes. That may be less than the
-     * listed size. It is valid until the next call for that reader, or for another stream.
+     * listed size. It is valid until the next call for that reader, or until `rest`.
      */
     const void *(*read)(const struct recovery_stream *stream, enum recovery_reader reader,
         uint32_t position, uint64_t *bytes);
+    /* Says that the data is not needed any more; `read` may follow later. May be NULL. */
+    void (*rest)(const struct recovery_stream *stream);
     void *context;
 };
 

@@ -186,8 +186,8 @@ static const struct verb_rule {
     [TORC_DO_UNSET] = {0, USES_PLACE, COLLECTIONS, true},
     [TORC_DO_INCREASE] = {CONDITIONS, USES_PLACE | USES_VALUE | USES_EXPIRY, NAMED, true},
     [TORC_DO_INSERT] = {TORC_IF_PRESENT, USES_NUMBER | USES_VALUE | USES_EXPIRY, TYPE(LIST), true},
-    [TORC_DO_APPEND] = {TORC_IF_PRESENT | TORC_NO_VALUES, USES_NAME | USES_VALUE | USES_EXPIRY,
-        TYPE(STREAM), true},
+    [TORC_DO_APPEND] = {TORC_IF_PRESENT | TORC_NO_VALUES | TORC_CHAINED,
+        USES_NAME | USES_VALUE | USES_EXPIRY, TYPE(STREAM), true},
     [TORC_DO_RANGE] = {SELECTING | BOUNDED | EXCLUDING | TORC_BY_CURSOR | TORC_NO_VALUES |
                            TORC_FOLLOWS,
         USES_SPAN | USES_NAME | USES_LAST, COLLECTIONS, false},
@@ -233,6 +233,8 @@ static bool verb_is_sound(const struct torc_action *action)
     case TORC_DO_INCREASE:
         return action->type != TORC_TYPE_SORTED || action->value.bytes >= TORC_SCORE_BYTES;
     case TORC_DO_APPEND:
+        if ((action->flags & TORC_CHAINED) != 0)
+            return action->name.bytes == TORC_ID_BYTES / 2 && (action->flags & TORC_NO_VALUES) == 0;
         if ((action->flags & TORC_NO_VALUES) != 0)
             return action->name.bytes == TORC_ID_BYTES && action->value.bytes == 0;
         return action->name.bytes % (TORC_ID_BYTES / 2) == 0 && action->name.bytes <= TORC_ID_BYTES;

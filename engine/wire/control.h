@@ -26,6 +26,7 @@ enum wire_present_flag {
         512,                    /* in an answer: the sender's state lacks the requester's disk */
     WIRE_PRESENT_LOGS = 0x1000, /* the sender keeps logs of partitions on its disk */
     WIRE_PRESENT_NAME_ADDRESS = 8192, /* in an answer: ask again, with a struct wire_address */
+    WIRE_PRESENT_WITNESS = 0x4000,    /* the sender has no memory for replicas */
     WIRE_PRESENT_ALWAYS = 0x8c80,     /* four bits that release 0.1 requires of its peers */
 };
 /* In `generation`: the sender has voted in a forced election, and its log is still older. */
@@ -136,7 +137,7 @@ struct WIRE_PACKED wire_grant_time {
 static_assert(sizeof(struct wire_grant_time) == 24, "grant time");
 
 enum wire_fact_what {
-    WIRE_FACT_CAUGHT_UP = 1, /* from the tail: its joiner may be promoted */
+    WIRE_FACT_CAUGHT_UP = 1, /* from a tail: its joiner has; from a paused head: all have */
     WIRE_FACT_GAVE_UP = 2,   /* from the leaver: it no longer serves the chain */
     WIRE_FACT_KEPT = 3,      /* after a restart: what the sender's disk has of the chain */
     WIRE_FACT_STOPPING = 4,  /* the sender is about to stop: take it out of its chains */
@@ -149,6 +150,9 @@ enum wire_fact_what {
         12, /* the sender obeys the stage of settings that began in `chain_epoch` */
     WIRE_FACT_KEPT_EPOCH = 13, /* behind a KEPT, at level 3: the epoch of its last entry */
     WIRE_FACT_ERA = 20,        /* a vnode of the sender has reached the era `partition` (eras.h) */
+    WIRE_FACT_SCANNED = 24,    /* from the tail, at level 3: a frozen scan reads the partition */
+    WIRE_FACT_LARGE = 25,      /* from the head, at level 3: the partition is due for a division.
+                                  `chain_epoch` has its blocks in the upper half */
 };
 /* What is known of a recovered log: bits of wire_fact.suspect. */
 enum wire_kept_suspect {
@@ -260,10 +264,14 @@ enum wire_verb {
     /* The class of the bucket `name` is to have `last` partitions. `first`: the one to divide, or
      * WIRE_DIVIDE_WIDEST. Without a name, the class is `id`. */
     WIRE_VERB_DIVIDE = 25,
+    WIRE_VERB_DIVIDE_ABOVE = 26, /* that class divides partitions above `last` blocks; 0: none */
 };
 #define WIRE_DIVIDE_WIDEST UINT32_MAX
 enum wire_admin_flag {
     WIRE_ADMIN_FORCE = 1, /* REMOVE, DRAIN, PLAN_COMMIT: even if one copy is left */
+    /* From level 3 on. Older nodes would ignore these, so a client checks the level first. */
+    WIRE_ADMIN_WITNESS = 2,   /* ADD, PLAN_ADD: the member never holds a replica */
+    WIRE_ADMIN_FROM_LOGS = 4, /* RESET: only chains of which a member that is up may have a log */
 };
 enum wire_account_verb { WIRE_ACCOUNT_ADD = 1, WIRE_ACCOUNT_RENEW = 2, WIRE_ACCOUNT_REMOVE = 3 };
 #define WIRE_ACCOUNT_BYTES 320u /* of a struct account (engine/seal/account.h) */

@@ -7,7 +7,7 @@
 #ifndef WIRE_FRAGMENTS_H
 #define WIRE_FRAGMENTS_H
 
-#include <stdint.h>
+#include "engine/wire/wire.h"
 
 static inline uint32_t fragment_count(uint32_t total, uint32_t size)
 {
@@ -18,6 +18,19 @@ static inline uint32_t fragment_count(uint32_t total, uint32_t size)
 static inline uint32_t fragment_length(uint32_t total, uint32_t size, uint32_t offset)
 {
     return total - offset < size ? total - offset : size;
+}
+
+/* Returns the request that a client's frame begins, or NULL if it is a later fragment of a write.
+ */
+static inline const struct wire_request *wire_request_of(const struct wire_frame *frame)
+{
+    const struct wire_write_fragment *fragment = (const struct wire_write_fragment *)frame;
+    static_assert(sizeof(struct wire_request) + WIRE_EXPIRY_BYTES + TORC_KEY_BYTES_MAX <=
+                      WIRE_FRAGMENT_BYTES_MIN,
+        "the first fragment has the whole key");
+    if (frame->type != WIRE_FRAME_WRITE_FRAGMENT)
+        return (const struct wire_request *)(frame + 1);
+    return fragment->offset == 0 ? (const struct wire_request *)(fragment + 1) : NULL;
 }
 
 #endif

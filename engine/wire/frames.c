@@ -183,7 +183,8 @@ static bool fact_sound(const struct wire_fact *fact)
         return false;
     return (fact->what == WIRE_FACT_STOPPING || fact->what == WIRE_FACT_CAUGHT_UP ||
                fact->what == WIRE_FACT_GAVE_UP || fact->what == WIRE_FACT_DIFFERS ||
-               fact->what == WIRE_FACT_KEPT_EPOCH) &&
+               fact->what == WIRE_FACT_KEPT_EPOCH || fact->what == WIRE_FACT_SCANNED ||
+               fact->what == WIRE_FACT_LARGE) &&
            fact->suspect == 0 && fact->worker == 0;
 }
 
@@ -325,6 +326,7 @@ static enum wire_drop check_body(const struct wire_frame *frame, uint32_t type)
     case WIRE_FRAME_DURABLE:
     case WIRE_FRAME_DISK_FULL:
     case WIRE_FRAME_AWAITED:
+    case WIRE_FRAME_RESERVE:
     case WIRE_FRAME_KNOCK:
     case WIRE_FRAME_WELCOME:
     case WIRE_FRAME_COOKIE:

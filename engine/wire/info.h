@@ -19,6 +19,7 @@ enum wire_info_kind {
         6, /* replicas that are copied, or wait for it (control/leader/transfers.c) */
     WIRE_INFO_ACCOUNTS = 8, /* a struct account (engine/seal/account.h) for each slot */
     WIRE_INFO_RECOVERY = 9, /* what a forced election would keep (control/admin/recovery.c) */
+    WIRE_INFO_TOP = 10, /* the last round of sampling (top.h); the question begins the next one */
 };
 
 /*

@@ -156,6 +156,7 @@ enum wire_frame_type {
     WIRE_FRAME_AWAITED = 40,  /* down the chain: clients wait until the head learns of commits */
     WIRE_FRAME_RECOVERY = 41, /* between members without a leader: a forced election */
     WIRE_FRAME_RESOLVE = 42,  /* between any two workers, through control: resolve.h */
+    WIRE_FRAME_RESERVE = 43,  /* down and up the chain: memory for a higher quota */
 };
 
 /* The upper half of an epoch counts the cluster's forced elections. */
@@ -390,6 +391,23 @@ struct WIRE_PACKED wire_durable {
     uint64_t sequence; /* entries up to it are synced on the sender and on all before it */
 };
 static_assert(sizeof(struct wire_durable) == 24, "durable");
+
+enum wire_reserve_step {
+    WIRE_RESERVE_ASK = 0,     /* down: the members so far have room for `blocks` */
+    WIRE_RESERVE_URGE = 1,    /* the same, and writes need it */
+    WIRE_RESERVE_GRANT = 2,   /* up: the sender and all behind it have reserved `blocks` */
+    WIRE_RESERVE_RELEASE = 3, /* up: a member wants a LIMITS entry with at most `blocks` */
+};
+
+/* The frame's flags are its step. */
+struct WIRE_PACKED wire_reserve {
+    struct wire_frame frame;
+    uint64_t after;  /* a LIMITS entry behind this one voids the frame */
+    uint64_t serial; /* of the join, if a joiner has reserved; else 0 */
+    uint32_t blocks;
+    uint32_t least; /* a member with less room drops the request */
+};
+static_assert(sizeof(struct wire_reserve) == 40, "reserve");
 
 /* EPOCH: a wire_frame alone; its epoch is the answerer's. DISK_FULL, AWAITED: likewise alone. */
 

@@ -114,6 +114,7 @@ struct wire_part {
     struct torc_bytes held; /* row of the keys in other partitions that END may write */
     struct torc_bytes list; /* read it with wire_part_first */
     uint32_t count;         /* of actions */
+    uint32_t action_flags;  /* of any of them */
     bool writes;            /* wire_action_writes is true for one of them */
 };
 

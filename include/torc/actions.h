@@ -118,7 +118,9 @@ enum torc_do {
     /* Adds `value` to a stream, and sets `value` to its id. `name` is the id; or its first 8 bytes,
      * and the count is the next one; or empty, and the cluster's time gives the id. MISMATCH if it
      * is not above all earlier ones. IF_PRESENT as for INSERT. NO_VALUES: adds no element, but
-     * makes the whole id `name` the highest so far; MISMATCH if an element is above it. */
+     * makes the whole id `name` the highest so far; MISMATCH if an element is above it.
+     * CHAINED, from level 3 on: the id's first half is that of the highest id plus 1. Its second
+     * half is an odd hash of that id and the 8 bytes of `name`, so it depends on all before. */
     TORC_DO_APPEND = 22,
     /*
      * Selects the elements from rank `number` to rank `last_number`, both included; -1 is the last
@@ -168,6 +170,7 @@ enum torc_action_flag {
     TORC_PARTLY = 1 << 17,
     /* Any verb: skipped with MISMATCH, unless the action before has the same key and was OK. */
     TORC_THEN = 1 << 18,
+    TORC_CHAINED = 1 << 19,
 };
 
 /* What SET has done. */

@@ -101,6 +101,9 @@ enum torc_change_flag {
      * refused with MISMATCH if they would leave partitions with one copy. This flag accepts that.
      */
     TORC_CHANGE_FORCE = 1,
+    /* TORC_MEMBER_ADD, TORC_PLAN_ADD: the member may vote, and never holds a replica. Below level
+       3, it is refused with UPGRADE. */
+    TORC_CHANGE_WITNESS = 2,
 };
 
 struct torc_change {
@@ -131,6 +134,23 @@ struct torc_changed {
  * -TORC_ETIMEDOUT: no leader answered in time, and the change may still happen.
  */
 int torc_client_change(struct torc_client *client, const struct torc_change *change,
+    uint64_t timeout_ns, struct torc_changed *result);
+
+/*
+ * Lets the surviving members take over from the `count` members in `lost`, and waits until they
+ * serve. It forces an election if they have no majority. Partitions that wait for the log of a lost
+ * member go on from the survivors' logs, which needs level 3. Writes that only the lost members
+ * have are lost. The client's seeds must include a survivor; it needs no ring.
+ *
+ * The caller must have switched the lost members off. They may return only with an empty data_dir
+ * and `cluster.form: never`. The call may be repeated.
+ *
+ * 0: result->lost_count partitions still wait, since no survivor has their data; see
+ * TORC_PARTITION_RESET. -TORC_EREFUSED: `lost` has a node that runs or is no member, or the level
+ * is too low; -TORC_ETIMEDOUT: for example, another member does not answer. The result's text has
+ * the reason for both. -TORC_EPERM: the client lacks the cluster's key; -TORC_EINVAL; -TORC_ENOMEM.
+ */
+int torc_client_recover(struct torc_client *client, const uint32_t *lost, uint32_t count,
     uint64_t timeout_ns, struct torc_changed *result);
 
 /* Returns the cluster's level as the client last learned it; 0 before its first answer. It never

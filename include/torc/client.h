@@ -47,14 +47,25 @@ extern "C" {
 #endif
 
 struct torc_client;
+struct torc_net;
 
 #define TORC_PORT_DEFAULT 7400u
 
+/* For bindings of other languages. */
+enum torc_client_flag {
+    /* Each call copies its key, value or prefix, so the caller may free or move them at once. A
+     * call may then return -TORC_ENOMEM. */
+    TORC_CLIENT_COPIES = 1,
+    /* torc_client_poll also returns when a signal handler interrupts its sleep, as poll(2) does. */
+    TORC_CLIENT_INTERRUPTIBLE = 2,
+};
+
 /* A field that is 0 has its default. */
 struct torc_client_options {
-    uint32_t requests;       /* most calls in flight; 1 to 1,048,576; default 4096 */
-    uint32_t large_values;   /* most values in flight that need several packets; default 8 */
-    uint32_t packet_window;  /* most packets in flight to one worker; 1 to 64; default 64 */
+    uint32_t requests;      /* most calls in flight; 1 to 1,048,576; default 4096 */
+    uint32_t large_values;  /* most values in flight that need several packets; default 64, of which
+                               8 may exceed 32 KiB */
+    uint32_t packet_window; /* most packets in flight to one worker; 1 to 64; default 64 */
     uint32_t partitions_max; /* largest ring that is accepted; default 65,536 */
     struct torc_addr local;  /* address for answers; default: any address, a free port */
     /*
@@ -68,7 +79,16 @@ struct torc_client_options {
     const char *account, *secret;
     /* For kernel bypass (torc/port.h); must stay open as long as the client. NULL: a socket. */
     struct torc_port *port;
-    uint64_t reserved[4]; /* 0 */
+    /*
+     * Since release 0.3.0, in place of `port`: the program's own driver (torc/driver.h), valid as
+     * long as the client. If it has no `wait`, the client never waits: synchronous calls, and a
+     * poll with a timeout, return -TORC_EINVAL and send nothing. torc_client_ring and
+     * torc_client_bucket work with timeout 0. A poll makes no system call, except to check the key
+     * file.
+     */
+    struct torc_net *net;
+    uint64_t flags;       /* of enum torc_client_flag; since release 0.3.0 */
+    uint64_t reserved[2]; /* 0 */
 };
 
 /*
@@ -134,7 +154,8 @@ typedef void (*torc_callback)(void *context, const struct torc_result *result);
 /*
  * Each function submits one call and returns; the callback gets the result. The result and its
  * value are valid only during the callback. A key has 1 to TORC_KEY_BYTES_MAX bytes, a value up to
- * TORC_VALUE_BYTES_MAX. The caller owns both and must not change or free them before the callback.
+ * TORC_VALUE_BYTES_MAX. The caller owns both and must not change or free them before the callback,
+ * unless the client has TORC_CLIENT_COPIES.
  * timeout_ns counts from the submission. The client sends nothing before the next poll, so that
  * calls to the same worker share packets.
  *
@@ -337,7 +358,8 @@ uint32_t torc_client_pending(const struct torc_client *client);
  * For an event loop of your own. Call torc_client_poll with timeout 0 when this descriptor is
  * readable, after submitting calls, and after torc_client_wake_ns nanoseconds at the latest. The
  * client owns the descriptor. A client on a port of dpdk has none, and returns -1: its
- * torc_client_wake_ns is 0 while calls are in flight, so that the loop polls without sleeping.
+ * torc_client_wake_ns is 0 while calls are in flight, so that the loop polls without sleeping. A
+ * client with `net` has none either.
  */
 int torc_client_fd(const struct torc_client *client);
 uint64_t torc_client_wake_ns(const struct torc_client *client);
@@ -510,7 +532,7 @@ enum torc_bucket_field {
      * It needs a call of its own, which returns at once: torc_client_transfers shows the rest. */
     TORC_BUCKET_PARTITIONS = 8192,
     /* Before a bucket gets a time to live or begins to evict, torc_client_bucket_change scans it,
-     * and refuses the change if it has a table (torc/table.h). This bit skips the scan, as
+     * and refuses the change if it has a table or an ordered log. This bit skips the scan, as
      * torc_client_bucket_submit does. */
     TORC_BUCKET_FORCE = 16384,
 };

@@ -156,6 +156,7 @@ struct torc_disk {
     struct torc_disk_identity identity;
     bool fresh;          /* open found no data directory, or an empty one, and made it */
     bool former;         /* it is of a former format, until it is converted */
+    bool rereads;        /* set by the caller, atomically: `read` may use the page cache */
     uint64_t unreadable; /* blocks that `read` could not read, repeated reads included; atomic */
 };
 

@@ -4,6 +4,22 @@
  * loop moves packets between the two:
  *
  *   rx = driver receive burst -> step(rx, tx, now) -> driver send burst(tx) -> release rx
+ *
+ * A program with its own packet loop implements struct torc_net, and names it in the options of a
+ * node or a client. The program keeps its ports, buffers, ARP and routes. Such a driver:
+ *
+ *   - carries UDP over IPv4, also to the program's own address.
+ *   - gives a node's queue i the datagrams for the member's port + i, and sends from that port. A
+ *     client has one queue, with any other port. torc cuts datagrams that a kernel has joined.
+ *   - needs receive, release, buffers and send. A release follows each receive that returned
+ *     packets, perhaps some polls later. `tx` is the same array in all calls for a queue, all 0 at
+ *     first, and `max` is TORC_TX_BURST. Buffers are aligned to 2 bytes at least.
+ *   - may have link and stats, which a thread of the node calls.
+ *   - may have wait, which only a client calls. It may run the program's loop: meanwhile a poll of
+ *     that client does nothing, and its waiting calls return -TORC_EINVAL.
+ *   - is never closed by torc. All its buffers are free again once its node or client has ended.
+ *   - gets wake_fd from torc_node_start: eventfds, or -1 with `idle: poll`. A loop that sleeps
+ * waits for them, too, and reads a readable one before it polls. Other loops ignore them.
  */
 #ifndef TORC_DRIVER_H
 #define TORC_DRIVER_H

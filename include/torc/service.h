@@ -257,6 +257,7 @@ struct torc_service_ops {
      * A snapshot never makes a command fail, wait or answer differently. When a command changes or
      * removes something that was not read yet, the service keeps the old content in separate
      * memory, which is sized at start. If this memory is full, the snapshot fails, not the command.
+     * The engine then tries again with fewer writes, and at last with none.
      * Every service needs all of these calls: a node refuses one that lacks any. The time of each
      * call is bounded by the size of a piece or by its budget, not by the size of the vnode.
      *

@@ -49,8 +49,8 @@ enum torc_outcome { TORC_DONE = 1, TORC_REFUSED = 2, TORC_OUTCOME_UNKNOWN = 3 };
     X(NOT_FOUND, 1, "no such key")                                                                 \
     X(MISMATCH, 2, "the key has another version")                                                  \
     X(FULL, 3,                                                                                     \
-        "out of memory: the value does not fit into its partition's share of memory.kv; raise "    \
-        "memory.kv, add a node, or, if torc status shows a full partition, delete keys")           \
+        "out of memory: the value does not fit into its partition's share of memory; raise "       \
+        "memory.total, add a node, or, if torc status shows a full partition, delete keys")        \
     X(INVALID, 4, "the request is malformed or outside the limits")                                \
     X(BUSY, 5, "the node is busy; try again after the delay")                                      \
     X(UNKNOWN_SESSION, 6, "no such session on this partition; the client must open another")       \

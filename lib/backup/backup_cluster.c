@@ -159,14 +159,12 @@ static bool take_partition(void *context, const struct frozen_partition *partiti
 {
     struct cluster *cluster = context;
     struct backup_group *group = &cluster->group;
-    const struct backup_partition where = {.bucket = cluster->asked, .number = partition->number};
-    if (cluster->spool != NULL && !backup_spool_add(cluster->spool, where, partition))
+    const struct backup_partition where = {
+        .bucket = partition->bucket, .number = partition->number};
+    if (cluster->spool != NULL ? !backup_spool_add(cluster->spool, where, partition)
+                               : !backup_write_records(group->writer, where, partition->chunk))
         return false;
-    for (const struct scanner_chunk *chunk = partition->first;
-         chunk != NULL && cluster->spool == NULL; chunk = chunk->next)
-        if (!backup_write_records(group->writer, where, scanner_bytes(chunk)))
-            return false;
-    if (cluster->is_repeated)
+    if (cluster->is_repeated || !partition->ends)
         return true;
     group->writer->partitions += partition->is_last;
     cluster->spooled_keys += cluster->spool != NULL ? partition->keys : 0;
@@ -225,6 +223,7 @@ static bool read_group(struct cluster *cluster)
         .removed = choose_bucket,
         .unread = note_unread,
         .context = cluster,
+        .beside = group->writer->path,
         .patience_ns = has_waited ? 0 : cluster->options->wait_ns};
     if (!choose_bucket(cluster))
         return true;

@@ -88,8 +88,7 @@ void backup_renew_ring(struct torc_client *client, uint64_t timeout_ns)
     const struct client_counters *counters = client_core_counters(client->core);
     const uint64_t fetched = counters->rings + counters->ring_same;
     const uint64_t until_ns = client_deadline(timeout_ns);
-    client_core_look(client->core);
-    client->wake_ns = 0;
+    client_want_ring(client);
     while (counters->rings + counters->ring_same == fetched && client_now_ns() < until_ns)
         client_pause(client, RING_LOOK_NS, until_ns);
 }

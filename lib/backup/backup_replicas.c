@@ -196,7 +196,7 @@ static bool save_bucket(
                BACKUP_NO_MEMORY(writer->job);
     }
     for (const struct scanner_batch *batch; fine && (batch = scanner_next(&scanner)) != NULL;) {
-        const struct torc_scanned *piece = &batch->first.piece;
+        const struct torc_scanned *piece = &batch->piece;
         const uint32_t p = batch->part.number;
         if (piece->result.outcome != TORC_DONE && piece->result.status != TORC_STATUS_NO_BUCKET)
             group->reason[p] = BACKUP_UNREACHABLE;

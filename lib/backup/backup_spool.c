@@ -11,11 +11,18 @@
 #include "engine/base/mutant.h"
 #include "engine/kv/kv_scan_changes.h"
 #include "engine/ring/range.h"
+#include "lib/backup/chunk_queue.h"
 #include "lib/backup/item_table.h"
 
-#define NO_PASS UINT32_MAX
+#define NO_PASS      UINT32_MAX
+#define NO_SLICE     UINT32_MAX
+#define TABLE_FACTOR 4u /* bytes in `later` per byte of records, at most */
 
-/* In the file it is a row of chunks, each behind its length in 4 bytes. */
+/* Chunks in the file. */
+struct span {
+    uint64_t at, end;
+};
+
 struct pass {
     uint64_t at, end;
     struct frozen_moment moment;
@@ -25,13 +32,14 @@ struct pass {
     /* While it is merged: a bit for each home bucket of which it has all items. */
     uint8_t *complete;
     uint32_t homes;
+    struct span *slice; /* likewise: where each slice is. The merge of slice 0 finds that out */
 };
 
 struct backup_spool {
     struct backup_writer *writer;
     int file;
     char path[PATH_MAX];
-    uint64_t bytes, round_at;
+    uint64_t bytes, round_at, pass_at;
     struct pass *pass;
     uint32_t passes, capacity;
     uint32_t kept, kept_end; /* the passes of the last round that was kept */
@@ -39,7 +47,9 @@ struct backup_spool {
     uint32_t before[TORC_PARTITIONS_MAX]; /* the kept pass of each partition of the group */
 
     struct item_table later; /* the items of the passes that were merged so far, without values */
-    bool skips;              /* the parts of the present item */
+    uint32_t slice, slices;
+    uint32_t item_slice; /* of the present item */
+    bool skips;          /* the parts of the present item */
     uint8_t chunk[SCANNER_CHUNK_BYTES];
 };
 
@@ -71,10 +81,7 @@ void backup_spool_destroy(struct backup_spool *spool)
     if (spool == NULL)
         return;
     close(spool->file);
-    for (uint32_t i = 0; i < spool->passes; i++)
-        free(spool->pass[i].complete);
     free(spool->pass);
-    item_table_clear(&spool->later);
     free(spool);
 }
 
@@ -121,14 +128,12 @@ bool backup_spool_repeat(struct backup_spool *spool, uint32_t group)
 bool backup_spool_add(struct backup_spool *spool, struct backup_partition where,
     const struct frozen_partition *partition)
 {
-    const uint64_t at = spool->bytes;
-    for (const struct scanner_chunk *chunk = partition->first; chunk != NULL; chunk = chunk->next) {
-        const uint32_t bytes = chunk->piece.result.value_bytes;
-        if (!backup_write_all(spool->file, &bytes, sizeof bytes) ||
-            !backup_write_all(spool->file, chunk->piece.result.value, bytes))
-            return say_failure(spool);
-        spool->bytes += sizeof bytes + bytes;
-    }
+    const uint64_t at = spool->pass_at;
+    if (!chunk_append(spool->file, &spool->bytes, partition->chunk))
+        return say_failure(spool);
+    if (!partition->ends)
+        return true;
+    spool->pass_at = spool->bytes;
     return add_pass(
         spool, (struct pass){.at = at,
                    .end = spool->bytes,
@@ -169,9 +174,8 @@ uint64_t backup_spool_end_round(struct backup_spool *spool, bool is_kept)
 
 /* True if a later pass than this one has the item, or shows that it was removed. */
 static bool is_outdated(const struct backup_spool *spool, const struct pass *latest,
-    const struct pass *pass, struct item_name name)
+    const struct pass *pass, struct item_name name, uint64_t hash)
 {
-    const uint64_t hash = item_hash(name);
     for (const struct pass *later = latest; later != pass; later = &spool->pass[later->before]) {
         const uint32_t home = kv_home_among(hash, later->homes);
         if (later->complete != NULL && (later->complete[home / 8] >> home % 8 & 1) != 0 &&
@@ -201,7 +205,10 @@ static bool merge_record(struct backup_spool *spool, const struct pass *latest, 
         return record->kind == KV_KIND_COUNTS || note_home(pass, &record->head) ||
                BACKUP_NO_MEMORY(job);
     if (record->head.from == 0) {
-        spool->skips = is_outdated(spool, latest, pass, name);
+        const uint64_t hash = item_hash(name);
+        spool->item_slice = kv_home_among(hash, spool->slices);
+        spool->skips =
+            spool->item_slice != spool->slice || is_outdated(spool, latest, pass, name, hash);
         if (!spool->skips && pass->before != NO_PASS &&
             item_table_add(&spool->later, name, 0) == NULL)
             return BACKUP_NO_MEMORY(job);
@@ -211,32 +218,59 @@ static bool merge_record(struct backup_spool *spool, const struct pass *latest, 
 
 static bool merge_pass(struct backup_spool *spool, const struct pass *latest, struct pass *pass)
 {
-    uint32_t bytes;
-    for (uint64_t at = pass->at; at < pass->end; at += sizeof bytes + bytes) {
-        errno = EIO;
-        if (pread(spool->file, &bytes, sizeof bytes, (off_t)at) != sizeof bytes ||
-            bytes > sizeof spool->chunk ||
-            pread(spool->file, spool->chunk, bytes, (off_t)(at + sizeof bytes)) != bytes)
+    if (spool->slice == 0 && (pass->slice = calloc(spool->slices, sizeof *pass->slice)) == NULL)
+        return BACKUP_NO_MEMORY(spool->writer->job);
+    const struct span all =
+        spool->slice == 0 ? (struct span){pass->at, pass->end} : pass->slice[spool->slice];
+    spool->item_slice = NO_SLICE;
+    spool->skips = true;
+    for (struct span chunk = {all.at, all.at}; chunk.at < all.end; chunk.at = chunk.end) {
+        struct torc_bytes records;
+        if (!chunk_read(spool->file, &chunk.end, spool->chunk, &records))
             return say_failure(spool);
-        struct torc_bytes records = {spool->chunk, bytes};
-        for (struct item_record record; item_record_next(&records, &record);)
+        for (struct item_record record; item_record_next(&records, &record);) {
             if (!merge_record(spool, latest, pass, &record))
                 return false;
+            if (spool->slice != 0 || spool->item_slice == NO_SLICE)
+                continue;
+            struct span *span = &pass->slice[spool->item_slice];
+            *span = (struct span){span->end != 0 ? span->at : chunk.at, chunk.end};
+        }
         if (records.bytes != 0)
             return backup_say_foreign(spool->writer);
     }
     return true;
 }
 
+static bool merge_partition(struct backup_spool *spool, uint32_t latest)
+{
+    struct pass *pass = spool->pass;
+    uint64_t changed = 0;
+    bool fine = true;
+    for (uint32_t k = latest; pass[k].before != NO_PASS; k = pass[k].before)
+        changed += pass[k].end - pass[k].at;
+    spool->slices =
+        1 + (uint32_t)(changed * TABLE_FACTOR / backup_memory_bytes(spool->writer->job));
+    for (spool->slice = 0; spool->slice < spool->slices && fine; spool->slice++) {
+        for (uint32_t k = latest; k != NO_PASS && fine; k = pass[k].before)
+            fine = merge_pass(spool, &pass[latest], &pass[k]);
+        item_table_clear(&spool->later);
+    }
+    for (uint32_t k = latest; k != NO_PASS; k = pass[k].before) {
+        free(pass[k].complete);
+        free(pass[k].slice);
+        pass[k].complete = NULL;
+        pass[k].slice = NULL;
+    }
+    return fine;
+}
+
 bool backup_spool_write(struct backup_spool *spool)
 {
     bool fine = true;
-    for (uint32_t i = spool->kept; i < spool->kept_end && fine; i++) {
-        for (uint32_t k = i; k != NO_PASS && fine; k = spool->pass[k].before)
-            fine = merge_pass(spool, &spool->pass[i], &spool->pass[k]);
-        item_table_clear(&spool->later);
-        fine = fine && backup_progress(spool->writer->job, i + 1 - spool->kept,
-                           spool->kept_end - spool->kept, spool->writer->summary.keys);
-    }
+    for (uint32_t i = spool->kept; i < spool->kept_end && fine; i++)
+        fine = merge_partition(spool, i) &&
+               backup_progress(spool->writer->job, i + 1 - spool->kept,
+                   spool->kept_end - spool->kept, spool->writer->summary.keys);
     return fine;
 }

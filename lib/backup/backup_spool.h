@@ -3,6 +3,10 @@
  * A temporary file for a backup that is read in rounds (T18). A *pass* is one partition at one
  * moment: all its items, or the changes since its pass in the round before. At the end the passes
  * of each partition are merged, so the backup itself has each item once.
+ *
+ * The merge holds the keys of changed items in memory. If they may be too many, it takes one
+ * *slice* of the hashes at a time. Passes are ordered by home bucket, so a slice is a short span of
+ * each.
  */
 #ifndef BACKUP_BACKUP_SPOOL_H
 #define BACKUP_BACKUP_SPOOL_H

@@ -2,7 +2,8 @@
  *
  * Frozen scans of whole buckets: each partition comes complete, as it was at one moment.
  * If the cluster drops the snapshot of a partition, the partition is read again before the caller
- * gets it.
+ * gets it. The caller gets it in chunks, between which the other partitions are read on: their
+ * snapshots would time out otherwise.
  */
 #ifndef BACKUP_FROZEN_H
 #define BACKUP_FROZEN_H
@@ -18,12 +19,14 @@ struct frozen_moment {
 
 struct frozen_partition {
     uint32_t number;
-    bool is_last; /* false: it was divided meanwhile, and another part will come */
+    uint16_t bucket; /* that the scan named */
+    bool is_last;    /* false: it was divided meanwhile, and another part will come */
     uint64_t keys;
     uint32_t range;              /* that it has; RING_NO_RANGE if that is a part of the partition */
     struct frozen_moment moment; /* if it has items */
     uint64_t since;              /* not 0: it has only the changes since that version */
-    const struct scanner_chunk *first;
+    struct torc_bytes chunk;     /* the next whole records, or keys */
+    bool ends;                   /* with this chunk */
 };
 
 /* Enough for a cluster to replace a failed node. */
@@ -36,9 +39,10 @@ struct frozen_scan {
     /* With `scan.records`, collections come as their roots and pages. By partition, this has the
      * moments since which changes are wanted, or 0 for all items; NULL: all are 0. */
     const struct frozen_moment *since;
+    bool needs_no_values; /* then an item may come as one record without its value */
     /* Is called at least ten times a second, unless `take` blocks; may be NULL. */
     void (*tick)(void *context);
-    /* Gets each partition once. False: the scan ends. */
+    /* Gets all chunks of one partition, then those of another. False: the scan ends. */
     bool (*take)(void *context, const struct frozen_partition *partition);
     /* The client's bucket was removed: lets it use another one with the same partitions. False: all
      * are gone, and the scan ends well. NULL: the scan fails. */
@@ -47,6 +51,7 @@ struct frozen_scan {
      * unread part begins. NULL: then the scan fails. */
     void (*unread)(void *context, uint32_t partition, uint32_t rest);
     void *context;
+    const char *beside; /* where temporary files are, as for backup_temporary */
     /* How long no piece may come before the remaining partitions are given up. At least the
      * timeout of one call counts. */
     uint64_t patience_ns;

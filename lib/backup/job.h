@@ -14,7 +14,14 @@ struct backup_job {
     struct torc_backup_options options; /* with the defaults filled in */
     int error;
     char message[1024];
+    uint64_t memory_bytes; /* 0: the default */
 };
+
+/* Returns how much memory may hold records that are being read, or keys that are being merged. */
+static inline uint64_t backup_memory_bytes(const struct backup_job *job)
+{
+    return job->memory_bytes != 0 ? job->memory_bytes : UINT64_C(96) << 20;
+}
 
 __attribute__((format(printf, 3, 4))) void backup_notice(
     struct backup_job *job, enum torc_notice kind, const char *format, ...);

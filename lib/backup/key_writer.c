@@ -16,7 +16,9 @@
 #define LISTS_MAX    16u  /* in flight for one collection */
 #define POLL_NS      UINT64_C(100000000)
 #define FULL_NS      UINT64_C(500000000) /* between two attempts */
-#define FULL_MAX     10u                 /* attempts */
+#define FULL_MIN     10u                 /* attempts */
+#define FULL_MAX     120u
+#define FULL_KEYS    10000u /* that were written, for each further attempt */
 
 /* A key, until its last write has ended. */
 struct written {
@@ -98,6 +100,13 @@ static void forget_if_ended(struct written *written)
 
 /* ---- calls ---- */
 
+/* A loan of memory may be slow. The more work a failure would waste, the longer it is awaited. */
+static uint64_t attempts_max(const struct key_writer *writer)
+{
+    const uint64_t attempts = FULL_MIN + writer->keys / FULL_KEYS;
+    return attempts < FULL_MAX ? attempts : FULL_MAX;
+}
+
 /* True if the call is to be submitted again. A list that is too large goes in parts, each of which
  * begins with the list's EXPECT. */
 static bool goes_on(struct write_call *call, struct torc_result result)
@@ -109,7 +118,8 @@ static bool goes_on(struct write_call *call, struct torc_result result)
         return may_split;
     }
     if (result.outcome == TORC_REFUSED)
-        return result.status == TORC_STATUS_FULL && ++call->attempts < FULL_MAX;
+        return result.status == TORC_STATUS_FULL &&
+               ++call->attempts < attempts_max(call->written->writer);
     if (result.outcome != TORC_DONE || call->first + call->sent == call->count)
         return false;
     call->first += call->sent - 1;

@@ -174,7 +174,7 @@ static bool each_live_key(
     bool fine = true;
     scanner_begin(&scanner);
     for (const struct scanner_batch *batch; fine && (batch = scanner_next(&scanner)) != NULL;) {
-        const struct torc_scanned *piece = &batch->first.piece;
+        const struct torc_scanned *piece = &batch->piece;
         fine =
             piece->result.outcome == TORC_DONE || say_unread(tables, index, piece->result.status);
         for (struct torc_scanned_key next = {0}; fine && torc_scanned_next(piece, &next);) {

@@ -220,7 +220,7 @@ static int recover(struct stopped_node *node, const struct state *state)
     struct recovery_stream stream[TORC_DISK_STREAMS_MAX] = {0};
     int result = 0;
     for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX && result == 0; i++) {
-        result = host_stream_open(&streams.host[i], node->disk, i, 0);
+        result = host_stream_open(&streams.host[i], node->disk, i);
         stream[i] = streams.host[i].stream;
         stream[i].read = read_segment;
         stream[i].context = &streams;

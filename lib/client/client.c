@@ -7,14 +7,18 @@
 #include <string.h>
 #include <sys/mman.h>
 
+#include <torc/node.h>
+
 #include "drivers/crypt/crypt.h"
 #include "drivers/keys/account.h"
+#include "drivers/net/program.h"
 #include "drivers/net/socket/path_mtu.h"
 #include "drivers/net/socket/socket.h"
 #include "drivers/os.h"
 #include "lib/client/client_act.h"
 #include "lib/client/client_host.h"
 #include "lib/client/port.h"
+#include "lib/log/client.h"
 
 #define LOOK_NS      1000000000u /* between two checks of the key file */
 #define REFRESH_NS   1000000000u /* between two looks for a newer ring, while calls are made */
@@ -42,10 +46,10 @@ static int open_client(struct torc_client *client, char *error, size_t error_byt
                                              : torc_path_mtu(client->config.seed[0]);
     const uint32_t carried = wire_interface_packet_bytes(mtu);
     /* A socket's path may become wider. A port's buffers stay as they are. */
-    const uint32_t usual =
-        client->is_on_port && client->net != NULL && client->net->packet_bytes < WIRE_PACKET_BYTES
-            ? client->net->packet_bytes
-            : WIRE_PACKET_BYTES;
+    const uint32_t usual = (client->is_on_port || client->program != NULL) && client->net != NULL &&
+                                   client->net->packet_bytes < WIRE_PACKET_BYTES
+                               ? client->net->packet_bytes
+                               : WIRE_PACKET_BYTES;
     if (usual + WIRE_IP_UDP_BYTES < WIRE_MTU_MIN)
         return FAIL_WITH(-TORC_EIO, error, error_bytes,
             "the port has an MTU of %u bytes, and torc needs %u: raise it on the interface", mtu,
@@ -127,10 +131,28 @@ struct opening {
     int status;
 };
 
+static int open_program_net(struct torc_client *client, const struct opening *opening)
+{
+    struct torc_net *given = opening->options->net;
+    const char *fault = program_net_fault(given, 1);
+    if (opening->options->port != NULL)
+        fault = "options.net replaces options.port; set only one of them";
+    if (fault != NULL)
+        return refuse(opening->error, opening->error_bytes, -TORC_EINVAL, fault);
+    client->program = program_net_open(given);
+    if (client->program == NULL)
+        return refuse(opening->error, opening->error_bytes, -TORC_ENOMEM,
+            "not enough memory for this client");
+    client->net = &client->program->net;
+    return 0;
+}
+
 static void open_with(struct torc_client *client, void *context)
 {
     struct opening *opening = context;
     opening->status = read_policy(client, opening->options, opening->error, opening->error_bytes);
+    if (opening->status == 0 && opening->options->net != NULL)
+        opening->status = open_program_net(client, opening);
     client->is_on_port = opening->status == 0 && port_has_queues(opening->options->port);
     if (client->is_on_port)
         opening->status = port_lend(opening->options->port, &client->net, &client->descriptor,
@@ -142,6 +164,8 @@ static void open_with(struct torc_client *client, void *context)
 static void free_client(struct torc_client *client)
 {
     client_acts_forget(&client->acts);
+    for (uint32_t i = 0; client->slots != NULL && i < client->requests; i++)
+        free(client->slots[i].copied);
     free(client->holders);
     free(client->results);
     seeds_end(&client->seeds);
@@ -171,6 +195,8 @@ int client_create(const char *seeds, const struct torc_client_options *options,
         return refuse(error, error_bytes, -TORC_EINVAL,
             "options.reserved is not 0: clear the options before setting fields, or use a newer "
             "libtorc");
+    if (options->flags > (TORC_CLIENT_COPIES | TORC_CLIENT_INTERRUPTIBLE))
+        return refuse(error, error_bytes, -TORC_EINVAL, "options.flags has an unknown bit");
     struct client_config config = {.requests = options->requests,
         .large = options->large_values,
         .packet_window = options->packet_window,
@@ -187,14 +213,15 @@ int client_create(const char *seeds, const struct torc_client_options *options,
     config.held_context = client;
     client->config = config;
     client->local = options->local;
+    client->flags = options->flags;
     client->net = extras->net;
     client->descriptor = -1;
     struct opening opening = {.options = options, .error = error, .error_bytes = error_bytes};
-    opening.status = client_seeds_open(client, seeds, options->port, error, error_bytes);
+    opening.status = client_seeds_open(client, seeds, options, error, error_bytes);
     if (opening.status == 0 && !client_guard(client, open_with, &opening))
         opening.status = refuse(error, error_bytes, -TORC_EIO, client->failure);
     if (opening.status != 0) {
-        if (client->is_on_port)
+        if (client->is_on_port || client->program != NULL)
             client_close_socket(client);
         free_client(client);
         return opening.status;
@@ -220,6 +247,7 @@ static void leave(struct torc_client *client, void *unused)
     client_core_stop(client->core);
     client_acts_stop(&client->acts);
     client_watchers_stop(client);
+    client_logs_stop(client);
     for (unsigned i = 0; i < 4 && more && client_is_valid(client); i++) {
         struct torc_burst burst = {.tx = client->tx, .now_ns = client_now_ns()};
         burst.tx_count = ops->buffers(client->net, 0, client->tx, TORC_TX_BURST);
@@ -235,13 +263,14 @@ void torc_client_close(struct torc_client *client)
     if (client == NULL)
         return;
     if (!client->inside && !client->is_closed)
-        (void)client_await_endings(client, ENDINGS_NS);
+        (void)client_await_endings(client, client_may_wait(client) ? ENDINGS_NS : 0);
     client->is_closed = true;
     if (client->inside)
         return;
     if (!client_is_inherited(client) &&
         (!client_is_valid(client) || !client_guard(client, leave, NULL)))
         client_abandon(client);
+    client_logs_free(client);
     client_close_socket(client);
     free_client(client);
 }
@@ -287,10 +316,35 @@ uint64_t client_deadline(uint64_t timeout_ns)
     return timeout_ns > UINT64_MAX - now ? UINT64_MAX : now + timeout_ns;
 }
 
+uint8_t *client_slot_memory(struct client_call_slot *slot, size_t bytes)
+{
+    free(slot->copied);
+    slot->copied = malloc(bytes);
+    return slot->copied;
+}
+
+/* False: no memory. */
+static __attribute__((noinline)) bool copy_call(
+    struct client_call_slot *slot, struct client_call *call)
+{
+    if (call->key == NULL || call->key_bytes == 0) /* the core refuses it */
+        return true;
+    uint8_t *copy = client_slot_memory(slot, (size_t)call->key_bytes + call->value_bytes);
+    if (copy == NULL)
+        return false;
+    call->key = memcpy(copy, call->key, call->key_bytes);
+    if (call->value != NULL)
+        call->value = memcpy(copy + call->key_bytes, call->value, call->value_bytes);
+    return true;
+}
+
 int client_submit(struct torc_client *client, struct client_call *call, int32_t scanned)
 {
     struct client_call_slot *slot = &client->slots[client->slot_free];
     call->context = slot;
+    if (TORC_UNLIKELY((client->flags & TORC_CLIENT_COPIES) != 0) && scanned == CLIENT_NO_SCAN &&
+        !copy_call(slot, call))
+        return -TORC_ENOMEM;
     const int status = scanned == CLIENT_NO_SCAN
                            ? client_core_submit(client->core, call)
                            : client_core_scan(client->core, call, (uint32_t)scanned);
@@ -438,11 +492,18 @@ uint32_t torc_client_pending(const struct torc_client *client)
 {
     if (client == NULL || client_is_inherited(client))
         return 0;
-    return client_core_pending(client->core) - (client->unsettled.slot != NULL) -
-           client->acts.calls + client->acts.lists;
+    const uint32_t pending = client_core_pending(client->core) - (client->unsettled.slot != NULL) -
+                             client->acts.calls + client->acts.lists;
+    return client->logs != NULL ? client_logs_pending(client, pending) : pending;
 }
 
 /* ---- turns ---- */
+
+void client_want_ring(struct torc_client *client)
+{
+    client_core_look(client->core);
+    client->wake_ns = 0;
+}
 
 /* A change of a bucket's settings refuses no call, so nothing else would bring its ring. */
 static void refresh_ring(struct torc_client *client, uint64_t now_ns)
@@ -485,11 +546,15 @@ static void turn(struct torc_client *client, void *unused)
     if (burst.now_ns >= client->seeds_ns)
         client_seeds_follow(client, burst.now_ns);
     client_acts_step(&client->acts, burst.now_ns);
+    if (client->logs != NULL)
+        client_logs_send(client);
     client_core_step(client->core, &burst);
     if (client_acts_wake_ns(&client->acts) < burst.wake_ns)
         burst.wake_ns = client_acts_wake_ns(&client->acts);
     if (client->watchers != NULL)
         burst.wake_ns = client_watchers_step(client, burst.wake_ns);
+    if (client->logs != NULL)
+        burst.wake_ns = client_logs_receive(client, burst.wake_ns);
     if (!client_is_valid(client)) /* a callback may have forked: these nonces are the parent's */
         burst.tx_used = 0;
     if (seal != NULL)
@@ -529,6 +594,17 @@ void client_turn(struct torc_client *client)
     (void)client_renew(client);
 }
 
+#pragma weak torc_node_attached /* NULL in a program without libtorc-node */
+
+bool client_may_wait(const struct torc_client *client)
+{
+    if (client == NULL || client->inside)
+        return false;
+    if (client->program != NULL)
+        return client->program->given->ops->wait != NULL && !client->program->is_waiting;
+    return torc_node_attached == NULL || torc_node_attached() == 0;
+}
+
 void client_wait_for_packet(struct torc_client *client, uint64_t until_ns)
 {
     const uint64_t now = client_now_ns();
@@ -556,10 +632,16 @@ void client_pause(struct torc_client *client, uint64_t pause_ns, uint64_t until_
     client_poll_until(client, &never, end_ns < until_ns ? end_ns : until_ns);
 }
 
-int torc_client_poll(struct torc_client *client, uint64_t timeout_ns)
+/* A program polls in its packet loop, mostly in vain. True if a turn would do nothing. */
+static bool is_idle(const struct torc_client *client)
 {
-    if (client == NULL || client->inside)
-        return -TORC_EINVAL;
+    const uint64_t now_ns = client_now_ns();
+    return now_ns < client->wake_ns && client_is_valid(client) && !client->unsettled.is_kept &&
+           !program_net_has_packets(client->program, 0, now_ns);
+}
+
+static __attribute__((noinline)) int poll_for(struct torc_client *client, uint64_t timeout_ns)
+{
     const uint64_t until = client_deadline(timeout_ns);
     client->ended = 0;
     const int status = client_ready(client);
@@ -567,10 +649,24 @@ int torc_client_poll(struct torc_client *client, uint64_t timeout_ns)
         return status;
     client_turn(client);
     while (client->ended == 0 && timeout_ns != 0 && client_now_ns() < until) {
+        errno = 0;
         client_wait_for_packet(client, until);
+        if (errno == EINTR && (client->flags & TORC_CLIENT_INTERRUPTIBLE) != 0)
+            break;
         client_turn(client);
     }
     return (int)client->ended;
+}
+
+int torc_client_poll(struct torc_client *client, uint64_t timeout_ns)
+{
+    if (client == NULL || client->inside || (timeout_ns != 0 && !client_may_wait(client)))
+        return -TORC_EINVAL;
+    /* A turn within a wait would take the packet that is to end it. */
+    if (timeout_ns == 0 && client->program != NULL &&
+        (client->program->is_waiting || is_idle(client)))
+        return 0;
+    return poll_for(client, timeout_ns);
 }
 
 int torc_client_fd(const struct torc_client *client)

@@ -99,7 +99,7 @@ static int fetch(struct torc_client *client, uint64_t until_ns)
 int torc_client_accounts(struct torc_client *client, uint64_t timeout_ns,
     struct torc_account *accounts, uint32_t capacity)
 {
-    if (client == NULL || client->inside || (accounts == NULL && capacity != 0))
+    if (!client_may_wait(client) || (accounts == NULL && capacity != 0))
         return -TORC_EINVAL;
     const struct account_table *table = &client->accounts.table;
     const int code = fetch(client, client_deadline(timeout_ns));
@@ -131,7 +131,7 @@ static int look_at_own(struct torc_client *client)
 int torc_client_account(
     struct torc_client *client, uint64_t timeout_ns, struct torc_account *account)
 {
-    if (client == NULL || (client->inside && timeout_ns != 0))
+    if (client == NULL || (timeout_ns != 0 && !client_may_wait(client)))
         return -TORC_EINVAL;
     if (client->policy.account == 0)
         return -TORC_ENOTFOUND;
@@ -238,8 +238,8 @@ int torc_client_account_change(struct torc_client *client, enum torc_account_ver
         "as on the wire");
     struct account_question question = {.admin = {.verb = WIRE_VERB_ACCOUNT, .first = verb}};
     uint64_t salt;
-    if (client == NULL || client->inside || wanted == NULL || result == NULL ||
-        verb < TORC_ACCOUNT_ADD || verb > TORC_ACCOUNT_SECRET)
+    if (!client_may_wait(client) || wanted == NULL || result == NULL || verb < TORC_ACCOUNT_ADD ||
+        verb > TORC_ACCOUNT_SECRET)
         return -TORC_EINVAL;
     const struct seal_secret newest = client->policy.secret[client->policy.secret[1].number != 0];
     const uint64_t until_ns = client_deadline(timeout_ns);

@@ -166,7 +166,7 @@ int client_prepare(struct torc_client *client, const struct torc_list *list, str
 {
     struct client_list_wait wait = {.client = client, .wanted = acted};
     wait.list = anchor.key.bytes == 0 ? list : NULL;
-    if (client == NULL || client->inside)
+    if (!client_may_wait(client))
         return -TORC_EINVAL;
     return client_list_await(
         &wait, client_list_submit(client, list, anchor, client_list_wake, &wait));
@@ -182,9 +182,8 @@ int client_end_transaction(struct torc_client *client, const struct client_endin
 {
     struct client_list_wait wait = {.client = client, .wanted = acted};
     struct client_call_slot *slot;
-    const int status = client == NULL || client->inside
-                           ? -TORC_EINVAL
-                           : find_slot(client, client_list_wake, &wait, &slot);
+    const int status =
+        !client_may_wait(client) ? -TORC_EINVAL : find_slot(client, client_list_wake, &wait, &slot);
     if (status != 0)
         return status;
     struct client_ending_call own = *call;

@@ -11,7 +11,7 @@
 #include "engine/placement/quota_fit.h"
 #include "engine/ring/image.h"
 #include "engine/wire/control.h"
-#include "lib/client/bucket_tables.h"
+#include "lib/client/bucket_guard.h"
 #include "lib/client/client_doubts.h"
 #include "lib/client/client_host.h"
 
@@ -62,10 +62,8 @@ int torc_client_bucket(
     do {
         found = bucket_named(client_ring_table(client), name);
     } while (found == NULL && client_ring_look(client, until));
-    if (found == NULL && timeout_ns == 0) { /* for the next call */
-        client_core_look(client->core);
-        client->wake_ns = 0;
-    }
+    if (found == NULL && timeout_ns == 0) /* for the next call */
+        client_want_ring(client);
     if (found == NULL)
         return -TORC_ENOTFOUND;
     *bucket = client_core_bucket_number(client->core, found->id);
@@ -142,7 +140,7 @@ uint32_t torc_client_level(struct torc_client *client)
 {
     const struct ring *ring = client != NULL ? client_ring_table(client) : NULL;
     if (ring != NULL && ring->level < LEVEL_MAX)
-        client_core_look(client->core);
+        client_want_ring(client);
     return ring != NULL ? ring->level : 0;
 }
 
@@ -333,7 +331,7 @@ int torc_client_bucket_change(struct torc_client *client, enum torc_bucket_verb 
     struct torc_changed *result)
 {
     struct torc_ring_info info;
-    const bool guards_tables = verb == TORC_BUCKET_CHANGE && (fields & TORC_BUCKET_FORCE) == 0;
+    const bool is_guarded = verb == TORC_BUCKET_CHANGE && (fields & TORC_BUCKET_FORCE) == 0;
     fields &= ~(uint32_t)TORC_BUCKET_FORCE;
     if (!has_names(wanted) || !settings_are_valid(wanted, fields) || result == NULL)
         return -TORC_EINVAL;
@@ -342,7 +340,7 @@ int torc_client_bucket_change(struct torc_client *client, enum torc_bucket_verb 
         return status;
     const struct wire_admin question = question_of(client, verb, wanted, fields);
     if (is_above_level(client, &question, timeout_ns, result) ||
-        (guards_tables && bucket_change_harms_tables(client, wanted, fields, timeout_ns, result)) ||
+        (is_guarded && bucket_change_harms(client, wanted, fields, timeout_ns, result)) ||
         (verb == TORC_BUCKET_REMOVE && has_branches(client, wanted->name, timeout_ns, result)))
         return -TORC_EREFUSED;
     return client_change_ask(client, &question, timeout_ns, result);

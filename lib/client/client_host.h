@@ -49,6 +49,7 @@ struct client_call_slot {
         uint32_t roots; /* of a scan's bucket */
     };
     struct client_scan_call scan;
+    uint8_t *copied; /* TORC_CLIENT_COPIES: allocated, and kept until the slot's next call */
 };
 #define CLIENT_NO_SLOT UINT32_MAX
 
@@ -83,18 +84,20 @@ struct torc_client {
     void *memory;
     size_t memory_bytes;
     struct torc_net *net;
-    bool is_on_port;        /* `net` is a queue of a torc_port */
-    int descriptor;         /* readable when packets came; -1: the port has none */
-    uint64_t inode;         /* of that descriptor */
-    struct torc_addr local; /* as the options say */
-    uint64_t process;       /* client_process of the one that made the client */
-    uint64_t valid_in;      /* the same; CLIENT_NOWHERE: the client must be renewed first */
-    bool is_closed;         /* from a callback: it is stopped after this turn */
-    char failure[256];      /* why it was renewed last, or cannot be; "": it was not */
-    uint64_t refresh_ns;    /* when to look for a newer ring, */
-    uint64_t refresh_calls; /* unless counters.calls is still this */
-    uint64_t seeds_ns;      /* when client_seeds_follow is due */
-    uint64_t renew_ns;      /* when to look the seeds up again; 0: nodes answer */
+    struct program_net *program; /* the same, if the program has its own driver; else NULL */
+    uint64_t flags;              /* of enum torc_client_flag */
+    bool is_on_port;             /* `net` is a queue of a torc_port */
+    int descriptor;              /* readable when packets came; -1: the port has none */
+    uint64_t inode;              /* of that descriptor */
+    struct torc_addr local;      /* as the options say */
+    uint64_t process;            /* client_process of the one that made the client */
+    uint64_t valid_in;           /* the same; CLIENT_NOWHERE: the client must be renewed first */
+    bool is_closed;              /* from a callback: it is stopped after this turn */
+    char failure[256];           /* why it was renewed last, or cannot be; "": it was not */
+    uint64_t refresh_ns;         /* when to look for a newer ring, */
+    uint64_t refresh_calls;      /* unless counters.calls is still this */
+    uint64_t seeds_ns;           /* when client_seeds_follow is due */
+    uint64_t renew_ns;           /* when to look the seeds up again; 0: nodes answer */
     struct client_call_slot *slots;
     uint8_t (*copy)[TORC_KEY_BYTES_MAX]; /* of key and value of calls without callback, by slot */
     uint32_t slot_free;
@@ -114,6 +117,7 @@ struct torc_client {
     struct seeds seeds;
     struct client_accounts accounts;
     struct torc_watcher *watchers;
+    struct torc_log *logs;
     struct client_usage *usage;     /* of the torc_client_usage under way */
     struct client_holders *holders; /* allocated, or NULL */
     struct client_unsettled unsettled;
@@ -127,8 +131,8 @@ struct torc_client {
 /* ---- client_seeds.c ---- */
 
 /* Reads the seeds into client->config. Lets client->local be of IPv6 if they need that. */
-int client_seeds_open(struct torc_client *client, const char *text, const struct torc_port *port,
-    char *error, size_t error_bytes);
+int client_seeds_open(struct torc_client *client, const char *text,
+    const struct torc_client_options *options, char *error, size_t error_bytes);
 /* Call in a turn, once client->seeds_ns has come. */
 void client_seeds_follow(struct torc_client *client, uint64_t now_ns);
 
@@ -172,6 +176,12 @@ bool client_guard(
     struct torc_client *client, void (*work)(struct torc_client *, void *), void *context);
 
 /* ---- the other files ---- */
+
+/* Each call that waits asks this before it submits anything. */
+bool client_may_wait(const struct torc_client *client);
+
+/* Returns memory for the bytes of the call that takes this free slot, or NULL. */
+uint8_t *client_slot_memory(struct client_call_slot *slot, size_t bytes);
 
 uint64_t client_now_ns(void);
 uint64_t client_deadline(uint64_t timeout_ns);
@@ -279,6 +289,12 @@ uint32_t client_bucket_partitions(const struct torc_client *client);
 const struct ring *client_ring_table(const struct torc_client *client);
 /* Pings the workers of a member that serves. Returns the port of a silent one, or 0. */
 uint16_t client_silent_port(struct torc_client *client, uint32_t node, uint64_t timeout_ns);
+
+/* As torc_client_stats, but the answer has rows of struct wire_top. */
+int client_top(
+    struct torc_client *client, uint32_t node, uint64_t timeout_ns, char *rows, size_t bytes);
+/* Makes a turn due, which asks for a newer ring. */
+void client_want_ring(struct torc_client *client);
 /* Asks for a newer ring until one comes. False: `until_ns` came first. The client must have a ring.
  */
 bool client_ring_look(struct torc_client *client, uint64_t until_ns);

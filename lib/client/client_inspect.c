@@ -11,6 +11,7 @@
 #include "engine/base/address_book.h"
 #include "engine/client/ping.h"
 #include "engine/ring/range.h"
+#include "engine/wire/level.h"
 #include "lib/client/client_host.h"
 
 #define LOOK_AGAIN_NS 10000000u
@@ -25,7 +26,8 @@ const struct ring *client_ring_table(const struct torc_client *client)
 
 int torc_client_ring(struct torc_client *client, uint64_t timeout_ns, struct torc_ring_info *info)
 {
-    if (client == NULL || info == NULL || client->inside)
+    if (client == NULL || info == NULL || client->inside ||
+        (timeout_ns != 0 && !client_may_wait(client)))
         return -TORC_EINVAL;
     const uint64_t until = client_deadline(timeout_ns);
     const int status = client_ready(client);
@@ -176,7 +178,7 @@ static int info_text(struct torc_client *client, enum wire_info_kind kind, uint3
 {
     struct torc_ring_info info;
     struct stats_wait wait = {0};
-    if (text == NULL || bytes == 0)
+    if (!client_may_wait(client) || text == NULL || bytes == 0)
         return -TORC_EINVAL;
     const uint64_t until = client_deadline(timeout_ns);
     int status = torc_client_ring(client, timeout_ns, &info);
@@ -233,6 +235,12 @@ int torc_client_transfers(
     struct torc_client *client, uint32_t node, uint64_t timeout_ns, char *text, size_t bytes)
 {
     return info_text(client, WIRE_INFO_TRANSFERS, node, timeout_ns, text, bytes);
+}
+
+int client_top(
+    struct torc_client *client, uint32_t node, uint64_t timeout_ns, char *rows, size_t bytes)
+{
+    return info_text(client, WIRE_INFO_TOP, node, timeout_ns, rows, bytes);
 }
 
 uint16_t client_silent_port(struct torc_client *client, uint32_t node, uint64_t timeout_ns)
@@ -300,7 +308,14 @@ int client_change_ask(struct torc_client *client, const struct wire_admin *quest
     struct torc_ring_info info;
     struct change_wait wait = {.result = result};
     const uint64_t until = client_deadline(timeout_ns);
-    int status = torc_client_ring(client, timeout_ns, &info);
+    int status =
+        client_may_wait(client) ? torc_client_ring(client, timeout_ns, &info) : -TORC_EINVAL;
+    if (status == 0 && (question->flags & (WIRE_ADMIN_WITNESS | WIRE_ADMIN_FROM_LOGS)) != 0 &&
+        torc_client_level(client) < LEVEL_0_3) {
+        *result = (struct torc_changed){.status = TORC_STATUS_UPGRADE};
+        snprintf(result->text, sizeof result->text, "%s", torc_status_text(result->status));
+        return -TORC_EREFUSED;
+    }
     if (status == 0)
         status = client_core_admin(client->core, question, until, change_ended, &wait);
     if (status != 0)
@@ -355,6 +370,8 @@ int torc_client_change(struct torc_client *client, const struct torc_change *cha
         .workers = change->workers,
         .rack = change->rack,
         .flags = (change->flags & TORC_CHANGE_FORCE) != 0 ? WIRE_ADMIN_FORCE : 0};
+    if ((change->flags & TORC_CHANGE_WITNESS) != 0)
+        question.flags |= WIRE_ADMIN_WITNESS;
     if (ip_is_handle(change->address.ip) &&
         !address_book_find(change->address, (struct ipv6 *)question.bucket))
         return -TORC_EINVAL;
@@ -389,7 +406,7 @@ int client_recovery_report(struct torc_client *client, struct torc_addr node, ui
     char *text, size_t bytes)
 {
     struct stats_wait wait = {0};
-    int status = client_ready(client);
+    int status = client_may_wait(client) ? client_ready(client) : -TORC_EINVAL;
     if (status == 0)
         status = client_core_info_at(client->core, node, WIRE_INFO_RECOVERY, (uint8_t *)text,
             (uint32_t)(bytes - 1), client_deadline(timeout_ns), stats_ended, &wait);
@@ -406,7 +423,7 @@ int client_recovery_accept(struct torc_client *client, struct torc_addr node, ui
 {
     const struct wire_admin question = {.verb = WIRE_VERB_RECOVER, .first = number};
     struct change_wait wait = {.result = result};
-    int status = client_ready(client);
+    int status = client_may_wait(client) ? client_ready(client) : -TORC_EINVAL;
     if (status == 0)
         status = client_core_admin_at(client->core, node, incarnation, &question,
             client_deadline(timeout_ns), change_ended, &wait);

@@ -14,6 +14,7 @@
 #include "drivers/net/socket/socket.h"
 #include "drivers/os.h"
 #include "lib/client/client_host.h"
+#include "lib/log/client.h"
 
 /* ---- processes ---- */
 
@@ -120,6 +121,7 @@ static int open_socket(struct torc_client *client, char *error, size_t error_byt
         return status;
     client_close_socket(client);
     client->net = net;
+    client->program = NULL;
     client->is_on_port = false;
     memset(client->tx, 0, sizeof client->tx); /* buffers of the former socket */
     client->descriptor = torc_socket_descriptor(net, 0);
@@ -134,8 +136,9 @@ static void free_slots(struct torc_client *client)
 {
     const uint32_t count = client->requests;
     for (uint32_t i = 0; i < count; i++)
-        client->slots[i] = (struct client_call_slot){
-            .client = client, .next_free = i + 1 < count ? i + 1 : CLIENT_NO_SLOT};
+        client->slots[i] = (struct client_call_slot){.client = client,
+            .copied = client->slots[i].copied,
+            .next_free = i + 1 < count ? i + 1 : CLIENT_NO_SLOT};
     client->slot_free = 0;
     client->unsettled.is_kept = false;
     client->unsettled.slot = NULL;
@@ -173,6 +176,7 @@ int client_start(struct torc_client *client, size_t core_bytes, char *error, siz
     client_acts_init(&client->acts, client->core, (struct client_memory){malloc, free});
     free_slots(client);
     client_watchers_restart(client);
+    client_logs_stop(client);
     seeds_end(&client->seeds); /* a child needs a thread of its own */
     int status =
         is_drawn ? 0 : FAIL_WITH(-TORC_EIO, error, error_bytes, "getrandom: %s", strerror(errno));

@@ -16,10 +16,11 @@
 #include "lib/client/client_host.h"
 #include "lib/client/client_scan.h"
 
-#define SCAN_INSIDE    1u  /* stands for a place in cursors of frozen scans */
-#define SCAN_AGAIN_MAX 16u /* times that torc_scan begins one partition anew */
-#define SCAN_AGAIN_NS  UINT64_C(20000000)
-#define SCAN_READ_NS   500000u /* a frozen scan's piece has one read for so much of a round trip */
+#define SCAN_INSIDE       1u  /* stands for a place in cursors of frozen scans */
+#define SCAN_AGAIN_MAX    16u /* times that torc_scan begins one partition anew */
+#define SCAN_AGAIN_NS     UINT64_C(20000000)
+#define SCAN_READ_NS      500000u /* a frozen scan's piece has one read for so much of a round trip */
+#define SCAN_RECORD_READS 32u     /* but so many with records, which saves most system calls */
 
 static_assert(TORC_OPERATION_SCAN == WIRE_OP_SCAN, "the operation is that on the wire");
 static_assert(TORC_SCAN_PARTITION == TORC_SCAN_PLACES, "a partition's places");
@@ -208,18 +209,20 @@ static bool is_sound(const struct torc_scan *scan)
 }
 
 static void keep_frozen_question(struct torc_client *client, const struct torc_scan *scan,
-    const uint64_t *since, struct client_call_slot *slot)
+    struct client_scan_items items, struct client_call_slot *slot)
 {
     struct torc_scan_frozen question = {.wanted = TORC_SCAN_KEYS,
         .all_buckets = scan->all_buckets,
         .snapshot = scan->moment.snapshot};
     if (scan->count || scan->records)
         question.wanted = scan->count ? TORC_SCAN_COUNT : TORC_SCAN_RECORDS;
-    if (since != NULL) {
-        question.wanted = KV_SCAN_CHANGES;
-        kv_since_write(&question, *since);
+    if (items.wanted != 0) {
+        question.wanted = items.wanted;
+        kv_since_write(&question, items.since);
     }
-    const uint64_t reads = question.snapshot != 0 ? client->piece_ns / SCAN_READ_NS : 0;
+    uint64_t reads = question.snapshot != 0 ? client->piece_ns / SCAN_READ_NS : 0;
+    if (question.snapshot != 0 && scan->records && reads < SCAN_RECORD_READS)
+        reads = SCAN_RECORD_READS;
     question.reads = (uint8_t)(reads < TORC_SCAN_READS_MAX ? reads : TORC_SCAN_READS_MAX);
     slot->scan.timed_ns = reads > 1 ? 0 : client_now_ns();
     memcpy(&question.from, scan->moment.at, sizeof question.from);
@@ -232,12 +235,12 @@ static bool has_range(struct torc_client *client, const struct ring_class *class
     if (class->divisions != 0)
         return ring_range_exists(ring_roots(class), range);
     if (range >= class->partitions)
-        client_core_look(client->core);
+        client_want_ring(client);
     return range < class->partitions;
 }
 
-int client_scan(struct torc_client *client, const struct torc_scan *scan, const uint64_t *since,
-    torc_scanned_callback callback, void *context)
+int client_scan(struct torc_client *client, const struct torc_scan *scan,
+    struct client_scan_items items, torc_scanned_callback callback, void *context)
 {
     if (client == NULL || callback == NULL || !is_sound(scan))
         return -TORC_EINVAL;
@@ -264,8 +267,14 @@ int client_scan(struct torc_client *client, const struct torc_scan *scan, const 
         .frozen = scan->frozen,
         .has_moment = scan->moment.snapshot != 0,
         .count = scan->count};
+    if ((client->flags & TORC_CLIENT_COPIES) != 0 && scan->prefix_bytes != 0) {
+        uint8_t *copy = client_slot_memory(slot, scan->prefix_bytes);
+        if (copy == NULL)
+            return -TORC_ENOMEM;
+        slot->scan.prefix = memcpy(copy, scan->prefix, scan->prefix_bytes);
+    }
     if (scan->frozen)
-        keep_frozen_question(client, scan, since, slot);
+        keep_frozen_question(client, scan, items, slot);
     const uint32_t range = range_to_ask(slot);
     struct client_call call = call_of(slot);
     const int code =
@@ -278,7 +287,7 @@ int client_scan(struct torc_client *client, const struct torc_scan *scan, const 
 int torc_client_scan(struct torc_client *client, const struct torc_scan *scan,
     torc_scanned_callback callback, void *context)
 {
-    return client_scan(client, scan, NULL, callback, context);
+    return client_scan(client, scan, (struct client_scan_items){0}, callback, context);
 }
 
 bool torc_scanned_next(const struct torc_scanned *scanned, struct torc_scanned_key *key)
@@ -362,7 +371,7 @@ int torc_scan(struct torc_client *client, const struct torc_scan *scan, torc_sca
     void *context, uint64_t *cursor)
 {
     struct torc_ring_info info;
-    if (client == NULL || client->inside || piece == NULL || !is_sound(scan))
+    if (!client_may_wait(client) || piece == NULL || !is_sound(scan))
         return -TORC_EINVAL;
     struct walk walk = {
         .piece = piece, .context = context, .cursor = scan->cursor, .moment = scan->moment};

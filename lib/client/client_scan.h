@@ -7,10 +7,14 @@
 
 #include <torc/scan.h>
 
-/* As torc_client_scan. Unless `since` is NULL, a frozen scan gets the items that have changed since
- * that version, with pages (engine/kv/kv_scan_changes.h). That needs LEVEL_ACTIONS.
- * Each piece of a frozen scan has the snapshot's id in `result.version`. */
-int client_scan(struct torc_client *client, const struct torc_scan *scan, const uint64_t *since,
-    torc_scanned_callback callback, void *context);
+/* What a frozen scan with `records` asks for in their place (engine/kv/kv_scan_changes.h). */
+struct client_scan_items {
+    uint8_t wanted; /* KV_SCAN_CHANGES or KV_SCAN_SIZES; 0: the records */
+    uint64_t since; /* only the changes after that version; 0: all items */
+};
+
+/* As torc_client_scan. */
+int client_scan(struct torc_client *client, const struct torc_scan *scan,
+    struct client_scan_items items, torc_scanned_callback callback, void *context);
 
 #endif

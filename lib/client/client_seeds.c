@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "drivers/net/socket/socket_address.h"
 #include "drivers/os.h"
 #include "engine/base/address_book.h"
 #include "lib/client/client_host.h"
@@ -30,20 +31,25 @@ static bool list_seeds(struct torc_client *client)
     return true;
 }
 
-int client_seeds_open(struct torc_client *client, const char *text, const struct torc_port *port,
-    char *error, size_t error_bytes)
+int client_seeds_open(struct torc_client *client, const char *text,
+    const struct torc_client_options *options, char *error, size_t error_bytes)
 {
     struct torc_addr all[SEEDS_MAX];
     const struct ipv6 any = {0};
     const int status = seeds_read(text, &client->seeds, error, error_bytes);
     if (status != 0)
         return status;
-    for (uint32_t i = seeds_list(&client->seeds, all); i-- > 0;) {
-        if (ip_is_handle(all[i].ip) && client->local.ip == 0 && client->net == NULL &&
-            !port_has_queues(port)) {
-            client->local.ip = ipv6_handle(&any); /* such a socket takes both families */
-            address_book_add(client->local, &any);
-        }
+    const uint32_t count = seeds_list(&client->seeds, all);
+    uint32_t ipv6 = 0;
+    for (uint32_t i = 0; i < count; i++)
+        ipv6 += ip_is_handle(all[i].ip);
+    if (ipv6 > 0 && client->local.ip == 0 && client->net == NULL && options->net == NULL &&
+        !port_has_queues(options->port)) {
+        client->local.ip = ipv6_handle(&any); /* such a socket takes both families */
+        address_book_add(client->local, &any);
+        address_book_add((struct torc_addr){.ip = client->local.ip}, &any);
+        if (ipv6 < count && socket_try_route(client->local.ip, (struct torc_addr){0}) != 0)
+            client->local.ip = 0; /* this kernel has no IPv6 */
     }
     if (list_seeds(client))
         return 0;

@@ -127,7 +127,7 @@ void client_drop_unsettled(struct torc_client *client)
 
 int torc_settle(struct torc_client *client, uint64_t timeout_ns, struct torc_result *result)
 {
-    if (client == NULL || client->inside || client_ready(client) != 0 || !client->unsettled.is_kept)
+    if (!client_may_wait(client) || client_ready(client) != 0 || !client->unsettled.is_kept)
         return -TORC_EINVAL;
     struct client_unsettled *write = &client->unsettled;
     if (write->slot != NULL) {

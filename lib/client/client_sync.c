@@ -58,7 +58,7 @@ int torc_put(struct torc_client *client, const void *key, size_t key_bytes, cons
     size_t value_bytes, uint64_t timeout_ns, struct torc_result *result)
 {
     struct waiting waiting = {0};
-    if (client == NULL || client->inside)
+    if (!client_may_wait(client))
         return -TORC_EINVAL;
     const int status =
         torc_client_put(client, key, key_bytes, value, value_bytes, timeout_ns, wake, &waiting);
@@ -69,7 +69,7 @@ int torc_delete(struct torc_client *client, const void *key, size_t key_bytes, u
     struct torc_result *result)
 {
     struct waiting waiting = {0};
-    if (client == NULL || client->inside)
+    if (!client_may_wait(client))
         return -TORC_EINVAL;
     const int status = torc_client_delete(client, key, key_bytes, timeout_ns, wake, &waiting);
     return status != 0 ? status : await(client, &waiting, result);
@@ -79,7 +79,7 @@ int torc_delete_if(struct torc_client *client, const void *key, size_t key_bytes
     uint64_t timeout_ns, struct torc_result *result)
 {
     struct waiting waiting = {0};
-    if (client == NULL || client->inside)
+    if (!client_may_wait(client))
         return -TORC_EINVAL;
     const int status =
         torc_client_delete_if(client, key, key_bytes, version, timeout_ns, wake, &waiting);
@@ -91,7 +91,7 @@ int torc_add(struct torc_client *client, const void *key, size_t key_bytes, int6
 {
     int64_t answer = 0;
     struct waiting waiting = {.buffer = &answer, .capacity = sizeof answer};
-    if (client == NULL || client->inside)
+    if (!client_may_wait(client))
         return -TORC_EINVAL;
     int status = torc_client_add(client, key, key_bytes, number, timeout_ns, wake, &waiting);
     if (status == 0)
@@ -107,7 +107,7 @@ int torc_put_until(struct torc_client *client, const void *key, size_t key_bytes
     size_t value_bytes, uint64_t expiry, uint64_t timeout_ns, struct torc_result *result)
 {
     struct waiting waiting = {0};
-    if (client == NULL || client->inside)
+    if (!client_may_wait(client))
         return -TORC_EINVAL;
     const int status = torc_client_put_until(
         client, key, key_bytes, value, value_bytes, expiry, timeout_ns, wake, &waiting);
@@ -118,7 +118,7 @@ int torc_expire(struct torc_client *client, const void *key, size_t key_bytes, u
     uint64_t timeout_ns, struct torc_result *result)
 {
     struct waiting waiting = {0};
-    if (client == NULL || client->inside)
+    if (!client_may_wait(client))
         return -TORC_EINVAL;
     const int status =
         torc_client_expire(client, key, key_bytes, expiry, timeout_ns, wake, &waiting);
@@ -129,7 +129,7 @@ int torc_look(struct torc_client *client, const void *key, size_t key_bytes, uin
     struct torc_look *look, struct torc_result *result)
 {
     struct waiting waiting = {.buffer = look, .capacity = sizeof *look};
-    if (client == NULL || client->inside || look == NULL)
+    if (!client_may_wait(client) || look == NULL)
         return -TORC_EINVAL;
     *look = (struct torc_look){0};
     int status = torc_client_look(client, key, key_bytes, timeout_ns, wake, &waiting);
@@ -144,7 +144,7 @@ int torc_cas(struct torc_client *client, const void *key, size_t key_bytes, cons
     size_t value_bytes, uint64_t version, uint64_t timeout_ns, struct torc_result *result)
 {
     struct waiting waiting = {0};
-    if (client == NULL || client->inside)
+    if (!client_may_wait(client))
         return -TORC_EINVAL;
     const int status = torc_client_cas(
         client, key, key_bytes, value, value_bytes, version, timeout_ns, wake, &waiting);
@@ -165,7 +165,7 @@ int torc_get_at(struct torc_client *client, const void *key, size_t key_bytes,
     struct torc_result *result)
 {
     struct waiting waiting = {.buffer = buffer, .capacity = capacity};
-    if (client == NULL || client->inside || (buffer == NULL && capacity != 0))
+    if (!client_may_wait(client) || (buffer == NULL && capacity != 0))
         return -TORC_EINVAL;
     int status = torc_client_get_at(client, key, key_bytes, level, timeout_ns, wake, &waiting);
     if (status == 0)
@@ -187,7 +187,7 @@ int torc_call(struct torc_client *client, const struct torc_call *call, void *bu
     size_t capacity, struct torc_called *called)
 {
     struct waiting waiting = {.buffer = buffer, .capacity = capacity};
-    if (client == NULL || client->inside || call == NULL || call->to == TORC_TO_EACH ||
+    if (!client_may_wait(client) || call == NULL || call->to == TORC_TO_EACH ||
         (buffer == NULL && capacity != 0))
         return -TORC_EINVAL;
     int status = torc_client_call(client, call, wake_called, &waiting);

@@ -353,9 +353,11 @@ static void queue_writes(struct tx_read *read, const struct torc_done *done)
         const bool is_awaited = i + 1 < read->count && (own[1].action.flags & TORC_THEN) != 0;
         if (!wire_action_writes(&own->action) && !is_awaited)
             continue;
-        if (own->action.verb == TORC_DO_APPEND && done[i].value.bytes == TORC_ID_BYTES)
+        if (own->action.verb == TORC_DO_APPEND && done[i].value.bytes == TORC_ID_BYTES) {
+            own->action.flags &= ~(uint32_t)TORC_CHAINED;
             own->action.name = (struct torc_bytes){
                 memcpy(own->bytes, done[i].value.data, TORC_ID_BYTES), TORC_ID_BYTES};
+        }
         tx->queue[tx->queued++] = *own;
         own->bytes = NULL;
         read->planned--;

@@ -12,7 +12,7 @@
 
 static bool may_wait(const struct torc_transaction *tx)
 {
-    return tx != NULL && !client_of_tx(tx)->inside;
+    return tx != NULL && client_may_wait(client_of_tx(tx));
 }
 
 int torc_tx_act(struct torc_transaction *tx, const struct torc_list *list, struct torc_acted *acted)
@@ -110,7 +110,7 @@ int torc_tx_run(struct torc_client *client, torc_tx_body body, void *context, ui
     struct torc_acted *acted)
 {
     struct torc_acted own;
-    if (client == NULL || client->inside || body == NULL)
+    if (!client_may_wait(client) || body == NULL)
         return -TORC_EINVAL;
     const uint64_t deadline_ns = client_deadline(timeout_ns);
     struct prng prng = {client->config.random ^ client_now_ns()};

@@ -155,7 +155,7 @@ int torc_watch(struct torc_client *client, const struct torc_watch *watch,
 {
     struct following following = {.callback = callback, .context = context};
     struct torc_watcher *watcher;
-    if (client == NULL || client->inside || callback == NULL)
+    if (!client_may_wait(client) || callback == NULL)
         return -TORC_EINVAL;
     const int status = torc_client_watch(client, watch, follow, &following, &watcher);
     if (status != 0)
@@ -227,7 +227,7 @@ static void wake(void *context, const struct torc_result *result)
 int torc_wait(struct torc_client *client, const struct torc_wait *wait, struct torc_result *result)
 {
     struct waiting waiting = {0};
-    if (client == NULL || client->inside)
+    if (!client_may_wait(client))
         return -TORC_EINVAL;
     const int status = torc_client_wait(client, wait, wake, &waiting);
     if (status != 0)

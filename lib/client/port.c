@@ -5,15 +5,12 @@
 #include "lib/client/port.h"
 
 #include <arpa/inet.h>
-#include <dlfcn.h>
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-
-#include <torc/version.h>
 
 #include "drivers/net/dpdk/dpdk_client.h"
 #include "drivers/net/xdp/xdp.h"
@@ -123,10 +120,6 @@ int port_lend(
         if (atomic_exchange(&port->queue[i].is_lent, true))
             continue;
         *descriptor = port->dpdk != NULL ? -1 : torc_xdp_descriptor(port->net, i);
-        if (port->dpdk == NULL && *descriptor < 0) {
-            port->queue[i].is_lent = false;
-            return FAIL_WITH(-TORC_EIO, error, error_bytes, "xdp: epoll: %s", strerror(errno));
-        }
         *net = &port->queue[i].net;
         return 0;
     }
@@ -211,7 +204,6 @@ static int open_xdp(struct torc_port *port, const struct torc_port_options *opti
     return 0;
 }
 
-/* The library is never unloaded, since DPDK cannot start twice in a process. */
 static int open_dpdk(struct torc_port *port, const struct torc_port_options *options,
     const struct torc_dpdk_config *config, char *error, size_t error_bytes)
 {
@@ -224,16 +216,9 @@ static int open_dpdk(struct torc_port *port, const struct torc_port_options *opt
         return FAIL_WITH(-TORC_EINVAL, error, error_bytes,
             "dpdk: a port has one client; give each client a device, such as a virtual function, "
             "or use the driver xdp");
-    void *library = dlopen(DPDK_CLIENT_LIBRARY, RTLD_NOW | RTLD_NODELETE);
-    port->dpdk = library != NULL ? dlsym(library, DPDK_CLIENT_SYMBOL) : NULL;
+    port->dpdk = dpdk_client_load(error, error_bytes);
     if (port->dpdk == NULL)
-        return FAIL_WITH(-TORC_ENODEV, error, error_bytes,
-            "dpdk: %s; install the package libtorc-dpdk0, or build torc with DPDK", dlerror());
-    if (strcmp(port->dpdk->version, TORC_VERSION) != 0)
-        return FAIL_WITH(-TORC_ENODEV, error, error_bytes,
-            "dpdk: " DPDK_CLIENT_LIBRARY " is of torc %s, but this program uses " TORC_VERSION
-            "; install the same release of both",
-            port->dpdk->version);
+        return -TORC_ENODEV;
     snprintf(port->text, sizeof port->text, "dpdk: %s", options->device);
     return port->dpdk->open(
         config, options->hugepages, &port->card, &port->net, error, error_bytes);

@@ -9,19 +9,17 @@
 #include "lib/client/client_host.h"
 #include "lib/client/client_scan.h"
 
-#define AHEAD_BYTES  (UINT64_C(64) << 20)  /* then only the first lane of a scan in order asks */
-#define FROZEN_BYTES (UINT64_C(256) << 20) /* then no further lane begins */
-#define LANE_NS      500000u /* a scan in order has one more lane for so much of the round trip */
-#define LOOKS_MAX    256u    /* at queued lanes, in one step */
-#define POLL_NS      100000000u
-#define NO_CURSOR    UINT64_MAX
+#define AHEAD_BYTES (UINT64_C(64) << 20) /* then only the first lane of a scan in order asks */
+#define LANE_NS     500000u /* a scan in order has one more lane for so much of the round trip */
+#define LOOKS_MAX   256u    /* at queued lanes, in one step */
+#define POLL_NS     100000000u
+#define NO_CURSOR   UINT64_MAX
 
 struct scanner_lane {
     TAILQ_ENTRY(scanner_lane) link;
     struct scanner *scanner; /* NULL: it has ended, and the lane only awaits its answer */
     enum { LANE_IDLE, LANE_ASKING, LANE_ENDED, LANE_FAILED } state;
     struct scanner_batch batch;
-    struct scanner_chunk *tail; /* NULL: the batch has no piece */
     uint64_t asked_ns;
     uint32_t worker;
     uint8_t prefix[];
@@ -29,29 +27,17 @@ struct scanner_lane {
 
 /* ---- pieces ---- */
 
-static void free_chunks(struct scanner *scanner, struct scanner_chunk *first)
+static void free_pieces(struct scanner *scanner, struct scanner_batch *batch)
 {
-    TORC_ASSERT(first != NULL);
-    for (struct scanner_chunk *chunk = first, *next; chunk != NULL; chunk = next) {
-        next = chunk->next;
-        scanner->bytes -= chunk->piece.result.value_bytes;
-        free((void *)chunk->piece.result.value);
-        if (chunk != first)
-            free(chunk);
-    }
-    *first = (struct scanner_chunk){0};
+    scanner->bytes -= batch->piece.result.value_bytes;
+    free((void *)batch->piece.result.value);
+    batch->piece = (struct torc_scanned){0};
 }
 
 static bool keep(struct scanner_lane *lane, const struct torc_scanned *piece)
 {
     const uint32_t bytes = piece->result.value_bytes;
-    if (lane->tail == NULL)
-        lane->tail = &lane->batch.first;
-    if (lane->scanner->scan.frozen &&
-        lane->tail->piece.result.value_bytes + bytes >= SCANNER_CHUNK_BYTES &&
-        (lane->tail = lane->tail->next = calloc(1, sizeof *lane->tail)) == NULL)
-        return false;
-    struct torc_scanned *all = &lane->tail->piece;
+    struct torc_scanned *all = &lane->batch.piece;
     const struct torc_scanned before = *all;
     const uint32_t used = before.result.value_bytes;
     /* A power of 2, so that the bytes seldom move. */
@@ -73,8 +59,8 @@ static bool keep(struct scanner_lane *lane, const struct torc_scanned *piece)
 static void fail(
     struct scanner *scanner, struct scanner_batch *batch, enum torc_status status, int error)
 {
-    free_chunks(scanner, &batch->first);
-    batch->first.piece.result = (struct torc_result){.outcome = TORC_REFUSED, .status = status};
+    free_pieces(scanner, batch);
+    batch->piece.result = (struct torc_result){.outcome = TORC_REFUSED, .status = status};
     batch->error = error;
 }
 
@@ -89,9 +75,9 @@ static void take_piece(void *context, const struct torc_scanned *piece)
     }
     lane->state = LANE_FAILED;
     if (piece->result.outcome != TORC_DONE) {
-        free_chunks(scanner, &batch->first);
-        batch->first.piece = *piece;
-        batch->first.piece.result =
+        free_pieces(scanner, batch);
+        batch->piece = *piece;
+        batch->piece.result =
             (struct torc_result){.outcome = piece->result.outcome, .status = piece->result.status};
     } else if (!keep(lane, piece)) {
         fail(scanner, batch, TORC_STATUS_BUSY, -TORC_ENOMEM);
@@ -122,7 +108,7 @@ static void ask(struct scanner *scanner, struct scanner_lane *lane)
     lane->asked_ns = client_now_ns();
     (void)torc_client_use(scanner->client, scanner->bucket);
     const int code = client_scan(scanner->client, &scan,
-        scanner->wants_items ? &lane->batch.part.since : NULL, take_piece, lane);
+        (struct client_scan_items){scanner->items, lane->batch.part.since}, take_piece, lane);
     lane->state = code == 0 ? LANE_ASKING : code == -TORC_EAGAIN ? LANE_IDLE : LANE_FAILED;
     if (lane->state == LANE_FAILED)
         fail(scanner, &lane->batch, TORC_STATUS_INVALID, code);
@@ -133,7 +119,6 @@ static void ask(struct scanner *scanner, struct scanner_lane *lane)
 static void begin_batch(struct scanner_lane *lane, struct scanner_part part)
 {
     lane->batch = (struct scanner_batch){.part = part, .last.cursor = part.cursor};
-    lane->tail = NULL;
 }
 
 bool scanner_add(struct scanner *scanner, struct scanner_part part)
@@ -193,7 +178,7 @@ static bool begin_lanes(struct scanner *scanner)
         if (!add_next(scanner, class))
             return false;
     for (uint32_t looks = scanner->queued_lanes < LOOKS_MAX ? scanner->queued_lanes : LOOKS_MAX;
-         looks > 0 && scanner->lanes < wanted && scanner->bytes < FROZEN_BYTES; looks--) {
+         looks > 0 && scanner->lanes < wanted; looks--) {
         struct scanner_lane *lane = TAILQ_FIRST(&scanner->queued);
         const bool begins = now_ns >= lane->batch.part.not_before_ns &&
                             !(scanner->scan.frozen && meets_lane(scanner, class, lane));
@@ -205,17 +190,26 @@ static bool begin_lanes(struct scanner *scanner)
     return true;
 }
 
+static bool has_batch(const struct scanner *scanner, const struct scanner_lane *lane)
+{
+    const struct torc_result *result = &lane->batch.piece.result;
+    return lane->state >= LANE_ENDED ||
+           (scanner->scan.frozen ? result->value_bytes >= SCANNER_CHUNK_BYTES / 2
+                                 : result->value != NULL);
+}
+
 /* Moves the batch of a lane to the caller. False: no lane has one. */
 static bool hand_over(struct scanner *scanner)
 {
     struct scanner_lane *lane = TAILQ_FIRST(&scanner->reading);
-    while (lane != NULL && lane->state < LANE_ENDED && (lane->tail == NULL || scanner->scan.frozen))
+    while (lane != NULL && !has_batch(scanner, lane))
         lane = scanner->in_order ? NULL : TAILQ_NEXT(lane, link);
     if (lane == NULL)
         return false;
     scanner->batch = lane->batch;
     lane->batch.part.cursor = lane->batch.last.cursor;
     begin_batch(lane, lane->batch.part);
+    lane->batch.last.moment = scanner->batch.last.moment;
     if (lane->state < LANE_ENDED)
         return true;
     struct scanner_lane *next = TAILQ_NEXT(lane, link);
@@ -252,12 +246,12 @@ void scanner_end(struct scanner *scanner)
     for (struct scanner_lane *lane = TAILQ_FIRST(&scanner->reading), *next; lane != NULL;
          lane = next) {
         next = TAILQ_NEXT(lane, link);
-        free_chunks(scanner, &lane->batch.first);
+        free_pieces(scanner, &lane->batch);
         lane->scanner = NULL;
         if (lane->state != LANE_ASKING)
             free(lane);
     }
-    free_chunks(scanner, &scanner->batch.first);
+    free_pieces(scanner, &scanner->batch);
     TORC_ASSERT(scanner->bytes == 0);
     scanner->lanes = scanner->queued_lanes = 0;
     scanner_begin_empty(scanner);
@@ -272,7 +266,7 @@ enum scanner_state scanner_step(struct scanner *scanner)
 {
     enum scanner_state state = SCANNER_IDLE;
     TORC_ASSERT(scanner_has_more(scanner) && scanner->lanes_max != 0);
-    free_chunks(scanner, &scanner->batch.first);
+    free_pieces(scanner, &scanner->batch);
     if (hand_over(scanner))
         return SCANNER_BATCH;
     if (!begin_lanes(scanner)) {

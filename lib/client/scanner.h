@@ -4,8 +4,7 @@
  * per round trip, and keeps the pieces until the caller takes them. Lanes ask only while the caller
  * waits, so a slow caller needs little memory.
  *
- * A frozen lane hands over all its pieces at once. A worker keeps one snapshot for clients, so only
- * one frozen lane at a time reads from it.
+ * A worker keeps one snapshot for clients, so only one frozen lane at a time reads from it.
  */
 #ifndef CLIENT_SCANNER_H
 #define CLIENT_SCANNER_H
@@ -16,23 +15,12 @@
 #include <torc/scan.h>
 
 #define SCANNER_LANES       64u     /* enough for any round trip */
-#define SCANNER_CHUNK_BYTES 262144u /* of a frozen scan, at most */
-
-/* Consecutive pieces as one. */
-struct scanner_chunk {
-    struct scanner_chunk *next; /* only in frozen scans */
-    struct torc_scanned piece;
-};
-
-static inline struct torc_bytes scanner_bytes(const struct scanner_chunk *chunk)
-{
-    return (struct torc_bytes){chunk->piece.result.value, chunk->piece.result.value_bytes};
-}
+#define SCANNER_CHUNK_BYTES 262144u /* of a frozen batch, at most */
 
 /* What a lane reads: from `cursor` to the end of `range`, even if that is divided meanwhile. */
 struct scanner_part {
     uint64_t cursor;
-    uint64_t since; /* with `wants_items`, as for client_scan */
+    uint64_t since; /* as in struct client_scan_items */
     uint64_t not_before_ns;
     uint32_t range;
     uint32_t number, losses; /* the caller's */
@@ -40,11 +28,11 @@ struct scanner_part {
 
 /* What one lane hands over. It is valid until the next call of the scanner. */
 struct scanner_batch {
-    struct scanner_part part;   /* `cursor` is where the batch begins */
-    struct scanner_chunk first; /* if its outcome is not DONE, the lane has failed, and is gone */
-    struct torc_scanned last;   /* the last piece that came, without its value */
-    int error;                  /* of a failure in this process; else 0 */
-    bool is_last;               /* of its range. A frozen lane is gone in any case */
+    struct scanner_part part;  /* `cursor` is where the batch begins */
+    struct torc_scanned piece; /* all its pieces as one. Unless it is DONE, the lane is gone */
+    struct torc_scanned last;  /* the last piece that came, without its value */
+    int error;                 /* of a failure in this process; else 0 */
+    bool is_last;              /* of its range. A frozen lane also ends with its moment */
 };
 
 /* The caller sets the first fields, and the others to 0. The first four may change later. */
@@ -56,7 +44,7 @@ struct scanner {
     struct torc_client *client;
     uint32_t lanes_max;
     bool in_order; /* a scan can continue at the cursor of any batch. Stop at a failure */
-    bool wants_items;
+    uint8_t items; /* `wanted` of struct client_scan_items */
 
     struct scanner_batch batch;
     TAILQ_HEAD(scanner_lanes, scanner_lane) reading, queued;

@@ -113,10 +113,11 @@ int table_run(struct torc_table *table, const struct torc_table_call *call,
 {
     struct waiter waiter = {.table = table,
         .result = {.error = -TORC_EINVAL,
-            .message = "a call that waits needs a table, and must not be made in a callback",
+            .message = "a call that waits needs a table, and must not be made in a callback or in "
+                       "a poll loop",
             .json = "null",
             .json_bytes = 4}};
-    if (table != NULL && torc_client_poll(table->store.context, 0) >= 0) {
+    if (table != NULL && torc_client_poll(table->store.context, 1) >= 0) {
         const int error = table_submit(table, call, extras, keep, &waiter);
         waiter.result.error = error;
         waiter.result.message = table->refusal.message;

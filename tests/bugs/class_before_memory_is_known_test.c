@@ -48,7 +48,7 @@ static void a_class_waits_until_memory_is_known(void **state)
             world_start(world, id);
         assert_true(world_run_until(world, is_answered, &why, 3000 * (uint64_t)MS));
         assert_non_null(why);
-        assert_non_null(strstr(why, "raise memory.kv"));
+        assert_non_null(strstr(why, "raise memory.total"));
         world_run(world, 100 * MS);
         assert_int_equal(world_newest(world)->classes, 1);
     }

@@ -13,6 +13,7 @@
 #include "engine/shared/shared.h"
 #include "engine/storage/journal.h"
 #include "engine/wire/control.h"
+#include "engine/wire/level.h"
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"
 #include "tests/harness/scar.h"
@@ -44,7 +45,13 @@ static void an_older_snapshot_does_not_hide_the_damage(void **state)
 {
     (void)state;
     struct hand hand;
-    struct world *world = durable_world(22, 3, 1, 2); /* partition 1 keeps the old segment in use */
+    struct world *world = world_create(&(struct world_config){.seed = 22,
+        .nodes = 3,
+        .partitions = 2, /* partition 1 keeps the old segment in use */
+        .class.durability = RING_DURABILITY_DISK,
+        .older = 1,
+        .older_level = LEVEL_0_3 - 1}); /* so that a delta is written as a snapshot */
+    durable_whole(world);
     durable_open(&hand, world, 1);
     world_kill(world, 3);
     world_run(world, 300 * TALE_MS);

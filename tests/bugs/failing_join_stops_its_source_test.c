@@ -8,6 +8,7 @@
 #include <torc/error.h>
 
 #include "engine/node/internal.h"
+#include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/vnode_internal.h"
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"
@@ -122,6 +123,10 @@ static void fail_joins(uint32_t partitions, enum wire_frame_type lost)
     const uint64_t done = load_counts(load).done;
     world_run(world, 500 * MS);
     assert_true(load_counts(load).done - done > 2000); /* of 2,500 */
+    for (unsigned id = 1; id <= 2; id++) {
+        const struct journal *journal = world_node(world, id)->worker[0]->vnodes.disk->journal;
+        assert_in_range(journal_bytes(journal), 1, journal->config.stream_bytes);
+    }
     assert_in_range(joiner->counters->drop_bad_snapshot, 10, 30 * partitions);
     assert_true(world_run_until(world, names_memory, NULL, 200 * MS));
 

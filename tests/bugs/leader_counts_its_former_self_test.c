@@ -10,7 +10,15 @@
 static bool restart_leader(struct sim *sim, uint32_t leader)
 {
     const uint32_t one = (leader + 1) % 3, other = (leader + 2) % 3;
+    /* It gets the longest log, by a command that changes nothing. */
+    const struct command_member stays =
+        command_member(COMMAND_DRAIN, leader + 1, COMMAND_DRAIN_OFF);
+    sim->cut[leader][one] = sim->cut[leader][other] = true;
+    (void)consensus_propose(sim->node[leader].control->membership, &stays);
+    sim_run(sim, 3 * MS);
     sim_kill(sim, leader);
+    sim_run(sim, MS);
+    sim->cut[leader][one] = sim->cut[leader][other] = false;
     sim_start(sim, leader);
     sim->cut[one][other] = sim->cut[other][one] = true;
     (void)SIM_UNTIL(sim, sim_leader(sim) < SIM_NODES, 2000 * MS);
@@ -47,7 +55,7 @@ static void it_does_not_take_itself_for_who_it_was(void **unused)
 {
     (void)unused;
     unsigned notified = 0;
-    for (uint64_t seed = 1; seed <= 20; seed++)
+    for (uint64_t seed = 1; seed <= 6; seed++)
         notified += tell_the_other_to_leave(seed);
     assert_true(notified >= 3);
 }

@@ -15,17 +15,17 @@
 
 #define MS TALE_MS
 
-/* The first parts of seven entries that are not the next one: more are withheld. */
+/* The first parts of six entries that are not the next one: a middle withholds more. */
 static void send_parts(struct world *world, uint64_t number)
 {
-    for (uint64_t i = 0; i < 7; i++) {
+    for (uint64_t i = 0; i < 6; i++) {
         struct forge forge;
         forge_data(&forge, world, 1, 2, number + i);
         struct wire_forward_fragment *part =
             forge_frame(&forge, WIRE_FRAME_FORWARD_FRAGMENT, 0, sizeof *part + WIRE_FRAGMENT_BYTES);
         part->entry_epoch = part->frame.epoch;
         part->sequence = number + i;
-        part->total = 5000;
+        part->total = TORC_VALUE_BYTES_MAX;
         forge_send(&forge);
     }
     world_run(world, MS);
@@ -38,10 +38,10 @@ static void parts_that_do_not_move_are_dropped(void **state)
     send_parts(world, 1000);
     assert_int_equal(WORLD_COUNTER(world, 2, drop_withheld), 0);
     send_parts(world, 2000);
-    assert_int_equal(WORLD_COUNTER(world, 2, drop_withheld), 7);
+    assert_int_equal(WORLD_COUNTER(world, 2, drop_withheld), 6);
     world_run(world, 10000 * MS);
     send_parts(world, 3000);
-    assert_int_equal(WORLD_COUNTER(world, 2, drop_withheld), 7);
+    assert_int_equal(WORLD_COUNTER(world, 2, drop_withheld), 6);
     world_destroy(world);
 }
 

@@ -24,7 +24,8 @@ static void show_quota(struct vnode_set *set, uint32_t place, uint32_t blocks)
 /* The tail of partition 0 has seen its quota rise and fall, but no entry. */
 static struct world *after_rise_and_fall(void)
 {
-    struct world *world = new_world((struct world_config){.nodes = 3, .partitions = 2});
+    struct world *world =
+        new_world((struct world_config){.nodes = 3, .partitions = 2, .older = 7, .older_level = 2});
     struct vnode_set *tail = set_at(world, 0, 2);
     show_quota(tail, 0, (uint32_t)tail->service_blocks);
     show_quota(tail, 0, 0);
@@ -68,7 +69,8 @@ static void joins_go_on_if_the_head_never_raised_it(void **unused)
 static void joins_go_on_if_the_entry_came_before_its_ring(void **unused)
 {
     (void)unused;
-    struct world *world = new_world((struct world_config){.nodes = 3, .partitions = 2});
+    struct world *world =
+        new_world((struct world_config){.nodes = 3, .partitions = 2, .older = 7, .older_level = 2});
     struct vnode_set *head = set_at(world, 0, 0), *tail = set_at(world, 0, 2);
     show_quota(head, 0, FIRST / 2);
     head->scan_rare = head->chains.vnodes;

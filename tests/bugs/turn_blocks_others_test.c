@@ -48,32 +48,11 @@ static bool has_order(struct world *world, uint32_t place, const struct plan_cha
            state_position(state, place, order->member[1]) == 1;
 }
 
-static void a_chain_that_fits_nowhere_holds_up_no_other(void **state)
+static void a_chain_that_fits_nowhere_else_changes_its_order(void **state)
 {
     (void)state;
     uint32_t large[2] = {0};
     struct world *world = world_with_two_large(4, large);
-    const uint64_t epoch = world_newest(world)->chain[large[0]].epoch;
-    const struct plan_chain waits = plan_turn(world, large[0]);
-    const struct plan_chain small = plan_turn(world, PARTITIONS - 1);
-    world_run(world, 200 * MS);
-    assert_true(has_order(world, PARTITIONS - 1, &small));
-    assert_int_equal(world_newest(world)->chain[large[0]].epoch, epoch);
-
-    struct hand hand = hand_new(world, 3);
-    assert_true(hand_open(&hand, large[0], world_now_ns(world)));
-    for (unsigned key = 0; key < 50; key++)
-        assert_int_equal(write_key(&hand, large[0], WIRE_OP_DELETE, key), TORC_STATUS_OK);
-    world_run(world, 300 * MS);
-    assert_true(has_order(world, large[0], &waits));
-    world_destroy(world);
-}
-
-static void the_temporary_replica_goes_to_the_member_with_memory(void **state)
-{
-    (void)state;
-    uint32_t large[2] = {0};
-    struct world *world = world_with_two_large(5, large);
     for (unsigned i = 0; i < 2; i++) {
         const struct plan_chain order = plan_turn(world, large[i]);
         world_run(world, 300 * MS);
@@ -82,24 +61,19 @@ static void the_temporary_replica_goes_to_the_member_with_memory(void **state)
     world_destroy(world);
 }
 
-static bool only_the_second_fits(void *unused, uint32_t partition, uint16_t member)
-{
-    (void)unused, (void)member;
-    return partition == 1;
-}
-
 static void a_repair_that_fits_nowhere_holds_up_no_other(void **unused)
 {
     (void)unused;
-    const struct plan_member usable = {.state = PLAN_USABLE, .capacity = 2};
+    const struct plan_member usable = {.state = PLAN_USABLE, .capacity = 2, .room = 5};
     const struct plan_chain alone = {.length = 1, .joiner = RING_NO_MEMBER};
     const struct plan_chain both = {.length = 2, .member = {0, 1}, .joiner = RING_NO_MEMBER};
     const struct plan_input in = {.partitions = 2,
         .members = 2,
+        .blocks = (uint32_t[]){6, 5},
         .replicas = 2,
         .member = (struct plan_member[]){usable, usable},
         .chain = (struct plan_chain[]){alone, alone}};
-    const struct plan_limits limits = {.joins = 1, .joins_member = 1, .fits = only_the_second_fits};
+    const struct plan_limits limits = {.joins = 1, .joins_member = 1};
     struct plan_step step[2];
     _Alignas(4096) static uint8_t scratch[1 << 20];
     assert_true(plan_scratch_bytes(2, 2) <= sizeof scratch);
@@ -112,8 +86,7 @@ static void a_repair_that_fits_nowhere_holds_up_no_other(void **unused)
 TEST_GROUP(turn_blocks_others)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_chain_that_fits_nowhere_holds_up_no_other),
-        cmocka_unit_test(the_temporary_replica_goes_to_the_member_with_memory),
+        cmocka_unit_test(a_chain_that_fits_nowhere_else_changes_its_order),
         cmocka_unit_test(a_repair_that_fits_nowhere_holds_up_no_other),
     };
     return GROUP_RUN(tests);

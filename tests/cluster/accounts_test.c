@@ -290,7 +290,7 @@ static void an_account_gets_half_of_the_sessions(void **state)
     world_destroy(world);
 }
 
-/* Sends the second fragment of a large write. True if the head has a buffer for it. */
+/* Sends the last fragment of a large write. True if the head has a buffer for it. */
 static bool fragment_is_taken(struct world *world, struct wire_session session, uint64_t number)
 {
     const struct ring *ring = world_ring(world);
@@ -299,8 +299,8 @@ static bool fragment_is_taken(struct world *world, struct wire_session session, 
         uint8_t bytes[8];
     } write = {.part = {.session = session,
                    .number = number,
-                   .total = WIRE_FRAGMENT_BYTES + 8,
-                   .offset = WIRE_FRAGMENT_BYTES}};
+                   .total = 180 * WIRE_FRAGMENT_BYTES + 8,
+                   .offset = 180 * WIRE_FRAGMENT_BYTES}};
     send_frame(world, ring->member[ring_chain(ring, 0)->member].id, wire_session_account(&session),
         WIRE_FRAME_WRITE_FRAGMENT, 0, &write.part.frame + 1,
         sizeof write - sizeof write.part.frame);
@@ -313,9 +313,9 @@ static void an_account_gets_half_of_the_buffers_for_large_values(void **state)
     struct world *world = make_world((struct world_config){.partitions = 1});
     const uint16_t one = add(world, "one", ALL, 0).id, two = add(world, "two", ALL, 0).id;
     const struct wire_session greedy = open_session(world, one);
-    for (uint64_t number = 1; number <= 20; number++)
+    for (uint64_t number = 1; number <= 32; number++)
         (void)fragment_is_taken(world, greedy, number);
-    assert_false(fragment_is_taken(world, greedy, 21));
+    assert_false(fragment_is_taken(world, greedy, 33));
     assert_true(fragment_is_taken(world, open_session(world, two), 1));
     world_destroy(world);
 }
@@ -329,7 +329,7 @@ static void refused_large_writes_keep_no_buffer_from_others(void **state)
     for (unsigned i = 0; i < 2; i++) {
         const struct wire_session session =
             open_session(world, add(world, i == 0 ? "one" : "two", ALL, 0).id);
-        for (uint64_t number = 1; number <= 20; number++)
+        for (uint64_t number = 1; number <= 32; number++)
             (void)fragment_is_taken(world, session, number);
     }
     struct hand hand = tale_hand(world, 0, key);

@@ -10,10 +10,13 @@
 
 #include "engine/base/prng.h"
 #include "lib/backup/backup_counts.h"
+#include "lib/backup/chunk_queue.h"
+#include "lib/backup/frozen.h"
 #include "lib/backup/key_writer.h"
 #include "lib/backup/restore.h"
 #include "lib/client/client_host.h"
 #include "tests/harness/group.h"
+#include "tests/harness/hand.h"
 #include "tests/harness/program.h"
 
 #define MS         UINT64_C(1000000)
@@ -258,6 +261,25 @@ static void a_restore_outlasts_full_and_the_time_to_live(void **state)
     assert_elements(bucket, count);
 }
 
+static void a_long_restore_waits_longer_for_memory(void **state)
+{
+    static const char value[100 * KIB];
+    static struct key_writer writer;
+    (void)state;
+    const struct stored_key key = {.key = {"a", 1},
+        .value = {value, sizeof value},
+        .bucket = CREATE(.name = "jobs", .partitions = 1, .memory = 128 * KIB)};
+    torc_client_use(client, key.bucket);
+    assert_int_equal(torc_put_until(client, "b", 1, value, sizeof value, TORC_EXPIRY_IN(12000),
+                         TIMEOUT_NS, NULL),
+        0);
+    for (uint64_t keys = 0; keys <= 1000000; keys += 1000000) {
+        writer = (struct key_writer){.client = client, .timeout_ns = TIMEOUT_NS, .keys = keys};
+        assert_true(key_writer_put(&writer, &key));
+        assert_int_equal(key_writer_settle(&writer), keys != 0);
+    }
+}
+
 /* ---- tables ---- */
 
 static struct torc_table_result run(int error, struct torc_table_call call)
@@ -443,6 +465,126 @@ static void a_transfer_to_a_new_bucket_is_saved_whole(void **state)
     assert_int_equal(act(bucket, (struct torc_action){.verb = TORC_DO_ADD}).number, 7);
 }
 
+/* ---- bounded memory ---- */
+
+#define MANY 600u
+
+static void chunks_beyond_the_memory_go_to_a_file(void **state)
+{
+    static struct chunk_pool pool;
+    struct chunk_queue queue;
+    struct torc_bytes chunk;
+    (void)state;
+    job.memory_bytes = 10 * sizeof(unsigned);
+    for (unsigned has_files = 2; has_files-- > 0;) {
+        pool = (struct chunk_pool){.job = &job, .beside = has_files ? NULL : "/nonexistent/file"};
+        chunk_queue_begin(&queue, &pool);
+        for (unsigned i = 0; i < MANY; i++)
+            assert_true(chunk_queue_add(&queue, (struct torc_bytes){&i, sizeof i}));
+        assert_int_equal(pool.bytes, has_files ? job.memory_bytes : MANY * sizeof(unsigned));
+        assert_int_equal(warning[0] == 0, has_files);
+        for (unsigned i = 0; i < MANY; i++) {
+            assert_true(chunk_queue_take(&queue, &chunk) && chunk.bytes == sizeof i);
+            assert_memory_equal(chunk.data, &i, sizeof i);
+        }
+        chunk_queue_end(&queue);
+    }
+}
+
+struct many {
+    uint16_t bucket;
+    bool is_changed, is_saved[MANY];
+};
+
+static void put_many(unsigned key, uint8_t fill)
+{
+    uint8_t value[2000];
+    memset(value, fill, sizeof value);
+    assert_int_equal(torc_put(client, &key, sizeof key, value, sizeof value, TIMEOUT_NS, NULL), 0);
+}
+
+/* After the first round: of three keys one is deleted, and one replaced. */
+static bool change_many(void *context, uint64_t done, uint64_t all, uint64_t keys)
+{
+    struct many *many = context;
+    if (many->is_changed || done != all || keys < MANY)
+        return true;
+    many->is_changed = true;
+    for (unsigned key = 0; key < MANY; key += 3) {
+        assert_int_equal(torc_delete(client, &key, sizeof key, TIMEOUT_NS, NULL), 0);
+        put_many(key + 1, 1);
+    }
+    for (unsigned i = 5; i < 10; i++)
+        insert(0, i);
+    return true;
+}
+
+static bool check_many(void *context, const struct stored_key *stored)
+{
+    struct many *many = context;
+    unsigned key;
+    if (stored->bucket != many->bucket)
+        return true;
+    memcpy(&key, stored->key.data, sizeof key);
+    assert_true(!many->is_saved[key] && stored->value.bytes == 2000);
+    assert_int_equal(((const uint8_t *)stored->value.data)[1999], key % 3);
+    many->is_saved[key] = true;
+    return true;
+}
+
+static void rounds_of_a_partition_larger_than_the_memory_are_merged(void **state)
+{
+    struct many many = {.bucket = CREATE(.name = "jobs", .partitions = 1, .memory = 2048 * KIB)};
+    struct backup_reader reader;
+    (void)state;
+    create_users(5);
+    torc_client_use(client, many.bucket);
+    for (unsigned key = 0; key < MANY; key++)
+        put_many(key, 2);
+    job.memory_bytes = 200 * KIB;
+    job.options.progress = change_many;
+    job.options.context = &many;
+    back_up();
+    assert_true(
+        backup_open(&reader, &job, backup.path) && backup_each_key(&reader, check_many, &many));
+    for (unsigned key = 0; key < MANY; key++)
+        assert_int_equal(many.is_saved[key], key % 3 != 0);
+    backup_close(&reader);
+    close(backup.file);
+}
+
+static bool take_slowly(void *keys, const struct frozen_partition *partition)
+{
+    world_run(world, 2100 * MS); /* other snapshots time out */
+    *(uint64_t *)keys += partition->ends ? partition->keys : 0;
+    return true;
+}
+
+static void a_slow_output_costs_no_partition(void **state)
+{
+    static const char value[1024 * KIB];
+    const struct world_config large = {.nodes = 1, .partitions = 2, .class.kv_blocks = 400000};
+    uint64_t keys = 0;
+    (void)state;
+    world = world_create(&large);
+    assert_true(world_serving(world, TIMEOUT_NS));
+    client = program_open(&(struct program_config){.world = world, .cluster = &large});
+    job = (struct backup_job){.options = {.timeout_ns = TIMEOUT_NS, .notice = notice}};
+    for (unsigned i = 0; i < 36; i++) {
+        char key[16];
+        hand_key(world, i == 0, i, key);
+        assert_int_equal(
+            torc_put(client, key, strlen(key), value, sizeof value, TIMEOUT_NS, NULL), 0);
+    }
+    struct frozen_scan scan = {
+        .job = &job, .client = client, .scan.records = true, .take = take_slowly, .context = &keys};
+    if (frozen_run(&scan) != 0)
+        fail_msg("%s", job.message);
+    assert_int_equal(keys, 36);
+    torc_client_close(client);
+    world_destroy(world);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 TEST_GROUP(backup)
@@ -454,7 +596,11 @@ TEST_GROUP(backup)
         TEST(other_settings_of_the_cluster_are_named),
         TEST(large_collections_take_few_lists),
         TEST(a_restore_outlasts_full_and_the_time_to_live),
+        TEST(a_long_restore_waits_longer_for_memory),
         TEST(a_transfer_to_a_new_bucket_is_saved_whole),
+        TEST(chunks_beyond_the_memory_go_to_a_file),
+        TEST(rounds_of_a_partition_larger_than_the_memory_are_merged),
+        cmocka_unit_test(a_slow_output_costs_no_partition),
         TEST(a_table_returns_to_its_backup_but_its_ids_do_not),
         TEST(ids_stay_used_after_an_interrupted_restore),
         TEST(a_successor_leaves_nothing_and_other_keys_stay),

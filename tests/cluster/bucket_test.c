@@ -224,16 +224,18 @@ static void a_bucket_that_is_removed_after_a_later_one_is_cleared(void **unused)
     operate(world, WIRE_BUCKET_CREATE, "one");
     operate(world, WIRE_BUCKET_CREATE, "two");
     assert_true(hand_open(&hand, 0, 1));
+    char value[1000] = ""; /* so that a bucket is cleared in several shares */
+    memset(value, 'v', sizeof value - 1);
     for (uint16_t bucket = 1; bucket <= 2; bucket++) {
         hand.bucket = bucket;
-        for (unsigned i = 0; i < 40; i++) {
+        for (unsigned i = 0; i < 500; i++) {
             char key[16];
             (void)snprintf(key, sizeof key, "k%u", i);
-            assert_int_equal(hand_do(&hand, 0, WIRE_OP_PUT, key, "v", 0).status, TORC_STATUS_OK);
+            assert_int_equal(hand_do(&hand, 0, WIRE_OP_PUT, key, value, 0).status, TORC_STATUS_OK);
         }
     }
     world_run(world, 50 * MS);
-    assert_int_equal(keys_of(world, 1), 3 * 2 * 40);
+    assert_int_equal(keys_of(world, 1), 3 * 2 * 500);
     operate(world, WIRE_BUCKET_REMOVE, "two");
     operate(world, WIRE_BUCKET_REMOVE, "one");
     world_run(world, 2000 * MS);

@@ -10,10 +10,15 @@
 
 #include <cmocka.h>
 
+#include "drivers/disk/sim.h"
 #include "engine/node/internal.h"
+#include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/vnode_internal.h"
 #include "engine/ring/image.h"
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"
+#include "tests/harness/load.h"
+#include "tests/harness/scar.h"
 #include "tests/harness/upgrade.h"
 
 #define MS   TALE_MS
@@ -208,6 +213,148 @@ static void a_delta_into_a_new_era_may_break_off(void **state)
     world_destroy(world);
 }
 
+/* ---- on disk (rule 7c) ---- */
+
+struct absence {
+    struct world *world;
+    struct load *load;
+    uint64_t digest; /* of what node 3 has on its disk */
+};
+
+/* Node 3 misses new values for 100 of the keys, and starts. */
+static struct absence miss_100_of(unsigned keys)
+{
+    static bool wanted[10000];
+    struct world *world = world_create(&(struct world_config){.seed = keys,
+        .nodes = 3,
+        .partitions = 1,
+        .large_logs = true,
+        .class = {.durability = RING_DURABILITY_DISK, .kv_blocks = keys * 20}});
+    durable_whole(world);
+    struct load *load = load_create(
+        world, &(struct load_config){
+                   .keys = keys, .value_bytes = 800, .every_ns = MS, .deadline_ns = 2000 * MS});
+    assert_int_equal(load_all(load, LOAD_PUT, NULL, NULL), keys);
+    world_run(world, 100 * MS);
+    const struct absence absence = {.world = world, .load = load, .digest = digest(world, 3)};
+    world_kill(world, 3);
+    world_run(world, 100 * MS);
+    for (unsigned i = 0; i < keys; i++)
+        wanted[i] = i < 100;
+    assert_int_equal(load_all(load, LOAD_PUT, wanted, NULL), 100);
+    world_start(world, 3);
+    return absence;
+}
+
+/* Starts node 3, checks the state that it recovers, and lets it join. */
+static void recover_and_end(const struct absence *absence, uint64_t expected)
+{
+    world_run(absence->world, 100 * MS);
+    world_lose_if(absence->world, NULL, NULL);
+    world_start(absence->world, 3);
+    struct vnode_set *set = &world_node(absence->world, 3)->worker[0]->vnodes;
+    struct torc_service *service = set->service;
+    vnode_limits_wake(set, 0);
+    assert_int_equal(vnode_restore_commit(set, 0, UINT64_MAX), 0);
+    vnode_limits_rest(set, 0);
+    struct torc_cursor at = {{0}};
+    uint64_t sum = 0;
+    while (!service->ops->digest(service, 0, &at, &sum))
+        ;
+    assert_true(sum == expected);
+    durable_whole(absence->world);
+    durable_down_and_up(absence->world, 3);
+    check_alike(absence->world);
+    load_destroy(absence->load);
+    world_destroy(absence->world);
+}
+
+static void a_delta_writes_at_most_twice_its_size(void **state)
+{
+    (void)state;
+    for (unsigned keys = 500; keys <= 5000; keys *= 10) {
+        const struct absence absence = miss_100_of(keys);
+        durable_whole(absence.world);
+        world_run(absence.world, 100 * MS);
+        const uint64_t bytes = sent(absence.world, offsetof(struct counters, delta_bytes));
+        const uint64_t written = WORLD_COUNTER(absence.world, 3, disk_bytes);
+        print_message("%u keys: a delta of %llu bytes wrote %llu\n", keys,
+            (unsigned long long)bytes, (unsigned long long)written);
+        assert_in_range(bytes, 80000, 100000);
+        assert_in_range(written, bytes, 2 * bytes);
+        world_kill(absence.world, 3);
+        recover_and_end(&absence, digest(absence.world, 1));
+    }
+}
+
+static struct absence with_half_a_delta(void)
+{
+    const struct absence absence = miss_100_of(500);
+    world_lose_if(absence.world, lose_last_piece, NULL);
+    world_run(absence.world, 200 * MS);
+    assert_true(WORLD_COUNTER(absence.world, 3, disk_bytes) > 40000);
+    assert_int_equal(WORLD_COUNTER(absence.world, 3, joins_by_delta), 0);
+    return absence;
+}
+
+static void an_incomplete_delta_is_skipped(void **state)
+{
+    (void)state;
+    const struct absence absence = with_half_a_delta();
+    world_kill(absence.world, 3);
+    recover_and_end(&absence, absence.digest);
+}
+
+static void change_source_and_end(const struct absence *absence)
+{
+    world_kill(absence->world, 2);
+    world_run(absence->world, 200 * MS);
+    world_lose_if(absence->world, NULL, NULL);
+    world_start(absence->world, 2);
+    durable_whole(absence->world);
+    assert_int_equal(WORLD_COUNTER(absence->world, 3, disk_snapshots), 0);
+    world_kill(absence->world, 3);
+    world_start(absence->world, 3);
+    assert_int_equal(node_restore_report(world_node(absence->world, 3))->vnodes_damaged, 0);
+    world_kill(absence->world, 3);
+    recover_and_end(absence, digest(absence->world, 1));
+}
+
+static void a_second_delta_continues_one_that_broke_off(void **state)
+{
+    (void)state;
+    const struct absence absence = with_half_a_delta();
+    change_source_and_end(&absence);
+}
+
+static void a_delta_may_break_off_while_its_end_waits_for_the_disk(void **state)
+{
+    (void)state;
+    const struct absence absence = with_half_a_delta();
+    struct vnode_set *set = &world_node(absence.world, 3)->worker[0]->vnodes;
+    disk_sim_sick(world_disk(absence.world, 3), world_now_ns(absence.world) + 500 * MS, 0);
+    while (journal_add_places(set->disk->journal, 0) != NULL)
+        (void)disk_writer_close(set->disk->journal->writer); /* until no buffer is left */
+    world_lose_if(absence.world, NULL, NULL);
+    world_run(absence.world, 200 * MS);
+    assert_int_equal(vnode_fetch_of(set, 0)->part, WIRE_SNAPSHOT_END);
+    change_source_and_end(&absence);
+}
+
+static void a_damaged_delta_makes_the_log_suspect(void **state)
+{
+    (void)state;
+    const struct absence absence = miss_100_of(500);
+    durable_whole(absence.world);
+    world_run(absence.world, 100 * MS);
+    world_kill(absence.world, 3);
+    assert_true(scar_records(absence.world, 3, TORC_DISK_STREAM_WORKER, JOURNAL_CHANGES, 0) > 0);
+    world_start(absence.world, 3);
+    assert_int_equal(node_restore_report(world_node(absence.world, 3))->vnodes_damaged, 1);
+    world_kill(absence.world, 3);
+    recover_and_end(&absence, absence.digest);
+}
+
 TEST_GROUP(delta)
 {
     const struct CMUnitTest tests[] = {
@@ -215,6 +362,11 @@ TEST_GROUP(delta)
         cmocka_unit_test(a_crash_at_any_moment_leaves_something_true),
         cmocka_unit_test(a_lost_cache_costs_no_whole_snapshot),
         cmocka_unit_test(a_delta_into_a_new_era_may_break_off),
+        cmocka_unit_test(a_delta_writes_at_most_twice_its_size),
+        cmocka_unit_test(an_incomplete_delta_is_skipped),
+        cmocka_unit_test(a_second_delta_continues_one_that_broke_off),
+        cmocka_unit_test(a_delta_may_break_off_while_its_end_waits_for_the_disk),
+        cmocka_unit_test(a_damaged_delta_makes_the_log_suspect),
     };
     return GROUP_RUN(tests);
 }

@@ -42,6 +42,8 @@ static struct scene scene_of(struct world_config config)
     for (unsigned i = 0; i < KEYS; i++)
         durable_put(&scene.hand, 0, i, i);
     world_run(scene.world, 10 * MS);
+    for (unsigned id = 1; config.class.kv_blocks != 0 && id <= config.nodes; id++)
+        tamper_long_walks(tamper_replica(scene.world, id, 0));
     return scene;
 }
 

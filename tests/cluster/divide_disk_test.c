@@ -3,6 +3,7 @@
  * Divisions of partitions on disk: a restart at any moment finds each key in one half (rule 18).
  */
 #include "drivers/disk/sim.h"
+#include "engine/control/internal.h"
 #include "engine/node/internal.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "tests/harness/divide.h"
@@ -196,6 +197,20 @@ static bool has_divided(struct world *world, void *set)
     return ((const struct vnode_set *)set)->division->step >= VNODE_DIVISION_MOVES;
 }
 
+struct parent_log {
+    const struct membership *member;
+    uint32_t place;
+    struct wire_fact fact[2];
+};
+
+static bool is_reported(struct world *world, void *context)
+{
+    struct parent_log *log = context;
+    (void)world;
+    return state_is_halving(&log->member->state, log->place) &&
+           kept_logs_facts(log->member, log->place, log->fact) > 0;
+}
+
 /* The child would get its parent's worker, which lacks its keys. */
 static void no_chain_goes_on_from_halves_on_two_workers(void **unused)
 {
@@ -229,6 +244,16 @@ static void no_chain_goes_on_from_halves_on_two_workers(void **unused)
     world_workers(world, head, 2);
     for (unsigned id = 1; id <= 3; id++)
         world_start(world, id);
+    struct shared_kept *kept = world_node(world, head)->shared.kept;
+    assert_true(kept[9].is_present && kept[9].worker == kept[parent].worker);
+    struct parent_log log = {
+        .member = world_node(world, head)->control->membership, .place = parent};
+    assert_true(world_run_until(world, is_reported, &log, 5 * S));
+    assert_false(log.fact[0].suspect & WIRE_KEPT_DAMAGED);
+    kept[9].worker ^= 1; /* as after a crash between the moves of the two halves */
+    assert_true(is_reported(world, &log));
+    assert_true(log.fact[0].suspect & WIRE_KEPT_DAMAGED);
+    kept[9].worker ^= 1;
     world_run(world, S);
     divide_await_end(world);
     assert_int_equal(load_all(load, LOAD_GET, NULL, NULL), 90);

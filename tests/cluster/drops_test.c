@@ -262,7 +262,7 @@ static struct world *reach_busy_window(unsigned *id)
     return world;
 }
 
-/* Large values of a chain of which nothing is committed, until the log has no slot left. */
+/* Large values of a chain of which nothing is committed, until the log has no room for it. */
 static struct world *reach_busy_log(unsigned *id)
 {
     (void)id;
@@ -272,10 +272,12 @@ static struct world *reach_busy_log(unsigned *id)
     struct hand hand = tale_hand(world, 0, key);
     world_cut(world, 2, 1, true);
     hand.awaited = 1;
-    for (unsigned i = 0; i < 12; i++) {
-        struct parts parts = parts_put(&hand, 0, key, 40000, 1);
-        for (uint32_t part = 0; part < parts.count; part++)
+    for (unsigned i = 0; i < 6; i++) {
+        struct parts parts = parts_put(&hand, 0, key, 1000000, 1);
+        for (uint32_t part = 0; part < parts.count; part++) {
             parts_send(&parts, part);
+            world_run(world, 1000);
+        }
         world_run(world, MS);
         parts_free(&parts);
     }
@@ -290,7 +292,7 @@ static struct world *reach_busy_parts(unsigned *id)
     struct hand hand = tale_hand(world, 0, key);
     hand.awaited = 1;
     for (unsigned i = 0; i < 9; i++) {
-        struct parts parts = parts_put(&hand, 0, key, 3000, 1);
+        struct parts parts = parts_put(&hand, 0, key, 1000000, 1);
         parts_send(&parts, 0);
         parts_free(&parts);
     }

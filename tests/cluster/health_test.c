@@ -135,6 +135,12 @@ static void a_link_that_is_down_is_a_warning(void **state)
     ASSERT_CONDITION(world, HEALTH_CLUSTER, link_down);
     assert_false(health_is_ok(world));
     node_net_stats(world_node(world, 2), &(struct torc_net_stats){0}, TORC_LINK_UP);
+    assert_true(health_await_ok(world));
+    node_bypass_fault(world_node(world, 2), "xdp: the interface was removed");
+    ASSERT_CONDITION(world, HEALTH_CLUSTER, bypass_lost);
+    assert_false(health_is_ok(world));
+    assert_true(health_is_ready(world, 2));
+    node_bypass_fault(world_node(world, 2), NULL);
     end_healthy(world);
 }
 
@@ -273,7 +279,7 @@ static void large_writes_that_find_no_buffer_count(void **state)
     struct world *world = cluster((struct world_config){.partitions = 1});
     struct hand hand = tale_hand(world, 0, key);
     for (unsigned i = 0; i < 20; i++)
-        put[i] = parts_put(&hand, 0, key, 3000, 1);
+        put[i] = parts_put(&hand, 0, key, 1000000, 1);
     for (unsigned i = 0; i < 200; i++) {
         parts_send(&put[i % 20], 0);
         world_run(world, 20 * MS);

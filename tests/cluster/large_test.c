@@ -12,6 +12,7 @@
 #include "tests/harness/group.h"
 #include "tests/harness/parts.h"
 #include "tests/harness/tale.h"
+#include "tests/harness/tamper.h"
 
 #define MS TALE_MS
 
@@ -146,7 +147,7 @@ static void more_at_once_than_there_are_buffers_wait(void **state)
     struct parts parts[9];
     hand.awaited = 1;
     for (unsigned i = 0; i < 9; i++) {
-        parts[i] = parts_put(&hand, 0, key, 3000, (uint8_t)i);
+        parts[i] = parts_put(&hand, 0, key, 1000000, (uint8_t)i);
         parts_send(&parts[i], 0);
     }
     world_run(world, MS);
@@ -170,7 +171,7 @@ static void requests_given_up_make_room(void **state)
     struct hand hand = tale_hand(world, 0, key);
     hand.awaited = 1;
     for (unsigned i = 0; i < 8; i++) {
-        struct parts parts = parts_put(&hand, 0, key, 3000, (uint8_t)i);
+        struct parts parts = parts_put(&hand, 0, key, 1000000, (uint8_t)i);
         parts_send(&parts, 0);
         parts_free(&parts);
     }
@@ -265,6 +266,64 @@ static void many_large_values_at_once_all_end_as_they_were(void **state)
     world_destroy(world);
 }
 
+/* Nodes 2 and 3 fill their logs as heads, then their buffers as middles. Each is the other's tail.
+ */
+static void chains_with_full_logs_do_not_block_each_other(void **state)
+{
+    (void)state;
+    const struct world_config config = {
+        .nodes = 3, .partitions = 48, .claim = TORC_CLAIM_SPREAD, .log_bytes = 36u << 20};
+    struct world *world = tale_world(&config);
+    struct hand hand[48];
+    for (uint32_t p = 0; p < config.partitions; p++) {
+        hand[p] = hand_new(world, 0);
+        assert_true(hand_open(&hand[p], p, 77 + p));
+        hand[p].awaited = 1;
+    }
+    world_cut(world, 2, 3, true);
+    world_cut(world, 3, 2, true);
+    for (uint32_t i = 0; i < 6 * config.partitions; i++) {
+        const uint32_t p = i % config.partitions;
+        if (tamper_member(world, p, i < 4 * config.partitions ? 2 : 0) != 1)
+            continue;
+        char key[16];
+        hand_key(world, p, 0, key);
+        struct parts parts = parts_put(&hand[p], p, key, 530000, 1); /* over half a buffer */
+        for (uint32_t k = 0; k < parts.count; k++)
+            parts_send(&parts, k);
+        world_run(world, 50000);
+        parts_listen(&parts);
+        parts_free(&parts);
+    }
+    world_run(world, 20 * MS);
+    for (unsigned id = 2; id <= 3; id++)
+        assert_int_not_equal(WORLD_COUNTER(world, id, drop_withheld), 0);
+    world_heal(world);
+    tale_at_rest(world);
+    world_destroy(world);
+}
+
+/* A peer of release 0.2 needs a MiB for each. */
+static void few_large_entries_are_under_way_during_an_upgrade(void **state)
+{
+    (void)state;
+    for (unsigned older = 0; older <= 2; older += 2) {
+        struct world *world =
+            tale_world(&(struct world_config){.nodes = 3, .older = older, .older_level = 2});
+        char key[16];
+        struct hand hand = tale_hand(world, 0, key);
+        hand.awaited = 1;
+        world_cut(world, 1, 2, true);
+        for (unsigned i = 0; i < 12; i++) {
+            struct parts parts = parts_put(&hand, 0, key, 9000, 1);
+            (void)parts_persist(&parts, MS);
+            parts_free(&parts);
+        }
+        assert_int_equal(WORLD_COUNTER(world, 1, busy_log) != 0, older != 0);
+        world_destroy(world);
+    }
+}
+
 TEST_GROUP(large)
 {
     const struct CMUnitTest tests[] = {
@@ -278,6 +337,8 @@ TEST_GROUP(large)
         cmocka_unit_test(a_request_that_is_not_what_was_signed_is_refused_whole),
         cmocka_unit_test(a_mebibyte_survives_the_loss_of_three_in_ten),
         cmocka_unit_test(many_large_values_at_once_all_end_as_they_were),
+        cmocka_unit_test(chains_with_full_logs_do_not_block_each_other),
+        cmocka_unit_test(few_large_entries_are_under_way_during_an_upgrade),
     };
     return GROUP_RUN(tests);
 }

@@ -116,9 +116,11 @@ static void all_replicas_return_after_the_loss_of_a_node(void **state)
     struct world *world = new_world((struct world_config){.nodes = 4, .partitions = 8});
     assert_int_equal(fill(&hand, world, 0, 40), 4 * FIRST);
     unsigned lost = world_ring(world)->member[ring_chain(world_ring(world), 0)[1].member].id;
+    const uint32_t share = world_newest(world)->class[0].kv_blocks;
     world_kill(world, lost);
     assert_true(world_run_until(world, all_have_three, &lost, 7000 * MS));
     check_members(world, 0, 3, 4 * FIRST);
+    assert_true(world_newest(world)->class[0].kv_blocks < share);
     world_destroy(world);
 }
 
@@ -269,6 +271,11 @@ static bool has_planned(struct world *world, uint32_t place, uint16_t slot)
     return target->member[0] == slot || target->member[1] == slot;
 }
 
+static bool is_being_repaired(struct world *world, void *loss)
+{
+    return world_newest(world)->chain[((const struct loss *)loss)->place].joined != 0;
+}
+
 /* Racks have the slots 0 and 1, 2 and 3, 4 and 5. Slot 1 survives; 0 and `spare` have memory. */
 static void a_stand_in_is_in_another_rack_if_possible(void **state)
 {
@@ -286,9 +293,10 @@ static void a_stand_in_is_in_another_rack_if_possible(void **state)
         (void)fill_next(world, &other, cases[i].full, 70);
         struct loss loss = {(uint32_t)large, cases[i].chain[1]};
         world_kill(world, 1u + loss.slot);
+        assert_true(world_run_until(world, is_being_repaired, &loss, 7000 * MS));
+        stand_ins += !has_planned(world, loss.place, cases[i].spare);
         assert_true(world_run_until(world, is_made_good, &loss, 7000 * MS));
         assert_true(state_position(world_newest(world), loss.place, cases[i].spare) >= 0);
-        stand_ins += !has_planned(world, loss.place, cases[i].spare);
         world_destroy(world);
     }
     assert_int_not_equal(stand_ins, 0);
@@ -510,13 +518,12 @@ static bool has_promised_too_much(struct world *world, void *gone)
     return false;
 }
 
-static void a_chain_that_begins_again_waits_for_memory_that_was_lent(void **state)
+static void reset_beside_borrowers(unsigned older)
 {
-    (void)state;
     enum { PARTITIONS = 18 };
     struct hand hand;
-    struct world *world =
-        new_world((struct world_config){.nodes = 3, .partitions = PARTITIONS, .replicas = 1});
+    struct world *world = new_world((struct world_config){
+        .nodes = 3, .partitions = PARTITIONS, .replicas = 1, .older = older, .older_level = 2});
     const uint16_t lost = head_of(world, 0);
     unsigned lost_heads = 0, borrows = 1u << lost;
     for (uint32_t p = 0; p < PARTITIONS; p++) {
@@ -535,6 +542,13 @@ static void a_chain_that_begins_again_waits_for_memory_that_was_lent(void **stat
         if ((lost_heads >> p & 1) != 0)
             assert_int_equal(fill(&hand, world, p, 2), 2 * VALUE_BLOCKS);
     world_destroy(world);
+}
+
+static void a_chain_that_begins_again_waits_for_memory_that_was_lent(void **state)
+{
+    (void)state;
+    reset_beside_borrowers(0);
+    reset_beside_borrowers(7);
 }
 
 TEST_GROUP(lending)

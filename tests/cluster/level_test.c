@@ -265,10 +265,25 @@ static void calls_go_on_through_an_upgrade(void **unused)
         const struct load_counts counts = load_counts(load);
         assert_true(counts.done > 500);
         assert_int_equal(counts.refused + counts.unknown + counts.mismatches, 0);
-        assert_false(status_has(world, 2, "node.old_client"));
+        assert_false(status_has(world, 2, "node.older_client"));
         load_destroy(load);
         world_destroy(world);
     }
+}
+
+static void only_a_client_of_0_1_holds_up_a_division(void **unused)
+{
+    (void)unused;
+    struct world *world = cluster((struct world_config){0});
+    struct membership *m = world_node(world, 1)->control->membership;
+    const uint64_t of_0_2 = (uint64_t)LEVEL_DIVISION << LEVEL_INFO_SHIFT;
+    levels_note_client(m, of_0_2, (struct torc_addr){.port = 2});
+    assert_false(status_has(world, 1, "node.old_client"));
+    levels_note_client(m, 0, (struct torc_addr){.port = 1});
+    levels_note_client(m, of_0_2, (struct torc_addr){.port = 2});
+    assert_true(status_has(world, 1, "node.old_client 0.0.0.0:1\nnode.old_client_ms "));
+    assert_true(status_has(world, 1, "node.older_client 0.0.0.0:2\nnode.older_client_ms "));
+    world_destroy(world);
 }
 
 TEST_GROUP(level)
@@ -285,6 +300,7 @@ TEST_GROUP(level)
         cmocka_unit_test(an_older_node_is_refused_with_the_reason),
         cmocka_unit_test(a_node_that_went_back_too_late_is_dismissed),
         cmocka_unit_test(calls_go_on_through_an_upgrade),
+        cmocka_unit_test(only_a_client_of_0_1_holds_up_a_division),
     };
     return GROUP_RUN(tests);
 }

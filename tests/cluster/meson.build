@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: BSD-3-Clause
 
 cluster_groups = [
-  'accounts', 'act', 'act_refusals', 'addresses', 'agenda', 'bucket', 'busy', 'cache', 'chain', 'classes', 'clocks', 'crowd', 'commits', 'congestion', 'damage', 'decoder', 'delta', 'digest',
+  'accounts', 'act', 'act_refusals', 'addresses', 'agenda', 'bucket', 'busy', 'cache', 'chain', 'classes', 'clocks', 'crowd', 'commits', 'compaction', 'congestion', 'damage', 'decoder', 'delta', 'digest',
   'divide', 'divide_disk', 'drops', 'durable', 'evict',
-  'evict_order', 'health', 'isolated', 'join',
-  'kept', 'large', 'lending', 'level', 'liar', 'limits', 'hidden_items', 'lists', 'lists_accounts', 'live', 'loss', 'lost_data', 'member', 'members_max', 'mtu', 'nat', 'order', 'outdated_log', 'path', 'plan', 'protect', 'questions', 'recovery', 'resolver', 'restored', 'results', 'resume', 'round_trip', 'salvage', 'service', 'services',
-  'session', 'settings', 'settle', 'size', 'stop', 'storm', 'time', 'transfers', 'wait', 'watch', 'watch_gap',
+  'evict_order', 'health', 'isolated', 'join', 'backpressure', 'lookup',
+  'kept', 'large', 'ledger', 'lending', 'level', 'liar', 'limits', 'hidden_items', 'lists', 'lists_accounts', 'live', 'loss', 'lost_data', 'member', 'members_max', 'mtu', 'nat', 'order', 'outdated_log', 'path', 'plan', 'protect', 'questions', 'recovery', 'resolver', 'restored', 'results', 'resume', 'round_trip', 'salvage', 'service', 'services',
+  'session', 'settings', 'settle', 'size', 'stop', 'storm', 'time', 'top', 'transfers', 'wait', 'watch', 'watch_gap',
+  'divide_size', 'reorder', 'witness', 'workers',
 ]
 cluster_sources = []
 foreach name : cluster_groups
@@ -17,3 +18,5 @@ foreach name : cluster_groups
 endforeach
 test('cluster-backup', executable('test-backup', 'backup_test.c', dependencies: [program_dep, cluster_world_dep, group_dep]),
   args: 'backup', suite: 'cluster', timeout: 120)
+test('cluster-log', executable('test-log', 'log_test.c', dependencies: [program_dep, cluster_world_dep, group_dep]),
+  args: 'log', suite: 'cluster', timeout: 120)

@@ -163,6 +163,7 @@ static void stopped(void **state)
     each_node(&scene, world_stop);
     world_start(scene.world, scene.node);
     assert_true(log_of(&scene)->is_marked);
+    assert_int_equal(log_of(&scene)->worker, 0);
     assert_true(log_of(&scene)->last > scene.last);
     world_destroy(scene.world);
 }

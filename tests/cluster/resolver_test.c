@@ -337,6 +337,15 @@ static void level_2_has_no_timed_holds_and_keeps_no_outcome(void **state)
         (struct wire_part){.flags = WIRE_PART_NAMED | WIRE_PART_TIMED, .anchor = end.anchor}, &get,
         1);
     assert_int_equal(caller_await(caller), TORC_STATUS_UPGRADE);
+    const struct torc_action chained = {.verb = TORC_DO_APPEND,
+        .type = TORC_TYPE_STREAM,
+        .flags = TORC_CHAINED,
+        .key = TORC_TEXT("stream"),
+        .name = TORC_TEXT("12345678")};
+    caller_begin_part(caller, WIRE_OP_COMMIT, (struct wire_part){0}, &chained, 1);
+    assert_int_equal(caller_await(caller), TORC_STATUS_UPGRADE);
+    actor_begin(actor, (struct client_list_call){.list = {.action = &chained, .count = 1}});
+    assert_int_equal(actor_await(actor), TORC_STATUS_UPGRADE);
     assert_int_equal(caller_end(caller, WIRE_END_ROLLBACK,
                          (struct wire_tx_name){.number = WIRE_END_HEURISTIC}, "xid"),
         TORC_STATUS_UPGRADE);

@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "engine/base/prng.h"
+#include "engine/control/leader/leader.h"
+#include "engine/node/internal.h"
 #include "engine/replication/lists/write_results.h"
 #include "engine/replication/log.h"
 #include "tests/harness/actor.h"
@@ -125,6 +127,46 @@ static void the_room_of_lost_clients_expires(void **state)
     for (unsigned i = 2; i < CLIENTS; i++)
         gets_its_job(i);
     finish();
+}
+
+static void a_head_stays_until_its_results_are_fetched(void **state)
+{
+    (void)state;
+    start((struct world_config){.nodes = 3});
+    world_run(world, 200 * MS);
+    push(0, JOB_BYTES);
+    stuck = 1;
+    begin_pop(0);
+    world_run(world, 5 * MS);
+    struct membership *leader = world_node(world, world_leader(world))->control->membership;
+    const unsigned head = divide_member(world, 0, 0);
+    for (unsigned i = 0; i < 3; i++)
+        leader->plan.target[0].member[i] = state_replicas(&leader->state, 0)[2 - i].member;
+    leader->plan.planned_changes = 0;
+    world_run(world, 150 * MS);
+    assert_int_equal(divide_member(world, 0, 0), head);
+    stuck = 0;
+    gets_its_job(0);
+    world_run(world, 100 * MS);
+    assert_int_equal(divide_member(world, 0, 2), head);
+    finish();
+}
+
+/* A member that leaves its chain never fills the room of its last entries. */
+static void unfilled_room_holds_up_no_change_of_order(void **state)
+{
+    static _Alignas(4096) uint8_t memory[16384];
+    struct arena arena;
+    struct answers answers;
+    (void)state;
+    arena_init(&arena, memory, sizeof memory);
+    answers_create(&answers, &arena, 4096, 100);
+    struct answer *room = answers_reserve(&answers, (struct answer_name){.partition = 7}, 100, 0);
+    room->needed_ns = MS;
+    assert_false(answers_are_needed(&answers, 7, 0));
+    answers_fill(&answers, room, key_of(0));
+    assert_true(answers_are_needed(&answers, 7, 0));
+    assert_false(answers_are_needed(&answers, 8, 0) || answers_are_needed(&answers, 7, MS));
 }
 
 static void others_pass_a_slow_client(void **state)
@@ -259,6 +301,8 @@ TEST_GROUP(results)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(pops_wait_for_room),
         cmocka_unit_test(the_room_of_lost_clients_expires),
+        cmocka_unit_test(a_head_stays_until_its_results_are_fetched),
+        cmocka_unit_test(unfilled_room_holds_up_no_change_of_order),
         cmocka_unit_test(others_pass_a_slow_client),
         cmocka_unit_test(a_write_without_room_lets_its_client_fetch),
         cmocka_unit_test(a_large_write_fetches_before_the_next_is_sent),

@@ -184,7 +184,7 @@ static bool has_ended(struct world *world, void *context)
 }
 
 /* Reads the partition in long pieces. The tail is node 3, so client 1 is near to it, and 2 far. */
-static struct scan scan_from(unsigned client, unsigned loss, uint64_t *ms)
+static struct scan scan_from(unsigned client, unsigned loss, uint8_t wanted, uint64_t *ms)
 {
     struct load *load;
     struct world *world = two_sites(0, &load);
@@ -194,7 +194,8 @@ static struct scan scan_from(unsigned client, unsigned loss, uint64_t *ms)
     const size_t bytes = client_core_bytes(&config);
     void *memory = pages_take(bytes);
     struct scan scan = {.core = client_core_create(&config, memory, bytes),
-        .question = {.wanted = TORC_SCAN_RECORDS, .reads = TORC_SCAN_READS_MAX}};
+        .question = {
+            .wanted = wanted, .reads = wanted == TORC_SCAN_RECORDS ? TORC_SCAN_READS_MAX : 8}};
     const uint64_t begun_ns = world_now_ns(world);
     world_faults(world, loss, loss, 0, 0);
     world_client(world, client, scan_step, &scan);
@@ -203,7 +204,7 @@ static struct scan scan_from(unsigned client, unsigned loss, uint64_t *ms)
     print_message(
         "%llu ms, %llu pieces\n", (unsigned long long)*ms, (unsigned long long)scan.pieces);
     assert_int_equal(scan.keys, KEYS);
-    assert_int_equal(scan.value_bytes, KEYS * 1000);
+    assert_int_equal(scan.value_bytes, wanted == TORC_SCAN_RECORDS ? KEYS * 1000 : 0);
     load_destroy(load);
     world_destroy(world);
     pages_give(memory, bytes);
@@ -214,16 +215,18 @@ static void a_distant_client_reads_long_pieces(void **state)
 {
     (void)state;
     uint64_t ms;
-    assert_in_range(scan_from(2, 0, &ms).pieces, 20, 30);
+    assert_in_range(scan_from(2, 0, TORC_SCAN_RECORDS, &ms).pieces, 20, 30);
     assert_true(ms < 10000); /* single reads would take 160 s */
-    (void)scan_from(2, 10, &ms);
+    (void)scan_from(2, 10, TORC_SCAN_RECORDS, &ms);
 }
 
 static void a_near_client_cannot_keep_a_worker_busy_with_them(void **state)
 {
     (void)state;
     uint64_t ms;
-    assert_true(scan_from(1, 0, &ms).pieces > 300);
+    assert_true(scan_from(1, 0, TORC_SCAN_COUNT, &ms).pieces > 10); /* 5 without a limit */
+    /* Here each read is paid for by the request for a fragment. */
+    assert_in_range(scan_from(1, 0, TORC_SCAN_RECORDS, &ms).pieces, 20, 30);
 }
 
 TEST_GROUP(round_trip)

@@ -53,6 +53,7 @@ static void a_session_that_nobody_uses_ends(void **state)
     world_run(world, 300 * MS);
     assert_int_equal(
         hand_do(&hand, 0, WIRE_OP_PUT, key, "v", 0).status, TORC_STATUS_UNKNOWN_SESSION);
+    assert_int_equal(WORLD_COUNTER(world, 1, refused_no_session), 1);
     world_destroy(world);
 }
 

@@ -8,6 +8,7 @@
 #include "engine/control/control.h"
 #include "engine/node/internal.h"
 #include "engine/replication/journal/vnode_journal.h"
+#include "engine/ring/image.h"
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"
 #include "tests/harness/health.h"
@@ -238,6 +239,47 @@ static void a_new_snapshot_waits_for_the_entries_before_it(void **unused)
     world_destroy(world);
 }
 
+/* Below level 3, a bucket in memory has no LIMITS entry, and its first snapshots need one. The
+ * frames that are lost until the change decide whether the joiner has the state by then. */
+static void a_join_goes_on_while_a_bucket_moves_to_disk(void **unused)
+{
+    (void)unused;
+    static const uint8_t lost[] = {WIRE_FRAME_JOIN_ASK, WIRE_FRAME_JOINED};
+    const struct ring_image_class class = {
+        .partitions = 1, .replicas = 3, .hash = TORC_HASH_XXH3, .kv_blocks = 10};
+    struct wire_admin create = {.verb = WIRE_VERB_BUCKET, .first = WIRE_BUCKET_CREATE};
+    struct wire_admin move = {.verb = WIRE_VERB_SETTINGS, .name = "orders"};
+    memcpy(create.bucket, &(struct ring_bucket){.name = "orders"}, sizeof(struct ring_bucket));
+    memcpy(create.class, &class, sizeof class);
+    memcpy(move.bucket, &to_disk, sizeof to_disk);
+    for (size_t i = 0; i < sizeof lost; i++) {
+        struct world *world = cluster((struct world_config){.logs = true,
+            .partitions = 1,
+            .places = 4,
+            .replicas = 2,
+            .memory = 1,
+            .older = 7,
+            .older_level = 2,
+            .data_away_ns = 60 * S});
+        struct tale_loss loss = {.type = lost[i], .count = ~0u};
+        assert_int_equal(operator_ask(world, &create).status, TORC_STATUS_OK);
+        durable_whole(world);
+        const unsigned joiner = follower(world, 1);
+        world_lose_if(world, tale_lose, &loss);
+        world_kill(world, joiner);
+        world_start(world, joiner);
+        world_run(world, 300 * MS);
+        assert_int_equal(world_newest(world)->chain[1].joined, 1);
+        hang(world, follower(world, 2), 2 * S); /* as if its snapshots took long */
+        assert_int_equal(operator_ask(world, &move).status, TORC_STATUS_OK);
+        loss.count = 0;
+        world_run(world, 500 * MS);
+        assert_int_equal(world_newest(world)->class[1].stage, RING_STAGE_LOGS_WRITTEN);
+        assert_int_equal(world_newest(world)->chain[1].length, 3);
+        world_destroy(world);
+    }
+}
+
 static void a_change_goes_on_after_the_leader_failed(void **unused)
 {
     (void)unused;
@@ -444,6 +486,7 @@ TEST_GROUP(settings)
         cmocka_unit_test(a_log_counts_only_once_it_has_all_answered_writes),
         cmocka_unit_test(a_restarted_node_does_not_report_for_its_former_self),
         cmocka_unit_test(a_new_snapshot_waits_for_the_entries_before_it),
+        cmocka_unit_test(a_join_goes_on_while_a_bucket_moves_to_disk),
         cmocka_unit_test(a_change_goes_on_after_the_leader_failed),
         cmocka_unit_test(disk_needs_logs_on_every_member),
         cmocka_unit_test(a_node_without_logs_is_refused_once_the_data_is_on_disk),

@@ -38,6 +38,7 @@ static struct scene begin(uint8_t durability)
         .nodes = 4,
         .members = 3,
         .large_logs = true,
+        .backlog_bytes = 16384,
         .claim = TORC_CLAIM_SPREAD,
         .heartbeat_ns = 10 * MS,
         .lease_ns = 100 * MS,
@@ -175,7 +176,8 @@ static void limits_are_in_the_image_of_the_state(void **unused)
     end(&scene);
 }
 
-/* A partition takes 250 ms to copy, and gets four times as many writes meanwhile as the log keeps.
+/* A partition takes 250 ms to copy, and gets four times as many writes meanwhile as the backlog
+ * keeps.
  */
 static void a_joiner_that_falls_behind_keeps_what_it_has(void **unused)
 {
@@ -199,7 +201,7 @@ static void a_joiner_with_a_slow_disk_catches_up(void **unused)
     load_resume(scene.load);
     add_fourth(&scene);
     assert_true(world_run_until(scene.world, is_whole, NULL, 10000 * MS));
-    /* Each delta makes it write the whole partition again. It gets three partitions. */
+    /* It gets three partitions. */
     assert_in_range(WORLD_COUNTER(scene.world, 4, joins_by_delta), 0, 4);
     end(&scene);
 }

@@ -122,6 +122,17 @@ static inline void resumes_with_gap(void)
     assert_int_equal(follower->event[events].version, scene.version[scene.writes - 1]);
 }
 
+/* The member leaves all its chains and joins them again, without a restart. */
+static inline void rejoin(unsigned id)
+{
+    for (unsigned drains = 2; drains-- > 0;) {
+        const struct wire_admin drain = {.verb = WIRE_VERB_DRAIN, .id = id, .first = drains};
+        assert_int_equal(operator_ask(scene.world, &drain).status, TORC_STATUS_OK);
+        world_run(scene.world, 20 * MS);
+    }
+    durable_whole(scene.world);
+}
+
 static inline void restart(unsigned id)
 {
     world_kill(scene.world, id);

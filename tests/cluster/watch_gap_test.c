@@ -102,7 +102,8 @@ static void earlier_events_do_not_hide_a_time_without_a_feed(void **state)
         stop_watch_of(i);
         assert_int_equal(follower_feed(scene.world, false), TORC_STATUS_OK);
         write_some(KEYS);
-        restart(2);
+        for (unsigned id = 1; id <= 3; id++)
+            rejoin(id);
         assert_int_equal(follower_feed(scene.world, true), TORC_STATUS_OK);
         ends_with_gap();
     }

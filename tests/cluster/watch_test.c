@@ -224,6 +224,8 @@ static void members_that_join_again_keep_their_earlier_events(void **state)
     follower_stop(follower);
     write_some(100);
     restart(2);
+    rejoin(1);
+    rejoin(3);
     write_some(50);
     follower_resume(follower);
     has_all();

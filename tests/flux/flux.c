@@ -392,8 +392,8 @@ struct flux *flux_create(const struct flux_config *config)
     size_t bytes = (ring_bytes(&flux->spec) + 63) & ~(size_t)63;
     struct ring *plan = ring_build(&flux->spec, aligned_alloc(64, bytes), &why);
     assert_non_null(plan);
-    flux->config =
-        (struct node_config){.plan = plan, .ring = flux->spec, .vnodes_max = FLUX_PARTITIONS + 2};
+    flux->config = (struct node_config){
+        .plan = plan, .ring = flux->spec, .vnodes_max = FLUX_PARTITIONS + 2, .backlog_bytes = 2048};
     node_config_defaults(&flux->config);
     flux->lend = true;
     for (unsigned i = 0; i < FLUX_NODES; i++)

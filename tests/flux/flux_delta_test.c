@@ -164,7 +164,7 @@ static bool lose_agreement(
     return frame->type == WIRE_FRAME_JOIN_AGREED;
 }
 
-/* The joiner ignores an entry that comes before the agreement, and then fetches without an end. */
+/* An entry is committed before the agreement arrives. The joiner then fetches without an end. */
 static struct flux *with_long_fetch(uint64_t seed)
 {
     struct flux *flux = with_one_away(seed);
@@ -184,7 +184,7 @@ static void a_long_fetch_gets_each_entry_once(void **state)
     (void)state;
     struct flux *flux = with_long_fetch(7);
     write_one(flux, 1, WIRE_OP_PUT);
-    assert_int_equal(flux_last(flux, 2, 0), flux_last(flux, 1, 0));
+    assert_int_equal(flux_last(flux, 2, 0) + 2, flux_last(flux, 1, 0));
     flux_run(flux, CHAIN_STUCK_NS + 100 * FLUX_MS);
     assert_int_equal(FLUX_COUNTER(flux, chains_resent), 0);
     flux->lose = NULL;
@@ -201,7 +201,12 @@ static void entries_behind_dropped_fragments_come_after_the_snapshot(void **stat
     assert_non_null(
         assembly_start(&chains->fragments, &name, 5000, chains->now_ns - CHAIN_FRAGMENT_IDLE_NS));
     chain_scan_fragments(chains);
-    write_one(flux, 1, WIRE_OP_PUT);
+    /* A tail of release 0.2 sends entries during the fetch. */
+    const struct chain_cold *tail =
+        &flux->node[1].worker->vnodes.chains.cold[flux_vnode(flux, 1, 0)];
+    struct chain *chain = &chains->chain[name.vnode];
+    chain_forward(
+        chains, chain, chain->link[CHAIN_UP], backlog_entry(tail->copy.backlog, last + 1));
     assert_int_equal(flux_last(flux, 2, 0), last);
     flux->lose = NULL;
     check_joined(flux, 1, 0);

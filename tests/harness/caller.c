@@ -87,6 +87,12 @@ void caller_begin(struct caller *caller, struct client_call call)
     assert_int_equal(client_core_submit(caller->core, &call), 0);
 }
 
+void caller_begin_scan(struct caller *caller, struct client_call call)
+{
+    complete(caller, &call);
+    assert_int_equal(client_core_scan(caller->core, &call, 0), 0);
+}
+
 static bool has_ended(struct world *world, void *context)
 {
     (void)world;

@@ -34,6 +34,8 @@ static inline struct torc_bytes caller_text(const char *text)
 
 /* Begins a call, and fills in its deadline and callback. */
 void caller_begin(struct caller *caller, struct client_call call);
+/* The same for a scan of partition 0. */
+void caller_begin_scan(struct caller *caller, struct client_call call);
 /* Call it after a call was submitted to the core directly. */
 void caller_wake(struct caller *caller);
 /* Runs the world until the call has ended. Returns its status. */

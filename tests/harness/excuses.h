@@ -30,6 +30,7 @@
     X(table_write_split)                                                                           \
     X(table_index_undone)                                                                          \
     X(table_gone)                                                                                  \
+    X(log_forked)                                                                                  \
     X(event_before_recovery)                                                                       \
     X(queue_lost)                                                                                  \
     X(sessions_refused)                                                                            \
@@ -48,7 +49,8 @@
     X(plan_held_up)                                                                                \
     X(order_during_division)                                                                       \
     X(condition_needs_operator)                                                                    \
-    X(order_without_memory)                                                                        \
+    X(order_kept)                                                                                  \
+    X(child_changes_worker)                                                                        \
     X(transfer_beyond_limit)                                                                       \
     X(transfer_seeks_mtu)                                                                          \
     X(calls_unbounded)                                                                             \

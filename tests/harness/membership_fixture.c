@@ -24,7 +24,7 @@ bool sim_balanced(const struct sim *sim, uint32_t replicas)
         return false;
     for (uint32_t p = 0; p < SIM_PARTS; p++)
         if (newest->chain[p].length != replicas || newest->chain[p].joined != 0 ||
-            newest->chain[p].leaver != 0)
+            newest->chain[p].leaver != 0 || state_is_paused(newest, p))
             return false;
     for (uint16_t i = 0; i < newest->slots; i++) {
         const struct state_member *member = &newest->member[i];

@@ -267,6 +267,8 @@ static void fake_vnode(struct sim *sim, struct sim_node *node, uint32_t partitio
             other->adopted->chain_epoch[partition] == epoch)
             caught_up = epoch;
     }
+    if (place == 0 && (ring->chain_flags[partition] & RING_CHAIN_PAUSED) != 0)
+        caught_up = epoch;
     if (place >= 0 && ring->leaver[partition] == place + 1)
         gave_up = epoch;
     if (caught_up != report->caught_up || (gave_up != 0 && gave_up != report->gave_up))

@@ -32,12 +32,22 @@ static uint8_t *bucket_byte(
     return NULL;
 }
 
+static struct kv_store *store_of(const struct vnode_set *set)
+{
+    return set->services.store != NULL ? set->services.store
+                                       : kv_of(user_service_of(set->service)->inner);
+}
+
+void tamper_long_walks(struct replica replica)
+{
+    struct kv_store *kv = store_of(replica.set);
+    for (uint32_t home = 0; home < kv->homes; home++)
+        kv_bitmap_add(&kv->occupied, (uint64_t)replica.vnode * kv->homes + home);
+}
+
 uint8_t *tamper_byte(struct replica replica, uint64_t *serial)
 {
-    const struct vnode_set *set = replica.set;
-    const struct kv_store *kv = set->services.store != NULL
-                                    ? set->services.store
-                                    : kv_of(user_service_of(set->service)->inner);
+    const struct kv_store *kv = store_of(replica.set);
     uint8_t *byte = NULL;
     for (uint32_t home = 0; home < kv->homes && byte == NULL; home++)
         for (uint32_t i = 0; i < kv_home_parts(kv, replica.vnode, home) && byte == NULL; i++)

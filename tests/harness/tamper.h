@@ -21,6 +21,9 @@ struct replica tamper_replica(struct world *world, unsigned id, uint32_t place);
  */
 uint8_t *tamper_byte(struct replica replica, uint64_t *serial);
 
+/* Marks all home buckets as occupied, so that walks take as many steps as in a full replica. */
+void tamper_long_walks(struct replica replica);
+
 /* The node of the chain's full member at that position, by the newest ring. */
 unsigned tamper_member(const struct world *world, uint32_t place, unsigned position);
 

@@ -54,7 +54,8 @@ struct world_config {
     uint32_t path_mtu;   /* of the paths between nodes, which drop what is longer; 0: no lower */
     struct ring_class class; /* 0 fields: small defaults */
     uint64_t log_bytes;
-    uint16_t resolver_ms; /* as in struct node_config */
+    uint64_t backlog_bytes; /* as in struct node_config */
+    uint16_t resolver_ms;   /* as in struct node_config */
     uint32_t receive_packets;
     uint32_t parked_packets;
     bool logs;             /* nodes keep logs, though the first class is in memory */
@@ -75,6 +76,7 @@ struct world_config {
     uint32_t spare;   /* quotas that each worker has memory for beside one for each partition */
     uint32_t memory;  /* at each start a worker has memory for up to so many more quotas than there
                          are partitions, and quotas follow; 0: quotas stay as they are */
+    bool is_lean;     /* with `memory`: stores are laid out as memory.total does it */
     bool memory_shrinks;  /* also at the start of a node that has logs on disk */
     uint16_t sessions;    /* that each vnode has memory for; 0: they do not grow */
     bool sessions_differ; /* at each start a node has memory for a drawn number, up to that */
@@ -82,12 +84,13 @@ struct world_config {
                          the most that one has, and `log_bytes` is a guide (world_hardware.c) */
     bool cuts_trains; /* packets are joined and cut by the drivers' code (world_trains.c) */
     /* world_addresses.c */
-    bool names;      /* members are configured by name */
-    bool ipv6;       /* members have IPv6 addresses */
-    unsigned moves;  /* of 100 restarts: the node gets another address */
-    unsigned nat;    /* bit of each client that is behind a NAT with random ports */
-    unsigned racks;  /* the first nodes are in rack 1, and so on; 0: none */
-    unsigned voters; /* 0: the default */
+    bool names;       /* members are configured by name */
+    bool ipv6;        /* members have IPv6 addresses */
+    unsigned moves;   /* of 100 restarts: the node gets another address */
+    unsigned nat;     /* bit of each client that is behind a NAT with random ports */
+    unsigned racks;   /* the first nodes are in rack 1, and so on; 0: none */
+    unsigned voters;  /* 0: the default */
+    unsigned witness; /* id of the node that is one; 0: none */
 };
 
 struct net_sim;

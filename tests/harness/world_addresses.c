@@ -37,6 +37,7 @@ void world_addresses_begin(struct world *world, unsigned id)
     world->addresses_prng.state = config->seed ^ 0xadd2e55u;
     world->translates = has_pool(world) || config->nat != 0;
     world->member[id - 1].is_named = config->names;
+    world->member[id - 1].is_witness = id == config->witness;
     if (config->racks != 0)
         world->member[id - 1].rack = (uint16_t)(1 + (id - 1) * config->racks / config->nodes);
     if (has_pool(world))

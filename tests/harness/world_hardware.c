@@ -88,6 +88,7 @@ static void draw_memory(const struct world_config *config, struct world_node *no
     node->config.kv_vnodes = quotas > least ? quotas : least;
     node->config.vnodes_max = node->config.membership.slots = slots;
     node->config.membership.kv_blocks = node->config.kv_vnodes * config->class.kv_blocks;
+    node->config.store_blocks = config->is_lean ? node->config.membership.kv_blocks : 0;
 }
 
 static void draw_sessions(const struct world *world, struct world_node *node)

@@ -66,7 +66,7 @@ void world_live_restore(struct world *world, struct world_node *node)
     if (!world->logs)
         return;
     for (uint32_t i = 0; i < WORLD_WORKERS_MAX; i++) {
-        if (host_stream_open(&host[i], node->disk, TORC_DISK_STREAM_WORKER + i, 0) != 0)
+        if (host_stream_open(&host[i], node->disk, TORC_DISK_STREAM_WORKER + i) != 0)
             abort();
         stream[TORC_DISK_STREAM_WORKER + i] = host[i].stream;
     }
@@ -264,7 +264,8 @@ static bool has_homeless_replica(const struct membership *m)
         bool is_homeless = state->chain[p].length < state_class_of(state, p)->replicas;
         unsigned others = 0;
         for (uint16_t slot = 0; slot < state->slots; slot++) {
-            if (state->member[slot].state != STATE_UP || state_position(state, p, slot) >= 0)
+            if (state->member[slot].state != STATE_UP || state->member[slot].is_witness ||
+                state_position(state, p, slot) >= 0)
                 continue;
             others++;
             is_homeless &= quotas_lack_memory(m, p, slot);
@@ -330,9 +331,7 @@ const struct ring *world_live_ring(const struct world *world)
 
 static uint16_t replicas_of(const struct state *state, uint32_t place)
 {
-    uint16_t members = 0;
-    for (uint16_t i = 0; i < state->slots; i++)
-        members += state->member[i].state != STATE_FREE;
+    const uint16_t members = state_holders(state);
     const uint16_t replicas = state_class_of(state, place)->replicas;
     return replicas < members ? replicas : members;
 }
@@ -350,7 +349,7 @@ static bool live_balanced(const struct world *world, const struct state *state)
     uint32_t low = UINT32_MAX, high = 0;
     for (uint32_t p = 0; p < state->places; p++)
         if (state->chain[p].length != replicas_of(state, p) || state->chain[p].joined != 0 ||
-            state->chain[p].leaver != 0 || state_halted(state, p))
+            state->chain[p].leaver != 0 || state_halted(state, p) || state_is_paused(state, p))
             return false;
     for (uint16_t i = 0; i < state->slots; i++) {
         uint32_t replicas = state_replicas_of(state, i);
@@ -358,6 +357,8 @@ static bool live_balanced(const struct world *world, const struct state *state)
             continue;
         if (state->member[i].state != STATE_UP)
             return false;
+        if (state->member[i].is_witness)
+            continue;
         low = replicas < low ? replicas : low;
         high = replicas > high ? replicas : high;
     }

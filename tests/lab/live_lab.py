@@ -23,11 +23,12 @@ class Lab:
     """Nodes 1 to `nodes`; `cluster` and `rest` are lines more of their configuration."""
 
     def __init__(self, folder, nodes, cluster=SLOW, rest="", partitions=8, replicas=3, kv="16MiB",
-                 workers=1):
+                 workers=1, total=None):
+        memory = f"total: {total}" if total else f"kv: {kv}"
         self.folder, self.node, self.partitions, self.workers = folder, {}, partitions, workers
         self.text = (f"cluster:\n  name: lab-live\n  partitions: {partitions}\n  replicas: {replicas}\n"
                      f"  membership: live\n{cluster}  members:\n%s"
-                     f"memory:\n  kv: {kv}\n  log: 16MiB\n{rest}")
+                     f"memory:\n  {memory}\n  log: 16MiB\n{rest}")
         for i in range(1, nodes + 1):
             self.configure(i, nodes)
             self.start(i)

@@ -9,6 +9,8 @@ lab_tests = {
     dependencies: [libtorc_node_dep, libtorc_dep, cmocka]),
   'cluster-node-threads': executable('cluster-node-threads', 'node_threads_test.c', c_args: '-D_GNU_SOURCE',
     dependencies: [libtorc_node_dep, libtorc_dep, cmocka]),
+  'cluster-loop': executable('cluster-loop', 'loop_test.c', 'memory_net.c', c_args: '-D_GNU_SOURCE',
+    dependencies: [libtorc_node_dep, libtorc_dep, cmocka]),
   'cluster-calls': executable('cluster-calls', 'calls_test.c', c_args: '-D_GNU_SOURCE',
     dependencies: [libtorc_node_dep, libtorc_dep, cmocka]),
   'cluster-own-scan': executable('cluster-own-scan', 'own_scan_test.c', c_args: '-D_GNU_SOURCE',
@@ -57,6 +59,7 @@ lab_tests = {
   'lab-histories': files('lab_histories'),
   'lab-recover': [files('lab_recover'), 'memory'],
   'lab-recover-disk': [files('lab_recover'), 'disk'],
+  'lab-pair': [files('lab_pair'), executable('take-over', 'take_over.c', dependencies: libtorc_dep)],
   'lab-rolling': files('lab_rolling'),
   'lab-http': files('../http/lab_http'),
   'client-cli': files('client_cli'),
@@ -79,6 +82,8 @@ collections_client = executable('collections-client', 'collections_client.c', c_
   include_directories: root, dependencies: libtorc_dep)
 test('lab-backup-collections', own_net, args: files('lab_backup_collections'), env: lab_env,
   depends: [torcd, torc, collections_client], suite: ['cluster', 'lab'], timeout: 300)
+test('lab-top', own_net, args: files('lab_top'), env: lab_env, depends: [torcd, torc, collections_client],
+  suite: ['cluster', 'lab'], timeout: 300)
 torc_stepped = executable('torc-stepped', torc_main, 'stepped_backup.c',
   c_args: torc_args, link_args: '-Wl,--wrap=frozen_run', dependencies: torc_verbs_dep)
 backup_client = executable('backup-client', 'backup_client.c', include_directories: include, link_with: [libtorc_backup, libtorc])
@@ -87,6 +92,14 @@ test('lab-backup-rounds', own_net, args: files('lab_backup_rounds'), env: lab_en
 foreach part : ['commands', 'members', 'loss']
   test('lab-tables-' + part, own_net, args: [files('lab_tables'), part], env: lab_env,
     depends: [torcd, torc, get_variable('torc_redis', [])], suite: ['cluster', 'lab'], timeout: 300)
+endforeach
+state_machines = [shared_module('exchange', '../../examples/exchange.c', name_prefix: '', include_directories: include)]
+foreach name : ['replica', 'tally']
+  state_machines += executable(name, '../../examples' / name + '.c', c_args: '-D_GNU_SOURCE', dependencies: [libtorc_dep, sqlite])
+endforeach
+foreach part : ['commands', 'sqlite', 'exchange']
+  test('lab-log-' + part, own_net, args: [files('lab_log'), part], env: lab_env, depends: [torcd, torc, state_machines],
+    suite: ['cluster', 'lab'], timeout: 300)
 endforeach
 test('lab-files', own_net, args: files('lab_files'), env: lab_env, depends: [torcd, torc], suite: ['cluster', 'lab'],
   timeout: 300)
@@ -112,6 +125,8 @@ endif
 if get_option('b_sanitize') == 'none'
   test('lab-cache', files('lab_cache'), env: lab_env, depends: [torcd, torc],
     suite: ['cluster', 'plain', 'long'], is_parallel: false, timeout: 180)
+  test('lab-size', own_net, args: files('lab_size'), env: lab_env, depends: [torcd, torc],
+    suite: ['cluster', 'plain'], is_parallel: false, timeout: 300)
   # These need time rather than a sanitizer, which has seen the same nodes above.
   test('lab-pause', files('lab_pause'), env: lab_env, depends: [torcd, torc, torc_check_history],
     suite: ['cluster', 'plain'], is_parallel: false, timeout: 180)
@@ -123,6 +138,8 @@ if get_option('b_sanitize') == 'none'
   test('examples', files('examples'), env: lab_env,
     depends: [libtorc, libtorc_static, libtorc_backup, libtorc_table, libtorc_node, torcd, torc],
     suite: ['cluster', 'plain'], is_parallel: false, timeout: 180)
+  test('examples-languages', own_net, args: files('languages'), env: lab_env, depends: [libtorc, torcd, torc],
+    suite: ['cluster', 'plain'], timeout: 300)
   test('client-install', files('client_install'), env: lab_env,
     depends: [libtorc, libtorc_static, libtorc_backup, libtorc_node, torcd, torc], suite: ['cluster', 'plain'], is_parallel: false, timeout: 60)
 endif

@@ -3,10 +3,12 @@
 """usage: notify.py TORCD TORC
 
 What a service manager hears from torcd, by a socket that this test listens on: readiness, states, progress
-while logs are read, and a watchdog that falls silent when a worker hangs.
+while logs are read (also by HTTP), and a watchdog that falls silent when a worker hangs.
 """
+import http.client
 import os
 import pathlib
+import re
 import shutil
 import signal
 import socket
@@ -36,6 +38,7 @@ TORC_SERVICE(.name = "waits", .write = wait);
 
 CONFIG = """
 node: 1
+http: 127.0.0.1:7400
 data_dir: {folder}/data
 services: [{folder}/waits.so]
 cluster:
@@ -111,6 +114,21 @@ def hangs_and_recovers(manager: Manager, torc: str, hang: pathlib.Path) -> None:
     manager.hear_until("WATCHDOG=1")
 
 
+def ask(path: str) -> tuple[int, str]:
+    connection = http.client.HTTPConnection("127.0.0.1", 7400, timeout=PATIENCE_S)
+    connection.request("GET", path)
+    answer = connection.getresponse()
+    return answer.status, answer.read().decode()
+
+
+def shows_progress() -> None:
+    """Call it while the replay hangs."""
+    assert ask("/healthz")[0] == 200
+    for path in "/readyz", "/status.json":
+        status, text = ask(path)
+        assert status == 503 and re.match(r"starting: restoring: .*B of .* MiB (checked|replayed)", text), text
+
+
 def main() -> None:
     torcd, torc = sys.argv[1:3]
     folder = pathlib.Path(tempfile.mkdtemp(prefix="torc-notify-"))
@@ -126,13 +144,17 @@ def main() -> None:
             manager.hear_until("READY=1")
             manager.hear_until("STATUS=serving")
             hangs_and_recovers(manager, torc, hang)
+            subprocess.run([torc, "call", "16", "key", "--timeout", "60"], check=True)  # records the first as committed
             manager.stop()
 
         # The watchdog is of another process, and there is a log to read.
+        hang.touch()
         with Manager(folder, torcd, f"@{folder}", "1") as manager:
-            before = manager.hear_until("READY=1")
+            before = manager.hear_until("STATUS=restoring: ")
             assert any(line.startswith("EXTEND_TIMEOUT_USEC=") for line in before), before
-            assert any(line.startswith("STATUS=restoring: ") for line in before), before
+            shows_progress()
+            hang.unlink()
+            manager.hear_until("READY=1")
             manager.hear_until("STATUS=serving")
             assert not manager.is_fed(2 * WATCHDOG_S), "another process's watchdog is fed"
             manager.stop()

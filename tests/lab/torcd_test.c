@@ -168,7 +168,7 @@ static void test_too_little_memory_ends_it_at_once_with_the_sum(void **state)
     const char *line = strstr(text, "torcd: memory: too little: ");
     assert_non_null(line);
     assert_non_null(strstr(line, "key-value store "));
-    assert_non_null(strstr(line, "; lower memory.kv or memory.log\n"));
+    assert_non_null(strstr(line, "; lower memory.total or memory.kv\n"));
     torcd_cluster_end(&cluster);
 }
 

@@ -3,6 +3,8 @@
 # AF_XDP and DPDK's ports as far as a machine without a NIC has them. What needs root is skipped without.
 test_xdp = executable('test-xdp', 'xdp_test.c', dependencies: [group_dep, libtorc_dep])
 test('nic-xdp', test_xdp, args: 'xdp', suite: 'nic', timeout: 120)
+test('nic-xdp-large', executable('test-xdp-large', 'xdp_large_test.c', dependencies: [group_dep, libtorc_dep]),
+  args: 'xdp_large', suite: 'nic', timeout: 120)
 test('lab-matrix-xdp', lab_matrix, args: 'xdp', env: lab_env, depends: [torcd, torc], suite: 'nic',
   is_parallel: false, timeout: 300)
 test('nic-xdp-cards', files('xdp_cards'), env: lab_env, depends: [torcd, torc], suite: ['nic', 'long'],
@@ -20,6 +22,12 @@ if get_option('dpdk')
       suite: 'nic', is_parallel: false, timeout: 30)
   endforeach
   # It makes buffers as a card's driver does, and sees DPDK's headers.
+  test('nic-dpdk-shared', executable('nic-test-dpdk-shared', 'dpdk_shared_test.c', c_args: '-D_GNU_SOURCE',
+      link_with: libtorc, dependencies: [libtorc_node_dep, libdpdk, net_ring, cmocka]),
+    depends: libtorc_dpdk, suite: 'nic', is_parallel: false, timeout: 60)
+  example_nat = executable('example-nat', '../../examples/nat.c', '../../examples/nat_port.c',
+    link_with: libtorc, dependencies: [libtorc_node_dep, libdpdk])
+  test('lab-nat', files('lab_nat'), args: [example_nat, torcd, torc], suite: 'nic', is_parallel: false, timeout: 300)
   test('nic-dpdk-external', executable('nic-test-dpdk-external', 'dpdk_external_test.c',
       c_args: ['-D_GNU_SOURCE'] + (march != '' ? ['-march=' + march] : []),
       dependencies: [libdpdk.partial_dependency(compile_args: true, includes: true), net_dpdk_dep, cmocka]),
@@ -50,6 +58,8 @@ if get_option('dpdk')
     is_parallel: false, timeout: 180)
   test('lab-matrix-dpdk', lab_matrix, args: 'dpdk', env: lab_env, depends: [torcd, torc], suite: 'nic',
     is_parallel: false, timeout: 300)
+  test('lab-generators', files('lab_generators'), env: lab_env, depends: [torcd, torc], suite: 'nic',
+    is_parallel: false, timeout: 180)
   test('lab-mtu', files('lab_mtu'), env: lab_env, depends: [torcd, torc], suite: 'nic',
     is_parallel: false, timeout: 180)
 endif

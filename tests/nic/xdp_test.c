@@ -14,17 +14,6 @@
 #include "drivers/net/ether/frame_build.h"
 #include "drivers/net/xdp/xdp_interface.h"
 
-#define FLOWS 48u /* so many reach each of four queues of the card */
-
-static void send_from_many_ports(uint32_t port, uint8_t mark)
-{
-    for (unsigned i = 0; i < FLOWS; i++) {
-        const int fd = kernel_socket(PEER, SOCK_DGRAM, PEER_IP, 0);
-        kernel_send(fd, OUR_IP, port, PACKET, mark);
-        close(fd);
-    }
-}
-
 static void each_port_reaches_its_queue_from_all_of_the_card(void **state)
 {
     (void)state;
@@ -135,7 +124,7 @@ static void damaged_frames_are_counted(void **state)
     const struct frame_self peer = {.mac = 2, .ip = PEER_IP, .l2_bytes = FRAME_ETH_BYTES};
     world_create(1);
     driver_open(driver_config(1));
-    assert_int_equal(xdp_interface_find(&ours, OUR_IP, 0, 1, world.error, sizeof world.error), 0);
+    assert_int_equal(xdp_interface_find(&ours, OUR_IP, 0, world.error, sizeof world.error), 0);
     frame_template_make(&template, &peer, frame_load_mac(ours.link.mac), OUR_IP, PEER_PORT);
     enter(PEER);
     const struct sockaddr_ll to = {
@@ -270,10 +259,29 @@ static void payloads_follow_the_mtu(void **state)
     close(peer);
 }
 
+static void the_environment_sets_dscp_and_ecn(void **state)
+{
+    (void)state;
+    world_create(1);
+    const int peer = kernel_socket(PEER, SOCK_DGRAM, PEER_IP, PEER_PORT);
+    const int raw = (enter(PEER), socket(AF_INET, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_UDP));
+    enter(OURS);
+    assert_int_equal(setenv("TORC_DSCP", "46", 1) | setenv("TORC_ECN", "off", 1), 0);
+    driver_open(driver_config(1));
+    assert_int_equal(unsetenv("TORC_DSCP") | unsetenv("TORC_ECN"), 0);
+    UNTIL(goes_directly(0, PEER_IP, peer, PACKET));
+    unsigned packets = 0;
+    for (uint8_t ip[2]; recv(raw, ip, sizeof ip, MSG_DONTWAIT) > 0; packets++)
+        assert_int_equal(ip[1], 46 << 2);
+    assert_true(packets >= 2); /* the first one took the socket driver */
+    close(raw);
+    close(peer);
+}
+
 static uint32_t program_on_card(void)
 {
     struct xdp_interface ours;
-    assert_int_equal(xdp_interface_find(&ours, OUR_IP, 0, 1, world.error, sizeof world.error), 0);
+    assert_int_equal(xdp_interface_find(&ours, OUR_IP, 0, world.error, sizeof world.error), 0);
     return ours.card.program;
 }
 
@@ -326,6 +334,9 @@ static void what_cannot_work_is_refused_with_its_remedy(void **state)
     is_refused(config, -TORC_ENODEV, "lo, which is no Ethernet card");
     is_refused(driver_config(64), -TORC_EINVAL, "ethtool -L e0 combined 16");
     config = driver_config(1);
+    assert_int_equal(setenv("TORC_DSCP", "64", 1), 0);
+    is_refused(config, -TORC_EINVAL, "TORC_DSCP must be");
+    assert_int_equal(unsetenv("TORC_DSCP"), 0);
     config.first_queue = 32;
     is_refused(config, -TORC_EINVAL, "e0 has 32 queues");
     config.first_queue = 31;
@@ -459,15 +470,11 @@ TEST_GROUP(xdp)
         XDP_TEST(queues_that_share_one_of_the_card_keep_their_frames),
         XDP_TEST(a_stalled_queue_loses_only_its_own_packets),
         XDP_TEST(payloads_follow_the_mtu),
+        XDP_TEST(the_environment_sets_dscp_and_ecn),
         XDP_TEST(the_program_goes_with_a_killed_process),
         XDP_TEST(what_cannot_work_is_refused_with_its_remedy),
         XDP_TEST(clients_borrow_the_queues_of_a_port),
         XDP_TEST(wrong_options_of_a_port_are_named),
     };
-    const int probe = socket(AF_XDP, SOCK_RAW | SOCK_CLOEXEC, 0);
-    if (probe < 0 || close(probe) != 0 || unshare(CLONE_NEWNET) != 0) {
-        fprintf(stderr, "skipped: needs root, and a kernel with AF_XDP\n");
-        return 77;
-    }
-    return GROUP_RUN(tests);
+    return world_is_possible() ? GROUP_RUN(tests) : 77;
 }

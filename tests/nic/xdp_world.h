@@ -23,7 +23,7 @@
 #define PEER_IP     0x0a4d00fau
 #define FIRST_PORT  7400u
 #define PEER_PORT   9000u
-#define QUEUES_MAX  3u
+#define QUEUES_MAX  12u
 #define PATIENCE_NS 10000000000u
 #define PACKET      100u /* bytes */
 
@@ -63,6 +63,15 @@ static inline void run(enum side side, const char *command)
     enter(OURS);
     if (status != 0)
         fail_msg("%s failed", command);
+}
+
+static inline bool world_is_possible(void)
+{
+    const int probe = socket(AF_XDP, SOCK_RAW | SOCK_CLOEXEC, 0);
+    if (probe >= 0 && close(probe) == 0 && unshare(CLONE_NEWNET) == 0)
+        return true;
+    fprintf(stderr, "skipped: needs root, and a kernel with AF_XDP\n");
+    return false;
 }
 
 static inline void world_create(unsigned card_queues)
@@ -189,6 +198,17 @@ static inline void kernel_send(int fd, uint32_t ip, uint32_t port, uint32_t byte
     uint8_t data[9000];
     packet_make(data, bytes, mark);
     assert_int_equal(sendto(fd, data, bytes, 0, (const struct sockaddr *)&to, sizeof to), bytes);
+}
+
+#define FLOWS 48u /* so many reach each of four queues of the card */
+
+static inline void send_from_many_ports(uint32_t port, uint8_t mark)
+{
+    for (unsigned i = 0; i < FLOWS; i++) {
+        const int fd = kernel_socket(PEER, SOCK_DGRAM, PEER_IP, 0);
+        kernel_send(fd, OUR_IP, port, PACKET, mark);
+        close(fd);
+    }
 }
 
 /* Reads what a socket has, which must come from that queue. Returns how many packets. */

@@ -2,8 +2,9 @@
  *
  * AUTH and HELLO with accounts of the cluster.
  */
+#include "tests/redis/scripts.h"
 #include "tests/redis/table.h"
-#include "tools/redis/errors.h"
+#include "tools/redis/session/errors.h"
 
 #define WRONG     "-WRONGPASS invalid username-password pair or user is disabled.\r\n"
 #define NOAUTH    "-NOAUTH Authentication required.\r\n"
@@ -187,6 +188,74 @@ static void test_one_host_cannot_keep_others_from_logging_in(void **state)
     clear(table);
 }
 
+/* The cluster does not answer the scripts of one account. */
+static void test_an_account_has_a_share_of_the_processes(void **state)
+{
+    (void)state;
+    struct table *table = lay_closed(DOOR_ORDER_CONNECTION);
+    struct connection *own = table->connection, *others[SANDBOX_PROCESSES + 2];
+    const size_t count = SANDBOX_PROCESSES + 2;
+    check(table, "AUTH blog torc-1\r\n", "+OK\r\n");
+    for (size_t i = 0; i < count; i++) {
+        table->connection = others[i] = connection_open(&table->door, NULL);
+        check(table, "AUTH shop torc-1\r\n", "+OK\r\n");
+    }
+    for (size_t i = 0; i < count; i++) {
+        table->connection = others[i];
+        table->settings.answer_ns = i + 1 < count ? 2 * SECOND_NS : SECOND_NS;
+        say(table, i == 0 ? "EVAL \"return redis.call('get', 'k')\" 1 k\r\n"
+                          : "EVAL \"return redis.call('get', 'k')\" 0\r\n");
+        if (i == 0) /* it waits for its declared key without a process */
+            assert_int_equal(others[0]->login->scripts.processes, 0);
+    }
+    table->connection = own;
+    say(table, "EVAL \"return 1\" 0\r\n");
+    await_scripts(&table->door);
+    assert_null(own->first);
+    table->door.now_ns += SECOND_NS;
+    check(table, "", ":1\r\n");
+    for (size_t i = 0; i < count; i++) {
+        table->connection = others[i];
+        check_start(table, "", i + 1 < count ? "$-1" : "-TRYAGAIN other scripts kept all");
+        untouch(table);
+        connection_close(others[i]);
+    }
+    table->connection = own;
+    clear(table);
+}
+
+static void say_slowly(struct table *table, const char *request)
+{
+    say(table, request);
+    table->door.now_ns += table->settings.slow_ns;
+    check_start(table, "", "");
+}
+
+static void test_slowlog_has_the_slow_commands_of_the_account(void **state)
+{
+    (void)state;
+    char request[512];
+    struct table *table = lay_closed(DOOR_ORDER_CONNECTION);
+    say_slowly(table, "HELLO 2 AUTH shop torc-1 SETNAME it\r\n");
+    say_slowly(table, "INCR slow\r\nINCR behind\r\n");
+    check(table, "SLOWLOG GET\r\n",
+        "*1\r\n*6\r\n:0\r\n:1700000000\r\n:10000\r\n"
+        "*2\r\n$4\r\nINCR\r\n$4\r\nslow\r\n$0\r\n\r\n$2\r\nit\r\n");
+    check(table, "AUTH blog torc-1\r\nSLOWLOG LEN\r\nSLOWLOG RESET\r\n", "+OK\r\n:0\r\n+OK\r\n");
+    check(table, "AUTH shop torc-1\r\nSLOWLOG LEN\r\n", "+OK\r\n:1\r\n");
+    size_t used = (size_t)sprintf(request, "SADD s %0200d", 0);
+    for (unsigned i = 0; i < 40; i++)
+        used += (size_t)sprintf(request + used, i < 39 ? " x" : " x\r\n");
+    for (unsigned i = 0; i < SLOWLOG_ENTRIES; i++)
+        say_slowly(table, request);
+    check_start(table, "SLOWLOG LEN\r\nSLOWLOG GET 2\r\n", ":128\r\n*2\r\n*6\r\n:128\r\n");
+    assert_non_null(strstr(table->said, "00... (72 more bytes)\r\n"));
+    assert_non_null(strstr(table->said, "\n... (12 more arguments)\r\n"));
+    check_start(table, "SLOWLOG GET -2\r\n", "-ERR count");
+    check(table, "SLOWLOG RESET\r\nSLOWLOG GET -1\r\n", "+OK\r\n*0\r\n");
+    clear(table);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -199,6 +268,8 @@ int main(void)
         cmocka_unit_test(test_a_login_without_an_answer_ends_in_time),
         cmocka_unit_test(test_logins_in_progress_are_limited),
         cmocka_unit_test(test_one_host_cannot_keep_others_from_logging_in),
+        cmocka_unit_test(test_an_account_has_a_share_of_the_processes),
+        cmocka_unit_test(test_slowlog_has_the_slow_commands_of_the_account),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

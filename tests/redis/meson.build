@@ -4,7 +4,7 @@
 test('unit-redis-request', executable('unit-test-redis-request', 'request_test.c',
   dependencies: [redis_door_dep, engine_dep, cmocka]), suite: 'unit')
 redis_table = static_library('redis_table', files('played_accounts.c', 'played_torc.c', 'played_watch.c', 'table.c',
-  'played_ring.c', '../../lib/client/scanner.c'), c_args: '-D_GNU_SOURCE',
+  'played_ring.c', 'played_tx.c', '../../lib/client/client_tx.c', '../../lib/client/scanner.c'), c_args: '-D_GNU_SOURCE',
   dependencies: [redis_door_dep, engine_dep, cmocka])
 foreach name : ['commands', 'database', 'documents', 'door', 'expiry', 'login', 'pipeline', 'scan', 'script', 'transaction', 'types', 'unsettled']
   program = executable('unit-test-redis-' + name, name + '_test.c', link_with: redis_table,

@@ -6,10 +6,12 @@
 
 #include <stdio.h>
 
+#include "lib/client/client_host.h"
 #include "tests/harness/memory_fixture.h"
 #include "tests/redis/played_torc.h"
 
 struct account_client {
+    struct torc_client client;
     bool is_open;
     char secret[TORC_ACCOUNT_SECRET_BYTES];
 };

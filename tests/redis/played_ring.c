@@ -8,10 +8,10 @@
 #include "lib/client/client_host.h"
 #include "lib/client/client_scan.h"
 
-int client_scan(struct torc_client *client, const struct torc_scan *scan, const uint64_t *since,
-    torc_scanned_callback callback, void *context)
+int client_scan(struct torc_client *client, const struct torc_scan *scan,
+    struct client_scan_items items, torc_scanned_callback callback, void *context)
 {
-    TORC_ASSERT(since == NULL);
+    TORC_ASSERT(items.wanted == 0);
     return torc_client_scan(client, scan, callback, context);
 }
 

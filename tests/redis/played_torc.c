@@ -6,6 +6,7 @@
 
 #include "engine/kv/tx/kv_actions.h"
 #include "engine/wire/level.h"
+#include "lib/client/client_host.h"
 #include "tests/unit/engine/kv/kv_fixture.h"
 
 #define BUCKETS     20u
@@ -18,9 +19,12 @@ struct waiting {
     torc_scanned_callback scanned; /* of a piece of a scan; else NULL */
     torc_acted_callback acted;     /* of a list, whose body is the call's value; else NULL */
     void *context;
+    struct torc_client *client; /* of a list */
 };
 
 static struct {
+    struct torc_client client;
+    void (*between)(void);
     struct kv_fixture store;
     struct waiting waiting[CALLS];
     uint32_t count, limit;
@@ -35,7 +39,7 @@ static struct {
     struct torc_result trouble;
     uint32_t troubles;
     const struct torc_client *last_client;
-    uint64_t last_expiry, list_timeout_ns;
+    uint64_t actions, last_expiry, list_timeout_ns;
     struct torc_bucket_info buckets[BUCKETS], wanted;
     uint32_t bucket_count;
     uint16_t next_bucket;
@@ -67,16 +71,17 @@ static void add_bucket(struct torc_bucket_info bucket)
     played.next_bucket += 5;
 }
 
-struct torc_client *played_open(void)
+struct torc_client *played_open(void (*between)(void))
 {
     memset(&played, 0, sizeof played);
     played.store = fixture_kv(1, blocks);
     played.store.service->hash = hash_of;
+    played.between = between;
     played.limit = CALLS;
     played.now_ms = 1;
     add_bucket((struct torc_bucket_info){.name = "default", .hash = TORC_HASH_XXH3});
     add_bucket((struct torc_bucket_info){.name = "redis-1", .eviction = TORC_EVICTION_OLDEST});
-    return (struct torc_client *)&played;
+    return &played.client;
 }
 
 void played_close(void)
@@ -126,6 +131,11 @@ uint64_t played_list_timeout_ns(void)
 void played_lists(bool are_possible)
 {
     played.lacks_lists = !are_possible;
+}
+
+uint64_t played_action_count(void)
+{
+    return played.actions;
 }
 
 uint32_t played_list_count(void)
@@ -272,6 +282,9 @@ static void end_list(const struct waiting *waiting, bool has_trouble)
         .outcome = played.trouble.outcome, .status = played.trouble.status, .refused = SIZE_MAX};
     if (!has_trouble)
         acted = do_list(&waiting->call, done);
+    static struct client_call_slot slot;
+    slot.acted = waiting->acted;
+    waiting->client->list_slot = &slot;
     waiting->acted(waiting->context, &acted);
     if (played.settling_count == settling)
         free((void *)waiting->call.key);
@@ -289,6 +302,7 @@ static void end_creation(void)
 uint32_t played_step(bool is_reversed)
 {
     static struct waiting ending[CALLS];
+    played.between();
     const uint32_t count = played.count;
     memcpy(ending, played.waiting, count * sizeof *ending);
     played.count = 0;
@@ -312,6 +326,7 @@ uint32_t played_step(bool is_reversed)
             called = do_call(&waiting->call);
         waiting->callback(waiting->context, &called);
     }
+    played.between();
     return count;
 }
 
@@ -387,18 +402,19 @@ int torc_client_act(struct torc_client *client, const struct torc_list *list,
         .value_bytes = writer.bytes - key_bytes,
         .argument = list->count};
     played.waiting[played.count++] =
-        (struct waiting){.call = call, .acted = callback, .context = context};
+        (struct waiting){.call = call, .acted = callback, .context = context, .client = client};
     played.lists++;
+    played.actions += list->count;
     played.list_timeout_ns = list->timeout_ns;
     return 0;
 }
 
 int torc_client_settle(struct torc_client *client, uint64_t timeout_ns)
 {
-    (void)client;
     assert_true(timeout_ns != 0 && played.ending->call.operation < TORC_OPERATION_GET);
     if (!played.can_settle)
         return -TORC_EFORGOTTEN;
+    client->list_slot = NULL;
     played.settling[played.settling_count++] = *played.ending;
     return 0;
 }

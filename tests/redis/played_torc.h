@@ -12,8 +12,9 @@
 /* Stores that are opened from here on have so many blocks of 128 bytes. */
 void played_size(uint32_t wanted);
 
-/* A client for torc_client_call, torc_client_act and torc_client_scan. One at a time. */
-struct torc_client *played_open(void);
+/* A client for torc_client_call, torc_client_act and torc_client_scan. One at a time. `between` is
+ * called before and after each played_step. */
+struct torc_client *played_open(void (*between)(void));
 void played_close(void);
 
 /* Ends all calls that wait now, the last one first if `is_reversed`. Returns how many. */
@@ -45,8 +46,9 @@ uint64_t played_list_timeout_ns(void);
 /* False: lists are refused, as before an upgrade is finished. At first they are possible. */
 void played_lists(bool are_possible);
 
-/* Number of lists that were submitted so far. */
+/* Number of lists that were submitted so far, and of their actions. */
 uint32_t played_list_count(void);
+uint64_t played_action_count(void);
 
 /* Milliseconds since 1970, for keys that expire. */
 void played_time(uint64_t now_ms);

@@ -11,7 +11,7 @@
 
 #include <torc/types.h>
 
-#include "tools/redis/request.h"
+#include "tools/redis/protocol/request.h"
 
 static struct buffer_budget budget = {.max = 1 << 30};
 

@@ -10,8 +10,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "tests/redis/scripts.h"
 #include "tests/redis/table.h"
-#include "tools/redis/confine.h"
+#include "tools/redis/scripts/confine.h"
 
 #define MS UINT64_C(1000000)
 
@@ -75,12 +76,12 @@ static void test_the_time_limit_holds_everywhere(void **state)
     };
     char script[256];
     struct table *table = lay();
-    table->settings.sandbox->limit_ns = SANDBOX_LIMIT_NS;
+    table->settings.sandbox->limit_ns = 10 * MS;
     for (size_t i = 0; i < sizeof scripts / sizeof *scripts; i++) {
         snprintf(script, sizeof script,
             "local function loop() while true do end end redis.call('set', KEYS[1], 1) %s",
             scripts[i]);
-        check_script(table, script, "1 k", "-ERR the script took longer than 10 ms\r\n");
+        check_script(table, script, "1 k", "-ERR the script took longer than 10 ms (");
     }
     check(table, "EXISTS k\r\n", ":0\r\n");
     clear(table);
@@ -192,7 +193,7 @@ static void test_the_process_reaches_no_file_or_socket(void **state)
     assert_int_equal(status, 0);
     struct table *table = lay();
     check_script(table, "return 1", "0", ":1");
-    assert_true(count_filters(table->settings.sandbox->process) > count_filters(getpid()));
+    assert_true(count_filters(table->settings.sandbox->process->id) > count_filters(getpid()));
     clear(table);
 }
 
@@ -313,8 +314,8 @@ static void test_a_loaded_script_stays(void **state)
     clear(table);
 }
 
-/* A script runs again after each round trip, and must then make the same calls. */
-static void test_a_script_that_runs_again(void **state)
+/* It keeps its state over round trips, also within pcall. */
+static void test_a_script_waits_for_its_replies(void **state)
 {
     (void)state;
     struct table *table = lay();
@@ -326,12 +327,11 @@ static void test_a_script_that_runs_again(void **state)
         "while redis.call('incr', 'n') ~= 3 do pcall(redis.call, 'get', 'c') end return 7", "0",
         ":7");
     check(table, "GET n\r\n", "$1\r\n3\r\n");
-    /* Another process has other addresses. */
-    say(table, "EVAL \"local t = tostring(_G) return redis.call('echo', t) == t, "
-               "redis.call('get', 'd')\" 0\r\n");
+    say(table, "EVAL \"redis.call('incr', 'n') redis.call('get', 'd')\" 0\r\n");
+    played_step(false);
     sandbox_close(table->settings.sandbox);
-    check_start(table, "", "");
-    assert_true(strcmp(table->said, ":1\r\n") == 0 || strncmp(table->said, "-TRYAGAIN", 9) == 0);
+    check_start(table, "", "-ERR the process that ran the script ended");
+    check(table, "GET n\r\n", "$1\r\n3\r\n");
     clear(table);
 }
 
@@ -357,9 +357,10 @@ static void test_a_script_lists_keys(void **state)
 static void send_signal(const struct sandbox *sandbox, int number)
 {
     siginfo_t info;
-    assert_true(sandbox->process > 0);
-    assert_int_equal(kill(sandbox->process, number), 0);
-    assert_int_equal(waitid(P_PID, (id_t)sandbox->process, &info, WEXITED | WSTOPPED | WNOWAIT), 0);
+    assert_true(sandbox->process->id > 0);
+    assert_int_equal(kill(sandbox->process->id, number), 0);
+    assert_int_equal(
+        waitid(P_PID, (id_t)sandbox->process->id, &info, WEXITED | WSTOPPED | WNOWAIT), 0);
 }
 
 static void test_a_process_that_is_killed_or_stopped_is_replaced(void **state)
@@ -370,47 +371,89 @@ static void test_a_process_that_is_killed_or_stopped_is_replaced(void **state)
     check_script(table, "return 1", "0", ":1");
     send_signal(sandbox, SIGKILL);
     check_script(table, "return 2", "0", ":2");
-    sandbox_close(sandbox);
-    const uint64_t patience_ns = sandbox->patience_ns;
-    sandbox->patience_ns = 200 * MS;
-    do /* a busy machine may stall it, too */
-        check_script(table, "return 1", "0", "");
-    while (sandbox->process == 0);
     send_signal(sandbox, SIGSTOP);
-    check_script(table, "return 3", "0", "-TRYAGAIN the process that runs scripts is stalled");
-    sandbox->patience_ns = patience_ns;
+    say(table, "EVAL \"return 3\" 0\r\n");
+    while (table->connection->first != NULL)
+        sandbox_step(sandbox, table->door.now_ns += sandbox->patience_ns);
+    check_start(table, "", "-TRYAGAIN the process that runs scripts is stalled");
     check_script(table, "return 4", "0", ":4");
     clear(table);
 }
 
-static void test_endless_scripts_let_others_take_turns(void **state)
-{
-    (void)state;
-    struct table *table = lay();
-    table->settings.sandbox->limit_ns = SANDBOX_LIMIT_NS;
-    for (unsigned i = 0; i < 60; i++)
-        say(table, "EVAL \"while 1 do end\" 0\r\n");
-    assert_int_equal(table->connection->commands, 59);
-    table->door.now_ns += DOOR_ANSWER_NS;
-    check_start(
-        table, "", "-ERR the script took longer than 10 ms\r\n-TRYAGAIN the commands before");
-    clear(table);
-}
-
-static void test_scripts_that_are_due_at_once_have_a_limit_together(void **state)
+static void test_others_are_served_while_a_script_computes(void **state)
 {
     (void)state;
     struct table *table = lay();
     struct sandbox *sandbox = table->settings.sandbox;
-    const uint64_t patience_ns = sandbox->patience_ns;
-    check_script(table, "return 1", "0", ":1");
-    table->door.now_ns++; /* another turn */
-    door_step(&table->door);
-    sandbox->patience_ns = 1; /* the running process keeps the former */
-    say(table, "EVAL \"return 1\" 0\r\nEVAL \"return 2\" 1 k\r\n");
-    played_step(false);
-    check_start(table, "", ":1\r\n-TRYAGAIN the commands before this script");
-    sandbox->patience_ns = patience_ns;
+    struct connection *first = table->connection, *second = connection_open(&table->door, NULL);
+    say(table, "EVAL \"while 1 do end\" 0\r\n");
+    table->connection = second;
+    say(table, "EVAL \"return 2\" 0\r\n");
+    assert_int_equal(
+        poll(&(struct pollfd){.fd = sandbox->process[1].socket, .events = POLLIN}, 1, -1), 1);
+    sandbox->process[1].is_readable = true;
+    sandbox_step(sandbox, table->door.now_ns);
+    assert_true(second->first == NULL && first->first != NULL);
+    sandbox_close(sandbox);
+    check(table, "", ":2\r\n");
+    table->connection = first;
+    check_start(table, "", "-TRYAGAIN torc-redis is stopping");
+    untouch(table);
+    connection_close(second);
+    clear(table);
+}
+
+/* Neither computing nor many quick round trips are a wait for the cluster. */
+static void test_a_script_may_outlast_the_timeout_but_not_its_limit(void **state)
+{
+    (void)state;
+    static const char *const loops[][2] = {{"for i = 1, 80", "$-1\r\n:3\r\n"},
+        {"while true", "-ERR the script took longer than 5000 ms"}};
+    char request[128];
+    struct table *table = lay();
+    table->settings.sandbox->limit_ns = 5000 * MS;
+    check(table, "HSET h f v\r\n", ":1\r\n");
+    say(table, "EVAL \"return redis.call('incr', 'n')\" 0\r\nINCR n\r\n");
+    table->door.now_ns += 4000 * MS;
+    check(table, "", ":1\r\n:2\r\n");
+    for (size_t i = 0; i < sizeof loops / sizeof *loops; i++) {
+        snprintf(request, sizeof request,
+            "EVAL \"%s do redis.call('hvals', 'h') end\" 0\r\nINCR n\r\n", loops[i][0]);
+        say(table, request);
+        while (played_step(false) != 0)
+            table->door.now_ns += 50 * MS;
+        check_start(table, "", loops[i][1]);
+    }
+    clear(table);
+}
+
+static void test_a_script_that_keeps_losing_gets_no_more_time(void **state)
+{
+    (void)state;
+    struct table *table = lay();
+    table->settings.sandbox->limit_ns = 5000 * MS;
+    say(table, "EVAL \"for i = 1, 9 do redis.call('incr', i) end\" 0\r\n");
+    while (played_step(false) != 0) {
+        played_trouble(TORC_REFUSED, TORC_STATUS_MISMATCH, played_writes());
+        table->door.now_ns += 10 * MS;
+    }
+    assert_in_range(table->door.now_ns, DOOR_ANSWER_NS, DOOR_ANSWER_NS + 200 * MS);
+    check_start(table, "", "-TRYAGAIN the keys of this command were busy");
+    clear(table);
+}
+
+static void test_a_script_that_fails_in_a_multi_changes_nothing(void **state)
+{
+    (void)state;
+    static const char bad[] = "EVAL \"redis.call('lpop', 'l') redis.call('incr', 'n') "
+                              "error({err = 'NO ' .. redis.call('llen', 'l')})\" 0\r\n";
+    struct table *table = lay();
+    say(table, "MULTI\r\nRPUSH l a b\r\nINCR n\r\n");
+    say(table, bad);
+    say(table, "EVAL \"return redis.call('rpush', 'l', 'c')\" 0\r\n");
+    check_start(table, bad, "+OK");
+    check(table, "EXEC\r\n", "*5\r\n:2\r\n:1\r\n-NO 1\r\n:3\r\n-NO 2\r\n");
+    check(table, "LLEN l\r\nGET n\r\n", ":3\r\n$1\r\n1\r\n");
     clear(table);
 }
 
@@ -429,11 +472,13 @@ int main(void)
         cmocka_unit_test(test_values_of_resp3),
         cmocka_unit_test(test_the_first_line_and_scripts_that_only_read),
         cmocka_unit_test(test_a_loaded_script_stays),
-        cmocka_unit_test(test_a_script_that_runs_again),
+        cmocka_unit_test(test_a_script_waits_for_its_replies),
         cmocka_unit_test(test_a_script_lists_keys),
         cmocka_unit_test(test_a_process_that_is_killed_or_stopped_is_replaced),
-        cmocka_unit_test(test_endless_scripts_let_others_take_turns),
-        cmocka_unit_test(test_scripts_that_are_due_at_once_have_a_limit_together),
+        cmocka_unit_test(test_others_are_served_while_a_script_computes),
+        cmocka_unit_test(test_a_script_may_outlast_the_timeout_but_not_its_limit),
+        cmocka_unit_test(test_a_script_that_keeps_losing_gets_no_more_time),
+        cmocka_unit_test(test_a_script_that_fails_in_a_multi_changes_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -13,6 +13,8 @@ from pathlib import Path
 CASES = [
     ("port: 7000\norder: key\nmemory: 1GiB\n", [], 0, "the settings are valid"),
     ("timeout: 10s\nexec: split\n", [], 0, "valid"),
+    ("script_time: 30s\n", ["--slowlog", "500us"], 0, "valid"),
+    ("script_time: 1ms\n", [], 1, "script_time: \"1ms\" is not valid"),
     ("timeout: 10ms\n", [], 1, "timeout: \"10ms\" is not valid"),
     ("port: 70000\n", [], 1, "redis.yaml:1:7: port: \"70000\" is not valid; expected a whole number from 0 to 65535"),
     ("port: 70000\n", ["--port", "7000"], 1, "redis.yaml:1:7"),

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tests/redis/table.h"
 
+#include "tests/redis/scripts.h"
+
 /* One for all tables, since its process is slow to start under sanitizers. */
 static struct sandbox sandbox = {.patience_ns = UINT64_C(20000000000)};
 
@@ -10,17 +12,26 @@ __attribute__((constructor)) static void before_main(int argc, char **argv)
     sandbox_enter(argc, argv);
 }
 
+static const struct door *laid;
+
+static void between_steps(void)
+{
+    await_scripts(laid);
+}
+
 struct table *lay_with(enum door_order order, const char *password, uint64_t memory)
 {
     struct table *table = calloc(1, sizeof *table);
     sandbox.limit_ns = 1000000000; /* tests of the limit set a shorter one */
     table->settings = (struct door_settings){.order = order,
         .password = password,
+        .slow_ns = 10000000,
         .clients_max = 100,
         .memory_max = memory,
         .sandbox = &sandbox,
         .version = "1"};
-    door_init(&table->door, &table->settings, played_open());
+    door_init(&table->door, &table->settings, played_open(between_steps));
+    laid = &table->door;
     table->door.now_ns = 1;
     table->door.now_ms = NOW_MS;
     played_time(NOW_MS);
@@ -60,6 +71,7 @@ void settle(struct table *table)
 {
     for (;;) {
         door_step(&table->door);
+        await_scripts(&table->door);
         hear(table);
         if (played_step(table->is_reversed) != 0)
             continue;

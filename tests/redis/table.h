@@ -9,7 +9,7 @@
 
 #include "tests/harness/memory_fixture.h"
 #include "tests/redis/played_torc.h"
-#include "tools/redis/connection.h"
+#include "tools/redis/session/connection.h"
 
 #define NOW_MS 1700000000000u
 

@@ -4,7 +4,7 @@
  * write.
  */
 #include "tests/redis/table.h"
-#include "tools/redis/errors.h"
+#include "tools/redis/session/errors.h"
 
 #define TEXT_BYTES 400000u
 
@@ -63,6 +63,23 @@ static const char *const on_several[] = {"MSETNX K V K V", "RENAME K K", "RENAME
     "SMOVE K K V", "SUNIONSTORE K K K", "ZADD K V V", "ZINCRBY K 1 V", "ZPOPMIN K",
     "ZRANGE K 0 -1 WITHSCORES", "XADD K MAXLEN 2 * f V", "XADD K MAXLEN 1 V f V", "XRANGE K - +"};
 
+/* The commands of a family on one key, so that a script meets what it has cached. */
+#define FAMILY 12u
+static const char *const families[][FAMILY] = {
+    {"HSET K V V", "HSET K V x V 9223372036854775807", "HSETNX K V V", "HINCRBY K V V",
+        "HDEL K V V", "HMGET K V V", "HEXISTS K V", "HINCRBYFLOAT K V 0.5", "HLEN K", "HGETALL K",
+        "HSTRLEN K V", "SADD K V"},
+    {"ZADD K CH V V V V", "ZADD K GT CH V V", "ZADD K XX LT CH V V", "ZADD K NX INCR -inf V",
+        "ZADD K GT INCR inf V", "ZINCRBY K V V", "ZREM K V V", "ZSCORE K V", "ZREVRANK K V",
+        "ZCARD K", "ZRANGE K 0 -1 WITHSCORES", "ZPOPMIN K"},
+    {"LPUSH K V", "RPUSH K V V", "LTRIM K V -1", "LPOP K", "RPOP K", "LTRIM K 0 V", "LLEN K",
+        "LRANGE K 0 -1", "LINSERT K BEFORE V V", "LREM K 0 V", "RPOPLPUSH K K", "LINDEX K -1"},
+    {"XADD K * f V", "XADD K MAXLEN V * f V", "XADD K MAXLEN 0 * f V", "XADD K NOMKSTREAM * f V",
+        "XADD K V f V", "XADD K 1800000000000-254 f V", "XADD K 1800000000000-* f V", "XLEN K",
+        "XTRIM K MAXLEN V", "XREVRANGE K + - COUNT 2", "XADD K * g V", "XDEL K V"}};
+static const char *const on_any[] = {"DEL K", "EXPIRE K 60", "TTL K", "TYPE K"};
+static const char *const *family; /* that is drawn from; or NULL */
+
 #define COUNT(array) (sizeof(array) / sizeof(__typeof__(*(array))))
 
 static uint32_t draw(uint64_t *seed, size_t below)
@@ -76,6 +93,8 @@ static void draw_command(uint64_t *seed, unsigned keys, bool as_call, char *out)
 {
     const size_t i = draw(seed, COUNT(on_strings) + (keys > 1 ? COUNT(on_several) : 0));
     const char *shape = i < COUNT(on_strings) ? on_strings[i] : on_several[i - COUNT(on_strings)];
+    if (family != NULL)
+        shape = draw(seed, 4) == 0 ? on_any[draw(seed, COUNT(on_any))] : family[draw(seed, FAMILY)];
     out += as_call ? sprintf(out, "redis.pcall('") : 0;
     for (const char *at = shape; *at != 0; at++) {
         const bool is_alone = at != shape && at[-1] == ' ' && (at[1] == ' ' || at[1] == 0);
@@ -147,6 +166,11 @@ static void test_all_ways_agree(void **state)
 {
     (void)state;
     compare_ways(3, true, 100);
+    for (size_t i = 0; i < COUNT(families); i++) {
+        family = families[i];
+        compare_ways(1, true, 100);
+    }
+    family = NULL;
 }
 
 static void test_one_key_works_before_an_upgrade_is_finished(void **state)
@@ -380,7 +404,13 @@ static void test_round_trips(void **state)
         {"SET a 1\r\nSET b 1\r\nINCR a\r\nGET a\r\nDEL b\r\n", 1},
         {"EVAL \"return redis.call('get', KEYS[1])\" 1 a\r\n", 1},
         {"EVAL \"for i = 1, 5000 do redis.call('incr', KEYS[1]) end\" 1 a\r\n", 2},
-        {"EVAL \"for i = 1, 300 do redis.call('hset', 'h', i, i) end\" 0\r\n", 4},
+        {"EVAL \"for i = 1, 300 do redis.call('hset', 'h', i, i) end\" 0\r\n", 2},
+        {"EVAL \"for i = 1, 300 do redis.call('lpush', 'l', i) end\" 0\r\n", 2},
+        {"EVAL \"for i = 1, 300 do redis.call('xadd', 's', 'maxlen', 9, '*', i, i) end\" 0\r\n", 2},
+        {"EVAL \"for i = 1, 99 do redis.call('lpush', 't', i) redis.call('ltrim', 't', 0, 9) end\" "
+         "0\r\n",
+            2},
+        {"EVAL \"return redis.call('rpop', KEYS[1])\" 1 none\r\n", 1},
     };
     struct table *table = lay();
     for (size_t i = 0; i < COUNT(cases); i++) {
@@ -388,6 +418,11 @@ static void test_round_trips(void **state)
         check_start(table, "", "");
         assert_null(strstr(table->said, "\n-"));
     }
+    /* Each pop reads one element, and sends none of the pops before it. */
+    const uint64_t actions = played_action_count();
+    check(table, "EVAL \"while redis.call('rpoplpush', 'l', 'm') do end\" 0\r\n", "$-1\r\n");
+    assert_in_range(played_action_count() - actions, 900, 910);
+    check(table, "LLEN m\r\nXLEN s\r\n", ":300\r\n:9\r\n");
     check(table, "GET a\r\nHLEN h\r\n", "$4\r\n5002\r\n:300\r\n");
     clear(table);
 }

@@ -3,7 +3,7 @@
  * No command overtakes a write that was answered with UNKNOWN.
  */
 #include "tests/redis/table.h"
-#include "tools/redis/errors.h"
+#include "tools/redis/session/errors.h"
 
 #define HELD "-" ERROR_UNSETTLED "\r\n"
 

@@ -8,8 +8,9 @@
 
 #include "tests/harness/divide.h"
 #include "tests/harness/memory_fixture.h"
+#include "tests/redis/scripts.h"
 #include "tests/redis/world_host.h"
-#include "tools/redis/connection.h"
+#include "tools/redis/session/connection.h"
 
 #define MS    TALE_MS
 #define USERS 9u
@@ -27,6 +28,7 @@ static void step(void *context, struct torc_burst *burst)
     world_host_begin(burst);
     torc_client_poll(door.own.client, 0);
     door_step(&door);
+    await_scripts(&door);
     for (; door.touched != NULL; door.touched = door.touched->next_touched)
         door.touched->is_touched = false;
     const uint64_t idle_ns = door.waiting != NULL || door_has_held(&door) ? 10 * MS : 60000 * MS;

@@ -7,7 +7,7 @@
 #define REDIS_WORLD_HOST_H
 
 #include "tests/harness/world.h"
-#include "tools/redis/door.h"
+#include "tools/redis/session/door.h"
 
 /* Returns a client with so many requests. Between steps its clock is that of the door. */
 struct torc_client *world_host_open(struct world *world, struct door *door, uint32_t requests);

@@ -12,8 +12,9 @@
 #include <stdio.h>
 
 #include "tests/harness/memory_fixture.h"
+#include "tests/redis/scripts.h"
 #include "tests/redis/world_host.h"
-#include "tools/redis/connection.h"
+#include "tools/redis/session/connection.h"
 
 #define MS          UINT64_C(1000000)
 #define USERS       4u
@@ -238,6 +239,7 @@ static void step(void *context, struct torc_burst *burst)
             speak(&sim.user[i]);
     torc_client_poll(door->own.client, 0);
     door_step(door);
+    await_scripts(door);
     for (unsigned i = 0; i < USERS; i++)
         hear(&sim.user[i]);
     for (; door->touched != NULL; door->touched = door->touched->next_touched)

@@ -48,6 +48,8 @@ static const char *verb_name(uint32_t verb)
         return "settings";
     if (verb == WIRE_VERB_DIVIDE)
         return "divide";
+    if (verb == WIRE_VERB_DIVIDE_ABOVE)
+        return "divide above";
     if (verb == WIRE_VERB_UPGRADE)
         return "upgrade";
     return names[verb < 7 ? verb : 0];
@@ -66,6 +68,7 @@ static struct wire_admin word_add(const struct admin *admin, uint32_t id)
         .workers = (uint16_t)world_workers_of(admin->world, id)};
     snprintf(word.name, sizeof word.name, "n%u", id);
     word.rack = member->rack;
+    word.flags = member->is_witness ? WIRE_ADMIN_WITNESS : 0;
     memcpy(word.bucket, &member->ipv6, sizeof member->ipv6);
     return word;
 }
@@ -217,7 +220,7 @@ static void draw_order(struct admin *admin)
 static bool word_members(const struct admin *admin, struct wire_admin *word)
 {
     const struct state *state = fate_state(admin->fate);
-    if (planner_mend(state, word))
+    if (planner_mend(state, word) || divides_mend(state, word))
         return true;
     for (uint32_t id = 1; id <= admin->plan->world.nodes && state->formed; id++) {
         uint16_t slot = state_slot(state, id);
@@ -279,7 +282,9 @@ static void answered(void *context, enum torc_status status, const struct wire_a
             "%s of member %u was granted, and refused when it came again: %.100s",
             verb_name(admin->word.verb), admin->word.id, answer->text);
     if (admin->mending && admin->word.verb == WIRE_VERB_BUCKET && admin->plan->world.memory != 0 &&
-        answer != NULL && strstr(answer->text, "memory.kv") != NULL)
+        answer != NULL &&
+        (strstr(answer->text, "memory.total") != NULL ||
+            strstr(answer->text, "too little memory") != NULL))
         admin->crowded = true;
     admin->busy = false;
     admin->granted = status == TORC_STATUS_OK && admin->plan->planner_every_ns == 0;

@@ -20,6 +20,7 @@ struct saved {
     struct program_backup file;
     struct history_op *key; /* of each key of the crew: a get. NULL: there is no backup */
     struct tables_mark table;
+    struct logs_mark log;
 };
 
 struct backups {
@@ -155,8 +156,9 @@ void backups_turn(struct backups *backups)
     struct backup_reader reader = {.file = -1};
     const uint64_t start_ns = world_now_ns(run->world);
     const unsigned period = transactions_period(run->transactions);
-    *last = (struct saved){
-        .key = calloc(run->plan.keys, sizeof *last->key), .table = tables_mark(run->tables)};
+    *last = (struct saved){.key = calloc(run->plan.keys, sizeof *last->key),
+        .table = tables_mark(run->tables),
+        .log = logs_mark(run->logs)};
     backups->job.options.timeout_ns = TIMEOUT_NS + 10 * run->plan.world.far_ns;
     backups->job.options.no_pause = prng_below(&backups->prng, 4) == 0;
     backups->stop_ns = start_ns + run->plan.length_ns;
@@ -245,6 +247,7 @@ bool backups_restore(struct backups *backups)
     torc_client_close(client);
     if (!is_restored)
         return false;
+    logs_restored(run->logs, &backups->chosen.log);
     if (backup_open(&reader, &backups->job, backups->chosen.file.path))
         transactions_restored(run->transactions, &reader);
     backup_close(&reader);

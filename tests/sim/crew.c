@@ -329,6 +329,7 @@ void crew_new_client(struct crew *crew, unsigned number)
         .members_max = 9,
         .destinations_max = 27,
         .large = 8,
+        .large_short = 4,
         .account = number % 2 != 0 ? crew->account : 0,
         .is_signed = world->protect != 0 || world->key_files,
         .spread_reads = number % 3 != 1};

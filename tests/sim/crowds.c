@@ -39,3 +39,30 @@ void crowds_draw(struct plan *plan, const struct plan_options *options, enum cro
     if ((options->skew || prng_below(&skew, 4) == 0) && kind == CROWDS_LIVE && plan->large == 0)
         draw_skew(&skew, plan);
 }
+
+void crowds_draw_full(struct plan *plan, const struct plan_options *options)
+{
+    struct prng prng = {plan->seed ^ 0xf0115ull};
+    struct world_config *world = &plan->world;
+    if (options->full) {
+        plan->transactions = options->transactions;
+        plan->tables = options->tables;
+        plan->watches = options->watches;
+        plan->logs = options->logs;
+    }
+    const bool has_other_data = plan->large != 0 || plan->transactions || plan->tables ||
+                                plan->watches || plan->logs || options->restores;
+    if ((prng_below(&prng, 6) != 0 && !options->full) || has_other_data)
+        return;
+    plan->keys = 40 + prng_below(&prng, 60);
+    plan->value_bytes = 1200; /* four blocks per key, with those that are absent */
+    plan->hot_share = plan->reads = 20;
+    if (world->heartbeat_ns == 0 && plan->calls_per_s < 500)
+        plan->calls_per_s = 500;
+    const uint32_t data = 4 * plan->keys * world->replicas / (world->nodes * world->workers);
+    const uint32_t store = data * 100 / (50 + prng_below(&prng, 50));
+    world->class.kv_blocks = store / (plan_places(world) + 1) + 1;
+    world->memory = 1;
+    world->is_lean = true;
+    world->unequal = false;
+}

@@ -13,4 +13,7 @@ enum crowds_world { CROWDS_ROUGH, CROWDS_LIVE };
  * go get skewed keys, since only there quotas follow the memory. */
 void crowds_draw(struct plan *plan, const struct plan_options *options, enum crowds_world kind);
 
+/* Sizes the stores of one run in six so that the keys fill 50 to 99 % of them. Draw it last. */
+void crowds_draw_full(struct plan *plan, const struct plan_options *options);
+
 #endif

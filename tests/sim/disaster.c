@@ -167,11 +167,16 @@ static bool has_new_hold(struct world *world, void *context)
     return holds_of_lost(holds->run) != holds->before;
 }
 
-/* Such a node has nothing that a fence could keep out, and rightly returns as a new member. */
+/* Such a node has nothing that a fence could keep out, and rightly returns as a new member. One
+ * whose disk was wiped may not even have begun Raft. */
 static bool has_no_state(const struct run *run, unsigned id)
 {
-    const struct membership *m = control_of(run->world, id);
-    return m != NULL && raft_durable(m->consensus.raft) == 0;
+    const struct node *node = world_node(run->world, id);
+    if (node == NULL)
+        return false;
+    const struct membership *m = node->control->membership;
+    const struct raft *raft = m->consensus.raft != NULL ? m->consensus.raft : m->consensus.restored;
+    return raft == NULL || raft_durable(raft) == 0;
 }
 
 static void lose(struct run *run)

@@ -26,10 +26,24 @@ uint32_t divides_done(const struct state *state)
     return done;
 }
 
+bool divides_mend(const struct state *state, struct wire_admin *word)
+{
+    for (uint16_t i = 0; i < state->classes; i++) {
+        if (state->divide_above[i] != 0) {
+            *word = (struct wire_admin){.verb = WIRE_VERB_DIVIDE_ABOVE, .id = i};
+            return true;
+        }
+    }
+    return false;
+}
+
 bool divides_word(
     const struct plan *plan, const struct state *state, struct prng *prng, struct wire_admin *word)
 {
-    if (divides_done(state) >= plan->divides || !state->claimed || prng_below(prng, 2) != 0)
+    const bool is_enough = divides_done(state) >= plan->divides;
+    if (is_enough && divides_mend(state, word))
+        return true;
+    if (is_enough || !state->claimed || prng_below(prng, 2) != 0)
         return false;
     const uint16_t number = state->division.goal != 0 ? state->division.class
                                                       : (uint16_t)prng_below(prng, state->classes);
@@ -41,6 +55,9 @@ bool divides_word(
         .last = partitions + 1 + prng_below(prng, left < 6 ? left : 6)};
     if (state->division.goal != 0 && prng_below(prng, 3) == 0) {
         word->last = partitions;
+    } else if (prng_below(prng, 4) == 0) {
+        word->verb = WIRE_VERB_DIVIDE_ABOVE;
+        word->last = 4u << prng_below(prng, 6);
     } else if (prng_below(prng, 3) == 0) {
         word->first = prng_below(prng, partitions);
         word->last = partitions + 1;

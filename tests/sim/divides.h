@@ -21,4 +21,7 @@ bool divides_word(
 /* The divisions that all classes have had. */
 uint32_t divides_done(const struct state *state);
 
+/* Turns the division by size off in a class. False: none has it. */
+bool divides_mend(const struct state *state, struct wire_admin *word);
+
 #endif

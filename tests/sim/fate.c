@@ -47,7 +47,6 @@ struct fate {
      * differ. Without a quorum, the command for one of them may commit after the next has stopped.
      */
     uint64_t goes[WORLD_NODES_MAX + 1][FATE_GOES];
-    bool is_memory_short; /* so chains may give up replicas for each other */
     struct fate_loss *loss;
     unsigned losses, capacity;
     struct fate_change *change;
@@ -79,7 +78,6 @@ struct fate *fate_create(struct world *world, const struct world_config *config,
     struct arena arena;
     fate->world = world;
     fate->trace = trace;
-    fate->is_memory_short = config->memory != 0;
     arena_init(&arena, NULL, 0);
     take(fate, &arena, config);
     size_t bytes = (arena.used + 63) & ~(size_t)63;
@@ -178,7 +176,7 @@ static void look_at_lost(
 static bool is_any_absent(const struct state *state)
 {
     for (uint16_t i = 0; i < state->slots; i++)
-        if ((state->member[i].flags & STATE_LEAVING) == 0 &&
+        if ((state->member[i].flags & STATE_LEAVING) == 0 && !state->member[i].is_witness &&
             (state->member[i].state == STATE_DOWN || state_is_isolated(&state->member[i])))
             return true;
     return false;
@@ -199,14 +197,18 @@ static void look_at_leaver(struct fate *fate, uint32_t place)
     const struct state_member *leaver =
         &state->member[state_replicas(state, place)[state->chain[place].leaver - 1].member];
     char name[STORY_NAME_BYTES];
-    if (state_full_up(state, place) > 2 || state_class_of(state, place)->replicas < 2 ||
-        EXCUSED(one_copy_left, asked_to_go(fate, leaver)))
+    const struct ring_class *class = state_class_of(state, place);
+    const unsigned copies = state_full_up(state, place);
+    if (copies > class->replicas || EXCUSED(one_copy_left, asked_to_go(fate, leaver)))
         return;
-    if ((leaver->flags & STATE_DRAINING) != 0 && is_any_absent(state))
+    if (copies <= 2 && (leaver->flags & STATE_DRAINING) != 0 && is_any_absent(state))
         broken(fate, "partition %s: the drain of member %u leaves one copy (rule 16)",
             fate_partition(fate, place, name), leaver->id);
-    if (state_is_usable(leaver) && !EXCUSED(one_copy_left, fate->is_memory_short))
-        broken(fate, "partition %s: member %u leaves one copy, only for balance (rule 16)",
+    if (state_is_usable(leaver) &&
+        !EXCUSED(child_changes_worker, class->divisions != 0 && state->division.by_size == 0 &&
+                                           leaver->workers > 1 && copies > 2 &&
+                                           copies == class->replicas))
+        broken(fate, "partition %s: the healthy replica of member %u has no successor (O6)",
             fate_partition(fate, place, name), leaver->id);
 }
 

@@ -303,14 +303,15 @@ static bool run_lacks_partition(const struct run *run)
 /* Heals all faults, and lets the workloads make their last checks. False: the run ends here. */
 static bool run_end_workloads(struct run *run)
 {
-    crew_stop(run->crew);
     scans_stop(run->scans);
     transactions_stop(run->transactions);
     planner_stop(run->planner);
     tables_stop(run->tables);
+    logs_stop(run->logs);
     watching_stop(run->watching);
     stranger_stop(&run->stranger);
-    run_heal(run);
+    run_heal(run); /* while the crew still writes */
+    crew_stop(run->crew);
     run_settle(run);
     if (!world_run_until(run->world, run_idle, run, run->plan.deadline_ns + 5 * S))
         run_fail(run, "liveness", "a call has no outcome although its deadline passed");
@@ -319,6 +320,7 @@ static bool run_end_workloads(struct run *run)
         return false;
     }
     tables_finish(run->tables);
+    logs_finish(run->logs);
     if (run->result.passed)
         transactions_finish(run->transactions);
     watching_finish(run->watching);

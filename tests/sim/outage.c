@@ -189,9 +189,7 @@ const char *outage_run(uint64_t seed, FILE *trace)
 static bool lacks_members(const struct world *world)
 {
     const struct state *state = world_newest(world);
-    unsigned members = 0;
-    for (uint16_t i = 0; i < state->slots; i++)
-        members += state->member[i].state != STATE_FREE;
+    const unsigned members = state_holders(state);
     for (uint32_t place = 0; place < state->places; place++)
         if (state_class_of(state, place)->replicas > members)
             return true;
@@ -209,6 +207,7 @@ static const struct condition *first_unhealed(struct world *world)
             !EXCUSED(condition_needs_operator,
                 id == CONDITION_partitions_full || id == CONDITION_lost_writes ||
                     id == CONDITION_replicas_differ ||
+                    (id == CONDITION_critical_voter && state_members(world_newest(world)) < 3) ||
                     (id == CONDITION_replicas_missing && lacks_members(world))))
             found = &conditions[id];
     json_decref(status);

@@ -296,6 +296,7 @@ static void draw_hardware(struct plan *plan, const struct plan_options *options)
     struct prng prng = {plan->seed ^ 0x4a2d3a2eull};
     const bool unequal = prng_below(&prng, 4) != 0;
     const bool trains = prng_below(&prng, 2) == 0;
+    plan->world.backlog_bytes = 1024u << plan->seed % 11;
     plan->world.memory_shrinks = true;
     plan->world.cuts_trains = trains || options->trains;
     if (unequal || options->unequal)
@@ -357,6 +358,19 @@ static void draw_addresses(struct plan *plan, const struct plan_options *options
             draw(&prng, 200, 2000) * (world->heartbeat_ns != 0 ? world->heartbeat_ns : MS);
 }
 
+/* One node is a witness, in one run of five. Three nodes are a pair then. */
+static void draw_witness(struct plan *plan)
+{
+    struct prng prng = {plan->seed ^ 0x3171e55ull};
+    struct world_config *world = &plan->world;
+    if (prng_below(&prng, 5) != 0 || world->nodes < 3 || world->older != 0 || world->racks != 0 ||
+        world->members != 0 || world->class.min_members >= world->nodes)
+        return;
+    world->witness = draw(&prng, 1, world->nodes);
+    if (world->replicas == world->nodes)
+        world->replicas--;
+}
+
 static void draw_workloads(struct plan *plan, const struct plan_options *options)
 {
     struct prng prng = {plan->seed ^ 0x3041c10adull};
@@ -365,6 +379,7 @@ static void draw_workloads(struct plan *plan, const struct plan_options *options
     plan->transactions = options->transactions || transactions;
     plan->watches = options->watches || watches;
     plan->tables = options->tables || tables;
+    plan->logs = prng_below(&prng, 10) == 0 || options->logs;
     plan->restores = options->restores;
     if (plan->restores) { /* these checks know only the crew's writes */
         plan->ends = 0;
@@ -389,11 +404,15 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
     /* fate.c cannot take back a division, as a forced election may. */
     const bool may_divide = !is_rough(seed, options) && !options->recover;
     divides_draw(&plan, options->divides && may_divide, may_divide);
-    upgrades_draw(&plan, options->upgrades, !options->transactions && !options->tables);
+    upgrades_draw(
+        &plan, options->upgrades, !options->transactions && !options->tables && !options->logs);
     draw_addresses(&plan, options);
+    draw_witness(&plan);
     if (options->recover)
         disaster_draw(&plan);
     draw_workloads(&plan, options);
+    if (!is_rough(seed, options))
+        crowds_draw_full(&plan, options);
     plan.world.key_files = options->protect == PLAN_KEY_FILES;
     plan.world.protect = options->protect > 0 ? (uint32_t)options->protect : 0;
     return plan;
@@ -403,7 +422,7 @@ void plan_describe(const struct plan *plan, char *text, size_t bytes)
 {
     const struct world_config *w = &plan->world;
     snprintf(text, bytes,
-        "%s%s%s%u nodes x %s%u workers, Q %u, N %u%s, %u clients, %u keys, %llu calls/s; loss %u "
+        "%s%s%s%s%u nodes x %s%u workers, Q %u, N %u%s, %u clients, %u keys, %llu calls/s; loss %u "
         "dup "
         "%u "
         "corrupt %u straggle %u of 1000, jitter %llu "
@@ -412,12 +431,12 @@ void plan_describe(const struct plan *plan, char *text, size_t bytes)
         : w->older_level == 0 ? "two releases, "
                               : "two releases from level 2, ",
         w->class.durability == RING_DURABILITY_DISK ? "on disk, " : "",
-        plan->careful ? "careful, " : "", w->nodes, w->unequal ? "1 to " : "", w->workers,
-        w->partitions, w->replicas, w->class.on_loss == RING_ON_LOSS_EMPTY ? " on_loss empty" : "",
-        plan->clients, plan->keys, (unsigned long long)plan->calls_per_s, w->loss, w->duplication,
-        w->corruption, w->straggle, (unsigned long long)w->jitter_ns / 1000,
-        plan->cut_every_ns > 0 ? ", partitions" : "", plan->pause_every_ns > 0 ? ", pauses" : "",
-        plan->clock_every_ns > 0 ? ", clocks" : "",
+        plan->careful ? "careful, " : "", w->witness != 0 ? "a witness among " : "", w->nodes,
+        w->unequal ? "1 to " : "", w->workers, w->partitions, w->replicas,
+        w->class.on_loss == RING_ON_LOSS_EMPTY ? " on_loss empty" : "", plan->clients, plan->keys,
+        (unsigned long long)plan->calls_per_s, w->loss, w->duplication, w->corruption, w->straggle,
+        (unsigned long long)w->jitter_ns / 1000, plan->cut_every_ns > 0 ? ", partitions" : "",
+        plan->pause_every_ns > 0 ? ", pauses" : "", plan->clock_every_ns > 0 ? ", clocks" : "",
         plan->crash_every_ns > 0 ? ", client crashes" : "",
         plan->restart_every_ns > 0 ? ", restarts" : "", plan->sever_every_ns > 0 ? ", no data" : "",
         plan->stall_every_ns > 0 ? ", stalls" : "", plan->hang_every_ns > 0 ? ", sick disks" : "",
@@ -431,8 +450,9 @@ void plan_describe(const struct plan *plan, char *text, size_t bytes)
         w->cuts_trains ? ", cut trains" : "", plan->scans ? ", scans" : "",
         plan->planner_every_ns > 0 ? ", plans" : "");
     size_t used = strlen(text);
-    snprintf(text + used, bytes - used, "%s%s%s", plan->transactions ? ", transactions" : "",
-        plan->watches ? ", watches" : "", plan->tables ? ", a table" : "");
+    snprintf(text + used, bytes - used, "%s%s%s%s", plan->transactions ? ", transactions" : "",
+        plan->watches ? ", watches" : "", plan->tables ? ", a table" : "",
+        plan->logs ? ", a log" : "");
     used = strlen(text);
     if (w->port_mbit > 0)
         snprintf(text + used, bytes - used, ", ports of %u Mbit/s and %u bytes%s", w->port_mbit,

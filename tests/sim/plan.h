@@ -41,6 +41,7 @@ struct plan {
     struct plan_bucket bucket[PLAN_BUCKETS];
     bool scans;        /* a client more, which scans all the time */
     bool tables;       /* the clients also use a table */
+    bool logs;         /* and an ordered log */
     bool transactions; /* clients run them, too */
     bool watches;      /* they also publish, watch, push and pop */
     bool restores;     /* an operator restores a backup, and the run goes on */
@@ -89,6 +90,7 @@ struct plan_options {
     int protect;       /* enum seal_mode of all packets; PLAN_KEY_FILES: it changes all the time */
     bool scans;        /* a client more, which scans all the time */
     bool tables;       /* the clients also use a table */
+    bool logs;         /* and an ordered log */
     bool transactions; /* clients run them, too */
     bool watches;      /* they also publish, watch, push and pop */
     bool restores;     /* an operator restores a backup, and the run goes on */
@@ -96,6 +98,7 @@ struct plan_options {
     bool settings;     /* settings change, whatever the seed draws */
     bool crowds;       /* more clients than windows, whatever the seed draws */
     bool skew;         /* keys gather in a few partitions, likewise */
+    bool full;         /* stores are 50 to 99 % full, likewise */
     bool recover;      /* most voters are lost, and an operator recovers the cluster */
     bool divides;      /* partitions are divided, whatever the seed draws */
     bool digests;      /* replicas are compared, whatever the seed draws */

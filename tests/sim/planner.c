@@ -61,7 +61,7 @@ static struct membership *membership_of(const struct planner *planner, unsigned 
 /* Changes with all that may make the leader plan anew. Members that are being removed do not. */
 static uint64_t members_number(const struct state *state)
 {
-    uint64_t sum = state->places;
+    uint64_t sum = state->places + ((uint64_t)state->level << 32);
     for (uint16_t i = 0; i < state->classes; i++)
         sum = (sum * 1000003 + state_class(state, i)->kv_blocks) * 31 + state->class[i].replicas;
     for (uint16_t i = 0; i < state->slots; i++) {
@@ -108,31 +108,14 @@ static bool has_members(const struct state *state, uint32_t place, const struct 
     return same;
 }
 
-/* True if members have capacity for a temporary replica of the chain, but none has the memory. */
-static bool fits_no_helper(struct membership *leader, uint32_t place)
-{
-    const struct state *state = &leader->state;
-    const struct ring_class *class = state_class_of(state, place);
-    unsigned helpers = 0, unfit = 0;
-    for (uint16_t i = 0; i < state->slots; i++) {
-        uint32_t holds = 0;
-        for (uint32_t p = class->first; p < class->first + class->partitions; p++)
-            holds += state_position(state, p, i) >= 0;
-        if (!state_is_usable(&state->member[i]) || state_position(state, place, i) >= 0 ||
-            holds >= capacity_vnodes(leader, i, class, CAPACITY_STEPS))
-            continue;
-        helpers++;
-        unfit += quotas_lack_memory(leader, place, i);
-    }
-    return helpers > 0 && unfit == helpers;
-}
-
 /* True if the chain has the members that were shown, and the leader has postponed their order. */
 static bool order_waits(struct membership *leader, uint32_t place, const struct plan_chain *shown)
 {
     return has_members(&leader->state, place, shown) &&
            (EXCUSED(order_during_division, leader->state.division.goal != 0) ||
-               EXCUSED(order_without_memory, fits_no_helper(leader, place)));
+               EXCUSED(order_kept,
+                   leader->state.level < LEVEL_0_3 ||
+                       shown->length < state_class_of(&leader->state, place)->replicas));
 }
 
 static void compare(struct planner *planner, struct membership *leader)
@@ -177,17 +160,14 @@ static void note_queued(void *context, const struct transfer_queued *transfer)
 }
 
 /* True if a transfer waits, for memory for example, or a chain for a member that has its data, or
- * the leader for a member's report of what its disk kept, or a drain for a second copy, or a chain
- * for the end of its division (D5). */
+ * a chain for the end of a frozen scan or for another pause, or a drain for a second copy, or a
+ * chain for the end of its division (D5). */
 static bool is_held_up(struct membership *leader)
 {
     bool waits = capacity_quota_will_fall(leader);
     for (uint32_t p = 0; p < leader->state.places; p++)
         waits |= state_full_up(&leader->state, p) == 0 || state_is_halving(&leader->state, p);
-    for (uint16_t i = 0; i < leader->state.slots && leader->plan.progress.rotations > 0; i++)
-        for (uint16_t c = 0; c < leader->state.classes && leader->state.member[i].state == STATE_UP;
-             c++)
-            waits |= !recovered_is_reported(leader, state_class(&leader->state, c)->first, i);
+    waits |= leader->plan.progress.rotations > 0 && leader->leader.order.due_ns != UINT64_MAX;
     for (uint16_t i = 0; i < leader->state.slots; i++)
         waits |= copies_hold(leader, i);
     transfers_walk_queue(leader, note_queued, &waits);
@@ -283,6 +263,7 @@ static struct wire_admin word_stage(struct planner *planner, const struct state 
         word.ip = address.ip;
         word.port = address.port;
         word.rack = member->rack;
+        word.flags = member->is_witness ? WIRE_ADMIN_WITNESS : 0;
         memcpy(word.bucket, &member->ipv6, sizeof member->ipv6);
         word.workers = (uint16_t)world_workers_of(planner->world, id);
     } else if ((state->member[slot].flags & STATE_DRAINING) == 0) {

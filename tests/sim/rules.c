@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tests/sim/rules.h"
+#include "tests/harness/ledger.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -73,6 +74,7 @@ struct rules {
     struct rules_ring ring[RULES_EPOCHS];
     uint32_t credit[WORLD_NODES_MAX + 1][RULES_WORKERS][RULES_LINKS];
     uint64_t entries, steps;
+    bool saw_quota_refused;
     bool defers;           /* an entry was deferred */
     struct once inherited; /* requests that a head had in its log while `inherits` was set */
     uint64_t *put_off;     /* [(nodes + 1) * TORC_WORKERS_MAX] as last seen: see_put_off */
@@ -515,6 +517,20 @@ static void check_quotas(struct rules *rules, unsigned id, unsigned worker)
             (unsigned long long)quotas_of(set), (unsigned long long)set->service_blocks);
 }
 
+static void check_ledger(
+    struct rules *rules, unsigned id, unsigned worker, const struct vnode_set *set)
+{
+    const char *fault = ledger_fault(set);
+    rules->saw_quota_refused |= set->counters->quotas_refused != 0;
+    if (fault != NULL)
+        broken(rules, id, 0, "worker %u: %s (M1)", worker, fault);
+}
+
+bool rules_saw_quota_refused(const struct rules *rules)
+{
+    return rules->saw_quota_refused;
+}
+
 /* Notes when a worker tells a client to wait for memory or for a window. */
 static void see_put_off(
     struct rules *rules, unsigned id, unsigned worker, const struct counters *counters)
@@ -553,8 +569,10 @@ void rules_check(struct rules *rules, unsigned id, unsigned worker)
     }
     if (inside_log_used(node, worker) > inside_log_capacity(node, worker))
         broken(rules, id, 0, "the log stream uses more memory than it has");
-    if (set->ring != NULL && !ring_class_is_leased(&set->ring->class[0]) &&
-        rules->steps++ % RULES_QUOTAS_EVERY == 0)
+    if (set->ledger.is_open)
+        check_ledger(rules, id, worker, set);
+    else if (set->ring != NULL && !ring_class_is_leased(&set->ring->class[0]) &&
+             rules->steps++ % RULES_QUOTAS_EVERY == 0)
         check_quotas(rules, id, worker);
     TORC_ASSERT(worker < RULES_WORKERS && set->chains.links <= RULES_LINKS);
     if (state_over_credit(node, worker, rules->credit[id][worker]))

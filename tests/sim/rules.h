@@ -43,6 +43,9 @@ void rules_check_quiet(struct rules *rules);
 const char *rules_broken(const struct rules *rules);
 uint64_t rules_entries(const struct rules *rules);
 
+/* True if a member lacked the memory for a higher quota. */
+bool rules_saw_quota_refused(const struct rules *rules);
+
 /* True if a write had to wait for memory or for a window at some time in between. */
 bool rules_saw_put_off(const struct rules *rules, uint64_t from_ns, uint64_t to_ns);
 

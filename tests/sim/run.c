@@ -54,6 +54,8 @@ void run_look(struct run *run)
         run_fail(run, "scan", scans_broken(run->scans));
     if (tables_broken(run->tables) != NULL)
         run_fail(run, "table", tables_broken(run->tables));
+    if (logs_broken(run->logs) != NULL)
+        run_fail(run, "ordered log", logs_broken(run->logs));
     if (transactions_broken(run->transactions) != NULL)
         run_fail(run, "transaction", transactions_broken(run->transactions));
     if (watching_broken(run->watching) != NULL)
@@ -303,11 +305,13 @@ static void run_count(struct run *run)
     result->hash = hash;
     result->excused = excuses_take();
     result->packets = net_sim_counters(world_net(run->world))->sent;
+    result->refused_quota = rules_saw_quota_refused(run->rules);
     result->entries = rules_entries(run->rules);
     result->virtual_ns = world_now_ns(run->world);
     result->pieces = scans_pieces(run->scans);
     result->moments = scans_moments(run->scans);
     result->table_calls = tables_checked_calls(run->tables);
+    result->logs = logs_work_done(run->logs);
     result->watched = watching_counts(run->watching);
     result->compared = run->digests.compared;
     result->repaired = run->digests.repaired;
@@ -376,6 +380,8 @@ struct run_result run_seed(uint64_t seed, const struct run_options *options)
     run.planner = planner_create(run.world, &run.plan, run.fate, run_story, &run);
     if (run.plan.scans)
         run.scans = scans_create(run.world, &run.plan, run.crew, &run.history);
+    if (run.plan.logs)
+        run.logs = logs_create(run.world, &run.plan, run.crew, run.fate);
     if (run.plan.tables)
         run.tables = tables_create(run.world, &run.plan, run.crew, run.fate, &run.disaster);
     if (run.plan.transactions)
@@ -400,6 +406,7 @@ struct run_result run_seed(uint64_t seed, const struct run_options *options)
     backups_destroy(run.backups);
     disaster_end(&run.disaster);
     tables_destroy(run.tables);
+    logs_destroy(run.logs);
     watching_destroy(run.watching);
     scans_destroy(run.scans);
     transactions_destroy(run.transactions);

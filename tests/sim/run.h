@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #include "tests/harness/excuses.h"
+#include "tests/sim/logs.h"
 #include "tests/sim/plan.h"
 #include "tests/sim/transactions.h"
 #include "tests/sim/watches.h"
@@ -28,6 +29,7 @@ struct run_result {
     bool is_upgraded;  /* the level rose before everything healed */
     bool is_recovered; /* by a forced election */
     bool is_restored;
+    bool refused_quota; /* a member voted no */
     char invariant[32]; /* name of what did not hold */
     char why[512];      /* and how, in a sentence */
     uint64_t hash;      /* of all packets and outcomes: the same seed gives the same, everywhere */
@@ -36,6 +38,7 @@ struct run_result {
     uint64_t pieces, moments;    /* that a client that scans got */
     uint64_t compared, repaired; /* chains; replicas that were changed on purpose */
     uint64_t table_calls;        /* 0: no table was checked */
+    struct logs_counts logs;
     struct watching_counts watched;
     uint64_t divisions;
     struct excuse_counts excused;

@@ -41,6 +41,7 @@ struct run {
     struct echo *echo;
     struct upgrades *upgrades;
     struct scans *scans;       /* NULL: nobody scans */
+    struct logs *logs;         /* NULL: nobody uses a log */
     struct tables *tables;     /* NULL: nobody uses a table */
     struct watching *watching; /* NULL: nobody watches */
     struct planner *planner;   /* NULL, both: nobody plans */

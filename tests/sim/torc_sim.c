@@ -14,6 +14,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/seal/keys.h"
+#include "tests/harness/rejoin.h"
 #include "tests/harness/story.h"
 #include "tests/sim/run.h"
 
@@ -23,7 +24,7 @@ struct options {
     uint64_t seed, seeds;
     struct run_options run;
     const char *mutant, *protect;
-    bool json, trace;
+    bool json, trace, joins;
     double minutes;
 };
 
@@ -54,15 +55,18 @@ static void usage(FILE *out)
         "  --addresses   members get other addresses, and clients are behind NAT\n"
         "  --crowds      more clients than windows, and nodes differ in their memory for sessions\n"
         "  --skew        keys gather in a few partitions, which borrow memory\n"
+        "  --full        stores are 50 to 99 percent full\n"
         "  --settings    an operator changes replicas, durability and on_loss\n"
         "  --recover     most voters are lost at some moment, and an operator recovers the rest\n"
         "  --restores    an operator restores a backup, and the same clients go on\n"
+        "  --logs        the clients also use an ordered log, with checkpoints and a standby\n"
         "  --tables      the clients also use a table, and build its indexes\n"
         "  --watches     the clients also publish, watch, push and pop\n"
         "  --divides     an operator divides partitions\n"
         "  --upgrades    nodes run two releases, and the level rises if they let it\n"
         "  --protect HOW offer, sign or encrypt: all packets; changes: by key files that change\n"
         "                all the time. A stranger sends recorded packets again\n"
+        "  --joins       only joins under full load, on slow links; fails if none slowed writers\n"
         "  --trace       tell every frame and event\n"
         "  --json        one JSON object a line\n"
         "  --mutant NAME run with that planted bug (a build with -Dmutants=true)\n"
@@ -113,7 +117,9 @@ static void print_json(uint64_t seed, const struct run_result *r)
         seed, r->passed ? "true" : "false", r->hash, r->calls, r->done, r->refused, r->unknown,
         r->never, r->packets, r->virtual_ns, r->invariant);
     print_json_text(r->why);
-    fputs("\", \"excuses\": {", stdout);
+    printf("\", \"log\": {\"applied\": %" PRIu64 ", \"loaded\": %" PRIu64 ", \"copied\": %" PRIu64
+           "}, \"refused_quota\": %s, \"excuses\": {",
+        r->logs.applied, r->logs.loaded, r->logs.copied, r->refused_quota ? "true" : "false");
     for (enum excuse i = 0; i < EXCUSES; i++)
         printf("%s\"%s\": %" PRIu64, i != 0 ? ", " : "", excuse_name(i), r->excused.uses[i]);
     fputs("}}\n", stdout);
@@ -194,10 +200,14 @@ static void print_failure(uint64_t seed, const struct options *options, const st
         printf(" --crowds");
     if (options->run.plan.skew)
         printf(" --skew");
+    if (options->run.plan.full)
+        printf(" --full");
     if (options->run.plan.settings)
         printf(" --settings");
     if (options->run.plan.tables)
         printf(" --tables");
+    if (options->run.plan.logs)
+        printf(" --logs");
     if (options->run.plan.restores)
         printf(" --restores");
     if (options->run.plan.watches)
@@ -247,10 +257,17 @@ static void print_excuses(const struct excuse_total total[EXCUSES])
                 total[i].uses, total[i].runs);
 }
 
+/* True if several runs have never restored a backup, or loaded a checkpoint, although asked to. */
+static bool was_idle(const struct options *options, uint64_t restored, uint64_t loaded)
+{
+    const struct plan_options *plan = &options->run.plan;
+    return options->seeds > 1 && ((plan->restores && restored == 0) || (plan->logs && loaded == 0));
+}
+
 static int run_all(const struct options *options)
 {
     uint64_t failures = 0, calls = 0, virtual_ns = 0, hash = 0, pieces = 0, moments = 0;
-    uint64_t compared = 0, repaired = 0, upgraded = 0;
+    uint64_t compared = 0, repaired = 0, upgraded = 0, loaded = 0;
     uint64_t restored = 0, recovered = 0, tables = 0, table_calls = 0;
     struct watching_counts watched = {0};
     uint64_t plans = 0, stalls = 0, trains = 0, divisions = 0;
@@ -272,6 +289,7 @@ static int run_all(const struct options *options)
         recovered += r.is_recovered;
         tables += r.table_calls != 0;
         table_calls += r.table_calls;
+        loaded += r.logs.loaded;
         watched.events += r.watched.events;
         watched.gaps += r.watched.gaps;
         watched.pops += r.watched.pops;
@@ -327,7 +345,29 @@ static int run_all(const struct options *options)
            "core), hash %016" PRIx64 "\n",
         options->seeds, options->seed, failures, calls, (double)virtual_ns / 1e9, s,
         (double)virtual_ns / 1e9 / s, (double)virtual_ns / 1e9 / cpu_s, hash);
-    return failures > 0 || (options->run.plan.restores && options->seeds > 1 && restored == 0);
+    return failures > 0 || was_idle(options, restored, loaded);
+}
+
+static int run_joins(const struct options *options)
+{
+    uint64_t failures = 0, slowed = 0, attempts = 0;
+    for (uint64_t i = 0; i < options->seeds; i++) {
+        const struct rejoin_config config = rejoin_draw(options->seed + i);
+        struct rejoin rejoin = rejoin_begin(&config);
+        if (options->trace)
+            world_story_to(rejoin.world, stdout);
+        rejoin_restart(&rejoin);
+        const char *wrong = rejoin_end(&rejoin);
+        if (wrong != NULL)
+            printf("%s: torc-sim --joins --seed %" PRIu64 " --trace\n", wrong, config.world.seed);
+        failures += wrong != NULL;
+        slowed += rejoin.waits != 0;
+        attempts += rejoin.attempts;
+    }
+    printf("%" PRIu64 " joins: %" PRIu64 " failed, %" PRIu64 " reached backpressure, %" PRIu64
+           " attempts\n",
+        options->seeds, failures, slowed, attempts);
+    return failures > 0 || (options->seeds > 1 && slowed == 0);
 }
 
 enum {
@@ -337,6 +377,7 @@ enum {
     OPTION_MINUTES,
     OPTION_TRACE,
     OPTION_JSON,
+    OPTION_JOINS,
     OPTION_MUTANT,
     OPTION_BENCHMARK,
     OPTION_DISK,
@@ -347,8 +388,10 @@ enum {
     OPTION_PLANS,
     OPTION_CROWDS,
     OPTION_SKEW,
+    OPTION_FULL,
     OPTION_SETTINGS,
     OPTION_TABLES,
+    OPTION_LOGS,
     OPTION_RESTORES,
     OPTION_WATCHES,
     OPTION_DIVIDES,
@@ -406,6 +449,9 @@ static int take_plan_flag(struct plan_options *plan, int option)
     case OPTION_CROWDS:
         plan->crowds = true;
         return 0;
+    case OPTION_FULL:
+        plan->full = true;
+        return 0;
     case OPTION_SKEW:
         plan->skew = true;
         return 0;
@@ -414,6 +460,9 @@ static int take_plan_flag(struct plan_options *plan, int option)
         return 0;
     case OPTION_RESTORES:
         plan->restores = true;
+        return 0;
+    case OPTION_LOGS:
+        plan->logs = true;
         return 0;
     case OPTION_TABLES:
         plan->tables = true;
@@ -472,6 +521,9 @@ static int take_option(struct options *options, int option, const char *text)
     case OPTION_HISTORY:
         options->run.history = fopen(text, "we");
         return options->run.history != NULL ? 0 : bad(text, strerror(errno));
+    case OPTION_JOINS:
+        options->joins = true;
+        return 0;
     case OPTION_JSON:
         options->json = true;
         return 0;
@@ -503,19 +555,20 @@ int main(int argc, char **argv)
     static const struct option longs[] = {{"seed", 1, NULL, OPTION_SEED},
         {"seeds", 1, NULL, OPTION_SEEDS}, {"nodes", 1, NULL, OPTION_NODES},
         {"minutes", 1, NULL, OPTION_MINUTES}, {"trace", 0, NULL, OPTION_TRACE},
-        {"json", 0, NULL, OPTION_JSON}, {"mutant", 1, NULL, OPTION_MUTANT},
-        {"benchmark", 0, NULL, OPTION_BENCHMARK}, {"disk", 0, NULL, OPTION_DISK},
-        {"transactions", 0, NULL, OPTION_TRANSACTIONS}, {"history", 1, NULL, OPTION_HISTORY},
-        {"scans", 0, NULL, OPTION_SCANS}, {"plans", 0, NULL, OPTION_PLANS},
-        {"protect", 1, NULL, OPTION_PROTECT}, {"digests", 0, NULL, OPTION_DIGESTS},
-        {"crowds", 0, NULL, OPTION_CROWDS}, {"skew", 0, NULL, OPTION_SKEW},
-        {"settings", 0, NULL, OPTION_SETTINGS}, {"divides", 0, NULL, OPTION_DIVIDES},
-        {"upgrades", 0, NULL, OPTION_UPGRADES}, {"unequal", 0, NULL, OPTION_UNEQUAL},
-        {"trains", 0, NULL, OPTION_TRAINS}, {"topology", 0, NULL, OPTION_TOPOLOGY},
-        {"recover", 0, NULL, OPTION_RECOVER}, {"addresses", 0, NULL, OPTION_ADDRESSES},
-        {"help", 0, NULL, OPTION_HELP}, {"tables", 0, NULL, OPTION_TABLES},
-        {"watches", 0, NULL, OPTION_WATCHES}, {"restores", 0, NULL, OPTION_RESTORES},
-        {NULL, 0, NULL, 0}};
+        {"json", 0, NULL, OPTION_JSON}, {"joins", 0, NULL, OPTION_JOINS},
+        {"mutant", 1, NULL, OPTION_MUTANT}, {"benchmark", 0, NULL, OPTION_BENCHMARK},
+        {"disk", 0, NULL, OPTION_DISK}, {"transactions", 0, NULL, OPTION_TRANSACTIONS},
+        {"history", 1, NULL, OPTION_HISTORY}, {"scans", 0, NULL, OPTION_SCANS},
+        {"plans", 0, NULL, OPTION_PLANS}, {"protect", 1, NULL, OPTION_PROTECT},
+        {"digests", 0, NULL, OPTION_DIGESTS}, {"crowds", 0, NULL, OPTION_CROWDS},
+        {"skew", 0, NULL, OPTION_SKEW}, {"settings", 0, NULL, OPTION_SETTINGS},
+        {"divides", 0, NULL, OPTION_DIVIDES}, {"upgrades", 0, NULL, OPTION_UPGRADES},
+        {"unequal", 0, NULL, OPTION_UNEQUAL}, {"trains", 0, NULL, OPTION_TRAINS},
+        {"topology", 0, NULL, OPTION_TOPOLOGY}, {"recover", 0, NULL, OPTION_RECOVER},
+        {"addresses", 0, NULL, OPTION_ADDRESSES}, {"help", 0, NULL, OPTION_HELP},
+        {"tables", 0, NULL, OPTION_TABLES}, {"watches", 0, NULL, OPTION_WATCHES},
+        {"restores", 0, NULL, OPTION_RESTORES}, {"logs", 0, NULL, OPTION_LOGS},
+        {"full", 0, NULL, OPTION_FULL}, {NULL, 0, NULL, 0}};
     struct options options = {.seed = 1, .seeds = 1, .minutes = 1};
     int option;
     keep_memory();
@@ -529,5 +582,5 @@ int main(int argc, char **argv)
     if (options.mutant != NULL && !mutant_switch_on(options.mutant))
         return bad(options.mutant, "no such mutant in this build: tests/mutants.txt names them; "
                                    "meson setup -Dmutants=true builds them in");
-    return run_all(&options);
+    return options.joins ? run_joins(&options) : run_all(&options);
 }

@@ -7,10 +7,11 @@ wire_samples = static_library('wire_samples', files('engine/wire/wire_samples.c'
 
 unit_folders = {
   'drivers/config': ['host_config', 'host_config_wrong', 'host_text'],
-  'drivers/host': ['host_clock', 'host_cores', 'host_disk', 'host_keys', 'host_memory', 'host_protect', 'host_scrub',
+  'drivers/host': ['host_clock', 'host_cores', 'host_disk', 'host_fit', 'host_keys', 'host_memory', 'host_protect', 'host_scrub',
     'host_steer', 'host_storage', 'host_trace'],
   'drivers/net': ['net_dpdk_advice', 'net_dpdk_device', 'net_dpdk_rss', 'net_dpdk_sweep', 'net_frame_build',
     'net_frame_parse', 'net_neighbours', 'net_socket', 'net_train'],
+  'examples': ['region'],
   'lib/table': ['table_calls', 'table_operators', 'table_races', 'table_random', 'table_repair', 'table_sqlite'],
   'engine/base': ['base_address', 'base_histogram', 'base_mailbox', 'base_parts'],
   'engine/client': ['client_admin', 'client_bucket', 'client_call', 'client_follow', 'client_history',
@@ -25,7 +26,7 @@ unit_folders = {
     'membership_isolated', 'membership_lease_length', 'membership_non_members', 'membership_releases',
     'membership_staged', 'membership_stats', 'membership_status', 'membership_usage'],
   'engine/kv': ['kv_delta', 'kv_digest', 'kv_edges', 'kv_evict', 'kv_expiry', 'kv_frozen', 'kv_frozen_scan', 'kv_holds',
-    'kv_limit', 'kv_lists', 'kv_lists_model', 'kv_model', 'kv_restore', 'kv_scan', 'kv_tree', 'kv_tree_model'],
+    'kv_limit', 'kv_lists', 'kv_lists_model', 'kv_model', 'kv_restore', 'kv_scan', 'kv_tree', 'kv_tree_model', 'kv_walk'],
   'engine/link': ['link_congestion', 'link_model', 'link_receive', 'link_send'],
   'engine/placement': ['ring_plan_flow', 'ring_plan_reference', 'ring_plan_seconds', 'ring_plan_walk',
     'ring_quota_fit'],

@@ -19,7 +19,7 @@ torc_verbs = static_library('torc_verbs', cli_input_sources, files(
   'admin/cmd_compare.c', 'admin/cmd_member.c', 'admin/cmd_partition.c', 'admin/cmd_ring.c', 'admin/cmd_snapshot.c',
   'admin/cmd_stats.c', 'admin/cmd_status.c', 'admin/cmd_transfers.c', 'admin/cmd_upgrade.c', 'admin/differences.c',
   'admin/plan.c', 'admin/recover.c', 'admin/ring_view.c', 'admin/stats_view.c', 'admin/status.c',
-  'admin/status_view.c', 'admin/transfers.c', 'admin/transfers_view.c',
+  'admin/status_view.c', 'admin/transfers.c', 'admin/transfers_view.c', 'admin/cmd_top.c', 'admin/top_view.c',
   # backup and restore
   'backup/cmd_backup.c', 'backup/progress.c',
   # loads
@@ -27,9 +27,9 @@ torc_verbs = static_library('torc_verbs', cli_input_sources, files(
   'bench/cmd_bench.c', 'bench/cmd_load.c', 'bench/load_mix.c',
   # keys, transactions and watches
   'data/cmd_call.c', 'data/cmd_kv.c', 'data/cmd_scan.c', 'data/cmd_tx.c', 'data/cmd_watch.c',
-  'data/collection_view.c', 'data/scan_frozen.c', 'data/tx_run.c',
+  'data/collection_view.c', 'data/ordered_log.c', 'data/scan_frozen.c', 'data/scan_largest.c', 'data/tx_run.c',
   # this host and its files
-  'host/check_device.c', 'host/check_facts.c', 'host/check_host.c', 'host/check_net.c', 'host/check_xdp.c',
+  'host/check_device.c', 'host/check_facts.c', 'host/check_host.c', 'host/check_net.c', 'host/check_size.c', 'host/check_xdp.c',
   'host/cmd_check.c', 'host/cmd_key.c', 'host/cmd_log.c', 'host/log.c', 'host/log_records.c',
   'host/log_worker.c',
   # copies of a Redis

@@ -4,6 +4,8 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "engine/wire/level.h"
+
 #define TEXT_BYTES          512u
 #define IN_DOUBT_S          10
 #define NEARLY_FULL_PERCENT 85
@@ -177,6 +179,52 @@ static void judge_members(json_t *status)
     add_if(status, CONDITION(two_histories), status_number(status, "cluster.foreign_nodes") > 0);
 }
 
+/* Replicas on two members promise that either may fail, which takes three voters. */
+static void judge_voters(json_t *status)
+{
+    size_t i;
+    const json_t *row, *leader = NULL;
+    unsigned voters = 0, holders = 0;
+    bool has_replicas = status_number(status, "cluster.replicas") > 1;
+    json_array_foreach(json_object_get(status, "buckets"), i, row)
+    {
+        has_replicas |= status_number(row, "replicas") > 1;
+    }
+    json_array_foreach(json_object_get(status, "members"), i, row)
+    {
+        leader = field_is(row, "role", "leader") ? row : leader;
+        voters += row == leader || field_is(row, "role", "voter");
+        holders += status_number(row, "replicas") > 0;
+    }
+    if (has_replicas && holders > 1 && voters < 3 && leader != NULL)
+        add_detail(status, CONDITION(critical_voter),
+            "the failure of member %lld (%s)%s would stop the cluster",
+            status_number(leader, "node"), status_text(leader, "name"),
+            voters == 1 ? ", the only voter," : " or of the other voter");
+}
+
+/* Below level 3, a member that has restarted stays the tail of its chains. */
+static void judge_heads(json_t *status)
+{
+    size_t i;
+    const json_t *member;
+    long long heads = 0, replicas = 0;
+    if (status_number(status, "cluster.level") >= LEVEL_0_3 ||
+        status_number(status, "node.level_max") < LEVEL_0_3)
+        return;
+    json_array_foreach(json_object_get(status, "members"), i, member)
+    {
+        heads += status_number(member, "heads");
+        replicas += status_number(member, "replicas");
+    }
+    json_array_foreach(json_object_get(status, "members"), i, member)
+    {
+        const long long share =
+            replicas > 0 ? heads * status_number(member, "replicas") / replicas : 0;
+        add_if(status, CONDITION(heads_uneven), 2 * status_number(member, "heads") < share);
+    }
+}
+
 static void add_partitions(
     json_t *status, const struct condition *condition, long long count, const char *state)
 {
@@ -204,6 +252,8 @@ static void judge_partitions(json_t *status)
             status_number(status, "digests.needs_restart") > 0);
     add_if(status, CONDITION(memory_nearly_full),
         full == 0 && figure(status, "store", "store.fullest_percent") > NEARLY_FULL_PERCENT);
+    add_if(status, CONDITION(partition_large),
+        json_is_true(json_object_get(status, "memory.division_advised")));
     add_if(status, CONDITION(no_spare_memory),
         json_is_false(json_object_get(status, "memory.survives_loss")));
     add_if(status, CONDITION(branch_in_doubt),
@@ -237,6 +287,8 @@ enum severity verdict_finish(json_t *status)
     add_reported(status, 0, status);
     json_object_del(status, "node.conditions");
     judge_members(status);
+    judge_voters(status);
+    judge_heads(status);
     judge_partitions(status);
     judge_settings(status);
     const json_t *first = json_array_get(list_of(status), 0);

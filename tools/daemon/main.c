@@ -181,6 +181,12 @@ static void log_http(struct torc_node *node, const char *line)
     host_trace(&node->trace, "%s", line);
 }
 
+/* A node that starts has no threads yet that could be stalled. */
+static uint64_t still_ns(const struct torc_node *node)
+{
+    return torc_node_state(node) == TORC_NODE_CREATED ? 0 : host_still_ns(node);
+}
+
 static struct http_options http_options(struct torc_node *node)
 {
     const struct host_config *config = &node->config;
@@ -193,33 +199,40 @@ static struct http_options http_options(struct torc_node *node)
         .certificate = has_tls ? config->tls.certificate : NULL,
         .key = has_tls ? config->tls.key : NULL,
         .needs_login = config->http_login != 0,
-        .still_ns = host_still_ns,
+        .still_ns = still_ns,
         .log = log_http};
 }
 
-/* Starts the HTTP server. A failure is only logged: the node serves its clients without it. */
-static struct http *start_http(struct torc_node *node)
+struct daemon {
+    struct torc_node *node;
+    struct notify notify;
+    struct http *http;                /* NULL: it does not run */
+    char http_error[2 * STATE_BYTES]; /* why the last attempt failed */
+};
+
+/* Starts the HTTP server, unless it runs. False: that failed; its address may come later. */
+static bool start_http(struct daemon *daemon)
 {
-    const struct http_options options = http_options(node);
-    char why[STATE_BYTES], text[2 * STATE_BYTES];
-    if (options.address.ip == 0 && !node->config.http.is_any)
-        return NULL;
-    struct http *http = http_start(&options, why, sizeof why);
-    if (http != NULL)
-        return http;
-    snprintf(text, sizeof text,
-        "http: %s; the node runs without it: correct it, and start the node again", why);
-    complain(text);
-    return NULL;
+    const struct http_options options = http_options(daemon->node);
+    char why[STATE_BYTES];
+    if (daemon->http != NULL || (options.address.ip == 0 && !daemon->node->config.http.is_any))
+        return true;
+    daemon->http = http_start(&options, why, sizeof why);
+    if (daemon->http == NULL)
+        snprintf(daemon->http_error, sizeof daemon->http_error,
+            "http: %s; the node runs without it: correct it, and start the node again", why);
+    return daemon->http != NULL;
 }
 
 /* ---- the service manager ---- */
 
-/* Reading large logs takes long. Each step restarts the timeout of the service manager. */
-static void notify_progress(void *context, const char *line)
+/* A start can take long. HTTP shows its progress, and each step extends the manager's timeout. */
+static void show_progress(void *context, const char *line)
 {
-    notify_send(context, "EXTEND_TIMEOUT_USEC=300000000");
-    notify_status(context, line);
+    struct daemon *daemon = context;
+    (void)start_http(daemon);
+    notify_send(&daemon->notify, "EXTEND_TIMEOUT_USEC=300000000");
+    notify_status(&daemon->notify, line);
 }
 
 /* Sends the state of the node, if it differs from `last`. */
@@ -260,11 +273,12 @@ static void await_stop(
 static int run(struct torc_node *node)
 {
     static struct signals signals;
-    static struct notify notify;
+    static struct daemon daemon;
     char error[TORC_NODE_ERROR_BYTES];
-    notify_open(&notify);
-    node->progress = notify_progress;
-    node->progress_context = &notify;
+    daemon.node = node;
+    notify_open(&daemon.notify);
+    node->progress = show_progress;
+    node->progress_context = &daemon;
     const int cause = take_signals(&signals);
     if (cause != 0) {
         snprintf(error, sizeof error, "the thread that waits for signals cannot be started: %s",
@@ -274,17 +288,19 @@ static int run(struct torc_node *node)
     }
     if (torc_node_start(node, error) != 0) {
         complain(error);
+        http_stop(daemon.http);
         return EXIT_FAILURE;
     }
     (void)phase_change(&signals, PROCESS_STARTING, PROCESS_RUNNING); /* else the process ends */
     /* This thread and those of HTTP stay off the workers' processors, too. */
     (void)sched_setaffinity(0, sizeof node->cores.others, &node->cores.others);
-    struct http *http = start_http(node);
-    notify_send(&notify, "READY=1");
-    await_stop(&signals, &notify, node);
-    notify_send(&notify, "STOPPING=1\nSTATUS=hands its partitions to the other nodes");
+    if (!start_http(&daemon))
+        complain(daemon.http_error);
+    notify_send(&daemon.notify, "READY=1");
+    await_stop(&signals, &daemon.notify, node);
+    notify_send(&daemon.notify, "STOPPING=1\nSTATUS=hands its partitions to the other nodes");
     torc_node_stop(node, DRAIN_MS);
-    http_stop(http);
+    http_stop(daemon.http);
     return EXIT_SUCCESS;
 }
 
@@ -317,6 +333,7 @@ int main(int argc, char **argv)
     if (!arguments.check) {
         result = run(node);
     } else if (host_services_check(node, error, sizeof error) != 0 ||
+               host_layout_check(node, error, sizeof error) != 0 ||
                !http_check(&http, error, sizeof error)) {
         complain(error);
         result = EXIT_FAILURE;

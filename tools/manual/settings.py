@@ -28,7 +28,7 @@ def read(lines: list[str]) -> list[Setting]:
         elif member := MEMBER.fullmatch(line):
             settings[-1].value = settings[-1].value or member["value"]
             settings[-1].text += "; " * bool(member["text"]) + (member["text"] or "")
-        elif key := KEY.fullmatch(line):
+        elif key := KEY.fullmatch(re.sub("^#", " ", line)):  # an alternative is commented out
             indent = len(key["indent"])
             above = [pair for pair in above if pair[0] < indent] + [(indent, key["name"])]
             settings.append(Setting(".".join(name for _, name in above), key["value"] or "", key["text"] or ""))

@@ -15,11 +15,12 @@
 
 #include "drivers/config/seeds.h"
 #include "tools/common/notify.h"
-#include "tools/redis/say.h"
-#include "tools/redis/server.h"
+#include "tools/redis/server/say.h"
+#include "tools/redis/server/server.h"
 #include "tools/redis/settings.h"
 
-#define OTHER_FILES  (64u + LOGINS_MAX)      /* descriptors besides those of clients */
+#define OTHER_FILES                                                                                \
+    (64u + LOGINS_MAX + SANDBOX_PROCESSES)   /* descriptors besides those of clients */
 #define CALLS_MAX    16384u                  /* to the cluster at a time; more wait in the door */
 #define LARGE_VALUES 32u                     /* of them with values that need several packets */
 #define ERROR_BYTES  CERTIFICATE_ERROR_BYTES /* the longest of all errors */
@@ -112,6 +113,8 @@ static bool resolve_seeds(
     struct torc_addr address[SEEDS_MAX];
     if (seeds_read(text, &seeds, error, ERROR_BYTES) != 0)
         return false;
+    seeds_await(&seeds, INT64_MAX);
+    seeds_end(&seeds);
     for (uint32_t i = 0, count = seeds_list(&seeds, address); i < count; i++) {
         out += strlen(torc_address_text(address[i], out));
         *out++ = i + 1 < count ? ',' : 0;
@@ -171,6 +174,7 @@ static int run(const struct redis_settings *settings, struct tls *tls, struct sa
     struct door_settings door = {.order = (enum door_order)settings->order,
         .exec = (enum door_exec)settings->exec,
         .answer_ns = settings->timeout,
+        .slow_ns = settings->slowlog,
         .may_flush = settings->flush != 0,
         .needs_login = settings->login != 0,
         .password = settings->password,
@@ -209,11 +213,12 @@ int main(int argc, char **argv)
 {
     struct redis_settings settings;
     char error[ERROR_BYTES];
-    struct sandbox sandbox = {.limit_ns = SANDBOX_LIMIT_NS, .patience_ns = SANDBOX_PATIENCE_NS};
+    struct sandbox sandbox = {.patience_ns = SANDBOX_PATIENCE_NS};
     sandbox_enter(argc, argv);
     int result = redis_settings_read(argc, argv, &settings);
     if (result >= 0)
         return result;
+    sandbox.limit_ns = settings.script_time;
     const char *wrong = check(&settings);
     if (wrong != NULL)
         return complain(wrong);

@@ -5,30 +5,37 @@
 redis_deps = [xxhash, crypto, lua, dependency('lua5.1-bitop'), dependency('lua5.1-cjson'), redis_layout_dep,
   table_dep, cc.find_library('m')]
 redis_door_sources = files(
-  'backlog.c', 'buffer.c', 'cluster.c', 'commands.c', 'connection.c', 'database.c', 'door.c', 'errors.c', 'input.c',
-  'login.c', 'numbers.c', 'reply.c', 'request.c', 'scratch.c', 'words.c',
+  # requests, replies and their memory
+  'protocol/backlog.c', 'protocol/buffer.c', 'protocol/input.c', 'protocol/numbers.c', 'protocol/reply.c',
+  'protocol/request.c', 'protocol/scratch.c', 'protocol/words.c',
+  # connections, users and databases
+  'session/census.c', 'session/connection.c', 'session/database.c', 'session/door.c', 'session/errors.c',
+  'session/login.c',
   # plans, and how they reach the cluster
-  'draft.c', 'draft_lists.c', 'job.c', 'lanes.c', 'pipeline.c', 'plan.c', 'record.c', 'run.c', 'step.c', 'task.c',
-  'transaction.c', 'unsettled.c',
-  # commands
-  'auth_commands.c', 'connection_commands.c', 'database_commands.c', 'expiry_commands.c', 'key_commands.c',
-  'number_commands.c', 'scan_commands.c', 'server_commands.c', 'string_commands.c',
+  'executor/element.c', 'executor/fallback.c', 'executor/job.c', 'executor/lanes.c', 'executor/pipeline.c',
+  'executor/plan.c', 'executor/record.c', 'executor/run.c', 'executor/step.c', 'executor/task.c',
+  'executor/transaction.c', 'executor/unsettled.c', 'executor/view.c', 'executor/view_requests.c',
+  # commands on strings, keys, tables and the server
+  'commands/auth_commands.c', 'commands/client_command.c', 'commands/cluster.c', 'commands/commands.c',
+  'commands/connection_commands.c', 'commands/database_commands.c', 'commands/expiry_commands.c', 'commands/info.c',
+  'commands/key_commands.c', 'commands/number_commands.c', 'commands/scan_commands.c', 'commands/server_commands.c',
+  'commands/slowlog.c', 'commands/string_commands.c', 'commands/table_commands.c',
   # collections
   'types/algebra.c', 'types/collection.c', 'types/hashes.c', 'types/lists.c', 'types/members.c', 'types/pops.c',
   'types/sets.c', 'types/sorted.c', 'types/sorted_ranges.c', 'types/stream_reads.c', 'types/streams.c',
-  # tables
-  'table_commands.c',
-  # waiting, messages, and what operators ask
-  'blocking.c', 'blocking_queue.c', 'blocking_words.c', 'census.c', 'client_command.c', 'info.c', 'pubsub.c',
-  'pubsub_commands.c',
-  # scripts
-  'channel.c', 'confine.c', 'lua.c', 'lua_cmsgpack.c', 'lua_code.c', 'lua_libraries.c', 'lua_struct.c',
-  'lua_values.c', 'sandbox.c', 'script.c', 'script_process.c', 'script_run.c')
+  # blocking commands and messages
+  'waiting/blocking.c', 'waiting/blocking_queue.c', 'waiting/blocking_words.c', 'waiting/pubsub.c',
+  'waiting/pubsub_commands.c',
+  # Lua
+  'scripts/channel.c', 'scripts/confine.c', 'scripts/lua.c', 'scripts/lua_cmsgpack.c', 'scripts/lua_code.c',
+  'scripts/lua_libraries.c', 'scripts/lua_struct.c', 'scripts/lua_values.c', 'scripts/sandbox.c', 'scripts/script.c',
+  'scripts/script_process.c', 'scripts/script_run.c')
 redis_door = static_library('torc_redis', redis_door_sources, c_args: '-D_GNU_SOURCE',
   include_directories: [include, root], dependencies: redis_deps)
 redis_door_dep = declare_dependency(link_with: redis_door, include_directories: [include, root],
   dependencies: redis_deps)
 libssl = dependency('libssl')
-redis_server = static_library('torc_redis_server', files('listen.c', 'peer.c', 'say.c', 'server.c', 'tls.c'),
+redis_server = static_library('torc_redis_server',
+  files('server/listen.c', 'server/peer.c', 'server/say.c', 'server/server.c', 'server/tls.c'),
   c_args: '-D_GNU_SOURCE', include_directories: [include, root], link_with: host_text, dependencies: libssl)
 redis_server_dep = declare_dependency(link_with: redis_server, dependencies: [redis_door_dep, certificate_dep, libssl])

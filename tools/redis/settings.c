@@ -16,9 +16,9 @@
 #include "drivers/config/config_value.h"
 #include "drivers/config/nearest.h"
 #include "tools/common/daemon.h"
-#include "tools/redis/command.h"
-#include "tools/redis/door.h"
-#include "tools/redis/say.h"
+#include "tools/redis/commands/command.h"
+#include "tools/redis/server/say.h"
+#include "tools/redis/session/door.h"
 
 #define FILE_BYTES_MAX 65536u
 
@@ -74,6 +74,11 @@ static const struct setting settings_table[] = {
         "TIME",
         "how long a command waits for the cluster. Keep it below the timeout of clients that "
         "repeat commands"},
+    {{"script_time", OUT(script_time), CONFIG_DURATION, 10000000, UINT64_C(600000000000), NULL,
+         "5s"},
+        "TIME", "how long a script may run; then it gets an error, and changes nothing"},
+    {{"slowlog", OUT(slowlog), CONFIG_DURATION, 1000, UINT64_C(600000000000), NULL, "10ms"}, "TIME",
+        "SLOWLOG lists the commands that take at least so long"},
     {{"flush", OUT(flush), CONFIG_SWITCH, 0, 0, NULL, "false"}, "BOOL",
         "true: FLUSHDB and FLUSHALL delete keys"},
     {{"cluster", OUT(cluster), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, ""}, "HOST:PORT,...",

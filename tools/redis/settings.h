@@ -29,12 +29,12 @@ struct redis_settings {
     char net_address[REDIS_TEXT_BYTES];
     char net_gateway[REDIS_TEXT_BYTES];
     uint64_t net_hugepages, net_clients;
-    uint64_t port, tls_port; /* 0: none */
-    uint64_t login;          /* 1: required */
-    uint64_t flush;          /* 1: allowed */
-    uint64_t order;          /* enum door_order */
-    uint64_t exec;           /* 1: split */
-    uint64_t timeout;        /* ns */
+    uint64_t port, tls_port;                /* 0: none */
+    uint64_t login;                         /* 1: required */
+    uint64_t flush;                         /* 1: allowed */
+    uint64_t order;                         /* enum door_order */
+    uint64_t exec;                          /* 1: split */
+    uint64_t timeout, script_time, slowlog; /* ns */
     uint64_t clients;
     uint64_t memory; /* bytes */
 };

@@ -8,6 +8,7 @@
 #include <rte_dev.h>
 
 #include "drivers/net/dpdk/dpdk_net.h"
+#include "drivers/net/tos.h"
 #include <torc/error.h>
 
 #define DPDK_DESCRIPTORS  1024u
@@ -56,6 +57,8 @@ static int dpdk_address(struct dpdk_net *net, char *error, size_t bytes)
         .base_port = config->base_port,
         .ports = config->ports};
     const char *wrong = frame_self_init(&net->self, &addressing);
+    if (!wrong)
+        wrong = tos_read(&net->self.tos);
     if (wrong)
         return dpdk_fail(error, bytes, TORC_EINVAL, "%s: %s", net->device.name, wrong);
     net->self.accept_partial = net->info.if_index != 0;

@@ -1,12 +1,21 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * libtorc-dpdk: DPDK ports for clients. libtorc loads this library when a program asks for such a
- * port, so that no other program needs DPDK. The interface may change with each release.
+ * libtorc-dpdk: DPDK ports for clients and nodes. libtorc and libtorc-node load this library when a
+ * program asks for such a port, so that no other program needs DPDK. The interface may change with
+ * each release.
  */
 #ifndef DPDK_DPDK_CLIENT_H
 #define DPDK_DPDK_CLIENT_H
 
+#include <dlfcn.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <torc/version.h>
+
 #include "drivers/net/dpdk/dpdk.h"
+#include "drivers/net/dpdk/dpdk_eal.h"
+#include "drivers/net/dpdk/dpdk_telemetry.h"
 
 #define DPDK_CLIENT_LIBRARY "libtorc-dpdk.so.0"
 #define DPDK_CLIENT_SYMBOL  "torc_dpdk_client"
@@ -22,8 +31,39 @@ struct dpdk_client {
     void (*close)(struct dpdk_client_port *port);
     /* Makes the calling thread known to DPDK until it ends. Cheap after the first time. */
     void (*enter)(void);
+
+    /* The port of the process's one node. If it starts DPDK, close_node ends DPDK, unless a client
+     * still has a port. */
+    int (*open_node)(const struct torc_dpdk_eal_config *eal, const struct torc_dpdk_config *config,
+        const struct torc_dpdk_telemetry *telemetry, struct torc_net **net, char *error,
+        size_t error_bytes);
+    void (*close_node)(struct torc_net *net);
+    /* The functions torc_dpdk_NAME. */
+    uint32_t (*receive_packets)(const struct torc_net *net);
+    enum torc_dpdk_steering (*steering)(const struct torc_net *net);
+    bool (*thread_start)(void);
+    void (*thread_stop)(void);
 };
 
 extern const struct dpdk_client torc_dpdk_client;
+
+/* Loads the library for good, since DPDK cannot start twice in a process. NULL: `error` says why.
+ */
+static inline const struct dpdk_client *dpdk_client_load(char *error, size_t error_bytes)
+{
+    void *library = dlopen(DPDK_CLIENT_LIBRARY, RTLD_NOW | RTLD_NODELETE);
+    const struct dpdk_client *dpdk = library != NULL ? dlsym(library, DPDK_CLIENT_SYMBOL) : NULL;
+    if (dpdk == NULL)
+        snprintf(error, error_bytes,
+            "dpdk: %s; install the package libtorc-dpdk0, or build torc with DPDK", dlerror());
+    else if (strcmp(dpdk->version, TORC_VERSION) != 0)
+        snprintf(error, error_bytes,
+            "dpdk: " DPDK_CLIENT_LIBRARY " is of torc %s, but this program uses " TORC_VERSION
+            "; install the same release of both",
+            dpdk->version);
+    else
+        return dpdk;
+    return NULL;
+}
 
 #endif

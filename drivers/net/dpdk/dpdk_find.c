@@ -88,6 +88,14 @@ static int find_virtual(struct dpdk_net *net, char *error, size_t bytes)
         device->text, rte_strerror(-code), device->is_bond ? "bond" : package);
 }
 
+int dpdk_in_use(const struct dpdk_net *net, char *error, size_t bytes)
+{
+    return dpdk_fail(error, bytes, TORC_EINUSE,
+        "%s: this process has started the port already; give torc another one, or share it by a "
+        "driver of your own (torc/driver.h)",
+        net->device.name);
+}
+
 /* A bond takes its members at its first configuration, and only then knows what they can do. */
 static int find_bond(struct dpdk_net *net, char *error, size_t bytes)
 {
@@ -102,8 +110,11 @@ static int find_bond(struct dpdk_net *net, char *error, size_t bytes)
     int result = find_virtual(net, error, bytes);
     if (result != 0)
         return result;
+    result = rte_eth_dev_configure(net->port, 1, 1, &plain);
+    if (result == -EBUSY)
+        return dpdk_in_use(net, error, bytes);
     net->configured = true;
-    if (rte_eth_dev_configure(net->port, 1, 1, &plain) == 0)
+    if (result == 0)
         return 0;
     return dpdk_fail(error, bytes, TORC_EINVAL,
         "%s: DPDK refuses this bond: check its arguments; DPDK's messages above say more",

@@ -99,6 +99,8 @@ void dpdk_mesh_release(struct dpdk_mesh *mesh);
 
 /* dpdk_find.c: sets port, info, socket and members. Makes a virtual device that is not there. */
 int dpdk_find(struct dpdk_net *net, char *error, size_t bytes);
+/* The error for a port whose first configuration ended with EBUSY. */
+int dpdk_in_use(const struct dpdk_net *net, char *error, size_t bytes);
 
 /* dpdk_start.c: makes the queues, and starts the port. */
 int dpdk_start(struct dpdk_net *net, char *error, size_t bytes);

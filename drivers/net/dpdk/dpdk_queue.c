@@ -71,6 +71,15 @@ static void queue_checksums(struct dpdk_queue *queue, const struct dpdk_net *net
     queue->offload = rte_mbuf_tx_offload(net->self.l2_bytes, FRAME_IPV4_BYTES, 0, 0, 0, 0, 0);
 }
 
+/* A ring port passes on the sender's buffers, and a port that is made of others may contain one. */
+static bool fills_own_buffers(const struct dpdk_net *net)
+{
+    const char *driver = net->info.driver_name != NULL ? net->info.driver_name : "";
+    if (strcmp(driver, "net_bonding") == 0)
+        return net->device.is_bond && net->device.cards == net->device.members;
+    return strcmp(driver, "net_ring") != 0 && strcmp(driver, "net_failsafe") != 0;
+}
+
 struct dpdk_queue *dpdk_queue_create(
     struct dpdk_net *net, uint16_t number, struct rte_mempool *pool)
 {
@@ -87,7 +96,7 @@ struct dpdk_queue *dpdk_queue_create(
     queue->header_bytes = net->self.l2_bytes + FRAME_IP_UDP_BYTES;
     queue->rearm = queue_rearm(queue);
     queue_checksums(queue, net);
-    queue->own_pool = true;
+    queue->own_pool = fills_own_buffers(net);
     queue->arp = true;
     queue->announcements = DPDK_ANNOUNCEMENTS;
     queue->lanes = 1;

@@ -123,6 +123,8 @@ static int start_attempt(struct dpdk_net *net, char *error, size_t bytes)
 {
     const uint16_t queues = (uint16_t)net->net.queues;
     int result = rte_eth_dev_configure(net->port, queues, queues, &net->conf);
+    if (result == -EBUSY && !net->configured)
+        return dpdk_in_use(net, error, bytes);
     if (result != 0)
         return dpdk_fail(error, bytes, TORC_EIO,
             "%s: the network card does not support %u queues (%s): set net.queues lower",

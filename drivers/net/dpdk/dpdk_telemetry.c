@@ -127,6 +127,10 @@ void torc_dpdk_telemetry_start(const struct torc_dpdk_telemetry *given)
     pthread_mutex_lock(&source_lock);
     source = *given;
     pthread_mutex_unlock(&source_lock);
+    static bool is_registered;
+    if (is_registered)
+        return;
+    is_registered = true;
     /* Without telemetry (--no-telemetry) nobody asks. */
     (void)rte_telemetry_register_cmd(
         "/torc/stats", answer_stats, "Counters of the torc node. Takes no parameters");

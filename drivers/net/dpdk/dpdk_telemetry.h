@@ -20,7 +20,7 @@ struct torc_dpdk_telemetry {
     void *context;
 };
 
-/* After EAL has started, once a process. */
+/* After EAL has started, for one node at a time. */
 void torc_dpdk_telemetry_start(const struct torc_dpdk_telemetry *source);
 /* Returns once nobody calls the source any more; the commands then answer that there is no node. */
 void torc_dpdk_telemetry_stop(void);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "drivers/net/ether/frame.h"
 
+#include <torc/driver.h>
+
 static const char *frame_addressing_wrong(const struct frame_addressing *a)
 {
     if (a->ip == 0 || a->ip >> 28 >= 0xe)
@@ -33,6 +35,7 @@ const char *frame_self_init(struct frame_self *self, const struct frame_addressi
     self->l2_bytes = FRAME_ETH_BYTES + (addressing->vlan ? FRAME_VLAN_BYTES : 0);
     self->base_port = addressing->base_port;
     self->ports = addressing->ports;
+    self->tos = TORC_ECN_CAPABLE;
     if (self->gateway && !frame_is_neighbour(self, self->gateway))
         return "the gateway is not another host of the address's subnet; if the address is routed "
                "to this host, set the prefix to 32";

@@ -50,6 +50,7 @@ struct frame_self {
     uint16_t vlan;       /* 0: untagged, and only untagged frames are ours */
     uint16_t base_port;  /* the first of our UDP ports */
     uint16_t ports;      /* how many */
+    uint8_t tos;         /* DSCP and ECN of the packets that we send */
     bool accept_partial; /* a UDP checksum that a local kernel left to its NIC is good */
 };
 

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "drivers/net/ether/frame_build.h"
 
-#include <torc/driver.h>
-
 /* Addresses, tag and type; returns what follows them. */
 static uint8_t *build_ethernet(
     const struct frame_self *self, uint8_t *frame, uint64_t to, uint16_t type)
@@ -24,7 +22,7 @@ void frame_template_make(struct frame_template *template, const struct frame_sel
     memset(template, 0, sizeof *template);
     build_ethernet(self, header - self->l2_bytes, mac, FRAME_TYPE_IPV4);
     header[0] = 0x45;
-    header[1] = TORC_ECN_CAPABLE;
+    header[1] = self->tos;
     frame_store16(header + 6, FRAME_IP_DF);
     header[8] = FRAME_TTL;
     header[9] = FRAME_PROTO_UDP;

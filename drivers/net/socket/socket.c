@@ -20,6 +20,7 @@
 #include "drivers/net/refusals.h"
 #include "drivers/net/socket/socket_address.h"
 #include "drivers/net/socket/socket_train.h"
+#include "drivers/net/tos.h"
 #include "drivers/os.h"
 #include "engine/base/counters.h"
 
@@ -71,6 +72,7 @@ struct socket_net {
     uint32_t ports;
     uint32_t rx_stride, tx_stride;
     bool gathers; /* a message may hold several packets of one peer */
+    uint8_t tos;
     uint32_t receive_packets;
     int *fd; /* [ports] */
     uint8_t *data;
@@ -414,6 +416,12 @@ static void queue_init(struct socket_net *net, unsigned number)
     }
 }
 
+uint64_t torc_socket_memory_bytes(uint32_t queues, uint32_t packet_bytes)
+{
+    return queues * (sizeof(struct socket_queue) + (uint64_t)SOCKET_BATCH * SOCKET_GATHERED_BYTES +
+                        (uint64_t)TORC_TX_BURST * (packet_bytes + 64u));
+}
+
 /* All memory of the driver, at once; NULL if there is none. */
 static struct socket_net *allocate(const struct torc_socket_config *config)
 {
@@ -500,9 +508,9 @@ static void set_buffers(int fd, uint32_t bytes)
 static void set_options(const struct socket_net *net, int fd)
 {
     const int discover = IP_PMTUDISC_DO; /* never a fragment */
-    const int on = 1, off = 0, capable = TORC_ECN_CAPABLE;
+    const int on = 1, off = 0, tos = net->tos;
     setsockopt(fd, IPPROTO_IP, IP_MTU_DISCOVER, &discover, sizeof discover);
-    setsockopt(fd, IPPROTO_IP, IP_TOS, &capable, sizeof capable);
+    setsockopt(fd, IPPROTO_IP, IP_TOS, &tos, sizeof tos);
     setsockopt(fd, IPPROTO_IP, IP_RECVTOS, &on, sizeof on);
     if (net->gathers) /* a kernel without UDP_GRO delivers single packets */
         setsockopt(fd, SOL_UDP, UDP_GRO, &on, sizeof on);
@@ -510,7 +518,7 @@ static void set_options(const struct socket_net *net, int fd)
         return;
     setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
     setsockopt(fd, IPPROTO_IPV6, IPV6_MTU_DISCOVER, &discover, sizeof discover);
-    setsockopt(fd, IPPROTO_IPV6, IPV6_TCLASS, &capable, sizeof capable);
+    setsockopt(fd, IPPROTO_IPV6, IPV6_TCLASS, &tos, sizeof tos);
     setsockopt(fd, IPPROTO_IPV6, IPV6_RECVTCLASS, &on, sizeof on);
 }
 
@@ -551,10 +559,15 @@ int torc_socket_open(
             "sockets: %u ports from %u on and %u queues; 1 to %u ports up to 65535, and no more "
             "queues than ports, are possible",
             config->ports, config->address.port, config->queues, TORC_WORKERS_MAX);
+    uint8_t tos;
+    const char *wrong = tos_read(&tos);
+    if (wrong != NULL)
+        return FAIL_WITH(-TORC_EINVAL, error, error_bytes, "%s", wrong);
     struct socket_net *net = allocate(config);
     if (net == NULL)
         return FAIL_WITH(-TORC_ENOMEM, error, error_bytes,
             "sockets: no memory for %u packet buffers", config->ports);
+    net->tos = tos;
     uint32_t receive_bytes =
         config->receive_bytes != 0 ? config->receive_bytes : SOCKET_BUFFER_BYTES;
     for (unsigned i = 0; i < net->ports; i++) {

@@ -35,6 +35,9 @@ struct torc_socket_config {
 int torc_socket_open(const struct torc_socket_config *config, struct torc_net **net, char *error,
     size_t error_bytes);
 
+/* The most that a port which `gathers` allocates. The kernel's buffers are not counted. */
+uint64_t torc_socket_memory_bytes(uint32_t queues, uint32_t packet_bytes);
+
 /* The UDP port of port number `number`, as bound. Any thread. */
 uint16_t torc_socket_port(const struct torc_net *net, unsigned number);
 

@@ -3,26 +3,33 @@
  * AF_XDP as a driver, on an interface that the kernel keeps. A BPF program takes UDP packets for
  * the driver's address and ports from the card, and leaves all others to the kernel.
  *
- *   card queue c --program--> AF_XDP socket [c][port's queue] --> queue
- *                    \------> kernel --> UDP socket -----------/
+ *   flow rule --> card queue --program--> AF_XDP socket ---------> queue
+ *                                \------> kernel --> UDP socket --/
  *
  * The driver lies over the socket driver. Its sockets reserve the ports, and carry whatever the
  * short way cannot: packets of other interfaces, and those whose next hop is not known yet.
  *
  *   xdp.c            opens and closes
  *   xdp_interface.c  which card carries an address
+ *   xdp_rules.c      the card's flow rules
  *   xdp_program.c    the BPF program
  *   xdp_channel.c    memory, rings and sockets of one queue of the card
  *   xdp_queue.c      receives, sends and waits
  *   xdp_hops.c       next hops, which a thread asks the kernel for
+ *   xdp_health.c     faults and advice for the operator
  */
 #ifndef XDP_XDP_H
 #define XDP_XDP_H
 
 #include <torc/driver.h>
 
-#define XDP_RX_PACKETS  1024u /* that one AF_XDP socket holds, unless there are very many */
-#define XDP_SOCKETS_MAX 1024u /* queues of the card, times queues of the driver */
+#define XDP_RX_PACKETS 1024u /* that one AF_XDP socket holds, unless there are very many */
+
+/* The most frames that a node's driver locks: enough for a channel per queue, and a reserve for the
+ * other channels of a card without flow rules. */
+#define XDP_FRAMES_BYTES(queues) ((64 + UINT64_C(13) * (queues)) << 20)
+/* The same with its rings and tables, but without the socket driver. */
+#define XDP_MEMORY_BYTES(queues) (XDP_FRAMES_BYTES(queues) + ((UINT64_C(4) + (queues)) << 20))
 
 enum torc_xdp_mode {
     TORC_XDP_AUTO,      /* the first of the following that the card has */
@@ -38,7 +45,8 @@ struct torc_xdp_config {
     uint32_t packet_bytes;    /* largest UDP payload, wanted; 0: 1472. The card may carry less */
     uint32_t first_queue;     /* the card's queues before this one are left to the kernel */
     enum torc_xdp_mode mode;
-    bool gathers; /* as in struct torc_socket_config */
+    bool is_node; /* the caller passes packets between queues, unless the driver `steers` */
+    bool polls;   /* the queues never wait, and run the card's kernel driver themselves */
 };
 
 /*
@@ -67,10 +75,16 @@ uint16_t torc_xdp_port(const struct torc_net *net);
 /* Writes the card, its queues and the mode in use, as a line for people. Any thread. */
 void torc_xdp_describe(const struct torc_net *net, char *text, size_t bytes);
 
-/*
- * A descriptor that is readable while the queue has packets, or -1 with errno. The driver owns it.
- * The queue's thread.
- */
+/* Returns a constant line that says why packets do not bypass the kernel; NULL if they do. The
+ * thread that calls link. */
+const char *torc_xdp_fault(struct torc_net *net);
+
+/* Writes a line for the log on what makes the driver slower, each one once. False if there is no
+ * new one. The same thread. */
+bool torc_xdp_advice(struct torc_net *net, char *text, size_t bytes);
+
+/* A descriptor that is readable while the queue has packets; -1 with `polls`. The driver owns it.
+ * Any thread. */
 int torc_xdp_descriptor(struct torc_net *net, unsigned queue);
 
 /*

@@ -4,6 +4,7 @@
  */
 #include <linux/if_xdp.h>
 #include <sys/socket.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include <torc/error.h>
@@ -14,6 +15,11 @@
 
 #define BUSY_ATTEMPTS 250u /* the kernel frees the channels of an ended process one by one */
 #define BUSY_PAUSE_NS 20000000u
+
+#ifndef SO_PREFER_BUSY_POLL /* headers before Linux 5.11 */
+#define SO_PREFER_BUSY_POLL 69
+#define SO_BUSY_POLL_BUDGET 70
+#endif
 
 static uint32_t power_of_two_from(uint32_t least)
 {
@@ -71,15 +77,43 @@ static uint32_t senders_on(const struct xdp_net *net, uint32_t channel)
     return channel < senders ? (net->net.queues + senders - 1 - channel) / senders : 0;
 }
 
+static bool has_socket(const struct xdp_net *net, uint32_t queue, uint32_t channel)
+{
+    return net->layout == XDP_ALL || queue % net->interface.senders == channel ||
+           channel % net->net.queues == queue;
+}
+
+/* A channel has more frames than its sockets can hold. Else a stalled worker would keep them all,
+ * and with zero copy the card could receive nothing for the kernel either. */
+static uint32_t rx_frames_of(const struct xdp_net *net, uint32_t channel)
+{
+    uint32_t frames = net->rx_packets;
+    for (uint32_t i = 0; i < net->net.queues; i++)
+        frames += has_socket(net, i, channel) ? net->rx_packets : 0;
+    return frames;
+}
+
+uint64_t xdp_channels_bytes(const struct xdp_net *net)
+{
+    uint64_t frames = (uint64_t)net->net.queues * XDP_TX_FRAMES;
+    for (uint32_t i = 0; i < net->interface.channels; i++)
+        frames += rx_frames_of(net, i);
+    return frames * net->frame_bytes;
+}
+
 /* Registers the channel's memory with its first socket, and fills it. False with errno. */
 static bool memory_open(struct xdp_net *net, uint32_t number, int fd)
 {
     struct xdp_channel *channel = &net->channel[number];
     const uint32_t senders = senders_on(net, number);
-    channel->memory_bytes = (size_t)(net->rx_frames + senders * XDP_TX_FRAMES) * net->frame_bytes;
+    channel->fd = fd;
+    channel->rx_frames = rx_frames_of(net, number);
+    channel->memory_bytes =
+        (size_t)(channel->rx_frames + senders * XDP_TX_FRAMES) * net->frame_bytes;
     channel->memory = os_map(channel->memory_bytes);
     if (channel->memory == NULL)
         return false;
+    pthread_mutex_init(&channel->lock, NULL);
     (void)madvise(channel->memory, channel->memory_bytes, MADV_DONTFORK);
     (void)madvise(channel->memory, channel->memory_bytes, MADV_HUGEPAGE);
     struct xdp_umem_reg memory;
@@ -88,12 +122,12 @@ static bool memory_open(struct xdp_net *net, uint32_t number, int fd)
     memory.len = channel->memory_bytes;
     memory.chunk_size = net->frame_bytes;
     if (setsockopt(fd, SOL_XDP, XDP_UMEM_REG, &memory, sizeof memory) != 0 ||
-        !ring_open(&channel->fill, fd, XDP_UMEM_FILL_RING, power_of_two_from(net->rx_frames)) ||
+        !ring_open(&channel->fill, fd, XDP_UMEM_FILL_RING, power_of_two_from(channel->rx_frames)) ||
         !ring_open(&channel->done, fd, XDP_UMEM_COMPLETION_RING,
             power_of_two_from(senders * XDP_TX_PACKETS)))
         return false;
     uint64_t *slot = channel->fill.slots;
-    for (; channel->fill.next < net->rx_frames; channel->fill.next++)
+    for (; channel->fill.next < channel->rx_frames; channel->fill.next++)
         slot[channel->fill.next] = (uint64_t)channel->fill.next * net->frame_bytes;
     __atomic_store_n(channel->fill.producer, channel->fill.next, __ATOMIC_RELEASE);
     return true;
@@ -103,7 +137,8 @@ static bool memory_open(struct xdp_net *net, uint32_t number, int fd)
 static bool sender_open(struct xdp_net *net, uint32_t number, struct xdp_socket *socket)
 {
     struct xdp_queue *queue = &net->queue[number];
-    const uint32_t first = net->rx_frames + number / net->interface.senders * XDP_TX_FRAMES;
+    const uint32_t first =
+        socket->channel->rx_frames + number / net->interface.senders * XDP_TX_FRAMES;
     const int buffer = SOCKET_BUFFER_BYTES; /* limits the copies that are in flight */
     (void)setsockopt(socket->fd, SOL_SOCKET, SO_SNDBUFFORCE, &buffer, sizeof buffer);
     for (; queue->spares < XDP_TX_FRAMES; queue->spares++)
@@ -113,12 +148,13 @@ static bool sender_open(struct xdp_net *net, uint32_t number, struct xdp_socket 
 }
 
 /* Returns 0 or an errno. Without a flag for the mode, the kernel tries zero copy first. */
-static int socket_bind(struct xdp_net *net, uint32_t number, int fd, enum torc_xdp_mode mode)
+static int socket_bind(struct xdp_net *net, uint32_t number, int fd)
 {
-    const int first = net->queue[0].socket[number].fd;
+    const enum torc_xdp_mode mode = net->config.mode;
+    const int first = net->channel[number].fd;
     struct sockaddr_xdp where = {.sxdp_family = AF_XDP,
         .sxdp_ifindex = net->interface.card.index,
-        .sxdp_queue_id = net->first_queue + number,
+        .sxdp_queue_id = net->interface.first_queue + number,
         .sxdp_flags = fd == first ? XDP_USE_NEED_WAKEUP : XDP_SHARED_UMEM,
         .sxdp_shared_umem_fd = (uint32_t)first};
     if (fd == first && (mode != TORC_XDP_AUTO || net->program.is_generic))
@@ -137,8 +173,6 @@ static int socket_bind(struct xdp_net *net, uint32_t number, int fd, enum torc_x
 
 static int open_failed(const struct xdp_net *net, int cause, char *error, size_t error_bytes)
 {
-    const uint64_t frames = (uint64_t)net->interface.channels * net->rx_frames +
-                            (uint64_t)net->net.queues * XDP_TX_FRAMES;
     const char *card = net->interface.card.name;
     switch (cause) {
     case EPERM:
@@ -151,11 +185,10 @@ static int open_failed(const struct xdp_net *net, int cause, char *error, size_t
         return FAIL_WITH(-TORC_ENOMEM, error, error_bytes,
             "xdp: %llu MiB for packets cannot be locked; raise the limit (ulimit -l), or give %s "
             "fewer queues (ethtool -L)",
-            (unsigned long long)(frames * net->frame_bytes >> 20) + 1, card);
+            (unsigned long long)(xdp_channels_bytes(net) >> 20) + 1, card);
     case EMFILE:
         return FAIL_WITH(-TORC_ENOMEM, error, error_bytes,
-            "xdp: too many open files for %u sockets; raise the limit (ulimit -n)",
-            net->interface.channels * net->net.queues);
+            "xdp: too many open files; raise the limit (ulimit -n)");
     case EBUSY:
         return FAIL_WITH(-TORC_EINUSE, error, error_bytes,
             "xdp: another process has an AF_XDP socket on %s; end it, or use another card", card);
@@ -166,45 +199,81 @@ static int open_failed(const struct xdp_net *net, int cause, char *error, size_t
     }
 }
 
-int xdp_channel_open(
-    struct xdp_net *net, uint32_t number, enum torc_xdp_mode mode, char *error, size_t error_bytes)
+static int channel_open(struct xdp_net *net, uint32_t number, char *error, size_t error_bytes)
 {
-    for (uint32_t i = 0; i < net->net.queues; i++) {
-        struct xdp_socket *own = &net->queue[i].socket[number];
-        own->channel = &net->channel[number];
+    struct xdp_channel *channel = &net->channel[number];
+    const uint32_t queues = net->net.queues;
+    int cause = 0;
+    /* The channel's first socket is that of its reader in XDP_DIVIDED. */
+    for (uint32_t turn = 0; turn < queues && cause == 0; turn++) {
+        const uint32_t i = (number + turn) % queues;
+        if (!has_socket(net, i, number)) {
+            if (net->layout == XDP_DIVIDED)
+                cause = xdp_program_add(&net->program, number * queues + i, channel->fd);
+            continue;
+        }
+        struct xdp_socket *own = &net->queue[i].socket[net->queue[i].sockets++];
+        own->channel = channel;
         own->fd = socket(AF_XDP, SOCK_RAW | SOCK_CLOEXEC, 0);
-        if (own->fd < 0 || (i == 0 && !memory_open(net, number, own->fd)) ||
+        if (own->fd < 0 || (turn == 0 && !memory_open(net, number, own->fd)) ||
             !ring_open(&own->rx, own->fd, XDP_RX_RING, net->rx_packets) ||
             (i % net->interface.senders == number && !sender_open(net, i, own)))
             return open_failed(net, errno, error, error_bytes);
-        int cause = socket_bind(net, number, own->fd, mode);
-        if (mode == TORC_XDP_ZERO_COPY && (cause == EOPNOTSUPP || cause == EINVAL))
+        cause = socket_bind(net, number, own->fd);
+        if (net->config.mode == TORC_XDP_ZERO_COPY && (cause == EOPNOTSUPP || cause == EINVAL))
             return FAIL_WITH(-TORC_ENODEV, error, error_bytes,
                 "xdp: the kernel driver of %s has no zero copy, at least with an MTU of %u; set "
-                "the "
-                "mode to auto",
+                "the mode to auto",
                 net->interface.card.name, net->interface.card.mtu);
         if (cause == 0)
-            cause = xdp_program_add(&net->program, number * net->net.queues + i, own->fd);
-        if (cause != 0)
-            return open_failed(net, cause, error, error_bytes);
+            cause = xdp_program_add(&net->program, number * queues + i, own->fd);
     }
-    return 0;
+    return cause != 0 ? open_failed(net, cause, error, error_bytes) : 0;
 }
 
-void xdp_channel_close(struct xdp_net *net, uint32_t number)
+/* Lets recv and send on each channel's first socket run the card's kernel driver. */
+static bool start_polling(const struct xdp_net *net)
 {
-    struct xdp_channel *channel = &net->channel[number];
-    for (uint32_t i = 0; i < net->net.queues; i++) {
-        struct xdp_socket *own = &net->queue[i].socket[number];
-        if (net->queue[i].sender == own)
-            ring_close(&net->queue[i].tx);
-        ring_close(&own->rx);
-        if (own->fd >= 0)
-            close(own->fd);
+    const int on = 1, budget = TORC_RX_BURST;
+    struct utsname system;
+    /* Older kernels send nothing from a socket that copies and prefers busy polling. */
+    const bool may_copy = uname(&system) == 0 && strverscmp(system.release, "5.18") >= 0;
+    bool is_set = !net->program.is_generic;
+    for (uint32_t i = 0; i < net->interface.channels; i++)
+        is_set &= may_copy || net->channel[i].is_zero_copy;
+    for (uint32_t i = 0; i < net->interface.channels && is_set; i++) {
+        const int fd = net->channel[i].fd;
+        is_set = setsockopt(fd, SOL_SOCKET, SO_PREFER_BUSY_POLL, &on, sizeof on) == 0 &&
+                 setsockopt(fd, SOL_SOCKET, SO_BUSY_POLL_BUDGET, &budget, sizeof budget) == 0 &&
+                 setsockopt(fd, SOL_SOCKET, SO_BUSY_POLL, &on, sizeof on) == 0;
     }
-    ring_close(&channel->fill);
-    ring_close(&channel->done);
-    if (channel->memory != NULL)
+    return is_set;
+}
+
+int xdp_channels_open(struct xdp_net *net, char *error, size_t error_bytes)
+{
+    int result = 0;
+    for (uint32_t i = 0; i < net->interface.channels && result == 0; i++)
+        result = channel_open(net, i, error, error_bytes);
+    net->polls = result == 0 && net->config.polls && start_polling(net);
+    return result;
+}
+
+void xdp_channels_close(struct xdp_net *net)
+{
+    for (struct xdp_queue *queue = net->queue; queue < net->queue + net->net.queues; queue++) {
+        ring_close(&queue->tx);
+        for (uint32_t i = 0; i < queue->sockets; i++) {
+            ring_close(&queue->socket[i].rx);
+            if (queue->socket[i].fd >= 0)
+                close(queue->socket[i].fd);
+        }
+    }
+    for (uint32_t i = 0; i < net->interface.channels && net->channel[i].memory != NULL; i++) {
+        struct xdp_channel *channel = &net->channel[i];
+        ring_close(&channel->fill);
+        ring_close(&channel->done);
         munmap(channel->memory, channel->memory_bytes);
+        pthread_mutex_destroy(&channel->lock);
+    }
 }

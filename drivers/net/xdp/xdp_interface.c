@@ -12,8 +12,9 @@
 #include <torc/error.h>
 
 #include "drivers/net/xdp/netlink.h"
-#include "drivers/net/xdp/xdp.h"
 #include "drivers/os.h"
+
+#define ENA_MTU_MAX 3498u /* with an XDP program */
 
 static void copy_text(char *text, size_t bytes, struct netlink_part part)
 {
@@ -70,14 +71,63 @@ static uint32_t index_of(uint32_t ip)
     return index;
 }
 
+bool xdp_link_ethtool(const struct xdp_link *card, void *command)
+{
+    struct ifreq request = {.ifr_data = command};
+    const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (fd < 0)
+        return false;
+    memcpy(request.ifr_name, card->name, sizeof card->name);
+    const bool is_done = ioctl(fd, SIOCETHTOOL, &request) == 0;
+    close(fd);
+    return is_done;
+}
+
+/* The cards of AWS and Google Cloud reserve a send queue for XDP beside each one in use. */
+bool xdp_link_remedy(const struct xdp_link *card, char *text, size_t bytes)
+{
+    struct ethtool_drvinfo info = {.cmd = ETHTOOL_GDRVINFO};
+    char queues[64] = "", mtu[64] = "";
+    (void)xdp_link_ethtool(card, &info);
+    const bool is_ena = strcmp(info.driver, "ena") == 0;
+    const uint32_t half = card->queues_max / 2;
+    if ((is_ena || strcmp(info.driver, "gve") == 0) && half > 0 && card->rx_queues > half) {
+        if (card->has_combined)
+            snprintf(queues, sizeof queues, "ethtool -L %s combined %u", card->name, half);
+        else
+            snprintf(queues, sizeof queues, "ethtool -L %s rx %u tx %u", card->name, half, half);
+    }
+    if (is_ena && card->mtu > ENA_MTU_MAX)
+        snprintf(mtu, sizeof mtu, "ip link set dev %s mtu %u", card->name, ENA_MTU_MAX);
+    return snprintf(text, bytes, "%s%s%s", queues, *queues != 0 && *mtu != 0 ? "; " : "", mtu) > 0;
+}
+
+static bool setting_is_zero(const struct xdp_link *card, const char *root, const char *name)
+{
+    char path[512];
+    snprintf(path, sizeof path, "%s/sys/class/net/%s/%s", root, card->name, name);
+    FILE *file = fopen(path, "re");
+    if (file == NULL)
+        return false;
+    const bool is_zero = fgetc(file) == '0';
+    fclose(file);
+    return is_zero;
+}
+
+bool xdp_link_defers_interrupts(const struct xdp_link *card, const char *root)
+{
+    return !setting_is_zero(card, root, "napi_defer_hard_irqs") &&
+           !setting_is_zero(card, root, "gro_flush_timeout");
+}
+
 /* Netlink tells how many queues a card could have, and ethtool how many it uses. */
-static void read_queues(int fd, struct xdp_link *card)
+static void read_queues(struct xdp_link *card)
 {
     struct ethtool_channels channels = {.cmd = ETHTOOL_GCHANNELS};
-    struct ifreq request = {.ifr_data = (void *)&channels};
-    memcpy(request.ifr_name, card->name, sizeof card->name);
-    if (ioctl(fd, SIOCETHTOOL, &request) != 0 || channels.combined_count + channels.rx_count == 0)
+    if (!xdp_link_ethtool(card, &channels) || channels.combined_count + channels.rx_count == 0)
         return;
+    card->has_combined = channels.combined_count != 0;
+    card->queues_max = card->has_combined ? channels.max_combined : channels.max_rx;
     card->rx_queues = channels.combined_count + channels.rx_count;
     card->tx_queues = channels.combined_count + channels.tx_count;
 }
@@ -92,7 +142,7 @@ static int read_links(struct xdp_interface *interface, uint32_t index)
     if (cause == 0 && interface->link.parent != 0)
         cause = xdp_link_read(fd, interface->link.parent, &interface->card);
     if (cause == 0)
-        read_queues(fd, &interface->card);
+        read_queues(&interface->card);
     close(fd);
     return cause;
 }
@@ -103,6 +153,15 @@ uint32_t xdp_interface_queues(uint32_t index)
     return read_links(&interface, index) == 0 ? interface.card.rx_queues : 1;
 }
 
+bool xdp_card_of(uint32_t ip, struct xdp_link *card)
+{
+    struct xdp_interface interface = {0};
+    const uint32_t index = index_of(ip);
+    const bool is_found = index != 0 && read_links(&interface, index) == 0;
+    *card = interface.card;
+    return is_found;
+}
+
 /* Bonds, bridges and the like get their packets from the queues of other interfaces. */
 static bool has_own_queues(const struct xdp_link *card)
 {
@@ -110,12 +169,12 @@ static bool has_own_queues(const struct xdp_link *card)
 }
 
 int xdp_interface_find(struct xdp_interface *interface, uint32_t ip, uint32_t first_queue,
-    uint32_t queues, char *error, size_t error_bytes)
+    char *error, size_t error_bytes)
 {
     const struct xdp_link *card = &interface->card;
     char address[INET_ADDRSTRLEN];
     inet_ntop(AF_INET, &(struct in_addr){htonl(ip)}, address, sizeof address);
-    *interface = (struct xdp_interface){0};
+    *interface = (struct xdp_interface){.first_queue = first_queue};
     const uint32_t index = index_of(ip);
     if (index == 0)
         return FAIL_WITH(-TORC_ENODEV, error, error_bytes,
@@ -142,11 +201,5 @@ int xdp_interface_find(struct xdp_interface *interface, uint32_t ip, uint32_t fi
             card->name, both, first_queue, card->name);
     interface->channels = card->rx_queues - first_queue;
     interface->senders = both - first_queue;
-    if (interface->channels * queues > XDP_SOCKETS_MAX)
-        return FAIL_WITH(-TORC_EINVAL, error, error_bytes,
-            "xdp: %u queues of %s for each of %u UDP ports are more than %u sockets; run \"ethtool "
-            "-L %s combined %u\"",
-            interface->channels, card->name, queues, XDP_SOCKETS_MAX, card->name,
-            first_queue + XDP_SOCKETS_MAX / queues);
     return 0;
 }

@@ -13,7 +13,7 @@
 #include "drivers/os.h"
 #include "engine/base/mutant.h"
 
-#define CODE_MAX      64u
+#define CODE_MAX      80u
 #define STANDARD_MTU  1500u     /* such a packet fits the first buffer of every card */
 #define TO_KERNEL     INT16_MAX /* a jump's offset, until code_end sets it */
 #define BUSY_ATTEMPTS 50u       /* the kernel needs a moment to clean up after a killed process */
@@ -79,9 +79,6 @@ static void require(struct code *code, unsigned size, int at, uint32_t raw)
 static void code_ethernet(struct code *code, const struct xdp_filter *filter)
 {
     emit(code, BPF_ALU64 | BPF_MOV | BPF_X, CONTEXT, BPF_REG_1, 0, 0);
-    /* netvsc lends the program to another card, whose packets no socket of ours would accept. */
-    load(code, BPF_W, A, CONTEXT, offsetof(struct xdp_md, ingress_ifindex));
-    leave_if(code, BPF_JNE, filter->interface->card.index);
     load(code, BPF_W, FRAME, CONTEXT, offsetof(struct xdp_md, data));
     load(code, BPF_W, END, CONTEXT, offsetof(struct xdp_md, data_end));
     emit(code, BPF_ALU64 | BPF_MOV | BPF_X, A, FRAME, 0, 0);
@@ -115,23 +112,34 @@ static void code_datagram(struct code *code, const struct xdp_filter *filter)
     emit(code, BPF_JMP32 | BPF_JGT | BPF_X, A, B, TO_KERNEL, 0);
 }
 
-/* To the socket of this queue of the card and of the port's queue, if the map has one. */
-static void code_redirect(struct code *code, const struct xdp_filter *filter, int map)
+/* To the socket of this channel and of the port's queue. Without one, the packet is a stray. */
+static void code_redirect(
+    struct code *code, const struct xdp_filter *filter, const struct xdp_program *program)
 {
     load_number(code, A, UDP + 2);
     compute(code, BPF_SUB, A, filter->self->base_port);
     if (!MUTANT(xdp_takes_any_port))
         leave_if(code, BPF_JGE, filter->self->ports);
     compute(code, BPF_MOD, A, filter->queues);
+    /* netvsc lends the program to another card, whose packets no socket of ours would accept. */
+    load(code, BPF_W, B, CONTEXT, offsetof(struct xdp_md, ingress_ifindex));
+    const uint32_t other_card = code->count;
+    emit(code, BPF_JMP32 | BPF_JNE | BPF_K, B, 0, 0, filter->interface->card.index);
     load(code, BPF_W, BPF_REG_2, CONTEXT, offsetof(struct xdp_md, rx_queue_index));
-    compute(code, BPF_SUB, BPF_REG_2, filter->first_queue);
+    compute(code, BPF_SUB, BPF_REG_2, filter->interface->first_queue);
     compute(code, BPF_MUL, BPF_REG_2, filter->queues);
     emit(code, BPF_ALU | BPF_ADD | BPF_X, BPF_REG_2, A, 0, 0);
-    emit(code, BPF_LD | BPF_DW, BPF_REG_1, BPF_PSEUDO_MAP_FD, 0, (uint32_t)map);
+    emit(code, BPF_LD | BPF_DW, BPF_REG_1, BPF_PSEUDO_MAP_FD, 0, (uint32_t)program->map);
     emit(code, 0, 0, 0, 0, 0); /* the upper half of that constant */
     compute(code, BPF_MOV, BPF_REG_3, XDP_PASS);
     emit(code, BPF_JMP | BPF_CALL, 0, 0, 0, BPF_FUNC_redirect_map);
+    emit(code, BPF_JMP32 | BPF_JEQ | BPF_K, BPF_REG_0, 0, 1, XDP_PASS);
     emit(code, BPF_JMP | BPF_EXIT, 0, 0, 0, 0);
+    code->line[other_card].off = (int16_t)(code->count - other_card - 1);
+    emit(code, BPF_LD | BPF_DW, A, BPF_PSEUDO_MAP_VALUE, 0, (uint32_t)program->strays);
+    emit(code, 0, 0, 0, 0, 0);
+    compute(code, BPF_MOV, B, !MUTANT(xdp_strays_not_counted));
+    emit(code, BPF_STX | BPF_XADD | BPF_DW, A, B, 0, 0);
 }
 
 static void code_end(struct code *code)
@@ -154,12 +162,13 @@ static int bpf_call(enum bpf_cmd command, union bpf_attr *attributes)
 }
 
 /* Returns a descriptor, or -1 with errno. */
-static int program_load(const struct xdp_filter *filter, int map, uint32_t flags)
+static int program_load(
+    const struct xdp_filter *filter, const struct xdp_program *program, uint32_t flags)
 {
     struct code code = {0};
     code_ethernet(&code, filter);
     code_datagram(&code, filter);
-    code_redirect(&code, filter, map);
+    code_redirect(&code, filter, program);
     code_end(&code);
     union bpf_attr attributes = no_attributes;
     attributes.prog_type = BPF_PROG_TYPE_XDP;
@@ -176,7 +185,7 @@ static int program_load(const struct xdp_filter *filter, int map, uint32_t flags
 static int attach(struct xdp_program *program, const struct xdp_filter *filter, uint32_t load_flags,
     uint32_t attach_flags)
 {
-    const int fd = program_load(filter, program->map, load_flags);
+    const int fd = program_load(filter, program, load_flags);
     if (fd < 0)
         return errno;
     union bpf_attr attributes = no_attributes;
@@ -216,22 +225,44 @@ static int attach_best(
         single.ip_bytes = STANDARD_MTU;
         cause = attach(program, &single, BPF_F_XDP_HAS_FRAGS, XDP_FLAGS_DRV_MODE);
     }
+    program->refusal = is_final(cause) ? 0 : cause;
     if (!is_final(cause) && mode == TORC_XDP_AUTO)
         cause = attach(program, filter, 0, XDP_FLAGS_SKB_MODE);
     return cause;
+}
+
+/* Returns a descriptor, or -1 with errno. */
+static int map_create(enum bpf_map_type type, uint32_t value_bytes, uint32_t entries)
+{
+    union bpf_attr attributes = no_attributes;
+    attributes.map_type = type;
+    attributes.key_size = sizeof(uint32_t);
+    attributes.value_size = value_bytes;
+    attributes.max_entries = entries;
+    memcpy(attributes.map_name, "torc", sizeof "torc");
+    return bpf_call(BPF_MAP_CREATE, &attributes);
+}
+
+void xdp_program_refusal(
+    const struct xdp_program *program, const struct xdp_link *card, char *text, size_t bytes)
+{
+    char remedy[132];
+    const bool is_known = xdp_link_remedy(card, remedy, sizeof remedy);
+    snprintf(text, bytes, "the kernel driver of %s runs no XDP program (%s); %s%s", card->name,
+        strerror(program->refusal),
+        is_known ? "run: " : "see dmesg, and lower its MTU or its number of queues", remedy);
 }
 
 int xdp_program_attach(struct xdp_program *program, const struct xdp_filter *filter,
     enum torc_xdp_mode mode, char *error, size_t error_bytes)
 {
     const char *card = filter->interface->card.name;
-    union bpf_attr attributes = no_attributes;
-    attributes.map_type = BPF_MAP_TYPE_XSKMAP;
-    attributes.key_size = attributes.value_size = sizeof(uint32_t);
-    attributes.max_entries = filter->interface->channels * filter->queues;
-    memcpy(attributes.map_name, "torc", sizeof "torc");
-    program->link = -1;
-    program->map = bpf_call(BPF_MAP_CREATE, &attributes);
+    const uint32_t slots = filter->interface->channels * filter->queues;
+    char refusal[256];
+    program->link = program->map = -1;
+    program->strays = map_create(BPF_MAP_TYPE_ARRAY, sizeof(uint64_t), 1);
+    if (program->strays >= 0)
+        program->map = map_create(BPF_MAP_TYPE_XSKMAP, sizeof(uint32_t), slots);
     const int cause = program->map < 0 ? errno : attach_best(program, filter, mode);
     if (cause == 0)
         return 0;
@@ -250,10 +281,20 @@ int xdp_program_attach(struct xdp_program *program, const struct xdp_filter *fil
             "xdp: the kernel attaches no program to %s (%s); use Linux 5.10 or later with "
             "CONFIG_XDP_SOCKETS, or the driver socket",
             card, strerror(cause));
-    return FAIL_WITH(-TORC_ENODEV, error, error_bytes,
-        "xdp: the kernel driver of %s runs no XDP program (%s); lower its MTU or its number of "
-        "queues, or set the mode to auto",
-        card, strerror(cause));
+    xdp_program_refusal(program, &filter->interface->card, refusal, sizeof refusal);
+    return FAIL_WITH(-TORC_ENODEV, error, error_bytes, "xdp: %s; or set the mode to auto", refusal);
+}
+
+uint64_t xdp_program_strays(const struct xdp_program *program)
+{
+    const uint32_t key = 0;
+    uint64_t strays = 0;
+    union bpf_attr attributes = no_attributes;
+    attributes.map_fd = (uint32_t)program->strays;
+    attributes.key = (uintptr_t)&key;
+    attributes.value = (uintptr_t)&strays;
+    (void)bpf_call(BPF_MAP_LOOKUP_ELEM, &attributes);
+    return strays;
 }
 
 int xdp_program_add(const struct xdp_program *program, uint32_t place, int socket)
@@ -276,5 +317,7 @@ void xdp_program_detach(struct xdp_program *program)
     }
     if (program->map >= 0)
         close(program->map);
-    program->link = program->map = -1;
+    if (program->strays >= 0)
+        close(program->strays);
+    program->link = program->map = program->strays = -1;
 }

@@ -13,15 +13,15 @@
 struct xdp_filter {
     const struct xdp_interface *interface;
     const struct frame_self *self;
-    uint32_t first_queue; /* of the card */
-    uint32_t queues;      /* of the driver */
-    uint32_t ip_bytes;    /* longest IP packet */
+    uint32_t queues;   /* of the driver */
+    uint32_t ip_bytes; /* longest IP packet */
 };
 
 struct xdp_program {
-    int map, link;     /* descriptors; -1: none */
-    bool is_generic;   /* the card's kernel driver does not run it */
-    uint32_t ip_bytes; /* longest IP packet that it takes; may be less than the filter's */
+    int map, strays, link; /* descriptors; -1: none */
+    int refusal;           /* errno with which the card's kernel driver refused it; 0: none */
+    bool is_generic;       /* the card's kernel driver does not run it */
+    uint32_t ip_bytes;     /* longest IP packet that it takes; may be less than the filter's */
 };
 
 /* Returns 0, or an error of torc_xdp_open with its line. Detach also after an error. */
@@ -31,6 +31,13 @@ int xdp_program_attach(struct xdp_program *program, const struct xdp_filter *fil
 /* From now on an AF_XDP socket gets the packets of `place`: channel * queues + queue. Until then
  * the kernel gets them. Returns 0 or an errno. */
 int xdp_program_add(const struct xdp_program *program, uint32_t place, int socket);
+
+/* Returns how many of the driver's packets arrived where no socket takes them. Any thread. */
+uint64_t xdp_program_strays(const struct xdp_program *program);
+
+/* Writes the cause and the remedy of a refusal. Any thread. */
+void xdp_program_refusal(
+    const struct xdp_program *program, const struct xdp_link *card, char *text, size_t bytes);
 
 void xdp_program_detach(struct xdp_program *program);
 

@@ -53,7 +53,7 @@ static void collect(struct xdp_net *net, struct xdp_queue *queue)
     struct xdp_channel *channel = queue->sender->channel;
     struct xdp_queue *first = &net->queue[channel - net->channel];
     const uint64_t *slot = channel->done.slots;
-    const uint32_t begin = net->rx_frames * net->frame_bytes;
+    const uint32_t begin = channel->rx_frames * net->frame_bytes;
     const uint32_t each = XDP_TX_FRAMES * net->frame_bytes;
     pthread_mutex_lock(&channel->lock);
     for (const uint32_t end = shared_counter(channel->done.producer); channel->done.next != end;) {
@@ -196,21 +196,35 @@ static uint32_t receive_socket(const struct xdp_net *net, struct xdp_queue *queu
     return count;
 }
 
+/* Runs the card's kernel driver for one of the channels that this queue polls, as an interrupt
+ * would. Each channel has one such queue. */
+static void poll_card(const struct xdp_net *net, unsigned number)
+{
+    struct xdp_queue *queue = &net->queue[number];
+    if (number >= net->interface.channels)
+        return;
+    (void)recv(net->channel[queue->poll_turn].fd, NULL, 0, MSG_DONTWAIT);
+    queue->poll_turn += net->net.queues;
+    if (queue->poll_turn >= net->interface.channels)
+        queue->poll_turn = number;
+}
+
 uint32_t xdp_receive(
     struct torc_net *base, unsigned number, struct torc_rx *rx, uint32_t max, uint64_t now_ns)
 {
     struct xdp_net *net = xdp_of(base);
     struct xdp_queue *queue = &net->queue[number];
-    const uint32_t channels = net->interface.channels;
     if (max == 0)
         return 0;
     if (queue->has_unsent)
         kick(queue, TORC_TX_BURST);
+    if (net->polls)
+        poll_card(net, number);
     const uint32_t indirect = receive_kernel(net, number, rx, (max + 1) / 2, now_ns);
     uint32_t count = indirect;
-    for (uint32_t i = 0; i < channels && count < max; i++) {
+    for (uint32_t i = 0; i < queue->sockets && count < max; i++) {
         count += receive_socket(net, queue, &queue->socket[queue->turn], rx + count, max - count);
-        queue->turn = queue->turn + 1 < channels ? queue->turn + 1 : 0;
+        queue->turn = queue->turn + 1 < queue->sockets ? queue->turn + 1 : 0;
     }
     COUNT_ADD(queue->stats.rx_packets, count - indirect);
     return count;
@@ -229,7 +243,7 @@ static void refill(const struct xdp_net *net, struct xdp_socket *socket)
     const bool needs_call = ring_submit(fill);
     pthread_mutex_unlock(&socket->channel->lock);
     __atomic_store_n(socket->rx.consumer, socket->rx.next, __ATOMIC_RELEASE);
-    if (needs_call) {
+    if (needs_call && !net->polls) {
         struct pollfd wake = {.fd = socket->fd, .events = POLLIN};
         (void)poll(&wake, 1, 0);
     }
@@ -239,7 +253,7 @@ void xdp_release(struct torc_net *base, unsigned number)
 {
     struct xdp_net *net = xdp_of(base);
     struct xdp_queue *queue = &net->queue[number];
-    for (uint32_t i = 0; queue->has_frames && i < net->interface.channels; i++)
+    for (uint32_t i = 0; queue->has_frames && i < queue->sockets; i++)
         if (*queue->socket[i].rx.consumer != queue->socket[i].rx.next)
             refill(net, &queue->socket[i]);
     queue->has_frames = false;
@@ -248,6 +262,8 @@ void xdp_release(struct torc_net *base, unsigned number)
 
 /* ---- waiting ---- */
 
+/* With zero copy, each poll of an AF_XDP socket makes the card raise an interrupt. An epoll polls
+ * only the sockets that have had packets. */
 void xdp_wait(struct torc_net *base, unsigned number, uint64_t timeout_ns)
 {
     struct xdp_net *net = xdp_of(base);
@@ -257,9 +273,9 @@ void xdp_wait(struct torc_net *base, unsigned number, uint64_t timeout_ns)
     if (queue->has_unsent && timeout_ns > UNSENT_WAIT_NS)
         timeout_ns = UNSENT_WAIT_NS;
     const struct timespec timeout = os_timespec(timeout_ns);
-    queue->poll[queue->polls].fd = base->wake_fd != NULL ? base->wake_fd[number] : -1;
-    if (ppoll(queue->poll, queue->polls + 1, &timeout, NULL) <= 0)
+    queue->poll[queue->polls + 1].fd = base->wake_fd != NULL ? base->wake_fd[number] : -1;
+    if (ppoll(queue->poll, queue->polls + 2, &timeout, NULL) <= 0)
         return;
-    for (uint32_t i = 0; i < queue->polls - net->interface.channels; i++)
+    for (uint32_t i = 0; i < queue->polls; i++)
         queue->kernel_has_more |= queue->poll[i].revents != 0;
 }

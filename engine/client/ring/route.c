@@ -274,7 +274,7 @@ static bool take_slot(struct client_core *core, struct client_request *request)
 {
     if (request->settles && client_settle_awaits_slot(core, request))
         return false;
-    if (client_large_take(core, request))
+    if (client_large_take(core, request, client_large_bytes(request)))
         return true;
     client_park(core, request, CLIENT_LARGE);
     return false;
@@ -427,10 +427,11 @@ void client_dispatch_unrouted(struct client_core *core)
 void client_dispatch_large(struct client_core *core)
 {
     core->large_freed = false;
-    while (core->large_active < core->config.large) {
-        struct client_request *request = client_pop(core, &core->large_waiting);
-        if (request == NULL)
+    while (!client_list_empty(&core->large_waiting)) {
+        struct client_request *request = &core->requests[core->large_waiting.first];
+        if (client_large_find(core, client_large_bytes(request)) == NULL)
             return;
+        (void)client_pop(core, &core->large_waiting);
         request->state = CLIENT_DELAYED;
         client_dispatch(core, request);
     }

@@ -232,7 +232,7 @@ static void part_failed(struct act_part *part, const struct client_result *resul
     } else if (needs_no_entry(part, status) && is_holding(act)) {
         act->only_reads = true;
         fail_for_now(act, TORC_STATUS_CHANGED);
-    } else if (needs_no_entry(part, status) && !act->reads_by_key &&
+    } else if (needs_no_entry(part, status) && !act->is_by_key &&
                !MUTANT(long_read_needs_writing)) {
         act->only_reads = act->wants_keys = true;
         fail_for_now(act, status);
@@ -511,7 +511,7 @@ static void begin_attempt(struct act *act)
     const bool has_ring = acts->core->ring != NULL;
     const enum torc_status status = has_ring ? act_plan(act) : without_ring(act);
     act->failure.status = TORC_STATUS_OK;
-    if (!has_ring || status == TORC_STATUS_NO_BUCKET)
+    if (!has_ring || status == TORC_STATUS_NO_BUCKET || status == TORC_STATUS_UPGRADE)
         client_core_look(acts->core);
     if (status != TORC_STATUS_OK) {
         fail(act,

@@ -60,6 +60,9 @@ struct client_list_call {
      * anchor has a branch already; with INVALID: its bucket is less durable than a key's.
      */
     struct wire_key branch;
+    /* Each key is a part, even within one partition. So a backup notices the list if it writes two
+     * keys (T18). */
+    bool has_part_per_key;
     uint64_t deadline_ns;
     torc_acted_callback done;
     void *context;

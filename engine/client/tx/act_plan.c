@@ -77,6 +77,7 @@ struct survey {
     size_t runs;    /* of actions with the same key */
     size_t longest; /* key */
     uint32_t place; /* of all keys, if binding changes no action; else RING_NO_PLACE */
+    uint32_t flags; /* of any action */
     bool reads, writes, expires, knows_versions;
 };
 
@@ -96,7 +97,8 @@ static void survey_place(const struct client_core *core, const struct torc_actio
 static int survey_list(
     const struct client_core *core, const struct client_list_call *call, struct survey *survey)
 {
-    const bool is_plain = core->ring != NULL && call->branch.key.bytes == 0;
+    const bool is_plain =
+        core->ring != NULL && call->branch.key.bytes == 0 && !call->has_part_per_key;
     *survey = (struct survey){.place = is_plain ? 0 : RING_NO_PLACE, .knows_versions = true};
     for (size_t i = 0; i < call->list.count; i++) {
         const struct torc_action *action = &call->list.action[i];
@@ -104,6 +106,7 @@ static int survey_list(
         if (fault != TORC_STATUS_OK)
             return fault == TORC_STATUS_TOO_LARGE ? -TORC_ETOOBIG : -TORC_EINVAL;
         const bool is_new_key = i == 0 || !wire_action_same_key(action, action - 1);
+        survey->flags |= action->flags;
         survey->runs += is_new_key;
         survey->bytes += ACTION_HEAD_MAX + (is_new_key ? action->key.bytes : 0) +
                          action->name.bytes + action->last.bytes + action->value.bytes;
@@ -166,6 +169,11 @@ static uint32_t first_results_limit(const struct survey *survey, size_t actions)
     return bytes > WIRE_REPLY_RESULTS_MAX ? bytes : 0;
 }
 
+static bool is_above_level(const struct client_acts *acts, const struct act *act)
+{
+    return act->needs_level_3 && acts->core->ring->level < LEVEL_0_3;
+}
+
 int act_copy(struct client_acts *acts, const struct client_list_call *call, struct act **made)
 {
     const struct torc_list *list = &call->list;
@@ -185,6 +193,8 @@ int act_copy(struct client_acts *acts, const struct client_list_call *call, stru
         .level = (uint8_t)list->level,
         .results_limit = first_results_limit(&survey, list->count),
         .writes = survey.writes || call->branch.key.bytes != 0,
+        .needs_level_3 = (survey.flags & TORC_CHAINED) != 0,
+        .wants_keys = call->has_part_per_key,
         .knows_versions = survey.knows_versions,
         .result = (struct torc_done *)(act + 1)};
     struct wire_writer writer = {.out = (uint8_t *)(act->result + list->count), .capacity = bytes};
@@ -198,7 +208,7 @@ int act_copy(struct client_acts *acts, const struct client_list_call *call, stru
         wire_action_put(&writer, &list->action[i], &list->action[i - (i != 0)]);
     act->source = (struct torc_bytes){body + 1, (size_t)(writer.out + writer.bytes - body) - 1};
     if (survey.place != RING_NO_PLACE && survey.runs <= TORC_LIST_KEYS_MAX &&
-        act->source.bytes < TORC_VALUE_BYTES_MAX)
+        act->source.bytes < TORC_VALUE_BYTES_MAX && !is_above_level(acts, act))
         plan_as_it_is(act, &survey, body);
     else
         status = find_keys(acts, act);
@@ -277,8 +287,8 @@ static enum torc_status make_parts(struct act *act)
         memmove(&order[at + 1], &order[at], (count++ - at) * sizeof *order);
         order[at] = act->key[i].order;
     }
-    act->reads_by_key = act->wants_keys;
-    if (act->reads_by_key)
+    act->is_by_key = act->wants_keys;
+    if (act->is_by_key)
         count = act->keys;
     act->part = acts->memory.take((count + 1) * sizeof *act->part);
     if (act->part == NULL)
@@ -287,7 +297,7 @@ static enum torc_status make_parts(struct act *act)
         act->part[act->parts] = (struct act_part){0};
     for (uint32_t i = 0; i < act->keys; i++) {
         struct act_key *key = &act->key[i];
-        key->part = (uint16_t)(act->reads_by_key ? i : order_find(order, count, key->order));
+        key->part = (uint16_t)(act->is_by_key ? i : order_find(order, count, key->order));
         struct act_part *part = &act->part[key->part];
         if (part->act == NULL)
             *part = part_of(act, key);
@@ -471,6 +481,8 @@ static enum act_phase first_phase(const struct act *act)
 
 enum torc_status act_plan(struct act *act)
 {
+    if (is_above_level(act->job.acts, act))
+        return TORC_STATUS_UPGRADE;
     if (act->key == NULL && find_keys(act->job.acts, act) != 0)
         return TORC_STATUS_BUSY;
     enum torc_status status = make_parts(act);

@@ -76,7 +76,8 @@ struct act {
     uint32_t results_limit; /* C7: bytes for the results of its COMMIT; 0: they are surely short */
     uint64_t loss_epoch;    /* with TORC_LIST_UNLESS_LOSS: at the submission */
     uint8_t level;
-    bool writes;              /* an action does, even if only tried; or it is a branch */
+    bool writes; /* an action does, even if only tried; or it is a branch */
+    bool needs_level_3;
     bool knows_versions;      /* each action is an EXPECT of a key that exists */
     struct torc_done *result; /* [count] */
 
@@ -103,8 +104,8 @@ struct act {
     struct wire_key held;                  /* the last key that was HELD, in `source` */
     uint32_t failures, conflicts, changes; /* all; HELD with holds; T16 */
     bool only_reads;                       /* it has tried holds for reading in vain */
-    bool wants_keys;                       /* it has tried an entry in vain, */
-    bool reads_by_key;                     /* so each key is a part of this attempt */
+    bool wants_keys;                       /* it has tried an entry in vain, or was told to, */
+    bool is_by_key;                        /* so each key is a part of this attempt */
     bool is_submitting;
     uint64_t began_ns;      /* of this attempt; 0: it is the first */
     uint64_t took_ns;       /* the last one; 0: not known */

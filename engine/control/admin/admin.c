@@ -111,6 +111,7 @@ static union admin_command command_of(
                     .port = admin->port,
                     .workers = admin->workers,
                     .rack = admin->rack,
+                    .witness = (admin->flags & WIRE_ADMIN_WITNESS) != 0,
                     .staged = admin->verb == WIRE_VERB_PLAN_ADD};
             memcpy(out.add.name, admin->name, sizeof out.add.name);
             memcpy(&out.add_ipv6.ipv6, admin->bucket, sizeof out.add_ipv6.ipv6);
@@ -138,7 +139,9 @@ static union admin_command command_of(
             out.member = command_member(COMMAND_REMOVE, id, 0);
         break;
     case WIRE_VERB_RESET:
-        out.reset = (struct command_reset){.head = command_head(COMMAND_RESET, 0),
+        out.reset = (struct command_reset){
+            .head = command_head(COMMAND_RESET,
+                (admin->flags & WIRE_ADMIN_FROM_LOGS) != 0 ? COMMAND_RESET_FROM_LOGS : 0),
             .first = admin->first,
             .last = admin->last,
             .epoch = admin->epoch};
@@ -228,13 +231,16 @@ static bool added_otherwise(
     if (member == NULL)
         return false;
     const uint32_t capacity = admin->capacity != 0 ? admin->capacity : member->capacity;
-    const bool stays = member->rack == admin->rack && member->capacity == capacity;
+    const bool is_same_kind = member->is_witness == ((admin->flags & WIRE_ADMIN_WITNESS) != 0);
+    const bool stays = is_same_kind && member->rack == admin->rack && member->capacity == capacity;
     if (stays && (member->workers == admin->workers || stays_after_all(m, admin)))
         return false;
     struct text text;
     char buffer[WIRE_ANSWER_TEXT];
     text_init(&text, buffer, sizeof buffer);
     text_format(&text, "member %u (%s) is a member already", member->id, member->name);
+    if (!is_same_kind)
+        text_add(&text, member->is_witness ? "; it is a witness" : "; it is no witness");
     add_difference(&text, "rack is", member->rack, admin->rack);
     add_difference(&text, "capacity is", member->capacity, capacity);
     add_difference(&text, "workers are", member->workers, admin->workers);
@@ -321,7 +327,7 @@ static bool has_nowhere_to_go(
         state_replicas_of(&m->state, slot) == 0 || capacity_suffices_without(m, slot))
         return false;
     operator_answer(m, to, TORC_STATUS_FULL,
-        "the other nodes have too little memory.kv for what it holds: add a node, or delete keys, "
+        "the other nodes have too little memory for what it holds: add a node, or delete keys, "
         "and try again");
     return true;
 }
@@ -502,7 +508,7 @@ void operator_receive(struct membership *m, const struct wire_view *view, struct
         commit_plan(m, &to, admin->first);
     else if (admin->verb == WIRE_VERB_UPGRADE)
         upgrade(m, &to);
-    else if (admin->verb == WIRE_VERB_DIVIDE)
+    else if (admin->verb == WIRE_VERB_DIVIDE || admin->verb == WIRE_VERB_DIVIDE_ABOVE)
         divide(m, &to, admin);
     else if (admin->verb == WIRE_VERB_COMPARE)
         digests_request(m, &to, admin);

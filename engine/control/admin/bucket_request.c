@@ -163,7 +163,7 @@ bool bucket_request_answered(
                 "use a torc of the cluster's release";
     else if (bucket.memory != 0)
         fault = "buckets with the replicas, hash, durability and eviction of the cluster share its "
-                "memory: leave --memory out, and give the nodes more memory.kv";
+                "memory: leave --memory out, and give the nodes more memory";
     else if (bucket.eviction != RING_EVICTION_NONE && m->control->config.first_keeps_all)
         fault = "the service of the cluster cannot evict keys: it lacks the function evict of "
                 "torc/service.h";

@@ -20,11 +20,23 @@ bool divide_request_answered(struct membership *m, const struct operator_request
         .class_number = (uint8_t)(number < RING_CLASSES_MAX ? number : RING_CLASSES_MAX),
         .partition = admin->first,
         .goal = admin->last};
-    if (m->state.level < LEVEL_DIVISION) {
+    if (admin->verb == WIRE_VERB_DIVIDE_ABOVE)
+        *command = (struct command_divide){.head = command->head,
+            .what = COMMAND_DIVIDE_ABOVE,
+            .class_number = command->class_number,
+            .blocks = admin->last};
+    const struct ring_class *class = state_class(&m->state, number);
+    const bool divides =
+        class != NULL && (command->blocks != 0 || command->goal > class->partitions);
+    if (m->state.level < command_level(command)) {
         operator_answer(m, to, TORC_STATUS_UPGRADE, torc_status_text(TORC_STATUS_UPGRADE));
     } else if (bucket == NULL && admin->name[0] != 0) {
         operator_answer(
             m, to, TORC_STATUS_NOT_FOUND, "no bucket has that name: torc bucket list shows them");
+    } else if (divides && divide_service_fault(m, class) != NULL) {
+        operator_answer(m, to, TORC_STATUS_INVALID, divide_service_fault(m, class));
+    } else if (command->what == COMMAND_DIVIDE_ABOVE) {
+        return false;
     } else if (state_goal_is_answered(&m->state, command, &result)) {
         operator_answer(m, to, result.status, result.text);
     } else if (command->goal == m->state.class[number].partitions) {

@@ -95,7 +95,7 @@ static void look_for_faults(struct membership *m, bool known)
             "fewer leave");
     else if (capacity_is_configured(m) && m->capacity.fits < quota_floor(m->capacity.fullest))
         (void)refuse(plan, 0,
-            "the nodes that are left would have too little memory.kv for all data: let more nodes "
+            "the nodes that are left would have too little memory for all data: let more nodes "
             "join, or fewer leave, or delete keys");
     else if (absent != NULL && !MUTANT(plan_to_one_taken))
         plan->may_force = refuse(plan, absent->id,

@@ -219,6 +219,8 @@ bool capacity_compute(struct membership *m, const struct state_member *members)
         const struct state_member *member = &members[i];
         struct member_memory memory;
         capacity->member[i] = (struct quota_fit_member){0};
+        if (member->is_witness && !MUTANT(witness_limits_quota))
+            continue;
         capacity->complete &= member->state != STATE_DOWN;
         if (member->state != STATE_UP)
             continue;
@@ -328,15 +330,17 @@ const char *capacity_class_fault(struct membership *m, const struct ring_class *
         return NULL;
     if (takes_class(m, class, 2 * TORC_PARTITIONS_MAX))
         return capacity_slots_fault(m, class);
-    return "the nodes have too little memory for this bucket's partitions: raise memory.kv on each "
+    return "the nodes have too little memory for this bucket's partitions: raise memory.total on "
+           "each "
            "node, or lower --memory";
 }
 
 int64_t capacity_left_of_worker(struct membership *m, uint16_t slot, uint8_t worker)
 {
     const struct worker_load *load = worker_load(m, slot, worker);
-    struct member_memory memory;
-    if (!capacity_is_configured(m) || !capacity_of_member(m, slot, &memory))
+    struct member_memory memory = {.kv_blocks = m->config.kv_blocks}; /* capacity_own takes long */
+    if (!capacity_is_configured(m) ||
+        (slot != own_slot(m) && !capacity_of_member(m, slot, &memory)))
         return INT64_MAX;
     return (int64_t)memory.kv_blocks - (int64_t)load->blocks -
            (int64_t)load->first * m->state.class[0].kv_blocks;

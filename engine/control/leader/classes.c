@@ -10,7 +10,7 @@
 #include "engine/control/leader/leader.h"
 
 static const char borrowed[] = "a large partition uses this memory on one node (see torc status): "
-                               "raise memory.kv, delete keys, or ask for less memory";
+                               "raise memory.total, delete keys, or ask for less memory";
 
 bool class_is_such(const struct membership *m, uint16_t number, const struct ring_class *wanted,
     const char *service)
@@ -99,7 +99,7 @@ static const char *resize_fault(
                "bucket, and copy the keys";
     changed.kv_blocks = (uint32_t)blocks;
     if (blocks > class->kv_blocks && !capacity_takes_change(m, &changed))
-        return "the nodes have too little memory.kv for it: raise that on each node, add a node, "
+        return "the nodes have too little memory for it: raise that on each node, add a node, "
                "delete keys, or ask for less memory";
     if (blocks > class->kv_blocks && quotas_have_borrower(m) &&
         !quotas_admit_raise(m, class, changed.kv_blocks))

@@ -12,12 +12,12 @@
 
 #define COPIES_MIN 2u
 
-/* The first member that is down, isolated or stopping, and is not being removed; NULL: none. */
+/* The first holder of data that is down, isolated or stopping, and is not being removed. */
 static const struct state_member *first_absent(const struct membership *m)
 {
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct state_member *member = &m->state.member[i];
-        if ((member->flags & STATE_LEAVING) == 0 &&
+        if ((member->flags & STATE_LEAVING) == 0 && !member->is_witness &&
             (member->state == STATE_DOWN || state_is_isolated(member) || leave_is_noted(m, i)))
             return member;
     }

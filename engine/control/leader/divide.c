@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The leader divides partitions until the class has as many as an operator asked for (rule 18). It
- * chooses the parent, and proposes each phase once all full members have reported the one before
- * (cluster/state_divide.c). The workers' part is in replication/operations/divide.c.
+ * The leader divides partitions until the class has as many as an operator asked for (rule 18), and
+ * those above a size that an operator has set. It chooses the parent, and proposes each phase once
+ * all full members have reported the one before (cluster/state_divide.c). The workers' part is in
+ * replication/operations/divide.c.
  */
 #include <string.h>
 
@@ -12,6 +13,8 @@
 #include "engine/ring/range.h"
 
 #define LOOK_AGAIN_NS 100000000u /* while the state stays the same: members report their memory */
+
+#define SUGGESTED_BLOCKS ((UINT64_C(1) << 30) / QUOTA_BLOCK_BYTES)
 
 /* ---- every member ---- */
 
@@ -31,6 +34,29 @@ bool divide_own_fact(const struct membership *m, struct wire_fact *fact)
         return true;
     }
     return false;
+}
+
+bool divide_is_by_size(const struct state *state)
+{
+    for (uint16_t i = 0; i < state->classes; i++)
+        if (state->divide_above[i] != 0)
+            return true;
+    return false;
+}
+
+bool divide_large_fact(
+    const struct membership *m, const struct shared_report *vnode, struct wire_fact *fact)
+{
+    const struct state *state = &m->state;
+    const uint64_t epoch = __atomic_load_n(&vnode->chain_epoch, __ATOMIC_ACQUIRE);
+    const uint32_t name = (uint32_t)__atomic_load_n(&vnode->name, __ATOMIC_ACQUIRE);
+    const uint64_t blocks = __atomic_load_n(&vnode->bytes, __ATOMIC_RELAXED) / QUOTA_BLOCK_BYTES;
+    const uint32_t place = state_place_of(state, name);
+    *fact = (struct wire_fact){
+        .what = WIRE_FACT_LARGE, .partition = name, .chain_epoch = blocks << 32 | (uint32_t)epoch};
+    return place != RING_NO_PLACE && epoch == state->chain[place].epoch &&
+           state_is_large(state, place, (uint32_t)blocks) &&
+           state_position(state, place, own_slot(m)) == 0;
 }
 
 /* The places for which every node of the cluster has memory, whatever its configuration says. */
@@ -71,6 +97,7 @@ void divide_applied(struct membership *m)
     const uint32_t place = class->first + class->partitions - 1;
     struct leader *leader = &m->leader;
     insert_row(leader->cleared, sizeof *leader->cleared, place, state->places);
+    insert_row(leader->order.chain, sizeof *leader->order.chain, place, state->places);
     if (leader->recovered != NULL)
         insert_row(
             leader->recovered, state->stride * sizeof *leader->recovered, place, state->places);
@@ -183,9 +210,23 @@ static bool plan_fits(struct membership *m, const struct ring_class *class, uint
 /* The slots of each of the member's workers. */
 static uint32_t slots_of(struct membership *m, uint16_t slot)
 {
-    struct member_memory memory;
-    return capacity_is_configured(m) && capacity_of_member(m, slot, &memory) ? memory.slots
-                                                                             : UINT32_MAX;
+    struct member_memory memory = {.slots = m->config.slots}; /* capacity_own takes long */
+    const bool is_known =
+        capacity_is_configured(m) && (slot == own_slot(m) || capacity_of_member(m, slot, &memory));
+    return is_known ? memory.slots : UINT32_MAX;
+}
+
+/* True if the chain can be divided now: its members are usable, and have a slot for the child. */
+static bool may_divide(struct membership *m, uint32_t place)
+{
+    const struct ring_replica *replica = state_replicas(&m->state, place);
+    for (unsigned i = 0; i < m->state.chain[place].length; i++) {
+        const uint16_t slot = replica[i].member;
+        if (!state_is_usable(&m->state.member[slot]) ||
+            worker_load(m, slot, replica[i].worker)->vnodes >= slots_of(m, slot))
+            return false;
+    }
+    return state_may_divide(&m->state, place) && !digests_are_open(m, place);
 }
 
 /* Children stay on their parents' workers if they cannot move. Returns the most slots that a worker
@@ -215,13 +256,18 @@ static uint32_t slots_lacking(struct membership *m, const struct ring_class *cla
     return (uint32_t)lacking;
 }
 
+const char *divide_service_fault(const struct membership *m, const struct ring_class *class)
+{
+    return class->number == 0 && m->control->config.first_is_alone
+               ? "the cluster's service has memory of its own, so its partitions cannot be divided"
+               : NULL;
+}
+
 const char *divide_fault(struct membership *m, const struct ring_class *class, uint32_t goal)
 {
     char *text = m->capacity.fault;
     const uint32_t all = m->state.places - class->partitions + goal;
     const uint32_t more = slots_lacking(m, class, goal);
-    if (class->number == 0 && m->control->config.first_is_alone)
-        return "the cluster's service has memory of its own, so its partitions cannot be divided";
     const bool fits = plan_fits(m, class, goal);
     if (fits && more == 0)
         return NULL;
@@ -242,21 +288,12 @@ const char *divide_fault(struct membership *m, const struct ring_class *class, u
 /* ---- the next parent ---- */
 
 /* How many replicas the chain's members have together. UINT64_MAX: it cannot be divided now. */
-static uint64_t weight_of(
-    struct membership *m, uint32_t place, const uint32_t *slots, const uint32_t *replicas)
+static uint64_t weight_of(struct membership *m, uint32_t place, const uint32_t *replicas)
 {
-    const struct ring_replica *replica = state_replicas(&m->state, place);
     uint64_t weight = 0;
-    if (!state_may_divide(&m->state, place) || digests_are_open(m, place))
-        return UINT64_MAX;
-    for (unsigned i = 0; i < m->state.chain[place].length; i++) {
-        const uint16_t slot = replica[i].member;
-        if (worker_load(m, slot, replica[i].worker)->vnodes >= slots[slot] ||
-            !state_is_usable(&m->state.member[slot]))
-            return UINT64_MAX;
-        weight += replicas[slot];
-    }
-    return weight;
+    for (unsigned i = 0; i < m->state.chain[place].length; i++)
+        weight += replicas[state_replicas(&m->state, place)[i].member];
+    return may_divide(m, place) ? weight : UINT64_MAX;
 }
 
 /* Of the widest ranges, the one whose members have the fewest replicas, so that the plan has little
@@ -265,12 +302,10 @@ static uint32_t choose_parent(struct membership *m, const struct ring_class *cla
 {
     const struct state *state = &m->state;
     const struct state_division *division = &state->division;
-    uint32_t slots[TORC_NODES_MAX], replicas[TORC_NODES_MAX];
+    uint32_t replicas[TORC_NODES_MAX];
     uint32_t lowest = UINT32_MAX, narrower = ring_roots(class), best = RING_NO_PLACE;
     uint64_t best_weight = UINT64_MAX;
     state_count_replicas(state, replicas);
-    for (uint16_t i = 0; i < state->slots; i++)
-        slots[i] = state->member[i].state == STATE_UP ? slots_of(m, i) : 0;
     for (uint32_t p = class->first; p < class->first + class->partitions; p++)
         lowest = state_range_of(state, p) < lowest ? state_range_of(state, p) : lowest;
     while (narrower <= lowest)
@@ -278,7 +313,7 @@ static uint32_t choose_parent(struct membership *m, const struct ring_class *cla
     for (uint32_t p = class->first; p < class->first + class->partitions; p++) {
         const bool is_due = division->is_chosen != 0 ? p == class->first + division->partition
                                                      : state_range_of(state, p) < narrower;
-        const uint64_t weight = is_due ? weight_of(m, p, slots, replicas) : UINT64_MAX;
+        const uint64_t weight = is_due ? weight_of(m, p, replicas) : UINT64_MAX;
         if (weight < best_weight) {
             best = p;
             best_weight = weight;
@@ -310,10 +345,82 @@ const char *divide_why(struct membership *m)
     return next_parent(m, &why) == RING_NO_PLACE ? why : "preparing";
 }
 
+/* ---- by size (D11) ---- */
+
+void divide_note_large(struct membership *m, const struct wire_fact *fact)
+{
+    struct leader_division *known = &m->leader.division;
+    const uint32_t place = state_place_of(&m->state, fact->partition);
+    const uint32_t blocks = (uint32_t)(fact->chain_epoch >> 32);
+    if (!leader_plan_is_done(m) || place == RING_NO_PLACE || blocks <= known->largest_blocks ||
+        (uint32_t)fact->chain_epoch != (uint32_t)m->state.chain[place].epoch ||
+        !may_divide(m, place) || !capacity_is_known(m))
+        return;
+    /* The slots that the loss of a member would need stay free. */
+    const struct ring_class *class = state_class_of(&m->state, place);
+    const uint32_t usable = m->capacity.usable, goal = class->partitions + 1;
+    if (!plan_fits(m, class, goal + (usable > class->replicas ? goal / (usable - 1) : 0)))
+        return;
+    known->largest = place;
+    known->largest_blocks = blocks;
+    note_since(m, &known->large_ns, true);
+}
+
+/* Sets a goal for the largest partition. A member that is down may return with too few slots. */
+static bool propose_largest(struct membership *m)
+{
+    const struct state *state = &m->state;
+    struct leader_division *known = &m->leader.division;
+    const struct ring_class *class = state_class_of(state, known->largest);
+    const struct command_divide goal = {.head = command_head(COMMAND_DIVIDE, 0),
+        .what = COMMAND_DIVIDE_GOAL,
+        .class_number = (uint8_t) class->number,
+        .partition = known->largest - class->first,
+        .goal = class->partitions + 1,
+        .blocks = known->largest_blocks};
+    struct state_result refusal;
+    known->large_ns = known->largest_blocks = 0;
+    return (state_members_up(state) == state_members(state) ||
+               MUTANT(divides_while_member_is_down)) &&
+           !state_transfers_paused(state) && state_is_large(state, known->largest, goal.blocks) &&
+           !state_goal_is_answered(state, &goal, &refusal) && consensus_propose(m, &goal);
+}
+
+/* Takes back a goal of the leader that cannot begin, since it would hold up those of operators. */
+static bool propose_no_goal(struct membership *m)
+{
+    const uint16_t class = m->state.division.class;
+    return consensus_propose(m, &(struct command_divide){.head = command_head(COMMAND_DIVIDE, 0),
+                                    .what = COMMAND_DIVIDE_GOAL,
+                                    .class_number = (uint8_t) class,
+                                    .partition = WIRE_DIVIDE_WIDEST,
+                                    .goal = m->state.class[class].partitions});
+}
+
+bool divide_is_advised(const struct membership *m)
+{
+    const struct state *state = &m->state;
+    if (!m->leader.leading || state->level < LEVEL_0_3 || state->divide_above[0] != 0 ||
+        divide_service_fault(m, &state->class[0]) != NULL)
+        return false;
+    for (uint32_t p = 0; p < state->class[0].partitions; p++)
+        if (quotas_blocks_of(m, p) > SUGGESTED_BLOCKS)
+            return true;
+    return false;
+}
+
+/* ---- the step ---- */
+
 bool divide_propose_next(struct membership *m)
 {
     struct leader_division *known = &m->leader.division;
     const char *why;
+    /* By then each head has reported. */
+    if (known->large_ns != 0 && leader_plan_is_done(m) &&
+        membership_now(m) - known->large_ns >
+            (RARE_HEARTBEATS + 2) * lease_length_heartbeat_ns(m) &&
+        propose_largest(m))
+        return true;
     if (TORC_LIKELY(m->state.division.goal == 0 && known->placed_epoch == 0) ||
         m->state.division.phase != RING_DIVISION_NONE || !leader_plan_is_done(m) ||
         (known->looked == m->state.changes + 1 &&
@@ -322,5 +429,9 @@ bool divide_propose_next(struct membership *m)
     known->looked = m->state.changes + 1;
     known->looked_ns = membership_now(m);
     const uint32_t place = m->state.division.goal != 0 ? next_parent(m, &why) : RING_NO_PLACE;
-    return place != RING_NO_PLACE ? propose(m, COMMAND_DIVIDE_PREPARE, place) : spread_propose(m);
+    if (place != RING_NO_PLACE)
+        return propose(m, COMMAND_DIVIDE_PREPARE, place);
+    if (m->state.division.by_size != 0) /* only an operator's command may cost a replica (O6) */
+        return m->state.division.goal != 0 && propose_no_goal(m);
+    return spread_propose(m);
 }

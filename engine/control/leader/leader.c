@@ -39,6 +39,7 @@ void leader_begin(struct membership *m)
     quotas_begin(m);
     digests_begin(m);
     divide_begin(m);
+    order_begin(m);
 }
 
 void leader_end(struct membership *m)
@@ -185,6 +186,7 @@ static bool lead_add(struct membership *m)
                 .ip = ip,
                 .port = member->address.port,
                 .workers = member->workers,
+                .witness = member->is_witness,
                 .rack = member->rack},
             .ipv6 = member->ipv6};
         memcpy(command.add.name, member->name, sizeof command.add.name);
@@ -253,6 +255,7 @@ static bool lead_up_one(struct membership *m, uint16_t slot)
         .workers = control->member[control->self].workers,
         .lease = lease_length_own_ms(m),
         .level = level_own(m),
+        .is_witness = control->member[control->self].is_witness,
         .memory.sessions = m->config.sessions,
         .heard_ns = membership_now(m)};
     const struct peer *peer = member->id == own_id(m) ? &self : peer_find(m, member->id);
@@ -271,7 +274,12 @@ static bool lead_up_one(struct membership *m, uint16_t slot)
             fixed_config_revision_differs(m);
         return false;
     }
-    if (sessions_are_too_many(m, peer->memory.sessions))
+    if (peer->is_witness && !member->is_witness && !MUTANT(witness_taken_for_holder)) { /* W3 */
+        if (peer == &self)
+            fixed_config_is_no_witness(m);
+        return false;
+    }
+    if (!member->is_witness && sessions_are_too_many(m, peer->memory.sessions))
         return sessions_lower(m, peer->memory.sessions);
     return propose_up(m, slot, peer);
 }
@@ -349,7 +357,10 @@ static bool lead_claim(struct membership *m)
     const uint16_t up = state_members_up(&m->state), members = state_members(&m->state);
     bool all = up == members && members >= m->control->config.spec.members;
     bool late = membership_now(m) - m->leader.since_ns > m->config.form_wait_ns;
-    if (!all && (!late || up < m->state.class[0].replicas))
+    uint16_t holders_up = 0;
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        holders_up += m->state.member[i].state == STATE_UP && !m->state.member[i].is_witness;
+    if (holders_up == 0 || (!all && (!late || holders_up < m->state.class[0].replicas)))
         return false;
     if (capacity_propose_quota(m))
         return true; /* members have less memory than was thought, or more */

@@ -44,7 +44,7 @@ struct steps {
     uint8_t command[COMMAND_BYTES];
     unsigned count;
     struct transfer_counts *counts; /* steps of the plan: joiners, those of these steps included */
-    uint32_t *held;                 /* likewise, by slot: replicas of the class that is planned */
+    uint32_t *held;                 /* likewise, by slot: replicas of the class that restarts */
 };
 /* Adds a step. Drops it if the command is full: it is found again in the next round. */
 void steps_add(
@@ -59,19 +59,25 @@ bool steps_propose(struct steps *steps);
 uint8_t joiners_count_vnode(struct membership *m, uint32_t place, uint16_t slot, uint8_t worker);
 /* Chooses the member's worker for the vnode at that place, and counts it there. */
 uint8_t joiners_pick_worker(struct membership *m, uint32_t place, uint16_t slot);
-/* Fills in steps->held for the class, and returns its joiners that have a source. Call before its
- * steps are added. */
-uint32_t joiners_begin_class(struct steps *steps, const struct ring_class *class);
-/* Q3: returns a member that can repair a short chain while memory is lent, or STATE_NO_SLOT. */
-uint16_t joiners_stand_in(const struct steps *steps, uint32_t place);
-/* Adds a JOIN of the member that the plan has chosen, or of a stand-in, unless it has to wait. */
-void joiners_add(struct steps *steps, uint32_t place, uint16_t planned);
-/* Likewise, adds the RESTART of an empty chain, unless no member has memory for it. */
+/* Adds a JOIN of the member that the plan has chosen, unless it has to wait. */
+void joiners_add(struct steps *steps, uint32_t place, uint16_t slot);
+/* Adds the RESTART of an empty chain, with the planned member or else with one that has memory. */
 void joiners_add_first(struct steps *steps, uint32_t place, uint16_t planned);
-/* True if a joiner that the plan does not want goes on as a stand-in. */
-bool joiners_stands_in(const struct steps *steps, uint32_t place, uint16_t slot);
+
+/* ---- order.c ---- */
+
+/* Call when this node becomes leader. */
+void order_begin(struct membership *m);
+/* Notes the fact SCANNED, or CAUGHT_UP from the head of a paused chain. */
+void order_note(struct membership *m, uint32_t id, const struct wire_fact *fact);
+/* Proposes that paused chains go on. True if it did. */
+bool order_propose_end(struct membership *m);
+/* Proposes that chains pause whose order is not that of their target. Needs a current plan. */
+bool order_propose_pause(struct membership *m);
 
 /* ---- divide.c ---- */
+
+#define RARE_HEARTBEATS 8u /* between two reports of large partitions, and of what a disk kept */
 
 /* Call when this node becomes leader, or has got a whole state. */
 void divide_begin(struct membership *m);
@@ -94,6 +100,17 @@ const char *divide_fault(struct membership *m, const struct ring_class *class, u
 uint32_t divide_places(struct membership *m);
 /* On every member: its report about the division. False: it has none. */
 bool divide_own_fact(const struct membership *m, struct wire_fact *fact);
+/* On every member: the fact LARGE about one of its vnodes. False: there is none. */
+bool divide_large_fact(
+    const struct membership *m, const struct shared_report *vnode, struct wire_fact *fact);
+/* True if any class divides by size. */
+bool divide_is_by_size(const struct state *state);
+/* Why the class cannot be divided at all, for the operator; NULL: it can. */
+const char *divide_service_fault(const struct membership *m, const struct ring_class *class);
+/* Notes the fact LARGE. */
+void divide_note_large(struct membership *m, const struct wire_fact *fact);
+/* True if class 0 has a large partition, and does not divide by size. Visits every chain. */
+bool divide_is_advised(const struct membership *m);
 /* True if this node has memory for more partitions than the leader assumes. */
 bool divide_has_more_places(const struct membership *m);
 
@@ -104,7 +121,7 @@ bool spread_propose(struct membership *m);
 /* True if replicas of the class can move between the workers of one node. */
 static inline bool spread_is_possible(const struct ring_class *class)
 {
-    return class->replicas > plan_rotation_minimum((uint8_t) class->min_members);
+    return class->replicas > 2 && class->replicas > class->min_members;
 }
 
 /* ---- resume_chains.c ---- */
@@ -283,8 +300,11 @@ uint32_t quotas_mean_use(struct membership *m);
 void quotas_begin_plan(struct steps *steps);
 /* Asks for another plan soon, since the use changes without any change of the state. */
 void quotas_plan_again_later(struct membership *m);
-/* True if no worker at all had memory for the chain's data when the plan began. Takes no search. */
-bool quotas_fit_nowhere(const struct membership *m, uint32_t place);
+/* Blocks that a replica of the chain takes at least. */
+uint32_t quotas_blocks_of(const struct membership *m, uint32_t place);
+/* Blocks that the data leaves on the member's emptiest worker; UINT32_MAX while equal shares
+ * decide. */
+uint32_t quotas_room(const struct membership *m, uint16_t slot);
 /* True if no worker of the member has memory for the chain's data, whatever others lend. */
 bool quotas_lack_memory(const struct membership *m, uint32_t place, uint16_t slot);
 /* The opposite. If it returns false, the leader plans again later. */
@@ -507,14 +527,6 @@ static inline uint32_t transfers_active(const struct transfer_counts *counts)
 enum transfer_why transfers_limit_reached(const struct membership *m,
     const struct transfer_counts *counts, uint16_t source, uint16_t target);
 
-/* To change the order of a chain, a member leaves it and joins again. So a chain whose target has
- * fewer replicas than its class keeps its order. */
-static inline bool transfers_may_reorder(
-    const struct ring_class *class, const struct plan_chain *target)
-{
-    return target->length >= class->replicas;
-}
-
 /* The leader: true if no chain changes, and its plan has no step that it can take, nor one that
  * waits for a lower quota. */
 bool transfers_rest(const struct membership *m, const struct transfer_counts *counts);
@@ -526,6 +538,7 @@ uint16_t transfers_source(const struct state *state, uint32_t place, uint16_t ta
 struct transfer_side {
     bool is_target;
     enum transfer_why why;
+    enum transfer_writers writers;
     uint32_t tries;
     uint64_t bytes, copied, copy_ns;
 };

@@ -33,7 +33,7 @@ static bool fact_counts(const struct state *state, const struct chain_fact *fact
         return chain->joined != 0 && position == chain->length - 1;
     if (fact->what == WIRE_FACT_DIFFERS)
         return position >= 0 && chain->leaver == 0;
-    return chain->leaver != 0 && position == chain->leaver - 1;
+    return fact->what == WIRE_FACT_GAVE_UP && chain->leaver != 0 && position == chain->leaver - 1;
 }
 
 void leader_note_fact(struct membership *m, uint32_t id, const struct wire_fact *given)
@@ -62,10 +62,16 @@ void leader_note_fact(struct membership *m, uint32_t id, const struct wire_fact 
         divide_note(m, id, given);
         return;
     }
+    if (given->what == WIRE_FACT_LARGE) {
+        divide_note_large(m, given);
+        return;
+    }
     if (given->what == WIRE_FACT_CLEARED) {
         buckets_note_cleared(m, state_slot(&m->state, id), given);
         return;
     }
+    if (given->what == WIRE_FACT_SCANNED || given->what == WIRE_FACT_CAUGHT_UP)
+        order_note(m, id, given);
     struct chain_fact fact = {.partition = state_place_of(&m->state, given->partition),
         .slot = state_slot(&m->state, id),
         .what = (uint16_t)given->what,
@@ -205,6 +211,8 @@ static uint64_t look_at_members(
         sum = mix(sum, m->state.class[i].replicas);
         usable.members = mix(usable.members, m->state.class[i].replicas);
     }
+    sum = mix(sum, m->state.level >= LEVEL_0_3);
+    usable.members = mix(usable.members, m->state.level >= LEVEL_0_3);
     m->plan.usable = usable;
     return sum + (claim_to_plan(m) != m->state.claim);
 }
@@ -239,6 +247,7 @@ static struct plan_input plan_input_of(const struct membership *m, const struct 
         .replicas = class->replicas,
         .claim = claim_to_plan(m),
         .member = m->plan.member,
+        .blocks = m->plan.blocks + class->first,
         .chain = m->plan.chain + class->first};
 }
 
@@ -265,35 +274,42 @@ static void add_step(struct steps *steps, const struct plan_step *step, uint32_t
         joiners_add(steps, place, step->member);
     else if (state_position(&m->state, place, step->member) >= 0 && chain->leaver == 0)
         steps_add(steps, COMMAND_LEAVER, place, step->member, 0);
-    else if (state_position(&m->state, place, step->member) < 0 &&
-             !joiners_stands_in(steps, place, step->member))
+    else if (state_position(&m->state, place, step->member) < 0)
         steps_add(steps, COMMAND_DROP, place, step->member, 0);
 }
 
-struct fit_context {
-    struct membership *m;
+struct planned_class {
+    const struct membership *m;
     const struct ring_class *class;
-    const struct steps *steps;
 };
 
-/* Q3. After a refusal the leader plans again later, since the data may shrink. */
-static bool helper_fits(void *context, uint32_t partition, uint16_t slot)
+static bool member_is_barred(void *context, uint32_t partition, uint16_t slot)
 {
-    const struct fit_context *fit = context;
-    const uint32_t place = fit->class->first + partition;
-    return !recovered_is_ahead(fit->m, place, slot) && quotas_admit_join(fit->m, place, slot);
-}
-
-static bool partition_has_stand_in(void *context, uint32_t partition)
-{
-    const struct fit_context *fit = context;
-    return joiners_stand_in(fit->steps, fit->class->first + partition) != STATE_NO_SLOT;
+    const struct planned_class *of = context;
+    return recovered_is_ahead(of->m, of->class->first + partition, slot);
 }
 
 static bool partition_is_held(void *context, uint32_t partition)
 {
-    const struct fit_context *fit = context;
-    return is_held(fit->m, fit->class->first + partition);
+    const struct planned_class *of = context;
+    return is_held(of->m, of->class->first + partition);
+}
+
+/* Returns the joiners of the class that have a source. */
+static uint32_t count_joiners(const struct state *state, const struct ring_class *class)
+{
+    uint32_t joiners = 0;
+    for (uint32_t p = class->first; p < class->first + class->partitions; p++)
+        joiners += state->chain[p].joined != 0 && state_full_up(state, p) != 0;
+    return joiners;
+}
+
+static bool lacks_replicas(const struct state *state, const struct ring_class *class)
+{
+    for (uint32_t p = class->first; p < class->first + class->partitions; p++)
+        if (state->chain[p].length + state->chain[p].joined < class->replicas)
+            return true;
+    return false;
 }
 
 /* What is left to do in one class; the limit on joins is that of the cluster. */
@@ -303,29 +319,31 @@ static void add_planned(struct steps *steps, const struct ring_class *class)
     struct plan_step step[COMMAND_STEPS_MAX];
     struct plan_progress progress;
     const struct plan_input in = plan_input_of(m, class);
-    const uint32_t elsewhere = transfers_active(steps->counts) - joiners_begin_class(steps, class);
+    const uint32_t elsewhere = transfers_active(steps->counts) - count_joiners(&m->state, class);
     const struct transfer_limits set = transfers_limits(m);
     const uint32_t joins = set.paused                    ? 0
                            : set.count > m->config.joins ? set.count
                                                          : m->config.joins;
-    /* No chain gives up a replica for memory that a lower quota is about to provide, or while no
-     * member can join. */
+    /* No drain shortens a chain while a lower quota is about to make room, or while no member can
+     * join. */
     const bool keeps = (capacity_quota_will_fall(m) && !MUTANT(replicas_go_before_quota)) ||
                        (set.paused && !MUTANT(pause_shortens));
     const struct plan_limits limits = {.joins = joins > elsewhere ? joins - elsewhere : 0,
         .joins_member =
             set.per_node > m->config.joins_member ? set.per_node : m->config.joins_member,
-        .reorders = m->state.division.goal == 0, /* the next division changes the order again */
         .min_members = keeps ? class->replicas : copies_minimum(m, class),
-        .fits = helper_fits,
-        .has_stand_in = partition_has_stand_in,
+        .is_barred = member_is_barred,
         .is_held = partition_is_held,
-        .context = &(struct fit_context){m, class, steps}};
+        .context = &(struct planned_class){m, class}};
     const uint32_t count = plan_next(&in, m->plan.target + class->first, &limits, m->plan.scratch,
         step, COMMAND_STEPS_MAX - steps->count, &progress);
     TORC_ASSERT(count <= COMMAND_STEPS_MAX - steps->count);
     for (uint32_t i = 0; i < count; i++)
         add_step(steps, &step[i], class->first + step[i].partition);
+    m->quotas.join_is_refused |= progress.unfit != 0 && !MUTANT(refused_join_untold);
+    if (lending_counts_use(&m->quotas.lending) &&
+        (progress.joins != 0 || lacks_replicas(&m->state, class)))
+        quotas_plan_again_later(m); /* Q3: the data may shrink */
     m->plan.progress.joining += progress.joining;
     m->plan.progress.joins += progress.joins;
     m->plan.progress.leaves += progress.leaves;
@@ -343,13 +361,43 @@ static void look_at_capacities(
             m->plan.member[i].capacity = capacity_vnodes(m, i, class, what);
 }
 
+/* Q3. Where the data decides, a stand-in in class 0 needs a slot but no equal share: the other
+ * vnodes lend what it needs. Elsewhere it takes no member's spare vnode. */
+static uint32_t repair_capacity(struct membership *m, const struct ring_class *class, uint16_t slot)
+{
+    const uint32_t planned = m->plan.member[slot].capacity;
+    if (!lending_counts_use(&m->quotas.lending))
+        return capacity_quota_will_fall(m) ? 0 : capacity_vnodes(m, slot, class, CAPACITY_TARGET);
+    if (class->number != 0 || planned == 0 || MUTANT(stand_in_needs_share))
+        return planned;
+    const uint32_t by_slots = quota_fit_capacity(&m->capacity.member[slot], class->partitions, 1);
+    return by_slots > planned ? by_slots : planned;
+}
+
+/* What the replicas of a class take, and what members have left. Call after look_at_capacities. */
+static void look_at_memory(struct membership *m, const struct ring_class *class)
+{
+    const bool counts_use = lending_counts_use(&m->quotas.lending);
+    for (uint32_t p = class->first; p < class->first + class->partitions; p++)
+        m->plan.blocks[p] = counts_use ? quotas_blocks_of(m, p) : 0;
+    for (uint16_t i = 0; i < m->state.slots; i++) {
+        if (m->plan.member[i].state != PLAN_USABLE)
+            continue;
+        m->plan.member[i].room = quotas_room(m, i);
+        m->plan.member[i].repair_capacity = repair_capacity(m, class, i);
+    }
+}
+
 /* Chains that may start empty, each with the first member of its target, or with a stand-in. */
 static void add_restarts(struct steps *steps, const struct ring_class *class)
 {
     struct membership *m = steps->m;
     const uint32_t end = class->first + class->partitions;
     look_at_capacities(m, class, CAPACITY_STEPS);
-    (void)joiners_begin_class(steps, class);
+    memset(steps->held, 0, sizeof *steps->held * m->state.slots);
+    for (uint32_t p = class->first; p < end; p++)
+        for (unsigned i = 0; i < (unsigned)m->state.chain[p].length + m->state.chain[p].joined; i++)
+            steps->held[state_replicas(&m->state, p)[i].member]++;
     for (uint32_t p = class->first; p < end && steps->count < COMMAND_STEPS_MAX; p++)
         if (state_may_restart(&m->state, p) && m->plan.target[p].length > 0)
             joiners_add_first(steps, p, m->plan.target[p].member[0]);
@@ -375,17 +423,24 @@ static void keep_order(const struct plan_chain *now, unsigned leaver, struct pla
     *target = kept;
 }
 
-/* Keeps the order of chains that are short, or would fall too low because no other member can hold
- * a copy while they are reordered. */
-static void drop_impossible_orders(const struct membership *m, const struct ring_class *class,
-    uint16_t usable, struct plan_chain *target)
+/* Takes out of the target what the leader would not bring about. A chain keeps its usable members
+ * if memory is short (O6). It keeps its order if it lacks a replica, and below level 3. */
+static void keep_what_stays(
+    const struct membership *m, const struct ring_class *class, struct plan_chain *target)
 {
-    const bool has_helper = usable > class->replicas;
-    const bool is_possible =
-        has_helper || class->replicas > plan_rotation_minimum(class->min_members);
-    for (uint32_t p = class->first; p < class->first + class->partitions; p++)
-        if (!is_possible || !transfers_may_reorder(class, &target[p]))
-            keep_order(&m->plan.chain[p], m->state.chain[p].leaver, &target[p]);
+    for (uint32_t p = class->first; p < class->first + class->partitions; p++) {
+        const struct plan_chain *now = &m->plan.chain[p];
+        struct plan_chain usable = {.joiner = RING_NO_MEMBER};
+        if (target[p].length >= class->replicas && m->state.level >= LEVEL_0_3)
+            continue;
+        for (unsigned i = 0; i < now->length && usable.length < class->replicas; i++)
+            if (m->plan.member[now->member[i]].state == PLAN_USABLE)
+                usable.member[usable.length++] = now->member[i];
+        if (usable.length > target[p].length)
+            target[p] = usable;
+        if (!MUTANT(plan_shows_any_order))
+            keep_order(now, m->state.chain[p].leaver, &target[p]);
+    }
 }
 
 /* The chains of all classes as they should be, by m->plan.member and m->plan.chain. The report is
@@ -402,8 +457,7 @@ static struct plan_report make_target(
         plan_target(&in, m->plan.scratch, target + class->first, &of_class);
         if (i == 0)
             report = of_class;
-        if (!MUTANT(plan_shows_any_order))
-            drop_impossible_orders(m, class, of_class.usable, target);
+        keep_what_stays(m, class, target);
     }
     return report;
 }
@@ -435,14 +489,6 @@ static bool target_is_shown(const struct membership *m)
            !MUTANT(plan_made_anew);
 }
 
-static bool lacks_replicas(const struct state *state, const struct ring_class *class)
-{
-    for (uint32_t p = class->first; p < class->first + class->partitions; p++)
-        if (state->chain[p].length + state->chain[p].joined < class->replicas)
-            return true;
-    return false;
-}
-
 /* The plan repairs first within a class. Under a limit, classes with repairs go first. */
 static void add_classes(struct steps *steps)
 {
@@ -455,13 +501,15 @@ static void add_classes(struct steps *steps)
             if (is_limited && lacks_replicas(&m->state, class) != repairs)
                 continue;
             look_at_capacities(m, class, CAPACITY_STEPS);
+            look_at_memory(m, class);
+            keep_what_stays(m, class, m->plan.target);
             add_planned(steps, class);
         }
     }
 }
 
 /*
- * True if a chain lacks a replica and no join runs or can begin. With `claim: blocks` the target
+ * True if the target is not reached, and no join runs or can begin. With `claim: blocks` the target
  * stays the first layout, whatever memory the members have. So it may wait for a member that has no
  * memory to return, and has to be made anew.
  */
@@ -470,7 +518,7 @@ static bool blocks_are_stuck(const struct steps *steps)
     const struct membership *m = steps->m;
     return m->state.claim == TORC_CLAIM_BLOCKS && capacity_is_configured(m) &&
            m->plan.shown.members == 0 && steps->count == 0 && m->plan.progress.joining == 0 &&
-           m->plan.progress.below > 0 && !MUTANT(blocks_beyond_memory);
+           m->plan.progress.joins > 0 && !MUTANT(blocks_beyond_memory);
 }
 
 static bool steps_of_plan(struct membership *m)
@@ -492,6 +540,7 @@ static bool steps_of_plan(struct membership *m)
     m->plan.target_members = members;
     m->plan.planned_changes = m->state.changes;
     m->plan.planned_claim = claim_to_plan(m);
+    m->leader.order.due_ns = 0;
     quotas_begin_plan(&steps);
     for (uint16_t i = 0; i < m->state.classes; i++)
         add_restarts(&steps, &m->state.class[i]);
@@ -510,14 +559,14 @@ static bool steps_of_plan(struct membership *m)
 bool leader_plan_is_done(const struct membership *m)
 {
     return m->leader.leading && m->consensus.inflight == 0 && m->leader.facts == 0 &&
-           m->plan.planned_changes == m->state.changes;
+           m->leader.order.paused_ns == 0 && m->plan.planned_changes == m->state.changes;
 }
 
 bool leader_plan_chains(struct membership *m)
 {
     if (m->consensus.inflight != 0)
         return false;
-    if (m->leader.facts > 0 && steps_of_facts(m))
+    if (order_propose_end(m) || (m->leader.facts > 0 && steps_of_facts(m)))
         return true;
     if (recovered_propose(m))
         return true;
@@ -531,5 +580,7 @@ bool leader_plan_chains(struct membership *m)
         return false;
     const bool is_planned =
         m->plan.planned_changes == m->state.changes && m->plan.planned_claim == claim_to_plan(m);
-    return !is_planned && steps_of_plan(m);
+    if (!is_planned && steps_of_plan(m))
+        return true;
+    return m->plan.planned_changes == m->state.changes && order_propose_pause(m);
 }

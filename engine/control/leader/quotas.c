@@ -129,7 +129,8 @@ bool quotas_propose(struct membership *m)
         quotas->joins_wait = false;
         m->plan.planned_changes = 0;
     }
-    if (!quotas->has_news || (!quotas->has_own && !quotas->is_wanted) ||
+    if (!quotas->has_news ||
+        (!quotas->has_own && !quotas->is_wanted && !quotas->lending.lacks_shares) ||
         (!has_changed && membership_now(m) < quotas->look_ns))
         return false;
     quotas->look_ns = membership_now(m) + m->config.heartbeat_ns / 4;
@@ -180,22 +181,6 @@ static bool is_overfull(const struct lending *lending, struct ring_replica repli
     return lending_worker(lending, replica)->used + more > lending->member[replica.member].blocks;
 }
 
-/* Returns the most blocks that the data leaves on any worker of a usable member. */
-static uint64_t most_unused(const struct membership *m)
-{
-    const struct lending *lending = &m->quotas.lending;
-    uint64_t most = 0;
-    for (uint16_t slot = 0; slot < m->state.slots; slot++) {
-        const struct state_member *member = &m->state.member[slot];
-        for (uint16_t i = 0; i < member->workers && state_is_usable(member); i++) {
-            const uint64_t used = lending_worker(lending, (struct ring_replica){slot, i})->used;
-            if (used + most < lending->member[slot].blocks)
-                most = lending->member[slot].blocks - used;
-        }
-    }
-    return most;
-}
-
 void quotas_begin_plan(struct steps *steps)
 {
     struct membership *m = steps->m;
@@ -205,9 +190,11 @@ void quotas_begin_plan(struct steps *steps)
     if (!quotas_follow_use(m))
         return;
     follow_state(m);
-    if (m->quotas.has_own)
+    lending->lacks_shares = m->capacity.fits < state->class[0].kv_blocks &&
+                            !capacity_quota_will_fall(m) && !ring_bucket_evicts(&state->bucket[0]);
+    if (m->quotas.has_own || lending->lacks_shares)
         (void)look(m);
-    for (uint32_t p = 0; p < state->class[0].partitions && lending->has_borrower; p++) {
+    for (uint32_t p = 0; p < state->class[0].partitions && lending_counts_use(lending); p++) {
         if (state->chain[p].joined == 0)
             continue;
         const struct ring_replica joiner = state_replicas(state, p)[state->chain[p].length];
@@ -218,35 +205,38 @@ void quotas_begin_plan(struct steps *steps)
         worker->used -= lending_floor(&lending->use[p]);
         steps_add(steps, COMMAND_DROP, p, joiner.member, 0);
     }
-    m->quotas.most_unused = lending->has_borrower ? most_unused(m) : UINT64_MAX;
 }
 
-/* Blocks that the chain at that place takes at least. */
-static uint32_t weight_of(const struct membership *m, uint32_t place)
+uint32_t quotas_blocks_of(const struct membership *m, uint32_t place)
 {
     return place < m->state.class[0].partitions ? lending_floor(&m->quotas.lending.use[place])
                                                 : state_quota(&m->state, place);
 }
 
-bool quotas_fit_nowhere(const struct membership *m, uint32_t place)
+uint32_t quotas_room(const struct membership *m, uint16_t slot)
 {
-    return weight_of(m, place) > m->quotas.most_unused;
+    const struct lending *lending = &m->quotas.lending;
+    uint32_t room = 0;
+    if (!lending_counts_use(lending) || MUTANT(join_ignores_use))
+        return UINT32_MAX;
+    for (uint16_t i = 0; i < m->state.member[slot].workers; i++) {
+        const struct ring_replica replica = {slot, i};
+        if (!is_overfull(lending, replica, room))
+            room = lending->member[slot].blocks - (uint32_t)lending_worker(lending, replica)->used;
+    }
+    return room;
 }
 
 bool quotas_lack_memory(const struct membership *m, uint32_t place, uint16_t slot)
 {
-    const struct lending *lending = &m->quotas.lending;
-    bool lacks = lending->has_borrower && !MUTANT(join_ignores_use);
-    for (uint16_t i = 0; i < m->state.member[slot].workers && lacks; i++)
-        lacks = is_overfull(lending, (struct ring_replica){slot, i}, weight_of(m, place));
-    return lacks;
+    return quotas_blocks_of(m, place) > quotas_room(m, slot);
 }
 
 bool quotas_admit_join(struct membership *m, uint32_t place, uint16_t slot)
 {
     if (!quotas_lack_memory(m, place, slot))
         return true;
-    m->quotas.join_is_refused = !MUTANT(refused_join_untold);
+    m->quotas.join_is_refused = true;
     quotas_plan_again_later(m);
     return false;
 }
@@ -255,15 +245,17 @@ uint8_t quotas_place_join(struct membership *m, uint32_t place, uint16_t slot, u
 {
     const struct lending *lending = &m->quotas.lending;
     struct ring_replica best = {slot, preferred};
-    if (!lending->has_borrower)
+    if (!lending_counts_use(lending))
         return preferred;
-    const bool moves = is_overfull(lending, best, 2 * (uint64_t)weight_of(m, place));
+    const bool has_data = recovered_worker(m, place, slot, RECOVERED_NO_WORKER) == preferred;
+    const bool moves =
+        is_overfull(lending, best, (has_data ? 1 : 2) * (uint64_t)quotas_blocks_of(m, place));
     for (uint16_t i = 0; i < m->state.member[slot].workers && moves; i++) {
         const struct ring_replica other = {slot, i};
         if (lending_worker(lending, other)->used < lending_worker(lending, best)->used)
             best = other;
     }
-    lending_worker(lending, best)->used += weight_of(m, place);
+    lending_worker(lending, best)->used += quotas_blocks_of(m, place);
     return (uint8_t)best.worker;
 }
 

@@ -29,11 +29,15 @@ bool sessions_lower(struct membership *m, uint16_t sessions)
 bool sessions_propose(struct membership *m)
 {
     const struct state *state = &m->state;
-    uint16_t lowest = m->config.sessions;
+    const struct state_member *self = state_member(state, own_id(m));
+    const bool holds = self == NULL || !self->is_witness;
+    uint32_t lowest = holds ? m->config.sessions : UINT32_MAX;
     if (state->level < LEVEL_SESSIONS || lowest <= state->sessions_max)
         return false;
     for (uint16_t i = 0; i < state->slots; i++) {
         const struct state_member *member = &state->member[i];
+        if (member->is_witness)
+            continue;
         /* A member that is down may return with less, and sessions would have to end for it. */
         if (member->state == STATE_DOWN && state->sessions_max != 0)
             return false;
@@ -44,5 +48,5 @@ bool sessions_propose(struct membership *m)
             return false;
         lowest = peer->memory.sessions < lowest ? peer->memory.sessions : lowest;
     }
-    return lowest > state->sessions_max && propose(m, lowest);
+    return lowest > state->sessions_max && lowest != UINT32_MAX && propose(m, (uint16_t)lowest);
 }

@@ -99,11 +99,11 @@ static const char *logs_fault(struct membership *m)
             member->id == own_id(m) ? m->leader.recovered != NULL : peer != NULL && peer->logs;
         if (member->state == STATE_FREE || (member->state == STATE_UP && keeps_logs))
             continue;
-        const bool restarts = member->state == STATE_UP && state_members(&m->state) > 1;
+        const bool restarts = member->state == STATE_UP && state_holders(&m->state) > 1;
         text_print(m->capacity.fault, sizeof m->capacity.fault, "node %u (%s) %s%s", member->id,
             member->name,
             member->state != STATE_UP ? "is down: start it or remove it"
-            : state_members(&m->state) == 1
+            : state_holders(&m->state) == 1
                 ? "keeps no logs, and its restart would lose the data: add a second node first, "
                   "with cluster.durability disk"
                 : "keeps no logs: set cluster.durability to disk on each node, and ",
@@ -139,11 +139,11 @@ static const char *replicas_fault(
                    ? NULL
                    : on_each_node(m, "the nodes have too little memory for more replicas: raise "
                                      "memory.partitions "
-                                     "and memory.kv");
+                                     "and memory.total");
     if (first_class_fits(m, replicas, 0))
         return NULL;
     if (!first_class_fits(m, replicas, TORC_PARTITIONS_MAX))
-        return "the nodes have too little memory.kv for more replicas of the data: raise that on "
+        return "the nodes have too little memory for more replicas of the data: raise that on "
                "each node, add a node, or delete keys";
     text_print(m->capacity.fault, sizeof m->capacity.fault,
         "the nodes have no memory for so many replicas: set cluster.replicas to %u on each node, "

@@ -41,8 +41,8 @@ static bool may_move(struct membership *m, uint32_t place, unsigned position, co
            capacity_left_of_worker(m, replica.member, to) >= class->kv_blocks;
 }
 
-/* Adds the step for the newest such replica. Tails go first: they return to their position, so no
- * other member has to join again. */
+/* Adds the step for the newest such replica. Tails go first: they return to their position, so the
+ * order need not change. */
 static void add_move(struct steps *steps)
 {
     struct membership *m = steps->m;

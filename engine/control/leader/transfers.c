@@ -104,6 +104,7 @@ bool transfers_own(const struct membership *m, uint32_t place, struct transfer_s
     /* The target sends nothing to a source that is marked as down, even if that still runs. */
     if (m->state.member[source->member].state != STATE_UP && !MUTANT(down_source_unnamed))
         side->why = transfer_cause(side->why, TRANSFER_NODE_SILENT);
+    side->writers = (enum transfer_writers)__atomic_load_n(&report->writers, __ATOMIC_RELAXED);
     side->tries = __atomic_load_n(&report->tries, __ATOMIC_RELAXED);
     side->bytes = __atomic_load_n(&report->bytes, __ATOMIC_RELAXED);
     side->copied = __atomic_load_n(&report->copied, __ATOMIC_RELAXED);
@@ -124,14 +125,6 @@ uint16_t transfers_source(const struct state *state, uint32_t place, uint16_t ta
     return STATE_NO_SLOT;
 }
 
-static struct plan_chain chain_now(const struct state *state, uint32_t place)
-{
-    struct plan_chain now = {.length = state->chain[place].length, .joiner = RING_NO_MEMBER};
-    for (unsigned i = 0; i < now.length; i++)
-        now.member[i] = state_replicas(state, place)[i].member;
-    return now;
-}
-
 /* What is the same for all chains of a class. */
 struct queue {
     struct membership *m;
@@ -140,7 +133,6 @@ struct queue {
     uint32_t holds[TORC_NODES_MAX]; /* vnodes of the class, by slot */
     bool stops;                     /* a member leaves its chains before it stops */
     bool lacks_report;              /* a member has not reported its memory */
-    bool rests;                     /* the plan has no step that it can take */
 };
 
 /* True if a member has not reported what its disk kept. Its joins wait, and count against the
@@ -175,8 +167,6 @@ static enum transfer_why why_queued(struct queue *queue, const struct transfer_q
         transfers_limit_reached(m, &queue->counts, transfer->source, to);
     if (limit != TRANSFER_MOVES && !MUTANT(queue_unnamed))
         return limit;
-    if (state_position(&m->state, transfer->place, to) >= 0)
-        return TRANSFER_ORDER;
     if (queue->holds[to] >= capacity_vnodes(m, to, queue->class, CAPACITY_STEPS) ||
         quotas_lack_memory(m, transfer->place, to))
         return TRANSFER_NO_MEMORY;
@@ -188,28 +178,22 @@ static enum transfer_why why_queued(struct queue *queue, const struct transfer_q
     return is_any_unreported(m, transfer->place) ? TRANSFER_NO_REPORT : TRANSFER_MOVES;
 }
 
-/* Members that the chain lacks join first. Then those that join again, to stand elsewhere in it. */
 static void walk_chain(struct queue *queue, uint32_t place, transfers_visit *visit, void *context)
 {
     const struct state *state = &queue->m->state;
-    const struct plan_chain now = chain_now(state, place), *target = &queue->m->plan.target[place];
-    const bool reorders = !queue->rests && transfers_may_reorder(queue->class, target);
-    const unsigned settled = (unsigned)plan_settled(&now, target);
+    const struct plan_chain *target = &queue->m->plan.target[place];
     struct transfer_queued transfer = {.place = place};
-    for (unsigned round = 0; round < 1u + reorders; round++) {
-        for (unsigned i = settled; i < target->length; i++) {
-            const uint16_t to = target->member[i];
-            const bool again = state_position(state, place, to) >= 0;
-            if (again != (round == 1) || state_is_joiner(state, place, to) ||
-                !state_is_usable(&state->member[to]))
-                continue;
-            const uint16_t tail = transfers_source(state, place, to);
-            transfer.source = transfer.follows && tail != STATE_NO_SLOT ? transfer.target : tail;
-            transfer.target = to;
-            transfer.why = why_queued(queue, &transfer);
-            visit(context, &transfer);
-            transfer.follows = true;
-        }
+    for (unsigned i = 0; i < target->length; i++) {
+        const uint16_t to = target->member[i];
+        if (state_position(state, place, to) >= 0 || state_is_joiner(state, place, to) ||
+            !state_is_usable(&state->member[to]))
+            continue;
+        const uint16_t tail = transfers_source(state, place, to);
+        transfer.source = transfer.follows && tail != STATE_NO_SLOT ? transfer.target : tail;
+        transfer.target = to;
+        transfer.why = why_queued(queue, &transfer);
+        visit(context, &transfer);
+        transfer.follows = true;
     }
 }
 
@@ -234,7 +218,6 @@ void transfers_walk_queue(struct membership *m, transfers_visit *visit, void *co
     if (m->plan.target_members == 0)
         return;
     transfers_count(&m->state, &queue.counts);
-    queue.rests = transfers_rest(m, &queue.counts);
     queue.lacks_report = capacity_is_configured(m) && !m->capacity.known;
     for (uint16_t i = 0; i < m->state.classes; i++) {
         queue.class = &m->state.class[i];

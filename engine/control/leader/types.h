@@ -56,6 +56,20 @@ struct leader_division {
     uint64_t looked_ns;
     uint64_t uneven;     /* how unevenly workers were loaded before the last move; 0: none was */
     uint64_t uneven_for; /* plan.target_members at that time */
+    uint64_t large_ns;   /* since when heads report large partitions; 0: none has */
+    uint32_t largest, largest_blocks; /* place and size of the largest that can be divided */
+};
+
+/* Changes of order (order.c). */
+struct order_chain {
+    uint64_t drained; /* chain epoch in which its head has reported; 0: none */
+    uint64_t held_ns; /* it does not pause before then */
+};
+struct leader_order {
+    struct order_chain *chain; /* [places] */
+    uint64_t paused_ns;        /* since when some chains are paused; 0: none is */
+    uint64_t looked; /* state.changes when those were last looked at; 0: a report has come */
+    uint64_t due_ns; /* when to look for chains that are out of order; UINT64_MAX: after a plan */
 };
 
 /* Arrays by slot are [members_max]. */
@@ -85,6 +99,7 @@ struct leader {
     bool cleared_news; /* `cleared` has changed since it was checked */
     struct recovered_chain *recovered; /* [places * state.stride]; NULL: this node has no logs */
     struct leader_division division;
+    struct leader_order order;
     bool recovered_news; /* a halted chain has a new report */
 };
 
@@ -103,6 +118,7 @@ struct chain_plan {
     struct plan_member *member; /* by slot */
     struct plan_chain *chain;   /* [partitions] */
     struct plan_chain *target;  /* [partitions] */
+    uint32_t *blocks;           /* [partitions] as in struct plan_input */
     struct worker_load *load;   /* [members_max * TORC_WORKERS_MAX] */
     void *scratch;
     struct plan_progress progress;
@@ -162,7 +178,6 @@ struct quotas {
     uint64_t changes;     /* state.changes when the quotas were last read */
     uint64_t look_ns;     /* reports alone cause no decision before then */
     uint64_t replan_ns;   /* when `joins_wait` causes another plan */
-    uint64_t most_unused; /* blocks of any one worker, when the last plan began */
     bool has_news;        /* something has changed since the last decision */
     bool has_own;         /* a chain has a quota of its own */
     bool is_wanted;       /* a chain may ask for memory, or is capped */

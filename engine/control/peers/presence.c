@@ -177,6 +177,7 @@ static bool present_send(struct membership *m, const struct peer *peer, struct t
                    (m->consensus.phase == PHASE_FAILED ? WIRE_PRESENT_FAILED : 0) |
                    (m->leader.recovered != NULL ? WIRE_PRESENT_LOGS : 0) |
                    (asks ? WIRE_PRESENT_ASKS : refusal_flag((enum peer_fault)peer->fault)));
+    present.flags |= m->control->member[m->control->self].is_witness ? WIRE_PRESENT_WITNESS : 0;
     present.flags |= peer->lacks_address ? WIRE_PRESENT_NAME_ADDRESS : 0;
     history_tell(m, answered, &present);
     for (uint32_t i = 0; i < WIRE_SERVICES; i++)
@@ -378,6 +379,7 @@ static void prove(
     peer->level = present->level;
     peer->members_max = present->members_max;
     peer->state = (present->flags & WIRE_PRESENT_STATE) != 0;
+    peer->is_witness = (present->flags & WIRE_PRESENT_WITNESS) != 0;
     peer->logs = (present->flags & WIRE_PRESENT_LOGS) != 0;
     peer->memory = (struct member_memory){.slots = present->slots,
         .kv_blocks = present->kv_blocks,

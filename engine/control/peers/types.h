@@ -115,6 +115,7 @@ struct peer {
     uint16_t level;       /* the highest that it supports */
     uint16_t members_max; /* that it has memory for; 0: not known */
     bool state;           /* its disk holds state of a cluster */
+    bool is_witness;      /* by its own configuration */
     bool logs;            /* it keeps logs of partitions */
     uint64_t places_of;   /* the incarnation that has reported memory for `places` partitions */
     uint32_t places;

@@ -48,7 +48,7 @@ enum condition_source {
         "start the members that are down")                                                         \
     X(partitions_full, CRITICAL, FIGURES, QUIET, 30,                                               \
         "partitions are full, and writes are refused",                                             \
-        "raise memory.kv, add a node, or delete keys")                                             \
+        "raise memory.total, add a node, or delete keys")                                          \
     X(disk_full, CRITICAL, NODE, 0, 30, "this node's disk is full",                                \
         "writes to its partitions are refused until there is free space")                          \
     X(thread_stalled, CRITICAL, NODE, UNREADY, 30, "a thread of this node is stalled",             \
@@ -73,6 +73,8 @@ enum condition_source {
         "torc member add adds it to the cluster")                                                  \
     X(link_down, WARNING, NODE, UNREADY, 60, "the network link is down",                           \
         "check the cable and the switch")                                                          \
+    X(bypass_lost, WARNING, NODE, QUIET, 600, "this node's packets do not bypass the kernel",      \
+        "its log names the cause")                                                                 \
     X(no_lease, WARNING, NODE, UNREADY, 60, "this node has no lease",                              \
         "check its network path to the leader")                                                    \
     X(disk_awaited, WARNING, NODE, UNREADY, 600, "waiting for this node's disk",                   \
@@ -85,6 +87,8 @@ enum condition_source {
     X(replicas_missing, WARNING, FIGURES, 0, 600,                                                  \
         "partitions have fewer replicas than configured",                                          \
         "torc status says why, and torc transfers shows the copies in progress")                   \
+    X(critical_voter, WARNING, FIGURES, 0, 600, "the failure of one voter would stop the cluster", \
+        "three members must vote; a witness suffices as the third (torc member add --witness)")    \
     X(branch_in_doubt, WARNING, FIGURES, 0, 0, "an XA branch has been prepared for over 10 s",     \
         "start its transaction manager, or see torc tx list")                                      \
     X(losses_near_limit, WARNING, CLUSTER, 0, 0,                                                   \
@@ -97,14 +101,14 @@ enum condition_source {
     X(transfers_paused, NOTICE, FIGURES, 0, 3600,                                                  \
         "transfers are paused, so no lost replica is replaced", "torc transfers resume")           \
     X(memory_nearly_full, NOTICE, FIGURES, 0, 600, "a partition uses over 85 % of its memory",     \
-        "raise memory.kv node by node, or add a node")                                             \
+        "raise memory.total node by node, or add a node")                                          \
     X(no_spare_memory, NOTICE, FIGURES, 0, NEVER,                                                  \
         "after the loss of one node the others could not hold all replicas",                       \
         "add a node, or delete keys")                                                              \
     X(values_refused, NOTICE, NODE, QUIET, NEVER,                                                  \
         "writes were refused as FULL in the last minute, but no partition of this node is full "   \
         "now",                                                                                     \
-        "if it goes on, values are too large for a partition's share of memory.kv")                \
+        "if it goes on, values are too large for a partition's share of memory")                   \
     X(disk_damaged, NOTICE, NODE, 0, 0, "this node's disk has returned damaged data",              \
         "replace the disk if this happens again")                                                  \
     X(replica_differed, NOTICE, NODE, 0, 0,                                                        \
@@ -113,6 +117,10 @@ enum condition_source {
     X(setting_unapplied, NOTICE, NODE, QUIET, NEVER,                                               \
         "a setting of the configuration is not in force",                                          \
         "run torc bucket change default, or edit the files")                                       \
+    X(partition_large, NOTICE, FIGURES, 0, NEVER, "a partition of over 1 GiB takes long to copy",  \
+        "unless programs use libtorc 0.1, run torc bucket change default --divide-above 512MiB")   \
+    X(heads_uneven, NOTICE, FIGURES, 0, NEVER, "some members are the heads of too few partitions", \
+        "torc upgrade finish evens them out")                                                      \
     X(critical_rack, NOTICE, FIGURES, 0, NEVER,                                                    \
         "the loss of one rack would leave no majority of voters",                                  \
         "run members in three racks, and at least three voters")                                   \

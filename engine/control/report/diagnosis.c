@@ -318,6 +318,8 @@ const char *diagnosis_exclusion(struct membership *m, uint32_t id)
         return "other_address";
     if (is_refused_for(m, peer, PEER_FEW_MEMBERS))
         return "members_max";
+    if (peer->is_witness && !state_member(&m->state, id)->is_witness)
+        return "not_witness";
     if (is_dropped(m, peer))
         return dropped_was_unsigned(m) ? "unsigned" : "other_key";
     return is_refused_for(m, peer, PEER_OLDER_RELEASE) ? "older_release" : NULL;
@@ -436,6 +438,8 @@ void diagnosis_update(struct membership *m)
     if (m->control->link != TORC_LINK_UP)
         health_report(facts, CONDITION(link_down),
             m->control->link == TORC_LINK_MTU_SMALL ? HEALTH_MTU_SMALL : NULL);
+    if (m->control->bypass_fault != NULL)
+        health_report(facts, CONDITION(bypass_lost), m->control->bypass_fault);
     if (m->control->disk.damaged_segments != 0)
         health_note(facts, CONDITION(disk_damaged)); /* the host logs each case */
     progress_diagnose(m);

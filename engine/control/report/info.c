@@ -139,6 +139,12 @@ static struct info_source info_source(
         return info_stats(control, info->offset);
     if (info->kind == WIRE_INFO_STATUS)
         return info_text(m, &m->status, status_write, info->offset);
+    if (info->kind == WIRE_INFO_TOP) {
+        if (info->offset == 0)
+            top_collect(control);
+        return (struct info_source){(const uint8_t *)control->top,
+            control->top_rows * (uint32_t)sizeof *control->top, control->top->id};
+    }
     if (info->kind == WIRE_INFO_PLAN)
         return info_plan(m, info->offset);
     if (info->kind == WIRE_INFO_TRANSFERS) {
@@ -231,7 +237,9 @@ void control_info(struct control *control, const struct wire_view *view, struct 
                    .total = source.total,
                    .status = status,
                    .bytes = (uint16_t)bytes}};
-    if (bytes > 0)
+    if (info->kind == WIRE_INFO_TOP && status == TORC_STATUS_OK)
+        top_copy(control, account, info->offset, chunk.data, bytes);
+    else if (bytes > 0)
         memcpy(chunk.data, source.bytes + info->offset, bytes);
     control_send(
         control, &header, WIRE_FRAME_CHUNK, &chunk, (uint32_t)sizeof chunk.head + bytes, from);

@@ -49,7 +49,7 @@ static bool has_caught_up(struct membership *m)
         progress->transfer_tick = progress->tick;
         return false;
     }
-    if (progress->has_caught_up)
+    if (progress->has_caught_up || state->member[slot].is_witness)
         return true;
     bool is_lacked = false, may_come = state_transfers_paused(state) || !is_connected(m);
     for (uint32_t p = 0; p < state->places; p++) {

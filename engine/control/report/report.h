@@ -52,7 +52,17 @@ struct progress *progress_create(struct arena *arena);
 /* Reports stalled workers, failing calls, a missing lease and missing replicas of this node. */
 void progress_diagnose(struct membership *m);
 
+/* ---- top.c ---- */
+
+/* If the workers have ended their round of sampling, writes control->top and begins the next. */
+void top_collect(struct control *control);
+/* Copies bytes of control->top, without the keys that the account may not read. */
+void top_copy(
+    const struct control *control, uint32_t account, uint32_t offset, uint8_t *out, uint32_t bytes);
+
 /* ---- usage.c ---- */
+
+bool usage_is_head(const struct control *control, uint64_t partition);
 
 /* The cluster's totals. The leader adds up what members said in PRESENT, and tells them the sum. So
  * they may be two seconds old. */

@@ -29,16 +29,17 @@ static bool next_transfer(
     for (; at[0] < m->state.places; at[0]++, at[1] = 0) {
         const struct plan_chain *now = &m->plan.chain[at[0]];
         const struct plan_chain *target = &m->staged.target[at[0]];
-        const uint32_t settled = (uint32_t)plan_settled(now, target);
-        at[1] = at[1] > settled ? at[1] : settled;
         while (at[1] < target->length) {
             const uint32_t position = at[1]++;
             const uint16_t to = target->member[position],
                            tail = transfers_source(&m->state, at[0], to);
-            if (tail == STATE_NO_SLOT)
+            if (tail == STATE_NO_SLOT || state_position(&m->state, at[0], to) >= 0)
                 continue;
             /* Members join one after the other, each behind the one before. */
-            const uint16_t from = position > settled ? target->member[position - 1] : tail;
+            uint16_t from = tail;
+            for (uint32_t i = 0; i < position; i++)
+                if (state_position(&m->state, at[0], target->member[i]) < 0)
+                    from = target->member[i];
             *out = (struct transfer){.place = at[0],
                 .from = from,
                 .to = to,

@@ -87,6 +87,8 @@ static void status_member(
     if (m->leader.leading)
         text_add_field(text, " lease_us=",
             ends_ns > m->leader.leases.now_ns ? (ends_ns - m->leader.leases.now_ns) / 1000 : 0);
+    if (member->is_witness)
+        text_add(text, " witness=yes");
     levels_tell_member(m, text, member);
     isolated_tell_by(m, text, member->id);
     isolated_tell_why(m, text, slot);
@@ -239,7 +241,7 @@ static uint32_t chain_holders(const struct state *state, uint32_t partition, con
 static void status_chains(struct membership *m, struct text *text)
 {
     const struct state *state = &m->state;
-    uint32_t full = 0, few = 0, waiting = 0, joining = 0, leaving = 0, too_few = 0;
+    uint32_t full = 0, few = 0, waiting = 0, joining = 0, leaving = 0, too_few = 0, resumable = 0;
     bool ends[TORC_NODES_MAX] = {false};
     for (uint16_t i = 0; i < state->slots; i++)
         ends[i] = is_ending(m, &state->member[i]);
@@ -250,6 +252,7 @@ static void status_chains(struct membership *m, struct text *text)
         full += serves && whole;
         few += serves && !whole;
         waiting += !serves;
+        resumable += state_is_resumable(state, p);
         too_few += serves && chain->length < state_class_of(state, p)->min_members;
         joining += chain->joined;
         leaving += chain->leaver != 0;
@@ -264,6 +267,8 @@ static void status_chains(struct membership *m, struct text *text)
     text_add_line(text, "chains.full ", full);
     text_add_line(text, "chains.short ", few);
     text_add_line(text, "chains.waiting ", waiting);
+    if (resumable != 0)
+        text_add_line(text, "chains.resumable ", resumable);
     text_add_line(text, "chains.too_few ", too_few);
     text_add_line(text, "chains.joining ", joining);
     text_add_line(text, "chains.leaving ", leaving);
@@ -303,6 +308,8 @@ static void status_memory(struct membership *m, struct text *text)
         m->state.sessions_max > m->state.class[0].sessions ? m->state.sessions_max
                                                            : m->state.class[0].sessions);
     quotas_tell(m, text);
+    if (divide_is_advised(m))
+        text_add(text, "memory.division_advised yes\n");
     text_format(text, "memory.survives_loss %s\n", spare ? "yes" : "no");
 }
 
@@ -352,8 +359,12 @@ static void status_contents(struct membership *m, struct text *text)
         const struct ring_class *class = state_class(&m->state, bucket->class);
         if (bucket->state != RING_BUCKET_SERVES || buckets++ >= STATUS_BUCKETS)
             continue;
-        text_format(text, "bucket.%u name=%s class=%u partitions=%u replicas=%u\n", bucket->id,
+        text_format(text, "bucket.%u name=%s class=%u partitions=%u replicas=%u", bucket->id,
             bucket->name, bucket->class, class->partitions, class->replicas);
+        if (m->state.divide_above[bucket->class] != 0)
+            text_add_field(text, " divide_above=",
+                (uint64_t)m->state.divide_above[bucket->class] * QUOTA_BLOCK_BYTES);
+        text_add(text, "\n");
     }
     text_add_line(text, "cluster.buckets ", buckets);
 }

@@ -40,6 +40,8 @@ static void write_own(const struct membership *m, struct text *text)
         if (side.is_target)
             text_format(text, " copied=%lu ms=%lu again=%u", side.copied, side.copy_ns / 1000000,
                 side.tries);
+        else
+            text_format(text, " writers=%s", transfer_writers_name(side.writers));
         text_format(text, " why=%s\n", transfer_why_name(side.why));
     }
 }

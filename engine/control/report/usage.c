@@ -23,7 +23,7 @@ static uint64_t read_number(const uint64_t *number)
     return __atomic_load_n(number, __ATOMIC_RELAXED);
 }
 
-static bool is_head(const struct control *control, uint64_t partition)
+bool usage_is_head(const struct control *control, uint64_t partition)
 {
     const struct ring *ring = control->current;
     return ring != NULL && partition < ring->partitions && ring->chain_length[partition] != 0 &&
@@ -147,7 +147,7 @@ static void add(
     const uint64_t quota = read_number(&report->quota);
     if (partition == SHARED_NO_PLACE || quota == 0)
         return;
-    const uint64_t head = is_head(control, partition);
+    const uint64_t head = usage_is_head(control, partition);
     /* A partition that has lent memory can get its equal share back. */
     const uint64_t share = may_grow(control, partition)
                                ? (uint64_t)control->current->class[0].kv_blocks * QUOTA_BLOCK_BYTES
@@ -175,7 +175,7 @@ static void sum_classes(const struct control *control, struct control_class *cla
         for (uint32_t i = 0; i < worker->report_count; i++) {
             const struct shared_report *report = &worker->report[i];
             const uint64_t place = read_number(&report->place);
-            if (place == SHARED_NO_PLACE || !is_head(control, place))
+            if (place == SHARED_NO_PLACE || !usage_is_head(control, place))
                 continue;
             struct control_class *sum =
                 &class[ring_class_of(control->current, (uint32_t)place)->number];
@@ -212,6 +212,10 @@ void control_store_write(const struct control *control, struct text *text)
         const uint64_t oldest_s = read_number(&worker->prepared_ms) / 1000;
         for (uint32_t i = 0; i < worker->report_count; i++)
             add(control, &store, &worker->report[i]);
+        const uint64_t free_bytes = read_number(&worker->disk_free_bytes);
+        store.disk_free_bytes += free_bytes - (free_bytes != 0);
+        store.disk_log_bytes += read_number(&worker->disk_log_bytes);
+        store.disk_live_bytes += read_number(&worker->disk_live);
         store.prepared += read_number(&worker->prepared);
         if (oldest_s > store.prepared_oldest_s)
             store.prepared_oldest_s = oldest_s;
@@ -233,8 +237,8 @@ void control_store_judge(struct control *control)
         totals_update(control);
     if (control->totals.full > 0)
         health_report(&control->facts, CONDITION(partitions_full),
-            "writes are refused as FULL: a partition has used up its share of memory.kv (torc "
-            "status shows which): add a node, restart nodes with more memory.kv, or delete "
+            "writes are refused as FULL: a partition has used up its share of memory (torc "
+            "status shows which): add a node, restart nodes with more memory, or delete "
             "keys");
     else if (refused_lately(control))
         health_report(&control->facts, CONDITION(values_refused), NULL);

@@ -14,16 +14,19 @@
 #define CONTROL_STORE(X)                                                                           \
     X(keys, "keys in all replicas on the node")                                                    \
     X(bytes, "memory that they use")                                                               \
-    X(quota, "memory that they may use, of memory.kv")                                             \
+    X(quota, "memory that they may use")                                                           \
     X(head_keys,                                                                                   \
         "keys in partitions whose head is on the node; the sum over all nodes is the cluster's")   \
     X(head_bytes, "memory that those keys use, in one replica")                                    \
     X(head_quota, "memory that those keys may use, in one replica")                                \
-    X(fullest_percent, "how much of its share of memory.kv the fullest partition uses")            \
+    X(fullest_percent, "how much of its share of memory the fullest partition uses")               \
     X(fullest_partition, "number of the fullest partition")                                        \
     X(full_partitions, "partitions whose tail is on the node, and that refuse writes as FULL")     \
     X(prepared, "prepared XA branches whose anchors have their head on the node")                  \
     X(prepared_oldest_s, "how long the oldest of them has been prepared")                          \
+    X(disk_log_bytes, "disk space that the logs of the partitions take")                           \
+    X(disk_live_bytes, "of that, the newest snapshots")                                            \
+    X(disk_free_bytes, "disk space that is left for these logs")                                   \
     X(refused, "writes refused as FULL")
 
 /*

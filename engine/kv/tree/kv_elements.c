@@ -8,6 +8,7 @@
 #include "engine/base/mutant.h"
 #include "engine/kv/kv_number.h"
 #include "engine/kv/tree/kv_collection.h"
+#include "engine/ring/ring.h"
 
 static bool answer(struct kv_acting *acting, enum torc_status status)
 {
@@ -199,11 +200,27 @@ static bool do_insert(struct kv_acting *acting)
            kv_element_add(tree, (struct torc_bytes){0}, acting->action->value);
 }
 
+static bool id_chain(const uint8_t *last, struct torc_bytes name, uint8_t *id)
+{
+    uint64_t word[3];
+    TORC_ASSERT(name.bytes == sizeof *word);
+    memcpy(word, last, TORC_ID_BYTES);
+    memcpy(&word[2], name.data, name.bytes);
+    if (MUTANT(chained_id_forgets_order))
+        word[1] = 0;
+    word[1] = __builtin_bswap64(ring_hash_quick(word, sizeof word) | 1);
+    word[0] = __builtin_bswap64(__builtin_bswap64(word[0]) + 1);
+    memcpy(id, word, TORC_ID_BYTES);
+    return word[0] != 0;
+}
+
 /* Sets the id of a stream's next element. False: it would not be above `last`. */
 static bool id_next(const struct kv_acting *acting, const uint8_t *last, uint8_t *id)
 {
     const struct torc_bytes name = acting->action->name;
     const uint64_t now = __builtin_bswap64(acting->run->time_ms);
+    if (has(acting, TORC_CHAINED))
+        return id_chain(last, name, id);
     memset(id, 0, TORC_ID_BYTES);
     if (name.bytes != 0)
         memcpy(id, name.data, name.bytes);

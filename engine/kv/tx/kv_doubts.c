@@ -99,7 +99,8 @@ static uint32_t kv_doubts_walk(
     struct kv_visit *visit = &listing->visit;
     struct kv_doubt_item last = {.position = from};
     uint32_t home = kv_home_of_spread(kv, (uint64_t)from << 32);
-    for (uint32_t work = 0; home < kv->homes && work < KV_DOUBTS_WORK; home++) {
+    for (uint32_t work = 0; home < kv->homes && work < KV_DOUBTS_WORK;
+         home = kv_home_next(kv, vnode, home + 1)) {
         kv_home_prefetch(kv, vnode, home + 1);
         work += kv_home_parts(kv, vnode, home);
         while (kv_doubt_next(kv, (struct kv_walk){.vnode = vnode, .home = home}, &last, &work)) {

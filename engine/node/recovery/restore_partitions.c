@@ -3,11 +3,13 @@
  * Which partitions a node finds on its disk, by class and number. The first ones of class 0 are
  * known from the configuration. Others become known as their records are read, in any order.
  */
+#include <string.h>
+
 #include "engine/node/recovery/restore_streams.h"
 
 #define INDEX_SPREAD 0x9e3779b1u /* 2^32 / golden ratio */
 
-struct restore *restore_create(struct arena *arena, uint32_t partitions, uint32_t places)
+static struct restore *create_table(struct arena *arena, uint32_t partitions, uint32_t places)
 {
     uint32_t capacity = 2;
     while (capacity < 2 * places)
@@ -29,9 +31,30 @@ struct restore *restore_create(struct arena *arena, uint32_t partitions, uint32_
         .partitions = partitions,
         .places = places,
         .life = 1};
-    for (uint32_t i = 0; i < partitions; i++)
-        vnode[i].worker = RESTORE_NOWHERE;
     return restore;
+}
+
+struct restore *restore_create(
+    struct arena *arena, uint32_t partitions, uint32_t places, uint32_t workers)
+{
+    struct restore *restore = create_table(arena, partitions, places);
+    for (uint32_t i = 0; i < workers; i++) {
+        struct restore *table = create_table(arena, partitions, places);
+        if (restore != NULL)
+            restore->table[i] = table;
+    }
+    if (restore != NULL)
+        restore_clear(restore);
+    return restore;
+}
+
+void restore_clear(struct restore *table)
+{
+    table->report = (struct node_restore_report){0};
+    table->others = 0;
+    memset(table->found, 0, (table->found_last + (size_t)1) * sizeof *table->found);
+    for (uint32_t i = 0; i < table->partitions; i++)
+        table->vnode[i] = (struct restore_vnode){.worker = RESTORE_NOWHERE};
 }
 
 /* Returns the name's slot in the hash table, or the free slot where it belongs. */

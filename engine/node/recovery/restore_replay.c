@@ -58,18 +58,17 @@ void restore_wake(struct node *node, struct restore_vnode *vnode)
     if (vnode->is_awake)
         return;
     vnode->is_awake = true;
-    vnode->next_awake = restore->first_awake;
-    restore->first_awake = 1 + (uint32_t)(vnode - restore->vnode);
+    vnode->next_awake = restore->stream[vnode->stream].first_awake;
+    restore->stream[vnode->stream].first_awake = 1 + (uint32_t)(vnode - restore->vnode);
     vnode_limits_wake(&node->worker[vnode->worker]->vnodes, vnode->slot);
 }
 
 /* A snapshot may use all memory that the other vnodes do not, whatever their quotas. */
-static void rest_all(struct node *node)
+static void rest_all(struct node *node, struct restore_stream *stream)
 {
-    struct restore *restore = node->restore;
-    while (restore->first_awake != 0) {
-        struct restore_vnode *vnode = &restore->vnode[restore->first_awake - 1];
-        restore->first_awake = vnode->next_awake;
+    while (stream->first_awake != 0) {
+        struct restore_vnode *vnode = &node->restore->vnode[stream->first_awake - 1];
+        stream->first_awake = vnode->next_awake;
         vnode->is_awake = false;
         vnode_limits_rest(&node->worker[vnode->worker]->vnodes, vnode->slot);
     }
@@ -90,10 +89,16 @@ int restore_record(struct node *node, const struct recovery_pass *pass, struct r
         journal_restored(set->disk->journal, vnode->slot, item);
         return vnode_restore_piece(set, vnode->slot, &vnode->base, head, item->bytes);
     }
-    if (item->kind != JOURNAL_PIECE) {
+    if (item->kind == JOURNAL_CHANGES)
+        rest_all(node, &node->restore->stream[vnode->stream]);
+    else if (item->kind != JOURNAL_PIECE)
         restore_wake(node, vnode);
+    if (item->kind != JOURNAL_PIECE)
         journal_restored(set->disk->journal, vnode->slot, item);
-    }
+    /* Rule 7c: the log ends before an incomplete delta, as before an incomplete snapshot. */
+    if (item->kind == JOURNAL_DELTA &&
+        head->place - vnode->base.place >= vnode->base.delta_places && !MUTANT(half_delta_replayed))
+        return vnode_restore_record(set, vnode->slot, JOURNAL_ANEW, head, item->bytes);
     if (item->kind == JOURNAL_HEIR)
         return restore_heir(node, pass, vnode);
     return vnode_restore_record(set, vnode->slot, item->kind, head, item->bytes);
@@ -137,10 +142,11 @@ static int pieces_before(struct node *node, struct recovery_pass *ahead, uint64_
     int error = 0;
     if (recovery_place(ahead) >= place)
         return 0;
-    rest_all(node);
+    struct restore_stream *found = &node->restore->stream[ahead->stream->number];
+    rest_all(node, found);
     while (error == 0 && recovery_place(ahead) < place && next_record(node->restore, ahead, &error))
         error = replay(node, ahead);
-    return recovery_end(ahead, error, &node->restore->report.fault);
+    return recovery_end(ahead, error, &found->fault);
 }
 
 /* Returns where the snapshots end that the pass's record may build on; 0: it needs none. */
@@ -162,7 +168,7 @@ static uint64_t needed_by(const struct restore *restore, const struct recovery_p
 int restore_replay(struct node *node, const struct recovery_stream *stream)
 {
     struct restore *restore = node->restore;
-    const struct restore_stream *found = &restore->stream[stream->number];
+    struct restore_stream *found = &restore->stream[stream->number];
     struct recovery_pass pass, ahead;
     recovery_begin(&pass, stream, found->from, stream->segments);
     recovery_begin(&ahead, stream, found->from, stream->segments);
@@ -175,6 +181,10 @@ int restore_replay(struct node *node, const struct recovery_stream *stream)
             return error;
         error = replay(node, &pass);
     }
-    error = recovery_end(&pass, error, &restore->report.fault);
-    return error != 0 ? error : pieces_before(node, &ahead, found->whole_at);
+    error = recovery_end(&pass, error, &found->fault);
+    if (error == 0)
+        error = pieces_before(node, &ahead, found->whole_at);
+    if (error == 0)
+        rest_all(node, found);
+    return error;
 }

@@ -3,6 +3,9 @@
  * At start, reads the streams of all workers that this node ever had, and gives each vnode to one
  * of the present workers. A first pass, LOOK, finds all damage, and the newest whole snapshot of
  * each vnode. restore_replay.c restores these, and what was written behind them.
+ *
+ * Rule J3: both passes run in parallel, with one job for each stream. LOOK fills a table per
+ * stream, and one thread merges these. Only streams whose vnodes move are replayed one by one.
  */
 #include <string.h>
 #include <torc/error.h>
@@ -29,19 +32,6 @@ static uint64_t stream_bit(uint32_t stream)
 
 /* ---- LOOK ---- */
 
-/* True if this snapshot replaces the vnode's newest one. Within a stream the later one counts.
- * Between streams, that of the later start counts, then that of the later chain epoch. */
-static bool look_newer(
-    const struct restore_vnode *vnode, const struct restore_coming *coming, uint32_t stream)
-{
-    const struct vnode_base *base = &vnode->base;
-    if (vnode->stream == 0 || vnode->stream == stream)
-        return true;
-    if (coming->base.life != base->life)
-        return coming->base.life > base->life;
-    return coming->base.epoch > base->epoch;
-}
-
 /* The number of the service that has the vnode's keys. One that this node lacks is an error only if
  * the snapshot counts (assign_all). */
 static uint8_t served_by(struct restore *restore, const struct journal_begin *begin, uint32_t bytes)
@@ -61,7 +51,7 @@ static bool partition_sound(struct restore *restore, uint16_t class, uint16_t pa
     if (restore_index(restore, class, partition) != RESTORE_NONE ||
         restore_index_add(restore, class, partition))
         return true;
-    restore->report.partition = class == 0 ? partition : 0;
+    __atomic_store_n(&restore->report.partition, class == 0 ? partition : 0, __ATOMIC_RELAXED);
     return false;
 }
 
@@ -170,7 +160,7 @@ static void look_heir(
     from.base.life = heir->life;
     from.base.epoch = heir->epoch;
     from.base.begun = heir->begun;
-    if (from.stream != pass->stream->number || !look_newer(child, &from, from.stream))
+    if (from.stream != pass->stream->number)
         return;
     child->base = from.base;
     child->life = heir->life;
@@ -188,14 +178,32 @@ static void look_whole(struct restore_vnode *vnode, const struct recovery_pass *
     vnode->orphans &= ~stream_bit(pass->stream->number);
     vnode->whole = vnode->coming;
     vnode->whole.whole_at = recovery_place(pass);
-    vnode->whole.base.places = head->place - vnode->whole.base.place;
-    if (!look_newer(vnode, &vnode->whole, vnode->whole.stream))
-        return;
+    vnode->whole.unbroken = vnode->whole.base.places = head->place - vnode->whole.base.place;
+    vnode->peak = vnode->whole.peak;
     vnode->base = vnode->whole.base;
     vnode->stream = vnode->whole.stream;
     vnode->segment = vnode->whole.segment;
     vnode->whole_at = vnode->whole.whole_at;
     vnode->parent = 0;
+}
+
+/* Finds the end of the last delta that follows the vnode's snapshot without a gap (rule 7c). */
+static void look_delta(struct restore_vnode *vnode, const struct recovery_pass *pass)
+{
+    const uint16_t kind = pass->item.kind;
+    const struct journal_head *head = pass->item.body;
+    struct restore_coming *whole = &vnode->whole;
+    if (whole->stream != pass->stream->number || whole->unbroken == 0 || kind == JOURNAL_PLACES ||
+        kind == JOURNAL_LEFT)
+        return;
+    if (head->place - whole->base.place != ++whole->unbroken || kind == JOURNAL_ANEW) {
+        whole->unbroken = 0;
+    } else if (kind == JOURNAL_CHANGES &&
+               ((const struct journal_piece *)head)->ends == JOURNAL_ENDS_ALL) {
+        whole->base.delta_places = whole->unbroken;
+        if (vnode->stream == whole->stream && vnode->whole_at == whole->whole_at)
+            vnode->base.delta_places = whole->unbroken;
+    }
 }
 
 /* Follows the records of snapshots, to find the newest complete one of each vnode. */
@@ -208,6 +216,7 @@ static void look_record(struct restore *restore, const struct recovery_pass *pas
     struct restore_coming *coming = &vnode->coming;
 
     look_orphans(restore, pass);
+    look_delta(vnode, pass);
     if (item->kind == JOURNAL_BEGIN) {
         const struct journal_begin *begin = item->body;
 
@@ -244,6 +253,7 @@ static void look_record(struct restore *restore, const struct recovery_pass *pas
         vnode->stream = 0; /* with a newer epoch, the vnode came back before LEFT was written */
     }
     look_dates(restore, pass);
+    restore_weigh(restore, item);
 }
 
 static void look_damage(struct restore *restore, const struct recovery_pass *pass)
@@ -285,9 +295,74 @@ static int look_at_stream(struct restore *restore, const struct recovery_stream 
     return recovery_end(&pass, error, &restore->report.fault);
 }
 
-/* ---- which worker gets a vnode ---- */
+/* ---- merging the streams' tables ---- */
 
-/* Gives the vnode to the worker of its stream, or else to the one with the fewest vnodes. */
+/* Between streams, the snapshot of the later start counts, then that of the later chain epoch. */
+static bool merge_is_newer(const struct vnode_base *base, const struct vnode_base *than)
+{
+    return base->life != than->life ? base->life > than->life : base->epoch > than->epoch;
+}
+
+static struct restore_vnode *merge_target(
+    const struct restore *restore, const struct restore *table, uint32_t index)
+{
+    const uint32_t name = restore_name(table, index);
+    return restore_vnode_of(restore, (uint16_t)(name >> 16), (uint16_t)name);
+}
+
+static void merge_vnode(struct restore *restore, const struct restore *table, uint32_t index)
+{
+    const struct restore_vnode *found = &table->vnode[index];
+    struct restore_vnode *vnode = merge_target(restore, table, index);
+    const uint64_t orphans = vnode->orphans | found->orphans;
+    const bool has_left = found->stream == 0 && found->base.life > vnode->left_life;
+    const uint64_t left_life = has_left ? found->base.life : vnode->left_life;
+    if (found->stream != 0 && (vnode->stream == 0 || merge_is_newer(&found->base, &vnode->base) ||
+                                  MUTANT(last_stream_counts))) {
+        *vnode = *found;
+        if (found->parent != 0)
+            vnode->parent =
+                1 + (uint32_t)(merge_target(restore, table, found->parent - 1) - restore->vnode);
+    }
+    vnode->orphans = orphans;
+    vnode->left_life = left_life;
+    if (vnode->base.life < left_life)
+        vnode->stream = 0; /* it moved at a later start, and then left the node */
+}
+
+/* Adds what LOOK has found in one stream. Returns 0, or an error of node_restore. */
+static int merge(struct restore *restore, const struct restore *table, uint32_t stream)
+{
+    const struct node_restore_report *found = &table->report;
+    struct node_restore_report *report = &restore->report;
+    const int error = table->stream[stream].error;
+    if (error != 0 || report->damaged == 0)
+        report->fault = found->fault;
+    if (found->service[0] != 0)
+        memcpy(report->service, found->service, sizeof report->service);
+    report->partition = found->partition;
+    report->segments += found->segments;
+    report->batches += found->batches;
+    report->torn += found->torn;
+    report->damaged += found->damaged;
+    if (error != 0)
+        return error;
+    restore->stream[stream] = table->stream[stream];
+    restore->life = table->life > restore->life ? table->life : restore->life;
+    for (uint32_t i = 0; i < table->others; i++) {
+        if (partition_sound(restore, (uint16_t)(table->name[i] >> 16), (uint16_t)table->name[i]))
+            continue;
+        report->fault = (struct recovery_fault){.stream = stream};
+        return -TORC_EINVAL;
+    }
+    for (uint32_t i = 0; i < table->partitions + table->others; i++)
+        merge_vnode(restore, table, i);
+    return 0;
+}
+
+/* ---- slots ---- */
+
+/* Takes a slot of the vnode's worker. False: there is none. */
 static bool assign(struct node *node, uint32_t index)
 {
     const struct restore *restore = node->restore;
@@ -295,23 +370,14 @@ static bool assign(struct node *node, uint32_t index)
     const bool is_copy = vnode->parent != 0 && !vnode->shares; /* of the parent, until HEIR */
     const uint32_t partition = restore_name(restore, is_copy ? vnode->parent - 1 : index);
     struct vnode_base base = vnode->base;
-    const uint32_t own = vnode->stream - TORC_DISK_STREAM_WORKER;
-    uint32_t best = own;
-    if (vnode->shares) {
-        best = restore->vnode[vnode->parent - 1].worker;
-    } else if (own >= node->shared.workers) {
-        best = 0;
-        for (uint32_t i = 1; i < node->shared.workers; i++)
-            if (node->restore->kept[i] < node->restore->kept[best])
-                best = i;
-    }
+    if (vnode->worker == RESTORE_NOWHERE)
+        return false;
     if (vnode->parent != 0)
         base.begun = 0; /* until HEIR, it is a replica of no chain */
-    vnode->slot = vnode_restore_begin(&node->worker[best]->vnodes, (uint16_t)partition, &base);
+    vnode->slot =
+        vnode_restore_begin(&node->worker[vnode->worker]->vnodes, (uint16_t)partition, &base);
     if (vnode->slot == VNODE_NONE)
         return false;
-    vnode->worker = (uint16_t)best;
-    node->restore->kept[best]++;
     node->restore->report.vnodes++;
     return true;
 }
@@ -321,9 +387,12 @@ static int assign_all(struct node *node)
     struct restore *restore = node->restore;
     const uint32_t count = restore->partitions + restore->others;
     restore_link_heirs(restore);
-    for (uint32_t i = 0; i < 2 * count; i++) { /* children that share go after their parents */
-        const uint32_t p = i < count ? i : i - count;
-        if (restore->vnode[p].stream == 0 || restore->vnode[p].shares != (i >= count))
+    restore_assign(node);
+    for (uint32_t p = 0; p < count; p++)
+        restore->report.slots_lacking +=
+            restore->vnode[p].stream != 0 && restore->vnode[p].worker == RESTORE_NOWHERE;
+    for (uint32_t p = 0; p < count; p++) {
+        if (restore->vnode[p].stream == 0)
             continue;
         if (restore->vnode[p].base.served_by == SERVICE_NONE)
             return -TORC_ENOTFOUND;
@@ -337,6 +406,11 @@ static int assign_all(struct node *node)
         if (restore->vnode[p].whole_at > stream->whole_at)
             stream->whole_at = restore->vnode[p].whole_at;
         stream->needed = true;
+        if (restore->vnode[p].stream != TORC_DISK_STREAM_WORKER + restore->vnode[p].worker) {
+            restore->vnode[p].next_moved = stream->first_moved;
+            stream->first_moved = 1 + p;
+            restore->report.moved++;
+        }
     }
     return 0;
 }
@@ -364,7 +438,7 @@ static uint8_t suspect_of(enum log_verdict verdict)
  * there are a sign of that. If its worker no longer exists, damage of a later start is enough.
  * `ended`: its last records follow an ANEW, so it may have been elsewhere before them. */
 static bool end_may_have_moved(
-    const struct restore *restore, const struct restore_vnode *vnode, bool same_stream, bool ended)
+    const struct restore *restore, const struct restore_vnode *vnode, bool has_worker, bool ended)
 {
     const uint64_t life = ended ? vnode->base.life : vnode->life;
     for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX; i++) {
@@ -374,7 +448,7 @@ static bool end_may_have_moved(
         if ((vnode->orphans & stream_bit(i)) != 0 && other->damaged_life >= life &&
             !MUTANT(orphans_ignored))
             return true;
-        if (!same_stream && (other->damaged_life > life || MUTANT(old_damage_spreads)))
+        if (!has_worker && (other->damaged_life > life || MUTANT(old_damage_spreads)))
             return true;
     }
     return false;
@@ -409,14 +483,15 @@ static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
     struct journal_vnode *journal = &set->disk->journal->vnode[vnode->slot];
     struct chain *chain = &set->chains.chain[vnode->slot];
     const bool same_stream = vnode->stream == TORC_DISK_STREAM_WORKER + vnode->worker;
+    const bool has_worker = vnode->stream < TORC_DISK_STREAM_WORKER + node->shared.workers;
     const bool is_unborn = restore_is_unborn(node, vnode);
     bool facts[LOG_FACTS] = {
         [FACT_SNAPSHOT] = true,
         [FACT_GAP] = on_disk->gap || is_unborn || (on_disk->suspect & JOURNAL_DAMAGED) != 0,
         [FACT_LOST_END] = end_may_be_lost(set->disk, vnode, stream->damaged),
-        [FACT_MOVED] = end_may_have_moved(restore, vnode, same_stream, on_disk->ended) &&
+        [FACT_MOVED] = end_may_have_moved(restore, vnode, has_worker, on_disk->ended) &&
                        !MUTANT(former_believed),
-        [FACT_CLOSED] = !same_stream || on_disk->ended,
+        [FACT_CLOSED] = !has_worker || on_disk->ended,
         [FACT_TORN] = stream->torn || (on_disk->suspect & JOURNAL_TORN) != 0,
         [FACT_MARKED] = node->shared.stopped != 0,
     };
@@ -427,7 +502,10 @@ static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
         journal->batch = stream->damaged; /* the lost batch may have had its records */
     chain->partition = (uint16_t)restore_name(restore, index);
     if (verdict == VERDICT_OUTDATED && !MUTANT(outdated_forgotten))
-        (void)vnode_disk_note(set, vnode->slot, JOURNAL_DOUBT, on_disk->suspect | JOURNAL_DAMAGED);
+        restore_note_doubt(node, vnode, on_disk->suspect | JOURNAL_DAMAGED);
+    /* Later batches of the old stream hide its torn end, perhaps before the move has ended. */
+    if (verdict == VERDICT_TORN && !same_stream && !facts[FACT_CLOSED])
+        restore_note_doubt(node, vnode, on_disk->suspect | JOURNAL_TORN);
     vnode_restore_end(set, vnode->slot, &vnode->base, same_stream, suspect_of(verdict));
     node->shared.kept[kept] = (struct shared_kept){.last = log_last(set->chains.log, vnode->slot),
         .last_epoch = chain->last_epoch,
@@ -439,46 +517,6 @@ static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
         .suspect = suspect_of(verdict)};
     on_disk->kept = kept;
     restore->report.vnodes_damaged += suspect_of(verdict) == JOURNAL_DAMAGED;
-}
-
-/* Notes the segments of a worker that no longer exists, to remove them later. */
-static void end_stream(struct restore *restore, const struct recovery_stream *stream)
-{
-    for (uint32_t i = 0; i < stream->segments; i++) {
-        const uint64_t segment = stream->segment[i].segment;
-        struct restore_former *run = &restore->former[restore->formers];
-        if (i > 0 && run[-1].last + 1 == segment)
-            run[-1].last = segment;
-        else if (restore->formers == RESTORE_FORMER_MAX)
-            return;
-        else
-            restore->former[restore->formers++] =
-                (struct restore_former){stream->number, segment, segment};
-    }
-}
-
-bool restore_needs_former(const struct node *node)
-{
-    for (uint32_t i = 0; i < node->shared.workers; i++)
-        if (__atomic_load_n(&node->shared.worker[i].elsewhere, __ATOMIC_RELAXED) != 0)
-            return !MUTANT(former_log_removed);
-    return false;
-}
-
-uint32_t restore_requests(struct node *node, struct torc_disk_request *request)
-{
-    struct restore *restore = node->restore;
-    const uint64_t now_ns = node->worker[0]->vnodes.chains.now_ns;
-    if (TORC_LIKELY(restore->removed == restore->formers) || now_ns < restore->remove_ns)
-        return 0;
-    restore->remove_ns = now_ns + RESTORE_REMOVE_NS;
-    if (restore_needs_former(node))
-        return 0;
-    struct restore_former *run = &restore->former[restore->removed];
-    *request = (struct torc_disk_request){
-        .what = TORC_DISK_DELETE, .stream = run->stream, .segment = run->segment};
-    restore->removed += run->segment++ == run->last;
-    return 1;
 }
 
 /* Returns the incarnation of the stop mark; 0: there is none, or one of its streams is gone or has
@@ -523,11 +561,7 @@ static void end_all(struct node *node, const struct recovery_stream *stream)
         end_vnode(node, restore->partitions + restore->order[i], restore->partitions + i);
     node->shared.kept_name = restore->sorted;
     node->shared.kept_others = restore->others;
-    for (uint32_t i = 0; i < node->shared.workers; i++)
-        node->shared.worker[i].elsewhere = node->worker[i]->vnodes.disk->journal->elsewhere;
-    for (uint32_t i = TORC_DISK_STREAM_WORKER + node->shared.workers; i < TORC_DISK_STREAMS_MAX;
-         i++)
-        end_stream(restore, &stream[i]);
+    restore_keep_moved(node, stream);
     node->worker[0]->side->counters.disk_damaged = restore->report.damaged;
 }
 
@@ -569,27 +603,125 @@ static int check_memory(struct node *node)
     return 0;
 }
 
-int node_restore(struct node *node, const struct recovery_stream *stream)
+/* ---- jobs ---- */
+
+struct passes {
+    struct node *node;
+    const struct recovery_stream *stream; /* [TORC_DISK_STREAMS_MAX] */
+    node_run_jobs *run;
+    void *context;
+    uint32_t looks_at[TORC_WORKERS_MAX]; /* the stream of each job */
+};
+
+static void look_job(void *argument, uint32_t job)
 {
-    struct restore *restore = node->restore;
-    if (restore == NULL)
-        return 0;
-    restore->services = &node->worker[0]->vnodes.services;
+    const struct passes *passes = argument;
+    const struct recovery_stream *stream = &passes->stream[passes->looks_at[job]];
+    const struct vnode_set *set = &passes->node->worker[job]->vnodes;
+    struct restore *table = passes->node->restore->table[job];
+    restore_clear(table);
+    table->services = &set->services;
+    table->first_quota = (uint32_t)set->first_blocks[0];
+    table->stream[stream->number].error = look_at_stream(table, stream);
+    if (stream->rest != NULL)
+        stream->rest(stream);
+}
+
+/* Looks at as many streams at a time as there are workers. */
+static int look_at_all(struct passes *passes)
+{
+    struct restore *restore = passes->node->restore;
     int error = 0;
-    for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX && error == 0; i++)
-        if (stream[i].segments > 0)
-            error = look_at_stream(restore, &stream[i]);
+    for (uint32_t next = TORC_DISK_STREAM_WORKER; next < TORC_DISK_STREAMS_MAX && error == 0;) {
+        struct node_jobs jobs = {.run = look_job, .argument = passes};
+        for (; next < TORC_DISK_STREAMS_MAX && jobs.count < passes->node->shared.workers; next++)
+            if (passes->stream[next].segments > 0)
+                passes->looks_at[jobs.count++] = next;
+        if (jobs.count > 0)
+            passes->run(passes->context, NODE_RESTORE_LOOK, &jobs);
+        for (uint32_t i = 0; i < jobs.count && error == 0; i++)
+            error = merge(restore, restore->table[i], passes->looks_at[i]);
+    }
+    restore->places = restore->partitions + restore->others; /* replays must not add to the index */
+    return error;
+}
+
+static int replay_stream(const struct passes *passes, uint32_t number)
+{
+    const struct recovery_stream *stream = &passes->stream[number];
+    const int error = restore_replay(passes->node, stream);
+    passes->node->restore->stream[number].error = error;
+    if (stream->rest != NULL)
+        stream->rest(stream);
+    return error;
+}
+
+static void replay_own_job(void *argument, uint32_t worker)
+{
+    const struct passes *passes = argument;
+    const uint32_t own = TORC_DISK_STREAM_WORKER + worker;
+    const struct restore_stream *found = &passes->node->restore->stream[own];
+    if (found->needed && found->first_moved == 0)
+        (void)replay_stream(passes, own);
+}
+
+static void replay_moved_job(void *argument, uint32_t job)
+{
+    const struct passes *passes = argument;
+    TORC_ASSERT(job == 0);
+    for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX; i++)
+        if (passes->node->restore->stream[i].first_moved != 0 && replay_stream(passes, i) != 0)
+            return;
+}
+
+/* Returns 0, or the error of the first stream that has one. */
+static int replay_by(struct passes *passes, uint32_t count, void (*job)(void *, uint32_t))
+{
+    struct restore *restore = passes->node->restore;
+    passes->run(passes->context, NODE_RESTORE_REPLAY,
+        &(struct node_jobs){.count = count, .run = job, .argument = passes});
+    for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX; i++) {
+        if (restore->stream[i].error == 0)
+            continue;
+        restore->report.fault = restore->stream[i].fault;
+        return restore->stream[i].error;
+    }
+    return 0;
+}
+
+int node_restore_parallel(
+    struct node *node, const struct recovery_stream *stream, node_run_jobs *run, void *context)
+{
+    struct passes passes = {.node = node, .stream = stream, .run = run, .context = context};
+    if (node->restore == NULL)
+        return 0;
+    const struct node_restore_report *report = &node->restore->report;
+    int error = look_at_all(&passes);
     if (error == 0)
         error = assign_all(node);
-    for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX && error == 0; i++)
-        if (restore->stream[i].needed)
-            error = restore_replay(node, &stream[i]);
+    if (error == 0 && report->vnodes > report->moved)
+        error = replay_by(&passes, node->shared.workers, replay_own_job);
+    if (error == 0 && report->moved > 0)
+        error = replay_by(&passes, 1, replay_moved_job);
     if (error == 0)
         error = check_revisions(node);
     if (error != 0)
         return error;
     end_all(node, stream);
     return check_memory(node);
+}
+
+static void run_in_turn(void *context, enum node_restore_pass pass, const struct node_jobs *jobs)
+{
+    (void)context;
+    (void)pass;
+    for (uint32_t i = 0; i < jobs->count; i++)
+        jobs->run(jobs->argument, i);
+}
+
+int node_restore(struct node *node, const struct recovery_stream *stream)
+{
+    return node_restore_parallel(node, stream, run_in_turn, NULL);
 }
 
 const struct node_restore_report *node_restore_report(const struct node *node)

@@ -20,7 +20,9 @@ struct restore_coming {
     uint64_t whole_at; /* once it is whole: the recovery_place of its end */
     uint32_t stream;   /* 0: none, or pieces are missing */
     uint32_t segment;
-    bool ended; /* all pieces were there */
+    uint32_t peak;     /* highest quota since its BEGIN, in blocks */
+    uint32_t unbroken; /* once it is whole: records behind its BEGIN; 0: a gap or an ANEW came */
+    bool ended;        /* all pieces were there */
 };
 
 /* A partition's last records in the stream that is being read. */
@@ -37,6 +39,13 @@ struct restore_vnode {
     uint32_t segment;       /* index of the segment in which it begins */
     uint64_t whole_at;      /* the recovery_place at which it ends */
     uint64_t life;          /* it was still in that stream at this boot count */
+    uint64_t left_life;     /* boot count of its newest snapshot that a LEFT follows */
+    uint64_t begun;         /* as in its last BEGIN or HEIR */
+    uint32_t quota, peak;   /* in blocks: the last one, and the highest since `base` */
+    uint32_t follows;       /* 1 + index of the vnode whose worker it must get; 0: none */
+    uint32_t followers;     /* vnodes that follow this one */
+    uint32_t next_moved;
+    uint64_t pinned_to; /* moved with a damaged log: the last batch that may have its records */
     uint32_t slot;
     uint32_t next_awake;
     bool is_awake;    /* its quota is in force */
@@ -62,9 +71,18 @@ struct restore_stream {
     uint64_t life;         /* the last boot count that LOOK has read, */
     uint32_t life_segment; /* and 1 + the index of its segment; 0: none */
     uint64_t next_batch, next_segment;
+    /* Lists of its vnodes, as 1 + index; 0: none. */
+    uint32_t first_awake;        /* whose quotas are in force */
+    uint32_t first_moved;        /* that other workers have got, and that still need this stream */
+    uint64_t moved_ns;           /* when to check these again */
+    int error;                   /* of its last pass, */
+    struct recovery_fault fault; /* and where */
 };
 
+/* The node has one for all streams. LOOK fills one for a single stream. */
 struct restore {
+    struct restore *table[TORC_WORKERS_MAX]; /* for LOOK, one for each worker */
+    uint32_t first_quota;                    /* in blocks, of a vnode without a LIMITS entry */
     struct node_restore_report report;
     struct restore_stream stream[TORC_DISK_STREAMS_MAX];
     const struct services *services; /* of any worker, since all have the same services */
@@ -79,9 +97,7 @@ struct restore {
     uint32_t partitions; /* of class 0 */
     uint32_t places;     /* that there is memory for */
     uint32_t others;
-    uint32_t first_awake;            /* 1 + index of a vnode; 0: none */
-    uint32_t kept[TORC_WORKERS_MAX]; /* vnodes by worker */
-    uint64_t life;                   /* one more than the highest found */
+    uint64_t life; /* one more than the highest found */
     /* Segments of workers that no longer exist, in runs of numbers, oldest first. They are removed
      * once all their vnodes have snapshots in other streams. */
     struct restore_former {
@@ -92,18 +108,33 @@ struct restore {
     uint64_t remove_ns;           /* not before */
 };
 
-/* True if a vnode is on disk only in the stream of a worker that no longer exists. */
-bool restore_needs_former(const struct node *node);
-/* For worker 0: gets a request to remove such a segment, if it is due. Returns 0 or 1. */
-uint32_t restore_requests(struct node *node, struct torc_disk_request *request);
-
 /* True if the record is well formed, and there is memory for the partitions that it names. */
 bool restore_record_sound(struct restore *restore, const struct disk_scan_item *item);
+
+/* ---- restore_assign.c ---- */
+
+/* During LOOK: follows the quota and the divisions of the record's vnode. */
+void restore_weigh(struct restore *table, const struct disk_scan_item *item);
+/* Sets `worker` of each vnode that has a snapshot; RESTORE_NOWHERE if there are too few slots. */
+void restore_assign(struct node *node);
+
+/* ---- restore_moved.c ---- */
+
+/* Adds a DOUBT to the stream from which the vnode was restored. That stream must have a worker. */
+void restore_note_doubt(struct node *node, const struct restore_vnode *vnode, uint8_t suspect);
+/* At the end of recovery: keeps the segments that moved vnodes need. */
+void restore_keep_moved(struct node *node, const struct recovery_stream *stream);
+/* True if a vnode is on disk only in the stream of another worker. */
+bool restore_needs_former(const struct node *node);
+/* The worker's thread, between steps: releases what moved vnodes no longer need of its stream. */
+void restore_release_moved(struct node *node, uint32_t worker);
+/* For worker 0: gets a request to remove a segment that has no worker. Returns 0 or 1. */
+uint32_t restore_requests(struct node *node, struct torc_disk_request *request);
 
 /* ---- restore_replay.c ---- */
 
 /* Restores the vnodes whose snapshots are in this stream. Returns 0, or an error of node_restore.
- */
+ * Changes only these vnodes, their workers, and the stream's struct restore_stream. */
 int restore_replay(struct node *node, const struct recovery_stream *stream);
 /* True if the record follows the BEGIN of the vnode's snapshot, in the same stream. */
 bool restore_follows_base(const struct recovery_pass *pass, const struct restore_vnode *vnode);
@@ -131,7 +162,10 @@ bool restore_is_unborn(const struct node *node, const struct restore_vnode *vnod
 /* ---- restore_partitions.c ---- */
 
 /* NULL when the arena only counts. */
-struct restore *restore_create(struct arena *arena, uint32_t partitions, uint32_t places);
+struct restore *restore_create(
+    struct arena *arena, uint32_t partitions, uint32_t places, uint32_t workers);
+/* Empties a table for LOOK. */
+void restore_clear(struct restore *table);
 
 /* restore_index returns a partition's index in restore->vnode, or RESTORE_NONE. */
 #define RESTORE_NONE UINT32_MAX

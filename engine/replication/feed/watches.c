@@ -124,7 +124,7 @@ static struct feed_past *past_of(const struct vnode_set *set, const struct chain
     return &set->watches->feed.past[spread % set->chains.vnodes];
 }
 
-/* To even out heads, all members of a chain may leave and join again within milliseconds. */
+/* A member may join again within milliseconds: an older leader evens out heads that way. */
 void watches_leave(struct vnode_set *set, uint32_t vnode)
 {
     const struct chain *chain = &set->chains.chain[vnode];

@@ -12,18 +12,10 @@
 #include "engine/replication/chain.h"
 #include "engine/replication/chain_internal.h"
 
-/* Commits wait for a joiner that lacks less than one part in so many of the window. */
-#define CHAIN_NEAR 8u
+/* Commits wait for a joiner that lacks at most one part in so many of the window. */
+#define CHAIN_NEAR 2u
 
 /* ---- at the tail ---- */
-
-/* Sends the commit index, and all entries that the joiner is not known to have. */
-static void send_missing(struct chain_set *set, uint32_t vnode)
-{
-    set->chain[vnode].sent = set->cold[vnode].joined;
-    set->cold[vnode].fragments_sent = 0;
-    chain_schedule(set, vnode, CHAIN_DOWN, CHAIN_DUE_ADVERTISE);
-}
 
 void chain_join_agree(struct chain_set *set, uint32_t vnode, uint64_t serial, uint64_t number)
 {
@@ -34,20 +26,39 @@ void chain_join_agree(struct chain_set *set, uint32_t vnode, uint64_t serial, ui
     cold->serial = serial;
     cold->joined = number; /* the joiner has these entries, or gets them by a snapshot */
     cold->agreed = true;
-    cold->heard = cold->fetches = false;
-    send_missing(set, vnode);
+    cold->heard = false;
+    TORC_ASSERT(cold->copy.backlog == NULL);
+    cold->copy = (struct chain_copy){0};
+    chain->sent = number;
+    cold->fragments_sent = 0;
+    chain_schedule(set, vnode, CHAIN_DOWN, CHAIN_DUE_ADVERTISE);
 }
 
-void chain_join_fetches(struct chain_set *set, uint32_t vnode)
+void chain_join_fill_backlog(struct chain_set *set, uint32_t vnode)
 {
-    struct chain_cold *cold = &set->cold[vnode];
-    if (!cold->agreed || cold->heard)
+    struct backlog *backlog = set->cold[vnode].copy.backlog;
+    while (backlog != NULL && backlog->last < set->chain[vnode].committed &&
+           backlog_append(backlog, log_entry(set->log, vnode, backlog->last + 1)))
+        ;
+}
+
+void chain_join_end_backlog(struct chain_cold *cold)
+{
+    if (cold->copy.backlog != NULL)
+        cold->copy.backlog->is_used = false;
+    cold->copy.backlog = NULL;
+}
+
+/* Drops what the joiner has acknowledged. Writers get one byte for two of these (rule 7b). */
+static void drain_backlog(struct chain_cold *cold)
+{
+    struct chain_copy *copy = &cold->copy;
+    if (copy->backlog == NULL)
         return;
-    if (!cold->fetches && !MUTANT(fetch_begins_with_gap))
-        send_missing(set, vnode); /* the joiner ignored what was sent before it agreed */
-    cold->fetches = true;
-    if (!MUTANT(fetch_counts_as_stuck))
-        cold->scan_ns = set->now_ns;
+    if (!cold->heard)
+        copy->ceiling = 2 * backlog_bytes(copy->backlog);
+    const uint64_t half = backlog_drop(copy->backlog, cold->joined) / 2;
+    copy->ceiling -= half < copy->ceiling ? half : copy->ceiling;
 }
 
 void chain_join_cancel(struct chain_set *set, uint32_t vnode)
@@ -55,6 +66,7 @@ void chain_join_cancel(struct chain_set *set, uint32_t vnode)
     struct chain_cold *cold = &set->cold[vnode];
     TORC_ASSERT(!cold->counted);
     cold->agreed = cold->heard = false;
+    chain_join_end_backlog(cold);
     set->chain[vnode].due[CHAIN_DOWN] = 0;
 }
 
@@ -65,22 +77,25 @@ enum chain_result chain_joined(
     struct chain_cold *cold = &set->cold[vnode];
     if ((chain->special & CHAIN_JOINED) == 0 || !chain_from(set, chain, from, CHAIN_DOWN))
         return CHAIN_TAKEN;
-    if (!cold->agreed || joined->serial != cold->serial) {
-        /* The agreement that it belongs to is void. A snapshot of it is needed no more. */
-        cold->heard |= !cold->agreed && joined->serial == cold->serial;
+    if (joined->serial != cold->serial)
         return CHAIN_TAKEN;
-    }
+    cold->copy.is_fetched = true;
+    if (!cold->agreed)
+        return CHAIN_TAKEN;
     if (joined->number > log_last(set->log, vnode)) {
         COUNT(set->counters->drop_bad_committed);
         return CHAIN_TAKEN;
     }
+    if (!cold->heard || joined->number > cold->joined)
+        cold->copy.progress_ns = set->now_ns;
     if (joined->number < cold->joined)
-        return CHAIN_TAKEN;
+        return CHAIN_TAKEN; /* an old one; or the joiner is still writing its snapshot */
     cold->joined = joined->number;
-    if (!cold->heard) { /* the joiner ignored what was sent before it agreed */
-        cold->heard = true;
-        send_missing(set, vnode);
-    }
+    drain_backlog(cold);
+    /* The joiner ignored a commit index that came before the agreement. */
+    if (!cold->heard || chain->sent < chain->log.last)
+        chain_schedule(set, vnode, CHAIN_DOWN, CHAIN_DUE_ADVERTISE);
+    cold->heard = true;
     if (chain->sent < cold->joined) {
         chain->sent = cold->joined;
         cold->fragments_sent = 0;
@@ -105,6 +120,7 @@ bool chain_join_caught_up(struct chain_set *set, uint32_t vnode)
     if (cold->joined < chain->committed && !MUTANT(report_unheard))
         return false;
     cold->reported = true;
+    chain_join_end_backlog(cold);
     return true;
 }
 
@@ -146,6 +162,8 @@ void chain_join_drop(struct chain_set *set, uint32_t vnode, uint64_t serial, uin
     cold->advertised = 0;
     cold->has_gap = false;
     cold->agreed = true;
+    if (MUTANT(ack_unwhole))
+        chain_pend(set, vnode, CHAIN_UP);
 }
 
 void chain_join_whole(struct chain_set *set, uint32_t vnode, const struct epoch_history *before)

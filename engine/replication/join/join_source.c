@@ -2,9 +2,8 @@
  *
  * The tail's side of a join (rules 7 and 8). It compares its log with the joiner's. If the joiner
  * lacks more than the log has, the tail freezes its state, and the joiner reads this snapshot piece
- * by piece. The tail reports when the joiner has caught up. If the joiner falls behind,
- * vnode_joiner_look makes it begin again: at once, or when it has all of a long snapshot, so that
- * it needs only what changed since.
+ * by piece. New entries wait in a backlog meanwhile. The tail reports when the joiner has caught
+ * up. An attempt that writes make fail is followed by one with more backpressure (backpressure.c).
  */
 #include <string.h>
 
@@ -16,9 +15,7 @@
 #include "engine/wire/level.h"
 
 #define SNAPSHOT_THAW_BUDGET 256u
-#define SNAPSHOT_TX_KEPT     8u  /* send buffers that pieces leave to others */
-#define SNAPSHOT_LONG        64u /* pieces: a shorter snapshot is sent again, without a delta */
-#define SNAPSHOT_LAST_TRIES  4u  /* timeouts in which a joiner may request the last piece again */
+#define SNAPSHOT_TX_KEPT     8u /* send buffers that pieces leave to others */
 
 /* ---- frozen vnodes ---- */
 
@@ -162,20 +159,27 @@ static void join_again(struct vnode_set *set, uint32_t vnode)
     join_send(set, vnode, WIRE_JOIN_AGAIN, 0, 0);
 }
 
-/* Ends the agreement, and frees the log that was kept for the joiner. */
+/* Ends the agreement, and frees the backlog. */
 static void join_release(struct vnode_set *set, uint32_t vnode)
 {
     COUNT(set->counters->joins_again);
     chain_join_cancel(&set->chains, vnode);
-    log_release(set->chains.log, vnode, chain_releasable(&set->chains, vnode));
 }
 
-/* Ends the transfer, and frees the log and the snapshot that were kept for it. */
+/* Ends the transfer, and frees its backlog and its snapshot. */
 static void join_cancel(struct vnode_set *set, uint32_t vnode)
 {
     join_release(set, vnode);
     vnode_frozen_end(set, vnode, VNODE_FOR_JOINER);
     join_again(set, vnode);
+}
+
+/* The same if the joiner is at fault. It may fail again, so writers are not held for it. */
+static void joiner_failed(struct vnode_set *set, uint32_t vnode)
+{
+    if (set->chains.cold[vnode].pressure == CHAIN_HELD)
+        set->chains.cold[vnode].pressure = CHAIN_PACED;
+    join_cancel(set, vnode);
 }
 
 void vnode_frozen_tidy(struct vnode_set *set)
@@ -193,8 +197,8 @@ void vnode_frozen_tidy(struct vnode_set *set)
                    set->chains.now_ns - frozen->touched_ns > VNODE_FROZEN_IDLE_NS) {
             const struct chain_cold *cold = &set->chains.cold[frozen->vnode];
 
-            /* End the agreement, too: a repeated JOIN_ASK would get WIRE_JOIN_LOG otherwise. */
-            if (cold->agreed && !cold->heard)
+            /* After the last piece, the joiner may be writing the snapshot to its disk. */
+            if (cold->agreed && cold->copy.sent_ns == 0)
                 join_cancel(set, frozen->vnode);
             else
                 vnode_frozen_give(set, frozen);
@@ -270,33 +274,53 @@ static bool disk_awaits_snapshot(struct vnode_set *set, uint32_t vnode)
            journal_oldest(set->disk->journal) == vnode;
 }
 
+/* True if the joiner must get its quota with a snapshot: while a bucket moves to disk, it saves no
+ * state without one, and it gets no entry before it has saved. */
+static bool joiner_needs_quota(const struct vnode_set *set, uint32_t vnode)
+{
+    return set->chains.cold[vnode].unawaited && set->chains.chain[vnode].class != 0;
+}
+
 /* Answers a new JOIN_ASK: the joiner continues from the log, or gets a snapshot. */
 static void join_answer(struct vnode_set *set, uint32_t vnode, const struct wire_join_ask *ask)
 {
     struct chain_set *chains = &set->chains;
     const struct log_stream *log = chains->log;
+    struct chain_cold *cold = &chains->cold[vnode];
     uint64_t common;
 
     /* What the joiner lacks may fill half a window. Beyond that, vnode_joiner_look cancels. */
-    if (join_common(set, vnode, ask, &common) && common >= log_released(log, vnode) &&
+    if (cold->pressure == CHAIN_UNPACED && join_common(set, vnode, ask, &common) &&
+        common >= log_released(log, vnode) &&
         log_last(log, vnode) - common <= (log->mask + 1) / 2 &&
         !vnode_digest_wants_snapshot(set, vnode, common) &&
         vnode_limits_lowered(set, vnode, common) && vnode_sessions_fit_since(set, vnode, common) &&
         vnode_limits_are_known_since(set, vnode, ask->applied) &&
-        !vnode_log_divides(set, vnode, common)) {
+        !vnode_log_divides(set, vnode, common) && !joiner_needs_quota(set, vnode)) {
         chain_join_agree(chains, vnode, ask->serial, common);
         join_send(set, vnode, WIRE_JOIN_LOG, common, 0);
         return;
     }
     /* The disk goes first, or a joiner that keeps beginning again would stop all writes. */
     const bool waits = disk_awaits_snapshot(set, vnode) && !MUTANT(joiner_before_full_log);
-    struct vnode_frozen *frozen = waits ? NULL : vnode_frozen_begin(set, vnode, VNODE_FOR_JOINER);
+    struct backlog *backlog = backlogs_unused(set->backlog);
+    struct vnode_frozen *frozen =
+        waits || backlog == NULL ? NULL : vnode_frozen_begin(set, vnode, VNODE_FOR_JOINER);
     if (frozen == NULL) {
-        chains->cold[vnode].blocked_by = TRANSFER_SOURCE_BUSY;
+        cold->blocked_by = TRANSFER_SOURCE_BUSY;
         return; /* other snapshots are being read: the joiner asks again */
     }
     frozen->delta = join_builds_on(set, frozen, ask);
     chain_join_agree(chains, vnode, ask->serial, frozen->number);
+    backlog_begin(backlog, frozen->number);
+    cold->copy = (struct chain_copy){.snapshot = frozen->id,
+        .backlog = backlog,
+        .begun_ns = chains->now_ns,
+        .progress_ns = chains->now_ns};
+    /* Letting the backlog overflow pays only if the next attempt is much shorter. */
+    if (cold->pressure == CHAIN_UNPACED &&
+        (frozen->delta || set->service->ops->frozen_since == NULL))
+        cold->pressure = CHAIN_PACED;
     join_send_snapshot(set, frozen);
 }
 
@@ -322,7 +346,7 @@ enum chain_result vnode_join_ask(
             join_again(set, vnode);
         else if (frozen != NULL)
             join_send_snapshot(set, frozen);
-        else if (!cold->heard)
+        else if (!cold->heard && cold->copy.snapshot == 0)
             join_send(set, vnode, WIRE_JOIN_LOG, cold->joined, 0);
         return CHAIN_TAKEN;
     }
@@ -330,7 +354,8 @@ enum chain_result vnode_join_ask(
     const bool is_reserved = ask->quota == 0 || ask->quota >= vnode_limits_of_ask(set, vnode) ||
                              MUTANT(joiners_quota_ignored);
     const bool fits = is_reserved && vnode_limits_lowered(set, vnode, chain->applied) &&
-                      vnode_sessions_fit_since(set, vnode, chain->applied);
+                      vnode_sessions_fit_since(set, vnode, chain->applied) &&
+                      !(joiner_needs_quota(set, vnode) && vnode_disk_lacks_quota(set, vnode));
     cold->blocked_by = fits ? TRANSFER_MOVES : TRANSFER_QUOTA;
     if (cold->blocked_by != TRANSFER_MOVES)
         return CHAIN_TAKEN; /* the joiner asks again */
@@ -362,8 +387,10 @@ static bool piece_send(
     frame->reserved = 0;
     memcpy(frame + 1, piece->out, piece->read.bytes);
     vnode_datagram_send(set, &datagram);
-    frozen->pieces++;
-    frozen->ended |= piece->next_part == WIRE_SNAPSHOT_END;
+    struct chain_copy *copy = &set->chains.cold[frozen->vnode].copy;
+    copy->bytes += piece->read.bytes;
+    if (piece->next_part == WIRE_SNAPSHOT_END && copy->sent_ns == 0)
+        copy->sent_ns = set->chains.now_ns;
     COUNT(set->counters->snapshot_pieces);
     COUNT_ADD(*(frozen->delta ? &set->counters->delta_bytes : &set->counters->snapshot_bytes),
         piece->read.bytes);
@@ -385,6 +412,16 @@ static uint32_t piece_capacity(const struct link *link)
     return bytes > TORC_FROZEN_BYTES_MIN ? bytes : TORC_FROZEN_BYTES_MIN;
 }
 
+/* More has changed than the snapshot could keep. */
+static void snapshot_failed(struct vnode_set *set, uint32_t vnode)
+{
+    struct chain_cold *cold = &set->chains.cold[vnode];
+    if (cold->agreed && cold->copy.is_paced && cold->pressure < CHAIN_HELD &&
+        !vnode_disk_is_full_downstream(set, vnode))
+        cold->pressure++;
+    join_cancel(set, vnode);
+}
+
 /* Sends the pieces that are owed and due, but no more than one loop should take. */
 static void pieces_send(struct vnode_set *set, struct vnode_frozen *frozen)
 {
@@ -401,7 +438,7 @@ static void pieces_send(struct vnode_set *set, struct vnode_frozen *frozen)
          i++) {
         int result = vnode_piece_read(set, frozen, &piece);
         if (result == -TORC_ENOMEM && !set->chains.cold[frozen->vnode].counted)
-            join_cancel(set, frozen->vnode); /* more changed meanwhile than a snapshot can keep */
+            snapshot_failed(set, frozen->vnode);
         frozen->owed = result == 0 && piece_send(set, frozen, &piece) ? frozen->owed - 1 : 0;
         frozen->owed_ns += frozen->owed_gap_ns;
         frozen->touched_ns = now_ns;
@@ -428,18 +465,22 @@ enum chain_result vnode_snapshot_ask(
         return CHAIN_TAKEN;
     }
     struct vnode_frozen *frozen = vnode_frozen_of(set, vnode, VNODE_FOR_JOINER);
-    if (frozen == NULL || frozen->id != ask->snapshot) {
-        if (!set->chains.cold[vnode].agreed)
-            join_again(set, vnode); /* the snapshot was idle for too long, and has ended */
+    struct chain_cold *cold = &set->chains.cold[vnode];
+    if (frozen == NULL ||
+        frozen->id != ask->snapshot) { /* it was idle for too long, and has ended */
+        if (!cold->agreed)
+            join_again(set, vnode);
+        else if (ask->snapshot == cold->copy.snapshot && !cold->copy.is_fetched)
+            join_cancel(set, vnode);
         return CHAIN_TAKEN;
     }
-    if (ask->pieces == 0 && !set->chains.cold[vnode].heard) { /* the joiner declines it */
-        join_cancel(set, vnode);
+    if (ask->pieces == 0 && !cold->heard) { /* the joiner declines it */
+        joiner_failed(set, vnode);
         return CHAIN_TAKEN;
     }
-    /* A joiner of release 0.1 needs the periodic repetition if it has dropped fragments. */
-    if (set->ring->level >= LEVEL_LONG_FETCHES)
-        chain_join_fetches(&set->chains, vnode);
+    if (memcmp(&frozen->asked, ask->cursor, sizeof frozen->asked) != 0)
+        cold->copy.progress_ns = set->chains.now_ns;
+    memcpy(&frozen->asked, ask->cursor, sizeof frozen->asked);
     memcpy(&frozen->owed_cursor, ask->cursor, sizeof frozen->owed_cursor);
     frozen->owed_part = ask->part;
     frozen->owed = ask->pieces < VNODE_FETCH_PIECES_MAX ? ask->pieces : VNODE_FETCH_PIECES_MAX;
@@ -454,39 +495,41 @@ enum chain_result vnode_snapshot_ask(
 
 /* ---- progress of the joiner ---- */
 
-/*
- * True if a joiner that fell behind is to read its snapshot to the end, without the entries that
- * follow it. Its next attempt then fetches only what changed. So each attempt is shorter than the
- * one before, as long as the transfer is faster than the writes.
- */
-static bool snapshot_goes_on(struct vnode_set *set, uint32_t vnode)
+/* True if the entries that the joiner lacks exceed its backlog or, without one, half a window. */
+static bool joiner_fell_behind(const struct vnode_set *set, uint32_t vnode)
 {
-    const struct vnode_frozen *frozen = vnode_frozen_of(set, vnode, VNODE_FOR_JOINER);
-    return frozen != NULL && (!frozen->ended || MUTANT(snapshot_awaits_disk)) &&
-           set->service->ops->frozen_since != NULL &&
-           (frozen->pieces >= SNAPSHOT_LONG || join_is_limited(set)) &&
-           !MUTANT(long_snapshot_dropped);
+    const struct chain *chain = &set->chains.chain[vnode];
+    const struct chain_cold *cold = &set->chains.cold[vnode];
+    if (!cold->agreed || cold->heard || cold->counted || cold->joined >= chain->committed)
+        return false;
+    return cold->copy.backlog != NULL
+               ? cold->copy.backlog->last < chain->committed
+               : chain->log.last - cold->joined > (set->chains.log->mask + 1) / 2;
 }
 
-void vnode_joiner_look(struct vnode_set *set, uint32_t vnode)
+bool vnode_joiner_look(struct vnode_set *set, uint32_t vnode)
 {
-    const struct chain_cold *cold = &set->chains.cold[vnode];
-    const struct log_stream *log = set->chains.log;
-    if (cold->heard && !cold->agreed && vnode_feeds(set, vnode))
+    struct chain_cold *cold = &set->chains.cold[vnode];
+    chain_join_fill_backlog(&set->chains, vnode);
+    if (cold->copy.is_fetched && !cold->agreed && vnode_feeds(set, vnode))
         join_again(set, vnode); /* for what changed since */
-    if (cold->heard)
-        vnode_frozen_end(set, vnode, VNODE_FOR_JOINER); /* the joiner has the whole snapshot */
+    if (cold->copy.is_fetched)
+        vnode_frozen_end(set, vnode, VNODE_FOR_JOINER);
     if (chain_join_caught_up(&set->chains, vnode))
         vnode_report(set, vnode);
-    if (!cold->agreed || cold->counted ||
-        log_last(log, vnode) - log_released(log, vnode) <= (log->mask + 1) / 2 ||
-        cold->joined >= set->chains.chain[vnode].committed)
-        return;
-    /* The joiner fell behind, and holds back the log's memory. */
-    if (snapshot_goes_on(set, vnode))
-        join_release(set, vnode);
-    else
-        join_cancel(set, vnode);
+    if (joiner_fell_behind(set, vnode)) {
+        if (cold->pressure == CHAIN_UNPACED)
+            cold->pressure = CHAIN_PACED;
+        /* If a delta can follow, the joiner reads its snapshot to the end. */
+        if (vnode_feeds(set, vnode) && set->service->ops->frozen_since != NULL &&
+            !MUTANT(long_snapshot_dropped))
+            join_release(set, vnode);
+        else
+            join_cancel(set, vnode);
+    }
+    join_pace_commits(set, vnode);
+    chain_commit(&set->chains, vnode);
+    return set->chains.chain[vnode].committed > set->chains.chain[vnode].applied;
 }
 
 /* True if a slow snapshot keeps the disk from taking the one that it needs to free space. */
@@ -499,20 +542,18 @@ static bool snapshot_blocks_disk(struct vnode_set *set, uint32_t vnode)
 
 void vnode_joiner_scan(struct vnode_set *set, uint32_t vnode)
 {
-    const struct chain_cold *cold = &set->chains.cold[vnode];
-    const struct vnode_frozen *frozen = vnode_frozen_of(set, vnode, VNODE_FOR_JOINER);
-    /* With `disk`, a joiner acknowledges only after it has written the snapshot. Do not wait for
-     * that. */
-    const uint64_t last_ns =
-        SNAPSHOT_LAST_TRIES *
-        vnode_patience_ns(set, set->chains.chain[vnode].link[CHAIN_DOWN], VNODE_FETCH_WAIT_NS);
-    const bool is_read =
-        frozen != NULL && frozen->ended && set->chains.now_ns - frozen->touched_ns > last_ns;
-    if (is_read && !cold->agreed && !MUTANT(snapshot_awaits_disk))
+    struct chain_cold *cold = &set->chains.cold[vnode];
+    if (!cold->agreed && !join_is_copying(set, vnode)) {
+        /* Do not wait until the joiner has written the snapshot to its disk. */
         vnode_frozen_end(set, vnode, VNODE_FOR_JOINER);
-    else if (frozen != NULL && !cold->counted && snapshot_blocks_disk(set, vnode))
+        if (cold->serial != 0)
+            join_again(set, vnode);
+    } else if (join_check_stall(set, vnode)) {
+        COUNT(set->counters->joins_stalled);
+        cold->copy.writers = WRITERS_RELEASED;
+        joiner_failed(set, vnode);
+    } else if (vnode_feeds(set, vnode) && !cold->counted && snapshot_blocks_disk(set, vnode)) {
         join_cancel(set, vnode);
-    if (!cold->agreed && cold->serial != 0 && !vnode_feeds(set, vnode))
-        join_again(set, vnode);
-    vnode_joiner_look(set, vnode);
+    }
+    vnode_advance(set, vnode);
 }

@@ -15,7 +15,7 @@ static struct vnode_transfer look_at_joiner(const struct vnode_set *set, uint32_
     const struct chain *chain = &set->chains.chain[vnode];
     const struct chain_cold *cold = &set->chains.cold[vnode];
     struct vnode_transfer out = {.tries = state->join_tries, .progress = state->join};
-    if (state->join_tries >= STATE_TRIES)
+    if (state->join_tries >= STATE_TRIES && join_is_limited(set))
         out.why = TRANSFER_WRITES;
     if (state->join == VNODE_JOIN_NONE) { /* the joiner has the whole snapshot */
         const struct link *link = &set->chains.link[chain->link[CHAIN_UP]];
@@ -55,6 +55,7 @@ static struct vnode_transfer look_at_tail(const struct vnode_set *set, uint32_t 
     struct vnode_transfer out = {
         .progress = cold->reported ? UINT64_MAX : (is_ready ? has : 0) + cold->heard,
         .why = MUTANT(stall_unnamed) ? TRANSFER_MOVES : cold->blocked_by};
+    out.writers = join_exempts_writers(set, vnode) ? WRITERS_EXEMPT : cold->copy.writers;
     if (cold->reported)
         out.awaits = TRANSFER_PROMOTION;
     else if (cold->agreed && cold->heard && !is_ready)

@@ -2,8 +2,8 @@
  *
  * The joiner's side of a join (rule 7). It asks the tail where their logs begin to differ. If the
  * tail's log does not have all that the joiner lacks, the joiner fetches a snapshot piece by piece,
- * at its own pace. New entries wait in its log meanwhile. Once the snapshot is complete, the joiner
- * acknowledges and applies entries like a full member.
+ * at its own pace. New entries wait at the tail meanwhile. Once the snapshot is complete, the
+ * joiner acknowledges and applies entries like a full member.
  *
  * The snapshot may be a delta: what changed since the joiner's state. For any other snapshot, the
  * joiner first clears its state. docs/internals/membership.md has a table of the states (enum
@@ -22,6 +22,7 @@
 #define JOIN_PAUSE_NS  10000000u  /* until a joiner looks again whether transfers are paused */
 #define JOIN_FAILED_NS 100000000u /* until it asks again after a restore failed */
 #define JOIN_CLEAR_NS  20000u     /* between two steps of clearing the old state */
+#define JOIN_DISK_NS   200000u    /* until it looks again whether the journal has a buffer */
 #define JOIN_TRIES     4u /* how often a joiner that begins again doubles its share of time */
 
 struct vnode_fetch *vnode_fetch_of(const struct vnode_set *set, uint32_t vnode)
@@ -200,6 +201,44 @@ static void join_failed(struct vnode_set *set, const struct vnode_fetch *fetch, 
     set->out_of_memory |= error == -TORC_ENOMEM && !MUTANT(kept_despite_failed_join);
 }
 
+/* ---- the disk ---- */
+
+/* True from level 3 on, while the joiner has the whole state and its disk has not synced it. */
+static bool join_is_saving(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct chain_cold *cold = &set->chains.cold[vnode];
+    return set->vnode[vnode].durable && cold->whole && !cold->durable &&
+           set->ring->level >= LEVEL_0_3;
+}
+
+void vnode_join_tell_progress(struct vnode_set *set, uint32_t vnode)
+{
+    const struct chain *chain = &set->chains.chain[vnode];
+    struct vnode_datagram datagram;
+    /* For an empty state, the number 0 would be an acknowledgement. */
+    if (!join_is_saving(set, vnode) || chain->applied == 0)
+        return;
+    struct vnode_on_disk *on_disk = &set->disk->vnode[vnode];
+    const uint64_t synced = disk_writer_synced(set->disk->journal->writer);
+    if (synced == on_disk->told_batch || (set->disk->save.frozen == NULL && !on_disk->has_snapshot))
+        return;
+    struct wire_joined *joined = vnode_datagram_start(
+        set, vnode, chain->link[CHAIN_UP], WIRE_FRAME_JOINED, sizeof *joined, &datagram);
+    if (joined == NULL)
+        return;
+    on_disk->told_batch = synced;
+    joined->serial = set->chains.cold[vnode].serial;
+    joined->number = 0;
+    vnode_datagram_send(set, &datagram);
+}
+
+static void fetch_await_disk(struct vnode_set *set, struct vnode_fetch *fetch)
+{
+    set->chains.cold[fetch->vnode].blocked_by = set->no_space ? TRANSFER_DISK_FULL : TRANSFER_DISK;
+    fetch->asked_ns = 0;
+    join_at(set, fetch->vnode, set->chains.now_ns + JOIN_DISK_NS);
+}
+
 /* ---- asking ---- */
 
 /* True if transfers are paused: the joiner requests nothing, and tries again later. */
@@ -315,8 +354,8 @@ static void join_begin_fetch(
         fetch->since_history = set->chains.cold[vnode].history;
         history_cut(&fetch->since_history, fetch->since);
     }
+    vnode_delta_begin(set, fetch);
     chain_join_drop(&set->chains, vnode, agreed->serial, agreed->number);
-    vnode_disk_void(set, vnode);
     chain->applied = agreed->number; /* nothing is applied before the snapshot is complete */
     state->join = VNODE_JOIN_EMPTY;
     state->is_former = false; /* the snapshot brings the tail's quota */
@@ -350,7 +389,9 @@ enum chain_result vnode_join_agreed(
         return CHAIN_TAKEN;
     }
     if (agreed->verdict == WIRE_JOIN_AGAIN) {
-        join_anew(set, vnode);
+        /* The next delta is to continue this state on disk. The tail repeats its verdict. */
+        if (!join_is_saving(set, vnode))
+            join_anew(set, vnode);
         return CHAIN_TAKEN;
     }
     const bool mends = state->join == VNODE_JOIN_MEND, log = agreed->verdict == WIRE_JOIN_LOG;
@@ -433,6 +474,10 @@ static void fetch_ask(struct vnode_set *set, struct vnode_fetch *fetch)
         fetch->asked_ns = 0;
         return;
     }
+    if (!vnode_delta_make_room(set, fetch)) {
+        fetch_await_disk(set, fetch);
+        return;
+    }
     struct wire_snapshot_ask *ask = vnode_datagram_start(set, vnode,
         set->chains.chain[vnode].link[CHAIN_UP], WIRE_FRAME_SNAPSHOT_ASK, sizeof *ask, &datagram);
     join_await(set, vnode, fetch->wait_ns);
@@ -472,12 +517,29 @@ static bool fetch_mends(const struct vnode_fetch *fetch)
            MUTANT(delta_mended_blindly);
 }
 
+/* Call it when all pieces are restored. */
+static void fetch_finish(struct vnode_set *set, struct vnode_fetch *fetch)
+{
+    if (!vnode_delta_end(set, fetch)) {
+        fetch_await_disk(set, fetch);
+        return;
+    }
+    chain_join_whole(&set->chains, fetch->vnode, &fetch->history);
+    COUNT(
+        *(fetch->since != 0 ? &set->counters->joins_by_delta : &set->counters->joins_by_snapshot));
+    join_whole(set, fetch->vnode);
+}
+
 /* Restores the next piece. False if no further piece is expected, of the snapshot or of this
  * request. */
 static bool fetch_take(
     struct vnode_set *set, struct vnode_fetch *fetch, const struct wire_snapshot_piece *piece)
 {
     uint32_t vnode = fetch->vnode;
+    if (!vnode_delta_make_room(set, fetch)) {
+        fetch_await_disk(set, fetch);
+        return false;
+    }
     int error = vnode_piece_restore(set, fetch->vnode, fetch->number, piece->part,
         piece->next_part != piece->part, piece + 1, piece->bytes, &fetch->history);
     if (error == 0 && !vnode_limits_snapshot_fits(set, vnode))
@@ -491,16 +553,14 @@ static bool fetch_take(
         join_with_nothing(set, vnode);
         return false;
     }
+    vnode_delta_add(set, fetch, piece);
     fetch->part = piece->next_part;
     memcpy(fetch->cursor, piece->next, sizeof fetch->cursor);
     fetch->wait_ns = VNODE_FETCH_WAIT_NS;
     join_await(set, vnode, VNODE_FETCH_WAIT_NS);
     congestion_arrived(&fetch->congestion, 1, VNODE_FETCH_PIECES_MAX);
     if (fetch->part == WIRE_SNAPSHOT_END) {
-        chain_join_whole(&set->chains, vnode, &fetch->history);
-        COUNT(*(fetch->since != 0 ? &set->counters->joins_by_delta
-                                  : &set->counters->joins_by_snapshot));
-        join_whole(set, vnode);
+        fetch_finish(set, fetch);
         return false;
     }
     if (--fetch->expected > 0)
@@ -532,6 +592,10 @@ static void fetch_timer(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
     TORC_ASSERT(fetch != NULL);
+    if (fetch->part == WIRE_SNAPSHOT_END) {
+        fetch_finish(set, fetch);
+        return;
+    }
     if (join_awaits_source(set, vnode))
         return;
     if (fetch->asked_ns != 0)

@@ -30,16 +30,22 @@ enum chain_result vnode_disk_full(struct vnode_set *set, uint32_t vnode, uint32_
     const struct chain *chain = &set->chains.chain[vnode];
     if (!chain_from(&set->chains, chain, from, CHAIN_DOWN))
         return CHAIN_TAKEN;
-    if (!set->vnode[vnode].durable ||
-        ((chain->special & CHAIN_JOINED) != 0 && !set->chains.cold[vnode].counted))
-        return CHAIN_TAKEN; /* no commit waits for that joiner yet */
+    if (!set->vnode[vnode].durable)
+        return CHAIN_TAKEN;
+    set->disk->vnode[vnode].full_until_ns = set->chains.now_ns + FULL_FORGET_NS;
+    if ((chain->special & CHAIN_JOINED) != 0 && !set->chains.cold[vnode].counted)
+        return CHAIN_TAKEN; /* commits go on without that joiner (rule 7b) */
     if (!chain_is_head(chain)) {
         full_send(set, vnode);
         return CHAIN_TAKEN;
     }
     set->chains.chain[vnode].refuses |= CHAIN_REFUSES_DISK_FULL;
-    set->disk->vnode[vnode].full_ns = set->chains.now_ns;
     return CHAIN_TAKEN;
+}
+
+bool vnode_disk_is_full_downstream(const struct vnode_set *set, uint32_t vnode)
+{
+    return set->vnode[vnode].durable && set->chains.now_ns < set->disk->vnode[vnode].full_until_ns;
 }
 
 void vnode_disk_full_scan(struct vnode_set *set, uint32_t vnode)
@@ -48,6 +54,6 @@ void vnode_disk_full_scan(struct vnode_set *set, uint32_t vnode)
     if (set->no_space && !chain_is_head(chain))
         full_send(set, vnode);
     if ((chain->refuses & CHAIN_REFUSES_DISK_FULL) != 0 &&
-        set->chains.now_ns - set->disk->vnode[vnode].full_ns >= FULL_FORGET_NS)
+        !vnode_disk_is_full_downstream(set, vnode))
         chain->refuses &= (uint8_t)~CHAIN_REFUSES_DISK_FULL;
 }

@@ -149,6 +149,8 @@ int vnode_restore_record(struct vnode_set *set, uint32_t vnode, uint16_t kind,
         restore_damaged(set, vnode);
         return 0;
     }
+    if (kind == JOURNAL_DELTA || kind == JOURNAL_CHANGES || on_disk->in_delta)
+        return vnode_restore_delta(set, vnode, kind, head, bytes);
     switch ((enum journal_kind)kind) {
     case JOURNAL_ENTRY:
         return restore_entry(set, vnode, head, bytes);

@@ -7,11 +7,13 @@
  *   BEGIN | entries that are not committed, again | PIECE, entries, PIECE, ... | WHOLE
  *
  * Writes do not wait for a snapshot: it is read from a frozen vnode, a bounded amount in each loop.
+ * journal_pace.h divides the disk between the two.
  */
 #include <string.h>
 
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
+#include "engine/replication/journal/journal_pace.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/vnode_internal.h"
 
@@ -82,6 +84,8 @@ static bool save_begin(struct vnode_set *set, uint32_t vnode)
     struct vnode_disk *disk = set->disk;
     struct vnode_on_disk *on_disk = &disk->vnode[vnode];
     struct chain_cold *cold = &set->chains.cold[vnode];
+    if (vnode_delta_defers_snapshot(set, vnode))
+        return false;
     /* Until the new snapshot is whole, recovery needs all entries behind the old one. They can be
      * applied before they are written only while commits do not wait for the disk (rule 17). */
     if (on_disk->has_snapshot && cold->written < set->chains.chain[vnode].applied &&
@@ -92,6 +96,8 @@ static bool save_begin(struct vnode_set *set, uint32_t vnode)
     struct vnode_frozen *frozen = vnode_frozen_begin(set, vnode, VNODE_FOR_DISK);
     if (frozen == NULL)
         return false;
+    if (set->services.store != NULL)
+        kv_frozen_pace(set->services.store, vnode, !cold->unawaited);
     TORC_ASSERT(!on_disk->has_snapshot || cold->written >= frozen->number);
     if (!on_disk->has_snapshot) {
         const bool is_added = vnode_disk_note(set, vnode, JOURNAL_ANEW, 0);
@@ -122,6 +128,13 @@ static bool save_begin(struct vnode_set *set, uint32_t vnode)
     return true;
 }
 
+bool vnode_save_has_room(const struct vnode_set *set)
+{
+    const struct vnode_disk *disk = set->disk;
+    return journal_free_bytes(disk->journal) >= sizeof(struct journal_piece) + SAVE_PIECE_BYTES &&
+           (disk->save.frozen == NULL || !pace_holds_pieces(disk));
+}
+
 /* Writes one piece, and returns its bytes. 0: there is no buffer now, or the snapshot failed. */
 static uint32_t save_piece(struct vnode_set *set)
 {
@@ -130,10 +143,11 @@ static uint32_t save_piece(struct vnode_set *set)
     struct vnode_piece piece = {
         .part = save->part, .cursor = save->cursor, .out = bytes, .capacity = sizeof bytes};
     const uint32_t vnode = save->frozen->vnode;
-    if (journal_free_bytes(set->disk->journal) < sizeof(struct journal_piece) + SAVE_PIECE_BYTES)
+    if (!vnode_save_has_room(set))
         return 0;
     if (vnode_piece_read(set, save->frozen, &piece) != 0) {
         vnode_save_end(set, vnode); /* too much has changed meanwhile: begin again */
+        pace_count_overrun(&set->disk->vnode[vnode]);
         vnode_disk_wants(set, vnode);
         return 0;
     }
@@ -163,6 +177,7 @@ static bool save_whole(struct vnode_set *set)
     disk->vnode[vnode].whole = disk_writer_batch(disk->journal->writer);
     disk->vnode[vnode].has_snapshot = true;
     disk->vnode[vnode].inherits = false;
+    disk->vnode[vnode].overruns = 0;
     vnode_frozen_give(set, disk->save.frozen);
     disk->save.frozen = NULL;
     COUNT(set->counters->disk_snapshots);
@@ -181,14 +196,15 @@ void vnode_save_end(struct vnode_set *set, uint32_t vnode)
     disk->save.frozen = NULL;
 }
 
-void vnode_save_step(struct vnode_set *set)
+/* False: no snapshot is needed, or none can begin for another reason than a lack of buffers. */
+static bool save_step(struct vnode_set *set)
 {
     struct vnode_save *save = &set->disk->save;
     for (uint32_t bytes = 0; bytes < SAVE_STEP_BYTES; bytes += SAVE_BEGIN_BYTES) {
         if (save->frozen == NULL) {
             const uint32_t vnode = save_next(set);
             if (vnode == VNODE_NONE)
-                return;
+                return false;
             /* A new vnode may have the memory that other vnodes freed by their last entries. */
             if (!set->disk->vnode[vnode].has_snapshot && !MUTANT(snapshot_before_commits))
                 (void)vnode_disk_all_committed(set); /* without a buffer, nothing begins either */
@@ -198,7 +214,7 @@ void vnode_save_step(struct vnode_set *set)
                     set->disk->unbased = 2;
                     set->disk->look = vnode + 1;
                 }
-                return;
+                return !vnode_save_has_room(set);
             }
         }
         TORC_ASSERT(save->frozen != NULL);
@@ -206,10 +222,30 @@ void vnode_save_step(struct vnode_set *set)
         while (save->frozen != NULL && save->part != WIRE_SNAPSHOT_END && bytes < SAVE_STEP_BYTES) {
             const uint32_t piece = save_piece(set);
             if (piece == 0)
-                return;
+                return true;
+            pace_count_piece(set->disk, piece);
             bytes += piece;
         }
         if (save->frozen == NULL || save->part != WIRE_SNAPSHOT_END || !save_whole(set))
-            return;
+            return true;
     }
+    return true;
+}
+
+/* True while a failed attempt frees its memory, which the next one waits for. */
+static bool save_is_between_attempts(const struct vnode_set *set)
+{
+    for (const struct vnode_frozen *at = set->frozen; at < set->frozen + VNODE_FROZEN; at++)
+        if (at->id != 0 && at->for_whom == VNODE_FOR_DISK &&
+            set->disk->vnode[at->vnode].overruns != 0)
+            return true;
+    return false;
+}
+
+void vnode_save_step(struct vnode_set *set)
+{
+    const bool is_writing = save_step(set);
+    set->disk->is_saving = is_writing || (set->disk->is_saving && save_is_between_attempts(set));
+    if (!is_writing)
+        set->disk->owed = 0;
 }

@@ -11,6 +11,7 @@
 
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
+#include "engine/replication/journal/journal_pace.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/vnode_internal.h"
 
@@ -25,11 +26,16 @@ struct vnode_disk *vnode_disk_create(
     struct vnode_disk *disk = ARENA_ARRAY(arena, struct vnode_disk, 1);
     struct vnode_on_disk *vnode = ARENA_ARRAY(arena, struct vnode_on_disk, config->vnodes);
     uint32_t *kept = ARENA_ARRAY(arena, uint32_t, partitions);
+    struct vnode_delta *delta = ARENA_ARRAY(arena, struct vnode_delta, VNODE_FETCHES);
     struct journal *journal = journal_create(arena, config);
     if (disk == NULL)
         return NULL;
-    *disk = (struct vnode_disk){
-        .journal = journal, .vnode = vnode, .kept = kept, .committed_first = VNODE_NONE};
+    *disk = (struct vnode_disk){.journal = journal,
+        .vnode = vnode,
+        .kept = kept,
+        .delta = delta,
+        .round_first = CHAIN_NO_ITEM,
+        .committed_first = VNODE_NONE};
     for (uint32_t i = 0; i < config->vnodes; i++)
         vnode[i] = (struct vnode_on_disk){.cut = VNODE_NO_CUT};
     for (uint32_t i = 0; i < partitions; i++)
@@ -149,7 +155,10 @@ static bool written_entry(struct vnode_set *set, uint32_t vnode, const struct wi
     return true;
 }
 
-bool vnode_disk_entries(struct vnode_set *set, uint32_t vnode)
+enum written_pace { WRITTEN_AT_ONCE, WRITTEN_PACED };
+
+/* Writes the vnode's new entries. False: some are left. */
+static bool written_vnode(struct vnode_set *set, uint32_t vnode, enum written_pace pace)
 {
     struct chain_cold *cold = &set->chains.cold[vnode];
     struct log_stream *log = set->chains.log;
@@ -159,8 +168,13 @@ bool vnode_disk_entries(struct vnode_set *set, uint32_t vnode)
     const uint32_t place = set->disk->journal->vnode[vnode].place;
     bool fits = written_suspect(set, vnode) && written_cut(set, vnode);
     while (fits && cold->written < log_last(log, vnode)) {
-        fits = written_entry(set, vnode, log_entry(log, vnode, cold->written + 1));
+        const struct wire_entry *entry = log_entry(log, vnode, cold->written + 1);
+        fits = written_entry(set, vnode, entry);
         cold->written += fits;
+        if (TORC_UNLIKELY(pace == WRITTEN_PACED) && fits) {
+            pace_count_entry(set->disk, entry);
+            fits = !pace_holds_entries(set->disk) && !pace_holds_vnode(set, vnode);
+        }
     }
     if (on_disk->has_snapshot && set->disk->journal->vnode[vnode].place != place)
         journal_touch(set->disk->journal, vnode, cold->written);
@@ -169,18 +183,53 @@ bool vnode_disk_entries(struct vnode_set *set, uint32_t vnode)
     return fits;
 }
 
-static void written_entries(struct vnode_set *set)
+bool vnode_disk_entries(struct vnode_set *set, uint32_t vnode)
+{
+    return written_vnode(set, vnode, WRITTEN_AT_ONCE);
+}
+
+/* Gives each vnode of the round its turn. One that has entries left waits for the next round, so
+ * that none starves on a saturated disk. False: the disk takes no more now. */
+static bool written_round(struct vnode_set *set)
 {
     struct chain_set *chains = &set->chains;
-    while (chains->unwritten != CHAIN_NO_ITEM) {
-        const uint32_t vnode = chains->unwritten;
-        if (!vnode_disk_entries(set, vnode)) {
-            COUNT(set->counters->disk_waits);
-            return;
+    struct vnode_disk *disk = set->disk;
+    const enum written_pace pace = disk->is_saving ? WRITTEN_PACED : WRITTEN_AT_ONCE;
+    while (disk->round_first != CHAIN_NO_ITEM) {
+        const uint32_t vnode = disk->round_first;
+        struct chain_cold *cold = &chains->cold[vnode];
+        const uint64_t before = cold->written;
+        if (pace_holds_entries(disk)) {
+            COUNT(set->counters->disk_paced);
+            return false;
         }
-        chains->cold[vnode].unwritten = false;
-        chains->unwritten = chains->cold[vnode].unwritten_next;
+        const bool is_held = pace_holds_vnode(set, vnode);
+        const bool is_done = !is_held && written_vnode(set, vnode, pace);
+        if (!is_done && !is_held && cold->written == before) {
+            COUNT(set->counters->disk_waits);
+            return false;
+        }
+        cold->unwritten = false;
+        disk->round_first = cold->unwritten_next;
+        if (!is_done)
+            chain_unwritten(chains, vnode);
     }
+    return true;
+}
+
+static bool written_is_behind(const struct vnode_set *set)
+{
+    return set->chains.unwritten != CHAIN_NO_ITEM || set->disk->round_first != CHAIN_NO_ITEM;
+}
+
+static void written_entries(struct vnode_set *set)
+{
+    if (journal_full(set->disk->journal) || !vnode_disk_all_committed(set) ||
+        (set->disk->round_first != CHAIN_NO_ITEM && !written_round(set)))
+        return;
+    set->disk->round_first = set->chains.unwritten;
+    set->chains.unwritten = CHAIN_NO_ITEM;
+    (void)written_round(set);
 }
 
 /* ---- places ---- */
@@ -229,13 +278,12 @@ void vnode_disk_write(struct vnode_set *set, uint64_t *wake_ns)
         if (disk->retry_ns < *wake_ns)
             *wake_ns = disk->retry_ns;
     }
-    if (set->chains.unwritten != CHAIN_NO_ITEM && !journal_full(disk->journal) &&
-        vnode_disk_all_committed(set))
+    if (written_is_behind(set))
         written_entries(set);
+    const bool was_saving = disk->is_saving;
     vnode_save_step(set);
-    if ((disk->save.frozen != NULL || disk->unbased > 0) &&
-        set->chains.now_ns + WRITTEN_SAVE_NS < *wake_ns)
-        *wake_ns = set->chains.now_ns + WRITTEN_SAVE_NS;
+    if (TORC_UNLIKELY(was_saving) && written_is_behind(set))
+        written_entries(set); /* those that waited for this step */
     if (set->chains.now_ns >= disk->tidy_ns) {
         disk->tidy_ns = set->chains.now_ns + WRITTEN_TIDY_NS;
         journal_tidy(disk->journal);
@@ -248,6 +296,9 @@ void vnode_disk_write(struct vnode_set *set, uint64_t *wake_ns)
     const uint64_t again_ns = journal_group_commit(disk->journal, set->chains.now_ns);
     if (again_ns < *wake_ns)
         *wake_ns = again_ns;
+    if (TORC_UNLIKELY(disk->is_saving || disk->unbased > 0) && vnode_save_has_room(set) &&
+        set->chains.now_ns + WRITTEN_SAVE_NS < *wake_ns)
+        *wake_ns = set->chains.now_ns + WRITTEN_SAVE_NS;
 }
 
 /* ---- what happens to a vnode ---- */
@@ -275,7 +326,8 @@ void vnode_disk_void(struct vnode_set *set, uint32_t vnode)
     journal_void(disk->journal, vnode);
     journal_forget(disk->journal, vnode);
     disk->vnode[vnode].whole = 0;
-    disk->vnode[vnode].inherits = false;
+    disk->vnode[vnode].inherits = disk->vnode[vnode].in_delta = false;
+    disk->vnode[vnode].overruns = 0;
     chain_clear_durable(&set->chains, vnode);
     disk->vnode[vnode].based = disk->vnode[vnode].has_snapshot = false;
     disk->vnode[vnode].cut = VNODE_NO_CUT;

@@ -6,12 +6,14 @@
  *   journal_write.c     entries, commit indexes and cuts; what was synced
  *   journal_snapshot.c  snapshots: of vnodes that have none in this stream, and of those whose old
  *                       ones hold segments
+ *   journal_pace.h      how entries and snapshots share the disk
+ *   journal_delta.c     what a joiner has missed
  *   journal_heir.c      divisions
  *   disk_full.c         heads that wait for a disk to have space again
  *   durability_change.c vnodes that begin or stop writing
  *   journal_replay.c    at start
  *
- * Context: the worker that owns the vnodes; during recovery, the thread that starts the node.
+ * Context: the worker that owns the vnodes; during recovery, the thread that replays for it.
  */
 #ifndef JOURNAL_VNODE_JOURNAL_H
 #define JOURNAL_VNODE_JOURNAL_H
@@ -25,18 +27,21 @@ struct vnode_on_disk {
     uint64_t committed;     /* commit index that was written last */
     uint64_t cut;           /* a truncation that is not written yet; VNODE_NO_CUT: none */
     uint64_t whole;         /* batch that completes its newest snapshot, until that is synced */
-    uint64_t full_ns;       /* at a head: when the last DISK_FULL came */
+    uint64_t full_until_ns; /* until when the last DISK_FULL counts */
     uint64_t suspect_batch; /* batch that has `suspect_written` */
+    uint64_t told_batch;    /* joiner: the last synced batch when it reported progress */
     uint32_t kept;          /* recovered: its index in shared.kept */
     uint32_t next;          /* in the list that begins at committed_first */
     bool listed;
     bool based;        /* the stream has the BEGIN of a snapshot, so entries may follow */
     bool has_snapshot; /* it has the WHOLE, too, so synced entries count as durable */
+    bool in_delta;     /* its last records are of a delta that is not complete yet */
     bool gap;          /* in recovery: records are missing, so all later ones are ignored */
     bool ended;        /* in recovery: later records belong to an incomplete snapshot */
     uint8_t suspect;   /* enum journal_suspect: from recovery until it is complete in a chain */
     uint8_t suspect_written; /* the same, as written last */
     bool inherits;           /* it builds on a snapshot from before its division */
+    uint8_t overruns;        /* snapshots in a row that failed, since too much changed meanwhile */
     bool known;              /* the stream has records of it, so it needs a LEFT when it leaves */
 };
 
@@ -48,6 +53,13 @@ struct vnode_save {
     uint16_t part;
 };
 
+/* Records of a delta that wait for the journal. */
+#define VNODE_DELTA_BYTES 32768u
+struct vnode_delta {
+    uint32_t written, used; /* bytes of `records` */
+    uint8_t records[VNODE_DELTA_BYTES] __attribute__((aligned(8)));
+};
+
 /* The disk state of all vnodes of a worker. */
 struct vnode_disk {
     struct journal *journal;
@@ -55,16 +67,20 @@ struct vnode_disk {
     uint32_t *kept;    /* [places] recovered vnodes that are in no chain yet, or VNODE_NONE */
     uint32_t unplaced; /* recovered vnodes whose partitions are in no ring yet */
     struct vnode_save save;
-    uint64_t restored;        /* entries */
-    uint32_t committed_first; /* list of vnodes whose commit index is not written yet */
-    uint32_t look;            /* next vnode to check for a missing snapshot */
-    uint32_t unbased;         /* rounds of this check that are left */
-    uint64_t retry_ns;        /* when to look whether there is space again */
-    uint64_t tidy_ns;         /* when to look for segments that are no longer needed */
-    uint64_t oldest_ns;       /* when to look for the vnode that needs the oldest segment */
-    uint64_t places_ns;       /* when to write PLACES */
-    uint64_t placed;          /* journal.records at the last PLACES */
-    bool has_ended_logs;      /* a vnode in a chain may need a LEFT, since it stopped writing */
+    uint64_t owed;             /* bytes of snapshots that are due for the entries written */
+    uint32_t round_first;      /* vnodes taken from chains.unwritten that have not had their turn */
+    bool is_saving;            /* a snapshot is being written, or waits only for a buffer */
+    struct vnode_delta *delta; /* [VNODE_FETCHES] */
+    uint64_t restored;         /* entries */
+    uint32_t committed_first;  /* list of vnodes whose commit index is not written yet */
+    uint32_t look;             /* next vnode to check for a missing snapshot */
+    uint32_t unbased;          /* rounds of this check that are left */
+    uint64_t retry_ns;         /* when to look whether there is space again */
+    uint64_t tidy_ns;          /* when to look for segments that are no longer needed */
+    uint64_t oldest_ns;        /* when to look for the vnode that needs the oldest segment */
+    uint64_t places_ns;        /* when to write PLACES */
+    uint64_t placed;           /* journal.records at the last PLACES */
+    bool has_ended_logs;       /* a vnode in a chain may need a LEFT, since it stopped writing */
 };
 
 /* NULL when the arena only counts. */
@@ -114,10 +130,11 @@ bool vnode_disk_left(struct vnode_set *set, uint32_t vnode);
 /* A complete snapshot on disk, on which later records build. */
 struct vnode_base {
     uint64_t life, epoch, begun, number;
-    uint64_t batch;  /* in which it begins, */
-    uint64_t offset; /* and where in the segment */
-    uint32_t place;  /* of its BEGIN among the vnode's records, */
-    uint32_t places; /* and how many there are up to its WHOLE */
+    uint64_t batch;        /* in which it begins, */
+    uint64_t offset;       /* and where in the segment */
+    uint32_t place;        /* of its BEGIN among the vnode's records, */
+    uint32_t places;       /* and how many there are up to its WHOLE */
+    uint32_t delta_places; /* how many up to the end of the last complete delta */
     uint16_t class;
     uint8_t served_by; /* services_number */
     bool former;       /* its pieces are laid out as in disk format 1 */
@@ -146,6 +163,25 @@ void vnode_restore_adopt(struct vnode_set *set, uint32_t vnode);
 void vnode_restore_end(struct vnode_set *set, uint32_t vnode, const struct vnode_base *base,
     bool same_stream, uint8_t suspect);
 
+/* ---- journal_delta.c ---- */
+
+/* Call before a joiner drops its log for the fetch. Begins a delta on disk if that is possible, and
+ * else voids the vnode's records. The next three do nothing in the second case. */
+void vnode_delta_begin(struct vnode_set *set, const struct vnode_fetch *fetch);
+/* Makes room for another piece. False: the journal has no buffer now. */
+bool vnode_delta_make_room(struct vnode_set *set, const struct vnode_fetch *fetch);
+/* Adds a piece that was restored. */
+void vnode_delta_add(struct vnode_set *set, const struct vnode_fetch *fetch,
+    const struct wire_snapshot_piece *piece);
+/* Call after the last piece. False: the journal has no buffer now, so call again. */
+bool vnode_delta_end(struct vnode_set *set, const struct vnode_fetch *fetch);
+/* True if the vnode is within a delta, and so can have no snapshot. If the journal cannot wait for
+ * one, this voids the vnode's records. */
+bool vnode_delta_defers_snapshot(struct vnode_set *set, uint32_t vnode);
+/* At start: restores a DELTA, or any record within a delta. Returns as vnode_restore_record. */
+int vnode_restore_delta(struct vnode_set *set, uint32_t vnode, uint16_t kind,
+    const struct journal_head *head, uint32_t bytes);
+
 /* ---- journal_heir.c ---- */
 
 /* True if the disk allows a division of the vnode to begin. */
@@ -167,6 +203,8 @@ int vnode_restore_heir(struct vnode_set *set, struct vnode_halves halves,
 /* disk_full.c: handles DISK_FULL; now and then, repeats it or ends its effect. */
 enum chain_result vnode_disk_full(struct vnode_set *set, uint32_t vnode, uint32_t from);
 void vnode_disk_full_scan(struct vnode_set *set, uint32_t vnode);
+/* True while a later member of the chain, or a tail's joiner, reports a full disk. */
+bool vnode_disk_is_full_downstream(const struct vnode_set *set, uint32_t vnode);
 
 /* Adds a record of the vnode, as journal_add does. */
 struct journal_head *vnode_disk_add(
@@ -181,6 +219,8 @@ bool vnode_disk_entries(struct vnode_set *set, uint32_t vnode);
 bool vnode_disk_all_committed(struct vnode_set *set);
 /* Writes a bounded number of bytes of snapshots. */
 void vnode_save_step(struct vnode_set *set);
+/* True if the open batch takes another piece of a snapshot. */
+bool vnode_save_has_room(const struct vnode_set *set);
 void vnode_save_end(struct vnode_set *set, uint32_t vnode);
 
 #endif

@@ -94,6 +94,18 @@ struct answer *answers_reserve(
     return answer;
 }
 
+bool answers_are_needed(const struct answers *answers, uint32_t partition, uint64_t now_ns)
+{
+    for (uint64_t at = answers->oldest; at < answers->next;) {
+        const struct answer *answer = answer_at(answers, at);
+        if (answer->needed_ns > now_ns && !answer->name.is_unfilled &&
+            answer->name.partition == partition)
+            return true;
+        at += room_for(answer->bytes);
+    }
+    return false;
+}
+
 void answers_fill(struct answers *answers, struct answer *answer, struct torc_bytes results)
 {
     TORC_ASSERT(answer->name.is_unfilled && results.bytes <= answer->bytes);

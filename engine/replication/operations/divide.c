@@ -6,6 +6,7 @@
 #include "engine/replication/chain_internal.h"
 #include "engine/replication/feed/watches.h"
 #include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/memory/memory.h"
 #include "engine/replication/vnode_internal.h"
 
 #define DIVIDE_BUDGET  2048u   /* keys and home buckets in one loop: about 0.1 ms */
@@ -88,6 +89,8 @@ bool vnode_division_prepare(struct vnode_set *set)
     division->step = VNODE_DIVISION_READY;
     division->parent = parent;
     division->child = child;
+    set->ledger.has_division = !set->ledger.is_open;
+    ledger_follow_division(set);
     return true;
 }
 
@@ -198,6 +201,7 @@ static void end_move(struct vnode_set *set)
     vnode_limits_set(set, parent, policy | ring_cut_rest(blocks, share));
     vnode_limits_set(set, child, policy | ring_cut_quota(blocks, share));
     division->step = VNODE_DIVISION_RECORDS;
+    ledger_divided(set, blocks);
 }
 
 /* Ends the parent's snapshots, and refuses the reads that wait. True once it has thawed. */
@@ -279,7 +283,10 @@ uint64_t vnode_division_done(const struct vnode_set *set, uint16_t *share)
         return 0;
     const uint64_t epoch = set->chains.chain[parent].epoch;
     if (set->ring->division.phase == RING_DIVISION_PREPARES)
-        return step == VNODE_DIVISION_READY && vnode_disk_may_divide(set, parent) ? epoch : 0;
+        return step == VNODE_DIVISION_READY && set->ledger.has_division &&
+                       vnode_disk_may_divide(set, parent)
+                   ? epoch
+                   : 0;
     if (!vnode_is_divided(set, parent) || step == VNODE_DIVISION_SYNCS)
         return 0;
     *share = share_in_force(set, parent);

@@ -10,8 +10,8 @@
  *     | snapshot 7, from next -------> |  frees the old values before `next`
  *     | <-- snapshot 7, keys, end ---- |  thaws soon
  *
- * Each piece takes a round trip. So a distant client asks for long pieces: the tail joins several
- * reads of the service in a buffer, and the client fetches that like a large value.
+ * Each piece takes a round trip. So a distant client, or a backup, asks for long pieces: the tail
+ * joins several reads of the service in a buffer, and the client fetches that like a large value.
  *
  * A worker has one such snapshot at a time. It ends if its client stops asking, if the chain
  * changes, and if the node needs the vnode, or the memory, for a joiner or for its disk.
@@ -26,7 +26,9 @@
 #define SCAN_ENDED_NS UINT64_C(500000000) /* to repeat the request for the last piece */
 #define SCAN_SLOW_NS  UINT64_C(500000000) /* without a request, until others get the slot */
 
-#define SCAN_READ_NS 100000u /* long pieces make at most one read in this time, on average */
+/* The work for long pieces is limited, so that a few requests cannot keep a worker busy. */
+#define SCAN_READ_NS        100000u /* one read is allowed per such time, */
+#define SCAN_FRAGMENT_READS 2u      /* and so many per fragment that a client fetches */
 
 /* Returns the snapshot for a scan's first request, also if this is a repetition. NULL: the worker
  * has no free slot now. */
@@ -176,7 +178,7 @@ static bool long_piece_answer(struct vnode_set *set, struct vnode_frozen *frozen
     const struct vnode_caller *caller, const struct wire_request *request,
     const struct torc_scan_frozen *asked)
 {
-    const struct vnode_long_piece *piece = set->long_piece;
+    struct vnode_long_piece *piece = set->long_piece;
     const uint32_t offset = (uint32_t)request->argument;
     uint16_t status = TORC_STATUS_OK;
     if (piece->snapshot != frozen->id ||
@@ -204,6 +206,8 @@ static bool long_piece_answer(struct vnode_set *set, struct vnode_frozen *frozen
     reply->offset = offset;
     reply->bytes = (uint16_t)bytes;
     memcpy(reply + 1, piece->data + offset, bytes);
+    const uint64_t paid_ns = offset != 0 ? SCAN_FRAGMENT_READS * SCAN_READ_NS : 0;
+    piece->next_ns -= paid_ns < piece->next_ns ? paid_ns : piece->next_ns;
     COUNT(set->counters->reads);
     COUNT(set->counters->client_replies);
     struct torc_scan_frozen_head head;

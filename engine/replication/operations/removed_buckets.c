@@ -79,7 +79,10 @@ void vnode_buckets_scan(struct vnode_set *set, uint32_t vnode)
     if (bucket == NULL || MUTANT(removed_keys_stay))
         return;
     if (state->clearing != bucket->id) {
-        const uint64_t blocks = vnode_usage(set, vnode).quota / 128; /* may change meanwhile */
+        /* The stores of earlier releases search their empty memory, too. */
+        const bool by_use = set->services.store != NULL && set->ring->level >= LEVEL_0_3;
+        const struct torc_usage usage = vnode_usage(set, vnode); /* may change meanwhile */
+        const uint64_t blocks = (by_use ? usage.bytes : usage.quota) / 128;
 
         state->clearing = bucket->id;
         state->clear_share = state->clear_bits = 0;

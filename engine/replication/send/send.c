@@ -65,8 +65,10 @@ static enum chain_fill chain_put_new(
         set->cold[vnode].fragments_sent = 0;
     }
     uint64_t last = log_last(log, vnode);
+    if (last - passed > log->mask && !MUTANT(backlog_sent_at_once))
+        last = passed + log->mask + 1; /* a joiner's log takes no more (rule 7a) */
     while (chain->sent < last) {
-        const struct wire_entry *entry = log_entry(log, vnode, chain->sent + 1);
+        const struct wire_entry *entry = chain_unpassed(set, vnode, chain->sent + 1);
         enum chain_fill fill =
             chain_entry_fits(packet->link, entry)
                 ? chain_add_entry(packet->link, packet->rank, chain, entry, wire_entry_bytes(entry))

@@ -156,12 +156,11 @@ enum chain_fill chain_put_again(struct chain_packet *packet, const struct link_f
         return chain_put_durable(packet, frame->vnode);
     if (frame->sequence <= chain_passed(set, frame->vnode) && !MUTANT(resend_released))
         return CHAIN_DONE;
-    if (!chain_sends(set, frame->vnode) ||
-        (frame->sequence <= log_released(set->log, frame->vnode) && !MUTANT(resend_released)))
+    if (!chain_sends(set, frame->vnode))
         return CHAIN_DONE; /* to a joiner that begins anew */
     if (chain_sends_anew(packet->set, frame))
         return CHAIN_DONE;
-    const struct wire_entry *entry = log_entry(set->log, frame->vnode, frame->sequence);
+    const struct wire_entry *entry = chain_unpassed(set, frame->vnode, frame->sequence);
     const bool is_whole = chain_entry_fits(packet->link, entry);
     if (is_whole != (frame->kind == LINK_FRAME_ENTRY) ||
         frame->fragment * fragment_bytes(packet->link) >= wire_entry_bytes(entry))

@@ -78,6 +78,17 @@ static void faults_of_the_network_and_of_keys_are_shown(void **state)
     free(text);
 }
 
+static void only_a_node_with_logs_has_disk_space(void **state)
+{
+    (void)state;
+    char *text = written("store.disk_log_bytes 9\nstore.disk_free_bytes 0\n", "");
+    check_has(text, "\ntorc_disk_free_bytes 0\n");
+    free(text);
+    text = written("store.disk_log_bytes 0\nstore.disk_free_bytes 0\n", "");
+    assert_null(strstr(text, "torc_disk_free_bytes"));
+    free(text);
+}
+
 static void a_histogram_is_cumulative(void **state)
 {
     (void)state;
@@ -125,6 +136,7 @@ TEST_GROUP(http_metrics)
         cmocka_unit_test(counters_of_all_workers_stand_together),
         cmocka_unit_test(buckets_that_share_memory_are_a_group),
         cmocka_unit_test(faults_of_the_network_and_of_keys_are_shown),
+        cmocka_unit_test(only_a_node_with_logs_has_disk_space),
         cmocka_unit_test(a_histogram_is_cumulative),
         cmocka_unit_test(members_are_counted_by_state),
         cmocka_unit_test(a_damaged_text_ends_all_the_same),

@@ -48,7 +48,7 @@ def same(what, found, wanted):
 
 
 def config(address="127.0.0.1", idle="adaptive", net="  driver: socket\n", workers=2, kv="64MiB"):
-    return (f"node: 1\nidle: {idle}\ncluster:\n  name: t\n  partitions: 4\n  replicas: 1\n"
+    return (f"node: 1\nidle: {idle}\ncluster:\n  name: t\n  partitions: 64\n  replicas: 1\n"
             f"  members:\n    - {{id: 1, name: a, address: {address}, port: 7400, workers: {workers}}}\n"
             f"memory:\n  kv: {kv}\nnet:\n{net}")
 
@@ -93,7 +93,8 @@ def lines(text, changes=None, links=None):
     return {line["name"]: line for line in it["checks"]}
 
 
-NAMES = ["cpus", "isolated_cpus", "clock", "memory", "locked_memory", "open_files", "data_dir", "address", "mtu",
+NAMES = ["cpus", "idle_cpus", "isolated_cpus", "clock", "memory", "memory_total", "data", "partitions", "disk_space",
+         "locked_memory", "open_files", "data_dir", "address", "mtu",
          "receive_buffers", "send_buffers", "device", "iommu", "rights", "numa", "hugepages",
          "hugetlbfs", "steering"]
 
@@ -112,6 +113,8 @@ def nothing_missing():
     same("states", {line["state"] for line in found.values()}, {"ok", "skipped"})
     for name in ["cpus", "clock", "memory", "open_files", "address", "mtu", "receive_buffers"]:
         same(name, found[name]["state"], "ok")
+    near = lines(config(), {"sys/class/net/lo/device/numa_node": "1\n"})
+    same("with sockets, too, workers run on the card's NUMA node", near["numa"]["state"], "ok")
 
 
 def processors():
@@ -152,6 +155,19 @@ def memory_and_limits():
     lacks("memory", "lower memory.kv", config(kv="9GiB"))
     lacks("open_files", "ulimit -n 80", config(), {"proc/self/limits": "Max open files  79  79 files\n"})
     lacks("open_files", "ulimit -n 80", config(), {"proc/self/limits": "Max open files  0  79 files\n"})
+
+
+def sizes():
+    server = {"proc/self/status": "CapEff:\t0\nCpus_allowed_list:\t0-31\n", "sys/devices/system/cpu/online": "0-31\n",
+              "proc/meminfo": "MemAvailable: 999000000 kB\n"}
+    lacks("idle_cpus", "workers: 30", config(), server, state="advice")
+    former = lines(config(workers=30, kv="100GiB"), server)
+    same("spare shares", (former["memory_total"]["state"], former["partitions"]["state"]), ("advice", "advice"))
+    advised = config(workers=30, kv=former["memory_total"]["what"].split()[1]).replace("kv:", "total:")
+    same("holds as much", lines(advised, server)["data"]["what"], former["data"]["what"])
+    lacks("memory", "lower memory.total", config(kv="9GiB").replace("kv:", "total:"))
+    on_disk = f"data_dir: {root}\n" + config(kv="1GiB").replace("  replicas", "  durability: disk\n  replicas")
+    same("disk", "need 3.3 GiB" in lines(on_disk)["disk_space"]["what"], True)
 
 
 def data_folder():
@@ -243,7 +259,7 @@ def mailboxes():
     def mib(queues):
         what = lines(dpdk("net_null0", f"  queues: {queues}\n"))["memory"]["what"]
         return float(what.split("takes ")[1].split()[0])
-    same("two queues take about as much as one", abs(mib(2) - mib(1)) < 1, True)
+    same("a second queue adds only its 32 MiB of buffers", abs(mib(2) - mib(1) - 32) <= 1, True)
 
 
 def hugepages():
@@ -269,8 +285,8 @@ def devices_upon_interfaces():
           {**raw, "sys/class/net/eth9/operstate": "down\n"})
     lacks("mtu", "ip link set dev eth9 mtu 1500", dpdk("net_af_packet0,iface=eth9"),
           {**raw, "sys/class/net/eth9/mtu": "1200\n"})
-    lacks("rights", "setcap cap_net_raw+ep", dpdk("net_af_packet0,iface=eth9"))
-    lacks("rights", "setcap cap_net_admin+ep", dpdk("net_tap0"), raw)
+    lacks("rights", "/dpdk.conf", dpdk("net_af_packet0,iface=eth9"))
+    lacks("rights", "/dpdk.conf", dpdk("net_tap0"), raw)
 
 
 def in_words():
@@ -283,7 +299,7 @@ def in_words():
 
 
 def a_wrong_configuration():
-    done = run(config().replace("partitions: 4", "partitions: 0"))
+    done = run(config().replace("partitions: 64", "partitions: 0"))
     same("exits", done.returncode, 2)
     same("by its line", (done.stderr.count("\n"), "torc.yaml:5:15: cluster.partitions" in done.stderr),
          (1, True))
@@ -293,7 +309,7 @@ def a_wrong_configuration():
 
 
 checks = [nothing_missing, processors, isolated, clock, memory_and_limits, data_folder, sockets, in_words,
-          a_wrong_configuration]
+          sizes, a_wrong_configuration]
 if "is no driver" in run(dpdk("net_null0")).stderr:
     print("without DPDK: its devices are left out")
 else:

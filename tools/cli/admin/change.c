@@ -10,6 +10,7 @@
 static struct torc_change member = {.workers = 1}; /* as the options describe it */
 
 CLI_TAKE(take_force, cli->force = true)
+CLI_TAKE(take_witness, member.flags |= TORC_CHANGE_WITNESS)
 CLI_TAKE_NUMBER(take_capacity, member.capacity, 1, UINT32_MAX)
 CLI_TAKE_NUMBER(take_workers, member.workers, 1, TORC_WORKERS_MAX)
 
@@ -49,6 +50,8 @@ const struct cli_row change_rows[] = {
         0, take_rack},
     {"--capacity", "N", "maximum number of replicas on the node (all partitions)", 0,
         take_capacity},
+    {"--witness", NULL, "the node votes and holds no data, as the third member beside a pair", 0,
+        take_witness},
     {"--force", NULL, "drain, remove, commit: go on although a member is down and one copy is left",
         0, take_force},
     {0}};

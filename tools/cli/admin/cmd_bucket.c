@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/placement/quota_fit.h"
 #include "lib/client/client_host.h"
 #include "tools/cli/admin/bucket_view.h"
 #include "tools/cli/admin/partition.h"
@@ -14,6 +15,11 @@
 static struct torc_bucket_info wanted;
 static uint32_t given;           /* enum torc_bucket_field */
 static const char *fixed_option; /* the last one given that only create takes, or NULL */
+
+#define DIVIDE_ABOVE     (UINT32_C(1) << 29) /* in `given` */
+#define DIVIDE_ABOVE_MIN (UINT64_C(64) << 10)
+#define DIVIDE_ABOVE_MAX (UINT64_C(256) << 30)
+static uint64_t divide_above; /* bytes; 0: off */
 
 /* ---- options ---- */
 
@@ -99,6 +105,18 @@ static const char *take_on_loss(struct cli *cli, const char *value)
     return NULL;
 }
 
+static const char *take_divide_above(struct cli *cli, const char *value)
+{
+    (void)cli;
+    given |= DIVIDE_ABOVE;
+    divide_above = 0;
+    if (strcmp(value, "off") != 0 &&
+        (cli_take_bytes(value, DIVIDE_ABOVE_MAX, &divide_above) != NULL ||
+            divide_above < DIVIDE_ABOVE_MIN))
+        return "must be a size from 64KiB to 256GiB, or off";
+    return NULL;
+}
+
 CLI_TAKE(take_shared, given |= TORC_BUCKET_SHARED)
 CLI_TAKE(take_force, cli->force = true)
 
@@ -127,9 +145,13 @@ static const struct cli_row rows[] = {
         "are "
         "so many; their present number stops that",
         0, take_partitions},
+    {"--divide-above", "SIZE|off",
+        "change: from now on, each of its partitions is divided when it grows beyond this size "
+        "(off)",
+        0, take_divide_above},
     {"--force", NULL,
-        "change --ttl, --evict: do not search the bucket for tables, which the change would "
-        "damage. change --partitions: " PARTITION_FORCE_HELP,
+        "change --ttl, --evict: do not search the bucket for tables and logs, which that would "
+        "damage. change --partitions, --divide-above: " PARTITION_FORCE_HELP,
         0, take_force},
     {"--part", "all|tag|delimiter:C",
         "create: the part of a key that is hashed to choose its partition: all of it, the text in "
@@ -211,11 +233,21 @@ static int request(const struct cli *cli, struct torc_client *client, enum torc_
     return code;
 }
 
+static int request_divide_above(
+    const struct cli *cli, struct torc_client *client, struct torc_changed *result)
+{
+    struct wire_admin question = {
+        .verb = WIRE_VERB_DIVIDE_ABOVE, .last = (uint32_t)(divide_above / QUOTA_BLOCK_BYTES)};
+    memcpy(question.name, wanted.name, sizeof question.name);
+    return client_change_ask(client, &question, cli->timeout_ns, result);
+}
+
 static bool may_divide(const struct cli *cli, struct torc_client *client)
 {
     struct torc_bucket_info bucket;
     for (uint32_t i = 0; torc_client_bucket_info(client, i, &bucket) == 0; i++)
-        if (strcmp(bucket.name, wanted.name) == 0 && bucket.partitions < wanted.partitions)
+        if (strcmp(bucket.name, wanted.name) == 0 &&
+            (bucket.partitions < wanted.partitions || divide_above != 0))
             return partition_may_divide(cli, client, client_bucket_class(client, bucket.id));
     return true;
 }
@@ -224,10 +256,10 @@ static int change(const struct cli *cli, struct torc_client *client)
 {
     const enum torc_bucket_verb verb = (enum torc_bucket_verb)cli->variant;
     struct torc_changed result = {0};
-    if (verb == TORC_BUCKET_CHANGE && (given & TORC_BUCKET_PARTITIONS) != 0 &&
-        !may_divide(cli, client))
+    if (verb == TORC_BUCKET_CHANGE && !may_divide(cli, client))
         return CLI_NO;
-    const int code = request(cli, client, verb, &result);
+    const int code = (given & DIVIDE_ABOVE) != 0 ? request_divide_above(cli, client, &result)
+                                                 : request(cli, client, verb, &result);
     if (cli->json && code != -TORC_EINVAL) {
         json_t *json = json_object();
         cli_set_text(json, "name", wanted.name);
@@ -275,6 +307,8 @@ static int run_change(struct cli *cli)
         return CLI_FAIL(cli, CLI_USAGE, "nothing to change: torc help bucket lists the options");
     if ((given & TORC_BUCKET_PARTITIONS) != 0 && settings != TORC_BUCKET_PARTITIONS)
         return CLI_FAIL(cli, CLI_USAGE, "--partitions needs a command without other settings");
+    if ((given & DIVIDE_ABOVE) != 0 && settings != DIVIDE_ABOVE)
+        return CLI_FAIL(cli, CLI_USAGE, "--divide-above needs a command without other settings");
     if ((given & OF_PARTITIONS) != 0 && (given & ~(uint32_t)OF_PARTITIONS) != 0)
         return CLI_FAIL(cli, CLI_USAGE,
             "--replicas, --durability, --on-loss and --shared need a command without other "
@@ -291,7 +325,8 @@ static const struct cli_subcommand subcommands[] = {
     {"show", "NAME", "", run_show, 0, "shows one, and how full it is"},
     {"create", "NAME [--part PART] [--evict oldest] [--memory SIZE]", SETTINGS, run_request,
         TORC_BUCKET_CREATE, "makes a bucket; the options marked \"create:\" cannot change later"},
-    {"change", "NAME --read LEVEL", SETTINGS " --on-loss --shared", run_change, TORC_BUCKET_CHANGE,
+    {"change", "NAME --read LEVEL", SETTINGS " --on-loss --shared --divide-above", run_change,
+        TORC_BUCKET_CHANGE,
         "changes a bucket while it is in use. Buckets that share memory must "
         "all evict keys, or none: so create a cache with --evict from the start. A "
         "change between oldest and expiring-first applies to all of them"},

@@ -369,10 +369,10 @@ int partition_reset(struct cli *cli)
 
 static const struct cli_subcommand subcommands[] = {
     {"list", "", "", run_list, 0, "shows the members, as torc status does"},
-    {"add", "N --address ADDRESS[:PORT]", "--address --name --workers --rack --capacity", run_add,
-        0,
+    {"add", "N --address ADDRESS[:PORT]", "--address --name --workers --rack --capacity --witness",
+        run_add, 0,
         "makes node N a member, so that its torcd can join, or cancels its removal; --name "
-        "(by default the name it had), --workers, --rack and --capacity describe it"},
+        "(by default the name it had), --workers, --rack, --capacity and --witness describe it"},
     {"remove", "N [--force]", "--force", run_leave, TORC_MEMBER_REMOVE,
         "moves the data of node N to others and then removes it; returns at once"},
     {"drain", "N [--off] [--force]", "--off --force", run_leave, TORC_MEMBER_DRAIN,

@@ -21,7 +21,7 @@ static bool has_no_old_client(const struct cli *cli, struct torc_client *client,
     if (has_one)
         cli_say(cli,
             "the client at %s has an older libtorc, and could no longer use these partitions: "
-            "upgrade all clients that torc upgrade shows, then add --force",
+            "upgrade all clients of release 0.1.0, then add --force",
             status_text(own, "node.old_client"));
     json_decref(own);
     return !has_one;

@@ -192,8 +192,9 @@ const struct cli_verb cli_verbs_stats[] = {
                 "--watch prints the increase in each second until interrupted.",
         .exits = cli_exits_show,
         .fields = CLI_ITEMS({"nodes", "for each node: node, name, reachable, and"},
-            {"durations", "commit, read_word and pause, each with count, p50_us, p99_us, p999_us "
-                          "and max_us"},
+            {"durations",
+                "commit, read_word, sync and pause, each with count, p50_us, p99_us, p999_us "
+                "and max_us"},
             {"dirty_reads_percent", "share of reads that had to ask the partition's tail"},
             {"dropped", "packets that were not accepted: number for each reason"},
             {"stats", "all counters and texts by name, for each worker"}),

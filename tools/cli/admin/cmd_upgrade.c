@@ -36,9 +36,12 @@ static json_t *ask_member(const json_t *member, struct torc_client *client, uint
     const bool is_first = json_object_get(own, "node.release") == NULL;
     cli_set_text(row, "release", is_first ? FIRST_RELEASE : status_text(own, "node.release"));
     cli_set_number(row, "level_max", (uint64_t)status_number(own, "node.level_max"));
-    if (json_object_get(own, "node.old_client") != NULL) {
-        cli_set_text(row, "old_client", status_text(own, "node.old_client"));
-        cli_set_number(row, "old_client_ms", (uint64_t)status_number(own, "node.old_client_ms"));
+    const bool has_older = json_object_get(own, "node.older_client") != NULL; /* since 0.3.0 */
+    const char *address = has_older ? "node.older_client" : "node.old_client";
+    const char *age = has_older ? "node.older_client_ms" : "node.old_client_ms";
+    if (json_object_get(own, address) != NULL) {
+        cli_set_text(row, "old_client", status_text(own, address));
+        cli_set_number(row, "old_client_ms", (uint64_t)status_number(own, age));
     }
     json_decref(own);
     return row;

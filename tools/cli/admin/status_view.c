@@ -193,6 +193,8 @@ static const struct cli_item exclusions[] = {
     {"members_max", "it runs, but needs the cluster.members_max of the other nodes"},
     {"other_revision", "it runs, but its service cannot act as the revision in force: install "
                        "the shared object of the others, or one with more earlier_revisions"},
+    {"not_witness",
+        "it runs as a witness, but was not added as one: remove it, and add it with --witness"},
     {"older_release", "it runs, but its release does not support the cluster's level: upgrade it"},
     {0},
 };
@@ -211,6 +213,7 @@ static void print_member(const struct status *status, const json_t *member)
         status_number(member, "tails"), status_number(member, "joining"), lease_text,
         json_is_true(json_object_get(member, "safe_to_stop"))  ? "  safe to stop"
         : json_is_true(json_object_get(member, "vote_needed")) ? "  its vote is needed"
+        : json_is_true(json_object_get(member, "witness"))     ? "  witness"
                                                                : "");
     if (json_object_get(member, "excluded") != NULL)
         printf("%6s  %s\n", "", status_explain(exclusions, status_text(member, "excluded")));
@@ -258,7 +261,7 @@ static const struct cli_item chain_whys[] = {
     {"severed", "a node that should hold a replica is isolated: see above"},
     {"paused", "transfers are paused: torc transfers resume"},
     {"no_member_free", "no other node is up and has capacity: start or add one"},
-    {"no_memory", "the other nodes have too little memory.kv for one more replica: add a node, or "
+    {"no_memory", "the other nodes have too little memory for one more replica: add a node, or "
                   "delete keys"},
     {"cannot_leave", "a drained node cannot leave it, as no other node is up and has capacity: "
                      "start or add one"},

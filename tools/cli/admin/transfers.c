@@ -132,6 +132,8 @@ static void complete(const struct asked *asked, json_t *transfer)
     set_number(transfer, "bytes", bytes);
     set_number(transfer, "of", of);
     set_number(transfer, "again", status_number(target, "again"));
+    json_t *writers = json_object_get(source, "writers");
+    json_object_set(transfer, "writers", writers != NULL ? writers : json_null());
     json_object_set_new(transfer, "bytes_per_s",
         known ? json_integer(status_number(target, "copied") * 1000 / ms) : json_null());
     json_object_set_new(transfer, "ms_left",

@@ -74,7 +74,27 @@ static void print_one(const json_t *transfer)
         rate_text(transfer, rate), status_time(status_number(transfer, "ms_left"), time));
     if (!json_is_null(json_object_get(transfer, "why")))
         printf("  %s", status_text(transfer, "why"));
+    const char *writers = status_text(transfer, "writers");
+    if (strcmp(writers, "slowed") == 0 || strcmp(writers, "held") == 0)
+        printf("  (writers %s)", writers);
     putchar('\n');
+}
+
+/* Explains what the transfers do to writers, unless they do nothing. */
+static void print_writers(const json_t *running)
+{
+#define WRITERS_TEXT(upper, name, text) text,
+    static const char *const texts[] = {TRANSFER_WRITERS(WRITERS_TEXT)};
+#undef WRITERS_TEXT
+    for (enum transfer_writers kind = WRITERS_SLOWED; kind < CLI_COUNT(texts); kind++) {
+        const char *name = transfer_writers_name(kind);
+        size_t i, count = 0;
+        json_t *transfer;
+        json_array_foreach(running, i, transfer) count +=
+            strcmp(status_text(transfer, "writers"), name) == 0;
+        if (count > 0)
+            printf("%5zu with writers %s: %s\n", count, name, texts[kind]);
+    }
 }
 
 /* Lists first those that copy, then as many of the others as fit. Explains each reason once. */
@@ -104,6 +124,7 @@ static void print_running(const json_t *running)
     json_object_foreach(whys, why, count)
         printf("%5lld %s: %s\n", json_integer_value(count), why, status_explain(reasons, why));
     json_decref(whys);
+    print_writers(running);
 }
 
 static void print_waiting(const json_t *transfers)

@@ -15,6 +15,7 @@
 
 static struct {
     uint64_t cursor, keys_max; /* keys_max 0: all keys */
+    uint32_t largest;
     bool frozen;
 } wanted;
 
@@ -185,7 +186,7 @@ static int say_failure(const struct walk *walk, const struct torc_result *result
 static int walk_on(struct walk *walk, const struct scanner_batch *batch)
 {
     struct torc_scanned_key key = {0};
-    walk->piece = batch->first.piece;
+    walk->piece = batch->piece;
     if (batch->error == -TORC_ENOMEM)
         return CLI_FAIL(walk->cli, CLI_NO, "out of memory");
     if (batch->error == -TORC_EINVAL)
@@ -228,9 +229,15 @@ static int run_scan(struct cli *cli)
 {
     const char *prefix = cli->prefix != NULL ? cli->prefix : "";
     int status = CLI_USAGE;
-    if (wanted.frozen && (wanted.cursor != 0 || wanted.keys_max != 0))
-        return CLI_FAIL(
-            cli, CLI_USAGE, "--frozen reads all partitions at once: leave out --from and --max");
+    const char *frozen_by = wanted.largest != 0 ? "--largest" : wanted.frozen ? "--frozen" : NULL;
+    if (frozen_by != NULL && (wanted.cursor != 0 || wanted.keys_max != 0))
+        return CLI_FAIL(cli, CLI_USAGE,
+            "%s reads all partitions at once: leave out --from and --max", frozen_by);
+    if (frozen_by != NULL && strlen(prefix) > TORC_SCAN_FROZEN_PREFIX_BYTES_MAX)
+        return CLI_FAIL(cli, CLI_USAGE, "with %s, a prefix has at most %u bytes", frozen_by,
+            TORC_SCAN_FROZEN_PREFIX_BYTES_MAX);
+    if (wanted.largest != 0)
+        return scan_largest(cli, wanted.largest);
     if (wanted.frozen)
         return scan_frozen(cli);
     if (strlen(prefix) > TORC_SCAN_PREFIX_BYTES_MAX)
@@ -282,6 +289,7 @@ CLI_TAKE(take_prefix, cli->prefix = value)
 CLI_TAKE(take_frozen, wanted.frozen = true)
 CLI_TAKE_NUMBER(take_cursor, wanted.cursor, 0, (UINT64_C(1) << 53) - 1)
 CLI_TAKE_NUMBER(take_max, wanted.keys_max, 1, UINT64_MAX)
+CLI_TAKE_NUMBER(take_largest, wanted.largest, 1, 10000)
 
 #define FROZEN_ROW                                                                                 \
     {                                                                                              \
@@ -298,8 +306,16 @@ CLI_TAKE_NUMBER(take_max, wanted.keys_max, 1, UINT64_MAX)
             take_cursor                                                                            \
     }
 
-static const struct cli_row keys_rows[] = {PREFIX_ROW, FROZEN_ROW, FROM_ROW,
-    {"--max", "N", "stop soon after N keys, and print the cursor (no limit)", 0, take_max}, {0}};
+#define MAX_ROW                                                                                    \
+    {                                                                                              \
+        "--max", "N", "stop soon after N keys, and print the cursor (no limit)", 0, take_max       \
+    }
+
+static const struct cli_row keys_rows[] = {PREFIX_ROW, FROZEN_ROW, FROM_ROW, MAX_ROW,
+    {"--largest", "N", "print only the N largest keys, each behind its size in bytes and a tab", 0,
+        take_largest},
+    {0}};
+static const struct cli_row scan_rows[] = {PREFIX_ROW, FROZEN_ROW, FROM_ROW, MAX_ROW, {0}};
 static const struct cli_row count_rows[] = {PREFIX_ROW, FROZEN_ROW, FROM_ROW, {0}};
 static const struct cli_row walk_rows[] = {PREFIX_ROW, FROM_ROW, {0}};
 
@@ -319,10 +335,13 @@ const struct cli_verb cli_verbs_scan[] = {
         .what = "print the keys of a bucket, a line for each",
         .more = ONCE_TEXT " --json prints an object a line.",
         .exits = cli_exits_read,
-        .fields =
-            CLI_ITEMS({"key, key_hex", "the key; key is null if it is not UTF-8"}, END_FIELDS),
+        .fields = CLI_ITEMS({"key, key_hex", "the key; key is null if it is not UTF-8"},
+            {"bytes, collection, partition",
+                "with --largest: the size of key and value, or of all pages of a collection"},
+            END_FIELDS),
         .examples = CLI_ITEMS({"keys --prefix user:", "prints all keys that begin with user:"},
-            {"keys --bucket carts --max 1000", "prints about 1000 keys, and where to continue"}),
+            {"keys --bucket carts --max 1000", "prints about 1000 keys, and where to continue"},
+            {"keys --largest 10", "finds the ten largest keys"}),
         .also = "list ls",
         .options = CLI_CLUSTER | CLI_BUCKET | CLI_LEVEL,
         .own = keys_rows,
@@ -342,7 +361,7 @@ const struct cli_verb cli_verbs_scan[] = {
         .examples = CLI_ITEMS({"scan --json > all.json", "writes all keys and values to a file"}),
         .also = "dump export",
         .options = CLI_CLUSTER | CLI_BUCKET | CLI_LEVEL,
-        .own = keys_rows,
+        .own = scan_rows,
         .arguments_max = 0,
         .run = run_scan,
         .variant = SCAN_VALUES},

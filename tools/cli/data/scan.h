@@ -24,4 +24,7 @@ void scan_print_end(const struct cli *cli, uint64_t keys, uint64_t cursor);
 /* scan_frozen.c: runs a verb with --frozen. Returns the exit status. */
 int scan_frozen(struct cli *cli);
 
+/* Prints the `count` largest keys. Returns the exit status. */
+int scan_largest(struct cli *cli, uint32_t count);
+
 #endif

@@ -36,10 +36,11 @@ static bool take_key(void *context, const struct stored_key *key)
 static bool take(void *context, const struct frozen_partition *partition)
 {
     struct print *print = context;
-    print->keys += partition->keys;
-    for (const struct scanner_chunk *chunk = partition->first; chunk != NULL; chunk = chunk->next)
-        for (struct torc_scanned_key key = {0}; torc_scanned_next(&chunk->piece, &key);)
-            scan_print_key(print->cli, &key);
+    const struct torc_scanned piece = {.result = {.value = partition->chunk.data,
+                                           .value_bytes = (uint32_t)partition->chunk.bytes}};
+    print->keys += partition->ends ? partition->keys : 0;
+    for (struct torc_scanned_key key = {0}; torc_scanned_next(&piece, &key);)
+        scan_print_key(print->cli, &key);
     return true;
 }
 
@@ -47,9 +48,6 @@ int scan_frozen(struct cli *cli)
 {
     const char *prefix = cli->prefix != NULL ? cli->prefix : "";
     int status = CLI_USAGE;
-    if (strlen(prefix) > TORC_SCAN_FROZEN_PREFIX_BYTES_MAX)
-        return CLI_FAIL(cli, CLI_USAGE, "with --frozen, a prefix has at most %u bytes",
-            TORC_SCAN_FROZEN_PREFIX_BYTES_MAX);
     struct print *print = calloc(1, sizeof *print);
     struct torc_client *client = print != NULL ? cli_connect(cli, &status) : NULL;
     if (client != NULL) {

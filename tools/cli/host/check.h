@@ -3,7 +3,8 @@
  * What a host lacks for a configuration.
  *
  *   cmd_check.c     the verb: reads the configuration, prints
- *   check_host.c    processors, clock, memory, limits
+ *   check_host.c    processors, clock, limits
+ *   check_size.c    memory, the data that fits, the disk
  *   check_net.c     the port: address, buffers
  *   check_device.c  the port's device for DPDK: IOMMU, rights, NUMA node, hugepages
  *   check_xdp.c     the card, rights and rules for xdp
@@ -26,7 +27,7 @@ enum check_state {
 };
 
 /* Room for what a host may be called upon to provide; each is named once. */
-#define CHECK_LINES_MAX 24u
+#define CHECK_LINES_MAX 40u
 #define CHECK_PATH      512u
 
 struct check_line {
@@ -86,9 +87,12 @@ __attribute__((format(printf, 2, 3))) void check_mend(
 /* Sets dpdk, device, pci and interface by the configuration. */
 void check_port(struct check *check);
 void check_host(struct check *check);
+void check_size(struct check *check); /* part of check_host */
 void check_net(struct check *check);
 void check_device(struct check *check); /* part of check_net */
 void check_xdp(struct check *check);    /* part of check_device, for that driver */
+/* As check_mend, with the command that installs a drop-in of torcd.service. */
+void check_mend_rights(struct check *check, const char *drop_in);
 /* Has the card a kernel driver with which DPDK can use it? */
 bool check_card_is_bound(const struct check *check, const char *card);
 

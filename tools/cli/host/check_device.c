@@ -178,6 +178,15 @@ static void check_port_device(struct check *check)
         check_say(check, "iommu", CHECK_SKIPPED, "only network cards on the PCI bus need one");
 }
 
+/* setcap is no remedy: the service cannot execute a file with capabilities that its unit drops. */
+void check_mend_rights(struct check *check, const char *drop_in)
+{
+    check_mend(check,
+        "install -D -t /etc/systemd/system/torcd.service.d /usr/share/doc/torc-server/examples/%s "
+        "&& systemctl daemon-reload",
+        drop_in);
+}
+
 static void check_rights(struct check *check)
 {
     const char *driver = check->device.driver;
@@ -189,8 +198,10 @@ static void check_rights(struct check *check)
     } else if (raw || admin) {
         const char *right = raw ? "cap_net_raw" : "cap_net_admin";
         check_say(check, "rights", CHECK_MISSING,
-            "%s needs the capability %s, which this user does not have", check->device.name, right);
-        check_mend(check, "setcap %s+ep $(command -v torcd)", right);
+            "%s needs the capability %s, which this user does not have; run torcd as root, or as a "
+            "service with a drop-in",
+            check->device.name, right);
+        check_mend_rights(check, "dpdk.conf");
     } else {
         check_say(check, "rights", CHECK_OK, "this user has all rights for %s", check->device.name);
     }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Processors, clock, memory and limits.
+ * Processors, clock and limits.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -8,11 +8,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "drivers/host/measure.h"
-#include "drivers/host/memory.h"
 #include "tools/cli/host/check.h"
 
 #define CAP_IPC_LOCK 14u
+#define CPUS_BESIDES 2u  /* for control, the disk and the system */
 #define FILES_BASE   64u /* libraries, the trace, DPDK's own */
 #define FILES_WORKER 8u  /* a socket or queue, and the segments of a log */
 #define MIB          (1ull << 20)
@@ -68,6 +67,23 @@ static void check_cpus(struct check *check)
     }
 }
 
+static void check_idle_cpus(struct check *check)
+{
+    const unsigned used = check->self->workers + CPUS_BESIDES;
+    const unsigned idle = check->cpus > used ? check->cpus - used : 0;
+    if (idle == 0 || check->config->cores[0] != 0 || check->self->workers == TORC_WORKERS_MAX) {
+        check_say(check, "idle_cpus", CHECK_SKIPPED, "no processor is left for another worker");
+        return;
+    }
+    const unsigned workers = check->self->workers + idle;
+    const bool are_most = 2 * idle > check->cpus;
+    check_say(check, "idle_cpus", are_most ? CHECK_ADVICE : CHECK_OK,
+        "%u of %u processors stay idle", idle, check->cpus);
+    if (are_most)
+        check_mend(check, "set workers: %u for this member, unless other programs need them",
+            workers < TORC_WORKERS_MAX ? workers : TORC_WORKERS_MAX);
+}
+
 static void check_isolation(struct check *check)
 {
     char wanted[48];
@@ -112,49 +128,7 @@ static void check_clock(struct check *check)
         check_mend(check, "echo tsc > %s/current_clocksource", folder);
 }
 
-/* ---- memory and limits ---- */
-
-/* The terms that are more than a fiftieth of the sum: "key-value store 2.1 GiB, sessions ...". */
-static void terms_text(
-    const struct node_memory_term terms[HOST_TERMS], uint64_t sum, char *text, size_t capacity)
-{
-    size_t used = 0;
-    text[0] = 0;
-    for (unsigned i = 0; i < HOST_TERMS && used < capacity; i++) {
-        char bytes[32];
-        if (terms[i].name == NULL || terms[i].bytes < sum / 50)
-            continue;
-        host_bytes_text(terms[i].bytes, bytes, sizeof bytes);
-        used += (size_t)snprintf(
-            text + used, capacity - used, "%s%s %s", used > 0 ? ", " : "", terms[i].name, bytes);
-    }
-}
-
-static void check_memory(struct check *check)
-{
-    struct node_memory_term terms[HOST_TERMS];
-    char have[32], want[32], parts[256];
-    const char *why = "";
-    const uint64_t available = host_memory_available(check->root);
-    const uint64_t wanted = host_measure_config(check->config, terms, &why);
-    if (available == UINT64_MAX) {
-        check_say(check, "memory", CHECK_SKIPPED, "this host does not report its memory");
-        return;
-    }
-    if (wanted == 0) {
-        check_say(check, "memory", CHECK_MISSING, "the configuration does not work: %s", why);
-        return;
-    }
-    const bool enough = available >= wanted;
-    host_bytes_text(available, have, sizeof have);
-    host_bytes_text(wanted, want, sizeof want);
-    terms_text(terms, wanted, parts, sizeof parts);
-    check_say(check, "memory", enough ? CHECK_OK : CHECK_MISSING,
-        "%s available, the node takes %s with %u workers: %s", have, want, check->self->workers,
-        parts);
-    if (!enough)
-        check_mend(check, "lower memory.kv or memory.log, or stop other programs");
-}
+/* ---- limits ---- */
 
 /* Only what a device reads and writes by itself is locked: a port that VFIO hands to DPDK. */
 static void check_locked(struct check *check)
@@ -206,9 +180,10 @@ static void check_data(struct check *check)
 void check_host(struct check *check)
 {
     check_cpus(check);
+    check_idle_cpus(check);
     check_isolation(check);
     check_clock(check);
-    check_memory(check);
+    check_size(check);
     check_locked(check);
     check_files(check);
     check_data(check);

@@ -1,21 +1,16 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What the driver xdp needs: a card that it can use, rights, and rules that steer each worker's
- * packets to a queue of their own.
+ * What the driver xdp needs: rights, a card that it can use, flow rules, and prompt interrupts or
+ * none.
  */
 #include <linux/capability.h>
 #include <linux/ethtool.h>
-#include <linux/sockios.h>
-#include <netinet/in.h>
-#include <stdlib.h>
-#include <sys/ioctl.h>
-#include <unistd.h>
 
 #include "drivers/net/xdp/xdp.h"
-#include "drivers/net/xdp/xdp_interface.h"
+#include "drivers/net/xdp/xdp_rules.h"
 #include "tools/cli/host/check.h"
 
-#define RULES_MAX 8192u
+#define MODERATION_US 10u /* a longer delay of interrupts outweighs a hop */
 
 static void check_rights(struct check *check)
 {
@@ -27,71 +22,72 @@ static void check_rights(struct check *check)
     check_say(check, "rights", CHECK_MISSING,
         "xdp needs the capabilities cap_bpf, cap_net_admin and cap_net_raw; under systemd, the "
         "drop-in xdp.conf grants them");
-    check_mend(
-        check, "setcap cap_bpf,cap_net_admin,cap_net_raw,cap_ipc_lock+ep $(command -v torcd)");
+    check_mend_rights(check, "xdp.conf");
 }
 
-static bool ask_card(int fd, const struct xdp_link *card, struct ethtool_rxnfc *question)
+static void check_card(struct check *check, const struct xdp_link *card)
 {
-    struct ifreq request = {.ifr_data = (void *)question};
-    memcpy(request.ifr_name, card->name, sizeof card->name);
-    return ioctl(fd, SIOCETHTOOL, &request) == 0;
-}
-
-/* Returns a bit for each worker whose port a rule of the card steers to a queue that the driver
- * reads. False: the card has no such rules at all. */
-static bool find_rules(
-    const struct check *check, int fd, const struct xdp_link *card, uint64_t *steered)
-{
-    struct ethtool_rxnfc *all = calloc(1, sizeof *all + RULES_MAX * sizeof all->rule_locs[0]);
-    if (all == NULL)
-        return false;
-    all->cmd = ETHTOOL_GRXCLSRLALL;
-    all->rule_cnt = RULES_MAX;
-    const bool has_rules = ask_card(fd, card, all);
-    for (uint32_t i = 0; has_rules && i < all->rule_cnt; i++) {
-        struct ethtool_rxnfc one = {.cmd = ETHTOOL_GRXCLSRULE, .fs.location = all->rule_locs[i]};
-        if (!ask_card(fd, card, &one) || (one.fs.flow_type & 0xff) != UDP_V4_FLOW)
-            continue;
-        const uint16_t worker = ntohs(one.fs.h_u.udp_ip4_spec.pdst) - check->self->address.port;
-        if (worker < check->self->workers && one.fs.ring_cookie >= check->config->xdp.first_queue &&
-            one.fs.ring_cookie < card->rx_queues)
-            *steered |= UINT64_C(1) << worker;
+    char remedy[sizeof check->line[0].command];
+    if (check->config->xdp.mode != TORC_XDP_GENERIC &&
+        xdp_link_remedy(card, remedy, sizeof remedy)) {
+        check_say(check, "device", CHECK_ADVICE,
+            "with %u queues and an MTU of %u, %s is known to have only the mode generic",
+            card->rx_queues, card->mtu, card->name);
+        check_mend(check, "%s", remedy);
+    } else if (card->program != 0) {
+        check_say(check, "device", CHECK_ADVICE,
+            "%s has the XDP program %u; unless that is this node's, the node cannot start",
+            card->name, card->program);
+    } else {
+        check_say(check, "device", CHECK_OK, "xdp uses %s, which has %u queues", card->name,
+            card->rx_queues);
     }
-    free(all);
-    return has_rules;
+}
+
+static void check_interrupts(struct check *check, const struct xdp_link *card)
+{
+    const bool polls = check->config->idle == HOST_IDLE_POLL;
+    struct ethtool_coalesce delay = {.cmd = ETHTOOL_GCOALESCE};
+    (void)xdp_link_ethtool(card, &delay);
+    if (polls && !xdp_link_defers_interrupts(card, check->root)) {
+        check_say(check, "interrupts", CHECK_ADVICE,
+            "%s raises interrupts although workers poll it", card->name);
+        check_mend(check, XDP_DEFER_COMMAND, card->name, card->name);
+    } else if (!polls &&
+               (delay.use_adaptive_rx_coalesce != 0 || delay.rx_coalesce_usecs > MODERATION_US)) {
+        check_say(check, "interrupts", CHECK_ADVICE,
+            "%s delays its interrupts, and each hop of a write waits for one", card->name);
+        check_mend(check, "ethtool -C %s %srx-usecs %u", card->name,
+            delay.use_adaptive_rx_coalesce != 0 ? "adaptive-rx off " : "", MODERATION_US);
+    } else {
+        check_say(check, "interrupts", CHECK_OK, "%s %s", card->name,
+            polls ? "defers them while workers poll" : "raises them promptly");
+    }
 }
 
 static void check_steering(struct check *check, const struct xdp_interface *interface)
 {
     const struct xdp_link *card = &interface->card;
-    const uint32_t first = (uint32_t)check->config->xdp.first_queue;
     const uint32_t workers = check->self->workers;
-    uint64_t steered = 0;
-    const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    const bool has_rules = fd >= 0 && find_rules(check, fd, card, &steered);
-    if (fd >= 0)
-        close(fd);
-    if ((uint32_t)__builtin_popcountll(steered) == workers) {
-        check_say(check, "steering", CHECK_OK, "%s has a rule for each worker's port", card->name);
-    } else if (first == 0 && (!has_rules || workers == 1)) {
-        check_say(check, "steering", CHECK_OK, "each worker reads all queues of %s", card->name);
-    } else if (!has_rules) {
-        check_say(check, "steering", CHECK_MISSING,
-            "%s has no rules for queues, so packets before net.xdp.first_queue take the slow way "
-            "through the kernel; remove that key",
-            card->name);
-    } else {
-        check_say(check, "steering", first == 0 ? CHECK_ADVICE : CHECK_MISSING,
-            "%s lacks rules that steer each worker's port to its own queue, so %s", card->name,
-            first == 0 ? "workers share queues and their locks"
-                       : "packets take the slow way through the kernel");
-        check_mend(check,
-            "ethtool -K %s ntuple on; for i in $(seq 0 %u); do ethtool -N %s flow-type udp4 "
-            "dst-port $((%u + i)) action $((%u + i %% %u)); done",
-            card->name, workers - 1, card->name, check->self->address.port, first,
-            interface->senders);
+    const struct xdp_rules rules = {.interface = interface,
+        .address = check->self->address,
+        .ports = workers,
+        .queues = workers};
+    const enum xdp_steering steering = xdp_rules_probe(&rules);
+    const char *text = xdp_steering_text(steering);
+    if (steering == XDP_STEERED || card->rx_queues == 1) {
+        check_say(check, "steering", CHECK_OK, "each worker reads one queue of %s", card->name);
+        return;
     }
+    if (interface->first_queue != 0 && steering != XDP_RULES_CONFLICT)
+        check_say(check, "steering", CHECK_MISSING,
+            "%s %s, so packets before net.xdp.first_queue pass through the kernel", card->name,
+            text);
+    else
+        check_say(check, "steering", CHECK_ADVICE, "%s %s, so the node reads %u of its queues",
+            card->name, text, interface->channels);
+    if (steering != XDP_RULES_CONFLICT) /* some cards offer rules only once they are on */
+        check_mend(check, "ethtool -K %s ntuple on", card->name);
 }
 
 void check_xdp(struct check *check)
@@ -101,17 +97,12 @@ void check_xdp(struct check *check)
     char error[sizeof check->line[0].what];
     check_rights(check);
     if (xdp_interface_find(&interface, check->self->address.ip, (uint32_t)config->xdp.first_queue,
-            (uint32_t)config->queues, error, sizeof error) != 0) {
+            error, sizeof error) != 0) {
         check_say(check, "device", CHECK_MISSING, "%s", error);
         return;
     }
-    if (interface.card.program != 0)
-        check_say(check, "device", CHECK_ADVICE,
-            "%s has the XDP program %u; unless that is this node's, the node cannot start",
-            interface.card.name, interface.card.program);
-    else
-        check_say(check, "device", CHECK_OK, "xdp reads %u queues of %s", interface.channels,
-            interface.card.name);
+    check_card(check, &interface.card);
+    check_interrupts(check, &interface.card);
     if (config->queues == check->self->workers) /* else check_device advises more queues */
         check_steering(check, &interface);
 }

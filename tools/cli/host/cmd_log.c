@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * log: what a data directory holds, and whether all of it is well.
+ * log: what a data directory holds, and whether all of it is well. The verb's other subcommands are
+ * in data/ordered_log.c.
  */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "tools/cli/admin/status.h"
+#include "tools/cli/data/ordered_log.h"
 #include "tools/cli/host/log.h"
 
 /* ---- verify ---- */
@@ -184,7 +186,21 @@ static int log_show(struct cli *cli)
     return log_read(cli, cli->argument[0], &reader);
 }
 
+#define IN_CLUSTER "--seed --timeout --bucket"
+
 static const struct cli_subcommand subcommands[] = {
+    {"append", "NAME [ENTRY]", IN_CLUSTER, ordered_log_run, ORDERED_APPEND,
+        "appends ENTRY, or each line of standard input, and prints the last position"},
+    {"follow", "NAME [--after POSITION] [--once]", IN_CLUSTER " --after --once", ordered_log_run,
+        ORDERED_FOLLOW,
+        "prints the position, a tab and the bytes of each entry, and waits for more"},
+    {"copy", "NAME --to ADDRESS [--once]", IN_CLUSTER " --to --to-keys --once --checkpoint-bucket",
+        ordered_log_run, ORDERED_COPY,
+        "keeps a standby of the log and its checkpoints in another cluster"},
+    {"trim", "NAME POSITION", IN_CLUSTER, ordered_log_run, ORDERED_TRIM,
+        "frees what a reader that has applied POSITION does not need"},
+    {"remove", "NAME", IN_CLUSTER " --checkpoint-bucket", ordered_log_run, ORDERED_REMOVE,
+        "deletes the log and its checkpoints; stop its writers first"},
     {"verify", "DIR", "", log_verify, 0,
         "reads every byte and reports the state of each log segment"},
     {"show", "DIR [PARTITION]", "", log_show, 0,
@@ -193,13 +209,23 @@ static const struct cli_subcommand subcommands[] = {
 
 const struct cli_verb cli_verbs_log[] = {
     {.name = "log",
-        .what = "check or print the logs in the data directory of a stopped node",
-        .more = "The files are only read; DIR can also be a copy. If a crash cut the last write "
-                "short, this is no damage: that write had not been acknowledged.",
+        .what = "use an ordered log, or check the logs on a stopped node's disk",
+        .more =
+            "NAME is an ordered log in the cluster. Without --once, follow and copy go on through "
+            "failures until they are stopped. A copy continues where the standby ends.\n\n"
+            "DIR is the data directory of a stopped node. The files are only read; DIR can also be "
+            "a copy. If a crash cut the last write "
+            "short, this is no damage: that write had not been acknowledged.",
         .subcommands = subcommands,
-        .exits = CLI_ITEMS({"0", "all is well"}, {"1", "something is damaged"},
-            {"2", "the command line is wrong, or DIR is not a data directory"}),
+        .exits = CLI_ITEMS({"0", "all is well"}, {"1", "refused, or something is damaged"},
+            {"2", "the command line is wrong, or DIR is not a data directory"},
+            {"3", "no answer in time: further entries may have been appended"},
+            {"4", "the cluster cannot be reached"}),
         .fields = CLI_ITEMS(
+            {"entries, position", "append: how many were appended, and where the last one is"},
+            {"position, time_ms, entry, entry_hex", "follow: one object per line"},
+            {"batches, checkpoint",
+                "copy: how many were copied; the position of the standby's checkpoint"},
             {"cluster, node",
                 "verify: the owner of the directory; a cluster number above 2^63 is a string"},
             {"fine", "verify: true if nothing is damaged"},
@@ -207,7 +233,10 @@ const struct cli_verb cli_verbs_log[] = {
             {"segments", "verify: stream, segment, first_batch, batches, records, used_bytes, "
                          "file_bytes, lost_batches, torn, fine, text"},
             {"...", "show: one object a line for each record"}),
-        .examples = CLI_ITEMS({"log verify /var/lib/torc", "after a disk error"}),
+        .examples = CLI_ITEMS({"log append orders 'buy 7'", "appends one entry"},
+            {"log copy orders --to 10.1.0.1", "keeps a standby at a second site"},
+            {"log verify /var/lib/torc", "after a disk error"}),
         .also = "logs wal journal",
-        .options = CLI_JSON},
+        .options = CLI_CLUSTER | CLI_BUCKET,
+        .own = ordered_log_rows},
     {0}};

@@ -71,6 +71,8 @@ static const char *command_name(enum command_type type)
         return "members";
     case COMMAND_REVISION:
         return "revision";
+    case COMMAND_ORDER:
+        return "order";
     case COMMAND_ERA:
         return "era";
     case COMMAND_SESSIONS:

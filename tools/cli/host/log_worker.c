@@ -21,7 +21,9 @@ static const struct {
     [JOURNAL_DOUBT] = {"doubt", sizeof(struct journal_head)},
     [JOURNAL_PLACES] = {"places", sizeof(struct journal_head)},
     [JOURNAL_ANEW] = {"anew", sizeof(struct journal_head)},
-    [JOURNAL_HEIR] = {"heir", sizeof(struct journal_heir)}};
+    [JOURNAL_HEIR] = {"heir", sizeof(struct journal_heir)},
+    [JOURNAL_DELTA] = {"delta", sizeof(struct journal_delta)},
+    [JOURNAL_CHANGES] = {"changes", sizeof(struct journal_piece)}};
 
 static void entry_json(json_t *json, const struct wire_entry *entry, uint32_t bytes)
 {

@@ -26,7 +26,7 @@ struct http;
 
 /* What the pointers refer to must stay until http_stop. */
 struct http_options {
-    struct torc_node *node; /* that runs */
+    struct torc_node *node; /* that starts or runs */
     struct torc_addr address;
     const char *version; /* torc's */
     const char *cluster; /* its name; may be NULL */

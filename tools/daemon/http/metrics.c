@@ -130,6 +130,7 @@ static void write_workers(FILE *out, json_t *facts)
 #define WRITE_COUNTER(name, help) write_counter(out, facts, workers, #name, help);
     COUNTERS_STEADY(WRITE_COUNTER)
     COUNTERS_LIVE(WRITE_COUNTER)
+    COUNTERS_ACTIONS(WRITE_COUNTER)
 #undef WRITE_COUNTER
     for (size_t i = 0; i < FAMILIES; i++)
         write_family(out, facts, &families[i]);
@@ -185,6 +186,8 @@ static const struct metric cluster_metrics[] = {
         "Partitions with fewer replicas than configured."},
     {"chains.waiting", "torc_partitions_waiting", "gauge",
         "Partitions without a replica that serves them."},
+    {"chains.joining", "torc_transfers_running", "gauge",
+        "Replicas that are being copied in the cluster."},
     {"cluster.level", "torc_cluster_level", "gauge", "The cluster's level: see torc upgrade."},
     {"node.level_max", "torc_node_level_max", "gauge",
         "The highest level that this node supports."},
@@ -211,7 +214,7 @@ static const struct metric cluster_metrics[] = {
 static const struct metric node_metrics[] = {
     {"store.keys", "torc_keys", "gauge", "Keys in all replicas on the node."},
     {"store.bytes", "torc_memory_used_bytes", "gauge", "Memory that those keys use."},
-    {"store.quota", "torc_memory_limit_bytes", "gauge", "Memory that they may use, of memory.kv."},
+    {"store.quota", "torc_memory_limit_bytes", "gauge", "Memory that they may use."},
     {"store.fullest_percent", "torc_fullest_partition_percent", "gauge",
         "How much of its share of memory the fullest partition uses."},
     {"store.prepared", "torc_prepared_branches", "gauge",
@@ -242,6 +245,16 @@ static const struct metric node_metrics[] = {
         "Packets that the driver xdp sent through the kernel."},
     {"disk.damaged_segments", "torc_disk_damaged_segments_total", "counter",
         "Log segments with damage that were found on disk."},
+    {0},
+};
+
+/* Only of a node with logs: any other would seem to have a full disk. */
+static const struct metric log_metrics[] = {
+    {"store.disk_log_bytes", "torc_disk_log_bytes", "gauge",
+        "Disk space that the logs of the partitions take."},
+    {"store.disk_live_bytes", "torc_disk_live_bytes", "gauge", "Of that, the newest snapshots."},
+    {"store.disk_free_bytes", "torc_disk_free_bytes", "gauge",
+        "Disk space that is left for these logs."},
     {0},
 };
 
@@ -372,6 +385,8 @@ int metrics_write(FILE *out, char *stats, char *status, const char *version)
     write_conditions(out, status, (uint32_t)facts_number(node, "node.id"));
     write_cluster(out, node, cluster);
     write_metrics(out, node, node_metrics);
+    if (facts_number(node, "store.disk_log_bytes") != 0)
+        write_metrics(out, node, log_metrics);
     write_metrics(out, node, protect_metrics);
     write_groups(out, node);
 #define WRITE_DURATION(name, help) write_duration(out, node, #name, help);

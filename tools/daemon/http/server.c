@@ -80,8 +80,14 @@ static struct answer plain(unsigned status, const char *text)
         status, "text/plain; charset=utf-8", body, body != NULL ? strlen(body) : 0};
 }
 
-static struct answer no_answer(void)
+static struct answer no_answer(const struct http *http)
 {
+    char progress[512], text[sizeof progress + 16];
+    if (torc_node_state(http->options.node) == TORC_NODE_CREATED) {
+        torc_node_trouble(http->options.node, progress, sizeof progress);
+        snprintf(text, sizeof text, "starting: %s\n", progress);
+        return plain(MHD_HTTP_SERVICE_UNAVAILABLE, text);
+    }
     return plain(
         MHD_HTTP_SERVICE_UNAVAILABLE, "the node does not answer: it is starting or stopping\n");
 }
@@ -120,7 +126,7 @@ static struct answer answer_metrics(const struct http *http)
     }
     free(stats);
     free(status);
-    return answer.body != NULL ? answer : no_answer();
+    return answer.body != NULL ? answer : no_answer(http);
 }
 
 static struct answer answer_status(const struct http *http)
@@ -129,7 +135,7 @@ static struct answer answer_status(const struct http *http)
     char health[1024];
     json_t *status = ask_verdict(http);
     if (status == NULL)
-        return no_answer();
+        return no_answer(http);
     torc_node_trouble(node, health, sizeof health);
     if (http->options.cluster != NULL)
         json_object_set_new(status, "cluster.name", json_string(http->options.cluster));
@@ -146,7 +152,7 @@ static struct answer answer_ring(const struct http *http)
 {
     char *text = ask(http, torc_node_ring);
     if (text == NULL)
-        return no_answer();
+        return no_answer(http);
     json_t *ring = status_ring_json(text);
     free(text);
     return json_answer(ring);
@@ -166,10 +172,12 @@ static struct answer answer_ready(const struct http *http)
 {
     char text[1100], reason[1024];
     const enum torc_node_state state = torc_node_state(http->options.node);
+    if (state == TORC_NODE_CREATED)
+        return no_answer(http);
     if (state == TORC_NODE_SERVING || state == TORC_NODE_DEGRADED) {
         json_t *status = ask_verdict(http);
         if (status == NULL)
-            return no_answer();
+            return no_answer(http);
         const json_t *unready = verdict_unready(status);
         const unsigned code = unready != NULL ? MHD_HTTP_SERVICE_UNAVAILABLE : MHD_HTTP_OK;
         snprintf(text, sizeof text, "%s\n", unready != NULL ? status_text(unready, "text") : "ok");
@@ -216,7 +224,7 @@ static struct answer answer_account(
         return plain(MHD_HTTP_UNAUTHORIZED,
             "log in with the name and the secret of an account: torc account add NAME --admin\n");
     if (result != 0)
-        return no_answer();
+        return no_answer(http);
     const uint32_t enough = MUTANT(metrics_need_admin) ? TORC_RIGHT_ADMIN : page->rights;
     if ((account.rights & enough) == 0 && !MUTANT(page_for_any_account))
         return plain(MHD_HTTP_FORBIDDEN, "this account lacks the admin right\n");

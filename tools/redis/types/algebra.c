@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
-#include "tools/redis/commands.h"
+#include "tools/redis/commands/commands.h"
 #include "tools/redis/types/collection.h"
 
 /* Reading this many elements costs about as much as finding one. */

@@ -8,8 +8,8 @@
 #define REDIS_TYPES_COLLECTION_H
 
 #include "tools/common/redis_layout.h"
-#include "tools/redis/command.h"
-#include "tools/redis/numbers.h"
+#include "tools/redis/commands/command.h"
+#include "tools/redis/protocol/numbers.h"
 
 #define ERROR_NO_KEY       "ERR no such key"
 #define ERROR_NOT_POSITIVE "ERR value is out of range, must be positive"

@@ -6,7 +6,7 @@
 #include <math.h>
 #include <stdio.h>
 
-#include "tools/redis/commands.h"
+#include "tools/redis/commands/commands.h"
 #include "tools/redis/types/collection.h"
 
 #define ERROR_NO_INTEGER "ERR hash value is not an integer"

@@ -4,7 +4,7 @@
  */
 #include <string.h>
 
-#include "tools/redis/commands.h"
+#include "tools/redis/commands/commands.h"
 #include "tools/redis/types/collection.h"
 
 static struct torc_action *list_add(struct plan *plan, enum torc_do verb, int64_t rank)

@@ -3,7 +3,7 @@
  * Commands that take elements from an end of a list or sorted set. The plans of those that block
  * try once, as they do in a MULTI or a script.
  */
-#include "tools/redis/commands.h"
+#include "tools/redis/commands/commands.h"
 #include "tools/redis/types/collection.h"
 
 struct pop {

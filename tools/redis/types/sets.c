@@ -2,7 +2,7 @@
  *
  * The commands of sets. algebra.c has those that combine sets.
  */
-#include "tools/redis/commands.h"
+#include "tools/redis/commands/commands.h"
 #include "tools/redis/types/collection.h"
 
 static enum plan_next plan_sadd(struct plan *plan)

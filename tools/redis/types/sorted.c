@@ -2,7 +2,7 @@
  *
  * The commands of sorted sets that name members. sorted_ranges.c has those on ranges.
  */
-#include "tools/redis/commands.h"
+#include "tools/redis/commands/commands.h"
 #include "tools/redis/types/collection.h"
 
 /* ---- ZADD, ZINCRBY ---- */
@@ -113,6 +113,7 @@ static enum plan_next rank(struct plan *plan, const char *name, uint32_t directi
         return plan_refuse(plan, ERROR_SYNTAX);
     if (plan->round == 0) {
         (void)member_find(plan, TORC_DO_ELEMENT, TORC_TYPE_SORTED, key, text);
+        plan->needs_ranks = true;
         plan_look(plan, key);
         return PLAN_LAST;
     }

@@ -2,7 +2,7 @@
  *
  * The commands on ranges of a sorted set: by rank, by score, or by the members' text.
  */
-#include "tools/redis/commands.h"
+#include "tools/redis/commands/commands.h"
 #include "tools/redis/types/collection.h"
 
 enum order {

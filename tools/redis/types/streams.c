@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
-#include "tools/redis/commands.h"
+#include "tools/redis/commands/commands.h"
 #include "tools/redis/types/stream.h"
 
 /* Entries that a trim with ~ removes at most, unless it has a LIMIT. That of XADD fits into a MULTI
@@ -190,6 +190,7 @@ static enum plan_next plan_xadd(struct plan *plan)
         options.range.flags |= MUTANT(refused_entry_trims) ? 0 : TORC_THEN;
         if (options.trims && !trims_in_parts)
             (void)selection_ask(plan, trimmed, &options.range);
+        plan->unseen = plan->actions - 1;
         return trims_in_parts ? PLAN_PART : PLAN_LAST;
     }
     if (plan->round == 1 && plan->done->status != TORC_STATUS_OK)

@@ -15,6 +15,7 @@
 
 #include <torc/error.h>
 
+#include "engine/storage/journal.h"
 #include "tests/harness/group.h"
 #include "tests/unit/drivers/config/host_config_fixture.h"
 
@@ -294,6 +295,46 @@ static void test_slots_follow_from_the_number_of_members(void **state)
     host_config_free(&config);
 }
 
+static void test_segments_follow_from_the_memory_and_any_log(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *settings;
+        uint64_t log_bytes, segment_mib;
+    } cases[] = {{"memory: {kv: 1GiB}", UINT64_C(4) << 30, 64},
+        {"disk: {log: 64MiB}", 64u << 20, 8}, {"disk: {log: 64TiB}", UINT64_C(64) << 40, 64},
+        {"disk: {log: 64MiB}, memory: {kv: 100GiB}", 64u << 20, 256},
+        {"disk: {segment: 16MiB}, memory: {kv: 100GiB}", UINT64_C(4) << 30, 16},
+        {"disk: {segment: 100MiB}, memory: {total: 200GiB}", JOURNAL_BUDGET_AUTO, 100},
+        {"memory: {total: 8GiB}", JOURNAL_BUDGET_AUTO, 16},
+        {"memory: {total: 200GiB}", JOURNAL_BUDGET_AUTO, 512}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct host_config config;
+        char text[512], error[HOST_ERROR_BYTES];
+        snprintf(text, sizeof text,
+            "{node: 1, data_dir: /d, %s, cluster: {name: c, partitions: 64, replicas: 1, "
+            "durability: disk, members: [{id: 1, name: a, address: 127.0.0.1}]}}",
+            cases[i].settings);
+        assert_int_equal(parse(text, &config, error), 0);
+        assert_int_equal(config.disk.log_bytes, cases[i].log_bytes);
+        assert_int_equal(config.disk.segment_bytes, cases[i].segment_mib << 20);
+        host_config_free(&config);
+    }
+}
+
+static void test_a_segment_too_small_for_the_memory_is_refused(void **state)
+{
+    (void)state;
+    struct host_config config;
+    char error[HOST_ERROR_BYTES];
+    const char *text = "{node: 1, data_dir: /d, disk: {segment: 99MiB}, memory: {total: 200GiB}, "
+                       "cluster: {name: c, partitions: 64, replicas: 1, durability: disk, "
+                       "members: [{id: 1, name: a, address: 127.0.0.1}]}}";
+    assert_int_not_equal(parse(text, &config, error), 0);
+    assert_non_null(strstr(error, "disk.segment"));
+    assert_non_null(strstr(error, "at least 100MiB"));
+}
+
 static void test_a_log_on_disk_is_passed_on(void **state)
 {
     (void)state;
@@ -443,6 +484,8 @@ TEST_GROUP(host_config)
         cmocka_unit_test(test_a_heartbeat_is_a_tenth_of_a_lease),
         cmocka_unit_test(test_a_static_cluster_reserves_only_an_even_share),
         cmocka_unit_test(test_slots_follow_from_the_number_of_members),
+        cmocka_unit_test(test_segments_follow_from_the_memory_and_any_log),
+        cmocka_unit_test(test_a_segment_too_small_for_the_memory_is_refused),
         cmocka_unit_test(test_a_log_on_disk_is_passed_on),
         cmocka_unit_test(test_the_share_for_joins_is_passed_on),
         cmocka_unit_test(test_the_engine_gets_the_first_ring),

@@ -39,7 +39,7 @@
 #define REDIS_STYLE                                                                                \
     "this file is YAML, unlike redis.conf: write \"key: value\" (settings for Redis clients are "  \
     "those of torc-redis); expected " REQUIRED_KEYS
-#define MEMBER_KEYS "the keys id, name, address, port, workers, rack"
+#define MEMBER_KEYS "the keys id, name, address, port, workers, rack, witness"
 
 static const struct {
     unsigned line;       /* this line of the good file */
@@ -69,7 +69,7 @@ static const struct {
     {13, "cluster: {}\nmemory:", "t.yaml:13:1: cluster: given twice, first on line 2; leave one"},
     {6, "  colour: red", "t.yaml:6:3: cluster.colour: no such key; expected " CLUSTER_KEYS},
     {1, "node: 2\nmaxmemory: 1gb",
-        "t.yaml:2:1: maxmemory: no such key; for this setting of Redis, use memory.kv"},
+        "t.yaml:2:1: maxmemory: no such key; for this setting of Redis, use memory.total"},
     {1, "node: 2\nlease: 10ms",
         "t.yaml:2:1: lease: no such key here; it belongs to cluster: move it there, and check the "
         "indentation"},
@@ -113,7 +113,8 @@ static const struct {
         "character"},
     /* kinds */
     {4, "  partitions: [64]",
-        "t.yaml:4:15: cluster.partitions: found a list; expected a whole number from 1 to 65536"},
+        "t.yaml:4:15: cluster.partitions: found a list; expected a whole number from 1 to 65536, "
+        "or auto"},
     {16, "net: 3\nx:",
         "t.yaml:16:6: net: found a single value; expected the keys driver, bind, queues, mtu, "
         "join_percent, xdp, dpdk"},
@@ -138,10 +139,10 @@ static const struct {
         "1 to 4294967295"},
     {4, "  partitions: 65537",
         "t.yaml:4:15: cluster.partitions: \"65537\" is not valid; expected a whole number from 1 "
-        "to 65536"},
+        "to 65536, or auto"},
     {4, "  partitions: 0x40",
         "t.yaml:4:15: cluster.partitions: \"0x40\" is not valid; expected a whole number from 1 to "
-        "65536"},
+        "65536, or auto"},
     {7, "  window: 100",
         "t.yaml:7:11: cluster.window: \"100\" is not valid; expected a power of two from 4 to "
         "32768"},

@@ -2,12 +2,16 @@
  *
  * A resolver for the unit tests: it replaces getaddrinfo, knows these names alone, and asks nobody.
  */
+#include "tests/unit/drivers/config/host_names.h"
+
 #include <arpa/inet.h>
 #include <netdb.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "drivers/net/socket/socket_address.h"
+
+pthread_mutex_t host_names_silence = PTHREAD_MUTEX_INITIALIZER;
 
 static const struct {
     const char *name, *address;
@@ -20,6 +24,7 @@ static const struct {
     {"localhost", "127.0.0.1"},
     {"localhost", "::1"},
     {"six", "2001:db8::6"},
+    {"slow", "10.0.0.7"},
 };
 
 int getaddrinfo(
@@ -27,9 +32,14 @@ int getaddrinfo(
 {
     struct addrinfo **next = found;
     *found = NULL;
+    if (strcmp(name, "slow") == 0) {
+        pthread_mutex_lock(&host_names_silence);
+        pthread_mutex_unlock(&host_names_silence);
+    }
     for (size_t i = 0; i < sizeof host_names / sizeof host_names[0]; i++) {
         const int family = strchr(host_names[i].address, ':') != NULL ? AF_INET6 : AF_INET;
-        if (strcmp(host_names[i].name, name) != 0 || family != hints->ai_family)
+        if (strcmp(host_names[i].name, name) != 0 ||
+            (family != hints->ai_family && hints->ai_family != AF_UNSPEC))
             continue;
         struct addrinfo *one = calloc(1, sizeof *one);
         union socket_address *address = calloc(1, sizeof *address);

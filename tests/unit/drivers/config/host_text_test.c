@@ -20,6 +20,7 @@
 #include <torc/error.h>
 
 #include "tests/harness/group.h"
+#include "tests/unit/drivers/config/host_names.h"
 
 #define MIB (1ull << 20)
 
@@ -208,12 +209,28 @@ static void test_any_address_of_a_name_leads_to_a_cluster(void **state)
     struct torc_addr all[SEEDS_MAX];
     char error[512];
     assert_int_equal(seeds_read("db9, many:7401,six,db1:7401", &seeds, error, sizeof error), 0);
+    seeds_await(&seeds, INT64_MAX);
+    seeds_end(&seeds);
     assert_int_equal(seeds_list(&seeds, all), 3);
     assert_string_equal(address_text(all[0]).text, "10.0.0.1:7401");
     assert_string_equal(address_text(all[1]).text, "[2001:db8::6]:7400");
     assert_string_equal(address_text(all[2]).text, "10.0.0.2:7401");
     assert_int_equal(seeds_read("db9,db8", &seeds, error, sizeof error), -TORC_EINVAL);
     assert_non_null(strstr(error, "seed \"db9\": this machine cannot resolve"));
+
+    /* The cluster may have either family. */
+    assert_int_equal(seeds_read("localhost", &seeds, error, sizeof error), 0);
+    assert_int_equal(seeds_list(&seeds, all), 2);
+    assert_string_equal(address_text(all[1]).text, "[::1]:7400");
+
+    /* A silent name server delays no other name, and its late answer counts. */
+    pthread_mutex_lock(&host_names_silence);
+    assert_int_equal(seeds_read("slow,db1", &seeds, error, sizeof error), 0);
+    assert_int_equal(seeds_list(&seeds, all), 1);
+    pthread_mutex_unlock(&host_names_silence);
+    seeds_await(&seeds, INT64_MAX);
+    assert_int_equal(seeds_list(&seeds, all), 2);
+    seeds_end(&seeds);
 
     /* Beside an address, names are looked up later, by a thread. */
     assert_int_equal(seeds_read("[::1]:7500,many", &seeds, error, sizeof error), 0);

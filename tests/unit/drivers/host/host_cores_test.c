@@ -116,6 +116,24 @@ static void the_setting_decides(void **state)
     assert_true(CPU_COUNT(&set) == 1 && CPU_ISSET(9, &set));
 }
 
+static void other_threads_leave_the_lcores_of_a_program(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *cores, *allowed, *others;
+    } cases[] = {{"", "0-3", "0-3"}, {"", "2", "0-1,3-9,11-15"}, {"2-3", "2", "0-1,4-9,12-15"},
+        {"2-3", "0", "1,4-9,12-15"}, {"2-3", "0-3", "0-1"}};
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        cpu_set_t allowed;
+        char text[64];
+        snprintf(config.cores, sizeof config.cores, "%s", cases[i].cores);
+        assert_true(cpu_list_parse(&allowed, cases[i].allowed));
+        host_cores_plan_beside(&plan, &config, &allowed, root);
+        cpu_list_format(&plan.others, text, sizeof text);
+        assert_string_equal(text, cases[i].others);
+    }
+}
+
 #define T(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 TEST_GROUP(host_cores)
@@ -126,6 +144,7 @@ TEST_GROUP(host_cores)
         T(sleeping_workers_move_freely_where_the_kernel_moves_them),
         T(too_few_processors_are_shared),
         T(the_setting_decides),
+        T(other_threads_leave_the_lcores_of_a_program),
     };
     return GROUP_RUN(tests);
 }

@@ -124,6 +124,7 @@ static void a_container_finds_its_own_group(void **state)
         put("sys/fs/cgroup/memory.max", "209715200\n");
         put("sys/fs/cgroup/memory.current", "104857600\n");
         assert_true(host_memory_available(root) == 100 * MIB);
+        assert_true(host_memory_limit(root) == 200 * MIB);
     }
 }
 

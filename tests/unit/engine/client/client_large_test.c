@@ -357,6 +357,29 @@ static void unknown_writes_leave_slots_to_others(void **state)
     assert_true((partitions_sent_to(fake) & 4) != 0);
 }
 
+static void a_value_that_outgrows_a_short_slot_gets_a_long_one(void **state)
+{
+    (void)state;
+    struct fake *fake = fake_new();
+    struct fake_result result[2];
+    fake->config.large_short = 1;
+    fake_start(fake);
+    get_big(fake, &result[0]);
+    get_big(fake, &result[1]);
+    serve_reads(fake, big, 8200, 3, UINT32_MAX, 0);
+    assert_int_equal(fake->frames, 2 * (8200 / WIRE_REPLY_VALUE_MAX)); /* both have a slot */
+    for (unsigned i = 0; i < 60; i++) {
+        serve_reads(fake, big, BIG, 4, UINT32_MAX, 0);
+        fake_run(fake, MS, 0);
+    }
+    for (unsigned i = 0; i < 2; i++) {
+        assert_int_equal(result[i].value_bytes, BIG);
+        assert_memory_equal(result[i].value, big, BIG);
+        fake_result_free(&result[i]);
+    }
+    fake_free(fake);
+}
+
 TEST_GROUP(client_large)
 {
     const struct CMUnitTest tests[] = {
@@ -376,6 +399,7 @@ TEST_GROUP(client_large)
             a_value_that_changes_meanwhile_is_read_anew, setup, teardown),
         cmocka_unit_test_setup_teardown(a_value_that_always_changes_is_given_up, setup, teardown),
         cmocka_unit_test_setup_teardown(the_longest_value_goes_both_ways, setup, teardown),
+        cmocka_unit_test(a_value_that_outgrows_a_short_slot_gets_a_long_one),
     };
     return GROUP_RUN(tests);
 }

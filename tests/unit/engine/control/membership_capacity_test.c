@@ -91,7 +91,7 @@ static void the_quota_never_goes_below_what_partitions_hold(void **state)
     (void)state;
     struct sim *sim = begin(6, alike);
     (void)CAPACITY_UNTIL(sim, quota_of(sim) == BLOCKS / 9, 1000 * MS);
-    sim->filled = 1700;
+    sim->filled = 1800;
     sim_run(sim, 300 * MS);
     assert_true(story_says(sim, "memory.survives_loss", "no"));
     assert_int_equal(sim_ask(sim, WIRE_VERB_DRAIN, 6, 1), TORC_STATUS_FULL);
@@ -101,11 +101,19 @@ static void the_quota_never_goes_below_what_partitions_hold(void **state)
     (void)CAPACITY_UNTIL(sim, sim_is_down(sim, 5), 100 * MS);
     for (unsigned i = 0; i < 500; i++) {
         sim_run(sim, MS);
-        assert_true(quota_of(sim) > 1700);
+        assert_true(quota_of(sim) > 1800);
     }
     assert_true(story_says(sim, "chain.", "why=no_memory"));
-    sim->filled = 1000; /* keys were deleted */
-    (void)CAPACITY_UNTIL(sim, sim_balanced(sim, 3), 2000 * MS);
+    sim->filled = 1650; /* keys were deleted: the data fits, though no equal share does */
+    (void)SIM_UNTIL(sim, sim_balanced(sim, 3), 2000 * MS);
+    sim_run(sim, 100 * MS);
+    for (uint16_t slot = 0; slot < 5; slot++) {
+        uint32_t quotas = 0;
+        for (uint32_t p = 0; p < SIM_PARTS; p++)
+            if (state_position(sim_newest(sim), p, slot) >= 0)
+                quotas += state_quota(sim_newest(sim), p);
+        assert_in_range(quotas, 9 * sim->filled, BLOCKS);
+    }
     sim_end(sim);
 }
 
@@ -199,7 +207,7 @@ static void a_class_needs_memory_on_the_members(void **state)
     sim_run(sim, 300 * MS);
     struct membership *live = sim->node[sim_leader(sim)].control->membership;
     assert_int_equal(class_choose(live, &wanted, "kv", &number, &why), CLASS_REFUSED);
-    assert_non_null(strstr(why, "raise memory.kv"));
+    assert_non_null(strstr(why, "raise memory.total"));
     assert_null(strstr(why, "memory.partitions"));
     wanted.kv_blocks = 1000;
     for (uint16_t i = 0; i < live->state.slots; i++)
@@ -240,8 +248,7 @@ static void the_status_names_a_class_that_fits_no_longer(void **state)
     sim_end(sim);
 }
 
-/* A member that returns is the tail of its chains. To reorder them, the plan looks for a member
- * that can hold a replica meanwhile, and prefers one that has none. */
+/* It has no spare vnode either, with which it would count as a stand-in. */
 static void a_member_too_small_for_a_replica_never_holds_one(void **state)
 {
     (void)state;
@@ -259,6 +266,8 @@ static void a_member_too_small_for_a_replica_never_holds_one(void **state)
     assert_false(sim_is_down(sim, 3));
     for (uint32_t p = 0; p < SIM_PARTS; p++)
         assert_int_equal(sim_newest(sim)->chain[p].length, 3);
+    struct membership *leader = sim->node[sim_leader(sim)].control->membership;
+    assert_int_equal(capacity_vnodes(leader, 3, &leader->state.class[0], CAPACITY_STEPS), 0);
     sim_end(sim);
 }
 
@@ -388,6 +397,8 @@ static void a_first_chain_does_not_wait_for_a_member_without_memory(void **state
     assert_true(steps_propose(&steps));
     (void)SIM_UNTIL(sim, chain->length == 1, 100 * MS);
     (void)SIM_UNTIL(sim, chain->length == 2, 1000 * MS);
+    sim_run(sim, 200 * MS);
+    assert_int_equal(steps.m->plan.progress.joins, 0);
     sim_end(sim);
 }
 

@@ -18,6 +18,8 @@ static unsigned fewest_copies(const struct sim *sim)
     return fewest;
 }
 
+enum failure { FAILS_BEFORE, FAILS_MEANWHILE };
+
 static void check_two_copies_stay(struct sim *sim, uint64_t ns)
 {
     for (const uint64_t end_ns = sim->now_ns + ns; sim->now_ns < end_ns; sim_tick(sim))
@@ -94,21 +96,22 @@ static void a_plan_with_one_copy_needs_force(void **unused)
     sim_end(sim);
 }
 
-/* The third member fails before the drain, unnoticed, or so many milliseconds into it. */
-static struct sim *failed_in_a_drain(unsigned after_ms)
+/* The third member fails before the drain, unnoticed, or once the drained one is told to leave. */
+static struct sim *failed_in_a_drain(enum failure when)
 {
     struct sim *sim = led_by_the_first(3);
-    if (after_ms == 0)
+    if (when == FAILS_BEFORE)
         sim_kill(sim, ABSENT);
     assert_int_equal(sim_ask(sim, WIRE_VERB_DRAIN, DRAINED + 1, 1), TORC_STATUS_OK);
-    sim_run(sim, after_ms * MS);
-    if (after_ms != 0)
+    if (when == FAILS_MEANWHILE) {
+        (void)SIM_UNTIL(sim, sim_newest(sim)->chain[0].leaver != 0, 100 * MS);
         sim_kill(sim, ABSENT);
+    }
     const uint32_t held = state_replicas_of(sim_newest(sim), DRAINED);
     assert_true(held > 0);
     (void)SIM_UNTIL(sim, sim_is_down(sim, ABSENT), 1000 * MS);
     const uint32_t left = state_replicas_of(sim_newest(sim), DRAINED);
-    assert_true(after_ms != 0 || left == held);
+    assert_true(left == held);
     sim_run(sim, 100 * MS);
     assert_int_equal(state_replicas_of(sim_newest(sim), DRAINED), left);
     assert_true(story_says(sim, "member.2 ", "copy_needed=yes"));
@@ -118,8 +121,8 @@ static struct sim *failed_in_a_drain(unsigned after_ms)
 static void a_drain_waits_for_a_member_that_fails_meanwhile(void **unused)
 {
     (void)unused;
-    for (unsigned after_ms = 0; after_ms < 4; after_ms++) {
-        struct sim *sim = failed_in_a_drain(after_ms);
+    for (enum failure when = FAILS_BEFORE; when <= FAILS_MEANWHILE; when++) {
+        struct sim *sim = failed_in_a_drain(when);
         assert_int_equal(sim_ask(sim, WIRE_VERB_DRAIN, DRAINED + 1, 1), TORC_STATUS_OK);
         sim_start(sim, ABSENT);
         (void)SIM_UNTIL(sim, fewest_copies(sim) >= 2, 1000 * MS);
@@ -132,7 +135,7 @@ static void a_drain_waits_for_a_member_that_fails_meanwhile(void **unused)
 static void force_ends_with_the_drain(void **unused)
 {
     (void)unused;
-    struct sim *sim = failed_in_a_drain(0);
+    struct sim *sim = failed_in_a_drain(FAILS_BEFORE);
     assert_int_equal(force(sim, WIRE_VERB_DRAIN, DRAINED + 1, 1), TORC_STATUS_OK);
     (void)SIM_UNTIL(sim, !sim_holds(sim, DRAINED), 1000 * MS);
     assert_int_equal(sim_ask(sim, WIRE_VERB_DRAIN, DRAINED + 1, 0), TORC_STATUS_OK);
@@ -145,8 +148,7 @@ static void force_ends_with_the_drain(void **unused)
     sim_end(sim);
 }
 
-/* After a restart, the other member is the head of all chains. */
-static void heads_stay_uneven_rather_than_leave_one_copy(void **unused)
+static void a_pair_evens_out_its_heads_and_keeps_both_copies(void **unused)
 {
     (void)unused;
     struct sim *sim = story_served(2, 2, 2);
@@ -155,7 +157,7 @@ static void heads_stay_uneven_rather_than_leave_one_copy(void **unused)
     sim_start(sim, 1);
     (void)SIM_UNTIL(sim, fewest_copies(sim) == 2, 1000 * MS);
     check_two_copies_stay(sim, 200 * MS);
-    assert_true(story_says(sim, "member.2 ", "heads=0"));
+    assert_true(story_says(sim, "member.2 ", "heads=8"));
     sim_end(sim);
 }
 
@@ -167,7 +169,7 @@ TEST_GROUP(membership_copies)
         cmocka_unit_test(a_plan_with_one_copy_needs_force),
         cmocka_unit_test(a_drain_waits_for_a_member_that_fails_meanwhile),
         cmocka_unit_test(force_ends_with_the_drain),
-        cmocka_unit_test(heads_stay_uneven_rather_than_leave_one_copy),
+        cmocka_unit_test(a_pair_evens_out_its_heads_and_keeps_both_copies),
     };
     return GROUP_RUN(tests);
 }

@@ -253,6 +253,7 @@ static void members_of_one_history_are_never_refused(void **unused)
     assert_int_equal(sim_ask(sim, WIRE_VERB_ADD, 5, 0), TORC_STATUS_OK);
     (void)SIM_UNTIL(sim, sim_holds(sim, 4), 2000 * MS);
     sim_kill(sim, 3); /* it misses that all voters get new disks */
+    (void)SIM_UNTIL(sim, sim_is_down(sim, 3), 1000 * MS); /* or it might get a vote */
     for (uint32_t i = 0; i < VOTERS; i++) {
         sim_kill(sim, i);
         sim_wipe(sim, i);

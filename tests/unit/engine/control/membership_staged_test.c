@@ -75,13 +75,13 @@ static void what_is_done_was_planned(void **unused)
     sim_end(sim);
 }
 
-/* The first member stays the head of all chains: a chain of two, whether full or short, would have
- * a single copy while it is reordered. */
+/* The first member stays the head of all chains: below level 3, and if they lack a replica. */
 static void a_plan_shows_no_impossible_order(void **unused)
 {
     (void)unused;
     for (uint16_t replicas = 2; replicas <= 3; replicas++) {
         struct sim *sim = sim_begin(1, 1, 2, replicas);
+        sim->node[0].older = replicas == 2;
         struct plan_chain planned[SIM_PARTS];
         sim_boot(sim);
         (void)SIM_UNTIL(sim, sim_balanced(sim, 1), 2000 * MS);

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "engine/kv/kv_draft.h"
+#include "engine/kv/kv_frozen.h"
 
 struct audit {
     struct kv_hidden hidden;
@@ -68,8 +69,11 @@ static inline void audit_vnode(struct kv_store *kv, uint32_t vnode)
     TORC_ASSERT(audit.serial != NULL);
     for (uint32_t home = 0; home < kv->homes; home++) {
         struct kv_walk walk = {.vnode = vnode, .home = home};
+        const uint64_t before = audit.items;
         for (uint32_t number; (number = kv_walk_next(kv, &walk)) != 0;)
             audit_item(kv, vnode, kv_item_at(kv, number), &audit);
+        TORC_ASSERT((kv_home_next(kv, vnode, home) == home) ==
+                    (audit.items != before || kv_frozen_keeps_any(kv, vnode, home)));
     }
     qsort(audit.serial, audit.items, sizeof *audit.serial, audit_serial_order);
     for (uint64_t i = 1; i < audit.items; i++)

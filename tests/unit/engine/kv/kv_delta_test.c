@@ -29,13 +29,15 @@ struct model {
     uint32_t deltas, wholes, full, broken;
 };
 
+static uint32_t larger[STORES]; /* blocks that each store has beyond QUOTA */
+
 static struct model *model_new(uint64_t seed, uint32_t longest)
 {
     struct model *model = calloc(1, sizeof *model);
     model->prng.state = seed;
     model->longest = longest;
     for (uint32_t i = 0; i < STORES; i++) {
-        model->store[i] = fixture_kv_frozen(1, QUOTA, QUOTA);
+        model->store[i] = fixture_kv_frozen(1, QUOTA + larger[i], QUOTA);
         model->store[i].service->hash = fixture_few_hashes;
     }
     for (uint32_t k = 0; k < KEYS; k++)
@@ -201,6 +203,20 @@ static void a_store_that_was_away_becomes_what_was_frozen(void **state)
     }
 }
 
+static void a_delta_fits_an_index_of_any_size(void **state)
+{
+    (void)state;
+    fixture_hashes = 0;
+    for (uint32_t seed = 0; seed < STORES; seed++) {
+        for (uint32_t i = 0; i < STORES; i++)
+            larger[i] = (seed + i) % STORES * (QUOTA - 100);
+        struct model *model = model_run(31 + seed, 300);
+        assert_true(model->deltas > 50 && model->broken > 10 && model->full == 0);
+        model_free(model);
+    }
+    memset(larger, 0, sizeof larger);
+}
+
 /* Where all the room is used, what comes may not fit beside what is still to go. */
 static void a_delta_that_finds_no_room_is_refused_and_the_whole_fits(void **state)
 {
@@ -330,7 +346,7 @@ static const struct wrong {
     {"anew, and an old one", {{9, 15, 9, 0, 0}, {1, 5, 0, 3, 5}}, 2, 0},
     {"anew, and a new one", {{9, 15, 9, 0, 0}, {9, 5, 0, 3, 5}}, 2, 0},
     {"an old one, another anew", {{9, 15, 1, 0, 0}, {1, 5, 0, 3, 5}}, 2, -TORC_EINVAL},
-    {"anew, of another store", {{9, 16, 9, 0, 0}}, 1, -TORC_EINVAL},
+    {"anew, of another store", {{9, 16, 9, 0, 0}, {1, 5, 0, 3, 5}}, 2, 0},
     {"anew, beyond the last", {{9, 15, 15, 0, 0}}, 1, -TORC_EINVAL},
     {"anew for nothing", {{2, 15, 9, 0, 0}}, 1, -TORC_EINVAL},
     {"anew, after the freeze", {{101, 15, 9, 0, 0}}, 1, -TORC_EINVAL},
@@ -372,6 +388,7 @@ TEST_GROUP(kv_delta)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_store_that_was_away_becomes_what_was_frozen),
+        cmocka_unit_test(a_delta_fits_an_index_of_any_size),
         cmocka_unit_test(a_delta_that_finds_no_room_is_refused_and_the_whole_fits),
         cmocka_unit_test(a_delta_is_about_as_long_as_what_changed),
         cmocka_unit_test(nobody_gives_a_delta_who_does_not_know_what_was_removed),

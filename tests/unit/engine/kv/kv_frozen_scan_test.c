@@ -204,7 +204,7 @@ static void other_questions_are_refused(void **state)
     assert_int_equal(status_of(&store, &question, 0, CAPACITY), TORC_STATUS_OK);
     assert_int_equal(status_of(&store, &question, 1, CAPACITY), TORC_STATUS_INVALID);
     assert_int_equal(status_of(&store, &question, 0, CAPACITY - 1), TORC_STATUS_INVALID);
-    question.wanted = KV_SCAN_CHANGES + 1;
+    question.wanted = KV_SCAN_SIZES + 1;
     assert_int_equal(status_of(&store, &question, 0, CAPACITY), TORC_STATUS_INVALID);
     question.wanted = TORC_SCAN_KEYS;
     write_key(&store, &now, 1, 0);

@@ -20,7 +20,6 @@ struct walk {
     uint64_t seed;
     uint32_t joins; /* committed */
     uint32_t keep;  /* of 4 rounds, in so many the target is kept */
-    bool crowded;   /* there is not room for all replicas: members leave to make some */
 };
 
 static uint32_t walk_present(const struct walk *walk, const struct plan_chain *chain)
@@ -75,9 +74,7 @@ static void walk_leave(struct walk *walk, const struct plan_step *step)
     if (lowers) {
         assert_true(walk_present(walk, chain) > 1);
         assert_true(walk_present(walk, chain) > walk->limits.min_members);
-        const bool returns = planned_has(&walk->planned.target[step->partition], step->member);
-        assert_true(!returns || walk_present(walk, chain) > 2);
-        assert_true(walk->crowded || !walk_has_outsider(walk, chain));
+        assert_int_equal(walk->planned.member[step->member].state, PLAN_DRAINING);
     }
     planned_remove(chain, step->member);
 }
@@ -114,6 +111,19 @@ static uint32_t walk_ask(struct walk *walk, struct plan_progress *progress)
     return count;
 }
 
+/* Gives a chain with the members of its target their order, as the leader does. True if it changed.
+ */
+static bool walk_order(struct plan_chain *chain, const struct plan_chain *target)
+{
+    bool changes = chain->joiner == RING_NO_MEMBER && chain->length == target->length &&
+                   plan_settled(chain, target) < target->length;
+    for (int i = 0; i < target->length; i++)
+        changes &= planned_has(chain, target->member[i]);
+    if (changes)
+        *chain = *target;
+    return changes;
+}
+
 /* One round: some of the steps are committed, some of the joiners catch up. */
 static bool walk_round(struct walk *walk)
 {
@@ -133,6 +143,7 @@ static bool walk_round(struct walk *walk)
     walk_check_limits(walk);
     for (uint32_t i = 0; i < planned->in.partitions; i++) {
         struct plan_chain *chain = &planned->chain[i];
+        busy |= walk_order(chain, &planned->target[i]);
         if (chain->joiner == RING_NO_MEMBER)
             continue;
         busy = true;
@@ -157,14 +168,20 @@ static void walk_settle(struct walk *walk)
     }
 }
 
-/* Chains that lost all members begin anew, empty, where they are to be. */
+/* Chains that lost all members begin anew, empty, where they are to be and find room. */
 static void walk_revive(struct walk *walk)
 {
     struct planned *planned = &walk->planned;
     planned_target(planned);
     for (uint32_t i = 0; i < planned->in.partitions; i++) {
-        if (walk_present(walk, &planned->chain[i]) == 0)
-            planned->chain[i] = planned->target[i];
+        if (walk_present(walk, &planned->chain[i]) != 0)
+            continue;
+        planned->chain[i] = planned->target[i];
+        for (int j = 0; j < planned->target[i].length; j++) {
+            const uint16_t member = planned->target[i].member[j];
+            if (walk_load(walk, member) > planned->member[member].capacity)
+                planned_remove(&planned->chain[i], member);
+        }
     }
     planned_target(planned);
 }
@@ -203,7 +220,6 @@ static void walk_init(struct walk *walk, uint64_t seed, uint32_t most_partitions
     planned_init(&walk->planned, partitions, members, (uint8_t)(1 + prng_below(prng, 5)));
     walk->limits = (struct plan_limits){.joins = 1 + prng_below(prng, 2 * partitions),
         .joins_member = 1 + prng_below(prng, 8),
-        .reorders = 1 + prng_below(prng, 8),
         .min_members = (uint8_t)prng_below(prng, 2)};
     walk->keep = prng_below(prng, 5);
     walk->step = calloc(partitions, sizeof *walk->step);
@@ -221,26 +237,18 @@ static void walk_free(struct walk *walk)
     free(walk->again);
 }
 
-/* True if chains can change their order: they are complete, and two copies stay meanwhile. */
-static bool walk_can_turn(const struct walk *walk)
-{
-    const uint16_t usable = walk->planned.report.usable, replicas = walk->planned.in.replicas;
-    return usable > replicas || (usable == replicas && replicas > 2);
-}
-
-/* What was reached is even, and its own target, but for an order that cannot change. */
+/* What was reached is even, and its own target. */
 static void walk_check_reached(struct walk *walk)
 {
     struct planned *planned = &walk->planned;
     struct plan_progress progress;
     planned_target(planned);
-    planned_check(planned, walk_can_turn(walk) ? planned->chain : planned->target);
+    planned_check(planned, planned->chain);
     assert_int_equal(planned->report.joins, 0);
     assert_int_equal(planned->report.leaves, 0);
     assert_int_equal(walk_ask(walk, &progress), 0);
     assert_int_equal(progress.joins + progress.leaves + progress.below, 0);
-    if (walk_can_turn(walk))
-        assert_int_equal(planned->report.rotations + progress.rotations, 0);
+    assert_int_equal(planned->report.rotations + progress.rotations, 0);
 }
 
 static void however_members_come_and_go_balance_is_reached_and_no_step_harms(void **state)
@@ -326,8 +334,7 @@ static void chains_end_in_as_many_racks_as_there_are(void **state)
             walk_settle(&walk);
             planned_target(&walk.planned);
             racks_check(&walk);
-            if (walk.planned.report.joins > 0 ||
-                (walk.planned.report.rotations > 0 && walk_can_turn(&walk)))
+            if (walk.planned.report.joins > 0 || walk.planned.report.rotations > 0)
                 fail_msg("seed %lu: %u joins, %u rotations of what was reached",
                     (unsigned long)walk.seed, walk.planned.report.joins,
                     walk.planned.report.rotations);
@@ -345,37 +352,47 @@ static uint32_t walk_usable(const struct walk *walk, const struct plan_chain *ch
     return usable;
 }
 
-/* As full as can be, and no fuller. One that is to go keeps what nobody else has room for. */
+/* No member is too full, and no chain lacks a replica that a member could hold. */
 static void walk_check_capacity(const struct walk *walk)
 {
     const struct planned *planned = &walk->planned;
-    uint64_t capacity = 0, placed = 0;
-    uint32_t shortest = UINT32_MAX, longest = 0;
-    for (uint16_t i = 0; i < planned->in.members; i++) {
-        if (planned->member[i].state != PLAN_USABLE)
-            continue;
-        assert_true(walk_load(walk, i) <= planned->member[i].capacity);
-        capacity += planned->member[i].capacity;
-    }
-    uint64_t wanted = (uint64_t)planned->in.partitions * planned->report.replicas;
+    for (uint16_t i = 0; i < planned->in.members; i++)
+        assert_true(planned->member[i].state != PLAN_USABLE ||
+                    walk_load(walk, i) <= planned->member[i].capacity);
     for (uint32_t i = 0; i < planned->in.partitions; i++) {
-        uint32_t usable = walk_usable(walk, &planned->chain[i]);
-        assert_true(usable == planned->chain[i].length || planned->chain[i].length == 1);
-        placed += usable;
-        shortest = usable < shortest ? usable : shortest;
-        longest = usable > longest ? usable : longest;
+        const struct plan_chain *chain = &planned->chain[i];
+        if (chain->length > 0 && walk_usable(walk, chain) < planned->in.replicas &&
+            walk_has_outsider(walk, chain))
+            fail_msg("seed %lu: partition %u stays short", (unsigned long)walk->seed, i);
     }
-    if (placed != (capacity < wanted ? capacity : wanted) || longest > shortest + 1)
-        fail_msg("seed %lu: %lu held, of %lu wanted, room for %lu; chains of %u to %u",
-            (unsigned long)walk->seed, (unsigned long)placed, (unsigned long)wanted,
-            (unsigned long)capacity, shortest, longest);
+}
+
+/* The target is as full as can be and no fuller, in chains within one of even. */
+static void walk_check_target(const struct walk *walk)
+{
+    const struct planned *planned = &walk->planned;
+    const uint32_t wanted = planned->in.partitions * planned->report.replicas;
+    uint32_t capacity = 0, placed = 0;
+    for (uint16_t member = 0; member < planned->in.members; member++) {
+        uint32_t load = 0;
+        for (uint32_t i = 0; i < planned->in.partitions; i++)
+            load += planned_has(&planned->target[i], member);
+        assert_in_range(load, 0, planned->member[member].capacity);
+        placed += load;
+        if (planned->member[member].state == PLAN_USABLE)
+            capacity += planned->member[member].capacity;
+    }
+    assert_int_equal(placed, capacity < wanted ? capacity : wanted);
+    const uint32_t shortest = placed / planned->in.partitions;
+    for (uint32_t i = 0; i < planned->in.partitions; i++)
+        assert_in_range(planned->target[i].length, shortest, shortest + 1);
 }
 
 /*
- * Members that have too little room for all: none ever holds more than it has room for, and what
- * room there is is used, by chains within one of even.
+ * Members that have too little room for all: none ever holds more than it has room for, and no
+ * healthy replica makes room for another.
  */
-static void little_room_is_shared_and_never_exceeded(void **state)
+static void little_room_is_used_and_never_exceeded(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= WALKS; seed++) {
@@ -383,18 +400,49 @@ static void little_room_is_shared_and_never_exceeded(void **state)
         walk_init(&walk, seed, seed % 50 == 0 ? 256 : 24);
         struct planned *planned = &walk.planned;
         uint32_t racks = 1 + prng_below(&walk.prng, 4);
-        walk.crowded = true;
         for (uint16_t i = 0; i < planned->in.members; i++) {
             planned->member[i].capacity = 1 + prng_below(&walk.prng, planned->in.partitions);
+            planned->member[i].repair_capacity = planned->member[i].capacity;
             planned->member[i].rack = (uint16_t)prng_below(&walk.prng, racks);
         }
         planned_reach(planned);
         for (int event = 0; event < 4; event++) {
             walk_event(&walk);
             walk_revive(&walk);
+            walk_check_target(&walk);
             walk_settle(&walk);
+            walk_check_target(&walk);
             walk_check_capacity(&walk);
         }
+        walk_free(&walk);
+    }
+}
+
+/* Its disk has them, so any other choice would cost a copy. */
+static void a_member_that_returns_gets_its_former_replicas(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= WALKS; seed++) {
+        struct walk walk;
+        walk_init(&walk, seed, 64);
+        struct planned *planned = &walk.planned;
+        const uint32_t racks = 1 + prng_below(&walk.prng, 4);
+        const uint16_t back = (uint16_t)prng_below(&walk.prng, planned->in.members);
+        for (uint16_t i = 0; i < planned->in.members; i++)
+            planned->member[i].rack = (uint16_t)(i % racks);
+        planned_reach(planned);
+        const uint32_t held = walk_load(&walk, back);
+        for (uint32_t i = 0; i < planned->in.partitions; i++)
+            if (planned_has(&planned->chain[i], back))
+                planned_remove(&planned->chain[i], back);
+        planned_target(planned);
+        uint32_t gets = 0;
+        for (uint32_t i = 0; i < planned->in.partitions; i++)
+            gets += planned_has(&planned->target[i], back);
+        /* With one replica less, it may be at the level of the others. */
+        if (held > 1 && (gets != held || planned->report.joins != held))
+            fail_msg("seed %lu, %u racks: it gets %u of %u, in %u joins", (unsigned long)seed,
+                racks, gets, held, planned->report.joins);
         walk_free(&walk);
     }
 }
@@ -404,7 +452,8 @@ TEST_GROUP(ring_plan_walk)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(however_members_come_and_go_balance_is_reached_and_no_step_harms),
         cmocka_unit_test(chains_end_in_as_many_racks_as_there_are),
-        cmocka_unit_test(little_room_is_shared_and_never_exceeded),
+        cmocka_unit_test(little_room_is_used_and_never_exceeded),
+        cmocka_unit_test(a_member_that_returns_gets_its_former_replicas),
     };
     return GROUP_RUN(tests);
 }

@@ -137,7 +137,7 @@ static inline int home_recover(struct home *home)
     struct host_stream host;
     memset(&home->raft, 0, sizeof home->raft);
     home_store(home);
-    assert_int_equal(host_stream_open(&host, home->disk, TORC_DISK_STREAM_RAFT, 0), 0);
+    assert_int_equal(host_stream_open(&host, home->disk, TORC_DISK_STREAM_RAFT), 0);
     const int error =
         raft_store_recover(home->store, &home->raft, &host.stream, scratch, sizeof scratch);
     host_stream_close(&host);

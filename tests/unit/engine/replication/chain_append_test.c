@@ -103,6 +103,35 @@ static void only_a_head_creates(void **state)
     free(fixture.memory);
 }
 
+static uint32_t create_until_refused(struct chain_fixture *fixture, uint32_t vnode)
+{
+    uint32_t created = 0;
+    for (; chain_refuses(&fixture->set, &fixture->set.chain[vnode], 9000) == NULL; created++)
+        (void)fixture_create(fixture, vnode, 8200);
+    return created;
+}
+
+static void a_chain_that_does_not_commit_leaves_half_of_the_pages(void **state)
+{
+    (void)state;
+    struct chain_fixture fixture;
+    fixture_chains(&fixture, 2, 0, 2, 1024);
+    const uint32_t first = create_until_refused(&fixture, 0);
+    assert_in_range(first, 380, 390); /* of 12 KiB each, in 9 MiB */
+    assert_in_range(create_until_refused(&fixture, 1), first / 2 - 1, first / 2 + 1);
+    free(fixture.memory);
+}
+
+static void a_log_for_older_releases_has_one_large_entry_per_slot(void **state)
+{
+    (void)state;
+    struct chain_fixture fixture;
+    fixture_chains(&fixture, 1, 0, 2, 1024);
+    log_limit_count(fixture.set.log, true);
+    assert_int_equal(create_until_refused(&fixture, 0), LOG_CLASSES - 1);
+    free(fixture.memory);
+}
+
 TEST_GROUP(chain_append)
 {
     const struct CMUnitTest tests[] = {
@@ -112,6 +141,8 @@ TEST_GROUP(chain_append)
         cmocka_unit_test(the_head_refuses_beyond_its_window),
         cmocka_unit_test(the_head_refuses_what_the_log_has_no_room_for),
         cmocka_unit_test(only_a_head_creates),
+        cmocka_unit_test(a_chain_that_does_not_commit_leaves_half_of_the_pages),
+        cmocka_unit_test(a_log_for_older_releases_has_one_large_entry_per_slot),
     };
     return GROUP_RUN(tests);
 }

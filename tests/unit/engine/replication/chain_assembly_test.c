@@ -190,9 +190,10 @@ static void no_more_than_the_pool_at_once(void **state)
     for (unsigned round = 0; round < 4; round++) {
         for (unsigned i = 0; i < 3; i++) {
             struct assembly_name name = name_of(i, round);
-            assembly[i] = assembly_start(&pool, &name, 3000 + i, 1);
+            assembly[i] = assembly_start(&pool, &name, WIRE_ENTRY_BYTES_MAX - i, 1);
             assert_non_null(assembly[i]);
-            assert_int_equal(assembly[i]->missing, 3); /* nothing of who was here before */
+            assert_int_equal(
+                assembly[i]->missing, assembly[i]->fragments); /* nothing of who was here before */
             assert_true(add(assembly[i], 1, 1));
         }
         struct assembly_name name = name_of(9, 9);
@@ -229,6 +230,24 @@ static void the_oldest_is_the_one_untouched_for_longest(void **state)
     free(memory);
 }
 
+static void assemblies_share_a_buffer_by_their_size(void **state)
+{
+    (void)state;
+    void *memory;
+    struct assembly_pool pool = fixture_pool(2, &memory);
+    const struct assembly_name name = name_of(1, 1);
+    const uint8_t *end = memory;
+    for (unsigned i = 0; i < 10; i++) { /* three slices each */
+        const struct assembly *assembly = assembly_start(&pool, &name, 150000, 1);
+        assert_true(assembly != NULL && assembly->bytes >= end);
+        end = assembly->bytes + assembly->total;
+    }
+    assert_null(assembly_start(&pool, &name, 70000, 1));
+    for (unsigned i = 0; i < 3; i++)
+        assert_int_equal(assembly_start(&pool, &name, 8200, 1) != NULL, i < 2);
+    free(memory);
+}
+
 TEST_GROUP(chain_assembly)
 {
     const struct CMUnitTest tests[] = {
@@ -239,6 +258,7 @@ TEST_GROUP(chain_assembly)
         cmocka_unit_test(each_is_found_by_its_whole_name),
         cmocka_unit_test(no_more_than_the_pool_at_once),
         cmocka_unit_test(the_oldest_is_the_one_untouched_for_longest),
+        cmocka_unit_test(assemblies_share_a_buffer_by_their_size),
     };
     return GROUP_RUN(tests);
 }

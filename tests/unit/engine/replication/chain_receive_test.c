@@ -308,23 +308,25 @@ static void the_last_assembly_is_for_an_entry_that_is_next(void **state)
 {
     (void)state;
     struct chain_fixture fixture;
-    fixture_chains(&fixture, 2, 1, 3, CHAINS_WINDOW);
-    for (uint64_t i = 0; i + 1 < CHAINS_PARTS; i++)
+    fixture_chains(&fixture, 2, 2, 3, CHAINS_WINDOW);
+    for (uint64_t i = 0; i < (CHAINS_PARTS - 1) * ASSEMBLY_SLICES; i++)
         assert_int_equal(
             fixture_forward_fragment(&fixture, 0, fixture_entry(0, 3 + i, LARGE), 0), CHAIN_TAKEN);
     assert_int_equal(
-        fixture_forward_fragment(&fixture, 0, fixture_entry(0, 9, LARGE), 0), CHAIN_WITHHELD);
+        fixture_forward_fragment(&fixture, 0, fixture_entry(0, 2, LARGE), 0), CHAIN_WITHHELD);
     assert_true(fixture.counters.drop_withheld == 1);
     assert_int_equal(
         fixture_forward_fragment(&fixture, 0, fixture_entry(0, 1, LARGE), 0), CHAIN_TAKEN);
     assert_int_equal(
-        fixture_forward_fragment(&fixture, 1, fixture_entry(1, 1, LARGE), 0), CHAIN_WITHHELD);
+        fixture_forward_fragment(&fixture, 1, fixture_entry(1, 1, TORC_VALUE_BYTES_MAX), 0),
+        CHAIN_WITHHELD);
     for (uint32_t part = 1; part < 4; part++)
         assert_int_equal(
             fixture_forward_fragment(&fixture, 0, fixture_entry(0, 1, LARGE), part), CHAIN_TAKEN);
     assert_true(log_last(fixture.set.log, 0) == 1);
     assert_int_equal(
-        fixture_forward_fragment(&fixture, 1, fixture_entry(1, 1, LARGE), 0), CHAIN_TAKEN);
+        fixture_forward_fragment(&fixture, 1, fixture_entry(1, 1, TORC_VALUE_BYTES_MAX), 0),
+        CHAIN_TAKEN);
     free(fixture.memory);
 }
 

@@ -168,6 +168,35 @@ static void what_makes_room_is_in_proportion(void **state)
             room_is_made(sixteenths, segment);
 }
 
+static void an_automatic_budget_follows_the_data(void **state)
+{
+    (void)state;
+    for (uint32_t live = 4u << 20; live <= 40u << 20; live *= 10) {
+        struct clean clean;
+        clean_begin(&clean, live, live / 16, 1);
+        clean.journal->config.stream_bytes = JOURNAL_BUDGET_AUTO;
+        clean_fill(&clean);
+        clean_write(&clean, UINT64_C(4) * live);
+        assert_in_range(clean.max, 2 * live, live / 10 * 26);
+        assert_in_range(clean.saved, 1, 2 * clean.entries);
+        free(clean.memory);
+    }
+}
+
+/* The budget is far more than the table of segments can hold. */
+static void a_huge_budget_leaves_segments_to_spare(void **state)
+{
+    (void)state;
+    const uint32_t segment = 65536 + TORC_DISK_BLOCK;
+    struct clean clean;
+    clean_begin(&clean, CLEAN_SEGMENT, segment, 1);
+    clean.journal->config.stream_bytes = UINT64_C(64) << 40;
+    clean_fill(&clean);
+    clean_write(&clean, (uint64_t)JOURNAL_BUDGET_MAX * segment);
+    assert_in_range(clean.max / segment, JOURNAL_BUDGET_MAX / 2, JOURNAL_BUDGET_MAX * 3 / 4);
+    free(clean.memory);
+}
+
 /* Snapshots of a vnode that are whole in segments that are there. */
 static uint32_t clean_kept(const struct clean *clean, uint32_t vnode)
 {
@@ -230,6 +259,8 @@ TEST_GROUP(log_clean)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(nothing_is_written_where_nobody_writes),
         cmocka_unit_test(what_makes_room_is_in_proportion),
+        cmocka_unit_test(an_automatic_budget_follows_the_data),
+        cmocka_unit_test(a_huge_budget_leaves_segments_to_spare),
         cmocka_unit_test(as_many_snapshots_stay_as_are_wanted),
         cmocka_unit_test(a_disk_with_less_keeps_a_reserve),
     };

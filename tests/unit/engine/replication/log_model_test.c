@@ -16,7 +16,7 @@ struct model {
     uint64_t last[VNODES];
     uint64_t released[VNODES];
     uint64_t small; /* live bytes of records */
-    uint64_t large; /* live entries */
+    uint64_t large; /* bytes of their pages */
 };
 
 static uint32_t record_bytes(uint32_t bytes)
@@ -27,7 +27,7 @@ static uint32_t record_bytes(uint32_t bytes)
 static void count(struct model *model, uint32_t bytes, int sign)
 {
     if (record_bytes(bytes) > LOG_SMALL_BYTES)
-        model->large += (uint64_t)sign;
+        model->large += (uint64_t)((int64_t)sign * ((record_bytes(bytes) + 4095) & ~4095u));
     else
         model->small += (uint64_t)((int64_t)sign * record_bytes(bytes));
 }
@@ -63,8 +63,7 @@ static void check_vnode(const struct log_stream *log, const struct model *model,
 
 static void check_account(const struct log_stream *log, const struct model *model)
 {
-    uint64_t slot = (record_bytes(WIRE_ENTRY_BYTES_MAX) + 4095) & ~4095u;
-    assert_true(log_used_bytes(log) == model->small + model->large * slot);
+    assert_true(log_used_bytes(log) == model->small + model->large);
 }
 
 /* One random step. Vnode 0 is the straggler: it releases one entry where others release all. */
@@ -160,12 +159,36 @@ static void one_straggling_entry_in_each_segment_blocks_nobody(void **state)
     free(memory);
 }
 
+static void large_entries_fit_by_their_size_however_the_free_pages_lie(void **state)
+{
+    (void)state;
+    void *memory;
+    struct log_stream *log = fixture_log(0, VNODES, WINDOW, &memory);
+    const uint64_t capacity = log_capacity_bytes(log) - SMALL_CAPACITY;
+    struct model model = {0};
+    struct prng prng = {1};
+    for (int i = 0; i < 600; i++) {
+        const uint32_t vnode = prng_below(&prng, VNODES);
+        const uint32_t bytes = LOG_SMALL_BYTES + prng_below(&prng, 8000u << prng_below(&prng, 8));
+        const bool fits = model.large + record_bytes(bytes) <= capacity;
+        assert_int_equal(append(log, &model, vnode, bytes), fits);
+        if (!fits)
+            release(log, &model, vnode, (model.released[vnode] + model.last[vnode]) / 2);
+        check_account(log, &model);
+    }
+    assert_true(log_moved_bytes(log) > 0);
+    for (uint32_t v = 0; v < VNODES; v++)
+        check_vnode(log, &model, v);
+    free(memory);
+}
+
 TEST_GROUP(log_model)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(holds_what_was_appended_and_nothing_else),
         cmocka_unit_test(admits_exactly_what_the_account_has_room_for),
         cmocka_unit_test(one_straggling_entry_in_each_segment_blocks_nobody),
+        cmocka_unit_test(large_entries_fit_by_their_size_however_the_free_pages_lie),
     };
     return GROUP_RUN(tests);
 }

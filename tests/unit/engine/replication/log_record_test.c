@@ -17,7 +17,7 @@ static void kinds_to_come_are_not_known(void **state)
     const struct journal_begin record = {.life = 1};
     for (uint16_t kind = 0; kind < 40; kind++)
         assert_int_equal(journal_record_is_known(kind, &record, 4096),
-            kind >= JOURNAL_BEGIN && kind <= JOURNAL_HEIR);
+            kind >= JOURNAL_BEGIN && kind <= JOURNAL_CHANGES);
 }
 
 static void records_have_the_length_of_their_kind(void **state)

@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * A lookup uses the ring of the worker's last step. Only that ring fits the worker's vnodes, and
+ * control keeps it until the worker has adopted the next one.
+ */
+#include "engine/node/lookup.h"
+
+#include "engine/kv/kv_lookup.h"
+#include "engine/node/internal.h"
+#include "engine/replication/vnode_internal.h"
+
+/* True if a key that the vnode lacks did not exist at its last entry. */
+static inline bool is_complete(const struct vnode_set *set, uint32_t vnode)
+{
+    if (vnode == VNODE_NONE)
+        return false;
+    const struct vnode *state = &set->vnode[vnode];
+    const struct chain *chain = &set->chains.chain[vnode];
+    return MUTANT(lookup_in_any_replica) ||
+           (state->use == VNODE_IN_CHAIN && state->join == VNODE_JOIN_NONE && !state->halved &&
+               (chain->special & CHAIN_JOINER) == 0 &&
+               (chain->refuses & CHAIN_REFUSES_OUTSIDE) == 0);
+}
+
+static __attribute__((noinline)) uint16_t other_worker(const struct worker *worker, uint32_t place)
+{
+    const struct ring *ring = worker->ring;
+    const struct ring_replica *chain = ring_chain(ring, place);
+    for (uint32_t i = 0; i < ring->chain_length[place]; i++) {
+        const struct ring_member *member = &ring->member[chain[i].member];
+        /* A former incarnation may have had more workers. */
+        if (member->id == worker->self_id && member->incarnation == worker->incarnation &&
+            chain[i].worker != worker->number && chain[i].worker < worker->shared->workers)
+            return chain[i].worker;
+    }
+    return TORC_NO_WORKER;
+}
+
+static __attribute__((noinline)) uint32_t partition_of(const struct ring_class *class,
+    const struct ring_bucket *bucket, uint64_t hash, const struct torc_lookup *lookup)
+{
+    const struct ring_hash part =
+        ring_hash_part((enum torc_hash) class->hash, bucket, hash, lookup->key, lookup->key_bytes);
+    return ring_partition(class, &part);
+}
+
+/* Turns the log's time into that of a local get, as vnode_read_answer does. */
+static void set_read_times(const struct vnode_set *set, struct kv_lookup *key, uint32_t count)
+{
+    static const struct wire_request get = {.operation = WIRE_OP_GET};
+    if (vnode_any_is_overdue(set) && !MUTANT(lookup_shows_expired))
+        for (uint32_t i = 0; i < count; i++)
+            (void)vnode_late_read_time(set, key[i].vnode, &get, WIRE_READ_LOCAL, &key[i].time_ms);
+    for (uint32_t i = 0; set->clock.has_bases && i < count; i++) {
+        struct torc_command command = {.time_ms = key[i].time_ms};
+        vnode_command_time(set, key[i].vnode, &command);
+        key[i].time_ms = command.time_ms;
+    }
+}
+
+static __attribute__((flatten)) void lookup_burst(const struct worker *worker,
+    const struct ring_bucket *bucket, struct torc_lookup *restrict lookup, uint32_t count)
+{
+    const struct vnode_set *set = &worker->vnodes;
+    const struct ring_class *class = &worker->ring->class[bucket->class];
+    const bool is_placed_by_hash = class->hash == TORC_HASH_XXH3 && bucket->part == RING_PART_ALL;
+    const uint16_t id = bucket->id;
+    struct kv_lookup key[TORC_AHEAD_MOST], *next = key;
+    for (struct torc_lookup *at = lookup; at != lookup + count; at++) {
+        if (TORC_UNLIKELY(at->key == NULL || at->key_bytes - 1u >= TORC_KEY_BYTES_MAX)) {
+            at->status = TORC_STATUS_INVALID;
+            continue;
+        }
+        const uint64_t hash = ring_hash_in(id, at->key, at->key_bytes);
+        uint32_t partition;
+        if (TORC_UNLIKELY(!is_placed_by_hash || !ring_partition_near(class, hash, &partition)))
+            partition = partition_of(class, bucket, hash, at);
+        const uint32_t place = class->first + partition, vnode = set->by_place[place];
+        if (TORC_LIKELY(is_complete(set, vnode))) {
+            *next++ = (struct kv_lookup){.asked = at,
+                .hash = hash,
+                .time_ms = set->chains.chain[vnode].time_ms,
+                .vnode = vnode};
+        } else {
+            at->status = TORC_STATUS_WRONG_NODE;
+            at->worker = other_worker(worker, place);
+        }
+    }
+    if (next == key)
+        return;
+    set_read_times(set, key, (uint32_t)(next - key));
+    kv_lookup(set->services.store, id, key, (uint32_t)(next - key));
+}
+
+static void refuse_all(struct torc_lookup *lookup, uint32_t count, enum torc_status status)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        lookup[i].status = (uint16_t)status;
+        lookup[i].worker = TORC_NO_WORKER;
+    }
+}
+
+void node_lookup(const struct node *node, unsigned number, uint16_t bucket_id,
+    struct torc_lookup *lookup, uint32_t count)
+{
+    const struct worker *worker = node->worker[number];
+    const struct ring *ring = worker->ring;
+    if (ring == NULL || worker->serves_as != worker->incarnation) {
+        refuse_all(lookup, count, TORC_STATUS_WRONG_NODE);
+        return;
+    }
+    TORC_ASSERT(ring->revision == worker->revision);
+    const struct ring_bucket *bucket = ring_bucket_find(ring->bucket, ring->buckets, bucket_id);
+    if (bucket == NULL || bucket->state != RING_BUCKET_SERVES) {
+        refuse_all(lookup, count, TORC_STATUS_NO_BUCKET);
+        return;
+    }
+    if (worker->vnodes.services.store == NULL) {
+        refuse_all(lookup, count, TORC_STATUS_NO_SERVICE);
+        return;
+    }
+    for (uint32_t burst; count > 0; lookup += burst, count -= burst) {
+        burst = count < TORC_AHEAD_MOST ? count : TORC_AHEAD_MOST;
+        lookup_burst(worker, bucket, lookup, burst);
+    }
+}

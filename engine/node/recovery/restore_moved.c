@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Rule J4: a vnode that another worker has restored needs its old stream until it has a synced
+ * snapshot in the new one. Then the old stream gets a LEFT, or is removed if it has no worker.
+ */
+#include "engine/base/mutant.h"
+#include "engine/node/internal.h"
+#include "engine/node/recovery/restore_streams.h"
+
+/* ---- streams without a worker ---- */
+
+/* Notes the segments of a worker that no longer exists, to remove them later. */
+static void note_former(struct restore *restore, const struct recovery_stream *stream)
+{
+    for (uint32_t i = 0; i < stream->segments; i++) {
+        const uint64_t segment = stream->segment[i].segment;
+        struct restore_former *run = &restore->former[restore->formers];
+        if (i > 0 && run[-1].last + 1 == segment)
+            run[-1].last = segment;
+        else if (restore->formers == RESTORE_FORMER_MAX)
+            return;
+        else
+            restore->former[restore->formers++] =
+                (struct restore_former){stream->number, segment, segment};
+    }
+}
+
+bool restore_needs_former(const struct node *node)
+{
+    for (uint32_t i = 0; i < node->shared.workers; i++)
+        if (__atomic_load_n(&node->shared.worker[i].elsewhere, __ATOMIC_RELAXED) != 0)
+            return !MUTANT(former_log_removed);
+    return false;
+}
+
+uint32_t restore_requests(struct node *node, struct torc_disk_request *request)
+{
+    struct restore *restore = node->restore;
+    const uint64_t now_ns = node->worker[0]->vnodes.chains.now_ns;
+    if (TORC_LIKELY(restore->removed == restore->formers) || now_ns < restore->remove_ns)
+        return 0;
+    restore->remove_ns = now_ns + RESTORE_REMOVE_NS;
+    if (restore_needs_former(node))
+        return 0;
+    struct restore_former *run = &restore->former[restore->removed];
+    *request = (struct torc_disk_request){
+        .what = TORC_DISK_DELETE, .stream = run->stream, .segment = run->segment};
+    restore->removed += run->segment++ == run->last;
+    return 1;
+}
+
+/* ---- streams that continue ---- */
+
+static struct journal *journal_of(const struct node *node, uint32_t worker)
+{
+    return node->worker[worker]->vnodes.disk->journal;
+}
+
+/* Adds a record to the stream from which the vnode was restored. False: there is no buffer now. */
+static bool add_record(const struct node *node, const struct restore_vnode *vnode,
+    enum journal_kind kind, struct journal_head head)
+{
+    const uint32_t name = restore_name(node->restore, (uint32_t)(vnode - node->restore->vnode));
+    head.class = (uint16_t)(name >> 16);
+    head.partition = (uint16_t)name;
+    return journal_add_moved(journal_of(node, vnode->stream - TORC_DISK_STREAM_WORKER), kind, head);
+}
+
+void restore_note_doubt(struct node *node, const struct restore_vnode *vnode, uint8_t suspect)
+{
+    const uint32_t writer = vnode->stream - TORC_DISK_STREAM_WORKER;
+    struct journal_vnode *state = &journal_of(node, vnode->worker)->vnode[vnode->slot];
+    TORC_ASSERT(writer < node->shared.workers);
+    if (!add_record(node, vnode, JOURNAL_DOUBT,
+            (struct journal_head){.place = state->place + 1, .number = suspect}))
+        return;
+    state->place++;
+    state->batch = disk_writer_batch(journal_of(node, writer)->writer);
+}
+
+/* True once the vnode does not need its old stream any more, and that stream has a LEFT. */
+static bool release(const struct node *node, const struct restore_vnode *vnode)
+{
+    const struct journal_vnode *state = &journal_of(node, vnode->worker)->vnode[vnode->slot];
+    if (__atomic_load_n(&state->elsewhere, __ATOMIC_RELAXED) && !MUTANT(moved_log_released))
+        return false;
+    /* If the vnode has come back meanwhile, its chain epoch is higher than both. */
+    const uint64_t epoch =
+        vnode->base.epoch > vnode->trail.epoch ? vnode->base.epoch : vnode->trail.epoch;
+    return add_record(node, vnode, JOURNAL_LEFT, (struct journal_head){.number = epoch});
+}
+
+void restore_release_moved(struct node *node, uint32_t worker)
+{
+    struct restore_stream *stream = &node->restore->stream[TORC_DISK_STREAM_WORKER + worker];
+    const uint64_t now_ns = node->worker[worker]->vnodes.chains.now_ns;
+    struct journal_needs needs = JOURNAL_NEEDS_NOTHING;
+    if (now_ns < stream->moved_ns)
+        return;
+    stream->moved_ns = now_ns + RESTORE_REMOVE_NS;
+    for (uint32_t *next = &stream->first_moved; *next != 0;) {
+        struct restore_vnode *vnode = &node->restore->vnode[*next - 1];
+        if (release(node, vnode)) {
+            *next = vnode->next_moved;
+            continue;
+        }
+        uint64_t *from = vnode->pinned_to != 0 ? &needs.pinned_from : &needs.from;
+        *from = vnode->base.batch < *from ? vnode->base.batch : *from;
+        needs.pinned_to = vnode->pinned_to > needs.pinned_to ? vnode->pinned_to : needs.pinned_to;
+        next = &vnode->next_moved;
+    }
+    journal_of(node, worker)->moved = needs;
+}
+
+void restore_keep_moved(struct node *node, const struct recovery_stream *stream)
+{
+    struct restore *restore = node->restore;
+    const uint32_t workers = node->shared.workers;
+    for (uint32_t i = 0; i < workers; i++) {
+        for (uint32_t next = restore->stream[TORC_DISK_STREAM_WORKER + i].first_moved; next != 0;) {
+            struct restore_vnode *vnode = &restore->vnode[next - 1];
+            const struct journal_vnode *state =
+                &journal_of(node, vnode->worker)->vnode[vnode->slot];
+            vnode->pinned_to = state->pinned ? state->until : 0;
+            next = vnode->next_moved;
+        }
+        restore_release_moved(node, i);
+        node->shared.worker[i].elsewhere = journal_of(node, i)->elsewhere;
+    }
+    for (uint32_t i = TORC_DISK_STREAM_WORKER + workers; i < TORC_DISK_STREAMS_MAX; i++)
+        note_former(restore, &stream[i]);
+}

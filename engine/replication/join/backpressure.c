@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Rule 7b: a tail slows the writers of a partition so that its join ends. It withholds commits, and
+ * never packets. The head's window then fills, and clients get BUSY.
+ *
+ * Entries are committed one at a time, since only applying one shows which old values it leaves to
+ * the snapshot.
+ */
+#include "engine/base/mutant.h"
+#include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/vnode_internal.h"
+#include "engine/wire/level.h"
+
+#define PROGRESS_WHOLE   65536u
+#define LAST_PIECE_TRIES 4u   /* timeouts in which a joiner may request the last piece again */
+#define SILENT_BYTE_NS   125u /* for a snapshot that is written without reports: 8 MB per second */
+
+bool join_is_copying(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct vnode_frozen *frozen = vnode_frozen_of(set, vnode, VNODE_FOR_JOINER);
+    if (frozen == NULL || set->chains.cold[vnode].copy.sent_ns == 0)
+        return frozen != NULL;
+    const uint32_t link = set->chains.chain[vnode].link[CHAIN_DOWN];
+    return set->chains.now_ns - frozen->touched_ns <=
+           LAST_PIECE_TRIES * vnode_patience_ns(set, link, VNODE_FETCH_WAIT_NS);
+}
+
+bool join_exempts_writers(const struct vnode_set *set, uint32_t vnode)
+{
+    return set->join_bandwidth != TRANSFER_BANDWIDTH_ANY && join_is_copying(set, vnode);
+}
+
+/* Returns the progress of work of unknown length: half at `guess`, and never the whole. */
+static uint64_t progress_of(uint64_t done, uint64_t guess)
+{
+    return done * PROGRESS_WHOLE / (done + guess + 1);
+}
+
+/*
+ * Returns how many bytes the backlog may have before the joiner acknowledges. Writers get half at
+ * once, a quarter as the snapshot is read, and a quarter while the joiner writes it to its disk.
+ */
+static uint64_t backlog_allowance(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct chain_copy *copy = &set->chains.cold[vnode].copy;
+    const uint64_t quarter = copy->backlog->capacity / 4;
+    uint64_t progress;
+    if (copy->sent_ns != 0)
+        progress = PROGRESS_WHOLE +
+                   progress_of(set->chains.now_ns - copy->sent_ns, copy->sent_ns - copy->begun_ns);
+    else if (set->services.store != NULL)
+        progress = kv_frozen_progress(set->services.store, vnode, PROGRESS_WHOLE);
+    else
+        progress = progress_of(copy->bytes, vnode_limits_used(set, vnode) * KV_BLOCK_BYTES);
+    return 2 * quarter + quarter * progress / PROGRESS_WHOLE;
+}
+
+/* Returns what happens to the writer of the next entry, which must exist. */
+static enum transfer_writers judge_next(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct chain_cold *cold = &set->chains.cold[vnode];
+    const struct backlog *backlog = cold->copy.backlog;
+    const uint64_t next = set->chains.chain[vnode].committed + 1;
+    if (!cold->heard && vnode_disk_is_full_downstream(set, vnode))
+        return WRITERS_FREE; /* no wait would end this join */
+    if (join_is_copying(set, vnode)) {
+        if (cold->pressure == CHAIN_HELD)
+            return WRITERS_HELD;
+        if (set->services.store != NULL && kv_frozen_is_short(set->services.store, vnode))
+            return WRITERS_SLOWED;
+    }
+    if (backlog == NULL || (cold->pressure == CHAIN_UNPACED && !cold->heard))
+        return WRITERS_FREE;
+    const uint64_t max = cold->heard ? cold->copy.ceiling : backlog_allowance(set, vnode);
+    const bool fits = backlog->last + 1 == next && backlog_bytes(backlog) < max &&
+                      backlog_fits(backlog, log_entry(set->chains.log, vnode, next));
+    return fits ? WRITERS_FREE : WRITERS_SLOWED;
+}
+
+void join_pace_commits(struct vnode_set *set, uint32_t vnode)
+{
+    const struct chain *chain = &set->chains.chain[vnode];
+    struct chain_copy *copy = &set->chains.cold[vnode].copy;
+    const bool feeds = vnode_feeds(set, vnode);
+    copy->is_paced = (feeds || copy->backlog != NULL) && !set->chains.cold[vnode].counted &&
+                     !join_exempts_writers(set, vnode) && !MUTANT(join_without_backpressure);
+    if (feeds && set->services.store != NULL)
+        kv_frozen_pace(set->services.store, vnode, copy->is_paced);
+    const bool has_next = copy->is_paced && chain->committed < chain->log.last;
+    const enum transfer_writers writers = has_next ? judge_next(set, vnode) : WRITERS_FREE;
+    if (writers != WRITERS_FREE) {
+        COUNT_ADD(set->counters->join_waits, !copy->is_waiting);
+        copy->writers = (uint8_t)writers;
+    }
+    copy->is_waiting = writers != WRITERS_FREE;
+    copy->allowed = chain->committed + (has_next && !copy->is_waiting);
+}
+
+bool join_check_stall(struct vnode_set *set, uint32_t vnode)
+{
+    struct chain_cold *cold = &set->chains.cold[vnode];
+    struct chain_copy *copy = &cold->copy;
+    if (!copy->is_paced || (cold->heard && cold->joined >= set->chains.chain[vnode].committed)) {
+        copy->progress_ns = set->chains.now_ns;
+        return false;
+    }
+    /* While no writer waits, the joiner only keeps a backlog from others. */
+    uint64_t patience_ns = set->join_stall_ns + (copy->is_waiting ? 0 : VNODE_FROZEN_IDLE_NS);
+    if (set->vnode[vnode].durable && copy->sent_ns != 0 && !cold->heard &&
+        set->ring->level < LEVEL_0_3)
+        patience_ns += (copy->bytes + vnode_usage(set, vnode).bytes) * SILENT_BYTE_NS;
+    return set->chains.now_ns - copy->progress_ns > patience_ns;
+}

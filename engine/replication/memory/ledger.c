@@ -1,0 +1,211 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * M1: each vnode has reserved all that it can come to use, and the sum fits the worker's store.
+ *
+ * A reservation grows only by what ledger_room has found. It falls lazily: when the vnode is
+ * scanned, or when another one lacks room. So writes never touch the ledger.
+ */
+#include "engine/base/mutant.h"
+#include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/memory/memory.h"
+#include "engine/replication/operations/divide.h"
+
+#define UNTIL_PROMOTED UINT64_MAX /* as promised_after: a joiner applies entries late */
+
+bool ledger_awaits_quota(const struct vnode_set *set, uint32_t vnode)
+{
+    return set->vnode[vnode].resumes ||
+           (set->limits[vnode] == 0 && !MUTANT(first_quota_unreserved));
+}
+
+uint64_t ledger_used(const struct vnode_set *set, uint32_t vnode)
+{
+    return set->service->ops->usage != NULL ? vnode_limits_used(set, vnode) : 0;
+}
+
+static uint64_t blocks_free(const struct vnode_set *set)
+{
+    return set->service_blocks - blocks_min(set->ledger.reserved, set->service_blocks);
+}
+
+static void set_reserved(struct vnode_set *set, uint32_t vnode, uint64_t blocks)
+{
+    set->ledger.reserved -= set->vnode[vnode].reserved;
+    set->vnode[vnode].reserved = (uint32_t)blocks_min(blocks, UINT32_MAX);
+    set->ledger.reserved += set->vnode[vnode].reserved;
+}
+
+/* Returns the blocks that a vnode can come to use, apart from its promise. */
+static uint64_t blocks_needed(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct vnode *state = &set->vnode[vnode];
+    const struct vnode_division *division = set->division;
+    if (division->step == VNODE_DIVISION_MOVES &&
+        (vnode == division->parent || vnode == division->child))
+        return state->reserved; /* the parent's covers both */
+    if (state->use == VNODE_CLEARING ||
+        (state->join != VNODE_JOIN_NONE && state->join != VNODE_JOIN_ASK))
+        return MUTANT(cleared_needs_no_memory) ? 0 : ledger_used(set, vnode);
+    if (state->rests || state->join == VNODE_JOIN_ASK || ledger_awaits_quota(set, vnode))
+        /* It gets no writes but those that its log had when it was last counted. */
+        return blocks_max(
+            ledger_used(set, vnode), blocks_min(state->reserved, vnode_limits_logged(set, vnode)));
+    return vnode_limits_holds(set, vnode);
+}
+
+void ledger_count(struct vnode_set *set, uint32_t vnode)
+{
+    struct vnode *state = &set->vnode[vnode];
+    if (!set->ledger.is_open || state->use == VNODE_FREE)
+        return;
+    if (state->use == VNODE_CLEARING ||
+        (state->join != VNODE_JOIN_NONE && vnode_fetch_of(set, vnode) == NULL))
+        state->promised = 0;
+    set_reserved(set, vnode, blocks_max(state->promised, blocks_needed(set, vnode)));
+}
+
+/* Returns how many of `blocks` more the worker can reserve. */
+static uint64_t room_for(struct vnode_set *set, uint64_t blocks)
+{
+    if (blocks > blocks_free(set) && set->ledger.counted_ns != set->chains.now_ns) {
+        set->ledger.counted_ns = set->chains.now_ns;
+        for (uint32_t i = 0; i < set->chains.vnodes; i++)
+            ledger_count(set, i);
+    }
+    return blocks_min(blocks, blocks_free(set));
+}
+
+uint64_t ledger_room(struct vnode_set *set, uint32_t vnode, uint64_t blocks)
+{
+    ledger_count(set, vnode);
+    const uint64_t has = set->vnode[vnode].reserved;
+    return blocks <= has ? blocks : has + room_for(set, blocks - has);
+}
+
+void ledger_promise(struct vnode_set *set, uint32_t vnode, uint64_t blocks, uint64_t after)
+{
+    struct vnode *state = &set->vnode[vnode];
+    const bool is_joiner = (set->chains.chain[vnode].special & CHAIN_JOINER) != 0;
+    TORC_ASSERT(blocks <= state->reserved + blocks_free(set));
+    if (is_joiner || after > state->promised_after)
+        state->promised_after = is_joiner ? UNTIL_PROMOTED : after;
+    state->promised = (uint32_t)blocks_max(state->promised, blocks);
+    set_reserved(set, vnode, blocks_max(state->reserved, blocks));
+}
+
+void ledger_follow_ring(struct vnode_set *set)
+{
+    if (set->ledger.is_open || set->ring->level < LEVEL_0_3 || !set->lends ||
+        set->service->ops->limit == NULL)
+        return;
+    set->ledger.is_open = true;
+    for (uint32_t i = 0; i < set->chains.vnodes; i++) {
+        if (set->vnode[i].use == VNODE_FREE)
+            continue;
+        const bool moves =
+            set->division->step == VNODE_DIVISION_MOVES && set->division->parent == i;
+        set_reserved(set, i, moves ? vnode_limits_holds(set, i) : vnode_limits_logged(set, i));
+        ledger_count(set, i);
+    }
+    level2_hand_over(set);
+}
+
+/* M4: a tail needs no vote to keep a quota that fits. So neither does a chain of one. */
+static void resume_tail(struct vnode_set *set, uint32_t vnode)
+{
+    const uint64_t holds = vnode_limits_holds(set, vnode);
+    if (holds <= set->vnode[vnode].reserved) {
+        set->vnode[vnode].resumes = false;
+        return;
+    }
+    set->vnode[vnode].resumes = true; /* so it is counted without the quota */
+    if (ledger_room(set, vnode, holds) == holds)
+        set->vnode[vnode].resumes = false;
+}
+
+void ledger_change(struct vnode_set *set, uint32_t vnode)
+{
+    struct vnode *state = &set->vnode[vnode];
+    struct chain *chain = &set->chains.chain[vnode];
+    state->limits_at = 0;
+    if (state->promised_after == UNTIL_PROMOTED && (chain->special & CHAIN_JOINER) == 0)
+        state->promised_after = chain->log.last;
+    if (chain_is_tail(chain) && (chain->length == 1 || state->resumes) && set->limits[vnode] != 0)
+        resume_tail(set, vnode);
+    ledger_count(set, vnode);
+    chain->refuses &= (uint8_t)~CHAIN_REFUSES_NO_QUOTA;
+    chain->refuses |= ledger_awaits_quota(set, vnode) ? CHAIN_REFUSES_NO_QUOTA : 0;
+}
+
+void ledger_apply(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry)
+{
+    struct vnode *state = &set->vnode[vnode];
+    state->limits_at = entry->sequence;
+    set->scan_rare = set->chains.vnodes; /* the quota may not be the ring's */
+    if (entry->sequence <= state->promised_after)
+        return;
+    if ((entry->request.argument & WIRE_LIMITS_BLOCKS) <= state->promised)
+        state->resumes = false;
+    state->promised = 0;
+}
+
+void ledger_free(struct vnode_set *set, uint32_t vnode)
+{
+    set_reserved(set, vnode, 0);
+}
+
+void ledger_bound_restore(struct vnode_set *set, uint32_t vnode)
+{
+    if (set->ledger.is_open && set->services.store != NULL)
+        kv_restore_within(set->services.store, set->vnode[vnode].reserved + blocks_free(set));
+}
+
+/* ---- divisions (M7) ---- */
+
+static void set_division(struct ledger *ledger, uint64_t blocks)
+{
+    ledger->reserved = ledger->reserved - ledger->division + blocks;
+    ledger->division = blocks;
+}
+
+/* True if a start would restore a partition as it was before its division. */
+static bool replay_divides(const struct vnode_set *set)
+{
+    for (uint32_t i = 0; i < set->chains.vnodes && set->disk != NULL; i++)
+        if (set->disk->vnode[i].inherits)
+            return true;
+    return false;
+}
+
+void ledger_follow_division(struct vnode_set *set)
+{
+    struct ledger *ledger = &set->ledger;
+    const uint32_t parent = set->division->parent;
+    if (set->division->step == VNODE_DIVISION_NONE && ledger->division != 0 && !replay_divides(set))
+        set_division(ledger, 0);
+    if (!ledger->is_open || set->division->step != VNODE_DIVISION_READY || ledger->has_division ||
+        ledger_awaits_quota(set, parent))
+        return;
+    const bool is_replayed = set->vnode[parent].durable && !MUTANT(replay_of_division_unreserved);
+    const uint64_t blocks = is_replayed ? ledger_used(set, parent) / 2 : 0;
+    const uint64_t more = blocks - blocks_min(blocks, ledger->division), room = room_for(set, more);
+    if (room == more)
+        set_division(ledger, ledger->division + more);
+    /* Only a division lets a part of a large partition leave a full worker, so it goes on. */
+    ledger->has_division = room == more || !shortage_note(set, VNODE_NONE, more - room);
+}
+
+void ledger_divided(struct vnode_set *set, uint64_t quota)
+{
+    const uint32_t parent = set->division->parent, child = set->division->child;
+    if (!set->ledger.is_open)
+        return;
+    /* Rounded quotas may let the halves of a full partition exceed it. All members find the same.
+     */
+    if ((uint64_t)vnode_limits_holds(set, parent) + vnode_limits_holds(set, child) >
+        blocks_max(quota, ledger_used(set, parent) + ledger_used(set, child)))
+        set->vnode[parent].resumes = set->vnode[child].resumes = true;
+    set->vnode[parent].promised = 0; /* no entry follows DIVIDE in its epoch */
+    ledger_count(set, parent);
+    ledger_count(set, child);
+}

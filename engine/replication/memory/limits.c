@@ -1,0 +1,279 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Changes a vnode's quota and its policy of eviction. They decide which writes are refused as FULL
+ * and which keys go, so all members of a chain must change them at the same entry. When the ring
+ * has others than the vnode, the head appends a LIMITS entry (vnode_limits_scan). Snapshots contain
+ * the argument of the last such entry.
+ *
+ * A member cannot refuse a committed LIMITS entry, so all reserve a higher quota first (reserve.c).
+ */
+#include "engine/base/assert.h"
+#include "engine/base/mutant.h"
+#include "engine/placement/quota_fit.h"
+#include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/memory/memory.h"
+#include "engine/replication/operations/divide.h"
+
+#define LIMITS_STEP 1024u /* blocks that one entry evicts at most, but for the last key: 0.5 ms */
+
+bool vnode_has_former_quota(const struct vnode_set *set, uint32_t vnode)
+{
+    return set->vnode[vnode].is_former && set->limits[vnode] == 0 &&
+           set->former_blocks > set->first_blocks[0] && !MUTANT(former_quota_lost);
+}
+
+bool vnode_limits_are_known_since(const struct vnode_set *set, uint32_t vnode, uint64_t after)
+{
+    return (!vnode_has_former_quota(set, vnode) && after >= set->vnode[vnode].former_last) ||
+           MUTANT(former_log_given);
+}
+
+uint64_t vnode_limits_of_snapshot(const struct vnode_set *set, uint32_t vnode)
+{
+    const bool is_former = vnode_has_former_quota(set, vnode) && !MUTANT(former_quota_not_saved);
+    return is_former ? set->former_blocks : set->limits[vnode];
+}
+
+/*
+ * Returns the vnode's quota in blocks: that of its last LIMITS entry, or else the one with which
+ * its class began. Before there is a ring, only that of class 0 is known. It serves for other
+ * classes, too, since vnodes without a LIMITS entry have no keys there.
+ */
+uint64_t vnode_limits_blocks(const struct vnode_set *set, uint32_t vnode)
+{
+    const uint64_t first = set->first_blocks[set->chains.chain[vnode].class];
+
+    if (set->limits[vnode] != 0)
+        return set->limits[vnode] & WIRE_LIMITS_BLOCKS;
+    if (vnode_has_former_quota(set, vnode))
+        return set->former_blocks;
+    return first != 0 ? first : set->first_blocks[0];
+}
+
+/* U6: the last LIMITS entry decides. Members adopt a ring at different entries, and a log is
+ * replayed without one. */
+static bool limits_by_age(const struct vnode_set *set, uint32_t vnode)
+{
+    if (MUTANT(meaning_by_ring))
+        return set->ring != NULL && vnode_class(set, vnode)->order == RING_ORDER_BY_AGE;
+    return (set->limits[vnode] & WIRE_LIMITS_BY_AGE) != 0;
+}
+
+bool vnode_limits_set(struct vnode_set *set, uint32_t vnode, uint64_t limits)
+{
+    const struct torc_service_ops *ops = set->service->ops;
+    set->limits[vnode] = limits;
+    if (limits != 0 && !set->vnode[vnode].resumes) {
+        set->chains.chain[vnode].refuses &= (uint8_t)~CHAIN_REFUSES_NO_QUOTA;
+        set->vnode[vnode].awaits_room = false;
+    }
+    if (ops->limit == NULL || set->vnode[vnode].rests)
+        return true;
+    if (!ops->limit(set->service, vnode, vnode_limits_blocks(set, vnode)))
+        return false;
+    if (set->services.store != NULL)
+        kv_evict_by_age(set->services.store, vnode, limits_by_age(set, vnode));
+    if (ops->evict != NULL)
+        ops->evict(set->service, vnode, (limits & WIRE_LIMITS_EVICTS) != 0, 0);
+    return true;
+}
+
+void vnode_limits_apply(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry)
+{
+    const struct torc_service_ops *ops = set->service->ops;
+    const uint64_t blocks = entry->request.argument & WIRE_LIMITS_BLOCKS;
+    const uint64_t had = vnode_limits_blocks(set, vnode);
+    if (blocks > had)
+        set->vnode[vnode].waits_ns = set->chains.now_ns;
+    if (vnode_has_former_quota(set, vnode))
+        set->vnode[vnode].former_last = entry->sequence - 1;
+    if (set->ledger.is_open)
+        ledger_apply(set, vnode, entry);
+    vnode_limits_set(set, vnode, entry->request.argument);
+    if (!set->ledger.is_open)
+        level2_arrived(set, vnode, had);
+    if ((entry->request.argument & WIRE_LIMITS_EVICTS) != 0 && ops->evict != NULL)
+        ops->evict(set->service, vnode, true, vnode_service_number(set, vnode, entry->sequence));
+}
+
+uint64_t vnode_limits_used(const struct vnode_set *set, uint32_t vnode)
+{
+    if (set->service->ops->usage == NULL)
+        return vnode_limits_blocks(set, vnode);
+    return (vnode_usage(set, vnode).bytes + QUOTA_BLOCK_BYTES - 1) / QUOTA_BLOCK_BYTES;
+}
+
+void vnode_limits_rest(struct vnode_set *set, uint32_t vnode)
+{
+    const struct torc_service_ops *ops = set->service->ops;
+    set->vnode[vnode].rests = true;
+    if (ops->limit != NULL)
+        (void)ops->limit(set->service, vnode, 1); /* the vnode keeps the memory that it uses */
+}
+
+void vnode_limits_wake(struct vnode_set *set, uint32_t vnode)
+{
+    set->vnode[vnode].rests = false;
+    vnode_limits_set(set, vnode, set->limits[vnode]);
+}
+
+void vnode_limits_free(struct vnode_set *set, uint32_t vnode)
+{
+    const struct torc_service_ops *ops = set->service->ops;
+    ledger_free(set, vnode);
+    set->limits[vnode] = 0;
+    set->vnode[vnode].rests = false; /* or the next vnode would get the slot without its index */
+    if (ops->limit != NULL)
+        ops->limit(set->service, vnode, 0);
+}
+
+void vnode_limits_first(struct vnode_set *set, uint16_t class, uint64_t blocks)
+{
+    if (blocks == 0 || blocks == set->first_blocks[class])
+        return;
+    set->first_blocks[class] = blocks;
+    for (uint32_t i = 0; i < set->chains.vnodes; i++)
+        if (set->vnode[i].use != VNODE_FREE && set->limits[i] == 0 &&
+            set->chains.chain[i].class == class)
+            vnode_limits_set(set, i, 0);
+}
+
+void vnode_limits_formed(struct vnode_set *set, uint64_t blocks)
+{
+    set->former_blocks = set->first_blocks[0] > blocks ? set->first_blocks[0] : blocks;
+    vnode_limits_first(set, 0, blocks);
+}
+
+bool vnode_eviction_matters(const struct vnode_set *set, uint32_t vnode)
+{
+    if (TORC_LIKELY((set->limits[vnode] & WIRE_LIMITS_EVICTS) == 0) || MUTANT(evicted_is_clean))
+        return false;
+    /* A service may make a long record of a short command. */
+    const uint64_t max = 2 * (uint64_t)(TORC_KEY_BYTES_MAX + TORC_VALUE_BYTES_MAX);
+    const uint64_t entries = log_last(set->chains.log, vnode) - set->chains.chain[vnode].applied;
+    const struct torc_usage usage = vnode_usage(set, vnode);
+    return usage.bytes + entries * max > usage.quota;
+}
+
+bool vnode_may_resize(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct vnode *state = &set->vnode[vnode];
+    const struct chain *chain = &set->chains.chain[vnode];
+    /* A chain that is too short for clients' writes may have to lower its quota to grow. */
+    const uint8_t refuses =
+        chain->refuses & (uint8_t) ~(CHAIN_REFUSES_TOO_FEW | CHAIN_REFUSES_NO_QUOTA);
+    return set->ring != NULL && state->gave_up == 0 && chain_is_head(chain) &&
+           (refuses == 0 || (refuses == CHAIN_REFUSES_UNLEASED && set->chains.lease));
+}
+
+uint64_t limits_since(const struct vnode_set *set, uint32_t vnode, uint64_t after)
+{
+    const struct log_stream *log = set->chains.log;
+    uint64_t blocks = 0;
+    for (uint64_t i = after + 1; i <= log_last(log, vnode); i++) {
+        const struct wire_request *request = &log_entry(log, vnode, i)->request;
+        if (request->operation == WIRE_OP_LIMITS &&
+            (request->argument & WIRE_LIMITS_BLOCKS) > blocks)
+            blocks = request->argument & WIRE_LIMITS_BLOCKS;
+    }
+    return blocks;
+}
+
+uint64_t limits_in_log(const struct vnode_set *set, uint32_t vnode)
+{
+    return limits_since(set, vnode, set->chains.chain[vnode].applied);
+}
+
+uint32_t vnode_limits_holds(const struct vnode_set *set, uint32_t vnode)
+{
+    const uint64_t used = vnode_limits_used(set, vnode), has = vnode_limits_blocks(set, vnode);
+    const uint64_t now = used > has && !MUTANT(outgrown_counts_as_lowered) ? used : has;
+    const uint64_t later = limits_in_log(set, vnode), holds = now > later ? now : later;
+    return holds < UINT32_MAX ? (uint32_t)holds : UINT32_MAX;
+}
+
+bool vnode_limits_are_awaited(const struct vnode_set *set, uint32_t vnode)
+{
+    if (set->ledger.is_open)
+        return ledger_awaits_quota(set, vnode);
+    return set->vnode[vnode].awaits_room || set->vnode[vnode].resumes ||
+           vnode_has_former_quota(set, vnode) || vnode_disk_lacks_quota(set, vnode) ||
+           vnode_has_undivided_quota(set, vnode);
+}
+
+bool vnode_limits_all_fit(const struct vnode_set *set)
+{
+    return set->ledger.is_open ? set->ledger.reserved <= set->service_blocks : level2_all_fit(set);
+}
+
+void vnode_limits_change(struct vnode_set *set, uint32_t vnode)
+{
+    if (set->ledger.is_open)
+        ledger_change(set, vnode);
+    else
+        level2_expect(set, vnode);
+}
+
+void vnode_limits_resume(struct vnode_set *set, uint32_t vnode)
+{
+    set->vnode[vnode].resumes = set->service->ops->limit != NULL && !MUTANT(former_quota_serves);
+    set->vnode[vnode].waits_ns = set->chains.now_ns;
+    set->has_resumed = true;
+}
+
+uint64_t vnode_limits_wanted(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct ring_class *class = vnode_class(set, vnode);
+    const uint64_t blocks = limits_of_ring(set, vnode);
+    if (!class->evicts || set->service->ops->evict == NULL)
+        return blocks | (vnode_limits_may_grow(set, vnode) ? WIRE_LIMITS_GROWS : 0);
+    /* A service with memory of its own has its own order. */
+    const bool by_age = class->order == RING_ORDER_BY_AGE && set->services.store != NULL;
+    return blocks | WIRE_LIMITS_EVICTS | (by_age ? WIRE_LIMITS_BY_AGE : 0);
+}
+
+/*
+ * A vnode that evicts gets a lower quota in steps,
+ * since each entry evicts all that is too much. If eviction is turned off, the vnode first evicts
+ * down to the new quota, since other vnodes may get the memory.
+ */
+uint64_t limits_next(const struct vnode_set *set, uint32_t vnode)
+{
+    const uint64_t wanted = vnode_limits_wanted(set, vnode);
+    const uint64_t blocks = wanted & WIRE_LIMITS_BLOCKS;
+    const bool shrinks = (set->limits[vnode] & WIRE_LIMITS_EVICTS) != 0 &&
+                         vnode_limits_blocks(set, vnode) > blocks &&
+                         !MUTANT(shrinks_without_evicting);
+    if ((wanted & WIRE_LIMITS_EVICTS) == 0 && !shrinks)
+        return wanted;
+    const uint64_t used = vnode_limits_used(set, vnode);
+    const uint64_t step = used > LIMITS_STEP ? used - LIMITS_STEP : 0;
+    const uint64_t policy = (wanted & WIRE_LIMITS_EVICTS) != 0 ? wanted : set->limits[vnode];
+    return (blocks > step ? blocks : step) | (policy & WIRE_LIMITS_POLICY);
+}
+
+bool limits_may_append(struct vnode_set *set, uint32_t vnode)
+{
+    return vnode_may_resize(set, vnode) &&
+           (!vnode_log_has(set, vnode, WIRE_OP_LIMITS) || MUTANT(limit_repeated)) &&
+           vnode_may_append(set, vnode);
+}
+
+void vnode_limits_scan(struct vnode_set *set, uint32_t vnode)
+{
+    if (set->service->ops->limit == NULL || !vnode_may_resize(set, vnode))
+        return;
+    if (!set->ledger.is_open)
+        level2_scan(set, vnode);
+    else if (limits_may_append(set, vnode))
+        reserve_follow_ring(set, vnode);
+}
+
+void limits_append(struct vnode_set *set, uint32_t vnode, uint64_t limits)
+{
+    TORC_ASSERT((limits & WIRE_LIMITS_BY_AGE) == 0 || set->ring->level >= LEVEL_EVICTION_POLICY);
+    TORC_ASSERT((limits & WIRE_LIMITS_GROWS) == 0 || set->ring->level >= LEVEL_OWN_QUOTAS);
+    struct wire_request request = {
+        .length = sizeof request, .operation = WIRE_OP_LIMITS, .argument = limits};
+    vnode_append_own(set, vnode, &request);
+}

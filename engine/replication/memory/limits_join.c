@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * M5: a joiner reserves the quota of its ring before it asks. Its tail answers once that covers
+ * each quota that the joiner can meet, also one that the tail has only promised so far.
+ */
+#include "engine/base/mutant.h"
+#include "engine/replication/memory/memory.h"
+
+uint64_t vnode_limits_brought(const struct vnode_set *set, uint32_t vnode)
+{
+    const bool has_own = set->limits[vnode] != 0 || vnode_has_former_quota(set, vnode) ||
+                         (set->ledger.is_open && log_last(set->chains.log, vnode) != 0);
+    const uint64_t has = has_own ? vnode_limits_blocks(set, vnode) : 0;
+    return MUTANT(logged_raise_blocks_joins) ? has : blocks_max(has, limits_in_log(set, vnode));
+}
+
+bool vnode_limits_may_claim(struct vnode_set *set, uint32_t vnode, uint64_t blocks)
+{
+    if (!set->ledger.is_open)
+        return level2_may_claim(set, vnode, blocks);
+    if (ledger_room(set, vnode, blocks) < blocks)
+        return false;
+    ledger_promise(set, vnode, blocks, 0);
+    return true;
+}
+
+bool vnode_limits_admit(struct vnode_set *set, uint32_t vnode)
+{
+    if (!set->ledger.is_open)
+        return level2_admit(set, vnode);
+    const uint64_t blocks = limits_of_ring(set, vnode), room = ledger_room(set, vnode, blocks);
+    if (vnode_fetch_of(set, vnode) == NULL && vnode_fetch_of(set, VNODE_NONE) == NULL)
+        return room == blocks; /* it is not its turn */
+    if (room == blocks)
+        ledger_promise(set, vnode, blocks, 0);
+    else
+        (void)shortage_note(set, vnode, blocks - room);
+    return room == blocks || MUTANT(joiner_reserves_nothing);
+}
+
+bool vnode_limits_snapshot_fits(const struct vnode_set *set, uint32_t vnode)
+{
+    if (!set->ledger.is_open)
+        return level2_snapshot_fits(set, vnode);
+    return ledger_used(set, vnode) <= set->vnode[vnode].promised || vnode_limits_all_fit(set);
+}
+
+/* Returns the highest quota, outside its log and state, that a tail's joiner may come to apply. */
+static uint64_t quota_unlogged(const struct vnode_set *set, uint32_t vnode, uint64_t after)
+{
+    if (!set->ledger.is_open)
+        return level2_expected(set, vnode);
+    if (set->vnode[vnode].resumes)
+        return UINT64_MAX; /* the joiner would take a quota for reserved that is not */
+    const uint64_t first = after == 0 ? set->first_blocks[set->chains.chain[vnode].class] : 0;
+    return blocks_max(first, set->vnode[vnode].promised);
+}
+
+bool vnode_limits_lowered(const struct vnode_set *set, uint32_t vnode, uint64_t after)
+{
+    const uint64_t blocks = set->ring != NULL ? limits_of_ring(set, vnode) : 0;
+    if (blocks == 0 || set->service->ops->limit == NULL)
+        return true;
+    return vnode_limits_blocks(set, vnode) <= blocks &&
+           (quota_unlogged(set, vnode, after) <= blocks || MUTANT(late_raise_reaches_joiner)) &&
+           (limits_since(set, vnode, after) <= blocks || MUTANT(logged_raise_reaches_joiner));
+}
+
+uint32_t vnode_limits_of_ask(const struct vnode_set *set, uint32_t vnode)
+{
+    const bool tells = set->ring != NULL && set->ring->level >= LEVEL_OWN_QUOTAS;
+    return tells && set->service->ops->limit != NULL ? (uint32_t)limits_of_ring(set, vnode) : 0;
+}
+
+void vnode_limits_yield(struct vnode_set *set, uint32_t vnode)
+{
+    if (set->vnode[vnode].empty &&
+        !vnode_limits_lowered(set, vnode, log_last(set->chains.log, vnode)) &&
+        !MUTANT(joiners_keep_first_quota))
+        (void)set->service->ops->limit(set->service, vnode, 1);
+}

@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * A worker alone decides about its memory for keys and values. docs/internals/membership.md has the
+ * rules. All amounts are blocks as the service charges them, whatever its layout is.
+ *
+ * Context: the worker.
+ */
+#ifndef REPLICATION_MEMORY_MEMORY_H
+#define REPLICATION_MEMORY_MEMORY_H
+
+#include "engine/replication/vnode_internal.h"
+
+static inline uint64_t blocks_min(uint64_t one, uint64_t other)
+{
+    return one < other ? one : other;
+}
+
+static inline uint64_t blocks_max(uint64_t one, uint64_t other)
+{
+    return one > other ? one : other;
+}
+
+/* Returns the quota that the ring has for a vnode in a chain. */
+static inline uint64_t limits_of_ring(const struct vnode_set *set, uint32_t vnode)
+{
+    return ring_quota(set->ring, set->vnode[vnode].place);
+}
+
+/* ---- limits.c ---- */
+
+/* Returns the highest quota among the LIMITS entries behind entry `after`; 0: there is none. */
+uint64_t limits_since(const struct vnode_set *set, uint32_t vnode, uint64_t after);
+/* The same for the entries that are not applied yet. */
+uint64_t limits_in_log(const struct vnode_set *set, uint32_t vnode);
+/* Returns the argument that the ring wants for the next LIMITS entry. */
+uint64_t limits_next(const struct vnode_set *set, uint32_t vnode);
+/* True if this is a head that may append a LIMITS entry now. */
+bool limits_may_append(struct vnode_set *set, uint32_t vnode);
+void limits_append(struct vnode_set *set, uint32_t vnode, uint64_t limits);
+
+/* ---- ledger.c ---- */
+
+/* Call for each ring, before its chains are adopted. Opens the ledger once the level allows it. */
+void ledger_follow_ring(struct vnode_set *set);
+/* True if the vnode has no quota for which all members have reserved memory (M4). */
+bool ledger_awaits_quota(const struct vnode_set *set, uint32_t vnode);
+/* Returns the blocks that the vnode uses; 0 if the service cannot tell. */
+uint64_t ledger_used(const struct vnode_set *set, uint32_t vnode);
+/* Returns how many of `blocks` the vnode could reserve, with those that it has. */
+uint64_t ledger_room(struct vnode_set *set, uint32_t vnode, uint64_t blocks);
+/* Reserves blocks that ledger_room has found, until a LIMITS entry behind `after` is applied. A
+ * joiner keeps them for as long as its attempt lasts. */
+void ledger_promise(struct vnode_set *set, uint32_t vnode, uint64_t blocks, uint64_t after);
+/* Updates the vnode's reservation. No entry may be half applied. */
+void ledger_count(struct vnode_set *set, uint32_t vnode);
+/* The vnode's chain has changed; it is about to apply a LIMITS entry; its slot is free. */
+void ledger_change(struct vnode_set *set, uint32_t vnode);
+void ledger_apply(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry);
+void ledger_free(struct vnode_set *set, uint32_t vnode);
+/* Call before a piece of a snapshot is restored, and ledger_count after it. */
+void ledger_bound_restore(struct vnode_set *set, uint32_t vnode);
+/* Reserves what the worker's division needs, or frees what the last one did. Call now and then. */
+void ledger_follow_division(struct vnode_set *set);
+/* Call when both halves have their parts of `quota`. */
+void ledger_divided(struct vnode_set *set, uint64_t quota);
+
+/* ---- reserve.c ---- */
+
+/* For a head that may append LIMITS: takes the next step towards the ring's quota. */
+void reserve_follow_ring(struct vnode_set *set, uint32_t vnode);
+/* Asks the vnode's head for a LIMITS entry with at most `blocks`. */
+void reserve_release(struct vnode_set *set, uint32_t vnode, uint64_t blocks);
+/* Frees what a vnode in a chain no longer needs. Call now and then. */
+void reserve_scan(struct vnode_set *set, uint32_t vnode);
+
+/* ---- shortage.c ---- */
+
+/* Makes room for blocks that the vnode lacks, or with VNODE_NONE the division. Call while it does.
+ * False: the worker can do nothing for that. */
+bool shortage_note(struct vnode_set *set, uint32_t vnode, uint64_t missing);
+/* True if the worker has recovered data that is in no chain. */
+bool vnode_any_is_kept(const struct vnode_set *set);
+/* True while quotas fall to make room. */
+bool shortage_lasts(const struct vnode_set *set);
+
+/* ---- limits_level2.c: while the ledger is not open ---- */
+
+/*
+ * True if the worker has memory for a new vnode of another class than 0 with that quota, beside the
+ * quotas of its other vnodes. Later calls count this one, too. Set `unreserved` to UNKNOWN whenever
+ * other quotas may have changed.
+ */
+#define VNODE_UNRESERVED_UNKNOWN UINT64_MAX
+bool level2_admit_new(struct vnode_set *set, uint64_t blocks);
+/* The same for a chain of class 0 that begins empty. False: its vnode is to await room. */
+bool level2_admit_empty(struct vnode_set *set, uint32_t place);
+/* Lets those recovered heads take writes whose quotas fit now. */
+void level2_admit_resumed(struct vnode_set *set);
+/* Returns the highest quota that a LIMITS entry on its way may have; 0: none is expected. */
+uint64_t level2_expected(const struct vnode_set *set, uint32_t vnode);
+/* Call when the vnode's chain has changed; when a LIMITS entry has replaced the quota `had`. */
+void level2_expect(struct vnode_set *set, uint32_t vnode);
+void level2_arrived(struct vnode_set *set, uint32_t vnode, uint64_t had);
+/* Enters into a new ledger what heads and tails with an earlier ring rely on. */
+void level2_hand_over(struct vnode_set *set);
+/* As the functions vnode_limits_... of the same names. */
+bool level2_admit(const struct vnode_set *set, uint32_t vnode);
+bool level2_all_fit(const struct vnode_set *set);
+bool level2_may_claim(const struct vnode_set *set, uint32_t vnode, uint64_t blocks);
+bool level2_snapshot_fits(const struct vnode_set *set, uint32_t vnode);
+void level2_scan(struct vnode_set *set, uint32_t vnode);
+
+#endif

@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * M2: a quota rises only after every member has reserved the memory. The ring's quota is a goal.
+ *
+ *   head --ASK--> middle --ASK--> tail     each lowers `blocks` to its room, or drops the frame
+ *   head <-GRANT- middle <-GRANT- tail     each reserves
+ *   head appends LIMITS                    each member's promise ends where it applies that
+ *
+ * The frames name a position in the log, which orders them against LIMITS entries (M3). So any of
+ * them may be lost, late or repeated. The head keeps no state, and asks again at each scan.
+ */
+#include "engine/base/mutant.h"
+#include "engine/replication/chain_internal.h"
+#include "engine/replication/memory/memory.h"
+#include "engine/replication/operations/divide.h"
+
+static void pass_on(struct vnode_set *set, uint32_t vnode, enum chain_direction direction,
+    struct wire_reserve reserve)
+{
+    struct vnode_datagram datagram;
+    const uint8_t step = reserve.frame.flags;
+    struct wire_reserve *out = vnode_datagram_start(set, vnode,
+        set->chains.chain[vnode].link[direction], WIRE_FRAME_RESERVE, sizeof *out, &datagram);
+    if (out == NULL)
+        return;
+    reserve.frame = out->frame;
+    reserve.frame.flags = step;
+    *out = reserve;
+    vnode_datagram_send(set, &datagram);
+}
+
+/* Returns the quota that all members have reserved. */
+static uint64_t quota_in_force(const struct vnode_set *set, uint32_t vnode)
+{
+    return ledger_awaits_quota(set, vnode) ? 0 : vnode_limits_blocks(set, vnode);
+}
+
+/* Appends what the ring wants, with a quota of at most `blocks`. */
+static void append_within(struct vnode_set *set, uint32_t vnode, uint64_t blocks)
+{
+    const uint64_t limits = limits_next(set, vnode);
+    blocks = blocks_min(blocks, limits & WIRE_LIMITS_BLOCKS);
+    if (blocks != 0 && limits_may_append(set, vnode))
+        limits_append(set, vnode, (limits & ~WIRE_LIMITS_BLOCKS) | blocks);
+}
+
+static void grant(struct vnode_set *set, uint32_t vnode, struct wire_reserve reserve)
+{
+    reserve.frame.flags = WIRE_RESERVE_GRANT;
+    reserve.blocks = (uint32_t)ledger_room(set, vnode, reserve.blocks);
+    ledger_promise(set, vnode, reserve.blocks, reserve.after);
+    if (chain_is_head(&set->chains.chain[vnode]))
+        append_within(set, vnode, blocks_max(reserve.blocks, quota_in_force(set, vnode)));
+    else
+        pass_on(set, vnode, CHAIN_UP, reserve);
+}
+
+static void ask(struct vnode_set *set, uint32_t vnode, struct wire_reserve reserve)
+{
+    const struct chain *chain = &set->chains.chain[vnode];
+    const bool is_urgent = reserve.frame.flags == WIRE_RESERVE_URGE;
+    reserve.blocks = (uint32_t)ledger_room(set, vnode, reserve.blocks);
+    if (reserve.blocks < reserve.least || (!is_urgent && shortage_lasts(set))) {
+        COUNT(set->counters->quotas_refused);
+        if (is_urgent)
+            (void)shortage_note(set, vnode, reserve.least - reserve.blocks);
+        return;
+    }
+    /* M5: a joiner votes once it has agreed with its tail. */
+    const bool is_joiner = (chain->special & CHAIN_JOINER) != 0;
+    const bool feeds = (chain->special & CHAIN_JOINED) != 0 && set->chains.cold[vnode].agreed;
+    reserve.serial = is_joiner ? set->chains.cold[vnode].serial : 0;
+    if (is_joiner || (chain_is_tail(chain) && !feeds) || MUTANT(head_reserves_alone))
+        grant(set, vnode, reserve);
+    else
+        pass_on(set, vnode, CHAIN_DOWN, reserve);
+}
+
+static void release(struct vnode_set *set, uint32_t vnode, struct wire_reserve reserve)
+{
+    if (chain_is_head(&set->chains.chain[vnode]))
+        append_within(set, vnode,
+            blocks_min(
+                quota_in_force(set, vnode), blocks_max(reserve.blocks, set->vnode[vnode].needs)));
+    else
+        pass_on(set, vnode, CHAIN_UP, reserve);
+}
+
+static bool takes_part(const struct vnode_set *set, uint32_t vnode)
+{
+    return set->ledger.is_open && (set->chains.chain[vnode].refuses &
+                                      (CHAIN_REFUSES_OUTSIDE | CHAIN_REFUSES_DIVIDING)) == 0;
+}
+
+enum chain_result vnode_reserve(
+    struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_reserve *frame)
+{
+    const struct chain *chain = &set->chains.chain[vnode];
+    const bool asks = frame->frame.flags <= WIRE_RESERVE_URGE;
+    if (!chain_from(&set->chains, chain, from, asks ? CHAIN_UP : CHAIN_DOWN) ||
+        !takes_part(set, vnode))
+        return CHAIN_TAKEN;
+    if ((frame->after < set->vnode[vnode].limits_at && !MUTANT(void_grant_counts)) ||
+        (frame->after > chain->log.last && (chain->special & CHAIN_JOINER) == 0))
+        return CHAIN_TAKEN;
+    if (asks)
+        ask(set, vnode, *frame);
+    else if (frame->frame.flags == WIRE_RESERVE_RELEASE)
+        release(set, vnode, *frame);
+    else if (!chain_is_tail(chain) || frame->serial == set->chains.cold[vnode].serial)
+        grant(set, vnode, *frame);
+    return CHAIN_TAKEN;
+}
+
+/* Returns the request for the quota of `limits`. A part of it may be better than nothing. */
+static struct wire_reserve request_for(const struct vnode_set *set, uint32_t vnode, uint64_t limits)
+{
+    const uint32_t goal = (uint32_t)blocks_min(limits & WIRE_LIMITS_BLOCKS, UINT32_MAX);
+    const uint32_t has = (uint32_t)quota_in_force(set, vnode), needs = set->vnode[vnode].needs;
+    struct wire_reserve reserve = {.frame = {.flags = WIRE_RESERVE_URGE},
+        .after = set->chains.chain[vnode].applied,
+        .blocks = goal,
+        .least = has + 1};
+    if (set->chains.chain[vnode].class != 0 && set->limits[vnode] == 0 &&
+        ledger_used(set, vnode) == 0) {
+        reserve.least = goal; /* a new bucket answers BUSY rather than FULL */
+    } else if (has != 0 && needs <= has && (limits & WIRE_LIMITS_GROWS) != 0) {
+        reserve.frame.flags = WIRE_RESERVE_ASK; /* no write waits, and each step costs an entry */
+        reserve.least = goal - (goal - has) / 2;
+    }
+    return reserve;
+}
+
+void reserve_follow_ring(struct vnode_set *set, uint32_t vnode)
+{
+    const uint64_t limits = limits_next(set, vnode), has = quota_in_force(set, vnode);
+    const uint64_t goal = limits & WIRE_LIMITS_BLOCKS;
+    /* Another policy does not wait for a higher quota, unless it would evict without that. */
+    const bool has_policy = ((limits ^ set->limits[vnode]) & ~WIRE_LIMITS_BLOCKS) == 0;
+    const bool would_evict = (limits & WIRE_LIMITS_EVICTS) != 0 && ledger_used(set, vnode) > has;
+    if (goal > has && (has_policy || has == 0 || would_evict))
+        ask(set, vnode, request_for(set, vnode, limits));
+    else if (limits != set->limits[vnode])
+        append_within(set, vnode, has);
+}
+
+void reserve_release(struct vnode_set *set, uint32_t vnode, uint64_t blocks)
+{
+    if (takes_part(set, vnode))
+        release(set, vnode,
+            (struct wire_reserve){.frame = {.flags = WIRE_RESERVE_RELEASE},
+                .after = set->chains.chain[vnode].applied,
+                .blocks = (uint32_t)blocks});
+}
+
+void reserve_scan(struct vnode_set *set, uint32_t vnode)
+{
+    const uint64_t has = quota_in_force(set, vnode);
+    if (TORC_LIKELY(set->vnode[vnode].reserved == has))
+        return;
+    ledger_count(set, vnode);
+    /* The grant was lost, or its head has failed. Only an entry ends the promise. */
+    if (has != 0 && set->vnode[vnode].promised > has &&
+        (set->chains.chain[vnode].special & CHAIN_JOINER) == 0)
+        reserve_release(set, vnode, has);
+}

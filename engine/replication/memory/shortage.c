@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * M6: recovered data goes last. The leader plans without that data, and without what a division
+ * needs. So the worker makes room itself: it asks for quotas near their use, and only if that
+ * cannot suffice it lets adopt.c drop a recovered vnode. The timers only choose between these two.
+ */
+#include "engine/base/mutant.h"
+#include "engine/replication/memory/memory.h"
+
+#define ASK_AGAIN_NS 10000000u
+#define LASTS_NS     100000000u  /* after the last request */
+#define PATIENCE_NS  1000000000u /* a head may be unable to append */
+
+bool shortage_lasts(const struct vnode_set *set)
+{
+    return set->ledger.short_ns != 0 && set->chains.now_ns - set->ledger.short_ns < LASTS_NS;
+}
+
+bool vnode_any_is_kept(const struct vnode_set *set)
+{
+    for (uint32_t i = 0; i < set->chains.vnodes && set->disk != NULL; i++)
+        if (set->vnode[i].use == VNODE_KEPT)
+            return true;
+    return false;
+}
+
+/* Returns the blocks that the vnode can give up and still grow by an eighth. */
+static uint64_t slack_of(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct vnode *state = &set->vnode[vnode];
+    const struct chain *chain = &set->chains.chain[vnode];
+    if (state->use == VNODE_CLEARING)
+        return state->reserved;
+    if (state->use != VNODE_IN_CHAIN || (chain->refuses & CHAIN_REFUSES_OUTSIDE) != 0 ||
+        ledger_awaits_quota(set, vnode))
+        return 0;
+    const uint64_t used = ledger_used(set, vnode);
+    uint64_t keeps = limits_of_ring(set, vnode);
+    if ((set->limits[vnode] & WIRE_LIMITS_GROWS) != 0)
+        keeps = blocks_min(keeps, used + used / 8 + 1);
+    if ((set->limits[vnode] & WIRE_LIMITS_EVICTS) == 0)
+        keeps = blocks_max(keeps, used);
+    return state->reserved - blocks_min(state->reserved, keeps);
+}
+
+/* Asks for lower quotas that free so many blocks. The ring's own quotas need no request. */
+static void lower_quotas(struct vnode_set *set, uint32_t except, uint64_t missing)
+{
+    if (!shortage_lasts(set))
+        set->ledger.short_since_ns = set->chains.now_ns;
+    set->ledger.short_ns = set->chains.now_ns;
+    /* The first heads may need their quotas, or be unable to append. */
+    const bool asks_all = set->chains.now_ns - set->ledger.short_since_ns > PATIENCE_NS / 2;
+    for (uint32_t i = 0; i < set->chains.vnodes && missing != 0; i++) {
+        if (i == except || set->vnode[i].use != VNODE_IN_CHAIN ||
+            (set->limits[i] & WIRE_LIMITS_GROWS) == 0 ||
+            (set->chains.chain[i].special & CHAIN_JOINER) != 0)
+            continue;
+        const uint64_t gives = blocks_min(slack_of(set, i), missing);
+        if (gives != 0)
+            reserve_release(set, i, set->vnode[i].reserved - gives);
+        missing -= asks_all ? 0 : gives;
+    }
+}
+
+bool shortage_note(struct vnode_set *set, uint32_t vnode, uint64_t missing)
+{
+    const struct ledger *ledger = &set->ledger;
+    const uint64_t now_ns = set->chains.now_ns;
+    const bool has_recovered = vnode_any_is_kept(set);
+    if (!has_recovered && vnode != VNODE_NONE)
+        return false; /* the leader knows all that this worker holds */
+    uint64_t slack = 0;
+    for (uint32_t i = 0; i < set->chains.vnodes; i++)
+        slack += i != vnode ? slack_of(set, i) : 0;
+    if (slack < missing || MUTANT(recovered_data_goes_first)) {
+        set->out_of_memory |= has_recovered;
+        return has_recovered;
+    }
+    if (now_ns - ledger->short_ns >= ASK_AGAIN_NS)
+        lower_quotas(set, vnode, missing);
+    set->out_of_memory |= has_recovered && now_ns - ledger->short_since_ns > PATIENCE_NS;
+    return true;
+}

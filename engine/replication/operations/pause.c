@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The head's part in a change of order (control/leader/order.c). It appends nothing more in this
+ * chain epoch, and reports once all entries are committed. Then all members have the same log.
+ */
+#include "engine/base/mutant.h"
+#include "engine/replication/lists/lists.h"
+#include "engine/replication/vnode_internal.h"
+
+#define PAUSE_LOOK_NS 250000u
+
+void vnode_pause_soon(struct vnode_set *set)
+{
+    set->is_pausing = true;
+    set->join_ns = set->chains.now_ns;
+}
+
+/* True once the head has reported. */
+static bool pause_head(struct vnode_set *set, uint32_t vnode)
+{
+    struct chain *chain = &set->chains.chain[vnode];
+    /* Any other refusal ends with an entry, which the head has to append first. */
+    if (!vnode_takes_writes(set, vnode,
+            CHAIN_REFUSES_PAUSED | CHAIN_REFUSES_TOO_FEW | CHAIN_REFUSES_UNLEASED |
+                CHAIN_REFUSES_DISK_FULL))
+        return false;
+    if (!MUTANT(paused_head_appends))
+        chain->refuses |= CHAIN_REFUSES_PAUSED;
+    if ((chain->applied < chain->log.last || (chain->special & CHAIN_UNSYNCED) != 0) &&
+        !MUTANT(order_before_commit))
+        return false;
+    /* Only this member has reserved the results, and clients will ask the next head. */
+    if (answers_are_needed(
+            &set->lists->of_writes.reserved, chain_partition_word(chain), set->chains.now_ns))
+        return false;
+    TORC_ASSERT(chain->steps + 1 == chain->length); /* no joiner, so the report has one meaning */
+    set->chains.cold[vnode].reported = true;
+    vnode_report(set, vnode);
+    return true;
+}
+
+void vnode_pause_timer(struct vnode_set *set)
+{
+    if (!set->is_pausing)
+        return;
+    set->is_pausing = false;
+    for (uint32_t i = 0; i < set->chains.vnodes; i++) {
+        const struct chain *chain = &set->chains.chain[i];
+        const uint32_t place = set->vnode[i].place;
+        if (set->vnode[i].use == VNODE_IN_CHAIN &&
+            (set->ring->chain_flags[place] & RING_CHAIN_PAUSED) != 0 &&
+            chain->epoch == set->ring->chain_epoch[place] && chain_is_head(chain) &&
+            !set->chains.cold[i].reported)
+            set->is_pausing |= !pause_head(set, i);
+    }
+    if (set->is_pausing && set->chains.now_ns + PAUSE_LOOK_NS < set->join_ns)
+        set->join_ns = set->chains.now_ns + PAUSE_LOOK_NS;
+}

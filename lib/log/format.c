@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "lib/log/format.h"
+
+#include <assert.h>
+#include <endian.h>
+#include <stdio.h>
+#include <string.h>
+#include <xxhash.h>
+
+static_assert(sizeof(struct olog_header) == 20 && sizeof(struct olog_directory) == 136, "stored");
+static_assert(TORC_LOG_ENTRY_BYTES_MAX >> 7 * OLOG_LENGTH_BYTES_MAX == 0, "each length fits");
+
+struct olog_id olog_id(uint64_t number, uint64_t stamp)
+{
+    return (struct olog_id){htobe64(number), htobe64(stamp)};
+}
+
+static struct olog_id id_of(struct torc_bytes id)
+{
+    struct olog_id read = {0};
+    if (id.bytes == sizeof read)
+        memcpy(&read, id.data, sizeof read);
+    return read;
+}
+
+uint64_t olog_id_number(struct torc_bytes id)
+{
+    const uint64_t number = be64toh(id_of(id).number);
+    return number <= olog_number(UINT64_MAX) ? number : 0;
+}
+
+uint64_t olog_id_stamp(struct torc_bytes id)
+{
+    return be64toh(id_of(id).stamp);
+}
+
+uint8_t *olog_entry_write(uint8_t *to, struct torc_bytes data)
+{
+    size_t length = data.bytes;
+    for (; length > 127; length >>= 7)
+        *to++ = (uint8_t)(length | 128u);
+    *to++ = (uint8_t)length;
+    if (data.bytes != 0)
+        memcpy(to, data.data, data.bytes);
+    return to + data.bytes;
+}
+
+bool olog_batch_read(const struct torc_element *element, struct olog_batch *batch)
+{
+    const struct olog_header *header = element->value.data;
+    if (element->value.bytes <= sizeof *header || header->format != OLOG_FORMAT)
+        return false;
+    *batch = (struct olog_batch){.number = olog_id_number(element->name),
+        .stamp = olog_id_stamp(element->name),
+        .nonce = header->nonce,
+        .time_ms = header->time_ms,
+        .entries = {header + 1, element->value.bytes - sizeof *header}};
+    struct torc_bytes left = batch->entries, data;
+    for (uint32_t i = 0; i < 1u << OLOG_INDEX_BITS && olog_entry_next(&left, &data); i++)
+        continue;
+    return left.bytes == 0 && batch->number != 0 && batch->stamp != 0;
+}
+
+bool olog_directory_read(struct torc_bytes value, struct olog_directory *directory)
+{
+    if (value.bytes != sizeof *directory)
+        return false;
+    memcpy(directory, value.data, sizeof *directory);
+    return directory->format == OLOG_FORMAT && directory->slot <= 1 &&
+           directory->newest.pieces <= directory->keys[directory->slot] &&
+           directory->next.pieces <= directory->keys[1 - directory->slot] &&
+           directory->older <= directory->newest.at.position &&
+           (directory->newest.at.position == 0 || olog_number(directory->newest.at.position) != 0);
+}
+
+uint64_t olog_piece_checksum(uint64_t id, uint64_t offset, struct torc_bytes data)
+{
+    return XXH3_64bits_withSeed(data.data, data.bytes, id) + offset;
+}
+
+struct torc_bytes olog_key(const char *name, const char *ending, char key[OLOG_KEY_BYTES])
+{
+    return (struct torc_bytes){key, (size_t)snprintf(key, OLOG_KEY_BYTES, "%s%s", name, ending)};
+}
+
+struct torc_bytes olog_piece_key(
+    const char *name, uint32_t slot, uint32_t index, char key[OLOG_KEY_BYTES])
+{
+    const int bytes =
+        snprintf(key, OLOG_KEY_BYTES, "%s" OLOG_DIRECTORY_ENDING "/%u/%u", name, slot, index);
+    return (struct torc_bytes){key, (size_t)bytes};
+}

@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The bytes of an ordered log (L1). Numbers are little-endian, except in ids.
+ */
+#ifndef LOG_FORMAT_H
+#define LOG_FORMAT_H
+
+#include <torc/log.h>
+
+#define OLOG_FORMAT           0x31474f4cu /* "LOG1" */
+#define OLOG_INDEX_BITS       16u         /* of a position; the batch's number is above them */
+#define OLOG_LENGTH_BYTES_MAX 3u
+#define OLOG_PIECE_BYTES      65536u /* of a checkpoint under one key, at most */
+#define OLOG_KEY_BYTES        (TORC_LOG_NAME_BYTES_MAX + 32u)
+
+/* What follows a log's name in its keys. A scan finds logs by them. */
+#define OLOG_STREAM_ENDING    "/batches"
+#define OLOG_DIRECTORY_ENDING "/checkpoint"
+
+/* The name of a stream's element, as TORC_CHAINED makes it. */
+struct olog_id {
+    uint64_t number, stamp;
+};
+
+/* Begins a batch. Each entry follows as its length in LEB128, and its bytes. */
+struct olog_header {
+    uint32_t format;
+    uint64_t nonce; /* the writer's random number, plus its count of attempts */
+    uint64_t time_ms;
+} __attribute__((packed));
+
+/* A batch that was checked. */
+struct olog_batch {
+    uint64_t number, stamp, nonce, time_ms;
+    struct torc_bytes entries;
+};
+
+struct olog_checkpoint {
+    uint64_t id; /* drawn like a nonce; 0: there is none */
+    struct torc_log_mark at;
+    uint64_t bytes, pieces;
+};
+
+/* The only element of the map NAME/checkpoint. Pieces have the keys NAME/checkpoint/SLOT/INDEX. */
+struct olog_directory {
+    uint32_t format;
+    uint32_t slot;                       /* of `newest`, 0 or 1; `next` has the other one */
+    uint32_t keys[2];                    /* that exist in each slot */
+    struct olog_checkpoint newest, next; /* published; being written */
+    uint64_t writer, written_ms;         /* of the last piece of `next` */
+    uint64_t older;                      /* position of the checkpoint before `newest` */
+};
+
+static inline uint64_t olog_number(uint64_t position)
+{
+    return position >> OLOG_INDEX_BITS;
+}
+
+/* With the stamp 0, it is a bound just before that batch. */
+struct olog_id olog_id(uint64_t number, uint64_t stamp);
+/* Returns the number of the batch with that id; 0: no batch can have it. */
+uint64_t olog_id_number(struct torc_bytes id);
+uint64_t olog_id_stamp(struct torc_bytes id);
+
+/* Writes an entry, and returns its end. */
+uint8_t *olog_entry_write(uint8_t *to, struct torc_bytes data);
+
+/* Takes the first entry. False: there is none, or it is malformed. */
+static inline bool olog_entry_next(struct torc_bytes *entries, struct torc_bytes *data)
+{
+    const uint8_t *from = entries->data;
+    size_t length = 0, used = 0;
+    do {
+        if (used == entries->bytes || used == OLOG_LENGTH_BYTES_MAX)
+            return false;
+        length |= (size_t)(from[used] & 127u) << 7 * used;
+    } while (from[used++] > 127);
+    if (length > entries->bytes - used)
+        return false;
+    *data = (struct torc_bytes){from + used, length};
+    *entries = (struct torc_bytes){from + used + length, entries->bytes - used - length};
+    return true;
+}
+
+/* These return false if the bytes are malformed. */
+bool olog_batch_read(const struct torc_element *element, struct olog_batch *batch);
+bool olog_directory_read(struct torc_bytes value, struct olog_directory *directory);
+
+/* Returns the 8 bytes that a piece's key has before its data. They bind it to its place. */
+uint64_t olog_piece_checksum(uint64_t id, uint64_t offset, struct torc_bytes data);
+
+/* These write a key, and return it. */
+struct torc_bytes olog_key(const char *name, const char *ending, char key[OLOG_KEY_BYTES]);
+struct torc_bytes olog_piece_key(
+    const char *name, uint32_t slot, uint32_t index, char key[OLOG_KEY_BYTES]);
+
+#endif

@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "lib/log/log.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define ATTEMPT_NS       UINT64_C(10000000000)
+#define READ_INTERVAL_NS 1000000u
+
+#define REQUESTS_OF(log)                                                                           \
+    {                                                                                              \
+        &(log)->writer.request, &(log)->reader.request, &(log)->reader.wait,                       \
+            &(log)->loader.request, &(log)->saver.request, &(log)->trimmer.request, NULL           \
+    }
+
+static bool are_valid(const struct torc_log_options *options)
+{
+    static const struct torc_log_options none;
+    if (options == NULL || options->name == NULL || *options->name == 0 ||
+        memcmp(options->reserved, none.reserved, sizeof none.reserved) != 0)
+        return false;
+    if (options->after.position != 0 && olog_number(options->after.position) == 0)
+        return false;
+    if (options->after.position != 0 || options->load != NULL)
+        return options->apply != NULL && options->flags == 0;
+    return options->flags <= TORC_LOG_FROM_OLDEST;
+}
+
+int olog_open(
+    const struct olog_host *host, const struct torc_log_options *options, struct torc_log **log)
+{
+    if (!are_valid(options))
+        return -TORC_EINVAL;
+    const size_t bytes = strlen(options->name);
+    if (bytes > TORC_LOG_NAME_BYTES_MAX)
+        return -TORC_ETOOBIG;
+    struct torc_log *made = malloc(sizeof *made);
+    if (made == NULL)
+        return -TORC_ENOMEM;
+    *made = (struct torc_log){.host = *host,
+        .options = *options,
+        .attempt_ns = ATTEMPT_NS,
+        .nonce = host->random,
+        .writer.request.settles = true};
+    made->options.name = memcpy(made->name, options->name, bytes + 1);
+    made->key = olog_key(made->name, OLOG_STREAM_ENDING, made->stream_name);
+    made->directory_key = olog_key(made->name, OLOG_DIRECTORY_ENDING, made->directory_name);
+    if (options->checkpoint_bucket == 0)
+        made->options.checkpoint_bucket = options->bucket;
+    if (options->read_interval_ns == 0)
+        made->options.read_interval_ns = READ_INTERVAL_NS;
+    /* Two attempts at least, since one may pass while the program blocks. */
+    if (options->timeout_ns != 0 && options->timeout_ns / 2 < ATTEMPT_NS)
+        made->attempt_ns = options->timeout_ns / 2 + 1;
+    if (options->after.position != 0) {
+        made->reader.at = options->after;
+        made->reader.awaited = olog_number(options->after.position);
+        made->reader.whole = made->reader.awaited - 1;
+    }
+    if (options->after.position != 0 || options->load == NULL)
+        made->reader.phase = OLOG_FOLLOWING;
+    struct olog_request *const request[] = REQUESTS_OF(made);
+    for (size_t i = 0; request[i] != NULL; i++)
+        request[i]->log = made;
+    *host->wake_ns = 0;
+    *log = made;
+    return 0;
+}
+
+void olog_end(struct torc_log *log, enum torc_status status)
+{
+    if (log->status == TORC_STATUS_OK)
+        log->status = status;
+    log->has_news = true;
+}
+
+void torc_log_close(struct torc_log *log)
+{
+    if (log == NULL)
+        return;
+    olog_end(log, TORC_STATUS_STOPPED);
+    log->is_closed = log->is_silent = true;
+    *log->host.wake_ns = 0;
+}
+
+static void end_calls(struct torc_log *log)
+{
+    olog_writer_report(log);
+    olog_reader_report(log);
+    olog_checkpoint_abort(log);
+}
+
+void olog_free(struct torc_log *log)
+{
+    torc_log_close(log);
+    end_calls(log);
+    olog_writer_free(&log->writer);
+    struct olog_request *const request[] = REQUESTS_OF(log);
+    for (size_t i = 0; request[i] != NULL; i++)
+        free(request[i]->bytes);
+    free(log);
+}
+
+bool olog_is_due(struct torc_log *log, uint64_t due_ns)
+{
+    if (olog_now_ns(log) >= due_ns)
+        return true;
+    log->wake_ns = due_ns < log->wake_ns ? due_ns : log->wake_ns;
+    return false;
+}
+
+uint64_t olog_draw_nonce(struct torc_log *log)
+{
+    log->nonce += log->nonce == UINT64_MAX ? 2 : 1;
+    return log->nonce;
+}
+
+static bool drops_keys(const struct torc_log *log, uint16_t number)
+{
+    const struct ring_bucket *bucket = client_core_bucket(log->host.acts->core, number);
+    return bucket != NULL && (bucket->ttl_ms != 0 || bucket->eviction != RING_EVICTION_NONE);
+}
+
+/* Each part reads before it writes, so the ring is known and checked by then. */
+static void check_buckets(struct torc_log *log)
+{
+    if (drops_keys(log, log->options.bucket) || drops_keys(log, log->options.checkpoint_bucket))
+        olog_end(log, TORC_STATUS_INVALID);
+}
+
+void olog_send(struct torc_log *log)
+{
+    if (olog_now_ns(log) < log->wake_ns)
+        return;
+    log->wake_ns = UINT64_MAX;
+    check_buckets(log);
+    if (log->status != TORC_STATUS_OK)
+        return;
+    olog_writer_send(log);
+    if (log->options.apply != NULL)
+        olog_reader_send(log);
+    olog_checkpoint_send(log);
+}
+
+uint32_t olog_receive(struct torc_log *log)
+{
+    if (!log->has_news || log->is_silent)
+        return 0;
+    log->has_news = false;
+    log->callbacks = 0;
+    log->wake_ns = 0;
+    check_buckets(log);
+    olog_writer_receive(log);
+    if (log->options.apply != NULL && log->status == TORC_STATUS_OK)
+        olog_reader_receive(log);
+    olog_writer_report(log);
+    olog_reader_report(log);
+    olog_checkpoint_receive(log);
+    if (log->status == TORC_STATUS_OK)
+        return log->callbacks;
+    end_calls(log);
+    if (log->options.ended != NULL && !log->is_silent)
+        log->options.ended(log->options.context, log->status);
+    log->is_silent = true;
+    return log->callbacks + 1;
+}
+
+const char *torc_log_status_text(int status)
+{
+    switch (status) {
+    case TORC_STATUS_TOO_OLD:
+        return "the log is trimmed beyond this position; begin with a newer checkpoint or entry";
+    case TORC_STATUS_MISMATCH:
+        return "the log has another history: it was restored, lost or replaced; begin again with "
+               "an empty state";
+    case TORC_STATUS_CHANGED:
+        return "another writer of the log was first";
+    case TORC_STATUS_BUSY:
+        return "another reader is writing a checkpoint";
+    case TORC_STATUS_FULL:
+        return "the partition of the log or of its checkpoint is full; trim the log, or add memory";
+    case TORC_STATUS_INVALID:
+        return "a log needs a bucket without eviction and without a time to live";
+    case TORC_STATUS_OUT_OF_RANGE:
+        return "the log ends before this position";
+    case TORC_STATUS_DAMAGED:
+        return "the key holds no log that this release can read, or a piece of its checkpoint is "
+               "lost";
+    default:
+        return torc_status_text(status);
+    }
+}

@@ -1,0 +1,220 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Applies entries, and ends syncs. A wait takes two round trips more than a read, so the reader's
+ * pace follows what its last read found:
+ *
+ *   BEHIND    there is more: it reads at once
+ *   POLLING   some entries: it reads again after the interval
+ *   WAITING   none: it waits for a change of the stream
+ */
+#include <stdlib.h>
+
+#include "engine/base/mutant.h"
+#include "lib/log/log.h"
+
+#define APPEND_NS 20000000u /* for which an append's answer is awaited in place of a read */
+#define UNASKED   UINT64_MAX
+#define ASKED     (UINT64_MAX - 1)
+
+struct olog_sync {
+    struct olog_sync *next;
+    struct olog_call call;
+    uint64_t number; /* of the batch that it waits for, or UNASKED or ASKED */
+};
+
+/* ---- syncs ---- */
+
+int torc_log_sync(struct torc_log *log, torc_callback callback, void *context)
+{
+    if (log == NULL || log->options.apply == NULL)
+        return -TORC_EINVAL;
+    if (log->status != TORC_STATUS_OK)
+        return -TORC_ESTOPPED;
+    struct olog_reader *reader = &log->reader;
+    struct olog_sync *sync = malloc(sizeof *sync);
+    if (sync == NULL)
+        return -TORC_ENOMEM;
+    /* L9: a read that is in flight may be older than this call. */
+    *sync = (struct olog_sync){.call = olog_call_begin(log, callback, context),
+        .number = MUTANT(olog_sync_joins_read) ? ASKED : UNASKED};
+    *(reader->first != NULL ? &reader->last->next : &reader->first) = sync;
+    reader->last = sync;
+    return 0;
+}
+
+static void advance_syncs(const struct olog_reader *reader, uint64_t from, uint64_t to)
+{
+    for (struct olog_sync *sync = reader->first; sync != NULL; sync = sync->next)
+        sync->number = sync->number == from ? to : sync->number;
+}
+
+void olog_reader_report(struct torc_log *log)
+{
+    struct olog_reader *reader = &log->reader;
+    while (reader->first != NULL &&
+           (log->status != TORC_STATUS_OK ||
+               (reader->phase == OLOG_FOLLOWING && reader->first->number <= reader->whole))) {
+        const struct olog_sync sync = *reader->first;
+        free(reader->first);
+        reader->first = sync.next;
+        olog_call_end(log, sync.call,
+            &(struct torc_result){
+                .outcome = log->status == TORC_STATUS_OK ? TORC_DONE : TORC_REFUSED,
+                .status = log->status,
+                .version = reader->at.position});
+    }
+}
+
+/* ---- entries ---- */
+
+static void apply(struct torc_log *log, const struct olog_batch *batch)
+{
+    struct olog_reader *reader = &log->reader;
+    const struct olog_call *own = olog_writer_recognize(log, batch);
+    const uint64_t known = reader->at.position;
+    struct torc_bytes left = batch->entries;
+    reader->at.stamp = batch->stamp;
+    if (batch->time_ms > reader->at.time_ms)
+        reader->at.time_ms = batch->time_ms;
+    struct torc_log_entry entry = {.at = reader->at};
+    for (uint32_t i = 0; log->status == TORC_STATUS_OK && olog_entry_next(&left, &entry.data);
+         i++) {
+        entry.at.position = batch->number << OLOG_INDEX_BITS | i;
+        if (entry.at.position <= known)
+            continue;
+        entry.own = own != NULL ? own[i].context : NULL;
+        reader->at.position = entry.at.position;
+        reader->foreign += own == NULL;
+        log->callbacks++;
+        log->options.apply(log->options.context, &entry);
+    }
+    reader->whole = batch->number;
+}
+
+static void poll_later(struct torc_log *log)
+{
+    log->reader.pace = OLOG_POLLING;
+    if (__builtin_add_overflow(
+            olog_now_ns(log), log->options.read_interval_ns, &log->reader.poll_ns))
+        log->reader.poll_ns = UINT64_MAX;
+}
+
+/* L4 */
+void olog_reader_offer(
+    struct torc_log *log, const struct olog_batch *batch, struct olog_anchor anchor)
+{
+    struct olog_reader *reader = &log->reader;
+    if (reader->phase == OLOG_FOLLOWING && anchor.number == reader->whole &&
+        anchor.stamp == reader->at.stamp &&
+        (batch->number == reader->whole + 1 || MUTANT(olog_own_batch_overtakes))) {
+        apply(log, batch);
+        poll_later(log);
+    }
+}
+
+static void fall_behind_trim(struct torc_log *log)
+{
+    if (log->options.load != NULL)
+        log->reader.phase = OLOG_LOADING;
+    else
+        olog_end(log, TORC_STATUS_TOO_OLD);
+}
+
+static void take_batches(struct torc_log *log)
+{
+    struct olog_reader *reader = &log->reader;
+    struct olog_request *request = &reader->request;
+    advance_syncs(reader, ASKED, request->last);
+    reader->version = request->done.version;
+    if (request->done.more)
+        reader->pace = OLOG_BEHIND;
+    else if (request->done.elements.bytes != 0)
+        poll_later(log);
+    else
+        reader->pace = OLOG_WAITING;
+    for (struct olog_batch batch; olog_take_batch(request, &batch);) {
+        const bool begins = reader->at.position == 0 && log->options.flags == TORC_LOG_FROM_OLDEST;
+        if (batch.number <= reader->whole) { /* the writer has offered it meanwhile */
+            if (batch.number == reader->whole && batch.stamp != reader->at.stamp)
+                olog_end(log, TORC_STATUS_MISMATCH);
+        } else if (batch.number == reader->whole + 1 || begins ||
+                   MUTANT(olog_skips_holes)) { /* L1 */
+            apply(log, &batch);
+        } else {
+            fall_behind_trim(log);
+            return;
+        }
+    }
+    /* Something else than a trim has removed the last batches. */
+    if (!request->done.more && reader->whole < request->last)
+        olog_end(log, TORC_STATUS_DAMAGED);
+    /* The log has lost a batch that was known before this read. */
+    if (request->last < reader->awaited)
+        olog_end(log, TORC_STATUS_MISMATCH);
+    reader->awaited = request->last;
+}
+
+static void take_piece(struct torc_log *log)
+{
+    struct olog_reader *reader = &log->reader;
+    struct torc_log_piece piece;
+    const enum olog_loaded loaded = olog_loader_receive(log, reader->at.position, &piece);
+    if (loaded == OLOG_NO_CHECKPOINT && reader->phase == OLOG_STARTING)
+        reader->phase = OLOG_FOLLOWING;
+    else if (loaded == OLOG_NO_CHECKPOINT)
+        olog_end(log, TORC_STATUS_TOO_OLD);
+    if (loaded != OLOG_PIECE)
+        return;
+    reader->phase = piece.is_last ? OLOG_FOLLOWING : OLOG_LOADING;
+    reader->pace = OLOG_BEHIND;
+    reader->foreign++;
+    if (piece.is_last) {
+        reader->at = piece.at;
+        reader->whole = olog_number(piece.at.position) - 1;
+    }
+    log->callbacks++;
+    log->options.load(log->options.context, &piece);
+}
+
+void olog_reader_receive(struct torc_log *log)
+{
+    struct olog_reader *reader = &log->reader;
+    const enum olog_answer answer = olog_take(&reader->request);
+    if (reader->phase != OLOG_FOLLOWING)
+        take_piece(log);
+    else if (answer == OLOG_DONE)
+        take_batches(log);
+    else if (answer == OLOG_REFUSED || answer == OLOG_DIVERGED)
+        olog_end(log, reader->request.status);
+    else if (answer == OLOG_TRIMMED && reader->request.anchor.number >= reader->whole)
+        fall_behind_trim(log);
+    if (olog_take(&reader->wait) != OLOG_NONE && reader->pace == OLOG_WAITING) {
+        reader->pace = OLOG_POLLING;
+        reader->poll_ns = 0;
+    }
+}
+
+void olog_reader_send(struct torc_log *log)
+{
+    struct olog_reader *reader = &log->reader;
+    const struct olog_writer *writer = &log->writer;
+    if (reader->phase != OLOG_FOLLOWING) {
+        olog_loader_send(log);
+        return;
+    }
+    if (!olog_is_ready(&reader->request))
+        return;
+    const bool hurries = reader->pace == OLOG_BEHIND || reader->first != NULL ||
+                         reader->whole < writer->anchor.number;
+    if (!hurries && writer->request.is_sent && writer->request.failed_ns == 0 &&
+        !olog_is_due(log, writer->request.sent_ns + APPEND_NS))
+        return;
+    if (hurries || (reader->pace == OLOG_POLLING && olog_is_due(log, reader->poll_ns))) {
+        advance_syncs(reader, UNASKED, ASKED);
+        if (writer->anchor.number > reader->awaited)
+            reader->awaited = writer->anchor.number;
+        olog_ask_batches(&reader->request, olog_anchor_at(reader->at), reader->whole + 1);
+    } else if (reader->pace == OLOG_WAITING && olog_is_ready(&reader->wait)) {
+        olog_ask_change(&reader->wait, reader->version);
+    }
+}

@@ -1,0 +1,283 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "lib/log/request.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/base/assert.h"
+#include "engine/base/mutant.h"
+#include "lib/log/log.h"
+
+#define PAUSE_NS 10000000u   /* before another attempt */
+#define WAIT_NS  2000000000u /* after which a read checks the history, since versions may repeat */
+
+/* ---- answers ---- */
+
+static bool is_final(enum torc_status status)
+{
+    switch (status) {
+    case TORC_STATUS_MISMATCH:
+    case TORC_STATUS_FULL:
+    case TORC_STATUS_INVALID:
+    case TORC_STATUS_VERSION:
+    case TORC_STATUS_STOPPED:
+    case TORC_STATUS_NO_SERVICE:
+    case TORC_STATUS_DENIED:
+    case TORC_STATUS_NO_BUCKET:
+    case TORC_STATUS_SMALL_MTU:
+    case TORC_STATUS_FORBIDDEN:
+    case TORC_STATUS_UPGRADE:
+    case TORC_STATUS_WRONG_TYPE:
+    case TORC_STATUS_TOO_LARGE:
+    case TORC_STATUS_DAMAGED:
+        return true;
+    default:
+        return false;
+    }
+}
+
+static void finish(struct olog_request *request, enum olog_answer answer, enum torc_status status)
+{
+    if (answer != OLOG_AGAIN && answer != OLOG_UNKNOWN)
+        request->failed_ns = 0;
+    request->is_sent = false;
+    request->answer = answer;
+    request->status = status;
+    request->log->requests--;
+    request->log->has_news = true;
+}
+
+/* Charges a failed attempt to the handle's timeout. */
+static void note_failure(struct olog_request *request, enum torc_status status)
+{
+    struct torc_log *log = request->log;
+    const uint64_t now_ns = olog_now_ns(log), took_ns = now_ns - request->sent_ns + PAUSE_NS;
+    request->failed_ns += took_ns < log->attempt_ns ? took_ns : log->attempt_ns;
+    request->sent_ns = now_ns;
+    request->due_ns = now_ns + PAUSE_NS;
+    if (is_final(status))
+        olog_end(log, status);
+    else if (log->options.timeout_ns != 0 && request->failed_ns >= log->options.timeout_ns)
+        olog_end(log, TORC_STATUS_TIMED_OUT);
+}
+
+static void refuse(struct olog_request *request, enum torc_status status)
+{
+    if (!is_final(status))
+        note_failure(request, status);
+    finish(request, is_final(status) ? OLOG_REFUSED : OLOG_AGAIN, status);
+}
+
+static void submit(struct olog_request *request, const struct torc_action *action, size_t count,
+    torc_acted_callback done)
+{
+    struct torc_log *log = request->log;
+    const struct client_list_call call = {.list = {.action = action, .count = count},
+        .has_part_per_key = request->has_part_per_key,
+        .deadline_ns = olog_now_ns(log) + log->attempt_ns,
+        .done = done,
+        .context = request};
+    const int error = client_acts_submit(log->host.acts, &call);
+    TORC_ASSERT(error != -TORC_EINVAL);
+    if (error == -TORC_ENOMEM)
+        refuse(request, TORC_STATUS_BUSY);
+    else if (error != 0)
+        refuse(request, error == -TORC_ETOOBIG ? TORC_STATUS_TOO_LARGE : TORC_STATUS_STOPPED);
+}
+
+/* False: there is no memory. */
+static bool keep_result(struct olog_request *request, const struct torc_acted *acted)
+{
+    struct torc_done *done = &request->done;
+    *done = acted->done[acted->count - 1];
+    request->last = acted->count > 1 ? olog_id_number(acted->done[acted->count - 2].value) : 0;
+    struct torc_bytes *kept = done->elements.bytes != 0 ? &done->elements : &done->value;
+    if (kept->bytes == 0)
+        return true;
+    if (kept->bytes > request->capacity) {
+        free(request->bytes);
+        request->bytes = malloc(kept->bytes);
+        request->capacity = request->bytes != NULL ? kept->bytes : 0;
+    }
+    if (request->bytes != NULL)
+        kept->data = memcpy(request->bytes, kept->data, kept->bytes);
+    return request->bytes != NULL;
+}
+
+/* L5: the log's first batch tells why the anchor is missing. */
+static void diagnosed(void *context, const struct torc_acted *acted)
+{
+    struct olog_request *request = context;
+    if (acted->outcome != TORC_DONE)
+        refuse(request, acted->status);
+    else if (olog_first_number(acted->done->elements) > request->anchor.number)
+        finish(request, OLOG_TRIMMED, TORC_STATUS_TOO_OLD);
+    else
+        finish(request, OLOG_DIVERGED, TORC_STATUS_MISMATCH);
+}
+
+static void answered(void *context, const struct torc_acted *acted)
+{
+    struct olog_request *request = context;
+    struct torc_log *log = request->log;
+    if (acted->status == TORC_STATUS_MISMATCH && acted->refused == 0 &&
+        request->anchor.stamp != 0) {
+        const struct torc_action first = olog_on_stream(log, TORC_DO_RANGE, TORC_NO_VALUES);
+        submit(request, &first, 1, diagnosed);
+    } else if (acted->outcome == TORC_REFUSED) {
+        refuse(request, acted->status);
+    } else if (acted->outcome == TORC_DONE &&
+               acted->done[acted->count - 1].status == TORC_STATUS_WRONG_TYPE) {
+        refuse(request, TORC_STATUS_WRONG_TYPE);
+    } else if (acted->outcome == TORC_DONE && keep_result(request, acted)) {
+        finish(request, OLOG_DONE, TORC_STATUS_OK);
+    } else { /* L3 */
+        note_failure(request, acted->status);
+        if (!request->settles || log->status != TORC_STATUS_OK ||
+            client_acts_settle(log->host.acts, olog_now_ns(log) + log->attempt_ns) != 0)
+            finish(request, OLOG_UNKNOWN, acted->status);
+    }
+}
+
+/* A read follows each wait, and finds out what is wrong. */
+static void waited(void *context, const struct client_result *result)
+{
+    struct olog_request *request = context;
+    if (result->outcome != TORC_DONE)
+        request->due_ns = olog_now_ns(request->log) + PAUSE_NS;
+    finish(request, OLOG_DONE, TORC_STATUS_OK);
+}
+
+/* ---- questions ---- */
+
+bool olog_is_ready(struct olog_request *request)
+{
+    return !request->is_sent && request->answer == OLOG_NONE &&
+           olog_is_due(request->log, request->due_ns);
+}
+
+static void begin(struct olog_request *request, struct olog_anchor anchor)
+{
+    TORC_ASSERT(!request->is_sent && request->answer == OLOG_NONE);
+    request->is_sent = true;
+    request->anchor = anchor;
+    request->sent_ns = olog_now_ns(request->log);
+    request->log->requests++;
+}
+
+struct torc_action olog_on_stream(const struct torc_log *log, enum torc_do verb, uint32_t flags)
+{
+    return (struct torc_action){.verb = (uint8_t)verb,
+        .type = verb >= TORC_DO_ELEMENT ? TORC_TYPE_STREAM : TORC_TYPE_NONE,
+        .bucket = log->options.bucket,
+        .flags = flags,
+        .key = log->key};
+}
+
+struct torc_action olog_on_directory(const struct torc_log *log, enum torc_do verb)
+{
+    return (struct torc_action){.verb = (uint8_t)verb,
+        .type = TORC_TYPE_MAP,
+        .bucket = log->options.checkpoint_bucket,
+        .key = log->directory_key,
+        .name = TORC_TEXT("directory")};
+}
+
+struct torc_action olog_expect_end(const struct torc_log *log, const struct olog_id *id)
+{
+    if (id->number == 0)
+        return olog_on_stream(log, TORC_DO_EXPECT, 0);
+    struct torc_action action = olog_on_stream(log, TORC_DO_APPEND, TORC_NO_VALUES | TORC_MUST);
+    action.name = (struct torc_bytes){id, sizeof *id};
+    return action;
+}
+
+void olog_ask(struct olog_request *request, struct olog_anchor anchor, struct torc_action *action,
+    size_t count)
+{
+    const struct olog_id id = olog_id(anchor.number, anchor.stamp);
+    const size_t expects = anchor.stamp != 0 && !MUTANT(olog_any_history);
+    action[0] = olog_on_stream(request->log, TORC_DO_EXPECT_ELEMENT, 0);
+    action[0].name = (struct torc_bytes){&id, sizeof id};
+    begin(request, anchor);
+    submit(request, action + 1 - expects, count + expects, answered);
+    action[0] = (struct torc_action){0};
+}
+
+void olog_ask_batches(struct olog_request *request, struct olog_anchor anchor, uint64_t number)
+{
+    const struct olog_id id = olog_id(number, 0);
+    struct torc_action action[] = {[1] = olog_on_stream(request->log, TORC_DO_LOOK, 0),
+        olog_on_stream(request->log, TORC_DO_RANGE, TORC_BY_NAME | TORC_PARTLY)};
+    if (anchor.number != 0)
+        action[2].name = (struct torc_bytes){&id, sizeof id};
+    olog_ask(request, anchor, action, 2);
+}
+
+void olog_ask_last(struct olog_request *request)
+{
+    struct torc_action action[] = {[1] = olog_on_stream(request->log, TORC_DO_RANGE, 0)};
+    action[1].number = action[1].last_number = -1;
+    olog_ask(request, (struct olog_anchor){0}, action, 1);
+}
+
+void olog_ask_first(struct olog_request *request)
+{
+    struct torc_action action[] = {
+        [1] = olog_on_stream(request->log, TORC_DO_RANGE, TORC_NO_VALUES)};
+    olog_ask(request, (struct olog_anchor){0}, action, 1);
+}
+
+void olog_ask_directory(struct olog_request *request)
+{
+    struct torc_action action[] = {[1] = olog_on_directory(request->log, TORC_DO_ELEMENT)};
+    olog_ask(request, (struct olog_anchor){0}, action, 1);
+}
+
+void olog_ask_change(struct olog_request *request, uint64_t version)
+{
+    const struct torc_log *log = request->log;
+    const struct client_call call = {.operation = WIRE_OP_WAIT,
+        .key = log->key.data,
+        .key_bytes = (uint16_t)log->key.bytes,
+        .value = &request->version,
+        .value_bytes = sizeof request->version,
+        .bucket = log->options.bucket,
+        .deadline_ns = olog_now_ns(log) + WAIT_NS,
+        .done = waited,
+        .context = request};
+    request->version = version;
+    begin(request, (struct olog_anchor){0});
+    if (client_core_submit(log->host.acts->core, &call) != 0)
+        waited(request, &(struct client_result){.outcome = TORC_REFUSED});
+}
+
+/* ---- results ---- */
+
+uint64_t olog_first_number(struct torc_bytes elements)
+{
+    struct torc_element first;
+    return torc_elements_next(&elements, &first) ? olog_id_number(first.name) : 0;
+}
+
+bool olog_take_batch(struct olog_request *request, struct olog_batch *batch)
+{
+    struct torc_element element;
+    if (request->log->status != TORC_STATUS_OK ||
+        !torc_elements_next(&request->done.elements, &element))
+        return false;
+    if (olog_batch_read(&element, batch))
+        return true;
+    olog_end(request->log, TORC_STATUS_DAMAGED);
+    return false;
+}
+
+bool olog_take_directory(struct olog_request *request, struct olog_directory *directory)
+{
+    *directory = (struct olog_directory){0};
+    if (request->done.status == TORC_STATUS_NOT_FOUND ||
+        olog_directory_read(request->done.value, directory))
+        return true;
+    olog_end(request->log, TORC_STATUS_DAMAGED);
+    return false;
+}

@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * One request of a log's handle. It keeps its answer until its owner takes that, so the program's
+ * callbacks never run within the client core. It also tells passing failures from final ones.
+ */
+#ifndef LOG_REQUEST_H
+#define LOG_REQUEST_H
+
+#include "lib/log/format.h"
+
+/* A batch that a request expects the log to have (L5). With the stamp 0 it expects none. */
+struct olog_anchor {
+    uint64_t number, stamp;
+};
+
+enum olog_answer {
+    OLOG_NONE,
+    OLOG_DONE,
+    OLOG_AGAIN,    /* it had no effect, for a passing reason */
+    OLOG_UNKNOWN,  /* if it `settles` and the handle goes on, it can no longer take effect */
+    OLOG_REFUSED,  /* `status` says why */
+    OLOG_TRIMMED,  /* refused, since the log begins behind the anchor */
+    OLOG_DIVERGED, /* refused, since the log has another batch there, or ends before it */
+};
+
+struct olog_request {
+    struct torc_log *log;
+    bool settles, is_sent;
+    bool has_part_per_key; /* as in client_list_call */
+    enum olog_answer answer;
+    enum torc_status status;
+    struct olog_anchor anchor;
+    uint64_t sent_ns, due_ns;
+    uint64_t failed_ns;    /* the time that attempts have taken since the last answer */
+    uint64_t version;      /* of the stream, as a wait knows it */
+    uint64_t last;         /* olog_ask_batches: the number of the log's last batch */
+    struct torc_done done; /* of the last action */
+    uint8_t *bytes;        /* allocated: what `done` points to */
+    size_t capacity;
+};
+
+/* True if the request can be sent now. Otherwise the handle is woken when it can. */
+bool olog_is_ready(struct olog_request *request);
+
+/* Sends action[1] to action[count]. action[0] is room for the anchor. */
+void olog_ask(struct olog_request *request, struct olog_anchor anchor, struct torc_action *action,
+    size_t count);
+/* Reads the batches from `number` on; without an anchor, from the first one. */
+void olog_ask_batches(struct olog_request *request, struct olog_anchor anchor, uint64_t number);
+/* These read the last batch, and the id of the first one. */
+void olog_ask_last(struct olog_request *request);
+void olog_ask_first(struct olog_request *request);
+/* Is answered when the stream has another version, or after a while. */
+void olog_ask_change(struct olog_request *request, uint64_t version);
+void olog_ask_directory(struct olog_request *request);
+
+/* Returns the answer once. The results stay until the request is sent again. */
+static inline enum olog_answer olog_take(struct olog_request *request)
+{
+    const enum olog_answer answer = request->answer;
+    request->answer = OLOG_NONE;
+    return answer;
+}
+
+/* These read the results. If those are malformed, they end the handle and return false. */
+bool olog_take_batch(struct olog_request *request, struct olog_batch *batch);
+bool olog_take_directory(struct olog_request *request, struct olog_directory *directory);
+/* Returns the number of the first batch among the elements, or 0. */
+uint64_t olog_first_number(struct torc_bytes elements);
+
+/* These return an action on the stream, and on the directory. */
+struct torc_action olog_on_stream(const struct torc_log *log, enum torc_do verb, uint32_t flags);
+struct torc_action olog_on_directory(const struct torc_log *log, enum torc_do verb);
+/* Returns an action that refuses its list with MISMATCH if the log goes on behind that id. */
+struct torc_action olog_expect_end(const struct torc_log *log, const struct olog_id *id);
+
+#endif

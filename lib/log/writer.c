@@ -1,0 +1,324 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Appends. One batch is in flight, while the next ones fill (L2).
+ *
+ *   LOOKING     reads the log's last batch, which becomes the anchor
+ *   APPENDING   sends the first unwritten batch
+ *   SEARCHING   reads on from the anchor, since the cluster has forgotten that batch's outcome (L3)
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/base/assert.h"
+#include "engine/base/mutant.h"
+#include "lib/log/log.h"
+
+#define BATCH_BYTES 65536u /* unless it has only one entry */
+#define QUEUE_BYTES (4u << 20)
+
+static_assert(BATCH_BYTES <= 1u << OLOG_INDEX_BITS, "each entry of a batch has a position");
+
+struct buffer {
+    void *data;
+    size_t bytes, capacity;
+};
+
+struct olog_queued {
+    struct olog_queued *next;
+    struct buffer value, calls;
+    uint32_t flags;
+    uint64_t foreign;         /* IF_CURRENT: the reader's count when the entries were submitted */
+    uint64_t nonce;           /* of the last attempt; 0: the batch still takes entries */
+    uint64_t number, stamp;   /* 0: it is not known to be in the log */
+    bool may_exist;           /* the last attempt was not refused */
+    enum torc_status failure; /* OK: none */
+};
+
+/* ---- the queue ---- */
+
+static bool reserve(struct buffer *buffer, size_t more)
+{
+    if (buffer->bytes + more <= buffer->capacity)
+        return true;
+    void *grown = realloc(buffer->data, 2 * buffer->bytes + more);
+    if (grown == NULL)
+        return false;
+    buffer->data = grown;
+    buffer->capacity = 2 * buffer->bytes + more;
+    return true;
+}
+
+void olog_writer_free(struct olog_writer *writer)
+{
+    if (writer->spare == NULL)
+        return;
+    free(writer->spare->value.data);
+    free(writer->spare->calls.data);
+    free(writer->spare);
+}
+
+/* Empties the spare batch, and returns it. NULL: there is no memory. */
+static struct olog_queued *prepare_spare(
+    struct olog_writer *writer, uint32_t flags, uint64_t foreign)
+{
+    if (writer->spare == NULL)
+        writer->spare = calloc(1, sizeof *writer->spare);
+    struct olog_queued *batch = writer->spare;
+    if (batch == NULL)
+        return NULL;
+    *batch = (struct olog_queued){
+        .value = {batch->value.data, sizeof(struct olog_header), batch->value.capacity},
+        .calls = {batch->calls.data, 0, batch->calls.capacity},
+        .flags = flags,
+        .foreign = foreign};
+    return batch;
+}
+
+int torc_log_append(struct torc_log *log, struct torc_bytes data, uint32_t flags,
+    torc_callback callback, void *context)
+{
+    if (log == NULL || (data.data == NULL && data.bytes != 0) ||
+        (flags != 0 && (flags != TORC_LOG_IF_CURRENT || log->options.apply == NULL)))
+        return -TORC_EINVAL;
+    if (data.bytes > TORC_LOG_ENTRY_BYTES_MAX)
+        return -TORC_ETOOBIG;
+    if (log->status != TORC_STATUS_OK)
+        return -TORC_ESTOPPED;
+    struct olog_writer *writer = &log->writer;
+    if (writer->bytes >= QUEUE_BYTES)
+        return -TORC_EAGAIN;
+    const uint64_t foreign = flags != 0 ? log->reader.foreign : 0;
+    const size_t room = OLOG_LENGTH_BYTES_MAX + data.bytes;
+    struct olog_queued *batch = writer->last;
+    if (batch == NULL || (batch->nonce != 0 && !MUTANT(olog_fills_sent_batch)) ||
+        batch->flags != flags || batch->foreign != foreign ||
+        batch->value.bytes + room > BATCH_BYTES)
+        batch = prepare_spare(writer, flags, foreign);
+    if (batch == NULL || !reserve(&batch->value, room) ||
+        !reserve(&batch->calls, sizeof(struct olog_call)))
+        return -TORC_ENOMEM;
+    if (batch == writer->spare) {
+        *(writer->last != NULL ? &writer->last->next : &writer->first) = batch;
+        writer->last = batch;
+        writer->unwritten = writer->unwritten != NULL ? writer->unwritten : batch;
+        writer->spare = NULL;
+        writer->bytes += batch->value.bytes;
+    }
+    uint8_t *end = (uint8_t *)batch->value.data + batch->value.bytes;
+    const size_t bytes = (size_t)(olog_entry_write(end, data) - end);
+    struct olog_call *call = batch->calls.data;
+    call[batch->calls.bytes / sizeof *call] = olog_call_begin(log, callback, context);
+    batch->value.bytes += bytes;
+    batch->calls.bytes += sizeof *call;
+    writer->bytes += bytes + sizeof *call;
+    return 0;
+}
+
+/* Ends the calls of a batch that has left the queue. `failure` counts unless it is in the log. */
+static void report(struct torc_log *log, struct olog_queued *batch, enum torc_status failure)
+{
+    const struct olog_call *call = batch->calls.data;
+    struct torc_result result = {.outcome = TORC_DONE, .version = batch->number << OLOG_INDEX_BITS};
+    if (batch->number == 0) {
+        result.outcome = batch->may_exist ? TORC_OUTCOME_UNKNOWN : TORC_REFUSED;
+        result.status = failure;
+    }
+    log->writer.bytes -= batch->value.bytes + batch->calls.bytes;
+    for (size_t i = 0; i < batch->calls.bytes / sizeof *call; i++) {
+        olog_call_end(log, call[i], &result);
+        result.version += batch->number != 0;
+    }
+    olog_writer_free(&log->writer);
+    log->writer.spare = batch;
+}
+
+void olog_writer_report(struct torc_log *log)
+{
+    struct olog_writer *writer = &log->writer;
+    struct olog_queued *batch;
+    while ((batch = writer->first) != NULL && batch != writer->unwritten &&
+           (log->options.apply == NULL || batch->number <= log->reader.whole)) {
+        writer->first = batch->next;
+        writer->last = batch->next != NULL ? writer->last : NULL;
+        report(log, batch, TORC_STATUS_OK);
+    }
+    if (batch == NULL || (batch->failure == TORC_STATUS_OK && log->status == TORC_STATUS_OK))
+        return;
+    /* L3. Appends that these callbacks make begin a new queue. */
+    const enum torc_status failure = log->status != TORC_STATUS_OK ? log->status : batch->failure;
+    writer->first = writer->last = writer->unwritten = NULL;
+    for (struct olog_queued *next; batch != NULL; batch = next) {
+        next = batch->next;
+        report(log, batch, failure);
+    }
+}
+
+const struct olog_call *olog_writer_recognize(struct torc_log *log, const struct olog_batch *batch)
+{
+    for (struct olog_queued *own = log->writer.first;
+         own != NULL && own->nonce != 0 && own->number <= batch->number; own = own->next) {
+        const uint8_t *entries = (const uint8_t *)own->value.data + sizeof(struct olog_header);
+        if (own->nonce == batch->nonce && (own->number == 0 || own->stamp == batch->stamp) &&
+            own->value.bytes - sizeof(struct olog_header) == batch->entries.bytes &&
+            (entries == batch->entries.data ||
+                memcmp(entries, batch->entries.data, batch->entries.bytes) == 0)) {
+            own->number = batch->number;
+            own->stamp = batch->stamp;
+            return own->calls.data;
+        }
+        if (own->nonce == batch->nonce || own->number == batch->number)
+            olog_end(log, TORC_STATUS_MISMATCH);
+    }
+    return NULL;
+}
+
+/* ---- requests ---- */
+
+static void fail(struct torc_log *log, enum torc_status status)
+{
+    log->writer.unwritten->failure = status;
+    log->reader.pace = OLOG_BEHIND;
+    log->has_news = true;
+}
+
+static void send_batch(struct torc_log *log, struct olog_queued *batch)
+{
+    struct olog_writer *writer = &log->writer;
+    const struct olog_reader *reader = &log->reader;
+    const struct olog_anchor applied = olog_anchor_at(reader->at);
+    const bool is_fenced = batch->flags != 0 && !MUTANT(olog_unfenced);
+    if (is_fenced && batch->foreign != reader->foreign) { /* L8 */
+        fail(log, TORC_STATUS_CHANGED);
+        return;
+    }
+    /* The reader must first confirm `after` or its checkpoint; for L8, all that the writer knows.
+     */
+    if (reader->whole < applied.number || (is_fenced && reader->whole < writer->anchor.number))
+        return;
+    if (applied.number > writer->anchor.number || is_fenced)
+        writer->anchor = applied;
+    batch->nonce = olog_draw_nonce(log);
+    batch->may_exist = true;
+    *(struct olog_header *)batch->value.data = (struct olog_header){.format = OLOG_FORMAT,
+        .nonce = batch->nonce,
+        .time_ms = log->host.day_ms(log->host.context)};
+    const struct olog_id end = olog_id(writer->anchor.number, writer->anchor.stamp);
+    struct torc_action action[3];
+    size_t count = 0;
+    if (is_fenced || writer->anchor.number == 0)
+        action[++count] = olog_expect_end(log, &end);
+    action[++count] = olog_on_stream(log, TORC_DO_APPEND, TORC_CHAINED | TORC_MUST);
+    action[count].name = (struct torc_bytes){&batch->nonce, sizeof batch->nonce};
+    action[count].value = (struct torc_bytes){batch->value.data, batch->value.bytes};
+    olog_ask(&writer->request, writer->anchor, action, count);
+}
+
+void olog_writer_send(struct torc_log *log)
+{
+    struct olog_writer *writer = &log->writer;
+    struct olog_queued *batch = writer->unwritten;
+    if (batch == NULL || batch->failure != TORC_STATUS_OK || !olog_is_ready(&writer->request))
+        return;
+    if (writer->phase == OLOG_LOOKING)
+        olog_ask_last(&writer->request);
+    else if (writer->phase == OLOG_SEARCHING)
+        olog_ask_batches(&writer->request, writer->anchor, writer->anchor.number + 1);
+    else if (batch->number != 0) /* the reader saw it, but the log has lost it */
+        olog_end(log, TORC_STATUS_MISMATCH);
+    else
+        send_batch(log, batch);
+}
+
+/* ---- answers ---- */
+
+static void note_written(struct torc_log *log, uint64_t number, uint64_t stamp)
+{
+    struct olog_writer *writer = &log->writer;
+    struct olog_queued *own = writer->unwritten;
+    const struct olog_header *header = own->value.data;
+    const struct olog_batch batch = {.number = number,
+        .stamp = stamp,
+        .nonce = own->nonce,
+        .time_ms = header->time_ms,
+        .entries = {header + 1, own->value.bytes - sizeof *header}};
+    if (number == 0 || (own->number != 0 && own->stamp != stamp))
+        olog_end(log, TORC_STATUS_MISMATCH);
+    own->number = number;
+    own->stamp = stamp;
+    writer->unwritten = own->next;
+    writer->phase = OLOG_APPENDING;
+    writer->anchor = (struct olog_anchor){number, stamp};
+    if (log->options.apply != NULL)
+        olog_reader_offer(log, &batch, writer->request.anchor);
+}
+
+static void looked(struct torc_log *log)
+{
+    struct olog_writer *writer = &log->writer;
+    struct olog_batch last = {0};
+    if (!olog_take_batch(&writer->request, &last) && writer->request.done.version != 0)
+        olog_end(log, TORC_STATUS_DAMAGED); /* a trim leaves a batch */
+    if (last.number < writer->anchor.number)
+        olog_end(log, TORC_STATUS_MISMATCH);
+    writer->anchor = (struct olog_anchor){last.number, last.stamp};
+    writer->phase = OLOG_APPENDING;
+}
+
+static void appended(struct torc_log *log, enum olog_answer answer)
+{
+    struct olog_writer *writer = &log->writer;
+    const enum torc_status status = writer->request.status;
+    writer->unwritten->may_exist = answer == OLOG_DONE || answer == OLOG_UNKNOWN;
+    if (answer == OLOG_DONE)
+        note_written(log, olog_id_number(writer->request.done.value),
+            olog_id_stamp(writer->request.done.value));
+    else if (answer == OLOG_UNKNOWN)
+        writer->phase = MUTANT(olog_repeats_forgotten) ? OLOG_APPENDING : OLOG_SEARCHING;
+    else if (answer == OLOG_TRIMMED ||
+             status == TORC_STATUS_MISMATCH) /* another writer was first */
+        writer->phase = OLOG_LOOKING;
+    else if (answer == OLOG_REFUSED)
+        fail(log, status);
+}
+
+static void searched(struct torc_log *log, enum olog_answer answer)
+{
+    struct olog_writer *writer = &log->writer;
+    struct olog_queued *own = writer->unwritten;
+    bool has_gap = answer == OLOG_TRIMMED;
+    for (struct olog_batch batch;
+         answer == OLOG_DONE && olog_take_batch(&writer->request, &batch);) {
+        if (batch.nonce == own->nonce) {
+            note_written(log, batch.number, batch.stamp);
+            return;
+        }
+        has_gap |= batch.number != writer->anchor.number + 1;
+        writer->anchor = (struct olog_anchor){batch.number, batch.stamp};
+    }
+    if (has_gap && own->number != 0) {
+        note_written(log, own->number, own->stamp);
+    } else if (has_gap) {
+        writer->phase = OLOG_LOOKING;
+        fail(log, TORC_STATUS_TOO_OLD);
+    } else if (!writer->request.done.more && log->status == TORC_STATUS_OK) {
+        writer->phase = OLOG_APPENDING;
+        own->may_exist = false;
+    }
+}
+
+void olog_writer_receive(struct torc_log *log)
+{
+    struct olog_writer *writer = &log->writer;
+    const enum olog_answer answer = olog_take(&writer->request);
+    if (answer == OLOG_NONE)
+        return;
+    TORC_ASSERT(writer->unwritten != NULL);
+    if (answer == OLOG_DIVERGED || (answer == OLOG_REFUSED && writer->phase != OLOG_APPENDING))
+        olog_end(log, writer->request.status);
+    if (writer->phase == OLOG_APPENDING)
+        appended(log, answer);
+    else if (writer->phase == OLOG_LOOKING && answer == OLOG_DONE)
+        looked(log);
+    else if (answer == OLOG_DONE || answer == OLOG_TRIMMED)
+        searched(log, answer);
+}

@@ -1,0 +1,222 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Compaction on a disk with a rate, under clients that write as fast as they can (rules J1 and J2).
+ * Waits are counted in the bytes that the disk writes meanwhile.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "drivers/disk/sim.h"
+#include "engine/kv/kv_frozen.h"
+#include "engine/node/internal.h"
+#include "engine/replication/journal/vnode_journal.h"
+#include "tests/harness/durable.h"
+#include "tests/harness/group.h"
+#include "tests/harness/load.h"
+#include "tests/harness/world_inside.h"
+
+#define MS          TALE_MS
+#define MIB         (UINT64_C(1) << 20)
+#define RATE        50000000u
+#define SEGMENTS    256u
+#define VALUE_BYTES 8000u
+
+struct shape {
+    uint32_t partitions;
+    uint64_t data_bytes;
+    uint64_t log_bytes; /* disk.log */
+    uint32_t buffers;   /* of the journal; 0: the default */
+    unsigned in_flight;
+    unsigned times; /* that the clients write the data */
+    bool overruns;  /* the first attempt at each snapshot fails */
+};
+
+struct outcome {
+    uint64_t longest; /* bytes written during one small put */
+    uint64_t peak;    /* bytes of the batches in all segments */
+    uint64_t written; /* bytes */
+    uint64_t snapshots, paced, overruns;
+};
+
+/* Segments hold about one batch here, so their unused ends must not count. */
+struct gauge {
+    const struct journal *journal;
+    uint64_t until[SEGMENTS]; /* bytes written up to the end of each segment */
+    uint64_t peak;
+};
+
+static void measure(void *context, unsigned id, unsigned worker)
+{
+    struct gauge *gauge = context;
+    const struct disk_writer *writer = gauge->journal->writer;
+    (void)id;
+    (void)worker;
+    gauge->until[writer->segment % SEGMENTS] = writer->bytes;
+    const uint64_t bytes =
+        writer->bytes - gauge->until[(gauge->journal->segment[0].segment - 1) % SEGMENTS];
+    gauge->peak = bytes > gauge->peak ? bytes : gauge->peak;
+}
+
+static struct world *one_node(const struct shape *shape)
+{
+    struct world *world = world_create(&(struct world_config){.seed = 1,
+        .nodes = 1,
+        .mtu = 9000,
+        .partitions = shape->partitions,
+        .class = {.durability = RING_DURABILITY_DISK,
+            .window = 256,
+            .session_window = 64,
+            .kv_blocks = (uint32_t)(shape->data_bytes / shape->partitions / 112 + 3000)}});
+    world_kill(world, 1);
+    world->node[1].config.disk.stream_bytes = shape->log_bytes;
+    if (shape->buffers != 0)
+        world->node[1].config.disk.buffers = shape->buffers;
+    world_start(world, 1);
+    durable_whole(world);
+    disk_sim_faults(
+        world_disk(world, 1), &(struct disk_sim_faults){.delay_ns = MS / 10, .rate = RATE});
+    return world;
+}
+
+/* Puts a small value again and again, beside the load. Then restarts the node, and verifies. */
+static struct outcome run(struct shape shape)
+{
+    struct world *world = one_node(&shape);
+    const struct torc_disk *disk = world_disk(world, 1);
+    const struct vnode_set *set = &world_node(world, 1)->worker[0]->vnodes;
+    struct gauge gauge = {.journal = set->disk->journal};
+    const unsigned keys = (unsigned)(shape.data_bytes / VALUE_BYTES);
+    struct hand hand = hand_new(world, 1);
+    struct outcome outcome = {0};
+    char key[16];
+    assert_true(hand_open(&hand, 0, 1));
+    hand_key(world, 0, 0, key);
+    struct load *load = load_create(world, &(struct load_config){.clients = 1,
+                                               .keys = keys,
+                                               .operations = shape.times * keys,
+                                               .in_flight = shape.in_flight,
+                                               .value_bytes = VALUE_BYTES,
+                                               .only_puts = true,
+                                               .deadline_ns = 5000 * MS});
+    world_watch(world, measure, &gauge);
+    while (!load_run(load, MS / 10)) {
+        if (shape.overruns && set->disk->vnode[0].overruns == 0 && set->disk->save.frozen != NULL) {
+            kv_frozen_break(set->services.store, 0);
+            outcome.overruns++;
+        }
+        const uint64_t before = disk_sim_counters(disk)->bytes;
+        hand_send(&hand, 0, 0, WIRE_OP_PUT, ++hand.number, key, "v", 0);
+        const struct hand_reply reply = hand_wait(&hand, hand.number, 5000 * MS);
+        assert_true(reply.came);
+        assert_int_equal(reply.status, TORC_STATUS_OK);
+        outcome.written = disk_sim_counters(disk)->bytes;
+        if (outcome.written - before > outcome.longest)
+            outcome.longest = outcome.written - before;
+    }
+    world_watch(world, NULL, NULL);
+    outcome.peak = gauge.peak;
+    outcome.paced = WORLD_COUNTER(world, 1, disk_paced);
+    outcome.snapshots = WORLD_COUNTER(world, 1, disk_snapshots) - shape.partitions;
+    assert_int_equal(load_counts(load).done, shape.times * keys);
+    durable_down_and_up(world, 1);
+    assert_true(load_verify(load, 5000 * MS));
+    assert_int_equal(load_counts(load).mismatches, 0);
+    load_destroy(load);
+    world_destroy(world);
+    print_message(
+        "longest wait %.2f MiB, peak %.2f of the data, %.2f bytes per byte, %u snapshots\n",
+        (double)outcome.longest / MIB, (double)outcome.peak / (double)shape.data_bytes,
+        (double)outcome.written / (double)(shape.times * shape.data_bytes),
+        (unsigned)outcome.snapshots);
+    return outcome;
+}
+
+static void no_put_waits_for_a_round_of_snapshots(void **state)
+{
+    (void)state;
+    const struct outcome outcome = run((struct shape){.partitions = 32,
+        .data_bytes = 16 * MIB,
+        .log_bytes = 9 * MIB,
+        .in_flight = 8,
+        .times = 3});
+    assert_true(outcome.snapshots >= 64);
+    assert_in_range(outcome.longest, 1, 3 * MIB / 2);
+}
+
+/* The clients alone would fill each batch. */
+static void the_log_stays_bounded_on_a_saturated_disk(void **state)
+{
+    (void)state;
+    const struct outcome outcome = run((struct shape){.partitions = 32,
+        .data_bytes = 16 * MIB,
+        .log_bytes = 9 * MIB,
+        .buffers = 1,
+        .in_flight = 400,
+        .times = 3});
+    assert_in_range(outcome.peak, 1, 16 * MIB * 22 / 10);
+    assert_true(outcome.paced > 0);
+}
+
+static void an_automatic_budget_writes_each_byte_about_twice(void **state)
+{
+    (void)state;
+    const struct outcome outcome = run((struct shape){.partitions = 32,
+        .data_bytes = 16 * MIB,
+        .log_bytes = JOURNAL_BUDGET_AUTO,
+        .in_flight = 64,
+        .times = 4});
+    assert_in_range(outcome.peak, 1, 16 * MIB * 26 / 10);
+    assert_in_range(outcome.written, 1, 64 * MIB * 5 / 2);
+}
+
+/* Old values may take only an eighth of the store, which is less than the clients replace. */
+static void a_snapshot_ends_although_its_partition_changes_fast(void **state)
+{
+    (void)state;
+    const struct outcome outcome = run((struct shape){
+        .partitions = 1, .data_bytes = 8 * MIB, .log_bytes = 9 * MIB, .in_flight = 16, .times = 6});
+    assert_true(outcome.snapshots >= 3);
+    assert_in_range(outcome.longest, 1, 2 * MIB);
+}
+
+static void no_put_waits_for_the_attempt_after_an_overrun(void **state)
+{
+    (void)state;
+    const struct outcome outcome = run((struct shape){.partitions = 1,
+        .data_bytes = 8 * MIB,
+        .log_bytes = 9 * MIB,
+        .in_flight = 16,
+        .times = 6,
+        .overruns = true});
+    assert_true(outcome.overruns >= 3 && outcome.snapshots >= 3);
+    assert_in_range(outcome.longest, 1, 3 * MIB);
+}
+
+/* The writes that wait would alone replace more than a snapshot can keep. */
+static void waiting_writes_do_not_overrun_each_attempt(void **state)
+{
+    (void)state;
+    const struct outcome outcome = run((struct shape){.partitions = 1,
+        .data_bytes = 2 * MIB,
+        .log_bytes = 9 * MIB,
+        .in_flight = 64,
+        .times = 15});
+    assert_true(outcome.snapshots >= 3);
+    assert_in_range(outcome.peak, 1, 12 * MIB);
+}
+
+TEST_GROUP(compaction)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(no_put_waits_for_a_round_of_snapshots),
+        cmocka_unit_test(the_log_stays_bounded_on_a_saturated_disk),
+        cmocka_unit_test(an_automatic_budget_writes_each_byte_about_twice),
+        cmocka_unit_test(a_snapshot_ends_although_its_partition_changes_fast),
+        cmocka_unit_test(no_put_waits_for_the_attempt_after_an_overrun),
+        cmocka_unit_test(waiting_writes_do_not_overrun_each_attempt),
+    };
+    return GROUP_RUN(tests);
+}

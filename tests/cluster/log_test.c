@@ -1,0 +1,580 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * torc/log.h in a simulated cluster: each rule of docs/internals/log.md, and misuse.
+ */
+#include <string.h>
+
+#include "lib/client/client_host.h"
+#include "lib/log/copy.h"
+#include "tests/harness/group.h"
+#include "tests/harness/program.h"
+
+#define MS         UINT64_C(1000000)
+#define TIMEOUT_NS (5000 * MS)
+
+/* Polls until the condition holds. */
+#define UNTIL(condition)                                                                           \
+    for (const uint64_t until_ns = world_now_ns(world) + TIMEOUT_NS; !(condition); turn())         \
+    assert_true(world_now_ns(world) < until_ns)
+
+/* Its state is the first byte of each entry. */
+struct replica {
+    struct torc_log *log;
+    char state[4 * OLOG_PIECE_BYTES];
+    size_t bytes;
+    struct torc_log_mark at;
+    unsigned loads;
+    enum torc_status status;
+};
+
+static const struct world_config config = {.nodes = 1,
+    .partitions = 4,
+    .places = 32,
+    .spare = 8,
+    .class = {.kv_blocks = 12000, .session_idle_ms = 1000},
+    .heartbeat_ns = 10 * MS,
+    .lease_ns = 100 * MS};
+static struct world *world;
+static struct torc_client *client;
+static struct replica one, two, three;
+static struct olog_copy copy;
+static char large[TORC_LOG_ENTRY_BYTES_MAX + 1];
+
+static void turn(void)
+{
+    assert_true(torc_client_poll(client, copy.from != NULL ? MS / 10 : MS) >= 0);
+    if (copy.from != NULL)
+        olog_copy_step(&copy);
+}
+
+static void pass(uint64_t ns)
+{
+    const uint64_t end_ns = world_now_ns(world) + ns;
+    UNTIL(world_now_ns(world) >= end_ns);
+}
+
+static void apply(void *context, const struct torc_log_entry *entry)
+{
+    struct replica *replica = context;
+    if (entry->data.bytes != 0)
+        replica->state[replica->bytes++] = *(const char *)entry->data.data;
+    replica->at = entry->at;
+    if (entry->data.bytes != 0 && *(const char *)entry->data.data == '!')
+        torc_log_close(replica->log);
+    if (entry->data.bytes != 0 && *(const char *)entry->data.data == '~')
+        world_run(world, 500 * MS);
+}
+
+static void load(void *context, const struct torc_log_piece *piece)
+{
+    struct replica *replica = context;
+    memcpy(replica->state + piece->offset, piece->data.data, piece->data.bytes);
+    replica->bytes = piece->offset + piece->data.bytes;
+    replica->at = piece->at;
+    replica->loads += piece->offset == 0;
+}
+
+static void ended(void *context, enum torc_status status)
+{
+    ((struct replica *)context)->status = status;
+}
+
+static void note(void *context, const struct torc_result *result)
+{
+    *(struct torc_result *)context = *result;
+}
+
+static void open_with(struct replica *replica, struct torc_log_options options)
+{
+    torc_log_close(replica->log);
+    memset(replica, 0, sizeof *replica);
+    options.name = options.name != NULL ? options.name : "log";
+    options.ended = ended;
+    options.context = replica;
+    assert_int_equal(torc_log_open(client, &options, &replica->log), 0);
+}
+#define OPEN(replica, ...) open_with(replica, (struct torc_log_options){__VA_ARGS__})
+
+static enum torc_status await(int error, const struct torc_result *result)
+{
+    assert_int_equal(error, 0);
+    UNTIL(result->outcome != 0);
+    assert_int_equal(result->outcome, result->status == TORC_STATUS_OK ? TORC_DONE : TORC_REFUSED);
+    return result->status;
+}
+
+/* Submits an entry for each letter. */
+static void submit(
+    struct replica *replica, const char *text, uint32_t flags, struct torc_result *last)
+{
+    for (; *text != 0; text++)
+        assert_int_equal(torc_log_append(replica->log, (struct torc_bytes){text, 1}, flags,
+                             text[1] == 0 && last != NULL ? note : NULL, last),
+            0);
+}
+
+static enum torc_status try_append(struct replica *replica, const char *text, uint32_t flags)
+{
+    struct torc_result result = {0};
+    submit(replica, text, flags, &result);
+    return await(0, &result);
+}
+
+static void append(struct replica *replica, const char *text)
+{
+    assert_int_equal(try_append(replica, text, 0), TORC_STATUS_OK);
+}
+
+static enum torc_status try_sync(struct replica *replica)
+{
+    struct torc_result result = {0};
+    return await(torc_log_sync(replica->log, note, &result), &result);
+}
+
+static void has(struct replica *replica, const char *state)
+{
+    assert_int_equal(try_sync(replica), TORC_STATUS_OK);
+    replica->state[replica->bytes] = 0;
+    assert_string_equal(replica->state, state);
+}
+
+static enum torc_status try_save(struct replica *replica, struct torc_log_piece piece)
+{
+    struct torc_result result = {0};
+    piece.at = replica->at;
+    return await(torc_log_checkpoint(replica->log, &piece, note, &result), &result);
+}
+
+static void save(struct replica *replica)
+{
+    const struct torc_log_piece piece = {.data = {replica->state, replica->bytes}, .is_last = true};
+    assert_int_equal(try_save(replica, piece), TORC_STATUS_OK);
+}
+
+static enum torc_status try_trim(struct replica *replica, uint64_t position)
+{
+    struct torc_result result = {0};
+    return await(torc_log_trim(replica->log, position, note, &result), &result);
+}
+
+static int remove_key(const char *key)
+{
+    return torc_delete(client, key, strlen(key), TIMEOUT_NS, NULL);
+}
+
+static uint16_t make_bucket(struct torc_bucket_info wanted)
+{
+    uint16_t id = 0;
+    assert_int_equal(torc_client_bucket_change(client, TORC_BUCKET_CREATE, &wanted, 0, TIMEOUT_NS,
+                         &(struct torc_changed){0}),
+        0);
+    assert_int_equal(torc_client_bucket(client, wanted.name, TIMEOUT_NS, &id), 0);
+    return id;
+}
+
+static int begin(void **state)
+{
+    (void)state;
+    world = world_create(&config);
+    assert_true(world_serving(world, TIMEOUT_NS));
+    world_run(world, 200 * MS);
+    client = program_open(&(struct program_config){.world = world, .cluster = &config});
+    one.log = two.log = three.log = NULL;
+    copy = (struct olog_copy){0};
+    memset(large, 'x', sizeof large);
+    OPEN(&one, .apply = apply, .load = load);
+    return 0;
+}
+
+static int end(void **state)
+{
+    (void)state;
+    torc_client_close(client);
+    world_destroy(world);
+    return 0;
+}
+
+/* ---- order ---- */
+
+static void entries_fill_the_next_batch(void **state)
+{
+    (void)state;
+    append(&one, "a");
+    const uint64_t lists = client->acts.counters.lists;
+    submit(&one, "bc", 0, NULL);
+    (void)torc_client_poll(client, 0);
+    submit(&one, "def", 0, NULL);
+    assert_int_equal(torc_client_pending(client), 5);
+    UNTIL(torc_client_pending(client) == 0);
+    assert_int_equal(client->acts.counters.lists - lists, 2); /* and no read */
+    OPEN(&two, .apply = apply);
+    has(&two, "abcdef");
+    assert_memory_equal(&one.at, &two.at, sizeof one.at);
+}
+
+static void an_own_entry_waits_for_those_of_others(void **state)
+{
+    (void)state;
+    OPEN(&two, .apply = apply, .read_interval_ns = UINT64_MAX);
+    append(&two, "a");
+    append(&one, "b");
+    append(&two, "c");
+    assert_string_equal(two.state, "abc");
+    pass(100 * MS);
+    append(&two, "d");
+    pass(MS); /* an idle reader is woken */
+    assert_string_equal(one.state, "abcd");
+}
+
+static void a_forgotten_append_takes_effect_once(void **state)
+{
+    (void)state;
+    OPEN(&one, .name = "log");
+    append(&one, "a");
+    for (unsigned arrives = 0; arrives < 2; arrives++) {
+        const uint64_t unknown = client_core_counters(client->core)->unknown;
+        world_cut(world, 1, WORLD_CLIENT_HOST, true);
+        world_cut(world, WORLD_CLIENT_HOST, 1, arrives == 0);
+        submit(&one, "b", 0, NULL);
+        pass(MS);
+        world_run(world, 4000 * MS); /* its session ends */
+        world_heal(world);
+        append(&one, "c");
+        assert_true(client_core_counters(client->core)->unknown > unknown);
+    }
+    OPEN(&two, .apply = apply);
+    has(&two, "abcbc");
+}
+
+static void a_former_primary_is_fenced(void **state)
+{
+    (void)state;
+    OPEN(&two, .apply = apply, .read_interval_ns = UINT64_MAX);
+    append(&two, "a");
+    submit(&two, "b", TORC_LOG_IF_CURRENT, NULL);
+    (void)torc_client_poll(client, 0);
+    assert_int_equal(try_append(&two, "c", TORC_LOG_IF_CURRENT), TORC_STATUS_OK);
+    append(&one, "D");
+    submit(&two, "e", TORC_LOG_IF_CURRENT, NULL);
+    assert_int_equal(try_append(&two, "f", 0), TORC_STATUS_CHANGED);
+    assert_int_equal(try_append(&two, "g", TORC_LOG_IF_CURRENT), TORC_STATUS_OK);
+    has(&one, "abcDg");
+}
+
+/* The read has a long answer, so an append overtakes it. */
+static void a_sync_needs_a_read_of_its_own(void **state)
+{
+    struct torc_result result = {0};
+    (void)state;
+    assert_int_equal(await(torc_log_append(one.log, (struct torc_bytes){large, sizeof large - 1}, 0,
+                               note, &result),
+                         &result),
+        TORC_STATUS_OK);
+    OPEN(&two, .apply = apply);
+    (void)torc_client_poll(client, 0);
+    append(&one, "b");
+    assert_int_equal(two.bytes, 0);
+    has(&two, "xb");
+}
+
+static void another_history_ends_readers_and_writers(void **state)
+{
+    (void)state;
+    OPEN(&one, .apply = apply, .read_interval_ns = UINT64_MAX);
+    OPEN(&two, .name = "log");
+    append(&two, "a");
+    append(&one, "b");
+    assert_int_equal(remove_key("log/batches"), 0);
+    OPEN(&three, .apply = apply);
+    for (unsigned i = 0; i < 3; i++)
+        append(&three, "x");
+    assert_int_equal(try_sync(&one), TORC_STATUS_MISMATCH);
+    assert_int_equal(try_append(&two, "c", 0), TORC_STATUS_MISMATCH);
+    assert_int_equal(torc_log_sync(one.log, NULL, NULL), -TORC_ESTOPPED);
+    OPEN(&two, .apply = apply, .after = one.at);
+    assert_int_equal(try_append(&two, "c", 0), TORC_STATUS_MISMATCH);
+    has(&three, "xxx");
+}
+
+/* Replaces the log by the batches of one writer per letter, as their repeated requests would. */
+static void replay(const char *order)
+{
+    (void)remove_key("log/batches");
+    for (; *order != 0; order++) {
+        const uint64_t nonce = (uint8_t)*order;
+        const struct {
+            struct olog_header header;
+            char entry[2];
+        } batch = {{.format = OLOG_FORMAT, .nonce = nonce}, {1, *order}};
+        struct torc_action add = olog_on_stream(one.log, TORC_DO_APPEND, TORC_CHAINED | TORC_MUST);
+        add.name = (struct torc_bytes){&nonce, sizeof nonce};
+        add.value = (struct torc_bytes){&batch, sizeof batch};
+        const struct torc_list list = {.action = &add, .count = 1, .timeout_ns = TIMEOUT_NS};
+        assert_int_equal(torc_act(client, &list, NULL), 0);
+    }
+}
+
+static void reordered_batches_are_another_history(void **state)
+{
+    (void)state;
+    replay("abc");
+    has(&one, "abc");
+    const struct torc_log_mark at = one.at;
+    replay("abcd");
+    OPEN(&two, .apply = apply, .after = at);
+    has(&two, "d");
+    replay("bacd");
+    OPEN(&two, .apply = apply, .after = at);
+    assert_int_equal(try_sync(&two), TORC_STATUS_MISMATCH);
+}
+
+/* ---- checkpoints ---- */
+
+static void a_reader_behind_the_trim_loads_or_ends(void **state)
+{
+    (void)state;
+    append(&one, "a");
+    const struct torc_log_mark early = one.at;
+    append(&one, "bc");
+    struct torc_log_mark middle = one.at;
+    middle.position--;
+    save(&one);
+    append(&one, "d");
+    save(&one);
+    append(&one, "e");
+    OPEN(&two, .apply = apply, .after = middle);
+    has(&two, "cde");
+    OPEN(&two, .apply = apply, .flags = TORC_LOG_FROM_OLDEST);
+    has(&two, "bcde");
+    OPEN(&two, .apply = apply, .load = load, .after = early);
+    has(&two, "abcde");
+    OPEN(&two, .apply = apply, .after = early);
+    assert_int_equal(try_sync(&two), TORC_STATUS_TOO_OLD);
+    OPEN(&two, .apply = apply);
+    assert_int_equal(try_sync(&two), TORC_STATUS_TOO_OLD);
+    assert_int_equal(try_trim(&one, 2 * one.at.position), TORC_STATUS_OUT_OF_RANGE);
+    assert_int_equal(try_trim(&one, one.at.position), TORC_STATUS_OK);
+    OPEN(&two, .apply = apply, .load = load);
+    assert_int_equal(try_sync(&two), TORC_STATUS_TOO_OLD);
+}
+
+static void a_slow_loader_begins_again(void **state)
+{
+    (void)state;
+    one.bytes = 2 * (size_t)OLOG_PIECE_BYTES;
+    for (int round = 0; round < 3; round++) {
+        append(&one, "a");
+        memset(one.state, '0' + round, one.bytes);
+        save(&one);
+        if (round == 0)
+            OPEN(&two, .apply = apply, .load = load);
+        UNTIL(two.loads == 1);
+        two.log->loader.request.due_ns = round < 2 ? UINT64_MAX : 0;
+    }
+    two.log->wake_ns = 0;
+    UNTIL(two.loads == 2 || two.bytes != OLOG_PIECE_BYTES);
+    assert_int_equal(two.loads, 2);
+    has(&two, one.state);
+    assert_int_equal(remove_key("log/checkpoint/1/1"), 0);
+    OPEN(&two, .apply = apply, .load = load);
+    assert_int_equal(try_sync(&two), TORC_STATUS_DAMAGED);
+}
+
+static void an_abandoned_checkpoint_leaves_nothing(void **state)
+{
+    struct torc_log_piece piece = {.data = {large, 3 * (size_t)OLOG_PIECE_BYTES}};
+    (void)state;
+    OPEN(&two, .apply = apply, .timeout_ns = 200 * MS);
+    append(&two, "a");
+    append(&one, "b");
+    assert_int_equal(try_save(&one, piece), TORC_STATUS_OK);
+    assert_int_equal(try_save(&two, piece), TORC_STATUS_BUSY);
+    pass(200 * MS);
+    save(&two);
+    piece.offset = piece.data.bytes;
+    assert_int_equal(try_save(&one, piece), TORC_STATUS_CHANGED);
+    piece.at = one.at;
+    assert_int_equal(torc_log_checkpoint(one.log, &piece, NULL, NULL), -TORC_EINVAL);
+    assert_int_equal(remove_key("log/checkpoint/1/1"), -TORC_ENOTFOUND);
+    assert_int_equal(remove_key("log/checkpoint/1/0"), 0);
+}
+
+/* ---- misuse ---- */
+
+static void a_full_log_takes_a_checkpoint_and_a_trim(void **state)
+{
+    const uint16_t bucket =
+        make_bucket((struct torc_bucket_info){.name = "saved", .partitions = 1, .memory = 1 << 20});
+    (void)state;
+    OPEN(&one, .apply = apply, .checkpoint_bucket = bucket);
+    for (size_t bytes = 100000; bytes > 0; bytes /= 4) {
+        do
+            assert_int_equal(
+                torc_log_append(one.log, (struct torc_bytes){large, bytes}, 0, NULL, NULL), 0);
+        while (try_append(&one, "y", 0) == TORC_STATUS_OK);
+    }
+    assert_null(strstr(one.state, "yy"));
+    assert_int_equal(try_append(&one, "yyyy", 0), TORC_STATUS_FULL);
+    save(&one);
+    assert_true(one.log->saver.is_full);
+    assert_int_equal(WORLD_COUNTER(world, 1, tx_committed), 1); /* which a backup notices */
+    assert_int_equal(try_trim(&one, one.at.position), TORC_STATUS_OK);
+    append(&one, "z");
+    OPEN(&two, .apply = apply, .load = load, .checkpoint_bucket = bucket);
+    has(&two, one.state);
+}
+
+static void caches_and_other_keys_are_refused(void **state)
+{
+    const uint16_t bucket[] = {
+        make_bucket((struct torc_bucket_info){.name = "ttl", .ttl_ms = 9000}),
+        make_bucket((struct torc_bucket_info){.name = "cache",
+            .partitions = 1,
+            .memory = 1 << 20,
+            .eviction = TORC_EVICTION_BY_AGE})};
+    const struct torc_action add = {
+        .verb = TORC_DO_APPEND, .type = TORC_TYPE_STREAM, .key = TORC_TEXT("stream/batches")};
+    (void)state;
+    for (size_t i = 0; i < 2; i++) {
+        OPEN(&two, .bucket = bucket[i]);
+        assert_int_equal(try_append(&two, "a", 0), TORC_STATUS_INVALID);
+        OPEN(&two, .apply = apply, .checkpoint_bucket = bucket[i]);
+        assert_int_equal(try_sync(&two), TORC_STATUS_INVALID);
+    }
+    OPEN(&two, .bucket = 77);
+    assert_int_equal(try_append(&two, "a", 0), TORC_STATUS_NO_BUCKET);
+    assert_int_equal(torc_put(client, "string/batches", 14, "", 0, TIMEOUT_NS, NULL), 0);
+    OPEN(&two, .name = "string", .apply = apply);
+    assert_int_equal(try_sync(&two), TORC_STATUS_WRONG_TYPE);
+    assert_int_equal(
+        torc_act(client, &(struct torc_list){.action = &add, .count = 1, .timeout_ns = TIMEOUT_NS},
+            NULL),
+        0);
+    OPEN(&two, .name = "stream");
+    assert_int_equal(try_append(&two, "a", 0), TORC_STATUS_DAMAGED);
+}
+
+static void a_bucket_with_a_log_becomes_no_cache(void **state)
+{
+    static const struct torc_bucket_info wanted[] = {{.name = "entries", .ttl_ms = 9000},
+        {.name = "saved", .ttl_ms = 9000}, {.name = "default", .ttl_ms = 9000}};
+    struct torc_changed changed;
+    (void)state;
+    OPEN(&one, .apply = apply, .bucket = make_bucket((struct torc_bucket_info){.name = "entries"}),
+        .checkpoint_bucket = make_bucket((struct torc_bucket_info){.name = "saved"}));
+    append(&one, "a");
+    save(&one);
+    assert_int_equal(torc_put(client, "no/batches", 10, "LOG1.", 5, TIMEOUT_NS, NULL), 0);
+    for (size_t i = 0; i < 3; i++) {
+        const int error = torc_client_bucket_change(
+            client, TORC_BUCKET_CHANGE, &wanted[i], TORC_BUCKET_TTL, TIMEOUT_NS, &changed);
+        assert_int_equal(error != 0, i < 2);
+        assert_int_equal(strstr(changed.text, "has the log log,") != NULL, i < 2);
+    }
+}
+
+static void the_queue_and_entries_have_limits(void **state)
+{
+    (void)state;
+    assert_int_equal(
+        torc_log_append(one.log, (struct torc_bytes){large, sizeof large}, 0, NULL, NULL),
+        -TORC_ETOOBIG);
+    assert_int_equal(
+        torc_log_open(client, &(struct torc_log_options){.name = ""}, &two.log), -TORC_EINVAL);
+    while (torc_log_append(one.log, (struct torc_bytes){0}, 0, NULL, NULL) != -TORC_EAGAIN)
+        assert_true(torc_client_pending(client) < 300000);
+    UNTIL(torc_client_pending(client) == 0);
+    append(&one, "a");
+    OPEN(&two, .apply = apply);
+    has(&two, "a");
+}
+
+static void apply_may_block_and_close(void **state)
+{
+    (void)state;
+    OPEN(&one, .name = "log");
+    OPEN(&two, .apply = apply, .timeout_ns = 100 * MS);
+    append(&two, "~");
+    append(&two, "a");
+    append(&one, "b!c");
+    pass(10 * MS);
+    assert_string_equal(two.state, "~ab!");
+    assert_int_equal(two.status, TORC_STATUS_OK);
+}
+
+static void calls_end_at_the_timeout_and_with_the_client(void **state)
+{
+    struct torc_result sent = {0}, queued = {0}, endless = {0};
+    (void)state;
+    OPEN(&two, .timeout_ns = 100 * MS);
+    append(&two, "a");
+    world_cut(world, 1, WORLD_CLIENT_HOST, true);
+    submit(&two, "b", 0, &sent);
+    submit(&one, "c", 0, &endless);
+    pass(MS);
+    submit(&two, "d", 0, &queued);
+    pass(150 * MS);
+    assert_int_equal(two.status, TORC_STATUS_TIMED_OUT);
+    assert_int_equal(sent.outcome, TORC_OUTCOME_UNKNOWN);
+    assert_int_equal(queued.outcome, TORC_REFUSED);
+    assert_int_equal(endless.outcome, 0);
+    torc_client_close(client);
+    client = NULL;
+    assert_int_equal(endless.status, TORC_STATUS_STOPPED);
+    assert_int_equal(one.status, TORC_STATUS_STOPPED);
+}
+
+/* ---- a standby ---- */
+
+static void a_copy_ends_once_the_standby_was_written(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 600; i++) {
+        append(&one, "a");
+        if (i == 10 || i == 20)
+            save(&one);
+    }
+    OPEN(&three, .name = "log");
+    copy.from = three.log;
+    assert_int_equal(
+        torc_log_open(client, &(struct torc_log_options){.name = "standby"}, &copy.to), 0);
+    UNTIL(copy.has_caught_up);
+    OPEN(&two, .name = "standby", .apply = apply, .load = load);
+    has(&two, one.state);
+    append(&one, "b");
+    UNTIL(two.bytes == one.bytes);
+    assert_int_equal(try_trim(&one, one.at.position), TORC_STATUS_OK);
+    pass(300 * MS);
+    OPEN(&two, .name = "standby", .apply = apply, .flags = TORC_LOG_FROM_OLDEST);
+    append(&two, "S");
+    append(&one, "c");
+    append(&one, "d");
+    UNTIL(three.status == TORC_STATUS_MISMATCH);
+    has(&two, "bS");
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
+
+TEST_GROUP(log)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(entries_fill_the_next_batch),
+        TEST(an_own_entry_waits_for_those_of_others),
+        TEST(a_forgotten_append_takes_effect_once),
+        TEST(a_former_primary_is_fenced),
+        TEST(a_sync_needs_a_read_of_its_own),
+        TEST(another_history_ends_readers_and_writers),
+        TEST(reordered_batches_are_another_history),
+        TEST(a_reader_behind_the_trim_loads_or_ends),
+        TEST(a_slow_loader_begins_again),
+        TEST(an_abandoned_checkpoint_leaves_nothing),
+        TEST(a_full_log_takes_a_checkpoint_and_a_trim),
+        TEST(caches_and_other_keys_are_refused),
+        TEST(a_bucket_with_a_log_becomes_no_cache),
+        TEST(the_queue_and_entries_have_limits),
+        TEST(apply_may_block_and_close),
+        TEST(calls_end_at_the_timeout_and_with_the_client),
+        TEST(a_copy_ends_once_the_standby_was_written),
+    };
+    return GROUP_RUN(tests);
+}

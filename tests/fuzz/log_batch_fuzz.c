@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Any bytes as a batch of an ordered log, and as its directory of checkpoints. An accepted batch
+ * must have the same entries after it is written again.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/base/assert.h"
+#include "lib/log/format.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);
+
+static void check_batch(struct torc_bytes id, struct torc_bytes value)
+{
+    struct olog_batch batch;
+    struct torc_bytes entry, again;
+    if (!olog_batch_read(&(struct torc_element){id, value}, &batch))
+        return;
+    TORC_ASSERT(
+        batch.entries.bytes != 0 && olog_number(batch.number << OLOG_INDEX_BITS) == batch.number);
+    uint8_t *written = malloc(batch.entries.bytes), *end = written;
+    TORC_ASSERT(written != NULL);
+    while (olog_entry_next(&batch.entries, &entry)) {
+        const uint8_t *start = end;
+        end = olog_entry_write(end, entry);
+        struct torc_bytes left = {start, (size_t)(end - start)};
+        const bool is_read = olog_entry_next(&left, &again);
+        TORC_ASSERT(is_read && left.bytes == 0 && again.bytes == entry.bytes);
+        TORC_ASSERT(memcmp(again.data, entry.data, entry.bytes) == 0);
+    }
+    TORC_ASSERT(batch.entries.bytes == 0);
+    free(written);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
+{
+    const struct torc_bytes all = {data, bytes};
+    const struct olog_id id = olog_id(1, 1);
+    struct olog_directory directory;
+    check_batch((struct torc_bytes){&id, sizeof id}, all);
+    if (bytes >= sizeof id)
+        check_batch((struct torc_bytes){data + bytes - sizeof id, sizeof id}, all);
+    if (olog_directory_read(all, &directory))
+        TORC_ASSERT(directory.newest.pieces <= directory.keys[directory.slot]);
+    return 0;
+}

@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "tools/redis/commands/cluster.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/redis/commands/commands.h"
+#include "tools/redis/session/connection.h"
+
+/* ---- the doors ---- */
+
+static int compare(const void *one, const void *other)
+{
+    return strcmp(((const struct cluster_door *)one)->id, ((const struct cluster_door *)other)->id);
+}
+
+/* Reads HOST:PORT. */
+static bool read_door(const char *text, size_t bytes, struct cluster_door *door)
+{
+    const char *colon = memrchr(text, ':', bytes);
+    if (colon == NULL || colon == text || (size_t)(colon - text) >= sizeof door->host)
+        return false;
+    char *end;
+    const unsigned long port = strtoul(colon + 1, &end, 10);
+    if (end != text + bytes || port == 0 || port > UINT16_MAX)
+        return false;
+    *door = (struct cluster_door){.port = (uint16_t)port};
+    memcpy(door->host, text, (size_t)(colon - text));
+    word_sha1((struct word){(const uint8_t *)text, bytes}, door->id);
+    return true;
+}
+
+bool cluster_read(const char *text, struct cluster *cluster)
+{
+    *cluster = (struct cluster){0};
+    if (*text == 0 || strcmp(text, "false") == 0)
+        return true;
+    if (strcmp(text, "true") == 0) {
+        *cluster = (struct cluster){.count = 1, .is_alone = true};
+        return true;
+    }
+    while (*text != 0) {
+        const size_t bytes = strcspn(text, ",");
+        if (cluster->count == CLUSTER_DOORS_MAX ||
+            !read_door(text, bytes, &cluster->door[cluster->count++]))
+            return false;
+        text += bytes + (text[bytes] == ',');
+    }
+    const struct cluster_door self = cluster->door[0];
+    /* Sorted, so that all doors assign the same slots, whichever address comes first. */
+    qsort(cluster->door, cluster->count, sizeof *cluster->door, compare);
+    while (strcmp(cluster->door[cluster->self].id, self.id) != 0)
+        cluster->self++;
+    return true;
+}
+
+/* The first slot of a door. */
+static uint32_t slot_of(const struct cluster *cluster, uint32_t door)
+{
+    return door * CLUSTER_SLOTS / cluster->count;
+}
+
+/* ---- CLUSTER ---- */
+
+static void answer_slots(const struct cluster *cluster, struct reply *reply)
+{
+    reply_array(reply, cluster->count);
+    for (uint32_t i = 0; i < cluster->count; i++) {
+        reply_array(reply, 3);
+        reply_number(reply, slot_of(cluster, i));
+        reply_number(reply, slot_of(cluster, i + 1) - 1);
+        reply_array(reply, 3);
+        reply_text(reply, cluster->door[i].host);
+        reply_number(reply, cluster->door[i].port);
+        reply_text(reply, cluster->door[i].id);
+    }
+}
+
+static void answer_shards(const struct cluster *cluster, struct reply *reply)
+{
+    reply_array(reply, cluster->count);
+    for (uint32_t i = 0; i < cluster->count; i++) {
+        const struct cluster_door *door = &cluster->door[i];
+        reply_map(reply, 2);
+        reply_text(reply, "slots");
+        reply_array(reply, 2);
+        reply_number(reply, slot_of(cluster, i));
+        reply_number(reply, slot_of(cluster, i + 1) - 1);
+        reply_text(reply, "nodes");
+        reply_array(reply, 1);
+        reply_map(reply, 7);
+        reply_pair(reply, "id", door->id);
+        reply_text(reply, "port");
+        reply_number(reply, door->port);
+        reply_pair(reply, "ip", door->host);
+        reply_pair(reply, "endpoint", door->host);
+        reply_pair(reply, "role", "master");
+        reply_text(reply, "replication-offset");
+        reply_number(reply, 0);
+        reply_pair(reply, "health", "online");
+    }
+}
+
+static void answer_nodes(const struct cluster *cluster, struct reply *reply)
+{
+    char text[CLUSTER_DOORS_MAX * 192];
+    size_t used = 0;
+    for (uint32_t i = 0; i < cluster->count; i++)
+        used += (size_t)snprintf(text + used, sizeof text - used,
+            "%s %s:%u@0 %smaster - 0 0 1 connected %u-%u\n", cluster->door[i].id,
+            cluster->door[i].host, cluster->door[i].port, i == cluster->self ? "myself," : "",
+            slot_of(cluster, i), slot_of(cluster, i + 1) - 1);
+    reply_verbatim(reply, text, used);
+}
+
+static void answer_cluster_info(const struct cluster *cluster, struct reply *reply)
+{
+    char text[256];
+    const int bytes = snprintf(text, sizeof text,
+        "cluster_state:ok\r\ncluster_slots_assigned:%u\r\ncluster_slots_ok:%u\r\n"
+        "cluster_known_nodes:%u\r\ncluster_size:%u\r\n",
+        CLUSTER_SLOTS, CLUSTER_SLOTS, cluster->count, cluster->count);
+    reply_verbatim(reply, text, (size_t)bytes);
+}
+
+void answer_cluster(struct command *command)
+{
+    const struct cluster *cluster = &command->connection->door->settings->cluster;
+    const struct word verb = word_at(&command->words, 1);
+    struct reply *reply = &command->reply;
+    struct cluster alone;
+    if (cluster->is_alone && cluster_read(command->connection->reached_at, &alone))
+        cluster = &alone;
+    if (cluster->count == 0)
+        reply_error(reply, "ERR This instance has cluster support disabled");
+    else if (word_is(verb, "slots"))
+        answer_slots(cluster, reply);
+    else if (word_is(verb, "shards"))
+        answer_shards(cluster, reply);
+    else if (word_is(verb, "nodes"))
+        answer_nodes(cluster, reply);
+    else if (word_is(verb, "info"))
+        answer_cluster_info(cluster, reply);
+    else if (word_is(verb, "myid"))
+        reply_text(reply, cluster->door[cluster->self].id);
+    else
+        command_reply_unknown_verb(command, word_of("CLUSTER"));
+}

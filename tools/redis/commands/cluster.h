@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Cluster mode, for programs that insist on a cluster client. Each door serves every key, so the
+ * 16,384 slots of Redis are only spread evenly over the doors: no client is ever sent elsewhere.
+ */
+#ifndef COMMANDS_CLUSTER_H
+#define COMMANDS_CLUSTER_H
+
+#include "tools/redis/protocol/words.h"
+
+#define CLUSTER_SLOTS      16384u
+#define CLUSTER_DOORS_MAX  64u
+#define CLUSTER_HOST_BYTES 64u
+
+struct cluster_door {
+    char host[CLUSTER_HOST_BYTES];
+    uint16_t port;
+    char id[WORD_SHA1_BYTES]; /* of its address, alike on all doors */
+};
+
+struct cluster {
+    uint32_t count; /* 0: no cluster mode */
+    bool is_alone;  /* the only door is this one, at the address by which the client reached it */
+    uint32_t self;  /* which of them is this one */
+    struct cluster_door door[CLUSTER_DOORS_MAX];
+};
+
+/*
+ * Reads "10.0.0.1:6379,10.0.0.2:6379": the doors' addresses as clients reach them, this one's
+ * first; or "true": this door alone; or "false" or "": no cluster mode. False: it is none of them.
+ */
+bool cluster_read(const char *text, struct cluster *cluster);
+
+#endif

@@ -1,0 +1,165 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * FLUSHDB and FLUSHALL.
+ */
+#include "engine/base/mutant.h"
+#include "lib/client/scanner.h"
+#include "tools/redis/commands/commands.h"
+#include "tools/redis/session/connection.h"
+#include "tools/redis/session/errors.h"
+
+#define FLUSH_LAST_NS 200000000u /* that the last piece of a flush has at least */
+
+/* A piece of a scan is listed, then its keys are deleted, and so on. Each piece has the time of a
+ * command. */
+struct flush {
+    struct command *command;
+    int database, last_database;
+    struct buffer_budget *budget;
+    struct scanner scanner;
+    struct torc_scanned_key key; /* of its batch: the next one to delete, */
+    bool has_key;                /* if there is one */
+    uint32_t deleting;           /* calls under way */
+    struct torc_result failure;  /* the last one; outcome DONE: none */
+    struct unsettled unsettled;  /* of all deletes under way, once one has ended as UNKNOWN */
+};
+
+static void go_on(struct command *command);
+
+void flush_free(struct flush *flush)
+{
+    if (flush == NULL)
+        return;
+    scanner_end(&flush->scanner);
+    budget_return(flush->budget, flush, sizeof *flush);
+}
+
+static void list(void *context)
+{
+    struct flush *flush = context;
+    const struct torc_scanned *piece = &flush->scanner.batch.piece;
+    const enum scanner_state state = scanner_step(&flush->scanner);
+    if (state == SCANNER_IDLE)
+        door_wait(flush->command, go_on);
+    if (state != SCANNER_BATCH)
+        return;
+    flush->failure = piece->result;
+    flush->key = (struct torc_scanned_key){0};
+    flush->has_key = piece->result.outcome == TORC_DONE && torc_scanned_next(piece, &flush->key);
+    if (piece->result.outcome == TORC_DONE)
+        command_extend(flush->command);
+    go_on(flush->command);
+}
+
+static void deleted(void *context, const struct torc_called *called)
+{
+    struct flush *flush = context;
+    struct command *command = flush->command;
+    if (flush->unsettled.command != NULL) { /* it is answered */
+        if (!unsettled_goes_on(flush->unsettled.login, &called->result) && --flush->deleting == 0)
+            unsettled_end(&flush->unsettled);
+        return;
+    }
+    if (called->result.outcome != TORC_DONE)
+        flush->failure = called->result;
+    if (unsettled_goes_on(command->connection->login, &called->result)) {
+        unsettled_begin(&flush->unsettled, command, NULL, 0);
+        command->connection->door->counters.unknown++;
+        command_refuse(
+            command, "UNKNOWN some keys are left, and some of them may still be deleted");
+    } else if (--flush->deleting == 0) {
+        go_on(command);
+    }
+}
+
+/* Submits as many deletes as the client takes. */
+static void delete_keys(struct flush *flush)
+{
+    struct command *command = flush->command;
+    while (flush->has_key) {
+        const struct torc_call call = {.operation = TORC_OPERATION_DELETE,
+            .bucket = command->bucket,
+            .key = flush->key.key,
+            .key_bytes = flush->key.key_bytes,
+            .timeout_ns = flush->scanner.scan.timeout_ns};
+        if (torc_client_call(command->connection->login->client, &call, deleted, flush) != 0)
+            break;
+        flush->has_key = torc_scanned_next(&flush->scanner.batch.piece, &flush->key);
+        flush->deleting++;
+    }
+    if (flush->deleting == 0)
+        door_wait(command, go_on);
+}
+
+/* Moves on to the next database that exists. False: there is none. */
+static bool next_database(struct flush *flush)
+{
+    struct command *command = flush->command;
+    scanner_begin(&flush->scanner);
+    while (flush->database++ < flush->last_database)
+        if (database_find(command->connection->login, flush->database, &command->bucket))
+            return true;
+    return false;
+}
+
+/* Called whenever no call of the flush is under way. */
+static void go_on(struct command *command)
+{
+    struct flush *flush = command->flush;
+    const struct door *door = command->connection->door;
+    const uint64_t now_ns = door->now_ns;
+    const bool is_late = now_ns + FLUSH_LAST_NS >= command->deadline_ns;
+    if (flush->failure.outcome != TORC_DONE) {
+        reply_failure(&command->reply, command, NULL, &flush->failure);
+    } else if (!flush->has_key && !scanner_has_more(&flush->scanner) && !next_database(flush)) {
+        answer_ok(command);
+    } else if (unsettled_in_bucket(door, command->bucket) && !MUTANT(flush_overtakes)) {
+        if (!is_late) {
+            door_wait(command, go_on);
+            return;
+        }
+        reply_error(&command->reply, ERROR_UNSETTLED);
+    } else if (is_late) {
+        reply_error(&command->reply,
+            "ERR the cluster has stalled, and some keys are left: send the command again");
+    } else {
+        flush->scanner.scan.timeout_ns = command->deadline_ns - now_ns;
+        flush->scanner.bucket = command->bucket;
+        if (flush->has_key)
+            delete_keys(flush);
+        else
+            list(flush);
+        return;
+    }
+    connection_answered(command);
+}
+
+void run_flush(struct command *command)
+{
+    const struct words *words = &command->words;
+    struct buffer_budget *budget = command->reply.buffer.budget;
+    const bool is_all = word_is(word_at(words, 0), "flushall");
+    if (words->count > 2 || (words->count == 2 && !word_is(word_at(words, 1), "async") &&
+                                !word_is(word_at(words, 1), "sync"))) {
+        reply_error(&command->reply, ERROR_SYNTAX);
+    } else if (!command->connection->door->settings->may_flush) {
+        reply_error(&command->reply,
+            "ERR torc-redis empties databases only with the setting \"flush: true\"");
+    } else if ((command->flush = budget_take(budget, sizeof *command->flush)) == NULL) {
+        reply_error(&command->reply, ERROR_NO_MEMORY);
+    } else {
+        *command->flush = (struct flush){.command = command,
+            .last_database = is_all ? DATABASES - 1 : 0,
+            .budget = budget,
+            .scanner = {.ready = list,
+                .context = command->flush,
+                .client = command->connection->login->client,
+                .lanes_max = 1},
+            .failure.outcome = TORC_DONE};
+        scanner_begin(&command->flush->scanner);
+        command->bucket = is_all ? 0 : command->bucket;
+        go_on(command);
+        return;
+    }
+    connection_answered(command);
+}

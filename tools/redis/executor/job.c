@@ -1,0 +1,373 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "tools/redis/executor/job.h"
+
+#include <stddef.h>
+#include <xxhash.h>
+
+#include "engine/base/assert.h"
+#include "engine/base/mutant.h"
+#include "tools/redis/commands/commands.h"
+#include "tools/redis/scripts/script.h"
+#include "tools/redis/session/connection.h"
+#include "tools/redis/session/errors.h"
+
+#define ROUND_TRIPS_FEW   4u /* of an attempt; further ones count as work, if each takes */
+#define PROMPT_SHARE      8u /* at most this part of the timeout */
+#define CONFLICTS_PATIENT 2u /* then plain writes of this door wait for the job */
+
+static struct door *door_of(const struct job *job)
+{
+    return job->command->connection->door;
+}
+
+/* ---- beginning and ending ---- */
+
+struct job *job_create(struct command *command, uint32_t steps, void (*ended)(struct job *job))
+{
+    struct door *door = command->connection->door;
+    struct job *job = budget_take(&door->budget, sizeof *job + steps * sizeof *job->step);
+    TORC_ASSERT(command->job == NULL);
+    if (job == NULL)
+        return NULL;
+    *job = (struct job){.command = command,
+        .ended = ended,
+        .fallback.portion = PLAN_WHOLE,
+        .random = door_random(door),
+        .spare_ns = door->settings->sandbox->limit_ns,
+        .is_stale = true,
+        .count = steps};
+    view_init(&job->view, command);
+    return command->job = job;
+}
+
+void job_step(
+    struct job *job, uint32_t i, const struct command_kind *kind, const struct words *words)
+{
+    struct buffer_budget *budget = job->view.memory.budget;
+    job->step[i] = (struct step){.kind = kind,
+        .function = kind->plan,
+        .plan = {.words = words, .memory.budget = budget},
+        .reply = {.buffer.budget = budget, .is_resp3 = job->command->reply.is_resp3}};
+    job->may_write |= (kind->flags & COMMAND_WRITE) != 0 && kind->run != run_eval;
+}
+
+void job_free(struct job *job)
+{
+    if (job == NULL)
+        return;
+    for (uint32_t i = 0; i < job->count; i++)
+        step_clear(&job->step[i]);
+    script_run_free(job->script);
+    view_free(&job->view);
+    budget_return(job->view.memory.budget, job, sizeof *job + job->count * sizeof *job->step);
+}
+
+static void end(struct job *job, enum job_outcome outcome)
+{
+    job->outcome = outcome;
+    job->has_ended = true;
+}
+
+void job_fail(struct job *job)
+{
+    fallback_admit_parts(job);
+    end(job, JOB_FAILED);
+}
+
+static void refuse(struct job *job, const char *error)
+{
+    reply_error(&job->command->reply, "%s", error);
+    job_fail(job);
+}
+
+/* Forgets all that was read and done, but for parts that have taken effect. */
+static void begin_again(struct job *job)
+{
+    script_run_rewind(job->script);
+    view_free(&job->view);
+    view_init(&job->view, job->command);
+    scratch_free(&job->command->task_memory);
+    job->fallback.lacks_lists = door_lacks_lists(door_of(job));
+    job->bucket = job->command->bucket;
+    job->at = job->round_trips = job->steps_read_ahead = 0;
+    job->is_stale = false;
+    if (job->fallback.has_parts)
+        fallback_resume_part(job);
+    else
+        for (uint32_t i = 0; i < job->count; i++)
+            step_clear(&job->step[i]);
+    for (const struct watched *i = job->watched; i != NULL; i = i->next)
+        if (!view_watch(&job->view, i->bucket, (struct torc_bytes){i->key, i->key_bytes},
+                i->version, job->conflicts != 0))
+            end(job, JOB_WATCH_BROKEN);
+}
+
+/* A transaction has no savepoints. So the steps run again without this one, which keeps its error.
+ * What was read still counts, since that error may show it. */
+static void undo_step(struct job *job)
+{
+    view_drop_writes(&job->view);
+    job->step[job->at].is_undone = true;
+    for (uint32_t i = 0; i < job->at; i++)
+        if (!job->step[i].is_undone)
+            step_clear(&job->step[i]);
+    job->bucket = job->command->bucket;
+    job->at = 0;
+}
+
+void job_excuse(struct job *job, uint64_t worked_ns)
+{
+    const uint64_t ns = worked_ns < job->spare_ns ? worked_ns : job->spare_ns;
+    if (job->conflicts >= CONFLICTS_PATIENT) /* work that keeps losing is a wait */
+        return;
+    job->spare_ns -= ns;
+    command_postpone(job->command, ns);
+}
+
+/* ---- steps ---- */
+
+void job_prepare(struct job *job, struct step *step, uint16_t bucket, uint64_t number)
+{
+    struct plan *plan = &step->plan;
+    plan->reply = &step->reply;
+    plan->command = job->command;
+    plan->connection = job->command->connection;
+    plan->now_ms = job->view.now_ms;
+    plan->random = XXH3_64bits_withSeed(&number, sizeof number, job->random);
+    plan->bucket = bucket;
+    plan->portion = job->fallback.portion;
+}
+
+/* The first round of a plan depends only on its words. So the strings that the following steps
+ * will wait for can come in the round trip of the one that asks. */
+static void read_ahead(struct job *job)
+{
+    const bool defers = (fallback_step_mode(job) & STEP_MAY_DEFER) != 0;
+    if (job->at < job->steps_read_ahead)
+        return;
+    uint32_t at = job->at + 1;
+    for (; at < job->count && job->step[at].kind->run != run_select; at++) {
+        struct step *step = &job->step[at];
+        if (step->function == NULL)
+            continue;
+        job_prepare(job, step, job->bucket, at);
+        const enum plan_next next = plan_call(&step->plan, step->function);
+        if (next != PLAN_REPLIED && (next != PLAN_LAST || !defers))
+            for (uint32_t i = 0; i < step->plan.actions; i++)
+                view_read_ahead(&job->view, &step->plan.action[i], true);
+        step_clear(step);
+    }
+    job->steps_read_ahead = at;
+}
+
+static enum step_result run_step(struct job *job, struct step *step)
+{
+    if (step->is_undone)
+        return STEP_REPLIED;
+    if (step->plan.round == 0)
+        job_prepare(job, step, job->bucket, job->at);
+    if (step->kind->run == run_eval)
+        return script_run(job, step);
+    if (step->kind->run == run_select)
+        (void)database_select(
+            job->command->connection->login, step->plan.words, &step->reply, &job->bucket);
+    else if (step->kind->answer == answer_script)
+        script_preload(door_of(job), step->plan.words);
+    if (step->function == NULL)
+        return STEP_REPLIED;
+    const enum step_result result = step_run(step, &job->view, fallback_step_mode(job));
+    if (result == STEP_REPLIED && !job->is_alone)
+        plan_clear(&step->plan);
+    if (result == STEP_ASKS)
+        read_ahead(job);
+    return result;
+}
+
+/* Returns STEP_ASKS, STEP_PAUSES, or STEP_REPLIED if no step can run any more. */
+static enum step_result run_steps(struct job *job)
+{
+    const struct view *view = &job->view;
+    if (view->wanted != NULL)
+        return STEP_ASKS;
+    while (job->at < job->count && !job->has_ended && !view->lacks_memory && !view_is_full(view)) {
+        const enum step_result result = run_step(job, &job->step[job->at]);
+        if (result == STEP_ASKS || result == STEP_PAUSES)
+            return result;
+        if (result == STEP_UNDONE)
+            undo_step(job);
+        else
+            job->at++;
+    }
+    return STEP_REPLIED;
+}
+
+/* ---- lanes ---- */
+
+/* A client that has closed its connection may have sent the command again, so it gets no more time.
+ */
+static void resume(struct command *command)
+{
+    const uint64_t renewed_ns = command->job->turn.deadline_ns;
+    if (renewed_ns > command->deadline_ns && renewed_ns > command->connection->door->now_ns &&
+        !command->connection->has_finished)
+        command_extend(command);
+    job_resume(command->job);
+}
+
+static void turn_begins(struct lane_turn *turn)
+{
+    struct job *job = (struct job *)(void *)((char *)turn - offsetof(struct job, turn));
+    door_wait(job->command, resume);
+}
+
+static bool may_lose(const struct job *job)
+{
+    return job->may_write || job->view.writes != 0 || job->conflicts != 0;
+}
+
+/* False: the job waits. It then begins again, since its time is that of its turn. */
+static bool has_turn(struct job *job)
+{
+    struct lanes *lanes = &door_of(job)->lanes;
+    if (job->turn.has_joined)
+        return true;
+    for (const struct view_key *key = job->view.keys; key != NULL; key = key->next)
+        lanes_name(&job->turn, key->name.bucket, key->name.key);
+    job->turn.only_reads = !may_lose(job);
+    job->turn.begin = turn_begins;
+    job->turn.deadline_ns = job->command->deadline_ns;
+    job->is_stale = !lanes_join(lanes, &job->turn);
+    if (job->is_stale) /* those before it may need its process */
+        script_run_rewind(job->script);
+    return !job->is_stale;
+}
+
+/* True if a commit would starve others or be starved: by its holds, by theirs, or by making a job
+ * lose again. */
+static bool must_queue(const struct job *job)
+{
+    const struct lanes *lanes = &door_of(job)->lanes;
+    const struct view *view = &job->view;
+    bool must = job->needs_turn ||
+                (view->writes != 0 && view->keys_used > 1 && !MUTANT(blind_writes_pass_lanes));
+    for (const struct view_key *key = view->keys; key != NULL && !must; key = key->next)
+        if (view->writes != 0)
+            must = lanes->insisting != 0 && lanes_have(lanes, key->name.bucket, key->name.key);
+        else
+            must = view->keys_used > 1 && lanes_have_writer(lanes, key->name.bucket, key->name.key);
+    return must;
+}
+
+/* ---- failures ---- */
+
+static void conflict(struct job *job)
+{
+    job->is_stale = true;
+    if (job->turn.only_reads) /* it joins again, for a turn of its own */
+        lanes_leave(&door_of(job)->lanes, &job->turn);
+    if (++job->conflicts >= CONFLICTS_PATIENT && job->turn.has_joined)
+        lanes_insist(&door_of(job)->lanes, &job->turn);
+}
+
+/* False: the job is to fail. */
+static bool falls_back(struct job *job, const struct task *task, enum torc_status refusal)
+{
+    const enum fallback_way way = fallback_choose(job, task, refusal);
+    if (way == FALLBACK_SPLIT)
+        end(job, JOB_SPLIT);
+    job->is_stale = job->has_work = true;
+    return way != FALLBACK_NONE;
+}
+
+/* True if the view's requests have gone well. */
+static bool take_verdict(struct job *job)
+{
+    const struct view *view = &job->view;
+    const enum torc_status refusal =
+        view->failure.outcome == TORC_REFUSED ? view->failure.status : TORC_STATUS_OK;
+    if (view->verdict == VIEW_WATCH_BROKEN) {
+        end(job, JOB_WATCH_BROKEN);
+    } else if (view->verdict == VIEW_CONFLICT) {
+        conflict(job);
+    } else if (view->verdict == VIEW_FAILED && !falls_back(job, view->failed, refusal)) {
+        task_reply_failure(&job->command->reply, view->failed, &view->failure);
+        job_fail(job);
+    }
+    return view->verdict == VIEW_AGREES && !view->lacks_memory;
+}
+
+/* ---- all of it ---- */
+
+static void answered(struct view *view)
+{
+    struct job *job = view->command->job;
+    const uint64_t waited_ns = door_of(job)->now_ns - job->asked_ns;
+    if (take_verdict(job) && ++job->round_trips > ROUND_TRIPS_FEW &&
+        waited_ns <= door_answer_ns(door_of(job)) / PROMPT_SHARE)
+        job_excuse(job, waited_ns);
+    job_resume(job);
+}
+
+static void committed(struct view *view)
+{
+    struct job *job = view->command->job;
+    if (take_verdict(job)) {
+        for (uint32_t i = 0; i < job->count; i++)
+            if (job->step[i].done != NULL)
+                step_committed(&job->step[i]);
+        job->is_stale = fallback_end_part(job);
+        if (!job->is_stale)
+            end(job, JOB_DONE);
+    }
+    job_resume(job);
+}
+
+static void work(struct job *job)
+{
+    struct view *view = &job->view;
+    if (job->is_stale && door_of(job)->now_ns >= job->command->deadline_ns &&
+        (job->conflicts != 0 || job->turn.begin != NULL)) {
+        refuse(job, ERROR_BUSY_KEYS);
+        return;
+    }
+    if (job->is_stale)
+        begin_again(job);
+    const enum step_result result = run_steps(job);
+    if (job->has_ended || result == STEP_PAUSES)
+        return;
+    if (view->lacks_memory) {
+        refuse(job, ERROR_NO_MEMORY);
+    } else if (view_is_full(view)) {
+        if (!falls_back(job, NULL, TORC_STATUS_TOO_LARGE))
+            refuse(job, ERROR_TOO_LARGE);
+    } else if (result == STEP_ASKS) {
+        job->asked_ns = door_of(job)->now_ns;
+        if (!may_lose(job) || has_turn(job))
+            view_ask(view, answered);
+    } else if (job->fallback.has_parts || !must_queue(job) || has_turn(job)) {
+        view_commit(
+            view, job->is_alone ? 0 : TORC_LIST_NO_VERSIONS, fallback_may_divide(job), committed);
+    }
+}
+
+/* If a call from here leads here again, the outer one repeats its loop. */
+void job_resume(struct job *job)
+{
+    job->has_work = true;
+    if (job->is_working)
+        return;
+    job->is_working = true;
+    while (job->has_work && !job->has_ended) {
+        job->has_work = false;
+        work(job);
+    }
+    job->is_working = false;
+    if (!job->has_ended)
+        return;
+    struct door *door = door_of(job);
+    if (job->outcome == JOB_DONE || job->outcome == JOB_WATCH_BROKEN)
+        lanes_advance(&job->turn, door->now_ns + door_answer_ns(door));
+    lanes_leave(&door->lanes, &job->turn);
+    script_run_rewind(job->script);
+    job->ended(job);
+}

@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "tools/redis/executor/pipeline.h"
+
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "tools/redis/session/connection.h"
+
+/* A list over several partitions takes two round trips, and three times the work of plain calls.
+ * That pays for some commands, and for writes only while few connections write: many fill packets
+ * anyway. */
+#define COMMANDS_MIN 4u
+#define WRITERS_MAX  8u
+#define ACTIONS_MAX  256u
+#define BYTES_MAX    (128u << 10)
+
+static bool may_join(const struct command *command)
+{
+    if (command == NULL || command->kind == NULL || command->kind->plan == NULL ||
+        command->kind->run != NULL || command->is_single ||
+        (command->kind->flags & COMMAND_TWO_DATABASES) != 0)
+        return false;
+    const struct door *door = command->connection->door;
+    return (command->kind->flags & COMMAND_WRITE) == 0 ||
+           (door->writers < WRITERS_MAX && door->lanes.insisting == 0);
+}
+
+static bool looks_worthwhile(const struct connection *connection)
+{
+    uint32_t commands = 0;
+    for (const struct command *i = connection->waiting; may_join(i); i = i->next)
+        if (++commands >= COMMANDS_MIN)
+            return !door_lacks_lists(connection->door);
+    return false;
+}
+
+static void refused(struct command *first, const struct task *task, const struct torc_acted *acted)
+{
+    for (struct command *i = first; i != task->context; i = i->next) {
+        struct task own = *task;
+        if (i->plan.actions == 0)
+            continue;
+        own.writes = plan_writes(&i->plan);
+        reply_rewind(&i->reply, 0);
+        task_reply_failure(&i->reply, &own, acted);
+    }
+}
+
+/* `task->context` is the command behind the last one. */
+static void ended(struct task *task, const struct torc_acted *acted)
+{
+    struct command *first = task->command;
+    struct connection *connection = first->connection;
+    const struct torc_done *done = acted->done;
+    const bool has_no_effect =
+        acted->outcome == TORC_REFUSED || (acted->outcome != TORC_DONE && !task->writes);
+    const bool repeats = has_no_effect && connection->door->now_ns < first->deadline_ns &&
+                         !MUTANT(pipeline_shares_refusal);
+    task->context = connection->waiting;
+    if (acted->outcome != TORC_DONE && !repeats)
+        refused(first, task, acted);
+    for (struct command *i = first; i != task->context; i = i->next) {
+        const uint32_t actions = i->plan.actions;
+        if (acted->outcome == TORC_DONE && actions != 0) {
+            command_last_round(i, done);
+            done += actions;
+        }
+        i->is_single = true;
+        if (repeats)
+            i->state = COMMAND_WAITING;
+        else
+            command_set_done(i);
+    }
+    if (repeats)
+        connection->waiting = first;
+    connection_list_ended(connection);
+}
+
+static size_t bytes_of(const struct plan *plan)
+{
+    size_t bytes = 0;
+    for (const struct torc_action *i = plan->action; i != plan->action + plan->actions; i++)
+        bytes += i->key.bytes + i->name.bytes + i->value.bytes;
+    return bytes;
+}
+
+bool pipeline_begin(struct connection *connection)
+{
+    struct command *first = connection->waiting, *end = first;
+    uint32_t commands = 0, actions = 0, flags = 0;
+    size_t bytes = 0;
+    uint16_t bucket;
+    if (!looks_worthwhile(connection) ||
+        !database_find(connection->login, connection->database, &bucket))
+        return false;
+    for (; may_join(end); end = end->next) {
+        end->bucket = bucket;
+        end->reply.is_resp3 = connection->is_resp3;
+        const enum plan_next next = command_first_round(end, end->kind->plan);
+        if (next == PLAN_REPLIED) {
+            end->plan.actions = 0;
+            continue;
+        }
+        if (next != PLAN_LAST || end->plan.actions == 0 ||
+            actions + end->plan.actions > ACTIONS_MAX ||
+            (bytes += bytes_of(&end->plan)) > BYTES_MAX)
+            break;
+        actions += end->plan.actions;
+        flags |= end->kind->flags;
+        commands++;
+    }
+    struct torc_action *action = NULL;
+    if (commands >= COMMANDS_MIN)
+        action = scratch_take(&first->task_memory, actions * sizeof *action);
+    if (action == NULL)
+        return false;
+    first->task = (struct task){
+        .command = first, .action = action, .flags = TORC_LIST_NO_VERSIONS, .ended = ended};
+    /* If one key is unavailable, the commands before it still have half of their time. */
+    if (!MUTANT(list_takes_all_time))
+        first->task.give_up_ns = connection->door->now_ns / 2 + first->deadline_ns / 2;
+    for (struct command *i = first; i != end; i = i->next) {
+        if (i->plan.actions != 0)
+            memcpy(action + first->task.count, i->plan.action, i->plan.actions * sizeof *action);
+        first->task.count += i->plan.actions;
+        command_set_running(i);
+    }
+    connection->waiting = end;
+    connection_list_begun(connection, (flags & COMMAND_WRITE) != 0);
+    task_submit(&first->task);
+    return true;
+}

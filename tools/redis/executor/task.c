@@ -1,0 +1,389 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "tools/redis/executor/task.h"
+
+#include <string.h>
+
+#include "engine/base/assert.h"
+#include "engine/base/mutant.h"
+#include "engine/wire/actions.h"
+#include "tools/redis/executor/fallback.h"
+#include "tools/redis/session/connection.h"
+#include "tools/redis/session/errors.h"
+
+#define PARTS_MAX   256u        /* of a divided task that are under way */
+#define NO_LISTS_NS 1000000000u /* after which a cluster that has refused a list gets another */
+
+static void divide(struct task *task);
+
+static void refuse(struct task *task, enum torc_status status)
+{
+    task->ended(
+        task, &(struct torc_acted){.outcome = TORC_REFUSED, .status = status, .refused = SIZE_MAX});
+}
+
+/* ---- writes whose outcome is unknown ---- */
+
+/* True if the task had ended before, and this is a later answer to its write. */
+static bool is_settling(struct task *task, const struct torc_result *result)
+{
+    if (TORC_LIKELY(task->unsettled.command == NULL))
+        return false;
+    if (!unsettled_goes_on(task->unsettled.login, result))
+        unsettled_end(&task->unsettled);
+    return true;
+}
+
+static void begin_settling(struct task *task, const struct torc_result *result)
+{
+    if (task->writes && unsettled_goes_on(task->command->connection->login, result))
+        unsettled_begin(&task->unsettled, task->command, task->action, task->count);
+}
+
+/* ---- plain calls ---- */
+
+/* Returns the operation that does what the action does; 0: there is none. `expect` is the EXPECT
+ * before it, or NULL. */
+static uint16_t operation_of(const struct torc_action *action, const struct torc_action *expect)
+{
+    const bool may_exist = expect == NULL || expect->number != 0;
+    if (action->verb == TORC_DO_PUT && action->flags == TORC_IF_ABSENT && expect == NULL)
+        return TORC_OPERATION_CAS;
+    if (action->flags != 0)
+        return 0;
+    switch (action->verb) {
+    case TORC_DO_PUT:
+        return expect != NULL ? TORC_OPERATION_CAS : TORC_OPERATION_PUT;
+    case TORC_DO_GET:
+        return expect == NULL ? TORC_OPERATION_GET : 0;
+    case TORC_DO_LOOK:
+    case TORC_DO_EXPECT:
+        return expect == NULL ? TORC_OPERATION_LOOK : 0;
+    case TORC_DO_ADD:
+        return expect == NULL && action->expiry == TORC_EXPIRY_NEVER ? TORC_OPERATION_ADD : 0;
+    case TORC_DO_DELETE:
+        return may_exist ? TORC_OPERATION_DELETE : 0;
+    case TORC_DO_EXPIRE:
+        return may_exist ? TORC_OPERATION_EXPIRE : 0;
+    default:
+        return 0;
+    }
+}
+
+static uint16_t operation_of_task(const struct task *task)
+{
+    const struct torc_action *first = task->action;
+    if (task->way != TASK_ALONE)
+        return 0;
+    if (task->count == 1)
+        return operation_of(first, NULL);
+    if (task->count == 2 && first->verb == TORC_DO_EXPECT && wire_action_same_key(first, first + 1))
+        return operation_of(first + 1, first);
+    return 0;
+}
+
+static bool can_divide(const struct task *task)
+{
+    bool can = task->may_divide && task->count > 1 && task->way == TASK_ALONE;
+    for (uint32_t i = 0; i < task->count && can; i++)
+        can = operation_of(&task->action[i], NULL) != 0;
+    return can;
+}
+
+bool task_is_plain(const struct task *task)
+{
+    return operation_of_task(task) != 0 || can_divide(task);
+}
+
+/* True if the result tells something of the key, and so is no failure of the cluster. */
+static bool is_answer(const struct torc_result *result)
+{
+    const enum torc_status status = result->status;
+    return result->outcome == TORC_DONE ||
+           (result->outcome == TORC_REFUSED &&
+               (status == TORC_STATUS_MISMATCH || status == TORC_STATUS_NOT_A_NUMBER ||
+                   status == TORC_STATUS_OUT_OF_RANGE || status == TORC_STATUS_WRONG_TYPE));
+}
+
+static struct torc_done done_of(const struct torc_action *action, const struct torc_called *called)
+{
+    const struct torc_result *result = &called->result;
+    struct torc_done done = {
+        .status = result->status, .version = result->version, .number = called->number};
+    if (result->status == TORC_STATUS_OK && action->verb == TORC_DO_GET) {
+        done.type = TORC_TYPE_STRING;
+        done.value = (struct torc_bytes){result->value, result->value_bytes};
+    } else if (result->status == TORC_STATUS_OK && action->verb == TORC_DO_LOOK) {
+        const struct torc_look look = torc_result_look(result);
+        done.type = TORC_TYPE_STRING;
+        done.number = (int64_t)look.value_bytes;
+        done.expiry_ms = look.expiry_ms;
+    }
+    return done;
+}
+
+static void called(void *context, const struct torc_called *called)
+{
+    struct task *task = context;
+    const struct torc_result *result = &called->result;
+    if (is_settling(task, result))
+        return;
+    const struct torc_action *first = task->action;
+    struct torc_done done[2];
+    struct torc_acted acted = {.outcome = TORC_DONE, .done = done, .count = task->count};
+    if (TORC_UNLIKELY(!is_answer(result))) {
+        begin_settling(task, result);
+        acted = (struct torc_acted){.outcome = result->outcome, .status = result->status};
+    } else if (first->verb == TORC_DO_EXPECT &&
+               (task->count == 1 ? result->version != (uint64_t)first->number
+                                 : result->status != TORC_STATUS_OK)) {
+        acted = (struct torc_acted){.outcome = TORC_REFUSED, .status = TORC_STATUS_MISMATCH};
+    } else {
+        done[0] = done[1] = done_of(&first[task->count - 1], called);
+    }
+    task->ended(task, &acted);
+}
+
+static int submit_call(struct task *task, uint16_t operation, uint64_t timeout_ns)
+{
+    const struct torc_action *action = &task->action[task->count - 1];
+    const bool adds = operation == TORC_OPERATION_ADD;
+    const struct torc_call call = {.operation = operation,
+        .bucket = action->bucket,
+        .key = action->key.data,
+        .key_bytes = action->key.bytes,
+        .value = action->value.data,
+        .value_bytes = action->value.bytes,
+        .argument = task->writes ? (uint64_t)task->action->number : 0,
+        .timeout_ns = timeout_ns,
+        .expiry = adds ? TORC_EXPIRY_KEPT : action->expiry};
+    return torc_client_call(task->command->connection->login->client, &call, called, task);
+}
+
+/* ---- lists ---- */
+
+/* True if the outcome is unknown at give_up_ns, and the list has got the rest of the time. */
+static bool goes_on(struct task *task, const struct torc_acted *acted)
+{
+    const struct connection *connection = task->command->connection;
+    const uint64_t now_ns = connection->door->now_ns, deadline_ns = task->command->deadline_ns;
+    if (task->give_up_ns == 0 || acted->outcome != TORC_OUTCOME_UNKNOWN || !task->writes ||
+        now_ns >= deadline_ns)
+        return false;
+    task->give_up_ns = 0;
+    return torc_client_settle(connection->login->client, deadline_ns - now_ns) == 0;
+}
+
+static void acted(void *context, const struct torc_acted *acted)
+{
+    struct task *task = context;
+    const struct torc_result result = {.outcome = acted->outcome, .status = acted->status};
+    const bool awaits = task->command->hooks != NULL && task->command->hooks->awaits_outcome &&
+                        !MUTANT(pop_settled_for_nobody);
+    if ((is_settling(task, &result) && (!awaits || task->unsettled.command != NULL)) ||
+        goes_on(task, acted))
+        return;
+    struct door *door = task->command->connection->door;
+    const bool is_refused = acted->outcome == TORC_REFUSED;
+    if (acted->outcome == TORC_DONE)
+        door->lists_ns = 0;
+    else if (is_refused && acted->status == TORC_STATUS_UPGRADE)
+        door->lists_ns = door->now_ns + NO_LISTS_NS;
+    begin_settling(task, &result);
+    if (awaits && task->unsettled.command != NULL)
+        return;
+    if (!is_refused || !fallback_to_calls(task, acted->status))
+        task->ended(task, acted);
+    else if (can_divide(task))
+        divide(task);
+    else
+        task_submit(task);
+}
+
+static int submit_commit(struct task *task, uint64_t timeout_ns)
+{
+    int result = 0;
+    if (task->queued < task->count)
+        result = torc_tx_queue(*task->tx, task->action + task->queued, task->count - task->queued);
+    if (result != 0)
+        return result;
+    task->queued = task->count;
+    result = torc_client_tx_commit(*task->tx, timeout_ns, acted, task);
+    TORC_ASSERT(result != -TORC_EINUSE);
+    if (result != -TORC_EAGAIN)
+        *task->tx = NULL;
+    return result;
+}
+
+static int submit_list(struct task *task, uint64_t timeout_ns)
+{
+    const struct torc_list list = {.action = task->action,
+        .count = task->count,
+        .flags = task->flags,
+        .timeout_ns = timeout_ns};
+    if (task->count > TORC_LIST_ACTIONS_MAX)
+        return -TORC_ETOOBIG;
+    if (task->way == TASK_IN_TX)
+        return torc_client_tx_act(*task->tx, &list, acted, task);
+    if (task->way == TASK_COMMIT)
+        return submit_commit(task, timeout_ns);
+    return torc_client_act(task->command->connection->login->client, &list, acted, task);
+}
+
+/* ---- waiting for a turn ---- */
+
+/* False: the torc client has no place for another call. */
+static bool try_to_submit(struct task *task)
+{
+    struct door *door = task->command->connection->door;
+    const uint64_t deadline_ns =
+        task->give_up_ns != 0 ? task->give_up_ns : task->command->deadline_ns;
+    task->is_held =
+        unsettled_holds(door, task->command->connection->login, task->action, task->count);
+    if (deadline_ns <= door->now_ns) {
+        refuse(task, TORC_STATUS_TIMED_OUT);
+        return true;
+    }
+    if (task->is_held) {
+        task->next = NULL;
+        *door->held_last = task;
+        door->held_last = &task->next;
+        return true;
+    }
+    /* A plain LOOK does not tell the type. */
+    const uint16_t operation = operation_of_task(task);
+    const bool is_call =
+        operation != 0 && (operation != TORC_OPERATION_LOOK || door_lacks_lists(door));
+    const int result = is_call ? submit_call(task, operation, deadline_ns - door->now_ns)
+                               : submit_list(task, deadline_ns - door->now_ns);
+    if (result == -TORC_ETOOBIG)
+        refuse(task, TORC_STATUS_TOO_LARGE);
+    else if (result == -TORC_ENOMEM)
+        refuse(task, TASK_NO_MEMORY);
+    else if (result != 0 && result != -TORC_EAGAIN)
+        refuse(task, TORC_STATUS_INVALID);
+    return result != -TORC_EAGAIN;
+}
+
+void task_retry(struct task *task)
+{
+    struct login *login = task->command->connection->login;
+    if (try_to_submit(task))
+        return;
+    task->next = NULL;
+    *login->delayed_last = task;
+    login->delayed_last = &task->next;
+}
+
+bool task_resume(struct task *task)
+{
+    return try_to_submit(task);
+}
+
+void task_submit(struct task *task)
+{
+    TORC_ASSERT(task->count != 0 && task->unsettled.command == NULL);
+    for (uint32_t i = 0; i < task->count && !task->writes; i++)
+        task->writes = wire_action_writes(&task->action[i]) && task->way != TASK_IN_TX;
+    if (TORC_UNLIKELY(door_lacks_lists(task->command->connection->door)) && can_divide(task))
+        divide(task);
+    else
+        task_retry(task);
+}
+
+/* ---- each action by itself ---- */
+
+struct division {
+    struct task *whole;
+    struct torc_acted acted;
+    struct torc_done *done;
+    uint32_t begun, ended;
+    bool is_working;
+    struct task part[];
+};
+
+static void part_ended(struct task *part, const struct torc_acted *acted);
+
+static void begin_parts(struct division *division)
+{
+    struct task *whole = division->whole;
+    if (division->is_working)
+        return;
+    division->is_working = true;
+    while (division->begun < whole->count && division->begun - division->ended < PARTS_MAX) {
+        const uint32_t i = division->begun++;
+        division->part[i] = (struct task){.command = whole->command,
+            .action = &whole->action[i],
+            .count = 1,
+            .ended = part_ended,
+            .context = division};
+        task_submit(&division->part[i]);
+    }
+    division->is_working = false;
+    if (division->ended == whole->count)
+        whole->ended(whole, &division->acted);
+}
+
+/* The whole fails as its first part that fails, or as one whose outcome is unknown. */
+static void part_ended(struct task *part, const struct torc_acted *acted)
+{
+    struct division *division = part->context;
+    const size_t i = (size_t)(part - division->part);
+    if (acted->outcome == TORC_DONE) {
+        struct torc_bytes *value = &division->done[i].value;
+        division->done[i] = acted->done[0];
+        value->data = scratch_copy(&part->command->task_memory, value->data, value->bytes);
+        if (value->data == NULL && division->acted.outcome == TORC_DONE)
+            division->acted = (struct torc_acted){
+                .outcome = TORC_REFUSED, .status = TASK_NO_MEMORY, .refused = i};
+    } else if (division->acted.outcome == TORC_DONE || acted->outcome == TORC_OUTCOME_UNKNOWN) {
+        division->acted =
+            (struct torc_acted){.outcome = acted->outcome, .status = acted->status, .refused = i};
+        division->whole->is_held = part->is_held;
+    }
+    division->ended++;
+    begin_parts(division);
+}
+
+static void divide(struct task *task)
+{
+    struct scratch *memory = &task->command->task_memory;
+    struct torc_done *done = scratch_take(memory, task->count * sizeof *done);
+    struct division *division =
+        scratch_take(memory, sizeof *division + task->count * sizeof *division->part);
+    if (done == NULL || division == NULL) {
+        refuse(task, TASK_NO_MEMORY);
+        return;
+    }
+    *division = (struct division){.whole = task,
+        .acted = {.outcome = TORC_DONE, .done = done, .count = task->count},
+        .done = done};
+    begin_parts(division);
+}
+
+/* ---- errors ---- */
+
+void task_reply_failure(
+    struct reply *reply, const struct task *task, const struct torc_acted *acted)
+{
+    const bool is_named = acted->refused < task->count && task->way != TASK_COMMIT;
+    const struct torc_action *action = &task->action[is_named ? acted->refused : 0];
+    const struct torc_result result = {.outcome = acted->outcome, .status = acted->status};
+    struct torc_call call = {.operation = task->writes ? TORC_OPERATION_PUT : TORC_OPERATION_GET,
+        .bucket = action->bucket,
+        .key = action->key.data,
+        .key_bytes = action->key.bytes};
+    bool has_collection = false;
+    for (uint32_t i = 0; i < task->count; i++) {
+        has_collection |= task->action[i].type != TORC_TYPE_NONE;
+        if (!is_named && !wire_action_same_key(action, &task->action[i]))
+            call.key = NULL;
+    }
+    if (task->is_held)
+        reply_error(reply, ERROR_UNSETTLED);
+    else if (acted->status == TASK_NO_MEMORY)
+        reply_error(reply, ERROR_NO_MEMORY);
+    else if (acted->status == TORC_STATUS_FULL && acted->outcome == TORC_REFUSED && has_collection)
+        reply_error(reply, ERROR_FULL_COLLECTION);
+    else
+        reply_failure(reply, task->command, &call, &result);
+}

@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * A task is one list of actions on its way to the cluster and back. It waits behind unsettled
+ * writes, and for a place in the torc client. A list that a plain call can do travels as one: that
+ * is faster, and works before an upgrade is finished.
+ */
+#ifndef EXECUTOR_TASK_H
+#define EXECUTOR_TASK_H
+
+#include <torc/tx.h>
+
+#include "tools/redis/executor/unsettled.h"
+#include "tools/redis/protocol/reply.h"
+
+/* In place of a status: the door has no memory left. */
+#define TASK_NO_MEMORY ((enum torc_status)TORC_STATUS_OWN_LAST)
+
+enum task_way {
+    TASK_ALONE = 0,
+    TASK_IN_TX,  /* its writes stay in the transaction */
+    TASK_COMMIT, /* its actions are the last of the transaction, whose results end with theirs */
+};
+
+struct task {
+    struct command *command; /* has the login and the deadline, and keeps the task's memory */
+    const struct torc_action *action;
+    uint32_t count;
+    uint32_t flags; /* enum torc_list_flag */
+    enum task_way way;
+    /* TASK_COMMIT: so many first actions are not sent. They stand for what the transaction has, by
+     * their keys and by whether they write. */
+    uint32_t queued;
+    struct torc_transaction **tx; /* a commit that frees it leaves NULL */
+    /* If the list cannot run as a whole, each action may run by itself, in any order. */
+    bool may_divide;
+    /* If not 0: it is refused at this time, which is before the command's deadline. Only a write
+     * whose outcome is unknown then goes on. */
+    uint64_t give_up_ns;
+    void (*ended)(struct task *task, const struct torc_acted *acted);
+    void *context;
+
+    /* task.c's; all 0 at first. */
+    bool writes, is_held;
+    struct task *next; /* of login->delayed, or of door->held */
+    struct unsettled unsettled;
+};
+
+/* Calls `ended` once, perhaps at once. The actions and their bytes stay until then; after an
+ * UNKNOWN outcome, the bytes stay until the command is freed. */
+void task_submit(struct task *task);
+
+/* True if the task can run without lists. */
+bool task_is_plain(const struct task *task);
+
+/* Writes the error for a task that did not end as DONE. */
+void task_reply_failure(
+    struct reply *reply, const struct task *task, const struct torc_acted *acted);
+
+/* Submits a task of login->delayed. False: the torc client still has no place for it. */
+bool task_resume(struct task *task);
+
+/* Submits a task that has waited, refuses it as too late, or lets it wait again. */
+void task_retry(struct task *task);
+
+#endif

@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * A view is what one attempt of a job sees of the keys, with its own writes. It is the only part of
+ * the executor that talks to the cluster: a cache in front of a transaction of torc/tx.h.
+ *
+ * An action whose result follows from the cache (record.h, element.h) runs here. Any other is
+ * *pending*, as are the writes. When a result is needed, the pending actions of its key go into the
+ * transaction. Those that are left go with the commit, which also expects the version of each key
+ * whose cache was used.
+ */
+#ifndef EXECUTOR_VIEW_H
+#define EXECUTOR_VIEW_H
+
+#include "tools/redis/executor/element.h"
+#include "tools/redis/executor/plan.h"
+#include "tools/redis/executor/record.h"
+#include "tools/redis/executor/task.h"
+
+struct view_pending {
+    TAILQ_ENTRY(view_pending) link; /* of view->pending, or of view->spare */
+    struct view_pending *next;      /* of its key */
+    struct torc_action action;
+    struct torc_done *into; /* gets its result; or NULL */
+    struct scratch *memory; /* for the bytes of that */
+};
+
+/* What the next request for a key has to bring. */
+enum view_want {
+    VIEW_WANTS_LOOK = 1,
+    VIEW_WANTS_VALUE = 2,
+    VIEW_WANTS_ELEMENTS = 4,
+    VIEW_WANTS_RESULTS = 8, /* of its pending actions */
+};
+
+/* What the actions so far have made of a key. */
+struct view_state {
+    struct record record;
+    struct record_tail tail;
+    struct view_pending *first, *last;
+    uint64_t collection; /* of its elements in the cache; 0: none */
+    int64_t front;       /* of a list: the position of its first element (element.h) */
+    bool is_whole;       /* it has no other elements */
+    bool has_record;     /* else it is as `look` says */
+    bool is_remote;      /* a write that the cache could not run has outdated it */
+    bool is_in_tx;       /* the transaction has read it */
+    bool is_changed;     /* in the transaction */
+};
+
+struct view_key {
+    struct view_key *next, *next_in_slot, *next_wanted;
+    uint64_t hash;
+    struct torc_action name; /* only key and bucket */
+    uint64_t version;        /* if is_watched or has_look */
+    struct torc_done look;   /* before the transaction, like `value` */
+    struct torc_bytes value;
+    struct buffer written; /* the record's value */
+    struct view_state state;
+    struct element *wanted;
+    uint8_t wants; /* enum view_want */
+    bool is_watched, has_look, has_value;
+    bool is_read; /* the commit expects its version */
+    bool is_used; /* it is a key of the transaction, and not only read ahead */
+};
+
+/* Of several, the last one counts. */
+enum view_verdict { VIEW_AGREES, VIEW_FAILED, VIEW_CONFLICT, VIEW_WATCH_BROKEN };
+
+struct view {
+    struct command *command;
+    struct torc_transaction *tx; /* NULL: nothing has needed one */
+    size_t tx_bytes;             /* of its writes, which count in the budget */
+    struct scratch memory, requests;
+    struct view_key **slot, *keys, *wanted;
+    uint32_t slots, key_count, keys_used;
+    TAILQ_HEAD(, view_pending) pending, spare;
+    struct elements elements;
+    uint64_t collections; /* numbers so far */
+    bool caches_elements; /* while a script runs: other commands use an element once */
+    uint64_t now_ms;
+    uint64_t writes;   /* rounds that had one */
+    bool has_deferred; /* a result was left to the commit */
+    bool lacks_memory; /* then nothing else counts */
+
+    /* The requests under way, and how they ended. */
+    void (*ended)(struct view *view);
+    uint32_t asking;
+    enum view_verdict verdict;
+    const struct task *failed; /* with VIEW_FAILED */
+    struct torc_acted failure;
+};
+
+void view_init(struct view *view, struct command *command);
+
+/* Rolls the transaction back. No request may be under way. Only view_init may follow. */
+void view_free(struct view *view);
+
+/* Forgets all writes. What was read stays, and the commit still expects it. */
+void view_drop_writes(struct view *view);
+
+/* Lets the commit expect this version. With `checks`, the next view_ask compares it. False: it
+ * expects another one already. */
+bool view_watch(
+    struct view *view, uint16_t bucket, struct torc_bytes key, uint64_t version, bool checks);
+
+/* Lets the next view_ask fetch what the cache lacks for this action. Unless it `is_sure` to come,
+ * its key does not join the transaction, and need not be available. */
+void view_read_ahead(struct view *view, const struct torc_action *action, bool is_sure);
+
+enum view_use {
+    VIEW_NEEDS_RESULTS,
+    VIEW_DEFERS,       /* those results that are not at hand may come with the commit */
+    VIEW_DEFERS_PARTLY /* the same, and a write may keep its flag TORC_PARTLY */
+};
+
+enum view_result {
+    VIEW_KNOWN,
+    VIEW_LATER,   /* view_ask or the commit fills in the rest; the plan must stay until then */
+    VIEW_NOT_YET, /* nothing was applied: call again after view_ask */
+};
+
+/* Applies the round of a plan, and fills in the results, whose bytes go to the plan's memory. */
+enum view_result view_apply(
+    struct view *view, struct plan *plan, enum view_use use, struct torc_done *done);
+
+static inline bool view_is_full(const struct view *view)
+{
+    return view->keys_used > TORC_LIST_KEYS_MAX;
+}
+
+/* Makes what the key's record has changed a pending action. */
+void view_write_record(struct view *view, struct view_key *key);
+
+/* Copies the bytes of a result. False: no memory. */
+bool view_keep(struct torc_done *done, struct scratch *memory);
+
+/* ---- view_requests.c: each sets the verdict and calls `ended`, perhaps at once ---- */
+
+/* Sends a request for each wanted key. */
+void view_ask(struct view *view, void (*ended)(struct view *view));
+
+/* Uses command->task, with `flags` and `may_divide` as there. The results that it fills in are
+ * valid only during `ended`. */
+void view_commit(
+    struct view *view, uint32_t flags, bool may_divide, void (*ended)(struct view *view));
+
+#endif

@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "tools/redis/protocol/buffer.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/base/assert.h"
+
+#define FIRST_BYTES 64u
+
+static bool is_allowed(const struct buffer_budget *budget, size_t bytes)
+{
+    return bytes <= BUFFER_SMALL_BYTES ||
+           (budget->used <= budget->max && bytes <= budget->max - budget->used);
+}
+
+/* Makes the capacity at least `wanted`. */
+static bool grow(struct buffer *buffer, size_t wanted)
+{
+    size_t capacity = buffer->capacity != 0 ? buffer->capacity : FIRST_BYTES;
+    while (capacity < wanted)
+        capacity *= 2;
+    if (!is_allowed(buffer->budget, capacity))
+        capacity = wanted; /* without a reserve it may fit */
+    if (!is_allowed(buffer->budget, capacity))
+        return false;
+    uint8_t *bytes = realloc(buffer->bytes, capacity);
+    if (bytes == NULL)
+        return false;
+    buffer->budget->used += capacity - buffer->capacity;
+    buffer->bytes = bytes;
+    buffer->capacity = capacity;
+    return true;
+}
+
+uint8_t *buffer_add(struct buffer *buffer, size_t bytes)
+{
+    if (TORC_UNLIKELY(bytes > buffer->capacity - buffer->used) &&
+        !grow(buffer, buffer->used + bytes))
+        return NULL;
+    uint8_t *added = buffer->bytes + buffer->used;
+    buffer->used += bytes;
+    return added;
+}
+
+bool buffer_append(struct buffer *buffer, const void *from, size_t bytes)
+{
+    if (bytes == 0)
+        return true;
+    uint8_t *added = buffer_add(buffer, bytes);
+    if (added != NULL)
+        memcpy(added, from, bytes);
+    return added != NULL;
+}
+
+void buffer_free(struct buffer *buffer)
+{
+    budget_return(buffer->budget, buffer->bytes, buffer->capacity);
+    *buffer = (struct buffer){.budget = buffer->budget};
+}
+
+void *budget_take(struct buffer_budget *budget, size_t bytes)
+{
+    void *memory = is_allowed(budget, bytes) ? malloc(bytes) : NULL;
+    if (memory != NULL)
+        budget->used += bytes;
+    return memory;
+}
+
+void budget_return(struct buffer_budget *budget, void *memory, size_t bytes)
+{
+    if (memory == NULL)
+        return;
+    TORC_ASSERT(budget->used >= bytes);
+    budget->used -= bytes;
+    free(memory);
+}

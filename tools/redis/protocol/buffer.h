@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Buffers that grow, and the limit on the memory that all of them take together.
+ *
+ * Context: the thread of the event loop.
+ */
+#ifndef PROTOCOL_BUFFER_H
+#define PROTOCOL_BUFFER_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* What all buffers of one event loop take. */
+struct buffer_budget {
+    size_t used, max; /* bytes */
+};
+
+/* Buffers up to this size are outside the limit: what is left to say then always finds memory. */
+#define BUFFER_SMALL_BYTES 1024u
+
+/* All 0 but for `budget`: an empty buffer without memory. */
+struct buffer {
+    uint8_t *bytes;
+    size_t used, capacity;
+    struct buffer_budget *budget;
+};
+
+/*
+ * Returns `bytes` bytes behind the used ones, and counts them as used. NULL: they would exceed the
+ * budget, and nothing is changed.
+ */
+uint8_t *buffer_add(struct buffer *buffer, size_t bytes);
+
+/* Appends a copy of `bytes` bytes. False: as buffer_add. */
+bool buffer_append(struct buffer *buffer, const void *from, size_t bytes);
+
+/* Gives the memory back. The buffer is empty then, and can be used again. */
+void buffer_free(struct buffer *buffer);
+
+/* Memory that is no buffer but counts as one. NULL: the budget is used up. */
+void *budget_take(struct buffer_budget *budget, size_t bytes);
+void budget_return(struct buffer_budget *budget, void *memory, size_t bytes);
+
+#endif

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Scripts: those that the door remembers (script.c), and a script as a step of a job
+ * (script_run.c).
+ */
+#ifndef SCRIPTS_SCRIPT_H
+#define SCRIPTS_SCRIPT_H
+
+#include <sys/queue.h>
+
+#include "tools/redis/executor/step.h"
+
+struct door;
+struct job;
+struct script_run;
+
+struct script {
+    LIST_ENTRY(script) link;
+    TAILQ_ENTRY(script) use; /* unless it is loaded */
+    char hash[WORD_SHA1_BYTES];
+    bool is_loaded;   /* by SCRIPT LOAD: it stays */
+    bool has_written; /* so it is likely to write again */
+    size_t bytes;
+    uint8_t text[];
+};
+
+/* Returns the script with this SHA-1, valid until the next call of this header; or NULL. */
+struct script *script_find(struct door *door, struct word hash);
+
+/* Sets `hash`, and remembers the script for a while. Returns as script_find; NULL: no memory. */
+struct script *script_remember(struct door *door, struct word text, char hash[WORD_SHA1_BYTES]);
+
+/* Remembers the script of a SCRIPT LOAD in a MULTI, for the commands behind it. */
+void script_preload(struct door *door, const struct words *words);
+
+/* Takes a first line "#!lua flags=..." off the text. False, after an error. */
+bool script_read_flags(struct word *text, bool *only_reads, struct reply *reply);
+
+/* Runs the step, which is an EVAL or one of its kin, until it has to wait. */
+enum step_result script_run(struct job *job, struct step *step);
+
+/* Abandons the script under way; frees the run. NULL is allowed. */
+void script_run_rewind(struct script_run *run);
+void script_run_free(struct script_run *run);
+
+#endif

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * TLS 1.2 and 1.3 for clients, by OpenSSL: the certificate, and a session for each connection.
+ *
+ * Context: the thread of the event loop.
+ */
+#ifndef SERVER_TLS_H
+#define SERVER_TLS_H
+
+#include <openssl/ssl.h>
+
+#include "drivers/crypt/certificate.h"
+
+struct tls {
+    struct certificate_files files;
+    SSL_CTX *context; /* of the last files that were valid */
+};
+
+/* Reads the files that tls->files names. False, with a line in `error`: they cannot be used. */
+bool tls_open(struct tls *tls, char error[CERTIFICATE_ERROR_BYTES]);
+
+/* Sessions may outlive it. */
+void tls_close(struct tls *tls);
+
+/*
+ * Returns a session on a socket, which the caller frees with SSL_free; NULL: no memory. Reads the
+ * files again first if they have changed. If they are not valid then, it writes a line to standard
+ * error and uses the former ones.
+ */
+SSL *tls_accept(struct tls *tls, int descriptor);
+
+/* Returns why the last call of OpenSSL failed, in a few words, and clears its queue of errors. */
+const char *tls_failure(void);
+
+#endif

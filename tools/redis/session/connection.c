@@ -1,0 +1,591 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Requests begin in the order in which they came. Commands that the cluster answers may be under
+ * way together as far as the order of their effects allows it. Answers leave in the order of the
+ * requests.
+ */
+#include "tools/redis/session/connection.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/base/assert.h"
+#include "engine/base/mutant.h"
+#include "tools/redis/commands/commands.h"
+#include "tools/redis/executor/job.h"
+#include "tools/redis/executor/pipeline.h"
+#include "tools/redis/session/errors.h"
+
+static void advance(struct connection *connection);
+static void work(struct connection *connection);
+
+/* ---- opening and closing ---- */
+
+struct connection *connection_open(struct door *door, void *owner)
+{
+    struct connection *connection = calloc(1, sizeof *connection);
+    if (connection == NULL)
+        return NULL;
+    connection->door = door;
+    connection->owner = owner;
+    connection->opened_ns = connection->active_ns = door->now_ns;
+    connection->id = ++door->counters.connections;
+    connection->parser.word.budget = &door->budget;
+    connection->out.budget = &door->budget;
+    connection->backlog.budget = &door->budget;
+    connection->last = &connection->first;
+    connection->login = login_hold(door_open_login(door));
+    connection->link = &door->connections;
+    connection->next = door->connections;
+    if (connection->next != NULL)
+        connection->next->link = &connection->next;
+    door->connections = connection;
+    door->clients++;
+    return connection;
+}
+
+void connection_leave_mode(struct connection *connection)
+{
+    if (connection->mode != NULL)
+        connection->mode->leave(connection);
+    connection->mode = NULL;
+    connection->own = NULL;
+}
+
+void connection_close(struct connection *connection)
+{
+    connection_leave_mode(connection);
+    TORC_ASSERT(connection->first == NULL && !connection->is_touched);
+    if (connection->input != NULL)
+        input_release(connection->input);
+    transaction_free(connection->transaction);
+    connection_free_labels(connection);
+    connection_use(connection, NULL);
+    backlog_clear(&connection->backlog);
+    buffer_free(&connection->parser.word);
+    buffer_free(&connection->out);
+    *connection->link = connection->next;
+    if (connection->next != NULL)
+        connection->next->link = connection->link;
+    connection->door->clients--;
+    free(connection);
+}
+
+void connection_use(struct connection *connection, struct login *login)
+{
+    login_release(connection->door, connection->login);
+    connection->login = login_hold(login);
+}
+
+void connection_touch(struct connection *connection)
+{
+    struct door *door = connection->door;
+    if (connection->is_touched)
+        return;
+    connection->is_touched = true;
+    connection->next_touched = door->touched;
+    door->touched = connection;
+}
+
+bool connection_is_over(const struct connection *connection)
+{
+    const bool is_sent = connection->is_lost || connection->sent == connection->out.used;
+    return connection->first == NULL && is_sent &&
+           (connection->has_finished || connection->is_ending);
+}
+
+/* ---- bytes in ---- */
+
+/* The memory of answers is freed only once all are sent, so those that were sent count too. */
+static bool is_backed_up(const struct connection *connection)
+{
+    return connection->out.used >=
+           (connection->login != NULL ? CONNECTION_ANSWERS_MAX : INPUT_BYTES);
+}
+
+static bool wants_requests(const struct connection *connection)
+{
+    return !connection->is_ending && connection->commands < CONNECTION_COMMANDS_MAX &&
+           !is_backed_up(connection);
+}
+
+static bool wants_input(const struct connection *connection)
+{
+    /* How long a request may be depends on how the login ends. */
+    const bool is_logging_in = connection->login == NULL && connection->is_exclusive;
+    return !is_logging_in && wants_requests(connection);
+}
+
+/* True if nothing goes on before the client reads, which it may do only after it has sent all. */
+static bool waits_for_client(const struct connection *connection)
+{
+    return connection->login != NULL &&
+           (is_backed_up(connection) || (connection->is_ending && connection->out.used != 0));
+}
+
+bool connection_wants_bytes(const struct connection *connection)
+{
+    if (connection->has_finished)
+        return false;
+    if (waits_for_client(connection))
+        return backlog_may_grow(&connection->backlog);
+    return connection->backlog.bytes == 0 && wants_input(connection);
+}
+
+/* Moves the request under way to an input that has `more` bytes more. False: no memory. */
+static bool enlarge(struct connection *connection, size_t more)
+{
+    const size_t buffered = connection->end - connection->begin;
+    /* Requests whose length is not known yet grow in ever larger steps. */
+    const size_t wanted = buffered + (more > buffered ? more : buffered);
+    struct input *input = input_create(&connection->door->budget, wanted);
+    if (input == NULL)
+        input = input_create(&connection->door->budget, buffered + more);
+    if (input == NULL)
+        return false;
+    if (connection->input != NULL && buffered != 0)
+        memcpy(input->bytes, connection->input->bytes + connection->begin, buffered);
+    if (connection->input != NULL)
+        input_release(connection->input);
+    connection->input = input;
+    connection->begin = 0;
+    connection->end = buffered;
+    return true;
+}
+
+/* Returns where the next *bytes bytes of requests go. NULL: no memory. */
+static uint8_t *input_space(struct connection *connection, size_t *bytes)
+{
+    struct request_parser *parser = &connection->parser;
+    struct input *input = connection->input;
+    const size_t more = parser->wanted != 0 ? parser->wanted : 1;
+    if (input != NULL && input->holders == 1 && connection->begin == connection->end)
+        connection->begin = connection->end = 0;
+    const bool may_grow =
+        connection->login != NULL || connection->end - connection->begin + more <= INPUT_BYTES;
+    if ((input == NULL || input->capacity - connection->end < more) &&
+        !(may_grow && enlarge(connection, more))) {
+        if (may_grow)
+            request_refuse(parser);
+        else
+            request_refuse_anonymous(parser);
+        advance(connection);
+        if (!enlarge(connection, 1))
+            return NULL;
+    }
+    *bytes = connection->input->capacity - connection->end;
+    return connection->input->bytes + connection->end;
+}
+
+uint8_t *connection_space(struct connection *connection, size_t *bytes)
+{
+    *bytes = 0;
+    if (!connection_wants_bytes(connection))
+        return NULL;
+    connection->fills_backlog = waits_for_client(connection) &&
+                                !(MUTANT(backlog_overtaken) && connection->backlog.bytes != 0);
+    return connection->fills_backlog ? backlog_space(&connection->backlog, bytes)
+                                     : input_space(connection, bytes);
+}
+
+void connection_received(struct connection *connection, size_t bytes)
+{
+    connection->door->counters.bytes_in += bytes;
+    if (connection->fills_backlog)
+        backlog_added(&connection->backlog, bytes);
+    else
+        connection->end += bytes;
+    work(connection);
+}
+
+/* No command is freed meanwhile. */
+static void cancel_commands(struct connection *connection)
+{
+    const bool was_working = connection->is_working;
+    connection->is_working = true;
+    for (struct command *i = connection->first; i != NULL; i = i->next)
+        if (i->state == COMMAND_RUNNING && i->hooks != NULL && i->hooks->cancel != NULL)
+            i->hooks->cancel(i);
+    connection->is_working = was_working;
+}
+
+void connection_finish(struct connection *connection)
+{
+    connection->has_finished = true;
+    cancel_commands(connection);
+    work(connection);
+    connection_touch(connection);
+}
+
+void connection_lose(struct connection *connection)
+{
+    connection->is_lost = connection->has_finished = true;
+    backlog_clear(&connection->backlog);
+    buffer_free(&connection->out);
+    connection->sent = 0;
+    cancel_commands(connection);
+    work(connection); /* answers that waited for memory go nowhere */
+    connection_touch(connection);
+}
+
+void connection_taken(struct connection *connection, size_t bytes)
+{
+    connection->sent += bytes;
+    connection->door->counters.bytes_out += bytes;
+    TORC_ASSERT(connection->sent <= connection->out.used);
+    if (connection->sent != connection->out.used)
+        return;
+    connection->sent = 0;
+    if (connection->out.capacity > BUFFER_SMALL_BYTES)
+        buffer_free(&connection->out);
+    connection->out.used = 0;
+    work(connection);
+}
+
+/* ---- requests become commands ---- */
+
+static struct command *add_command(struct connection *connection)
+{
+    struct door *door = connection->door;
+    struct command *command = malloc(sizeof *command); /* calloc passes by the thread's cache */
+    if (command == NULL)
+        return NULL;
+    *command = (struct command){.connection = connection,
+        .arrived_ns = door->now_ns,
+        .deadline_ns = door->now_ns + door_answer_ns(door)};
+    command->reply.buffer.budget = command->task_memory.budget = &door->budget;
+    *connection->last = command;
+    connection->last = &command->next;
+    if (connection->waiting == NULL)
+        connection->waiting = command;
+    connection->commands++;
+    door->counters.commands++;
+    return command;
+}
+
+/* Finds what the request asks for; a command without a type has its reply: an error. */
+static void identify(struct command *command)
+{
+    struct reply *reply = &command->reply;
+    const struct word name = word_at(&command->words, 0);
+    const struct command_kind *kind = command_find(name);
+    if (kind == NULL) {
+        command_reply_unknown(&command->words, reply);
+        /* A web page can make a browser send HTTP to this port, with commands in the body. */
+        command->connection->is_ending |= word_is(name, "post") || word_is(name, "host:");
+    } else if (command_fits(kind, &command->words, reply)) {
+        command->kind = kind;
+        command->connection->is_ending |= kind->answer == answer_quit && !MUTANT(runs_after_quit);
+        if (kind->answer == answer_auth || kind->answer == answer_hello)
+            command->kind = auth_kind(command);
+    }
+}
+
+/* Reads the next request of the input. False: there is none yet. */
+static bool take_request(struct connection *connection)
+{
+    struct request_parser *parser = &connection->parser;
+    uint8_t *base = connection->input->bytes + connection->begin;
+    const enum request_state state =
+        request_parse(parser, base, connection->end - connection->begin);
+    if (state == REQUEST_PARTIAL) {
+        if (parser->dropping) {
+            connection->begin += parser->at;
+            parser->at = 0;
+        }
+        return false;
+    }
+    const bool is_empty = state == REQUEST_WHOLE && request_words(parser) == 0;
+    struct command *command = is_empty ? NULL : add_command(connection);
+    if (command == NULL && !is_empty) {
+        connection_lose(connection); /* not even memory to say so */
+        return false;
+    }
+    if (state == REQUEST_BROKEN) {
+        reply_error(&command->reply, "%s", parser->refusal);
+        connection->is_ending = true;
+        connection->begin = connection->end;
+        return false;
+    }
+    if (state == REQUEST_REFUSED)
+        reply_error(&command->reply, "%s", parser->refusal);
+    else if (!is_empty && !words_take(&command->words, parser, connection->input, base))
+        reply_error(&command->reply, "OOM torc-redis has no memory left for this request");
+    else if (!is_empty)
+        identify(command);
+    connection->begin += parser->at;
+    request_next(parser);
+    return true;
+}
+
+static void take_requests(struct connection *connection)
+{
+    while (wants_requests(connection) && connection->begin != connection->end &&
+           take_request(connection))
+        continue;
+    /* An idle connection holds no input. */
+    if (connection->input != NULL && connection->begin == connection->end &&
+        connection->commands == 0) {
+        input_release(connection->input);
+        connection->input = NULL;
+        connection->begin = connection->end = 0;
+    }
+}
+
+/* ---- order ---- */
+
+static bool is_write(const struct command *command)
+{
+    return (command->kind->flags & (COMMAND_WRITE | COMMAND_ALONE)) != 0;
+}
+
+/* True if two commands may use the same key. A command that has not exactly one key counts as using
+ * all. */
+static bool shares_key(const struct command *one, const struct command *other)
+{
+    return ((one->kind->flags | other->kind->flags) & COMMAND_MORE_KEYS) != 0 ||
+           command_keys(one->kind, &one->words) != 1 ||
+           command_keys(other->kind, &other->words) != 1 ||
+           word_equals(word_at(&one->words, (uint32_t)one->kind->first),
+               word_at(&other->words, (uint32_t)other->kind->first));
+}
+
+static bool may_begin(const struct connection *connection, const struct command *command)
+{
+    if (connection->running == 0)
+        return true;
+    if (connection->door->settings->order != DOOR_ORDER_KEY ||
+        (command->kind->flags & COMMAND_ALONE) != 0)
+        return false;
+    for (const struct command *i = connection->first; i != command; i = i->next)
+        if (i->state == COMMAND_RUNNING && shares_key(i, command))
+            return false;
+    return true;
+}
+
+static bool is_allowed(struct command *command)
+{
+    struct connection *connection = command->connection;
+    const struct login *login = connection->login;
+    if ((login != NULL && (login->state == LOGIN_VALID || MUTANT(revoked_stays_connected))) ||
+        (command->kind->flags & COMMAND_NO_AUTH) != 0)
+        return true;
+    reply_error(&command->reply, "%s",
+        login == NULL ? "NOAUTH Authentication required." : ERROR_ACCOUNT_GONE);
+    connection->is_ending |= login != NULL; /* its client connects again, and logs in */
+    return false;
+}
+
+static void count_begun(struct connection *connection, bool writes, bool is_exclusive)
+{
+    connection->running++;
+    connection->door->writers += writes && connection->writing++ == 0;
+    connection->is_exclusive = is_exclusive;
+}
+
+static void count_ended(struct connection *connection, bool writes)
+{
+    connection->running--;
+    connection->door->writers -= writes && --connection->writing == 0;
+    connection->is_exclusive = false;
+    work(connection);
+}
+
+void connection_list_begun(struct connection *connection, bool writes)
+{
+    count_begun(connection, writes, true);
+}
+
+void connection_list_ended(struct connection *connection)
+{
+    count_ended(connection, connection->writing != 0);
+}
+
+static bool begins_list(struct connection *connection)
+{
+    return connection->waiting->next != NULL && connection->running == 0 &&
+           connection->door->settings->order == DOOR_ORDER_CONNECTION && connection->mode == NULL &&
+           pipeline_begin(connection);
+}
+
+static bool answers_at_once(const struct connection *connection, const struct command_kind *kind)
+{
+    return kind->answer != NULL && (connection->running == 0 || (kind->flags & COMMAND_ALONE) == 0);
+}
+
+static void begin_commands(struct connection *connection)
+{
+    while (connection->waiting != NULL && !connection->is_exclusive) {
+        struct command *command = connection->waiting;
+        const struct command_kind *kind = command->kind;
+        command->reply.is_resp3 = connection->is_resp3;
+        if (command->function != NULL) /* it was tried for a list */
+            reply_rewind(&command->reply, 0);
+        if (kind == NULL || !is_allowed(command)) {
+            transaction_break(connection);
+            command->state = COMMAND_DONE;
+        } else if ((connection->mode != NULL && !connection->mode->admits(command)) ||
+                   transaction_queue(command)) {
+            command->state = COMMAND_DONE;
+        } else if ((kind->answer == answer_info && info_must_wait(command)) ||
+                   (!answers_at_once(connection, kind) && begins_list(connection))) {
+            continue;
+        } else if (answers_at_once(connection, kind)) {
+            kind->answer(command);
+            command->state = COMMAND_DONE;
+        } else if (kind->answer == NULL && may_begin(connection, command)) {
+            command_set_running(command);
+            count_begun(connection, is_write(command), (kind->flags & COMMAND_ALONE) != 0);
+        } else {
+            return;
+        }
+        connection->waiting = command->next;
+        if (command->state == COMMAND_RUNNING)
+            command_run(command);
+    }
+}
+
+void command_run(struct command *command)
+{
+    if (command->kind->answer != NULL) {
+        command->kind->answer(command);
+        connection_answered(command);
+    } else if (!database_enter(command)) {
+        return;
+    } else if (command->kind->run != NULL) {
+        command->kind->run(command);
+    } else {
+        command_plan(command, command->kind->plan, connection_answered);
+    }
+}
+
+void connection_answered(struct command *command)
+{
+    struct connection *connection = command->connection;
+    if (command->parent != NULL) {
+        command->part_answered(command);
+        return;
+    }
+    TORC_ASSERT(command->state == COMMAND_RUNNING);
+    command_set_done(command);
+    if ((command->kind->flags & COMMAND_LONG) != 0)
+        for (struct command *i = connection->waiting; i != NULL; i = i->next)
+            i->deadline_ns = connection->door->now_ns + door_answer_ns(connection->door);
+    count_ended(connection, is_write(command));
+}
+
+/* ---- answers ---- */
+
+/* Moves the reply to what is sent. False: there is no memory until the client has taken more. */
+static bool send_reply(struct connection *connection, struct command *command)
+{
+    const struct command_kind *kind = command->kind;
+    struct reply *reply = &command->reply;
+    struct buffer *out = &connection->out;
+    if (reply->is_cut) {
+        reply_rewind(reply, 0);
+        if (kind != NULL && ((kind->flags & COMMAND_WRITE) != 0 || kind->run == run_exec))
+            reply_error(reply, "UNKNOWN it may have taken effect, but torc-redis has no memory "
+                               "left for the answer");
+        else
+            reply_error(reply, "OOM torc-redis has no memory left for this answer");
+    }
+    if (connection->is_lost)
+        return true;
+    if (out->used != 0 || reply->buffer.used <= BUFFER_SMALL_BYTES)
+        return buffer_append(out, reply->buffer.bytes, reply->buffer.used);
+    const struct buffer empty = *out;
+    *out = reply->buffer;
+    reply->buffer = empty;
+    return true;
+}
+
+bool connection_push(struct connection *connection, const struct reply *reply)
+{
+    if (connection->is_lost)
+        return true;
+    connection_touch(connection);
+    return !reply->is_cut &&
+           buffer_append(&connection->out, reply->buffer.bytes, reply->buffer.used);
+}
+
+void command_free(struct command *command)
+{
+    buffer_free(&command->reply.buffer);
+    command->connection = NULL;
+    if (command->unsettled != 0)
+        return;
+    if (command->hooks != NULL && command->hooks->release != NULL)
+        command->hooks->release(command);
+    job_free(command->job);
+    plan_clear(&command->plan);
+    scratch_free(&command->task_memory);
+    transaction_free(command->transaction);
+    scan_free(command->scan);
+    flush_free(command->flush);
+    words_release(&command->words);
+    free(command);
+}
+
+/* False: no command ended. */
+static bool end_commands(struct connection *connection)
+{
+    struct command *command;
+    bool has_ended = false;
+    while ((command = connection->first) != NULL && command->state == COMMAND_DONE) {
+        const struct reply *reply = &command->reply;
+        const bool has_failed =
+            reply->is_cut || (reply->buffer.used != 0 && *reply->buffer.bytes == '-');
+        if (!send_reply(connection, command))
+            break;
+        info_count_command(command, has_failed);
+        connection->first = command->next;
+        if (connection->first == NULL)
+            connection->last = &connection->first;
+        connection->commands--;
+        command_free(command);
+        connection_touch(connection);
+        has_ended = true;
+    }
+    return has_ended;
+}
+
+/* ---- all of it ---- */
+
+/* Does what can be done with the input. If a call from here leads here again, the outer one repeats
+ * its loop. */
+static void advance(struct connection *connection)
+{
+    connection->has_work = true;
+    if (connection->is_working)
+        return;
+    connection->is_working = true;
+    while (connection->has_work) {
+        connection->has_work = false;
+        take_requests(connection);
+        begin_commands(connection);
+        /* Commands that ended leave space for more requests. */
+        connection->has_work |= end_commands(connection) && connection->input != NULL;
+    }
+    connection->is_working = false;
+}
+
+/* The same, and then with the backlog. */
+static void work(struct connection *connection)
+{
+    struct input_backlog *backlog = &connection->backlog;
+    advance(connection);
+    while (backlog->bytes != 0 && !connection->is_working && wants_input(connection)) {
+        size_t bytes;
+        uint8_t *space = input_space(connection, &bytes);
+        if (space == NULL || backlog->bytes == 0) {
+            connection->is_ending = true; /* not even memory to say so */
+            connection_touch(connection);
+            break;
+        }
+        connection->end += backlog_take(backlog, space, bytes);
+        advance(connection);
+    }
+    if (connection->is_ending)
+        backlog_clear(backlog);
+}

@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "tools/redis/session/errors.h"
+
+#include <stdio.h>
+
+/* Answers why the call was refused. `where` names the partition. */
+static void reply_refusal(
+    struct reply *reply, const struct login *login, const char *where, enum torc_status status)
+{
+    const char *text = torc_client_status_text(login->client, (int)status);
+    const char *cause = torc_client_trouble(login->client);
+    switch (status) {
+    case TORC_STATUS_FORBIDDEN:
+        reply_error(reply,
+            "NOPERM User %s has no permissions for this command, key or database; see torc account "
+            "list",
+            login->name);
+        return;
+    case TORC_STATUS_RATE_LIMIT:
+        reply_error(reply,
+            "TRYAGAIN user %s sends more than its rate allows; see torc account list", login->name);
+        return;
+    case TORC_STATUS_WAITING:
+    case TORC_STATUS_MEMBER_LOST:
+        reply_error(reply, "CLUSTERDOWN %s: %s", where, text);
+        return;
+    case TORC_STATUS_TOO_FEW:
+        reply_error(reply, "NOREPLICAS %s: %s", where, text);
+        return;
+    case TORC_STATUS_FULL:
+        reply_error(reply, "OOM %s: %s", where, text);
+        return;
+    case TORC_STATUS_NO_SPACE:
+        reply_error(reply, "MISCONF %s: %s", where, text);
+        return;
+    case TORC_STATUS_TOO_LARGE:
+        reply_error(reply, ERROR_TOO_LARGE);
+        return;
+    case TORC_STATUS_UPGRADE:
+        reply_error(reply, "ERR collections, and transactions on several keys, work only after "
+                           "\"torc upgrade finish\"");
+        return;
+    case TORC_STATUS_DAMAGED:
+    case TORC_STATUS_DENIED:
+    case TORC_STATUS_INVALID:
+    case TORC_STATUS_NO_SERVICE:
+    case TORC_STATUS_NO_BUCKET:
+    case TORC_STATUS_VERSION:
+    case TORC_STATUS_STOPPED:
+    case TORC_STATUS_SMALL_MTU:
+        reply_error(reply, "ERR %s: %s", where, text);
+        return;
+    case TORC_STATUS_WRONG_EPOCH:
+    case TORC_STATUS_NO_LEASE:
+    case TORC_STATUS_SETTLING:
+        text = "its nodes wait for a leader to be elected, or for a failed node to be replaced; "
+               "try again, and see torc status if this lasts";
+        break;
+    default:
+        break;
+    }
+    /* All other refusals end by themselves. */
+    if (*cause != 0)
+        reply_error(reply, "TRYAGAIN %s does not answer: %s", where, cause);
+    else
+        reply_error(reply, "TRYAGAIN %s: %s", where, text);
+}
+
+void reply_loading(struct reply *reply, const struct torc_client *client)
+{
+    const char *cause = torc_client_trouble(client);
+    reply_error(reply, "LOADING torc is not reached yet%s%s", *cause != 0 ? ": " : "", cause);
+}
+
+void reply_failure(struct reply *reply, const struct command *command, const struct torc_call *call,
+    const struct torc_result *result)
+{
+    struct door *door = command->connection->door;
+    struct login *login = command->connection->login;
+    /* The door's own client goes on, since it reads its key file again when that changes. */
+    if (result->status == TORC_STATUS_DENIED && login != &door->own)
+        login->state = LOGIN_REFUSED;
+    const bool is_write = call != NULL && call->operation < TORC_OPERATION_GET;
+    if (result->outcome == TORC_OUTCOME_UNKNOWN && is_write) {
+        door->counters.unknown++;
+        reply_error(reply, "UNKNOWN it may have taken effect, or still take it. Read the key "
+                           "through this torc-redis, which answers once that is decided");
+        return;
+    }
+    /* Without a call, any key shows whether the client has a ring. */
+    const bool has_key = call != NULL && call->key != NULL;
+    const struct word key = has_key ? (struct word){call->key, call->key_bytes} : word_of("k");
+    char where[24] = "a partition";
+    uint32_t partition;
+    torc_client_use(login->client, has_key ? call->bucket : command->bucket);
+    if (login->state == LOGIN_REFUSED) {
+        reply_error(reply, ERROR_ACCOUNT_GONE);
+    } else if (torc_client_locate(login->client, key.at, key.bytes, NULL, &partition) != 0) {
+        reply_loading(reply, login->client);
+    } else {
+        if (has_key)
+            snprintf(where, sizeof where, "partition %u", partition);
+        reply_refusal(reply, login, where, result->status);
+    }
+}

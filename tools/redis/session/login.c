@@ -1,0 +1,223 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * A torc client learns that its account was removed only from a call. So an AUTH does not rely on
+ * an open login for longer than FRESH_NS: it asks the nodes again, with a second client. If they
+ * accept it, the connection uses the first one, which has its sessions already.
+ */
+#include "tools/redis/session/login.h"
+
+#include <openssl/crypto.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "drivers/config/seeds.h"
+#include "engine/base/assert.h"
+#include "engine/base/mutant.h"
+#include "tools/redis/commands/commands.h"
+#include "tools/redis/session/door.h"
+
+#define FRESH_NS     UINT64_C(1000000000)
+#define UNUSED_NS    UINT64_C(60000000000)
+#define CALLS_MAX    4096u /* of one account at a time; more wait in the door */
+#define LARGE_VALUES 8u    /* of them with values that need several packets */
+#define SEEDS_KNOWN  8u    /* addresses among the seeds of a new client */
+#define SEEDS_BYTES  (SEEDS_MAX * (ENDPOINT_NAME_BYTES + 1) + 1)
+
+struct login *login_hold(struct login *login)
+{
+    if (login != NULL)
+        login->holders++;
+    return login;
+}
+
+void login_release(struct door *door, struct login *login)
+{
+    if (login == NULL)
+        return;
+    TORC_ASSERT(login->holders != 0);
+    login->holders--;
+    login->released_ns = door->now_ns;
+}
+
+/* ---- opening ---- */
+
+static struct login *find(const struct door *door, const struct login *like, enum login_state state)
+{
+    for (struct login *i = door->logins; i != NULL; i = i->next)
+        if (i != like && i != &door->own && i->state == state && strcmp(i->name, like->name) == 0 &&
+            (CRYPTO_memcmp(i->secret, like->secret, sizeof i->secret) == 0 ||
+                MUTANT(login_by_name)))
+            return i;
+    return NULL;
+}
+
+struct login *login_duplicate(const struct door *door, const struct login *login)
+{
+    return find(door, login, LOGIN_VALID);
+}
+
+/* `text` is all 0. False: the word does not fit, is empty, or has a 0 in it. */
+static bool copy_word(struct word word, char *text, size_t bytes)
+{
+    if (word.bytes == 0 || word.bytes >= bytes || memchr(word.at, 0, word.bytes) != NULL)
+        return false;
+    memcpy(text, word.at, word.bytes);
+    return true;
+}
+
+/*
+ * Adds seeds of a list, each behind a comma, until there are `max`. Returns the end of the text.
+ */
+static char *add_seeds(char *end, const char *list, uint32_t *count, uint32_t max)
+{
+    for (; list != NULL && *count < max; ++*count) {
+        const int length = (int)strcspn(list += strspn(list, " "), ",");
+        end += snprintf(end, ENDPOINT_NAME_BYTES + 1, ",%.*s", length, list);
+        list = list[length] != 0 ? list + length + 1 : NULL;
+    }
+    return end;
+}
+
+/*
+ * Returns the seeds for a new client. It begins with the members that another client knows, since
+ * the configured seed may be down by now. Without such a client, it begins with the addresses that
+ * the configured seeds had. Those seeds follow, in case all members get other addresses.
+ */
+static const char *find_seeds(const struct door *door, char text[SEEDS_BYTES])
+{
+    const struct login *valid = door->logins;
+    struct torc_member_info member;
+    uint32_t count = 0;
+    char *end = text;
+    while (valid != NULL && valid->state != LOGIN_VALID)
+        valid = valid->next;
+    for (uint32_t i = 0; valid != NULL && torc_client_member(valid->client, i, &member) == 0; i++)
+        if (!ip_is_none(member.address.ip))
+            end = add_seeds(end, address_text(member.address).text, &count, SEEDS_KNOWN);
+    if (count == 0)
+        end = add_seeds(end, door->settings->seeds, &count, SEEDS_KNOWN);
+    (void)add_seeds(end, door->settings->seed_names, &count, SEEDS_MAX);
+    return count > 0 ? text + 1 : "";
+}
+
+static bool is_within_limits(const struct door *door, uint64_t origin)
+{
+    uint32_t all = 0, checking = 0, of_host = 0;
+    for (const struct login *i = door->logins; i != NULL; i = i->next) {
+        all++;
+        checking += i->state == LOGIN_CHECKING;
+        of_host += i->state == LOGIN_CHECKING && i->origin == origin && !MUTANT(logins_of_one_host);
+    }
+    return all < LOGINS_MAX && checking < LOGIN_CHECKS_MAX && of_host < LOGIN_HOST_CHECKS_MAX;
+}
+
+static struct login *create(struct door *door, const struct login *wanted, int *error)
+{
+    char seeds[SEEDS_BYTES];
+    struct torc_client_options options = {.requests = CALLS_MAX,
+        .large_values = LARGE_VALUES,
+        .port = door->settings->net,
+        .keys = "",
+        .account = wanted->name,
+        .secret = wanted->secret};
+    struct login *login = is_within_limits(door, wanted->origin) ? malloc(sizeof *login) : NULL;
+    if (login == NULL) {
+        *error = -TORC_EAGAIN;
+        return NULL;
+    }
+    *login = *wanted;
+    *error = torc_client_create(find_seeds(door, seeds), &options, &login->client, NULL, 0);
+    if (*error == -TORC_EINUSE && options.port != NULL) {
+        options.port = NULL;
+        *error = torc_client_create(find_seeds(door, seeds), &options, &login->client, NULL, 0);
+    }
+    if (*error != 0) {
+        OPENSSL_cleanse(login->secret, sizeof login->secret);
+        free(login);
+        return NULL;
+    }
+    login->delayed_last = &login->delayed;
+    login->next = door->logins;
+    door->logins = login;
+    return login;
+}
+
+struct login *login_open(
+    struct door *door, uint64_t origin, struct word name, struct word secret, int *error)
+{
+    struct login wanted = {.state = LOGIN_CHECKING, .origin = origin};
+    *error = -TORC_EPERM;
+    if (!copy_word(name, wanted.name, sizeof wanted.name) ||
+        !copy_word(secret, wanted.secret, sizeof wanted.secret))
+        return NULL;
+    struct login *login = find(door, &wanted, LOGIN_VALID);
+    if (login == NULL || (door->now_ns - login->accepted_ns >= FRESH_NS && !MUTANT(login_for_ever)))
+        login = find(door, &wanted, LOGIN_CHECKING);
+    if (login == NULL)
+        login = create(door, &wanted, error);
+    /* A flood of wrong secrets is not to keep out an account that is known. */
+    return login_hold(login != NULL ? login : find(door, &wanted, LOGIN_VALID));
+}
+
+/* ---- the nodes' answers ---- */
+
+void logins_check(struct door *door)
+{
+    for (struct login *i = door->logins; i != NULL; i = i->next) {
+        const int result =
+            i->state == LOGIN_CHECKING ? torc_client_account(i->client, 0, NULL) : -TORC_EAGAIN;
+        if (result == -TORC_EAGAIN)
+            continue;
+        struct login *duplicate = login_duplicate(door, i);
+        i->state = result == 0 ? LOGIN_VALID : LOGIN_REFUSED;
+        i->accepted_ns = door->now_ns;
+        if (duplicate != NULL && result == 0) {
+            duplicate->accepted_ns = door->now_ns;
+            i->state = LOGIN_SPARE;
+        } else if (duplicate != NULL) {
+            duplicate->state = LOGIN_REFUSED;
+        }
+    }
+}
+
+/* ---- closing ---- */
+
+static void unlink_and_free(struct login **link)
+{
+    struct login *login = *link;
+    TORC_ASSERT(login->holders == 0 && login->delayed == NULL);
+    *link = login->next;
+    torc_client_close(login->client);
+    table_handles_free(login->tables);
+    OPENSSL_cleanse(login->secret, sizeof login->secret);
+    free(login->census);
+    free(login);
+}
+
+void logins_close_unused(struct door *door)
+{
+    for (struct login **link = &door->logins; *link != NULL;) {
+        const struct login *login = *link;
+        if (login != &door->own && login->holders == 0 &&
+            (login->state != LOGIN_VALID || door->now_ns - login->released_ns >= UNUSED_NS))
+            unlink_and_free(link);
+        else
+            link = &(*link)->next;
+    }
+}
+
+void logins_stop(struct door *door)
+{
+    for (struct login *i = door->logins; i != NULL; i = i->next) {
+        torc_client_close(i->client);
+        i->client = NULL;
+    }
+}
+
+void logins_free(struct door *door)
+{
+    free(door->own.census);
+    door->own.census = NULL;
+    while (door->logins != NULL && door->logins != &door->own)
+        unlink_and_free(&door->logins);
+}

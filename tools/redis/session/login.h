@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * A login is a torc client, and the connections that use it. The door has its own for the user
+ * "default", and one for each account of the cluster that has logged in. The nodes check an
+ * account's secret, rights, prefixes and rate, so the door knows nothing of these.
+ *
+ * Context: the thread of the event loop.
+ */
+#ifndef SESSION_LOGIN_H
+#define SESSION_LOGIN_H
+
+#include <torc/account.h>
+
+#include "tools/redis/executor/unsettled.h"
+#include "tools/redis/protocol/words.h"
+#include "tools/redis/scripts/sandbox.h"
+#include "tools/redis/session/database.h"
+
+#define LOGIN_CHECKS_MAX      64u /* logins that wait for the nodes' answer at a time */
+#define LOGIN_HOST_CHECKS_MAX 16u /* of them, for the clients of one host */
+#define LOGINS_MAX            (TORC_ACCOUNTS_MAX + LOGIN_CHECKS_MAX)
+
+enum login_state {
+    LOGIN_VALID = 0,
+    LOGIN_CHECKING, /* no node has answered yet */
+    LOGIN_SPARE,    /* accepted, but connections are to use its duplicate */
+    LOGIN_REFUSED,  /* the secret is wrong, or the account was renewed or removed */
+};
+
+struct census;
+struct door;
+struct task;
+
+struct login {
+    struct login *next; /* of door->logins */
+    struct torc_client *client;
+    enum login_state state;
+    uint32_t holders;                     /* connections, AUTH commands, unsettled writes */
+    uint64_t origin;                      /* of the connection that opened it */
+    uint64_t accepted_ns;                 /* when a node last accepted the secret */
+    uint64_t released_ns;                 /* when a holder last left */
+    struct task *delayed, **delayed_last; /* calls that the client had no place for */
+    struct database_requests databases;
+    struct table_handles *tables; /* NULL: it has used none */
+    struct unsettled_counts unsettled;
+    struct sandbox_share scripts;
+    struct census *census; /* NULL: none of its connections has sent INFO */
+    char name[TORC_ACCOUNT_NAME_BYTES];
+    char secret[TORC_ACCOUNT_SECRET_BYTES];
+    bool is_watched;  /* server.c: epoll has the client's descriptor */
+    bool is_readable; /* server.c: epoll has reported it */
+};
+
+/*
+ * Returns a login for a name and a secret, and holds it. It is VALID if a node accepted them within
+ * the last second, else CHECKING. NULL, with *error -TORC_EPERM: they have not the form of an
+ * account's; -TORC_EAGAIN: a limit above is reached; or as torc_client_create.
+ */
+struct login *login_open(
+    struct door *door, uint64_t origin, struct word name, struct word secret, int *error);
+
+/* Returns another VALID login with the same name and secret, or NULL. */
+struct login *login_duplicate(const struct door *door, const struct login *login);
+
+/* Both take NULL. */
+struct login *login_hold(struct login *login);
+void login_release(struct door *door, struct login *login);
+
+/* Call after the clients were polled: takes the nodes' answers to logins that are CHECKING. */
+void logins_check(struct door *door);
+
+/* Closes logins that nobody holds. One that is VALID stays for a minute, for further clients. */
+void logins_close_unused(struct door *door);
+
+/* Closes the clients of all logins, which ends their calls. logins_free follows. */
+void logins_stop(struct door *door);
+
+/* Frees the logins of accounts. No connection is left. */
+void logins_free(struct door *door);
+
+#endif

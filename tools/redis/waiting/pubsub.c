@@ -1,0 +1,381 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "tools/redis/waiting/pubsub.h"
+
+#include <inttypes.h>
+#include <search.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "tools/redis/session/connection.h"
+
+#define SECOND_NS  UINT64_C(1000000000)
+#define SILENCE_NS (60 * SECOND_NS) /* of a partition; then a hub ends */
+#define UNUSED_NS  (10 * SECOND_NS) /* for which a hub outlasts its subscribers */
+#define LOOK_NS    (SECOND_NS / 100)
+#define UNREAD_MAX (32u << 20) /* bytes for one subscriber, and at most a quarter of all memory */
+
+/* Small pieces are outside the budget, but there may be any number of these. */
+static void *take(struct door *door, size_t bytes)
+{
+    return door->budget.used < door->budget.max ? budget_take(&door->budget, bytes) : NULL;
+}
+
+/* ---- topics ---- */
+
+static int compare_topics(const void *one, const void *other)
+{
+    const struct topic *a = one, *b = other;
+    return a->kind != b->kind ? (int)a->kind - (int)b->kind : word_compare(a->name, b->name);
+}
+
+struct topic *topic_find(const struct hub *hub, enum topic_kind kind, struct word name)
+{
+    struct topic *const *found =
+        tfind(&(struct topic){.kind = kind, .name = name}, &hub->tree, compare_topics);
+    return found != NULL ? *found : NULL;
+}
+
+static struct topic *topic_create(struct hub *hub, enum topic_kind kind, struct word name)
+{
+    struct topic *topic = take(hub->door, sizeof *topic + name.bytes);
+    if (topic == NULL)
+        return NULL;
+    *topic = (struct topic){
+        .hub = hub, .kind = kind, .name = {memcpy(topic + 1, name.at, name.bytes), name.bytes}};
+    if (tsearch(topic, &hub->tree, compare_topics) == NULL) {
+        budget_return(&hub->door->budget, topic, sizeof *topic + name.bytes);
+        return NULL;
+    }
+    TAILQ_INIT(&topic->subscriptions);
+    LIST_INSERT_HEAD(&hub->topics[kind], topic, listed);
+    hub->door->pubsub.topics[kind]++;
+    hub->holders++;
+    return topic;
+}
+
+static void topic_free_unused(struct topic *topic)
+{
+    struct hub *hub = topic->hub;
+    if (topic->count != 0)
+        return;
+    tdelete(topic, &hub->tree, compare_topics);
+    LIST_REMOVE(topic, listed);
+    hub->door->pubsub.topics[topic->kind]--;
+    budget_return(&hub->door->budget, topic, sizeof *topic + topic->name.bytes);
+    hub_release(hub);
+}
+
+/* ---- subscriptions ---- */
+
+static int compare_subscriptions(const void *one, const void *other)
+{
+    return compare_topics(
+        ((const struct subscription *)one)->topic, ((const struct subscription *)other)->topic);
+}
+
+static struct subscription *subscription_find(
+    const struct subscriber *subscriber, enum topic_kind kind, struct word name)
+{
+    const struct subscription wanted = {.topic = &(struct topic){.kind = kind, .name = name}};
+    struct subscription *const *found =
+        subscriber != NULL ? tfind(&wanted, &subscriber->tree, compare_subscriptions) : NULL;
+    return found != NULL ? *found : NULL;
+}
+
+static void subscription_free(struct subscription *subscription)
+{
+    struct subscriber *subscriber = subscription->subscriber;
+    struct topic *topic = subscription->topic;
+    tdelete(subscription, &subscriber->tree, compare_subscriptions);
+    TAILQ_REMOVE(&subscriber->subscriptions[topic->kind], subscription, of_subscriber);
+    TAILQ_REMOVE(&topic->subscriptions, subscription, of_topic);
+    subscriber->count[topic->kind]--;
+    topic->count--;
+    budget_return(&topic->hub->door->budget, subscription, sizeof *subscription);
+    topic_free_unused(topic);
+}
+
+static void leave(struct connection *connection)
+{
+    struct subscriber *subscriber = connection->own;
+    while (subscriber->tree != NULL)
+        subscription_free(*(struct subscription **)subscriber->tree);
+    if (subscriber->fault != NULL)
+        LIST_REMOVE(subscriber, listed);
+    connection->door->pubsub.subscribers--;
+    budget_return(&connection->door->budget, subscriber, sizeof *subscriber);
+}
+
+static const struct connection_mode mode = {.admits = subscriber_admits, .leave = leave};
+
+struct subscriber *subscriber_of(const struct connection *connection)
+{
+    return connection->mode == &mode ? connection->own : NULL;
+}
+
+static struct subscriber *subscriber_create(struct connection *connection)
+{
+    struct subscriber *subscriber = take(connection->door, sizeof *subscriber);
+    if (subscriber == NULL)
+        return NULL;
+    *subscriber = (struct subscriber){.connection = connection};
+    for (int kind = 0; kind < TOPIC_KINDS; kind++)
+        TAILQ_INIT(&subscriber->subscriptions[kind]);
+    connection->mode = &mode;
+    connection->own = subscriber;
+    connection->door->pubsub.subscribers++;
+    return subscriber;
+}
+
+static void leave_unless_subscribed(struct connection *connection)
+{
+    const struct subscriber *subscriber = subscriber_of(connection);
+    if (subscriber != NULL && subscriber->tree == NULL)
+        connection_leave_mode(connection);
+}
+
+static bool add_subscription(struct subscriber *subscriber, struct topic *topic, uint64_t after)
+{
+    struct door *door = topic->hub->door;
+    struct subscription *subscription = take(door, sizeof *subscription);
+    if (subscription == NULL)
+        return false;
+    *subscription = (struct subscription){.topic = topic, .subscriber = subscriber, .after = after};
+    if (tsearch(subscription, &subscriber->tree, compare_subscriptions) == NULL) {
+        budget_return(&door->budget, subscription, sizeof *subscription);
+        return false;
+    }
+    TAILQ_INSERT_TAIL(&topic->subscriptions, subscription, of_topic);
+    TAILQ_INSERT_TAIL(&subscriber->subscriptions[topic->kind], subscription, of_subscriber);
+    subscriber->count[topic->kind]++;
+    topic->count++;
+    return true;
+}
+
+bool subscribe(struct connection *connection, struct hub *hub, enum topic_kind kind,
+    struct word name, uint64_t after)
+{
+    struct subscriber *subscriber = subscriber_of(connection);
+    if (subscription_find(subscriber, kind, name) != NULL)
+        return true;
+    if (subscriber == NULL && (subscriber = subscriber_create(connection)) == NULL)
+        return false;
+    struct topic *topic = topic_find(hub, kind, name);
+    if (topic == NULL)
+        topic = topic_create(hub, kind, name);
+    const bool is_added = topic != NULL && add_subscription(subscriber, topic, after);
+    if (topic != NULL)
+        topic_free_unused(topic);
+    leave_unless_subscribed(connection);
+    return is_added;
+}
+
+void unsubscribe(struct connection *connection, enum topic_kind kind, struct word name)
+{
+    struct subscription *subscription = subscription_find(subscriber_of(connection), kind, name);
+    if (subscription != NULL)
+        subscription_free(subscription);
+    leave_unless_subscribed(connection);
+}
+
+/* ---- messages ---- */
+
+/* It gets no further message, and pubsub_step closes it. */
+static void condemn(struct subscriber *subscriber, const char *fault)
+{
+    if (subscriber->fault != NULL)
+        return;
+    subscriber->fault = fault;
+    LIST_INSERT_HEAD(&subscriber->connection->door->pubsub.faulty, subscriber, listed);
+}
+
+/* While half of the memory is in use, those who have not taken the messages of earlier turns share
+ * an eighth. Otherwise a few of them would leave none for the others. */
+static size_t unread_max(const struct subscriber *subscriber)
+{
+    const struct door *door = subscriber->connection->door;
+    const size_t memory = door->budget.max;
+    if (door->budget.used >= memory / 2 && subscriber->read_ns != door->now_ns &&
+        !MUTANT(subscribers_take_all))
+        return memory / 8 / door->pubsub.subscribers;
+    return memory / 4 < UNREAD_MAX ? memory / 4 : UNREAD_MAX;
+}
+
+static void push(struct subscriber *subscriber, struct reply *message)
+{
+    struct connection *connection = subscriber->connection;
+    struct buffer *out = &connection->out;
+    const size_t unread = out->used - connection->sent;
+    if (unread == 0)
+        subscriber->read_ns = connection->door->now_ns;
+    if (connection->sent > unread) { /* a client that is always behind never empties the buffer */
+        memmove(out->bytes, out->bytes + connection->sent, unread);
+        out->used = unread;
+        connection->sent = 0;
+    }
+    if (!message->is_cut)
+        message->buffer.bytes[0] = connection->is_resp3 ? '>' : '*';
+    if ((unread > unread_max(subscriber) && !MUTANT(subscriber_unbounded)) ||
+        !connection_push(connection, message))
+        condemn(subscriber, "it does not read its messages");
+}
+
+static void deliver(const struct topic *topic, struct word channel, const struct torc_event *event)
+{
+    static const char *const names[TOPIC_KINDS] = {"message", "pmessage", "smessage"};
+    struct reply message = {.buffer.budget = &topic->hub->door->budget};
+    struct subscription *i;
+    reply_array(&message, topic->kind == TOPIC_PATTERN ? 4 : 3);
+    reply_text(&message, names[topic->kind]);
+    if (topic->kind == TOPIC_PATTERN)
+        reply_string(&message, topic->name.at, topic->name.bytes);
+    reply_string(&message, channel.at, channel.bytes);
+    reply_string(&message, event->value.data, event->value.bytes);
+    TAILQ_FOREACH(i, &topic->subscriptions, of_topic)
+    {
+        if (event->version > i->after && i->subscriber->fault == NULL)
+            push(i->subscriber, &message);
+    }
+    buffer_free(&message.buffer);
+}
+
+static void take_message(const struct hub *hub, const struct torc_event *event)
+{
+    struct word channel = word_from(event->key);
+    const bool is_shard = channel.bytes >= SHARD_SUFFIX_BYTES &&
+                          memcmp(channel.at + channel.bytes - SHARD_SUFFIX_BYTES, SHARD_SUFFIX,
+                              SHARD_SUFFIX_BYTES) == 0;
+    channel.bytes -= is_shard ? SHARD_SUFFIX_BYTES : 0;
+    const struct topic *topic = topic_find(hub, is_shard ? TOPIC_SHARD : TOPIC_CHANNEL, channel);
+    if (topic != NULL)
+        deliver(topic, channel, event);
+    LIST_FOREACH(topic, &hub->topics[TOPIC_PATTERN], listed)
+    {
+        if (!is_shard && word_matches(channel, topic->name))
+            deliver(topic, channel, event);
+    }
+}
+
+/* Redis has no word for missed messages but the end of the connection. */
+static void condemn_all(const struct hub *hub, const char *fault)
+{
+    for (int kind = 0; kind < TOPIC_KINDS; kind++)
+        for (const struct topic *topic = LIST_FIRST(&hub->topics[kind]); topic != NULL;
+             topic = LIST_NEXT(topic, listed))
+            for (struct subscription *i = TAILQ_FIRST(&topic->subscriptions); i != NULL;
+                 i = TAILQ_NEXT(i, of_topic))
+                condemn(i->subscriber, fault);
+}
+
+static bool take_event(void *context, struct torc_watcher *watcher, const struct torc_event *event)
+{
+    struct hub *hub = context;
+    hub->is_ready |= event->kind == TORC_EVENT_READY;
+    if (event->kind == TORC_EVENT_MESSAGE)
+        take_message(hub, event);
+    if (event->kind == TORC_EVENT_GAP && !MUTANT(subscriber_misses_silently))
+        condemn_all(hub, "the nodes no longer have some messages of its database");
+    if (event->kind != TORC_EVENT_END)
+        return true;
+    condemn_all(hub, torc_status_text((int)event->status));
+    torc_watcher_close(watcher);
+    hub->watcher = NULL;
+    hub->status = event->status;
+    return false;
+}
+
+/* ---- hubs ---- */
+
+static struct hub *hub_create(const struct command *command)
+{
+    const struct connection *connection = command->connection;
+    struct door *door = connection->door;
+    const struct torc_watch watch = {.bucket = command->bucket,
+        .flags = TORC_WATCH_PREFIX | TORC_WATCH_MESSAGES,
+        .timeout_ns = SILENCE_NS};
+    struct hub *hub = take(door, sizeof *hub);
+    if (hub == NULL)
+        return NULL;
+    *hub = (struct hub){.door = door, .bucket = command->bucket, .database = connection->database};
+    if (torc_client_watch(connection->login->client, &watch, take_event, hub, &hub->watcher) != 0) {
+        budget_return(&door->budget, hub, sizeof *hub);
+        return NULL;
+    }
+    hub->login = login_hold(connection->login);
+    LIST_INSERT_HEAD(&door->pubsub.hubs, hub, listed);
+    return hub;
+}
+
+struct hub *hub_hold(const struct command *command)
+{
+    const struct connection *connection = command->connection;
+    struct hub *hub = LIST_FIRST(&connection->door->pubsub.hubs);
+    while (hub != NULL && (hub->login != connection->login || hub->bucket != command->bucket ||
+                              hub->watcher == NULL))
+        hub = LIST_NEXT(hub, listed);
+    if (hub == NULL)
+        hub = hub_create(command);
+    if (hub != NULL)
+        hub->holders++;
+    return hub;
+}
+
+void hub_release(struct hub *hub)
+{
+    hub->holders--;
+    hub->released_ns = hub->door->now_ns;
+}
+
+static void hub_free(struct hub *hub)
+{
+    torc_watcher_close(hub->watcher);
+    LIST_REMOVE(hub, listed);
+    login_release(hub->door, hub->login);
+    budget_return(&hub->door->budget, hub, sizeof *hub);
+}
+
+/* ---- the door ---- */
+
+void pubsub_init(struct pubsub *pubsub)
+{
+    *pubsub = (struct pubsub){0};
+    TAILQ_INIT(&pubsub->commands);
+}
+
+void pubsub_step(struct door *door)
+{
+    struct pubsub *pubsub = &door->pubsub;
+    for (struct subscriber *subscriber; (subscriber = LIST_FIRST(&pubsub->faulty)) != NULL;) {
+        struct connection *connection = subscriber->connection;
+        (void)fprintf(stderr, "torc-redis: closed subscriber %" PRIu64 ": %s\n", connection->id,
+            subscriber->fault);
+        pubsub->closed++;
+        connection_leave_mode(connection);
+        connection->is_ending = true;
+        connection_lose(connection);
+    }
+    subscribing_step(door);
+    for (struct hub *hub = LIST_FIRST(&pubsub->hubs), *next; hub != NULL; hub = next) {
+        next = LIST_NEXT(hub, listed);
+        if (hub->holders == 0 &&
+            (hub->watcher == NULL || door->now_ns - hub->released_ns >= UNUSED_NS))
+            hub_free(hub);
+    }
+}
+
+/* The calls of a hub end every few seconds, which is often enough to free it. */
+uint64_t pubsub_wake_ns(const struct door *door)
+{
+    if (!LIST_EMPTY(&door->pubsub.faulty))
+        return 0;
+    return TAILQ_EMPTY(&door->pubsub.commands) ? UINT64_MAX : door->now_ns + LOOK_NS;
+}
+
+void pubsub_end(struct door *door)
+{
+    for (struct hub *hub = LIST_FIRST(&door->pubsub.hubs), *next; hub != NULL; hub = next) {
+        next = LIST_NEXT(hub, listed);
+        hub_free(hub);
+    }
+}

@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Publish and subscribe. A channel is a key of the connection's database, and a message is an event
+ * of that key. One watch, a hub, gets all messages of a database for all subscribers of one login.
+ * So a subscription costs nothing in the cluster.
+ *
+ *   pubsub.c           hubs, topics, subscriptions, and the way of a message
+ *   pubsub_commands.c  the commands
+ *
+ * Context: the thread of the event loop.
+ */
+#ifndef WAITING_PUBSUB_H
+#define WAITING_PUBSUB_H
+
+#include <sys/queue.h>
+
+#include <torc/watch.h>
+
+#include "tools/redis/protocol/words.h"
+
+struct command;
+struct connection;
+struct door;
+struct login;
+
+enum topic_kind { TOPIC_CHANNEL, TOPIC_PATTERN, TOPIC_SHARD, TOPIC_KINDS };
+
+/* The key of a shard channel is its name and these bytes. */
+#define SHARD_SUFFIX       "\0shard"
+#define SHARD_SUFFIX_BYTES (sizeof SHARD_SUFFIX - 1)
+#define TOPIC_BYTES_MAX    (TORC_LIST_KEY_BYTES_MAX - SHARD_SUFFIX_BYTES)
+
+struct topic {
+    LIST_ENTRY(topic) listed;
+    TAILQ_HEAD(, subscription) subscriptions;
+    struct hub *hub;
+    struct word name;
+    enum topic_kind kind;
+    uint32_t count;
+};
+
+struct subscription {
+    TAILQ_ENTRY(subscription) of_topic, of_subscriber;
+    struct topic *topic;
+    struct subscriber *subscriber;
+    uint64_t after; /* messages up to this version were published before it began */
+};
+
+/* What a connection in the mode of subscribers has. */
+struct subscriber {
+    LIST_ENTRY(subscriber) listed; /* if it has a fault */
+    struct connection *connection;
+    const char *fault; /* why it is about to be closed; or NULL */
+    void *tree;        /* of tsearch: its subscriptions */
+    uint64_t read_ns;  /* the last turn in which a message found nothing unread */
+    TAILQ_HEAD(, subscription) subscriptions[TOPIC_KINDS];
+    uint32_t count[TOPIC_KINDS];
+};
+
+struct hub {
+    LIST_ENTRY(hub) listed;
+    struct door *door;
+    struct login *login;
+    struct torc_watcher *watcher; /* NULL: it has ended, with `status` */
+    enum torc_status status;
+    uint16_t bucket;
+    int16_t database;
+    bool is_ready;
+    uint32_t holders;     /* topics, and commands that wait */
+    uint64_t released_ns; /* when the last one left */
+    void *tree;           /* of tsearch: its topics */
+    LIST_HEAD(, topic) topics[TOPIC_KINDS];
+};
+
+struct subscribing;
+
+struct pubsub {
+    LIST_HEAD(, hub) hubs;
+    LIST_HEAD(, subscriber) faulty;
+    TAILQ_HEAD(, subscribing) commands; /* that wait for their hub */
+    uint32_t topics[TOPIC_KINDS], subscribers;
+    uint64_t closed; /* subscribers that did not read, or would have missed a message */
+};
+
+/* ---- pubsub.c ---- */
+
+void pubsub_init(struct pubsub *pubsub);
+/* Call from door_step. */
+void pubsub_step(struct door *door);
+/* Returns when pubsub_step is due. */
+uint64_t pubsub_wake_ns(const struct door *door);
+/* Frees the hubs. No connection is left. */
+void pubsub_end(struct door *door);
+
+/* Returns the hub of a running command's login and database, and holds it. NULL: no memory. */
+struct hub *hub_hold(const struct command *command);
+void hub_release(struct hub *hub);
+
+/* NULL: nobody has subscribed. */
+struct topic *topic_find(const struct hub *hub, enum topic_kind kind, struct word name);
+
+/* The connection's subscriptions; NULL: it has none. */
+struct subscriber *subscriber_of(const struct connection *connection);
+
+/* False: no memory. */
+bool subscribe(struct connection *connection, struct hub *hub, enum topic_kind kind,
+    struct word name, uint64_t after);
+void unsubscribe(struct connection *connection, enum topic_kind kind, struct word name);
+
+/* ---- pubsub_commands.c ---- */
+
+/* The function `admits` of the mode. */
+bool subscriber_admits(struct command *command);
+/* Answers the commands whose hub is ready or has failed, or whose time is over. */
+void subscribing_step(struct door *door);
+
+#endif
