@@ -74,6 +74,12 @@ static const char *const families[][FAMILY] = {
         "ZCARD K", "ZRANGE K 0 -1 WITHSCORES", "ZPOPMIN K"},
     {"LPUSH K V", "RPUSH K V V", "LTRIM K V -1", "LPOP K", "RPOP K", "LTRIM K 0 V", "LLEN K",
         "LRANGE K 0 -1", "LINSERT K BEFORE V V", "LREM K 0 V", "RPOPLPUSH K K", "LINDEX K -1"},
+    {"RPUSH K V V V V V V V V", "LREM K 1 V", "LREM K 1 V", "LREM K V V", "LREM K 1 V",
+        "LREM K 0 V", "LREM K -1 V", "LREM K 1 x", "LREM K 2 V", "LREM K -2 V", "LPOP K",
+        "LRANGE K 0 -1"},
+    {"ZADD K V a V b V c V d V e", "ZPOPMIN K", "ZPOPMIN K", "ZPOPMIN K", "ZPOPMIN K V",
+        "ZPOPMIN K V", "ZPOPMIN K 9", "ZPOPMAX K", "ZPOPMAX K V", "ZREM K a", "LREM K -2 V",
+        "ZADD K V V"},
     {"XADD K * f V", "XADD K MAXLEN V * f V", "XADD K MAXLEN 0 * f V", "XADD K NOMKSTREAM * f V",
         "XADD K V f V", "XADD K 1800000000000-254 f V", "XADD K 1800000000000-* f V", "XLEN K",
         "XTRIM K MAXLEN V", "XREVRANGE K + - COUNT 2", "XADD K * g V", "XDEL K V"}};
@@ -427,6 +433,27 @@ static void test_round_trips(void **state)
     clear(table);
 }
 
+static void test_a_loop_of_removals_resends_none(void **state)
+{
+    (void)state;
+    static const char *const loops[][2] = {
+        {"'zadd', 'k', i, i", "redis.call('zpopmin', 'k')[1] == tostring(i)"},
+        {"'zadd', 'k', -i, i", "redis.call('zpopmax', 'k')[1] == tostring(i)"},
+        {"'rpush', 'k', i, -i", "redis.call('lpop', 'k', 2)"},
+        {"'rpush', 'k', i % 7", "redis.call('lrem', 'k', 1, i % 7) == 1"}};
+    struct table *table = lay();
+    for (size_t i = 0; i < COUNT(loops); i++) {
+        sprintf(text, "EVAL \"for i = 1, 100 do redis.call(%s) end\" 0\r\n", loops[i][0]);
+        check(table, text, "$-1\r\n");
+        const uint64_t actions = played_action_count();
+        sprintf(text, "EVAL \"local i = 1 while %s do i = i + 1 end\" 0\r\n", loops[i][1]);
+        check(table, text, "$-1\r\n");
+        assert_in_range(played_action_count() - actions, 200, 210);
+        check(table, "EXISTS k\r\n", ":0\r\n");
+    }
+    clear(table);
+}
+
 static void test_a_refusal_in_a_pipeline_is_that_of_one_command(void **state)
 {
     (void)state;
@@ -584,6 +611,7 @@ int main(void)
         cmocka_unit_test(test_plain_writes_do_not_starve_a_transaction),
         cmocka_unit_test(test_an_entry_keeps_the_id_that_a_script_was_told),
         cmocka_unit_test(test_round_trips),
+        cmocka_unit_test(test_a_loop_of_removals_resends_none),
         cmocka_unit_test(test_a_refusal_in_a_pipeline_is_that_of_one_command),
         cmocka_unit_test(test_a_pipeline_keeps_time_for_its_single_commands),
         cmocka_unit_test(test_many_keys_before_an_upgrade_is_finished_and_in_a_full_partition),

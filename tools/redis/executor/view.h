@@ -22,6 +22,7 @@ struct view_pending {
     struct torc_action action;
     struct torc_done *into; /* gets its result; or NULL */
     struct scratch *memory; /* for the bytes of that */
+    uint32_t removed;       /* elements, if removals.h has found that out */
 };
 
 /* What the next request for a key has to bring. */
@@ -29,7 +30,8 @@ enum view_want {
     VIEW_WANTS_LOOK = 1,
     VIEW_WANTS_VALUE = 2,
     VIEW_WANTS_ELEMENTS = 4,
-    VIEW_WANTS_RESULTS = 8, /* of its pending actions */
+    VIEW_WANTS_RESULTS = 8,  /* of its pending actions */
+    VIEW_WANTS_REMOVAL = 16, /* in place of those: see removals.h */
 };
 
 /* What the actions so far have made of a key. */

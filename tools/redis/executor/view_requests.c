@@ -5,6 +5,7 @@
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/wire/actions.h"
+#include "tools/redis/executor/removals.h"
 #include "tools/redis/executor/view.h"
 #include "tools/redis/session/connection.h"
 
@@ -89,6 +90,8 @@ static bool learn(struct view *view, struct view_key *key, const struct torc_act
     }
     if ((key->wants & VIEW_WANTS_RESULTS) != 0)
         learn_pending(view, key, done);
+    if ((key->wants & VIEW_WANTS_REMOVAL) != 0)
+        removals_learn(view, key, done);
     return true;
 }
 
@@ -136,6 +139,9 @@ static bool charge(struct view *view, const struct torc_action *action)
 /* False: no memory. */
 static bool ask_about(struct view *view, struct view_key *key)
 {
+    struct torc_action removal = {0};
+    if (key->wants == VIEW_WANTS_RESULTS && removals_as_read(key, &removal))
+        key->wants = VIEW_WANTS_REMOVAL;
     const struct view_pending *first =
         (key->wants & VIEW_WANTS_RESULTS) != 0 ? key->state.first : NULL;
     uint32_t count = 2;
@@ -161,6 +167,8 @@ static bool ask_about(struct view *view, struct view_key *key)
     }
     for (const struct view_pending *i = first; i != NULL; i = i->next)
         request->action[count++] = i->action;
+    if (key->wants == VIEW_WANTS_REMOVAL)
+        request->action[count++] = removal;
     request->key = key;
     request->task = (struct task){.command = view->command,
         .action = request->action,
