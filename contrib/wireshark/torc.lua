@@ -76,6 +76,7 @@ local structs = {
     time_base = { bytes = 24, {0, 8, "day_offset_ms"}, {8, 8, "lead_ms"}, {16, 8, "day_floor_ms"} },
     joined = { bytes = 32, {16, 8, "serial"}, {24, 8, "number"} },
     durable = { bytes = 24, {16, 8, "sequence"} },
+    reserve = { bytes = 40, {16, 8, "after"}, {24, 8, "serial"}, {32, 4, "blocks"}, {36, 4, "least"} },
     read_index_request = { bytes = 24, {16, 8, "number"} },
     read_index_reply = { bytes = 40, {16, 8, "number"}, {24, 8, "committed"}, {32, 4, "status"} },
     read_down = { bytes = 40, {16, 4, "client_ip"}, {20, 2, "client_port"}, {24, 4, "account"},
