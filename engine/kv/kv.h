@@ -83,6 +83,7 @@ bool kv_frozen_is_short(struct kv_store *kv, uint32_t vnode);
 uint32_t kv_frozen_progress(struct kv_store *kv, uint32_t vnode, uint32_t whole);
 
 /* From now on a restore may fill its vnode up to `blocks`, whatever the quotas of others are. */
+#define KV_WITHIN_QUOTAS UINT64_MAX /* as `blocks`: those quotas count again */
 void kv_restore_within(struct kv_store *kv, uint64_t blocks);
 /* Blocks that frozen snapshots keep, of all vnodes. */
 uint64_t kv_blocks_kept(const struct kv_store *kv);

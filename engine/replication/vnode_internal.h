@@ -314,6 +314,9 @@ bool vnode_limits_snapshot_fits(const struct vnode_set *set, uint32_t vnode);
 
 /* Commits the next entry of a replay, and may apply it. False: it might find no memory. */
 bool vnode_limits_replay(struct vnode_set *set, uint32_t vnode);
+/* Call around a piece of a replay. The first returns the `room`: the blocks that it may fill. */
+uint64_t vnode_limits_piece_begin(struct vnode_set *set, uint32_t vnode, uint32_t bytes);
+void vnode_limits_piece_end(struct vnode_set *set, uint32_t vnode, uint64_t room);
 /* Returns the most blocks that the vnode uses until it has applied all entries of its log. */
 uint64_t vnode_limits_logged(const struct vnode_set *set, uint32_t vnode);
 

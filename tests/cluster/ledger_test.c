@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The rules M1 to M7. A test takes memory from a worker without telling the leader, so only the
+ * The rules M1 to M8. A test takes memory from a worker without telling the leader, so only the
  * worker's own ledger protects it. M1 is checked after each step.
  */
+#include "engine/replication/journal/vnode_journal.h"
 #include "tests/cluster/lending_fixture.h"
 #include "tests/harness/divide.h"
 #include "tests/harness/group.h"
@@ -219,6 +220,24 @@ static void recovered_data_goes_last_and_one_vnode_at_a_time(void **state)
     assert_int_equal(kept_after_two_joins(2 * FIRST - 20), 1);
 }
 
+static void cleared_state_stays_reserved_while_a_start_would_restore_it(void **state)
+{
+    (void)state;
+    struct world *world = checked((struct world_config){.class.durability = RING_DURABILITY_DISK});
+    fill_each(world, 3);
+    struct vnode_set *set = member(world, 2);
+    const uint32_t vnode = set->by_place[0];
+    vnode_leave_chain(set, vnode);
+    while (!vnode_clear(set, vnode))
+        ;
+    ledger_count(set, vnode);
+    assert_int_equal(set->vnode[vnode].reserved, 3 * VALUE_BLOCKS);
+    assert_true(vnode_disk_left(set, vnode));
+    ledger_count(set, vnode);
+    assert_int_equal(set->vnode[vnode].reserved, 0);
+    world_destroy(world);
+}
+
 static void a_division_reserves_the_memory_of_its_replay(void **state)
 {
     (void)state;
@@ -342,6 +361,7 @@ TEST_GROUP(ledger)
         cmocka_unit_test(a_node_joins_only_the_chains_that_it_has_memory_for),
         cmocka_unit_test(a_quota_rises_during_a_join_if_the_joiner_has_memory),
         cmocka_unit_test(recovered_data_goes_last_and_one_vnode_at_a_time),
+        cmocka_unit_test(cleared_state_stays_reserved_while_a_start_would_restore_it),
         cmocka_unit_test(a_division_reserves_the_memory_of_its_replay),
         cmocka_unit_test(the_ledger_takes_over_the_loans_of_level_2),
         cmocka_unit_test(a_full_worker_divides_even_so),

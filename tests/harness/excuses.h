@@ -62,6 +62,7 @@
     X(memory_outgrown)                                                                             \
     X(reset_without_memory)                                                                        \
     X(restore_without_memory)                                                                      \
+    X(pair_needs_both)                                                                             \
     X(late_change)                                                                                 \
     X(parts_dropped)
 

@@ -7,7 +7,7 @@ import sys
 
 refused = 0
 for options in ([], ["--disk"]):
-    done = subprocess.run([sys.argv[1], "--full", "--seed", "22", "--seeds", "7", "--minutes", "0.02", "--json",
+    done = subprocess.run([sys.argv[1], "--full", "--seed", "16", "--seeds", "13", "--minutes", "0.02", "--json",
                            *options], stdout=subprocess.PIPE, text=True, check=False)
     runs = [json.loads(line) for line in done.stdout.splitlines()]
     assert done.returncode == 0, [run for run in runs if not run["held"]]

@@ -331,8 +331,7 @@ const char *capacity_class_fault(struct membership *m, const struct ring_class *
     if (takes_class(m, class, 2 * TORC_PARTITIONS_MAX))
         return capacity_slots_fault(m, class);
     return "the nodes have too little memory for this bucket's partitions: raise memory.total on "
-           "each "
-           "node, or lower --memory";
+           "each node, or lower --memory";
 }
 
 int64_t capacity_left_of_worker(struct membership *m, uint16_t slot, uint8_t worker)

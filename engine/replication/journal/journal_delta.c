@@ -12,6 +12,7 @@
 
 #include "engine/base/assert.h"
 #include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/memory/memory.h"
 #include "engine/replication/vnode_internal.h"
 #include "engine/wire/level.h"
 
@@ -84,6 +85,7 @@ static bool end_entries(struct vnode_set *set, const struct vnode_fetch *fetch)
     if (!on_disk->has_snapshot || on_disk->inherits || on_disk->whole != 0 ||
         journal_full(set->disk->journal) || !vnode_disk_entries(set, vnode))
         return false;
+    ledger_keep_for_replay(set, vnode);
     vnode_save_end(set, vnode);
     journal_void(set->disk->journal, vnode);
     chain_clear_durable(&set->chains, vnode);
@@ -151,6 +153,7 @@ bool vnode_delta_end(struct vnode_set *set, const struct vnode_fetch *fetch)
     struct vnode_on_disk *on_disk = &set->disk->vnode[fetch->vnode];
     on_disk->in_delta = false;
     on_disk->based = true;
+    on_disk->stale_blocks = 0;
     on_disk->committed = set->chains.cold[fetch->vnode].written = fetch->number;
     journal_touch(set->disk->journal, fetch->vnode, fetch->number);
     return true;

@@ -84,12 +84,12 @@ int vnode_restore_piece(struct vnode_set *set, uint32_t vnode, const struct vnod
     const struct journal_piece *piece = (const struct journal_piece *)head;
     struct epoch_history history = set->chains.cold[vnode].history;
     bytes -= (uint32_t)sizeof *piece;
-    /* A piece takes fewer blocks than it has bytes. */
-    set->replay_free_blocks -= bytes < set->replay_free_blocks ? bytes : set->replay_free_blocks;
+    const uint64_t room = vnode_limits_piece_begin(set, vnode, bytes);
     const int result = base->former
                            ? former_piece_restore(set, vnode, base->number, piece, bytes, &history)
                            : vnode_piece_restore(set, vnode, base->number, piece->part,
                                  piece->ends != 0, piece + 1, bytes, &history);
+    vnode_limits_piece_end(set, vnode, room);
     if (result == 0 && piece->part == WIRE_SNAPSHOT_HISTORY)
         chain_set_history(&set->chains, vnode, &history);
     return result;

@@ -178,6 +178,7 @@ static bool save_whole(struct vnode_set *set)
     disk->vnode[vnode].has_snapshot = true;
     disk->vnode[vnode].inherits = false;
     disk->vnode[vnode].overruns = 0;
+    disk->vnode[vnode].stale_blocks = 0;
     vnode_frozen_give(set, disk->save.frozen);
     disk->save.frozen = NULL;
     COUNT(set->counters->disk_snapshots);

@@ -13,6 +13,7 @@
 #include "engine/base/mutant.h"
 #include "engine/replication/journal/journal_pace.h"
 #include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/memory/memory.h"
 #include "engine/replication/vnode_internal.h"
 
 #define WRITTEN_SAVE_NS   20000u /* between two loops while a snapshot is to be written */
@@ -322,6 +323,7 @@ void vnode_disk_void(struct vnode_set *set, uint32_t vnode)
     struct vnode_disk *disk = set->disk;
     if (disk == NULL)
         return;
+    ledger_keep_for_replay(set, vnode);
     vnode_save_end(set, vnode);
     journal_void(disk->journal, vnode);
     journal_forget(disk->journal, vnode);
@@ -361,6 +363,7 @@ bool vnode_disk_left(struct vnode_set *set, uint32_t vnode)
         disk_writer_state(disk->journal->writer) != DISK_WRITER_DEAD)
         return false;
     disk->vnode[vnode].known = false;
+    disk->vnode[vnode].stale_blocks = 0;
     journal_let_go(disk->journal, vnode);
     return true;
 }

@@ -32,6 +32,7 @@ struct vnode_on_disk {
     uint64_t told_batch;    /* joiner: the last synced batch when it reported progress */
     uint32_t kept;          /* recovered: its index in shared.kept */
     uint32_t next;          /* in the list that begins at committed_first */
+    uint32_t stale_blocks;  /* of a state that it has given up, but that a start would restore */
     bool listed;
     bool based;        /* the stream has the BEGIN of a snapshot, so entries may follow */
     bool has_snapshot; /* it has the WHOLE, too, so synced entries count as durable */

@@ -61,7 +61,19 @@ void ledger_count(struct vnode_set *set, uint32_t vnode)
     if (state->use == VNODE_CLEARING ||
         (state->join != VNODE_JOIN_NONE && vnode_fetch_of(set, vnode) == NULL))
         state->promised = 0;
-    set_reserved(set, vnode, blocks_max(state->promised, blocks_needed(set, vnode)));
+    uint64_t blocks = blocks_max(state->promised, blocks_needed(set, vnode));
+    if (set->disk != NULL && !MUTANT(cleared_needs_no_memory))
+        blocks =
+            blocks_max(blocks, blocks_min(state->reserved, set->disk->vnode[vnode].stale_blocks));
+    set_reserved(set, vnode, blocks);
+}
+
+void ledger_keep_for_replay(struct vnode_set *set, uint32_t vnode)
+{
+    struct vnode_on_disk *on_disk = &set->disk->vnode[vnode];
+    if ((on_disk->has_snapshot || set->vnode[vnode].use == VNODE_KEPT) && !on_disk->in_delta &&
+        !MUTANT(stale_state_unreserved))
+        on_disk->stale_blocks = (uint32_t)blocks_min(ledger_used(set, vnode), UINT32_MAX);
 }
 
 /* Returns how many of `blocks` more the worker can reserve. */

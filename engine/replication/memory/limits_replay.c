@@ -69,6 +69,26 @@ bool vnode_limits_replay(struct vnode_set *set, uint32_t vnode)
     return true;
 }
 
+uint64_t vnode_limits_piece_begin(struct vnode_set *set, uint32_t vnode, uint32_t bytes)
+{
+    if (set->services.store == NULL)
+        return 0;
+    /* A piece takes fewer blocks than it has bytes, but its last record may begin any item. */
+    if (set->replay_free_blocks < bytes + kv_blocks(0, 2 * KV_DRAFT_BYTES + TORC_VALUE_BYTES_MAX))
+        set->replay_free_blocks = blocks_unused(set);
+    const uint64_t room = vnode_limits_used(set, vnode) + set->replay_free_blocks;
+    kv_restore_within(set->services.store, room);
+    return room;
+}
+
+void vnode_limits_piece_end(struct vnode_set *set, uint32_t vnode, uint64_t room)
+{
+    const uint64_t uses = vnode_limits_used(set, vnode);
+    set->replay_free_blocks = room > uses ? room - uses : 0;
+    if (set->services.store != NULL)
+        kv_restore_within(set->services.store, KV_WITHIN_QUOTAS);
+}
+
 uint64_t vnode_limits_logged(const struct vnode_set *set, uint32_t vnode)
 {
     const struct log_stream *log = set->chains.log;

@@ -57,6 +57,8 @@ void ledger_count(struct vnode_set *set, uint32_t vnode);
 void ledger_change(struct vnode_set *set, uint32_t vnode);
 void ledger_apply(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry);
 void ledger_free(struct vnode_set *set, uint32_t vnode);
+/* M8: call when the vnode's records on disk stop following its state. */
+void ledger_keep_for_replay(struct vnode_set *set, uint32_t vnode);
 /* Call before a piece of a snapshot is restored, and ledger_count after it. */
 void ledger_bound_restore(struct vnode_set *set, uint32_t vnode);
 /* Reserves what the worker's division needs, or frees what the last one did. Call now and then. */
