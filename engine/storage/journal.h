@@ -117,7 +117,8 @@ struct WIRE_PACKED journal_former {
 static_assert(sizeof(struct journal_former) == 80, "former entry");
 #define JOURNAL_FORMER_KIND 1u
 
-/* PLACES: of no vnode; its number says how many of these follow. */
+/* PLACES: of no vnode; its number says how many of these follow. Its place is the size of a store,
+ * in blocks, that holds all vnodes of the stream; 0: not known. */
 struct WIRE_PACKED journal_place {
     uint16_t class;
     uint16_t partition;

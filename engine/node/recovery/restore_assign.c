@@ -120,10 +120,13 @@ static bool needs_spreading(const struct restore *restore, uint32_t count, struc
     /* With less memory than before, all workers have too much (Q7). */
     const uint64_t mean = loads.total / loads.workers;
     const uint64_t limit = mean <= loads.store ? loads.store : mean + largest;
-    for (uint32_t i = 0; i < loads.workers; i++)
-        if (restore->stream[TORC_DISK_STREAM_WORKER + i].next_segment == 0 ||
-            loads.blocks[i] > limit)
+    for (uint32_t i = 0; i < loads.workers; i++) {
+        const struct restore_stream *stream = &restore->stream[TORC_DISK_STREAM_WORKER + i];
+        /* Quotas overstate it: a vnode outside its chain has reserved only what it uses. */
+        const bool fitted = stream->fits_blocks != 0 && stream->fits_blocks <= loads.store;
+        if (stream->next_segment == 0 || (loads.blocks[i] > limit && !fitted))
             return true;
+    }
     return false;
 }
 

@@ -246,6 +246,8 @@ static void look_record(struct restore *restore, const struct recovery_pass *pas
         if (coming->stream == stream && coming->ended && head->number == coming->base.number)
             look_whole(vnode, pass);
         coming->stream = 0;
+    } else if (item->kind == JOURNAL_PLACES) {
+        restore->stream[stream].fits_blocks = head->place;
     } else if (item->kind == JOURNAL_HEIR) {
         look_heir(restore, pass, vnode);
     } else if (item->kind == JOURNAL_LEFT && vnode->stream == stream &&

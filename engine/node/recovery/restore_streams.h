@@ -63,6 +63,7 @@ struct restore_vnode {
 
 struct restore_stream {
     uint32_t from;         /* first segment that is needed after LOOK */
+    uint32_t fits_blocks;  /* a store that holds its vnodes, as of its last PLACES; 0: not known */
     bool needed;           /* any segment is needed */
     bool torn;             /* its end was cut */
     uint64_t whole_at;     /* where the last snapshot ends that is needed */

@@ -256,6 +256,8 @@ static void written_places(struct vnode_set *set)
     struct journal_head *head = count == 0 ? NULL : journal_add_places(journal, count);
     if (head == NULL)
         return;
+    if (journal->moved.from == JOURNAL_NOTHING && journal->moved.pinned_from == JOURNAL_NOTHING)
+        head->place = (uint32_t)blocks_min(set->service_blocks, UINT32_MAX);
     struct journal_place *place = (struct journal_place *)(head + 1);
     for (uint32_t i = 0; i < set->chains.vnodes; i++)
         if (written_counts(set, i))
