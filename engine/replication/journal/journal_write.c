@@ -13,6 +13,7 @@
 #include "engine/base/mutant.h"
 #include "engine/replication/journal/journal_pace.h"
 #include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/memory/memory.h"
 #include "engine/replication/vnode_internal.h"
 
 #define WRITTEN_SAVE_NS   20000u /* between two loops while a snapshot is to be written */
@@ -255,6 +256,8 @@ static void written_places(struct vnode_set *set)
     struct journal_head *head = count == 0 ? NULL : journal_add_places(journal, count);
     if (head == NULL)
         return;
+    if (journal->moved.from == JOURNAL_NOTHING && journal->moved.pinned_from == JOURNAL_NOTHING)
+        head->place = (uint32_t)blocks_min(set->service_blocks, UINT32_MAX);
     struct journal_place *place = (struct journal_place *)(head + 1);
     for (uint32_t i = 0; i < set->chains.vnodes; i++)
         if (written_counts(set, i))
@@ -322,6 +325,7 @@ void vnode_disk_void(struct vnode_set *set, uint32_t vnode)
     struct vnode_disk *disk = set->disk;
     if (disk == NULL)
         return;
+    ledger_keep_for_replay(set, vnode);
     vnode_save_end(set, vnode);
     journal_void(disk->journal, vnode);
     journal_forget(disk->journal, vnode);
@@ -361,6 +365,7 @@ bool vnode_disk_left(struct vnode_set *set, uint32_t vnode)
         disk_writer_state(disk->journal->writer) != DISK_WRITER_DEAD)
         return false;
     disk->vnode[vnode].known = false;
+    disk->vnode[vnode].stale_blocks = 0;
     journal_let_go(disk->journal, vnode);
     return true;
 }
