@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
-kv_tree_sources = files('tree/kv_collection.c', 'tree/kv_elements.c', 'tree/kv_page.c', 'tree/kv_ranges.c',
+kv_tree_sources = files('tree/kv_collection.c', 'tree/kv_elements.c', 'tree/kv_groups.c',
+  'tree/kv_page.c', 'tree/kv_ranges.c',
   'tree/kv_tree.c', 'tree/kv_whole.c')
 kv_sources = files('kv.c', 'kv_burst.c', 'kv_change.c', 'kv_digest.c', 'kv_draft.c', 'kv_due.c', 'kv_evict.c',
   'kv_forget.c', 'kv_frozen.c', 'kv_index.c', 'kv_item.c', 'kv_number.c', 'kv_observe.c',

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
+#include "engine/wire/groups.h"
 
 /* ---- fields ---- */
 
@@ -141,6 +142,7 @@ enum {
     USES_LIMIT = 1 << 11,
     USES_ALWAYS = USES_KEY | USES_FLAGS | USES_BUCKET,
     USES_PLACE = USES_NAME | USES_NUMBER,
+    USES_CONSUMER = USES_NAME | USES_LAST | USES_NUMBER,
     USES_SPAN = USES_NUMBER | USES_LAST_NUMBER | USES_SKIP | USES_LIMIT,
 };
 
@@ -157,7 +159,7 @@ static uint32_t fields_of(const struct torc_action *action)
 #define TYPE(name)  (1u << TORC_TYPE_##name)
 #define UNORDERED   (TYPE(HASH) | TYPE(SET) | TYPE(SORTED))
 #define NAMED       (UNORDERED | TYPE(MAP))
-#define COLLECTIONS (NAMED | TYPE(LIST) | TYPE(STREAM))
+#define COLLECTIONS (NAMED | TYPE(LIST) | TYPE(STREAM) | TYPE(PIECES))
 #define PRESENCE    (TORC_IF_ABSENT | TORC_IF_PRESENT)
 #define CONDITIONS  (PRESENCE | TORC_IF_GREATER | TORC_IF_LESS)
 #define SELECTING   (TORC_REVERSE | TORC_COUNTS | TORC_REMOVES | TORC_PARTLY)
@@ -167,7 +169,7 @@ static uint32_t fields_of(const struct torc_action *action)
 static const struct verb_rule {
     uint32_t flags;
     uint16_t fields;
-    uint8_t types; /* 0: there is no such verb */
+    uint16_t types; /* 0: there is no such verb */
     bool writes;
 } verb_rules[] = {
     [TORC_DO_GET] = {0, 0, TYPE(NONE), false},
@@ -179,19 +181,28 @@ static const struct verb_rule {
     [TORC_DO_EXPIRE] = {CONDITIONS, USES_EXPIRY, TYPE(NONE), true},
     [TORC_DO_EXPECT] = {TORC_IF_PRESENT, USES_NUMBER, TYPE(NONE), false},
     [TORC_DO_PUBLISH] = {0, USES_VALUE, TYPE(NONE), true},
-    [TORC_DO_ELEMENT] = {TORC_NO_VALUES, USES_PLACE, COLLECTIONS, false},
+    [TORC_DO_ELEMENT] = {TORC_NO_VALUES | TORC_GROUPS, USES_PLACE, COLLECTIONS, false},
     [TORC_DO_EXPECT_ELEMENT] = {TORC_IF_ABSENT | TORC_WHOLE, USES_PLACE | USES_VALUE, COLLECTIONS,
         false},
-    [TORC_DO_SET] = {CONDITIONS, USES_PLACE | USES_VALUE | USES_EXPIRY, NAMED | TYPE(LIST), true},
-    [TORC_DO_UNSET] = {0, USES_PLACE, COLLECTIONS, true},
+    [TORC_DO_SET] = {CONDITIONS | TORC_GROUPS, USES_PLACE | USES_VALUE | USES_EXPIRY, COLLECTIONS,
+        true},
+    [TORC_DO_UNSET] = {TORC_GROUPS, USES_PLACE, COLLECTIONS, true},
     [TORC_DO_INCREASE] = {CONDITIONS, USES_PLACE | USES_VALUE | USES_EXPIRY, NAMED, true},
     [TORC_DO_INSERT] = {TORC_IF_PRESENT, USES_NUMBER | USES_VALUE | USES_EXPIRY, TYPE(LIST), true},
     [TORC_DO_APPEND] = {TORC_IF_PRESENT | TORC_NO_VALUES | TORC_CHAINED,
         USES_NAME | USES_VALUE | USES_EXPIRY, TYPE(STREAM), true},
     [TORC_DO_RANGE] = {SELECTING | BOUNDED | EXCLUDING | TORC_BY_CURSOR | TORC_NO_VALUES |
-                           TORC_FOLLOWS,
+                           TORC_FOLLOWS | TORC_GROUPS,
         USES_SPAN | USES_NAME | USES_LAST, COLLECTIONS, false},
     [TORC_DO_FIND] = {SELECTING, USES_SPAN | USES_VALUE, TYPE(LIST), false},
+    [WIRE_DO_DELIVER] = {TORC_GROUPS | TORC_PARTLY, USES_CONSUMER | USES_LAST_NUMBER | USES_LIMIT,
+        TYPE(STREAM), true},
+    [WIRE_DO_REDELIVER] = {TORC_GROUPS | TORC_PARTLY, USES_CONSUMER | USES_VALUE | USES_LIMIT,
+        TYPE(STREAM), true},
+    [WIRE_DO_CLAIM] = {TORC_GROUPS | TORC_PARTLY | TORC_NO_VALUES,
+        USES_CONSUMER | USES_VALUE | USES_SKIP | USES_LIMIT, TYPE(STREAM), true},
+    [WIRE_DO_DISMISS] = {TORC_GROUPS | TORC_PARTLY, USES_CONSUMER, TYPE(STREAM), true},
+    [WIRE_DO_ACK] = {TORC_GROUPS, USES_NAME | USES_VALUE, TYPE(STREAM), true},
 };
 
 static const struct verb_rule *rule_of(uint8_t verb)
@@ -204,7 +215,8 @@ static bool range_is_sound(const struct torc_action *action)
     const uint32_t type = 1u << action->type, flags = action->flags;
     const bool has_bounds =
         action->name.bytes + action->last.bytes != 0 || (flags & EXCLUDING) != 0;
-    if ((flags & TORC_FOLLOWS) != 0 && (type != TYPE(MAP) || (flags & TORC_REMOVES) != 0))
+    if ((flags & TORC_FOLLOWS) != 0 &&
+        ((type != TYPE(MAP) && (flags & TORC_GROUPS) == 0) || (flags & TORC_REMOVES) != 0))
         return false;
     switch (flags & (BOUNDED | TORC_BY_CURSOR)) {
     case 0:
@@ -228,9 +240,15 @@ static bool verb_is_sound(const struct torc_action *action)
 {
     if (action->type == TORC_TYPE_LIST && action->name.bytes != 0)
         return false;
+    if ((action->flags & TORC_GROUPS) != 0)
+        return wire_group_action_is_sound(action) &&
+               (action->verb != TORC_DO_RANGE || range_is_sound(action));
     switch (action->verb) {
     case TORC_DO_SET:
     case TORC_DO_INCREASE:
+        if (action->type >= TORC_TYPE_STREAM)
+            return action->type == TORC_TYPE_PIECES && action->name.bytes == 1 &&
+                   *(const uint8_t *)action->name.data < WIRE_PIECES_MAX;
         return action->type != TORC_TYPE_SORTED || action->value.bytes >= TORC_SCORE_BYTES;
     case TORC_DO_APPEND:
         if ((action->flags & TORC_CHAINED) != 0)
@@ -241,7 +259,7 @@ static bool verb_is_sound(const struct torc_action *action)
     case TORC_DO_RANGE:
         return range_is_sound(action);
     default:
-        return true;
+        return action->verb < WIRE_DO_DELIVER;
     }
 }
 
@@ -257,7 +275,7 @@ static bool is_missing(struct torc_bytes bytes)
 enum torc_status wire_action_fault(const struct torc_action *action)
 {
     const struct verb_rule *rule = rule_of(action->verb);
-    if (action->type > TORC_TYPE_STREAM || (rule->types & 1u << action->type) == 0 ||
+    if (action->type > TORC_TYPE_PIECES || (rule->types & 1u << action->type) == 0 ||
         (action->flags & ~(rule->flags | TORC_MUST | TORC_THEN)) != 0 ||
         (fields_of(action) & ~(uint32_t)(rule->fields | USES_ALWAYS | USES_TYPE)) != 0 ||
         action->key.bytes == 0 || is_missing(action->key) || is_missing(action->name) ||
@@ -283,7 +301,8 @@ bool wire_action_reads(const struct torc_action *action)
 {
     if (action->verb == TORC_DO_EXPECT) /* as the version of a compare-and-set */
         return false;
-    return !rule_of(action->verb)->writes || (action->flags & TORC_RETURNS) != 0;
+    return !rule_of(action->verb)->writes || (action->flags & TORC_RETURNS) != 0 ||
+           (action->verb >= WIRE_DO_DELIVER && action->verb <= WIRE_DO_CLAIM);
 }
 
 bool wire_action_same_key(const struct torc_action *one, const struct torc_action *other)

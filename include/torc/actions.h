@@ -59,6 +59,11 @@ enum torc_type {
     TORC_TYPE_LIST = 5,   /* without names, in the order in which INSERT places them */
     TORC_TYPE_SORTED = 6, /* each value begins with a score; ordered by score, then by name */
     TORC_TYPE_STREAM = 7, /* ordered by names that are rising ids; it remembers the highest */
+    /* From level 3 on: a string above TORC_VALUE_BYTES_MAX, as torc-redis stores it. Verbs on
+     * elements treat it as a map of up to 32 pieces, named by a byte from 0 on. Verbs on keys
+     * report a string: LOOK sets `more`, and those that would return it refuse the list as
+     * TOO_LARGE. Plain gets and adds answer WRONG_TYPE. */
+    TORC_TYPE_PIECES = 8,
 };
 
 /*
@@ -171,6 +176,10 @@ enum torc_action_flag {
     /* Any verb: skipped with MISMATCH, unless the action before has the same key and was OK. */
     TORC_THEN = 1 << 18,
     TORC_CHAINED = 1 << 19,
+    /* From level 3 on: ELEMENT, SET, UNSET and RANGE on the records in which a stream stores the
+     * consumer groups of torc-redis. Other actions do not see these, so copy them with the entries.
+     * If a stream has any, a RANGE from 0 to -1 without flags and limit is TOO_LARGE. */
+    TORC_GROUPS = 1 << 20,
 };
 
 /* What SET has done. */
@@ -193,7 +202,7 @@ struct torc_done {
     enum torc_status status;
     uint8_t type; /* enum torc_type: of the key before the action */
     bool more;
-    uint32_t examined;  /* FIND: elements that it has looked at */
+    uint32_t examined;  /* FIND: elements that it has looked at. RANGE: a stream's records */
     uint64_t version;   /* of the key when the list began; 0: it did not exist */
     uint64_t expiry_ms; /* since 1970; 0: none */
     int64_t number;

@@ -102,6 +102,7 @@ static bool save_collection(struct backup_group *group, uint32_t partition, cons
     struct collection read = {.key = {key->record.key, key->record.key_bytes},
         .bucket = key->record.bucket,
         .level = TORC_READ_LOCAL,
+        .with_groups = true,
         .timeout_ns = group->writer->job->options.timeout_ns};
     const enum torc_status status = collection_read(group->client, &read).status;
     struct item_table table = {0};

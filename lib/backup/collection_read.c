@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/wire/groups.h"
 #include "lib/backup/collection_read.h"
 
 #define ATTEMPTS_MAX 16u
@@ -16,6 +17,9 @@ struct torc_action collection_action(uint8_t type, const struct torc_element *el
     if (type == TORC_TYPE_LIST) {
         action.verb = TORC_DO_INSERT;
         action.number = -1;
+    } else if (wire_is_record(type, element->name)) {
+        action.verb = TORC_DO_SET;
+        action.flags |= TORC_GROUPS;
     }
     return action;
 }
@@ -68,30 +72,32 @@ static struct torc_result read_once(struct torc_client *client, struct collectio
         ask(client, collection, (struct torc_action){.verb = TORC_DO_LOOK}, &done);
     if (result.status != TORC_STATUS_OK)
         return result;
-    if (done.type == TORC_TYPE_STRING)
+    if (done.type == TORC_TYPE_STRING && !done.more)
         return changed;
-    collection->type = done.type;
+    collection->type = done.more ? TORC_TYPE_PIECES : done.type;
     collection->version = done.version;
     collection->expiry_ms = done.expiry_ms;
     if (done.value.bytes == sizeof collection->last_id)
         memcpy(collection->last_id, done.value.data, sizeof collection->last_id);
-    for (bool more = true; more; more = done.more) {
-        const struct torc_action range = {.verb = TORC_DO_RANGE,
-            .type = collection->type,
-            .flags = TORC_PARTLY,
-            .number = collection->count,
-            .last_number = -1};
+    struct torc_action range = {
+        .verb = TORC_DO_RANGE, .type = collection->type, .flags = TORC_PARTLY, .last_number = -1};
+    for (;;) {
         result = ask(client, collection, range, &done);
         if (result.outcome != TORC_DONE)
             return result;
         if (done.status != TORC_STATUS_OK ||
-            (collection->count != 0 && done.version != collection->version))
+            (collection->elements.data != NULL && done.version != collection->version))
             return changed;
         collection->version = done.version;
         if (!add_piece(collection, &done))
             return (struct torc_result){.outcome = TORC_REFUSED, .status = TORC_STATUS_TOO_LARGE};
+        range.number = done.more ? range.number + done.number : 0;
+        if (done.more)
+            continue;
+        if (!collection->with_groups || done.examined == 0 || (range.flags & TORC_GROUPS) != 0)
+            return result;
+        range.flags |= TORC_GROUPS;
     }
-    return result;
 }
 
 struct torc_result collection_read(struct torc_client *client, struct collection *collection)

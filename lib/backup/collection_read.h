@@ -10,6 +10,7 @@ struct collection {
     uint16_t bucket;
     enum torc_read_level level;
     uint64_t timeout_ns; /* of each piece */
+    bool with_groups;    /* the records of a stream follow its entries */
 
     uint8_t type; /* enum torc_type */
     uint32_t count;

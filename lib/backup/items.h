@@ -30,7 +30,7 @@ struct stored_key {
 typedef bool stored_take(void *context, const struct stored_key *key);
 typedef bool stored_visit(void *context, const struct torc_element *element);
 
-/* Visits the elements of a collection in their order. */
+/* Visits the elements of a collection in their order; of a stream, its records first. */
 bool stored_key_walk(const struct stored_key *key, stored_visit *visit, void *context);
 /* The same in the order of insertion that leaves the fullest pages: sorted elements by falling
  * score, since their slots by score are at the front of the tree. */

@@ -342,10 +342,15 @@ static void level_2_has_no_timed_holds_and_keeps_no_outcome(void **state)
         .flags = TORC_CHAINED,
         .key = TORC_TEXT("stream"),
         .name = TORC_TEXT("12345678")};
-    caller_begin_part(caller, WIRE_OP_COMMIT, (struct wire_part){0}, &chained, 1);
-    assert_int_equal(caller_await(caller), TORC_STATUS_UPGRADE);
-    actor_begin(actor, (struct client_list_call){.list = {.action = &chained, .count = 1}});
-    assert_int_equal(actor_await(actor), TORC_STATUS_UPGRADE);
+    const struct torc_action later[] = {chained,
+        {.verb = TORC_DO_RANGE, .type = TORC_TYPE_STREAM, .flags = TORC_GROUPS, .key = chained.key},
+        {.verb = TORC_DO_SET, .type = TORC_TYPE_PIECES, .key = chained.key, .name = {"", 1}}};
+    for (size_t i = 0; i < sizeof later / sizeof *later; i++) {
+        caller_begin_part(caller, WIRE_OP_COMMIT, (struct wire_part){0}, &later[i], 1);
+        assert_int_equal(caller_await(caller), TORC_STATUS_UPGRADE);
+        actor_begin(actor, (struct client_list_call){.list = {.action = &later[i], .count = 1}});
+        assert_int_equal(actor_await(actor), TORC_STATUS_UPGRADE);
+    }
     assert_int_equal(caller_end(caller, WIRE_END_ROLLBACK,
                          (struct wire_tx_name){.number = WIRE_END_HEURISTIC}, "xid"),
         TORC_STATUS_UPGRADE);

@@ -42,7 +42,7 @@ test('fuzz-ring-image', fuzz_ring_image, args: ['-max_total_time=2', '-max_len=1
   depends: ring_image_corpus, suite: 'fuzz', timeout: 60)
 
 fuzz_restore = executable('fuzz-restore', kv_sources, kv_action_sources, kv_tree_sources,
-  files('../../engine/wire/actions.c', '../../engine/wire/tx.c'),
+  files('../../engine/wire/actions.c', '../../engine/wire/groups.c', '../../engine/wire/tx.c'),
   files('restore_fuzz.c', '../../engine/ring/bucket.c', '../../engine/ring/hash.c',
     '../../engine/replication/session/session.c', '../../engine/replication/session/session_restore.c',
     '../../engine/replication/session/session_window.c',
@@ -59,8 +59,8 @@ test('fuzz-restore', fuzz_restore, args: ['-max_total_time=2', '-max_len=8192', 
   depends: restore_corpus, suite: 'fuzz', timeout: 60)
 
 fuzz_pages = executable('fuzz-pages', kv_tree_sources,
-  files('pages_fuzz.c', '../../engine/kv/kv_number.c', '../../engine/wire/actions.c', '../../engine/ring/hash.c',
-    '../../engine/ring/bucket.c', '../../engine/base/assert.c'),
+  files('pages_fuzz.c', '../../engine/kv/kv_number.c', '../../engine/wire/actions.c', '../../engine/wire/groups.c',
+    '../../engine/ring/hash.c', '../../engine/ring/bucket.c', '../../engine/base/assert.c'),
   include_directories: [include, root], dependencies: [xxhash, crypto],
   c_args: fuzz_args, link_args: fuzz_args)
 test('fuzz-pages', fuzz_pages, args: ['-max_total_time=3', '-max_len=1024', '-timeout=5',
@@ -68,7 +68,8 @@ test('fuzz-pages', fuzz_pages, args: ['-max_total_time=3', '-max_len=1024', '-ti
   suite: 'fuzz', timeout: 60)
 
 fuzz_lists = executable('fuzz-lists', kv_sources, kv_action_sources, kv_tree_sources,
-  files('lists_fuzz.c', '../../engine/wire/actions.c', '../../engine/wire/tx.c', '../../engine/ring/bucket.c',
+  files('lists_fuzz.c', '../../engine/wire/actions.c', '../../engine/wire/groups.c',
+    '../../engine/wire/tx.c', '../../engine/ring/bucket.c',
     '../../engine/ring/hash.c', '../../engine/base/arena.c', '../../engine/base/assert.c'),
   include_directories: [include, root], dependencies: [isal, xxhash, crypto],
   c_args: fuzz_args, link_args: fuzz_args)

@@ -12,7 +12,7 @@ import re
 import time
 from typing import Any
 
-from like_redis_shapes import ALL_KEYS, DATA, DIALOGUES, KEYS, LARGE, SERVER, WORDS, shapes
+from like_redis_shapes import ALL_KEYS, DATA, DIALOGUES, KEYS, LARGE, SERVER, START, WORDS, shapes
 from resp import Client
 
 Command = list[bytes]
@@ -25,9 +25,10 @@ while i <= #ARGV do
 end
 return replies"""
 DUMPS = {b"string": "GET K", b"hash": "HGETALL K", b"list": "LRANGE K 0 -1", b"set": "SMEMBERS K",
-         b"zset": "ZRANGE K 0 -1 WITHSCORES", b"stream": "XRANGE K - +", b"none": "EXISTS K"}
+         b"zset": "ZRANGE K 0 -1 WITHSCORES", b"stream": "XINFO STREAM K FULL COUNT 0", b"none": "EXISTS K"}
 # Errors that say the same in other words.
-OTHER_WORDS = re.compile(rb"ERR (string exceeds maximum allowed size|the value would have).*")
+OTHER_WORDS = re.compile(rb"ERR (string exceeds maximum allowed size|the value would have|The \$ ID is meaningless|"
+                         rb"The XGROUP subcommand requires the key to exist).*")
 # Redis 7.0 gives this wrong reason for "XADD key 7-*" behind the last id of that millisecond.
 WRONG_REASON = {b"ERR Elements are too large to be stored":
                 b"ERR The ID specified in XADD is equal or smaller than the target stream top item"}
@@ -42,8 +43,11 @@ OWN = set(b"CLUSTER COMMAND CONFIG INFO RANDOMKEY SLOWLOG TIME WAIT".split())
 SLACK = {b"TTL": 30, b"EXPIRETIME": 30, b"PTTL": 30000, b"PEXPIRETIME": 30000}
 TIMEOUT_AT = {b"BLPOP": -1, b"BRPOP": -1, b"BLMOVE": -1, b"BRPOPLPUSH": -1, b"BZPOPMIN": -1, b"BZPOPMAX": -1,
               b"BLMPOP": 1, b"BZMPOP": 1}
-# Of XINFO. The other fields describe how Redis stores a stream, or count what torc does not.
-STREAM_FIELDS = set(b"length last-generated-id recorded-first-entry-id groups first-entry last-entry".split())
+# Of XINFO: they describe how Redis stores a stream, are its estimates, or are times.
+OWN_FIELDS = set(b"radix-tree-keys radix-tree-nodes entries-read lag idle inactive seen-time active-time".split())
+SUBCOMMAND_WORDS = {b"STREAM": range(3, 9), b"GROUPS": [3], b"CONSUMERS": [4], b"CREATE": range(5, 9),
+                    b"SETID": range(5, 9), b"DESTROY": [4], b"CREATECONSUMER": [5], b"DELCONSUMER": [5]}
+LONG_AGO_MS = 500000
 
 
 class Differs(Exception):
@@ -103,10 +107,10 @@ def is_comparable(command: Command, mode: str) -> bool:
     name = command[0]
     if name in TIMEOUT_AT and mode == "alone" and len(command) > 2:     # it must not wait long
         return not re.fullmatch(rb"[0-9]+", command[TIMEOUT_AT[name]])
-    if name == b"XREAD" and b"BLOCK" in command:
-        return mode != "script" and b"0" not in command[2:3] + command[4:5]
-    if name == b"XINFO" and mode != "alone":    # Redis refuses a wrong subcommand before it runs
-        return len(command) == 3 and command[1] in (b"STREAM", b"GROUPS")
+    if name in (b"XREAD", b"XREADGROUP") and b"BLOCK" in command:
+        return mode != "script" and command[command.index(b"BLOCK") + 1] != b"0"
+    if name in (b"XINFO", b"XGROUP") and mode != "alone":    # Redis refuses a wrong subcommand before it runs
+        return len(command) > 2 and len(command) in SUBCOMMAND_WORDS.get(command[1], ())
     if name == b"SPOP" and mode != "alone":     # the sets would differ afterwards
         return len(command) > 2 and command[2] not in (b"1", b"2", b"3")
     if name in (b"ZRANK", b"ZREVRANK"):         # WITHSCORE is of Redis 7.2
@@ -143,6 +147,26 @@ def scores(reply: Reply, is_old: bool) -> Reply:
     return kind, b"0" if value == b"-0" else value
 
 
+def described(reply: Reply, counts: bool, is_old: bool) -> Any:
+    """A reply of XINFO without times. `counts`: torc has counted all entries that the stream has lost.
+    Redis 7.0 creates a consumer only when that gets an entry."""
+    kind, value = reply
+    if not value or value[0][0] in "*%":
+        rows = [described(one, counts, is_old) for one in value]
+        return kind, [row for row in rows if not is_old or b"last-delivered-id" in row[1] or
+                      row[1][b"pending"] not in ((":", b"0"), [])]
+    fields = {name: one for (_, name), one in pairs(value)
+              if name not in OWN_FIELDS and (counts or name not in (b"entries-added", b"max-deleted-entry-id"))}
+    for name, one in fields.items():
+        if name == b"pending" and one[0] == "*":
+            fields[name] = [row[:-2] + row[-1:] for _, row in one[1]]
+        elif name in (b"groups", b"consumers") and one[0] == "*":
+            fields[name] = described(one, counts, is_old)
+        elif name == b"consumers" and is_old:
+            fields[name] = None
+    return kind, fields, list(fields)
+
+
 def normal(command: Command, reply: Reply, is_old: bool) -> Any:
     """What is compared of a reply. `is_old`: Redis has version 7.0."""
     name = command[0]
@@ -164,7 +188,9 @@ def normal(command: Command, reply: Reply, is_old: bool) -> Any:
     if name.endswith(b"SCAN"):
         return kind, value[0], sorted(pairs(value[1][1]) if name in (b"HSCAN", b"ZSCAN") else value[1][1])
     if name == b"XINFO":
-        return kind, [pair for pair in pairs(value) if pair[0][1] in STREAM_FIELDS]
+        return described((kind, value), command[2].startswith(b"y"), is_old)
+    if name == b"XPENDING" and len(command) > 3:
+        return kind, [(*row[:2], int(row[2][1]) > LONG_AGO_MS, row[3]) for _, row in value]
     return kind, value
 
 
@@ -297,6 +323,8 @@ class Comparison:
         hands: dict[str, list[Command]] = {"multi": [], "script": []}
         with self.pair(2 + seed % 2) as pair:
             pair.alone([b"FLUSHALL"])
+            for shape in shapes(START):
+                pair.alone(draw(shape, dice))
             if pair.is_old:     # its scripts have no blocking commands
                 deck = [card for card in deck if card[1] != "script" or spell(card[0])[0] not in TIMEOUT_AT]
             dice.shuffle(deck)
@@ -313,7 +341,7 @@ class Comparison:
                         getattr(pair, held)(hand)
                         hand.clear()
                 if left % 100 == 1:
-                    pair.compare_data([key.encode() for key in [*ALL_KEYS, "lex", "exact"]])
+                    pair.compare_data([key.encode() for key in [*ALL_KEYS, "lex", "exact", "y1", "y2", "y3"]])
             pair.alone([b"SELECT", b"1"])     # of COPY and MOVE
             pair.compare_data([key.encode() for key in ALL_KEYS])
         for dialogue in shapes(DIALOGUES):

@@ -200,6 +200,25 @@ static void test_large_streams(void **state)
     clear(table);
 }
 
+/* Redis estimates the lag, and its releases differ in when they create a consumer. */
+static void test_groups_count_exactly(void **state)
+{
+    (void)state;
+    struct table *table = lay_large();
+    PLAY(table, {"XADD x 1 f v", "1-0"}, {"XINFO GROUPS x", "[]"}, {"XGROUP CREATE x g $", "OK"},
+        {"XREADGROUP GROUP g idle STREAMS x >", "nil"}, {"XADD x 2 f v", "2-0"},
+        {"XADD x 3 f v", "3-0"}, {"XADD x 4 f v", "4-0"}, {"XDEL x 3", "1"},
+        {"XREADGROUP GROUP g a COUNT 1 STREAMS x >", "[[x [[2-0 [f v]]]]]"},
+        {"XINFO GROUPS x",
+            "[[name g consumers 2 pending 1 last-delivered-id 2-0 entries-read 3 lag 1]]"});
+    table->door.now_ms += 5000;
+    PLAY(table, {"XPENDING x g IDLE 5000 - + 9", "[[2-0 a 5000 1]]"}, {"XCLAIM x g b 5001 2", "[]"},
+        {"XCLAIM x g b 5000 2 JUSTID", "[2-0]"}, {"XREADGROUP GROUP g a STREAMS x 0", "[[x []]]"},
+        {"XINFO CONSUMERS x g", "[[name a pending 0 idle 0 inactive 5000] [name b pending 1 idle 0 "
+                                "inactive 0] [name idle pending 0 idle 5000 inactive -1]]"});
+    clear(table);
+}
+
 static void test_a_transaction_is_never_divided(void **state)
 {
     (void)state;
@@ -218,7 +237,8 @@ static void test_limits(void **state)
         {"SADD s a", "1"}, {"SRANDMEMBER s -100001", "ERR value is out of range~"},
         {"SRANDMEMBER s -5000", "[{1:5000:a}]"}, {"GET s", "WRONGTYPE~"},
         {"XADD x 1 {1:2000:f @}", "ERR the value would have~"}, {"EXISTS x", "0"},
-        {"XGROUP CREATE x g 0", "ERR unknown command 'XGROUP': torc has streams without~"});
+        {"XGROUP CREATE x @ 0 MKSTREAM", "ERR the name of the group has 700 bytes; torc takes 128"},
+        {"XREADGROUP GROUP g @ STREAMS x >", "ERR the name of the consumer has 700 bytes~"});
     clear(table);
 }
 
@@ -251,6 +271,7 @@ int main(void)
         cmocka_unit_test(test_large_hashes_and_sets),
         cmocka_unit_test(test_large_sorted_sets),
         cmocka_unit_test(test_large_streams),
+        cmocka_unit_test(test_groups_count_exactly),
         cmocka_unit_test(test_a_transaction_is_never_divided),
         cmocka_unit_test(test_limits),
         cmocka_unit_test(test_a_full_partition),

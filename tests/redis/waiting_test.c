@@ -162,6 +162,36 @@ static void sorted_sets_and_streams_wake_their_waiters(void **state)
     HEARS(3, "*1 *2 $1 s *1 *2 $3 2-1 *2 $1 g $1 w");
 }
 
+static void each_group_serves_its_waiters_in_their_order(void **state)
+{
+    (void)state;
+    CHECK(0, "XGROUP CREATE s g $ MKSTREAM", "+OK");
+    CHECK(0, "XGROUP CREATE t g $ MKSTREAM", "+OK");
+    CHECK(0, "XGROUP CREATE s h $", "+OK");
+    blocks(1, "XREADGROUP GROUP g a BLOCK 0 STREAMS s >");
+    blocks(2, "XREADGROUP GROUP g b NOACK BLOCK 0 STREAMS t s > >");
+    blocks(3, "XREADGROUP GROUP g c BLOCK 0 STREAMS s >");
+    blocks(4, "XREADGROUP GROUP h a BLOCK 0 STREAMS s >");
+    run(50 * MS);
+    const uint64_t changes = door.blocking.ticks;
+    run(3000 * MS);
+    assert_int_equal(door.blocking.ticks, changes);
+    CHECK(0, "XADD s 1-1 f v", "$3 1-1");
+    HEARS(1, "*1 *2 $1 s *1 *2 $3 1-1 *2 $1 f $1 v");
+    HEARS(4, "*1 *2 $1 s *1 *2 $3 1-1 *2 $1 f $1 v");
+    CHECK(0, "XADD s 2-1 g w", "$3 2-1");
+    HEARS(2, "*1 *2 $1 s *1 *2 $3 2-1 *2 $1 g $1 w");
+    HEARS(3, "");
+    CHECK(0, "XGROUP SETID s g 1-1", "+OK");
+    HEARS(3, "*1 *2 $1 s *1 *2 $3 2-1 *2 $1 g $1 w");
+    blocks(1, "XREADGROUP GROUP g a BLOCK 0 STREAMS s >");
+    blocks(2, "XREADGROUP GROUP g a BLOCK 0 STREAMS t >");
+    CHECK(0, "XGROUP DESTROY s g", ":1");
+    HAS(heard(1, 2 * MS), "-NOGROUP");
+    CHECK(0, "DEL t", ":1");
+    HAS(heard(2, 2 * MS), "-NOGROUP");
+}
+
 static void a_wait_ends_at_its_timeout_or_by_another_client(void **state)
 {
     (void)state;
@@ -441,6 +471,7 @@ int main(int count, char **values)
     const struct CMUnitTest tests[] = {
         TEST(waiters_are_served_in_their_order),
         TEST(sorted_sets_and_streams_wake_their_waiters),
+        TEST(each_group_serves_its_waiters_in_their_order),
         TEST(a_wait_ends_at_its_timeout_or_by_another_client),
         TEST(no_element_is_lost_when_a_connection_closes),
         TEST(commands_behind_an_abandoned_one_do_not_run),

@@ -9,7 +9,7 @@ foreach release : ['0.1.0', '0.2.0']
   # Programs without a sanitizer cannot load libraries that have one.
   if get_option('b_sanitize') == 'none'
     test('upgrade-old-programs-' + release, own_net, args: [files('lab_old_programs'), release], env: lab_env,
-      depends: [torcd, torc, libtorc, libtorc_table], suite: ['cluster', 'plain', 'upgrade'], timeout: 600)
+      depends: [torcd, torc, torc_redis, libtorc, libtorc_table], suite: ['cluster', 'plain', 'upgrade'], timeout: 600)
     test('abi-' + release, python, args: [files('abi.py'), meson.project_source_root(), meson.project_build_root(), release],
       depends: [libtorc, libtorc_node, libtorc_table], suite: ['unit', 'upgrade'], timeout: 600)
   endif

@@ -33,7 +33,7 @@ torc_verbs = static_library('torc_verbs', cli_input_sources, files(
   'host/cmd_check.c', 'host/cmd_key.c', 'host/cmd_log.c', 'host/log.c', 'host/log_records.c',
   'host/log_worker.c',
   # copies of a Redis
-  'import/cmd_import.c', 'import/redis_link.c', 'import/redis_servers.c', 'import/redis_source.c', 'import/redis_url.c',
+  'import/cmd_import.c', 'import/redis_groups.c', 'import/redis_link.c', 'import/redis_servers.c', 'import/redis_source.c', 'import/redis_url.c',
   # tables
   'table/cmd_table.c', 'table/table_admin.c', 'table/table_export.c', 'table/table_import.c', 'table/table_sqlite.c',
   ),

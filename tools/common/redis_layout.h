@@ -9,6 +9,7 @@
  *   sorted set  member   score          score, member
  *   list        none     element
  *   stream      id       length and bytes of each field and value in turn
+ *   long string index    REDIS_PIECE_BYTES, or the rest
  *
  * A field or member is long if it has TORC_NAME_BYTES_MAX bytes or more. Its name then has exactly
  * that length: its first 104 bytes, and 24 bytes of its SHA-256. Lengths have 4 bytes,
@@ -22,6 +23,10 @@
 #include <torc/actions.h>
 
 #define REDIS_PREFIX_BYTES 104u
+
+/* A string above TORC_VALUE_BYTES_MAX is long, and has TORC_TYPE_PIECES. */
+#define REDIS_PIECE_BYTES      (512u << 10)
+#define REDIS_STRING_BYTES_MAX (16u << 20)
 
 /* A field with its value, a member of a set, or a member with its score (torc_score_write). */
 struct redis_member {

@@ -22,7 +22,8 @@ redis_door_sources = files(
   'commands/slowlog.c', 'commands/string_commands.c', 'commands/table_commands.c',
   # collections
   'types/algebra.c', 'types/collection.c', 'types/hashes.c', 'types/lists.c', 'types/members.c', 'types/pops.c',
-  'types/sets.c', 'types/sorted.c', 'types/sorted_ranges.c', 'types/stream_reads.c', 'types/streams.c',
+  'types/sets.c', 'types/sorted.c', 'types/sorted_ranges.c', 'types/stream_claims.c', 'types/stream_groups.c',
+  'types/stream_info.c', 'types/stream_queries.c', 'types/stream_reads.c', 'types/streams.c',
   # blocking commands and messages
   'waiting/blocking.c', 'waiting/blocking_queue.c', 'waiting/blocking_words.c', 'waiting/pubsub.c',
   'waiting/pubsub_commands.c',

@@ -106,7 +106,7 @@ static int survey_list(
         if (fault != TORC_STATUS_OK)
             return fault == TORC_STATUS_TOO_LARGE ? -TORC_ETOOBIG : -TORC_EINVAL;
         const bool is_new_key = i == 0 || !wire_action_same_key(action, action - 1);
-        survey->flags |= action->flags;
+        survey->flags |= wire_level_flags(action);
         survey->runs += is_new_key;
         survey->bytes += ACTION_HEAD_MAX + (is_new_key ? action->key.bytes : 0) +
                          action->name.bytes + action->last.bytes + action->value.bytes;
@@ -193,7 +193,7 @@ int act_copy(struct client_acts *acts, const struct client_list_call *call, stru
         .level = (uint8_t)list->level,
         .results_limit = first_results_limit(&survey, list->count),
         .writes = survey.writes || call->branch.key.bytes != 0,
-        .needs_level_3 = (survey.flags & TORC_CHAINED) != 0,
+        .needs_level_3 = (survey.flags & WIRE_FLAGS_OF_LEVEL_3) != 0,
         .wants_keys = call->has_part_per_key,
         .knows_versions = survey.knows_versions,
         .result = (struct torc_done *)(act + 1)};

@@ -180,6 +180,7 @@ bool kv_element_add(struct kv_tree *tree, struct torc_bytes name, struct torc_by
     struct kv_value rest;
     if (!element_count(tree) || !rest_make(tree, value, &rest))
         return false;
+    tree->records += wire_is_record(kv_type_of(tree), name);
     if (kv_type_of(tree) != TORC_TYPE_SORTED)
         return kv_tree_insert(tree, kv_name_bytes(&whole), rest);
     const struct kv_name by_score = kv_name_by_score(value.data, name);
@@ -224,6 +225,7 @@ bool kv_element_remove(struct kv_tree *tree, const struct kv_element *element)
 {
     if (!element_count(tree) || !kv_value_drop(tree, element->rest))
         return false;
+    tree->records -= kv_tree_rank(tree) < tree->records;
     if (element->score == NULL)
         return kv_tree_remove(tree);
     const struct kv_name by_hash = kv_name_of(TORC_TYPE_SORTED, element->name);

@@ -11,12 +11,14 @@
  *                 1, 4 bytes of the name's hash, the name   the score
  *
  * So the rank of an element is that of its slot; in a sorted collection, of its first slot.
+ * Here the records of a stream count as elements; the verbs tell them from its entries.
  * Functions that return false have set the tree's `fault`.
  */
 #ifndef KV_TREE_KV_COLLECTION_H
 #define KV_TREE_KV_COLLECTION_H
 
 #include "engine/kv/tree/kv_tree.h"
+#include "engine/wire/groups.h"
 
 #define KV_NAME_HASH_BYTES 4u
 
@@ -93,5 +95,17 @@ struct kv_acting {
 /* kv_ranges.c: RANGE and FIND, on a collection that exists. */
 bool kv_do_range(struct kv_acting *acting);
 bool kv_do_find(struct kv_acting *acting);
+/* True if an action with PARTLY must stop before it adds so many bytes to `out`, which may be NULL,
+ * and changes so many elements. */
+bool kv_is_tight(
+    const struct kv_budget *budget, const struct wire_writer *out, size_t bytes, uint32_t changes);
+
+/* kv_groups.c: the verbs of consumer groups. */
+bool kv_do_group(struct kv_acting *acting);
+/* Call after an action has removed so many elements of a stream that has records. */
+bool kv_count_removals(struct kv_acting *acting, uint32_t entries);
+/* Sets *value to what FOLLOWS returns for a record, which must not point into this tree. */
+bool kv_group_tally(
+    struct kv_tree *tree, const struct kv_element *record, struct wire_record_value *value);
 
 #endif

@@ -42,6 +42,11 @@ static bool result_copy(struct kv_acting *acting, const void *data, size_t bytes
 static bool locate(struct kv_acting *acting, struct kv_element *element, bool *found)
 {
     struct kv_tree *tree = &acting->tree;
+    if (tree->records != 0 && !has(acting, TORC_GROUPS) &&
+        wire_is_record(kv_type_of(tree), acting->action->name)) {
+        *found = false;
+        return true;
+    }
     if (kv_type_of(tree) != TORC_TYPE_LIST)
         return kv_element_find(tree, acting->action->name, element, found);
     const int64_t count = tree->page[0].count, number = acting->action->number;
@@ -58,7 +63,8 @@ static bool do_element(struct kv_acting *acting)
         return false;
     if (!found)
         return answer(acting, TORC_STATUS_NOT_FOUND);
-    acting->done->number = kv_tree_rank(&acting->tree);
+    acting->done->number =
+        kv_tree_rank(&acting->tree) - (has(acting, TORC_GROUPS) ? 0 : acting->tree.records);
     if (has(acting, TORC_NO_VALUES) || element.value_bytes == 0)
         return true;
     uint8_t *out = result_value(acting, element.value_bytes);
@@ -130,8 +136,10 @@ static bool do_unset(struct kv_acting *acting)
     bool found;
     if (!locate(acting, &element, &found))
         return false;
-    return found ? kv_element_remove(&acting->tree, &element)
-                 : answer(acting, TORC_STATUS_NOT_FOUND);
+    if (!found)
+        return answer(acting, TORC_STATUS_NOT_FOUND);
+    return kv_element_remove(&acting->tree, &element) &&
+           (acting->tree.records == 0 || kv_count_removals(acting, 1));
 }
 
 /* These two: `element` is NULL if there is none. */
@@ -245,7 +253,7 @@ static bool last_id_set(struct kv_acting *acting)
     const uint32_t count = tree->page[0].count;
     if (count != 0 && !kv_tree_seek(tree, count - 1))
         return false;
-    if (count != 0 && kv_bytes_compare(id, kv_tree_name(tree)) < 0)
+    if (count != tree->records && kv_bytes_compare(id, kv_tree_name(tree)) < 0)
         return answer(acting, TORC_STATUS_MISMATCH);
     tree->changed = !tree->exists || memcmp(tree->last_id, id.data, TORC_ID_BYTES) != 0;
     memcpy(tree->last_id, id.data, TORC_ID_BYTES);
@@ -294,6 +302,8 @@ static bool verb_run(struct kv_acting *acting)
             return answer(acting, TORC_STATUS_NOT_FOUND);
         return action->verb == TORC_DO_INSERT ? do_insert(acting) : do_append(acting);
     default:
+        if (action->verb >= WIRE_DO_DELIVER)
+            return kv_do_group(acting);
         TORC_ASSERT(action->verb == TORC_DO_RANGE || action->verb == TORC_DO_FIND);
         if (!exists)
             return answer(acting, TORC_STATUS_NOT_FOUND);

@@ -80,6 +80,7 @@ struct kv_root_facts {
     uint8_t type;   /* enum torc_type; NONE: the root is malformed */
     bool has_pages; /* then the key must leave remains when it goes */
     uint32_t elements;
+    uint32_t string_bytes;          /* of all pieces */
     uint8_t last_id[TORC_ID_BYTES]; /* of a stream: the highest so far; LOOK returns it */
 };
 struct kv_root_facts kv_root_facts(const uint8_t *root, uint32_t bytes);

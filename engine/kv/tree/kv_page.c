@@ -12,7 +12,7 @@ static uint8_t *data_of(struct kv_page *page)
 uint64_t kv_page_check(const struct kv_page *page, uint32_t bytes)
 {
     if (bytes < KV_PAGE_HEAD_BYTES || bytes > KV_ROOT_BYTES || page->height >= KV_LEVELS ||
-        page->type < TORC_TYPE_MAP || page->type > TORC_TYPE_STREAM ||
+        page->type < TORC_TYPE_MAP || page->type > TORC_TYPE_PIECES ||
         KV_PAGE_HEAD_BYTES + 2u * page->slots > bytes || kv_page_bytes(page) > bytes ||
         kv_page_bytes(page) > KV_PAGE_BYTES || (page->height != 0 && page->slots == 0))
         return UINT64_MAX;

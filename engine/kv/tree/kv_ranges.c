@@ -21,6 +21,7 @@ struct taking {
     uint32_t flags;
     uint32_t taken;
     struct wire_writer out;
+    struct wire_record_value tallied;
     struct kv_tree second; /* of the same collection, for look-ups by name; opened on demand */
 };
 
@@ -47,16 +48,21 @@ static bool has(const struct taking *taking, uint32_t flags)
     return (taking->flags & flags) != 0;
 }
 
-/* True if an element of so many bytes would take from what is reserved. */
-static bool is_tight(const struct taking *taking, size_t bytes)
+bool kv_is_tight(
+    const struct kv_budget *budget, const struct wire_writer *out, size_t bytes, uint32_t changes)
 {
-    const struct kv_budget *budget = taking->tree->budget;
     if (MUTANT(partly_never_stops))
         return false;
     return budget->steps < RESERVED_STEPS ||
-           (!has(taking, TORC_COUNTS) &&
-               taking->out.bytes + bytes + RESERVED_BYTES > taking->out.capacity) ||
-           (has(taking, TORC_REMOVES) && (budget->elements == 0 || budget->pages < RESERVED_PAGES));
+           (out != NULL && out->bytes + bytes + RESERVED_BYTES > out->capacity) ||
+           (changes != 0 && (budget->elements < changes || budget->pages < RESERVED_PAGES));
+}
+
+/* True if an element of so many bytes would take from what is reserved. */
+static bool is_tight(const struct taking *taking, size_t bytes)
+{
+    return kv_is_tight(taking->tree->budget, has(taking, TORC_COUNTS) ? NULL : &taking->out, bytes,
+        has(taking, TORC_REMOVES));
 }
 
 /* ---- results ---- */
@@ -75,14 +81,27 @@ static bool second_failed(struct taking *taking, const struct kv_tree *tree)
     return kv_tree_fail(taking->tree, tree->fault);
 }
 
+static bool second_open(struct taking *taking)
+{
+    return taking->second.pages != NULL ||
+           kv_tree_open(&taking->second, taking->tree->pages, taking->tree->budget, TORC_TYPE_MAP);
+}
+
+static bool pick_tallied(struct taking *taking, struct pick *pick)
+{
+    if (!second_open(taking) || !kv_group_tally(&taking->second, &pick->source, &taking->tallied))
+        return second_failed(taking, &taking->second);
+    pick->value_bytes = taking->tallied.bytes;
+    pick->source.rest = (struct kv_value){.bytes = pick->value_bytes, .data = taking->tallied.data};
+    return true;
+}
+
 /* Picks the value of the element with this name, or an empty one. */
 static bool pick_by_name(struct taking *taking, struct torc_bytes name, struct pick *pick)
 {
     struct kv_tree *second = &taking->second;
     bool found;
-    if ((second->pages == NULL &&
-            !kv_tree_open(second, taking->tree->pages, taking->tree->budget, TORC_TYPE_MAP)) ||
-        !kv_element_find(second, name, &pick->source, &found))
+    if (!second_open(taking) || !kv_element_find(second, name, &pick->source, &found))
         return second_failed(taking, second);
     pick->tree = second;
     pick->value_bytes = found ? pick->source.value_bytes : 0;
@@ -98,6 +117,8 @@ static bool pick_element(struct taking *taking, const struct kv_element *element
         pick->value_bytes = element->value_bytes;
         return true;
     }
+    if (has(taking, TORC_GROUPS))
+        return pick_tallied(taking, pick);
     const struct torc_bytes name = {element->rest.data, element->rest.bytes};
     return element->rest.number != 0 || name.bytes > TORC_NAME_BYTES_MAX ||
            pick_by_name(taking, name, pick);
@@ -120,13 +141,24 @@ static bool pick_put(struct taking *taking, const struct pick *pick)
 
 /* ---- bounds ---- */
 
+/* C10: an action sees either the records of a stream, or its entries. */
+static struct span span_of_all(const struct kv_acting *acting)
+{
+    if ((acting->action->flags & TORC_GROUPS) != 0)
+        return (struct span){0, acting->tree.records};
+    return (struct span){acting->tree.records, kv_elements_of(acting->tree.page)};
+}
+
 static struct span span_of_ranks(const struct kv_acting *acting)
 {
-    const int64_t count = kv_elements_of(acting->tree.page);
+    const struct span all = span_of_all(acting);
+    const int64_t count = all.end - all.first;
     int64_t first = acting->action->number, last = acting->action->last_number;
     first = first >= 0 ? first : first < -count ? 0 : count + first;
     last = last < 0 ? count + last : last < count ? last : count - 1;
-    return first > last ? (struct span){0, 0} : (struct span){(uint32_t)first, (uint32_t)last + 1};
+    return first > last
+               ? (struct span){0, 0}
+               : (struct span){all.first + (uint32_t)first, all.first + (uint32_t)last + 1};
 }
 
 enum side { BEFORE, BEHIND };
@@ -171,13 +203,16 @@ static bool span_of_bounds(struct kv_acting *acting, struct span *span)
     const struct torc_action *action = acting->action;
     const bool after = (action->flags & TORC_AFTER_FIRST) != 0;
     const bool before = (action->flags & TORC_BEFORE_LAST) != 0;
-    *span = (struct span){0, kv_elements_of(acting->tree.page)};
+    const struct span all = span_of_all(acting);
+    *span = all;
     if ((action->name.bytes != 0 || (after && (action->flags & TORC_BY_NAME) != 0)) &&
         !rank_of_bound(acting, action->name, after ? BEHIND : BEFORE, &span->first))
         return false;
     if (action->last.bytes != 0 &&
         !rank_of_bound(acting, action->last, before ? BEFORE : BEHIND, &span->end))
         return false;
+    span->first = span->first > all.first ? span->first : all.first;
+    span->end = span->end < all.end ? span->end : all.end;
     if (span->first > span->end)
         span->first = span->end;
     return true;
@@ -234,7 +269,8 @@ static bool range_take(struct taking *taking, struct span span)
             span_close_up(taking, &span);
         }
     }
-    return true;
+    return taking->tree->records == 0 || !has(taking, TORC_REMOVES) ||
+           kv_count_removals(taking->acting, taking->taken);
 }
 
 /*
@@ -308,9 +344,18 @@ static bool cursor_take(struct taking *taking, uint64_t *cursor)
     return true;
 }
 
+/* The read with which torc-redis 0.2.0 renames or copies a key. It would drop a stream's groups. */
+static bool is_copy_of_entries(const struct torc_action *range)
+{
+    return range->flags == 0 && range->number == 0 && range->last_number == -1 && range->limit == 0;
+}
+
 bool kv_do_range(struct kv_acting *acting)
 {
     struct taking taking;
+    if (acting->tree.records != 0 && is_copy_of_entries(acting->action))
+        return kv_tree_fail(&acting->tree, TORC_STATUS_TOO_LARGE);
+    acting->done->examined = acting->tree.records;
     taking_begin(&taking, acting);
     if (has(&taking, TORC_BY_CURSOR)) {
         uint64_t cursor = (uint64_t)acting->action->number;

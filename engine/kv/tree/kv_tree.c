@@ -34,16 +34,28 @@ static uint32_t id_bytes(const struct kv_page *root)
     return root->type == TORC_TYPE_STREAM ? TORC_ID_BYTES : 0;
 }
 
-static uint32_t spare_bytes(const struct kv_page *root)
+static uint32_t spare_bytes(const struct kv_page *root, uint32_t records)
 {
-    return kv_page_refers(root) ? KV_ROOT_SPARE_BYTES : 0;
+    return records != 0 || kv_page_refers(root) ? KV_ROOT_SPARE_BYTES : 0;
+}
+
+uint32_t kv_root_records(const struct kv_page *root, uint32_t bytes)
+{
+    uint32_t records = 0;
+    if (root->type == TORC_TYPE_STREAM &&
+        bytes == kv_page_bytes(root) + TORC_ID_BYTES + KV_ROOT_SPARE_BYTES)
+        memcpy(&records, (const uint8_t *)root + bytes - KV_ROOT_SPARE_BYTES, sizeof records);
+    return records;
 }
 
 bool kv_root_is_sound(const struct kv_page *root, uint32_t bytes)
 {
     const uint64_t count = kv_page_check(root, bytes);
-    return count != UINT64_MAX && count == root->count &&
-           bytes == kv_page_bytes(root) + id_bytes(root) + spare_bytes(root) &&
+    if (count == UINT64_MAX)
+        return false;
+    const uint32_t records = kv_root_records(root, bytes);
+    return count == root->count && records <= count &&
+           bytes == kv_page_bytes(root) + id_bytes(root) + spare_bytes(root, records) &&
            (count != 0 || root->type == TORC_TYPE_STREAM);
 }
 
@@ -73,6 +85,7 @@ bool kv_tree_open(
         return kv_tree_fail(tree, TORC_STATUS_DAMAGED);
     else
         memcpy(tree->last_id, (uint8_t *)root + kv_page_bytes(root), id_bytes(root));
+    tree->records = kv_root_records(root, bytes);
     return true;
 }
 
@@ -101,10 +114,13 @@ bool kv_tree_close(struct kv_tree *tree)
         return true;
     if (root->count == 0 && root->type != TORC_TYPE_STREAM)
         return page_drop(tree, KV_ROOT);
-    const uint32_t bytes = kv_page_bytes(root), id = id_bytes(root), spare = spare_bytes(root);
+    const uint32_t bytes = kv_page_bytes(root), id = id_bytes(root),
+                   spare = spare_bytes(root, tree->records);
     TORC_ASSERT(bytes <= KV_PAGE_BYTES);
     memcpy((uint8_t *)root + bytes, tree->last_id, id);
     memset((uint8_t *)root + bytes + id, 0, spare);
+    if (tree->records != 0)
+        memcpy((uint8_t *)root + bytes + id, &tree->records, sizeof tree->records);
     return bytes_write(tree, KV_ROOT, root, bytes + id + spare);
 }
 

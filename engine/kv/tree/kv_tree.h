@@ -22,7 +22,8 @@ struct kv_tree {
     uint32_t cached;                /* levels whose pages have been read */
     uint32_t leaf_rank;             /* of the first slot of the position's leaf */
     uint8_t last_id[TORC_ID_BYTES]; /* of a stream; it is stored behind the root's slots */
-    uint32_t slot[KV_LEVELS];       /* these three: by level, the root first */
+    uint32_t records; /* of a stream: the first slots, which are no entries (wire/groups.h) */
+    uint32_t slot[KV_LEVELS]; /* these three: by level, the root first */
     uint64_t number[KV_LEVELS];
     struct kv_page page[KV_LEVELS];
 };
@@ -35,6 +36,8 @@ bool kv_tree_close(struct kv_tree *tree);
 
 /* True if these bytes are a root, with all that must follow its slots. */
 bool kv_root_is_sound(const struct kv_page *root, uint32_t bytes);
+/* Returns `records` of a root of so many bytes. That number begins its spare bytes. */
+uint32_t kv_root_records(const struct kv_page *root, uint32_t bytes);
 
 static inline bool kv_tree_fail(struct kv_tree *tree, enum torc_status fault)
 {

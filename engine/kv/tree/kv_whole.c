@@ -17,9 +17,11 @@ struct kv_root_facts kv_root_facts(const uint8_t *root, uint32_t bytes)
         return facts;
     facts.type = page.type;
     facts.has_pages = kv_page_refers(&page);
-    facts.elements = kv_elements_of(&page);
+    facts.elements = kv_elements_of(&page) - kv_root_records(&page, bytes);
     if (page.type == TORC_TYPE_STREAM)
         memcpy(facts.last_id, root + kv_page_bytes(&page), TORC_ID_BYTES);
+    for (uint32_t slot = 0; page.type == TORC_TYPE_PIECES && slot < page.slots; slot++)
+        facts.string_bytes += kv_slot_value(&page, slot).bytes;
     return facts;
 }
 
@@ -137,6 +139,8 @@ static bool is_in_place(struct kv_tree *tree, uint32_t rank)
         return false;
     if (kv_type_of(tree) == TORC_TYPE_LIST)
         return element.name.bytes == 0;
+    if (wire_is_record(kv_type_of(tree), element.name) != (rank < tree->records))
+        return false;
     memcpy(name, element.name.data, element.name.bytes);
     return kv_element_find(tree, (struct torc_bytes){name, element.name.bytes}, &element, &found) &&
            found && kv_tree_rank(tree) == rank;

@@ -110,7 +110,8 @@ static void kv_do_look(struct kv_step *step)
     if (!key->is_collection)
         return;
     const struct kv_root_facts facts = kv_facts_of(step);
-    step->done.number = facts.elements;
+    step->done.more = facts.type == TORC_TYPE_PIECES;
+    step->done.number = step->done.more ? facts.string_bytes : facts.elements;
     if (facts.type == TORC_TYPE_STREAM) {
         memcpy(step->draft->of.kv->value, facts.last_id, sizeof facts.last_id);
         step->done.value = (struct torc_bytes){step->draft->of.kv->value, sizeof facts.last_id};
@@ -147,7 +148,8 @@ static enum torc_status kv_sum_of(const struct kv_step *step, int64_t *sum)
 {
     int64_t number = 0;
     if (step->key->is_collection)
-        return TORC_STATUS_WRONG_TYPE;
+        return step->done.type == TORC_TYPE_STRING ? TORC_STATUS_NOT_A_NUMBER
+                                                   : TORC_STATUS_WRONG_TYPE;
     if (step->key->exists) {
         if (kv_length_of(step->key) > KV_NUMBER_BYTES)
             return TORC_STATUS_NOT_A_NUMBER;
@@ -242,6 +244,11 @@ static bool kv_do(struct kv_step *step, bool is_skipped)
         return kv_do_elements(step);
     if (step->key->exists)
         step->done.type = step->key->is_collection ? kv_facts_of(step).type : TORC_TYPE_STRING;
+    if (step->done.type == TORC_TYPE_PIECES) {
+        step->done.type = TORC_TYPE_STRING;
+        if (!is_skipped && (step->action.verb == TORC_DO_GET || kv_has(step, TORC_RETURNS)))
+            return kv_refuse(step, TORC_STATUS_TOO_LARGE);
+    }
     if (is_skipped) {
         step->done.status = TORC_STATUS_MISMATCH;
         return true;

@@ -134,7 +134,7 @@ static uint16_t read_part(const struct wire_request *request, struct demand *dem
         wire_part_read(request->operation, first, lists_request_body(request), &part);
     if (fault != TORC_STATUS_OK)
         return (uint16_t)fault;
-    if ((part.flags & WIRE_PART_TIMED) != 0 || (part.action_flags & TORC_CHAINED) != 0)
+    if ((part.flags & WIRE_PART_TIMED) != 0 || (part.action_flags & WIRE_FLAGS_OF_LEVEL_3) != 0)
         demand->below_level_3 = TORC_STATUS_UPGRADE;
     const bool may_expire = has_list_expiry(request) || request->operation == WIRE_OP_LOOKUP;
     if (may_expire && demand->account == NULL)

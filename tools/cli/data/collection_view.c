@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "engine/wire/groups.h"
 #include "tools/cli/data/collection.h"
 #include "tools/common/redis_layout.h"
 
@@ -13,7 +14,7 @@
 const char *collection_type_name(uint8_t type)
 {
     static const char *const names[] = {
-        "none", "string", "map", "hash", "set", "list", "sorted", "stream"};
+        "none", "string", "map", "hash", "set", "list", "sorted", "stream", "pieces"};
     return type < CLI_COUNT(names) ? names[type] : "unknown";
 }
 
@@ -71,7 +72,7 @@ static json_t *json_of_entry(const struct torc_element *element)
 
 static json_t *json_of_element(uint8_t type, const struct torc_element *element)
 {
-    if (type == TORC_TYPE_LIST)
+    if (type == TORC_TYPE_LIST || type == TORC_TYPE_PIECES)
         return json_of_bytes(element->value);
     if (type == TORC_TYPE_SORTED)
         return json_of_sorted(element);
@@ -89,7 +90,8 @@ static json_t *json_of_element(uint8_t type, const struct torc_element *element)
 bool collection_view_add(void *context, const struct torc_element *element)
 {
     const struct collection_view *view = context;
-    return json_array_append_new(view->elements, json_of_element(view->type, element)) == 0 ||
+    return wire_is_record(view->type, element->name) ||
+           json_array_append_new(view->elements, json_of_element(view->type, element)) == 0 ||
            CLI_FAIL(view->cli, false, "out of memory");
 }
 

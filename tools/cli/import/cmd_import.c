@@ -163,10 +163,12 @@ static void note_partial(struct import *import, struct known *known, const struc
 {
     if (known->is_partial || key->lost != NULL)
         return;
-    known->is_partial = key->has_groups || key->has_field_expiries;
-    if (key->has_groups)
-        say_key(
-            import, &import->groups, key->stored.key, "is copied without ", "its consumer groups");
+    known->is_partial = key->lacks_groups || key->has_field_expiries;
+    if (key->lacks_groups)
+        say_key(import, &import->groups, key->stored.key, "is copied without ",
+            import->source.has_level_3
+                ? "the consumer groups and consumers whose names exceed 128 bytes"
+                : "its consumer groups, which need torc upgrade finish");
     if (key->has_field_expiries)
         say_key(import, &import->field_expiries, key->stored.key, "is copied without ",
             "the expiries of its fields");
@@ -217,8 +219,8 @@ static uint64_t mix(uint64_t one, struct torc_bytes bytes)
 static bool digest_add(void *context, const struct torc_element *element)
 {
     struct digest *digest = context;
-    digest->sum +=
-        mix(mix(digest->type == TORC_TYPE_LIST ? digest->sum : 0, element->name), element->value);
+    digest->sum += mix(mix(digest->type == TORC_TYPE_LIST ? digest->sum : 0, element->name),
+        redis_timeless_value(digest->type, element));
     return true;
 }
 
@@ -390,6 +392,7 @@ static int import_all(struct import *import)
         return CLI_FAIL(cli, CLI_NO,
             "this cluster cannot store collections yet: run torc upgrade finish, and repeat the "
             "command");
+    import->source.has_level_3 = client_ring_table(import->client)->level >= LEVEL_0_3;
     int status = choose_buckets(import);
     /* A database may have lost its last key since an earlier import. */
     const bool verifies_empty = cli->overwrite && !skips_verifying && cli->bucket == NULL &&

@@ -238,3 +238,24 @@ void redis_close(struct redis_link *link)
     link->stream = NULL;
     link->redis = NULL;
 }
+
+int64_t redis_part_number(const redisReply *array, size_t index, int64_t otherwise)
+{
+    const redisReply *number = redis_part(array, index, REDIS_REPLY_INTEGER);
+    return number != NULL ? number->integer : otherwise;
+}
+
+struct redis_id redis_part_id(const redisReply *array, size_t index)
+{
+    char *dash;
+    const uint64_t ms = strtoull(redis_part_text(array, index).data, &dash, 10);
+    return (struct redis_id){ms, *dash == '-' ? strtoull(dash + 1, NULL, 10) : 0};
+}
+
+size_t redis_field(const redisReply *array, const char *name)
+{
+    for (size_t i = 0; i < array->elements; i += 2)
+        if (strcmp(redis_part_text(array, i).data, name) == 0)
+            return i + 1;
+    return SIZE_MAX;
+}

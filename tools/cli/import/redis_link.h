@@ -11,6 +11,7 @@
 #include <torc/actions.h>
 
 #include "tools/cli/cli.h"
+#include "tools/common/redis_layout.h"
 
 #define REDIS_DATABASES  256u /* that torc-redis can serve */
 #define REDIS_ANY        (-1)
@@ -60,5 +61,10 @@ bool redis_receive_ok(struct redis_link *link);
 const redisReply *redis_part(const redisReply *array, size_t index, int type);
 /* Returns a string of an array. Its bytes end with a zero. It is empty if there is none. */
 struct torc_bytes redis_part_text(const redisReply *array, size_t index);
+int64_t redis_part_number(const redisReply *array, size_t index, int64_t otherwise);
+/* Returns the id of a stream's entry, or 0-0. */
+struct redis_id redis_part_id(const redisReply *array, size_t index);
+/* Returns the index of a field's value in an array of fields and values; SIZE_MAX: it has none. */
+size_t redis_field(const redisReply *array, const char *name);
 
 #endif

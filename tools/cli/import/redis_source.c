@@ -13,6 +13,7 @@
 
 #include "drivers/config/printable.h"
 #include "engine/base/assert.h"
+#include "engine/wire/actions.h"
 #include "lib/backup/item_table.h"
 #include "tools/common/redis_layout.h"
 
@@ -23,6 +24,7 @@
 /* A key that lives longer, 1,000 years, gets no expiry. */
 #define LIFETIME_MS_MAX (UINT64_C(1000) * 365 * 86400 * 1000)
 
+#define LOST_TOO_LONG   "its value has more than 16 MiB"
 #define KEY_HAS_CHANGED "WRONGTYPE", "ERR no such key"
 
 static redisReply *receive(struct redis_source *source, int type)
@@ -115,7 +117,7 @@ struct walk {
     stored_visit *visit;
     void *context;
     struct item_table names;       /* a scan may return an element twice */
-    uint64_t elements;             /* of a list, so far */
+    uint64_t elements;             /* of a list or long string, so far */
     char position[POSITION_BYTES]; /* of the next piece; "": there is none */
     uint8_t *value;                /* TORC_VALUE_BYTES_MAX */
 };
@@ -129,6 +131,9 @@ static void request_piece(const struct redis_key *key, const char *position)
     if (type == TORC_TYPE_STRING)
         redis_request(
             &key->source->link, "GETRANGE %b 0 %u", name.data, name.bytes, TORC_VALUE_BYTES_MAX);
+    else if (type == TORC_TYPE_PIECES)
+        redis_request(&key->source->link, "GETRANGE %b %s %llu", name.data, name.bytes, position,
+            strtoull(position, NULL, 10) + REDIS_PIECE_BYTES - 1);
     else if (type == TORC_TYPE_LIST)
         redis_request(&key->source->link, "LRANGE %b %s %llu", name.data, name.bytes, position,
             strtoull(position, NULL, 10) + PIECE_ELEMENTS - 1);
@@ -193,13 +198,6 @@ static bool visit_list(struct walk *walk, const redisReply *piece)
     return true;
 }
 
-static struct redis_id id_of(const char *text)
-{
-    char *dash;
-    const uint64_t ms = strtoull(text, &dash, 10);
-    return (struct redis_id){ms, *dash == '-' ? strtoull(dash + 1, NULL, 10) : 0};
-}
-
 static bool visit_entries(struct walk *walk, const redisReply *piece)
 {
     struct redis_id id = {0};
@@ -212,7 +210,7 @@ static bool visit_entries(struct walk *walk, const redisReply *piece)
                 return true;
             end = redis_entry_add(end, redis_part_text(fields, k));
         }
-        id = id_of(redis_part_text(piece->element[i], 0).data);
+        id = redis_part_id(piece->element[i], 0);
         redis_id_write(id, walk->key->last_id);
         const struct torc_element element = {
             {walk->key->last_id, TORC_ID_BYTES}, {walk->value, (size_t)(end - walk->value)}};
@@ -225,25 +223,41 @@ static bool visit_entries(struct walk *walk, const redisReply *piece)
     return true;
 }
 
-/* Reads the highest id of a stream, which may be above that of its last entry. */
-static bool read_stream_info(struct redis_key *key)
+/* Reads the highest id of a stream, which may be above that of its last entry, and its groups. */
+static bool read_stream_info(struct redis_key *key, stored_visit *visit, void *context)
 {
     redis_request(
         &key->source->link, "XINFO STREAM %b", key->stored.key.data, key->stored.key.bytes);
     redisReply *info = receive(key->source, REDIS_REPLY_ARRAY);
-    for (size_t i = 0; info != NULL && i < info->elements; i += 2) {
-        const redisReply *number = redis_part(info, i + 1, REDIS_REPLY_INTEGER);
-        uint8_t id[TORC_ID_BYTES];
-        redis_id_write(id_of(redis_part_text(info, i + 1).data), id);
-        if (strcmp(redis_part_text(info, i).data, "last-generated-id") == 0 &&
-            memcmp(id, key->last_id, sizeof id) > 0)
-            memcpy(key->last_id, id, sizeof id);
-        if (strcmp(redis_part_text(info, i).data, "groups") == 0 && number != NULL)
-            key->has_groups = number->integer != 0;
-    }
+    uint8_t id[TORC_ID_BYTES];
+    if (info == NULL)
+        return false;
+    redis_id_write(redis_part_id(info, redis_field(info, "last-generated-id")), id);
+    if (memcmp(id, key->last_id, sizeof id) > 0)
+        memcpy(key->last_id, id, sizeof id);
     key->stored.value = (struct torc_bytes){key->last_id, sizeof key->last_id};
+    const bool has_groups = redis_part_number(info, redis_field(info, "groups"), 0) != 0;
+    key->lacks_groups = has_groups && !key->source->has_level_3;
+    const bool fine = !has_groups || key->lacks_groups || key->lost != NULL ||
+                      redis_groups_walk(key, info, visit, context);
     freeReplyObject(info);
-    return info != NULL;
+    return fine;
+}
+
+/* The first reply is longer than a piece; its rest is read again. */
+static bool visit_string(struct walk *walk, const redisReply *piece)
+{
+    if (piece->type != REDIS_REPLY_STRING || piece->len == 0)
+        return true;
+    if (walk->elements == WIRE_PIECES_MAX) {
+        walk->key->lost = LOST_TOO_LONG;
+        return true;
+    }
+    const uint8_t name = (uint8_t)walk->elements++;
+    const size_t bytes = piece->len < REDIS_PIECE_BYTES ? piece->len : REDIS_PIECE_BYTES;
+    if (bytes == REDIS_PIECE_BYTES)
+        snprintf(walk->position, sizeof walk->position, "%" PRIu64, walk->elements * bytes);
+    return walk->visit(walk->context, &(struct torc_element){{&name, 1}, {piece->str, bytes}});
 }
 
 bool redis_key_walk(struct redis_key *key, stored_visit *visit, void *context)
@@ -256,18 +270,20 @@ bool redis_key_walk(struct redis_key *key, stored_visit *visit, void *context)
         walk.position[0] = 0;
         fine = (type == TORC_TYPE_LIST     ? visit_list
                 : type == TORC_TYPE_STREAM ? visit_entries
+                : type == TORC_TYPE_PIECES ? visit_string
                                            : visit_members)(&walk, key->piece);
         more = fine && walk.position[0] != 0 && key->lost == NULL;
         if (more) {
             freeReplyObject(key->piece);
             request_piece(key, walk.position);
-            key->piece = receive(key->source, REDIS_REPLY_ARRAY);
+            key->piece = receive(
+                key->source, type == TORC_TYPE_PIECES ? REDIS_REPLY_STRING : REDIS_REPLY_ARRAY);
             read_field_expiries(key->source, key, 1);
             fine = key->piece != NULL && key->source->link.status == CLI_DONE;
         }
     }
     item_table_clear(&walk.names);
-    return fine && (type != TORC_TYPE_STREAM || read_stream_info(key));
+    return fine && (type != TORC_TYPE_STREAM || read_stream_info(key, visit, context));
 }
 
 /* ---- keys ---- */
@@ -309,6 +325,23 @@ static void read_types(struct redis_source *source, struct redis_key *key, size_
     }
 }
 
+/* Call while no reply is awaited. */
+static void take_long_string(struct redis_key *key)
+{
+    redis_request(&key->source->link, "STRLEN %b", key->stored.key.data, key->stored.key.bytes);
+    redisReply *length = receive(key->source, REDIS_REPLY_INTEGER);
+    key->stored.value = (struct torc_bytes){0};
+    if (length != NULL && length->integer > REDIS_STRING_BYTES_MAX)
+        key->lost = LOST_TOO_LONG;
+    else if (!key->source->has_level_3)
+        key->lost = "its value has more than 1 MiB, which needs torc upgrade finish";
+    else if (key->stored.key.bytes > TORC_LIST_KEY_BYTES_MAX)
+        key->lost = "the key of a value above 1 MiB has up to 1,000 bytes";
+    else
+        key->stored.type = TORC_TYPE_PIECES;
+    freeReplyObject(length);
+}
+
 static void read_first_pieces(struct redis_source *source, struct redis_key *key, size_t count)
 {
     for (size_t i = 0; i < count; i++)
@@ -321,11 +354,12 @@ static void read_first_pieces(struct redis_source *source, struct redis_key *key
             key[i].piece = receive(source, is_string ? REDIS_REPLY_STRING : REDIS_REPLY_ARRAY);
         if (key[i].piece == NULL || key[i].piece->type == REDIS_REPLY_ERROR)
             stored->type = TORC_TYPE_NONE;
-        else if (is_string && key[i].piece->len > TORC_VALUE_BYTES_MAX)
-            key[i].lost = "its value has more than 1 MiB";
         else if (is_string)
             stored->value = (struct torc_bytes){key[i].piece->str, key[i].piece->len};
     }
+    for (size_t i = 0; i < count; i++)
+        if (key[i].stored.value.bytes > TORC_VALUE_BYTES_MAX)
+            take_long_string(&key[i]);
 }
 
 /* These come last, since they also show that a key still exists. */

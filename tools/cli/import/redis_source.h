@@ -19,13 +19,14 @@ struct redis_source {
     char pattern[2 * TORC_KEY_BYTES_MAX + 2]; /* of the keys that are read */
     uint64_t slack_ms;                        /* by which an expiry may be too early */
     bool lacks_field_expiries;                /* the present server does not know HPTTL */
+    bool has_level_3;                         /* the cluster stores groups and long strings */
 };
 
 /* A key. `stored` has its name, type and expiry, and a string's value. */
 struct redis_key {
     struct stored_key stored;
     const char *lost;        /* why the key cannot be copied; NULL: it can */
-    bool has_groups;         /* a stream has consumer groups; known after the walk */
+    bool lacks_groups;       /* some of a stream cannot be copied; known after the walk */
     bool has_field_expiries; /* likewise, of a hash */
 
     struct redis_source *source;
@@ -48,5 +49,11 @@ bool redis_each_key(
 /* Visits each element of a collection once, those of a list or stream in order. It may set `lost`,
  * and then returns true. Sets `stored.value` of a stream. */
 bool redis_key_walk(struct redis_key *key, stored_visit *visit, void *context);
+
+/* redis_groups.c: visits the records of a stream's groups. `info` is the reply to XINFO STREAM. */
+bool redis_groups_walk(
+    struct redis_key *key, const redisReply *info, stored_visit *visit, void *context);
+/* Returns the value of an element without the times in a record, which differ in each reading. */
+struct torc_bytes redis_timeless_value(uint8_t type, const struct torc_element *element);
 
 #endif

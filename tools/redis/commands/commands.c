@@ -182,8 +182,6 @@ static const struct {
     {"torc has no expiry of single fields; EXPIRE works on the whole hash",
         "hexpire hexpireat hexpiretime hgetex hpersist hpexpire hpexpireat hpexpiretime hpttl "
         "hsetex httl"},
-    {"torc has streams without consumer groups; use XREAD, or a list and BLMOVE",
-        "xack xautoclaim xclaim xgroup xpending xreadgroup"},
     {"torc does not sort; a sorted set keeps its members in order", "sort sort_ro"},
     {"torc has no geospatial indexes",
         "geoadd geodist geohash geopos georadius georadiusbymember geosearch geosearchstore"},

@@ -84,6 +84,8 @@ struct transfer {
     bool replaces, removes;
     bool is_written;
     const struct torc_done *look; /* of the source */
+    struct torc_bytes records;    /* of a stream's groups */
+    const struct torc_done *content;
 };
 
 static struct torc_action *add_to(
@@ -108,6 +110,13 @@ static void add_elements(
         action->value = element.value;
         action->number = type == TORC_TYPE_LIST ? -1 : 0;
     }
+    elements = transfer->records;
+    for (struct torc_element record; torc_elements_next(&elements, &record);) {
+        struct torc_action *action = add_to(plan, transfer, TORC_DO_SET, type);
+        action->flags = TORC_GROUPS;
+        action->name = record.name;
+        action->value = record.value;
+    }
     if (type == TORC_TYPE_STREAM) {
         struct torc_action *highest = add_to(plan, transfer, verb, type);
         highest->flags = TORC_NO_VALUES;
@@ -130,6 +139,15 @@ static enum plan_next write_copy(
     return PLAN_LAST;
 }
 
+/* A stream with groups refuses a range without any flag: torc/actions.h. */
+static enum plan_next read_all(struct plan *plan, uint8_t type, uint32_t flags)
+{
+    struct torc_action *range = plan_add(plan, TORC_DO_RANGE, type, plan_word(plan, 1));
+    range->flags = flags | (type == TORC_TYPE_STREAM ? TORC_BY_NAME : 0);
+    range->last_number = -1;
+    return PLAN_MORE;
+}
+
 /* Returns PLAN_REPLIED without a reply, unless it has an error. */
 static enum plan_next run_transfer(struct plan *plan, struct transfer *transfer)
 {
@@ -143,7 +161,13 @@ static enum plan_next run_transfer(struct plan *plan, struct transfer *transfer)
     if (transfer->is_written)
         return PLAN_REPLIED;
     if (plan->round == 2)
-        return write_copy(plan, transfer, plan->done);
+        transfer->content = plan->done;
+    if (plan->round == 2 && plan->done->examined != 0)
+        return read_all(plan, TORC_TYPE_STREAM, TORC_GROUPS);
+    if (plan->round == 3)
+        transfer->records = plan->done->elements;
+    if (plan->round >= 2)
+        return write_copy(plan, transfer, transfer->content);
     transfer->look = plan->done;
     if (transfer->look->status != TORC_STATUS_OK ||
         (!transfer->replaces && plan->done[2].status == TORC_STATUS_OK) ||
@@ -159,8 +183,7 @@ static enum plan_next run_transfer(struct plan *plan, struct transfer *transfer)
             key_type_name(transfer->look->type), (long long)transfer->look->number);
         return PLAN_REPLIED;
     }
-    plan_add(plan, TORC_DO_RANGE, transfer->look->type, plan_word(plan, 1))->last_number = -1;
-    return PLAN_MORE;
+    return read_all(plan, transfer->look->type, 0);
 }
 
 static bool needs_reply(const struct plan *plan, enum plan_next next)

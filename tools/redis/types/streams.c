@@ -35,6 +35,19 @@ bool word_id(struct word word, uint64_t count, struct redis_id *id)
            (dash == NULL || read_digits(dash + 1, end, &id->count));
 }
 
+bool word_id_or_end(struct word word, uint64_t count, struct redis_id *id)
+{
+    id->ms = id->count = word_is(word, "+") ? UINT64_MAX : 0;
+    return word_is(word, "+") || word_is(word, "-") || word_id(word, count, id);
+}
+
+struct redis_id id_after(struct redis_id id)
+{
+    if ((id.ms & id.count) != UINT64_MAX)
+        id.ms += ++id.count == 0;
+    return id;
+}
+
 struct torc_bytes id_name(struct plan *plan, struct redis_id id)
 {
     uint8_t name[TORC_ID_BYTES];
@@ -248,59 +261,112 @@ static enum plan_next plan_xdel(struct plan *plan)
     return batch_writes(batch);
 }
 
-/* A stream does not count its added and deleted entries, so these options have no effect. */
-static const char *read_counters(const struct plan *plan)
+#define ERROR_ID_BELOW "ERR The ID specified in XSETID is smaller than "
+
+struct highest {
+    uint8_t id[TORC_ID_BYTES], deleted[TORC_ID_BYTES];
+    int64_t added; /* -1: as it is */
+};
+
+/* Returns an error, or NULL. */
+static const char *read_highest(const struct plan *plan, struct highest *highest)
 {
     struct redis_id id;
-    int64_t added;
+    highest->added = -1;
+    if (!word_id(plan_word(plan, 2), 0, &id))
+        return ERROR_STREAM_ID;
+    redis_id_write(id, highest->id);
     for (uint32_t i = 3; i < plan->words->count; i += 2) {
         const bool is_added = word_is(plan_word(plan, i), "entriesadded");
         if (i + 1 == plan->words->count ||
             !(is_added || word_is(plan_word(plan, i), "maxdeletedid")))
             return ERROR_SYNTAX;
-        if (is_added ? !word_number(plan_word(plan, i + 1), &added)
+        if (is_added ? !word_number(plan_word(plan, i + 1), &highest->added)
                      : !word_id(plan_word(plan, i + 1), 0, &id))
             return is_added ? ERROR_NOT_A_NUMBER : ERROR_STREAM_ID;
+        if (is_added && highest->added < 0)
+            return "ERR entries_added must be positive";
+        if (!is_added)
+            redis_id_write(id, highest->deleted);
+        if (memcmp(highest->id, highest->deleted, TORC_ID_BYTES) < 0)
+            return ERROR_ID_BELOW "the provided max_deleted_entry_id";
     }
     return NULL;
 }
 
+/* Round 0 has counted all entries and those above the id; from level 3 on it has read the removals.
+ */
+static enum plan_next write_highest(struct plan *plan, const struct highest *highest)
+{
+    static const uint8_t lowest[TORC_ID_BYTES];
+    const struct torc_done *done = plan->done;
+    const bool counts = plan->count == 3;
+    struct wire_removals removals = counts ? removals_of(&done[2]) : (struct wire_removals){0};
+    if (done->type != TORC_TYPE_STREAM)
+        return plan_refuse(plan, done->type == TORC_TYPE_NONE ? ERROR_NO_KEY : ERROR_WRONG_TYPE);
+    if (done[1].number != 0)
+        return plan_refuse(plan, ERROR_ID_BELOW "the target stream top item");
+    if (highest->added >= 0 && highest->added < done->number)
+        return plan_refuse(plan,
+            "ERR The entries_added specified in XSETID is smaller than the target stream length");
+    struct torc_action *action =
+        plan_add(plan, TORC_DO_APPEND, TORC_TYPE_STREAM, plan_word(plan, 1));
+    action->flags = TORC_NO_VALUES;
+    action->name = (struct torc_bytes){highest->id, TORC_ID_BYTES};
+    if (highest->added >= 0)
+        removals.entries = (uint64_t)(highest->added - done->number);
+    if (memcmp(highest->deleted, lowest, sizeof lowest) != 0)
+        memcpy(removals.highest_id, highest->deleted, TORC_ID_BYTES);
+    if (counts && plan->words->count > 3)
+        (void)record_set(plan, plan_word(plan, 1), removals_name(),
+            wire_record_value(&removals, sizeof removals, (struct torc_bytes){0}));
+    reply_simple(plan->reply, "OK");
+    return PLAN_LAST;
+}
+
 static enum plan_next plan_xsetid(struct plan *plan)
 {
-    struct redis_id id;
-    const char *error = word_id(plan_word(plan, 2), 0, &id) ? read_counters(plan) : ERROR_STREAM_ID;
+    struct highest *highest = PLAN_STATE(plan, struct highest);
+    const struct word key = plan_word(plan, 1);
+    if (plan->round != 0)
+        return plan->round == 1 ? write_highest(plan, highest) : PLAN_REPLIED;
+    const char *error = read_highest(plan, highest);
     if (error != NULL)
         return plan_refuse(plan, error);
-    if (plan->round == 0) {
-        struct torc_action *action =
-            plan_add(plan, TORC_DO_APPEND, TORC_TYPE_STREAM, plan_word(plan, 1));
-        action->flags = TORC_NO_VALUES | TORC_IF_PRESENT;
-        action->name = id_name(plan, id);
-        return PLAN_LAST;
-    }
-    if (plan->done->status == TORC_STATUS_OK)
-        reply_simple(plan->reply, "OK");
-    else if (!plan_met_other_type(plan))
-        (void)plan_refuse(plan,
-            plan->done->type == TORC_TYPE_NONE
-                ? ERROR_NO_KEY
-                : "ERR The ID specified in XSETID is smaller than the target stream top item");
-    return PLAN_REPLIED;
+    (void)plan_push(plan, range_with(range_of_ids(plan, key), TORC_COUNTS, 0));
+    plan_push(plan, range_with(range_of_ids(plan, key), TORC_COUNTS | TORC_AFTER_FIRST, 0))->name =
+        (struct torc_bytes){highest->id, TORC_ID_BYTES};
+    if (plan_has_level_3(plan))
+        (void)plan_push(plan, record_action(plan, TORC_DO_ELEMENT, key, removals_name()));
+    return PLAN_MORE;
 }
 
 const struct command_kind stream_kinds[] = {
+    {"xack", -4, WRITES_FAST, 1, 1, 1, .group = "stream", .summary = "acknowledges pending entries",
+        .plan = plan_xack},
     {"xadd", -5, WRITES_FAST, 1, 1, 1, .group = "stream", .summary = "adds an entry",
         .plan = plan_xadd},
+    {"xautoclaim", -6, WRITES_FAST, 1, 1, 1, .group = "stream",
+        .summary = "gives a consumer the next idle entries", .plan = plan_xautoclaim},
+    {"xclaim", -6, WRITES_FAST, 1, 1, 1, .group = "stream",
+        .summary = "gives a consumer pending entries", .plan = plan_xclaim},
     {"xdel", -3, WRITES_FAST, 1, 1, 1, .group = "stream", .summary = "removes entries",
         .plan = plan_xdel},
+    {"xgroup", -2, WRITES | COMMAND_MORE_KEYS, 0, 0, 0, .group = "stream",
+        .summary = "manages consumer groups", .plan = plan_xgroup},
     {"xinfo", -2, READS | COMMAND_MORE_KEYS, 0, 0, 0, .group = "stream",
         .summary = "describes a stream", .plan = plan_xinfo},
     {"xlen", 2, READS_FAST, 1, 1, 1, .group = "stream", .summary = "counts the entries",
         .plan = plan_xlen},
+    {"xpending", -3, READS, 1, 1, 1, .group = "stream",
+        .summary = "lists the entries that a group has not acknowledged", .plan = plan_xpending},
     {"xrange", -4, READS, 1, 1, 1, .group = "stream",
         .summary = "reads the entries between two ids", .plan = plan_xrange},
     {"xread", -4, READS | COMMAND_MORE_KEYS | COMMAND_BLOCKS, 0, 0, 0, .group = "stream",
         .summary = "reads the entries behind an id, or waits for some", .plan = plan_xread,
+        .run = run_blocking},
+    {"xreadgroup", -7, WRITES | COMMAND_MORE_KEYS | COMMAND_BLOCKS, 0, 0, 0, .group = "stream",
+        .summary = "delivers entries to a consumer, or waits for some", .plan = plan_xread,
         .run = run_blocking},
     {"xrevrange", -4, READS, 1, 1, 1, .group = "stream",
         .summary = "reads the entries between two ids, from the newest", .plan = plan_xrevrange},

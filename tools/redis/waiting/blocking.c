@@ -216,7 +216,7 @@ static void attempt(struct blocked *blocked)
 {
     const uint64_t ticks = door_of(blocked)->blocking.ticks;
     blocked->place[blocked->key].tried = ticks;
-    for (uint32_t i = 0; i < blocked->form.keys && blocked->form.type == TORC_TYPE_STREAM; i++)
+    for (uint32_t i = 0; i < blocked->form.keys && blocked_tries_all(blocked); i++)
         blocked->place[i].tried = ticks;
     if (blocked_words_for_key(blocked))
         run_plan(blocked, blocked->command->kind->plan, attempted);
@@ -279,7 +279,7 @@ static void looked(struct command *command)
 static void sweep_streams(struct blocked *blocked)
 {
     const uint32_t ids = blocked->form.first + blocked->form.keys;
-    for (; blocked->key < blocked->form.keys; blocked->key++)
+    for (; blocked->key < blocked->form.keys && blocked->form.group == 0; blocked->key++)
         if (word_is(word_at(&blocked->words, ids + blocked->key), "$")) {
             run_plan(blocked, plan_look_at_key, looked);
             return;

@@ -2,7 +2,8 @@
  *
  * Commands that wait for elements. Each key that is waited for has a queue of commands, in the
  * order in which they fell asleep, and one torc_client_wait. When the key has changed, they try one
- * after the other until one finds nothing. All readers of a stream try at once.
+ * after the other until one finds nothing. Each consumer group has its own queue. Other readers of
+ * a stream all try at once.
  *
  *   blocking.c        a command: its attempts, its timeout, its end
  *   blocking_queue.c  the queues and their waits
@@ -27,6 +28,7 @@ struct door;
 struct blocking_form {
     enum torc_type type;  /* of its keys */
     uint32_t first, keys; /* the words that are keys to wait for */
+    uint32_t group;       /* the word of its consumer group; 0: none */
     uint64_t timeout_ms;  /* 0: none */
     bool moves;           /* its element stays in the cluster */
     bool is_right;        /* it takes from the right end of a list */
@@ -56,6 +58,12 @@ struct blocked {
     bool is_unblocked_with_error;
     struct place place[];
 };
+
+/* True if the command's next attempt is for all of its keys. */
+static inline bool blocked_tries_all(const struct blocked *blocked)
+{
+    return blocked->form.type == TORC_TYPE_STREAM && blocked->serving == NULL;
+}
 
 struct blocking {
     void *queues;                       /* a tree of tsearch */

@@ -6,6 +6,7 @@
 
 #include <search.h>
 #include <string.h>
+#include <xxhash.h>
 
 #include "engine/base/mutant.h"
 #include "tools/redis/session/connection.h"
@@ -22,6 +23,7 @@ struct queue {
     struct door *door;
     struct login *login;
     struct word key;
+    uint64_t group;   /* an odd hash of the name of its consumer group; 0: none */
     uint64_t version; /* of the key, as the last wait said */
     uint64_t changed; /* blocking.ticks at the last change; 0: an attempt has found nothing since */
     enum torc_type type;
@@ -38,14 +40,19 @@ static int compare(const void *one, const void *other)
         return (uintptr_t)a->login < (uintptr_t)b->login ? -1 : 1;
     if (a->bucket != b->bucket || a->type != b->type)
         return a->bucket != b->bucket ? a->bucket - b->bucket : (int)a->type - (int)b->type;
+    if (a->group != b->group)
+        return a->group < b->group ? -1 : 1;
     return word_compare(a->key, b->key);
 }
 
 static struct queue name_of(const struct blocked *blocked, uint32_t key)
 {
+    const struct word group = word_at(&blocked->words, blocked->form.group);
     return (struct queue){.login = blocked->command->connection->login,
         .bucket = blocked->command->bucket,
         .type = blocked->form.type,
+        .group = blocked->form.group != 0 ? XXH3_64bits(group.at, group.bytes) | 1 : 0,
+        .version = blocked->form.group != 0 ? NO_VERSION : 0,
         .key = word_at(&blocked->words, blocked->form.first + key)};
 }
 
@@ -169,8 +176,10 @@ static void waited(void *context, const struct torc_result *result)
     blocking->waits--;
     if (is_done)
         queue->version = result->version;
-    /* After a failure the commands try, so that they learn of one that lasts. */
-    if (has_failed || (is_done && !is_same && result->status == TORC_STATUS_OK))
+    /* After a failure the commands try, so that they learn of one that lasts. A group also learns
+     * that its stream is gone. */
+    if (has_failed ||
+        (is_done && !is_same && (result->status == TORC_STATUS_OK || queue->group != 0)))
         queue->changed = ++blocking->ticks;
     if (has_failed || (is_same && queue->polls))
         rest(queue);
@@ -208,7 +217,7 @@ static void serve(struct queue *queue)
     struct place *place = next_turn(queue, TAILQ_FIRST(&queue->places));
     if (queue->is_serving)
         return;
-    if (queue->type != TORC_TYPE_STREAM && place != NULL) {
+    if ((queue->type != TORC_TYPE_STREAM || queue->group != 0) && place != NULL) {
         queue->is_serving = true;
         blocked_wake(place, queue);
         return;

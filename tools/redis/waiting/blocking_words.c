@@ -5,23 +5,21 @@
 #include "engine/base/assert.h"
 #include "tools/redis/protocol/numbers.h"
 #include "tools/redis/session/connection.h"
+#include "tools/redis/types/stream.h"
 #include "tools/redis/waiting/blocking.h"
 
 /* ---- reading ---- */
 
 static bool read_xread(const struct words *words, struct blocking_form *form)
 {
-    int64_t ms = -1;
-    uint32_t i = 1;
-    for (; i + 1 < words->count && !word_is(word_at(words, i), "streams"); i += 2)
-        if (word_is(word_at(words, i), "block") && !word_number(word_at(words, i + 1), &ms))
-            return false;
-    if (ms < 0 || i + 1 >= words->count || (words->count - i - 1) % 2 != 0)
+    struct stream_reading reading;
+    if (stream_reading_of(words, &reading) != NULL || reading.timeout_ms < 0)
         return false;
     *form = (struct blocking_form){.type = TORC_TYPE_STREAM,
-        .first = i + 1,
-        .keys = (words->count - i - 1) / 2,
-        .timeout_ms = (uint64_t)ms};
+        .first = reading.first,
+        .keys = reading.streams,
+        .group = reading.group,
+        .timeout_ms = (uint64_t)reading.timeout_ms};
     return true;
 }
 
@@ -47,7 +45,7 @@ bool blocking_form_read(const struct command *command, struct blocking_form *for
 {
     const struct words *words = &command->words;
     const char *name = command->kind->name;
-    if (strcmp(name, "xread") == 0)
+    if (name[0] == 'x')
         return read_xread(words, form);
     *form = (struct blocking_form){.type = name[1] == 'z' ? TORC_TYPE_SORTED : TORC_TYPE_LIST,
         .first = 1,
@@ -112,7 +110,14 @@ bool blocked_words_for_key(struct blocked *blocked)
 {
     const struct words *words = &blocked->words;
     const struct blocking_form *form = &blocked->form;
-    const bool has_all = form->type == TORC_TYPE_STREAM || form->keys == 1;
+    const bool has_all = blocked_tries_all(blocked) || form->keys == 1;
+    if (!has_all && form->group != 0) {
+        struct reply one = request_of(blocked, form->first + 2);
+        add_words(&one, words, 0, form->first);
+        add_word(&one, word_at(words, form->first + blocked->key));
+        add_word(&one, word_at(words, form->first + form->keys + blocked->key));
+        return give(blocked, &one);
+    }
     struct reply request =
         request_of(blocked, has_all ? words->count : words->count - form->keys + 1);
     if (has_all) {

@@ -8,6 +8,7 @@
 #include "engine/base/prng.h"
 #include "engine/kv/tree/kv_page.h"
 #include "engine/ring/ring.h"
+#include "engine/wire/groups.h"
 #include "tests/harness/group.h"
 #include "tests/unit/engine/kv/kv_pages_fixture.h"
 
@@ -386,6 +387,64 @@ static void the_lengths_of_a_page_are_checked(void **state)
     heap_destroy(heap);
 }
 
+static struct torc_done group_act(struct heap *heap, struct torc_action action, uint32_t *steps)
+{
+    action.type = TORC_TYPE_STREAM;
+    action.flags |= TORC_GROUPS;
+    action.name = TEXT("g");
+    const struct torc_done done = heap_act(heap, action);
+    assert_int_equal(done.status, TORC_STATUS_OK);
+    *steps += KV_LIST_STEPS - heap->run.budget.steps;
+    return done;
+}
+
+/* Returns the steps that take one entry through a group, with so many pending and so many new. */
+static uint32_t steps_of_a_job(uint32_t entries)
+{
+    const struct wire_record_name name =
+        wire_record_name(WIRE_RECORD_GROUP, &TEXT("g"), NULL, NULL);
+    const struct wire_record_value value =
+        wire_record_value(zeros, sizeof(struct wire_group), TEXT("g"));
+    struct torc_action deliver = {
+        .verb = WIRE_DO_DELIVER, .flags = TORC_PARTLY, .last = TEXT("ann"), .limit = entries};
+    struct heap *heap = heap_create();
+    struct wire_claim claim = {0};
+    struct torc_element entry;
+    uint32_t steps = 0, other = 0;
+    ACT(heap, SET, STREAM, .flags = TORC_GROUPS, .name = WIRE_RECORD_BYTES(name),
+        .value = WIRE_RECORD_BYTES(value));
+    for (uint32_t i = 0; i < 2 * entries; i++)
+        ACT(heap, APPEND, STREAM, .value = TEXT("job"));
+    while (deliver.limit != 0)
+        deliver.limit -= (uint32_t)group_act(heap, deliver, &other).number;
+    deliver.limit = 1;
+    struct torc_bytes got = group_act(heap, deliver, &steps).elements;
+    assert_true(torc_elements_next(&got, &entry));
+    memcpy(claim.id, entry.name.data, sizeof claim.id);
+    const struct torc_action later[] = {
+        {.verb = WIRE_DO_CLAIM, .last = TEXT("bob"), .value = {&claim, sizeof claim}},
+        {.verb = WIRE_DO_REDELIVER, .last = TEXT("bob"), .value = {zeros, TORC_ID_BYTES}},
+        {.verb = WIRE_DO_ACK, .value = {claim.id, TORC_ID_BYTES}}};
+    for (size_t i = 0; i < 3; i++)
+        assert_int_equal(group_act(heap, later[i], &steps).number, i < 2);
+    assert_int_equal(
+        ACT(heap, UNSET, STREAM, .name = WIRE_RECORD_BYTES(name)).status, TORC_STATUS_NOT_FOUND);
+    const struct torc_done all = ACT(heap, RANGE, STREAM, .flags = TORC_BY_NAME | TORC_COUNTS);
+    assert_int_equal(all.number, 2 * entries);
+    assert_int_equal(all.examined, 2 * entries + 3);
+    assert_int_equal(kv_elements_check(&heap->pages), heap->count);
+    heap_destroy(heap);
+    return steps;
+}
+
+static void a_group_costs_by_the_height_of_its_tree(void **state)
+{
+    (void)state;
+    const uint32_t few = steps_of_a_job(1000), many = steps_of_a_job(10000);
+    print_message("steps of a job: %u and %u\n", few, many);
+    assert_true(many < few * 3 / 2);
+}
+
 TEST_GROUP(kv_tree)
 {
     const struct CMUnitTest tests[] = {
@@ -398,6 +457,7 @@ TEST_GROUP(kv_tree)
         cmocka_unit_test(a_cursor_keeps_names_with_one_hash_together),
         cmocka_unit_test(names_with_one_hash_cannot_block_a_scan),
         cmocka_unit_test(the_ids_of_a_stream_rise),
+        cmocka_unit_test(a_group_costs_by_the_height_of_its_tree),
         cmocka_unit_test(numbers_and_scores_are_increased),
         cmocka_unit_test(a_range_follows_values_and_selects_among_equal_scores),
         cmocka_unit_test(remains_end_page_by_page),
