@@ -62,11 +62,11 @@ bool wire_key_next(struct torc_bytes *keys, struct wire_key *key)
     return true;
 }
 
-static bool keys_are_sound(struct torc_bytes keys)
+static bool keys_are_sound(struct torc_bytes keys, uint32_t max)
 {
     struct wire_key key;
     uint32_t count = 0;
-    while (count < TORC_LIST_KEYS_MAX && wire_key_next(&keys, &key))
+    while (count < max && wire_key_next(&keys, &key))
         count++;
     return keys.bytes == 0;
 }
@@ -81,6 +81,10 @@ void wire_part_put(struct wire_writer *writer, uint8_t operation, const struct w
     if ((part->flags & WIRE_PART_NAMED) == 0)
         return;
     wire_bytes_put(writer, &part->name, sizeof part->name);
+    if ((part->flags & WIRE_PART_OPEN) != 0)
+        wire_bytes_put(writer, &part->stage, sizeof part->stage);
+    if (operation == WIRE_OP_LOOKUP)
+        return;
     if (operation == WIRE_OP_HOLD) {
         wire_key_put(writer, part->anchor);
         return;
@@ -102,6 +106,9 @@ static bool flags_fit(uint8_t operation, uint8_t flags)
         return operation == WIRE_OP_COMMIT;
     case WIRE_PART_NAMED:
         return operation == WIRE_OP_COMMIT || operation == WIRE_OP_HOLD;
+    case WIRE_PART_NAMED | WIRE_PART_OPEN:
+        return true;
+    case WIRE_PART_NAMED | WIRE_PART_OPEN | WIRE_PART_EXCLUSIVE:
     case WIRE_PART_NAMED | WIRE_PART_TIMED:
         return operation == WIRE_OP_HOLD;
     default:
@@ -115,11 +122,25 @@ static bool transaction_take(
     uint32_t bytes;
     if (!name_take(body, &part->name))
         return false;
+    if ((part->flags & WIRE_PART_OPEN) != 0 &&
+        (!wire_tx_is_open(&part->name) || (part->name.life | part->name.number) == 0 ||
+            !take(body, &part->stage, sizeof part->stage)))
+        return false;
     if (operation == WIRE_OP_HOLD)
         return wire_key_next(body, &part->anchor);
     part->anchor = request;
+    if (operation == WIRE_OP_LOOKUP)
+        return true;
     return key_fits(request.key.bytes) && take(body, &bytes, sizeof bytes) &&
            slice_take(body, bytes, &part->held);
+}
+
+static bool stage_is_sound(const struct wire_part *part)
+{
+    if (part->stage == WIRE_STAGE_RENEW || part->stage == WIRE_STAGE_DECIDE)
+        return part->held.bytes <= WIRE_PIECE_BYTES_MAX;
+    return (part->stage == WIRE_STAGE_BEGIN || part->stage == WIRE_STAGE_PAUSED) &&
+           part->held.bytes == 0;
 }
 
 bool wire_part_open(
@@ -134,6 +155,8 @@ bool wire_part_open(
     if ((part->flags & WIRE_PART_NAMED) != 0 && !transaction_take(operation, request, &body, part))
         return false;
     part->list = body;
+    if ((part->flags & WIRE_PART_OPEN) != 0 && operation == WIRE_OP_COMMIT)
+        return body.bytes == 0 && stage_is_sound(part);
     const bool prepares = operation == WIRE_OP_COMMIT && (part->name.flags & WIRE_TX_BRANCH) != 0;
     return prepares == (body.bytes == 0);
 }
@@ -141,7 +164,9 @@ bool wire_part_open(
 enum torc_status wire_part_read(
     uint8_t operation, struct wire_key request, struct torc_bytes body, struct wire_part *part)
 {
-    if (!wire_part_open(operation, request, body, part) || !keys_are_sound(part->held))
+    if (!wire_part_open(operation, request, body, part) ||
+        !keys_are_sound(
+            part->held, (part->flags & WIRE_PART_OPEN) != 0 ? UINT32_MAX : TORC_LIST_KEYS_MAX))
         return TORC_STATUS_INVALID;
     struct torc_bytes list = part->list;
     struct torc_action action = wire_part_first(request);
@@ -197,7 +222,7 @@ bool wire_record_read(struct torc_bytes results, struct wire_record *record)
     if (!name_take(&results, &record->name))
         return false;
     record->held = results;
-    return keys_are_sound(results);
+    return keys_are_sound(results, TORC_LIST_KEYS_MAX);
 }
 
 bool wire_void_read(struct torc_bytes body, struct wire_tx_name *name)
@@ -230,7 +255,7 @@ bool wire_end_next(struct torc_bytes *steps, struct wire_end_step *step)
     if (!take(&rest, &head, sizeof head))
         return false;
     step->verb = head & (SAME_KEY - 1);
-    if (step->verb < WIRE_END_WRITE || step->verb > WIRE_END_DISMISS ||
+    if (step->verb < WIRE_END_WRITE || step->verb > WIRE_END_CLOSE ||
         ((head & SAME_NAME) == 0 && !name_take(&rest, &step->name)) ||
         ((head & SAME_KEY) == 0 && !wire_key_next(&rest, &step->key)) ||
         !key_fits(step->key.key.bytes))
@@ -245,7 +270,7 @@ uint32_t wire_end_count(struct wire_key request, struct torc_bytes steps)
     uint32_t count = 0;
     bool decides = false;
     for (; count < WIRE_END_STEPS_MAX && wire_end_next(&steps, &step); count++)
-        decides = decides || step.verb >= WIRE_END_COMMIT;
+        decides = decides || wire_end_is_of_branch(step.verb);
     return steps.bytes == 0 && (!decides || count == 1) ? count : 0;
 }
 
@@ -266,8 +291,7 @@ bool wire_doubt_next(struct torc_bytes *doubts, struct wire_doubt *doubt)
 {
     struct torc_bytes rest = *doubts;
     if (!take(&rest, &doubt->state, sizeof doubt->state) || doubt->state == WIRE_TX_NEVER ||
-        doubt->state > WIRE_TX_HEURISTIC_ROLLBACK ||
-        !take(&rest, &doubt->keys, sizeof doubt->keys) ||
+        doubt->state > WIRE_TX_OPEN || !take(&rest, &doubt->keys, sizeof doubt->keys) ||
         !take(&rest, &doubt->since_ms, sizeof doubt->since_ms) || !name_take(&rest, &doubt->name) ||
         !wire_key_next(&rest, &doubt->anchor))
         return false;

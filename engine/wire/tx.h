@@ -79,6 +79,45 @@ static inline uint64_t wire_voids_after(uint64_t count, uint64_t carried)
     return carried >= count && carried - count < WIRE_VOIDS_AHEAD_MAX ? carried + 1 : count;
 }
 
+/* ---- open transactions, from level 3 on: docs/internals/open-transactions.md ---- */
+
+/* An open transaction needs no void count. `voids` has this bit, so that a VOID leaves the count
+ * alone, and below it the time of its first attempt's BEGIN. That BEGIN itself has time 0. */
+#define WIRE_VOIDS_OPEN (UINT64_C(1) << 63)
+
+static inline bool wire_tx_is_open(const struct wire_tx_name *name)
+{
+    return (name->voids & WIRE_VOIDS_OPEN) != 0;
+}
+
+#define WIRE_LEASE_MS        2000u /* after each stage, no resolver aborts it for so long */
+#define WIRE_RENEW_MS        250u  /* between two RENEWs of a client */
+#define WIRE_PLACE_MS        250u  /* a refused HOLD that is repeated this often keeps its places */
+#define WIRE_PIECE_BYTES_MAX 65536u /* of `held` in one stage */
+#define WIRE_PIECES_MAX      254u   /* stages of one transaction that have `held` */
+
+/*
+ * What a COMMIT with WIRE_PART_OPEN does to the commit record. Its list is empty. RENEW and DECIDE
+ * add `held` to the record, which in the end must have each written key, also of the anchor's
+ * partition. Keys of one partition should be adjacent. Refusals change nothing:
+ *
+ *   VOIDED        the record is not open: the transaction was aborted
+ *   FULL          no room for the record or the keys
+ *   TOO_LARGE     more than WIRE_PIECES_MAX
+ *   OUT_OF_RANGE  RENEW: it has been open for longer than the cluster allows
+ *   HELD          DECIDE: a backup pauses commits. Repeat it under a new number
+ *   MISMATCH      BEGIN: the record exists. DECIDE: the anchor has another branch
+ */
+enum wire_stage {
+    /* Writes an open record. The results are the time for `voids`, as by wire_refusal_put. */
+    WIRE_STAGE_BEGIN = 1,
+    WIRE_STAGE_RENEW = 2,
+    /* Makes the record committed, or that of a branch prepared. Without any key, a committed one is
+     * removed at once. */
+    WIRE_STAGE_DECIDE = 3,
+    WIRE_STAGE_PAUSED = 4, /* what the head appends in place of a DECIDE, to answer HELD */
+};
+
 /* ---- COMMIT, HOLD, LOOKUP: a part is the actions of a list that are for one partition ---- */
 
 enum wire_part_flag {
@@ -96,20 +135,35 @@ enum wire_part_flag {
     /*
      * Each HOLD, and a COMMIT for which other keys are held: `name` is set. Such a COMMIT is VOIDED
      * unless name.voids is the vnode's count (T5). It writes a commit record if `held` has a key or
-     * the name is of a branch. The list of a branch's COMMIT is empty; no other list is.
+     * the name is of a branch. Only the COMMIT of a branch or with OPEN has an empty list.
      */
     WIRE_PART_NAMED = 8,
     /* T17, with HOLD, from level 3 on: once one of its keys has expired, lists that read it are
        HELD. */
     WIRE_PART_TIMED = 16,
+    /*
+     * With NAMED: of an open transaction. A COMMIT has a `stage`. A HOLD or LOOKUP runs on what the
+     * transaction has written so far, but versions stay those from before it. It is VOIDED unless
+     * `earlier` is right. Such a HOLD is always TIMED, without that flag.
+     */
+    WIRE_PART_OPEN = 32,
+    /* With an open HOLD: no other transaction may hold these keys, even if they stay unchanged. */
+    WIRE_PART_EXCLUSIVE = 64,
 };
 
-/* On the wire: `flags` in 1 byte; `since`; `name`; of a HOLD the anchor, as in a row of keys; of a
- * named COMMIT the bytes of `held` in 4 bytes, and `held`; then the list. */
+/* On the wire: `flags` in 1 byte; `since`; `name`; with OPEN `stage` or `earlier`; of a HOLD the
+ * anchor, as in a row of keys; of a named COMMIT the bytes of `held` in 4 bytes, and `held`; then
+ * the list. */
 struct wire_part {
     uint8_t flags; /* enum wire_part_flag */
     uint64_t since;
     struct wire_tx_name name;
+    union {
+        uint32_t stage; /* enum wire_stage */
+        /* For each different key of the list: the transaction's HOLDs that named it and were
+         * answered OK. This is their sum. */
+        uint32_t earlier;
+    };
     struct wire_key anchor; /* of a named part. That of a COMMIT is the request's key */
     struct torc_bytes held; /* row of the keys in other partitions that END may write */
     struct torc_bytes list; /* read it with wire_part_first */
@@ -145,6 +199,8 @@ enum torc_status wire_part_read(
  * its version the last one that the vnode had applied.
  */
 #define WIRE_REFUSAL_BYTES_MAX 7u
+/* Is added to the number if an open HOLD is HELD, and an older open transaction is in its way. */
+#define WIRE_REFUSAL_OLDER     (UINT64_C(1) << 16)
 void wire_refusal_put(struct wire_writer *writer, uint64_t number);
 uint64_t wire_refusal_read(struct torc_bytes results);
 
@@ -159,6 +215,7 @@ enum wire_tx_state {
     /* T23: the outcome of a branch that an operator has ended. It has no keys. */
     WIRE_TX_HEURISTIC_COMMIT = 5,
     WIRE_TX_HEURISTIC_ROLLBACK = 6,
+    WIRE_TX_OPEN = 7, /* not decided yet. A VOID aborts it, and answers NEVER */
 };
 /* Sets of states, as in struct wire_doubts_ask. */
 #define WIRE_TX_HOLDS      (1u << WIRE_TX_HOLDS_TO_READ | 1u << WIRE_TX_HOLDS_TO_WRITE)
@@ -169,7 +226,7 @@ enum wire_tx_state {
 struct wire_record {
     uint8_t state; /* enum wire_tx_state, after the entry; of a rollback: PREPARED */
     struct wire_tx_name name;
-    struct torc_bytes held; /* as the COMMIT had them */
+    struct torc_bytes held; /* as the COMMIT had them; none of an open transaction */
 };
 void wire_record_put(struct wire_writer *writer, const struct wire_record *record);
 bool wire_record_read(struct torc_bytes results, struct wire_record *record);
@@ -194,7 +251,19 @@ enum wire_end_verb {
     WIRE_END_ROLLBACK = 5,
     /* T23, from level 3 on: likewise, removes a heuristic outcome. */
     WIRE_END_DISMISS = 6,
+    /* Remove the record of an open transaction: ABORT if it is undecided, CLOSE if it is committed.
+     * FORGET leaves it alone, since clients send that after ending only the keys in `held`. */
+    WIRE_END_ABORT = 7,
+    WIRE_END_CLOSE = 8,
 };
+
+static inline bool wire_end_is_of_branch(uint8_t verb)
+{
+    return verb >= WIRE_END_COMMIT && verb <= WIRE_END_DISMISS;
+}
+
+/* An END that reaches the bound of an entry is TOO_LARGE. If its next step is of an open
+ * transaction, the refusal's number says how many steps are done: at least one. */
 #define WIRE_END_ANY_ACCOUNT 1u /* in name.number of such a step */
 #define WIRE_END_HEURISTIC   2u /* likewise, from level 3 on: the outcome is kept (T23) */
 #define WIRE_END_STEPS_MAX   TORC_LIST_KEYS_MAX
