@@ -59,11 +59,12 @@ struct host_cluster {
     uint64_t min_members;
     uint64_t heartbeat_ns;
     uint64_t lease_ns;
-    uint64_t voter_away_ns; /* down for so long, another member votes instead */
-    uint64_t data_away_ns;  /* out of reach of data for so long, a member leaves its chains */
-    uint64_t never_forms;   /* 1: nodes without state form no cluster */
-    uint64_t form_wait_ns;  /* then chains are claimed without members not heard yet */
-    uint64_t compare_ns;    /* between two comparisons of a partition's replicas; 0: none */
+    uint64_t voter_away_ns;  /* down for so long, another member votes instead */
+    uint64_t data_away_ns;   /* out of reach of data for so long, a member leaves its chains */
+    uint64_t never_forms;    /* 1: nodes without state form no cluster */
+    uint64_t form_wait_ns;   /* then chains are claimed without members not heard yet */
+    uint64_t compare_ns;     /* between two comparisons of a partition's replicas; 0: none */
+    uint64_t transaction_ns; /* for which a transaction may stay open */
 };
 
 struct host_disk {

@@ -118,6 +118,8 @@
     X(results_gone, "results that a client asked for, and that were no longer kept")               \
     X(tx_holds, "parts of transactions that took holds on keys")                                   \
     X(tx_committed, "transactions over several partitions that were committed")                    \
+    X(tx_opened, "attempts of open transactions: large ones, or after a conflict")                 \
+    X(tx_overtime, "refused: renewals of transactions beyond cluster.transaction_time")            \
     X(tx_prepared, "XA branches that were prepared")                                               \
     X(tx_voided, "times undecided transactions were ended for a client that failed")               \
     X(refused_held, "refused: requests for a key that a transaction holds")                        \

@@ -86,7 +86,11 @@ static __attribute__((noinline)) void kv_tally_rare(
             hidden->committed += step;
         } else if (kv_is_heuristic(state)) {
             hidden->heuristic += step;
-        } else {
+        } else if (state == WIRE_TX_OPEN) {
+            hidden->open += step;
+        } else if (state == KV_STATE_PLACE) {
+            hidden->places += step;
+        } else if (state != KV_STATE_PIECE) {
             hidden->prepared += step;
             hidden->marked += kv_item_version(item) <= hidden->mark ? step : 0;
         }

@@ -21,7 +21,7 @@
 #define KV_SCRATCH_BYTES       (WIRE_RESULTS_BYTES_MAX + TORC_VALUE_BYTES_MAX)
 static_assert(TORC_LIST_KEY_BYTES_MAX + KV_COMMIT_SUFFIX_BYTES <= TORC_KEY_BYTES_MAX, "suffixes");
 
-/* Begins the value of a hold (kv_hold.c). */
+/* Begins the value of a hold (kv_hold.h). */
 struct kv_hold_head {
     uint8_t writes;        /* 1: it is for writing, and has one holder */
     uint8_t holders : 7;   /* transactions */
@@ -39,6 +39,9 @@ struct WIRE_PACKED kv_commit_head {
     uint64_t since_ms; /* the time of the entry that gave it this state */
     struct wire_tx_name name;
 };
+
+/* In `state`: items of that kind that are no records (T30, T32). */
+enum { KV_STATE_PIECE = 64, KV_STATE_PLACE = 65 };
 
 static inline bool kv_is_heuristic(uint8_t state)
 {
@@ -73,6 +76,9 @@ struct kv_item *kv_owner_of(const struct kv_store *kv, uint32_t vnode, const str
 
 /* True for a commit record that says committed. */
 bool kv_item_is_commit(const struct kv_store *kv, const struct kv_item *item);
+
+/* True for an item that has keys of such a record. */
+bool kv_is_piece_of_commit(const struct kv_store *kv, uint32_t vnode, const struct kv_item *item);
 
 /* Returns what the root of a collection says. */
 struct kv_root_facts kv_item_facts(const struct kv_store *kv, const struct kv_item *item);
@@ -165,6 +171,10 @@ void kv_bury(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, struct
 /* The same, and reports the change. */
 void kv_remove_key(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, struct kv_slot slot,
     uint64_t sequence, enum kv_cause cause);
+
+/* Writes remains of that key. The vnode must have room. */
+void kv_remains_add(
+    struct kv_pages_of *pages, const uint8_t *value, uint32_t bytes, uint64_t sequence);
 
 /* Returns how many blocks the remains of a collection would free, but at most `wanted`. */
 uint32_t kv_collection_blocks(

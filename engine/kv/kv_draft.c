@@ -3,7 +3,6 @@
 
 #include "engine/kv/kv_in_place.h"
 
-#define KV_FRESH_BITS 16u /* of a page's number; above them is the version of its first entry */
 /* Of draft->reused: more than the longest string takes. Each may cost a serial. */
 #define KV_REUSED_MAX 10240u
 static_assert(
@@ -91,6 +90,7 @@ void kv_draft_delete(struct kv_draft *draft)
         /* The pages in the store become remains as they are there. Those in the draft are void. */
         const struct kv_item *item = key->item;
         key->first_page = MUTANT(buried_pages_written) ? key->first_page : 0;
+        key->lost_tree = true;
         key->buries = item != NULL && kv_item_kind(item) == KV_KIND_COLLECTION &&
                       kv_item_facts(draft->of.kv, item).has_pages;
     }
@@ -140,7 +140,7 @@ bool kv_draft_publish(struct kv_draft *draft, struct torc_bytes text)
 
 /* ---- pages ---- */
 
-static struct kv_pages_of *kv_pages_of_key(struct kv_draft *draft, const struct kv_draft_key *key)
+struct kv_pages_of *kv_pages_of_key(struct kv_draft *draft, const struct kv_draft_key *key)
 {
     if (draft->named != key) {
         TORC_ASSERT(key->name.key.bytes <= TORC_LIST_KEY_BYTES_MAX);
@@ -162,6 +162,12 @@ static uint32_t kv_page_slot(const struct kv_draft *draft, uint64_t number)
             break;
     }
     return slot;
+}
+
+const struct kv_draft_page *kv_draft_page_find(const struct kv_draft *draft, uint64_t number)
+{
+    const uint32_t index = draft->page_slot[kv_page_slot(draft, number)];
+    return index != 0 ? &draft->page[index] : NULL;
 }
 
 /* Returns a page of the current key that is about to change; NULL: the draft is full. */
@@ -300,12 +306,12 @@ struct kv_draft *kv_draft_begin(
 
 /* ---- memory ---- */
 
-static int64_t kv_blocks_had(const struct kv_item *item)
+int64_t kv_blocks_had(const struct kv_item *item)
 {
     return item != NULL ? kv_item_blocks(item) : 0;
 }
 
-static int64_t kv_page_growth(const struct kv_draft_key *key, const struct kv_draft_page *page)
+int64_t kv_page_growth(const struct kv_draft_key *key, const struct kv_draft_page *page)
 {
     const size_t bytes = key->name.key.bytes + KV_PAGE_SUFFIX_BYTES + page->value.bytes;
     return (page->exists ? kv_blocks_of((uint32_t)bytes) : 0) - kv_blocks_had(page->item);
@@ -332,7 +338,7 @@ int64_t kv_draft_growth(const struct kv_draft *draft, const struct kv_draft_key 
     return growth;
 }
 
-static bool kv_has_room(const struct kv_vnode *owner, int64_t growth)
+bool kv_has_room(const struct kv_vnode *owner, int64_t growth)
 {
     return growth <= 0 || owner->blocks_used + (uint64_t)growth <= owner->quota;
 }
@@ -415,7 +421,7 @@ static enum kv_pass kv_pass_of(int64_t growth)
 }
 
 /* Afterwards the page has no growth, and the next pass leaves it alone. */
-static void kv_page_write(
+void kv_page_write(
     struct kv_draft *draft, const struct kv_draft_key *key, struct kv_draft_page *page)
 {
     struct kv_store *kv = draft->of.kv;

@@ -24,6 +24,8 @@ static_assert(KV_DRAFT_BYTES / KV_ROOT_BYTES >= KV_LIST_PAGES &&
                   KV_DRAFT_PAGES >= KV_LIST_PAGES + TORC_LIST_ELEMENTS_MAX,
     "pages, and a long value for each element");
 
+#define KV_FRESH_BITS 16u /* of a page's number; above them is the version of its first entry */
+
 /* Members of the arrays are numbered from 1; 0 is none. */
 
 struct kv_draft_key {
@@ -39,7 +41,9 @@ struct kv_draft_key {
     uint64_t expiry_ms;      /* 0: none */
     bool exists, is_collection;
     bool changed;
-    bool buries; /* `item` has pages that become remains */
+    bool buries;    /* `item` has pages that become remains */
+    bool lost_tree; /* an action has deleted or replaced a collection */
+    bool is_own;    /* `hold` names the open transaction whose list this is */
     uint16_t slot;
     uint16_t first_action; /* that names it, from 1 */
     uint16_t first_page;
@@ -48,6 +52,7 @@ struct kv_draft_key {
 
 struct kv_draft_page {
     uint64_t number;
+    uint64_t copy; /* T28: the number that it gets instead; 0: none */
     uint64_t hash;
     struct kv_item *item; /* in the store; NULL: none */
     struct torc_bytes value;
@@ -61,6 +66,21 @@ struct kv_draft_message {
     struct torc_bytes text;
     uint16_t key;
     uint16_t next; /* of the same key */
+};
+
+/* T28: the private trees of a held key. Either root may be empty. */
+struct kv_trees {
+    uint64_t floor; /* the lowest number of a private page; 0: there are no trees */
+    struct torc_bytes root, retired;
+};
+
+/* What the list of an open transaction has besides, for each key (tx/kv_open.h). */
+struct kv_own {
+    struct kv_trees before, after; /* the actions */
+    uint32_t holds;                /* earlier HOLDs */
+    uint32_t holder;               /* where the hold has its struct kv_holder */
+    uint32_t rest, rest_bytes;     /* where it has the changes that are not loaded: messages */
+    uint16_t first_page;           /* of the private ones that change */
 };
 
 struct kv_draft {
@@ -84,6 +104,7 @@ struct kv_draft {
     uint16_t key_slot[KV_DRAFT_SLOTS], page_slot[KV_DRAFT_SLOTS];
     uint8_t memory[KV_DRAFT_BYTES];
     uint8_t results[WIRE_RESULTS_BYTES_MAX]; /* the body of any answer */
+    struct kv_own own[1 + TORC_LIST_KEYS_MAX];
 };
 
 /* Gets holds and commit records. Make it the first member of a struct of your own. */
@@ -112,6 +133,18 @@ void kv_draft_put(struct kv_draft *draft, struct torc_bytes value, uint64_t expi
 bool kv_draft_expire(struct kv_draft *draft, uint64_t expiry_ms);
 bool kv_draft_page(struct kv_draft *draft, uint64_t number, const struct torc_bytes *value);
 bool kv_draft_publish(struct kv_draft *draft, struct torc_bytes text);
+
+/* Returns a page of the current key that the draft has changed or dropped, or NULL. */
+const struct kv_draft_page *kv_draft_page_find(const struct kv_draft *draft, uint64_t number);
+struct kv_pages_of *kv_pages_of_key(struct kv_draft *draft, const struct kv_draft_key *key);
+/* As kv_draft_growth and kv_draft_write, for one page. */
+int64_t kv_page_growth(const struct kv_draft_key *key, const struct kv_draft_page *page);
+void kv_page_write(
+    struct kv_draft *draft, const struct kv_draft_key *key, struct kv_draft_page *page);
+
+/* `item` may be NULL. */
+int64_t kv_blocks_had(const struct kv_item *item);
+bool kv_has_room(const struct kv_vnode *owner, int64_t growth);
 
 /* Returns how many more blocks the vnode uses once that key is written. */
 int64_t kv_draft_growth(const struct kv_draft *draft, const struct kv_draft_key *key);
@@ -200,9 +233,9 @@ void kv_commit_record_write(struct kv_store *kv, uint32_t vnode, const struct wi
 /* T6, T7: appends the record of the transaction, or raises the void count. */
 void kv_void(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
     const struct wire_tx_name *name, struct wire_writer *results);
-/* T9 */
+/* T9: FORGET, ABORT and CLOSE. */
 void kv_commit_record_forget(struct kv_store *kv, uint32_t vnode, const struct wire_end_step *step,
-    const struct torc_command *command);
+    const struct torc_command *command, struct kv_ending *ending);
 /* T13, T23: a step on a branch. Returns OK, NOT_FOUND or MISMATCH, and may set *refusal. */
 uint16_t kv_branch_decide(struct kv_store *kv, uint32_t vnode, const struct wire_end_step *step,
     const struct torc_command *command, struct wire_writer *results, uint64_t *refusal);

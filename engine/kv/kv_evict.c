@@ -23,7 +23,7 @@
  * key that was read longest ago is not known to all members.
  */
 #include "engine/base/mutant.h"
-#include "engine/kv/kv_change.h"
+#include "engine/kv/tx/kv_open.h"
 
 #define KV_SAMPLE_KEYS  8u     /* expected in a sample, at least */
 #define KV_SAMPLE_GROW  3u     /* the next range is 2^3 times as large */
@@ -77,6 +77,8 @@ static __attribute__((noinline)) const struct kv_item *kv_stands_for(
 {
     if (kv_item_kind(item) == KV_KIND_PAGE) {
         const struct kv_item *owner = kv_owner_of(search->kv, search->vnode, item);
+        if (owner == NULL && kv_is_private(search->kv, search->vnode, item))
+            return NULL;
         if (owner == NULL || MUTANT(page_evicted_alone)) /* its bucket is being cleared */
             return item;
         item = owner;

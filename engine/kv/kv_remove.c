@@ -116,10 +116,18 @@ static __attribute__((noinline)) void kv_bury_collection(struct kv_store *kv, ui
     if (!kv_root_facts(root, bytes).has_pages || MUTANT(pages_left_behind))
         return;
     TORC_ASSERT(bytes >= KV_ROOT_SPARE_BYTES);
+    kv_remains_add(&pages, root, bytes - KV_ROOT_SPARE_BYTES, sequence);
+}
+
+void kv_remains_add(
+    struct kv_pages_of *pages, const uint8_t *value, uint32_t bytes, uint64_t sequence)
+{
+    struct kv_store *kv = pages->kv;
+    const uint32_t vnode = pages->vnode;
     const uint64_t serial = kv_serial_next(kv, vnode, sequence);
-    struct torc_command command = kv_page_named(&pages, serial);
-    command.value = root;
-    command.value_bytes = bytes - KV_ROOT_SPARE_BYTES;
+    struct torc_command command = kv_page_named(pages, serial);
+    command.value = value;
+    command.value_bytes = bytes;
     command.sequence = serial;
     command.flags = TORC_COMMAND_EXPIRES;
     command.expiry_ms = KV_REMAINS_EXPIRY;

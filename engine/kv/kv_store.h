@@ -126,6 +126,7 @@ struct kv_hidden {
     uint32_t committed, prepared, heuristic; /* commit records */
     uint32_t marked;                         /* prepared records with a version up to `mark` */
     uint64_t mark;
+    uint32_t open, places; /* of open transactions: undecided records, and places */
     /* The removed bucket of which kv_forget has spared a committed record; 0: none. */
     uint16_t spared;
     bool spared_went; /* such a record has gone since */

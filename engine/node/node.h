@@ -64,6 +64,7 @@ struct node_config {
     uint32_t places_max;       /* partitions of all classes; equal on every node */
     uint32_t kv_vnodes;        /* quotas of kv_blocks that a worker has memory for; 0: vnodes_max */
     uint32_t store_blocks;     /* of a worker, for all its vnodes; 0: kv_vnodes quotas */
+    uint32_t transaction_ms;   /* for which a transaction may stay open; 0: RESOLVER_OPEN_MS */
     uint16_t resolver_ms;      /* after which the resolver ends a transaction; 0: RESOLVER_OLD_MS */
     uint16_t join_percent;     /* of a worker's time, for all its joins; 0: 50 */
     struct membership_config membership; /* its members_max is the one above */

@@ -213,12 +213,13 @@ void worker_add_sizes(const struct node_config *config, uint16_t number, struct 
     worker_take(&counting, config, number, sum);
 }
 
-static void worker_connect_resolver(struct worker *worker, uint16_t old_ms)
+static void worker_connect_resolver(struct worker *worker, const struct node_config *config)
 {
     struct resolver *resolver = &worker->vnodes.lists->resolver;
     resolver->from_control = &worker->side->to_resolver;
     resolver->to_control = &worker->side->to_control;
-    resolver->old_ms = old_ms != 0 ? old_ms : RESOLVER_OLD_MS;
+    resolver->old_ms = config->resolver_ms != 0 ? config->resolver_ms : RESOLVER_OLD_MS;
+    resolver->open_ms = config->transaction_ms != 0 ? config->transaction_ms : RESOLVER_OPEN_MS;
     resolver->self = worker->self_id;
     resolver->worker = (uint8_t)worker->number;
     resolver_connect(&worker->vnodes);
@@ -271,7 +272,7 @@ struct worker *worker_create(
     worker->vnodes.outbox.packet_bytes = config->packet_bytes;
     worker->vnodes.outbox.counters = &worker->side->counters;
     lists_begin(worker->vnodes.lists, config->incarnation + number, accounts_of_lists(worker));
-    worker_connect_resolver(worker, config->resolver_ms);
+    worker_connect_resolver(worker, config);
     watches_connect(&worker->vnodes);
     worker_adopt_begin(worker);
     return worker;
@@ -364,6 +365,7 @@ static void worker_scan_transactions(struct worker *worker)
 {
     const struct resolver_branches *branches = &worker->vnodes.lists->resolver.branches;
     resolver_scan(&worker->vnodes, WORKER_SCAN_VNODES);
+    __atomic_store_n(&worker->side->open_transactions, branches->open, __ATOMIC_RELAXED);
     __atomic_store_n(&worker->side->prepared, branches->count, __ATOMIC_RELAXED);
     __atomic_store_n(&worker->side->prepared_ms, branches->oldest_ms, __ATOMIC_RELAXED);
 }

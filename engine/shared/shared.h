@@ -147,6 +147,7 @@ struct shared_worker {
     uint64_t disk_free_bytes; /* written by the host: bytes left there, + 1; 0: it said nothing */
     uint64_t prepared;        /* XA branches, at its heads */
     uint64_t prepared_ms;     /* the age of the oldest one */
+    uint64_t open_transactions;
     uint64_t logged;    /* epoch of a ring under which its vnodes had synced what rule 17 demands */
     uint64_t renewed;   /* the last `renew` that was carried out */
     uint64_t elsewhere; /* vnodes that are on disk only in logs of other workers */

@@ -248,10 +248,12 @@ static enum wire_drop check_resolve(const struct wire_frame *frame)
     const struct wire_resolve *resolve = (const struct wire_resolve *)frame;
     if (resolve->reserved != 0 || resolve->name.flags > WIRE_TX_BRANCH)
         return WIRE_DROP_bad_flags;
-    if (resolve->key_bytes == 0 || resolve->verb > WIRE_END_FORGET ||
-        resolve->state > WIRE_TX_PREPARED)
+    if (resolve->key_bytes == 0 ||
+        (resolve->verb > WIRE_END_FORGET && resolve->verb != WIRE_END_CLOSE) ||
+        (resolve->state > WIRE_TX_PREPARED && resolve->state != WIRE_TX_OPEN) ||
+        (resolve->more_bytes != 0 && !wire_resolve_is_of_holds(resolve->verb)))
         return WIRE_DROP_bad_request;
-    return check_end(frame, (uint32_t)sizeof *resolve + resolve->key_bytes);
+    return check_end(frame, (uint32_t)sizeof *resolve + resolve->key_bytes + resolve->more_bytes);
 }
 
 static enum wire_drop check_body(const struct wire_frame *frame, uint32_t type)

@@ -226,7 +226,7 @@ enum wire_tx_state {
 struct wire_record {
     uint8_t state; /* enum wire_tx_state, after the entry; of a rollback: PREPARED */
     struct wire_tx_name name;
-    struct torc_bytes held; /* as the COMMIT had them; none of an open transaction */
+    struct torc_bytes held; /* as the COMMIT had them; of an open transaction the first ones */
 };
 void wire_record_put(struct wire_writer *writer, const struct wire_record *record);
 bool wire_record_read(struct torc_bytes results, struct wire_record *record);

@@ -27,7 +27,7 @@
 #define REWINDS_MAX     3u
 #define SHORT_BYTES     (UINT64_C(1) << 20) /* of a round, after which the pause begins */
 #define RENEW_NS        (WIRE_PAUSE_MS_MAX * UINT64_C(1000000) / 3)
-#define QUIET_NS        UINT64_C(1000000000) /* for transactions to end in a pause */
+#define QUIET_NS        UINT64_C(1000000000) /* in a pause, for the next END */
 #define QUIET_LOOK_NS   UINT64_C(5000000)
 #define BREAK_NS        UINT64_C(1000000000) /* between two pauses */
 
@@ -306,13 +306,20 @@ static bool read_round(struct cluster *cluster, uint64_t *bytes)
 
 static bool repeat_round(struct cluster *cluster, uint64_t *bytes)
 {
-    const uint64_t until_ns = client_now_ns() + (cluster->renew_ns != 0 ? QUIET_NS : 0);
+    uint64_t until_ns = 0, fewest_holds = UINT64_MAX;
     if (!backup_progress(cluster->job, 1, 1, cluster->spooled_keys))
         return false;
     bool fine;
     while ((fine = read_counts(cluster, &cluster->before)) && cluster->before.committed != 0 &&
-           client_now_ns() < until_ns)
+           cluster->renew_ns != 0) {
+        if (cluster->before.holds < fewest_holds) { /* the ENDs of a large transaction advance */
+            fewest_holds = cluster->before.holds;
+            until_ns = client_now_ns() + QUIET_NS;
+        }
+        if (client_now_ns() >= until_ns)
+            break;
         client_pause(cluster->group.client, QUIET_LOOK_NS, UINT64_MAX);
+    }
     if (cluster->renew_ns != 0 && cluster->before.committed != 0) {
         backup_end_committed(&cluster->before, cluster->options->timeout_ns);
         return fine;

@@ -14,7 +14,8 @@ struct report {
 
 static void describe(const struct vnode_set *set, uint32_t vnode, unsigned id, struct report report)
 {
-    static const char *const states[] = {"", "committed", "prepared", "read", "written"};
+    static const char *const states[] = {"", "committed", "prepared", "read", "written",
+        "committed by an operator", "rolled back by an operator", "open"};
     struct wire_doubts_ask ask = {.states = UINT32_MAX};
     const struct kv_call call = {
         .command = {.operation = WIRE_OP_DOUBTS, .key = (uint8_t *)&ask, .key_bytes = sizeof ask},

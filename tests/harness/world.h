@@ -54,8 +54,8 @@ struct world_config {
     uint32_t path_mtu;   /* of the paths between nodes, which drop what is longer; 0: no lower */
     struct ring_class class; /* 0 fields: small defaults */
     uint64_t log_bytes;
-    uint64_t backlog_bytes; /* as in struct node_config */
-    uint16_t resolver_ms;   /* as in struct node_config */
+    uint64_t backlog_bytes;               /* as in struct node_config */
+    uint16_t resolver_ms, transaction_ms; /* as in struct node_config */
     uint32_t receive_packets;
     uint32_t parked_packets;
     bool logs;             /* nodes keep logs, though the first class is in memory */

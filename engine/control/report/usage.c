@@ -216,6 +216,7 @@ void control_store_write(const struct control *control, struct text *text)
         store.disk_free_bytes += free_bytes - (free_bytes != 0);
         store.disk_log_bytes += read_number(&worker->disk_log_bytes);
         store.disk_live_bytes += read_number(&worker->disk_live);
+        store.open_transactions += read_number(&worker->open_transactions);
         store.prepared += read_number(&worker->prepared);
         if (oldest_s > store.prepared_oldest_s)
             store.prepared_oldest_s = oldest_s;

@@ -22,6 +22,7 @@
     X(fullest_percent, "how much of its share of memory the fullest partition uses")               \
     X(fullest_partition, "number of the fullest partition")                                        \
     X(full_partitions, "partitions whose tail is on the node, and that refuse writes as FULL")     \
+    X(open_transactions, "undecided open transactions whose anchor has its head here")             \
     X(prepared, "prepared XA branches whose anchors have their head on the node")                  \
     X(prepared_oldest_s, "how long the oldest of them has been prepared")                          \
     X(disk_log_bytes, "disk space that the logs of the partitions take")                           \

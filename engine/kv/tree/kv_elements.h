@@ -34,6 +34,7 @@ struct kv_pages {
         struct kv_pages *pages, uint64_t number, const uint8_t *data, uint32_t bytes);
     /* Removes a page, which may be missing. KV_ROOT: the key goes, and has no other page left. */
     bool (*drop)(struct kv_pages *pages, uint64_t number);
+    bool writes_paths; /* T28: with each page, all pages above it are written */
 };
 
 /* Of one list. A step is about 16 instructions: visiting an element takes 1, a page 32. */
@@ -92,6 +93,10 @@ struct kv_root_facts kv_root_facts(const uint8_t *root, uint32_t bytes);
  * True: it has dropped KV_ROOT, and nothing is left.
  */
 bool kv_remains_cut(struct kv_pages *pages);
+
+/* T29: writes the value of remains that follow no reference below `floor`: the root's page, and the
+ * floor in 8 bytes. Returns its length; 0: there is nothing to free. */
+uint32_t kv_remains_make(struct torc_bytes root, uint64_t floor, uint8_t out[KV_ROOT_BYTES]);
 
 /* Adds up the blocks that cuts would free of a collection whose key has so many bytes. Stops at
  * `wanted`, and at a damaged page. Only `read` is called. */

@@ -346,7 +346,8 @@ bool kv_tree_replace(struct kv_tree *tree, struct kv_value value)
     kv_page_remove(&tree->page[leaf], tree->slot[leaf], 1);
     kv_page_insert(
         &tree->page[leaf], tree->slot[leaf], (struct torc_bytes){name, old.bytes}, value);
-    return write_up(tree, leaf, leaf, EDGE_NONE); /* no count has changed */
+    /* No count has changed. */
+    return write_up(tree, leaf, tree->pages->writes_paths ? 0 : leaf, EDGE_NONE);
 }
 
 /* ---- shrinking ---- */

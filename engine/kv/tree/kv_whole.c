@@ -27,29 +27,56 @@ struct kv_root_facts kv_root_facts(const uint8_t *root, uint32_t bytes)
 
 /* ---- remains ---- */
 
-/* Returns the last slot that refers to another page; `slots`: none does. */
-static uint32_t last_reference(const struct kv_page *page)
+/* Returns the last slot that refers to a page from `floor` on; `slots`: none does. */
+static uint32_t last_reference(struct kv_page *page, uint64_t floor)
 {
     for (uint32_t slot = page->slots; slot > 0; slot--)
-        if (page->height != 0 || (page->end[slot - 1] & KV_SLOT_LONG) != 0)
+        if ((page->height != 0 || (page->end[slot - 1] & KV_SLOT_LONG) != 0) &&
+            kv_slot_ref(page, slot - 1)->number >= floor)
             return slot - 1;
     return page->slots;
+}
+
+/* Puts a floor, unless it is 0, behind a page. Returns the length of both. */
+static uint32_t floor_append(struct kv_page *page, uint64_t floor)
+{
+    static_assert(TORC_ID_BYTES != sizeof floor, "the id that follows a stream's root is no floor");
+    memcpy((uint8_t *)page + kv_page_bytes(page), &floor, sizeof floor);
+    return kv_page_bytes(page) + (floor != 0 ? sizeof floor : 0);
+}
+
+uint32_t kv_remains_make(struct torc_bytes root, uint64_t floor, uint8_t out[KV_ROOT_BYTES])
+{
+    struct kv_page page;
+    if (root.bytes < KV_PAGE_HEAD_BYTES || root.bytes > KV_ROOT_BYTES)
+        return 0;
+    memcpy(&page, root.data, root.bytes);
+    if (kv_page_check(&page, (uint32_t)root.bytes) == UINT64_MAX ||
+        last_reference(&page, floor) == page.slots)
+        return 0;
+    const uint32_t bytes = floor_append(&page, floor);
+    memcpy(out, &page, bytes);
+    return bytes;
 }
 
 /* Remains lose their pages from the back. Their counts are not kept up. */
 bool kv_remains_cut(struct kv_pages *pages)
 {
     struct kv_page page[KV_LEVELS];
-    uint64_t number[KV_LEVELS + 1] = {KV_ROOT};
+    uint64_t number[KV_LEVELS + 1] = {KV_ROOT}, floor = 0;
     uint32_t level = 0;
     for (; level == 0 || page[level - 1].height != 0; level++) {
         struct kv_page *here = &page[level];
         const uint32_t bytes = pages->read(pages, number[level], (uint8_t *)here, KV_ROOT_BYTES);
         if (kv_page_check(here, bytes) == UINT64_MAX ||
-            (level != 0 && here->height + 1 != page[level - 1].height) ||
-            last_reference(here) == here->slots || (here->height == 0 && MUTANT(remains_keep_long)))
+            (level != 0 && here->height + 1 != page[level - 1].height))
             break;
-        number[level + 1] = kv_slot_ref(here, last_reference(here))->number;
+        if (level == 0 && bytes == kv_page_bytes(here) + sizeof floor)
+            memcpy(&floor, (uint8_t *)here + kv_page_bytes(here), sizeof floor);
+        if (last_reference(here, floor) == here->slots ||
+            (here->height == 0 && MUTANT(remains_keep_long)))
+            break;
+        number[level + 1] = kv_slot_ref(here, last_reference(here, floor))->number;
     }
     /* The page at `level` refers to no other. It goes, and so does each parent that it empties. */
     for (;; level--) {
@@ -57,10 +84,11 @@ bool kv_remains_cut(struct kv_pages *pages)
         if (level == 0)
             return true;
         struct kv_page *parent = &page[level - 1];
-        const uint32_t slot = last_reference(parent);
+        const uint32_t slot = last_reference(parent, floor);
         kv_page_remove(parent, slot, parent->slots - slot);
-        if (last_reference(parent) != parent->slots) {
-            pages->write(pages, number[level - 1], (uint8_t *)parent, kv_page_bytes(parent));
+        if (last_reference(parent, floor) != parent->slots) {
+            pages->write(pages, number[level - 1], (uint8_t *)parent,
+                floor_append(parent, level == 1 ? floor : 0));
             return false;
         }
     }
@@ -75,7 +103,7 @@ uint32_t kv_remains_blocks(struct kv_pages *pages, uint32_t key_bytes, uint32_t 
     uint32_t own[KV_LEVELS] = {kv_blocks_of(key_bytes + bytes)}, blocks = 0;
     for (uint32_t levels = 1; levels != 0 && blocks < wanted;) {
         struct kv_page *here = &page[levels - 1];
-        const uint32_t slot = last_reference(here);
+        const uint32_t slot = last_reference(here, 0);
         if (slot == here->slots) { /* a page goes after all that it refers to */
             blocks += own[--levels];
             continue;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "engine/kv/tx/kv_actions.h"
 
-#include "engine/kv/kv_draft.h"
+#include "engine/kv/tx/kv_open.h"
 #include "engine/wire/kept.h"
 
 /* Of holds and pages, after which an END takes no further step. One HOLD makes fewer. */
@@ -68,14 +68,18 @@ static uint16_t kv_part_run(struct kv_acting *acting, const struct wire_part *pa
     draft->may_evict_own = !is_last;
     acting->results.bytes = 0;
     uint32_t refused = 0;
-    uint16_t status = kv_list_run(draft, acting->call, part, &acting->results, &refused);
+    const bool is_open = (part->flags & WIRE_PART_OPEN) != 0;
+    uint16_t status = is_open ? kv_open_load(draft, acting->key, part, &refused) : TORC_STATUS_OK;
+    if (status == TORC_STATUS_OK)
+        status = kv_list_run(draft, acting->call, part, &acting->results, &refused);
     const uint32_t limit = acting->call->results_limit;
     if (status == TORC_STATUS_OK && limit != 0 && acting->results.bytes > limit) {
         acting->refusal = (uint64_t)acting->results.bytes << WIRE_REFUSAL_LENGTH_SHIFT;
         return TORC_STATUS_TOO_LARGE;
     }
     if (status == TORC_STATUS_OK && !draft->only_reads)
-        status = command->operation == WIRE_OP_HOLD
+        status = is_open ? kv_open_take(draft, command, part, acting->outcome)
+                 : command->operation == WIRE_OP_HOLD
                      ? kv_holds_take(draft, command, part, acting->outcome)
                      : kv_commit(acting, draft, part);
     else if (MUTANT(refused_list_written) && status == TORC_STATUS_MISMATCH && !draft->only_reads)
@@ -84,6 +88,8 @@ static uint16_t kv_part_run(struct kv_acting *acting, const struct wire_part *pa
         acting->outcome->key = draft->current->name.key;
         acting->outcome->bucket = draft->current->name.bucket;
         refused = draft->current->first_action;
+        if (is_open && !is_lookup && kv_places_take(draft, command, part))
+            refused |= WIRE_REFUSAL_OLDER;
     }
     acting->refusal = refused;
     return status;
@@ -93,11 +99,16 @@ static uint16_t kv_part_run(struct kv_acting *acting, const struct wire_part *pa
 static uint16_t kv_part(struct kv_acting *acting)
 {
     const struct kv_store *kv = acting->kv;
-    const uint8_t operation = acting->call->command.operation;
+    const struct torc_command *command = &acting->call->command;
+    const uint8_t operation = command->operation;
     struct wire_part part;
     if (!wire_part_open(operation, acting->key, acting->body, &part) ||
         !kv_keys_are_sound(part.held))
         return TORC_STATUS_INVALID;
+    if ((part.flags & WIRE_PART_OPEN) != 0 && operation == WIRE_OP_COMMIT)
+        return kv_record_stage(
+            kv_draft_begin(acting->kv, acting->vnode, command->sequence, command->time_ms), command,
+            &part, &acting->results, acting->outcome);
     if (operation == WIRE_OP_COMMIT && (part.flags & WIRE_PART_NAMED) != 0 &&
         part.name.voids != kv->hidden[acting->vnode].counts.voids &&
         !MUTANT(commit_ignores_voids)) {
@@ -119,10 +130,10 @@ static uint16_t kv_end_step(
     const struct torc_command *command = &acting->call->command;
     if (step->verb == WIRE_END_WRITE || step->verb == WIRE_END_DROP)
         return kv_hold_end(acting->kv, acting->vnode, step, command->sequence, ending);
-    if (step->verb != WIRE_END_FORGET)
+    if (wire_end_is_of_branch(step->verb))
         return kv_branch_decide(
             acting->kv, acting->vnode, step, command, &acting->results, &acting->refusal);
-    kv_commit_record_forget(acting->kv, acting->vnode, step, command);
+    kv_commit_record_forget(acting->kv, acting->vnode, step, command, ending);
     return TORC_STATUS_OK;
 }
 
@@ -133,7 +144,8 @@ static uint16_t kv_end(struct kv_acting *acting)
     struct kv_ending ending = {0};
     uint16_t status =
         wire_end_count(acting->key, acting->body) != 0 ? TORC_STATUS_OK : TORC_STATUS_INVALID;
-    while (status == TORC_STATUS_OK && wire_end_next(&acting->body, &step)) {
+    uint32_t steps = 0;
+    for (; status == TORC_STATUS_OK && wire_end_next(&acting->body, &step); steps++) {
         if (ending.blocks > KV_END_BLOCKS ||
             !kv_has_serials(acting->kv, acting->vnode, acting->call->command.sequence))
             status = TORC_STATUS_TOO_LARGE;
@@ -142,6 +154,8 @@ static uint16_t kv_end(struct kv_acting *acting)
         else
             status = kv_end_step(acting, &step, &ending);
     }
+    if (status == TORC_STATUS_TOO_LARGE && wire_tx_is_open(&step.name))
+        acting->refusal = steps - 1;
     acting->outcome->due_ms = ending.due_ms;
     return status;
 }

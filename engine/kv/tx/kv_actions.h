@@ -65,11 +65,11 @@ void kv_read_with(struct kv_store *kv, const struct kv_reader *reader, void *con
 /* ---- for the resolver ---- */
 
 struct kv_doubts {
-    uint32_t holds;    /* held keys */
-    uint32_t records;  /* commit records */
-    uint32_t prepared; /* of those */
-    uint32_t marked;   /* of those: they were prepared at the last kv_branches_mark already */
-    uint64_t items;    /* that a walk looks at, with the pages of collections */
+    uint32_t holds;          /* held keys, and places */
+    uint32_t records;        /* commit records */
+    uint32_t open, prepared; /* of those */
+    uint32_t marked;         /* of those: they were prepared at the last kv_branches_mark already */
+    uint64_t items;          /* that a walk looks at, with the pages of collections */
 };
 struct kv_doubts kv_doubts_of(const struct kv_store *kv, uint32_t vnode);
 /* `version` is that of the last applied entry. */
@@ -80,13 +80,22 @@ void kv_branches_mark(struct kv_store *kv, uint32_t vnode, uint64_t version);
 struct wire_key kv_held_key(const struct kv_store *kv, const struct torc_command *read);
 
 /* Finds the transaction that has held the command's key the longest. The command needs its times.
- * What these two return is valid until the next call of the store. False: there is none. */
+ * The result is valid until the next call of the store. False: there is none. */
 bool kv_hold_of(
     struct kv_store *kv, uint32_t vnode, const struct torc_command *at, struct wire_doubt *oldest);
 
-/* Finds the commit record of a transaction. The command's key is the anchor. */
-bool kv_record_of(struct kv_store *kv, uint32_t vnode, const struct torc_command *at,
-    const struct wire_tx_name *name, struct wire_record *record);
+struct kv_record_facts {
+    uint8_t state;     /* enum wire_tx_state; NEVER: there is no record now */
+    uint32_t pieces;   /* of its keys */
+    uint64_t since_ms; /* when it was last written, as in struct wire_doubt */
+    uint64_t open_ms;  /* for how long it had been open by then; 0 once it is decided */
+};
+/* Find the commit record of a transaction, and the row of keys in one of its pieces. The command's
+ * key is the anchor. The row is valid until the next call of the store. */
+struct kv_record_facts kv_record_of(const struct kv_store *kv, uint32_t vnode,
+    const struct torc_command *at, const struct wire_tx_name *name);
+struct torc_bytes kv_record_keys(const struct kv_store *kv, uint32_t vnode,
+    const struct torc_command *at, const struct wire_tx_name *name, uint32_t index);
 
 /* V3: raises the void count to at least `count`, which refuses all undecided transactions. */
 void kv_void_below(struct kv_store *kv, uint32_t vnode, uint64_t count);

@@ -5,14 +5,27 @@
  * The suffix of a record's key is the transaction's id and a byte 0. That of an XA branch is zeros
  * and a byte 1, so that its anchor alone finds it. The value is a struct kv_commit_head and the
  * held keys.
+ *
+ * The record of an open transaction (T25, T30) has a struct kv_open_head in place of keys. These
+ * are in *pieces*, items of the same form whose suffixes end with 2 to 255. An open branch moves to
+ * the suffix of branches when it is prepared.
  */
-#include "engine/kv/kv_draft.h"
+#include "engine/kv/tx/kv_open.h"
+#include "engine/wire/eras.h"
 #include "engine/wire/wire.h"
+
+enum kv_suffix_end { KV_OF_ID = 0, KV_OF_BRANCH = 1, KV_OF_PIECE = 2 };
+
+struct WIRE_PACKED kv_open_head {
+    uint64_t begun_ms; /* the time of its first entry that had one */
+    uint8_t pieces;
+};
 
 struct kv_commit_record {
     struct torc_command name;
     struct kv_item *item; /* NULL: there is none */
     struct kv_commit_head head;
+    struct kv_open_head open; /* zeros unless it is of an open transaction */
     uint8_t key[TORC_KEY_BYTES_MAX];
 };
 
@@ -21,17 +34,15 @@ static bool kv_is_branch(const struct wire_tx_name *name)
     return (name->flags & WIRE_TX_BRANCH) != 0;
 }
 
-/* Finds the record that is in the place of this transaction's. */
-static void kv_record_find(const struct kv_store *kv, uint32_t vnode, struct wire_key anchor,
-    const struct wire_tx_name *name, struct kv_commit_record *record)
+static void kv_suffix_find(const struct kv_store *kv, uint32_t vnode, struct wire_key anchor,
+    const struct wire_tx_name *name, uint32_t suffix_end, struct kv_commit_record *record)
 {
     uint8_t *suffix = record->key + anchor.key.bytes;
     TORC_ASSERT(anchor.key.bytes <= TORC_LIST_KEY_BYTES_MAX);
     memcpy(record->key, anchor.key.data, anchor.key.bytes);
     memset(suffix, 0, KV_COMMIT_SUFFIX_BYTES);
-    if (kv_is_branch(name))
-        suffix[WIRE_TX_ID_BYTES] = 1;
-    else
+    suffix[WIRE_TX_ID_BYTES] = (uint8_t)suffix_end;
+    if (suffix_end != KV_OF_BRANCH)
         memcpy(suffix, name, WIRE_TX_ID_BYTES);
     record->name =
         kv_named(kv, anchor.bucket, record->key, anchor.key.bytes + KV_COMMIT_SUFFIX_BYTES);
@@ -39,6 +50,28 @@ static void kv_record_find(const struct kv_store *kv, uint32_t vnode, struct wir
     record->head = (struct kv_commit_head){0};
     if (record->item != NULL)
         kv_item_read(kv, record->item, 0, (uint8_t *)&record->head, sizeof record->head);
+    record->open = (struct kv_open_head){0};
+    if (record->item != NULL && wire_tx_is_open(&record->head.name) && suffix_end < KV_OF_PIECE &&
+        record->item->value_bytes == sizeof record->head + sizeof record->open)
+        kv_item_read(
+            kv, record->item, sizeof record->head, (uint8_t *)&record->open, sizeof record->open);
+}
+
+/* Finds the record that is in the place of this transaction's, once that is decided. */
+static void kv_record_find(const struct kv_store *kv, uint32_t vnode, struct wire_key anchor,
+    const struct wire_tx_name *name, struct kv_commit_record *record)
+{
+    kv_suffix_find(kv, vnode, anchor, name, kv_is_branch(name) ? KV_OF_BRANCH : KV_OF_ID, record);
+}
+
+/* False: it has no such piece. */
+static bool kv_piece_find(const struct kv_store *kv, uint32_t vnode,
+    const struct kv_commit_record *record, uint32_t index, struct kv_commit_record *piece)
+{
+    const struct wire_key anchor = {
+        {record->key, record->name.key_bytes - KV_COMMIT_SUFFIX_BYTES}, record->name.bucket};
+    kv_suffix_find(kv, vnode, anchor, &record->head.name, KV_OF_PIECE + index, piece);
+    return piece->item != NULL && index < WIRE_PIECES_MAX;
 }
 
 static bool kv_record_is_of(const struct kv_commit_record *record, const struct wire_tx_name *name)
@@ -47,7 +80,22 @@ static bool kv_record_is_of(const struct kv_commit_record *record, const struct 
            wire_tx_same(&record->head.name, name);
 }
 
-/* Copies the held keys to the scratch, behind the room for a head. */
+/* Finds the transaction's record in any state. False: it has none. */
+static bool kv_record_seek(const struct kv_store *kv, uint32_t vnode, struct wire_key anchor,
+    const struct wire_tx_name *name, struct kv_commit_record *record)
+{
+    if (anchor.key.bytes > TORC_LIST_KEY_BYTES_MAX)
+        return false;
+    kv_record_find(kv, vnode, anchor, name, record);
+    if (kv_record_is_of(record, name))
+        return true;
+    if (!kv_is_branch(name))
+        return false;
+    kv_suffix_find(kv, vnode, anchor, name, KV_OF_ID, record);
+    return record->head.state == WIRE_TX_OPEN;
+}
+
+/* Copies what follows the head to the scratch, behind the room for a head. */
 static struct torc_bytes kv_record_held(
     const struct kv_store *kv, const struct kv_commit_record *record)
 {
@@ -71,14 +119,54 @@ static void kv_record_store(struct kv_store *kv, uint32_t vnode, struct kv_commi
         kv->hidden[vnode].counts.decided++; /* T18 */
 }
 
+/* Returns the keys for an answer, in the scratch: of an open transaction only the first ones. */
+static struct torc_bytes kv_record_shown(
+    const struct kv_store *kv, uint32_t vnode, const struct kv_commit_record *record)
+{
+    struct kv_commit_record piece;
+    struct wire_key key;
+    if (!wire_tx_is_open(&record->head.name))
+        return kv_record_held(kv, record);
+    if (!kv_piece_find(kv, vnode, record, 0, &piece))
+        return (struct torc_bytes){0};
+    const struct torc_bytes all = kv_record_held(kv, &piece);
+    struct torc_bytes rest = all;
+    for (uint32_t count = 0; count < TORC_LIST_KEYS_MAX && wire_key_next(&rest, &key);)
+        count++;
+    return (struct torc_bytes){all.data, all.bytes - rest.bytes};
+}
+
+/* Removes a record. T23: of an operator's decision, `outcome` stays. That needs no more memory. */
+static void kv_record_end(struct kv_store *kv, uint32_t vnode, struct kv_commit_record *record,
+    enum wire_tx_state outcome, const struct torc_command *command)
+{
+    struct kv_commit_record piece;
+    for (uint32_t i = 0; i < record->open.pieces; i++)
+        if (kv_piece_find(kv, vnode, record, i, &piece))
+            kv_item_remove(kv, vnode, piece.item, piece.name.hash, command->sequence);
+    if (!record->head.is_heuristic || MUTANT(heuristic_outcome_dropped)) {
+        kv_item_remove(kv, vnode, record->item, record->name.hash, command->sequence);
+        return;
+    }
+    record->head.state = outcome;
+    record->head.keys = 0;
+    kv_record_store(kv, vnode, record, 0, command);
+}
+
 /* ---- COMMIT ---- */
+
+/* Returns the blocks of an item under the anchor, with so many bytes behind its head. */
+static uint32_t kv_anchored_blocks(const struct wire_part *part, size_t bytes)
+{
+    return kv_blocks_of((uint32_t)(part->anchor.key.bytes + KV_COMMIT_SUFFIX_BYTES +
+                                   sizeof(struct kv_commit_head) + bytes));
+}
 
 uint32_t kv_commit_record_blocks(const struct wire_part *part)
 {
     if (part->held.bytes == 0 && !kv_is_branch(&part->name))
         return 0;
-    return kv_blocks_of((uint32_t)(part->anchor.key.bytes + KV_COMMIT_SUFFIX_BYTES +
-                                   sizeof(struct kv_commit_head) + part->held.bytes));
+    return kv_anchored_blocks(part, part->held.bytes);
 }
 
 bool kv_commit_record_exists(
@@ -105,33 +193,159 @@ void kv_commit_record_write(struct kv_store *kv, uint32_t vnode, const struct wi
     kv_record_store(kv, vnode, &record, part->held.bytes, command);
 }
 
-/* ---- VOID, END ---- */
+/* ---- the stages of an open transaction ---- */
 
-bool kv_record_of(struct kv_store *kv, uint32_t vnode, const struct torc_command *at,
-    const struct wire_tx_name *name, struct wire_record *record)
+static uint16_t kv_stage_refusal(const struct kv_draft *draft, const struct wire_part *part,
+    const struct kv_commit_record *record)
 {
-    struct kv_commit_record found;
-    if (at->key_bytes > TORC_LIST_KEY_BYTES_MAX)
-        return false;
-    kv_record_find(
-        kv, vnode, (struct wire_key){{at->key, at->key_bytes}, at->bucket}, name, &found);
-    if (!kv_record_is_of(&found, name))
-        return false;
-    *record = (struct wire_record){
-        .state = found.head.state, .name = found.head.name, .held = kv_record_held(kv, &found)};
-    return true;
+    if (part->stage == WIRE_STAGE_BEGIN)
+        return record->item != NULL ? TORC_STATUS_MISMATCH : TORC_STATUS_OK;
+    if (record->item == NULL)
+        return MUTANT(renewal_opens) ? TORC_STATUS_OK : TORC_STATUS_VOIDED;
+    /* V3: a forced recovery may have undone its abort, or some of its holds. */
+    if (record->head.state != WIRE_TX_OPEN || record->head.name.flags != part->name.flags ||
+        draft->sequence - kv_item_version(record->item) >= WIRE_ERA_VERSIONS)
+        return TORC_STATUS_VOIDED;
+    if (part->stage == WIRE_STAGE_PAUSED)
+        return TORC_STATUS_HELD;
+    if (part->held.bytes != 0 && record->open.pieces >= WIRE_PIECES_MAX)
+        return TORC_STATUS_TOO_LARGE;
+    const bool prepares = part->stage == WIRE_STAGE_DECIDE && kv_is_branch(&part->name);
+    return prepares && kv_commit_record_exists(draft->of.kv, draft->of.vnode, part)
+               ? TORC_STATUS_MISMATCH
+               : TORC_STATUS_OK;
 }
+
+static void kv_piece_add(struct kv_store *kv, uint32_t vnode, struct kv_commit_record *record,
+    struct torc_bytes keys, const struct torc_command *command)
+{
+    struct kv_commit_record piece;
+    (void)kv_piece_find(kv, vnode, record, record->open.pieces++, &piece);
+    piece.head = (struct kv_commit_head){.state = KV_STATE_PIECE, .name = record->head.name};
+    memcpy(kv->value + sizeof piece.head, keys.data, keys.bytes);
+    kv_record_store(kv, vnode, &piece, keys.bytes, command);
+    for (struct wire_key key; wire_key_next(&keys, &key);)
+        record->head.keys++;
+}
+
+/* Removes the item, and names the one in which the branch is to be stored as prepared. */
+static void kv_record_prepare(struct kv_store *kv, uint32_t vnode, struct kv_commit_record *record,
+    const struct wire_part *part, uint64_t sequence)
+{
+    const struct kv_commit_head head = record->head;
+    const struct kv_open_head open = record->open;
+    kv_item_remove(kv, vnode, record->item, record->name.hash, sequence);
+    kv_record_find(kv, vnode, part->anchor, &part->name, record);
+    record->head = head;
+    record->open = open;
+    record->head.state = WIRE_TX_PREPARED;
+}
+
+uint16_t kv_record_stage(struct kv_draft *draft, const struct torc_command *command,
+    const struct wire_part *part, struct wire_writer *results, struct kv_outcome *outcome)
+{
+    struct kv_store *kv = draft->of.kv;
+    const uint32_t vnode = draft->of.vnode;
+    struct kv_commit_record record;
+    kv_suffix_find(kv, vnode, part->anchor, &part->name, KV_OF_ID, &record);
+    const uint16_t status = kv_stage_refusal(draft, part, &record);
+    if (status != TORC_STATUS_OK)
+        return status;
+    const int64_t more = kv_anchored_blocks(part, sizeof record.open) - kv_blocks_had(record.item);
+    outcome->blocks = (more > 0 ? (uint32_t)more : 0) +
+                      (part->held.bytes != 0 ? kv_anchored_blocks(part, part->held.bytes) : 0);
+    if (!kv_draft_make_room(draft, outcome->blocks, command))
+        return TORC_STATUS_FULL;
+
+    if (record.item == NULL) {
+        record.head = (struct kv_commit_head){.state = WIRE_TX_OPEN, .name = part->name};
+        if (part->name.voids == WIRE_VOIDS_OPEN)
+            record.head.name.voids |= command->day_ms != 0 ? command->day_ms : 1;
+        wire_refusal_put(results, record.head.name.voids & ~WIRE_VOIDS_OPEN);
+    }
+    if (record.open.begun_ms == 0)
+        record.open.begun_ms = command->time_ms;
+    if (part->held.bytes != 0)
+        kv_piece_add(kv, vnode, &record, part->held, command);
+    if (part->stage == WIRE_STAGE_DECIDE && kv_is_branch(&part->name)) {
+        kv_record_prepare(kv, vnode, &record, part, command->sequence);
+    } else if (part->stage == WIRE_STAGE_DECIDE && record.open.pieces != 0) {
+        record.head.state = WIRE_TX_COMMITTED;
+    } else if (part->stage == WIRE_STAGE_DECIDE) {
+        kv_record_end(kv, vnode, &record, WIRE_TX_NEVER, command);
+        return TORC_STATUS_OK;
+    }
+    memcpy(kv->value + sizeof record.head, &record.open, sizeof record.open);
+    kv_record_store(kv, vnode, &record, sizeof record.open, command);
+    return TORC_STATUS_OK;
+}
+
+/* ---- reading ---- */
+
+static struct wire_key kv_anchor_of(const struct torc_command *at)
+{
+    return (struct wire_key){{at->key, at->key_bytes}, at->bucket};
+}
+
+struct kv_record_facts kv_record_of(const struct kv_store *kv, uint32_t vnode,
+    const struct torc_command *at, const struct wire_tx_name *name)
+{
+    struct kv_commit_record record;
+    if (!kv_record_seek(kv, vnode, kv_anchor_of(at), name, &record))
+        return (struct kv_record_facts){.state = WIRE_TX_NEVER};
+    const uint64_t since_ms = record.head.since_ms, begun_ms = record.open.begun_ms;
+    return (struct kv_record_facts){.state = record.head.state,
+        .pieces = wire_tx_is_open(&record.head.name) ? record.open.pieces : 1,
+        .since_ms = wire_time_moved(since_ms, at->day_ahead_ms),
+        .open_ms =
+            record.head.state == WIRE_TX_OPEN && since_ms > begun_ms ? since_ms - begun_ms : 0};
+}
+
+struct torc_bytes kv_record_keys(const struct kv_store *kv, uint32_t vnode,
+    const struct torc_command *at, const struct wire_tx_name *name, uint32_t index)
+{
+    struct kv_commit_record record, piece;
+    if (!kv_record_seek(kv, vnode, kv_anchor_of(at), name, &record))
+        return (struct torc_bytes){0};
+    if (!wire_tx_is_open(&record.head.name))
+        return kv_record_held(kv, &record);
+    return kv_piece_find(kv, vnode, &record, index, &piece) ? kv_record_held(kv, &piece)
+                                                            : (struct torc_bytes){0};
+}
+
+bool kv_is_piece_of_commit(const struct kv_store *kv, uint32_t vnode, const struct kv_item *item)
+{
+    uint8_t buffer[TORC_KEY_BYTES_MAX];
+    struct kv_commit_head head;
+    struct kv_commit_record record;
+    if (kv_item_kind(item) != KV_KIND_COMMIT_RECORD)
+        return false;
+    kv_item_read(kv, item, 0, (uint8_t *)&head, sizeof head);
+    const struct wire_key anchor = {
+        {kv_item_key(kv, item, buffer), kv_item_owner_bytes(item)}, item->bucket};
+    return head.state == KV_STATE_PIECE && kv_record_seek(kv, vnode, anchor, &head.name, &record) &&
+           record.head.state == WIRE_TX_COMMITTED;
+}
+
+/* ---- VOID, END ---- */
 
 void kv_void(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
     const struct wire_tx_name *name, struct wire_writer *results)
 {
     struct kv_counts *counts = &kv->hidden[vnode].counts;
-    struct wire_record record = {.state = WIRE_TX_NEVER};
-    const bool is_decided =
-        !MUTANT(void_ignores_record) && kv_record_of(kv, vnode, command, name, &record);
-    if (!is_decided && !MUTANT(void_keeps_count))
+    struct wire_record answer = {.state = WIRE_TX_NEVER};
+    struct kv_commit_record record;
+    const bool exists = !MUTANT(void_ignores_record) &&
+                        kv_record_seek(kv, vnode, kv_anchor_of(command), name, &record);
+    if (exists && record.head.state == WIRE_TX_OPEN)
+        kv_record_end(kv, vnode, &record, WIRE_TX_NEVER, command);
+    else if (exists)
+        answer = (struct wire_record){.state = record.head.state,
+            .name = record.head.name,
+            .held = kv_record_shown(kv, vnode, &record)};
+    if (answer.state == WIRE_TX_NEVER && !MUTANT(void_keeps_count))
         counts->voids = wire_voids_after(counts->voids, name->voids);
-    wire_record_put(results, &record);
+    wire_record_put(results, &answer);
 }
 
 void kv_void_below(struct kv_store *kv, uint32_t vnode, uint64_t count)
@@ -140,27 +354,21 @@ void kv_void_below(struct kv_store *kv, uint32_t vnode, uint64_t count)
     counts->voids = count > counts->voids ? count : counts->voids;
 }
 
-/* Removes a record. T23: of an operator's decision, `outcome` stays. That needs no more memory. */
-static void kv_record_end(struct kv_store *kv, uint32_t vnode, struct kv_commit_record *record,
-    enum wire_tx_state outcome, const struct torc_command *command)
-{
-    if (!record->head.is_heuristic || MUTANT(heuristic_outcome_dropped)) {
-        kv_item_remove(kv, vnode, record->item, record->name.hash, command->sequence);
-        return;
-    }
-    record->head.state = outcome;
-    record->head.keys = 0;
-    kv_record_store(kv, vnode, record, 0, command);
-}
-
 void kv_commit_record_forget(struct kv_store *kv, uint32_t vnode, const struct wire_end_step *step,
-    const struct torc_command *command)
+    const struct torc_command *command, struct kv_ending *ending)
 {
+    const uint8_t state = step->verb == WIRE_END_ABORT ? WIRE_TX_OPEN : WIRE_TX_COMMITTED;
+    const uint64_t blocks = kv->vnode[vnode].blocks_used;
     struct kv_commit_record record;
-    kv_record_find(kv, vnode, step->key, &step->name, &record);
-    if (kv_record_is_of(&record, &step->name) &&
-        (record.head.state == WIRE_TX_COMMITTED || MUTANT(prepared_record_forgotten)))
-        kv_record_end(kv, vnode, &record, WIRE_TX_HEURISTIC_COMMIT, command);
+    if (!kv_record_seek(kv, vnode, step->key, &step->name, &record) ||
+        (record.head.state != state && !MUTANT(prepared_record_forgotten)))
+        return;
+    if (step->verb == WIRE_END_FORGET && wire_tx_is_open(&record.head.name) &&
+        !MUTANT(open_record_forgotten))
+        return;
+    kv_record_end(kv, vnode, &record, WIRE_TX_HEURISTIC_COMMIT, command);
+    if (record.open.pieces != 0)
+        ending->blocks += blocks - kv->vnode[vnode].blocks_used;
 }
 
 /* T9: a committed record stays until its keys are written, but then leaves no outcome. */
@@ -197,7 +405,7 @@ uint16_t kv_branch_decide(struct kv_store *kv, uint32_t vnode, const struct wire
     const bool is_committed = record.head.state == WIRE_TX_COMMITTED;
     if (step->verb == WIRE_END_ROLLBACK && is_committed && !MUTANT(committed_branch_rolled_back))
         return TORC_STATUS_MISMATCH;
-    const struct torc_bytes held = kv_record_held(kv, &record);
+    const struct torc_bytes held = kv_record_shown(kv, vnode, &record);
     const uint8_t state = step->verb == WIRE_END_ROLLBACK ? record.head.state : WIRE_TX_COMMITTED;
     wire_record_put(
         results, &(struct wire_record){.state = state, .name = record.head.name, .held = held});
@@ -206,7 +414,7 @@ uint16_t kv_branch_decide(struct kv_store *kv, uint32_t vnode, const struct wire
         kv_record_end(kv, vnode, &record, WIRE_TX_HEURISTIC_ROLLBACK, command);
     } else if (!is_committed) {
         record.head.state = WIRE_TX_COMMITTED;
-        kv_record_store(kv, vnode, &record, held.bytes, command);
+        kv_record_store(kv, vnode, &record, kv_record_held(kv, &record).bytes, command);
     }
     return TORC_STATUS_OK;
 }
@@ -215,16 +423,26 @@ bool kv_commit_record_visit(
     const struct kv_store *kv, const struct kv_item *record, struct kv_visit *visit)
 {
     struct kv_commit_head head;
+    struct kv_open_head open;
     kv_item_read(kv, record, 0, (uint8_t *)&head, sizeof head);
+    if (head.state == KV_STATE_PIECE)
+        return true;
+    if (head.state == KV_STATE_PLACE)
+        return kv_place_visit(kv, record, visit);
+    if (head.state == WIRE_TX_OPEN && record->value_bytes == sizeof head + sizeof open) {
+        kv_item_read(kv, record, sizeof head, (uint8_t *)&open, sizeof open);
+        head.since_ms = open.begun_ms;
+    }
     const struct wire_key anchor = {
         {kv_item_key(kv, record, kv->value), kv_item_owner_bytes(record)}, record->bucket};
-    return visit->visit(visit,
-        &(struct wire_doubt){.state = head.state == WIRE_TX_COMMITTED || kv_is_heuristic(head.state)
-                                          ? head.state
-                                          : WIRE_TX_PREPARED,
-            .keys = head.keys,
-            .since_ms = wire_time_moved(head.since_ms, visit->day_ahead_ms),
-            .name = head.name,
-            .anchor = anchor,
-            .key = anchor});
+    return visit->visit(visit, &(struct wire_doubt){.state = head.state == WIRE_TX_COMMITTED ||
+                                                                     head.state == WIRE_TX_OPEN ||
+                                                                     kv_is_heuristic(head.state)
+                                                                 ? head.state
+                                                                 : WIRE_TX_PREPARED,
+                                   .keys = head.keys,
+                                   .since_ms = wire_time_moved(head.since_ms, visit->day_ahead_ms),
+                                   .name = head.name,
+                                   .anchor = anchor,
+                                   .key = anchor});
 }

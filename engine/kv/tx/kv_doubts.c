@@ -13,8 +13,9 @@
 struct kv_doubts kv_doubts_of(const struct kv_store *kv, uint32_t vnode)
 {
     const struct kv_hidden *hidden = &kv->hidden[vnode];
-    return (struct kv_doubts){.holds = hidden->holds,
-        .records = hidden->committed + hidden->prepared,
+    return (struct kv_doubts){.holds = hidden->holds + hidden->places,
+        .records = hidden->committed + hidden->prepared + hidden->open,
+        .open = hidden->open,
         .prepared = hidden->prepared,
         .marked = hidden->marked,
         .items = kv->vnode[vnode].keys};
@@ -152,7 +153,8 @@ void kv_doubts_answer(const struct kv_store *kv, uint32_t vnode, const struct kv
     struct wire_doubts_ask ask, struct wire_writer *results)
 {
     const struct kv_hidden *hidden = &kv->hidden[vnode];
-    const uint32_t present = (hidden->holds != 0 ? WIRE_TX_HOLDS : 0) |
+    const uint32_t present = (hidden->holds + hidden->places != 0 ? WIRE_TX_HOLDS : 0) |
+                             (hidden->open != 0 ? 1u << WIRE_TX_OPEN : 0) |
                              (hidden->heuristic != 0 ? WIRE_TX_HEURISTICS : 0) |
                              (hidden->committed != 0 ? 1u << WIRE_TX_COMMITTED : 0) |
                              (hidden->prepared != 0 ? 1u << WIRE_TX_PREPARED : 0);

@@ -1,48 +1,12 @@
-/* SPDX-License-Identifier: BSD-3-Clause
- *
- * Holds (T2, T8). A hold is a hidden item with the key and the hash of its owner. Its value is:
- *
- *   struct kv_hold_head
- *   holders   each a struct kv_holder, and its anchor
- *   changes   for writing: each a struct kv_change, and its bytes; the first one is of the key
- *   padding   zeros, until the hold has as many blocks as the changes add to the vnode
- *
- * The changes are finished items, so END runs no action. The key and its pages stay as they are
- * while it is held. So END frees at least the blocks that it takes, and never meets FULL.
- *
- * A hold may come from another node or a disk, so readers check its lengths.
- */
-#include "engine/kv/kv_draft.h"
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "engine/kv/tx/kv_hold.h"
+
+#include "engine/kv/tx/kv_open.h"
 #include "engine/wire/wire.h"
-
-struct WIRE_PACKED kv_holder {
-    struct wire_tx_name name;
-    uint64_t since_ms; /* the time of its entry */
-    uint16_t bucket, anchor_bytes;
-};
-#define KV_HOLDER_BYTES_MAX (sizeof(struct kv_holder) + TORC_LIST_KEY_BYTES_MAX)
-
-enum kv_change_what {
-    KV_CHANGE_NOTHING = 0, /* of the key: it only has messages */
-    KV_CHANGE_DELETE = 1,
-    KV_CHANGE_STRING = 2,
-    KV_CHANGE_COLLECTION = 3,
-    KV_CHANGE_PAGE = 4,
-    KV_CHANGE_DROP_PAGE = 5,
-    KV_CHANGE_MESSAGE = 6,
-};
-
-struct WIRE_PACKED kv_change {
-    uint8_t what;    /* enum kv_change_what */
-    uint8_t buries;  /* of the key: 1 if its pages become remains */
-    uint64_t number; /* the key's expiry, or the page's number */
-    uint32_t bytes;
-};
 
 /* ---- reading ---- */
 
-/* Returns the head. One whose lengths are wrong has no holders. */
-static struct kv_hold_head kv_head_of(const struct kv_store *kv, const struct kv_item *hold)
+struct kv_hold_head kv_hold_head(const struct kv_store *kv, const struct kv_item *hold)
 {
     struct kv_hold_head head;
     kv_item_read(kv, hold, 0, (uint8_t *)&head, sizeof head);
@@ -51,29 +15,23 @@ static struct kv_hold_head kv_head_of(const struct kv_store *kv, const struct kv
     return head;
 }
 
-/* A holder, and where it is in the value of its hold. */
-struct kv_holder_at {
-    struct kv_holder holder;
-    uint32_t first, end;
-};
-
-/* Goes to the next holder. *at must be zeroed at first. False: there is none. */
-static bool kv_holder_next(const struct kv_store *kv, const struct kv_item *hold,
-    struct kv_hold_head head, struct kv_holder_at *at)
+bool kv_holder_next(const struct kv_store *kv, const struct kv_item *hold, struct kv_hold_head head,
+    struct kv_holder_at *at)
 {
     const uint32_t end = (uint32_t)sizeof head + head.holder_bytes;
     at->first = at->end != 0 ? at->end : sizeof head;
     if (end - at->first < sizeof at->holder)
         return false;
     kv_item_read(kv, hold, at->first, (uint8_t *)&at->holder, sizeof at->holder);
-    at->end = at->first + (uint32_t)sizeof at->holder + at->holder.anchor_bytes;
+    at->end = at->first + (uint32_t)sizeof at->holder +
+              at->holder.is_open * (uint32_t)sizeof(uint32_t) + at->holder.anchor_bytes;
     return at->end <= end && at->holder.anchor_bytes - 1u < TORC_LIST_KEY_BYTES_MAX;
 }
 
-static bool kv_holder_find(const struct kv_store *kv, const struct kv_item *hold,
+bool kv_holder_find(const struct kv_store *kv, const struct kv_item *hold,
     const struct wire_tx_name *name, struct kv_holder_at *at)
 {
-    const struct kv_hold_head head = kv_head_of(kv, hold);
+    const struct kv_hold_head head = kv_hold_head(kv, hold);
     *at = (struct kv_holder_at){0};
     while (kv_holder_next(kv, hold, head, at))
         if (wire_tx_same(&at->holder.name, name))
@@ -103,7 +61,7 @@ bool kv_held_is_over(const struct kv_store *kv, uint32_t vnode, const struct kv_
 uint16_t kv_hold_shows(const struct kv_store *kv, uint32_t vnode, const struct kv_item *hold,
     const struct kv_item *item, const struct torc_command *read)
 {
-    const struct kv_hold_head head = kv_head_of(kv, hold);
+    const struct kv_hold_head head = kv_hold_head(kv, hold);
     bool is_over;
     if (!WIRE_OP_IS_READ(read->operation))
         is_over = head.is_timed && item != NULL && kv_item_expires(item) &&
@@ -118,7 +76,7 @@ uint16_t kv_hold_shows(const struct kv_store *kv, uint32_t vnode, const struct k
 bool kv_hold_bars_scan(const struct kv_store *kv, uint32_t vnode, const struct kv_item *hold,
     const struct torc_command *scan)
 {
-    const struct kv_hold_head head = kv_head_of(kv, hold);
+    const struct kv_hold_head head = kv_hold_head(kv, hold);
     struct kv_holder_at at = {0};
     struct kv_change change;
     if (kv_hold_shows(kv, vnode, hold, NULL, scan) != TORC_STATUS_HELD ||
@@ -129,13 +87,13 @@ bool kv_hold_bars_scan(const struct kv_store *kv, uint32_t vnode, const struct k
     const bool exists = owner != NULL && !kv_held_is_over(kv, vnode, owner);
     if (change.what == KV_CHANGE_NOTHING || (change.what != KV_CHANGE_DELETE) == exists)
         return false;
-    return kv->reader == NULL || !kv_holder_next(kv, hold, head, &at) ||
+    return kv->reader == NULL || !kv_holder_next(kv, hold, head, &at) || at.holder.is_open ||
            !kv->reader->is_in_doubt(kv->reader_context, &at.holder.name);
 }
 
 bool kv_hold_visit(const struct kv_store *kv, const struct kv_item *hold, struct kv_visit *visit)
 {
-    const struct kv_hold_head head = kv_head_of(kv, hold);
+    const struct kv_hold_head head = kv_hold_head(kv, hold);
     uint8_t *key = kv->value, *anchor = kv->value + TORC_KEY_BYTES_MAX;
     for (struct kv_holder_at at = {0}; kv_holder_next(kv, hold, head, &at);) {
         const uint32_t anchor_bytes = at.holder.anchor_bytes;
@@ -154,21 +112,14 @@ bool kv_hold_visit(const struct kv_store *kv, const struct kv_item *hold, struct
 
 /* ---- HOLD ---- */
 
-static bool kv_key_is_written(const struct kv_draft_key *key)
-{
-    return key->changed || key->first_message != 0;
-}
-
-static void kv_change_put(
-    struct wire_writer *writer, struct kv_change change, struct torc_bytes value)
+void kv_change_put(struct wire_writer *writer, struct kv_change change, struct torc_bytes value)
 {
     change.bytes = (uint32_t)value.bytes;
     wire_bytes_put(writer, &change, sizeof change);
     wire_bytes_put(writer, value.data, value.bytes);
 }
 
-static void kv_changes_put(
-    struct wire_writer *writer, const struct kv_draft *draft, const struct kv_draft_key *key)
+void kv_key_change_put(struct wire_writer *writer, const struct kv_draft_key *key)
 {
     const uint8_t what = !key->changed        ? KV_CHANGE_NOTHING
                          : !key->exists       ? KV_CHANGE_DELETE
@@ -177,6 +128,20 @@ static void kv_changes_put(
     kv_change_put(writer,
         (struct kv_change){.what = what, .buries = key->buries, .number = key->expiry_ms},
         key->value);
+}
+
+void kv_messages_put(
+    struct wire_writer *writer, const struct kv_draft *draft, const struct kv_draft_key *key)
+{
+    for (uint32_t i = key->first_message; i != 0; i = draft->message[i].next)
+        kv_change_put(
+            writer, (struct kv_change){.what = KV_CHANGE_MESSAGE}, draft->message[i].text);
+}
+
+static void kv_changes_put(
+    struct wire_writer *writer, const struct kv_draft *draft, const struct kv_draft_key *key)
+{
+    kv_key_change_put(writer, key);
     for (uint32_t i = key->first_page; i != 0; i = draft->page[i].next) {
         const struct kv_draft_page *page = &draft->page[i];
         kv_change_put(writer,
@@ -184,38 +149,43 @@ static void kv_changes_put(
                 .number = page->number},
             page->value);
     }
-    for (uint32_t i = key->first_message; i != 0; i = draft->message[i].next)
-        kv_change_put(
-            writer, (struct kv_change){.what = KV_CHANGE_MESSAGE}, draft->message[i].text);
+    kv_messages_put(writer, draft, key);
 }
 
-/* Writes the value of the key's hold, with a further holder. A writer without a buffer measures. */
-static void kv_hold_put(struct wire_writer *writer, const struct kv_draft *draft,
-    const struct kv_draft_key *key, const struct wire_part *part)
+struct kv_hold_head kv_holders_copy(
+    struct wire_writer *writer, const struct kv_store *kv, const struct kv_item *hold)
 {
-    const struct kv_store *kv = draft->of.kv;
-    const struct kv_holder holder = {.name = part->name,
-        .since_ms = draft->time_ms,
-        .bucket = part->anchor.bucket,
-        .anchor_bytes = (uint16_t)part->anchor.key.bytes};
-    struct kv_hold_head head = {.writes = kv_key_is_written(key)};
-    if (key->hold != NULL)
-        head = kv_head_of(kv, key->hold);
+    const struct kv_hold_head head =
+        hold != NULL ? kv_hold_head(kv, hold) : (struct kv_hold_head){0};
     uint8_t *front = wire_bytes_put(writer, NULL, sizeof head + head.holder_bytes);
-    if (front != NULL && key->hold != NULL)
-        kv_item_read(kv, key->hold, sizeof head, front + sizeof head, head.holder_bytes);
-    wire_bytes_put(writer, &holder, sizeof holder);
-    wire_bytes_put(writer, part->anchor.key.data, part->anchor.key.bytes);
-    head.holders++;
-    head.is_timed |= (part->flags & WIRE_PART_TIMED) != 0;
-    head.holder_bytes = (uint16_t)(writer->bytes - sizeof head);
-    if (head.writes != 0)
-        kv_changes_put(writer, draft, key);
-    head.change_bytes = (uint32_t)(writer->bytes - sizeof head - head.holder_bytes);
-    if (front != NULL)
-        memcpy(front, &head, sizeof head);
+    if (front != NULL && hold != NULL)
+        kv_item_read(kv, hold, sizeof head, front + sizeof head, head.holder_bytes);
+    return head;
+}
 
-    const int64_t growth = MUTANT(hold_not_padded) ? 0 : kv_draft_growth(draft, key);
+void kv_holder_put(struct wire_writer *writer, struct kv_hold_head *head,
+    const struct wire_part *part, uint64_t time_ms)
+{
+    const struct kv_holder holder = {.name = part->name,
+        .since_ms = time_ms,
+        .bucket = part->anchor.bucket,
+        .anchor_bytes = part->anchor.key.bytes & KV_KEY_BITS,
+        .is_open = (part->flags & WIRE_PART_OPEN) != 0};
+    wire_bytes_put(writer, &holder, sizeof holder);
+    if (holder.is_open)
+        wire_bytes_put(writer, &(uint32_t){0}, sizeof(uint32_t));
+    wire_bytes_put(writer, part->anchor.key.data, part->anchor.key.bytes);
+    head->holders++;
+    head->is_timed |= (part->flags & (WIRE_PART_TIMED | WIRE_PART_OPEN)) != 0;
+    head->holder_bytes = (uint16_t)(writer->bytes - sizeof *head);
+}
+
+void kv_hold_finish(struct wire_writer *writer, struct kv_hold_head head,
+    const struct kv_draft_key *key, int64_t growth)
+{
+    head.change_bytes = (uint32_t)(writer->bytes - sizeof head - head.holder_bytes);
+    if (writer->out != NULL)
+        memcpy(writer->out, &head, sizeof head);
     const int64_t least = growth > 1 ? KV_ITEM_PAYLOAD + (growth - 2) * KV_BLOCK_PAYLOAD + 1 : 0;
     const int64_t padding = least - (int64_t)(key->name.key.bytes + writer->bytes);
     uint8_t *zeros = padding > 0 ? wire_bytes_put(writer, NULL, (size_t)padding) : NULL;
@@ -223,22 +193,42 @@ static void kv_hold_put(struct wire_writer *writer, const struct kv_draft *draft
         memset(zeros, 0, (size_t)padding);
 }
 
-/* True if the key has a hold that this transaction cannot share. */
-static bool kv_hold_conflicts(
-    const struct kv_store *kv, const struct kv_draft_key *key, const struct wire_tx_name *name)
+/* Writes the value of the key's hold, with a further holder. */
+static void kv_hold_put(struct wire_writer *writer, const struct kv_draft *draft,
+    const struct kv_draft_key *key, const struct wire_part *part)
 {
-    struct kv_holder_at at;
-    if (key->hold == NULL)
-        return false;
-    const struct kv_hold_head head = kv_head_of(kv, key->hold);
-    return kv_key_is_written(key) || head.writes != 0 || head.holders >= KV_HOLDERS_MAX ||
-           head.holder_bytes > (KV_HOLDERS_MAX - 1) * KV_HOLDER_BYTES_MAX ||
-           kv_holder_find(kv, key->hold, name, &at);
+    struct kv_hold_head head = kv_holders_copy(writer, draft->of.kv, key->hold);
+    kv_holder_put(writer, &head, part, draft->time_ms);
+    head.writes = kv_key_is_written(key);
+    if (head.writes != 0)
+        kv_changes_put(writer, draft, key);
+    kv_hold_finish(writer, head, key, MUTANT(hold_not_padded) ? 0 : kv_draft_growth(draft, key));
 }
 
-/* Gives the key's hold the value that is in the scratch. */
-static void kv_hold_write(
-    const struct kv_draft *draft, const struct kv_draft_key *key, size_t bytes)
+bool kv_hold_conflicts(
+    const struct kv_draft *draft, const struct kv_draft_key *key, const struct wire_tx_name *name)
+{
+    const struct kv_store *kv = draft->of.kv;
+    if (kv_place_bars(draft, key, name))
+        return true;
+    if (key->hold == NULL)
+        return false;
+    const struct kv_hold_head head = kv_hold_head(kv, key->hold);
+    for (struct kv_holder_at at = {0}; kv_holder_next(kv, key->hold, head, &at);)
+        if (at.holder.is_exclusive || wire_tx_same(&at.holder.name, name))
+            return true;
+    return kv_key_is_written(key) || head.writes != 0 || head.holders >= KV_HOLDERS_MAX ||
+           head.holder_bytes > (KV_HOLDERS_MAX - 1) * KV_HOLDER_BYTES_MAX;
+}
+
+int64_t kv_hold_growth(const struct kv_draft_key *key, size_t bytes)
+{
+    const int64_t more =
+        kv_blocks_of((uint32_t)(key->name.key.bytes + bytes)) - kv_blocks_had(key->hold);
+    return more > 0 ? more : 0;
+}
+
+void kv_hold_write(const struct kv_draft *draft, const struct kv_draft_key *key, size_t bytes)
 {
     struct kv_store *kv = draft->of.kv;
     struct torc_command command = kv_key_named(key);
@@ -257,15 +247,12 @@ uint16_t kv_holds_take(struct kv_draft *draft, const struct torc_command *comman
     for (struct kv_draft_key *key = draft->key + 1; key != end; key++) {
         struct wire_writer measure = {0};
         draft->current = key;
-        if (kv_hold_conflicts(kv, key, &part->name))
+        if (kv_hold_conflicts(draft, key, &part->name))
             return TORC_STATUS_HELD;
         kv_hold_put(&measure, draft, key, part);
         if (measure.bytes > KV_HOLD_BYTES_MAX || key->name.key.bytes > TORC_LIST_KEY_BYTES_MAX)
             return TORC_STATUS_TOO_LARGE;
-        const int64_t more =
-            (int64_t)kv_blocks_of((uint32_t)(key->name.key.bytes + measure.bytes)) -
-            (key->hold != NULL ? kv_item_blocks(key->hold) : 0);
-        growth += more > 0 ? more : 0;
+        growth += kv_hold_growth(key, measure.bytes);
     }
     outcome->blocks = (uint32_t)growth;
     if (!kv_draft_make_room(draft, growth, command))
@@ -282,8 +269,7 @@ uint16_t kv_holds_take(struct kv_draft *draft, const struct torc_command *comman
 
 /* ---- END ---- */
 
-/* Gives the draft's current key a change. False: it cannot be one of this key. */
-static bool kv_change_load(
+bool kv_change_load(
     struct kv_draft *draft, struct kv_change change, struct torc_bytes value, bool is_first)
 {
     struct kv_draft_key *key = draft->current;
@@ -343,30 +329,42 @@ static void kv_holder_remove(
     kv_hold_write(draft, key, sizeof head + head.holder_bytes);
 }
 
+void kv_hold_release(struct kv_draft *draft, struct kv_ending *ending)
+{
+    struct kv_store *kv = draft->of.kv;
+    const uint32_t vnode = draft->of.vnode;
+    struct kv_draft_key *key = draft->current;
+    if (!key->changed)
+        draft->due_ms = key->expiry_ms; /* T17: it may expire again */
+    ending->blocks += kv_item_blocks(key->hold) + draft->pages;
+    kv_item_remove(kv, vnode, key->hold, key->hash, draft->sequence);
+    key->hold = NULL;
+    kv_draft_write(draft);
+    kv_released(kv, vnode, key->name, draft->sequence);
+    ending->due_ms = kv_due_first(ending->due_ms, draft->due_ms);
+}
+
 uint16_t kv_hold_end(struct kv_store *kv, uint32_t vnode, const struct wire_end_step *step,
     uint64_t sequence, struct kv_ending *ending)
 {
     struct kv_draft *draft = kv_draft_begin(kv, vnode, sequence, 0);
     struct kv_draft_key *key = kv_draft_key(draft, step->key);
     struct kv_holder_at at;
+    if (wire_tx_is_open(&step->name))
+        kv_place_leave(draft, key, &step->name);
     if (key->hold == NULL ||
         (!kv_holder_find(kv, key->hold, &step->name, &at) && !MUTANT(end_of_any_hold)))
         return TORC_STATUS_OK;
-    const struct kv_hold_head head = kv_head_of(kv, key->hold);
+    const struct kv_hold_head head = kv_hold_head(kv, key->hold);
     if (head.writes == 0 && head.holders > 1 && !MUTANT(end_of_all_readers) &&
         !MUTANT(end_of_any_hold)) {
         kv_holder_remove(draft, head, at);
         return TORC_STATUS_OK;
     }
+    if (at.holder.is_open && head.writes != 0)
+        return kv_open_end(draft, step, ending);
     if (step->verb == WIRE_END_WRITE && !kv_changes_load(draft, head))
         return TORC_STATUS_DAMAGED;
-    if (!key->changed)
-        draft->due_ms = key->expiry_ms; /* T17: it may expire again */
-    ending->blocks += kv_item_blocks(key->hold) + draft->pages;
-    kv_item_remove(kv, vnode, key->hold, key->hash, sequence);
-    key->hold = NULL;
-    kv_draft_write(draft);
-    kv_released(kv, vnode, key->name, sequence);
-    ending->due_ms = kv_due_first(ending->due_ms, draft->due_ms);
+    kv_hold_release(draft, ending);
     return TORC_STATUS_OK;
 }

@@ -308,7 +308,7 @@ static bool kv_step_run(struct kv_step *step, bool follows_ok, struct wire_write
         return kv_refuse(step, TORC_STATUS_TOO_LARGE);
     if (step->key->first_action == 0)
         step->key->first_action = (uint16_t)step->count;
-    if (step->key->hold != NULL && !kv_pass_hold(step))
+    if (step->key->hold != NULL && !step->key->is_own && !kv_pass_hold(step))
         return kv_refuse(step, TORC_STATUS_HELD);
     if (step->key->item != NULL)
         step->done.version = kv_item_version(step->key->item);

@@ -134,7 +134,8 @@ static uint16_t read_part(const struct wire_request *request, struct demand *dem
         wire_part_read(request->operation, first, lists_request_body(request), &part);
     if (fault != TORC_STATUS_OK)
         return (uint16_t)fault;
-    if ((part.flags & WIRE_PART_TIMED) != 0 || (part.action_flags & WIRE_FLAGS_OF_LEVEL_3) != 0)
+    if ((part.flags & (WIRE_PART_TIMED | WIRE_PART_OPEN)) != 0 ||
+        (part.action_flags & WIRE_FLAGS_OF_LEVEL_3) != 0)
         demand->below_level_3 = TORC_STATUS_UPGRADE;
     const bool may_expire = has_list_expiry(request) || request->operation == WIRE_OP_LOOKUP;
     if (may_expire && demand->account == NULL)
@@ -170,9 +171,10 @@ static uint16_t read_steps(const struct wire_request *request, struct demand *de
         demand_key(demand, step.key);
         if (step.verb == WIRE_END_DISMISS) /* as release 0.2 answers */
             demand->below_level_3 = TORC_STATUS_INVALID;
-        else if (step.verb >= WIRE_END_COMMIT && (step.name.number & WIRE_END_HEURISTIC) != 0)
+        else if (step.verb >= WIRE_END_ABORT ||
+                 (wire_end_is_of_branch(step.verb) && (step.name.number & WIRE_END_HEURISTIC) != 0))
             demand->below_level_3 = TORC_STATUS_UPGRADE;
-        if (step.verb >= WIRE_END_COMMIT && (step.name.number & WIRE_END_ANY_ACCOUNT) != 0)
+        if (wire_end_is_of_branch(step.verb) && (step.name.number & WIRE_END_ANY_ACCOUNT) != 0)
             demand->rights |= ACCOUNT_ADMIN;
     }
     return TORC_STATUS_OK;
@@ -263,11 +265,23 @@ static uint16_t body_refusal(
 
 /* ---- requests ---- */
 
+static bool is_open(const struct wire_request *request, uint8_t operation)
+{
+    const struct torc_bytes body = lists_request_body(request);
+    return request->operation == operation && body.bytes != 0 &&
+           (*(const uint8_t *)body.data & WIRE_PART_OPEN) != 0;
+}
+
+static bool is_paused(const struct vnode_set *set, uint32_t vnode)
+{
+    return set->chains.now_ns < set->lists->paused_until_ns[vnode] && !MUTANT(pause_takes_holds);
+}
+
 static bool has_sound_limit(const struct vnode_set *set, const struct wire_request *request)
 {
     return request->argument == 0 ||
-           (request->operation == WIRE_OP_COMMIT && request->argument <= WIRE_RESULTS_BYTES_MAX &&
-               set->ring->level >= LEVEL_0_3);
+           ((request->operation == WIRE_OP_COMMIT || is_open(request, WIRE_OP_HOLD)) &&
+               request->argument <= WIRE_RESULTS_BYTES_MAX && set->ring->level >= LEVEL_0_3);
 }
 
 /* C7. The room comes first, since a chain of one applies its entry at once. */
@@ -290,11 +304,55 @@ static void append_with_room(struct vnode_set *set, uint32_t vnode,
         write_results_release(&set->lists->of_writes, name);
 }
 
+/* T18: returns a request with the same number whose entry answers HELD. After BUSY the DECIDE would
+ * block its session's window, and its client could not give it up: a copy might still commit. */
+static const struct wire_request *paused_request(
+    const struct wire_request *decide, struct wire_part part, struct wire_writer *writer)
+{
+    struct wire_request *request =
+        (struct wire_request *)wire_bytes_put(writer, decide, sizeof *decide);
+    part.stage = WIRE_STAGE_PAUSED;
+    part.held.bytes = 0;
+    wire_bytes_put(writer, part.anchor.key.data, part.anchor.key.bytes);
+    wire_part_put(writer, WIRE_OP_COMMIT, &part);
+    TORC_ASSERT(wire_writer_fits(writer));
+    request->length = (uint32_t)writer->bytes;
+    request->flags = 0;
+    wire_request_sign(request);
+    return request;
+}
+
+/* T26. The applied state may lag, which neither the limit nor the pause minds. */
+static void append_stage(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
+    uint64_t hash, uint16_t position, const struct vnode_caller *caller)
+{
+    struct wire_part part;
+    const bool is_sound = wire_part_open(
+        WIRE_OP_COMMIT, lists_request_key(request), lists_request_body(request), &part);
+    TORC_ASSERT(is_sound);
+    const struct torc_command at = resolver_command(set, vnode, part.anchor);
+    const struct kv_record_facts record =
+        services_is_store(&set->services, vnode)
+            ? kv_record_of(set->services.store, vnode, &at, &part.name)
+            : (struct kv_record_facts){0};
+    if (part.stage == WIRE_STAGE_RENEW && record.open_ms >= set->lists->resolver.open_ms) {
+        COUNT(set->counters->tx_overtime);
+        vnode_reply(set, caller, TORC_STATUS_OUT_OF_RANGE, 0, 0);
+        return;
+    }
+    uint8_t bytes[sizeof *request + TORC_LIST_KEY_BYTES_MAX + sizeof part];
+    if (part.stage == WIRE_STAGE_DECIDE && is_paused(set, vnode) &&
+        (part.held.bytes != 0 || record.pieces != 0))
+        request = paused_request(
+            request, part, &(struct wire_writer){.out = bytes, .capacity = sizeof bytes});
+    head_append(set, vnode, request, hash, position, caller);
+}
+
 void lists_admit_write(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
     uint64_t hash, uint16_t position, const struct vnode_caller *caller)
 {
-    if (request->operation == WIRE_OP_HOLD &&
-        set->chains.now_ns < set->lists->paused_until_ns[vnode] && !MUTANT(pause_takes_holds)) {
+    if (request->operation == WIRE_OP_HOLD && is_paused(set, vnode) &&
+        !is_open(request, WIRE_OP_HOLD)) {
         vnode_reply(set, caller, TORC_STATUS_BUSY, 0, WIRE_PAUSED_DELAY_US);
         return;
     }
@@ -305,6 +363,8 @@ void lists_admit_write(struct vnode_set *set, uint32_t vnode, const struct wire_
         status = other_keys_refusal(set, vnode, request);
     if (status != TORC_STATUS_OK)
         vnode_reply(set, caller, status, 0, 0);
+    else if (is_open(request, WIRE_OP_COMMIT))
+        append_stage(set, vnode, request, hash, position, caller);
     else if (request->argument != 0)
         append_with_room(set, vnode, request, hash, position, caller);
     else

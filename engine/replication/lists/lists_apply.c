@@ -108,7 +108,9 @@ static void count_commit(struct counters *counters, const struct wire_request *r
     if (!wire_part_open(
             WIRE_OP_COMMIT, lists_request_key(request), lists_request_body(request), &part))
         return;
-    if ((part.flags & WIRE_PART_TRY) != 0)
+    if ((part.flags & WIRE_PART_OPEN) != 0 && part.stage != WIRE_STAGE_DECIDE)
+        COUNT_ADD(counters->tx_opened, part.stage == WIRE_STAGE_BEGIN);
+    else if ((part.flags & WIRE_PART_TRY) != 0)
         COUNT(counters->lists_read);
     else if ((part.flags & WIRE_PART_NAMED) == 0)
         COUNT(counters->lists_applied);
@@ -118,12 +120,26 @@ static void count_commit(struct counters *counters, const struct wire_request *r
         COUNT(counters->tx_committed);
 }
 
+/* For the answer to a VOID, or to a step on a branch. */
+static void note_record(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
+    struct torc_bytes results)
+{
+    struct wire_record record;
+    const struct wire_key anchor = lists_request_key(request);
+    if (!wire_record_read(results, &record))
+        return;
+    COUNT_ADD(set->counters->tx_voided,
+        request->operation == WIRE_OP_VOID && record.state == WIRE_TX_NEVER);
+    if (record.state == WIRE_TX_COMMITTED && wire_tx_is_open(&record.name) &&
+        anchor.key.bytes <= TORC_LIST_KEY_BYTES_MAX)
+        resolver_met_record(set, vnode, &record.name, anchor);
+}
+
 /* Only the tail counts, so the sum of all nodes is the cluster's. */
 static void count(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
     const struct kv_outcome *outcome)
 {
     const uint8_t operation = request->operation;
-    struct wire_record record;
     if (outcome->status == TORC_STATUS_HELD)
         resolver_met_hold(set, vnode, (struct wire_key){outcome->key, outcome->bucket});
     if (outcome->status != TORC_STATUS_OK)
@@ -133,8 +149,8 @@ static void count(struct vnode_set *set, uint32_t vnode, const struct wire_reque
         count_commit(set->counters, request);
     else if (operation == WIRE_OP_HOLD)
         COUNT(set->counters->tx_holds);
-    else if (operation == WIRE_OP_VOID && wire_record_read(outcome->body, &record))
-        COUNT_ADD(set->counters->tx_voided, record.state == WIRE_TX_NEVER);
+    else if (outcome->body.bytes != 0)
+        note_record(set, vnode, request, outcome->body);
 }
 
 static void apply_once(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry,
@@ -166,10 +182,10 @@ static void apply_for_resolver(
 {
     struct kv_outcome outcome;
     execute(set, vnode, entry, &outcome);
-    if (!chain_is_tail(&set->chains.chain[vnode]) || outcome.status != TORC_STATUS_OK)
+    if (!chain_is_tail(&set->chains.chain[vnode]))
         return;
+    resolver_reply(set, entry, &outcome);
     count(set, vnode, &entry->request, &outcome);
-    resolver_reply(set, entry, outcome.body);
 }
 
 void lists_apply(struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry)

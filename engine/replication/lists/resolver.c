@@ -14,6 +14,7 @@
 
 #define PAUSE_FIRST_NS   (25 * MS_NS) /* until a request is repeated; it doubles */
 #define PAUSE_LAST_NS    (800 * MS_NS)
+#define OPEN_VERDICT_MS  100u /* until the anchor of an open transaction is asked again */
 #define WALK_PIECE_BYTES 8192u
 #define WALK_PIECE_NS    (MS_NS / 5)
 /* A walk looks at every item, so the pause between two grows with the vnode. */
@@ -51,6 +52,30 @@ static uint64_t age_ms(const struct vnode_set *set, uint64_t since_ms)
     return day_ms > since_ms ? day_ms - since_ms : since_ms - day_ms;
 }
 
+/* ---- leases ---- */
+
+static void note_epoch(struct vnode_set *set, uint32_t vnode)
+{
+    struct resolver_vnode *state = &set->lists->resolver.vnode[vnode];
+    if (state->epoch != set->chains.chain[vnode].epoch) {
+        state->epoch = set->chains.chain[vnode].epoch;
+        state->epoch_ns = set->chains.now_ns;
+    }
+}
+
+/* No client could renew while the chain was broken, so a change begins each lease again. */
+bool resolver_is_leased(struct vnode_set *set, uint32_t vnode, struct kv_record_facts record)
+{
+    const struct resolver *resolver = &set->lists->resolver;
+    const uint64_t age = age_ms(set, record.since_ms);
+    if (record.state == WIRE_TX_COMMITTED) /* its ENDs are on their way */
+        return age < resolver->old_ms;
+    note_epoch(set, vnode);
+    return record.state == WIRE_TX_OPEN && !MUTANT(lease_of_transaction_ignored) &&
+           (age < WIRE_LEASE_MS ||
+               set->chains.now_ns - resolver->vnode[vnode].epoch_ns < WIRE_LEASE_MS * MS_NS);
+}
+
 /* ---- jobs ---- */
 
 static const struct resolver_verdict *verdict_of(
@@ -84,17 +109,22 @@ void resolver_connect(struct vnode_set *set)
         kv_read_with(set->services.store, &reader, set);
 }
 
-static struct wire_key copy_key(struct wire_key key, uint8_t bytes[TORC_LIST_KEY_BYTES_MAX])
+/* Returns the keys of the job's request. */
+static const struct resolver_keys *keys_asked(const struct resolver_job *job)
 {
-    TORC_ASSERT(key.key.bytes <= TORC_LIST_KEY_BYTES_MAX);
-    key.key.data = memcpy(bytes, key.key.data, key.key.bytes);
-    return key;
+    return wire_resolve_is_of_holds(job->verb) ? &job->held : &job->anchor;
 }
 
-/* Returns the key of the job's request. */
-static struct wire_key key_asked(const struct resolver_job *job)
+/* Adds a key to the job's next END. False: it needs another one. Nodes of release 0.2 take one key
+ * per frame, so only open transactions have more. */
+static bool batch(const struct vnode_set *set, struct resolver_job *job, struct wire_key key)
 {
-    return job->verb == WIRE_RESOLVE_VOID || job->verb == WIRE_END_FORGET ? job->anchor : job->key;
+    if (job->held.bytes != 0 &&
+        (!wire_tx_is_open(&job->name) ||
+            resolver_place_of(set->ring, key) !=
+                resolver_place_of(set->ring, resolver_keys_first(&job->held))))
+        return false;
+    return resolver_keys_add(&job->held, key);
 }
 
 static void ask(struct vnode_set *set, struct resolver_job *job, uint8_t verb)
@@ -121,34 +151,45 @@ static bool bucket_goes(const struct vnode_set *set, struct wire_key key, uint64
     return bucket != NULL ? bucket->state == RING_BUCKET_GOES : bucket_is_gone(set, key, age);
 }
 
-/* T9: asks for the record's next key, and only after the last one for its removal. */
+/* T9: asks for the record's next keys, and only after the last one for its removal. */
 static void follow_record(struct vnode_set *set, struct resolver_job *job)
 {
-    const struct torc_command at = resolver_command(set, job->vnode, job->anchor);
-    struct wire_record record;
-    struct wire_key key;
-    job->is_active = serves(set, job->vnode) &&
-                     kv_record_of(set->services.store, job->vnode, &at, &job->name, &record) &&
-                     job->offset <= record.held.bytes;
+    job->is_active = false;
+    if (!serves(set, job->vnode))
+        return;
+    const struct kv_store *store = set->services.store;
+    const struct torc_command at =
+        resolver_command(set, job->vnode, resolver_keys_first(&job->anchor));
+    const struct kv_record_facts record = kv_record_of(store, job->vnode, &at, &job->name);
+    job->is_active = record.state == WIRE_TX_COMMITTED;
+    job->held.bytes = 0;
     if (!job->is_active)
         return;
-    struct torc_bytes rest = {
-        (const uint8_t *)record.held.data + job->offset, record.held.bytes - job->offset};
-    while (!MUTANT(record_forgotten_first) && wire_key_next(&rest, &key)) {
-        if (bucket_goes(set, key, job->age_ms))
+    for (; job->piece < record.pieces && !MUTANT(record_forgotten_first);
+         job->piece++, job->offset = 0) {
+        const struct torc_bytes keys =
+            kv_record_keys(store, job->vnode, &at, &job->name, job->piece);
+        if (job->offset >= keys.bytes)
             continue;
-        job->offset = (uint32_t)(record.held.bytes - rest.bytes);
-        job->key = copy_key(key, job->key_bytes);
-        ask(set, job, WIRE_END_WRITE);
-        return;
+        struct torc_bytes rest = {
+            (const uint8_t *)keys.data + job->offset, keys.bytes - job->offset};
+        struct wire_key key;
+        while (wire_key_next(&rest, &key) &&
+               (bucket_goes(set, key, job->age_ms) || batch(set, job, key)))
+            job->offset = (uint32_t)(keys.bytes - rest.bytes);
+        if (job->held.bytes != 0) {
+            ask(set, job, WIRE_END_WRITE);
+            return;
+        }
     }
-    ask(set, job, WIRE_END_FORGET);
+    ask(set, job, wire_tx_is_open(&job->name) ? WIRE_END_CLOSE : WIRE_END_FORGET);
 }
 
-/* T7, T13. */
+/* T7, T13, T26. An open record needs nothing after its VOID. */
 static void follow_verdict(struct vnode_set *set, struct resolver_job *job, uint8_t state)
 {
-    if (state == WIRE_TX_PREPARED && !MUTANT(prepared_resolved))
+    if (job->of_record || state == WIRE_TX_OPEN ||
+        (state == WIRE_TX_PREPARED && !MUTANT(prepared_resolved)))
         job->is_active = false;
     else
         ask(set, job,
@@ -156,29 +197,47 @@ static void follow_verdict(struct vnode_set *set, struct resolver_job *job, uint
                                                                      : WIRE_END_DROP);
 }
 
-/* Begins a job for a hold or a committed record, if that is old. */
-static void begin(
-    struct vnode_set *set, struct resolver_job *job, uint32_t vnode, const struct wire_doubt *doubt)
+static bool is_followed(const struct resolver *resolver, const struct wire_tx_name *name)
+{
+    for (const struct resolver_job *job = resolver->job; job < resolver->job + RESOLVER_JOBS; job++)
+        if (job->is_active && job->of_record && job->verb != WIRE_RESOLVE_VOID &&
+            wire_tx_same(&job->name, name))
+            return true;
+    return false;
+}
+
+/* Begins a job for a hold, or for a record that is committed or open. */
+static void begin(struct vnode_set *set, struct resolver_job *job, uint32_t vnode,
+    const struct wire_doubt *doubt, uint64_t age)
 {
     const struct resolver_verdict *verdict = verdict_of(set, &doubt->name);
-    job->age_ms = age_ms(set, doubt->since_ms);
-    if (job->age_ms < set->lists->resolver.old_ms && !MUTANT(young_holds_resolved))
+    if (doubt->state == WIRE_TX_COMMITTED && is_followed(&set->lists->resolver, &doubt->name))
         return;
     job->is_active = true;
-    job->of_record = doubt->state == WIRE_TX_COMMITTED;
+    job->of_record = (WIRE_TX_HOLDS >> doubt->state & 1) == 0;
     job->vnode = vnode;
-    job->offset = 0;
+    job->age_ms = age;
+    job->piece = job->offset = job->anchor.bytes = job->held.bytes = 0;
     job->name = doubt->name;
-    job->anchor = copy_key(doubt->anchor, job->anchor_bytes);
-    job->key = copy_key(doubt->key, job->key_bytes);
-    if (job->of_record)
+    const bool fit =
+        resolver_keys_add(&job->anchor, doubt->anchor) && resolver_keys_add(&job->held, doubt->key);
+    TORC_ASSERT(fit);
+    if (doubt->state == WIRE_TX_COMMITTED)
         follow_record(set, job);
     else if (verdict != NULL)
         follow_verdict(set, job, verdict->state);
-    else if (bucket_is_gone(set, job->anchor, job->age_ms) || MUTANT(dropped_without_void))
-        ask(set, job, WIRE_END_DROP);
+    else if (bucket_is_gone(set, doubt->anchor, age) || MUTANT(dropped_without_void))
+        follow_verdict(set, job, WIRE_TX_NEVER);
     else
         ask(set, job, WIRE_RESOLVE_VOID);
+}
+
+static void begin_if_old(
+    struct vnode_set *set, struct resolver_job *job, uint32_t vnode, const struct wire_doubt *doubt)
+{
+    const uint64_t age = age_ms(set, doubt->since_ms);
+    if (age >= set->lists->resolver.old_ms || MUTANT(young_holds_resolved))
+        begin(set, job, vnode, doubt, age);
 }
 
 void resolver_met_hold(struct vnode_set *set, uint32_t vnode, struct wire_key key)
@@ -188,31 +247,52 @@ void resolver_met_hold(struct vnode_set *set, uint32_t vnode, struct wire_key ke
     COUNT(set->counters->refused_held);
     if (set->ring == NULL || key.key.bytes == 0 || !serves(set, vnode) || MUTANT(holds_met_stay))
         return;
-    for (struct resolver_job *job = resolver->job; job < resolver->job + RESOLVER_JOBS; job++) {
-        if (job->is_active && wire_key_equals(job->key, key))
+    for (struct resolver_job *job = resolver->job; job < resolver->job + RESOLVER_JOB_OF_RECORD;
+         job++) {
+        if (job->is_active && job->held.bytes != 0 &&
+            wire_key_equals(resolver_keys_first(&job->held), key))
             return;
-        if (!job->is_active && job != resolver->job)
+        if (!job->is_active && job >= resolver->job + RESOLVER_JOB_OF_HOLD)
             idle = job;
     }
     const struct torc_command at = resolver_command(set, vnode, key);
     struct wire_doubt doubt;
     if (idle != NULL && kv_hold_of(set->services.store, vnode, &at, &doubt))
-        begin(set, idle, vnode, &doubt);
+        begin_if_old(set, idle, vnode, &doubt);
 }
 
+void resolver_met_record(
+    struct vnode_set *set, uint32_t vnode, const struct wire_tx_name *name, struct wire_key anchor)
+{
+    struct resolver *resolver = &set->lists->resolver;
+    const struct wire_doubt doubt = {
+        .state = WIRE_TX_COMMITTED, .name = *name, .anchor = anchor, .key = anchor};
+    for (unsigned i = RESOLVER_JOB_OF_RECORD; i < RESOLVER_JOBS && set->ring != NULL; i++)
+        if (!resolver->job[i].is_active) {
+            begin(set, &resolver->job[i], vnode, &doubt, 0);
+            return;
+        }
+}
+
+/* The answer is for the first `bytes` of the job's keys. */
 static void take_answer(
-    struct vnode_set *set, struct resolver_job *job, const struct wire_resolve *answer)
+    struct vnode_set *set, struct resolver_job *job, uint8_t state, uint32_t bytes)
 {
     struct resolver *resolver = &set->lists->resolver;
     if (job->verb == WIRE_RESOLVE_VOID) {
-        resolver->verdict[resolver->verdicts++ % RESOLVER_VERDICTS] = (struct resolver_verdict){
-            job->name, answer->state, set->chains.now_ns + resolver->old_ms * MS_NS};
-        follow_verdict(set, job, answer->state);
+        const uint64_t valid_ms = state == WIRE_TX_OPEN ? OPEN_VERDICT_MS : resolver->old_ms;
+        resolver->verdict[resolver->verdicts++ % RESOLVER_VERDICTS] =
+            (struct resolver_verdict){job->name, state, set->chains.now_ns + valid_ms * MS_NS};
+        follow_verdict(set, job, state);
+    } else if (bytes < keys_asked(job)->bytes) {
+        job->held.bytes -= bytes;
+        memmove(job->held.row, job->held.row + bytes, job->held.bytes);
+        ask(set, job, job->verb);
     } else if (job->of_record && job->verb == WIRE_END_WRITE) {
         follow_record(set, job);
     } else {
         job->is_active = false;
-        if (job != resolver->job) /* the client may have left more holds here */
+        if (job != resolver->job && !job->of_record) /* the client may have left more holds here */
             resolver->vnode[job->vnode].walk_ns = set->chains.now_ns;
     }
 }
@@ -225,10 +305,12 @@ static void take_frame(struct vnode_set *set, const struct wire_resolve *frame)
         resolver_append(set, frame);
         return;
     }
+    const struct resolver_keys done = resolver_keys_of(frame);
     for (struct resolver_job *job = resolver->job; job < resolver->job + RESOLVER_JOBS; job++)
         if (job->is_active && job->verb == frame->verb && wire_tx_same(&job->name, &frame->name) &&
-            wire_key_equals(key_asked(job), wire_resolve_key(frame)))
-            take_answer(set, job, frame);
+            done.bytes <= keys_asked(job)->bytes &&
+            memcmp(done.row, keys_asked(job)->row, done.bytes) == 0)
+            take_answer(set, job, frame->state, done.bytes);
 }
 
 static void send_if_due(struct vnode_set *set, struct resolver_job *job)
@@ -236,12 +318,12 @@ static void send_if_due(struct vnode_set *set, struct resolver_job *job)
     const struct ring *ring = set->ring;
     TORC_ASSERT(ring != NULL); /* no job begins without one */
     if (set->chains.now_ns >= job->due_ns) {
-        const struct wire_key key = key_asked(job);
+        const struct wire_key key = resolver_keys_first(keys_asked(job));
         job->is_active = job->pause_ns <= PAUSE_LAST_NS &&
                          ring_bucket_find(ring->bucket, ring->buckets, key.bucket) != NULL;
         if (!job->is_active)
             return;
-        resolver_request(set, job->verb, &job->name, key);
+        resolver_request(set, job->verb, &job->name, keys_asked(job));
         job->due_ns = set->chains.now_ns + job->pause_ns;
         job->pause_ns *= 2;
     }
@@ -268,6 +350,17 @@ static void read_piece(struct vnode_set *set, struct resolver_walk *walk)
     walk->is_last = head.next == 0;
 }
 
+/* Gives a job for a hold the next holds of the same transaction, too. */
+static void batch_holds(
+    const struct vnode_set *set, struct resolver_walk *walk, struct resolver_job *job)
+{
+    struct torc_bytes rest = walk->doubts;
+    struct wire_doubt doubt;
+    while (wire_doubt_next(&rest, &doubt) && (WIRE_TX_HOLDS >> doubt.state & 1) != 0 &&
+           wire_tx_same(&doubt.name, &job->name) && batch(set, job, doubt.key))
+        walk->doubts = rest;
+}
+
 /* Gives the job the next old doubt, or reads one more piece. */
 static void walk_on(struct vnode_set *set, struct resolver_walk *walk, struct resolver_job *job)
 {
@@ -275,10 +368,12 @@ static void walk_on(struct vnode_set *set, struct resolver_walk *walk, struct re
     walk->is_active = serves(set, walk->vnode);
     while (walk->is_active && !job->is_active && wire_doubt_next(&walk->doubts, &doubt)) {
         if (doubt.state != WIRE_TX_PREPARED)
-            begin(set, job, walk->vnode, &doubt);
+            begin_if_old(set, job, walk->vnode, &doubt);
         else if (doubt.since_ms - 1 < walk->prepared_ms - 1) /* 0, unknown, is the latest */
             walk->prepared_ms = doubt.since_ms;
     }
+    if (job->is_active && !job->of_record)
+        batch_holds(set, walk, job);
     if (!walk->is_active || job->is_active)
         return;
     walk->is_active = !walk->is_last;
@@ -315,11 +410,13 @@ static void plan_walk(struct vnode_set *set, uint32_t vnode)
     struct resolver_vnode *state = &resolver->vnode[vnode];
     const struct kv_doubts doubts =
         serves(set, vnode) ? kv_doubts_of(set->services.store, vnode) : (struct kv_doubts){0};
+    note_epoch(set, vnode);
     if ((doubts.holds | doubts.records) == 0) {
-        *state = (struct resolver_vnode){0};
+        *state = (struct resolver_vnode){.epoch = state->epoch, .epoch_ns = state->epoch_ns};
         return;
     }
     const bool is_head = chain_is_head(&set->chains.chain[vnode]);
+    resolver->counting.open += is_head ? doubts.open : 0;
     if (!is_head || doubts.prepared == 0)
         state->marked = 0;
     else

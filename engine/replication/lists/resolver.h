@@ -4,6 +4,7 @@
  *
  *   an old hold              VOID at its anchor; then END writes or drops it
  *   an old committed record  END writes each of its keys; then END removes the record
+ *   an old open record       VOID, which the head appends only if the lease has ended (T26)
  *
  * It needs no client. These entries may be repeated, so they have no session, and control passes
  * the requests for them to the heads (engine/wire/resolve.h). It acts only on what an applied entry
@@ -18,24 +19,34 @@
 #include "engine/kv/tx/kv_actions.h"
 #include "engine/wire/resolve.h"
 
+struct ring;
 struct vnode_set;
 
 #define RESOLVER_OLD_MS   1000u
-#define RESOLVER_JOBS     4u /* the first one is for the walk */
+#define RESOLVER_OPEN_MS  30000u
 #define RESOLVER_VERDICTS 16u
 
-/* Ends one hold or record. */
+/* Job 0 is for the walk. Then come those for holds that requests meet, and those for records, which
+ * can take long. */
+enum { RESOLVER_JOB_OF_HOLD = 1, RESOLVER_JOB_OF_RECORD = 4, RESOLVER_JOBS = 6 };
+
+/* A row of keys that fits one frame. */
+struct resolver_keys {
+    uint32_t bytes;
+    uint8_t row[2 * sizeof(uint16_t) + TORC_LIST_KEY_BYTES_MAX];
+};
+
+/* Ends a record, or holds of one transaction. */
 struct resolver_job {
     bool is_active;
     bool of_record;
     uint8_t verb; /* of the request in flight */
     uint32_t vnode;
-    uint32_t offset; /* of a record: of the next of its held keys */
-    uint64_t age_ms; /* when the job began */
+    uint32_t piece, offset; /* of a record: of the next of its held keys */
+    uint64_t age_ms;        /* when the job began */
     uint64_t due_ns, pause_ns;
     struct wire_tx_name name;
-    struct wire_key anchor, key; /* in the bytes below. `key`: the held one that is to be ended */
-    uint8_t anchor_bytes[TORC_LIST_KEY_BYTES_MAX], key_bytes[TORC_LIST_KEY_BYTES_MAX];
+    struct resolver_keys anchor, held; /* `held`: those that are to be ended next */
 };
 
 /* What an anchor has answered lately. */
@@ -63,11 +74,12 @@ struct resolver_vnode {
      * that were prepared at `marked_ns`. */
     uint64_t marked_ns;
     uint32_t marked;
+    uint64_t epoch, epoch_ns; /* of the chain, and since when this member knows it */
 };
 
-/* The prepared branches of the vnodes that are heads. */
+/* The prepared branches, and the open transactions, of the vnodes that are heads. */
 struct resolver_branches {
-    uint64_t count;
+    uint64_t count, open;
     uint64_t oldest_ms; /* an age */
 };
 
@@ -76,6 +88,7 @@ struct resolver {
     uint32_t self; /* id of this member */
     uint8_t worker;
     uint32_t old_ms;       /* a hold or record is left to its client for so long */
+    uint32_t open_ms;      /* T26: an open transaction may renew its lease for so long */
     uint64_t first_day_ms; /* the first time of day that it knew; 0: none yet */
     struct resolver_vnode *vnode;
     uint32_t scanned;                            /* the last vnode */
@@ -94,6 +107,14 @@ void resolver_connect(struct vnode_set *set);
 /* Call it when this member answers HELD for a key. It ends what the store last returned. */
 void resolver_met_hold(struct vnode_set *set, uint32_t vnode, struct wire_key key);
 
+/* Call it when this member answers that an open transaction is committed. The asker does not learn
+ * all its keys, so the resolver ends them. It ends what the store last returned. */
+void resolver_met_record(
+    struct vnode_set *set, uint32_t vnode, const struct wire_tx_name *name, struct wire_key anchor);
+
+/* T26, at the head: true if this record of an open transaction is still left to its client. */
+bool resolver_is_leased(struct vnode_set *set, uint32_t vnode, struct kv_record_facts record);
+
 /* Call it now and then. Looks whether one of the next `count` vnodes is due for a walk. */
 void resolver_scan(struct vnode_set *set, uint32_t count);
 
@@ -107,16 +128,25 @@ void resolver_step(struct vnode_set *set);
 struct torc_command resolver_command(
     const struct vnode_set *set, uint32_t vnode, struct wire_key key);
 
-/* Asks the head of the key's partition for an entry. The key's bucket is in the ring. */
-void resolver_request(
-    struct vnode_set *set, uint8_t verb, const struct wire_tx_name *name, struct wire_key key);
+/* False: the key does not fit. */
+bool resolver_keys_add(struct resolver_keys *keys, struct wire_key key);
+/* The row must have one. */
+struct wire_key resolver_keys_first(const struct resolver_keys *keys);
+struct resolver_keys resolver_keys_of(const struct wire_resolve *frame);
+
+/* Returns the place of a key's partition; RING_NO_PLACE: the ring lacks its bucket. */
+uint32_t resolver_place_of(const struct ring *ring, struct wire_key key);
+
+/* Asks the head of the keys' partition for an entry. Their bucket is in the ring. */
+void resolver_request(struct vnode_set *set, uint8_t verb, const struct wire_tx_name *name,
+    const struct resolver_keys *keys);
 
 /* Appends the entry that a resolver asks for, if this is its head and can. A VOID of a prepared
- * branch is answered without one. */
+ * branch, or within a lease, is answered without one. */
 void resolver_append(struct vnode_set *set, const struct wire_resolve *request);
 
-/* At the tail: answers such an entry, which was applied with these results. */
+/* At the tail: answers such an entry, if it has done something. */
 void resolver_reply(
-    struct vnode_set *set, const struct wire_entry *entry, struct torc_bytes results);
+    struct vnode_set *set, const struct wire_entry *entry, const struct kv_outcome *outcome);
 
 #endif

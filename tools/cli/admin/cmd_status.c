@@ -206,7 +206,7 @@ const struct cli_verb cli_verbs_status[] = {
             {"store", "memory for keys and values, of the cluster (each partition counts once) and "
                       "of each member (all its replicas): keys, bytes, quota, fullest_percent, "
                       "fullest_partition, full_partitions, refused (writes refused as FULL), "
-                      "prepared (XA branches), prepared_oldest_s; "
+                      "prepared (XA branches), prepared_oldest_s, open_transactions; "
                       "complete: true if all "
                       "members answered; null: unknown"},
             {"longest_round_trip", "between two members, without time in queues: us, from, to"},

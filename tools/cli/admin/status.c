@@ -130,7 +130,7 @@ static json_t *store_json(json_t *node, const char *prefix)
 {
     static const char *const sums[] = {"keys", "bytes", "quota"};
     static const char *const others[] = {"fullest_percent", "fullest_partition", "full_partitions",
-        "refused", "prepared", "prepared_oldest_s"};
+        "refused", "prepared", "prepared_oldest_s", "open_transactions"};
     char key[64];
     json_t *store = json_object();
     for (size_t i = 0; i < CLI_COUNT(sums); i++) {
@@ -147,7 +147,7 @@ static json_t *store_json(json_t *node, const char *prefix)
 static void add_store(json_t *sum, json_t *store)
 {
     static const char *const added[] = {
-        "keys", "bytes", "quota", "full_partitions", "refused", "prepared"};
+        "keys", "bytes", "quota", "full_partitions", "refused", "prepared", "open_transactions"};
     for (size_t i = 0; i < CLI_COUNT(added); i++)
         json_object_set_new(sum, added[i],
             json_integer(status_number(sum, added[i]) + status_number(store, added[i])));

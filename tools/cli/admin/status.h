@@ -33,9 +33,9 @@ json_t *status_ask_node(struct torc_client *client, uint32_t node, uint64_t pati
 /*
  * Asks all members that are up, for so long at most. Adds the verdict (verdict.h) to the status,
  * and returns its severity. Also adds `store` to each member and to the status: keys, bytes, quota,
- * fullest_percent, fullest_partition, full_partitions, refused (writes refused as FULL), prepared
- * and prepared_oldest_s. Those of the status count each partition once, and `complete` there says
- * whether all members answered. null: nothing is known.
+ * fullest_percent, fullest_partition, full_partitions, refused (writes refused as FULL), prepared,
+ * prepared_oldest_s and open_transactions. Those of the status count each partition once, and
+ * `complete` there says whether all members answered. null: nothing is known.
  */
 enum severity status_judge(
     const struct status *status, struct torc_client *client, uint64_t timeout_ns);

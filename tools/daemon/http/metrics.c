@@ -217,6 +217,8 @@ static const struct metric node_metrics[] = {
     {"store.quota", "torc_memory_limit_bytes", "gauge", "Memory that they may use."},
     {"store.fullest_percent", "torc_fullest_partition_percent", "gauge",
         "How much of its share of memory the fullest partition uses."},
+    {"store.open_transactions", "torc_open_transactions", "gauge",
+        "Undecided open transactions; the sum over all nodes is the cluster's."},
     {"store.prepared", "torc_prepared_branches", "gauge",
         "XA branches that await their decision; the sum over all nodes is the cluster's."},
     {"store.prepared_oldest_s", "torc_prepared_oldest_seconds", "gauge",

@@ -26,7 +26,7 @@
     "session_window, "                                                                             \
     "session_idle, durability, membership, members_max, voters, on_loss, min_members, heartbeat, " \
     "lease, "                                                                                      \
-    "voter_away, data_away, form, form_wait, compare_every, members"
+    "voter_away, data_away, form, form_wait, compare_every, transaction_time, members"
 #define SMALLEST                                                                                   \
     "{node: 1, cluster: {name: demo, partitions: 64, replicas: 1, members: [{id: 1, name: a, "     \
     "address: 127.0.0.1}]}}"

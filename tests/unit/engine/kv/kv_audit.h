@@ -7,8 +7,9 @@
 
 #include <stdlib.h>
 
-#include "engine/kv/kv_draft.h"
 #include "engine/kv/kv_frozen.h"
+#include "engine/kv/tx/kv_hold.h"
+#include "engine/kv/tx/kv_open.h"
 
 struct audit {
     struct kv_hidden hidden;
@@ -42,6 +43,38 @@ static inline void audit_key(
     audit->reached += pages - 1;
 }
 
+/* True for a page from the floor of its key's hold on (T28). */
+static inline bool audit_is_private(struct kv_store *kv, uint32_t vnode, const struct kv_item *page)
+{
+    uint8_t key[TORC_KEY_BYTES_MAX];
+    struct kv_change change;
+    uint64_t number;
+    if (kv->hidden[vnode].holds == 0 || !kv_is_private(kv, vnode, page))
+        return false;
+    kv_item_copy(kv, page, 0, key, kv_item_key_bytes(page));
+    memcpy(&number, key + kv_item_owner_bytes(page), sizeof number);
+    const struct torc_command owner = kv_named(kv, page->bucket, key, kv_item_owner_bytes(page));
+    const struct kv_item *hold = kv_index_find_kind(kv, vnode, &owner, KV_KIND_HOLD);
+    const struct kv_hold_head head = kv_hold_head(kv, hold);
+    for (uint32_t at = 0; at < head.change_bytes; at += sizeof change + change.bytes) {
+        kv_item_read(
+            kv, hold, sizeof head + head.holder_bytes + at, (uint8_t *)&change, sizeof change);
+        if (change.what == KV_CHANGE_TREES)
+            return number >= change.number;
+    }
+    return false;
+}
+
+static inline void audit_record(
+    const struct kv_store *kv, const struct kv_item *item, struct kv_hidden *hidden)
+{
+    struct kv_commit_head head;
+    kv_item_read(kv, item, 0, (uint8_t *)&head, sizeof head);
+    hidden->open += head.state == WIRE_TX_OPEN;
+    hidden->places += head.state == KV_STATE_PLACE;
+    hidden->prepared += head.state == WIRE_TX_PREPARED || kv_is_heuristic(head.state);
+}
+
 static inline void audit_item(
     struct kv_store *kv, uint32_t vnode, const struct kv_item *item, struct audit *audit)
 {
@@ -52,12 +85,13 @@ static inline void audit_item(
     audit->timed += kv_item_is_timed(item);
     if (kv_item_is_timed(item) && kind != KV_KIND_REMAINS)
         TORC_ASSERT(kv_keys_due(kv, vnode) - 1 < kv_item_expiry(item));
-    audit->pages += kind == KV_KIND_PAGE;
+    audit->pages += kind == KV_KIND_PAGE && !audit_is_private(kv, vnode, item);
     audit->hidden.items += kv_item_is_hidden(item);
     audit->hidden.remains += kind == KV_KIND_REMAINS;
     audit->hidden.holds += kind == KV_KIND_HOLD;
     audit->hidden.committed += kv_item_is_commit(kv, item);
-    audit->hidden.prepared += kind == KV_KIND_COMMIT_RECORD && !kv_item_is_commit(kv, item);
+    if (kind == KV_KIND_COMMIT_RECORD)
+        audit_record(kv, item, &audit->hidden);
     if (!kv_item_is_hidden(item))
         audit_key(kv, vnode, item, audit);
 }
@@ -85,6 +119,7 @@ static inline void audit_vnode(struct kv_store *kv, uint32_t vnode)
     TORC_ASSERT(audit.timed == kv->expiring[vnode]);
     TORC_ASSERT(audit.hidden.items == hidden->items && audit.hidden.remains == hidden->remains);
     TORC_ASSERT(audit.hidden.holds == hidden->holds && audit.hidden.held == hidden->held);
+    TORC_ASSERT(audit.hidden.open == hidden->open && audit.hidden.places == hidden->places);
     TORC_ASSERT(audit.hidden.committed == hidden->committed);
     TORC_ASSERT(audit.hidden.prepared == hidden->prepared + hidden->heuristic);
     TORC_ASSERT(hidden->remains != 0 ? audit.pages >= audit.reached : audit.pages == audit.reached);
