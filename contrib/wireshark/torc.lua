@@ -118,7 +118,7 @@ local structs = {
     refuse = { bytes = 24, {16, 1, "version_min"}, {17, 1, "version_max"} },
     resolve = { bytes = 64, {16, 4, "to"}, {20, 4, "asker"}, {24, 1, "to_worker"},
         {25, 1, "asker_worker"}, {26, 1, "verb"}, {27, 1, "state"}, {28, 2, "bucket"},
-        {30, 2, "key_bytes"}, {36, 28, "name"} },
+        {30, 2, "key_bytes"}, {32, 2, "more_bytes"}, {36, 28, "name"} },
     request = { bytes = 48, {0, 4, "crc"}, {4, 4, "length"}, {8, 16, "session"}, {24, 8, "number"},
         {32, 2, "awaited_behind"}, {34, 2, "bucket"}, {36, 1, "operation"}, {37, 1, "flags"},
         {38, 2, "key_bytes"}, {40, 8, "argument"} },

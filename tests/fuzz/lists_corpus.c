@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Writes the seeds of lists_fuzz.c: for each type a collection with pages, which is then read,
- * changed by a transaction, and given an expiry.
+ * changed by transactions, and given an expiry.
  *
  * usage: make-lists-corpus FOLDER DONE
  */
@@ -13,7 +13,8 @@
 #include "tests/fuzz/lists_fuzz.h"
 
 static const struct wire_key key = {TORC_TEXT("k"), 0};
-static const struct wire_tx_name name = {.life = 1, .number = 1};
+static struct wire_tx_name name = {.life = 1, .number = 1};
+static uint32_t stage; /* or `earlier`, of an open part */
 
 static uint8_t body_bytes[4096];
 static struct wire_writer body = {.out = body_bytes, .capacity = sizeof body_bytes};
@@ -33,8 +34,11 @@ static void request_write(FILE *file, uint8_t operation)
 static void part_write(
     FILE *file, uint8_t operation, uint8_t flags, struct torc_action action, unsigned count)
 {
-    const struct wire_part part = {
-        .flags = flags, .name = name, .anchor = key, .held = TORC_TEXT("\0\0\1\0h")};
+    const struct wire_part part = {.flags = flags,
+        .name = name,
+        .stage = stage,
+        .anchor = key,
+        .held = {"\0\0\1\0h", stage != WIRE_STAGE_BEGIN ? 5 : 0}};
     const struct torc_action first = wire_part_first(key);
     const bool has_names = action.value.bytes != 0 && action.verb == TORC_DO_SET;
     action.key = key.key;
@@ -51,6 +55,25 @@ static void end_write(FILE *file, uint8_t verb)
     const struct wire_end_step first = wire_end_first(key);
     wire_end_put(&body, &(struct wire_end_step){verb, name, key}, &first);
     request_write(file, WIRE_OP_END);
+}
+
+/* An open transaction, and another one that waits for its key. */
+static void open_write(FILE *file, struct torc_action add, struct torc_action range)
+{
+    const uint8_t flags = WIRE_PART_NAMED | WIRE_PART_OPEN;
+    name.voids = WIRE_VOIDS_OPEN;
+    for (stage = 0; stage < 2; stage++)
+        part_write(file, WIRE_OP_HOLD, flags, stage == 0 ? add : range, 1);
+    part_write(file, WIRE_OP_LOOKUP, flags, range, 1);
+    for (stage = WIRE_STAGE_BEGIN; stage <= WIRE_STAGE_DECIDE; stage++)
+        part_write(file, WIRE_OP_COMMIT, flags, range, 0);
+    stage = 0;
+    name.number++;
+    part_write(file, WIRE_OP_HOLD, flags, range, 1);
+    name.number--;
+    end_write(file, add.type % 2 == 0 ? WIRE_END_WRITE : WIRE_END_DROP);
+    end_write(file, WIRE_END_CLOSE);
+    name.voids = 0;
 }
 
 static void seed_write(FILE *file, uint8_t type)
@@ -74,6 +97,7 @@ static void seed_write(FILE *file, uint8_t type)
     wire_bytes_put(&body, &name, sizeof name);
     request_write(file, WIRE_OP_VOID);
     end_write(file, WIRE_END_FORGET);
+    open_write(file, add, range);
     part_write(file, WIRE_OP_COMMIT, 0,
         (struct torc_action){.verb = TORC_DO_EXPIRE, .expiry = TORC_EXPIRY_IN(3)}, 1);
 }

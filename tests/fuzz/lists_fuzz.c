@@ -2,7 +2,7 @@
  *
  * The input is a series of requests to a small store, whose bodies may be any bytes. None may trip
  * an assertion, and the store must stay sound. A list that is refused changes nothing, except that
- * memory may be freed. When all that expires is gone, no page is without an owner.
+ * memory may be freed and places taken. When all that expires is gone, no page is without an owner.
  */
 #include "tests/fuzz/lists_fuzz.h"
 
@@ -54,7 +54,10 @@ static void request(struct kv_store *kv, const struct torc_command *command)
         TORC_ASSERT(digest_of(kv) == digest);
     } else {
         kv_act(kv, 0, &call, &outcome);
-        if (outcome.status != TORC_STATUS_OK && command->operation != WIRE_OP_END)
+        const bool waits = outcome.status == TORC_STATUS_HELD &&
+                           command->operation == WIRE_OP_HOLD &&
+                           (*(const uint8_t *)command->value & WIRE_PART_OPEN) != 0;
+        if (outcome.status != TORC_STATUS_OK && command->operation != WIRE_OP_END && !waits)
             TORC_ASSERT(digest_of(kv) == digest || has_due ||
                         (kv->evictions[0].on && kv_blocks_used(kv, 0) <= blocks));
         TORC_ASSERT(outcome.status != TORC_STATUS_DAMAGED);

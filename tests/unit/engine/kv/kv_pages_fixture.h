@@ -146,7 +146,11 @@ static inline struct heap *heap_create(void)
     struct heap *heap = malloc(sizeof *heap);
     TORC_ASSERT(heap != NULL);
     memset(heap, 0, offsetof(struct heap, undo));
-    heap->pages = (struct kv_pages){heap_read, heap_fresh, heap_write, heap_write, heap_drop};
+    heap->pages = (struct kv_pages){.read = heap_read,
+        .fresh = heap_fresh,
+        .write = heap_write,
+        .write_long = heap_write,
+        .drop = heap_drop};
     heap->run = (struct kv_elements_run){
         .time_ms = 1000, .out = out, .out_bytes = sizeof out, .long_value = long_value};
     heap->page = calloc(1, sizeof *heap->page);
