@@ -70,7 +70,13 @@ static struct caller *start(struct world_config config)
     config.partitions = 2;
     config.heartbeat_ns = 20 * MS;
     config.lease_ns = 200 * MS;
-    struct caller *caller = caller_create(divide_world(config), 1, 0);
+    struct world *world = divide_world(config);
+    if (config.older != 0) {
+        for (unsigned id = 1; id <= NODES; id++)
+            upgrade_node(world, id, 2);
+        ASSERT_STATUS(upgrade_finish(world), OK);
+    }
+    struct caller *caller = caller_create(world, 1, 0);
     hand_key(caller->world, 0, 0, anchor);
     return caller;
 }
@@ -257,9 +263,6 @@ static void nothing_opens_below_level_3(void **state)
 {
     (void)state;
     struct caller *caller = start((struct world_config){.older = 7});
-    for (unsigned id = 1; id <= NODES; id++)
-        upgrade_node(caller->world, id, 2);
-    ASSERT_STATUS(upgrade_finish(caller->world), OK);
     name = (struct wire_tx_name){.life = 7, .voids = WIRE_VOIDS_OPEN};
     caller->timeout_ns = 500 * MS;
     ASSERT_STATUS(stage(caller, WIRE_STAGE_BEGIN, 0), UPGRADE);
