@@ -90,11 +90,11 @@ static inline bool wire_tx_is_open(const struct wire_tx_name *name)
     return (name->voids & WIRE_VOIDS_OPEN) != 0;
 }
 
-#define WIRE_LEASE_MS        2000u /* after each stage, no resolver aborts it for so long */
-#define WIRE_RENEW_MS        250u  /* between two RENEWs of a client */
-#define WIRE_PLACE_MS        250u  /* a refused HOLD that is repeated this often keeps its places */
-#define WIRE_PIECE_BYTES_MAX 65536u /* of `held` in one stage */
-#define WIRE_PIECES_MAX      254u   /* stages of one transaction that have `held` */
+#define WIRE_LEASE_MS          2000u /* after each stage, no resolver aborts it for so long */
+#define WIRE_RENEW_MS          250u  /* between two RENEWs of a client */
+#define WIRE_PLACE_MS          250u /* a refused HOLD that is repeated this often keeps its places */
+#define WIRE_PIECE_BYTES_MAX   65536u /* of `held` in one stage */
+#define WIRE_RECORD_PIECES_MAX 254u   /* stages of one transaction that have `held` */
 
 /*
  * What a COMMIT with WIRE_PART_OPEN does to the commit record. Its list is empty. RENEW and DECIDE
@@ -103,7 +103,7 @@ static inline bool wire_tx_is_open(const struct wire_tx_name *name)
  *
  *   VOIDED        the record is not open: the transaction was aborted
  *   FULL          no room for the record or the keys
- *   TOO_LARGE     more than WIRE_PIECES_MAX
+ *   TOO_LARGE     more than WIRE_RECORD_PIECES_MAX
  *   OUT_OF_RANGE  RENEW: it has been open for longer than the cluster allows
  *   HELD          DECIDE: a backup pauses commits. Repeat it under a new number
  *   MISMATCH      BEGIN: the record exists. DECIDE: the anchor has another branch

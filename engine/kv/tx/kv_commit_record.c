@@ -71,7 +71,7 @@ static bool kv_piece_find(const struct kv_store *kv, uint32_t vnode,
     const struct wire_key anchor = {
         {record->key, record->name.key_bytes - KV_COMMIT_SUFFIX_BYTES}, record->name.bucket};
     kv_suffix_find(kv, vnode, anchor, &record->head.name, KV_OF_PIECE + index, piece);
-    return piece->item != NULL && index < WIRE_PIECES_MAX;
+    return piece->item != NULL && index < WIRE_RECORD_PIECES_MAX;
 }
 
 static bool kv_record_is_of(const struct kv_commit_record *record, const struct wire_tx_name *name)
@@ -208,7 +208,7 @@ static uint16_t kv_stage_refusal(const struct kv_draft *draft, const struct wire
         return TORC_STATUS_VOIDED;
     if (part->stage == WIRE_STAGE_PAUSED)
         return TORC_STATUS_HELD;
-    if (part->held.bytes != 0 && record->open.pieces >= WIRE_PIECES_MAX)
+    if (part->held.bytes != 0 && record->open.pieces >= WIRE_RECORD_PIECES_MAX)
         return TORC_STATUS_TOO_LARGE;
     const bool prepares = part->stage == WIRE_STAGE_DECIDE && kv_is_branch(&part->name);
     return prepares && kv_commit_record_exists(draft->of.kv, draft->of.vnode, part)

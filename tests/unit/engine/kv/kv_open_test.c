@@ -412,7 +412,7 @@ static void a_committed_record_keeps_its_keys_until_close(void **state)
     struct lists lists = lists_create(1, 600);
     for (uint64_t number = 1; number <= 3; number++)
         ASSERT_STATUS(stage(&lists, number, WIRE_STAGE_BEGIN, no_keys), OK);
-    for (uint32_t i = 0; i < WIRE_PIECES_MAX; i++)
+    for (uint32_t i = 0; i < WIRE_RECORD_PIECES_MAX; i++)
         ASSERT_STATUS(stage(&lists, 1, WIRE_STAGE_RENEW, one_key), OK);
     ASSERT_STATUS(stage(&lists, 1, WIRE_STAGE_DECIDE, one_key), TOO_LARGE);
     ASSERT_STATUS(stage(&lists, 1, WIRE_STAGE_DECIDE, no_keys), OK);
@@ -424,7 +424,7 @@ static void a_committed_record_keeps_its_keys_until_close(void **state)
     kv_forget(lists.store.service, 0,
         &(struct torc_forget){
             .bucket = anchor.bucket, .last = UINT64_MAX, .sequence = ++lists.store.sequence});
-    assert_int_equal(items_of(&lists), 1 + WIRE_PIECES_MAX);
+    assert_int_equal(items_of(&lists), 1 + WIRE_RECORD_PIECES_MAX);
     ASSERT_STATUS(end(&lists, 1, WIRE_END_CLOSE, anchor), OK);
     assert_int_equal(items_of(&lists), 0);
     lists_free(&lists);
