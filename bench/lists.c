@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Puts, and lists of two puts in one and in two partitions, through libtorc. They take turns, so
- * that other load on the machine hits all of them alike. Prints JSON for bench/transactions.
+ * that other load on the machine hits all of them alike. Prints JSON for bench/page.
  *
  *   bench-lists SEEDS SECONDS
  */

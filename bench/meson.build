@@ -104,9 +104,6 @@ if get_option('dpdk')
   bench_switch = executable('bench-switch', files('switch.c'),
     c_args: ['-D_GNU_SOURCE'] + (march != '' ? ['-march=' + march] : []),
     include_directories: [include, root], dependencies: libdpdk)
-  test('bench-memif', files('peers'), args: ['--quick', '--build', meson.project_build_root(), 'memif'],
-    env: {'LD_LIBRARY_PATH': meson.project_build_root() / 'drivers/host'},
-    depends: [torcd, torc, libtorc_dpdk, bench_disk, bench_switch], suite: ['bench', 'long'], is_parallel: false, timeout: 120)
   test('bench-port', bench_port, args: ['--json', '--seconds', '0.05'], suite: 'bench',
     is_parallel: false)
   foreach batch : ['1', '8']
@@ -184,13 +181,11 @@ if libraft[0].found() and libraft[1].found()
     c_args: ['-D_GNU_SOURCE'] + (has_version ? ['-DRAFT_TRANSPORT_HAS_VERSION'] : []))
 endif
 
-# bench/tables
 executable('bench-tables', files('tables.c'), c_args: '-D_GNU_SOURCE', dependencies: [table_dep, libtorc_dep, sqlite])
 
-# What others do with the same writes: bench/peers.
-executable('peer-redis-wait', files('peer/redis_wait.c'), c_args: '-D_GNU_SOURCE',
-  include_directories: [include, root], dependencies: [engine_dep, load_generator_dep])
-# Those of its rows that need no packages.
-test('bench-peers', files('peers'), args: ['--quick', '--json', '--build', meson.project_build_root(),
-  'udp', 'limits'], depends: [torcd, torc, bench_disk] + (get_option('dpdk') ? [bench_port] : []),
-  suite: ['bench', 'long'], is_parallel: false, timeout: 120)
+bench_drive = executable('bench-drive', files('peer/drive.c', 'peer/drive_resp.c', 'peer/drive_torc.c'), c_args: '-D_GNU_SOURCE',
+  link_args: engine_lto_args, build_rpath: libtorc_rpath, dependencies: [libtorc_dep, load_generator_dep])
+if get_option('dpdk')
+  test('bench-drive', files('../tests/harness/own_net'), args: [files('../tests/lab/lab_drive'), meson.project_build_root()],
+    depends: [torcd, torc, torc_redis, libtorc_dpdk, bench_drive, bench_switch], suite: ['bench', 'long'], is_parallel: false, timeout: 300)
+endif

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * The calls of a table beside plain puts and gets, in the cluster of TORC_SEED, and the same calls
- * on an SQLite file. bench/tables starts the cluster, and runs this.
+ * on an SQLite file. bench/page starts the cluster, and runs this.
  *
  *   bench-tables DOCUMENTS SECONDS SQLITE-FILE
  *

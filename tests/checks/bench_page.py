@@ -1,59 +1,49 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""bench/page without its benchmarks: markers, parts that fail, and --resume."""
+"""bench/page without its benchmarks: blocks, sections that fail, and who is ahead."""
 import runpy
 import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-BENCH = Path(__file__).resolve().parents[2] / "bench"
-sys.path.insert(0, str(BENCH))
-page = runpy.run_path(str(BENCH / "page"))
-Failed, Part, Run = page["Failed"], page["Part"], page["Run"]
-PAGE = "docs/reference/performance.md"
+ROOT = Path(__file__).resolve().parents[2]
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(ROOT / "bench"))
+from sections.rig import Bench, Failed, Result, ahead, output  # noqa: E402
+
+page = runpy.run_path(str(ROOT / "bench/page"))
+TEXT = (ROOT / page["PAGE"]).read_text(encoding="utf-8")
 
 
-class Documents(unittest.TestCase):
-    def test_each_table_has_its_markers(self):
-        for name in page["DOCUMENTS"]:
-            text = page["document"](name)
+class Page(unittest.TestCase):
+    def test_it_is_short_and_has_each_section_once(self):
+        self.assertLessEqual(len(TEXT.splitlines()), 200)
+        self.assertCountEqual([block[1] for block in page["BLOCK"].finditer(TEXT)], page["SECTIONS"])
+
+    def test_only_the_block_changes_and_each_keeps_its_machine(self):
+        frame = "Machine: {}\n<!-- bench/page a on X -->\n1 <!-- end -->\n<!-- bench/page b{} -->\n{} <!-- end -->\nz"
+        old = frame.format("X.", "", "none")
+        self.assertEqual(page["rewritten"](old, "b", r"\1", "Y"), frame.format("X. For `b`: Y.", " on Y", r"\1"))
+        for name in "ac":
             with self.assertRaises(Failed):
-                page["check_markers"](name, text.replace("<!-- end -->", "", 1))
+                page["rewritten"](old.replace("<!-- end -->", "", 1), name, "", "X")
 
-    def test_only_the_text_between_markers_changes(self):
-        frame = "before\n<!-- bench/page: machine -->\n{}<!-- end -->\nafter\n"
-        self.assertEqual(page["rewritten"](PAGE, frame.format("old\n"), Run(r"a \1", {}, {})),
-                         frame.format("Machine: a \\1.\n"))
+    def test_a_section_that_fails_keeps_its_figures_and_the_others_go_on(self):
+        with tempfile.TemporaryDirectory() as folder:
+            def measure(**sections):
+                return page["measure"](Bench(ROOT, True), sections, Path(folder))
 
-    def test_a_missing_figure_is_an_error(self):
-        with self.assertRaisesRegex(Failed, "lack a figure of join"):
-            page["rewritten"](PAGE, "<!-- bench/page: join -->\n<!-- end -->\n", Run("", {}, {"join": {}}))
+            self.assertEqual(measure(calls=lambda _: Result("<kept>"), log=lambda _: Result("<old>")), [])
+            self.assertEqual(measure(calls=lambda _: Result(output("false")), disk=lambda _: {}["figure"],
+                                     log=lambda _: Result("<new>")), ["calls", "disk"])
+            text = Path(folder, page["PAGE"]).read_text(encoding="utf-8")
+        self.assertEqual([word in text for word in ("<kept>", "<old>", "<new>")], [True, False, True])
 
-
-class Parts(unittest.TestCase):
-    def setUp(self):
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        self.build = Path(folder.name)
-
-    def measure(self, resume, **prints):
-        """Parts a and b print the files of these names; a part whose file is missing fails."""
-        for name, text in prints.items():
-            (self.build / name).write_text(text)
-        parts = {name: Part(f"cat build/{name}", "") for name in "ab"}
-        return page["measure"](parts, self.build, self.build / "page", resume).results
-
-    def test_resume_measures_only_what_failed(self):
-        with self.assertRaisesRegex(Failed, "because of a;"):
-            self.measure(False, b="1")
-        self.assertEqual(self.measure(True, a="2", b="3"), {"a": 2, "b": 1})
-
-    def test_a_new_run_leaves_no_old_result_to_resume(self):
-        self.measure(False, a="1", b="1")
-        with self.assertRaisesRegex(Failed, "because of a;"):
-            self.measure(False, a="no JSON", b="2")
-        self.assertEqual(self.measure(True, a="3"), {"a": 3, "b": 2})
+    def test_a_peer_is_ahead_where_it_costs_less(self):
+        self.assertEqual(ahead("P", {"CPU": {"a": (2, 1), "b": (1, 2)}, "p99": {"a": (1, 1)}}),
+                         "**P is ahead** in CPU (a).")
+        self.assertEqual(ahead("P", {"CPU": {"a": (1, 2)}}), "P is not ahead in CPU.")
 
 
 if __name__ == "__main__":

@@ -74,7 +74,7 @@ bool load_wants_more(const struct load_generator *generator, uint64_t now_ns)
 }
 
 /* Writes the key's digits behind the prefix, which is there already. */
-static void name_key(struct load_call *call, uint32_t prefix_bytes)
+static void name_key(struct load_call *call, uint32_t prefix_bytes, uint32_t key_bytes)
 {
     char digits[24], *at = digits + sizeof digits;
     uint64_t rest = call->key;
@@ -82,6 +82,8 @@ static void name_key(struct load_call *call, uint32_t prefix_bytes)
         *--at = (char)('0' + rest % 10);
     while ((rest /= 10) != 0);
     const size_t count = (size_t)(digits + sizeof digits - at);
+    while (prefix_bytes + count < key_bytes)
+        call->name[prefix_bytes++] = '0';
     memcpy(call->name + prefix_bytes, at, count);
     call->name_bytes = prefix_bytes + (uint32_t)count;
     call->name[call->name_bytes] = 0;
@@ -96,7 +98,7 @@ bool load_begin(struct load_generator *generator, uint32_t client, enum load_kin
         return false;
     call->kind = kind;
     call->key = key;
-    name_key(call, generator->prefix_bytes);
+    name_key(call, generator->prefix_bytes, plan->key_bytes);
     call->due_ns = call->begun_ns = now_ns;
     call->expected = kind == LOAD_CAS ? generator->version[key] : 0;
     call->number = call->value_bytes = 0;

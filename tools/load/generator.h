@@ -29,6 +29,7 @@
 struct load_plan {
     uint64_t keys;      /* how many */
     const char *prefix; /* of their names; their numbers follow */
+    uint32_t key_bytes; /* zeros pad the numbers of shorter names; below LOAD_KEY_BYTES */
     enum load_distribution distribution;
     double exponent;    /* of a zipfian one */
     uint64_t first_key; /* of a sequential one */

@@ -1,0 +1,70 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Puts and gets in a closed loop, beside other stores."""
+from typing import Any
+
+from sections.etcd import Etcd
+from sections.rig import Bench, Figures, Result, ahead, medians, number, series, table
+from sections.stores import PIPELINED, Bypass, Proxy, Store, Torc, Valkey
+
+MAIN: dict[str, dict[str, Any]] = {
+    "puts": {}, **{f"YCSB {name}": {"reads": reads, "draw": "zipf"} for name, reads in zip("ABC", (50, 95, 100))}}
+MORE: dict[str, dict[str, Any]] = {"puts, 50 x 1": {"window": 1}, "puts of 1 KiB": {"value": 1024}}
+HEADS = ["calls/s", "servers, CPU µs", "client, CPU µs", "p50 / p99 µs", "CPU relative to Valkey: servers / all"]
+
+
+def in_turns(bench: Bench, stores: list[Store], load: dict[str, Any]) -> dict[str, Figures]:
+    keys, seconds = bench.size((100_000, 0.6), (2000, 0.4))
+    for store in stores:
+        store.fill(keys, value=load.get("value", 64))
+    rounds = [[store.drive(keys=keys, warmup=0.3, seconds=seconds, **(PIPELINED | load)) for store in stores]
+              for _ in range(bench.size(3, 1))]
+    return {store.name: medians(list(own)) for store, own in zip(stores, zip(*rounds))}
+
+
+def cpu(seen: Figures) -> float:
+    return seen["servers"] + seen["client"]
+
+
+def cells(seen: Figures, peer: Figures) -> list[Any]:
+    return [seen["rate"], seen["servers"], seen["client"], series(seen["p50"], seen["p99"]),
+            "" if seen is peer else series(seen["servers"] / peer["servers"], cpu(seen) / cpu(peer))]
+
+
+def verdict(seen: dict[str, dict[str, Figures]], own: str, peer: str) -> str:
+    costs = {"rate": lambda one: 1 / one["rate"], "CPU of servers and client": cpu, "p99": lambda one: one["p99"]}
+    return ahead("Valkey", {name: {load: (cost(by[own]), cost(by[peer])) for load, by in seen.items() if own in by}
+                            for name, cost in costs.items()})
+
+
+def calls(bench: Bench) -> Result:
+    """puts and YCSB A, B and C beside Valkey: over sockets, with DPDK, and through torc-redis"""
+    with Valkey(bench) as valkey, Torc(bench) as torc:
+        with Proxy(torc) as proxy:
+            seen = {name: in_turns(bench, [valkey, torc, proxy], load) for name, load in MAIN.items()}
+        seen |= {name: in_turns(bench, [valkey, torc], load) for name, load in MORE.items()}
+    with Bypass(bench) as bypass:   # alone, since its switch polls
+        for name, load in MAIN.items():
+            seen[name] |= in_turns(bench, [bypass], load)
+    rows = [[load if store == valkey.name else "", store, *cells(one, by[valkey.name])]
+            for load, by in seen.items() for store, one in by.items()]
+    verdicts = [f"{words}, {verdict(seen, store.name, valkey.name)}" for words, store in
+                [("Over sockets", torc), ("With DPDK", bypass), ("Through `torc-redis`", proxy)]]
+    headline = [[store.name, *("{}/s, {} + {} µs".format(*map(number, (one["rate"], one["servers"], one["client"])))
+                               for one in (seen[load][store.name] for load in MAIN))]
+                for store in (bypass, torc, proxy, valkey)]
+    heads = ["Calls, and CPU of servers + client",
+             *(f"{name}: {load['reads']} % reads" if load else name for name, load in MAIN.items())]
+    return Result("\n".join([table(["Load", "Store", *HEADS], rows, 2), "", *verdicts]),
+                  f"{table(heads, headline)}\n\n{verdicts[0]}")
+
+
+def disk(bench: Bench) -> Result:
+    """puts that are synced, beside Valkey and etcd"""
+    with Valkey(bench, disk=True) as valkey, Torc(bench, disk=True) as torc:
+        seen = in_turns(bench, [valkey, torc], {})
+    with Etcd(bench) as etcd:
+        seen[etcd.name] = etcd.puts(PIPELINED["clients"], PIPELINED["window"], 3)
+    rows = [[name, *cells(one, seen[valkey.name])] for name, one in seen.items()]
+    own, *others = (number(seen[store.name]["rate"]) for store in (torc, valkey, etcd))
+    return Result(f"{table(['Synced puts', *HEADS], rows)}\n\n{verdict({'puts': seen}, torc.name, valkey.name)}",
+                  f"Synced to one shared disk, torc takes {own} puts/s, Valkey {others[0]}, and etcd {others[1]}.")
