@@ -15,12 +15,17 @@ from live_lab import BUILD, PORT, Lab, live  # noqa: E402 pylint: disable=C0413
 
 from resp import Client, Refused  # noqa: E402 pylint: disable=C0413
 
+# The settings of the packages: of the proxy, and as in debian/torc.yaml.
+SETTINGS = Path(__file__).resolve().parents[2] / "debian/redis.yaml"
+PACKAGE = {"partitions": 64, "kv": "256MiB", "rest": "  partitions: 64\n",
+           "cluster": "  durability: disk\n  heartbeat: 50ms\n  lease: 500ms\n"}
+
 
 class Door:
     """The process, and connections to it. What it says goes to the test's log: that may be why it ended."""
 
-    def __init__(self, lab: Lab, *options: str) -> None:
-        self.port = PORT + 200
+    def __init__(self, lab: Lab, *options: str, port: int = PORT + 200) -> None:
+        self.port = port
         self.process = subprocess.Popen([BUILD / "tools/torc-redis", "--port", str(self.port), "--seed", lab.seeds(),
                                          *options])
 
@@ -39,8 +44,7 @@ class Door:
             else:
                 print(f"torc-redis: exit status {self.process.poll()} (None: it still ran)", file=sys.stderr)
         finally:
-            self.process.kill()
-            self.process.wait()
+            self.kill()
 
     def wait(self) -> None:
         """Until it answers for the cluster."""
@@ -65,6 +69,15 @@ class Door:
         """Bytes that the process holds."""
         with open(f"/proc/{self.process.pid}/statm", encoding="ascii") as file:
             return int(file.read().split()[1]) * os.sysconf("SC_PAGE_SIZE")
+
+    def kill(self) -> None:
+        self.process.kill()
+        self.process.wait()
+
+    def restart(self) -> None:
+        """After kill."""
+        self.process = subprocess.Popen(self.process.args)
+        self.wait()
 
     def end(self) -> None:
         """As an operator ends it."""

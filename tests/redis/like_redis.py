@@ -361,4 +361,4 @@ class Comparison:
         """Commands of torc-redis that Redis has, too. After one seed there should be none."""
         with contextlib.closing(Client(self.ports[1])) as client:
             names = {name.upper() for name in client.call("COMMAND", "LIST") if not name.startswith(b"table.")}
-        return names - set(self.drawn["alone"])
+        return names - set(self.drawn["alone"]) - {b"SENTINEL"}

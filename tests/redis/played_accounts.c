@@ -61,7 +61,9 @@ void torc_client_close(struct torc_client *client)
 int torc_client_account(
     struct torc_client *client, uint64_t timeout_ns, struct torc_account *account)
 {
-    assert_true(timeout_ns == 0 && account == NULL);
+    assert_true(timeout_ns == 0 && account != NULL);
+    if ((uintptr_t)client - (uintptr_t)played.client >= sizeof played.client)
+        return -TORC_ENOTFOUND;
     if (played.secret == NULL)
         return -TORC_EAGAIN;
     return strcmp(((struct account_client *)client)->secret, played.secret) == 0 ? 0 : -TORC_EPERM;

@@ -14,37 +14,44 @@
 
 #define MS    TALE_MS
 #define USERS 9u
+#define FAR   USERS /* the user of the second door */
 
 static struct sandbox sandbox = {.limit_ns = 1000 * MS, .patience_ns = 20000 * MS};
-static const struct door_settings settings = {
-    .password = "", .version = "", .memory_max = 4 << 20, .sandbox = &sandbox};
+static struct door_settings settings = {.sentinel_names = "one, two",
+    .password = "",
+    .version = "",
+    .memory_max = 4 << 20,
+    .sandbox = &sandbox};
 static struct world *world;
-static struct door door;
-static struct connection *user[USERS];
+static struct door door, second; /* the second runs if it has its user */
+static struct connection *user[USERS + 1];
 
 static void step(void *context, struct torc_burst *burst)
 {
-    (void)context;
+    struct door *proxy = context;
     world_host_begin(burst);
-    torc_client_poll(door.own.client, 0);
-    door_step(&door);
-    await_scripts(&door);
-    for (; door.touched != NULL; door.touched = door.touched->next_touched)
-        door.touched->is_touched = false;
-    const uint64_t idle_ns = door.waiting != NULL || door_has_held(&door) ? 10 * MS : 60000 * MS;
-    const uint64_t client_ns = torc_client_wake_ns(door.own.client);
+    proxy->now_ns = burst->now_ns;
+    torc_client_poll(proxy->own.client, 0);
+    door_step(proxy);
+    await_scripts(proxy);
+    for (; proxy->touched != NULL; proxy->touched = proxy->touched->next_touched)
+        proxy->touched->is_touched = false;
+    const uint64_t idle_ns = proxy->waiting != NULL || door_has_held(proxy) ? 10 * MS : 60000 * MS;
+    const uint64_t client_ns = torc_client_wake_ns(proxy->own.client);
     burst->wake_ns = burst->now_ns + (client_ns < idle_ns ? client_ns : idle_ns);
-    if (door_wake_ns(&door) < burst->wake_ns)
-        burst->wake_ns = door_wake_ns(&door);
+    if (door_wake_ns(proxy) < burst->wake_ns)
+        burst->wake_ns = door_wake_ns(proxy);
     burst->wake_ns = (burst->wake_ns > burst->now_ns ? burst->wake_ns : burst->now_ns) + 1000;
     world_host_end();
 }
 
 static void run(uint64_t ns)
 {
-    world_client(world, 1, step, NULL);
+    world_client(world, 1, step, &door);
+    if (user[FAR] != NULL)
+        world_client(world, 2, step, &second);
     world_run(world, ns);
-    door.now_ns = world_now_ns(world);
+    second.now_ns = door.now_ns = world_now_ns(world);
 }
 
 static int start(void **state)
@@ -54,11 +61,30 @@ static int start(void **state)
         .partitions = 4, .places = 4, .lease_ns = 200 * MS, .class.kv_blocks = 4000});
     memset(&door, 0, sizeof door);
     door.now_ns = world_now_ns(world);
-    door_init(&door, &settings, world_host_open(world, &door, 256));
+    door_init(&door, &settings, world_host_open(world, &door, 512));
     for (unsigned i = 0; i < USERS; i++)
         user[i] = connection_open(&door, NULL);
     run(50 * MS);
     return 0;
+}
+
+static void start_second(void)
+{
+    second = (struct door){.now_ns = door.now_ns, .random = 1};
+    door_init(&second, &settings, world_host_open(world, &door, 512));
+    user[FAR] = connection_open(&second, NULL);
+    run(50 * MS);
+}
+
+static void finish_second(void)
+{
+    connection_lose(user[FAR]);
+    run(MS);
+    connection_close(user[FAR]);
+    user[FAR] = NULL;
+    logins_stop(&second);
+    door_end(&second);
+    assert_int_equal(second.budget.used, 0);
 }
 
 static int finish(void **state)
@@ -67,6 +93,9 @@ static int finish(void **state)
     for (unsigned i = 0; i < USERS; i++)
         connection_lose(user[i]);
     run(100 * MS);
+    if (user[FAR] != NULL)
+        finish_second();
+    settings.channels = DOOR_CHANNELS_SHARED;
     for (unsigned i = 0; i < USERS; i++)
         connection_close(user[i]);
     logins_stop(&door);
@@ -101,7 +130,7 @@ static const char *heard(unsigned who, uint64_t patience_ns)
         else
             world_run(world, MS);
     }
-    door.now_ns = world_now_ns(world);
+    second.now_ns = door.now_ns = world_now_ns(world);
     assert_true(connection->out.used < sizeof text);
     for (size_t i = 0; i < connection->out.used; i++)
         if (connection->out.bytes[i] != '\r')
@@ -386,6 +415,168 @@ static void a_subscriber_that_has_missed_a_message_is_closed(void **state)
     HAS(ask(0, "INFO stats"), "torc_closed_subscribers:1");
 }
 
+static void channels_span_databases_unless_set_otherwise(void **state)
+{
+    (void)state;
+    CHECK(0, "SELECT 1", "+OK");
+    CHECK(1, "SELECT 2", "+OK");
+    CHECK(1, "SUBSCRIBE c", "*3 $9 subscribe $1 c :1");
+    CHECK(0, "PUBLISH c 1", ":1");
+    HEARS(1, "*3 $7 message $1 c $1 1");
+    CHECK(0, "EVAL \"redis.call('set','c',1) return redis.call('publish','c',2)\" 0", ":1");
+    assert_string_equal(heard(1, 100 * MS), "*3 $7 message $1 c $1 2");
+    settings.channels = DOOR_CHANNELS_DATABASE;
+    CHECK(2, "SELECT 1", "+OK");
+    CHECK(2, "SUBSCRIBE c", "*3 $9 subscribe $1 c :1");
+    CHECK(0, "PUBLISH c 3", ":1");
+    HEARS(2, "*3 $7 message $1 c $1 3");
+    HEARS(1, "");
+}
+
+/* ---- several proxies ---- */
+
+static bool is_of_second(
+    void *context, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
+{
+    (void)context, (void)to, (void)packet, (void)bytes;
+    return from.ip == world_client_address(2).ip;
+}
+
+static void subscribe_to_rooms(unsigned who, unsigned count)
+{
+    char line[2048];
+    for (unsigned first = 0; first < count; first += 100) {
+        char *at = stpcpy(line, "SUBSCRIBE");
+        for (unsigned i = first; i < first + 100; i++)
+            at += sprintf(at, " room:%u", i);
+        assert_null(strchr(ask(who, line), '-'));
+    }
+}
+
+static void subscribers_count_on_all_proxies(void **state)
+{
+    (void)state;
+    subscribe_to_rooms(1, 1000); /* a listing of several announcements */
+    CHECK(2, "PSUBSCRIBE *", "*3 $10 psubscribe $1 * :1");
+    start_second();
+    CHECK(FAR, "PUBLISH room:999 m", ":2");
+    HEARS(1, "*3 $7 message $8 room:999 $1 m");
+    HEARS(2, "*4 $8 pmessage $1 * $8 room:999 $1 m");
+    CHECK(FAR, "PUBSUB CHANNELS *500", "*1 $8 room:500");
+    CHECK(FAR, "PUBSUB NUMPAT", ":1");
+    CHECK(3, "SSUBSCRIBE s", "*3 $10 ssubscribe $1 s :1");
+    CHECK(FAR, "PUBSUB SHARDNUMSUB s room:0", "*4 $1 s :1 $6 room:0 :0");
+    CHECK(FAR, "SUBSCRIBE room:0", "*3 $9 subscribe $6 room:0 :1");
+    CHECK(0, "PUBSUB NUMSUB room:0", "*2 $6 room:0 :2");
+    CHECK(1, "RESET", "+RESET");
+    CHECK(FAR, "RESET", "+RESET");
+    run(10 * MS);
+    CHECK(FAR, "PUBSUB CHANNELS", "*0");
+    CHECK(0, "PUBSUB CHANNELS", "*0");
+}
+
+/* Whenever the count is 1, the message arrives, and it follows the reply to SUBSCRIBE. */
+static void a_subscriber_that_is_counted_gets_the_message(void **state)
+{
+    (void)state;
+    unsigned counted = 0;
+    start_second();
+    CHECK(FAR, "PUBLISH c m", ":0");
+    for (uint64_t ns = 0; ns < 200000; ns += 4000) {
+        say(1, "SUBSCRIBE c");
+        run(ns);
+        const bool is_confirmed = user[1]->out.used != 0;
+        const bool is_counted = strcmp(ask(FAR, "PUBLISH c m"), ":1") == 0;
+        const char *const all = "*3 $9 subscribe $1 c :1 *3 $7 message $1 c $1 m";
+        const char *got = heard(1, MS);
+        assert_true(is_counted || !is_confirmed);
+        assert_memory_equal(got, all, strlen(is_counted ? all : got));
+        counted += is_counted;
+        CHECK(1, "RESET", "+RESET");
+    }
+    assert_in_range(counted, 1, 49);
+}
+
+static void subscribers_of_a_silent_proxy_count_again_when_it_returns(void **state)
+{
+    (void)state;
+    start_second();
+    CHECK(FAR, "SUBSCRIBE c", "*3 $9 subscribe $1 c :1");
+    CHECK(1, "SUBSCRIBE c", "*3 $9 subscribe $1 c :1");
+    world_kill(world, 1);
+    run(5000 * MS);
+    CHECK(0, "PUBSUB NUMSUB c", "*2 $1 c :2");
+    world_lose_if(world, is_of_second, NULL);
+    run(5000 * MS);
+    CHECK(0, "PUBSUB NUMSUB c", "*2 $1 c :1");
+    assert_int_equal(
+        tally_count(&second.pubsub.tallies, (struct topic_id){.name = word_of("c")}), 2);
+    world_lose_if(world, NULL, NULL);
+    run(4000 * MS);
+    CHECK(0, "PUBSUB NUMSUB c", "*2 $1 c :2");
+}
+
+/* Announces one topic as roster 7 of another proxy. The arguments are bytes for a quoted word. */
+#define ANNOUNCE(number, flags, entry)                                                             \
+    CHECK(0,                                                                                       \
+        "SPUBLISH \"\\x00torc-redis subscribers 1\" \"77777777" number                             \
+        "\\x00\\x00\\x00\\x00\\x00\\x00\\x00" flags "\\x05\\x00\\x00\\x00" entry "\"",             \
+        ":0")
+
+static void missed_and_malformed_announcements_do_no_lasting_harm(void **state)
+{
+    (void)state;
+    ANNOUNCE("\\x01", "\\x03", "\\x01\\x00\\x00a");
+    ANNOUNCE("\\x01", "\\x03", "\\x01\\x00\\x00b"); /* a repeated number */
+    ANNOUNCE("\\x02", "\\x00", "\\x02\\x00\\x00b"); /* a name that is cut */
+    ANNOUNCE("\\x03", "\\x00", "\\x01\\x00\\xffb"); /* an unknown kind */
+    ANNOUNCE("\\x04", "\\x00", "");
+    CHECK(0, "PUBSUB NUMSUB a b", "*4 $1 a :5 $1 b :0");
+    ANNOUNCE("\\x05", "\\x01", "\\x01\\x00\\x00b");
+    ANNOUNCE("\\x07", "\\x02", "\\x01\\x00\\x00b"); /* the part that was missed may have had a */
+    CHECK(0, "PUBSUB NUMSUB a b", "*4 $1 a :5 $1 b :5");
+    ANNOUNCE("\\x08", "\\x03", "\\x01\\x00\\x00b");
+    CHECK(0, "PUBSUB NUMSUB a b", "*4 $1 a :0 $1 b :5");
+}
+
+/* The burst is several times a feed. Some of the rooms are in its partition. */
+static void a_burst_closes_only_the_subscribers_of_its_channel(void **state)
+{
+    (void)state;
+    start_second();
+    CHECK(1, "SUBSCRIBE c", "*3 $9 subscribe $1 c :1");
+    subscribe_to_rooms(2, 400);
+    CHECK(3, "PSUBSCRIBE room:39?", "*3 $10 psubscribe $8 room:39? :1");
+    for (unsigned i = 0; i < 60; i++)
+        say(FAR, "EVAL \"for i=1,16 do redis.call('publish','c',('x'):rep(1500)) end\" 0");
+    for (unsigned i = 0; i < 200; i++) {
+        run(MS);
+        connection_taken(user[1], user[1]->out.used);
+    }
+    assert_true(user[1]->is_lost);
+    assert_int_equal(door.pubsub.closed, 1);
+    CHECK(0, "PUBLISH room:399 m", ":2");
+    HEARS(2, "*3 $7 message $8 room:399 $1 m");
+    HEARS(3, "*4 $8 pmessage $8 room:39? $8 room:399 $1 m");
+}
+
+static void sentinel_names_a_proxy_that_reaches_the_cluster(void **state)
+{
+    (void)state;
+    start_second();
+    strcpy(user[1]->reached_at, "near:1");
+    strcpy(user[FAR]->reached_at, "far:2");
+    CHECK(FAR, "SENTINEL get-master-addr-by-name any", "*2 $3 far $1 2");
+    CHECK(FAR, "ROLE", "*3 $6 master :0 *0");
+    HAS(ask(1, "SENTINEL MASTERS"), "$4 name $3 two $2 ip $4 near $4 port $1 1 ");
+    HAS(ask(1, "SENTINEL FAILOVER one"), "-ERR unknown subcommand");
+    HAS(ask(1, "SUBSCRIBE +switch-master"), ":1");
+    world_lose_if(world, is_of_second, NULL);
+    CHECK(FAR, "SENTINEL get-master-addr-by-name one", "*-1");
+    HAS(ask(FAR, "SENTINEL MASTER one"), "s_down");
+    HAS(heard(1, 3000 * MS), "+switch-master $16 one far 2 near 1 ");
+}
+
 /* ---- INFO and CLIENT ---- */
 
 static void info_describes_data_and_commands(void **state)
@@ -482,6 +673,13 @@ int main(int count, char **values)
         TEST(a_subscriber_that_does_not_read_is_closed),
         TEST(many_that_do_not_read_leave_memory_for_one_that_does),
         TEST(a_subscriber_that_has_missed_a_message_is_closed),
+        TEST(channels_span_databases_unless_set_otherwise),
+        TEST(subscribers_count_on_all_proxies),
+        TEST(a_subscriber_that_is_counted_gets_the_message),
+        TEST(subscribers_of_a_silent_proxy_count_again_when_it_returns),
+        TEST(missed_and_malformed_announcements_do_no_lasting_harm),
+        TEST(a_burst_closes_only_the_subscribers_of_its_channel),
+        TEST(sentinel_names_a_proxy_that_reaches_the_cluster),
         TEST(info_describes_data_and_commands),
         TEST(info_has_the_expiries_of_each_database),
         TEST(clients_are_listed_and_killed),

@@ -77,6 +77,8 @@ static const char *check(const struct redis_settings *settings)
                "file: \"password: ...\"; or \"login: required\", for the cluster's accounts";
     if (!cluster_read(settings->cluster, &cluster))
         return "cluster: expected addresses such as 10.0.0.1:6379,10.0.0.2:6379, or true";
+    if (!cluster_read(settings->sentinels, &cluster) || cluster.is_alone)
+        return "sentinels: expected addresses such as 10.0.0.1:6379,10.0.0.2:6379";
     if (strcmp(settings->net, "socket") != 0 && strcmp(settings->net, "xdp") != 0 &&
         strcmp(settings->net, "dpdk") != 0)
         return "net: expected socket, xdp or dpdk";
@@ -181,6 +183,8 @@ static int run(const struct redis_settings *settings, struct tls *tls, struct sa
         .seeds = seeds,
         .net = net,
         .seed_names = settings->seed,
+        .sentinel_names = settings->sentinel_name,
+        .channels = (enum door_channels)settings->channels,
         .clients_max = (uint32_t)settings->clients,
         .memory_max = settings->memory,
         .port = (uint16_t)settings->port,
@@ -194,6 +198,7 @@ static int run(const struct redis_settings *settings, struct tls *tls, struct sa
     struct listeners listeners = {0};
     struct torc_client *client = NULL;
     (void)cluster_read(settings->cluster, &door.cluster);
+    (void)cluster_read(settings->sentinels, &door.sentinels);
     limit_clients(&door);
     if (!resolve_seeds(settings->seed, seeds, error) || !open_ports(settings, &listeners, error))
         return complain(error);

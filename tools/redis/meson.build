@@ -19,14 +19,14 @@ redis_door_sources = files(
   'commands/auth_commands.c', 'commands/client_command.c', 'commands/cluster.c', 'commands/commands.c',
   'commands/connection_commands.c', 'commands/database_commands.c', 'commands/expiry_commands.c', 'commands/info.c',
   'commands/key_commands.c', 'commands/number_commands.c', 'commands/scan_commands.c', 'commands/server_commands.c',
-  'commands/slowlog.c', 'commands/string_commands.c', 'commands/table_commands.c',
+  'commands/sentinel.c', 'commands/slowlog.c', 'commands/string_commands.c', 'commands/table_commands.c',
   # collections
   'types/algebra.c', 'types/collection.c', 'types/hashes.c', 'types/lists.c', 'types/members.c', 'types/pops.c',
   'types/sets.c', 'types/sorted.c', 'types/sorted_ranges.c', 'types/stream_claims.c', 'types/stream_groups.c',
   'types/stream_info.c', 'types/stream_queries.c', 'types/stream_reads.c', 'types/streams.c',
   # blocking commands and messages
   'waiting/blocking.c', 'waiting/blocking_queue.c', 'waiting/blocking_words.c', 'waiting/pubsub.c',
-  'waiting/pubsub_commands.c',
+  'waiting/pubsub_commands.c', 'waiting/roster.c', 'waiting/tally.c',
   # Lua
   'scripts/channel.c', 'scripts/confine.c', 'scripts/lua.c', 'scripts/lua_cmsgpack.c', 'scripts/lua_code.c',
   'scripts/lua_libraries.c', 'scripts/lua_struct.c', 'scripts/lua_values.c', 'scripts/sandbox.c', 'scripts/script.c',

@@ -35,6 +35,9 @@ static const struct config_choice execs[] = {{"atomic", 0}, {"split", 1}, {NULL,
 
 static const struct config_choice logins[] = {{"optional", 0}, {"required", 1}, {NULL, 0}};
 
+static const struct config_choice channels[] = {
+    {"shared", DOOR_CHANNELS_SHARED}, {"database", DOOR_CHANNELS_DATABASE}, {NULL, 0}};
+
 #define OUT(member) offsetof(struct redis_settings, member)
 
 static const struct setting settings_table[] = {
@@ -84,6 +87,14 @@ static const struct setting settings_table[] = {
     {{"cluster", OUT(cluster), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, ""}, "HOST:PORT,...",
         "for clients of Redis Cluster: the addresses of all torc-redis processes, this one first; "
         "or true if this is the only one"},
+    {{"sentinels", OUT(sentinels), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, ""}, "HOST:PORT,...",
+        "for clients of Sentinel: the addresses of all torc-redis processes, this one first. "
+        "Without it: only this one, at the address that the client has reached"},
+    {{"sentinel_name", OUT(sentinel_name), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, "mymaster"},
+        "NAME,...", "what clients of Sentinel call the master"},
+    {{"channels", OUT(channels), CONFIG_CHOICE, 0, 0, channels, "shared"}, "WHOSE",
+        "shared: a message reaches subscribers in all databases; database: each database has "
+        "channels of its own"},
     {{"clients", OUT(clients), CONFIG_NUMBER, 1, 1000000, NULL, "10000"}, "N",
         "maximum number of connections"},
     {{"memory", OUT(memory), CONFIG_SIZE, 16 << 20, UINT64_C(1) << 40, NULL, "256MiB"}, "SIZE",

@@ -20,6 +20,8 @@ struct redis_settings {
     char listen[REDIS_TEXT_BYTES];
     char password[REDIS_TEXT_BYTES];
     char cluster[REDIS_TEXT_BYTES];
+    char sentinels[REDIS_TEXT_BYTES];
+    char sentinel_name[REDIS_TEXT_BYTES];
     char keys[REDIS_TEXT_BYTES];
     char tls_certificate[REDIS_TEXT_BYTES];
     char tls_key[REDIS_TEXT_BYTES];
@@ -35,6 +37,7 @@ struct redis_settings {
     uint64_t order;                         /* enum door_order */
     uint64_t exec;                          /* 1: split */
     uint64_t timeout, script_time, slowlog; /* ns */
+    uint64_t channels;                      /* enum door_channels */
     uint64_t clients;
     uint64_t memory; /* bytes */
 };

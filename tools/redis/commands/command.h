@@ -21,6 +21,8 @@ enum command_flag {
     COMMAND_LONG = 128,
     /* Where the cluster takes no list for it, each of its actions may run by itself. */
     COMMAND_EACH_KEY = 256,
+    /* Its reply counts the subscribers of all proxies: pubsub_delays. */
+    COMMAND_COUNTS = 1 << 20,
     /* It sends lists by itself, so a MULTI could not make it atomic with other commands. */
     COMMAND_NO_MULTI = 4096,
     /* It may name a second database, which has to exist before it runs: database_missing. */

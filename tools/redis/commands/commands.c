@@ -109,6 +109,7 @@ static const struct command_kind *const families[] = {
 
     /* messages */
     pubsub_kinds,
+    sentinel_kinds,
 
     /* tables */
     table_kinds,
@@ -192,7 +193,7 @@ static const struct {
     {"torc has no RDB or AOF files; see torc backup --help",
         "bgrewriteaof bgsave dump lastsave migrate restore save"},
     {"torc replicates and fails over by itself; torc status shows the nodes",
-        "failover psync replicaof role sentinel slaveof sync"},
+        "failover psync replicaof slaveof sync"},
 };
 
 /* Returns why torc lacks the command; NULL if the name is not among those above. */

@@ -21,7 +21,7 @@ extern const struct command_kind sorted_range_kinds[];
 extern const struct command_kind stream_kinds[];
 
 /* blocking commands and messages */
-extern const struct command_kind pubsub_kinds[];
+extern const struct command_kind pubsub_kinds[], sentinel_kinds[];
 /* The `run` of a command whose plan is its attempt, and the flags that it needs. */
 void run_blocking(struct command *command);
 #define COMMAND_BLOCKS (COMMAND_ALONE | COMMAND_LONG)

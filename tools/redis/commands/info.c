@@ -119,6 +119,7 @@ static void write_stats(struct info *info)
     number(info, "torc_unknown_outcomes", counters->unknown);
     number(info, "torc_failed_handshakes", counters->failed_handshakes);
     number(info, "torc_closed_subscribers", pubsub->closed);
+    number(info, "torc_uncounted_topics", pubsub->uncounted);
 }
 
 static void write_replication(struct info *info)

@@ -204,6 +204,13 @@ static bool turn(struct server *server)
     return true;
 }
 
+static bool has_stopped(const struct server *server)
+{
+    const struct door *door = &server->door;
+    return server->is_stopping && ((door->clients == 0 && !rosters_are_announcing(door)) ||
+                                      door->now_ns >= server->stop_ns);
+}
+
 /* Closes all connections and ends the calls under way, without answers. */
 static void close_all(struct server *server)
 {
@@ -231,8 +238,7 @@ bool server_run(const struct door_settings *settings, struct torc_client *client
     server.door.begun_ms = server.door.now_ms;
     bool is_good = server.epoll >= 0 && watch(&server, EPOLL_CTL_ADD, stop, EPOLLIN, SOURCE_STOP) &&
                    watch_listeners(&server, EPOLL_CTL_ADD, EPOLLIN);
-    while (is_good && !(server.is_stopping &&
-                          (server.door.clients == 0 || server.door.now_ns >= server.stop_ns)))
+    while (is_good && !has_stopped(&server))
         is_good = turn(&server);
     const int cause = errno;
     close_all(&server);

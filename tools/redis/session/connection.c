@@ -198,6 +198,11 @@ void connection_received(struct connection *connection, size_t bytes)
     work(connection);
 }
 
+void connection_resume(struct connection *connection)
+{
+    work(connection);
+}
+
 /* No command is freed meanwhile. */
 static void cancel_commands(struct connection *connection)
 {
@@ -421,6 +426,9 @@ static void begin_commands(struct connection *connection)
         command->reply.is_resp3 = connection->is_resp3;
         if (command->function != NULL) /* it was tried for a list */
             reply_rewind(&command->reply, 0);
+        if (kind != NULL && (kind->flags & COMMAND_COUNTS) != 0 && connection->login != NULL &&
+            pubsub_delays(command))
+            return;
         if (kind == NULL || !is_allowed(command)) {
             transaction_break(connection);
             command->state = COMMAND_DONE;

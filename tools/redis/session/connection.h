@@ -105,6 +105,7 @@ struct connection {
     const struct connection_mode *mode; /* or NULL */
     void *own;                          /* of the mode */
     struct blocked *blocked;            /* the blocking command that runs; or NULL */
+    uint64_t sync;                      /* of the roster, for which `waiting` waits; or 0 */
 
     struct buffer out; /* answers */
     size_t sent;       /* bytes of `out` that the client has taken */
@@ -146,6 +147,9 @@ bool connection_wants_bytes(const struct connection *connection);
 
 /* So many bytes came in there. */
 void connection_received(struct connection *connection, size_t bytes);
+
+/* Begins the commands that had to wait. */
+void connection_resume(struct connection *connection);
 
 /* The client will send no more. What it sent is still answered. */
 void connection_finish(struct connection *connection);

@@ -12,7 +12,7 @@ void door_init(struct door *door, const struct door_settings *settings, struct t
     door->budget.max = settings->memory_max;
     door->held_last = &door->held;
     blocking_init(&door->blocking);
-    pubsub_init(&door->pubsub);
+    pubsub_init(door);
     door->own =
         (struct login){.client = client, .name = "default", .delayed_last = &door->own.delayed};
     door->logins = client != NULL ? &door->own : NULL;
@@ -21,7 +21,6 @@ void door_init(struct door *door, const struct door_settings *settings, struct t
 void door_end(struct door *door)
 {
     queues_end(door);
-    pubsub_end(door);
     logins_free(door);
     table_handles_free(door->own.tables);
     slowlog_free(&door->slowlog);

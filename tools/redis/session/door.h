@@ -40,6 +40,11 @@ enum door_exec {
     DOOR_EXEC_SPLIT,      /* it runs command by command */
 };
 
+enum door_channels {
+    DOOR_CHANNELS_SHARED = 0, /* by all databases, as in Redis */
+    DOOR_CHANNELS_DATABASE,   /* each has its own */
+};
+
 struct door_settings {
     enum door_order order;
     enum door_exec exec;
@@ -53,6 +58,9 @@ struct door_settings {
     struct torc_port *net;  /* for the same, as long as it has room; NULL: sockets */
     uint32_t clients_max;
     struct cluster cluster;
+    struct cluster sentinels;   /* count 0: only this one, as the client has reached it */
+    const char *sentinel_names; /* of the master, with commas between them; or NULL */
+    enum door_channels channels;
     uint64_t memory_max;     /* bytes of requests and answers under way */
     uint16_t port;           /* that it listens on */
     const char *version;     /* of torc */

@@ -39,6 +39,31 @@ void login_release(struct door *door, struct login *login)
     login->released_ns = door->now_ns;
 }
 
+/* ---- the account ---- */
+
+bool login_has_bucket(const struct login *login, uint16_t bucket)
+{
+    for (uint32_t i = 0; i < login->account.buckets; i++)
+        if (login->account.bucket[i] == bucket)
+            return true;
+    return login->account.buckets == 0;
+}
+
+bool login_has_key(const struct login *login, struct word key)
+{
+    for (uint32_t i = 0; i < login->account.prefixes; i++) {
+        const struct torc_account_prefix *prefix = &login->account.prefix[i];
+        if (key.bytes >= prefix->bytes && memcmp(key.at, prefix->text, prefix->bytes) == 0)
+            return true;
+    }
+    return login->account.prefixes == 0;
+}
+
+struct word login_prefix(const struct login *login)
+{
+    return (struct word){login->account.prefix->text, login->account.prefix->bytes};
+}
+
 /* ---- opening ---- */
 
 static struct login *find(const struct door *door, const struct login *like, enum login_state state)
@@ -163,9 +188,14 @@ struct login *login_open(
 
 void logins_check(struct door *door)
 {
+    struct login *own = &door->own;
+    if (own->account.rights == 0 && own->client != NULL &&
+        torc_client_account(own->client, 0, &own->account) == -TORC_ENOTFOUND)
+        own->account.rights = TORC_RIGHT_READ | TORC_RIGHT_WRITE | TORC_RIGHT_ADMIN;
     for (struct login *i = door->logins; i != NULL; i = i->next) {
-        const int result =
-            i->state == LOGIN_CHECKING ? torc_client_account(i->client, 0, NULL) : -TORC_EAGAIN;
+        const int result = i->state == LOGIN_CHECKING
+                               ? torc_client_account(i->client, 0, &i->account)
+                               : -TORC_EAGAIN;
         if (result == -TORC_EAGAIN)
             continue;
         struct login *duplicate = login_duplicate(door, i);
@@ -182,12 +212,13 @@ void logins_check(struct door *door)
 
 /* ---- closing ---- */
 
-static void unlink_and_free(struct login **link)
+static void unlink_and_free(struct door *door, struct login **link)
 {
     struct login *login = *link;
     TORC_ASSERT(login->holders == 0 && login->delayed == NULL);
     *link = login->next;
     torc_client_close(login->client);
+    rosters_free(door, login);
     table_handles_free(login->tables);
     OPENSSL_cleanse(login->secret, sizeof login->secret);
     free(login->census);
@@ -200,7 +231,7 @@ void logins_close_unused(struct door *door)
         const struct login *login = *link;
         if (login != &door->own && login->holders == 0 &&
             (login->state != LOGIN_VALID || door->now_ns - login->released_ns >= UNUSED_NS))
-            unlink_and_free(link);
+            unlink_and_free(door, link);
         else
             link = &(*link)->next;
     }
@@ -216,8 +247,9 @@ void logins_stop(struct door *door)
 
 void logins_free(struct door *door)
 {
+    rosters_free(door, &door->own);
     free(door->own.census);
     door->own.census = NULL;
     while (door->logins != NULL && door->logins != &door->own)
-        unlink_and_free(&door->logins);
+        unlink_and_free(door, &door->logins);
 }

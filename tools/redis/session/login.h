@@ -2,7 +2,7 @@
  *
  * A login is a torc client, and the connections that use it. The door has its own for the user
  * "default", and one for each account of the cluster that has logged in. The nodes check an
- * account's secret, rights, prefixes and rate, so the door knows nothing of these.
+ * account's secret, rights, prefixes and rate, so the door enforces none of these.
  *
  * Context: the thread of the event loop.
  */
@@ -44,7 +44,8 @@ struct login {
     struct table_handles *tables; /* NULL: it has used none */
     struct unsettled_counts unsettled;
     struct sandbox_share scripts;
-    struct census *census; /* NULL: none of its connections has sent INFO */
+    struct census *census;       /* NULL: none of its connections has sent INFO */
+    struct torc_account account; /* rights 0: not known yet; else id 0: it is none, and has all */
     char name[TORC_ACCOUNT_NAME_BYTES];
     char secret[TORC_ACCOUNT_SECRET_BYTES];
     bool is_watched;  /* server.c: epoll has the client's descriptor */
@@ -61,6 +62,11 @@ struct login *login_open(
 
 /* Returns another VALID login with the same name and secret, or NULL. */
 struct login *login_duplicate(const struct door *door, const struct login *login);
+
+/* What the login's account may use. The prefix is its first one, or empty. */
+bool login_has_bucket(const struct login *login, uint16_t bucket);
+bool login_has_key(const struct login *login, struct word key);
+struct word login_prefix(const struct login *login);
 
 /* Both take NULL. */
 struct login *login_hold(struct login *login);

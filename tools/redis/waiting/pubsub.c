@@ -11,9 +11,12 @@
 
 #define SECOND_NS  UINT64_C(1000000000)
 #define SILENCE_NS (60 * SECOND_NS) /* of a partition; then a hub ends */
-#define UNUSED_NS  (10 * SECOND_NS) /* for which a hub outlasts its subscribers */
 #define LOOK_NS    (SECOND_NS / 100)
 #define UNREAD_MAX (32u << 20) /* bytes for one subscriber, and at most a quarter of all memory */
+
+/* Hubs of a login from which on topics share them. That of a prefix asks every worker. */
+#define CHANNEL_HUBS 256u
+#define PREFIX_HUBS  8u
 
 /* Small pieces are outside the budget, but there may be any number of these. */
 static void *take(struct door *door, size_t bytes)
@@ -29,7 +32,7 @@ static int compare_topics(const void *one, const void *other)
     return a->kind != b->kind ? (int)a->kind - (int)b->kind : word_compare(a->name, b->name);
 }
 
-struct topic *topic_find(const struct hub *hub, enum topic_kind kind, struct word name)
+static struct topic *topic_find(const struct hub *hub, enum topic_kind kind, struct word name)
 {
     struct topic *const *found =
         tfind(&(struct topic){.kind = kind, .name = name}, &hub->tree, compare_topics);
@@ -49,7 +52,6 @@ static struct topic *topic_create(struct hub *hub, enum topic_kind kind, struct 
     }
     TAILQ_INIT(&topic->subscriptions);
     LIST_INSERT_HEAD(&hub->topics[kind], topic, listed);
-    hub->door->pubsub.topics[kind]++;
     hub->holders++;
     return topic;
 }
@@ -61,7 +63,6 @@ static void topic_free_unused(struct topic *topic)
         return;
     tdelete(topic, &hub->tree, compare_topics);
     LIST_REMOVE(topic, listed);
-    hub->door->pubsub.topics[topic->kind]--;
     budget_return(&hub->door->budget, topic, sizeof *topic + topic->name.bytes);
     hub_release(hub);
 }
@@ -74,7 +75,7 @@ static int compare_subscriptions(const void *one, const void *other)
         ((const struct subscription *)one)->topic, ((const struct subscription *)other)->topic);
 }
 
-static struct subscription *subscription_find(
+struct subscription *subscription_find(
     const struct subscriber *subscriber, enum topic_kind kind, struct word name)
 {
     const struct subscription wanted = {.topic = &(struct topic){.kind = kind, .name = name}};
@@ -92,6 +93,7 @@ static void subscription_free(struct subscription *subscription)
     TAILQ_REMOVE(&topic->subscriptions, subscription, of_topic);
     subscriber->count[topic->kind]--;
     topic->count--;
+    roster_remove(topic->hub->roster, topic->kind, topic->name);
     budget_return(&topic->hub->door->budget, subscription, sizeof *subscription);
     topic_free_unused(topic);
 }
@@ -142,7 +144,9 @@ static bool add_subscription(struct subscriber *subscriber, struct topic *topic,
     if (subscription == NULL)
         return false;
     *subscription = (struct subscription){.topic = topic, .subscriber = subscriber, .after = after};
-    if (tsearch(subscription, &subscriber->tree, compare_subscriptions) == NULL) {
+    if (tsearch(subscription, &subscriber->tree, compare_subscriptions) == NULL ||
+        !roster_add(topic->hub->roster, topic->kind, topic->name)) {
+        tdelete(subscription, &subscriber->tree, compare_subscriptions);
         budget_return(&door->budget, subscription, sizeof *subscription);
         return false;
     }
@@ -216,22 +220,38 @@ static void push(struct subscriber *subscriber, struct reply *message)
     }
     if (!message->is_cut)
         message->buffer.bytes[0] = connection->is_resp3 ? '>' : '*';
-    if ((unread > unread_max(subscriber) && !MUTANT(subscriber_unbounded)) ||
-        !connection_push(connection, message))
+    struct reply *held = subscriber->confirming != NULL ? &subscriber->confirming->reply : NULL;
+    const size_t waiting = unread + (held != NULL ? held->buffer.used : 0);
+    if ((waiting > unread_max(subscriber) && !MUTANT(subscriber_unbounded)) || message->is_cut ||
+        !(held != NULL ? buffer_append(&held->buffer, message->buffer.bytes, message->buffer.used)
+                       : connection_push(connection, message)))
         condemn(subscriber, "it does not read its messages");
 }
 
-static void deliver(const struct topic *topic, struct word channel, const struct torc_event *event)
+static struct reply message_of(const struct topic *topic, struct word channel, struct word text)
 {
     static const char *const names[TOPIC_KINDS] = {"message", "pmessage", "smessage"};
     struct reply message = {.buffer.budget = &topic->hub->door->budget};
-    struct subscription *i;
     reply_array(&message, topic->kind == TOPIC_PATTERN ? 4 : 3);
     reply_text(&message, names[topic->kind]);
     if (topic->kind == TOPIC_PATTERN)
         reply_string(&message, topic->name.at, topic->name.bytes);
     reply_string(&message, channel.at, channel.bytes);
-    reply_string(&message, event->value.data, event->value.bytes);
+    reply_string(&message, text.at, text.bytes);
+    return message;
+}
+
+void subscription_tell(const struct subscription *subscription, struct word text)
+{
+    struct reply message = message_of(subscription->topic, subscription->topic->name, text);
+    push(subscription->subscriber, &message);
+    buffer_free(&message.buffer);
+}
+
+static void deliver(const struct topic *topic, struct word channel, const struct torc_event *event)
+{
+    struct reply message = message_of(topic, channel, word_from(event->value));
+    struct subscription *i;
     TAILQ_FOREACH(i, &topic->subscriptions, of_topic)
     {
         if (event->version > i->after && i->subscriber->fault == NULL)
@@ -275,7 +295,7 @@ static bool take_event(void *context, struct torc_watcher *watcher, const struct
     if (event->kind == TORC_EVENT_MESSAGE)
         take_message(hub, event);
     if (event->kind == TORC_EVENT_GAP && !MUTANT(subscriber_misses_silently))
-        condemn_all(hub, "the nodes no longer have some messages of its database");
+        condemn_all(hub, "the nodes no longer have some messages that it may have missed");
     if (event->kind != TORC_EVENT_END)
         return true;
     condemn_all(hub, torc_status_text((int)event->status));
@@ -287,19 +307,28 @@ static bool take_event(void *context, struct torc_watcher *watcher, const struct
 
 /* ---- hubs ---- */
 
-static struct hub *hub_create(const struct command *command)
+uint16_t channels_bucket(const struct connection *connection, uint16_t selected)
 {
-    const struct connection *connection = command->connection;
+    const bool is_shared = connection->door->settings->channels == DOOR_CHANNELS_SHARED;
+    return is_shared && login_has_bucket(connection->login, 0) ? 0 : selected;
+}
+
+static struct hub *hub_create(const struct connection *connection, struct torc_watch watch)
+{
     struct door *door = connection->door;
-    const struct torc_watch watch = {.bucket = command->bucket,
-        .flags = TORC_WATCH_PREFIX | TORC_WATCH_MESSAGES,
-        .timeout_ns = SILENCE_NS};
-    struct hub *hub = take(door, sizeof *hub);
+    struct roster *roster = roster_of(door, connection->login, watch.bucket);
+    struct hub *hub = roster != NULL ? take(door, sizeof *hub + watch.key.bytes) : NULL;
     if (hub == NULL)
         return NULL;
-    *hub = (struct hub){.door = door, .bucket = command->bucket, .database = connection->database};
+    *hub = (struct hub){.door = door,
+        .roster = roster,
+        .key = {memcpy(hub + 1, watch.key.data, watch.key.bytes), watch.key.bytes},
+        .bucket = watch.bucket,
+        .is_prefix = (watch.flags & TORC_WATCH_PREFIX) != 0,
+        .holders = 1};
+    watch.timeout_ns = SILENCE_NS;
     if (torc_client_watch(connection->login->client, &watch, take_event, hub, &hub->watcher) != 0) {
-        budget_return(&door->budget, hub, sizeof *hub);
+        budget_return(&door->budget, hub, sizeof *hub + hub->key.bytes);
         return NULL;
     }
     hub->login = login_hold(connection->login);
@@ -307,40 +336,76 @@ static struct hub *hub_create(const struct command *command)
     return hub;
 }
 
-struct hub *hub_hold(const struct command *command)
+/*
+ * Returns the login's hub for exactly this watch. Without one, *hubs is the number of its hubs of
+ * that sort, and *family the length of the key's longest proper prefix that a quarter of them have.
+ */
+static struct hub *hub_find(const struct connection *connection, const struct torc_watch *watch,
+    uint32_t *hubs, size_t *family)
 {
-    const struct connection *connection = command->connection;
-    struct hub *hub = LIST_FIRST(&connection->door->pubsub.hubs);
-    while (hub != NULL && (hub->login != connection->login || hub->bucket != command->bucket ||
-                              hub->watcher == NULL))
-        hub = LIST_NEXT(hub, listed);
-    if (hub == NULL)
-        hub = hub_create(command);
-    if (hub != NULL)
-        hub->holders++;
-    return hub;
+    const struct word key = word_from(watch->key);
+    uint16_t alike[TORC_LIST_KEY_BYTES_MAX + 1] = {0}; /* by the length of the common prefix */
+    struct hub *hub;
+    *hubs = 0;
+    LIST_FOREACH(hub, &connection->door->pubsub.hubs, listed)
+    {
+        size_t same = 0;
+        if (hub->login != connection->login || hub->bucket != watch->bucket ||
+            hub->watcher == NULL || hub->is_prefix != ((watch->flags & TORC_WATCH_PREFIX) != 0))
+            continue;
+        while (same < key.bytes && same < hub->key.bytes && key.at[same] == hub->key.at[same])
+            same++;
+        if (same == key.bytes && same == hub->key.bytes)
+            return hub;
+        alike[same]++;
+        ++*hubs;
+    }
+    *family = key.bytes;
+    for (uint32_t sum = alike[key.bytes]; *family != 0;)
+        if ((sum += alike[--*family]) >= *hubs / 4)
+            break;
+    return NULL;
+}
+
+/*
+ * A hub of its own keeps other channels' messages from delaying a topic, but costs the nodes a
+ * waiting read. Programs with thousands of channels name them alike, so such a family shares the
+ * hub of its prefix. The last resort is the empty prefix.
+ */
+struct hub *hub_hold(const struct connection *connection, struct torc_watch wanted)
+{
+    for (bool is_family = false;; is_family = true) {
+        const uint32_t most = (wanted.flags & TORC_WATCH_PREFIX) != 0 ? PREFIX_HUBS : CHANNEL_HUBS;
+        uint32_t hubs;
+        size_t family;
+        struct hub *hub = hub_find(connection, &wanted, &hubs, &family);
+        if (hub != NULL) {
+            hub->holders++;
+            return hub;
+        }
+        if (hubs < (is_family || family == 0 ? 2 * most : most) || wanted.key.bytes == 0)
+            return hub_create(connection, wanted);
+        wanted.flags |= TORC_WATCH_PREFIX;
+        wanted.key.bytes = family;
+    }
 }
 
 void hub_release(struct hub *hub)
 {
-    hub->holders--;
-    hub->released_ns = hub->door->now_ns;
-}
-
-static void hub_free(struct hub *hub)
-{
+    if (hub == NULL || --hub->holders != 0)
+        return;
     torc_watcher_close(hub->watcher);
     LIST_REMOVE(hub, listed);
     login_release(hub->door, hub->login);
-    budget_return(&hub->door->budget, hub, sizeof *hub);
+    budget_return(&hub->door->budget, hub, sizeof *hub + hub->key.bytes);
 }
 
 /* ---- the door ---- */
 
-void pubsub_init(struct pubsub *pubsub)
+void pubsub_init(struct door *door)
 {
-    *pubsub = (struct pubsub){0};
-    TAILQ_INIT(&pubsub->commands);
+    door->pubsub = (struct pubsub){.tallies.budget = &door->budget};
+    TAILQ_INIT(&door->pubsub.commands);
 }
 
 void pubsub_step(struct door *door)
@@ -356,26 +421,13 @@ void pubsub_step(struct door *door)
         connection_lose(connection);
     }
     subscribing_step(door);
-    for (struct hub *hub = LIST_FIRST(&pubsub->hubs), *next; hub != NULL; hub = next) {
-        next = LIST_NEXT(hub, listed);
-        if (hub->holders == 0 &&
-            (hub->watcher == NULL || door->now_ns - hub->released_ns >= UNUSED_NS))
-            hub_free(hub);
-    }
+    rosters_step(door);
 }
 
-/* The calls of a hub end every few seconds, which is often enough to free it. */
 uint64_t pubsub_wake_ns(const struct door *door)
 {
+    const uint64_t rosters_ns = rosters_wake_ns(door), look_ns = door->now_ns + LOOK_NS;
     if (!LIST_EMPTY(&door->pubsub.faulty))
         return 0;
-    return TAILQ_EMPTY(&door->pubsub.commands) ? UINT64_MAX : door->now_ns + LOOK_NS;
-}
-
-void pubsub_end(struct door *door)
-{
-    for (struct hub *hub = LIST_FIRST(&door->pubsub.hubs), *next; hub != NULL; hub = next) {
-        next = LIST_NEXT(hub, listed);
-        hub_free(hub);
-    }
+    return TAILQ_EMPTY(&door->pubsub.commands) || rosters_ns < look_ns ? rosters_ns : look_ns;
 }

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Publish and subscribe. A channel is a key of the connection's database, and a message is an event
- * of that key. One watch, a hub, gets all messages of a database for all subscribers of one login.
- * So a subscription costs nothing in the cluster.
+ * Publish and subscribe. A channel is a key, and a message is an event of that key. A hub is a
+ * watch for the subscribers of one login: of one channel, or of a prefix.
  *
  *   pubsub.c           hubs, topics, subscriptions, and the way of a message
  *   pubsub_commands.c  the commands
+ *   roster.c, tally.c  the numbers of subscribers, over all proxies
  *
  * Context: the thread of the event loop.
  */
@@ -16,14 +16,12 @@
 
 #include <torc/watch.h>
 
-#include "tools/redis/protocol/words.h"
+#include "tools/redis/waiting/roster.h"
 
 struct command;
 struct connection;
 struct door;
 struct login;
-
-enum topic_kind { TOPIC_CHANNEL, TOPIC_PATTERN, TOPIC_SHARD, TOPIC_KINDS };
 
 /* The key of a shard channel is its name and these bytes. */
 #define SHARD_SUFFIX       "\0shard"
@@ -50,9 +48,10 @@ struct subscription {
 struct subscriber {
     LIST_ENTRY(subscriber) listed; /* if it has a fault */
     struct connection *connection;
-    const char *fault; /* why it is about to be closed; or NULL */
-    void *tree;        /* of tsearch: its subscriptions */
-    uint64_t read_ns;  /* the last turn in which a message found nothing unread */
+    struct command *confirming; /* a SUBSCRIBE whose reply messages have to follow; or NULL */
+    const char *fault;          /* why it is about to be closed; or NULL */
+    void *tree;                 /* of tsearch: its subscriptions */
+    uint64_t read_ns;           /* the last turn in which a message found nothing unread */
     TAILQ_HEAD(, subscription) subscriptions[TOPIC_KINDS];
     uint32_t count[TOPIC_KINDS];
 };
@@ -61,14 +60,14 @@ struct hub {
     LIST_ENTRY(hub) listed;
     struct door *door;
     struct login *login;
+    struct roster *roster;
+    struct word key;
     struct torc_watcher *watcher; /* NULL: it has ended, with `status` */
     enum torc_status status;
     uint16_t bucket;
-    int16_t database;
-    bool is_ready;
-    uint32_t holders;     /* topics, and commands that wait */
-    uint64_t released_ns; /* when the last one left */
-    void *tree;           /* of tsearch: its topics */
+    bool is_prefix, is_ready;
+    uint32_t holders; /* topics, and commands that wait */
+    void *tree;       /* of tsearch: its topics */
     LIST_HEAD(, topic) topics[TOPIC_KINDS];
 };
 
@@ -76,31 +75,41 @@ struct subscribing;
 
 struct pubsub {
     LIST_HEAD(, hub) hubs;
+    LIST_HEAD(, roster) rosters;
+    LIST_HEAD(, roster_peer) peers;
+    struct tallies tallies;
     LIST_HEAD(, subscriber) faulty;
     TAILQ_HEAD(, subscribing) commands; /* that wait for their hub */
     uint32_t topics[TOPIC_KINDS], subscribers;
-    uint64_t closed; /* subscribers that did not read, or would have missed a message */
+    uint64_t closed;    /* subscribers that did not read, or would have missed a message */
+    uint64_t uncounted; /* topics of other proxies that found no memory */
 };
 
 /* ---- pubsub.c ---- */
 
-void pubsub_init(struct pubsub *pubsub);
+void pubsub_init(struct door *door);
 /* Call from door_step. */
 void pubsub_step(struct door *door);
 /* Returns when pubsub_step is due. */
 uint64_t pubsub_wake_ns(const struct door *door);
-/* Frees the hubs. No connection is left. */
-void pubsub_end(struct door *door);
 
-/* Returns the hub of a running command's login and database, and holds it. NULL: no memory. */
-struct hub *hub_hold(const struct command *command);
+/* Returns the bucket of a connection's channels, given that of its database. */
+uint16_t channels_bucket(const struct connection *connection, uint16_t selected);
+
+/* Returns a hub of the connection's login that gets at least the messages of `wanted`, and holds
+ * it. NULL: no memory. */
+struct hub *hub_hold(const struct connection *connection, struct torc_watch wanted);
+/* Takes NULL. */
 void hub_release(struct hub *hub);
-
-/* NULL: nobody has subscribed. */
-struct topic *topic_find(const struct hub *hub, enum topic_kind kind, struct word name);
 
 /* The connection's subscriptions; NULL: it has none. */
 struct subscriber *subscriber_of(const struct connection *connection);
+
+/* NULL: there is none, or `subscriber` is NULL. */
+struct subscription *subscription_find(
+    const struct subscriber *subscriber, enum topic_kind kind, struct word name);
+/* Sends a message of this proxy to one subscriber of a channel. */
+void subscription_tell(const struct subscription *subscription, struct word text);
 
 /* False: no memory. */
 bool subscribe(struct connection *connection, struct hub *hub, enum topic_kind kind,
@@ -109,6 +118,9 @@ void unsubscribe(struct connection *connection, enum topic_kind kind, struct wor
 
 /* ---- pubsub_commands.c ---- */
 
+/* Call before a command with COMMAND_COUNTS begins or is queued. True: it has to wait for the
+ * roster, and connection_resume follows. */
+bool pubsub_delays(struct command *command);
 /* The function `admits` of the mode. */
 bool subscriber_admits(struct command *command);
 /* Answers the commands whose hub is ready or has failed, or whose time is over. */

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * SUBSCRIBE is answered once its hub is ready. A hub may lag, so the command also asks where each
- * channel's partition stands now, and older messages are not delivered. That question is a short
- * watch of the channel, which the nodes refuse if the account may not read it.
+ * SUBSCRIBE takes effect once its hubs are ready, and is answered once the roster has announced
+ * that. A hub that others use may lag, so the command also asks where the channel's partition
+ * stands now, and older messages are not delivered. That probe is a short watch of the channel,
+ * which the nodes refuse if the account may not read it.
  */
 #include <string.h>
 
@@ -10,25 +11,28 @@
 #include "tools/redis/session/connection.h"
 #include "tools/redis/session/errors.h"
 
-#define PROBES_MAX 64u /* of one command; further channels may get a message that is just older */
-#define SUBSCRIBE_NS                                                                               \
-    UINT64_C(10000000000) /* clients seldom repeat it, so it outlasts a failover                   \
-                           */
+#define PROBES_MAX   64u /* of one command; further channels may get a message that is just older */
+/* Clients seldom repeat SUBSCRIBE, so it outlasts a failover. */
+#define SUBSCRIBE_NS UINT64_C(10000000000)
 
-struct probe {
+/* One name of the command. */
+struct wish {
     struct subscribing *subscribing;
-    struct torc_watcher *watcher;
+    struct hub *hub;
+    struct torc_watcher *probe; /* NULL: it needs none, or has `version` */
     uint64_t version;
 };
 
 struct subscribing {
     TAILQ_ENTRY(subscribing) listed;
     struct command *command;
-    struct hub *hub;
     enum torc_status status;
-    uint32_t probes, unanswered;
-    struct probe probe[];
+    uint64_t sync; /* of the roster; 0: the command has not taken effect */
+    uint32_t wishes, ready, probes;
+    struct wish wish[];
 };
+
+static void run_subscribe(struct command *command);
 
 /* The commands of each kind begin with a letter of their own. */
 static enum topic_kind kind_of(const struct command *command)
@@ -82,82 +86,125 @@ static void reply_change(struct command *command, const struct word *name)
 
 /* ---- SUBSCRIBE ---- */
 
-static size_t bytes_of(uint32_t probes)
+static size_t bytes_of(uint32_t wishes)
 {
-    return sizeof(struct subscribing) + probes * sizeof(struct probe);
+    return sizeof(struct subscribing) + wishes * sizeof(struct wish);
 }
 
 static void subscribe_all(struct subscribing *subscribing)
 {
     struct command *command = subscribing->command;
-    for (uint32_t i = 0; i + 1 < command->words.count; i++) {
+    for (uint32_t i = 0; i < subscribing->wishes; i++) {
         const struct word name = word_at(&command->words, i + 1);
-        if (!subscribe(command->connection, subscribing->hub, kind_of(command), name,
-                i < subscribing->probes ? subscribing->probe[i].version : 0)) {
+        const struct wish *wish = &subscribing->wish[i];
+        if (!subscribe(command->connection, wish->hub, kind_of(command), name, wish->version)) {
             reply_error(&command->reply, ERROR_NO_MEMORY);
             continue;
         }
+        subscriber_of(command->connection)->confirming = command;
         reply_change(command, &name);
         reply_count(command);
     }
+    subscribing->sync = roster_sync(subscribing->wish->hub->roster);
 }
 
+/* With OK, the command has its reply. */
 static void finish(struct subscribing *subscribing, enum torc_status status)
 {
     struct command *command = subscribing->command;
     struct door *door = command->connection->door;
-    if (status == TORC_STATUS_OK)
-        subscribe_all(subscribing);
-    else if (status == TORC_STATUS_STOPPED || status == TORC_STATUS_UPGRADE)
+    struct subscriber *subscriber = subscriber_of(command->connection);
+    if (status == TORC_STATUS_STOPPED || status == TORC_STATUS_UPGRADE)
         reply_error(&command->reply, "ERR %s", torc_status_text((int)status));
-    else
+    else if (status != TORC_STATUS_OK)
         reply_failure(&command->reply, command, NULL,
             &(struct torc_result){.outcome = TORC_REFUSED, .status = status});
-    for (uint32_t i = 0; i < subscribing->probes; i++)
-        torc_watcher_close(subscribing->probe[i].watcher);
-    hub_release(subscribing->hub);
+    if (subscriber != NULL)
+        subscriber->confirming = NULL;
+    for (uint32_t i = 0; i < subscribing->wishes; i++) {
+        torc_watcher_close(subscribing->wish[i].probe);
+        hub_release(subscribing->wish[i].hub);
+    }
     TAILQ_REMOVE(&door->pubsub.commands, subscribing, listed);
-    budget_return(&door->budget, subscribing, bytes_of(subscribing->probes));
+    budget_return(&door->budget, subscribing, bytes_of(subscribing->wishes));
     command->hooks = NULL;
     connection_answered(command);
+}
+
+/* Returns OK once all hubs are ready and all probes are answered, BUSY before, or a failure. */
+static enum torc_status readiness(struct subscribing *subscribing)
+{
+    if (subscribing->status != TORC_STATUS_OK)
+        return subscribing->status;
+    for (; subscribing->ready < subscribing->wishes; subscribing->ready++) {
+        const struct wish *wish = &subscribing->wish[subscribing->ready];
+        if (wish->hub->watcher == NULL)
+            break;
+        if (!wish->hub->is_ready || wish->probe != NULL)
+            return TORC_STATUS_BUSY;
+    }
+    for (uint32_t i = 0; i < subscribing->wishes; i++)
+        if (subscribing->wish[i].hub->watcher == NULL)
+            return subscribing->wish[i].hub->status;
+    return TORC_STATUS_OK;
+}
+
+/* Of a pipeline of such commands, only the last waits for the roster. */
+static bool awaits_roster(const struct subscribing *subscribing)
+{
+    const struct command *next = subscribing->command->next;
+    return (next == NULL || next->kind == NULL || next->kind->run != run_subscribe) &&
+           roster_awaits(subscribing->wish->hub->roster, subscribing->sync);
 }
 
 void subscribing_step(struct door *door)
 {
     for (struct subscribing *i = TAILQ_FIRST(&door->pubsub.commands), *next; i != NULL; i = next) {
+        const enum torc_status status = i->sync == 0 ? readiness(i) : TORC_STATUS_OK;
         next = TAILQ_NEXT(i, listed);
-        if (i->hub->watcher == NULL || i->status != TORC_STATUS_OK)
-            finish(i, i->hub->watcher == NULL ? i->hub->status : i->status);
-        else if (i->hub->is_ready && i->unanswered == 0)
-            finish(i, TORC_STATUS_OK);
+        if (status == TORC_STATUS_OK && i->sync == 0)
+            subscribe_all(i);
+        if (status == TORC_STATUS_OK ? !awaits_roster(i) : status != TORC_STATUS_BUSY)
+            finish(i, status);
         else if (door->now_ns >= i->command->deadline_ns)
-            finish(i, TORC_STATUS_TIMED_OUT);
+            finish(i, status == TORC_STATUS_OK ? status : TORC_STATUS_TIMED_OUT);
     }
 }
 
 static bool probed(void *context, struct torc_watcher *watcher, const struct torc_event *event)
 {
-    struct probe *probe = context;
+    struct wish *wish = context;
     if (event->kind == TORC_EVENT_END)
-        probe->subscribing->status = event->status;
-    probe->subscribing->unanswered--;
-    probe->version = event->version;
-    probe->watcher = NULL;
+        wish->subscribing->status = event->status;
+    wish->version = event->version;
+    wish->probe = NULL;
     torc_watcher_close(watcher);
     return false;
 }
 
-static void begin_probe(struct subscribing *subscribing, uint32_t i)
+/* False: no memory. */
+static bool begin_wish(struct subscribing *subscribing, uint32_t i)
 {
     const struct command *command = subscribing->command;
-    struct probe *probe = &subscribing->probe[i];
+    const struct connection *connection = command->connection;
+    const struct word name = word_at(&command->words, i + 1);
+    const enum topic_kind kind = kind_of(command);
+    struct wish *wish = &subscribing->wish[i];
     uint8_t room[TORC_LIST_KEY_BYTES_MAX];
-    const struct torc_watch watch = {.bucket = command->bucket,
+    struct torc_watch watch = {.bucket = channels_bucket(connection, command->bucket),
         .flags = TORC_WATCH_MESSAGES,
-        .key = word_bytes(key_of(kind_of(command), word_at(&command->words, i + 1), room))};
-    *probe = (struct probe){.subscribing = subscribing};
-    subscribing->unanswered += torc_client_watch(command->connection->login->client, &watch, probed,
-                                   probe, &probe->watcher) == 0;
+        .key = word_bytes(key_of(kind, name, room))};
+    if (kind == TOPIC_PATTERN) {
+        watch.flags |= TORC_WATCH_PREFIX;
+        watch.key.bytes = word_literal_bytes(name);
+    }
+    *wish = (struct wish){.subscribing = subscribing, .hub = hub_hold(connection, watch)};
+    if (wish->hub == NULL)
+        return false;
+    if (kind != TOPIC_PATTERN && (wish->hub->is_prefix || wish->hub->holders > 1) &&
+        subscribing->probes++ < PROBES_MAX)
+        (void)torc_client_watch(connection->login->client, &watch, probed, wish, &wish->probe);
+    return true;
 }
 
 static void cancel(struct command *command)
@@ -179,8 +226,7 @@ static void run_subscribe(struct command *command)
 {
     static const struct command_hooks hooks = {.cancel = cancel};
     struct door *door = command->connection->door;
-    const uint32_t names = kind_of(command) != TOPIC_PATTERN ? command->words.count - 1 : 0;
-    const uint32_t probes = names < PROBES_MAX ? names : PROBES_MAX;
+    const uint32_t wishes = command->words.count - 1;
     bool is_sound = !command->connection->is_lost;
     for (uint32_t i = 1; i < command->words.count && is_sound; i++)
         is_sound = name_fits(&command->reply, word_at(&command->words, i));
@@ -193,20 +239,23 @@ static void run_subscribe(struct command *command)
         connection_answered(command);
         return;
     }
-    struct subscribing *subscribing = budget_take(&door->budget, bytes_of(probes));
-    struct hub *hub = subscribing != NULL ? hub_hold(command) : NULL;
-    if (hub == NULL) {
-        budget_return(&door->budget, subscribing, bytes_of(probes));
+    struct subscribing *subscribing = budget_take(&door->budget, bytes_of(wishes));
+    if (subscribing == NULL) {
         command_refuse(command, ERROR_NO_MEMORY);
         return;
     }
-    *subscribing = (struct subscribing){.command = command, .hub = hub, .probes = probes};
+    *subscribing = (struct subscribing){.command = command, .wishes = wishes};
+    memset(subscribing->wish, 0, wishes * sizeof *subscribing->wish);
     TAILQ_INSERT_TAIL(&door->pubsub.commands, subscribing, listed);
     command->hooks = &hooks;
     command->own = subscribing;
     command->deadline_ns = door->now_ns + SUBSCRIBE_NS;
-    for (uint32_t i = 0; i < probes; i++)
-        begin_probe(subscribing, i);
+    for (uint32_t i = 0; i < wishes; i++)
+        if (!begin_wish(subscribing, i)) {
+            reply_error(&command->reply, ERROR_NO_MEMORY);
+            finish(subscribing, TORC_STATUS_OK);
+            return;
+        }
 }
 
 /* ---- UNSUBSCRIBE, and the mode ---- */
@@ -255,56 +304,41 @@ bool subscriber_admits(struct command *command)
 
 /* ---- PUBLISH, PUBSUB ---- */
 
-/* Returns the next hub of the connection's database; with `is_private` only one that it may see. */
-static const struct hub *next_hub(
-    const struct connection *connection, const struct hub *hub, bool is_private)
+static int64_t count_receivers(const struct door *door, struct topic_id channel)
 {
-    const struct door *door = connection->door;
-    const bool sees_all = !is_private || connection->login == &door->own;
-    hub = hub != NULL ? LIST_NEXT(hub, listed) : LIST_FIRST(&door->pubsub.hubs);
-    while (hub != NULL && (hub->database != connection->database ||
-                              (!sees_all && hub->login != connection->login)))
-        hub = LIST_NEXT(hub, listed);
-    return hub;
-}
-
-static int64_t count_subscribers(
-    const struct connection *connection, enum topic_kind kind, struct word name, bool is_private)
-{
-    int64_t count = 0;
-    for (const struct hub *hub = NULL; (hub = next_hub(connection, hub, is_private)) != NULL;) {
-        const struct topic *topic = topic_find(hub, kind, name);
-        count += topic != NULL ? topic->count : 0;
-    }
-    return count;
-}
-
-static int64_t count_by_patterns(const struct connection *connection, struct word name)
-{
-    int64_t count = 0;
-    for (const struct hub *hub = NULL; (hub = next_hub(connection, hub, false)) != NULL;)
-        for (const struct topic *i = LIST_FIRST(&hub->topics[TOPIC_PATTERN]); i != NULL;
-             i = LIST_NEXT(i, listed))
-            count += word_matches(name, i->name) ? i->count : 0;
+    const struct tallies *tallies = &door->pubsub.tallies;
+    int64_t count = tally_count(tallies, channel);
+    for (const struct tally *i = LIST_FIRST(&tallies->of_kind[TOPIC_PATTERN]);
+         i != NULL && channel.kind == TOPIC_CHANNEL; i = LIST_NEXT(i, listed))
+        if (i->id.bucket == channel.bucket && word_matches(channel.name, i->id.name))
+            count += i->count;
     return count;
 }
 
 static enum plan_next publish(struct plan *plan, enum topic_kind kind)
 {
+    const struct connection *connection = plan->connection;
     const struct word name = plan_word(plan, 1);
-    int64_t *count = PLAN_STATE(plan, int64_t);
+    const uint16_t bucket = channels_bucket(connection, plan->bucket);
+    int64_t *before = PLAN_STATE(plan, int64_t);
+    if (!name_fits(plan->reply, name))
+        return PLAN_REPLIED;
+    /* Counted in both rounds: a subscriber may get the message and leave before this is answered,
+     * and the announcement of a new one may be on its way. */
+    const int64_t count = count_receivers(connection->door, (struct topic_id){name, kind, bucket});
     if (plan->round != 0) {
-        reply_number(plan->reply, *count);
+        reply_number(plan->reply, count > *before ? count : *before);
         return PLAN_REPLIED;
     }
+    *before = count;
+    (void)roster_of(connection->door, connection->login, bucket); /* for a script's next count */
     uint8_t *room = kind == TOPIC_SHARD ? plan_take(plan, name.bytes + SHARD_SUFFIX_BYTES) : NULL;
-    if (!name_fits(plan->reply, name) || (kind == TOPIC_SHARD && room == NULL))
+    if (kind == TOPIC_SHARD && room == NULL)
         return PLAN_REPLIED;
-    /* Counted now: a subscriber may get the message, and leave, before this is answered. */
-    *count = count_subscribers(plan->connection, kind, name, false) +
-             (kind == TOPIC_CHANNEL ? count_by_patterns(plan->connection, name) : 0);
-    plan_add(plan, TORC_DO_PUBLISH, TORC_TYPE_NONE, key_of(kind, name, room))->value =
-        word_bytes(plan_word(plan, 2));
+    struct torc_action *action =
+        plan_add(plan, TORC_DO_PUBLISH, TORC_TYPE_NONE, key_of(kind, name, room));
+    action->bucket = bucket;
+    action->value = word_bytes(plan_word(plan, 2));
     return PLAN_LAST;
 }
 
@@ -318,30 +352,59 @@ static enum plan_next plan_spublish(struct plan *plan)
     return publish(plan, TOPIC_SHARD);
 }
 
-/* True if an earlier hub that the connection sees has the same topic. */
-static bool is_repeated(const struct connection *connection, const struct topic *topic)
+/* Finds the bucket of the connection's channels. False: it is missing, or not the account's. */
+static bool find_bucket(const struct connection *connection, uint16_t *bucket)
 {
-    for (const struct hub *hub = NULL; (hub = next_hub(connection, hub, true)) != topic->hub;)
-        if (topic_find(hub, topic->kind, topic->name) != NULL)
-            return true;
-    return false;
+    uint16_t selected;
+    if (!database_find(connection->login, connection->database, &selected))
+        return false;
+    *bucket = channels_bucket(connection, selected);
+    return login_has_bucket(connection->login, *bucket);
+}
+
+/* An account sees the channels that it may subscribe to, and of patterns only the number. */
+static bool may_see(const struct login *login, struct topic_id id)
+{
+    return (login->account.rights & TORC_RIGHT_READ) != 0 &&
+           (id.kind == TOPIC_PATTERN || login_has_key(login, id.name));
+}
+
+static int64_t count_subscribers(
+    const struct connection *connection, enum topic_kind kind, struct word name)
+{
+    struct topic_id id = {.name = name, .kind = kind};
+    return find_bucket(connection, &id.bucket) && may_see(connection->login, id)
+               ? tally_count(&connection->door->pubsub.tallies, id)
+               : 0;
 }
 
 /* Appends the names that match to `names`, unless that is NULL. Returns how many there are. */
 static size_t list_topics(const struct connection *connection, enum topic_kind kind,
     struct word pattern, struct reply *names)
 {
+    const struct tally *i;
     size_t count = 0;
-    for (const struct hub *hub = NULL; (hub = next_hub(connection, hub, true)) != NULL;)
-        for (const struct topic *i = LIST_FIRST(&hub->topics[kind]); i != NULL;
-             i = LIST_NEXT(i, listed)) {
-            if (is_repeated(connection, i) || !word_matches(i->name, pattern))
-                continue;
-            count++;
-            if (names != NULL)
-                reply_string(names, i->name.at, i->name.bytes);
-        }
+    uint16_t bucket;
+    if (!find_bucket(connection, &bucket))
+        return 0;
+    LIST_FOREACH(i, &connection->door->pubsub.tallies.of_kind[kind], listed)
+    {
+        if (i->count == 0 || i->id.bucket != bucket || !may_see(connection->login, i->id) ||
+            !word_matches(i->id.name, pattern))
+            continue;
+        count++;
+        if (names != NULL)
+            reply_string(names, i->id.name.at, i->id.name.bytes);
+    }
     return count;
+}
+
+/* Returns the roster of the connection's channels, or NULL. */
+static struct roster *open_roster(const struct connection *connection)
+{
+    uint16_t bucket;
+    return find_bucket(connection, &bucket) ? roster_of(connection->door, connection->login, bucket)
+                                            : NULL;
 }
 
 static void answer_pubsub(struct command *command)
@@ -362,7 +425,7 @@ static void answer_pubsub(struct command *command)
         reply_array(reply, 2 * (size_t)(words->count - 2));
         for (uint32_t i = 2; i < words->count; i++) {
             reply_string(reply, word_at(words, i).at, word_at(words, i).bytes);
-            reply_number(reply, count_subscribers(connection, kind, word_at(words, i), true));
+            reply_number(reply, count_subscribers(connection, kind, word_at(words, i)));
         }
     } else if (word_is(verb, "numpat") && words->count == 2) {
         reply_number(reply, (int64_t)list_topics(connection, TOPIC_PATTERN, pattern, NULL));
@@ -374,18 +437,46 @@ static void answer_pubsub(struct command *command)
     }
 }
 
+static void resume(struct command *command)
+{
+    command->resume = NULL;
+    connection_resume(command->connection);
+}
+
+/* PUBLISH waits only for a roster that starts, PUBSUB also for a sync. Half of the command's time
+ * is left for its work. */
+bool pubsub_delays(struct command *command)
+{
+    struct connection *connection = command->connection;
+    const struct door *door = connection->door;
+    if (command->resume == resume)
+        return true;
+    const bool has_time =
+        !connection->is_lost && door->now_ns + door_answer_ns(door) / 2 < command->deadline_ns;
+    struct roster *roster = has_time ? open_roster(connection) : NULL;
+    if (roster != NULL && command->kind->answer == answer_pubsub && connection->sync == 0)
+        connection->sync = roster_sync(roster);
+    if (roster != NULL && (roster_is_starting(roster) || roster_awaits(roster, connection->sync))) {
+        door_wait(command, resume);
+        return true;
+    }
+    connection->sync = 0;
+    return false;
+}
+
+#define PUBLISHES  (COMMAND_WRITE | COMMAND_FAST | COMMAND_COUNTS)
 #define SUBSCRIBES (COMMAND_ALONE | COMMAND_LONG)
 
 const struct command_kind pubsub_kinds[] = {
     {"psubscribe", -2, SUBSCRIBES, .group = "pubsub",
         .summary = "receives the messages of all channels that match", .run = run_subscribe},
-    {"publish", 3, COMMAND_WRITE | COMMAND_FAST | COMMAND_MORE_KEYS, .group = "pubsub",
+    {"publish", 3, PUBLISHES | COMMAND_MORE_KEYS, .group = "pubsub",
         .summary = "sends a message to the subscribers of a channel", .plan = plan_publish},
-    {"pubsub", -2, 0, .group = "pubsub", .summary = "lists the subscriptions of this torc-redis",
-        .answer = answer_pubsub},
+    {"pubsub", -2, COMMAND_COUNTS, .group = "pubsub",
+        .summary = "lists the subscriptions of all proxies", .answer = answer_pubsub},
     {"punsubscribe", -1, COMMAND_ALONE, .group = "pubsub", .summary = "undoes PSUBSCRIBE",
         .answer = answer_unsubscribe},
-    {"spublish", 3, COMMAND_WRITE | COMMAND_FAST, 1, 1, 1, .group = "pubsub",
+    {"spublish", 3, PUBLISHES, 1, 1, 1, .group = "pubsub",
         .summary = "sends a message to the subscribers of a shard channel", .plan = plan_spublish},
     {"ssubscribe", -2, SUBSCRIBES, 1, -1, 1, .group = "pubsub",
         .summary = "receives the messages of shard channels", .run = run_subscribe},

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Proxies tell each other their numbers of subscribers by messages of one reserved channel. A
+ * roster announces those of this proxy, and adds those of the others to the tallies (tally.h).
+ * Nothing is stored in the cluster. docs/internals/redis.md has the rules.
+ *
+ * Context: the thread of the event loop.
+ */
+#ifndef WAITING_ROSTER_H
+#define WAITING_ROSTER_H
+
+#include "tools/redis/waiting/tally.h"
+
+struct door;
+struct login;
+struct roster;
+
+/* Returns the roster for a login's channels in a bucket, and starts it at its first use. It lasts
+ * at least as long as the login. NULL: no memory. */
+struct roster *roster_of(struct door *door, struct login *login, uint16_t bucket);
+
+/* Count a subscriber of this proxy, or a TOPIC_MASTER once. False: no memory. */
+bool roster_add(struct roster *roster, enum topic_kind kind, struct word name);
+void roster_remove(struct roster *roster, enum topic_kind kind, struct word name);
+
+/* Returns a number other than 0 for roster_awaits. */
+uint64_t roster_sync(struct roster *roster);
+
+/*
+ * True until the cluster has all of this proxy's changes from before that roster_sync, and the
+ * tallies have all that the cluster had then. False also if the roster makes no progress: counts
+ * are not worth a failed command.
+ */
+bool roster_awaits(const struct roster *roster, uint64_t sync);
+
+/* True while a new roster waits for the other proxies to answer. */
+bool roster_is_starting(const struct roster *roster);
+
+/* Call from door_step; the second returns when that is due. */
+void rosters_step(struct door *door);
+uint64_t rosters_wake_ns(const struct door *door);
+
+/* True if changes are on their way to the cluster. A proxy that stops waits for them. */
+bool rosters_are_announcing(const struct door *door);
+
+/* Frees the rosters of a login whose client is closed. */
+void rosters_free(struct door *door, const struct login *login);
+
+#endif
