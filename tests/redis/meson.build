@@ -30,6 +30,8 @@ test('lab-like-redis', own_net, args: [files('lab_like_redis'), '--seeds', '2'],
   depends: [torcd, torc, torc_redis], suite: ['cluster', 'lab', 'main'], timeout: 240)
 test('lab-redis-queue', files('lab_applications'), args: ['--debian', '--rounds', '1', '--jobs', '100', 'celery'],
   env: lab_env, depends: [torcd, torc, torc_redis], suite: ['cluster', 'lab'], timeout: 240)
+test('lab-redis-sentinel', files('lab_sentinel'), env: lab_env, depends: [torcd, torc, torc_redis],
+  suite: ['cluster', 'lab'], timeout: 240)
 test('lab-redis-waiting', own_net, args: files('lab_waiting'), env: lab_env, depends: [torcd, torc, torc_redis],
   suite: ['cluster', 'lab'], timeout: 240)
 test('lab-import-sources', own_net, args: files('lab_import_sources'), env: lab_env, depends: [torcd, torc],
@@ -42,7 +44,7 @@ test('lab-doors', own_net, args: files('lab_doors'), env: lab_env, depends: [tor
   suite: ['cluster', 'lab'], timeout: 120)
 test('lab-redis-sockets', own_net, args: files('lab_sockets'), env: lab_env, suite: ['cluster', 'lab'], timeout: 120,
   depends: [torc_redis, executable('without-pwait2', 'without_pwait2.c', c_args: '-D_GNU_SOURCE')])
-foreach name, arguments : {'redis_clients': ['--all'], 'applications': [], 'like_redis': ['--seeds', '100']}
+foreach name, arguments : {'redis_clients': ['--all'], 'sentinel': ['--all'], 'applications': [], 'like_redis': ['--seeds', '100']}
   test('all-' + name.replace('_', '-'), files('lab_' + name), args: arguments, env: lab_env,
     depends: [torcd, torc, torc_redis], suite: 'applications', is_parallel: false, timeout: 1800)
 endforeach

@@ -6,11 +6,13 @@ import dataclasses
 import os
 import shutil
 import subprocess
+import sys
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 CACHE = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "torc/redis-applications"
 INSTALL_S = 600
+SKIPPED = 77
 # Debian's packages are those of the release: tools/deps applications.
 NPM = """@keyv/redis@5.1.6 @socket.io/redis-adapter@8.3.0 bullmq@6.9.0 connect-redis@9.0.0 express@5.3.0
 express-rate-limit@8.7.6 express-session@1.19.0 ioredis@6.2.0 keyv@5.6.0 rate-limit-redis@6.0.1
@@ -66,6 +68,22 @@ class Application:
             return f"{command[0]} failed: {done.stderr.strip()[-300:]}"
         stamp.write_text(" ".join(command), encoding="utf-8")
         return None
+
+
+def installed(chosen: list) -> list:
+    """Returns those of the applications that can run, and names the others. Installing needs the machine's network.
+    The calling program then starts again, where no other test can take its ports."""
+    if "TORC_LEFT_OUT" not in os.environ:
+        reasons = {source: one.install() for source, one in {one.source: one for one in chosen}.items()}
+        for one in chosen:
+            if reasons[one.source]:
+                print(f"{one.title}: left out: {reasons[one.source]}", flush=True)
+        os.environ["TORC_LEFT_OUT"] = ",".join(source for source, reason in reasons.items() if reason)
+        os.execv(HERE.parents[1] / "harness/own_net", ["own_net", sys.executable, *sys.argv])
+    ready = [one for one in chosen if one.source not in os.environ["TORC_LEFT_OUT"].split(",")]
+    if not ready:
+        sys.exit(SKIPPED)
+    return ready
 
 
 LARAVEL = "php-cli php-redis php-illuminate-cache php-illuminate-events php-illuminate-queue php-illuminate-redis"
