@@ -322,6 +322,18 @@ static void each_element_is_popped_once_while_nodes_fail(void **state)
     CHECK(0, "EXISTS q", ":0");
 }
 
+static void a_pipeline_of_scripts_may_outlast_the_timeout(void **state)
+{
+    (void)state;
+    world_faults(world, 0, 0, 0, 20 * MS);
+    for (unsigned i = 0; i < 40; i++)
+        say(1, "EVAL \"return redis.call('incr','n')\" 0");
+    run(DOOR_ANSWER_NS);
+    assert_true(user[1]->commands > 1);
+    run(2 * (uint64_t)DOOR_ANSWER_NS);
+    HAS(heard(1, MS), ":39 :40");
+}
+
 /* ---- messages ---- */
 
 static void messages_reach_channels_and_patterns(void **state)
@@ -668,6 +680,7 @@ int main(int count, char **values)
         TEST(commands_behind_an_abandoned_one_do_not_run),
         TEST(no_element_is_lost_in_a_long_outage),
         TEST(each_element_is_popped_once_while_nodes_fail),
+        TEST(a_pipeline_of_scripts_may_outlast_the_timeout),
         TEST(messages_reach_channels_and_patterns),
         TEST(a_subscriber_outlasts_a_node),
         TEST(a_subscriber_that_does_not_read_is_closed),

@@ -467,6 +467,15 @@ void command_run(struct command *command)
     }
 }
 
+/* True if the commands behind an answered one get their time again. A pipeline of scripts may take
+ * longer than one timeout although the cluster answers each request. */
+static bool renews_deadlines(const struct command *command)
+{
+    const struct buffer *reply = &command->reply.buffer;
+    return (command->kind->flags & COMMAND_LONG) != 0 ||
+           (command->kind->run == run_eval && reply->used != 0 && *reply->bytes != '-');
+}
+
 void connection_answered(struct command *command)
 {
     struct connection *connection = command->connection;
@@ -476,7 +485,7 @@ void connection_answered(struct command *command)
     }
     TORC_ASSERT(command->state == COMMAND_RUNNING);
     command_set_done(command);
-    if ((command->kind->flags & COMMAND_LONG) != 0)
+    if (renews_deadlines(command))
         for (struct command *i = connection->waiting; i != NULL; i = i->next)
             i->deadline_ns = connection->door->now_ns + door_answer_ns(connection->door);
     count_ended(connection, is_write(command));
