@@ -192,7 +192,7 @@ static const struct verb_rule {
     [TORC_DO_APPEND] = {TORC_IF_PRESENT | TORC_NO_VALUES | TORC_CHAINED,
         USES_NAME | USES_VALUE | USES_EXPIRY, TYPE(STREAM), true},
     [TORC_DO_RANGE] = {SELECTING | BOUNDED | EXCLUDING | TORC_BY_CURSOR | TORC_NO_VALUES |
-                           TORC_FOLLOWS | TORC_GROUPS,
+                           TORC_FOLLOWS | TORC_GROUPS | TORC_ANY_SCORE,
         USES_SPAN | USES_NAME | USES_LAST, COLLECTIONS, false},
     [TORC_DO_FIND] = {SELECTING, USES_SPAN | USES_VALUE, TYPE(LIST), false},
     [WIRE_DO_DELIVER] = {TORC_GROUPS | TORC_PARTLY, USES_CONSUMER | USES_LAST_NUMBER | USES_LIMIT,
@@ -217,6 +217,8 @@ static bool range_is_sound(const struct torc_action *action)
         action->name.bytes + action->last.bytes != 0 || (flags & EXCLUDING) != 0;
     if ((flags & TORC_FOLLOWS) != 0 &&
         ((type != TYPE(MAP) && (flags & TORC_GROUPS) == 0) || (flags & TORC_REMOVES) != 0))
+        return false;
+    if ((flags & TORC_ANY_SCORE) != 0 && (type != TYPE(SORTED) || (flags & TORC_BY_NAME) == 0))
         return false;
     switch (flags & (BOUNDED | TORC_BY_CURSOR)) {
     case 0:

@@ -20,7 +20,7 @@
 #define WIRE_PIECES_MAX 32u
 
 /* An action with one of these flags needs level 3. */
-#define WIRE_FLAGS_OF_LEVEL_3 (TORC_CHAINED | TORC_GROUPS)
+#define WIRE_FLAGS_OF_LEVEL_3 (TORC_CHAINED | TORC_GROUPS | TORC_ANY_SCORE)
 
 /* Returns the flags of an action, and one of those if its type needs that level. */
 static inline uint32_t wire_level_flags(const struct torc_action *action)

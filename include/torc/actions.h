@@ -180,6 +180,9 @@ enum torc_action_flag {
      * consumer groups of torc-redis. Other actions do not see these, so copy them with the entries.
      * If a stream has any, a RANGE from 0 to -1 without flags and limit is TOO_LARGE. */
     TORC_GROUPS = 1 << 20,
+    /* From level 3 on: BY_NAME selects among all elements of a sorted collection. Their names must
+     * rise with their ranks; otherwise it is unspecified which are selected. */
+    TORC_ANY_SCORE = 1 << 21,
 };
 
 /* What SET has done. */

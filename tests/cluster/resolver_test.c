@@ -343,6 +343,10 @@ static void level_2_has_no_timed_holds_and_keeps_no_outcome(void **state)
         .key = TORC_TEXT("stream"),
         .name = TORC_TEXT("12345678")};
     const struct torc_action later[] = {chained,
+        {.verb = TORC_DO_RANGE,
+            .type = TORC_TYPE_SORTED,
+            .flags = TORC_BY_NAME | TORC_ANY_SCORE,
+            .key = chained.key},
         {.verb = TORC_DO_RANGE, .type = TORC_TYPE_STREAM, .flags = TORC_GROUPS, .key = chained.key},
         {.verb = TORC_DO_SET, .type = TORC_TYPE_PIECES, .key = chained.key, .name = {"", 1}}};
     for (size_t i = 0; i < sizeof later / sizeof *later; i++) {

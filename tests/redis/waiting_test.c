@@ -322,6 +322,18 @@ static void each_element_is_popped_once_while_nodes_fail(void **state)
     CHECK(0, "EXISTS q", ":0");
 }
 
+/* ---- other commands that need real nodes ---- */
+
+static void ranges_by_text_span_scores(void **state)
+{
+    (void)state;
+    CHECK(0, "ZADD z 1 a 2 b 2 c 2 d 3 e 4 g 5 h", ":7");
+    CHECK(0, "ZRANGEBYLEX z (c [e", "*2 $1 d $1 e");
+    CHECK(0, "ZREVRANGEBYLEX z + [f", "*2 $1 h $1 g");
+    CHECK(0, "ZLEXCOUNT z [0 (z", ":7");
+    CHECK(0, "ZREMRANGEBYLEX z (a (h", ":5");
+}
+
 static void a_pipeline_of_scripts_may_outlast_the_timeout(void **state)
 {
     (void)state;
@@ -680,6 +692,7 @@ int main(int count, char **values)
         TEST(commands_behind_an_abandoned_one_do_not_run),
         TEST(no_element_is_lost_in_a_long_outage),
         TEST(each_element_is_popped_once_while_nodes_fail),
+        TEST(ranges_by_text_span_scores),
         TEST(a_pipeline_of_scripts_may_outlast_the_timeout),
         TEST(messages_reach_channels_and_patterns),
         TEST(a_subscriber_outlasts_a_node),

@@ -174,6 +174,30 @@ static bool rank_of_name(
     return true;
 }
 
+/* Goes to an element of a sorted collection that has the score among which a name belongs. */
+static bool seek_score_of(struct kv_tree *tree, struct torc_bytes name, struct kv_element *element)
+{
+    uint32_t low = 0, high = kv_elements_of(tree->page) - 1;
+    uint8_t highest[TORC_SCORE_BYTES];
+    if (!kv_element_seek(tree, high, element))
+        return false;
+    memcpy(highest, element->score, sizeof highest);
+    if (!kv_element_seek(tree, low, element))
+        return false;
+    if (memcmp(highest, element->score, sizeof highest) == 0)
+        return true;
+    while (low < high) {
+        const uint32_t middle = low + (high - low) / 2;
+        if (!kv_element_seek(tree, middle, element))
+            return false;
+        if (kv_bytes_compare(element->name, name) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return kv_element_seek(tree, low, element);
+}
+
 static bool rank_of_bound(
     struct kv_acting *acting, struct torc_bytes bound, enum side side, uint32_t *rank)
 {
@@ -188,10 +212,11 @@ static bool rank_of_bound(
             name.bytes = sizeof name.data;
         }
     } else if (kv_type_of(tree) == TORC_TYPE_SORTED) {
-        struct kv_element lowest;
-        if (!kv_element_seek(tree, 0, &lowest))
+        struct kv_element near;
+        if (!((acting->action->flags & TORC_ANY_SCORE) != 0 ? seek_score_of(tree, bound, &near)
+                                                            : kv_element_seek(tree, 0, &near)))
             return false;
-        name = kv_name_by_score(lowest.score, bound);
+        name = kv_name_by_score(near.score, bound);
     } else {
         name = kv_name_of(kv_type_of(tree), bound);
     }

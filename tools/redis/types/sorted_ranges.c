@@ -2,7 +2,11 @@
  *
  * The commands on ranges of a sorted set: by rank, by score, or by the members' text.
  */
+#include <torc/admin.h>
+
+#include "engine/wire/level.h"
 #include "tools/redis/commands/commands.h"
+#include "tools/redis/session/connection.h"
 #include "tools/redis/types/collection.h"
 
 enum order {
@@ -61,6 +65,8 @@ static bool read_texts(
         before = true;
     }
     range->flags = TORC_BY_NAME | (after ? TORC_AFTER_FIRST : 0) | (before ? TORC_BEFORE_LAST : 0);
+    if (torc_client_level(plan->connection->login->client) >= LEVEL_0_3)
+        range->flags |= TORC_ANY_SCORE;
     if (word_is(min, "+") || word_is(max, "-") || word_is(max, "("))
         range_clear(range);
     return true;
