@@ -16,7 +16,7 @@ void client_results_of_read(
 /* True for a write that the head appends only once it has reserved room for the results. */
 static inline bool client_reserves_room(uint8_t operation, uint64_t argument)
 {
-    return operation == WIRE_OP_COMMIT && argument != 0;
+    return (operation == WIRE_OP_COMMIT || operation == WIRE_OP_HOLD) && argument != 0;
 }
 
 /* Call when an ANSWER has all the results: frees the room that the head has reserved for them. */

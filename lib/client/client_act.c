@@ -49,33 +49,34 @@ static int take_slot(const struct client_call_slot *slot, int status)
     return status;
 }
 
-int client_list_submit(struct torc_client *client, const struct torc_list *list,
-    struct wire_key anchor, torc_acted_callback callback, void *context)
+int client_list_bind(struct torc_client *client, struct client_list_call *call)
 {
     struct client_call_slot *slot;
-    const int status = list != NULL ? find_slot(client, callback, context, &slot) : -TORC_EINVAL;
+    const int status = find_slot(client, call->done, call->context, &slot);
     if (status != 0)
         return status;
-    const uint64_t now_ns = client_now_ns();
+    const uint64_t now_ns = client_now_ns(), timeout_ns = call->list.timeout_ns;
     client->acts.now_ns = now_ns; /* the last step may be long ago, and sessions stale since */
-    const struct client_list_call call = {.list = *list,
-        .branch = anchor,
-        .deadline_ns =
-            list->timeout_ns < UINT64_MAX - now_ns ? now_ns + list->timeout_ns : UINT64_MAX,
-        .done = ended,
-        .context = slot};
-    return take_slot(slot, client_acts_submit(&client->acts, &call));
+    call->deadline_ns = timeout_ns < UINT64_MAX - now_ns ? now_ns + timeout_ns : UINT64_MAX;
+    call->done = ended;
+    call->context = slot;
+    return 0;
 }
 
-int client_list_answer(struct torc_client *client, enum torc_status status,
-    torc_acted_callback callback, void *context)
+int client_list_submitted(const struct client_list_call *call, int status)
 {
-    struct client_call_slot *slot;
-    const int found = find_slot(client, callback, context, &slot);
-    if (found != 0)
-        return found;
-    const struct client_list_call call = {.done = ended, .context = slot};
-    return take_slot(slot, client_acts_answer(&client->acts, &call, status));
+    return take_slot(call->context, status);
+}
+
+static int client_list_submit(struct torc_client *client, const struct torc_list *list,
+    struct wire_key anchor, torc_acted_callback callback, void *context)
+{
+    if (list == NULL)
+        return -TORC_EINVAL;
+    struct client_list_call call = {
+        .list = *list, .branch = anchor, .done = callback, .context = context};
+    const int status = client_list_bind(client, &call);
+    return status != 0 ? status : take_slot(call.context, client_acts_submit(&client->acts, &call));
 }
 
 int torc_client_act(struct torc_client *client, const struct torc_list *list,

@@ -8,16 +8,11 @@
 
 #include <torc/tx.h>
 
-#include "engine/client/tx/act.h"
+#include "engine/client/tx/txn.h"
 
 /* As torc_act, for an XA branch under that anchor (struct client_list_call). */
 int client_prepare(struct torc_client *client, const struct torc_list *list, struct wire_key anchor,
     struct torc_acted *acted);
-
-/* True if the transaction has neither read nor queued anything. Its prepare leaves no branch. */
-bool client_tx_is_empty(const struct torc_transaction *tx);
-/* True if it has queued an action that writes. */
-bool client_tx_writes(const struct torc_transaction *tx);
 
 /* As torc_tx_commit, but prepares a branch under that anchor. */
 int client_tx_prepare(struct torc_transaction *tx, struct wire_key anchor, uint64_t timeout_ns,
@@ -33,17 +28,14 @@ bool client_await_endings(struct torc_client *client, uint64_t timeout_ns);
 
 /* ---- between client_act.c, client_tx.c and client_tx_sync.c; these do not wait ---- */
 
-/* torc_client_act, with the anchor of a branch or an empty one. */
-int client_list_submit(struct torc_client *client, const struct torc_list *list,
-    struct wire_key anchor, torc_acted_callback callback, void *context);
-/* As client_acts_answer. */
-int client_list_answer(struct torc_client *client, enum torc_status status,
-    torc_acted_callback callback, void *context);
-/* torc_client_tx_commit, likewise. */
+/* Sets the call's deadline from its list's timeout, and puts a free slot before its callback. */
+int client_list_bind(struct torc_client *client, struct client_list_call *call);
+/* Takes that slot if `status` is 0. Returns `status`. */
+int client_list_submitted(const struct client_list_call *call, int status);
+/* torc_client_tx_commit, with the anchor of a branch or an empty one. */
 int client_tx_submit(struct torc_transaction *tx, struct wire_key anchor, uint64_t timeout_ns,
     torc_acted_callback callback, void *context);
 struct torc_client *client_of_tx(const struct torc_transaction *tx);
-void client_tx_drop_writes(struct torc_transaction *tx);
 
 /* The context of client_list_wake, which is the callback of a call that is waited for. */
 struct client_list_wait {

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "engine/base/prng.h"
+#include "engine/client/tx/txn_state.h"
 #include "lib/client/client_act.h"
 #include "lib/client/client_host.h"
 
@@ -79,16 +80,17 @@ int torc_tx_commit(struct torc_transaction *tx, uint64_t timeout_ns, struct torc
 /* One attempt of torc_tx_run. A body that gives up may have done so for values that never belonged
  * together, so its reads are checked, too. */
 static int run_once(struct torc_client *client, torc_tx_body body, void *context,
-    uint64_t deadline_ns, struct torc_acted *acted)
+    struct torc_tx_attempts *attempts, uint64_t deadline_ns, struct torc_acted *acted)
 {
     struct torc_transaction *tx;
     *acted = (struct torc_acted){.outcome = TORC_REFUSED, .refused = SIZE_MAX};
     int status = torc_tx_begin(client, &tx);
     if (status != 0)
         return status;
+    tx->usual_attempts = attempts;
     const int verdict = body(tx, context);
     if (verdict != 0)
-        client_tx_drop_writes(tx);
+        (void)torc_tx_drop_writes(tx); /* with a read in flight, the commit fails too */
     const uint64_t now_ns = client_now_ns();
     if (now_ns >= deadline_ns) { /* a commit would end as unknown */
         torc_tx_rollback(tx);
@@ -109,6 +111,7 @@ static int run_once(struct torc_client *client, torc_tx_body body, void *context
 int torc_tx_run(struct torc_client *client, torc_tx_body body, void *context, uint64_t timeout_ns,
     struct torc_acted *acted)
 {
+    struct torc_tx_attempts attempts = {0};
     struct torc_acted own;
     if (!client_may_wait(client) || body == NULL)
         return -TORC_EINVAL;
@@ -117,7 +120,7 @@ int torc_tx_run(struct torc_client *client, torc_tx_body body, void *context, ui
     acted = acted != NULL ? acted : &own;
     for (uint64_t conflicts = 1;; conflicts += conflicts < 8) {
         const uint64_t began_ns = client_now_ns();
-        const int status = run_once(client, body, context, deadline_ns, acted);
+        const int status = run_once(client, body, context, &attempts, deadline_ns, acted);
         const uint64_t now_ns = client_now_ns(), took_ns = now_ns - began_ns + 1;
         const uint64_t window_ns = took_ns * conflicts;
         const uint64_t pause_ns =

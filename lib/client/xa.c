@@ -289,7 +289,9 @@ static struct wire_key anchor_of(const struct call *call, const struct xa_client
 /* Returns the XA code of a prepare, or of a commit in one phase, that was submitted. */
 static int code_of(const struct torc_client *client, const struct torc_acted *acted)
 {
-    const char *reason = torc_client_status_text(client, acted->status);
+    const char *reason = acted->status == TORC_STATUS_TOO_LARGE
+                             ? torc_tx_limit_text(torc_tx_exceeded(client))
+                             : torc_client_status_text(client, acted->status);
     /* With TOO_OLD it took effect, and only its results are lost. */
     if (acted->outcome == TORC_DONE ||
         (acted->outcome == TORC_OUTCOME_UNKNOWN && acted->status == TORC_STATUS_TOO_OLD))
@@ -321,10 +323,10 @@ static int submit(const struct call *call, struct xa_branch *branch, bool prepar
     if (torc_client_pending(client) != 0)
         return xa_fail(XA_RBPROTO, "calls of the branch were still in flight at xa_end");
     /* T22: the other branches of its transaction may not hold their keys yet. */
-    const bool is_empty = client_tx_is_empty(branch->tx);
+    const bool is_empty = txn_is_empty(branch->tx);
     const bool holds_reads =
         !settings->releases_reads && branch->client->may_hold && !MUTANT(xa_reads_not_held);
-    const bool must_stay = settings->prepares_at_end || client_tx_writes(branch->tx);
+    const bool must_stay = settings->prepares_at_end || txn_writes(branch->tx);
     const bool stays = must_stay || (holds_reads && !is_empty);
     if (MUTANT(xa_reads_unchecked) && prepares && !stays)
         return XA_RDONLY;
@@ -344,7 +346,9 @@ static int submit(const struct call *call, struct xa_branch *branch, bool prepar
             branch->tx = NULL;
     }
     if (error != 0 && acted.status == TORC_STATUS_OK)
-        return xa_fail(XA_RBOTHER, "%s", torc_strerror(error));
+        return xa_fail(XA_RBOTHER, "%s",
+            error == -TORC_ETOOBIG ? torc_tx_limit_text(torc_tx_exceeded(client))
+                                   : torc_strerror(error));
     const int code = code_of(client, &acted);
     if (code == XA_RBOTHER && prepares && stays && !must_stay)
         return xa_fail(code,

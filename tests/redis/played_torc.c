@@ -282,9 +282,6 @@ static void end_list(const struct waiting *waiting, bool has_trouble)
         .outcome = played.trouble.outcome, .status = played.trouble.status, .refused = SIZE_MAX};
     if (!has_trouble)
         acted = do_list(&waiting->call, done);
-    static struct client_call_slot slot;
-    slot.acted = waiting->acted;
-    waiting->client->list_slot = &slot;
     waiting->acted(waiting->context, &acted);
     if (played.settling_count == settling)
         free((void *)waiting->call.key);
@@ -414,7 +411,7 @@ int torc_client_settle(struct torc_client *client, uint64_t timeout_ns)
     assert_true(timeout_ns != 0 && played.ending->call.operation < TORC_OPERATION_GET);
     if (!played.can_settle)
         return -TORC_EFORGOTTEN;
-    client->list_slot = NULL;
+    client->acts.counters.settled++;
     played.settling[played.settling_count++] = *played.ending;
     return 0;
 }

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What libtorc's own transactions need, to run on the lists of played_torc.c.
+ * What libtorc's own transactions need, to run on the lists of played_torc.c. They cannot open.
  */
+#include <stdlib.h>
+
+#include "engine/client/tx/txn_state.h"
 #include "lib/client/client_act.h"
 #include "lib/client/client_host.h"
 #include "tests/harness/memory_fixture.h"
@@ -11,17 +14,67 @@ uint64_t client_deadline(uint64_t timeout_ns)
     return timeout_ns;
 }
 
-int client_list_submit(struct torc_client *client, const struct torc_list *list,
-    struct wire_key anchor, torc_acted_callback callback, void *context)
+int client_list_bind(struct torc_client *client, struct client_list_call *call)
 {
-    assert_int_equal(anchor.key.bytes, 0);
-    return torc_client_act(client, list, callback, context);
+    (void)client;
+    call->deadline_ns = call->list.timeout_ns;
+    return 0;
 }
 
-int client_list_answer(struct torc_client *client, enum torc_status status,
-    torc_acted_callback callback, void *context)
+int client_list_submitted(const struct client_list_call *call, int status)
 {
-    (void)client, (void)callback, (void)context;
+    (void)call;
+    return status;
+}
+
+int client_acts_submit(struct client_acts *acts, const struct client_list_call *call)
+{
+    struct torc_list list = call->list;
+    list.timeout_ns = call->deadline_ns;
+    assert_int_equal(call->branch.key.bytes, 0);
+    return torc_client_act(
+        client_of_tx(&(struct torc_transaction){.acts = acts}), &list, call->done, call->context);
+}
+
+int client_acts_answer(
+    struct client_acts *acts, const struct client_list_call *call, enum torc_status status)
+{
+    (void)acts, (void)call;
     fail_msg("a transaction is committed that is empty or has a conflict: %d", status);
     return -TORC_EINVAL;
+}
+
+bool txn_open_is_offered(const struct client_acts *acts)
+{
+    (void)acts;
+    return false;
+}
+
+uint64_t txn_open_epoch(const struct client_acts *acts)
+{
+    (void)acts;
+    return 0;
+}
+
+int txn_open_submit(struct txn_call *call)
+{
+    (void)call;
+    abort();
+}
+
+void txn_open_leave(struct torc_transaction *tx)
+{
+    (void)tx;
+    abort();
+}
+
+void txn_open_drop_writes(struct torc_transaction *tx)
+{
+    txn_open_leave(tx);
+}
+
+void txn_open_review(struct torc_transaction *tx, bool commits)
+{
+    (void)commits;
+    txn_open_leave(tx);
 }

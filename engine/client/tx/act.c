@@ -16,8 +16,6 @@
 #include "engine/client/tx/act_plan.h"
 #include "engine/wire/level.h"
 
-#define RING_LOOK_NS 10000000u /* between two looks why there is no ring */
-
 static void advance(struct act *act);
 
 /* ---- the end ---- */
@@ -48,13 +46,14 @@ static void report_unknown(struct act *act, enum torc_status status)
                     .outcome = TORC_OUTCOME_UNKNOWN, .status = status, .refused = SIZE_MAX});
 }
 
-static void note_held(const struct act *act, bool has_failed)
+void act_note_held(
+    const struct client_acts *acts, struct wire_key key, uint64_t deadline_ns, bool has_failed)
 {
-    const struct client_core *core = act->job.acts->core;
-    const struct client_held held = {.key = act->held.key.data,
-        .key_bytes = act->held.key.bytes,
-        .bucket = client_core_bucket_id(core, act->held.bucket),
-        .deadline_ns = act->deadline_ns,
+    const struct client_core *core = acts->core;
+    const struct client_held held = {.key = key.key.data,
+        .key_bytes = key.key.bytes,
+        .bucket = client_core_bucket_id(core, key.bucket),
+        .deadline_ns = deadline_ns,
         .has_failed = has_failed};
     if (core->config.held != NULL)
         core->config.held(core->config.held_context, &held);
@@ -70,7 +69,7 @@ static void refuse(struct act *act)
         return;
     }
     if ((knows_more ? act->last_status : failure->status) == TORC_STATUS_HELD)
-        note_held(act, true);
+        act_note_held(act->job.acts, act->held, act->deadline_ns, true);
     report(act, &(struct torc_acted){.outcome = TORC_REFUSED,
                     .status = knows_more ? act->last_status : failure->status,
                     .refused = failure->refused});
@@ -124,7 +123,8 @@ static void end_holds(struct act *act, enum wire_end_verb verb)
         }
     }
     if (verb == WIRE_END_WRITE && act->has_record)
-        act_ending_forgets(ending, &act->name, (struct wire_key){anchor->key.key, anchor->id});
+        act_ending_forgets(
+            ending, &act->name, (struct wire_key){anchor->key.key, anchor->id}, WIRE_END_FORGET);
     act_ending_start(ending);
 }
 
@@ -167,7 +167,7 @@ static void meet_hold(struct act *act, size_t index)
         return;
     for (size_t i = 0; i <= index && wire_action_next(&list, &action); i++)
         act->held = wire_key_of(&action);
-    note_held(act, false);
+    act_note_held(act->job.acts, act->held, act->deadline_ns, false);
 }
 
 /* T5. The counts are hints: after a division they are at other places, and are learnt again. */
@@ -490,17 +490,16 @@ static void advance(struct act *act)
     }
 }
 
-/* Returns why a list cannot wait for the first ring any longer, as the core would; OK: it can. */
-static enum torc_status without_ring(const struct act *act)
+enum torc_status act_without_ring(const struct client_acts *acts, uint64_t deadline_ns)
 {
-    const struct client_core *core = act->job.acts->core;
+    const struct client_core *core = acts->core;
     if (core->version_refused)
         return TORC_STATUS_VERSION;
     if (core->mtu.narrow)
         return TORC_STATUS_SMALL_MTU;
     if (client_core_is_denied(core))
         return TORC_STATUS_DENIED;
-    if (act->job.acts->now_ns < act->deadline_ns)
+    if (acts->now_ns < deadline_ns)
         return TORC_STATUS_OK;
     return core->seed_status != 0 ? (enum torc_status)core->seed_status : TORC_STATUS_TIMED_OUT;
 }
@@ -509,7 +508,8 @@ static void begin_attempt(struct act *act)
 {
     struct client_acts *acts = act->job.acts;
     const bool has_ring = acts->core->ring != NULL;
-    const enum torc_status status = has_ring ? act_plan(act) : without_ring(act);
+    const enum torc_status status =
+        has_ring ? act_plan(act) : act_without_ring(acts, act->deadline_ns);
     act->failure.status = TORC_STATUS_OK;
     if (!has_ring || status == TORC_STATUS_NO_BUCKET || status == TORC_STATUS_UPGRADE)
         client_core_look(acts->core);
@@ -523,7 +523,7 @@ static void begin_attempt(struct act *act)
         act->phase = act->phase == ACT_HOLDING ? ACT_OPENING : act->phase;
         advance(act);
     } else {
-        const uint64_t due_ns = acts->now_ns + RING_LOOK_NS;
+        const uint64_t due_ns = acts->now_ns + ACT_RING_LOOK_NS;
         act->job.awaits_ring = true;
         act_job_pause(&act->job, due_ns < act->deadline_ns ? due_ns : act->deadline_ns);
     }
@@ -575,7 +575,39 @@ static void stop_act(struct act_job *job)
     }
 }
 
-static const struct act_job_kind kind = {resume_act, stop_act, free_act};
+static int settle_act(struct act_job *job, uint64_t deadline_ns)
+{
+    struct act *act = (struct act *)job;
+    if (act->parts == 0 || (act->wait.open != 0 && act->wait.ending == NULL))
+        return -TORC_EFORGOTTEN; /* T24, T20: no request is left that could tell */
+    const int status = act->wait.open == 0 ? act_job_settle(job, deadline_ns) : 0;
+    if (status != 0)
+        return status;
+    job->acts->lists++;
+    job->settler = act->caller != NULL ? act->caller : act->context;
+    act->deadline_ns = deadline_ns;
+    act->is_settled = true;
+    if (act->wait.open != 0)
+        await_ends(act);
+    else
+        act->phase = act->parts == 1 ? ACT_ALONE : ACT_COMMITTING;
+    return 0;
+}
+
+static void interrupt_act(struct act_job *job)
+{
+    struct act *act = (struct act *)job;
+    if (job->is_paused)
+        report_ends(act);
+    else
+        client_core_interrupt(job->acts->core, &act->part[act->anchor]);
+}
+
+static const struct act_job_kind kind = {.resume = resume_act,
+    .stop = stop_act,
+    .free = free_act,
+    .settle = settle_act,
+    .interrupt = interrupt_act};
 
 int client_acts_answer(
     struct client_acts *acts, const struct client_list_call *call, enum torc_status status)
@@ -614,48 +646,4 @@ int client_acts_submit(struct client_acts *acts, const struct client_list_call *
     }
     act->is_submitting = false;
     return 0;
-}
-
-int client_acts_settle(struct client_acts *acts, uint64_t deadline_ns)
-{
-    struct act *act = (struct act *)acts->unknown;
-    if (act == NULL)
-        return -TORC_EINVAL;
-    if (act->parts == 0 || (act->wait.open != 0 && act->wait.ending == NULL))
-        return -TORC_EFORGOTTEN; /* T24, T20: no request is left that could tell */
-    const int status = act->wait.open == 0 ? client_core_settle(acts->core, NULL, deadline_ns) : 0;
-    if (status != 0)
-        return status;
-    acts->unknown = NULL;
-    acts->lists++;
-    act->deadline_ns = deadline_ns;
-    act->is_settled = true;
-    if (act->wait.open != 0) {
-        await_ends(act);
-        return 0;
-    }
-    acts->calls++;
-    act->job.calls++;
-    act->phase = act->parts == 1 ? ACT_ALONE : ACT_COMMITTING;
-    return 0;
-}
-
-/* Returns the settled list with that context, or NULL. */
-static struct act *find_settled(const struct act_jobs *jobs, const void *context)
-{
-    for (struct act_job *job = jobs->first; job != NULL; job = job->next) {
-        struct act *act = (struct act *)job;
-        if (job->kind == &kind && act->is_settled && act->context == context)
-            return act;
-    }
-    return NULL;
-}
-
-void client_acts_interrupt(struct client_acts *acts, const void *context)
-{
-    struct act *act = find_settled(&acts->running, context);
-    if (act != NULL)
-        client_core_interrupt(acts->core, &act->part[act->anchor]);
-    else if ((act = find_settled(&acts->paused, context)) != NULL)
-        report_ends(act);
 }

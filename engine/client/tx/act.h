@@ -36,8 +36,10 @@ struct client_acts {
     uint32_t calls;   /* of the core that are in flight for them, and for endings */
     uint32_t endings; /* decided transactions whose holds or records are being removed */
     struct client_acts_counters {
-        uint64_t lists, attempts, held, voided, rereads;
+        uint64_t lists, attempts, held, voided, rereads, settled;
+        uint64_t opened, aborted; /* open attempts */
     } counters;
+    uint8_t exceeded; /* enum torc_tx_limit: behind the last refusal of a transaction */
 
     struct client_core *core;
     struct client_memory memory;
@@ -63,10 +65,13 @@ struct client_list_call {
     /* Each key is a part, even within one partition. So a backup notices the list if it writes two
      * keys (T18). */
     bool has_part_per_key;
+    bool is_impatient; /* it is refused as HELD once it has paused for ACT_PATIENCE_NS */
     uint64_t deadline_ns;
     torc_acted_callback done;
     void *context;
+    const void *caller; /* names it for client_acts_interrupt; NULL: `context` does */
 };
+#define ACT_PATIENCE_NS 100000000u
 
 void client_acts_init(
     struct client_acts *acts, struct client_core *core, struct client_memory memory);

@@ -18,7 +18,8 @@
  * calls must not fill the core. */
 #define ENDING_NS   5000000000u
 #define DROPPING_NS 1000000000u
-#define ROUND_NS    5000000u /* between two rounds, after a failure */
+#define FULL_END_NS 250000000u /* more for each END that the steps fill */
+#define ROUND_NS    5000000u   /* between two rounds, after a failure */
 
 #define FORGET_NS        10000000u /* for which removals of records are collected */
 #define FORGET_STEPS     512u
@@ -155,8 +156,10 @@ static void end_answered(void *context, const struct client_result *result)
     struct act_ending *ending = first->ending;
     act_job_answered(&ending->job);
     mark(first, result->outcome == TORC_DONE ? STEP_DONE : STEP_OPEN);
-    ending->has_failed |= result->outcome != TORC_DONE;
-    ending->is_given_up |= result->outcome == TORC_REFUSED &&
+    /* The first steps are done, and cost little when they are repeated. */
+    const bool advances = result->status == TORC_STATUS_TOO_LARGE && result->value_bytes != 0;
+    ending->has_failed |= result->outcome != TORC_DONE && !advances;
+    ending->is_given_up |= result->outcome == TORC_REFUSED && !advances &&
                            result->status != TORC_STATUS_WRONG_PARTITION &&
                            ending->job.acts->now_ns < ending->deadline_ns;
     if (ending->wait != NULL && result->outcome == TORC_DONE)
@@ -165,7 +168,8 @@ static void end_answered(void *context, const struct client_result *result)
         round_over(ending);
 }
 
-/* Submits one END with `first` and the later open steps of its partition. Moves *out behind it. */
+/* Submits one END with `first` and the later open steps of its partition. Moves *out behind it.
+ * A long ending has the steps of a partition in runs, so the search ends at a long gap. */
 static int submit_steps(struct ending_step *first, uint8_t **out)
 {
     struct act_ending *ending = first->ending;
@@ -176,7 +180,9 @@ static int submit_steps(struct ending_step *first, uint8_t **out)
     uint32_t count = 1;
     wire_end_put(&body, &first->step, &none);
     for (struct ending_step *step = first + 1;
-         step < ending->step + ending->steps && count < WIRE_END_STEPS_MAX; step++) {
+         step < ending->step + ending->steps && count < WIRE_END_STEPS_MAX &&
+         step - last <= (ptrdiff_t)WIRE_END_STEPS_MAX;
+         step++) {
         if (step->state != STEP_OPEN || step->place != first->place)
             continue;
         wire_end_put(&body, &step->step, &last->step);
@@ -225,7 +231,8 @@ static void begin_round(struct act_job *job)
 
 struct act_ending *act_ending_new(struct client_acts *acts, uint32_t steps, size_t key_bytes)
 {
-    static const struct act_job_kind kind = {begin_round, free_ending, free_ending};
+    static const struct act_job_kind kind = {
+        .resume = begin_round, .stop = free_ending, .free = free_ending};
     struct act_ending *ending = acts->memory.take(
         sizeof *ending + steps * (sizeof *ending->step + STEP_HEAD_MAX) + 2 * key_bytes);
     if (ending == NULL)
@@ -259,10 +266,10 @@ void act_ending_add(struct act_ending *ending, const struct wire_end_step *step)
         ending->deadline_ns = ending->job.acts->now_ns + DROPPING_NS;
 }
 
-void act_ending_forgets(
-    struct act_ending *ending, const struct wire_tx_name *name, struct wire_key anchor)
+void act_ending_forgets(struct act_ending *ending, const struct wire_tx_name *name,
+    struct wire_key anchor, enum wire_end_verb verb)
 {
-    const struct wire_end_step step = {.verb = WIRE_END_FORGET, .name = *name, .key = anchor};
+    const struct wire_end_step step = {.verb = (uint8_t)verb, .name = *name, .key = anchor};
     if (ending == NULL)
         return;
     if (MUTANT(tx_forgets_early)) {
@@ -275,8 +282,10 @@ void act_ending_forgets(
 
 void act_ending_start(struct act_ending *ending)
 {
-    if (ending != NULL)
-        begin_round(&ending->job);
+    if (ending == NULL)
+        return;
+    ending->deadline_ns += (uint64_t)(ending->steps / WIRE_END_STEPS_MAX) * FULL_END_NS;
+    begin_round(&ending->job);
 }
 
 /* ---- decisions ---- */
@@ -313,7 +322,7 @@ static void follow_record(const struct decision *decision, const struct wire_rec
     if (call->held.key.bytes != 0)
         act_ending_add(ending, &step);
     if (is_committed)
-        act_ending_forgets(ending, &step.name, with_id(acts->core, call->anchor));
+        act_ending_forgets(ending, &step.name, with_id(acts->core, call->anchor), WIRE_END_FORGET);
     act_ending_start(ending);
 }
 

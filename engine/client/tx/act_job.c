@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "engine/client/tx/act_job.h"
 
-#include "engine/base/assert.h"
+#include <torc/error.h>
+
 #include "engine/client/lists.h"
 
 static struct act_jobs *jobs_of(const struct act_job *job)
@@ -66,6 +67,42 @@ void act_job_answered(struct act_job *job)
     job->acts->calls--;
 }
 
+/* ---- settling ---- */
+
+int act_job_settle(struct act_job *job, uint64_t deadline_ns)
+{
+    const int status = client_core_settle(job->acts->core, NULL, deadline_ns);
+    job->calls += status == 0;
+    job->acts->calls += status == 0;
+    return status;
+}
+
+int client_acts_settle(struct client_acts *acts, uint64_t deadline_ns)
+{
+    struct act_job *job = acts->unknown;
+    const int status = job != NULL ? job->kind->settle(job, deadline_ns) : -TORC_EINVAL;
+    if (status == 0) {
+        acts->unknown = NULL;
+        acts->counters.settled++;
+    }
+    return status;
+}
+
+static struct act_job *find_settled(const struct act_jobs *jobs, const void *context)
+{
+    struct act_job *job = jobs->first;
+    while (job != NULL && job->settler != context)
+        job = job->next;
+    return job;
+}
+
+void client_acts_interrupt(struct client_acts *acts, const void *context)
+{
+    struct act_job *job = find_settled(&acts->running, context);
+    if (job != NULL || (job = find_settled(&acts->paused, context)) != NULL)
+        job->kind->interrupt(job);
+}
+
 /* ---- all jobs ---- */
 
 void client_acts_init(
@@ -96,7 +133,6 @@ void client_acts_step(struct client_acts *acts, uint64_t now_ns)
     const struct act_job *last = acts->paused.last;
     for (struct act_job *job = acts->paused.first, *next; job != NULL; job = next) {
         next = job == last ? NULL : job->next;
-        TORC_ASSERT(job->calls == 0);
         if (now_ns < job->due_ns && !(is_new && job->awaits_ring)) {
             act_job_pause(job, job->due_ns);
             continue;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * What the files behind act.h share. A job is a list, a decision or an ending. It is one block of
- * memory, and is either running, with calls in the core, or paused, without any.
+ * memory, and is either running, with calls in the core, or paused. Only an open attempt has calls
+ * while it is paused.
  *
  *   act_job.c    pauses, and the end of all jobs
  *   act_plan.c   a list's keys, their partitions, and the bodies of its requests
@@ -18,19 +19,24 @@ struct act_job_kind {
     void (*resume)(struct act_job *job); /* after a pause */
     void (*stop)(struct act_job *job);   /* tells the caller, and frees the job */
     void (*free)(struct act_job *job);
+    /* Of a job that can be acts->unknown. `settle` sets `settler`. */
+    int (*settle)(struct act_job *job, uint64_t deadline_ns);
+    void (*interrupt)(struct act_job *job);
 };
 
 struct act_job {
     const struct act_job_kind *kind;
     struct client_acts *acts;
     struct act_job *next, *before;
+    const void *settler; /* as in client_acts_interrupt; NULL: it is not being settled */
     uint64_t due_ns;
     uint32_t calls; /* in the core */
     bool is_paused;
     bool awaits_ring; /* a new ring ends the pause */
 };
 
-#define ACT_CROWDED_NS 200000u /* pause of a job that found no room in the core */
+#define ACT_CROWDED_NS   200000u   /* pause of a job that found no room in the core */
+#define ACT_RING_LOOK_NS 10000000u /* between two looks for a ring */
 
 /* ---- act_job.c ---- */
 
@@ -42,6 +48,16 @@ void act_job_pause(struct act_job *job, uint64_t due_ns);
  * with act_job_answered. */
 int act_job_submit(struct act_job *job, const struct client_call *call);
 void act_job_answered(struct act_job *job);
+/* As client_core_settle. */
+int act_job_settle(struct act_job *job, uint64_t deadline_ns);
+
+/* ---- act.c ---- */
+
+/* Returns why a call cannot wait for the first ring any longer, as the core would; OK: it can. */
+enum torc_status act_without_ring(const struct client_acts *acts, uint64_t deadline_ns);
+/* Calls client_config.held. */
+void act_note_held(
+    const struct client_acts *acts, struct wire_key key, uint64_t deadline_ns, bool has_failed);
 
 /* ---- act_end.c ---- */
 
@@ -64,8 +80,8 @@ void act_ending_await(struct act_ending *ending, struct act_wait *wait, uint64_t
 /* Call before the memory of a wait is freed. Its ending continues. */
 void act_wait_cancel(struct act_wait *wait);
 /* T9: the record under `anchor` is removed after all steps. That takes the room of one step. */
-void act_ending_forgets(
-    struct act_ending *ending, const struct wire_tx_name *name, struct wire_key anchor);
+void act_ending_forgets(struct act_ending *ending, const struct wire_tx_name *name,
+    struct wire_key anchor, enum wire_end_verb verb);
 /* Sends the steps. The ending frees itself. */
 void act_ending_start(struct act_ending *ending);
 

@@ -37,6 +37,9 @@ bool act_pause(struct act *act)
     const uint64_t end_ns = acts->now_ns + 4 * min_ns(took_ns, ATTEMPT_SLOW_NS);
     if (end_ns >= act->deadline_ns)
         return false;
+    if (act->is_impatient && status == TORC_STATUS_HELD && act->waited_ns >= ACT_PATIENCE_NS &&
+        end_ns + ACT_PATIENCE_NS < act->deadline_ns)
+        return false;
     const uint64_t left_ns = act->deadline_ns - end_ns;
     const uint64_t most_ns = max_ns(PAUSE_MAX_NS, min_ns(PAUSE_ATTEMPTS * took_ns, left_ns / 4));
     const uint64_t window_ns = took_ns * min_ns(++act->failures, 8) + act->waited_ns / 4;

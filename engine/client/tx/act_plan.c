@@ -7,13 +7,7 @@
 #include "engine/client/core.h"
 #include "engine/client/lists.h"
 
-#define ACTION_HEAD_MAX 64u /* of an action without its bytes */
-#define CHANGES_MAX     2u  /* T16: failed second reads after which a list takes holds */
-
-static bool has_expiry(const struct torc_action *action)
-{
-    return action->expiry != TORC_EXPIRY_NEVER && action->expiry != TORC_EXPIRY_KEPT;
-}
+#define CHANGES_MAX 2u /* T16: failed second reads after which a list takes holds */
 
 static uint8_t version_flags(const struct act *act)
 {
@@ -108,12 +102,12 @@ static int survey_list(
         const bool is_new_key = i == 0 || !wire_action_same_key(action, action - 1);
         survey->flags |= wire_level_flags(action);
         survey->runs += is_new_key;
-        survey->bytes += ACTION_HEAD_MAX + (is_new_key ? action->key.bytes : 0) +
+        survey->bytes += ACT_ACTION_HEAD_MAX + (is_new_key ? action->key.bytes : 0) +
                          action->name.bytes + action->last.bytes + action->value.bytes;
         survey->longest = action->key.bytes > survey->longest ? action->key.bytes : survey->longest;
         survey->writes = survey->writes || wire_action_writes(action);
         survey->reads = survey->reads || wire_action_reads(action);
-        survey->expires = survey->expires || has_expiry(action);
+        survey->expires = survey->expires || act_has_expiry(action);
         survey->knows_versions = survey->knows_versions && action->verb == TORC_DO_EXPECT &&
                                  action->number != 0 && (action->flags & TORC_IF_PRESENT) == 0;
         if (survey->place != RING_NO_PLACE)
@@ -161,11 +155,10 @@ static void plan_as_it_is(struct act *act, const struct survey *survey, uint8_t 
     act->phase = ACT_ALONE;
 }
 
-/* A guess: one that is too low costs another attempt, and a high one room at the head. */
-static uint32_t first_results_limit(const struct survey *survey, size_t actions)
+uint32_t act_results_limit(size_t actions, bool reads)
 {
     enum { VALUES_BYTES = 4096, RESULT_BYTES = 32 /* of an action that reads no value */ };
-    const uint32_t bytes = (uint32_t)actions * RESULT_BYTES + (survey->reads ? VALUES_BYTES : 0);
+    const uint32_t bytes = (uint32_t)actions * RESULT_BYTES + (reads ? VALUES_BYTES : 0);
     return bytes > WIRE_REPLY_RESULTS_MAX ? bytes : 0;
 }
 
@@ -187,11 +180,13 @@ int act_copy(struct client_acts *acts, const struct client_list_call *call, stru
         return -TORC_ENOMEM;
     *act = (struct act){.done = call->done,
         .context = call->context,
+        .caller = call->caller,
+        .is_impatient = call->is_impatient,
         .deadline_ns = call->deadline_ns,
         .count = (uint32_t)list->count,
         .flags = list->flags,
         .level = (uint8_t)list->level,
-        .results_limit = first_results_limit(&survey, list->count),
+        .results_limit = act_results_limit(list->count, survey.reads),
         .writes = survey.writes || call->branch.key.bytes != 0,
         .needs_level_3 = (survey.flags & WIRE_FLAGS_OF_LEVEL_3) != 0,
         .wants_keys = call->has_part_per_key,
@@ -229,7 +224,7 @@ int act_copy(struct client_acts *acts, const struct client_list_call *call, stru
 #define RANK_REPLICAS (UINT8_MAX * RANK_REPLICA)
 #define RANK_DISK     (RANK_REPLICAS + RANK_REPLICA)
 
-static uint32_t rank_of(const struct ring_class *class)
+uint32_t act_rank_of(const struct ring_class *class)
 {
     const bool is_on_disk = class->durability == RING_DURABILITY_DISK;
     return (is_on_disk != MUTANT(tx_anchor_least_durable) ? RANK_DISK : 0) |
@@ -243,6 +238,18 @@ static bool is_below(uint32_t order, uint32_t other, uint32_t bits)
     return (order & bits) < (other & bits);
 }
 
+bool act_is_weaker(uint32_t anchor, uint32_t key)
+{
+    return !MUTANT(tx_weak_anchor_answers) &&
+           (is_below(anchor, key, RANK_REPLICAS) || is_below(anchor, key, RANK_WAITS) ||
+               is_below(anchor, key, RANK_DISK));
+}
+
+bool act_is_less_durable(uint32_t anchor, uint32_t key)
+{
+    return is_below(anchor, key, RANK_DISK | RANK_WAITS) && !MUTANT(branch_less_durable);
+}
+
 /* Gives a key the id of its bucket and the order of its partition. False: no such bucket. */
 static bool locate(const struct client_core *core, struct act_key *key)
 {
@@ -250,7 +257,7 @@ static bool locate(const struct client_core *core, struct act_key *key)
     if (bucket == NULL)
         return false;
     key->id = bucket->id;
-    key->order = rank_of(&core->ring->class[bucket->class]) |
+    key->order = act_rank_of(&core->ring->class[bucket->class]) |
                  client_core_place(core, bucket->id, key->key.key);
     return true;
 }
@@ -330,8 +337,7 @@ static enum torc_status add_branch(struct act *act)
     if (!locate(act->job.acts->core, &key))
         return TORC_STATUS_NO_BUCKET;
     for (uint32_t i = 0; i < act->parts; i++)
-        if (is_below(key.order, act->part[i].order, RANK_DISK | RANK_WAITS) &&
-            !MUTANT(branch_less_durable))
+        if (act_is_less_durable(key.order, act->part[i].order))
             return TORC_STATUS_INVALID;
     act->part[act->parts++] = part_of(act, &key);
     return TORC_STATUS_OK;
@@ -342,9 +348,7 @@ static void mark_awaited(struct act *act)
 {
     const uint32_t anchor = act->part[act->anchor].order;
     for (struct act_part *part = act->part; part < act->part + act->parts; part++)
-        part->is_awaited = part->writes && !MUTANT(tx_weak_anchor_answers) &&
-                           (is_below(anchor, part->order, RANK_REPLICAS) ||
-                               is_below(anchor, part->order, RANK_WAITS));
+        part->is_awaited = part->writes && act_is_weaker(anchor, part->order);
 }
 
 /* T1, T5, T10: each attempt has a name of its own. */
@@ -378,7 +382,7 @@ static void put_action(struct act_part *part, const struct torc_action *action)
     const struct torc_action before = wire_part_first(part->before);
     wire_action_put(&part->body, action, &before);
     part->before = wire_key_of(action);
-    part->expires = part->expires || has_expiry(action);
+    part->expires = part->expires || act_has_expiry(action);
 }
 
 static void write_actions(struct act *act, struct torc_bytes held)

@@ -66,6 +66,7 @@ struct act {
     struct act_job job;
     torc_acted_callback done;
     void *context;
+    const void *caller;
     uint64_t deadline_ns;
 
     /* The list. */
@@ -77,7 +78,7 @@ struct act {
     uint64_t loss_epoch;    /* with TORC_LIST_UNLESS_LOSS: at the submission */
     uint8_t level;
     bool writes; /* an action does, even if only tried; or it is a branch */
-    bool needs_level_3;
+    bool needs_level_3, is_impatient;
     bool knows_versions;      /* each action is an EXPECT of a key that exists */
     struct torc_done *result; /* [count] */
 
@@ -124,6 +125,23 @@ static inline bool act_is_ordered(const struct act *act)
 {
     return act->conflicts >= 2 && !MUTANT(tx_unordered);
 }
+
+#define ACT_ACTION_HEAD_MAX 64u /* of an action without its bytes */
+
+static inline bool act_has_expiry(const struct torc_action *action)
+{
+    return action->expiry != TORC_EXPIRY_NEVER && action->expiry != TORC_EXPIRY_KEPT;
+}
+
+/* C7. A guess: one that is too low costs another attempt, and a high one room at the head. */
+uint32_t act_results_limit(size_t actions, bool reads);
+
+/* T1: a safer class has a higher rank. */
+uint32_t act_rank_of(const struct ring_class *class);
+/* T20: true if a key of that rank survives a failure which the anchor does not. */
+bool act_is_weaker(uint32_t anchor, uint32_t key);
+/* True if a branch under that anchor may not have the key. */
+bool act_is_less_durable(uint32_t anchor, uint32_t key);
 
 /* Checks and copies a call. If the list can go to one partition as it is, it is planned, and in
  * phase ALONE. Returns as client_acts_submit does. The job is not added yet. */

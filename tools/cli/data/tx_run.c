@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tools/cli/data/tx_run.h"
 
+#include <stdlib.h>
 #include <string.h>
 
-#include <torc/actions.h>
+#include <torc/tx.h>
 
 #include "engine/wire/actions.h"
+#include "lib/client/client_act.h"
 #include "tools/cli/text_file.h"
 
-#define SCRIPT_BYTES_MAX (64u << 20)
+#define SCRIPT_BYTES_MAX (256u << 20)
 #define LINE_BYTES_MAX   (7 * (size_t)TORC_VALUE_BYTES_MAX) /* a byte may be written as \u0000 */
 #define WORDS_MAX        4u
 
@@ -26,9 +28,11 @@ struct script {
     json_t *words;   /* an array of strings for each action */
     json_t *buckets; /* for each action the name of its bucket, or null */
     json_t *bucket;  /* of the next action */
-    size_t count;
-    struct torc_action action[TORC_LIST_ACTIONS_MAX];
-    size_t line[TORC_LIST_ACTIONS_MAX];
+    size_t count, count_max;
+    struct script_step {
+        struct torc_action action;
+        size_t line;
+    } * step;
 };
 
 /* ---- the file ---- */
@@ -122,12 +126,19 @@ static bool take_words(struct script *script, json_t *words, size_t line)
         script->bucket = json_incref(json_array_get(words, 1));
         return true;
     }
-    if (script->count == TORC_LIST_ACTIONS_MAX)
-        return CLI_FAIL(script->cli, false, "line %zu: a transaction has at most %u actions", line,
-            TORC_LIST_ACTIONS_MAX);
-    struct torc_action *action = &script->action[script->count];
+    if (script->count == TORC_TX_ACTIONS_MAX)
+        return CLI_FAIL(
+            script->cli, false, "line %zu: %s", line, torc_tx_limit_text(TORC_TX_LIMIT_ACTIONS));
+    if (script->count == script->count_max) {
+        script->count_max = 2 * script->count + 16;
+        struct script_step *step = realloc(script->step, script->count_max * sizeof *step);
+        if (step == NULL)
+            return CLI_FAIL(script->cli, false, "%s", torc_strerror(TORC_ENOMEM));
+        script->step = step;
+    }
+    struct torc_action *action = &script->step[script->count].action;
     *action = (struct torc_action){.verb = command->verb, .key = word_at(words, 1)};
-    script->line[script->count++] = line;
+    script->step[script->count++].line = line;
     json_array_append(script->buckets, script->bucket);
     json_array_append(script->words, words);
     const char *fault = take_arguments(words, action);
@@ -170,7 +181,7 @@ static bool read_script(struct script *script, const char *path)
         text_file_accept(&file, TEXT_FILE_BOM); /* of files that were joined */
         const struct torc_bytes text = text_file_peek_line(&file, LINE_BYTES_MAX);
         if (file.size > SCRIPT_BYTES_MAX || file.taken > SCRIPT_BYTES_MAX)
-            is_sound = CLI_FAIL(script->cli, false, "%s: it is longer than 64 MiB", path);
+            is_sound = CLI_FAIL(script->cli, false, "%s: it is longer than 256 MiB", path);
         else
             is_sound = take_line(script, &file, text);
         text_file_pass(&file, text.bytes);
@@ -185,9 +196,9 @@ static bool read_script(struct script *script, const char *path)
 
 static json_t *row_of(const struct script *script, size_t index, const struct torc_done *done)
 {
-    const struct torc_action *action = &script->action[index];
+    const struct torc_action *action = &script->step[index].action;
     json_t *row = json_object();
-    cli_set_number(row, "line", script->line[index]);
+    cli_set_number(row, "line", script->step[index].line);
     cli_set_bytes(row, "key", action->key.data, action->key.bytes);
     cli_set_text(row, "status", torc_status_name(done->status));
     cli_set_number(row, "version", done->version);
@@ -218,14 +229,16 @@ static int report(
     const struct script *script, const struct torc_client *client, const struct torc_acted *acted)
 {
     const struct cli *cli = script->cli;
-    const size_t line = acted->refused < script->count ? script->line[acted->refused] : 0;
-    const char *reason = cli_reason_of(client, acted->status);
+    const size_t line = acted->refused < script->count ? script->step[acted->refused].line : 0;
+    const char *reason = acted->status == TORC_STATUS_TOO_LARGE
+                             ? torc_tx_limit_text(torc_tx_exceeded(client))
+                             : cli_reason_of(client, acted->status);
     json_t *rows = json_array();
     for (size_t i = 0; i < acted->count; i++) {
         if (cli->json)
             json_array_append_new(rows, row_of(script, i, &acted->done[i]));
         else
-            print_result(&script->action[i], &acted->done[i]);
+            print_result(&script->step[i].action, &acted->done[i]);
     }
     if (cli->json)
         cli_print_json(json_pack("{s:s, s:s, s:o, s:O}", "outcome",
@@ -244,27 +257,52 @@ static int report(
         "%s; nothing was changed", reason);
 }
 
+/* Returns an exit code. */
+static int queue_script(
+    struct script *script, struct torc_client *client, struct torc_transaction *tx)
+{
+    const struct cli *cli = script->cli;
+    for (size_t i = 0; i < script->count; i++) {
+        struct script_step *step = &script->step[i];
+        const char *bucket = json_string_value(json_array_get(script->buckets, i));
+        if (bucket != NULL && !cli_find_bucket(cli, client, bucket, &step->action.bucket))
+            return CLI_NO;
+        const int code = torc_tx_queue(tx, &step->action, 1);
+        if (code == -TORC_ETOOBIG)
+            return CLI_FAIL(cli, CLI_USAGE, "line %zu: %s", step->line,
+                torc_tx_limit_text(torc_tx_exceeded(client)));
+        if (code != 0)
+            return CLI_FAIL(cli, CLI_NO, "%s", torc_strerror(code));
+    }
+    return CLI_DONE;
+}
+
 static int run_script(struct script *script, struct torc_client *client)
 {
     const struct cli *cli = script->cli;
     struct torc_acted acted = {0};
-    for (size_t i = 0; i < script->count; i++) {
-        const char *bucket = json_string_value(json_array_get(script->buckets, i));
-        if (bucket != NULL && !cli_find_bucket(cli, client, bucket, &script->action[i].bucket))
-            return CLI_NO;
+    struct torc_transaction *tx;
+    if (torc_tx_begin(client, &tx) != 0)
+        return CLI_FAIL(cli, CLI_NO, "%s", torc_strerror(TORC_ENOMEM));
+    (void)torc_tx_allow_open(tx, NULL);
+    const int exit = queue_script(script, client, tx);
+    if (exit != CLI_DONE) {
+        torc_tx_rollback(tx);
+        return exit;
     }
-    const struct torc_list list = {
-        .action = script->action, .count = script->count, .timeout_ns = cli->timeout_ns};
-    const int code = torc_act(client, &list, &acted);
+    const int code = torc_tx_commit(tx, cli->timeout_ns, &acted);
     if (code == -TORC_ETOOBIG)
-        return CLI_FAIL(cli, CLI_USAGE, "a transaction has at most %u keys", TORC_LIST_KEYS_MAX);
+        return CLI_FAIL(cli, CLI_USAGE, "%s", torc_tx_limit_text(torc_tx_exceeded(client)));
+    /* The keys must not stay held while a pager takes the output. */
+    if (acted.outcome == TORC_DONE && script->count > TORC_LIST_KEYS_MAX)
+        (void)client_await_endings(client, cli->timeout_ns);
     return acted.outcome != 0 ? report(script, client, &acted)
                               : CLI_FAIL(cli, CLI_NO, "%s", torc_strerror(code));
 }
 
 int tx_run(const struct cli *cli, const char *path)
 {
-    static struct script script;
+    struct script script = {0};
     int exit = CLI_USAGE;
     script.cli = cli;
     script.words = json_array();
@@ -274,6 +312,7 @@ int tx_run(const struct cli *cli, const char *path)
     if (client != NULL)
         exit = run_script(&script, client);
     torc_client_close(client);
+    free(script.step);
     json_decref(script.words);
     json_decref(script.buckets);
     json_decref(script.bucket);
