@@ -37,6 +37,8 @@ test('bench-control', bench_control, args: ['--nodes', '20', '--partitions', '64
   is_parallel: false, timeout: 60)
 executable('bench-lists', files('lists.c'), c_args: '-D_GNU_SOURCE', include_directories: [include, root],
   dependencies: libtorc_dep)
+executable('bench-large-transactions', files('large_transactions.c'), c_args: '-D_GNU_SOURCE', include_directories: [include, root],
+  dependencies: libtorc_dep)
 bench_divide = executable('bench-divide', files('divide.c'), c_args: '-D_GNU_SOURCE',
   include_directories: [include, root], dependencies: engine_dep)
 if get_option('b_sanitize') == 'none'

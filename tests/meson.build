@@ -77,6 +77,8 @@ foreach name, options : {'memory': ['--seeds', '10'], 'disk': ['--seeds', '4', '
 endforeach
 test('sim-upgrades-recover', files('releases/judged'), args: [torc_sim, '--upgrades', '--recover', '--seed', '2', '--seeds', '3', '--minutes', '0.02'],
   suite: ['sim', 'upgrade'], timeout: 600)
+test('sim-upgrades-old-client', files('releases/judged'), args: [torc_sim, '--transactions', '--seeds', '6', '--minutes', '0.02'],
+  suite: ['sim', 'upgrade'], timeout: 600)
 test('sim-upgrades-transactions', files('releases/judged'), args: [torc_sim, '--upgrades', '--transactions', '--seeds', '6', '--minutes', '0.02'],
   suite: ['sim', 'upgrade'], timeout: 600)
 foreach how : ['sign', 'encrypt', 'changes']

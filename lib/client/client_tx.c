@@ -231,7 +231,7 @@ const char *torc_tx_limit_text(enum torc_tx_limit limit)
     case TORC_TX_LIMIT_MESSAGES:
         return "a transaction publishes at most 2 MiB under one key";
     case TORC_TX_LIMIT_TIME:
-        return "a transaction may not stay open for longer than the cluster's transaction-seconds";
+        return "a transaction may not stay open for longer than cluster.transaction_time";
     default:
         return "no limit was exceeded";
     }

@@ -20,3 +20,5 @@ test('cluster-backup', executable('test-backup', 'backup_test.c', dependencies: 
   args: 'backup', suite: 'cluster', timeout: 120)
 test('cluster-log', executable('test-log', 'log_test.c', dependencies: [program_dep, cluster_world_dep, group_dep]),
   args: 'log', suite: 'cluster', timeout: 120)
+test('cluster-open_client', executable('test-open-client', 'open_client_test.c', dependencies: [program_dep, cluster_world_dep, group_dep]),
+  args: 'open_client', suite: 'cluster', timeout: 120)

@@ -65,6 +65,8 @@ struct crew {
     struct crew_key *key;
     struct crew_workload workload[CREW_WORKLOADS];
     unsigned workloads;
+    crew_replacer replaces; /* or NULL */
+    void *replacer;
     uint64_t values;  /* last number given to a value */
     uint32_t ends_ms; /* while not 0, each put gets this time to live: crew_put_expiring */
     unsigned pending, unread;
@@ -295,6 +297,9 @@ static void crew_step(void *context, struct torc_burst *burst)
 {
     struct crew_client *client = context;
     struct crew *crew = client->crew;
+    if (crew->replaces != NULL &&
+        crew->replaces(crew->replacer, client->number, &client->acts, burst))
+        return;
     while (!crew->stopped && client->next_ns <= burst->now_ns) {
         const enum history_kind kind = draw_kind(crew); /* C leaves the order of arguments open */
         call_begin(client, draw_key(crew), kind);
@@ -426,6 +431,12 @@ void crew_add_workload(struct crew *crew, struct crew_workload workload)
 {
     TORC_ASSERT(crew->workloads < CREW_WORKLOADS);
     crew->workload[crew->workloads++] = workload;
+}
+
+void crew_replace_clients(struct crew *crew, crew_replacer replaces, void *context)
+{
+    crew->replaces = replaces;
+    crew->replacer = context;
 }
 
 void crew_wake(struct crew *crew)

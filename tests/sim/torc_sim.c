@@ -299,6 +299,8 @@ static int run_all(const struct options *options)
         restored += r.is_restored;
         divisions += r.divisions;
         judged.lists += r.transactions.lists;
+        judged.open += r.transactions.open;
+        judged.of_release += r.transactions.of_release;
         judged.audits += r.transactions.audits;
         judged.branches += r.transactions.branches;
         judged.backups += r.transactions.backups;
@@ -316,9 +318,9 @@ static int run_all(const struct options *options)
         printf("%" PRIu64 " pieces of scans, %" PRIu64 " partitions at one moment each\n", pieces,
             moments);
     if (options->run.plan.transactions)
-        printf("%" PRIu64 " lists, %" PRIu64 " sums, %" PRIu64 " branches, %" PRIu64
+        printf("%" PRIu64 " lists (%" PRIu64 " open, %" PRIu64 " of an earlier release), %" PRIu64 " sums, %" PRIu64 " branches, %" PRIu64
                " whole backups\n",
-            judged.lists, judged.audits, judged.branches, judged.backups);
+            judged.lists, judged.open, judged.of_release, judged.audits, judged.branches, judged.backups);
     if (options->run.plan.restores)
         printf("%" PRIu64 " runs went on after a restore\n", restored);
     if (options->run.plan.digests)

@@ -55,8 +55,9 @@ struct tx_key tx_name(const struct tx_job *job, char kind, unsigned nth)
 
 void tx_record(struct tx_job *job)
 {
-    job->record = serial_begin(&job->all->history,
-        (struct serial_tx){.start_ns = world_now_ns(job->all->world), .client = job->client});
+    const uint64_t start_ns = job->tx != NULL ? job->begun_ns : world_now_ns(job->all->world);
+    job->record = serial_begin(
+        &job->all->history, (struct serial_tx){.start_ns = start_ns, .client = job->client});
     job->all->call = realloc(job->all->call, job->all->history.txs * sizeof *job->all->call);
     job->all->call[job->record] = (struct tx_call){.until_ns = UINT64_MAX, .keys = job->uses};
     for (unsigned i = 0; i < job->uses; i++)
@@ -77,9 +78,11 @@ static bool is_absurd(const struct tx_job *job, enum torc_status status)
 {
     if (status == TORC_STATUS_INVALID) /* a branch's anchor may be less durable than a key */
         return job->branch == NULL || job->all->buckets == 0;
+    if (status == TORC_STATUS_TOO_LARGE) /* a clock may jump */
+        return !job->may_open || job->acts->exceeded != TORC_TX_LIMIT_TIME;
     return status == TORC_STATUS_WRONG_TYPE || status == TORC_STATUS_NOT_A_NUMBER ||
-           status == TORC_STATUS_OUT_OF_RANGE || status == TORC_STATUS_TOO_LARGE ||
-           status == TORC_STATUS_DAMAGED || status == TORC_STATUS_FORBIDDEN;
+           status == TORC_STATUS_OUT_OF_RANGE || status == TORC_STATUS_DAMAGED ||
+           status == TORC_STATUS_FORBIDDEN;
 }
 
 static void end_record(struct tx_job *job, uint32_t record, enum torc_outcome outcome)
@@ -133,7 +136,8 @@ static void list_ended(void *context, const struct torc_acted *acted)
     if (!tx_ended(job, acted->outcome, acted->status))
         return;
     job->all->counts.lists++;
-    if (job->record != TX_NO_RECORD)
+    job->all->counts.of_release += tx_is_of_release(job->all, job->client);
+    if (job->record != TX_NO_RECORD && !job->may_open && !tx_is_of_release(job->all, job->client))
         job->all->call[job->record].version = version_of_commit(job, acted);
     if (job->next != NULL)
         job->next(job, acted);
@@ -143,7 +147,10 @@ static void submit(struct tx_job *job, struct client_list_call call)
 {
     call.deadline_ns = tx_deadline(job);
     call.context = job;
-    if (client_acts_submit(job->acts, &call) != 0)
+    if (job->may_open)
+        tx_open_submit(job, call);
+    else if ((tx_is_of_release(job->all, job->client) ? tx_release_submit(job->all, &call)
+                                                      : client_acts_submit(job->acts, &call)) != 0)
         tx_break(job->all, "a list was not taken");
 }
 
@@ -153,6 +160,16 @@ void tx_submit(struct tx_job *job, const struct torc_action *action, size_t coun
     job->next = next;
     submit(job,
         (struct client_list_call){.list = {.action = action, .count = count}, .done = list_ended});
+}
+
+void tx_read(struct tx_job *job, const struct torc_action *action, size_t count,
+    void (*next)(struct tx_job *job, const struct torc_acted *acted))
+{
+    job->next = next;
+    if (job->may_open)
+        tx_open_read(job, action, count);
+    else
+        tx_submit(job, action, count, next);
 }
 
 /* ---- branches: any client prepares one, and the first client decides ---- */
@@ -282,6 +299,7 @@ static struct tx_job *new_job(
 static void begin_any(struct tx_job *job)
 {
     const uint32_t drawn = prng_below(&job->all->prng, 100);
+    job->may_open = prng_below(&job->all->prng, 3) == 0 && !tx_is_of_release(job->all, job->client);
     if (drawn < 55)
         tx_appends_begin(job);
     else if (drawn < 83)
@@ -335,6 +353,36 @@ static uint64_t step(void *context, unsigned client, struct client_acts *acts)
     return all->is_stopped || due_ns < *next_ns ? due_ns : *next_ns;
 }
 
+static bool replaces(
+    void *context, unsigned client, struct client_acts *acts, struct torc_burst *burst)
+{
+    struct transactions *all = context;
+    if (!tx_is_of_release(all, client))
+        return false;
+    tx_release_start(all, acts);
+    (void)step(all, client, acts);
+    all->release->step(all->release_core, burst);
+    const uint32_t owed = all->owed[client];
+    uint64_t due_ns = step(all, client, acts);
+    due_ns = all->owed[client] != owed ? burst->now_ns : due_ns;
+    burst->wake_ns = due_ns < burst->wake_ns ? due_ns : burst->wake_ns;
+    return true;
+}
+
+/* Frees what a client has in flight. */
+static void forget(struct transactions *all, unsigned client)
+{
+    if (tx_is_of_release(all, client))
+        tx_release_stop(all);
+    for (struct tx_job *job = all->job[client]; job < all->job[client] + TX_JOBS; job++) {
+        if (job->tx != NULL && job->tx->open != NULL)
+            client_acts_forget(job->acts);
+        if (job->tx != NULL)
+            txn_forget(job->tx);
+        job->tx = NULL;
+    }
+}
+
 static void crashed(void *context, unsigned client)
 {
     struct transactions *all = context;
@@ -347,6 +395,7 @@ static void crashed(void *context, unsigned client)
         }
         job->is_busy = false;
     }
+    forget(all, client);
 }
 
 /* ---- the run ---- */
@@ -366,6 +415,8 @@ struct transactions *transactions_create(
     all->tick_ns = plan->length_ns * plan->clients / BURSTS + MS;
     all->decision_ns = UINT64_MAX;
     crew_add_workload(crew, (struct crew_workload){all, step, crashed});
+    all->release = tx_release_load(plan);
+    crew_replace_clients(crew, replaces, all);
     return all;
 }
 
@@ -373,6 +424,8 @@ void transactions_destroy(struct transactions *all)
 {
     if (all == NULL)
         return;
+    for (unsigned client = 0; client < all->plan->clients; client++)
+        forget(all, client);
     serial_free(&all->history);
     free(all->key);
     free(all->call);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * A workload of the crew: transactions over any keys, some of them as prepared branches.
+ * A workload of the crew: transactions over any keys, some of them open, or prepared branches.
  *
  *   appends   of unique numbers, beside plain gets and swaps, are strictly serializable (serial.h)
  *   transfers keep their sum, also in each backup that counts as whole (T18)
@@ -47,6 +47,7 @@ void transactions_restored(struct transactions *all, struct backup_reader *backu
 /* What was done and judged. */
 struct transactions_counts {
     uint64_t lists, audits, branches, backups;
+    uint64_t open, of_release; /* transactions that opened; lists of a client of 0.2.0 */
 };
 struct transactions_counts transactions_counts(const struct transactions *all);
 

@@ -77,7 +77,7 @@ static void read_all(struct tx_job *job, void (*next)(struct tx_job *, const str
     for (unsigned i = 0; i < job->uses; i++)
         action[i] = read_of(&job->use[i]);
     tx_record(job);
-    tx_submit(job, action, job->uses, next);
+    (next == take_reads ? tx_submit : tx_read)(job, action, job->uses, next);
 }
 
 void tx_appends_read(struct tx_job *job, uint32_t key)
@@ -145,7 +145,9 @@ static void submit_plain(struct tx_job *job, struct client_call call)
     call.bucket = key->bucket;
     call.deadline_ns = tx_deadline(job);
     call.context = job;
-    job->is_busy = client_core_submit(job->acts->core, &call) == 0;
+    job->is_busy = (tx_is_of_release(job->all, job->client)
+                           ? job->all->release->submit(job->all->release_core, &call, sizeof call)
+                           : client_core_submit(job->acts->core, &call)) == 0;
 }
 
 static void swapped(void *context, const struct client_result *result)

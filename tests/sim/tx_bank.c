@@ -36,7 +36,7 @@ static void read_keys(
     struct torc_action action[TX_ACCOUNTS + 2];
     for (unsigned i = 0; i < count; i++)
         action[i] = tx_action(&job->account[i], TORC_DO_GET);
-    tx_submit(job, action, count, next);
+    (count < TX_ACCOUNTS ? tx_read : tx_submit)(job, action, count, next);
 }
 
 /* ---- transfers ---- */

@@ -5,7 +5,8 @@
 #ifndef TESTS_SIM_TX_JOBS_H
 #define TESTS_SIM_TX_JOBS_H
 
-#include "engine/client/tx/act.h"
+#include "engine/client/tx/txn_state.h"
+#include "tests/releases/client.h"
 #include "tests/sim/serial.h"
 #include "tests/sim/transactions.h"
 
@@ -70,6 +71,13 @@ struct tx_job {
     unsigned uses;
     struct tx_use use[TX_JOB_KEYS];
     struct tx_key account[TX_ACCOUNTS + 2]; /* then the stamp, and its copy that expires */
+    /* tx_open.c */
+    bool may_open;
+    struct torc_transaction *tx; /* or NULL */
+    struct torc_tx_attempts attempts;
+    uint64_t begun_ns;
+    struct client_list_call call; /* that the commit stands for */
+    struct torc_action unpad;
 };
 
 struct tx_branch {
@@ -106,6 +114,8 @@ struct transactions {
     uint32_t slot[TX_SLOTS]; /* 1 + its present key; 0: none */
     bool is_stopped;
     uint32_t final_next, final_end; /* final calls that are to begin: keys, then the accounts */
+    const struct release_client *release; /* or NULL */
+    struct release_core *release_core;
     struct transactions_counts counts;
     char broken[400];
 };
@@ -142,9 +152,31 @@ bool tx_ended(struct tx_job *job, enum torc_outcome outcome, enum torc_status st
 /* Submits a list. The job ends after `next`, unless that submits another call. */
 void tx_submit(struct tx_job *job, const struct torc_action *action, size_t count,
     void (*next)(struct tx_job *job, const struct torc_acted *acted));
+/* The same for a read whose `next` calls tx_commit. */
+void tx_read(struct tx_job *job, const struct torc_action *action, size_t count,
+    void (*next)(struct tx_job *job, const struct torc_acted *acted));
 /* The same for a list that writes. Now and then it becomes a branch, and `next` is not called. */
 void tx_commit(struct tx_job *job, const struct torc_action *action, size_t count,
     void (*next)(struct tx_job *job, const struct torc_acted *acted));
+
+/* ---- tx_open.c ---- */
+
+void tx_open_read(struct tx_job *job, const struct torc_action *action, size_t count);
+void tx_open_submit(struct tx_job *job, struct client_list_call call);
+
+/* ---- tx_release.c ---- */
+
+/* NULL: the run has no such client. */
+const struct release_client *tx_release_load(const struct plan *plan);
+/* Creates that client unless it runs, with the identity of the one that it replaces. */
+void tx_release_start(struct transactions *all, const struct client_acts *acts);
+void tx_release_stop(struct transactions *all);
+int tx_release_submit(const struct transactions *all, const struct client_list_call *call);
+
+static inline bool tx_is_of_release(const struct transactions *all, unsigned client)
+{
+    return all->release != NULL && client == all->plan->clients - 1;
+}
 
 /* ---- tx_survivors.c ---- */
 

@@ -86,12 +86,14 @@ static const struct ring_class *class_of(const struct survey *survey, uint32_t k
     return &state->class[bucket != NULL ? bucket->class : 0];
 }
 
-/* T1, T20: an acknowledged write depends on no class that is less safe than its own. */
+/* T1, T20: an acknowledged write depends on no class that is less safe than its own. A client of
+ * 0.2.0 lacks that rule. */
 static bool may_depend(
     const struct survey *survey, const struct serial_step *append, uint32_t other)
 {
     const struct ring_class *own = class_of(survey, append->key), *its = class_of(survey, other);
     return survey->history->tx[append->tx].outcome != TORC_DONE || survey->all->plan->settings ||
+           tx_is_of_release(survey->all, survey->history->tx[append->tx].client) ||
            (its->replicas >= own->replicas && its->durability >= own->durability);
 }
 

@@ -25,7 +25,7 @@ uint64_t txn_open_epoch(const struct client_acts *acts)
     return acts->core->ring != NULL ? acts->core->ring->epoch : 0;
 }
 
-/* O14: returns a number that changes whenever holds may have been lost. */
+/* T37: returns a number that changes whenever holds may have been lost. */
 static uint64_t losses_of(const struct client_core *core)
 {
     if (core->ring == NULL || MUTANT(open_ignores_loss))
@@ -119,7 +119,7 @@ void open_failed(struct txn_open *open, const struct client_result *result)
 {
     const enum torc_status status = result->status;
     if (status == TORC_STATUS_FULL || status == TORC_STATUS_FORBIDDEN ||
-        status == TORC_STATUS_SESSIONS_FULL) { /* O13 */
+        status == TORC_STATUS_SESSIONS_FULL) { /* T36 */
         open->tx->barred = status;
         open_give_up(open, MUTANT(open_or_nothing) ? OPEN_REFUSES : OPEN_REPEATS, status);
     } else if (status == TORC_STATUS_STOPPED || status == TORC_STATUS_DENIED ||
@@ -251,7 +251,7 @@ static void report_reads(struct txn_open *open)
     }
 }
 
-/* O11 */
+/* T34 */
 static void abort_attempt(struct txn_open *open)
 {
     struct torc_transaction *tx = open->tx;

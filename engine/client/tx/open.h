@@ -61,7 +61,7 @@ struct txn_open {
     size_t refused; /* index of a queued action that has refused, or SIZE_MAX */
     uint64_t wake_ns;
     uint64_t deadline_ns; /* the latest of its calls */
-    uint64_t losses;      /* O14: when it began */
+    uint64_t losses;      /* T37: when it began */
 
     /* The record. */
     struct wire_tx_name name;
@@ -86,7 +86,7 @@ struct txn_open {
     uint32_t last_key;       /* 1 + the key whose first HOLD was sent last; 0: none */
     uint32_t held_key;       /* 1 + the key that was last found held; 0: none */
     uint64_t holds_since_ns; /* 0: it has none */
-    struct txn_action *gate; /* O12: runs before all others are sent; or NULL */
+    struct txn_action *gate; /* T35: runs before all others are sent; or NULL */
     bool is_spoiled;         /* the holds have writes that were dropped */
 
     uint8_t anchor_bytes[TORC_LIST_KEY_BYTES_MAX];

@@ -18,7 +18,7 @@
 
 #define POLL_MIN_NS  100000u /* between two HOLDs for a held key */
 #define POLL_MAX_NS  (50 * OPEN_MS)
-#define YIELD_MIN_NS OPEN_MS /* O12 */
+#define YIELD_MIN_NS OPEN_MS /* T35 */
 #define YIELD_MAX_NS (50 * OPEN_MS)
 
 static uint64_t at_most(uint64_t number, uint64_t most)
@@ -250,7 +250,7 @@ void open_holds_note(const struct txn_open *open, bool has_failed)
         open->job.acts, open->tx->key[open->held_key - 1].key, open->deadline_ns, has_failed);
 }
 
-/* O12: it waits for an older one about as long as its own work would take again. */
+/* T35: it waits for an older one about as long as its own work would take again. */
 static void meet_hold(
     struct txn_open *open, struct open_strand *strand, uint32_t key, bool is_older)
 {

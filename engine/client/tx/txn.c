@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The calls of a transaction. Until it opens (O10), each is one list:
+ * The calls of a transaction. Until it opens (T33), each is one list:
  *
  *   a read       EXPECT for its known keys | queued actions on its keys | its own actions, tried
  *   the commit   EXPECT for all known keys | all queued actions

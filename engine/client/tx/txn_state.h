@@ -2,7 +2,7 @@
  *
  * What the files behind txn.h share. A transaction is the version of each key that it has read, and
  * a queue of actions. That is all its state, also while it is open: the holds are a copy, which
- * another attempt can build again (O11).
+ * another attempt can build again (T34).
  *
  *   txn_queue.c    keys, actions, their results, and the limits
  *   txn.c          reads and the commit: as lists, or through an open attempt
@@ -102,12 +102,12 @@ struct torc_transaction {
 
     struct torc_tx_attempts *attempts; /* NULL: it may not open */
     struct txn_open *open;             /* or NULL */
-    enum torc_status barred;           /* O13: why it cannot open */
+    enum torc_status barred;           /* T36: why it cannot open */
     enum torc_tx_limit exceeded;       /* if `failure` is TOO_LARGE */
     uint64_t commit_epoch;             /* T24: of the ring at the commit; 0: there was none */
     uint32_t aborts;
-    uint32_t contested; /* O12: 1 + the key at which it last yielded; 0: none */
-    bool opens;         /* O10: each call from now on */
+    uint32_t contested; /* T35: 1 + the key at which it last yielded; 0: none */
+    bool opens;         /* T33: each call from now on */
     bool has_writes;
     bool is_unrepeatable; /* a queued write has done only a part of its work */
 
