@@ -134,7 +134,7 @@ struct torc_tx_attempts {
  * - It loses its locks to an older transaction, by a failure, or if the client is not polled for
  *   2 s; also with a list that is refused or only tried after some of its writes have run. Then its
  *   next call takes them again, and repeats the writes. That is a conflict if a key that was read
- *   has changed, or if a write of torc_tx_act has set `more`.
+ *   has changed.
  * - A queued action that refuses the commit may refuse any read before it.
  * - One action, with those that follow it by TORC_THEN, must still fit a list. Use TORC_PARTLY.
  *

@@ -180,7 +180,9 @@ static void many_elements_come_and_go(void **state)
         OK(torc_tx_act(tx, LIST(range), &acted));
         removed += acted.done->number;
     } while (acted.done->more);
+    world_run(world, 5000 * MS);
     OK(torc_tx_commit(tx, LONG_NS, NULL));
+    assert_int_equal(client->acts.counters.aborted, 1); /* so all removals ran again */
     assert_int_equal(removed, KEYS - 1);
     OK(torc_act(client, LIST({.verb = TORC_DO_LOOK, .key = set.key}), &acted));
     assert_int_equal(acted.done->number, 1);

@@ -137,9 +137,6 @@ static void detach(struct txn_open *open)
     struct torc_transaction *tx = open->tx;
     for (size_t i = 0; i < open->checks; i++)
         txn_drop_result(tx, &open->check[i]);
-    if (tx->is_unrepeatable && tx->failure == TORC_STATUS_OK && !tx->is_over &&
-        open->phase < OPEN_DECIDING)
-        txn_fail(tx, tx->barred != TORC_STATUS_OK ? tx->barred : TORC_STATUS_MISMATCH);
     act_wait_cancel(&open->wait);
     open_holds_free(open);
     open->job.acts->endings++;

@@ -70,7 +70,7 @@ static enum torc_status beyond_list(const struct torc_transaction *tx)
     return tx->barred != TORC_STATUS_OK ? tx->barred : TORC_STATUS_TOO_LARGE;
 }
 
-/* True if a write of the read has left work undone. Among other actions it would stop elsewhere. */
+/* True if a write of the read has filled its list. */
 static bool writes_partly(const struct txn_call *read, const struct torc_done *done)
 {
     for (size_t i = 0; i < read->count && read->queues; i++)
@@ -240,25 +240,36 @@ static bool note_versions(struct txn_call *read, const struct torc_done *done)
     return is_same;
 }
 
-/* Queues the actions that write, and those on whose status they depend, so that they will do the
- * same again. */
+/* Lets a write have the same effect whenever it runs again, and beside whatever other actions. */
+static void pin(
+    const struct torc_transaction *tx, struct txn_action *own, const struct torc_done *done)
+{
+    struct torc_action *action = &own->action;
+    if (action->verb == TORC_DO_APPEND && done->value.bytes == TORC_ID_BYTES) {
+        action->flags &= ~(uint32_t)TORC_CHAINED;
+        action->name =
+            (struct torc_bytes){memcpy(own + 1, done->value.data, TORC_ID_BYTES), TORC_ID_BYTES};
+    }
+    if (done->more && tx->open == NULL) /* it may not fit the commit's list */
+        return;
+    action->flags &= ~(uint32_t)TORC_PARTLY;
+    if (done->more && done->number != 0)
+        action->limit = (uint32_t)done->number;
+    else if (done->more)
+        *action = txn_verb_on(&tx->key[own->key], TORC_DO_LOOK);
+}
+
+/* Queues the actions that write, and those on whose status they depend. */
 static void queue_writes(struct txn_call *read, const struct torc_done *done)
 {
     struct torc_transaction *tx = read->tx;
-    tx->is_unrepeatable |= tx->open != NULL && writes_partly(read, done);
     for (size_t i = 0; i < read->count; i++) {
         struct txn_action *own = read->own[i];
         const bool is_awaited =
             i + 1 < read->count && (read->own[i + 1]->action.flags & TORC_THEN) != 0;
         if (!wire_action_writes(&own->action) && !is_awaited)
             continue;
-        if (own->action.verb == TORC_DO_APPEND && done[i].value.bytes == TORC_ID_BYTES) {
-            own->action.flags &= ~(uint32_t)TORC_CHAINED;
-            own->action.name = (struct torc_bytes){
-                memcpy(own + 1, done[i].value.data, TORC_ID_BYTES), TORC_ID_BYTES};
-        }
-        if (!done[i].more)
-            own->action.flags &= ~(uint32_t)TORC_PARTLY;
+        pin(tx, own, &done[i]);
         own->call = NULL;
         tx->queue[tx->queued++] = own;
         read->own[i] = NULL;
@@ -400,7 +411,6 @@ int txn_drop_writes(struct torc_transaction *tx)
 {
     if (tx->calls != NULL)
         return -TORC_EINUSE;
-    tx->is_unrepeatable = false;
     if (tx->open != NULL)
         txn_open_drop_writes(tx);
     txn_free_actions(tx, tx->queue, tx->queued);

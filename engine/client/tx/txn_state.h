@@ -109,7 +109,6 @@ struct torc_transaction {
     uint32_t contested; /* T35: 1 + the key at which it last yielded; 0: none */
     bool opens;         /* T33: each call from now on */
     bool has_writes;
-    bool is_unrepeatable; /* a queued write has done only a part of its work */
 
     /* The caller's. */
     struct torc_tx_attempts *usual_attempts, first_attempt;
