@@ -153,6 +153,23 @@ static void a_branch_ends_as_its_manager_decides(void **state)
     assert_int_equal(in_doubt(RMID), 0);
 }
 
+static void a_branch_may_exceed_a_list(void **state)
+{
+    (void)state;
+    XID xid = xid_of("large");
+    char found[8];
+    assert_int_equal(xa->xa_start_entry(&xid, RMID, TMNOFLAGS), XA_OK);
+    assert_int_equal(torc_tx_allow_open(current(RMID), NULL), 0);
+    for (uint64_t i = 0; i <= TORC_LIST_KEYS_MAX; i++)
+        assert_int_equal(torc_tx_put(current(RMID), &i, sizeof i, "v", 1), 0);
+    assert_int_equal(xa->xa_end_entry(&xid, RMID, TMSUCCESS), XA_OK);
+    assert_int_equal(xa->xa_prepare_entry(&xid, RMID, TMNOFLAGS), XA_OK);
+    assert_int_equal(in_doubt(RMID), 1);
+    assert_int_equal(xa->xa_commit_entry(&xid, RMID, TMNOFLAGS), XA_OK);
+    for (uint64_t i = 0; i <= TORC_LIST_KEYS_MAX; i += 32)
+        assert_int_equal(torc_get(plain, &i, sizeof i, found, sizeof found, LONG_NS, NULL), 0);
+}
+
 static int read_and_prepare(XID *xid, int rmid, bool writes, bool is_overtaken)
 {
     char found[8];
@@ -683,6 +700,7 @@ int main(int count, char **words)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_branch_ends_as_its_manager_decides),
         cmocka_unit_test(a_prepare_checks_what_was_read),
+        cmocka_unit_test(a_branch_may_exceed_a_list),
         cmocka_unit_test(an_xid_is_prepared_once),
         cmocka_unit_test(a_branch_that_only_reads_holds_its_keys_and_is_named),
         cmocka_unit_test(a_manager_in_another_process_ends_branches),

@@ -185,7 +185,10 @@ static void print_failure(uint64_t seed, const struct options *options, const st
     if (!options->trace)
         print_story(seed, options, r);
     printf("  replay: %storc-sim --seed %" PRIu64,
-        getenv("TORC_JUDGE") != NULL ? "tests/releases/judged " : "", seed);
+        getenv("TORC_JUDGE") != NULL        ? "tests/releases/judged "
+        : getenv("TORC_OLD_CLIENT") != NULL ? "tests/releases/judged env -u TORC_JUDGE "
+                                            : "",
+        seed);
     if (options->run.plan.disk)
         printf(" --disk");
     if (options->run.plan.scans)
@@ -298,12 +301,7 @@ static int run_all(const struct options *options)
         trains += r.trains;
         restored += r.is_restored;
         divisions += r.divisions;
-        judged.lists += r.transactions.lists;
-        judged.open += r.transactions.open;
-        judged.of_release += r.transactions.of_release;
-        judged.audits += r.transactions.audits;
-        judged.branches += r.transactions.branches;
-        judged.backups += r.transactions.backups;
+        transactions_counts_add(&judged, r.transactions);
         if (options->json)
             print_json(options->seed + i, &r);
         else if (!r.passed)
@@ -318,9 +316,10 @@ static int run_all(const struct options *options)
         printf("%" PRIu64 " pieces of scans, %" PRIu64 " partitions at one moment each\n", pieces,
             moments);
     if (options->run.plan.transactions)
-        printf("%" PRIu64 " lists (%" PRIu64 " open, %" PRIu64 " of an earlier release), %" PRIu64 " sums, %" PRIu64 " branches, %" PRIu64
-               " whole backups\n",
-            judged.lists, judged.open, judged.of_release, judged.audits, judged.branches, judged.backups);
+        printf("%" PRIu64 " lists (%" PRIu64 " open, %" PRIu64 " of an earlier release), %" PRIu64
+               " sums, %" PRIu64 " branches, %" PRIu64 " whole backups\n",
+            judged.lists, judged.open, judged.of_release, judged.audits, judged.branches,
+            judged.backups);
     if (options->run.plan.restores)
         printf("%" PRIu64 " runs went on after a restore\n", restored);
     if (options->run.plan.digests)

@@ -523,3 +523,13 @@ struct transactions_counts transactions_counts(const struct transactions *all)
 {
     return all != NULL ? all->counts : (struct transactions_counts){0};
 }
+
+void transactions_counts_add(struct transactions_counts *sum, struct transactions_counts more)
+{
+    sum->lists += more.lists;
+    sum->open += more.open;
+    sum->of_release += more.of_release;
+    sum->audits += more.audits;
+    sum->branches += more.branches;
+    sum->backups += more.backups;
+}

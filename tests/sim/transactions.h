@@ -50,5 +50,6 @@ struct transactions_counts {
     uint64_t open, of_release; /* transactions that opened; lists of a client of 0.2.0 */
 };
 struct transactions_counts transactions_counts(const struct transactions *all);
+void transactions_counts_add(struct transactions_counts *sum, struct transactions_counts more);
 
 #endif

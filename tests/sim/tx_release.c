@@ -4,8 +4,8 @@
  * workload.
  */
 #include <dlfcn.h>
+#include <err.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "engine/client/core.h"
 #include "tests/sim/tx_jobs.h"
@@ -13,12 +13,15 @@
 /* Other workloads need all clients. */
 const struct release_client *tx_release_load(const struct plan *plan)
 {
-    const char *paths = getenv("TORC_JUDGE");
-    if (paths == NULL || plan->clients < 2 || plan->tables || plan->watches || plan->logs)
+    const char *path = getenv("TORC_OLD_CLIENT");
+    if (path == NULL || plan->clients < 2 || plan->tables || plan->watches || plan->logs)
         return NULL;
-    const char *last = strrchr(paths, ':');
-    void *object = dlopen(last != NULL ? last + 1 : paths, RTLD_NOW | RTLD_LOCAL);
-    return object != NULL ? dlsym(object, RELEASE_CLIENT_SYMBOL) : NULL;
+    void *object = dlopen(path, RTLD_NOW | RTLD_LOCAL);
+    const struct release_client *client =
+        object != NULL ? dlsym(object, RELEASE_CLIENT_SYMBOL) : NULL;
+    if (client == NULL)
+        errx(2, "TORC_OLD_CLIENT: %s", dlerror());
+    return client;
 }
 
 void tx_release_start(struct transactions *all, const struct client_acts *acts)

@@ -136,6 +136,12 @@ static bool reads_addresses(const struct upgrades *upgrades, const struct world_
                (member == NULL || member->address.ip != heard->other.ip));
 }
 
+static bool limits_results(const struct wire_request *write)
+{
+    return (write->operation == WIRE_OP_COMMIT || write->operation == WIRE_OP_HOLD) &&
+           write->argument != 0;
+}
+
 /* Notes what release 0.1 never asks for: an address in a PRESENT, jumbo fragments, results. */
 static void note_question(
     struct upgrades *upgrades, const struct world_heard *heard, const struct wire_view *view)
@@ -148,9 +154,11 @@ static void note_question(
             upgrades->is_jumbo_asked |= request->awaited_behind > WIRE_REPLY_VALUE_MAX;
             upgrades->are_results_asked |= request->operation == WIRE_OP_ANSWER;
         }
+        const struct wire_write_fragment *fragment = (const void *)frame;
         if (frame->type == WIRE_FRAME_WRITE)
-            upgrades->are_results_asked |=
-                request->operation == WIRE_OP_COMMIT && request->argument != 0;
+            upgrades->are_results_asked |= limits_results(request);
+        if (frame->type == WIRE_FRAME_WRITE_FRAGMENT && fragment->offset == 0)
+            upgrades->are_results_asked |= limits_results((const void *)(fragment + 1));
         if (frame->type == WIRE_FRAME_WRITE_FRAGMENT)
             upgrades->is_jumbo_asked |= frame->flags >= WIRE_FRAGMENT_JUMBO;
         if (frame->type != WIRE_FRAME_PRESENT || view->header.sender > WORLD_NODES_MAX)

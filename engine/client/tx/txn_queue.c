@@ -10,8 +10,8 @@
 
 #define FIRST_KEYS 8u /* a power of 2 */
 
-static_assert(
-    TXN_KEY_BYTES_MAX / (WIRE_PIECE_BYTES_MAX - TORC_LIST_KEY_BYTES_MAX - 4) < WIRE_PIECES_MAX,
+static_assert(TXN_KEY_BYTES_MAX / (WIRE_PIECE_BYTES_MAX - TORC_LIST_KEY_BYTES_MAX - 4) <
+                  WIRE_RECORD_PIECES_MAX,
     "all keys fit a commit record");
 
 /* ---- limits ---- */
