@@ -93,16 +93,19 @@ static void list_ended(void *context, const struct torc_acted *acted)
         own.done += call->before;
         own.count -= call->before;
     }
+    const bool is_partial = is_done && tx->attempts != NULL && writes_partly(call, own.done);
     /* An attempt has EXPECTs only for what was read before it began. */
     const bool opens = tx->open != NULL || is_large ||
                        (is_held && tx->acts->now_ns + ACT_PATIENCE_NS / 2 < call->deadline_ns) ||
-                       (is_done && writes_partly(call, own.done));
+                       is_partial;
     if (opens && can_open(tx)) {
         tx->opens = true;
         txn_call_repeat(call);
         return;
     }
-    if (is_large)
+    if (is_partial)
+        own = txn_refusal(beyond_list(tx));
+    else if (is_large)
         own.status = beyond_list(tx);
     else if (acted->refused < call->expects && acted->status == TORC_STATUS_MISMATCH)
         txn_fail(tx, TORC_STATUS_MISMATCH);
