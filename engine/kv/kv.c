@@ -26,35 +26,40 @@ uint64_t kv_keys(const struct kv_store *kv, uint32_t vnode)
 
 uint64_t kv_blocks_used(const struct kv_store *kv, uint32_t vnode)
 {
-    return kv->vnode[vnode].blocks_used;
+    return kv_in_blocks(kv_used(&kv->vnode[vnode]));
 }
 
 static void kv_usage(struct torc_service *service, uint32_t vnode, struct torc_usage *usage)
 {
     const struct kv_store *kv = kv_of(service);
     *usage = (struct torc_usage){.keys = kv_keys(kv, vnode),
-        .bytes = kv_blocks_used(kv, vnode) * KV_BLOCK_BYTES,
+        .bytes = kv_used(&kv->vnode[vnode]) * KV_UNIT_BYTES,
         .quota = (uint64_t)kv->vnode[vnode].quota * KV_BLOCK_BYTES,
         .evicted = kv->evictions[vnode].keys};
 }
 
 uint64_t kv_blocks_kept(const struct kv_store *kv)
 {
-    return kv->kept_blocks;
+    return kv_in_blocks(kv->kept_units);
 }
 
 /* ---- writes ---- */
 
-/* As kv_quota, for the item of a command instead of `item`, which may be NULL. */
-static bool kv_reserve(struct kv_store *kv, uint32_t vnode, const struct kv_item *item,
-    const struct torc_command *command)
+/* As kv_quota, for the item of a command instead of *item, which may be NULL, and may move. */
+static bool kv_reserve(
+    struct kv_store *kv, uint32_t vnode, struct kv_item **item, const struct torc_command *command)
 {
-    const uint32_t before = item != NULL ? kv_item_blocks(item) : 0;
-    const uint32_t after = kv_command_blocks(command);
-    while (!kv_quota(&kv->vnode[vnode], before, after)) {
-        const struct kv_need need = {.except = item != NULL ? item->serial : 0, .blocks = after};
+    const uint32_t before = *item != NULL ? kv_item_size(*item) : 0;
+    const uint32_t after = kv_command_bytes(command);
+    while (!kv_quota(kv, vnode, before, after)) {
+        const struct kv_need need = {
+            .except = *item != NULL ? (*item)->serial : 0, .charge = kv_charge(kv, vnode, after)};
         if (!kv_free_one(kv, vnode, need, command))
             return false;
+        if (kv_settle(kv) && *item != NULL) {
+            *item = kv_index_find(kv, vnode, command, NULL);
+            TORC_ASSERT(*item != NULL);
+        }
     }
     return true;
 }
@@ -84,17 +89,18 @@ static bool kv_find(struct kv_store *kv, uint32_t vnode, const struct torc_comma
 static void kv_insert(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
     struct torc_answer *answer)
 {
-    if (!kv_reserve(kv, vnode, NULL, command)) {
+    struct kv_item *item = NULL;
+    if (!kv_reserve(kv, vnode, &item, command)) {
         kv_answer(answer, TORC_STATUS_FULL, 0);
         return;
     }
     kv_segments_look(kv, vnode);
-    const uint32_t number = kv_item_create(kv, command);
-    kv_index_add(kv, vnode, command->hash, number);
+    item = kv_item_create(kv, vnode, command);
+    kv_index_add(kv, vnode, command->hash, item);
     if (kv_command_expires(command))
-        kv_due_add(kv, vnode, kv_home(kv, vnode, command->hash), kv_item_at(kv, number));
+        kv_due_add(kv, vnode, kv_home(kv, vnode, command->hash), item);
     kv->vnode[vnode].keys++;
-    kv_changed(kv, vnode, kv_item_at(kv, number), command->sequence, KV_WRITTEN);
+    kv_changed(kv, vnode, item, command->sequence, KV_WRITTEN);
     kv_answer(answer, TORC_STATUS_OK, command->sequence);
 }
 
@@ -107,7 +113,7 @@ static void kv_replace(struct kv_store *kv, uint32_t vnode, struct kv_item *item
         kv_collection_write(kv, vnode, command, answer);
         return;
     }
-    if (!kv_reserve(kv, vnode, item, command)) {
+    if (!kv_reserve(kv, vnode, &item, command)) {
         kv_answer(answer, TORC_STATUS_FULL, kv_serial_version(serial));
         return;
     }
@@ -247,6 +253,7 @@ static __attribute__((flatten)) void kv_apply(struct torc_service *service, uint
     struct kv_store *kv = kv_of(service);
     struct kv_item *item;
     struct kv_slot slot;
+    kv_settle(kv);
     if (TORC_UNLIKELY(kv_may_be_due(kv, vnode, command->time_ms)))
         kv_end_some(kv, vnode, command);
     if (command->operation == TORC_OPERATION_TIME)
@@ -383,6 +390,8 @@ struct kv_store *kv_create(
     const uint64_t quotas = (uint64_t)vnodes * blocks;
     TORC_ASSERT(vnodes <= UINT16_MAX + 1u); /* no more than partitions: segments' numbers fit */
     TORC_ASSERT(quotas + frozen_blocks < UINT32_MAX);
+    const uint64_t kept_max = (uint64_t)frozen_blocks * KV_BLOCK_UNITS;
+    TORC_ASSERT(kept_max / KV_CHARGE_MIN < UINT32_MAX);
     uint32_t kept_lists = 16;
     while (kept_lists < frozen_blocks && kept_lists < UINT32_C(1) << 31)
         kept_lists *= 2;
@@ -393,17 +402,15 @@ struct kv_store *kv_create(
         .quota = blocks,
         .quotas = quotas,
         .quotas_max = quotas,
-        .blocks.count = (uint32_t)(quotas + frozen_blocks),
-        /* a home bucket of n keys has (n - 1) / KV_BUCKET_SLOTS of them, rounded down */
-        .overflows.count = (uint32_t)(quotas / KV_BUCKET_SLOTS),
+        /* The halves of a division may each begin a block that the other has counted on. */
+        .uncharged = (int64_t)(quotas + frozen_blocks + vnodes - 1) * KV_BLOCK_UNITS,
         .kept_mask = kept_lists - 1,
-        .kept_max = frozen_blocks,
-        .keeps.count = frozen_blocks, /* each kept item has at least one block */
+        .kept_max = kept_max,
+        .keeps.count = (uint32_t)(kept_max / KV_CHARGE_MIN),
     };
     const uint64_t homes = (uint64_t)vnodes * made.homes;
     struct kv_store *kv = ARENA_ARRAY(arena, struct kv_store, 1);
     made.home = ARENA_ARRAY(arena, struct kv_bucket, homes);
-    made.overflow = ARENA_ARRAY(arena, struct kv_bucket, made.overflows.count + 1);
     made.removed = ARENA_ARRAY(arena, uint64_t, homes);
     made.occupied = kv_bitmap_create(arena, homes);
     made.with_removals = kv_bitmap_create(arena, homes);
@@ -419,14 +426,13 @@ struct kv_store *kv_create(
     made.restoring = ARENA_ARRAY(arena, struct kv_restoring, vnodes);
     made.segments = ARENA_ARRAY(arena, struct kv_segments, vnodes);
     made.evictions = ARENA_ARRAY(arena, struct kv_evictions, vnodes);
-    /* Arenas align to 64: one block more than is used, to begin at a multiple of 128. */
-    uint8_t *block = ARENA_ARRAY(arena, uint8_t, (quotas + frozen_blocks + 2) * KV_BLOCK_BYTES);
-    made.kept = ARENA_ARRAY(arena, struct kv_kept, (uint64_t)frozen_blocks + 1);
+    kv_heap_create(&made.heap, arena, (uint64_t)made.uncharged);
+    made.compaction.below = made.heap.goal;
+    made.kept = ARENA_ARRAY(arena, struct kv_kept, made.keeps.count + 1);
     made.kept_first = ARENA_ARRAY(arena, uint32_t, kept_lists);
     if (kv == NULL)
         return NULL;
     *kv = made;
-    kv->block = (struct kv_block *)(block + -(uintptr_t)block % KV_BLOCK_BYTES);
     for (uint32_t i = 0; i < vnodes; i++) { /* every vnode is in use, with its own segment */
         kv->vnode[i].quota = blocks;
         kv->segments[i] =

@@ -2,10 +2,9 @@
  *
  * The key-value store: put, delete, compare-and-set, add, get; a version and an expiry per key.
  *
- * Memory is blocks of KV_BLOCK_BYTES from one pool per worker. An item is a chain of blocks; a
- * vnode may hold `blocks` of them (its quota, alike on every member), and its index can hold
- * as many keys, so that neither runs out before the quota does: FULL is a function of the
- * commands alone. A key's version is the number of the entry that last wrote it: never reused,
+ * Each item is charged against its vnode's quota, which is alike on every member and counts in
+ * blocks. Memory never runs out before the quota does, so FULL is a function of the commands alone.
+ * A key's version is the number of the entry that last wrote it: never reused,
  * not even after a delete, which answers with its own number; 0 where there is no key.
  *
  * The quota of a vnode may change (torc_service_ops.limit): vnodes that are not in use lend others
@@ -45,16 +44,15 @@
 #include "engine/base/arena.h"
 
 #define KV_BLOCK_BYTES 128u
-#define KV_SMALL_BYTES 104u /* of key and value that take one block, without an expiry */
+#define KV_SMALL_BYTES 104u /* of key and value that are charged at most one block */
 
 struct kv_store;
 
 /*
  * A store for `vnodes` vnodes of `blocks` each, cut from the arena; NULL when the arena only
- * counts. The sum: 128 bytes a block, 64 for each seven blocks of a vnode (the index) and 28 (its
- * last removal, and what ends next), and 64 for each ten (its overflow: enough even if all keys had
- * one hash); 4.5 MiB for a draft and its results; and 128
- * + 16 and 4 to 8 for each of `frozen_blocks`, which hold what frozen snapshots need and the state
+ * counts. The sum: 129 bytes per block, and 13 for the index; 4.5 MiB for a draft and its results;
+ * up to 6 MiB of spare slabs; and 200 bytes for each of `frozen_blocks`, which hold what frozen
+ * snapshots need and the state
  * has no more. With as many as a vnode's quota a snapshot that is the only one, or the oldest,
  * never breaks; with TORC_FROZEN_MOST times that none does; with 0 each breaks at the first change
  * of what it has not sent.
@@ -67,10 +65,18 @@ extern const struct torc_service_type kv_type;
 
 struct torc_service *kv_service(struct kv_store *kv);
 
-/* Blocks that a key and value of these lengths take. */
+/* The coarse charge of a key and value in blocks, and the fine one in bytes (kv_charge.h). */
 uint32_t kv_blocks(uint32_t key_bytes, uint32_t value_bytes);
+uint32_t kv_fine_bytes(uint32_t key_bytes, uint32_t value_bytes);
 
-/* Of one vnode: keys, and blocks in use. */
+/* K2: chooses the charge of all the vnode's items; at first it is the coarse one. All members must
+ * change it at the same entry, at which the vnode has no hold. */
+void kv_charge_finely(struct kv_store *kv, uint32_t vnode, bool is_fine);
+
+/* For tests: from now on some items move wherever they may, and the limits of K3 are asserted. */
+void kv_keep_moving(struct kv_store *kv);
+
+/* Of one vnode: keys, and blocks in use, rounded up. */
 uint64_t kv_keys(const struct kv_store *kv, uint32_t vnode);
 uint64_t kv_blocks_used(const struct kv_store *kv, uint32_t vnode);
 /* Says whether the vnode's commands wait while kv_frozen_is_short. If they do, its snapshot may use
@@ -109,14 +115,11 @@ struct kv_item;
 
 /*
  * Starts loading up to TORC_AHEAD_MOST keys, and writes the likely item of each to `item`; NULL
- * where there is none, or a put must take the long way. An item is valid until its vnode gets
+ * where there is none, or a put must take the long way. An item is valid until the store gets
  * another call than kv_put_at.
  */
 void kv_keys_ahead(
     const struct kv_store *kv, const struct torc_ahead *key, size_t count, struct kv_item **item);
-
-/* Starts loading the further blocks of these items. Call it soon after kv_keys_ahead. */
-void kv_blocks_ahead(const struct kv_store *kv, struct kv_item *const *item, size_t count);
 
 /* False if a command at that time has no expired keys to free. The first says so for all vnodes and
  * times. */
@@ -127,11 +130,23 @@ bool kv_may_be_due(const struct kv_store *kv, uint32_t vnode, uint64_t time_ms);
 bool kv_takes_remains(struct kv_store *kv);
 
 /*
- * Executes a committed command as `apply` would, if it is a put that keeps the blocks of that item.
- * False: nothing happened; call `apply`. One of the two functions above must have returned false.
+ * Executes a committed command as `apply` would, if it is a put without flags that keeps the length
+ * of that item. False: nothing happened; call `apply`. One of the two functions above must have
+ * returned false.
  */
-bool kv_put_at(struct kv_store *kv, uint32_t vnode, struct kv_item *item,
-    const struct torc_command *command, struct torc_answer *answer);
+bool kv_put_at(struct kv_store *kv, struct kv_item *item, const struct torc_command *command,
+    struct torc_answer *answer);
+
+/*
+ * The same for a put of any length over a string, where both have an expiry or neither. It finds
+ * the item itself. Call kv_puts_begin while the items of kv_keys_ahead are valid: it prefetches.
+ * Call kv_puts_end before any other call but kv_may_be_due; further puts may follow that.
+ */
+void kv_puts_begin(const struct kv_store *kv, const struct torc_ahead *key,
+    struct kv_item *const *item, size_t count);
+bool kv_put_over(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
+    struct torc_answer *answer);
+void kv_puts_end(struct kv_store *kv);
 
 /* The operations, by the numbers they have on the wire. */
 enum kv_operation {

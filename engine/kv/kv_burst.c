@@ -5,16 +5,45 @@
 #include "engine/kv/kv_frozen.h"
 #include "engine/kv/kv_in_place.h"
 
-/* Starts loading the first item with each key's tag. The home buckets are on their way. */
-static inline void kv_items_ahead(const struct kv_store *kv, const struct torc_ahead *key,
-    size_t count, const struct kv_bucket *const *home, struct kv_item **item)
+/* Starts loading the bucket's first item with the key's tag. False: the search goes on in the next
+ * bucket, which is on its way. */
+static inline __attribute__((always_inline)) bool kv_bucket_ahead(const struct kv_store *kv,
+    uint64_t hash, const struct kv_bucket **bucket, struct kv_item **item)
 {
-    for (const struct torc_ahead *end = key + count; key != end; key++) {
-        struct kv_item *found = kv_bucket_guess(kv, *home++, key->hash);
-        __builtin_prefetch(found, 1);
-        __builtin_prefetch((const void *)((uintptr_t)found + 64), 1); /* NULL: none is there */
-        *item++ = found;
+    const uint32_t match = kv_bucket_match(*bucket, kv_tag(hash));
+    if (TORC_UNLIKELY(match == 0)) {
+        *item = NULL;
+        *bucket = kv_bucket_next(kv, *bucket);
+        __builtin_prefetch(*bucket, 1);
+        return *bucket == NULL;
     }
+    *item = kv_bucket_item(kv, *bucket, __builtin_ctz(match));
+    __builtin_prefetch(*item, 1);
+    __builtin_prefetch((const uint8_t *)*item + 64, 1);
+    return true;
+}
+
+/* The home buckets are on their way. Overflow buckets are loaded together, too, in rounds. */
+static inline void kv_items_ahead(const struct kv_store *kv, const struct torc_ahead *key,
+    size_t count, const struct kv_bucket **bucket, struct kv_item **item)
+{
+    static_assert(TORC_AHEAD_MOST <= 32, "a bit for each key");
+    uint32_t later = 0;
+    for (size_t i = 0; i < count; i++)
+        if (TORC_UNLIKELY(!kv_bucket_ahead(kv, key[i].hash, &bucket[i], &item[i])))
+            later |= 1u << i;
+    while (later != 0)
+        for (uint32_t rest = later; rest != 0; rest &= rest - 1) {
+            const int i = __builtin_ctz(rest);
+            later ^= (uint32_t)kv_bucket_ahead(kv, key[i].hash, &bucket[i], &item[i]) << i;
+        }
+}
+
+/* The common paths keep no old value for a snapshot, and report nothing. */
+static inline bool kv_needs_apply(const struct kv_store *kv, uint32_t vnode)
+{
+    return (kv->vnode[vnode].frozen != 0 && !MUTANT(frozen_put_in_place)) ||
+           (kv->observers[vnode] != 0 && !MUTANT(observed_put_in_place));
 }
 
 static __attribute__((noinline)) void kv_keys_ahead_special(
@@ -27,12 +56,9 @@ static __attribute__((noinline)) void kv_keys_ahead_special(
     }
     kv_frozen_prefetch(kv, key, (uint32_t)count);
     kv_items_ahead(kv, key, count, home, item);
-    for (size_t i = 0; i < count; i++) {
-        if (kv->vnode[key[i].vnode].frozen != 0 && !MUTANT(frozen_put_in_place))
-            item[i] = NULL; /* a snapshot may need the old value */
-        if (kv->observers[key[i].vnode] != 0 && !MUTANT(observed_put_in_place))
-            item[i] = NULL; /* kv_put_at reports nothing */
-    }
+    for (size_t i = 0; i < count; i++)
+        if (kv_needs_apply(kv, key[i].vnode))
+            item[i] = NULL;
 }
 
 inline __attribute__((always_inline)) void kv_keys_ahead(
@@ -58,11 +84,14 @@ void kv_prefetch(struct torc_service *service, const struct torc_ahead *ahead, u
     kv_keys_ahead(kv_of(service), ahead, count, unused);
 }
 
-void kv_blocks_ahead(const struct kv_store *kv, struct kv_item *const *item, size_t count)
+void kv_puts_begin(const struct kv_store *kv, const struct torc_ahead *key,
+    struct kv_item *const *item, size_t count)
 {
+    for (size_t i = 0; i < count && kv->expiring_vnodes != 0; i++)
+        __builtin_prefetch(&kv->due[kv_home(kv, key[i].vnode, key[i].hash) - kv->home], 1);
     for (size_t i = 0; i < count; i++)
-        if (item[i] != NULL && TORC_UNLIKELY(item[i]->next != 0))
-            kv_item_ahead(kv, item[i]);
+        if (item[i] != NULL && TORC_UNLIKELY(item[i]->value_bytes > KV_SMALL_BYTES))
+            kv_item_ahead(item[i]);
 }
 
 bool kv_has_expiries(const struct kv_store *kv)
@@ -83,28 +112,61 @@ bool kv_may_be_due(const struct kv_store *kv, uint32_t vnode, uint64_t time_ms)
     return time_ms >= kv->due_floor[vnode];
 }
 
-/* `item` is the first with the key's tag, or NULL. An empty key fits no item. */
-static inline bool kv_is_in_place(const struct kv_item *item, const struct torc_command *command)
+/* True for the string of a put's key, if it is not held and both have an expiry or neither. */
+static inline bool kv_is_put_over(const struct kv_item *item, const struct torc_command *command)
 {
-    if (command->operation != KV_PUT || (command->flags & ~TORC_COMMAND_EXPIRES) != 0 ||
-        item == NULL)
-        return false;
-    if (kv_command_bytes(command) > KV_ITEM_PAYLOAD &&
-        (command->key_bytes > KV_SHORT_KEY || command->value_bytes > TORC_VALUE_BYTES_MAX))
-        return false;
-    return kv_item_fits(item, command) && item->bucket == command->bucket &&
-           kv_key_same(item->bytes, command->key, command->key_bytes);
+    return command->operation == KV_PUT && item->key_bytes == kv_command_key_bytes(command) &&
+           item->bucket == command->bucket &&
+           kv_key_same(
+               item->bytes + kv_command_expiry_bytes(command), command->key, command->key_bytes);
 }
 
-inline __attribute__((always_inline)) bool kv_put_at(struct kv_store *kv, uint32_t vnode,
-    struct kv_item *item, const struct torc_command *command, struct torc_answer *answer)
+inline __attribute__((always_inline)) bool kv_put_at(struct kv_store *kv, struct kv_item *item,
+    const struct torc_command *command, struct torc_answer *answer)
 {
-    if (TORC_UNLIKELY(!kv_is_in_place(item, command)))
+    if (TORC_UNLIKELY(command->flags != 0 || item == NULL ||
+                      command->key_bytes > TORC_KEY_BYTES_MAX ||
+                      item->value_bytes != command->value_bytes || !kv_is_put_over(item, command)))
         return false;
-    const uint64_t serial = item->serial;
     kv_item_overwrite(kv, item, command);
-    if (kv_command_expires(command))
-        kv_due_replaced(kv, vnode, item, command, kv_command_expires(command), serial);
     kv_answer(answer, TORC_STATUS_OK, command->sequence);
+    return true;
+}
+
+inline __attribute__((always_inline)) bool kv_put_over(struct kv_store *kv, uint32_t vnode,
+    const struct torc_command *command, struct torc_answer *answer)
+{
+    if (TORC_UNLIKELY((command->flags & ~TORC_COMMAND_EXPIRES) != 0 ||
+                      command->key_bytes - 1u >= TORC_KEY_BYTES_MAX ||
+                      (kv->special != 0 && kv_needs_apply(kv, vnode))))
+        return false;
+    kv_settle(kv);
+    struct kv_bucket *home = kv_home(kv, vnode, command->hash);
+    struct kv_slot slot = {.bucket = home};
+    uint32_t match;
+    while (TORC_UNLIKELY((match = kv_bucket_match(slot.bucket, kv_tag(command->hash))) == 0))
+        if ((slot.bucket = kv_bucket_next(kv, slot.bucket)) == NULL)
+            return false;
+    slot.index = (uint32_t)__builtin_ctz(match);
+    struct kv_item *item = kv_slot_item(kv, slot);
+    if (TORC_UNLIKELY(!kv_is_put_over(item, command)))
+        return false;
+    const struct kv_due old = {.expiry = kv_item_expiry(item), .serial = item->serial};
+    if (item->value_bytes == command->value_bytes) {
+        kv_item_overwrite(kv, item, command);
+    } else if (TORC_LIKELY(command->value_bytes <= TORC_VALUE_BYTES_MAX) &&
+               kv_quota(kv, vnode, kv_item_size(item), kv_command_bytes(command))) {
+        item = kv_item_set(kv, vnode, item, command);
+        kv_slot_set(kv, slot, item);
+    } else {
+        return false;
+    }
+    kv_answer(answer, TORC_STATUS_OK, command->sequence);
+    if (!kv_command_expires(command))
+        return true;
+    if (TORC_UNLIKELY(command->expiry_ms < old.expiry || command->sequence < old.serial))
+        kv_due_replaced(kv, vnode, item, command, true, old.serial);
+    else if (kv->due[home - kv->home].serial == old.serial)
+        kv_due_look_later(kv, home);
     return true;
 }

@@ -28,16 +28,16 @@ uint64_t kv_serial_next(struct kv_store *kv, uint32_t vnode, uint64_t sequence)
 
 bool kv_has_serials(const struct kv_store *kv, uint32_t vnode, uint64_t sequence)
 {
-    return kv_serial_last(kv, vnode, sequence) >> KV_INDEX_SHIFT < KV_INDEXES - KV_INDEXES_OWN;
+    const uint32_t own = kv->vnode[vnode].is_fine ? KV_INDEXES_OWN_FINE : KV_INDEXES_OWN;
+    return kv_serial_last(kv, vnode, sequence) >> KV_INDEX_SHIFT < KV_INDEXES - own;
 }
 
 /* ---- hidden items ---- */
 
 struct kv_item *kv_owner_of(const struct kv_store *kv, uint32_t vnode, const struct kv_item *item)
 {
-    uint8_t buffer[TORC_KEY_BYTES_MAX];
     const struct torc_command owner =
-        kv_named(kv, item->bucket, kv_item_key(kv, item, buffer), kv_item_owner_bytes(item));
+        kv_named(kv, item->bucket, kv_item_key(item), kv_item_owner_bytes(item));
     return kv_index_find_kind(kv, vnode, &owner, KV_KIND_STRING);
 }
 
@@ -136,9 +136,8 @@ void kv_mark_free(struct kv_store *kv, uint32_t vnode, struct kv_item *item, uin
 static __attribute__((noinline)) void kv_meet_hold(
     struct kv_store *kv, uint32_t vnode, struct kv_item *item, uint64_t hash)
 {
-    uint8_t buffer[TORC_KEY_BYTES_MAX];
     const bool is_hold = kv_item_kind(item) == KV_KIND_HOLD;
-    const struct torc_command name = {.key = kv_item_key(kv, item, buffer),
+    const struct torc_command name = {.key = kv_item_key(item),
         .key_bytes = (uint16_t)kv_item_key_bytes(item),
         .bucket = item->bucket,
         .hash = hash};
@@ -150,11 +149,10 @@ static __attribute__((noinline)) void kv_meet_hold(
 
 /* ---- entering, changing, leaving ---- */
 
-void kv_item_enter(struct kv_store *kv, uint32_t vnode, uint64_t hash, uint32_t number)
+void kv_item_enter(struct kv_store *kv, uint32_t vnode, uint64_t hash, struct kv_item *item)
 {
-    struct kv_item *item = kv_item_at(kv, number);
     kv_segments_look(kv, vnode);
-    kv_index_add(kv, vnode, hash, number);
+    kv_index_add(kv, vnode, hash, item);
     kv_tally_in(kv, vnode, item);
     if (kv_item_expires(item) && !MUTANT(due_forgotten))
         kv_due_add(kv, vnode, kv_home(kv, vnode, hash), item);
@@ -166,20 +164,17 @@ struct kv_item *kv_item_write(struct kv_store *kv, uint32_t vnode, struct kv_ite
     const struct torc_command *command, enum kv_kind kind)
 {
     const uint16_t kind_bits = (uint16_t)(kind << KV_KIND_SHIFT);
-    kv->vnode[vnode].blocks_used += kv_command_blocks(command);
+    kv_account(kv, vnode, old != NULL ? kv_item_size(old) : 0, kv_command_bytes(command));
     if (old == NULL) {
-        const uint32_t number = kv_item_create(kv, command);
-        kv_item_at(kv, number)->key_bytes |= kind_bits;
-        kv_item_enter(kv, vnode, command->hash, number);
-        return kv_item_at(kv, number);
+        struct kv_item *item = kv_item_create(kv, vnode, command);
+        item->key_bytes |= kind_bits;
+        kv_item_enter(kv, vnode, command->hash, item);
+        return item;
     }
     const bool had_expiry = kv_item_expires(old);
     const uint64_t serial = old->serial;
     TORC_ASSERT((old->key_bytes & KV_HELD) == 0);
-    kv->vnode[vnode].blocks_used -= kv_item_blocks(old);
     kv_tally_out(kv, vnode, old);
-    if (kv->vnode[vnode].frozen == 0) /* without its kind, the item may keep its blocks */
-        old->key_bytes &= (uint16_t)~KV_KIND_BITS;
     struct kv_item *item = kv_item_renew(kv, vnode, old, command);
     item->key_bytes |= kind_bits;
     kv_tally_in(kv, vnode, item);
@@ -201,8 +196,7 @@ __attribute__((noinline)) void kv_take_out(struct kv_store *kv, uint32_t vnode,
 {
     struct kv_vnode *owner = &kv->vnode[vnode];
     const uint32_t home_number = (uint32_t)((size_t)(home - kv->home) % kv->homes);
-    const uint32_t number = slot.bucket->block[slot.index];
-    const struct kv_item *item = kv_item_at(kv, number);
+    struct kv_item *item = kv_slot_item(kv, slot);
     const uint64_t serial = item->serial;
     const bool is_timed = kv_item_is_timed(item);
     if (!MUTANT(removals_forgotten))
@@ -210,9 +204,9 @@ __attribute__((noinline)) void kv_take_out(struct kv_store *kv, uint32_t vnode,
     if (TORC_UNLIKELY(kv_item_kind(item) == KV_KIND_HOLD))
         kv_free_owner(kv, vnode, item);
     kv_tally_out(kv, vnode, item);
-    owner->blocks_used -= kv_item_blocks(item);
-    if (TORC_LIKELY(owner->frozen == 0) || !kv_frozen_keep(kv, vnode, home_number, number))
-        kv_item_destroy(kv, number);
+    kv_account(kv, vnode, kv_item_size(item), 0);
+    if (TORC_LIKELY(owner->frozen == 0) || !kv_frozen_keep(kv, vnode, home_number, item))
+        kv_item_destroy(kv, item);
     kv_index_remove(kv, home, slot);
     if (TORC_UNLIKELY(is_timed))
         kv_due_drop(kv, vnode, home, serial);

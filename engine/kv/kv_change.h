@@ -88,26 +88,31 @@ struct kv_root_facts kv_item_facts(const struct kv_store *kv, const struct kv_it
 /* C1: returns the serial for another write of an entry. Index 0 is for the key of a plain write. */
 uint64_t kv_serial_next(struct kv_store *kv, uint32_t vnode, uint64_t sequence);
 /* False once an entry has used so many that it may only finish what it has begun. */
-#define KV_INDEXES_OWN 16384u /* are left for that */
+#define KV_INDEXES_OWN      16384u /* are left for that, */
+#define KV_INDEXES_OWN_FINE 36864u /* and under the fine charge, where a page may free less */
 bool kv_has_serials(const struct kv_store *kv, uint32_t vnode, uint64_t sequence);
 
-/* Count an item that enters or leaves the index. Its blocks are left to the caller. */
+/* Count an item that enters or leaves the index. Its charge is left to the caller. */
 void kv_tally_in(struct kv_store *kv, uint32_t vnode, const struct kv_item *item);
 void kv_tally_out(struct kv_store *kv, uint32_t vnode, const struct kv_item *item);
 
-/* Adds a complete item to the index. The caller has counted its blocks. */
-void kv_item_enter(struct kv_store *kv, uint32_t vnode, uint64_t hash, uint32_t number);
+/* Adds a complete item to the index. The caller has charged it. */
+void kv_item_enter(struct kv_store *kv, uint32_t vnode, uint64_t hash, struct kv_item *item);
 
 /* Gives an item the command's value, or leaves it to a snapshot. Returns the key's item now. */
 static inline struct kv_item *kv_item_renew(
     struct kv_store *kv, uint32_t vnode, struct kv_item *item, const struct torc_command *command)
 {
-    struct kv_item *other;
-    if (TORC_UNLIKELY(kv->vnode[vnode].frozen != 0) &&
-        (other = kv_frozen_replace(kv, vnode, item, command)) != NULL)
-        return other;
-    kv_item_set(kv, item, command);
-    return item;
+    const bool is_kept = TORC_UNLIKELY(kv->vnode[vnode].frozen != 0) &&
+                         kv_frozen_keep(kv, vnode, kv_home_number(kv, command->hash), item);
+    struct kv_item *other =
+        is_kept ? kv_item_create(kv, vnode, command) : kv_item_set(kv, vnode, item, command);
+    if (other != item) {
+        const struct kv_slot slot = kv_slot_find(kv, vnode, command->hash, item);
+        TORC_ASSERT(slot.bucket != NULL);
+        kv_slot_set(kv, slot, other);
+    }
+    return other;
 }
 
 /* Writes an item in place of `old`, which may be NULL, and returns it. The caller has checked that
@@ -176,20 +181,20 @@ void kv_remove_key(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, 
 void kv_remains_add(
     struct kv_pages_of *pages, const uint8_t *value, uint32_t bytes, uint64_t sequence);
 
-/* Returns how many blocks the remains of a collection would free, but at most `wanted`. */
-uint32_t kv_collection_blocks(
+/* Returns how many units the remains of a collection would free, but at most `wanted`. */
+uint32_t kv_collection_charge(
     struct kv_store *kv, uint32_t vnode, const struct kv_item *root, uint32_t wanted);
 
 /* Removes the next key whose time is over, or cuts a page from remains. Returns the work, where a
  * key counts 1; 0: nothing is due. */
 uint32_t kv_end_one(struct kv_store *kv, uint32_t vnode, uint64_t time_ms, uint64_t sequence);
-/* Does the share of this work that each entry does. Call it if kv_may_be_due. */
+/* Does the share of this work that each entry does. Call it if kv_may_be_due. Items may move. */
 void kv_end_some(struct kv_store *kv, uint32_t vnode, const struct torc_command *command);
 
 /* A write that lacks memory. */
 struct kv_need {
     uint64_t except; /* the serial of an item that stays; 0: none */
-    uint32_t blocks; /* that the write needs in all */
+    uint64_t charge; /* units that the write needs in all */
     bool has_own;    /* it can give up a collection of its own, so a short search is enough */
 };
 

@@ -56,8 +56,7 @@ bool kv_digest(struct torc_service *service, uint32_t vnode, struct torc_cursor 
     kv_counts_add(kv->hidden[vnode].counts, position, sum);
     for (uint32_t i = 0; i < KV_DIGEST_HOMES && position.home < kv->homes; i++) {
         struct kv_walk walk = {.vnode = vnode, .home = position.home};
-        for (uint32_t number; (number = kv_walk_next(kv, &walk)) != 0;) {
-            const struct kv_item *item = kv_item_at(kv, number);
+        for (const struct kv_item *item; (item = kv_walk_next(kv, &walk)) != NULL;) {
             for (uint32_t from = 0; from < kv_item_bytes(item);)
                 from += kv_fragment_add(kv, item, from, sum);
         }
@@ -75,14 +74,14 @@ static bool kv_found_digest(const struct kv_store *kv, const struct kv_found *fo
     struct kv_position *position, uint32_t *looks, uint64_t *sum)
 {
     for (uint32_t i = 0; i < found->count; i++) {
-        const struct kv_item *item = kv_item_at(kv, found->item[i]);
+        const struct kv_item *item = found->item[i];
         position->written = found->written[i];
         while (position->from < kv_item_bytes(item)) {
             if (*looks >= KV_DIGEST_LOOKS)
                 return false;
             const uint32_t bytes = kv_fragment_add(kv, item, position->from, sum);
             position->from += bytes;
-            *looks += kv_blocks_of(bytes);
+            *looks += kv_blocks(0, bytes);
         }
         *position = (struct kv_position){.home = position->home, .written = position->written + 1};
     }

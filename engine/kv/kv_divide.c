@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Divides a vnode. All vnodes of a worker share one pool of blocks, so only slots of the index
+ * Divides a vnode. All vnodes of a worker share one heap, so only slots of the index
  * move, and no key or value is copied. An item keeps its version and its expiry.
  *
  * A move is no removal: nobody gets a delta to a state from before the division. Earlier removals
@@ -15,8 +15,7 @@
 static bool kv_item_is_upper(const struct kv_store *kv, const struct kv_item *item,
     const struct ring_cut *cut, uint64_t *hash)
 {
-    uint8_t buffer[TORC_KEY_BYTES_MAX];
-    const uint8_t *key = kv_item_key(kv, item, buffer);
+    const uint8_t *key = kv_item_key(item);
     const uint32_t key_bytes = kv_item_key_bytes(item);
     const uint32_t owner_bytes =
         MUTANT(hidden_divided_alone) ? key_bytes : kv_item_owner_bytes(item);
@@ -29,22 +28,22 @@ static bool kv_item_is_upper(const struct kv_store *kv, const struct kv_item *it
 static void kv_item_move(struct kv_store *kv, const struct kv_division *division,
     struct kv_bucket *home, struct kv_slot slot, uint64_t hash)
 {
-    const uint32_t number = slot.bucket->block[slot.index], to = division->to;
-    const struct kv_item *item = kv_item_at(kv, number);
-    const uint32_t blocks = kv_item_blocks(item);
+    const uint32_t to = division->to;
+    struct kv_item *item = kv_slot_item(kv, slot);
     kv_tally_out(kv, division->from, item);
-    kv->vnode[division->from].blocks_used -= blocks;
+    kv_account(kv, division->from, kv_item_size(item), 0);
     kv_index_remove(kv, home, slot);
     if (kv_item_is_timed(item))
         kv_due_drop(kv, division->from, home, item->serial);
     if (to == KV_NO_VNODE) {
-        kv_item_destroy(kv, number);
+        kv_item_destroy(kv, item);
         return;
     }
     kv_tally_in(kv, to, item);
-    kv->vnode[to].blocks_used += blocks;
+    kv_account(kv, to, 0, kv_item_size(item));
+    item->vnode = to % KV_ITEM_VNODES;
     kv_segments_look(kv, to);
-    kv_index_add(kv, to, hash, number);
+    kv_index_add(kv, to, hash, item);
     if (kv_item_is_timed(item) && !MUTANT(child_forgets_expiry))
         kv_due_add(kv, to, kv_home(kv, to, hash), item);
 }
@@ -57,7 +56,7 @@ static uint32_t kv_divide_home(
     uint32_t items = 0;
     for (bool is_last = home->tag[0] == 0; !is_last; items++) {
         const bool is_end = slot.index + 1 == KV_BUCKET_SLOTS;
-        const struct kv_item *item = kv_item_at(kv, slot.bucket->block[slot.index]);
+        const struct kv_item *item = kv_slot_item(kv, slot);
         uint64_t hash;
         is_last = is_end ? slot.bucket->next == 0 : slot.bucket->tag[slot.index + 1] == 0;
         if (kv_item_is_upper(kv, item, division->cut, &hash) != division->moves_lower)
@@ -76,10 +75,13 @@ bool kv_divide(struct kv_store *kv, struct kv_division *division, uint32_t budge
     TORC_ASSERT(kv->vnode[from].frozen == 0 && from != division->to);
     if (division->to != KV_NO_VNODE && !MUTANT(heir_without_counts))
         kv->hidden[division->to].counts = kv->hidden[from].counts; /* T19 */
+    if (division->to != KV_NO_VNODE)
+        kv_charge_finely(kv, division->to, kv->vnode[from].is_fine);
     for (uint64_t work = 0; work < budget && division->home < kv->homes;
          division->home = kv_home_next_since(kv, from, division->home + 1, 0)) {
         if (division->to != KV_NO_VNODE && !MUTANT(heir_without_removals))
             kv_removed_set(kv, division->to, division->home, kv_removed(kv, from, division->home));
+        kv_settle(kv);
         kv_home_prefetch(kv, from, division->home + KV_DIVIDE_AHEAD);
         for (uint32_t part = 0; part < kv_home_parts(kv, from, division->home); part++)
             work += 1 + kv_divide_home(kv, division, kv_home_part(kv, from, division->home, part));

@@ -3,10 +3,14 @@
 
 #include "engine/kv/kv_in_place.h"
 
-/* Of draft->reused: more than the longest string takes. Each may cost a serial. */
-#define KV_REUSED_MAX 10240u
-static_assert(
-    KV_REUSED_MAX + KV_DRAFT_PAGES + 2 * TORC_LIST_KEYS_MAX + 2 <= KV_INDEXES_OWN, "serials");
+/* Of draft->reused: more than the longest string takes. Each page of it may cost a serial. */
+#define KV_REUSED_MAX      (10240u * KV_BLOCK_UNITS)
+#define KV_PAGE_CHARGE_MIN 6u /* fine, of a page with one slot */
+#define KV_DRAFT_SERIALS   (KV_DRAFT_PAGES + 2 * TORC_LIST_KEYS_MAX + 2)
+static_assert(KV_REUSED_MAX / KV_BLOCK_UNITS + KV_DRAFT_SERIALS <= KV_INDEXES_OWN &&
+                  KV_REUSED_MAX / KV_PAGE_CHARGE_MIN + KV_DRAFT_SERIALS < KV_INDEXES_OWN_FINE,
+    "serials");
+#define KV_RESTLESS_ITEMS 32u /* of a draft, beyond which kv_keep_moving would take too long */
 
 static uint32_t kv_slot_after(uint32_t slot)
 {
@@ -58,6 +62,7 @@ static void kv_key_load(struct kv_draft *draft, struct kv_draft_key *key)
         key->ended = kv_item_version(item);
     } else {
         kv_remove_key(kv, vnode, kv_home(kv, vnode, key->hash), slot, draft->sequence, KV_EXPIRED);
+        kv_draft_settle(draft);
     }
 }
 
@@ -209,21 +214,44 @@ static uint32_t kv_value_copy(bool exists, struct torc_bytes value, uint8_t *out
     return exists ? (uint32_t)value.bytes : KV_NO_PAGE;
 }
 
+/* True for a page that the tree has written into a buffer. Others come from a request or a hold. */
+static bool kv_is_from_tree(struct torc_bytes value, const uint8_t *buffer)
+{
+    return buffer != NULL && value.data == buffer;
+}
+
 static uint32_t kv_pages_read(
     struct kv_pages *pages, uint64_t number, uint8_t *out, uint32_t capacity)
 {
     struct kv_draft *draft = (struct kv_draft *)pages;
     const struct kv_store *kv = draft->of.kv;
     const struct kv_draft_key *key = draft->current;
-    if (number == KV_ROOT)
-        return key->changed ? kv_value_copy(key->exists, key->value, out, capacity)
-                            : kv_page_copy(kv, key->item, out, capacity);
-    const uint32_t index = draft->page_slot[kv_page_slot(draft, number)];
-    if (index != 0)
-        return kv_value_copy(draft->page[index].exists, draft->page[index].value, out, capacity);
-    const struct torc_command name = kv_page_named(kv_pages_of_key(draft, key), number);
-    return kv_page_copy(
-        kv, kv_index_find_kind(kv, draft->of.vnode, &name, KV_KIND_PAGE), out, capacity);
+    struct kv_item *item = key->item;
+    draft->last_read = NULL;
+    if (number != KV_ROOT) {
+        const uint32_t index =
+            draft->pages != 0 ? draft->page_slot[kv_page_slot(draft, number)] : 0;
+        if (index != 0) {
+            const struct kv_draft_page *page = &draft->page[index];
+            pages->is_checked = kv_is_from_tree(page->value, page->buffer);
+            return kv_value_copy(page->exists, page->value, out, capacity);
+        }
+        const struct torc_command name = kv_page_named(kv_pages_of_key(draft, key), number);
+        item = kv_index_find_kind(kv, draft->of.vnode, &name, KV_KIND_PAGE);
+    } else if (key->changed) {
+        pages->is_checked = kv_is_from_tree(key->value, key->root);
+        return kv_value_copy(key->exists, key->value, out, capacity);
+    }
+    draft->last_read = item;
+    pages->is_checked = item != NULL && (item->is_checked || MUTANT(restored_page_trusted));
+    return kv_page_copy(kv, item, out, capacity);
+}
+
+static void kv_pages_passed(struct kv_pages *pages)
+{
+    const struct kv_draft *draft = (struct kv_draft *)pages;
+    if (draft->last_read != NULL)
+        draft->last_read->is_checked = true;
 }
 
 static uint64_t kv_pages_fresh(struct kv_pages *pages)
@@ -290,7 +318,8 @@ struct kv_draft *kv_draft_begin(
         .fresh = kv_pages_fresh,
         .write = kv_pages_write,
         .write_long = kv_pages_write_long,
-        .drop = kv_pages_drop};
+        .drop = kv_pages_drop,
+        .passed = kv_pages_passed};
     draft->current = NULL;
     draft->named = NULL;
     draft->of.kv = kv;
@@ -306,23 +335,61 @@ struct kv_draft *kv_draft_begin(
 
 /* ---- memory ---- */
 
-int64_t kv_blocks_had(const struct kv_item *item)
+/* Compacts, and finds the draft's items again. That is costly, so it frees more than the reserve.
+ */
+static __attribute__((noinline)) void kv_draft_compact(struct kv_draft *draft)
 {
-    return item != NULL ? kv_item_blocks(item) : 0;
+    struct kv_store *kv = draft->of.kv;
+    const uint32_t vnode = draft->of.vnode;
+    if (kv->heap.free >= kv->heap.reserve &&
+        (!kv->compaction.is_restless || draft->keys + draft->pages > KV_RESTLESS_ITEMS)) {
+        if (kv->compaction.is_restless)
+            kv_step_end(kv);
+        return;
+    }
+    kv_compact(kv, kv->heap.goal);
+    for (struct kv_draft_key *key = draft->key + 1; key <= draft->key + draft->keys; key++) {
+        const struct torc_command name = kv_key_named(key);
+        if (key->item != NULL)
+            key->item = kv_index_find_kind(kv, vnode, &name, KV_KIND_STRING);
+        if (key->hold != NULL)
+            key->hold = kv_index_find_kind(kv, vnode, &name, KV_KIND_HOLD);
+    }
+    for (struct kv_draft_page *page = draft->page + 1; page <= draft->page + draft->pages; page++) {
+        if (page->item == NULL)
+            continue;
+        const struct torc_command name =
+            kv_page_named(kv_pages_of_key(draft, &draft->key[page->key]), page->number);
+        page->item = kv_index_find_kind(kv, vnode, &name, KV_KIND_PAGE);
+    }
 }
 
-int64_t kv_page_growth(const struct kv_draft_key *key, const struct kv_draft_page *page)
+void kv_draft_settle(struct kv_draft *draft)
+{
+    if (TORC_UNLIKELY(draft->of.kv->heap.free < draft->of.kv->compaction.below))
+        kv_draft_compact(draft);
+}
+
+int64_t kv_item_growth(
+    const struct kv_draft *draft, const struct kv_item *item, size_t bytes)
+{
+    return kv_growth_of(draft->of.kv->vnode[draft->of.vnode].is_fine,
+        item != NULL ? kv_item_size(item) : 0, (uint32_t)bytes);
+}
+
+int64_t kv_page_growth(
+    const struct kv_draft *draft, const struct kv_draft_key *key, const struct kv_draft_page *page)
 {
     const size_t bytes = key->name.key.bytes + KV_PAGE_SUFFIX_BYTES + page->value.bytes;
-    return (page->exists ? kv_blocks_of((uint32_t)bytes) : 0) - kv_blocks_had(page->item);
+    return kv_item_growth(draft, page->item, page->exists ? bytes : 0);
 }
 
 /* Of the key's own item. */
-static int64_t kv_value_growth(const struct kv_draft_key *key)
+static int64_t kv_value_growth(const struct kv_draft *draft, const struct kv_draft_key *key)
 {
     const size_t bytes =
         key->name.key.bytes + key->value.bytes + (key->expiry_ms != 0 ? KV_EXPIRY_BYTES : 0);
-    return (key->exists ? kv_blocks_of((uint32_t)bytes) : 0) - kv_blocks_had(key->item);
+    return kv_item_growth(draft, key->item, key->exists ? bytes : 0);
 }
 
 int64_t kv_draft_growth(const struct kv_draft *draft, const struct kv_draft_key *key)
@@ -330,30 +397,26 @@ int64_t kv_draft_growth(const struct kv_draft *draft, const struct kv_draft_key 
     if (!key->changed)
         return 0;
     TORC_ASSERT(!key->buries || key->item != NULL);
-    int64_t growth = kv_value_growth(key);
+    int64_t growth = kv_value_growth(draft, key);
     if (key->buries && !MUTANT(remains_not_counted))
-        growth += kv_blocks_of(kv_item_key_bytes(key->item) + key->item->value_bytes);
+        growth +=
+            kv_item_growth(draft, NULL, kv_item_key_bytes(key->item) + key->item->value_bytes);
     for (uint32_t i = key->first_page; i != 0; i = draft->page[i].next)
-        growth += kv_page_growth(key, &draft->page[i]);
+        growth += kv_page_growth(draft, key, &draft->page[i]);
     return growth;
 }
 
-bool kv_has_room(const struct kv_vnode *owner, int64_t growth)
-{
-    return growth <= 0 || owner->blocks_used + (uint64_t)growth <= owner->quota;
-}
-
 /* Returns the draft's largest collection with pages that could be evicted; NULL: it has none. */
-static const struct kv_item *kv_draft_largest(const struct kv_draft *draft)
+static const struct kv_draft_key *kv_draft_largest(const struct kv_draft *draft)
 {
-    const struct kv_item *largest = NULL;
+    const struct kv_draft_key *largest = NULL;
     uint32_t elements = 0;
     for (const struct kv_draft_key *key = draft->key + 1; key <= draft->key + draft->keys; key++) {
         if (key->item == NULL || key->hold != NULL || kv_item_kind(key->item) != KV_KIND_COLLECTION)
             continue;
         const struct kv_root_facts facts = kv_item_facts(draft->of.kv, key->item);
         if (facts.has_pages && facts.elements > elements) {
-            largest = key->item;
+            largest = key;
             elements = facts.elements;
         }
     }
@@ -367,18 +430,18 @@ bool kv_draft_make_room(struct kv_draft *draft, int64_t growth, const struct tor
     const struct kv_vnode *owner = &kv->vnode[vnode];
     if (TORC_LIKELY(kv_has_room(owner, growth)))
         return true;
-    uint64_t blocks = (uint64_t)growth; /* and those that must stay */
+    uint64_t charge = (uint64_t)growth; /* and what must stay */
     for (struct kv_draft_key *key = draft->key + 1; key <= draft->key + draft->keys; key++) {
-        blocks += (uint64_t)kv_blocks_had(key->item);
+        charge += (uint64_t)kv_item_charge(kv, vnode, key->item);
         if (key->item != NULL && key->hold == NULL && !MUTANT(list_evicts_its_keys))
             kv_mark_held(kv, vnode, key->item, key->hash);
     }
-    const bool evicts = kv->evictions[vnode].on && blocks <= owner->quota;
-    const struct kv_item *own = evicts && draft->may_evict_own ? kv_draft_largest(draft) : NULL;
-    const struct kv_need need = {
-        .blocks = blocks < UINT32_MAX ? (uint32_t)blocks : UINT32_MAX, .has_own = own != NULL};
+    const bool evicts = kv->evictions[vnode].on && charge <= kv_quota_units(owner);
+    const struct kv_draft_key *own =
+        evicts && draft->may_evict_own ? kv_draft_largest(draft) : NULL;
+    const struct kv_need need = {.charge = charge, .has_own = own != NULL};
     while (!kv_has_room(owner, growth) && kv_free_one(kv, vnode, need, command))
-        ;
+        kv_draft_settle(draft);
     for (struct kv_draft_key *key = draft->key + 1; key <= draft->key + draft->keys; key++)
         if (key->item != NULL && key->hold == NULL)
             kv_mark_free(kv, vnode, key->item, key->hash);
@@ -387,7 +450,7 @@ bool kv_draft_make_room(struct kv_draft *draft, int64_t growth, const struct tor
     draft->is_void =
         own != NULL && kv_has_serials(kv, vnode, draft->sequence) && !MUTANT(own_collection_stays);
     if (draft->is_void)
-        kv_evict_item(kv, vnode, own, draft->sequence);
+        kv_evict_item(kv, vnode, own->item, draft->sequence);
     return false;
 }
 
@@ -397,7 +460,8 @@ bool kv_draft_reserve(struct kv_draft *draft, int64_t growth, const struct torc_
     const struct kv_vnode *owner = &kv->vnode[draft->of.vnode];
     if (TORC_LIKELY(kv_has_room(owner, growth)))
         return true;
-    const uint64_t room = owner->quota > owner->blocks_used ? owner->quota - owner->blocks_used : 0;
+    const uint64_t quota = kv_quota_units(owner), used = kv_used(owner);
+    const uint64_t room = quota > used ? quota - used : 0;
     const uint64_t lacking = (uint64_t)growth - room;
     /* Without a time, a key of the draft could be due before the remains. */
     const uint32_t wanted = draft->time_ms < KV_REMAINS_EXPIRY || MUTANT(buried_pages_unused) ? 0
@@ -406,13 +470,13 @@ bool kv_draft_reserve(struct kv_draft *draft, int64_t growth, const struct torc_
     for (struct kv_draft_key *key = draft->key + 1; key <= draft->key + draft->keys; key++)
         if (key->buries && draft->reused < wanted)
             draft->reused +=
-                kv_collection_blocks(kv, draft->of.vnode, key->item, wanted - draft->reused);
+                kv_collection_charge(kv, draft->of.vnode, key->item, wanted - draft->reused);
     return kv_draft_make_room(draft, growth - draft->reused, command);
 }
 
 /* ---- writing ---- */
 
-/* The pool has no more blocks than the quotas, so what shrinks is written first. */
+/* The heap has room only for the quotas, so what shrinks is written first. */
 enum kv_pass { KV_SHRINKING, KV_GROWING };
 
 static enum kv_pass kv_pass_of(int64_t growth)
@@ -427,6 +491,7 @@ void kv_page_write(
     struct kv_store *kv = draft->of.kv;
     const uint32_t vnode = draft->of.vnode;
     if (page->exists) {
+        kv_draft_settle(draft);
         struct kv_pages_of *pages = kv_pages_of_key(draft, key);
         memcpy(pages->key + pages->owner_bytes, &page->number, sizeof page->number);
         const struct torc_command command = {.key = pages->key,
@@ -437,6 +502,7 @@ void kv_page_write(
             .value_bytes = (uint32_t)page->value.bytes,
             .sequence = kv_serial_next(kv, vnode, draft->sequence)};
         page->item = kv_item_write(kv, vnode, page->item, &command, KV_KIND_PAGE);
+        page->item->is_checked = kv_is_from_tree(page->value, page->buffer);
     } else if (page->item != NULL) {
         kv_item_remove(kv, vnode, page->item, page->hash, draft->sequence);
         page->item = NULL;
@@ -459,6 +525,7 @@ static void kv_key_clear(struct kv_draft *draft, struct kv_draft_key *key)
     else
         kv_take_out(kv, vnode, home, slot, draft->sequence);
     key->item = NULL;
+    kv_draft_settle(draft);
 }
 
 static void kv_key_write(struct kv_draft *draft, struct kv_draft_key *key)
@@ -471,20 +538,24 @@ static void kv_key_write(struct kv_draft *draft, struct kv_draft_key *key)
     command.flags = key->expiry_ms != 0 ? TORC_COMMAND_EXPIRES : 0;
     command.expiry_ms = key->expiry_ms;
     command.sequence = kv_serial_next(kv, vnode, draft->sequence);
+    kv_draft_settle(draft);
     key->item = kv_item_write(
         kv, vnode, key->item, &command, key->is_collection ? KV_KIND_COLLECTION : KV_KIND_STRING);
+    key->item->is_checked = kv_is_from_tree(key->value, key->root);
     draft->due_ms = kv_due_first(draft->due_ms, key->expiry_ms);
     kv_changed(kv, vnode, key->item, draft->sequence, KV_WRITTEN);
 }
 
-/* Frees the blocks that kv_draft_reserve has counted on. The collections are remains by now. */
-static void kv_reuse_remains(const struct kv_draft *draft)
+/* Frees the memory that kv_draft_reserve has counted on. The collections are remains by now. */
+static void kv_reuse_remains(struct kv_draft *draft)
 {
     struct kv_store *kv = draft->of.kv;
     const uint32_t vnode = draft->of.vnode;
-    const uint64_t blocks = kv->vnode[vnode].blocks_used - draft->reused;
-    while (kv->vnode[vnode].blocks_used > blocks && kv->hidden[vnode].remains != 0)
+    const uint64_t goal = kv_used(&kv->vnode[vnode]) - draft->reused;
+    while (kv_used(&kv->vnode[vnode]) > goal && kv->hidden[vnode].remains != 0) {
         (void)kv_end_one(kv, vnode, KV_REMAINS_EXPIRY, draft->sequence);
+        kv_draft_settle(draft);
+    }
 }
 
 void kv_draft_write(struct kv_draft *draft)
@@ -499,9 +570,9 @@ void kv_draft_write(struct kv_draft *draft)
             if (pass == KV_SHRINKING)
                 kv_key_clear(draft, key);
             for (uint32_t i = key->first_page; i != 0; i = draft->page[i].next)
-                if (kv_pass_of(kv_page_growth(key, &draft->page[i])) == pass)
+                if (kv_pass_of(kv_page_growth(draft, key, &draft->page[i])) == pass)
                     kv_page_write(draft, key, &draft->page[i]);
-            if (key->exists && kv_pass_of(kv_value_growth(key)) == pass)
+            if (key->exists && kv_pass_of(kv_value_growth(draft, key)) == pass)
                 kv_key_write(draft, key);
         }
     }

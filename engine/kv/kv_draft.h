@@ -9,6 +9,7 @@
  *
  * A worker has one draft. It points to items, so nothing else may change the vnode while it is in
  * use. Keys that expire or are evicted meanwhile are not its own, unless it becomes void.
+ * Each call that may write moves items, too, and corrects only the pointers of the draft.
  */
 #ifndef KV_KV_DRAFT_H
 #define KV_KV_DRAFT_H
@@ -89,15 +90,16 @@ struct kv_draft {
     struct kv_draft_key *current;
     const struct kv_draft_key *named; /* whose key is in `of` */
     struct kv_pages_of of;
-    uint64_t sequence;  /* of the entry */
-    uint64_t time_ms;   /* keys that have expired by then are missing */
-    uint64_t due_ms;    /* as in struct kv_outcome */
-    bool only_reads;    /* expired keys stay in the store */
-    bool may_evict_own; /* kv_draft_make_room may evict one of its collections, */
-    bool is_void;       /* and has done so */
+    struct kv_item *last_read; /* the page that `callbacks` read last; NULL: not from the store */
+    uint64_t sequence;         /* of the entry */
+    uint64_t time_ms;          /* keys that have expired by then are missing */
+    uint64_t due_ms;           /* as in struct kv_outcome */
+    bool only_reads;           /* expired keys stay in the store */
+    bool may_evict_own;        /* kv_draft_make_room may evict one of its collections, */
+    bool is_void;              /* and has done so */
     uint32_t keys, pages, messages, bytes; /* that are in use */
     uint32_t fresh;                        /* numbers that new pages have got */
-    uint32_t reused; /* blocks that its writes take from the collections that it buries */
+    uint32_t reused; /* units that its writes take from the collections that it buries */
     struct kv_draft_key key[1 + TORC_LIST_KEYS_MAX];
     struct kv_draft_page page[1 + KV_DRAFT_PAGES];
     struct kv_draft_message message[1 + TORC_LIST_ACTIONS_MAX];
@@ -123,6 +125,9 @@ struct kv_draft *kv_draft_begin(
 /* Returns the draft's key of that name, and makes it the current one. NULL: there are too many. */
 struct kv_draft_key *kv_draft_key(struct kv_draft *draft, struct wire_key name);
 
+/* As kv_settle, while the draft is in use. */
+void kv_draft_settle(struct kv_draft *draft);
+
 /* Returns bytes of the draft's memory; NULL: too few are left. */
 uint8_t *kv_draft_take(struct kv_draft *draft, uint32_t bytes);
 
@@ -138,18 +143,17 @@ bool kv_draft_publish(struct kv_draft *draft, struct torc_bytes text);
 const struct kv_draft_page *kv_draft_page_find(const struct kv_draft *draft, uint64_t number);
 struct kv_pages_of *kv_pages_of_key(struct kv_draft *draft, const struct kv_draft_key *key);
 /* As kv_draft_growth and kv_draft_write, for one page. */
-int64_t kv_page_growth(const struct kv_draft_key *key, const struct kv_draft_page *page);
+int64_t kv_page_growth(const struct kv_draft *draft, const struct kv_draft_key *key, const struct kv_draft_page *page);
 void kv_page_write(
     struct kv_draft *draft, const struct kv_draft_key *key, struct kv_draft_page *page);
 
-/* `item` may be NULL. */
-int64_t kv_blocks_had(const struct kv_item *item);
-bool kv_has_room(const struct kv_vnode *owner, int64_t growth);
+/* The same for an item that may be NULL, and gets so many bytes; 0: it goes. */
+int64_t kv_item_growth(const struct kv_draft *draft, const struct kv_item *item, size_t bytes);
 
-/* Returns how many more blocks the vnode uses once that key is written. */
+/* Returns how many more units the vnode uses once that key is written. */
 int64_t kv_draft_growth(const struct kv_draft *draft, const struct kv_draft_key *key);
 
-/* Frees memory of other keys until the vnode has room for so many more blocks. False: FULL;
+/* Frees memory of other keys until the vnode has room for so many more units. False: FULL;
  * or the draft is void, and the actions must run again. */
 bool kv_draft_make_room(struct kv_draft *draft, int64_t growth, const struct torc_command *command);
 
@@ -221,8 +225,9 @@ bool kv_hold_visit(const struct kv_store *kv, const struct kv_item *hold, struct
 
 /* ---- kv_commit_record.c ---- */
 
-/* Returns the blocks of the record that a COMMIT writes; 0: it writes none. */
-uint32_t kv_commit_record_blocks(const struct wire_part *part);
+/* Returns the charge of the record that a COMMIT writes; 0: it writes none. */
+uint32_t kv_commit_record_charge(
+    const struct kv_store *kv, uint32_t vnode, const struct wire_part *part);
 /* True if the anchor has a record in whose place that one would be. */
 bool kv_commit_record_exists(
     const struct kv_store *kv, uint32_t vnode, const struct wire_part *part);

@@ -56,12 +56,31 @@ __attribute__((noinline)) void kv_due_look(struct kv_store *kv, const struct kv_
     struct kv_due next = {0};
     for (const struct kv_bucket *bucket = home; bucket != NULL; bucket = kv_bucket_next(kv, bucket))
         for (uint32_t i = 0; i < KV_BUCKET_SLOTS && bucket->tag[i] != 0; i++) {
-            const struct kv_item *item = kv_item_at(kv, bucket->block[i]);
+            const struct kv_item *item = kv_bucket_item(kv, bucket, i);
             const struct kv_due due = {.expiry = kv_item_expiry(item), .serial = item->serial};
             if (kv_item_is_timed(item) && kv_due_before(&due, &next))
                 next = due;
         }
     kv_due_set(kv, home, next);
+}
+
+void kv_puts_end(struct kv_store *kv)
+{
+    while (TORC_UNLIKELY(kv->stale_count != 0))
+        kv_due_look(kv, kv->stale[--kv->stale_count]);
+}
+
+__attribute__((noinline)) void kv_due_look_later(struct kv_store *kv, const struct kv_bucket *home)
+{
+    const uint32_t number = (uint32_t)(home - kv->home), own = number % kv->homes;
+    if (kv->stale_count == KV_STALE_MAX)
+        kv_puts_end(kv);
+    kv->stale[kv->stale_count++] = home;
+    for (uint32_t i = 0; i < KV_BUCKET_SLOTS && home->tag[i] != 0; i++)
+        __builtin_prefetch(&kv_bucket_item(kv, home, i)->key_bytes);
+    __builtin_prefetch(kv_bucket_next(kv, home));
+    for (uint32_t round = 1; round <= 3; round++)
+        __builtin_prefetch(&kv->due_first[number - own + ((own + kv->homes) >> round)], 1);
 }
 
 /* Remains win the tournament, and hide the first key. So its expiry is noted before they enter. */

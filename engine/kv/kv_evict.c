@@ -120,7 +120,7 @@ static void kv_search_home(struct kv_search *search, struct kv_bucket *home, boo
     for (struct kv_bucket *bucket = home; bucket != NULL; bucket = kv_bucket_next(kv, bucket)) {
         uint32_t match = kv_bucket_of_segment(bucket, search->sample.segment);
         for (; match != 0; match &= match - 1) {
-            const struct kv_item *item = kv_item_at(kv, bucket->block[__builtin_ctz(match)]);
+            const struct kv_item *item = kv_bucket_item(kv, bucket, __builtin_ctz(match));
             __builtin_prefetch(&item->serial);
             if (search->count == KV_SPOTS)
                 kv_search_judge(search);
@@ -229,7 +229,7 @@ bool kv_evict_one(struct kv_store *kv, uint32_t vnode, uint64_t sequence, struct
     const bool by_age = kv->evictions[vnode].by_age && !MUTANT(evicts_expiring_first);
     if (!by_age && due.expiry != 0 && due.serial != need.except) {
         const struct kv_slot slot = kv_slot_of(kv, home, due.serial);
-        search.oldest = kv_item_at(kv, slot.bucket->block[slot.index]);
+        search.oldest = kv_slot_item(kv, slot);
     } else if (!kv_search_old(kv, &search, sequence, need)) {
         return false;
     }
@@ -242,9 +242,11 @@ void kv_evict(struct torc_service *service, uint32_t vnode, bool evicts, uint64_
     struct kv_store *kv = kv_of(service);
     const struct kv_vnode *owner = &kv->vnode[vnode];
     kv->evictions[vnode].on = evicts;
-    while (evicts && sequence != 0 && owner->blocks_used > owner->quota)
+    while (evicts && sequence != 0 && kv_used(owner) > kv_quota_units(owner)) {
+        kv_settle(kv);
         if (!kv_evict_one(kv, vnode, sequence, (struct kv_need){0}))
             return;
+    }
 }
 
 void kv_evict_by_age(struct kv_store *kv, uint32_t vnode, bool by_age)

@@ -34,7 +34,7 @@ static void kv_forget_home(
             slot = (struct kv_slot){.bucket = kv_bucket_next(kv, slot.bucket)};
             continue;
         }
-        const struct kv_item *item = kv_item_at(kv, slot.bucket->block[slot.index]);
+        const struct kv_item *item = kv_slot_item(kv, slot);
         const uint64_t hash = item->bucket == forget->bucket ? kv_item_hash(kv, item) : 0;
         const uint64_t spread = hash * TORC_HASH_SPREAD;
         if (item->bucket == forget->bucket && spread >= forget->first && spread <= forget->last &&

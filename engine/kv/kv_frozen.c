@@ -2,8 +2,8 @@
  *
  * Frozen snapshots: the state of a vnode at one moment, read in pieces while commands continue.
  *
- * Nothing is copied. When a command changes or removes an item, the old blocks go to the snapshot,
- * and the key gets new ones. Up to kv->kept_max blocks, beyond the sum of all quotas, are reserved
+ * Nothing is copied. When a command changes or removes an item, the old one goes to the snapshot,
+ * and the key gets a new one. Up to kv->kept_max units, beyond the sum of all quotas, are reserved
  * for this.
  *
  * Home buckets are read in order, and the items of each as they were written: by version, then by
@@ -27,7 +27,7 @@
 #define KV_FROZEN_LOOKS      512u /* home buckets and unchanged items that one read looks at */
 #define KV_FROZEN_SCAN_LOOKS 128u /* the same of a scan, which looks at all items */
 #define KV_PART_BYTES_MIN    32u  /* of a value, in a record that does not hold the whole */
-#define KV_SWEEP_GIVE        16u  /* cost of freeing a block, compared with reading a home bucket */
+#define KV_SWEEP_GIVE        16u  /* cost of freeing an item, compared with reading a home bucket */
 #define KV_SWEEP_DONE        128u /* steps of one frozen_done */
 static_assert(TORC_FROZEN_BYTES_MIN >= sizeof(struct kv_record) + KV_EXPIRY_BYTES +
                                            TORC_KEY_BYTES_MAX + KV_PART_BYTES_MIN,
@@ -67,12 +67,13 @@ static bool kv_kept_is(const struct kv_store *kv, const struct kv_kept *kept,
     return kept->home == home && &kv->frozen[kept->frozen] == frozen;
 }
 
-static void kv_kept_add(struct kv_store *kv, struct kv_frozen *frozen, uint32_t home, uint32_t item)
+static void kv_kept_add(
+    struct kv_store *kv, struct kv_frozen *frozen, uint32_t home, struct kv_item *item)
 {
     struct kv_pool *pool = &kv->keeps;
     uint32_t *first = kv_kept_first(kv, frozen, home);
     uint32_t number = pool->unused != 0 ? pool->unused : ++pool->fresh;
-    TORC_ASSERT(number <= pool->count); /* no more items than blocks */
+    TORC_ASSERT(number <= pool->count); /* each has the least charge or more */
     if (pool->unused != 0)
         pool->unused = kv->kept[number].next;
     __builtin_prefetch(&kv->kept[pool->unused], 1); /* for the next one */
@@ -82,16 +83,15 @@ static void kv_kept_add(struct kv_store *kv, struct kv_frozen *frozen, uint32_t 
     frozen->kept++;
 }
 
-/* Removes and returns a kept item of this home bucket that was written earlier; 0: none. */
-static uint32_t kv_kept_take(
+/* Removes and returns a kept item of this home bucket that was written earlier; NULL: none. */
+static struct kv_item *kv_kept_take(
     struct kv_store *kv, struct kv_frozen *frozen, uint32_t home, uint64_t written)
 {
     uint32_t *link = kv_kept_first(kv, frozen, home);
     for (; *link != 0; link = &kv->kept[*link].next) {
         uint32_t number = *link;
         struct kv_kept *kept = &kv->kept[number];
-        if (!kv_kept_is(kv, kept, frozen, home) ||
-            kv_order_of(kv_item_at(kv, kept->item)) >= written)
+        if (!kv_kept_is(kv, kept, frozen, home) || kv_order_of(kept->item) >= written)
             continue;
         *link = kept->next;
         kept->next = kv->keeps.unused;
@@ -100,25 +100,38 @@ static uint32_t kv_kept_take(
         kv_home_vacate(kv, frozen->vnode, home);
         return kept->item;
     }
-    return 0;
+    return NULL;
 }
 
-/* Frees one block, or looks for the next one. Returns the cost, or 0 if nothing is left to free. */
+void kv_kept_moved(
+    struct kv_store *kv, uint32_t home, const struct kv_item *from, struct kv_item *to)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < TORC_FROZEN_MOST && kept == 0; i++) {
+        kept = *kv_kept_first(kv, &kv->frozen[i], home);
+        while (kept != 0 && kv->kept[kept].item != from)
+            kept = kv->kept[kept].next;
+    }
+    TORC_ASSERT(kept != 0);
+    kv->kept[kept].item = to;
+}
+
+/* Frees one item, or looks for the next one. Returns the cost, or 0 if nothing is left to free. */
 static uint32_t kv_sweep_step(struct kv_store *kv, struct kv_frozen *frozen)
 {
-    if (frozen->dropping != 0) {
-        frozen->dropping = kv_chain_shorten(kv, frozen->dropping);
-        kv->kept_blocks--;
-        frozen->blocks--;
-        return KV_SWEEP_GIVE;
-    }
     if (frozen->kept == 0)
         frozen->swept = frozen->done.home;
     bool last = frozen->swept == frozen->done.home;
     uint64_t before = last ? frozen->done.written : UINT64_MAX;
-    frozen->dropping = kv_kept_take(kv, frozen, frozen->swept, before);
-    if (frozen->dropping != 0)
+    struct kv_item *item = kv_kept_take(kv, frozen, frozen->swept, before);
+    if (item != NULL) {
+        const uint32_t units = kv_charge_of(frozen->is_fine, kv_item_size(item));
+        kv->kept_units -= units;
+        frozen->units -= units;
+        kv->uncharged += units;
+        kv_item_destroy(kv, item);
         return KV_SWEEP_GIVE;
+    }
     if (last)
         return 0;
     const uint32_t next = kv_home_next(kv, frozen->vnode, frozen->swept + 1);
@@ -154,25 +167,25 @@ static void kv_frozen_fail(struct kv_store *kv, struct kv_frozen *frozen)
     kv_frozen_stop(kv, frozen);
 }
 
-/* Returns how many blocks this snapshot may keep now. Blocks that older snapshots may still need do
+/* Returns how many units this snapshot may keep now. Units that older snapshots may still need do
  * not count. Otherwise two snapshots could make each other fail again and again. A snapshot that
  * yields to others, or is paced, may keep all that are free. */
 static uint64_t kv_frozen_free(const struct kv_store *kv, const struct kv_frozen *frozen)
 {
-    uint64_t blocks = kv->kept_max - kv->kept_blocks;
+    uint64_t units = kv->kept_max - kv->kept_units;
     for (uint32_t i = 0; i < TORC_FROZEN_MOST && !frozen->yields && !frozen->is_paced; i++) {
         const struct kv_frozen *other = &kv->frozen[i];
         if (!other->used || other->broken || other->thawing || other->yields ||
             other->age >= frozen->age)
             continue;
-        blocks -= other->may_keep < blocks ? other->may_keep : blocks;
+        units -= other->may_keep < units ? other->may_keep : units;
     }
-    return blocks;
+    return units;
 }
 
-/* Takes memory back from snapshots that yield until this one may keep so many blocks. False: they
+/* Takes memory back from snapshots that yield until this one may keep so many units. False: they
  * have too little. */
-static bool kv_frozen_take(struct kv_store *kv, const struct kv_frozen *frozen, uint32_t blocks)
+static bool kv_frozen_take(struct kv_store *kv, const struct kv_frozen *frozen, uint32_t units)
 {
     for (uint32_t i = 0; i < TORC_FROZEN_MOST && !frozen->yields; i++) {
         struct kv_frozen *other = &kv->frozen[i];
@@ -181,42 +194,33 @@ static bool kv_frozen_take(struct kv_store *kv, const struct kv_frozen *frozen, 
         if (!other->broken)
             kv_frozen_fail(kv, other);
         other->done = (struct kv_position){.home = kv->homes};
-        while (kv_frozen_free(kv, frozen) < blocks && kv_sweep_step(kv, other) != 0)
+        while (kv_frozen_free(kv, frozen) < units && kv_sweep_step(kv, other) != 0)
             ;
     }
-    return kv_frozen_free(kv, frozen) >= blocks;
+    return kv_frozen_free(kv, frozen) >= units;
 }
 
-bool kv_frozen_keep(struct kv_store *kv, uint32_t vnode, uint32_t home, uint32_t item)
+__attribute__((noinline)) bool kv_frozen_keep(
+    struct kv_store *kv, uint32_t vnode, uint32_t home, struct kv_item *item)
 {
     struct kv_frozen *frozen = &kv->frozen[kv->vnode[vnode].frozen - 1];
-    uint64_t written = kv_order_of(kv_item_at(kv, item));
-    uint32_t blocks = kv_item_blocks(kv_item_at(kv, item));
-    if (kv_item_version(kv_item_at(kv, item)) > frozen->sequence)
+    uint64_t written = kv_order_of(item);
+    uint32_t units = kv_charge_of(frozen->is_fine, kv_item_size(item));
+    if (kv_item_version(item) > frozen->sequence)
         return false;
     if (home < frozen->done.home || (home == frozen->done.home && written < frozen->done.written))
         return false;
-    if (blocks > kv_frozen_free(kv, frozen) && !kv_frozen_take(kv, frozen, blocks)) {
+    if (units > kv_frozen_free(kv, frozen) && !kv_frozen_take(kv, frozen, units)) {
         kv_frozen_fail(kv, frozen);
         return false;
     }
-    TORC_ASSERT(blocks <= frozen->may_keep);
-    frozen->may_keep -= blocks;
-    kv->kept_blocks += blocks;
-    frozen->blocks += blocks;
+    TORC_ASSERT(units <= frozen->may_keep);
+    frozen->may_keep -= units;
+    kv->kept_units += units;
+    frozen->units += units;
+    kv->uncharged -= units;
     kv_kept_add(kv, frozen, home, item);
     return true;
-}
-
-__attribute__((noinline)) struct kv_item *kv_frozen_replace(struct kv_store *kv, uint32_t vnode,
-    const struct kv_item *item, const struct torc_command *command)
-{
-    const struct kv_slot slot = kv_slot_of_item(kv, kv_home(kv, vnode, command->hash), item);
-    uint32_t *number = &slot.bucket->block[slot.index];
-    if (!kv_frozen_keep(kv, vnode, kv_home_number(kv, command->hash), *number))
-        return NULL;
-    *number = kv_item_create(kv, command);
-    return kv_item_at(kv, *number);
 }
 
 void kv_frozen_prefetch(const struct kv_store *kv, const struct torc_ahead *ahead, uint32_t count)
@@ -270,7 +274,8 @@ int kv_freeze(struct torc_service *service, uint32_t vnode, uint64_t sequence)
     kv->frozen[number] = (struct kv_frozen){.used = true,
         .vnode = vnode,
         .sequence = sequence,
-        .may_keep = kv->vnode[vnode].blocks_used,
+        .is_fine = kv->vnode[vnode].is_fine,
+        .may_keep = kv_used(&kv->vnode[vnode]),
         .counts = kv->hidden[vnode].counts,
         .age = kv->freezes++};
     kv->vnode[vnode].frozen = number + 1;
@@ -303,10 +308,10 @@ bool kv_frozen_is_short(struct kv_store *kv, uint32_t vnode)
     if (kv->vnode[vnode].frozen == 0)
         return false;
     const struct kv_frozen *frozen = &kv->frozen[kv->vnode[vnode].frozen - 1];
-    uint32_t left = kv->kept_max;
+    uint64_t left = kv->kept_max;
     for (uint32_t i = 0; i < TORC_FROZEN_MOST; i++)
-        left -= kv->frozen[i].yields ? 0 : kv->frozen[i].blocks;
-    return frozen->blocks >= left && frozen->may_keep > left;
+        left -= kv->frozen[i].yields ? 0 : kv->frozen[i].units;
+    return frozen->units >= left && frozen->may_keep > left;
 }
 
 uint32_t kv_frozen_progress(struct kv_store *kv, uint32_t vnode, uint32_t whole)
@@ -372,9 +377,9 @@ struct kv_reader {
     uint32_t keys; /* that a scan found */
 };
 
-static void kv_found_add(struct kv_found *found, struct kv_reader *reader, uint32_t number)
+static void kv_found_add(
+    struct kv_found *found, struct kv_reader *reader, const struct kv_item *item)
 {
-    const struct kv_item *item = kv_item_at(reader->kv, number);
     const uint64_t written = kv_order_of(item), version = kv_item_version(item);
     if (version <= reader->has) {
         reader->looks++;
@@ -392,7 +397,7 @@ static void kv_found_add(struct kv_found *found, struct kv_reader *reader, uint3
         found->item[at] = found->item[at - 1];
     }
     found->written[at] = written;
-    found->item[at] = number;
+    found->item[at] = item;
     found->count += found->count < KV_FROZEN_FOUND;
 }
 
@@ -403,8 +408,8 @@ static void kv_reader_find(struct kv_reader *reader, struct kv_found *found)
     uint32_t home = reader->position.home;
     struct kv_walk walk = {.vnode = reader->frozen->vnode, .home = home};
     found->count = 0;
-    for (uint32_t number; (number = kv_walk_next(kv, &walk)) != 0;)
-        kv_found_add(found, reader, number);
+    for (const struct kv_item *item; (item = kv_walk_next(kv, &walk)) != NULL;)
+        kv_found_add(found, reader, item);
     reader->looks += kv_home_parts(kv, walk.vnode, home) - 1;
     uint32_t kept = *kv_kept_first(kv, reader->frozen, home);
     for (; kept != 0; kept = kv->kept[kept].next)
@@ -470,10 +475,10 @@ static bool kv_reader_astray(const struct kv_reader *reader, const struct kv_fou
         return false;
     if (found->count == 0 || found->written[0] != position->written)
         return true;
-    const struct kv_item *item = kv_item_at(reader->kv, found->item[0]);
+    const struct kv_item *item = found->item[0];
     return position->from >= item->value_bytes ||
            (reader->scan != NULL && !MUTANT(cursor_probes_any_item) &&
-               !kv_scan_shows(reader->kv, reader->scan, reader->view, item));
+               !kv_scan_shows(reader->scan, reader->view, item));
 }
 
 /* Writes an item as the scan wants it, or skips it. False if not all of it fits. */
@@ -484,7 +489,7 @@ static bool kv_reader_give(struct kv_reader *reader, const struct kv_item *item)
     const bool first = reader->position.from == 0;
     bool whole = true;
     reader->looks++;
-    if (!kv_scan_shows(reader->kv, reader->scan, reader->view, item))
+    if (!kv_scan_shows(reader->scan, reader->view, item))
         return true;
     if (wanted == TORC_SCAN_RECORDS || kv_scan_is_of_items(wanted)) {
         whole = kv_reader_write(reader, item);
@@ -572,7 +577,7 @@ static int kv_reader_home(struct kv_reader *reader)
             return -TORC_EINVAL;
         for (uint32_t i = 0; i < found.count; i++) {
             position->written = found.written[i];
-            const struct kv_item *item = kv_item_at(reader->kv, found.item[i]);
+            const struct kv_item *item = found.item[i];
             if (reader->scan != NULL ? !kv_reader_give(reader, item)
                                      : !kv_reader_write(reader, item))
                 return 0;

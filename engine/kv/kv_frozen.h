@@ -16,11 +16,10 @@
  * home bucket. True: the item now belongs to the snapshot. False: the snapshot does not need it, or
  * broke for lack of blocks.
  */
-bool kv_frozen_keep(struct kv_store *kv, uint32_t vnode, uint32_t home, uint32_t item);
-/* Instead of kv_item_set, on a frozen vnode: gives the key another item, if the one it has is to be
- * kept. Returns the new item; NULL: the old one is not kept. */
-struct kv_item *kv_frozen_replace(struct kv_store *kv, uint32_t vnode, const struct kv_item *item,
-    const struct torc_command *command);
+bool kv_frozen_keep(struct kv_store *kv, uint32_t vnode, uint32_t home, struct kv_item *item);
+/* Call when an item has moved that a snapshot keeps. */
+void kv_kept_moved(
+    struct kv_store *kv, uint32_t home, const struct kv_item *from, struct kv_item *to);
 /* True if the vnode's snapshot keeps an item of that home bucket. */
 bool kv_frozen_keeps_any(struct kv_store *kv, uint32_t vnode, uint32_t home);
 /* Starts loading what kv_frozen_keep will touch. */
@@ -32,7 +31,7 @@ void kv_frozen_break(struct kv_store *kv, uint32_t vnode);
 /* Items of the snapshot, in the order in which they were written. */
 struct kv_found {
     uint32_t count;
-    uint32_t item[KV_FROZEN_FOUND];
+    const struct kv_item *item[KV_FROZEN_FOUND];
     uint64_t written[KV_FROZEN_FOUND];
 };
 
@@ -71,8 +70,8 @@ void kv_scan(struct kv_store *kv, uint32_t vnode, const struct torc_command *com
     uint32_t out_bytes, struct torc_answer *answer);
 
 /* True if the item is in the view, and the scan asks for it by its bucket, prefix and expiry. */
-bool kv_scan_shows(const struct kv_store *kv, const struct torc_command *scan, struct kv_view view,
-    const struct kv_item *item);
+bool kv_scan_shows(
+    const struct torc_command *scan, struct kv_view view, const struct kv_item *item);
 
 /* A piece of the vnode's snapshot, as a frozen scan wants it. Returns its bytes behind the head, or
  * an error as of frozen_read. */

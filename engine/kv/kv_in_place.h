@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * What the common path (kv_burst.c) shares with the path of any command: how keys are compared, and
- * how a value is written into the blocks that its key has.
+ * how a value is written into its item.
  */
 #ifndef KV_KV_IN_PLACE_H
 #define KV_KV_IN_PLACE_H
@@ -55,12 +55,9 @@ static inline bool kv_key_same(const uint8_t *one, const uint8_t *other, size_t 
 }
 
 /* Has the item this key, which is as long as its own? */
-static inline bool kv_item_is(
-    const struct kv_store *kv, const struct kv_item *item, const uint8_t *key, uint32_t key_bytes)
+static inline bool kv_item_is(const struct kv_item *item, const uint8_t *key, uint32_t key_bytes)
 {
-    if (TORC_UNLIKELY(key_bytes > KV_SHORT_KEY))
-        return kv_item_is_long(kv, item, key);
-    return kv_key_same(item->bytes, key, key_bytes);
+    return kv_key_same(kv_item_key(item), key, key_bytes);
 }
 
 /* Returns key_bytes as the item of that command has it. */
@@ -69,27 +66,16 @@ static inline uint16_t kv_command_key_bytes(const struct torc_command *command)
     return command->key_bytes | (kv_command_expires(command) ? KV_EXPIRES : 0);
 }
 
-/* True if the command's item would have the same blocks, with its value at the same offset. */
-static inline bool kv_item_fits(const struct kv_item *item, const struct torc_command *command)
-{
-    if (item->key_bytes != kv_command_key_bytes(command))
-        return false;
-    if (TORC_LIKELY(kv_command_bytes(command) <= KV_ITEM_PAYLOAD))
-        return TORC_LIKELY(item->next == 0);
-    return kv_item_blocks(item) == kv_command_blocks(command);
-}
-
-/* Gives an item that fits the command its version, expiry and value. */
+/* Gives an item with the command's lengths its version, expiry and value. */
 static inline void kv_item_overwrite(
     const struct kv_store *kv, struct kv_item *item, const struct torc_command *command)
 {
     item->serial = command->sequence;
-    if (!MUTANT(kv_keeps_tail) || command->value_bytes > item->value_bytes)
-        item->value_bytes = command->value_bytes;
     if (kv_command_expires(command))
-        memcpy(item->bytes + KV_SHORT_KEY, &command->expiry_ms, sizeof command->expiry_ms);
-    if (TORC_LIKELY(kv_command_bytes(command) <= KV_ITEM_PAYLOAD))
-        wire_copy_short(item->bytes + command->key_bytes, command->value, command->value_bytes);
+        memcpy(item->bytes, &command->expiry_ms, sizeof command->expiry_ms);
+    if (TORC_LIKELY(command->value_bytes <= 128))
+        wire_copy_short(item->bytes + kv_command_expiry_bytes(command) + command->key_bytes,
+            command->value, command->value_bytes);
     else
         kv_item_fill(kv, item, command->key_bytes, command->value, command->value_bytes);
 }

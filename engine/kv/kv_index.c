@@ -17,11 +17,11 @@ static inline __attribute__((always_inline)) struct kv_item *kv_index_search(
     do {
         for (uint32_t match = kv_bucket_match(bucket, tag); match != 0; match &= match - 1) {
             uint32_t index = (uint32_t)__builtin_ctz(match);
-            struct kv_item *item = kv_item_at(kv, bucket->block[index]);
+            struct kv_item *item = kv_bucket_item(kv, bucket, index);
             if (bucket->tag[index] != tag ||
                 (item->bucket != command->bucket && !MUTANT(buckets_share_keys)) ||
                 (item->key_bytes & bits) != wanted ||
-                !kv_item_is(kv, item, command->key, command->key_bytes))
+                !kv_item_is(item, command->key, command->key_bytes))
                 continue;
             if (slot != NULL)
                 *slot = (struct kv_slot){.bucket = bucket, .index = index};
@@ -49,14 +49,13 @@ struct kv_item *kv_index_find_kind(const struct kv_store *kv, uint32_t vnode,
 
 uint64_t kv_item_hash(const struct kv_store *kv, const struct kv_item *item)
 {
-    uint8_t buffer[TORC_KEY_BYTES_MAX];
-    return kv->service.hash(item->bucket, kv_item_key(kv, item, buffer), kv_item_key_bytes(item));
+    return kv->service.hash(item->bucket, kv_item_key(item), kv_item_key_bytes(item));
 }
 
 struct kv_slot kv_slot_of(const struct kv_store *kv, struct kv_bucket *home, uint64_t serial)
 {
     struct kv_slot slot = {.bucket = home};
-    while (slot.bucket != NULL && kv_item_at(kv, slot.bucket->block[slot.index])->serial != serial)
+    while (slot.bucket != NULL && kv_slot_item(kv, slot)->serial != serial)
         if (++slot.index == KV_BUCKET_SLOTS)
             slot = (struct kv_slot){.bucket = kv_bucket_next(kv, slot.bucket)};
     TORC_ASSERT(slot.bucket != NULL);
@@ -67,11 +66,53 @@ struct kv_slot kv_slot_of_item(
     const struct kv_store *kv, struct kv_bucket *home, const struct kv_item *item)
 {
     struct kv_slot slot = {.bucket = home};
-    while (slot.bucket != NULL && kv_item_at(kv, slot.bucket->block[slot.index]) != item)
+    while (slot.bucket != NULL && kv_slot_item(kv, slot) != item)
         if (++slot.index == KV_BUCKET_SLOTS)
             slot = (struct kv_slot){.bucket = kv_bucket_next(kv, slot.bucket)};
     TORC_ASSERT(slot.bucket != NULL && slot.bucket->tag[slot.index] != 0);
     return slot;
+}
+
+struct kv_slot kv_slot_find(
+    const struct kv_store *kv, uint32_t vnode, uint64_t hash, const struct kv_item *item)
+{
+    struct kv_slot slot = {.bucket = kv_home(kv, vnode, hash)};
+    do {
+        uint32_t match = kv_bucket_match(slot.bucket, kv_tag(hash));
+        for (; match != 0; match &= match - 1) {
+            slot.index = (uint32_t)__builtin_ctz(match);
+            if (kv_slot_item(kv, slot) == item)
+                return slot;
+        }
+    } while ((slot.bucket = kv_bucket_next(kv, slot.bucket)) != NULL);
+    return slot;
+}
+
+static __attribute__((noinline)) void kv_high_set(
+    struct kv_bucket *bucket, uint32_t index, uint64_t number)
+{
+    uint64_t high = 0;
+    memcpy(&high, bucket->high, sizeof bucket->high);
+    high ^= (kv_bucket_high(bucket, index) ^ number) >> 32 << index * KV_HIGH_BITS;
+    memcpy(bucket->high, &high, sizeof bucket->high);
+}
+
+void kv_slot_set(const struct kv_store *kv, struct kv_slot slot, const struct kv_item *item)
+{
+    const uint64_t number = kv_heap_number(&kv->heap, item);
+    slot.bucket->item[slot.index] = (uint32_t)number;
+    if (TORC_UNLIKELY(kv->heap.is_vast))
+        kv_high_set(slot.bucket, slot.index, number);
+}
+
+void kv_bucket_link(
+    const struct kv_store *kv, struct kv_bucket *bucket, const struct kv_bucket *next)
+{
+    /* It is odd, so its lower half is never 0. */
+    const uint64_t number = next != NULL ? 1 + kv_heap_number(&kv->heap, next) / 4 : 0;
+    bucket->next = (uint32_t)number;
+    if (TORC_UNLIKELY(kv->heap.is_vast))
+        kv_high_set(bucket, KV_BUCKET_SLOTS, number);
 }
 
 static uint32_t kv_bucket_used(const struct kv_bucket *bucket)
@@ -81,25 +122,18 @@ static uint32_t kv_bucket_used(const struct kv_bucket *bucket)
 
 static struct kv_bucket *kv_overflow_take(struct kv_store *kv, struct kv_bucket *after)
 {
-    struct kv_pool *pool = &kv->overflows;
-    uint32_t number = pool->unused;
-    if (number == 0)
-        number = ++pool->fresh;
-    TORC_ASSERT(number <= pool->count);
-    struct kv_bucket *bucket = &kv->overflow[number];
-    if (pool->unused != 0)
-        pool->unused = bucket->next;
+    struct kv_bucket *bucket = kv_heap_take(&kv->heap, KV_CLASS_BUCKET);
     memset(bucket, 0, sizeof *bucket);
-    after->next = number;
+    kv_bucket_link(kv, after, bucket);
     return bucket;
 }
 
 static void kv_overflow_give(struct kv_store *kv, struct kv_bucket *after)
 {
-    uint32_t number = after->next;
-    after->next = kv->overflow[number].next;
-    kv->overflow[number].next = kv->overflows.unused;
-    kv->overflows.unused = number;
+    struct kv_bucket *bucket = kv_bucket_next(kv, after);
+    TORC_ASSERT(bucket != NULL);
+    kv_bucket_link(kv, after, kv_bucket_next(kv, bucket));
+    kv_heap_give(&kv->heap, bucket);
 }
 
 /* The end of a home bucket's chain: where the next slot is. */
@@ -115,20 +149,21 @@ static struct kv_tail kv_tail_of(const struct kv_store *kv, struct kv_bucket *ho
     return (struct kv_tail){.bucket = home, .used = kv_bucket_used(home)};
 }
 
-static void kv_tail_add(struct kv_store *kv, struct kv_tail *tail, uint16_t tag, uint32_t number)
+static void kv_tail_add(
+    struct kv_store *kv, struct kv_tail *tail, uint16_t tag, const struct kv_item *item)
 {
     if (tail->used == KV_BUCKET_SLOTS)
         *tail = (struct kv_tail){.bucket = kv_overflow_take(kv, tail->bucket)};
     tail->bucket->tag[tail->used] = tag;
-    tail->bucket->block[tail->used++] = number;
+    kv_slot_set(kv, (struct kv_slot){.bucket = tail->bucket, .index = tail->used++}, item);
 }
 
-void kv_index_add(struct kv_store *kv, uint32_t vnode, uint64_t hash, uint32_t number)
+void kv_index_add(struct kv_store *kv, uint32_t vnode, uint64_t hash, const struct kv_item *item)
 {
     struct kv_tail tail = kv_tail_of(kv, kv_home(kv, vnode, hash));
     if (tail.used == 0)
         kv_bitmap_add(&kv->occupied, (uint64_t)vnode * kv->homes + kv_home_number(kv, hash));
-    kv_tail_add(kv, &tail, kv_tag(hash), number);
+    kv_tail_add(kv, &tail, kv_tag(hash), item);
 }
 
 void kv_index_pour(struct kv_store *kv, struct kv_bucket *from, struct kv_bucket *low,
@@ -142,7 +177,7 @@ void kv_index_pour(struct kv_store *kv, struct kv_bucket *from, struct kv_bucket
         for (uint32_t i = 0; i < KV_BUCKET_SLOTS && rest.tag[i] != 0; i++) {
             const bool is_high = (kv_tag_segment(rest.tag[i]) & bit) != 0;
             if (!is_high || !MUTANT(kv_split_loses))
-                kv_tail_add(kv, &tail[is_high], rest.tag[i], rest.block[i]);
+                kv_tail_add(kv, &tail[is_high], rest.tag[i], kv_bucket_item(kv, &rest, i));
         }
         if (rest.next == 0)
             return;
@@ -162,7 +197,7 @@ void kv_index_remove(struct kv_store *kv, struct kv_bucket *home, struct kv_slot
     }
     uint32_t index = kv_bucket_used(last) - 1;
     slot.bucket->tag[slot.index] = last->tag[index];
-    slot.bucket->block[slot.index] = last->block[index];
+    kv_slot_set(kv, slot, kv_bucket_item(kv, last, index));
     last->tag[index] = 0;
     if (index != 0)
         return;
@@ -173,7 +208,7 @@ void kv_index_remove(struct kv_store *kv, struct kv_bucket *home, struct kv_slot
         kv_home_vacate(kv, kv->segments[number / kv->homes].user, number % kv->homes);
 }
 
-uint32_t kv_index_pop(struct kv_store *kv, uint32_t vnode, uint32_t home)
+struct kv_item *kv_index_pop(struct kv_store *kv, uint32_t vnode, uint32_t home)
 {
     for (uint32_t part = 0; part < kv_home_parts(kv, vnode, home); part++) {
         struct kv_bucket *first = kv_home_part(kv, vnode, home, part);
@@ -182,13 +217,14 @@ uint32_t kv_index_pop(struct kv_store *kv, uint32_t vnode, uint32_t home)
         const uint32_t used = kv_bucket_used(bucket);
         if (used == 0)
             continue;
+        struct kv_item *item = kv_bucket_item(kv, bucket, used - 1);
         bucket->tag[used - 1] = 0;
         if (used == 1 && bucket != first)
             kv_overflow_give(kv, first);
-        return bucket->block[used - 1];
+        return item;
     }
     kv_home_vacate(kv, vnode, home);
-    return 0;
+    return NULL;
 }
 
 /* ---- walks ---- */
@@ -198,7 +234,7 @@ void kv_home_vacate(struct kv_store *kv, uint32_t vnode, uint32_t home)
     for (uint32_t part = 0; part < kv_home_parts(kv, vnode, home); part++)
         if (kv_home_part(kv, vnode, home, part)->tag[0] != 0)
             return;
-    if (kv->kept_blocks == 0 || !kv_frozen_keeps_any(kv, vnode, home) || MUTANT(kept_home_skipped))
+    if (kv->kept_units == 0 || !kv_frozen_keeps_any(kv, vnode, home) || MUTANT(kept_home_skipped))
         kv_bitmap_remove(&kv->occupied, (uint64_t)vnode * kv->homes + home);
 }
 
@@ -235,7 +271,7 @@ uint32_t kv_home_next_since(
     return removed < occupied ? removed : occupied;
 }
 
-uint32_t kv_walk_next(const struct kv_store *kv, struct kv_walk *walk)
+struct kv_item *kv_walk_next(const struct kv_store *kv, struct kv_walk *walk)
 {
     while (walk->bucket == NULL || walk->index == KV_BUCKET_SLOTS ||
            walk->bucket->tag[walk->index] == 0) {
@@ -245,9 +281,9 @@ uint32_t kv_walk_next(const struct kv_store *kv, struct kv_walk *walk)
         else if (walk->part < kv_home_parts(kv, walk->vnode, walk->home))
             walk->bucket = kv_home_part(kv, walk->vnode, walk->home, walk->part++);
         else
-            return 0;
+            return NULL;
     }
-    return walk->bucket->block[walk->index++];
+    return kv_bucket_item(kv, walk->bucket, walk->index++);
 }
 
 void kv_home_prefetch(const struct kv_store *kv, uint32_t vnode, uint32_t home)
@@ -255,9 +291,12 @@ void kv_home_prefetch(const struct kv_store *kv, uint32_t vnode, uint32_t home)
     const uint32_t parts = home < kv->homes ? kv_home_parts(kv, vnode, home) : 0;
     for (uint32_t part = 0; part < parts; part++) {
         const struct kv_bucket *bucket = kv_home_part(kv, vnode, home, part);
-        for (uint32_t i = 0; i < KV_BUCKET_SLOTS && bucket->tag[i] != 0; i++) {
-            __builtin_prefetch(kv_item_at(kv, bucket->block[i]));
-            __builtin_prefetch((const uint8_t *)kv_item_at(kv, bucket->block[i]) + 64);
-        }
+        do {
+            for (uint32_t i = 0; i < KV_BUCKET_SLOTS && bucket->tag[i] != 0; i++) {
+                __builtin_prefetch(kv_bucket_item(kv, bucket, i));
+                __builtin_prefetch((const uint8_t *)kv_bucket_item(kv, bucket, i) + 63);
+            }
+        } while ((bucket = kv_bucket_next(kv, bucket)) != NULL);
     }
+    __asm__ volatile(""); /* gcc drops the call of a function that only prefetches */
 }

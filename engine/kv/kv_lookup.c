@@ -13,12 +13,12 @@ static inline void answer(const struct kv_item *item, const struct kv_lookup *ke
     }
     asked->version = kv_item_version(item);
     asked->value_bytes = item->value_bytes;
-    if (TORC_UNLIKELY(item->next != 0)) {
+    if (TORC_UNLIKELY(!kv_item_is_whole(item))) {
         asked->status = TORC_STATUS_TOO_LARGE;
         return;
     }
     asked->status = TORC_STATUS_OK;
-    asked->value = item->bytes + asked->key_bytes;
+    asked->value = kv_item_key(item) + asked->key_bytes;
 }
 
 /* The first item with the key's tag belongs to another key, is held, or is no string. */
@@ -62,9 +62,9 @@ void kv_lookup(
     for (size_t i = 0; i < count; i++) {
         const struct kv_item *item = guess[i];
         const struct torc_lookup *asked = key[i].asked;
-        if (item == NULL || TORC_LIKELY((item->key_bytes & ~KV_EXPIRES) == asked->key_bytes &&
-                                        item->bucket == bucket &&
-                                        kv_item_is(kv, item, asked->key, asked->key_bytes)))
+        if (item == NULL ||
+            TORC_LIKELY((item->key_bytes & ~KV_EXPIRES) == asked->key_bytes &&
+                        item->bucket == bucket && kv_item_is(item, asked->key, asked->key_bytes)))
             answer(item, &key[i]);
         else
             search(kv, bucket, &key[i]);

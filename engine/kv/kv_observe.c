@@ -21,14 +21,14 @@ void kv_observe(struct kv_store *kv, uint32_t vnode, bool begins)
 __attribute__((noinline)) void kv_report_item(struct kv_store *kv, uint32_t vnode,
     const struct kv_item *item, uint64_t sequence, enum kv_cause cause)
 {
-    uint8_t key[TORC_KEY_BYTES_MAX], value[TORC_EVENT_VALUE_BYTES_MAX];
+    uint8_t value[TORC_EVENT_VALUE_BYTES_MAX];
     if (kv->observers[vnode] == 0)
         return;
     struct kv_event change = {.version = kv_serial_version(sequence),
         .vnode = vnode,
         .bucket = item->bucket,
         .cause = (uint8_t)cause,
-        .key = {kv_item_key(kv, item, key), kv_item_key_bytes(item)}};
+        .key = {kv_item_key(item), kv_item_key_bytes(item)}};
     if (cause == KV_WRITTEN)
         change.type =
             kv_item_kind(item) == KV_KIND_STRING ? TORC_TYPE_STRING : kv_item_facts(kv, item).type;

@@ -13,7 +13,7 @@
 #define KV_CUT_WORK     4u   /* keys for which a page of remains counts */
 
 static_assert(KV_ROOT_SPARE_BYTES == KV_PAGE_SUFFIX_BYTES + KV_EXPIRY_BYTES,
-    "remains need no more blocks than their root");
+    "remains are charged no more than their root");
 
 /* ---- remains ---- */
 
@@ -96,18 +96,19 @@ static __attribute__((noinline)) void kv_cut(
     (void)kv_remains_cut(&remains.pages);
 }
 
-uint32_t kv_collection_blocks(
+uint32_t kv_collection_charge(
     struct kv_store *kv, uint32_t vnode, const struct kv_item *root, uint32_t wanted)
 {
     struct kv_remains remains = {.pages.read = kv_remains_read, .root = root};
     kv_pages_of_item(&remains.of, kv, vnode, root);
-    return kv_remains_blocks(&remains.pages, remains.of.owner_bytes, wanted);
+    return kv_remains_charge(
+        &remains.pages, kv->vnode[vnode].is_fine, remains.of.owner_bytes, wanted);
 }
 
 static __attribute__((noinline)) void kv_bury_collection(struct kv_store *kv, uint32_t vnode,
     struct kv_bucket *home, struct kv_slot slot, uint64_t sequence)
 {
-    const struct kv_item *item = kv_item_at(kv, slot.bucket->block[slot.index]);
+    const struct kv_item *item = kv_slot_item(kv, slot);
     uint8_t root[KV_ROOT_BYTES];
     struct kv_pages_of pages;
     const uint32_t bytes = kv_page_copy(kv, item, root, sizeof root);
@@ -140,7 +141,7 @@ void kv_remains_add(
 void kv_bury(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, struct kv_slot slot,
     uint64_t sequence)
 {
-    const struct kv_item *item = kv_item_at(kv, slot.bucket->block[slot.index]);
+    const struct kv_item *item = kv_slot_item(kv, slot);
     if (TORC_UNLIKELY(kv_item_kind(item) == KV_KIND_COLLECTION))
         kv_bury_collection(kv, vnode, home, slot, sequence);
     else
@@ -150,7 +151,7 @@ void kv_bury(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, struct
 void kv_remove_key(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, struct kv_slot slot,
     uint64_t sequence, enum kv_cause cause)
 {
-    const struct kv_item *item = kv_item_at(kv, slot.bucket->block[slot.index]);
+    const struct kv_item *item = kv_slot_item(kv, slot);
     if (!kv_item_is_hidden(item)) /* eviction may find a page of a bucket that is being cleared */
         kv_changed(kv, vnode, item, sequence, cause);
     kv_bury(kv, vnode, home, slot, sequence);
@@ -165,7 +166,7 @@ uint32_t kv_end_one(struct kv_store *kv, uint32_t vnode, uint64_t time_ms, uint6
         return 0;
     }
     const struct kv_slot slot = kv_slot_of(kv, home, due.serial);
-    const struct kv_item *item = kv_item_at(kv, slot.bucket->block[slot.index]);
+    const struct kv_item *item = kv_slot_item(kv, slot);
     if (TORC_UNLIKELY(kv_item_kind(item) == KV_KIND_REMAINS)) {
         kv_cut(kv, vnode, item, sequence);
         return KV_CUT_WORK;
@@ -179,8 +180,10 @@ __attribute__((noinline)) void kv_end_some(
 {
     const uint32_t max = command->operation == TORC_OPERATION_TIME ? KV_ENDS_TIME : KV_ENDS_COMMAND;
     for (uint32_t work = 0, one = 1; (work < max || MUTANT(remains_cut_at_once)) && one != 0;
-         work += one)
+         work += one) {
         one = kv_end_one(kv, vnode, command->time_ms, command->sequence);
+        kv_settle(kv);
+    }
 }
 
 __attribute__((noinline)) bool kv_free_one(
@@ -193,6 +196,6 @@ __attribute__((noinline)) bool kv_free_one(
         return false;
     if (kv->expiring[vnode] != 0 && kv_end_one(kv, vnode, time_ms, command->sequence) != 0)
         return true;
-    return kv->evictions[vnode].on && need.blocks <= kv->vnode[vnode].quota &&
+    return kv->evictions[vnode].on && need.charge <= kv_quota_units(&kv->vnode[vnode]) &&
            kv_evict_one(kv, vnode, command->sequence, need);
 }

@@ -4,7 +4,7 @@
  * one. Also clears a vnode.
  *
  * Records come from another node or a disk, and are checked. An item of several records is put
- * together in its final blocks, and enters the index with its last byte.
+ * together in the heap, and enters the index with its last byte.
  */
 #include "engine/kv/kv_change.h"
 #include "engine/kv/kv_frozen.h"
@@ -64,13 +64,13 @@ static void kv_restore_fill(
     struct kv_store *kv, uint32_t vnode, const uint8_t *from, uint32_t bytes)
 {
     struct kv_restoring *restoring = &kv->restoring[vnode];
-    struct kv_item *item = kv_item_at(kv, restoring->filling);
+    struct kv_item *item = restoring->filling;
     kv_item_fill(kv, item, restoring->filled, from, bytes);
     restoring->filled += bytes;
     if (restoring->filled != kv_item_key_bytes(item) + item->value_bytes)
         return;
     kv_item_enter(kv, vnode, restoring->filling_hash, restoring->filling);
-    restoring->filling = 0;
+    restoring->filling = NULL;
 }
 
 /* True if an item of the home bucket has this serial. Snapshots need serials to be unique. */
@@ -78,8 +78,8 @@ static bool kv_restore_has(
     const struct kv_store *kv, uint32_t vnode, uint32_t home, uint64_t serial)
 {
     struct kv_walk walk = {.vnode = vnode, .home = home};
-    for (uint32_t number; (number = kv_walk_next(kv, &walk)) != 0;)
-        if (kv_item_at(kv, number)->serial == serial)
+    for (const struct kv_item *item; (item = kv_walk_next(kv, &walk)) != NULL;)
+        if (item->serial == serial)
             return true;
     return false;
 }
@@ -103,11 +103,11 @@ static void kv_restore_empty(struct kv_store *kv, uint32_t vnode, uint32_t home,
     struct kv_walk walk = first;
     if (version < *kv_removed_at(kv, vnode, home))
         version = *kv_removed_at(kv, vnode, home);
-    for (uint32_t number; (number = kv_walk_next(kv, &walk)) != 0;) {
-        const uint64_t hash = kv_item_hash(kv, kv_item_at(kv, number));
+    for (const struct kv_item *item; (item = kv_walk_next(kv, &walk)) != NULL;) {
+        const uint64_t hash = kv_item_hash(kv, item);
         if (!kv_restore_is_anew(&kv->restoring[vnode], hash) && !MUTANT(delta_empties_home))
             continue;
-        kv_item_remove(kv, vnode, kv_item_at(kv, number), hash, version);
+        kv_item_remove(kv, vnode, item, hash, version);
         walk = first;
     }
     kv_removed_set(kv, vnode, home, version);
@@ -119,7 +119,7 @@ static int kv_restore_removed(
     struct kv_store *kv, uint32_t vnode, const struct kv_record *record, uint64_t sequence)
 {
     struct kv_restoring *restoring = &kv->restoring[vnode];
-    if (restoring->filling != 0 || record->bytes != 0 || record->index != 0 ||
+    if (restoring->filling != NULL || record->bytes != 0 || record->index != 0 ||
         record->from >= record->value_bytes || record->version > sequence ||
         (restoring->since != 0 && record->version <= restoring->since))
         return -TORC_EINVAL;
@@ -133,7 +133,7 @@ static int kv_restore_removed(
     }
     if (record->value_bytes != kv->homes)
         return 0; /* removals up to this state count as unknown */
-    if (kv_walk_next(kv, &(struct kv_walk){.vnode = vnode, .home = record->from}) != 0)
+    if (kv_walk_next(kv, &(struct kv_walk){.vnode = vnode, .home = record->from}) != NULL)
         return -TORC_EINVAL;
     kv_restore_empty(kv, vnode, record->from, record->version);
     if (record->from == 0) {
@@ -147,7 +147,7 @@ static int kv_restore_counts(
     struct kv_store *kv, uint32_t vnode, const struct kv_record *record, const uint8_t *body)
 {
     struct kv_counts *counts = &kv->hidden[vnode].counts;
-    if (kv->restoring[vnode].filling != 0 || record->bytes != sizeof *counts ||
+    if (kv->restoring[vnode].filling != NULL || record->bytes != sizeof *counts ||
         record->value_bytes != sizeof *counts ||
         (record->version | record->from | record->bucket | record->index) != 0)
         return -TORC_EINVAL;
@@ -195,15 +195,14 @@ static int kv_restore_first(
     }
     command.key = body;
     command.hash = kv->service.hash(record->bucket, body, command.key_bytes);
-    if (restoring->filling != 0 ||
+    if (restoring->filling != NULL ||
         !kv_restore_replaces(kv, vnode, &command, kv_record_kind(record)) ||
         kv_restore_has(kv, vnode, kv_home_number(kv, command.hash), command.sequence))
         return -TORC_EINVAL;
-    const uint32_t blocks = kv_command_blocks(&command);
-    if (!kv_quota_restore(kv, &kv->vnode[vnode], blocks))
+    if (!kv_quota_restore(kv, vnode, kv_command_bytes(&command)))
         return -TORC_ENOMEM;
-    restoring->filling = kv_item_begin(kv, &command);
-    kv_item_at(kv, restoring->filling)->key_bytes = record->key_bytes;
+    restoring->filling = kv_item_begin(kv, vnode, &command);
+    restoring->filling->key_bytes = record->key_bytes;
     restoring->filling_hash = command.hash;
     restoring->filled = command.key_bytes;
     kv_restore_fill(kv, vnode, body + command.key_bytes, record->bytes);
@@ -215,9 +214,9 @@ static int kv_restore_next(
     struct kv_store *kv, uint32_t vnode, const struct kv_record *record, const uint8_t *body)
 {
     const struct kv_restoring *restoring = &kv->restoring[vnode];
-    if (restoring->filling == 0)
+    if (restoring->filling == NULL)
         return -TORC_EINVAL;
-    const struct kv_item *item = kv_item_at(kv, restoring->filling);
+    const struct kv_item *item = restoring->filling;
     if (kv_record_serial(record) != item->serial || record->key_bytes != item->key_bytes ||
         record->value_bytes != item->value_bytes || record->bucket != item->bucket ||
         record->from != restoring->filled - kv_item_key_bytes(item))
@@ -226,17 +225,23 @@ static int kv_restore_next(
     return 0;
 }
 
+/* Frees an item that is not in the index. */
+static void kv_discard(struct kv_store *kv, uint32_t vnode, struct kv_item *item)
+{
+    kv_account(kv, vnode, kv_item_size(item), 0);
+    kv_item_destroy(kv, item);
+}
+
 void kv_restore_since(struct torc_service *service, uint32_t vnode, uint64_t since)
 {
     struct kv_store *kv = kv_of(service);
     struct kv_restoring *restoring = &kv->restoring[vnode];
     restoring->since = since;
     restoring->anew_end = 0;
-    if (restoring->filling == 0)
+    if (restoring->filling == NULL)
         return;
-    kv->vnode[vnode].blocks_used -= kv_item_blocks(kv_item_at(kv, restoring->filling));
-    kv_item_destroy(kv, restoring->filling);
-    restoring->filling = 0;
+    kv_discard(kv, vnode, restoring->filling);
+    restoring->filling = NULL;
 }
 
 /* Records that begin with `head` bytes of a struct kv_record. */
@@ -259,6 +264,7 @@ static int kv_restore_records(struct kv_store *kv, uint32_t vnode, uint64_t sequ
         if (bytes - head < body || (record.key_bytes > KV_KEY_BITS && head == KV_RECORD_FORMER) ||
             (record.key_bytes != 0 && !is_counts && !kv_record_is_sane(&record, sequence)))
             return -TORC_EINVAL;
+        kv_settle(kv);
         if (record.key_bytes == 0)
             result = kv_restore_removed(kv, vnode, &record, sequence);
         else if (is_counts)
@@ -291,24 +297,25 @@ int kv_restore_end(struct torc_service *service, uint32_t vnode)
     struct kv_restoring *restoring = &kv_of(service)->restoring[vnode];
     restoring->since = 0;
     restoring->has_removals = false;
-    return restoring->filling == 0 ? 0 : -TORC_EINVAL;
+    return restoring->filling == NULL ? 0 : -TORC_EINVAL;
 }
 
 /* ---- clear ---- */
 
-/* Takes out an item, whose blocks are then to be given back, or goes on to the next home bucket. */
+/* Frees an item, or goes on to the next home bucket. */
 static void kv_clear_next(struct kv_store *kv, uint32_t vnode)
 {
     struct kv_restoring *restoring = &kv->restoring[vnode];
-    if (restoring->filling != 0) {
-        restoring->dropping = restoring->filling;
-        restoring->filling = 0;
+    if (restoring->filling != NULL) {
+        kv_discard(kv, vnode, restoring->filling);
+        restoring->filling = NULL;
         return;
     }
     TORC_ASSERT(restoring->cleared < kv->homes); /* for there are keys */
-    restoring->dropping = kv_index_pop(kv, vnode, restoring->cleared);
-    if (restoring->dropping != 0) {
-        kv_tally_out(kv, vnode, kv_item_at(kv, restoring->dropping));
+    struct kv_item *item = kv_index_pop(kv, vnode, restoring->cleared);
+    if (item != NULL) {
+        kv_tally_out(kv, vnode, item);
+        kv_discard(kv, vnode, item);
         return;
     }
     const uint32_t parts =
@@ -325,17 +332,12 @@ bool kv_clear(struct torc_service *service, uint32_t vnode, uint32_t budget)
     struct kv_vnode *owner = &kv->vnode[vnode];
     struct kv_restoring *restoring = &kv->restoring[vnode];
     kv_frozen_break(kv, vnode);
-    for (; owner->blocks_used != 0 || restoring->cleared < kv->homes; budget--) {
+    for (; kv_used(owner) != 0 || restoring->cleared < kv->homes; budget--) {
         if (budget == 0)
             return false;
-        if (restoring->dropping == 0) {
-            kv_clear_next(kv, vnode);
-        } else {
-            restoring->dropping = kv_chain_shorten(kv, restoring->dropping);
-            owner->blocks_used--;
-        }
+        kv_clear_next(kv, vnode);
     }
-    TORC_ASSERT(owner->keys == 0 && kv->hidden[vnode].items == 0 && restoring->dropping == 0);
+    TORC_ASSERT(owner->keys == 0 && kv->hidden[vnode].items == 0);
     kv->hidden[vnode] = (struct kv_hidden){0};
     kv->evictions[vnode].sequence = 0;
     kv_due_clear(kv, vnode);

@@ -38,7 +38,7 @@
 struct kv_scan_item {
     uint64_t spread;
     uint64_t serial;
-    uint32_t item;
+    const struct kv_item *item;
 };
 
 struct kv_scan {
@@ -90,10 +90,8 @@ static bool kv_scan_shows_kind(const struct torc_command *scan, enum kv_kind kin
            MUTANT(scan_of_hidden);
 }
 
-static bool kv_scan_asks_for(
-    const struct kv_store *kv, const struct torc_command *scan, const struct kv_item *item)
+static bool kv_scan_asks_for(const struct torc_command *scan, const struct kv_item *item)
 {
-    uint8_t buffer[TORC_KEY_BYTES_MAX];
     const bool all_buckets =
         kv_scan_is_frozen(scan) && scan->key[offsetof(struct torc_scan_frozen, all_buckets)] != 0;
     if ((item->bucket != scan->bucket && !all_buckets) ||
@@ -107,17 +105,15 @@ static bool kv_scan_asks_for(
     if (is_timed && kv_item_expiry(item) <= scan->time_ms && !wants_expired &&
         !MUTANT(scan_of_ended))
         return false;
-    return scan->value_bytes == 0 ||
-           memcmp(kv_item_key(kv, item, buffer), scan->value, scan->value_bytes) == 0;
+    return scan->value_bytes == 0 || memcmp(kv_item_key(item), scan->value, scan->value_bytes) == 0;
 }
 
-bool kv_scan_shows(const struct kv_store *kv, const struct torc_command *scan, struct kv_view view,
-    const struct kv_item *item)
+bool kv_scan_shows(const struct torc_command *scan, struct kv_view view, const struct kv_item *item)
 {
     bool is_visible = view.buckets == 0 || MUTANT(items_of_any_bucket);
     for (uint32_t i = 0; i < view.buckets; i++)
         is_visible |= view.bucket[i] == item->bucket;
-    return is_visible && kv_scan_asks_for(kv, scan, item);
+    return is_visible && kv_scan_asks_for(scan, item);
 }
 
 static bool kv_scan_before(const struct kv_scan_item *one, const struct kv_scan_item *other)
@@ -143,10 +139,9 @@ static void kv_scan_append(struct kv_scan *scan, const void *from, uint32_t byte
 /* Adds a key. False: it does not fit, is a hold, or is of another place than is asked for. */
 static bool kv_scan_add(struct kv_scan *scan, const struct kv_scan_item *found)
 {
-    const struct kv_item *item = kv_item_at(scan->kv, found->item);
+    const struct kv_item *item = found->item;
     const uint16_t key_bytes = (uint16_t)kv_item_key_bytes(item);
     const uint32_t place = kv_place(found->spread);
-    uint8_t buffer[TORC_KEY_BYTES_MAX];
     if (scan->long_answer && place != scan->first)
         return false;
     if (scan->keys == 0 || place != kv_place(scan->taken.spread)) {
@@ -167,7 +162,7 @@ static bool kv_scan_add(struct kv_scan *scan, const struct kv_scan_item *found)
         if (!scan->long_answer && scan->bytes + sizeof key_bytes + key_bytes > scan->out_bytes)
             return false;
         kv_scan_append(scan, &key_bytes, sizeof key_bytes);
-        kv_scan_append(scan, kv_item_key(scan->kv, item, buffer), key_bytes);
+        kv_scan_append(scan, kv_item_key(item), key_bytes);
     }
     scan->keys++;
     return true;
@@ -191,18 +186,16 @@ struct kv_scan_found {
     struct kv_scan_item item[KV_SCAN_FOUND];
 };
 
-static void kv_scan_look(struct kv_scan *scan, struct kv_scan_found *found, uint32_t number)
+static void kv_scan_look(
+    struct kv_scan *scan, struct kv_scan_found *found, const struct kv_item *item)
 {
-    const struct kv_item *item = kv_item_at(scan->kv, number);
-    struct kv_scan_item new = {.serial = item->serial, .item = number};
-    uint8_t buffer[TORC_KEY_BYTES_MAX];
+    struct kv_scan_item new = {.serial = item->serial, .item = item};
     scan->work++;
-    if (!kv_scan_asks_for(scan->kv, scan->command, item) ||
-        kv_held_is_over(scan->kv, scan->vnode, item) ||
+    if (!kv_scan_asks_for(scan->command, item) || kv_held_is_over(scan->kv, scan->vnode, item) ||
         (kv_item_kind(item) == KV_KIND_HOLD &&
             !kv_hold_bars_scan(scan->kv, scan->vnode, item, scan->command)))
         return;
-    const uint8_t *key = kv_item_key(scan->kv, item, buffer);
+    const uint8_t *key = kv_item_key(item);
     new.spread =
         scan->kv->service.hash(item->bucket, key, kv_item_key_bytes(item)) * TORC_HASH_SPREAD;
     if (!kv_scan_before(&scan->taken, &new))
@@ -223,8 +216,8 @@ static bool kv_scan_home(struct kv_scan *scan, uint32_t home)
     do {
         struct kv_walk walk = {.vnode = scan->vnode, .home = home};
         found.count = 0;
-        for (uint32_t number; (number = kv_walk_next(scan->kv, &walk)) != 0;)
-            kv_scan_look(scan, &found, number);
+        for (const struct kv_item *item; (item = kv_walk_next(scan->kv, &walk)) != NULL;)
+            kv_scan_look(scan, &found, item);
         scan->work += kv_home_parts(scan->kv, scan->vnode, home);
         for (uint32_t i = 0; i < found.count; i++)
             if (!kv_scan_add(scan, &found.item[i]))

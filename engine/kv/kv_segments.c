@@ -124,6 +124,7 @@ static bool kv_segment_return(struct kv_store *kv, uint32_t vnode)
     struct kv_segments *user = &kv->segments[own->user];
     for (uint32_t i = 0; i < KV_UNITES && !own->spare; i++) {
         user->returns = true;
+        kv_settle(kv);
         kv_segments_shrink(kv, own->user);
     }
     if (!own->spare)
@@ -142,7 +143,7 @@ bool kv_limit(struct torc_service *service, uint32_t vnode, uint64_t limit)
     if (quota != 0 && owner->quota == 0 && !kv_segment_return(kv, vnode))
         return false;
     if (quota == 0 && owner->quota != 0) {
-        TORC_ASSERT(owner->blocks_used == 0 && kv->segments[vnode].count == 1);
+        TORC_ASSERT(kv_used(owner) == 0 && kv->segments[vnode].count == 1);
         kv->segments[vnode].spare = true;
         kv->spare++;
     }
@@ -152,14 +153,22 @@ bool kv_limit(struct torc_service *service, uint32_t vnode, uint64_t limit)
     return true;
 }
 
+void kv_charge_finely(struct kv_store *kv, uint32_t vnode, bool is_fine)
+{
+    struct kv_vnode *owner = &kv->vnode[vnode];
+    kv->uncharged += (int64_t)kv_used(owner) - (int64_t)owner->used[is_fine];
+    owner->is_fine = is_fine;
+}
+
 /* Blocks that are left for a vnode if all others use up their quotas. */
 static uint64_t kv_free_for(const struct kv_store *kv, const struct kv_vnode *owner)
 {
-    uint64_t taken = owner->blocks_used;
+    uint64_t taken = kv_in_blocks(kv_used(owner));
     for (uint32_t i = 0; i < kv->vnodes; i++) {
         const struct kv_vnode *other = &kv->vnode[i];
+        const uint32_t used = kv_in_blocks(kv_used(other));
         if (other != owner)
-            taken += other->blocks_used > other->quota ? other->blocks_used : other->quota;
+            taken += used > other->quota ? used : other->quota;
     }
     return taken < kv->quotas_max ? kv->quotas_max - taken : 0;
 }
@@ -169,9 +178,11 @@ void kv_restore_within(struct kv_store *kv, uint64_t blocks)
     kv->restore_end = blocks + 1;
 }
 
-bool kv_quota_restore(struct kv_store *kv, struct kv_vnode *owner, uint32_t blocks)
+bool kv_quota_restore(struct kv_store *kv, uint32_t vnode, uint32_t bytes)
 {
-    const uint64_t used = owner->blocks_used + blocks;
+    const struct kv_vnode *owner = &kv->vnode[vnode];
+    const uint64_t used = kv_in_blocks(kv_used(owner) + kv_charge(kv, vnode, bytes));
+    const uint64_t blocks = used - kv_in_blocks(kv_used(owner));
     if (kv->restore_end != 0) {
         if (used >= kv->restore_end)
             return false;
@@ -184,6 +195,6 @@ bool kv_quota_restore(struct kv_store *kv, struct kv_vnode *owner, uint32_t bloc
             return false;
         kv->restore_free -= blocks;
     }
-    owner->blocks_used = used;
+    kv_account(kv, vnode, 0, bytes);
     return true;
 }

@@ -6,12 +6,10 @@
  * kv_change.h hidden items, and kv_draft.h lists of actions.
  *
  *   index   home buckets, chosen by hash ──► overflow bucket ──► ...     per vnode
- *             slot: 16-bit tag, block ─┐
- *   item    first block ◄──────────────┘──► block ──► block ──► ...      from the worker's pool
- *             version, lengths, then the bytes of the key and of the value, on through the blocks
+ *             slot: 16-bit tag, number ─┐
+ *   item    a cell of the heap ◄────────┘                                 per worker (kv_heap.h)
  *
- * Two cache misses a command, both of which the prefetches take away: the home bucket, and the
- * first block, which holds a small item whole.
+ * A command has two cache misses, which the prefetches hide: the home bucket, and the item.
  */
 #ifndef KV_KV_STORE_H
 #define KV_KV_STORE_H
@@ -26,52 +24,40 @@
 #include "engine/base/mutant.h"
 #include "engine/kv/kv.h"
 #include "engine/kv/kv_bitmap.h"
+#include "engine/kv/kv_heap.h"
 #include "engine/kv/kv_number.h"
 #include "engine/kv/kv_observe.h"
 
-/*
- * A block. `next` is the one after it, `jump` one further on, by which kv_item_seek reaches any
- * block of n in O(log n) steps (kv_item.c says where it points). 0: none.
- */
-struct kv_block {
-    uint32_t next;
-    uint32_t jump;
-    uint8_t bytes[120];
-} __attribute__((aligned(128)));
-static_assert(sizeof(struct kv_block) == KV_BLOCK_BYTES, "block");
-#define KV_BLOCK_PAYLOAD 120u
-#define KV_RUN_MAX       10u /* blocks that the pool keeps together: enough for a page */
-
-/* The first block of an item, which is its head too. */
 struct kv_item {
-    uint32_t next;
-    uint32_t jump;
-    uint64_t serial; /* C1: the version, and above it the index of the write within its entry */
-    uint32_t value_bytes;
+    uint64_t serial;    /* C1: the version, and above it the index of the write within its entry */
+    uint32_t vnode : 9; /* modulo KV_ITEM_VNODES, to find its slot when it moves */
+    uint32_t is_checked : 1; /* as in struct kv_pages */
+    uint32_t value_bytes : 22;
     uint16_t key_bytes; /* with KV_EXPIRES, the kind and KV_HELD */
     uint16_t bucket;
-    uint8_t bytes[104]; /* with KV_EXPIRES, the last 8 hold the expiry instead */
-} __attribute__((aligned(128)));
-static_assert(sizeof(struct kv_item) == KV_BLOCK_BYTES, "item");
-#define KV_ITEM_PAYLOAD KV_SMALL_BYTES
+    uint8_t bytes[]; /* the expiry if KV_EXPIRES, the key, the value */
+};
+static_assert(sizeof(struct kv_item) == KV_HEAD_UNITS * KV_UNIT_BYTES, "item");
+#define KV_ITEM_VNODES  512u
 #define KV_EXPIRY_BYTES 8u
-#define KV_SHORT_KEY    (KV_ITEM_PAYLOAD - KV_EXPIRY_BYTES) /* always lies in the first block */
+#define KV_KIND_GARBAGE KV_KIND_COUNTS /* which no live item has */
 #define KV_INDEX_SHIFT  48      /* of a serial; no two items of a vnode have the same serial */
 #define KV_HELD         0x8000u /* its key has a hold. Records and digests do not have this bit */
 
 /*
  * A cache line of the index. Used slots come first, and only the last bucket of a chain may have
- * an unused one, so that keys that share a home need no more overflow buckets than a tenth of them.
+ * an unused one, so that keys that share a home need no more overflow buckets than a ninth of them.
  * Tag 0: unused.
  */
-#define KV_BUCKET_SLOTS 10u
 struct kv_bucket {
     uint16_t tag[KV_BUCKET_SLOTS];
-    uint32_t next; /* overflow bucket, 0: none. Unused overflow buckets: the next unused one */
-    uint32_t block[KV_BUCKET_SLOTS];
+    uint8_t high[6]; /* K5, in a vast heap: KV_HIGH_BITS more of each item, then three of `next` */
+    uint32_t next;   /* 0: none; else 1 + a quarter of the overflow bucket's number in the heap */
+    uint32_t item[KV_BUCKET_SLOTS]; /* numbers in the heap */
 } __attribute__((aligned(64)));
-static_assert(sizeof(struct kv_bucket) == 64, "one cache line");
-#define KV_BUCKET_LOAD 7u /* slots used of a home bucket, on average, at most */
+static_assert(sizeof(struct kv_bucket) == KV_BUCKET_BYTES, "one cache line");
+#define KV_HIGH_BITS   5u
+#define KV_BUCKET_LOAD 7u /* blocks of the quota per home bucket */
 
 /* A pool of objects numbered from 1. Freed ones are used again, last in first out, before fresh
  * ones. */
@@ -88,13 +74,13 @@ struct kv_due {
 };
 
 struct kv_vnode {
-    uint64_t keys; /* items, also hidden ones */
-    uint64_t blocks_used;
+    uint64_t keys;     /* items, also hidden ones */
+    uint64_t used[2];  /* K2: the sums of coarse and of fine charges */
+    bool is_fine;      /* which of them counts */
     uint32_t frozen;   /* 1 + number of the snapshot that items are kept for; 0: none */
     uint32_t quota;    /* blocks it may use; 0: it is not in use */
     uint64_t restored; /* removals up to this entry are unknown; 0: all are known */
 };
-static_assert(sizeof(struct kv_vnode) == 32, "two in a cache line");
 
 /*
  * Which segments hold the home buckets of a vnode: kv_segments.c. Each vnode has a segment of its
@@ -145,9 +131,8 @@ struct kv_evictions {
 struct kv_restoring {
     uint64_t since; /* the records are a delta to the state after this entry; 0: a whole state */
     uint64_t filling_hash;
-    uint32_t filling;        /* item that lacks its end, not in the index yet; 0: none */
+    struct kv_item *filling; /* lacks its end, and is not in the index yet; NULL: none */
     uint32_t filled;         /* bytes of its key and value that are there */
-    uint32_t dropping;       /* chain of blocks still to free, counted as used */
     uint32_t cleared;        /* home buckets that kv_clear has emptied */
     uint64_t anew, anew_end; /* the last range of hashes that a delta has emptied */
     bool has_removals;       /* the whole state includes records of removals */
@@ -164,36 +149,48 @@ static_assert(sizeof(struct kv_position) == sizeof(struct torc_cursor), "positio
 
 /* An item as it was at the freeze, that is in the index no more. */
 struct kv_kept {
-    uint32_t item;
-    uint32_t home;
-    uint32_t frozen; /* of which snapshot */
-    uint32_t next;   /* in its list of kept_first, or of unused ones; 0: none */
+    struct kv_item *item;
+    uint32_t home : 30;
+    uint32_t frozen : 2; /* of which snapshot */
+    uint32_t next;       /* in its list of kept_first, or of unused ones; 0: none */
 };
+
+static_assert(TORC_FROZEN_MOST <= 4, "a kept item names its snapshot");
 
 struct kv_frozen {
     struct kv_position done; /* nothing before it is asked for, or kept, any more */
     uint64_t sequence;       /* items with a later version are not of the snapshot */
     uint64_t since;          /* the reader has the state after this entry; 0: none */
-    uint64_t may_keep;       /* blocks that it may still come to need, at most */
+    uint64_t may_keep;       /* units that it may still come to need, at most */
     struct kv_counts counts;
     uint64_t age; /* the lower, the older */
     uint32_t vnode;
-    uint32_t kept;     /* items */
-    uint32_t blocks;   /* of these, and of `dropping` */
-    uint32_t swept;    /* nothing is kept of home buckets before it */
-    uint32_t dropping; /* chain of blocks of what was kept */
+    uint32_t kept;  /* items */
+    uint64_t units; /* their charges */
+    uint32_t swept; /* nothing is kept of home buckets before it */
     bool used;
     bool broken;
     bool thawing;
+    bool is_fine; /* as its vnode was at the freeze */
     bool is_paced;
     bool yields; /* it breaks if other snapshots need its blocks */
 };
 
+struct kv_compaction {
+    uint32_t below;   /* with fewer free slabs, kv_settle has work */
+    uint32_t offset;  /* in the victim: the cells before it have moved */
+    uint32_t credit;  /* units of work that were done in advance */
+    uint32_t items;   /* created in this step, if it is restless */
+    uint32_t stirred; /* counts through the slabs, likewise */
+    bool is_restless; /* kv_keep_moving */
+    uint64_t moved;   /* units, in total */
+};
+
+#define KV_STALE_MAX 8u
+
 struct kv_store {
     struct torc_service service;
-    struct kv_bucket *home;     /* per vnode: homes */
-    struct kv_bucket *overflow; /* numbered from 1 */
-    struct kv_block *block;     /* numbered from 1 */
+    struct kv_bucket *home; /* per vnode: homes */
     struct kv_vnode *vnode;
     uint64_t *removed; /* per vnode: homes; the last entry that took a key out of a home bucket */
     struct kv_segments *segments; /* per vnode */
@@ -216,14 +213,12 @@ struct kv_store {
     uint32_t *due_first;            /* per segment: homes; the tournament of kv_due.c */
     struct kv_evictions *evictions; /* per vnode */
     uint8_t *value;                 /* scratch of KV_SCRATCH_BYTES */
-    struct kv_pool blocks;
-    struct kv_pool overflows;
     struct kv_restoring *restoring; /* per vnode */
     struct kv_kept *kept;           /* numbered from 1 */
     uint32_t *kept_first;           /* by home bucket and snapshot, as kv_kept_first says */
     uint32_t kept_mask;
-    uint32_t kept_blocks; /* in use, of kept_max */
-    uint32_t kept_max;
+    uint64_t kept_units; /* in use, of kept_max */
+    uint64_t kept_max;
     struct kv_pool keeps; /* of `kept` */
     uint64_t freezes;     /* ever */
     struct kv_frozen frozen[TORC_FROZEN_MOST];
@@ -234,12 +229,17 @@ struct kv_store {
     uint16_t *observers; /* per vnode */
     kv_report report;    /* or NULL */
     void *report_context;
-    uint32_t runs[KV_RUN_MAX + 1];  /* unused neighbours, by length; `next` goes through all */
     const struct kv_reader *reader; /* or NULL */
     void *reader_context;
     /* Home buckets, numbered as in `removed`. Walks skip all others, so they cost by keys. */
     struct kv_bitmap occupied;      /* with an item, in the index or kept for a snapshot */
     struct kv_bitmap with_removals; /* whose `removed` is not 0 */
+    const struct kv_bucket *stale[KV_STALE_MAX]; /* their `due` is too early, until kv_puts_end */
+    uint32_t stale_count;
+    int64_t uncharged;       /* units of the heap for which no vnode or snapshot is charged */
+    struct kv_item *garbage; /* long values that were removed (kv_item.c); NULL: none */
+    struct kv_compaction compaction;
+    struct kv_heap heap;
 };
 
 extern const struct torc_service_ops kv_ops;
@@ -249,25 +249,23 @@ static inline struct kv_store *kv_of(struct torc_service *service)
     return (struct kv_store *)service; /* its first member */
 }
 
+/* ---- kv_compact.c ---- */
+
+/* Does the compaction that recent writes owe, and more until `least` slabs are free. */
+void kv_compact(struct kv_store *kv, uint32_t least);
+/* Ends a step without moving anything. The reserve must be whole. */
+void kv_step_end(struct kv_store *kv);
+
+/* K3, K4: makes room for a step. True: items and overflow buckets of any vnode may have moved. */
+static inline bool kv_settle(struct kv_store *kv)
+{
+    if (TORC_LIKELY(kv->heap.free >= kv->compaction.below))
+        return false;
+    kv_compact(kv, kv->heap.reserve);
+    return true;
+}
+
 /* ---- items ---- */
-
-static inline struct kv_block *kv_block_at(const struct kv_store *kv, uint32_t number)
-{
-    return &kv->block[number];
-}
-
-static inline struct kv_item *kv_item_at(const struct kv_store *kv, uint32_t number)
-{
-    return (struct kv_item *)&kv->block[number];
-}
-
-/* Blocks that so many bytes of key and value take. */
-static inline uint32_t kv_blocks_of(uint32_t bytes)
-{
-    if (TORC_LIKELY(bytes <= KV_ITEM_PAYLOAD))
-        return 1;
-    return 1 + (bytes - KV_ITEM_PAYLOAD + KV_BLOCK_PAYLOAD - 1) / KV_BLOCK_PAYLOAD;
-}
 
 static inline bool kv_item_expires(const struct kv_item *item)
 {
@@ -279,7 +277,7 @@ static inline uint64_t kv_item_expiry(const struct kv_item *item)
 {
     uint64_t expiry = 0;
     if (kv_item_expires(item))
-        memcpy(&expiry, item->bytes + KV_ITEM_PAYLOAD - KV_EXPIRY_BYTES, sizeof expiry);
+        memcpy(&expiry, item->bytes, sizeof expiry);
     return expiry;
 }
 
@@ -331,16 +329,26 @@ static inline bool kv_item_is_over(const struct kv_item *item, uint64_t time_ms)
     return kv_item_is_timed(item) && kv_item_expiry(item) <= time_ms;
 }
 
-/* Bytes of key and value in its first block. */
-static inline uint32_t kv_item_payload(const struct kv_item *item)
+static inline uint32_t kv_item_expiry_bytes(const struct kv_item *item)
 {
-    return KV_ITEM_PAYLOAD - (kv_item_expires(item) ? KV_EXPIRY_BYTES : 0);
+    return (item->key_bytes & KV_EXPIRES) / (KV_EXPIRES / KV_EXPIRY_BYTES);
 }
 
-static inline uint32_t kv_item_blocks(const struct kv_item *item)
+static inline uint8_t *kv_item_key(const struct kv_item *item)
 {
-    return kv_blocks_of(
-        KV_ITEM_PAYLOAD - kv_item_payload(item) + kv_item_key_bytes(item) + item->value_bytes);
+    return (uint8_t *)item->bytes + kv_item_expiry_bytes(item);
+}
+
+/* Bytes of expiry, key and value. */
+static inline uint32_t kv_item_size(const struct kv_item *item)
+{
+    return kv_item_expiry_bytes(item) + kv_item_key_bytes(item) + item->value_bytes;
+}
+
+/* True if all of the value follows the key. */
+static inline bool kv_item_is_whole(const struct kv_item *item)
+{
+    return kv_item_size(item) <= KV_WHOLE_BYTES;
 }
 
 static inline bool kv_command_expires(const struct torc_command *command)
@@ -348,38 +356,40 @@ static inline bool kv_command_expires(const struct torc_command *command)
     return (command->flags & TORC_COMMAND_EXPIRES) != 0;
 }
 
-/* Bytes of expiry, key and value of the item that a command writes, and its blocks. */
+static inline uint32_t kv_command_expiry_bytes(const struct torc_command *command)
+{
+    return kv_command_expires(command) ? KV_EXPIRY_BYTES : 0;
+}
+
+/* The size of the item that a command writes. */
 static inline uint32_t kv_command_bytes(const struct torc_command *command)
 {
-    const uint32_t expiry = kv_command_expires(command) ? KV_EXPIRY_BYTES : 0;
-    return expiry + command->key_bytes + command->value_bytes;
+    return kv_command_expiry_bytes(command) + command->key_bytes + command->value_bytes;
 }
 
-static inline uint32_t kv_command_blocks(const struct torc_command *command)
-{
-    return kv_blocks_of(kv_command_bytes(command));
-}
-
-/* Returns the item's key; in `buffer` if it does not lie in one piece. */
-const uint8_t *kv_item_key(
-    const struct kv_store *kv, const struct kv_item *item, uint8_t buffer[TORC_KEY_BYTES_MAX]);
-/* Has the item this key, which is longer than a first block? */
-bool kv_item_is_long(const struct kv_store *kv, const struct kv_item *item, const uint8_t *key);
-
-/* A new item with a key and value, and its number. The caller has counted its blocks. */
-uint32_t kv_item_create(struct kv_store *kv, const struct torc_command *command);
+/* Returns a new string with a key and value. The caller has charged it. */
+struct kv_item *kv_item_create(
+    struct kv_store *kv, uint32_t vnode, const struct torc_command *command);
 /* The same, but its value is still to be filled in. */
-uint32_t kv_item_begin(struct kv_store *kv, const struct torc_command *command);
+struct kv_item *kv_item_begin(
+    struct kv_store *kv, uint32_t vnode, const struct torc_command *command);
 /* Fills in bytes of key and value as one, from byte `first` on: the item is that long. */
 void kv_item_fill(const struct kv_store *kv, struct kv_item *item, uint32_t first,
     const uint8_t *from, uint32_t bytes);
-/* Starts loading the blocks that follow an item's first one. */
-void kv_item_ahead(const struct kv_store *kv, const struct kv_item *item);
-/* Gives an item the command's value and number. The caller has counted its blocks. */
-void kv_item_set(struct kv_store *kv, struct kv_item *item, const struct torc_command *command);
-void kv_item_destroy(struct kv_store *kv, uint32_t number);
-/* Gives one block back, the first of a chain, and tells which comes next. */
-uint32_t kv_chain_shorten(struct kv_store *kv, uint32_t first);
+/* Starts loading what follows an item's first two cache lines. */
+void kv_item_ahead(const struct kv_item *item);
+/* As kv_item_create, in place of an item. If it returns another one, the caller corrects the slot.
+ */
+struct kv_item *kv_item_set(
+    struct kv_store *kv, uint32_t vnode, struct kv_item *item, const struct torc_command *command);
+/* Takes constant time. */
+void kv_item_destroy(struct kv_store *kv, struct kv_item *item);
+/* Frees an item of KV_KIND_GARBAGE. Returns the number of its chunks. */
+uint32_t kv_garbage_free(struct kv_store *kv, struct kv_item *item);
+/* Call these with the new copy of a chunk or item. */
+struct kv_chunk;
+void kv_chunk_moved(const struct kv_store *kv, const struct kv_chunk *chunk);
+void kv_chunks_follow(const struct kv_store *kv, const struct kv_item *item);
 /* Copies bytes of key and value as one, from byte `first` on; all of them are there. */
 void kv_item_copy(const struct kv_store *kv, const struct kv_item *item, uint32_t first,
     uint8_t *out, uint32_t bytes);
@@ -472,11 +482,41 @@ static inline struct kv_bucket *kv_home(const struct kv_store *kv, uint32_t vnod
     return kv_home_part(kv, vnode, number, kv_tag_segment(kv_tag(hash)) & last);
 }
 
+/* Returns the upper bits of the number in a slot, or with KV_BUCKET_SLOTS those of `next`. */
+static inline uint64_t kv_bucket_high(const struct kv_bucket *bucket, uint32_t index)
+{
+    uint64_t word; /* begins with the last tag */
+    memcpy(&word, (const uint8_t *)bucket + offsetof(struct kv_bucket, high) - 2, sizeof word);
+    return (word >> (16 + index * KV_HIGH_BITS)) % (1u << KV_HIGH_BITS) << 32;
+}
+
 static inline struct kv_bucket *kv_bucket_next(
     const struct kv_store *kv, const struct kv_bucket *bucket)
 {
-    return bucket->next == 0 ? NULL : &kv->overflow[bucket->next];
+    if (bucket->next == 0)
+        return NULL;
+    const uint64_t next = kv_bucket_high(bucket, KV_BUCKET_SLOTS) | bucket->next;
+    return (struct kv_bucket *)(kv->heap.unit + (next - 1) * 4);
 }
+
+static inline struct kv_item *kv_bucket_item(
+    const struct kv_store *kv, const struct kv_bucket *bucket, uint32_t index)
+{
+    uint64_t *unit = kv->heap.unit + bucket->item[index];
+    if (TORC_UNLIKELY(kv->heap.is_vast))
+        unit += kv_bucket_high(bucket, index);
+    return (struct kv_item *)unit;
+}
+
+static inline struct kv_item *kv_slot_item(const struct kv_store *kv, struct kv_slot slot)
+{
+    return kv_bucket_item(kv, slot.bucket, slot.index);
+}
+
+void kv_slot_set(const struct kv_store *kv, struct kv_slot slot, const struct kv_item *item);
+/* `next` may be NULL. */
+void kv_bucket_link(
+    const struct kv_store *kv, struct kv_bucket *bucket, const struct kv_bucket *next);
 
 /* Bit i: the tag of slot i, shifted right by so many bits, is `wanted`. */
 static inline uint32_t kv_bucket_match_shifted(
@@ -486,7 +526,7 @@ static inline uint32_t kv_bucket_match_shifted(
 #ifdef __SSE2__
     const __m128i *tags = (const __m128i *)(const void *)bucket->tag;
     const __m128i all = _mm_set1_epi16((short)wanted);
-    __m128i low = _mm_load_si128(tags), high = _mm_load_si128(tags + 1); /* two tags, and no tags */
+    __m128i low = _mm_load_si128(tags), high = _mm_load_si128(tags + 1); /* one tag, and no tags */
     if (shift != 0) {
         low = _mm_srli_epi16(low, shift);
         high = _mm_srli_epi16(high, shift);
@@ -515,7 +555,7 @@ static inline struct kv_item *kv_bucket_guess(
     while (TORC_UNLIKELY((match = kv_bucket_match(bucket, kv_tag(hash))) == 0))
         if ((bucket = kv_bucket_next(kv, bucket)) == NULL)
             return NULL;
-    return kv_item_at(kv, bucket->block[__builtin_ctz(match)]);
+    return kv_bucket_item(kv, bucket, __builtin_ctz(match));
 }
 
 /* The hash that commands on an item's key carry. */
@@ -524,6 +564,10 @@ uint64_t kv_item_hash(const struct kv_store *kv, const struct kv_item *item);
 struct kv_slot kv_slot_of(const struct kv_store *kv, struct kv_bucket *home, uint64_t serial);
 struct kv_slot kv_slot_of_item(
     const struct kv_store *kv, struct kv_bucket *home, const struct kv_item *item);
+/* Returns the slot that refers to an item, which is not read. Its bucket is NULL if there is none.
+ */
+struct kv_slot kv_slot_find(
+    const struct kv_store *kv, uint32_t vnode, uint64_t hash, const struct kv_item *item);
 /* Returns the item of a command's key or its hold, whichever comes first; NULL: neither exists. So
  * a missing key needs no second search for a hold. Sets *slot, unless `slot` is NULL. */
 struct kv_item *kv_index_find(const struct kv_store *kv, uint32_t vnode,
@@ -532,12 +576,12 @@ struct kv_item *kv_index_find(const struct kv_store *kv, uint32_t vnode,
  * one kind. */
 struct kv_item *kv_index_find_kind(const struct kv_store *kv, uint32_t vnode,
     const struct torc_command *command, enum kv_kind kind);
-void kv_index_add(struct kv_store *kv, uint32_t vnode, uint64_t hash, uint32_t number);
+void kv_index_add(struct kv_store *kv, uint32_t vnode, uint64_t hash, const struct kv_item *item);
 /* `home` is the slot's home bucket. */
 void kv_index_remove(struct kv_store *kv, struct kv_bucket *home, struct kv_slot slot);
-/* Removes and returns any item of a home bucket, in any segment; 0: it is empty. Until it is empty,
- * no key may be looked up in it. */
-uint32_t kv_index_pop(struct kv_store *kv, uint32_t vnode, uint32_t home);
+/* Removes and returns any item of a home bucket, in any segment; NULL: it is empty. Until it is
+ * empty, no key may be looked up in it. */
+struct kv_item *kv_index_pop(struct kv_store *kv, uint32_t vnode, uint32_t home);
 /* Moves the items of `from` to the ends of two home buckets: to `high` those whose segment number
  * has `bit`, to `low` the others. Either may be `from`. */
 void kv_index_pour(struct kv_store *kv, struct kv_bucket *from, struct kv_bucket *low,
@@ -558,8 +602,8 @@ struct kv_walk {
     uint32_t index;
     const struct kv_bucket *bucket;
 };
-/* Returns the number of the next item; 0: there is none. */
-uint32_t kv_walk_next(const struct kv_store *kv, struct kv_walk *walk);
+/* Returns the next item; NULL: there is none. */
+struct kv_item *kv_walk_next(const struct kv_store *kv, struct kv_walk *walk);
 /* Starts loading the items of a home bucket. Does nothing behind the last one. */
 void kv_home_prefetch(const struct kv_store *kv, uint32_t vnode, uint32_t home);
 
@@ -575,6 +619,8 @@ void kv_due_add(
 void kv_due_drop(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, uint64_t serial);
 /* Call when the items of the home bucket have changed in another way. */
 void kv_due_look(struct kv_store *kv, const struct kv_bucket *home);
+/* The same, but it only prefetches, and kv_puts_end does the rest. */
+void kv_due_look_later(struct kv_store *kv, const struct kv_bucket *home);
 /* Call when the vnode is empty, after kv_due_look on each of its home buckets. */
 void kv_due_clear(struct kv_store *kv, uint32_t vnode);
 /* Returns the item that expires next (expiry 0: none), and sets *home unless `home` is NULL. */
@@ -596,19 +642,70 @@ static inline void kv_segments_look(struct kv_store *kv, uint32_t vnode)
         kv_segments_grow(kv, vnode);
 }
 
-/* Counts that an item of `before` blocks gets `after`. False if that exceeds the quota. A vnode
- * above a lowered quota may keep what it has. */
-static inline bool kv_quota(struct kv_vnode *owner, uint32_t before, uint32_t after)
+/* ---- charges, in units; `bytes` is the size of an item ---- */
+
+static inline uint32_t kv_charge(const struct kv_store *kv, uint32_t vnode, size_t bytes)
 {
-    uint64_t used = owner->blocks_used - before + after;
-    if (used > owner->quota && (after > before || MUTANT(kv_shrunk_refuses)))
+    return kv_charge_of(kv->vnode[vnode].is_fine, (uint32_t)bytes);
+}
+
+/* `item` may be NULL. */
+static inline int64_t kv_item_charge(
+    const struct kv_store *kv, uint32_t vnode, const struct kv_item *item)
+{
+    return item != NULL ? kv_charge(kv, vnode, kv_item_size(item)) : 0;
+}
+
+static inline int64_t kv_bytes_charged(const struct kv_store *kv, uint32_t vnode, int64_t units)
+{
+    return kv_bytes_of_charge(kv->vnode[vnode].is_fine, units);
+}
+
+static inline uint64_t kv_used(const struct kv_vnode *owner)
+{
+    return owner->used[owner->is_fine];
+}
+
+static inline uint64_t kv_quota_units(const struct kv_vnode *owner)
+{
+    return (uint64_t)owner->quota * KV_BLOCK_UNITS;
+}
+
+/* A vnode above a lowered quota may keep what it has. */
+static inline bool kv_has_room(const struct kv_vnode *owner, int64_t growth)
+{
+    return kv_used(owner) + (uint64_t)growth <= kv_quota_units(owner) ||
+           (growth <= 0 && !MUTANT(kv_shrunk_refuses));
+}
+
+/* What it costs that an item changes its size. Size 0: there is no item. */
+static inline int64_t kv_growth_of(bool is_fine, uint32_t before, uint32_t after)
+{
+    return (int64_t)(after != 0 ? kv_charge_of(is_fine, after) : 0) -
+           (before != 0 ? kv_charge_of(is_fine, before) : 0);
+}
+
+/* Charges a vnode for such a change. */
+static inline void kv_account(struct kv_store *kv, uint32_t vnode, uint32_t before, uint32_t after)
+{
+    struct kv_vnode *owner = &kv->vnode[vnode];
+    kv->uncharged -= kv_growth_of(owner->is_fine, before, after);
+    owner->used[false] += (uint64_t)kv_growth_of(false, before, after);
+    owner->used[true] += (uint64_t)kv_growth_of(true, before, after);
+}
+
+/* The same, unless that exceeds the quota. */
+static inline bool kv_quota(struct kv_store *kv, uint32_t vnode, uint32_t before, uint32_t after)
+{
+    const struct kv_vnode *owner = &kv->vnode[vnode];
+    if (TORC_UNLIKELY(!kv_has_room(owner, kv_growth_of(owner->is_fine, before, after))))
         return false;
-    owner->blocks_used = used;
+    kv_account(kv, vnode, before, after);
     return true;
 }
 
 /* The same for a restored item, which may exceed the quota. False if other vnodes could need the
- * blocks. */
-bool kv_quota_restore(struct kv_store *kv, struct kv_vnode *owner, uint32_t blocks);
+ * memory. */
+bool kv_quota_restore(struct kv_store *kv, uint32_t vnode, uint32_t bytes);
 
 #endif

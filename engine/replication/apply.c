@@ -16,14 +16,14 @@
 
 /* The common case is compiled once for each of these, so that none pays for the others. */
 enum apply_kind {
-    APPLY_SMALL,    /* no flags, and one block */
+    APPLY_SMALL,    /* no flags, short, and as long as the item that was found ahead */
     APPLY_PLAIN,    /* no flags */
     APPLY_EXPIRING, /* an expiry, and no other flag */
 };
 
 /*
  * Applies the common case to entry `i`: the next request of its session, whose value the store can
- * write into the item that was found ahead. No key is due. False: nothing happened.
+ * write over the one that its key has. No key is due. False: nothing happened.
  */
 static inline __attribute__((always_inline)) bool apply_in_place(
     struct vnode_set *set, size_t i, enum apply_kind kind)
@@ -46,8 +46,9 @@ static inline __attribute__((always_inline)) bool apply_in_place(
         vnode_command_expiry(request, &command);
     }
     struct torc_answer answer;
-    if (TORC_UNLIKELY(
-            !kv_put_at(set->services.store, chain->vnode, set->burst.item[i], &command, &answer)))
+    struct kv_store *store = set->services.store;
+    if (TORC_UNLIKELY(kind == APPLY_SMALL ? !kv_put_at(store, set->burst.item[i], &command, &answer)
+                                          : !kv_put_over(store, chain->vnode, &command, &answer)))
         return false;
     if (kind == APPLY_EXPIRING)
         vnode_command_due(set, chain->vnode, &command);
@@ -85,23 +86,25 @@ static __attribute__((noinline)) size_t apply_small(struct vnode_set *set, size_
     return i;
 }
 
-/* Applies the entries from `first` on. An entry that is not applied in place may move the items of
- * its vnode, so those that were found ahead are void for that vnode, but not for others. */
+/* Applies the entries from `first` on. Any of them may move items, so those that were found ahead
+ * only say whether the common case is worth a try. */
 static __attribute__((noinline, flatten)) void apply_mixed(
     struct vnode_set *set, size_t first, size_t count)
 {
     const struct vnode_burst *burst = &set->burst;
-    uint64_t moved = 0; /* bit (vnode % 64) */
-    kv_blocks_ahead(set->services.store, burst->item + first, count - first);
+    struct kv_store *store = set->services.store;
+    if (store != NULL)
+        kv_puts_begin(store, burst->key + first, burst->item + first, count - first);
     for (size_t i = first; i < count; i++) {
-        const bool is_moved = (moved >> burst->key[i].vnode % 64 & 1) != 0;
-        if (burst->item[i] != NULL && (!is_moved || MUTANT(moved_put_in_place)) &&
-            !apply_is_due(set, i) &&
-            (burst->entry[i]->request.flags == 0 ? apply_in_place(set, i, APPLY_PLAIN)
-                                                 : apply_in_place(set, i, APPLY_EXPIRING)))
-            continue;
-        moved |= UINT64_C(1) << burst->key[i].vnode % 64;
-        vnode_apply_alone(set, burst->of[i], burst->entry[i]);
+        if (store != NULL) {
+            while (i < count && burst->item[i] != NULL && !apply_is_due(set, i) &&
+                   (burst->entry[i]->request.flags == 0 ? apply_in_place(set, i, APPLY_PLAIN)
+                                                        : apply_in_place(set, i, APPLY_EXPIRING)))
+                i++;
+            kv_puts_end(store);
+        }
+        if (i < count)
+            vnode_apply_alone(set, burst->of[i], burst->entry[i]);
     }
 }
 

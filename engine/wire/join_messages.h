@@ -91,7 +91,8 @@ static inline uint16_t wire_snapshot_next(uint16_t part)
 static inline bool wire_limits_are_sane(uint64_t limits)
 {
     return (limits & WIRE_LIMITS_BLOCKS) != 0 &&
-           (limits & ~(WIRE_LIMITS_BLOCKS | WIRE_LIMITS_POLICY | WIRE_LIMITS_GROWS)) == 0 &&
+           (limits & ~(WIRE_LIMITS_BLOCKS | WIRE_LIMITS_POLICY | WIRE_LIMITS_GROWS |
+                         WIRE_LIMITS_FINE)) == 0 &&
            (limits & WIRE_LIMITS_POLICY) != WIRE_LIMITS_BY_AGE;
 }
 

@@ -204,7 +204,7 @@ enum wire_operation {
     WIRE_OP_DIGEST = 5,        /* reserved */
     WIRE_OP_DIVIDE = 6,        /* written by the head: members divide here. Argument: its epoch */
     WIRE_OP_LIMITS = 7,        /* written by the head: another quota of the vnode. Argument: blocks,
-                                  not 0, and perhaps WIRE_LIMITS_POLICY and WIRE_LIMITS_GROWS */
+                                  not 0, and perhaps the other bits of WIRE_LIMITS_* */
     WIRE_OP_HOLD = 8,          /* with 9 to 11: lists of actions and transactions, in tx.h */
     WIRE_OP_COMMIT = 9,
     WIRE_OP_VOID = 10,
@@ -234,6 +234,7 @@ enum wire_operation {
 #define WIRE_LIMITS_EVICTS   (UINT64_C(1) << 48)       /* keys go instead of FULL being answered */
 #define WIRE_LIMITS_BY_AGE   (UINT64_C(1) << 49)       /* the oldest first, expiry or not */
 #define WIRE_LIMITS_GROWS    (UINT64_C(1) << 50) /* the quota may rise: BUSY instead of FULL */
+#define WIRE_LIMITS_FINE     (UINT64_C(1) << 51) /* K2: items are charged in units of 8 bytes */
 #define WIRE_LIMITS_POLICY   (WIRE_LIMITS_EVICTS | WIRE_LIMITS_BY_AGE)
 #define WIRE_OP_IS_READ(op)  ((op) >= 128)
 #define WIRE_OP_ENGINE_READS 240u

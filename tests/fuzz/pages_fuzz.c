@@ -61,11 +61,11 @@ static void act(struct heap *heap, uint8_t type, struct step step, bool is_sound
         .limit = step.limit};
     if (!action_fit(&action))
         return;
-    const uint64_t blocks = heap->blocks;
+    const uint64_t blocks = heap->blocks, fine = heap->fine;
     const struct torc_done done = heap_act(heap, action);
     const bool removes = action.verb == TORC_DO_UNSET || (action.flags & TORC_REMOVES) != 0;
-    TORC_ASSERT(
-        !is_sound || (done.status != TORC_STATUS_DAMAGED && (!removes || heap->blocks <= blocks)));
+    TORC_ASSERT(!is_sound || (done.status != TORC_STATUS_DAMAGED &&
+                                 (!removes || (heap->blocks <= blocks && heap->fine <= fine))));
 }
 
 static void damage(struct heap *heap, struct step step)

@@ -21,9 +21,9 @@ static uint8_t *bucket_byte(
 {
     for (; bucket != NULL; bucket = kv_bucket_next(kv, bucket)) {
         for (uint32_t i = 0; i < KV_BUCKET_SLOTS && bucket->tag[i] != 0; i++) {
-            struct kv_item *item = kv_item_at(kv, bucket->block[i]);
+            struct kv_item *item = kv_bucket_item(kv, bucket, i);
             if (item->value_bytes == 0 || kv_item_expires(item) ||
-                item->key_bytes >= KV_ITEM_PAYLOAD || (*serial != 0 && item->serial != *serial))
+                item->key_bytes >= KV_SMALL_BYTES || (*serial != 0 && item->serial != *serial))
                 continue;
             *serial = item->serial;
             return &item->bytes[item->key_bytes];

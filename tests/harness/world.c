@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/node/internal.h"
 #include "tests/harness/pages.h"
 
 #define WORLD_BEGAN_MS UINT64_C(1700000000000) /* time of day: in November 2023 */
@@ -148,6 +149,9 @@ static void create_node(struct world *world, unsigned id)
     node->memory_bytes = bytes;
     node->memory = pages_take(bytes);
     node->node = node_create(&node->config, node->memory, bytes, &why);
+    for (uint32_t w = 0; world->config.moves_items && w < node->node->shared.workers; w++)
+        if (node->node->worker[w]->vnodes.services.store != NULL)
+            kv_keep_moving(node->node->worker[w]->vnodes.services.store);
     world_live_restore(world, node);
 }
 

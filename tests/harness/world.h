@@ -76,6 +76,7 @@ struct world_config {
     uint32_t spare;   /* quotas that each worker has memory for beside one for each partition */
     uint32_t memory;  /* at each start a worker has memory for up to so many more quotas than there
                          are partitions, and quotas follow; 0: quotas stay as they are */
+    bool moves_items; /* kv_keep_moving */
     bool is_lean;     /* with `memory`: stores are laid out as memory.total does it */
     bool memory_shrinks;  /* also at the start of a node that has logs on disk */
     uint16_t sessions;    /* that each vnode has memory for; 0: they do not grow */

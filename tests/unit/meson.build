@@ -26,7 +26,7 @@ unit_folders = {
     'membership_isolated', 'membership_lease_length', 'membership_non_members', 'membership_releases',
     'membership_staged', 'membership_stats', 'membership_status', 'membership_usage'],
   'engine/kv': ['kv_delta', 'kv_digest', 'kv_edges', 'kv_evict', 'kv_expiry', 'kv_frozen', 'kv_frozen_scan', 'kv_holds', 'kv_open',
-    'kv_limit', 'kv_lists', 'kv_lists_model', 'kv_model', 'kv_restore', 'kv_scan', 'kv_tree', 'kv_tree_model', 'kv_walk'],
+    'kv_heap', 'kv_limit', 'kv_lists', 'kv_lists_model', 'kv_model', 'kv_restore', 'kv_scan', 'kv_tree', 'kv_tree_model', 'kv_walk'],
   'engine/link': ['link_congestion', 'link_model', 'link_receive', 'link_send'],
   'engine/placement': ['ring_plan_flow', 'ring_plan_reference', 'ring_plan_seconds', 'ring_plan_walk',
     'ring_quota_fit'],

@@ -34,6 +34,10 @@ struct kv_pages {
         struct kv_pages *pages, uint64_t number, const uint8_t *data, uint32_t bytes);
     /* Removes a page, which may be missing. KV_ROOT: the key goes, and has no other page left. */
     bool (*drop)(struct kv_pages *pages, uint64_t number);
+    /* K6, optional: the tree calls `passed` if the slots of the page that it read last are sound.
+     * `read` may set `is_checked` for a page that has passed, or that came by `write`. */
+    void (*passed)(struct kv_pages *pages);
+    bool is_checked;
     bool writes_paths; /* T28: with each page, all pages above it are written */
 };
 
@@ -67,7 +71,7 @@ struct kv_elements_run {
  * (reading KV_ROOT gives KV_NO_PAGE). Sets `status`, `type`, `number`, `more`, `examined`, `value`
  * and `elements` of *done, which the caller has zeroed. An action that changes the collection
  * always writes or drops KV_ROOT; one that changes nothing writes nothing. A removal never needs
- * more blocks than the collection had. TORC_MUST is left to the caller.
+ * more memory than the collection had. TORC_MUST is left to the caller.
  *
  * False: the whole list is refused with done->status, and the draft must be dropped. MISMATCH: of
  * EXPECT_ELEMENT; TOO_LARGE: beyond the budget, the draft or `out`; DAMAGED: a page is malformed or
@@ -98,9 +102,10 @@ bool kv_remains_cut(struct kv_pages *pages);
  * floor in 8 bytes. Returns its length; 0: there is nothing to free. */
 uint32_t kv_remains_make(struct torc_bytes root, uint64_t floor, uint8_t out[KV_ROOT_BYTES]);
 
-/* Adds up the blocks that cuts would free of a collection whose key has so many bytes. Stops at
+/* Adds up the charges that cuts would free of a collection whose key has so many bytes. Stops at
  * `wanted`, and at a damaged page. Only `read` is called. */
-uint32_t kv_remains_blocks(struct kv_pages *pages, uint32_t key_bytes, uint32_t wanted);
+uint32_t kv_remains_charge(
+    struct kv_pages *pages, bool is_fine, uint32_t key_bytes, uint32_t wanted);
 
 /*
  * For tools and tests; the work has no bound, and only `read` is called. Visits all elements in the

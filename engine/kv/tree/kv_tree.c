@@ -14,7 +14,7 @@
 #define MERGE_BELOW      (KV_PAGE_BYTES / 4)
 #define MERGED_MAX       (KV_PAGE_BYTES * 3 / 4)
 /* A merge saves the head and key of an item, and the head of a page. The first name of the right
- * page may grow by as much, and still a removal needs no further block. */
+ * page may grow by as much, and still a removal raises neither charge. */
 #define MERGE_GROWTH_MAX 32u
 
 bool kv_tree_spend(struct kv_tree *tree, uint32_t steps)
@@ -48,15 +48,34 @@ uint32_t kv_root_records(const struct kv_page *root, uint32_t bytes)
     return records;
 }
 
+static bool slots_are_sound(const struct kv_page *page, uint32_t bytes)
+{
+    const uint64_t count = kv_page_check(page, bytes);
+    return count != UINT64_MAX && count == page->count;
+}
+
+/* The same for the page that was just read, unless that is known (K6). */
+static bool page_passes(struct kv_pages *pages, const struct kv_page *page, uint32_t bytes)
+{
+    if (pages->is_checked)
+        return true;
+    if (!slots_are_sound(page, bytes))
+        return false;
+    if (pages->passed != NULL)
+        pages->passed(pages);
+    return true;
+}
+
+static bool is_root(const struct kv_page *page, uint32_t bytes)
+{
+    const uint32_t records = kv_root_records(page, bytes);
+    return records <= page->count && bytes == kv_page_bytes(page) + id_bytes(page) + spare_bytes(page, records) &&
+           (page->count != 0 || page->type == TORC_TYPE_STREAM);
+}
+
 bool kv_root_is_sound(const struct kv_page *root, uint32_t bytes)
 {
-    const uint64_t count = kv_page_check(root, bytes);
-    if (count == UINT64_MAX)
-        return false;
-    const uint32_t records = kv_root_records(root, bytes);
-    return count == root->count && records <= count &&
-           bytes == kv_page_bytes(root) + id_bytes(root) + spare_bytes(root, records) &&
-           (count != 0 || root->type == TORC_TYPE_STREAM);
+    return slots_are_sound(root, bytes) && is_root(root, bytes);
 }
 
 static void page_begin(struct kv_page *page, uint8_t type, uint32_t height)
@@ -81,7 +100,7 @@ bool kv_tree_open(
     tree->exists = bytes != KV_NO_PAGE;
     if (!tree->exists)
         page_begin(root, type, 0);
-    else if (!kv_root_is_sound(root, bytes))
+    else if (!page_passes(pages, root, bytes) || !is_root(root, bytes))
         return kv_tree_fail(tree, TORC_STATUS_DAMAGED);
     else
         memcpy(tree->last_id, (uint8_t *)root + kv_page_bytes(root), id_bytes(root));
@@ -133,7 +152,7 @@ static bool child_read(
         return false;
     const uint32_t bytes =
         tree->pages->read(tree->pages, ref->number, (uint8_t *)child, KV_PAGE_BYTES);
-    if (bytes > KV_PAGE_BYTES || kv_page_check(child, bytes) != ref->count ||
+    if (bytes > KV_PAGE_BYTES || !page_passes(tree->pages, child, bytes) ||
         child->count != ref->count || child->height + 1 != parent->height ||
         child->type != parent->type || kv_page_bytes(child) != bytes)
         return kv_tree_fail(tree, TORC_STATUS_DAMAGED);

@@ -3,7 +3,7 @@
  * Collections as a whole: what a root says, the end of remains, and walks over all elements.
  */
 #include "engine/base/mutant.h"
-#include "engine/kv/kv_store.h"
+#include "engine/kv/kv_charge.h"
 #include "engine/kv/tree/kv_collection.h"
 
 struct kv_root_facts kv_root_facts(const uint8_t *root, uint32_t bytes)
@@ -94,18 +94,19 @@ bool kv_remains_cut(struct kv_pages *pages)
     }
 }
 
-uint32_t kv_remains_blocks(struct kv_pages *pages, uint32_t key_bytes, uint32_t wanted)
+uint32_t kv_remains_charge(
+    struct kv_pages *pages, bool is_fine, uint32_t key_bytes, uint32_t wanted)
 {
     struct kv_page page[KV_LEVELS];
     uint32_t bytes = pages->read(pages, KV_ROOT, (uint8_t *)page, KV_ROOT_BYTES);
     if (kv_page_check(page, bytes) == UINT64_MAX)
         return 0;
-    uint32_t own[KV_LEVELS] = {kv_blocks_of(key_bytes + bytes)}, blocks = 0;
-    for (uint32_t levels = 1; levels != 0 && blocks < wanted;) {
+    uint32_t own[KV_LEVELS] = {kv_charge_of(is_fine, key_bytes + bytes)}, units = 0;
+    for (uint32_t levels = 1; levels != 0 && units < wanted;) {
         struct kv_page *here = &page[levels - 1];
         const uint32_t slot = last_reference(here, 0);
         if (slot == here->slots) { /* a page goes after all that it refers to */
-            blocks += own[--levels];
+            units += own[--levels];
             continue;
         }
         const uint64_t number = kv_slot_ref(here, slot)->number;
@@ -118,11 +119,11 @@ uint32_t kv_remains_blocks(struct kv_pages *pages, uint32_t key_bytes, uint32_t 
                     here[1].height + 1 != here->height)))
             break;
         if (here->height != 0)
-            own[levels++] = kv_blocks_of(key_bytes + KV_PAGE_SUFFIX_BYTES + bytes);
+            own[levels++] = kv_charge_of(is_fine, key_bytes + KV_PAGE_SUFFIX_BYTES + bytes);
         else
-            blocks += kv_blocks_of(key_bytes + KV_PAGE_SUFFIX_BYTES + bytes);
+            units += kv_charge_of(is_fine, key_bytes + KV_PAGE_SUFFIX_BYTES + bytes);
     }
-    return blocks < wanted ? blocks : wanted;
+    return units < wanted ? units : wanted;
 }
 
 /* ---- walks ---- */

@@ -27,9 +27,9 @@ static uint16_t kv_commit(
     struct kv_acting *acting, struct kv_draft *draft, const struct wire_part *part)
 {
     const struct torc_command *command = &acting->call->command;
-    const uint32_t record_blocks = kv_commit_record_blocks(part);
-    int64_t growth = record_blocks;
-    if (record_blocks != 0 && kv_commit_record_exists(acting->kv, acting->vnode, part))
+    const uint32_t record_charge = kv_commit_record_charge(acting->kv, acting->vnode, part);
+    int64_t growth = record_charge;
+    if (record_charge != 0 && kv_commit_record_exists(acting->kv, acting->vnode, part))
         return TORC_STATUS_MISMATCH;
     for (struct kv_draft_key *key = draft->key + 1; key <= draft->key + draft->keys; key++) {
         draft->current = key;
@@ -38,11 +38,11 @@ static uint16_t kv_commit(
         growth += kv_draft_growth(draft, key);
     }
     if (!kv_draft_reserve(draft, growth, command) && !MUTANT(list_beyond_quota)) {
-        acting->outcome->blocks = (uint32_t)growth;
+        acting->outcome->blocks = kv_in_blocks((uint64_t)growth);
         return TORC_STATUS_FULL;
     }
     kv_draft_write(draft);
-    if (record_blocks != 0)
+    if (record_charge != 0)
         kv_commit_record_write(acting->kv, acting->vnode, part, command);
     acting->outcome->due_ms = draft->due_ms;
     return TORC_STATUS_OK;
@@ -128,6 +128,7 @@ static uint16_t kv_end_step(
     struct kv_acting *acting, const struct wire_end_step *step, struct kv_ending *ending)
 {
     const struct torc_command *command = &acting->call->command;
+    kv_settle(acting->kv);
     if (step->verb == WIRE_END_WRITE || step->verb == WIRE_END_DROP)
         return kv_hold_end(acting->kv, acting->vnode, step, command->sequence, ending);
     if (wire_end_is_of_branch(step->verb))
@@ -246,6 +247,7 @@ void kv_act(
     struct kv_store *kv, uint32_t vnode, const struct kv_call *call, struct kv_outcome *outcome)
 {
     TORC_ASSERT(!WIRE_OP_IS_READ(call->command.operation));
+    kv_settle(kv);
     if (TORC_UNLIKELY(kv_may_be_due(kv, vnode, call->command.time_ms)))
         kv_end_some(kv, vnode, &call->command);
     kv_serve(kv, vnode, call, outcome);

@@ -155,18 +155,18 @@ static void kv_record_end(struct kv_store *kv, uint32_t vnode, struct kv_commit_
 
 /* ---- COMMIT ---- */
 
-/* Returns the blocks of an item under the anchor, with so many bytes behind its head. */
-static uint32_t kv_anchored_blocks(const struct wire_part *part, size_t bytes)
+/* Returns the size of an item under the anchor, with so many bytes behind its head. */
+static size_t kv_anchored_bytes(const struct wire_part *part, size_t bytes)
 {
-    return kv_blocks_of((uint32_t)(part->anchor.key.bytes + KV_COMMIT_SUFFIX_BYTES +
-                                   sizeof(struct kv_commit_head) + bytes));
+    return part->anchor.key.bytes + KV_COMMIT_SUFFIX_BYTES + sizeof(struct kv_commit_head) + bytes;
 }
 
-uint32_t kv_commit_record_blocks(const struct wire_part *part)
+uint32_t kv_commit_record_charge(
+    const struct kv_store *kv, uint32_t vnode, const struct wire_part *part)
 {
     if (part->held.bytes == 0 && !kv_is_branch(&part->name))
         return 0;
-    return kv_anchored_blocks(part, part->held.bytes);
+    return kv_charge(kv, vnode, kv_anchored_bytes(part, part->held.bytes));
 }
 
 bool kv_commit_record_exists(
@@ -251,11 +251,16 @@ uint16_t kv_record_stage(struct kv_draft *draft, const struct torc_command *comm
     const uint16_t status = kv_stage_refusal(draft, part, &record);
     if (status != TORC_STATUS_OK)
         return status;
-    const int64_t more = kv_anchored_blocks(part, sizeof record.open) - kv_blocks_had(record.item);
-    outcome->blocks = (more > 0 ? (uint32_t)more : 0) +
-                      (part->held.bytes != 0 ? kv_anchored_blocks(part, part->held.bytes) : 0);
-    if (!kv_draft_make_room(draft, outcome->blocks, command))
+    const int64_t more =
+        kv_item_growth(draft, record.item, kv_anchored_bytes(part, sizeof record.open));
+    const int64_t growth =
+        (more > 0 ? more : 0) +
+        (part->held.bytes != 0 ? kv_charge(kv, vnode, kv_anchored_bytes(part, part->held.bytes))
+                               : 0);
+    outcome->blocks = kv_in_blocks((uint64_t)growth);
+    if (!kv_draft_make_room(draft, growth, command))
         return TORC_STATUS_FULL;
+    record.item = kv_index_find_kind(kv, vnode, &record.name, KV_KIND_COMMIT_RECORD); /* K4 */
 
     if (record.item == NULL) {
         record.head = (struct kv_commit_head){.state = WIRE_TX_OPEN, .name = part->name};
@@ -315,14 +320,12 @@ struct torc_bytes kv_record_keys(const struct kv_store *kv, uint32_t vnode,
 
 bool kv_is_piece_of_commit(const struct kv_store *kv, uint32_t vnode, const struct kv_item *item)
 {
-    uint8_t buffer[TORC_KEY_BYTES_MAX];
     struct kv_commit_head head;
     struct kv_commit_record record;
     if (kv_item_kind(item) != KV_KIND_COMMIT_RECORD)
         return false;
     kv_item_read(kv, item, 0, (uint8_t *)&head, sizeof head);
-    const struct wire_key anchor = {
-        {kv_item_key(kv, item, buffer), kv_item_owner_bytes(item)}, item->bucket};
+    const struct wire_key anchor = {{kv_item_key(item), kv_item_owner_bytes(item)}, item->bucket};
     return head.state == KV_STATE_PIECE && kv_record_seek(kv, vnode, anchor, &head.name, &record) &&
            record.head.state == WIRE_TX_COMMITTED;
 }
@@ -358,7 +361,7 @@ void kv_commit_record_forget(struct kv_store *kv, uint32_t vnode, const struct w
     const struct torc_command *command, struct kv_ending *ending)
 {
     const uint8_t state = step->verb == WIRE_END_ABORT ? WIRE_TX_OPEN : WIRE_TX_COMMITTED;
-    const uint64_t blocks = kv->vnode[vnode].blocks_used;
+    const uint64_t blocks = kv_blocks_used(kv, vnode);
     struct kv_commit_record record;
     if (!kv_record_seek(kv, vnode, step->key, &step->name, &record) ||
         (record.head.state != state && !MUTANT(prepared_record_forgotten)))
@@ -368,7 +371,7 @@ void kv_commit_record_forget(struct kv_store *kv, uint32_t vnode, const struct w
         return;
     kv_record_end(kv, vnode, &record, WIRE_TX_HEURISTIC_COMMIT, command);
     if (record.open.pieces != 0)
-        ending->blocks += blocks - kv->vnode[vnode].blocks_used;
+        ending->blocks += blocks - kv_blocks_used(kv, vnode);
 }
 
 /* T9: a committed record stays until its keys are written, but then leaves no outcome. */
@@ -434,7 +437,7 @@ bool kv_commit_record_visit(
         head.since_ms = open.begun_ms;
     }
     const struct wire_key anchor = {
-        {kv_item_key(kv, record, kv->value), kv_item_owner_bytes(record)}, record->bucket};
+        {kv_item_key(record), kv_item_owner_bytes(record)}, record->bucket};
     return visit->visit(visit, &(struct wire_doubt){.state = head.state == WIRE_TX_COMMITTED ||
                                                                      head.state == WIRE_TX_OPEN ||
                                                                      kv_is_heuristic(head.state)

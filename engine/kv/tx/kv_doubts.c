@@ -79,8 +79,7 @@ static bool kv_doubt_next(
     const struct kv_store *kv, struct kv_walk walk, struct kv_doubt_item *last, uint32_t *work)
 {
     struct kv_doubt_item next = {0};
-    for (uint32_t number; (number = kv_walk_next(kv, &walk)) != 0; ++*work) {
-        const struct kv_item *item = kv_item_at(kv, number);
+    for (const struct kv_item *item; (item = kv_walk_next(kv, &walk)) != NULL; ++*work) {
         if (kv_item_kind(item) != KV_KIND_HOLD && kv_item_kind(item) != KV_KIND_COMMIT_RECORD)
             continue;
         const struct kv_doubt_item found = {

@@ -94,7 +94,7 @@ bool kv_hold_bars_scan(const struct kv_store *kv, uint32_t vnode, const struct k
 bool kv_hold_visit(const struct kv_store *kv, const struct kv_item *hold, struct kv_visit *visit)
 {
     const struct kv_hold_head head = kv_hold_head(kv, hold);
-    uint8_t *key = kv->value, *anchor = kv->value + TORC_KEY_BYTES_MAX;
+    uint8_t *anchor = kv->value;
     for (struct kv_holder_at at = {0}; kv_holder_next(kv, hold, head, &at);) {
         const uint32_t anchor_bytes = at.holder.anchor_bytes;
         kv_item_read(kv, hold, at.end - anchor_bytes, anchor, anchor_bytes);
@@ -103,7 +103,7 @@ bool kv_hold_visit(const struct kv_store *kv, const struct kv_item *hold, struct
             .since_ms = wire_time_moved(at.holder.since_ms, visit->day_ahead_ms),
             .name = at.holder.name,
             .anchor = {{anchor, anchor_bytes}, at.holder.bucket},
-            .key = {{kv_item_key(kv, hold, key), kv_item_key_bytes(hold)}, hold->bucket}};
+            .key = {{kv_item_key(hold), kv_item_key_bytes(hold)}, hold->bucket}};
         if (!visit->visit(visit, &doubt))
             return false;
     }
@@ -181,12 +181,12 @@ void kv_holder_put(struct wire_writer *writer, struct kv_hold_head *head,
 }
 
 void kv_hold_finish(struct wire_writer *writer, struct kv_hold_head head,
-    const struct kv_draft_key *key, int64_t growth)
+    const struct kv_draft *draft, const struct kv_draft_key *key, int64_t growth)
 {
     head.change_bytes = (uint32_t)(writer->bytes - sizeof head - head.holder_bytes);
     if (writer->out != NULL)
         memcpy(writer->out, &head, sizeof head);
-    const int64_t least = growth > 1 ? KV_ITEM_PAYLOAD + (growth - 2) * KV_BLOCK_PAYLOAD + 1 : 0;
+    const int64_t least = kv_bytes_charged(draft->of.kv, draft->of.vnode, growth);
     const int64_t padding = least - (int64_t)(key->name.key.bytes + writer->bytes);
     uint8_t *zeros = padding > 0 ? wire_bytes_put(writer, NULL, (size_t)padding) : NULL;
     if (zeros != NULL)
@@ -202,7 +202,8 @@ static void kv_hold_put(struct wire_writer *writer, const struct kv_draft *draft
     head.writes = kv_key_is_written(key);
     if (head.writes != 0)
         kv_changes_put(writer, draft, key);
-    kv_hold_finish(writer, head, key, MUTANT(hold_not_padded) ? 0 : kv_draft_growth(draft, key));
+    kv_hold_finish(
+        writer, head, draft, key, MUTANT(hold_not_padded) ? 0 : kv_draft_growth(draft, key));
 }
 
 bool kv_hold_conflicts(
@@ -221,20 +222,20 @@ bool kv_hold_conflicts(
            head.holder_bytes > (KV_HOLDERS_MAX - 1) * KV_HOLDER_BYTES_MAX;
 }
 
-int64_t kv_hold_growth(const struct kv_draft_key *key, size_t bytes)
+int64_t kv_hold_growth(const struct kv_draft *draft, const struct kv_draft_key *key, size_t bytes)
 {
-    const int64_t more =
-        kv_blocks_of((uint32_t)(key->name.key.bytes + bytes)) - kv_blocks_had(key->hold);
+    const int64_t more = kv_item_growth(draft, key->hold, key->name.key.bytes + bytes);
     return more > 0 ? more : 0;
 }
 
-void kv_hold_write(const struct kv_draft *draft, const struct kv_draft_key *key, size_t bytes)
+void kv_hold_write(struct kv_draft *draft, const struct kv_draft_key *key, size_t bytes)
 {
     struct kv_store *kv = draft->of.kv;
     struct torc_command command = kv_key_named(key);
     command.value = kv->value;
     command.value_bytes = (uint32_t)bytes;
     command.sequence = kv_serial_next(kv, draft->of.vnode, draft->sequence);
+    kv_draft_settle(draft);
     kv_item_write(kv, draft->of.vnode, key->hold, &command, KV_KIND_HOLD);
 }
 
@@ -252,9 +253,9 @@ uint16_t kv_holds_take(struct kv_draft *draft, const struct torc_command *comman
         kv_hold_put(&measure, draft, key, part);
         if (measure.bytes > KV_HOLD_BYTES_MAX || key->name.key.bytes > TORC_LIST_KEY_BYTES_MAX)
             return TORC_STATUS_TOO_LARGE;
-        growth += kv_hold_growth(key, measure.bytes);
+        growth += kv_hold_growth(draft, key, measure.bytes);
     }
-    outcome->blocks = (uint32_t)growth;
+    outcome->blocks = kv_in_blocks((uint64_t)growth);
     if (!kv_draft_make_room(draft, growth, command))
         return TORC_STATUS_FULL;
     for (const struct kv_draft_key *key = draft->key + 1; key != end; key++) {
@@ -311,7 +312,7 @@ static bool kv_changes_load(struct kv_draft *draft, struct kv_hold_head head)
             return false;
         at += change.bytes;
     }
-    return kv_draft_growth(draft, key) <= kv_item_blocks(key->hold);
+    return kv_draft_growth(draft, key) <= kv_item_charge(kv, draft->of.vnode, key->hold);
 }
 
 /* Removes one of several holders. */
@@ -336,7 +337,7 @@ void kv_hold_release(struct kv_draft *draft, struct kv_ending *ending)
     struct kv_draft_key *key = draft->current;
     if (!key->changed)
         draft->due_ms = key->expiry_ms; /* T17: it may expire again */
-    ending->blocks += kv_item_blocks(key->hold) + draft->pages;
+    ending->blocks += kv_blocks(0, kv_item_size(key->hold)) + draft->pages;
     kv_item_remove(kv, vnode, key->hold, key->hash, draft->sequence);
     key->hold = NULL;
     kv_draft_write(draft);

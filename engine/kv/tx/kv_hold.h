@@ -5,10 +5,10 @@
  *   struct kv_hold_head
  *   holders   each a struct kv_holder, and its anchor
  *   changes   for writing: each a struct kv_change, and its bytes; the first one is of the key
- *   padding   zeros, until the hold has as many blocks as the changes add to the vnode
+ *   padding   zeros, until the hold is charged as much as the changes add to the vnode
  *
  * The changes are finished items, so END runs no action. The key and its pages stay as they are
- * while it is held. So END frees at least the blocks that it takes, and never meets FULL.
+ * while it is held. So END frees at least what it takes, and never meets FULL.
  *
  * A hold may come from another node or a disk, so readers check its lengths.
  */
@@ -86,16 +86,16 @@ void kv_key_change_put(struct wire_writer *writer, const struct kv_draft_key *ke
 void kv_change_put(struct wire_writer *writer, struct kv_change change, struct torc_bytes value);
 void kv_messages_put(
     struct wire_writer *writer, const struct kv_draft *draft, const struct kv_draft_key *key);
-/* Sets the head, and pads the hold to `growth` blocks. */
+/* Sets the head, and pads the hold to `growth` units. */
 void kv_hold_finish(struct wire_writer *writer, struct kv_hold_head head,
-    const struct kv_draft_key *key, int64_t growth);
+    const struct kv_draft *draft, const struct kv_draft_key *key, int64_t growth);
 
 /* ---- the item ---- */
 
-/* Returns how many more blocks the key's hold needs for such a value; at least 0. */
-int64_t kv_hold_growth(const struct kv_draft_key *key, size_t bytes);
+/* Returns how many more units the key's hold needs for such a value; at least 0. */
+int64_t kv_hold_growth(const struct kv_draft *draft, const struct kv_draft_key *key, size_t bytes);
 /* Gives the key's hold the value that is in the scratch. */
-void kv_hold_write(const struct kv_draft *draft, const struct kv_draft_key *key, size_t bytes);
+void kv_hold_write(struct kv_draft *draft, const struct kv_draft_key *key, size_t bytes);
 /* Removes the hold of the draft's only key, and writes the draft. */
 void kv_hold_release(struct kv_draft *draft, struct kv_ending *ending);
 

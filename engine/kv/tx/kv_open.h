@@ -57,7 +57,7 @@ uint16_t kv_open_end(
  * numbers, and moves all changed pages to the key's kv_own. Returns OK, TOO_LARGE or DAMAGED. */
 uint16_t kv_private_settle(struct kv_draft *draft);
 
-/* Returns the blocks that kv_private_write needs, and writes those pages. */
+/* Returns the units that kv_private_write needs, and writes those pages. */
 int64_t kv_private_growth(struct kv_draft *draft);
 void kv_private_write(struct kv_draft *draft);
 

@@ -9,9 +9,8 @@
 
 bool kv_is_private(const struct kv_store *kv, uint32_t vnode, const struct kv_item *page)
 {
-    uint8_t buffer[TORC_KEY_BYTES_MAX];
     const struct torc_command owner =
-        kv_named(kv, page->bucket, kv_item_key(kv, page, buffer), kv_item_owner_bytes(page));
+        kv_named(kv, page->bucket, kv_item_key(page), kv_item_owner_bytes(page));
     const struct kv_item *hold = kv_index_find_kind(kv, vnode, &owner, KV_KIND_HOLD);
     struct kv_holder_at at = {0};
     return hold != NULL && kv_holder_next(kv, hold, kv_hold_head(kv, hold), &at) &&
@@ -126,7 +125,7 @@ static struct kv_trees kv_trees_ended(const struct kv_trees *trees, uint8_t verb
     return verb == WIRE_END_WRITE ? (struct kv_trees){.retired = trees->retired} : *trees;
 }
 
-/* Returns the blocks that END adds for the current key, in place of those of its hold. */
+/* Returns the units that END adds for the current key, in place of those of its hold. */
 static int64_t kv_end_growth(
     const struct kv_draft *draft, const struct kv_trees *trees, uint8_t verb)
 {
@@ -177,7 +176,7 @@ static void kv_open_put(
         kv_holder_count(writer->out + holder, part, own->holds + 1);
     const int64_t written = kv_end_growth(draft, &own->after, WIRE_END_WRITE);
     const int64_t dropped = kv_end_growth(draft, &own->after, WIRE_END_DROP);
-    kv_hold_finish(writer, head, key, written > dropped ? written : dropped);
+    kv_hold_finish(writer, head, draft, key, written > dropped ? written : dropped);
 }
 
 static bool kv_open_conflicts(const struct kv_draft *draft, const struct wire_part *part)
@@ -204,9 +203,9 @@ uint16_t kv_open_take(struct kv_draft *draft, const struct torc_command *command
         kv_open_put(&measure, draft, part);
         if (measure.bytes > KV_HOLD_BYTES_MAX)
             return TORC_STATUS_TOO_LARGE;
-        growth += kv_hold_growth(key, measure.bytes) + kv_private_growth(draft);
+        growth += kv_hold_growth(draft, key, measure.bytes) + kv_private_growth(draft);
     }
-    outcome->blocks = (uint32_t)growth;
+    outcome->blocks = kv_in_blocks((uint64_t)growth);
     if (!kv_draft_make_room(draft, growth, command))
         return TORC_STATUS_FULL;
     for (struct kv_draft_key *key = draft->key + 1; key != end; key++) {
@@ -247,9 +246,9 @@ uint16_t kv_open_end(
     struct kv_draft_key *key = draft->current;
     const struct kv_own *own = kv_own_of(draft, key);
     const uint64_t expiry_ms = key->expiry_ms;
-    const bool is_sound =
-        kv_own_load(draft, &step->name) == TORC_STATUS_OK &&
-        kv_end_growth(draft, &own->before, step->verb) <= kv_item_blocks(key->hold);
+    const bool is_sound = kv_own_load(draft, &step->name) == TORC_STATUS_OK &&
+                          kv_end_growth(draft, &own->before, step->verb) <=
+                              kv_item_charge(kv, draft->of.vnode, key->hold);
     uint32_t message_bytes = 0;
     if (step->verb == WIRE_END_DROP) {
         key->changed = false;

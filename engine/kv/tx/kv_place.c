@@ -75,12 +75,15 @@ static void kv_place_take(struct kv_draft *draft, const struct kv_draft_key *key
     wire_key_put(&writer, part->anchor);
     place.name.value = value;
     place.name.value_bytes = (uint32_t)writer.bytes;
-    const int64_t growth = kv_command_blocks(&place.name) - kv_blocks_had(place.item);
+    const int64_t growth = kv_item_growth(draft, place.item, kv_command_bytes(&place.name));
     /* Making room costs by the keys of the draft, so only the key that refused the list may. */
     if (key == draft->current ? !kv_draft_make_room(draft, growth, command)
                               : !kv_has_room(&kv->vnode[draft->of.vnode], growth))
         return;
     place.name.sequence = kv_serial_next(kv, draft->of.vnode, draft->sequence);
+    kv_draft_settle(draft);
+    place.item =
+        kv_index_find_kind(kv, draft->of.vnode, &place.name, KV_KIND_COMMIT_RECORD); /* K4 */
     kv_item_write(kv, draft->of.vnode, place.item, &place.name, KV_KIND_COMMIT_RECORD);
 }
 
@@ -127,6 +130,6 @@ bool kv_place_visit(const struct kv_store *kv, const struct kv_item *place, stru
     struct wire_doubt doubt = {.state = WIRE_TX_HOLDS_TO_READ,
         .since_ms = wire_time_moved(head.since_ms, visit->day_ahead_ms),
         .name = head.name,
-        .key = {{kv_item_key(kv, place, kv->value), kv_item_owner_bytes(place)}, place->bucket}};
+        .key = {{kv_item_key(place), kv_item_owner_bytes(place)}, place->bucket}};
     return !wire_key_next(&anchor, &doubt.anchor) || visit->visit(visit, &doubt);
 }

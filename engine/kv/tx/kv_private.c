@@ -145,7 +145,7 @@ int64_t kv_private_growth(struct kv_draft *draft)
     const struct kv_own *own = kv_own_of(draft, key);
     int64_t growth = key->lost_tree ? kv_trees_growth(draft, &own->before) : 0;
     for (uint32_t i = own->first_page; i != 0; i = draft->page[i].next) {
-        const int64_t more = kv_page_growth(key, &draft->page[i]);
+        const int64_t more = kv_page_growth(draft, key, &draft->page[i]);
         growth += more > 0 ? more : 0; /* so they can be written in any order */
     }
     return growth;
@@ -169,7 +169,7 @@ static int64_t kv_tree_growth(const struct kv_draft *draft, struct torc_bytes ro
     const struct torc_command remains = {.flags = TORC_COMMAND_EXPIRES,
         .key_bytes = (uint16_t)(draft->current->name.key.bytes + KV_PAGE_SUFFIX_BYTES),
         .value_bytes = kv_remains_make(root, floor, value)};
-    return remains.value_bytes != 0 ? kv_command_blocks(&remains) : 0;
+    return remains.value_bytes != 0 ? kv_item_growth(draft, NULL, kv_command_bytes(&remains)) : 0;
 }
 
 int64_t kv_trees_growth(const struct kv_draft *draft, const struct kv_trees *trees)

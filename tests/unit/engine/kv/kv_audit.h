@@ -13,7 +13,7 @@
 
 struct audit {
     struct kv_hidden hidden;
-    uint64_t items, blocks, timed;
+    uint64_t items, used[2], timed;
     uint64_t pages, reached; /* that exist, and to which a root leads */
     uint64_t *serial;
 };
@@ -24,13 +24,20 @@ static inline int audit_serial_order(const void *one, const void *other)
     return (left > right) - (left < right);
 }
 
+static inline uint32_t audit_cells(const struct kv_store *kv, uint32_t class)
+{
+    uint32_t cells = 0;
+    for (uint32_t i = 1; i <= kv->heap.fresh; i++)
+        cells += kv->heap.slab[i].class == class ? kv->heap.slab[i].live : 0;
+    return cells;
+}
+
 static inline void audit_key(
     struct kv_store *kv, uint32_t vnode, const struct kv_item *item, struct audit *audit)
 {
-    uint8_t buffer[TORC_KEY_BYTES_MAX];
     struct kv_draft *draft = kv_draft_begin(kv, vnode, 0, 0);
-    const struct kv_draft_key *key = kv_draft_key(draft,
-        (struct wire_key){{kv_item_key(kv, item, buffer), kv_item_key_bytes(item)}, item->bucket});
+    const struct kv_draft_key *key = kv_draft_key(
+        draft, (struct wire_key){{kv_item_key(item), kv_item_key_bytes(item)}, item->bucket});
     const struct torc_command name = kv_key_named(key);
     const bool is_held = (item->key_bytes & KV_HELD) != 0;
     TORC_ASSERT(key->item == item);
@@ -81,7 +88,8 @@ static inline void audit_item(
     const enum kv_kind kind = kv_item_kind(item);
     TORC_ASSERT(audit->items < kv->vnode[vnode].keys);
     audit->serial[audit->items++] = item->serial;
-    audit->blocks += kv_item_blocks(item);
+    audit->used[false] += kv_charge_of(false, kv_item_size(item));
+    audit->used[true] += kv_charge_of(true, kv_item_size(item));
     audit->timed += kv_item_is_timed(item);
     if (kv_item_is_timed(item) && kind != KV_KIND_REMAINS)
         TORC_ASSERT(kv_keys_due(kv, vnode) - 1 < kv_item_expiry(item));
@@ -104,8 +112,8 @@ static inline void audit_vnode(struct kv_store *kv, uint32_t vnode)
     for (uint32_t home = 0; home < kv->homes; home++) {
         struct kv_walk walk = {.vnode = vnode, .home = home};
         const uint64_t before = audit.items;
-        for (uint32_t number; (number = kv_walk_next(kv, &walk)) != 0;)
-            audit_item(kv, vnode, kv_item_at(kv, number), &audit);
+        for (const struct kv_item *item; (item = kv_walk_next(kv, &walk)) != NULL;)
+            audit_item(kv, vnode, item, &audit);
         TORC_ASSERT((kv_home_next(kv, vnode, home) == home) ==
                     (audit.items != before || kv_frozen_keeps_any(kv, vnode, home)));
     }
@@ -114,8 +122,8 @@ static inline void audit_vnode(struct kv_store *kv, uint32_t vnode)
         TORC_ASSERT(audit.serial[i - 1] != audit.serial[i]);
     free(audit.serial);
     TORC_ASSERT(audit.items == kv->vnode[vnode].keys);
-    TORC_ASSERT(audit.blocks == kv->vnode[vnode].blocks_used);
-    TORC_ASSERT(audit.blocks <= kv->vnode[vnode].quota);
+    TORC_ASSERT(memcmp(audit.used, kv->vnode[vnode].used, sizeof audit.used) == 0);
+    TORC_ASSERT(kv_blocks_used(kv, vnode) <= kv->vnode[vnode].quota);
     TORC_ASSERT(audit.timed == kv->expiring[vnode]);
     TORC_ASSERT(audit.hidden.items == hidden->items && audit.hidden.remains == hidden->remains);
     TORC_ASSERT(audit.hidden.holds == hidden->holds && audit.hidden.held == hidden->held);

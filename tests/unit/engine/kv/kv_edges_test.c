@@ -6,6 +6,7 @@
 #include "engine/base/prng.h"
 #include "engine/kv/kv_store.h"
 #include "tests/harness/group.h"
+#include "tests/unit/engine/kv/kv_audit.h"
 #include "tests/unit/engine/kv/kv_fixture.h"
 
 #define EXPECT(answer, wanted_status, wanted_version)                                              \
@@ -226,35 +227,6 @@ static void the_longest_key_and_value_are_kept_and_read_in_parts(void **state)
     fixture_kv_free(&store);
 }
 
-/* Any block of n within about twice the logarithm of n steps, for every length in between. */
-static void any_part_of_a_value_is_few_steps_away(void **state)
-{
-    (void)state;
-    struct kv_fixture store = fixture_kv(1, 9000);
-    for (uint32_t blocks = 2; blocks <= 8700; blocks = blocks * 3 / 2 + 1) {
-        (void)fixture_put_text(&store, "k", 104 - 1 + (blocks - 1) * 120);
-        uint32_t *steps = calloc(store.kv->blocks.count + 1, sizeof *steps);
-        uint32_t at = store.kv->home->block[0];
-        uint32_t max = 0;
-        uint32_t bound = 2;
-        for (uint32_t n = blocks; n > 1; n /= 2)
-            bound += 2;
-        for (uint32_t i = 1; i < blocks; i++) {
-            const struct kv_block *block = kv_block_at(store.kv, at);
-            uint32_t to[2] = {block->next, block->jump};
-            for (int j = 0; j < 2; j++)
-                if (steps[to[j]] == 0 || steps[to[j]] > steps[at] + 1)
-                    steps[to[j]] = steps[at] + 1;
-            at = block->next;
-            max = steps[at] > max ? steps[at] : max;
-        }
-        assert_int_equal(kv_block_at(store.kv, at)->next, 0);
-        assert_true(max <= bound);
-        free(steps);
-    }
-    fixture_kv_free(&store);
-}
-
 static void what_is_outside_the_limits_is_invalid(void **state)
 {
     (void)state;
@@ -288,85 +260,30 @@ static void a_long_life_leaves_nothing_behind(void **state)
         EXPECT(
             fixture_write(&store, 0, KV_DELETE, &old, sizeof old, hash, 0, 0), OK, store.sequence);
     }
-    uint32_t overflows = store.kv->overflows.fresh;
-    for (uint32_t at = store.kv->overflows.unused; at != 0; at = store.kv->overflow[at].next)
-        overflows--;
-    assert_true(overflows < QUOTA / KV_BUCKET_LOAD / 4);
-    assert_int_equal(store.kv->blocks.fresh, QUOTA);
+    assert_true(audit_cells(store.kv, KV_CLASS_BUCKET) < QUOTA / KV_BUCKET_LOAD / 4);
+    assert_int_equal(audit_cells(store.kv, store.kv->heap.class_of[kv_cell_units(72)]), QUOTA - 1);
+    assert_true(store.kv->heap.fresh << store.kv->heap.shift < QUOTA * KV_BLOCK_UNITS);
     fixture_kv_free(&store);
 }
 
-/* The prefetches rely on it. The value grows and shrinks, so its blocks are freed each time. */
-static void the_blocks_of_a_value_follow_each_other_in_memory(void **state)
+/* Each length up to the second chunk, over its neighbours, with short and long keys. */
+static void a_put_of_any_length_takes_a_common_path(void **state)
 {
     (void)state;
-    struct kv_fixture store = fixture_kv(1, 1000);
-    const uint64_t key = 1, hash = fixture_hash((const uint8_t *)&key, sizeof key);
-    for (uint32_t i = 0; i < 20; i++) {
-        const uint32_t bytes = 2000 + i * 7919 % 100000;
-        EXPECT(
-            fixture_write(&store, 0, KV_PUT, &key, sizeof key, hash, bytes, 0), OK, store.sequence);
-        const uint32_t blocks = kv_blocks(sizeof key, bytes);
-        for (uint32_t number = 1; number <= blocks; number++)
-            assert_int_equal(kv_block_at(store.kv, number)->next, number < blocks ? number + 1 : 0);
-        if (i % 3 == 0)
-            EXPECT(fixture_write(&store, 0, KV_DELETE, &key, sizeof key, hash, 0, 0), OK,
-                store.sequence);
-    }
-    fixture_kv_free(&store);
-}
-
-/* Pages grow block by block, each in its turn. In the end all blocks serve for small items. */
-static void values_that_grow_in_turns_keep_their_blocks_together(void **state)
-{
-    (void)state;
-    enum { KEYS = 20, QUOTA = 1200 };
-    struct kv_fixture store = fixture_kv(1, QUOTA);
-    for (uint32_t blocks = 2; blocks <= 1 + KV_RUN_MAX; blocks++) {
-        for (uint64_t key = 0; key < KEYS; key++) {
-            const struct torc_command name = {.key = (const uint8_t *)&key,
-                .key_bytes = sizeof key,
-                .hash = fixture_hash((const uint8_t *)&key, sizeof key)};
-            const uint32_t bytes = (blocks - 1) * KV_BLOCK_PAYLOAD;
-            EXPECT(fixture_write(&store, 0, KV_PUT, &key, sizeof key, name.hash, bytes, 0), OK,
-                store.sequence);
-            const uint32_t first = kv_index_find(store.kv, 0, &name, NULL)->next;
-            for (uint32_t i = 1; i < blocks; i++)
-                assert_int_equal(
-                    kv_block_at(store.kv, first + i - 1)->next, i + 1 < blocks ? first + i : 0);
-        }
-    }
-    for (uint64_t key = 0; key < QUOTA; key++) {
-        const uint64_t hash = fixture_hash((const uint8_t *)&key, sizeof key);
-        EXPECT(fixture_write(&store, 0, KV_PUT, &key, sizeof key, hash, 8, 0), OK, store.sequence);
-    }
-    assert_int_equal(kv_keys(store.kv, 0), QUOTA);
-    assert_int_equal(store.kv->blocks.unused, 0);
-    fixture_kv_free(&store);
-}
-
-/* Each length around the ends of the first blocks, over each other, with short and long keys. */
-static void a_put_that_keeps_its_blocks_takes_the_common_path(void **state)
-{
-    (void)state;
-    static const uint16_t key_bytes[] = {1, 7, 8, 16, 17, 41, KV_SHORT_KEY, KV_SHORT_KEY + 1};
-    uint8_t key[KV_SHORT_KEY + 1];
+    static const uint16_t key_bytes[] = {1, 7, 8, 16, 17, 41, TORC_KEY_BYTES_MAX};
+    uint8_t key[TORC_KEY_BYTES_MAX];
     memset(key, 'k', sizeof key);
     for (size_t k = 0; k < sizeof key_bytes / sizeof *key_bytes; k++) {
-        struct kv_fixture store = fixture_kv(1, 10);
+        struct kv_fixture store = fixture_kv(1, 40);
         struct torc_command put = {
             .operation = KV_PUT, .key = key, .key_bytes = key_bytes[k], .value = store.value};
-        uint32_t before = 0;
-        for (uint32_t i = 0; i < 1000; i++) {
+        for (uint32_t i = 0; i < 7000; i++) {
             struct torc_answer answer;
             put.sequence++;
-            put.value_bytes = i < 500 ? i : 999 - i;
+            put.value_bytes = i < 3500 ? i : 6999 - i;
             fixture_value(store.value, put.sequence, put.value_bytes);
-            const uint32_t blocks = kv_blocks(put.key_bytes, put.value_bytes);
-            assert_int_equal(fixture_apply_ahead(&store, 0, &put, &answer),
-                blocks == before && (blocks == 1 || put.key_bytes <= KV_SHORT_KEY));
-            before = blocks;
-            answer = fixture_get(&store, 0, key, put.key_bytes, 0, 0, 1000);
+            assert_int_equal(fixture_apply_ahead(&store, 0, &put, &answer), i != 0);
+            answer = fixture_get(&store, 0, key, put.key_bytes, 0, 0, 3500);
             assert_true(answer.version == put.sequence && answer.total == put.value_bytes);
             fixture_check_out(&store, put.sequence, 0, put.value_bytes);
         }
@@ -375,7 +292,9 @@ static void a_put_that_keeps_its_blocks_takes_the_common_path(void **state)
             key[at] = 'x';
             assert_int_equal(
                 fixture_get(&store, 0, key, put.key_bytes, 0, 0, 10).status, TORC_STATUS_NOT_FOUND);
-            assert_false(kv_put_at(store.kv, 0, kv_item_at(store.kv, 1), &put, &answer));
+            assert_false(
+                kv_put_at(store.kv, kv_bucket_item(store.kv, store.kv->home, 0), &put, &answer));
+            assert_false(kv_put_over(store.kv, 0, &put, &answer));
             key[at] = 'k';
         }
         fixture_kv_free(&store);
@@ -406,12 +325,9 @@ TEST_GROUP(kv_edges)
         cmocka_unit_test(the_quota_is_the_only_limit),
         cmocka_unit_test(the_quota_is_the_only_limit_even_for_one_hash),
         cmocka_unit_test(the_longest_key_and_value_are_kept_and_read_in_parts),
-        cmocka_unit_test(any_part_of_a_value_is_few_steps_away),
         cmocka_unit_test(what_is_outside_the_limits_is_invalid),
         cmocka_unit_test(a_long_life_leaves_nothing_behind),
-        cmocka_unit_test(the_blocks_of_a_value_follow_each_other_in_memory),
-        cmocka_unit_test(values_that_grow_in_turns_keep_their_blocks_together),
-        cmocka_unit_test(a_put_that_keeps_its_blocks_takes_the_common_path),
+        cmocka_unit_test(a_put_of_any_length_takes_a_common_path),
         cmocka_unit_test(a_small_key_takes_at_most_150_bytes),
     };
     return GROUP_RUN(tests);

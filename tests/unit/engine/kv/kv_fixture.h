@@ -74,11 +74,15 @@ static inline bool fixture_apply_ahead(struct kv_fixture *fixture, uint32_t vnod
 {
     struct kv_store *kv = fixture->kv;
     struct kv_item *item;
-    kv_keys_ahead(kv, &(struct torc_ahead){.hash = command->hash, .vnode = vnode}, 1, &item);
-    kv_blocks_ahead(kv, &item, 1);
+    const struct torc_ahead key = {.hash = command->hash, .vnode = vnode};
+    kv_keys_ahead(kv, &key, 1, &item);
+    kv_puts_begin(kv, &key, &item, 1);
     const bool is_due = kv_has_expiries(kv) && kv_may_be_due(kv, vnode, command->time_ms);
-    if (!is_due && kv_put_at(kv, vnode, item, command, answer))
+    if (!is_due &&
+        (kv_put_at(kv, item, command, answer) || kv_put_over(kv, vnode, command, answer))) {
+        kv_puts_end(kv);
         return true;
+    }
     fixture->service->ops->apply(fixture->service, vnode, command, answer);
     return false;
 }

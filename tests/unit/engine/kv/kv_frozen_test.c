@@ -59,6 +59,7 @@ static struct model *model_new(uint64_t seed, uint32_t frozen_blocks)
     model->live = fixture_kv_frozen(VNODES, QUOTA, frozen_blocks);
     model->copy = fixture_kv_frozen(VNODES, QUOTA, QUOTA);
     model->live.service->hash = fixture_few_hashes;
+    kv_keep_moving(model->live.kv);
     model->copy.service->hash = fixture_few_hashes;
     for (uint32_t k = 0; k < KEYS; k++) {
         uint32_t dice = prng_below(&model->prng, 10);

@@ -85,10 +85,10 @@ static void sixteen_readers_share_a_key_and_all_are_listed(void **state)
 }
 
 /* Each page of a collection with a long key needs more blocks than its bytes in the hold. */
-static void an_end_needs_no_free_block(void **state)
+static void end_in_a_full_vnode(bool is_fine)
 {
-    (void)state;
     struct lists lists = lists_create(1, 400);
+    kv_charge_finely(lists.store.kv, 0, is_fine);
     struct torc_action action[20];
     const struct wire_key key = {lists_bytes(TORC_LIST_KEY_BYTES_MAX), 0};
     for (uint32_t i = 0; i < 20; i++) {
@@ -97,11 +97,18 @@ static void an_end_needs_no_free_block(void **state)
     }
     assert_int_equal(lists_hold(&lists, 1, action, 20), TORC_STATUS_OK);
     for (size_t bytes = 0; lists_plain(&lists, KV_PUT, "rest", bytes) == TORC_STATUS_OK;)
-        bytes += 100;
+        bytes += 8;
     assert_int_equal(kv_blocks_used(lists.store.kv, 0), 400);
     assert_int_equal(lists_step(&lists, WIRE_END_WRITE, 1, key), TORC_STATUS_OK);
     assert_int_equal(kv_keys(lists.store.kv, 0), 2);
     lists_free(&lists);
+}
+
+static void an_end_needs_no_free_block(void **state)
+{
+    (void)state;
+    end_in_a_full_vnode(false);
+    end_in_a_full_vnode(true);
 }
 
 static void a_held_key_expires_after_its_end(void **state)

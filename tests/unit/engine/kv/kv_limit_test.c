@@ -7,6 +7,7 @@
 #include "engine/base/prng.h"
 #include "engine/kv/kv_store.h"
 #include "tests/harness/group.h"
+#include "tests/unit/engine/kv/kv_audit.h"
 #include "tests/unit/engine/kv/kv_frozen_fixture.h"
 
 static bool limit(struct kv_fixture *store, uint32_t vnode, uint64_t blocks)
@@ -220,6 +221,7 @@ static struct model *model_new(uint64_t seed)
     model->store = fixture_kv_frozen(VNODES, BLOCKS, VNODES * BLOCKS);
     model->copy = fixture_kv(VNODES, BLOCKS);
     model->store.service->hash = model->copy.service->hash = fixture_few_hashes;
+    kv_keep_moving(model->store.kv);
     for (uint32_t i = 0; i < VNODES; i++)
         assert_true(limit(&model->store, i, 0) && limit(&model->copy, i, 0));
     assert_true(limit(&model->copy, 0, VNODES * BLOCKS));
@@ -245,13 +247,12 @@ static void an_index_that_grew_is_as_flat_as_before(void **state)
         assert_true(limit(&store, i, 0));
     for (uint32_t key = 0; key < QUOTA; key++)
         write_key(&store, 0, KV_PUT, key, 10);
-    overflows[0] = store.kv->overflows.fresh;
+    overflows[0] = audit_cells(store.kv, KV_CLASS_BUCKET);
     assert_true(limit(&store, 0, TIMES * QUOTA));
     for (uint32_t key = QUOTA; key < TIMES * QUOTA; key++)
         assert_int_equal(write_key(&store, 0, KV_PUT, key, 10).status, TORC_STATUS_OK);
     assert_int_equal(store.kv->segments[0].count, TIMES);
-    for (overflows[1] = store.kv->overflows.fresh; store.kv->overflows.unused != 0; overflows[1]--)
-        store.kv->overflows.unused = store.kv->overflow[store.kv->overflows.unused].next;
+    overflows[1] = audit_cells(store.kv, KV_CLASS_BUCKET);
     assert_true(overflows[1] < overflows[0] * TIMES * 6 / 5);
     for (uint32_t key = 0; key < TIMES * QUOTA; key++)
         assert_true(get_key(&store, 0, key).version == key + 1);

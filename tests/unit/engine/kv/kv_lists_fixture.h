@@ -107,7 +107,9 @@ struct lists {
 
 static inline struct lists lists_create(uint32_t vnodes, uint32_t blocks)
 {
-    return (struct lists){.store = fixture_kv(vnodes, blocks), .time_ms = 1000};
+    const struct lists lists = {.store = fixture_kv(vnodes, blocks), .time_ms = 1000};
+    kv_keep_moving(lists.store.kv);
+    return lists;
 }
 
 static inline void lists_free(struct lists *lists)

@@ -346,6 +346,9 @@ static struct model *model_create(uint64_t seed, uint32_t quota, bool evicts)
         const uint32_t vnodes = i == 1 ? 12 : 3; /* store 1 borrows segments */
         struct kv_fixture *store = &model->store[i];
         *store = fixture_kv_frozen(vnodes, 3 * quota / vnodes, quota);
+        kv_charge_finely(store->kv, 0, seed % 2 == 0);
+        if (i != 1)
+            kv_keep_moving(store->kv);
         for (uint32_t vnode = vnodes; vnode-- > 0;)
             assert_true(kv_limit(store->service, vnode, vnode < 2 ? quota : 0));
         for (uint32_t vnode = 0; vnode < 2; vnode++) {

@@ -27,24 +27,32 @@ struct heap {
     struct kv_elements_run run;
     struct heap_page *page; /* by number */
     uint32_t capacity, numbers, action;
-    uint64_t count, blocks; /* of the pages that exist */
-    uint64_t reads, writes; /* calls, of which the second counts drops, too */
-    uint32_t changes;       /* pages that this action has changed */
+    uint64_t count, blocks, fine; /* of the pages that exist */
+    uint64_t reads, writes;       /* calls, of which the second counts drops, too */
+    uint32_t changes;             /* pages that this action has changed */
     struct {
         uint64_t number;
         struct heap_page before;
     } undo[HEAP_UNDO_MAX];
 };
 
+static inline uint32_t heap_charge(bool is_fine, uint64_t number, struct heap_page page)
+{
+    return page.data == NULL
+               ? 0
+               : kv_charge_of(is_fine, HEAP_KEY_BYTES + (number != 0 ? 8 : 0) + page.bytes);
+}
+
 static inline uint32_t heap_blocks(uint64_t number, struct heap_page page)
 {
-    return page.data == NULL ? 0
-                             : kv_blocks_of(HEAP_KEY_BYTES + (number != 0 ? 8 : 0) + page.bytes);
+    return heap_charge(false, number, page) / KV_BLOCK_UNITS;
 }
 
 static inline void heap_set(struct heap *heap, uint64_t number, struct heap_page page)
 {
     heap->count += (uint64_t)(page.data != NULL) - (heap->page[number].data != NULL);
+    heap->fine +=
+        (uint64_t)heap_charge(true, number, page) - heap_charge(true, number, heap->page[number]);
     heap->blocks += (uint64_t)heap_blocks(number, page) - heap_blocks(number, heap->page[number]);
     heap->page[number] = page;
 }

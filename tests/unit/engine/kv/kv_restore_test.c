@@ -476,9 +476,9 @@ static void a_vnode_is_cleared_a_piece_at_a_time_and_can_be_used_again(void **st
         uint32_t calls = 1;
         while (!store.service->ops->clear(store.service, 1, 10)) {
             calls++;
-            assert_true(kv_blocks_used(store.kv, 1) + 10 * calls >= 900);
+            assert_true(kv_keys(store.kv, 1) + 10 * calls >= 100);
         }
-        assert_true(calls > 90 && calls < 300);
+        assert_true(calls > 10 && calls < 30);
         assert_true(kv_keys(store.kv, 1) == 0 && kv_blocks_used(store.kv, 1) == 0);
         for (uint32_t key = 0; key < 100; key++)
             assert_int_equal(get(&store, 1, key).status, TORC_STATUS_NOT_FOUND);

@@ -120,11 +120,11 @@ static enum torc_status missing_or_ok(const struct model *model)
 static struct torc_done act(struct model *model, struct torc_action action)
 {
     struct heap *heap = model->heap;
-    const uint64_t blocks = heap->blocks, writes = heap->writes;
+    const uint64_t blocks = heap->blocks, fine = heap->fine, writes = heap->writes;
     action.type = model->type;
     const struct torc_done done = heap_act(heap, action);
     if (action.verb == TORC_DO_UNSET || (action.flags & TORC_REMOVES) != 0)
-        assert_true(heap->blocks <= blocks);
+        assert_true(heap->blocks <= blocks && heap->fine <= fine);
     if (done.status != TORC_STATUS_OK || !wire_action_writes(&action))
         assert_int_equal(heap->writes, writes);
     return done;

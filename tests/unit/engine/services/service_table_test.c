@@ -83,7 +83,7 @@ static unsigned puts_in_place(void)
     services_keys_ahead(&services, key, VNODES, item);
     for (uint32_t i = 0; i < VNODES; i++) {
         const struct torc_command put = put_of("key");
-        in_place |= (unsigned)kv_put_at(services.store, i, item[i], &put, &answer) << i;
+        in_place |= (unsigned)kv_put_at(services.store, item[i], &put, &answer) << i;
     }
     return in_place;
 }
