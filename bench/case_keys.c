@@ -11,6 +11,7 @@ bool case_keys(const struct cases_options *options)
     struct cluster_config config = cases_cluster(options);
     struct cluster *cluster;
     config.nodes = 1;
+    config.is_tight = true;
     const uint64_t begun_ns = bench_cpu_ns();
     struct load *load = cases_load(&config, &cluster);
     const double fill_ns = (double)(bench_cpu_ns() - begun_ns);

@@ -75,7 +75,10 @@ static uint32_t cluster_blocks(const struct cluster_config *config)
     uint64_t root = 1;
     while (root * root < mean)
         root++;
-    return (uint32_t)(mean + 6 * root + 16) * kv_blocks(key_bytes, config->value_bytes);
+    const uint64_t bytes = config->is_tight
+                               ? kv_fine_bytes(key_bytes, config->value_bytes)
+                               : kv_blocks(key_bytes, config->value_bytes) * KV_BLOCK_BYTES;
+    return (uint32_t)((mean + 6 * root + 16) * bytes / KV_BLOCK_BYTES);
 }
 
 /*
@@ -173,6 +176,10 @@ static bool cluster_nodes(struct cluster *cluster)
         .vnodes_max = spec.partitions + cluster->config.service_bucket,
         .places_max = spec.partitions + cluster->config.service_bucket,
         .membership = {.heartbeat_ns = CLUSTER_HEARTBEAT_NS, .lease_ns = CLUSTER_LEASE_NS}};
+    if (cluster->config.is_tight) { /* the fine charge needs the ledger */
+        config.membership.slots = config.vnodes_max = config.kv_vnodes = spec.partitions + 1;
+        config.membership.kv_blocks = config.kv_vnodes * spec.class.kv_blocks;
+    }
     config.plan = ring_build(&spec, bench_memory(ring_bytes(&spec)), &why);
     if (config.plan == NULL)
         return cluster_complain("ring", why);

@@ -57,6 +57,7 @@ struct cluster_config {
     bool service;                    /* nodes also load a service of records */
     bool service_bucket;             /* and hold a bucket of it, with one partition */
     bool expiries;                   /* items need room for an expiry */
+    bool is_tight;                   /* the keys fill the quotas; else they have whole blocks */
     enum seal_mode protect;          /* of all packets */
     const struct cluster_host *host; /* NULL: packets are all they have */
 };

@@ -28,6 +28,8 @@ int vnode_piece_read(
         uint64_t limits = MUTANT(limit_of_later) ? set->limits[frozen->vnode] : frozen->limits;
         if (MUTANT(eviction_order_not_given))
             limits &= ~WIRE_LIMITS_BY_AGE;
+        if (MUTANT(charge_not_given))
+            limits &= ~WIRE_LIMITS_FINE;
         const uint64_t ahead = frozen->ahead | (uint64_t)frozen->recoveries
                                                    << WIRE_RECORD_RAISE_SHIFT;
         const struct wire_vnode_record record = {

@@ -38,12 +38,12 @@ static inline struct world *new_world(struct world_config config)
 static inline uint16_t write_key(
     struct hand *hand, uint32_t partition, uint16_t operation, unsigned key)
 {
-    char name[16], value[VALUE_BLOCKS * 120 - 40] = "";
+    char name[16], value[VALUE_BLOCKS * 120] = "";
     struct hand_reply reply = {.status = TORC_STATUS_BUSY};
     const uint64_t number = ++hand->number, end_ns = world_now_ns(hand->world) + 3000 * MS;
-    if (operation == WIRE_OP_PUT)
-        memset(value, 'v', sizeof value - 1);
     hand_key(hand->world, partition, key, name);
+    if (operation == WIRE_OP_PUT) /* both charges are exactly VALUE_BLOCKS */
+        memset(value, 'v', sizeof value - 16 - strlen(name));
     while (reply.status == TORC_STATUS_BUSY && world_now_ns(hand->world) < end_ns) {
         world_run(hand->world, reply.delay_us * 1000ull);
         hand_send(hand, 0, partition, operation, number, name, value, 0);

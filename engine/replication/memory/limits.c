@@ -1,20 +1,21 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Changes a vnode's quota and its policy of eviction. They decide which writes are refused as FULL
- * and which keys go, so all members of a chain must change them at the same entry. When the ring
- * has others than the vnode, the head appends a LIMITS entry (vnode_limits_scan). Snapshots contain
- * the argument of the last such entry.
+ * Changes a vnode's quota, its charge and its policy of eviction. They decide which writes are
+ * refused as FULL and which keys go, so all members of a chain must change them at the same entry.
+ * When the ring has others than the vnode, the head appends a LIMITS entry (vnode_limits_scan).
+ * Snapshots contain the argument of the last such entry.
  *
  * A member cannot refuse a committed LIMITS entry, so all reserve a higher quota first (reserve.c).
  */
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
+#include "engine/kv/tx/kv_actions.h"
 #include "engine/placement/quota_fit.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/memory/memory.h"
 #include "engine/replication/operations/divide.h"
 
-#define LIMITS_STEP 1024u /* blocks that one entry evicts at most, but for the last key: 0.5 ms */
+#define LIMITS_STEP 1024u /* blocks, and keys, that one entry evicts, about: 0.5 ms */
 
 bool vnode_has_former_quota(const struct vnode_set *set, uint32_t vnode)
 {
@@ -59,6 +60,16 @@ static bool limits_by_age(const struct vnode_set *set, uint32_t vnode)
     return (set->limits[vnode] & WIRE_LIMITS_BY_AGE) != 0;
 }
 
+/* K2: a hold is padded by the charge under which it was taken, so the fine charge begins only while
+ * there is none. It never ends. */
+static uint64_t with_possible_charge(const struct vnode_set *set, uint32_t vnode, uint64_t limits)
+{
+    if (set->services.store == NULL ||
+        (kv_doubts_of(set->services.store, vnode).holds != 0 && !MUTANT(charge_changes_under_hold)))
+        limits &= ~WIRE_LIMITS_FINE;
+    return limits | (set->limits[vnode] & WIRE_LIMITS_FINE);
+}
+
 bool vnode_limits_set(struct vnode_set *set, uint32_t vnode, uint64_t limits)
 {
     const struct torc_service_ops *ops = set->service->ops;
@@ -67,6 +78,8 @@ bool vnode_limits_set(struct vnode_set *set, uint32_t vnode, uint64_t limits)
         set->chains.chain[vnode].refuses &= (uint8_t)~CHAIN_REFUSES_NO_QUOTA;
         set->vnode[vnode].awaits_room = false;
     }
+    if (set->services.store != NULL)
+        kv_charge_finely(set->services.store, vnode, (limits & WIRE_LIMITS_FINE) != 0);
     if (ops->limit == NULL || set->vnode[vnode].rests)
         return true;
     if (!ops->limit(set->service, vnode, vnode_limits_blocks(set, vnode)))
@@ -89,7 +102,7 @@ void vnode_limits_apply(struct vnode_set *set, uint32_t vnode, const struct wire
         set->vnode[vnode].former_last = entry->sequence - 1;
     if (set->ledger.is_open)
         ledger_apply(set, vnode, entry);
-    vnode_limits_set(set, vnode, entry->request.argument);
+    vnode_limits_set(set, vnode, with_possible_charge(set, vnode, entry->request.argument));
     if (!set->ledger.is_open)
         level2_arrived(set, vnode, had);
     if ((entry->request.argument & WIRE_LIMITS_EVICTS) != 0 && ops->evict != NULL)
@@ -224,12 +237,13 @@ void vnode_limits_resume(struct vnode_set *set, uint32_t vnode)
 uint64_t vnode_limits_wanted(const struct vnode_set *set, uint32_t vnode)
 {
     const struct ring_class *class = vnode_class(set, vnode);
-    const uint64_t blocks = limits_of_ring(set, vnode);
+    const bool is_fine = set->ledger.is_open && set->services.store != NULL; /* level 3 */
+    const uint64_t limits = limits_of_ring(set, vnode) | (is_fine ? WIRE_LIMITS_FINE : 0);
     if (!class->evicts || set->service->ops->evict == NULL)
-        return blocks | (vnode_limits_may_grow(set, vnode) ? WIRE_LIMITS_GROWS : 0);
+        return limits | (vnode_limits_may_grow(set, vnode) ? WIRE_LIMITS_GROWS : 0);
     /* A service with memory of its own has its own order. */
     const bool by_age = class->order == RING_ORDER_BY_AGE && set->services.store != NULL;
-    return blocks | WIRE_LIMITS_EVICTS | (by_age ? WIRE_LIMITS_BY_AGE : 0);
+    return limits | WIRE_LIMITS_EVICTS | (by_age ? WIRE_LIMITS_BY_AGE : 0);
 }
 
 /*
@@ -239,7 +253,7 @@ uint64_t vnode_limits_wanted(const struct vnode_set *set, uint32_t vnode)
  */
 uint64_t limits_next(const struct vnode_set *set, uint32_t vnode)
 {
-    const uint64_t wanted = vnode_limits_wanted(set, vnode);
+    const uint64_t wanted = with_possible_charge(set, vnode, vnode_limits_wanted(set, vnode));
     const uint64_t blocks = wanted & WIRE_LIMITS_BLOCKS;
     const bool shrinks = (set->limits[vnode] & WIRE_LIMITS_EVICTS) != 0 &&
                          vnode_limits_blocks(set, vnode) > blocks &&
@@ -247,9 +261,12 @@ uint64_t limits_next(const struct vnode_set *set, uint32_t vnode)
     if ((wanted & WIRE_LIMITS_EVICTS) == 0 && !shrinks)
         return wanted;
     const uint64_t used = vnode_limits_used(set, vnode);
-    const uint64_t step = used > LIMITS_STEP ? used - LIMITS_STEP : 0;
+    const uint64_t keys = vnode_usage(set, vnode).keys;
+    const uint64_t most = keys > used ? LIMITS_STEP * used / keys + 1 : LIMITS_STEP;
+    const uint64_t step = used > most ? used - most : 0;
     const uint64_t policy = (wanted & WIRE_LIMITS_EVICTS) != 0 ? wanted : set->limits[vnode];
-    return (blocks > step ? blocks : step) | (policy & WIRE_LIMITS_POLICY);
+    return (blocks > step ? blocks : step) | (policy & WIRE_LIMITS_POLICY) |
+           (wanted & WIRE_LIMITS_FINE);
 }
 
 bool limits_may_append(struct vnode_set *set, uint32_t vnode)

@@ -26,7 +26,7 @@ static void note_need(struct vnode_set *set, uint32_t vnode, uint64_t blocks)
     const uint64_t now_ns = set->chains.now_ns;
     const struct torc_usage usage = vnode_usage(set, vnode);
     const uint64_t quota = usage.quota / QUOTA_BLOCK_BYTES;
-    uint64_t needs = usage.bytes / QUOTA_BLOCK_BYTES + blocks;
+    uint64_t needs = vnode_limits_used(set, vnode) + blocks;
     if (needs <= quota) /* a service has made a long record of a short command */
         needs = quota + 1;
     if (state->needs <= quota)

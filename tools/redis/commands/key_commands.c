@@ -253,7 +253,7 @@ static enum plan_next plan_move(struct plan *plan)
 
 /* ---- MEMORY USAGE ---- */
 
-/* Key, value and expiry take one block for their first 104 bytes, and one for each further 120. The
+/* The fine charge (docs/internals/store.md). The
  * size of a collection is estimated from its first elements. */
 static enum plan_next plan_memory(struct plan *plan)
 {
@@ -278,7 +278,7 @@ static enum plan_next plan_memory(struct plan *plan)
         bytes = bytes * (int64_t)plan->done->elements.bytes / plan->done->number;
     bytes += (int64_t)key.bytes + ((*look)->expiry_ms != 0 ? 8 : 0);
     if ((*look)->status == TORC_STATUS_OK)
-        reply_number(plan->reply, (bytes + 16 + 119) / 120 * 128);
+        reply_number(plan->reply, ((bytes + 16 + 7) / 8 * 17 / 16 + 1) * 8);
     else
         reply_null(plan->reply);
     return PLAN_REPLIED;

@@ -177,6 +177,8 @@ static void growing_holds_do_what_separate_lists_do(void **state)
     static struct drawn drawn = {.prng = {1}};
     for (drawn.type = TORC_TYPE_MAP; drawn.type <= TORC_TYPE_STREAM; drawn.type++) {
         struct lists open = lists_create(2, DRAWN_BLOCKS), plain = lists_create(1, DRAWN_BLOCKS);
+        for (uint32_t vnode = 0; vnode < 2; vnode++)
+            kv_charge_finely(open.store.kv, vnode, drawn.type % 2 == 0);
         for (uint32_t i = 0; i < 40; i++)
             run_transaction(&open, &plain, &drawn);
         drain(&plain);

@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * K1, K2: all replicas change from the coarse charge to the fine one at the same entry.
+ */
+#include <stdio.h>
+
+#include "engine/node/internal.h"
+#include "tests/harness/actor.h"
+#include "tests/harness/divide.h"
+#include "tests/harness/group.h"
+#include "tests/harness/upgrade.h"
+
+#define MS TALE_MS
+
+#define KEY_CHARGE 40u /* bytes */
+
+/* A cluster at level 2, whose nodes could go on to level 3. */
+static struct caller *start(uint8_t durability)
+{
+    struct world *world = divide_world((struct world_config){.heartbeat_ns = 10 * MS,
+        .lease_ns = 100 * MS,
+        .memory = 1,
+        .places = 4,
+        .older = ~0u,
+        .moves_items = true,
+        .class = {.durability = durability, .kv_blocks = 20}});
+    for (unsigned id = 1; id <= 3; id++)
+        upgrade_node(world, id, LEVEL_ACTIONS);
+    assert_int_equal(upgrade_finish(world), TORC_STATUS_OK);
+    for (unsigned id = 1; id <= 3; id++)
+        upgrade_node(world, id, LEVEL_MAX);
+    return caller_create(world, 1, 0);
+}
+
+static void end(struct caller *caller)
+{
+    world_destroy(caller->world);
+    caller_destroy(caller);
+}
+
+/* Writes keys and values of 8 bytes, from the first one on. Returns how many fit. */
+static unsigned fill(struct caller *caller)
+{
+    world_run(caller->world, 200 * MS);
+    for (unsigned keys = 0;; keys++) {
+        char key[16];
+        (void)snprintf(key, sizeof key, "%08u", keys);
+        const uint16_t status = caller_plain(caller, WIRE_OP_PUT, key, key);
+        if (status == TORC_STATUS_FULL)
+            return keys;
+        assert_int_equal(status, TORC_STATUS_OK);
+    }
+}
+
+static uint64_t quota_bytes(struct world *world)
+{
+    const struct vnode_set *set = &world_node(world, 1)->worker[0]->vnodes;
+    return vnode_usage(set, set->by_place[0]).quota;
+}
+
+static void all_charge_finely(struct world *world, uint32_t partitions, unsigned keys)
+{
+    durable_whole(world);
+    for (unsigned id = 1; id <= 3; id++) {
+        const struct vnode_set *set = &world_node(world, id)->worker[0]->vnodes;
+        uint64_t bytes = 0;
+        for (uint32_t place = 0; place < partitions; place++)
+            bytes += vnode_usage(set, set->by_place[place]).bytes;
+        assert_int_equal(bytes, keys * KEY_CHARGE);
+    }
+}
+
+static void joiners_replays_and_heirs_have_the_fine_charge(void **state)
+{
+    (void)state;
+    for (uint8_t durability = 0; durability <= RING_DURABILITY_DISK; durability++) {
+        struct caller *caller = start(durability);
+        struct world *world = caller->world;
+        unsigned keys = fill(caller);
+        assert_int_equal(keys, quota_bytes(world) / KV_BLOCK_BYTES);
+        assert_int_equal(upgrade_finish(world), TORC_STATUS_OK);
+        keys = fill(caller);
+        assert_int_equal(keys, quota_bytes(world) / KEY_CHARGE);
+        for (uint32_t partitions = 1; partitions <= 2; partitions++) {
+            if (partitions == 2)
+                divide_to(world, partitions);
+            if (durability == RING_DURABILITY_DISK)
+                durable_down_and_up(world, 3);
+            else
+                upgrade_node(world, divide_member(world, 0, 2), LEVEL_MAX);
+            all_charge_finely(world, partitions, keys);
+        }
+        end(caller);
+    }
+}
+
+static void a_prepared_branch_keeps_the_coarse_charge(void **state)
+{
+    (void)state;
+    const struct wire_tx_name branch = {.life = 7, .number = 9, .flags = WIRE_TX_BRANCH};
+    struct caller *caller = start(RING_DURABILITY_MEMORY);
+    assert_int_equal(caller_hold(caller, branch, "xid", "held key", "new"), TORC_STATUS_OK);
+    assert_int_equal(caller_commit(caller, branch, "xid", "held key"), TORC_STATUS_OK);
+    const unsigned keys = fill(caller);
+    assert_int_equal(upgrade_finish(caller->world), TORC_STATUS_OK);
+    assert_int_equal(fill(caller), keys);
+    assert_int_equal(
+        caller_end(caller, WIRE_END_COMMIT, (struct wire_tx_name){0}, "xid"), TORC_STATUS_OK);
+    assert_int_equal(caller_end(caller, WIRE_END_WRITE, branch, "held key"), TORC_STATUS_OK);
+    assert_int_equal(caller_end(caller, WIRE_END_FORGET, branch, "xid"), TORC_STATUS_OK);
+    all_charge_finely(caller->world, 1, fill(caller) + 1);
+    end(caller);
+}
+
+TEST_GROUP(charge)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(joiners_replays_and_heirs_have_the_fine_charge),
+        cmocka_unit_test(a_prepared_branch_keeps_the_coarse_charge),
+    };
+    return GROUP_RUN(tests);
+}
