@@ -14,7 +14,7 @@
 #tls_certificate: /etc/torc/tls/chain.pem
 #tls_key: /etc/torc/tls/key.pem
 
-# A MULTI is one transaction. One that cannot be that is refused: one of more than 1,024 keys, or one of several keys
+# A MULTI is one transaction. One that cannot be that is refused: one beyond the limits, which are lower
 # before "torc upgrade finish". With split it runs command by command instead, and others may see it half done.
 #exec: split
 

@@ -12,12 +12,13 @@ import re
 import time
 from typing import Any
 
-from like_redis_shapes import ALL_KEYS, DATA, DIALOGUES, KEYS, LARGE, SERVER, START, WORDS, shapes
+from like_redis_shapes import ALL_KEYS, DATA, DIALOGUES, HUGE, KEYS, LARGE, SERVER, START, WORDS, shapes
 from resp import Client
 
 Command = list[bytes]
 Reply = tuple[str, Any]     # the protocol's character for the type, and bytes, a list of replies, or None
 PATIENCE_S = 60
+LUA_WORDS_MAX = 7000        # that unpack takes
 SCRIPT = b"""local replies, i = {}, 1
 while i <= #ARGV do
     replies[#replies + 1] = redis.pcall(unpack(ARGV, i + 1, i + ARGV[i]))
@@ -355,6 +356,24 @@ class Comparison:
             pair.alone([b"FLUSHALL"])
             for shape in shapes(LARGE):
                 pair.alone(spell(shape))
+            pair.compare_data([key.encode() for key in ALL_KEYS])
+
+    def play_huge(self, seed: int, elements: int) -> None:
+        """Draws one command in each mode for one type, which the seed chooses."""
+        dice = random.Random(seed)
+        fill, deck = (shapes(re.sub(r"%(\d+)", lambda share: str(elements * int(share[1]) // 100), text))
+                      for text in HUGE[seed % len(HUGE)])
+        with self.pair(2) as pair:
+            pair.alone([b"FLUSHALL"])
+            for shape in fill:
+                pair.alone(spell(shape))
+            hand = sorted(dice.sample(deck, 3), key=lambda shape: shape.startswith("RENAME"))
+            for shape, mode in zip(hand, dice.sample(["alone", "multi", "script"], 3)):
+                command = spell(b" ".join(draw(shape, dice)).decode())
+                if mode == "alone":
+                    pair.alone(command)
+                else:
+                    (pair.script if mode == "script" and len(command) < LUA_WORDS_MAX else pair.multi)([command])
             pair.compare_data([key.encode() for key in ALL_KEYS])
 
     def never_drawn(self) -> set[bytes]:

@@ -124,6 +124,16 @@ ZADD z1 3000* # #@|ZADD z1 CH 1500* 1# #@|ZRANGE z1 0 -1 WITHSCORES|ZREVRANGEBYS
 ZUNIONSTORE z2 2 z1 s2 WEIGHTS 2 3|ZINTER 2 z1 z2 WITHSCORES|ZRANGESTORE z3 z1 100 2000|ZPOPMAX z1 1600
 ZREMRANGEBYRANK z3 -1500 -200|ZREMRANGEBYSCORE z1 20 +inf|ZRANGE z3 0 -1
 """
+# Each part is filled with N elements. Then some of its commands are drawn, each in any mode. `%30` is 30 % of N.
+HUGE = [("HSET h1 %100* f# #", "HGETALL h1|HDEL h1 %60* f#|HMGET h1 %50* f#0|COPY h1 h2|HSET h1 %10* f#7 x|"
+         "RENAME h1 h2"),
+        ("RPUSH l1 %50* # same", "LREM l1 (0,%20,-%30) same|LTRIM l1 %10 -%30|(LPOP,RPOP) l1 %40|RENAME l1 l2|"
+         "LINSERT l1 AFTER %49 new|LPOS l1 same RANK -%5 COUNT 0|LPUSH l1 %10* #"),
+        ("SADD s1 %100* #|SADD s2 %10* #5", "(SUNIONSTORE,SDIFFSTORE) (s1,s3) s1 s2|SINTERSTORE s2 s1 s2|"
+         "SREM s1 %70* #|SINTERCARD 2 s1 s2|SDIFF s1 s2|RENAME s1 s2"),
+        ("ZADD z1 %100* # m#|ZADD z2 %10* 1# m#3", "(ZUNIONSTORE,ZINTERSTORE) z1 2 z1 z2|ZRANGESTORE z2 z1 %5 %60|"
+         "ZREMRANGEBYRANK z1 %10 -%40|ZREMRANGEBYSCORE z1 %20 %90|(ZPOPMIN,ZPOPMAX) z1 %30|ZADD z1 %6* 7 m#1|"
+         "RENAME z1 z2")]
 
 
 def shapes(text: str) -> list[str]:

@@ -502,7 +502,7 @@ int torc_client_bucket_info(
 uint32_t torc_client_level(struct torc_client *client)
 {
     (void)client;
-    return LEVEL_0_3;
+    return LEVEL_0_3 - 1; /* nothing opens */
 }
 
 uint64_t torc_client_loss_epoch(const struct torc_client *client, uint16_t bucket)

@@ -148,11 +148,11 @@ static void test_too_many_words(void **state)
 {
     (void)state;
     struct feed in = {.parser.word.budget = &budget};
-    assert_int_equal(feed(&in, "*65537\r\n", 8), REQUEST_PARTIAL);
-    for (unsigned i = 0; i < 65536; i++)
+    assert_int_equal(feed(&in, "*2097153\r\n", 10), REQUEST_PARTIAL);
+    for (unsigned i = 0; i < REQUEST_WORDS_MAX; i++)
         assert_int_equal(feed(&in, "$1\r\nx\r\n", 7), REQUEST_PARTIAL);
     assert_int_equal(feed(&in, "$1\r\nx\r\n", 7), REQUEST_REFUSED);
-    assert_non_null(strstr(in.parser.refusal, "65537 arguments; torc takes 65536"));
+    assert_non_null(strstr(in.parser.refusal, "2097153 arguments; torc takes 2097152"));
     buffer_free(&in.parser.word);
 }
 

@@ -4,9 +4,9 @@
  * write.
  */
 #include "tests/redis/table.h"
-#include "tools/redis/session/errors.h"
 
 #define TEXT_BYTES 400000u
+#define TOO_LARGE  "-ERR too large for one transaction, so nothing was changed: until torc upgrade"
 
 static char text[TEXT_BYTES];
 
@@ -509,13 +509,13 @@ static void test_many_keys_before_an_upgrade_is_finished_and_in_a_full_partition
     clear(table);
 }
 
-static void test_rename_of_a_large_collection_is_refused_by_name(void **state)
+static void test_rename_of_a_large_collection_needs_the_upgrade(void **state)
 {
     (void)state;
     struct table *table = lay();
     check(table, with_words("$5\r\nRPUSH\r\n$1\r\na\r\n", 2, TORC_LIST_ELEMENTS_MAX), ":1280\r\n");
     check(table, "RENAME a b\r\nRPUSH b x\r\n", "+OK\r\n:1281\r\n");
-    check_start(table, "RENAME b a\r\n", "-ERR 'RENAME' writes the collection again");
+    check_start(table, "RENAME b a\r\n", TOO_LARGE);
     check(table, "LLEN a\r\nLLEN b\r\n", ":0\r\n:1281\r\n");
     clear(table);
 }
@@ -546,12 +546,11 @@ static void test_a_transaction_beyond_the_limits_changes_nothing(void **state)
     (void)state;
     struct table *table = lay();
     queue_writes(table, "SET", TORC_LIST_KEYS_MAX + 1);
-    check(table, "EXEC\r\nDBSIZE\r\n", "-" ERROR_TOO_LARGE "\r\n:0\r\n");
+    check_start(table, "EXEC\r\n", TOO_LARGE);
     queue_writes(table, "APPEND", 5 * TORC_LIST_KEYS_MAX);
-    assert_int_equal(count_rounds(table, "EXEC\r\n"), 0);
-    check(table, "DBSIZE\r\n", "-" ERROR_TOO_LARGE "\r\n:0\r\n");
-    check(table, "EVAL \"for i = 1, 10000 do redis.call('set', i, 1) end\" 0\r\nDBSIZE\r\n",
-        "-" ERROR_TOO_LARGE "\r\n:0\r\n");
+    check_start(table, "EXEC\r\n", TOO_LARGE);
+    check_start(table, "EVAL \"for i = 1, 1100 do redis.call('set', i, 1) end\" 0\r\n", TOO_LARGE);
+    check(table, "DBSIZE\r\n", ":0\r\n");
     queue_writes(table, "APPEND", TORC_LIST_KEYS_MAX);
     check_start(table, "EXEC\r\n", "*1024\r\n:1\r\n");
     clear(table);
@@ -615,7 +614,7 @@ int main(void)
         cmocka_unit_test(test_a_refusal_in_a_pipeline_is_that_of_one_command),
         cmocka_unit_test(test_a_pipeline_keeps_time_for_its_single_commands),
         cmocka_unit_test(test_many_keys_before_an_upgrade_is_finished_and_in_a_full_partition),
-        cmocka_unit_test(test_rename_of_a_large_collection_is_refused_by_name),
+        cmocka_unit_test(test_rename_of_a_large_collection_needs_the_upgrade),
         cmocka_unit_test(test_a_pop_without_memory_for_its_answer),
         cmocka_unit_test(test_a_transaction_beyond_the_limits_changes_nothing),
         cmocka_unit_test(test_the_longest_value_with_a_condition),

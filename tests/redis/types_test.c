@@ -5,6 +5,7 @@
  * nil]".
  */
 #include "tests/redis/table.h"
+#include "tools/redis/executor/job.h"
 
 #define TEXT_BYTES (8u << 20)
 #define PADDING    700 /* bytes for which @ stands */
@@ -219,6 +220,39 @@ static void test_groups_count_exactly(void **state)
     clear(table);
 }
 
+/* Runs a command, and between its parts another one on a second connection. */
+static void play_beside(struct table *table, const char *shape, const char *other_shape)
+{
+    struct connection *own = table->connection, *other = connection_open(&table->door, NULL);
+    send_shape(table, shape);
+    table->connection = other;
+    while (own->first != NULL) {
+        door_step(&table->door);
+        played_step(false);
+        if (own->first != NULL && own->first->job != NULL && own->first->job->parts.has_begun)
+            send_shape(table, other_shape);
+        played_step(true);
+    }
+    settle(table);
+    assert_true(table->bytes != 0);
+    untouch(table);
+    connection_close(other);
+    table->connection = own;
+}
+
+static void test_others_move_ranks_between_parts(void **state)
+{
+    (void)state;
+    struct table *table = lay_large();
+    PLAY(table, {"RPUSH l {1:4000:# x}", "8000"}, {"ZADD z {0:4999:# #}", "5000"});
+    play_beside(table, "LREM l 0 x", "LPOP l 10");
+    expect_reply(table, "LREM", "4000");
+    play_beside(table, "ZREMRANGEBYRANK z 99 4899", "ZREM z 0 1 2");
+    expect_reply(table, "ZREMRANGEBYRANK", "4801");
+    PLAY(table, {"LPOS l x", "nil"}, {"ZRANGE z 0 -1", "[{3:98:#} {4900:4999:#}]"});
+    clear(table);
+}
+
 static void test_a_transaction_is_never_divided(void **state)
 {
     (void)state;
@@ -273,6 +307,7 @@ int main(void)
         cmocka_unit_test(test_large_streams),
         cmocka_unit_test(test_groups_count_exactly),
         cmocka_unit_test(test_a_transaction_is_never_divided),
+        cmocka_unit_test(test_others_move_ranks_between_parts),
         cmocka_unit_test(test_limits),
         cmocka_unit_test(test_a_full_partition),
         cmocka_unit_test(test_before_the_upgrade),

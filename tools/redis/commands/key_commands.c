@@ -84,8 +84,8 @@ struct transfer {
     bool replaces, removes;
     bool is_written;
     const struct torc_done *look; /* of the source */
-    struct torc_bytes records;    /* of a stream's groups */
-    const struct torc_done *content;
+    uint32_t total, copied;       /* elements; then the records of a stream's groups */
+    bool is_at_records;
 };
 
 static struct torc_action *add_to(
@@ -96,32 +96,45 @@ static struct torc_action *add_to(
     return action;
 }
 
-static void add_elements(
-    struct plan *plan, const struct transfer *transfer, struct torc_bytes elements)
+static void add_elements(struct plan *plan, struct transfer *transfer, struct torc_bytes elements)
 {
     const uint8_t type = transfer->look->type;
     const enum torc_do verb = type == TORC_TYPE_LIST     ? TORC_DO_INSERT
                               : type == TORC_TYPE_STREAM ? TORC_DO_APPEND
                                                          : TORC_DO_SET;
-    add_to(plan, transfer, TORC_DO_DELETE, TORC_TYPE_NONE);
-    for (struct torc_element element; torc_elements_next(&elements, &element);) {
-        struct torc_action *action = add_to(plan, transfer, verb, type);
+    if (transfer->copied == 0 && !transfer->is_at_records)
+        add_to(plan, transfer, TORC_DO_DELETE, TORC_TYPE_NONE);
+    for (struct torc_element element; torc_elements_next(&elements, &element); transfer->copied++) {
+        struct torc_action *action =
+            add_to(plan, transfer, transfer->is_at_records ? TORC_DO_SET : verb, type);
+        action->flags = transfer->is_at_records ? TORC_GROUPS : 0;
         action->name = element.name;
         action->value = element.value;
         action->number = type == TORC_TYPE_LIST ? -1 : 0;
     }
-    elements = transfer->records;
-    for (struct torc_element record; torc_elements_next(&elements, &record);) {
-        struct torc_action *action = add_to(plan, transfer, TORC_DO_SET, type);
-        action->flags = TORC_GROUPS;
-        action->name = record.name;
-        action->value = record.value;
-    }
-    if (type == TORC_TYPE_STREAM) {
+    if (type == TORC_TYPE_STREAM && transfer->copied == transfer->total &&
+        !transfer->is_at_records) {
         struct torc_action *highest = add_to(plan, transfer, verb, type);
         highest->flags = TORC_NO_VALUES;
         highest->name = transfer->look->value;
     }
+}
+
+/* The next elements are the result of the round's last action. A copy is never made in parts. */
+static enum plan_next read_elements(struct plan *plan, const struct transfer *transfer)
+{
+    struct torc_action *range =
+        plan_add(plan, TORC_DO_RANGE, transfer->look->type, plan_word(plan, 1));
+    /* A stream with groups refuses a range without any flag: torc/actions.h. */
+    if (range->type == TORC_TYPE_STREAM)
+        range->flags = TORC_BY_NAME | (transfer->is_at_records ? TORC_GROUPS : 0);
+    range->skip = transfer->copied;
+    range->last_number = -1;
+    if (plan->portion == PLAN_WHOLE || plan->is_short)
+        return PLAN_MORE;
+    range->flags |= TORC_PARTLY;
+    range->limit = plan->portion;
+    return PLAN_PART;
 }
 
 /* `content` is the result of a GET or of a RANGE. */
@@ -132,20 +145,19 @@ static enum plan_next write_copy(
         add_to(plan, transfer, TORC_DO_PUT, TORC_TYPE_NONE)->value = content->value;
     else
         add_elements(plan, transfer, content->elements);
+    if (transfer->look->type == TORC_TYPE_STREAM && transfer->copied == transfer->total &&
+        !transfer->is_at_records) {
+        transfer->is_at_records = true;
+        transfer->total = content->examined;
+        transfer->copied = 0;
+    }
+    if (transfer->copied < transfer->total)
+        return read_elements(plan, transfer);
     add_to(plan, transfer, TORC_DO_EXPIRE, TORC_TYPE_NONE)->expiry = transfer->look->expiry_ms;
     if (transfer->removes)
         keys_add_first(plan, TORC_DO_DELETE);
     transfer->is_written = true;
     return PLAN_LAST;
-}
-
-/* A stream with groups refuses a range without any flag: torc/actions.h. */
-static enum plan_next read_all(struct plan *plan, uint8_t type, uint32_t flags)
-{
-    struct torc_action *range = plan_add(plan, TORC_DO_RANGE, type, plan_word(plan, 1));
-    range->flags = flags | (type == TORC_TYPE_STREAM ? TORC_BY_NAME : 0);
-    range->last_number = -1;
-    return PLAN_MORE;
 }
 
 /* Returns PLAN_REPLIED without a reply, unless it has an error. */
@@ -160,14 +172,8 @@ static enum plan_next run_transfer(struct plan *plan, struct transfer *transfer)
     }
     if (transfer->is_written)
         return PLAN_REPLIED;
-    if (plan->round == 2)
-        transfer->content = plan->done;
-    if (plan->round == 2 && plan->done->examined != 0)
-        return read_all(plan, TORC_TYPE_STREAM, TORC_GROUPS);
-    if (plan->round == 3)
-        transfer->records = plan->done->elements;
     if (plan->round >= 2)
-        return write_copy(plan, transfer, transfer->content);
+        return write_copy(plan, transfer, &plan->done[plan->count - 1]);
     transfer->look = plan->done;
     if (transfer->look->status != TORC_STATUS_OK ||
         (!transfer->replaces && plan->done[2].status == TORC_STATUS_OK) ||
@@ -175,15 +181,8 @@ static enum plan_next run_transfer(struct plan *plan, struct transfer *transfer)
         return PLAN_REPLIED;
     if (transfer->look->type == TORC_TYPE_STRING)
         return write_copy(plan, transfer, &plan->done[1]);
-    if (transfer->look->number > TORC_LIST_ELEMENTS_MAX) {
-        reply_error(plan->reply,
-            "ERR '%.*s' writes the collection again in one transaction, which takes %u elements; "
-            "this %s has %lld, and was not changed",
-            WORD_UP_TO(plan_word(plan, 0), 16), TORC_LIST_ELEMENTS_MAX,
-            key_type_name(transfer->look->type), (long long)transfer->look->number);
-        return PLAN_REPLIED;
-    }
-    return read_all(plan, transfer->look->type, 0);
+    transfer->total = (uint32_t)transfer->look->number;
+    return read_elements(plan, transfer);
 }
 
 static bool needs_reply(const struct plan *plan, enum plan_next next)

@@ -17,6 +17,7 @@
 #include "lib/client/scanner.h"
 #include "tools/redis/commands/commands.h"
 #include "tools/redis/commands/keys.h"
+#include "tools/redis/executor/job.h"
 #include "tools/redis/session/connection.h"
 #include "tools/redis/session/errors.h"
 
@@ -240,6 +241,10 @@ static struct scan *begin(struct command *command, uint32_t lanes, void (*reply)
             .context = scan,
             .client = command->connection->login->client,
             .lanes_max = lanes}};
+    /* At another level it would wait for the keys that its own script creates or deletes. */
+    const struct job *job = command->parent != NULL ? command->parent->job : NULL;
+    if (job != NULL && job->view.writes != 0 && view_is_open(&job->view))
+        scan->scanner.scan.level = TORC_READ_LOCAL;
     command->scan = scan;
     return scan;
 }

@@ -63,13 +63,15 @@ struct element *element_of(struct elements *elements, uint64_t collection, int64
     return element;
 }
 
-void element_ask(const struct element *element, struct torc_action *action)
+void element_ask(const struct element *element, int64_t front, struct torc_action *action)
 {
     action->type = element->type;
-    if (element->type == TORC_TYPE_LIST)
+    if (element->type == TORC_TYPE_LIST) {
         memcpy(&action->number, element->name.data, sizeof action->number);
-    else
+        action->number -= front;
+    } else {
         action->name = element->name;
+    }
 }
 
 /* ---- the ends of lists ---- */

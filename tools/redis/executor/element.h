@@ -42,8 +42,8 @@ int64_t element_position(const struct torc_action *action, int64_t front, int64_
 struct element *element_of(struct elements *elements, uint64_t collection, int64_t position,
     const struct torc_action *action, struct scratch *memory);
 
-/* Completes an ELEMENT that reads it as it was before the transaction. */
-void element_ask(const struct element *element, struct torc_action *action);
+/* Completes an ELEMENT that reads it from a list that begins at `front`, or by its name. */
+void element_ask(const struct element *element, int64_t front, struct torc_action *action);
 
 /* Runs such an action as a node does, but tells no rank or length. New values go to `memory`.
  * False: there is none. */

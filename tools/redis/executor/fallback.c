@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tools/redis/executor/fallback.h"
 
-#include <inttypes.h>
-#include <stdio.h>
+#include <torc/admin.h>
 
-#include "engine/wire/actions.h"
+#include "engine/base/mutant.h"
+#include "engine/wire/level.h"
 #include "tools/redis/executor/job.h"
 #include "tools/redis/session/connection.h"
 
-/* ---- the choice ---- */
+#define PORTION 16384u /* elements in a round of a large job, which bounds its memory */
 
 bool fallback_to_calls(const struct task *task, enum torc_status refusal)
 {
@@ -39,88 +39,94 @@ unsigned fallback_step_mode(const struct job *job)
 {
     if ((job->fallback.lacks_lists && !fallback_may_divide(job)) || job->fallback.needs_results)
         return 0;
-    return STEP_MAY_DEFER | (job->is_alone ? STEP_MAY_PART : 0u);
+    return STEP_MAY_DEFER | (job->fallback.may_part ? STEP_MAY_PART : 0u);
 }
 
-/* False: nothing smaller can be tried. */
-static bool shrink(struct job *job, const struct task *task)
+/* The job goes on within the limits of a list. */
+static void make_short(struct job *job, enum torc_status cause, enum torc_tx_limit limit)
 {
     struct fallback *fallback = &job->fallback;
-    const bool is_read = task != NULL && task != &job->command->task &&
-                         !wire_action_writes(&task->action[task->count - 1]);
-    /* Any job may read in portions, but only a command that stands alone may write in them. */
-    if ((job->is_alone || is_read) && fallback->portion > 1) {
-        fallback->portion =
-            fallback->portion == PLAN_WHOLE ? TORC_LIST_KEYS_MAX : fallback->portion / 2;
+    fallback->reach = VIEW_SHORT;
+    fallback->portion = PLAN_WHOLE;
+    fallback->cause = cause;
+    fallback->limit = limit;
+    /* The longest keys and values fit only plain calls, also those of an MSET. */
+    fallback->may_part = job->is_alone && (limit == TORC_TX_LIMIT_UPGRADE || !job->view.adds ||
+                                              fallback_may_divide(job));
+}
+
+/* Before the client knows the level, libtorc finds that out. */
+static void check_level(struct job *job)
+{
+    if (job->fallback.reach == VIEW_SHORT)
+        return;
+    const uint32_t level = torc_client_level(job->command->connection->login->client);
+    if (job->fallback.lacks_lists || (level != 0 && level < LEVEL_0_3) || MUTANT(proxy_never_opens))
+        make_short(job, TORC_STATUS_TOO_LARGE, TORC_TX_LIMIT_UPGRADE);
+}
+
+void fallback_begin(struct job *job)
+{
+    job->fallback.lacks_lists = door_lacks_lists(job->command->connection->door);
+    if (job->fallback.lacks_lists || job->attempts.lost != 0)
+        check_level(job);
+}
+
+/* False: there is no other way. */
+static bool after_too_large(struct job *job, const struct task *task)
+{
+    struct fallback *fallback = &job->fallback;
+    const enum torc_tx_limit limit =
+        task->way == TASK_ALONE ? TORC_TX_LIMIT_LIST : job->view.exceeded;
+    const bool is_of_list = limit == TORC_TX_LIMIT_LIST || limit == TORC_TX_LIMIT_ONE_ACTION;
+    check_level(job);
+    if (fallback->reach == VIEW_SHORT)
+        return parts_shrink(job, task);
+    fallback->limit = limit;
+    /* A SCAN promises no single moment, and may be a part of a script that holds its keys. */
+    if (is_of_list && fallback->reach == VIEW_MAY_OPEN && job->command->scan == NULL) {
+        fallback->reach = VIEW_LARGE;
+        fallback->portion = fallback_may_divide(job) ? PLAN_WHOLE : PORTION;
         return true;
     }
-    if (task == NULL || !job->view.has_deferred || fallback->has_parts)
+    if (!is_of_list && limit != TORC_TX_LIMIT_UPGRADE && limit != TORC_TX_LIMIT_KEY_BYTES &&
+        limit != TORC_TX_LIMIT_VALUE_BYTES)
         return false;
-    /* Reads then leave the commit, and so do all writes to a string but the last. That one is a
-     * plain call, which takes a longer key and value than a list does. */
-    fallback->needs_results = true;
+    make_short(job, TORC_STATUS_TOO_LARGE, limit);
     return true;
 }
 
 enum fallback_way fallback_choose(
     struct job *job, const struct task *task, enum torc_status refusal)
 {
+    const struct view *view = &job->view;
+    /* Holds need memory, a session and the right to write. Removals and reads do without. */
+    if (job->fallback.reach != VIEW_SHORT && task->way != TASK_ALONE &&
+        ((refusal == TORC_STATUS_FULL && !view->adds) ||
+            ((refusal == TORC_STATUS_FORBIDDEN || refusal == TORC_STATUS_SESSIONS_FULL) &&
+                view->writes == 0))) {
+        make_short(job, refusal, TORC_TX_LIMIT_LIST);
+        return FALLBACK_AGAIN;
+    }
     if (!fallback_exists(refusal))
         return FALLBACK_NONE;
-    if (refusal == TORC_STATUS_UPGRADE ? !job->fallback.lacks_lists : shrink(job, task))
+    if (refusal == TORC_STATUS_UPGRADE ? !job->fallback.lacks_lists : after_too_large(job, task))
         return FALLBACK_AGAIN;
     return fallback_may_split(job->command) ? FALLBACK_SPLIT : FALLBACK_NONE;
 }
 
-/* ---- parts ---- */
-
-static void log_parts(const struct job *job)
+void fallback_reply_failure(const struct job *job)
 {
-    const struct connection *connection = job->command->connection;
-    if (!job->may_write || connection->door->has_logged_parts)
-        return;
-    connection->door->has_logged_parts = true;
-    (void)fprintf(stderr,
-        "torc-redis: client %" PRIu64 " sent a %s that is too large for one transaction, so it "
-        "takes effect in parts. This is logged once\n",
-        connection->id, job->command->kind->name);
-}
-
-bool fallback_end_part(struct job *job)
-{
-    if (!job->is_alone || job->step->next != PLAN_PART)
-        return false;
-    log_parts(job);
-    job->fallback.plan = job->step->plan;
-    job->fallback.reply_bytes = job->step->reply.buffer.used;
-    job->fallback.has_parts = true;
-    command_extend(job->command);
-    return true;
-}
-
-void fallback_resume_part(struct job *job)
-{
-    const struct fallback *fallback = &job->fallback;
-    struct plan *plan = &job->step->plan;
-    plan->round = fallback->plan.round;
-    plan->state = fallback->plan.state;
-    plan->done = fallback->plan.done;
-    plan->count = fallback->plan.count;
-    plan->portion = fallback->portion;
-    job->step->done = NULL;
-    job->step->reply.buffer.used = fallback->reply_bytes;
-}
-
-/* Clients repeat a command by the first word of its error, which must not stay then. */
-void fallback_admit_parts(const struct job *job)
-{
+    const struct view *view = &job->view;
     struct reply *reply = &job->command->reply;
-    char cause[400];
-    if (!job->fallback.has_parts || !job->may_write || reply->buffer.used <= 3 ||
-        reply->buffer.bytes[1] == 'U')
-        return;
-    snprintf(cause, sizeof cause, "%.*s", (int)reply->buffer.used - 3,
-        (const char *)reply->buffer.bytes + 1);
-    reply_rewind(reply, 0);
-    reply_error(reply, "ERR only a first part of this large command took effect: %s", cause);
+    if (view->failure.outcome != TORC_REFUSED || view->failure.status != TORC_STATUS_TOO_LARGE)
+        task_reply_failure(reply, view->failed, &view->failure);
+    else if (job->fallback.cause == TORC_STATUS_FULL)
+        reply_error(reply, "OOM a partition has no memory left for a transaction of this size; "
+                           "removals work outside of MULTI and scripts");
+    else if (job->fallback.cause == TORC_STATUS_FORBIDDEN)
+        reply_error(reply, "NOPERM a transaction of this size needs the right to write its keys");
+    else
+        reply_error(reply, "ERR too large for one transaction, so nothing was changed: %s",
+            torc_tx_limit_text(job->fallback.limit));
 }

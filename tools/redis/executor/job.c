@@ -13,7 +13,7 @@
 
 #define ROUND_TRIPS_FEW   4u /* of an attempt; further ones count as work, if each takes */
 #define PROMPT_SHARE      8u /* at most this part of the timeout */
-#define CONFLICTS_PATIENT 2u /* then plain writes of this door wait for the job */
+#define CONFLICTS_PATIENT 2u /* then plain writes of this proxy wait for the job */
 
 static struct door *door_of(const struct job *job)
 {
@@ -36,7 +36,7 @@ struct job *job_create(struct command *command, uint32_t steps, void (*ended)(st
         .spare_ns = door->settings->sandbox->limit_ns,
         .is_stale = true,
         .count = steps};
-    view_init(&job->view, command);
+    view_init(&job->view, command, &job->attempts);
     return command->job = job;
 }
 
@@ -49,6 +49,8 @@ void job_step(
         .plan = {.words = words, .memory.budget = budget},
         .reply = {.buffer.budget = budget, .is_resp3 = job->command->reply.is_resp3}};
     job->may_write |= (kind->flags & COMMAND_WRITE) != 0 && kind->run != run_eval;
+    if (kind->run == run_eval)
+        job->scripts_end = i + 1;
 }
 
 void job_free(struct job *job)
@@ -70,7 +72,7 @@ static void end(struct job *job, enum job_outcome outcome)
 
 void job_fail(struct job *job)
 {
-    fallback_admit_parts(job);
+    parts_admit(job);
     end(job, JOB_FAILED);
 }
 
@@ -84,15 +86,16 @@ static void refuse(struct job *job, const char *error)
 static void begin_again(struct job *job)
 {
     script_run_rewind(job->script);
-    view_free(&job->view);
-    view_init(&job->view, job->command);
+    fallback_begin(job);
+    if (job->conflicts != 0 && job->fallback.reach != VIEW_SHORT)
+        script_run_lost(job->script);
+    view_restart(&job->view, job->fallback.reach);
     scratch_free(&job->command->task_memory);
-    job->fallback.lacks_lists = door_lacks_lists(door_of(job));
     job->bucket = job->command->bucket;
     job->at = job->round_trips = job->steps_read_ahead = 0;
     job->is_stale = false;
-    if (job->fallback.has_parts)
-        fallback_resume_part(job);
+    if (job->parts.has_begun)
+        parts_resume(job);
     else
         for (uint32_t i = 0; i < job->count; i++)
             step_clear(&job->step[i]);
@@ -118,7 +121,8 @@ static void undo_step(struct job *job)
 void job_excuse(struct job *job, uint64_t worked_ns)
 {
     const uint64_t ns = worked_ns < job->spare_ns ? worked_ns : job->spare_ns;
-    if (job->conflicts >= CONFLICTS_PATIENT) /* work that keeps losing is a wait */
+    /* Work that keeps losing is a wait. */
+    if (job->conflicts >= CONFLICTS_PATIENT && !view_is_open(&job->view))
         return;
     job->spare_ns -= ns;
     command_postpone(job->command, ns);
@@ -136,6 +140,7 @@ void job_prepare(struct job *job, struct step *step, uint16_t bucket, uint64_t n
     plan->random = XXH3_64bits_withSeed(&number, sizeof number, job->random);
     plan->bucket = bucket;
     plan->portion = job->fallback.portion;
+    plan->is_short = job->fallback.reach == VIEW_SHORT;
 }
 
 /* The first round of a plan depends only on its words. So the strings that the following steps
@@ -189,7 +194,7 @@ static enum step_result run_steps(struct job *job)
     const struct view *view = &job->view;
     if (view->wanted != NULL)
         return STEP_ASKS;
-    while (job->at < job->count && !job->has_ended && !view->lacks_memory && !view_is_full(view)) {
+    while (job->at < job->count && !job->has_ended && !view->lacks_memory) {
         const enum step_result result = run_step(job, &job->step[job->at]);
         if (result == STEP_ASKS || result == STEP_PAUSES)
             return result;
@@ -222,14 +227,15 @@ static void turn_begins(struct lane_turn *turn)
 
 static bool may_lose(const struct job *job)
 {
-    return job->may_write || job->view.writes != 0 || job->conflicts != 0;
+    return job->may_write || job->view.writes != 0 || job->conflicts != 0 ||
+           job->attempts.lost != 0;
 }
 
 /* False: the job waits. It then begins again, since its time is that of its turn. */
 static bool has_turn(struct job *job)
 {
     struct lanes *lanes = &door_of(job)->lanes;
-    if (job->turn.has_joined)
+    if (job->turn.has_joined || view_is_open(&job->view)) /* those before it may need its keys */
         return true;
     for (const struct view_key *key = job->view.keys; key != NULL; key = key->next)
         lanes_name(&job->turn, key->name.bucket, key->name.key);
@@ -263,6 +269,7 @@ static bool must_queue(const struct job *job)
 static void conflict(struct job *job)
 {
     job->is_stale = true;
+    job->attempts.lost += job->attempts.lost == 0 && !MUTANT(loser_holds_nothing);
     if (job->turn.only_reads) /* it joins again, for a turn of its own */
         lanes_leave(&door_of(job)->lanes, &job->turn);
     if (++job->conflicts >= CONFLICTS_PATIENT && job->turn.has_joined)
@@ -290,7 +297,7 @@ static bool take_verdict(struct job *job)
     } else if (view->verdict == VIEW_CONFLICT) {
         conflict(job);
     } else if (view->verdict == VIEW_FAILED && !falls_back(job, view->failed, refusal)) {
-        task_reply_failure(&job->command->reply, view->failed, &view->failure);
+        fallback_reply_failure(job);
         job_fail(job);
     }
     return view->verdict == VIEW_AGREES && !view->lacks_memory;
@@ -315,7 +322,7 @@ static void committed(struct view *view)
         for (uint32_t i = 0; i < job->count; i++)
             if (job->step[i].done != NULL)
                 step_committed(&job->step[i]);
-        job->is_stale = fallback_end_part(job);
+        job->is_stale = parts_go_on(job);
         if (!job->is_stale)
             end(job, JOB_DONE);
     }
@@ -337,14 +344,11 @@ static void work(struct job *job)
         return;
     if (view->lacks_memory) {
         refuse(job, ERROR_NO_MEMORY);
-    } else if (view_is_full(view)) {
-        if (!falls_back(job, NULL, TORC_STATUS_TOO_LARGE))
-            refuse(job, ERROR_TOO_LARGE);
     } else if (result == STEP_ASKS) {
         job->asked_ns = door_of(job)->now_ns;
-        if (!may_lose(job) || has_turn(job))
+        if ((!may_lose(job) || has_turn(job)) && script_run_may_ask(job))
             view_ask(view, answered);
-    } else if (job->fallback.has_parts || !must_queue(job) || has_turn(job)) {
+    } else if (job->parts.has_begun || !must_queue(job) || has_turn(job)) {
         view_commit(
             view, job->is_alone ? 0 : TORC_LIST_NO_VERSIONS, fallback_may_divide(job), committed);
     }

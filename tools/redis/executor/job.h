@@ -6,7 +6,7 @@
  *   run the steps <-> ask
  *     ^    |           |
  *     |    +-> commit -|-> reply
- *     +----------+-----+   a key has changed
+ *     +----------+-----+   a key has changed: the next attempt holds its keys
  *
  * docs/internals/redis.md explains it.
  */
@@ -15,6 +15,7 @@
 
 #include "tools/redis/executor/fallback.h"
 #include "tools/redis/executor/lanes.h"
+#include "tools/redis/executor/parts.h"
 #include "tools/redis/executor/step.h"
 
 enum job_outcome {
@@ -31,14 +32,17 @@ struct job {
     const struct watched *watched;
     /* Is called at the end. The steps have their replies if the outcome is JOB_DONE. */
     void (*ended)(struct job *job);
-    bool is_alone;   /* it has one step, which may take effect in parts */
+    bool is_alone;   /* it is one command, and no MULTI or script */
     bool needs_turn; /* it joins the lanes even if it reads nothing */
     bool may_write;  /* so it takes turns */
     enum job_outcome outcome;
     struct view view;
+    struct torc_tx_attempts attempts;
     struct fallback fallback;
+    struct parts parts;
     struct script_run *script; /* of the step under way; NULL before the first */
     uint32_t at, count;        /* steps */
+    uint32_t scripts_end;      /* no step from this one on is a script */
     uint32_t conflicts;
     uint64_t spare_ns; /* by which its deadline may still move: see job_excuse */
 

@@ -55,10 +55,10 @@ enum plan_next {
     /* The next call may add further actions. */
     PLAN_MORE,
     /*
-     * Only if `portion` is not PLAN_WHOLE: as PLAN_MORE, but if the command runs alone, all rounds
-     * so far take effect now, and others may see that. From then on the plan begins again with the
-     * call that follows this one: its state and reply are as they were then, but memory from
-     * plan_take is as the plan left it.
+     * Only if `portion` is not PLAN_WHOLE: as PLAN_MORE, but of its results only the bytes outlast
+     * the next call. On the way in parts (parts.h), all rounds so far take effect now. From then on
+     * the plan begins again with the call that follows this one: its state and reply are as they
+     * were then, but memory from plan_take is as the plan left it.
      */
     PLAN_PART,
 };
@@ -77,7 +77,7 @@ struct plan {
     uint32_t round;  /* calls before this one */
 
     /*
-     * The results of the round before, one for each action. Those of PLAN_MORE and PLAN_PART stay
+     * The results of the round before, one for each action. Those of PLAN_MORE stay
      * valid, with all that they point to, until the plan ends or begins again.
      */
     const struct torc_done *done;
@@ -85,11 +85,12 @@ struct plan {
 
     /*
      * At first PLAN_WHOLE: do all in one round, without TORC_PARTLY. After TOO_LARGE the plan
-     * begins again with 1,024, then 512, and so on down to 1: take at most so many elements or keys
+     * begins again with a number, perhaps several times: take at most so many elements or keys
      * in a round, and use TORC_PARTLY. Go on with PLAN_MORE after reads, and with PLAN_PART after
      * writes. A plan that cannot be divided ignores it, and the client gets an error.
      */
     uint32_t portion;
+    bool is_short; /* no transaction can open, so the limits of a list apply */
 
     /* A round may set this: the plan will not look at the results of so many last actions. */
     uint32_t unseen;

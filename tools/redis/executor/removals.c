@@ -17,9 +17,10 @@ bool removals_as_read(const struct view_key *key, struct torc_action *read)
     const struct view_pending *last = key->state.last;
     if (key->state.is_changed || last->into == NULL || !is_removal(&last->action))
         return false;
+    uint32_t count = 0;
     *read = last->action;
     for (const struct view_pending *i = key->state.first; i != last; i = i->next) {
-        if (i->removed == 0 || i->action.flags != read->flags)
+        if (i->removed == 0 || i->action.flags != read->flags || ++count == TORC_LIST_ELEMENTS_MAX)
             return false;
         if (read->verb == TORC_DO_RANGE ||
             word_equals(word_from(i->action.value), word_from(read->value)))

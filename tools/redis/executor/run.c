@@ -153,6 +153,15 @@ void command_extend(struct command *command)
         i->deadline_ns = command->deadline_ns;
 }
 
+void command_allow(struct command *command, uint64_t deadline_ns)
+{
+    if (deadline_ns <= command->deadline_ns)
+        return;
+    command->deadline_ns = deadline_ns;
+    for (struct command *i = command->connection->waiting; i != NULL; i = i->next)
+        i->deadline_ns = deadline_ns;
+}
+
 static void postpone(struct command *command, uint64_t ns, uint64_t latest_ns)
 {
     if (command->deadline_ns < latest_ns)

@@ -10,15 +10,31 @@ static void end_round(struct step *step)
     step->done = NULL;
 }
 
+/* NULL: no memory. */
+static struct torc_done *room_for_results(struct step *step, unsigned mode)
+{
+    struct plan *plan = &step->plan;
+    const size_t bytes = plan->actions * sizeof *step->done;
+    if (step->next == PLAN_LAST && plan->actions == 1)
+        return &step->only;
+    if (step->next != PLAN_PART || (mode & STEP_MAY_PART) != 0 || bytes == 0)
+        return plan_take(plan, bytes);
+    step->reused.budget = plan->memory.budget;
+    step->reused.used = 0;
+    return (void *)buffer_add(&step->reused, bytes);
+}
+
 enum step_result step_run(struct step *step, struct view *view, unsigned mode)
 {
     struct plan *plan = &step->plan;
     for (;;) {
         if (step->done == NULL) {
             step->next = plan_call(plan, step->function);
-            if (step->next == PLAN_REPLIED)
+            if (step->next == PLAN_REPLIED) {
+                buffer_free(&step->reused);
                 return STEP_REPLIED;
-            step->done = plan_take(plan, plan->actions * sizeof *step->done);
+            }
+            step->done = room_for_results(step, mode);
             step->is_applied = false;
             view->lacks_memory |= step->done == NULL;
         }
@@ -53,6 +69,7 @@ void step_committed(struct step *step)
 void step_clear(struct step *step)
 {
     plan_clear(&step->plan);
+    buffer_free(&step->reused);
     buffer_free(&step->reply.buffer);
     step->reply.is_cut = step->is_undone = false;
     step->done = NULL;

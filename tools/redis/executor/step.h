@@ -18,7 +18,7 @@ enum step_result {
 
 enum step_mode {
     STEP_MAY_DEFER = 1, /* nothing needs its reply before the commit */
-    STEP_MAY_PART = 2,  /* it is the only step */
+    STEP_MAY_PART = 2,  /* parts.h */
 };
 
 struct step {
@@ -28,12 +28,14 @@ struct step {
     struct reply reply;
     enum plan_next next;    /* of the round under way */
     struct torc_done *done; /* for its results; NULL: no round is under way */
+    struct torc_done only;  /* is `done` for a last round of one action */
+    struct buffer reused;   /* is `done` for the rounds of a large write */
     bool is_applied;        /* that round */
     bool is_undone;         /* it keeps its reply, and does not run again in this attempt */
 };
 
 /* Calls the plan until it has replied or lacks results. `mode` has bits of enum step_mode. The
- * caller looks at view->lacks_memory and view_is_full. */
+ * caller looks at view->lacks_memory. */
 enum step_result step_run(struct step *step, struct view *view, unsigned mode);
 
 /* The commit has filled in the results of a deferred step, and they are valid now. A last round

@@ -220,7 +220,7 @@ static int submit_list(struct task *task, uint64_t timeout_ns)
         .count = task->count,
         .flags = task->flags,
         .timeout_ns = timeout_ns};
-    if (task->count > TORC_LIST_ACTIONS_MAX)
+    if (task->way == TASK_ALONE && task->count > TORC_LIST_ACTIONS_MAX)
         return -TORC_ETOOBIG;
     if (task->way == TASK_IN_TX)
         return torc_client_tx_act(*task->tx, &list, acted, task);

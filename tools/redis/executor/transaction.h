@@ -9,7 +9,7 @@
 
 #include "tools/redis/commands/command.h"
 
-#define TRANSACTION_COMMANDS_MAX 10000u
+#define TRANSACTION_COMMANDS_MAX 1000000u
 
 struct connection;
 

@@ -7,9 +7,11 @@
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
 #include "engine/wire/actions.h"
+#include "engine/wire/groups.h"
 #include "tools/redis/session/connection.h"
 
 #define SLOTS_MIN 16u
+#define LARGE_NS  UINT64_C(60000000000) /* that a large job may take, with all its attempts */
 
 /* ---- memory ---- */
 
@@ -31,10 +33,12 @@ bool view_keep(struct torc_done *done, struct scratch *memory)
     return keep_bytes(&done->value, memory) && keep_bytes(&done->elements, memory);
 }
 
-void view_init(struct view *view, struct command *command)
+void view_init(struct view *view, struct command *command, struct torc_tx_attempts *attempts)
 {
     struct door *door = command->connection->door;
     *view = (struct view){.command = command,
+        .attempts = attempts,
+        .latest_ns = door->now_ns + LARGE_NS,
         .memory.budget = &door->budget,
         .requests.budget = &door->budget,
         .now_ms = door->now_ms};
@@ -45,14 +49,19 @@ void view_init(struct view *view, struct command *command)
 void view_drop_writes(struct view *view)
 {
     TORC_ASSERT(view->asking == 0);
-    torc_tx_rollback(view->tx);
-    view->tx = NULL;
+    const bool keeps_holds = view_is_open(view);
+    if (keeps_holds) {
+        view->lacks_memory |= torc_tx_drop_writes(view->tx) != 0;
+    } else {
+        torc_tx_rollback(view->tx);
+        view->tx = NULL;
+    }
     view->memory.budget->used -= view->tx_bytes;
     view->tx_bytes = view->keys_used = 0;
     TAILQ_CONCAT(&view->spare, &view->pending, link);
     for (struct view_key *key = view->keys; key != NULL; key = key->next) {
         buffer_free(&key->written);
-        key->state = (struct view_state){0};
+        key->state = (struct view_state){.is_in_tx = keeps_holds && key->state.is_in_tx};
         key->is_used = key->is_read;
         view->keys_used += key->is_used;
     }
@@ -60,6 +69,8 @@ void view_drop_writes(struct view *view)
 
 void view_free(struct view *view)
 {
+    torc_tx_rollback(view->tx);
+    view->tx = NULL;
     view_drop_writes(view);
     scratch_free(&view->memory);
     scratch_free(&view->requests);
@@ -86,12 +97,12 @@ static bool add_slots(struct view *view)
     return true;
 }
 
-/* NULL: no memory, or the view is full. */
+/* NULL: no memory. */
 static struct view_key *key_of(struct view *view, const struct torc_action *action, bool uses)
 {
     const struct torc_bytes name = action->key;
     const uint64_t hash = XXH3_64bits_withSeed(name.data, name.bytes, (uintptr_t)view);
-    if (view_is_full(view) || (view->key_count == view->slots && !add_slots(view)))
+    if (view->key_count == view->slots && !add_slots(view))
         return NULL;
     struct view_key *key = view->slot[hash % view->slots];
     while (key != NULL && (key->hash != hash || !wire_action_same_key(&key->name, action)))
@@ -121,6 +132,26 @@ static void want(struct view *view, struct view_key *key, enum view_want what)
         view->wanted = key;
     }
     key->wants |= (uint8_t)what;
+}
+
+void view_restart(struct view *view, enum view_reach reach)
+{
+    const struct view_key *keys = view->keys;
+    const uint64_t latest_ns = view->latest_ns;
+    struct scratch memory = view->memory;
+    view->memory.last = NULL;
+    view_free(view);
+    view_init(view, view->command, view->attempts);
+    view->reach = reach;
+    view->latest_ns = latest_ns;
+    for (const struct view_key *i = keys; i != NULL && view_holds(view); i = i->next) {
+        struct view_key *key = i->has_look || i->wants != 0 ? key_of(view, &i->name, false) : NULL;
+        if (key != NULL)
+            want(view, key,
+                i->has_value || (i->wants & VIEW_WANTS_VALUE) != 0 ? VIEW_WANTS_VALUE
+                                                                   : VIEW_WANTS_LOOK);
+    }
+    scratch_free(&memory);
 }
 
 bool view_watch(
@@ -338,6 +369,19 @@ static bool run_here(struct view *view, struct view_key *key, struct view_pendin
 
 /* ---- rounds ---- */
 
+/* A large round is cheaper in the cluster than a read of each element for the cache. */
+static bool may_cache(const struct plan *plan, const struct torc_action *action)
+{
+    return !plan->needs_ranks && (plan->actions <= TORC_LIST_ELEMENTS_MAX || record_takes(action));
+}
+
+static bool adds(const struct torc_action *action)
+{
+    return wire_action_writes(action) && action->verb != TORC_DO_DELETE &&
+           action->verb != TORC_DO_UNSET && action->verb != WIRE_DO_ACK &&
+           action->verb != WIRE_DO_DISMISS && (action->flags & TORC_REMOVES) == 0;
+}
+
 /* False: the plan has to wait for its result. */
 static bool apply_one(
     struct view *view, const struct plan *plan, uint32_t i, struct view_pending one, bool defers)
@@ -350,7 +394,7 @@ static bool apply_one(
         add_copy(view, key, one.action);
         return true;
     }
-    if (!follows && !plan->needs_ranks && run_here(view, key, &one, defers)) {
+    if (!follows && may_cache(plan, &one.action) && run_here(view, key, &one, defers)) {
         one.into->version = key->version;
         key->is_read = true;
         return true;
@@ -375,8 +419,11 @@ enum view_result view_apply(
     const bool defers = use != VIEW_NEEDS_RESULTS;
     bool are_known = true, is_known = true;
     view->writes += plan_writes(plan);
-    for (uint32_t i = 0; i < plan->actions && !defers && !plan->needs_ranks; i++)
-        view_read_ahead(view, &plan->action[i], true);
+    for (uint32_t i = 0; i < plan->actions; i++) {
+        view->adds |= adds(&plan->action[i]);
+        if (!defers && may_cache(plan, &plan->action[i]))
+            view_read_ahead(view, &plan->action[i], true);
+    }
     if (view->wanted != NULL)
         return VIEW_NOT_YET;
     for (uint32_t i = 0; i < plan->actions && !view->lacks_memory; i++) {
@@ -390,8 +437,9 @@ enum view_result view_apply(
         }
         if (is_known)
             one.action.flags &= ~(uint32_t)TORC_THEN;
-        /* How far such a write gets depends on the list that it is in. */
-        if (wire_action_writes(&one.action) && use != VIEW_DEFERS_PARTLY)
+        /* How far such a write gets depends on its list, and a short transaction sends it again. */
+        if (wire_action_writes(&one.action) && use != VIEW_DEFERS_PARTLY &&
+            (defers || view->reach == VIEW_SHORT))
             one.action.flags &= ~(uint32_t)TORC_PARTLY;
         is_known = apply_one(view, plan, i, one, defers);
         are_known &= is_known;

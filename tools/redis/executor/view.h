@@ -7,6 +7,8 @@
  * *pending*, as are the writes. When a result is needed, the pending actions of its key go into the
  * transaction. Those that are left go with the commit, which also expects the version of each key
  * whose cache was used.
+ *
+ * The cache is filled outside the transaction, unless that holds its keys or is large.
  */
 #ifndef EXECUTOR_VIEW_H
 #define EXECUTOR_VIEW_H
@@ -41,6 +43,7 @@ struct view_state {
     struct view_pending *first, *last;
     uint64_t collection; /* of its elements in the cache; 0: none */
     int64_t front;       /* of a list: the position of its first element (element.h) */
+    int64_t sent_front;  /* the same, without the pending actions */
     bool is_whole;       /* it has no other elements */
     bool has_record;     /* else it is as `look` says */
     bool is_remote;      /* a write that the cache could not run has outdated it */
@@ -58,7 +61,8 @@ struct view_key {
     struct buffer written; /* the record's value */
     struct view_state state;
     struct element *wanted;
-    uint8_t wants; /* enum view_want */
+    uint32_t asked; /* actions of its request */
+    uint8_t wants;  /* enum view_want */
     bool is_watched, has_look, has_value;
     bool is_read; /* the commit expects its version */
     bool is_used; /* it is a key of the transaction, and not only read ahead */
@@ -67,8 +71,17 @@ struct view_key {
 /* Of several, the last one counts. */
 enum view_verdict { VIEW_AGREES, VIEW_FAILED, VIEW_CONFLICT, VIEW_WATCH_BROKEN };
 
+enum view_reach {
+    VIEW_MAY_OPEN, /* its transaction, if it needs one */
+    VIEW_LARGE,    /* the same, and a list has been too large, so nothing is sent outside of it */
+    VIEW_SHORT,    /* the limits of a list apply, and no key is held before the commit */
+};
+
 struct view {
     struct command *command;
+    struct torc_tx_attempts *attempts;
+    enum view_reach reach;
+    uint64_t latest_ns; /* large requests move the command's deadline, but not beyond this */
     struct torc_transaction *tx; /* NULL: nothing has needed one */
     size_t tx_bytes;             /* of its writes, which count in the budget */
     struct scratch memory, requests;
@@ -80,6 +93,7 @@ struct view {
     bool caches_elements; /* while a script runs: other commands use an element once */
     uint64_t now_ms;
     uint64_t writes;   /* rounds that had one */
+    bool adds;         /* one of them does more than remove */
     bool has_deferred; /* a result was left to the commit */
     bool lacks_memory; /* then nothing else counts */
 
@@ -89,9 +103,24 @@ struct view {
     enum view_verdict verdict;
     const struct task *failed; /* with VIEW_FAILED */
     struct torc_acted failure;
+    enum torc_tx_limit exceeded; /* if the transaction was TOO_LARGE */
 };
 
-void view_init(struct view *view, struct command *command);
+void view_init(struct view *view, struct command *command, struct torc_tx_attempts *attempts);
+
+/* Begins the next attempt. If that holds its keys, it first wants those of the last one. */
+void view_restart(struct view *view, enum view_reach reach);
+
+static inline bool view_is_open(const struct view *view)
+{
+    return view->tx != NULL && torc_tx_is_open(view->tx);
+}
+
+/* True if each key that is read from now on stays held until the end. */
+static inline bool view_holds(const struct view *view)
+{
+    return (view->reach != VIEW_SHORT && view->attempts->lost != 0) || view_is_open(view);
+}
 
 /* Rolls the transaction back. No request may be under way. Only view_init may follow. */
 void view_free(struct view *view);
@@ -124,11 +153,6 @@ enum view_result {
 enum view_result view_apply(
     struct view *view, struct plan *plan, enum view_use use, struct torc_done *done);
 
-static inline bool view_is_full(const struct view *view)
-{
-    return view->keys_used > TORC_LIST_KEYS_MAX;
-}
-
 /* Makes what the key's record has changed a pending action. */
 void view_write_record(struct view *view, struct view_key *key);
 
@@ -137,7 +161,7 @@ bool view_keep(struct torc_done *done, struct scratch *memory);
 
 /* ---- view_requests.c: each sets the verdict and calls `ended`, perhaps at once ---- */
 
-/* Sends a request for each wanted key. */
+/* Asks about all wanted keys. */
 void view_ask(struct view *view, void (*ended)(struct view *view));
 
 /* Uses command->task, with `flags` and `may_divide` as there. The results that it fills in are

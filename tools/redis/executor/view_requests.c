@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What a view sends to the cluster: a request for each wanted key, and the commit.
+ * What a view sends to the cluster: requests for the wanted keys, and the commit.
  */
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
@@ -8,6 +8,10 @@
 #include "tools/redis/executor/removals.h"
 #include "tools/redis/executor/view.h"
 #include "tools/redis/session/connection.h"
+
+/* What a large request gets beyond the timeout. */
+#define ACTION_NS 200000u
+#define BYTE_NS   200u
 
 static struct torc_action verb_on(const struct view_key *key, enum torc_do verb)
 {
@@ -25,6 +29,7 @@ static void fail(struct view *view, const struct task *task, const struct torc_a
 {
     view->failed = task;
     view->failure = *acted;
+    view->exceeded = torc_tx_exceeded(view->command->connection->login->client);
     judge(view, VIEW_FAILED);
 }
 
@@ -41,12 +46,36 @@ static void begin(struct view *view, void (*ended)(struct view *view))
     view->verdict = VIEW_AGREES;
 }
 
-/* ---- the request for one key: [LOOK] [GET] [ELEMENTs] [its pending actions] ---- */
+/* False: no memory. */
+static bool begin_tx(struct view *view)
+{
+    return view->tx != NULL ||
+           (torc_tx_begin(view->command->connection->login->client, &view->tx) == 0 &&
+               (view->reach == VIEW_SHORT || torc_tx_allow_open(view->tx, view->attempts) == 0));
+}
+
+/* Large work is no wait for the cluster, so each of its requests has a timeout of its own. */
+static void submit(const struct view *view, struct task *task)
+{
+    const struct door *door = view->command->connection->door;
+    uint64_t ns = (uint64_t)task->count * ACTION_NS;
+    for (uint32_t i = 0; i < task->count && task->way != TASK_ALONE; i++)
+        ns += task->action[i].value.bytes * BYTE_NS;
+    const bool is_large =
+        view->reach == VIEW_LARGE || ns > (uint64_t)TORC_LIST_KEYS_MAX * ACTION_NS;
+    const uint64_t until_ns = door->now_ns + door_answer_ns(door) + ns;
+    if (is_large && view->reach != VIEW_SHORT && !MUTANT(large_job_has_one_timeout))
+        command_allow(view->command, until_ns < view->latest_ns ? until_ns : view->latest_ns);
+    task_submit(task);
+}
+
+/* ---- a request; for each key: [LOOK] [GET] [ELEMENTs] [its pending actions] ---- */
 
 static void learn_pending(struct view *view, struct view_key *key, const struct torc_done *done)
 {
     struct view_state *state = &key->state;
-    state->is_in_tx = key->is_read = true;
+    key->is_read = true;
+    state->sent_front = state->front;
     for (struct view_pending *i = state->first; i != NULL; i = i->next, done++) {
         state->is_changed |= wire_action_writes(&i->action) && done->status == TORC_STATUS_OK;
         if (state->is_remote)
@@ -62,12 +91,11 @@ static void learn_pending(struct view *view, struct view_key *key, const struct 
 }
 
 /* False: the key has had two versions. */
-static bool learn(struct view *view, struct view_key *key, const struct torc_acted *acted)
+static bool learn(struct view *view, struct view_key *key, const struct torc_done *done)
 {
-    const struct torc_done *done = acted->done;
     if (!key->is_watched && !key->has_look)
         key->version = done->version;
-    for (size_t i = 0; i < acted->count; i++)
+    for (size_t i = 0; i < key->asked; i++)
         if (done[i].version != key->version && !MUTANT(view_mixes_versions))
             return false;
     if (!key->has_look) {
@@ -97,7 +125,7 @@ static bool learn(struct view *view, struct view_key *key, const struct torc_act
 
 struct request {
     struct task task;
-    struct view_key *key;
+    struct view_key *key, *end; /* of the wanted ones */
     struct torc_action action[];
 };
 
@@ -105,8 +133,8 @@ struct request {
 static bool can_do_without(const struct request *request, const struct torc_acted *acted)
 {
     const struct command *command = request->task.command;
-    return !request->key->is_used && acted->status != TORC_STATUS_FORBIDDEN &&
-           acted->status != TORC_STATUS_STOPPED &&
+    return request->task.way == TASK_ALONE && !request->key->is_used &&
+           acted->status != TORC_STATUS_FORBIDDEN && acted->status != TORC_STATUS_STOPPED &&
            command->connection->door->now_ns < command->deadline_ns;
 }
 
@@ -114,17 +142,28 @@ static void answered(struct task *task, const struct torc_acted *acted)
 {
     const struct request *request = (struct request *)task;
     struct view *view = task->context;
-    struct view_key *key = request->key;
-    if (acted->outcome == TORC_DONE ? !learn(view, key, acted) : is_mismatch(acted))
-        judge(view, key->is_watched ? VIEW_WATCH_BROKEN : VIEW_CONFLICT);
-    else if (acted->outcome != TORC_DONE && !can_do_without(request, acted))
+    const struct torc_done *done = acted->done;
+    if (acted->outcome == TORC_DONE) {
+        for (struct view_key *key = request->key; key != request->end; key = key->next_wanted) {
+            if (!learn(view, key, done))
+                judge(view, key->is_watched ? VIEW_WATCH_BROKEN : VIEW_CONFLICT);
+            key->state.is_in_tx |= task->way == TASK_IN_TX;
+            key->wants = 0;
+            done += key->asked;
+        }
+    } else if (is_mismatch(acted)) { /* perhaps an abort, which breaks no WATCH */
+        judge(view, VIEW_CONFLICT);
+    } else if (can_do_without(request, acted)) {
+        request->key->wants = 0;
+    } else {
         fail(view, task, acted);
-    key->wants = 0;
+    }
     if (--view->asking == 0)
         view->ended(view);
 }
 
-/* libtorc copies the writes of a transaction. False: the budget has no room for this one. */
+/* libtorc copies the writes of a transaction. False: the budget has no room for this
+ * one. */
 static bool charge(struct view *view, const struct torc_action *action)
 {
     struct buffer_budget *budget = view->memory.budget;
@@ -136,62 +175,94 @@ static bool charge(struct view *view, const struct torc_action *action)
     return budget->used <= budget->max || view->tx_bytes <= BUFFER_SMALL_BYTES;
 }
 
-/* False: no memory. */
-static bool ask_about(struct view *view, struct view_key *key)
+/* Returns how many actions put_wanted writes at most. */
+static size_t count_wanted(const struct view_key *key)
 {
-    struct torc_action removal = {0};
-    if (key->wants == VIEW_WANTS_RESULTS && removals_as_read(key, &removal))
-        key->wants = VIEW_WANTS_REMOVAL;
-    const struct view_pending *first =
-        (key->wants & VIEW_WANTS_RESULTS) != 0 ? key->state.first : NULL;
-    uint32_t count = 2;
+    size_t count = 2;
     for (const struct element *i = key->wanted; i != NULL; i = i->next_wanted)
         count++;
-    for (const struct view_pending *i = first; i != NULL; i = i->next, count++)
-        if (!charge(view, &i->action))
-            return false;
-    struct request *request =
-        scratch_take(&view->requests, sizeof *request + count * sizeof *request->action);
-    if (request == NULL ||
-        (first != NULL && view->tx == NULL &&
-            torc_tx_begin(view->command->connection->login->client, &view->tx) != 0))
-        return false;
-    count = 0;
+    if ((key->wants & VIEW_WANTS_RESULTS) != 0)
+        for (const struct view_pending *i = key->state.first; i != NULL; i = i->next)
+            count++;
+    return count;
+}
+
+/* Sets key->asked to the number of actions. */
+static void put_wanted(
+    struct view *view, struct view_key *key, bool is_in_tx, struct torc_action *action)
+{
+    uint32_t count = 0;
     if (!key->has_look)
-        request->action[count++] = verb_on(key, TORC_DO_LOOK);
+        action[count++] = verb_on(key, TORC_DO_LOOK);
     if ((key->wants & VIEW_WANTS_VALUE) != 0)
-        request->action[count++] = verb_on(key, TORC_DO_GET);
+        action[count++] = verb_on(key, TORC_DO_GET);
     for (const struct element *i = key->wanted; i != NULL; i = i->next_wanted) {
-        request->action[count] = verb_on(key, TORC_DO_ELEMENT);
-        element_ask(i, &request->action[count++]);
+        action[count] = verb_on(key, TORC_DO_ELEMENT);
+        element_ask(i, is_in_tx && !MUTANT(held_list_keeps_ranks) ? key->state.sent_front : 0,
+            &action[count++]);
     }
-    for (const struct view_pending *i = first; i != NULL; i = i->next)
-        request->action[count++] = i->action;
-    if (key->wants == VIEW_WANTS_REMOVAL)
-        request->action[count++] = removal;
+    if (key->wants == VIEW_WANTS_RESULTS && removals_as_read(key, &action[count])) {
+        key->wants = VIEW_WANTS_REMOVAL;
+        count++;
+    }
+    for (const struct view_pending *i = key->state.first;
+         i != NULL && (key->wants & VIEW_WANTS_RESULTS) != 0; i = i->next) {
+        view->lacks_memory |= !charge(view, &i->action);
+        action[count++] = i->action;
+    }
+    key->asked = count;
+}
+
+/* Asks about one wanted key; or within the transaction, `together` with all that follow it. */
+static void ask_about(struct view *view, struct view_key *key, bool together)
+{
+    struct view_key *end = together ? NULL : key->next_wanted;
+    size_t room = 0;
+    uint32_t count = 0;
+    for (const struct view_key *i = key; i != end; i = i->next_wanted)
+        room += count_wanted(i);
+    struct request *request =
+        scratch_take(&view->requests, sizeof *request + room * sizeof *request->action);
+    view->lacks_memory |= request == NULL;
+    if (request == NULL)
+        return;
+    for (struct view_key *i = key; i != end; count += i->asked, i = i->next_wanted)
+        put_wanted(view, i, together, &request->action[count]);
+    /* Another request may open the transaction, and a read outside would then wait for its end. */
+    const bool is_in_tx = together || (key->wants & VIEW_WANTS_RESULTS) != 0 ||
+                          (key->state.is_changed && key->wanted == NULL);
+    view->lacks_memory |= is_in_tx && !begin_tx(view);
+    if (view->lacks_memory)
+        return;
     request->key = key;
+    request->end = end;
     request->task = (struct task){.command = view->command,
         .action = request->action,
         .count = count,
-        .way = first != NULL ? TASK_IN_TX : TASK_ALONE,
+        .way = is_in_tx ? TASK_IN_TX : TASK_ALONE,
         .tx = &view->tx,
         .may_divide = true,
         .ended = answered,
         .context = view};
     view->asking++;
-    task_submit(&request->task);
-    return true;
+    submit(view, &request->task);
 }
 
-/* The requests share packets, and none waits for another partition. */
+/* Requests for single keys share packets, and none waits for another partition. But each that takes
+ * holds is an entry in a log, so those go together. */
 void view_ask(struct view *view, void (*ended)(struct view *view))
 {
     TORC_ASSERT(view->wanted != NULL);
     begin(view, ended);
     view->asking = 1;
-    for (struct view_key *i = view->wanted; i != NULL && !view->lacks_memory; i = i->next_wanted)
-        if (!ask_about(view, i))
-            view->lacks_memory = true;
+    if (view_holds(view) || view->reach == VIEW_LARGE ||
+        (view->reach == VIEW_MAY_OPEN && view->key_count > TORC_LIST_KEYS_MAX &&
+            view->wanted->next_wanted != NULL))
+        ask_about(view, view->wanted, true);
+    else
+        for (struct view_key *i = view->wanted; i != NULL && !view->lacks_memory;
+             i = i->next_wanted)
+            ask_about(view, i, false);
     view->wanted = NULL;
     if (--view->asking == 0)
         ended(view);
@@ -218,7 +289,8 @@ static void committed(struct task *task, const struct torc_acted *acted)
             if (i->into != NULL)
                 *i->into = *done;
     } else if (is_mismatch(acted)) {
-        view->verdict = VIEW_WATCH_BROKEN;
+        const bool may_be_abort = task->way == TASK_COMMIT && torc_tx_is_conflict(acted);
+        view->verdict = may_be_abort ? VIEW_CONFLICT : VIEW_WATCH_BROKEN;
         for (const struct view_key *key = view->keys; key != NULL; key = key->next)
             if (key->is_read && !key->is_watched) /* the next attempt finds out which it was */
                 view->verdict = VIEW_CONFLICT;
@@ -234,14 +306,14 @@ static const struct view_key *put_actions(
 {
     const struct view_key *expected = NULL;
     for (const struct view_key *key = view->keys; key != NULL; key = key->next) {
-        if (task->way == TASK_COMMIT && key->state.is_in_tx) {
+        if (key->state.is_in_tx) {
             action[task->queued] = verb_on(key, key->state.is_changed ? TORC_DO_SET : TORC_DO_LOOK);
             action[task->queued++].type = key->state.is_changed ? TORC_TYPE_MAP : TORC_TYPE_NONE;
         }
     }
     task->count = task->queued;
     for (const struct view_key *key = view->keys; key != NULL; key = key->next) {
-        if (!key->is_read || (task->way == TASK_COMMIT && key->state.is_in_tx) ||
+        if (!key->is_read || key->state.is_in_tx ||
             (!key->is_watched && MUTANT(view_expects_nothing)))
             continue;
         expected = key;
@@ -254,28 +326,52 @@ static const struct view_key *put_actions(
     return expected;
 }
 
-/* A transaction in which nothing has changed is left out. So a script that finds nothing only
- * reads, and a job on one string commits by a plain call. */
+/* A transaction that has changed nothing and holds nothing is left out, with its writes that had no
+ * effect. So a script that finds nothing only reads. */
+static void drop_idle_tx(struct view *view)
+{
+    bool is_idle = view->tx != NULL && !view_is_open(view);
+    for (const struct view_key *key = view->keys; key != NULL && is_idle; key = key->next)
+        is_idle = !key->state.is_changed;
+    if (!is_idle)
+        return;
+    torc_tx_rollback(view->tx);
+    view->tx = NULL;
+    for (struct view_key *key = view->keys; key != NULL; key = key->next)
+        key->state.is_in_tx = false;
+}
+
+/* A list or plain call is cheaper, where it does as well. But it has lower limits, and one with
+ * several keys could wait for ever behind open transactions. */
+static bool needs_tx(const struct view *view, uint32_t pending)
+{
+    if (view->tx != NULL || view->reach == VIEW_SHORT)
+        return view->tx != NULL;
+    return view->keys_used > 1 ||
+           pending > (view->reach == VIEW_LARGE ? 0 : TORC_LIST_ELEMENTS_MAX);
+}
+
 void view_commit(
     struct view *view, uint32_t flags, bool may_divide, void (*ended)(struct view *view))
 {
     struct task *task = &view->command->task;
-    bool has_changes = false;
     begin(view, ended);
-    for (struct view_key *key = view->keys; key != NULL; key = key->next) {
+    for (struct view_key *key = view->keys; key != NULL; key = key->next)
         view_write_record(view, key);
-        has_changes |= key->state.is_changed;
-    }
-    struct torc_action *action =
-        scratch_take(&view->requests, (view->keys_used + count_pending(view)) * sizeof *action);
+    drop_idle_tx(view);
+    const uint32_t pending = count_pending(view);
+    size_t room = pending;
+    for (const struct view_key *key = view->keys; key != NULL; key = key->next)
+        room += key->is_read || key->state.is_in_tx;
+    struct torc_action *action = scratch_take(&view->requests, room * sizeof *action);
     *task = (struct task){.command = view->command,
         .action = action,
         .flags = flags,
-        .way = has_changes ? TASK_COMMIT : TASK_ALONE,
+        .way = needs_tx(view, pending) ? TASK_COMMIT : TASK_ALONE,
         .tx = &view->tx,
         .ended = committed,
         .context = view};
-    if (action == NULL || view->lacks_memory) {
+    if (action == NULL || view->lacks_memory || (task->way == TASK_COMMIT && !begin_tx(view))) {
         view->lacks_memory = true;
         ended(view);
         return;
@@ -286,5 +382,5 @@ void view_commit(
     if (task->count == 0 || (task->count == 1 && expected != NULL && expected->has_look))
         ended(view);
     else
-        task_submit(task);
+        submit(view, task);
 }

@@ -8,6 +8,7 @@
 #include "tools/redis/scripts/lua_parts.h"
 #include "tools/redis/session/door.h"
 
+#define MUCH_BYTES     (8u << 20)
 #define VERSION_NUMBER 0x070204 /* of DOOR_REDIS_VERSION */
 
 struct lua {
@@ -43,6 +44,7 @@ static void *allocate(void *context, void *memory, size_t before, size_t after)
     void *moved = realloc(memory, after);
     if (moved != NULL)
         run->memory += after - before;
+    run->was_full |= run->memory > MUCH_BYTES;
     return moved;
 }
 

@@ -29,7 +29,8 @@ struct lua *lua_prepare(void);
  * has ended it. */
 bool lua_run(struct lua *run, const struct lua_script *script, struct reply *reply);
 
-/* True if the script has reached its limit of memory. A library may then have lost some. */
+/* True if the script has used much memory, which the process might keep. At the limit, a library
+ * may also have lost some. */
 bool lua_was_full(const struct lua *run);
 
 void lua_free(struct lua *run);

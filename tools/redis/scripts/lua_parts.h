@@ -11,7 +11,7 @@
 
 #include "tools/redis/protocol/reply.h"
 
-#define LUA_MEMORY_MAX   (8u << 20) /* bytes that a script may use */
+#define LUA_MEMORY_MAX   (64u << 20) /* bytes that a script may use */
 #define LUA_NUMBER_BYTES 32u
 
 /* luaL_error, which does not return, and does not say so. */

@@ -269,6 +269,12 @@ void sandbox_join(struct sandbox_run *run)
     run->state = SANDBOX_QUEUED;
 }
 
+void sandbox_keep(struct sandbox_run *run)
+{
+    TORC_ASSERT(run->process != NULL && run->state != SANDBOX_COMPUTES);
+    run->state = SANDBOX_READY;
+}
+
 void sandbox_leave(struct sandbox_run *run)
 {
     if (run->state == SANDBOX_QUEUED)

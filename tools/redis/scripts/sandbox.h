@@ -103,6 +103,9 @@ void sandbox_join(struct sandbox_run *run);
 void sandbox_start(struct sandbox_run *run, const struct sandbox_script *script);
 void sandbox_answer(struct sandbox_run *run, struct word reply);
 
+/* Makes a run READY again whose script has ended, or has not started. */
+void sandbox_keep(struct sandbox_run *run);
+
 /* Makes a run IDLE from any state, and frees its process for the next script. */
 void sandbox_leave(struct sandbox_run *run);
 

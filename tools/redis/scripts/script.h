@@ -18,8 +18,9 @@ struct script {
     LIST_ENTRY(script) link;
     TAILQ_ENTRY(script) use; /* unless it is loaded */
     char hash[WORD_SHA1_BYTES];
-    bool is_loaded;   /* by SCRIPT LOAD: it stays */
-    bool has_written; /* so it is likely to write again */
+    bool is_loaded;        /* by SCRIPT LOAD: it stays */
+    bool has_written;      /* so it is likely to write again */
+    uint64_t contended_ns; /* it has lost lately, and holds its keys at once until then */
     size_t bytes;
     uint8_t text[];
 };
@@ -38,6 +39,13 @@ bool script_read_flags(struct word *text, bool *only_reads, struct reply *reply)
 
 /* Runs the step, which is an EVAL or one of its kin, until it has to wait. */
 enum step_result script_run(struct job *job, struct step *step);
+
+/* A job that holds keys must not wait for a process, since the scripts in the pool may wait for
+ * those keys. So it takes one first. False: job_resume follows, or the job has failed. */
+bool script_run_may_ask(struct job *job);
+
+/* The job of the last script has had a conflict. NULL is allowed. */
+void script_run_lost(const struct script_run *run);
 
 /* Abandons the script under way; frees the run. NULL is allowed. */
 void script_run_rewind(struct script_run *run);

@@ -2,7 +2,8 @@
  *
  * A script as a step of a job. Each command that it calls runs on the job's view, and its process
  * waits for the reply. It takes that process only once its declared keys are read, so that scripts
- * for an unavailable partition do not fill the pool, and returns it before the commit.
+ * for an unavailable partition do not fill the pool, and returns it before the commit. Only a job
+ * that holds its keys takes the process first.
  */
 #include <string.h>
 
@@ -15,6 +16,7 @@
 
 #define KEY_WORD     3u  /* of EVAL: the keys, then the arguments */
 #define PREFETCH_MAX 32u /* declared keys that are read before the script runs */
+#define CONTENDED_NS 1000000000u
 
 #define ERROR_NO_TIME "TRYAGAIN the commands before this script took all its time"
 #define ERROR_SLOW    "TRYAGAIN the commands of this script took too long; nothing was changed"
@@ -40,15 +42,27 @@ static struct door *door_of(const struct script_run *run)
     return run->job->command->connection->door;
 }
 
+static void forget_script(struct script_run *run)
+{
+    step_clear(&run->call);
+    run->job->view.caches_elements = false;
+    run->has_begun = run->is_calling = run->lists = run->lacks_database = false;
+    run->calls = 0;
+}
+
 void script_run_rewind(struct script_run *run)
 {
     if (run == NULL)
         return;
-    step_clear(&run->call);
+    forget_script(run);
     sandbox_leave(&run->lua);
-    run->job->view.caches_elements = false;
-    run->has_begun = run->is_calling = run->lists = run->lacks_database = false;
-    run->calls = 0;
+}
+
+void script_run_lost(const struct script_run *run)
+{
+    struct script *script = run != NULL ? script_find(door_of(run), word_of(run->hash)) : NULL;
+    if (script != NULL)
+        script->contended_ns = door_of(run)->now_ns + CONTENDED_NS;
 }
 
 void script_run_free(struct script_run *run)
@@ -167,7 +181,7 @@ static enum step_result serve_call(struct script_run *run)
     if (call->function != NULL && step_run(call, view, 0) != STEP_REPLIED)
         return STEP_ASKS;
     view->lacks_memory |= call->reply.is_cut;
-    if (view->lacks_memory || view_is_full(view))
+    if (view->lacks_memory)
         return STEP_ASKS;
     run->is_calling = false;
     run->calls++;
@@ -221,6 +235,9 @@ static bool begin(struct script_run *run, struct step *step)
                                       ? script_remember(door_of(run), word_at(words, 1), run->hash)
                                       : script_find(door_of(run), word_of(run->hash));
     run->job->may_write |= script != NULL && script->has_written;
+    if (script != NULL && door_of(run)->now_ns < script->contended_ns &&
+        run->job->attempts.lost == 0)
+        run->job->attempts.lost = 1;
     run->keys = (uint32_t)keys;
     run->bucket = step->plan.bucket;
     run->writes_before = run->job->view.writes;
@@ -243,7 +260,12 @@ static void read_declared_keys(const struct script_run *run, const struct step *
 /* A script that fails changes nothing. */
 static enum step_result end(struct script_run *run, bool is_good)
 {
-    script_run_rewind(run);
+    const struct job *job = run->job;
+    forget_script(run);
+    if (view_holds(&job->view) && job->count > 1 && (job->at + 1 < job->scripts_end || !is_good))
+        sandbox_keep(&run->lua);
+    else
+        sandbox_leave(&run->lua);
     if (is_good || run->job->view.writes == run->writes_before || MUTANT(failed_script_writes))
         return STEP_REPLIED;
     return STEP_UNDONE;
@@ -257,12 +279,12 @@ static void wake(struct sandbox_run *lua)
     job_resume(run->job);
 }
 
-static void join_pool(struct script_run *run, struct step *step)
+static void join_pool(struct script_run *run)
 {
-    const struct command *command = run->job->command;
+    struct command *command = run->job->command;
     run->lua = (struct sandbox_run){.sandbox = door_of(run)->settings->sandbox,
         .share = &command->connection->login->scripts,
-        .reply = &step->reply,
+        .reply = &command->reply,
         .deadline_ns = command->deadline_ns,
         .wake = wake};
     sandbox_join(&run->lua);
@@ -275,6 +297,7 @@ static bool start(struct script_run *run, struct step *step)
         .words = step->plan.words, .first = KEY_WORD, .keys = run->keys, .seed = step->plan.random};
     if (!find_text(run, step, &script.text))
         return false;
+    run->lua.reply = &step->reply;
     sandbox_start(&run->lua, &script);
     return true;
 }
@@ -301,7 +324,7 @@ static enum step_result go_on(struct script_run *run, struct step *step)
     if (lua->state < SANDBOX_RETURNED && door_of(run)->now_ns >= command->deadline_ns)
         return fail_late(run);
     if (lua->state == SANDBOX_IDLE)
-        join_pool(run, step);
+        join_pool(run);
     if (lua->state == SANDBOX_READY && !start(run, step))
         return end(run, false);
     if (lua->state == SANDBOX_CALLS) {
@@ -314,18 +337,38 @@ static enum step_result go_on(struct script_run *run, struct step *step)
         return STEP_PAUSES;
     if (lua->state != SANDBOX_UNAVAILABLE)
         return end(run, lua->state == SANDBOX_RETURNED);
-    reply_take(&command->reply, &step->reply);
+    if (lua->reply != &command->reply)
+        reply_take(&command->reply, lua->reply);
     job_fail(run->job);
     return STEP_PAUSES;
 }
 
-enum step_result script_run(struct job *job, struct step *step)
+/* NULL: no memory. */
+static struct script_run *run_of(struct job *job)
 {
     struct buffer_budget *budget = job->view.memory.budget;
     if (job->script == NULL && (job->script = budget_take(budget, sizeof *job->script)) != NULL)
         *job->script = (struct script_run){
             .job = job, .call = {.plan.memory.budget = budget, .reply.buffer.budget = budget}};
-    struct script_run *run = job->script;
+    return job->script;
+}
+
+bool script_run_may_ask(struct job *job)
+{
+    if (job->at >= job->scripts_end || !view_holds(&job->view) || run_of(job) == NULL ||
+        MUTANT(holds_before_process))
+        return true;
+    const struct sandbox_run *lua = &job->script->lua;
+    if (lua->state == SANDBOX_IDLE)
+        join_pool(job->script);
+    if (lua->state == SANDBOX_UNAVAILABLE)
+        job_fail(job);
+    return lua->state != SANDBOX_QUEUED && lua->state != SANDBOX_UNAVAILABLE;
+}
+
+enum step_result script_run(struct job *job, struct step *step)
+{
+    struct script_run *run = run_of(job);
     job->view.lacks_memory |= run == NULL;
     if (run == NULL)
         return STEP_REPLIED;

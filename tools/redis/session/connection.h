@@ -188,6 +188,9 @@ void command_drop_job(struct command *command);
 /* A long command has made progress: it gets its time again, and so do those behind it. */
 void command_extend(struct command *command);
 
+/* The same with this deadline, unless the command has a later one. */
+void command_allow(struct command *command, uint64_t deadline_ns);
+
 /* The same for a part of their time. */
 void command_postpone(struct command *command, uint64_t ns);
 

@@ -177,6 +177,14 @@ struct wanted {
     int64_t span;   /* elements to examine; 0: all */
 };
 
+/* Elements of a list have no names to resume by, and pops between two parts (parts.h) move their
+ * ranks. So a part looks again at some that the last one has passed. */
+static int64_t overlap(int64_t passed, const struct torc_done *done)
+{
+    const int64_t most = done->number != 0 ? TORC_LIST_ACTIONS_MAX : done->examined / 2;
+    return passed < most ? passed : most;
+}
+
 /* Finds matches into the state's selection. False: the plan returns `next`. */
 static bool search_complete(struct plan *plan, struct wanted wanted, enum plan_next *next)
 {
@@ -188,6 +196,8 @@ static bool search_complete(struct plan *plan, struct wanted wanted, enum plan_n
     if (plan->round != 0) {
         selection_take(plan, &search->found, plan->done);
         search->passed += plan->done->examined - (removes ? plan->done->number : 0);
+        if (removes && plan->is_short)
+            search->passed -= overlap(search->passed, plan->done);
     }
     if (search->found.is_whole)
         return true;

@@ -2,6 +2,7 @@
  *
  * The commands on ranges of a sorted set: by rank, by score, or by the members' text.
  */
+#include <string.h>
 #include <torc/admin.h>
 
 #include "engine/wire/level.h"
@@ -243,9 +244,49 @@ static enum plan_next plan_zlexcount(struct plan *plan)
     return count(plan, ORDER_TEXT, 0);
 }
 
+struct removal {
+    struct selection selection; /* of plan_range */
+    struct torc_bytes bound[2];
+};
+
+/* Returns the score and the name of the first element of a result. */
+static struct torc_bytes bound_of(struct plan *plan, struct torc_bytes elements)
+{
+    uint8_t bound[TORC_SCORE_BYTES + TORC_NAME_BYTES_MAX];
+    struct torc_element element;
+    if (!torc_elements_next(&elements, &element) || element.value.bytes < TORC_SCORE_BYTES ||
+        element.name.bytes > TORC_NAME_BYTES_MAX)
+        return (struct torc_bytes){0};
+    memcpy(bound, element.value.data, TORC_SCORE_BYTES);
+    memcpy(bound + TORC_SCORE_BYTES, element.name.data, element.name.bytes);
+    return plan_copy(plan, bound, TORC_SCORE_BYTES + element.name.bytes);
+}
+
+/* Others move ranks between two parts (parts.h), so those go by the first and the last member. */
 static enum plan_next plan_zremrangebyrank(struct plan *plan)
 {
-    return count(plan, ORDER_RANK, TORC_REMOVES);
+    struct removal *removal = PLAN_STATE(plan, struct removal);
+    struct torc_action range;
+    if (!plan->is_short || plan->portion == PLAN_WHOLE)
+        return count(plan, ORDER_RANK, TORC_REMOVES);
+    if (!read_range(plan, (struct query){.key = 1, .order = ORDER_RANK, .limit = -1}, &range))
+        return PLAN_REPLIED;
+    if (plan->round == 0) {
+        range.limit = 1;
+        *plan_add(plan, TORC_DO_RANGE, range.type, plan_word(plan, 1)) = range;
+        range.flags |= TORC_REVERSE;
+        *plan_add(plan, TORC_DO_RANGE, range.type, plan_word(plan, 1)) = range;
+        return PLAN_MORE;
+    }
+    for (uint32_t i = 0; i < 2 && plan->round == 1; i++)
+        removal->bound[i] = bound_of(plan, plan->done[i].elements);
+    range.flags = TORC_BY_SCORE | TORC_REMOVES;
+    range.number = range.last_number = 0;
+    range.name = removal->bound[0];
+    range.last = removal->bound[1];
+    if (range.name.bytes == 0 || range.last.bytes == 0)
+        range_clear(&range);
+    return plan_range(plan, range, SHAPE_COUNT);
 }
 
 static enum plan_next plan_zremrangebyscore(struct plan *plan)

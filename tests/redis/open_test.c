@@ -1,0 +1,330 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Large and contended work: two proxies, libtorc and three simulated nodes. The proxies share their
+ * client, but know nothing of each other.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "tests/harness/divide.h"
+#include "tests/harness/memory_fixture.h"
+#include "tests/redis/scripts.h"
+#include "tests/redis/world_host.h"
+#include "tools/redis/session/connection.h"
+
+#define MS    TALE_MS
+#define USERS 12u /* those with odd numbers use the second proxy */
+
+struct user {
+    struct connection *connection;
+    const char *repeats; /* a request that it sends again after each reply; or NULL */
+    uint32_t replies;    /* to those */
+    long lowest;         /* of their numbers */
+};
+
+static struct sandbox sandbox = {.limit_ns = 20000 * MS, .patience_ns = 20000 * MS};
+static struct door_settings settings;
+static struct world *world;
+static struct door doors[2];
+static struct user users[USERS];
+static char request[2 << 20];
+
+static void say(unsigned who, const char *text)
+{
+    for (size_t left = strlen(text), bytes; left != 0; left -= bytes, text += bytes) {
+        uint8_t *to = connection_space(users[who].connection, &bytes);
+        assert_true(bytes != 0);
+        bytes = bytes < left ? bytes : left;
+        memcpy(to, text, bytes);
+        connection_received(users[who].connection, bytes);
+    }
+}
+
+/* Returns the replies so far, with spaces in place of the ends of lines. */
+static const char *take(unsigned who)
+{
+    static char text[256];
+    struct connection *connection = users[who].connection;
+    size_t used = 0;
+    for (size_t i = 0; i < connection->out.used && used < sizeof text; i++)
+        if (connection->out.bytes[i] != '\r')
+            text[used++] =
+                (char)(connection->out.bytes[i] == '\n' ? ' ' : connection->out.bytes[i]);
+    text[used != 0 ? used - 1 : 0] = 0;
+    connection_taken(connection, connection->out.used);
+    return text;
+}
+
+static void count_reply(unsigned who)
+{
+    struct user *user = &users[who];
+    const char *reply = take(who);
+    if (*reply != ':')
+        fail_msg("user %u gets %s", who, reply);
+    const long number = strtol(reply + 1, NULL, 10);
+    user->lowest = user->replies++ == 0 || number < user->lowest ? number : user->lowest;
+}
+
+static void step(void *context, struct torc_burst *burst)
+{
+    (void)context;
+    world_host_begin(burst);
+    doors[1].now_ns = doors[0].now_ns;
+    doors[1].now_ms = doors[0].now_ms;
+    torc_client_poll(doors->own.client, 0);
+    for (struct door *door = doors; door != doors + 2; door++)
+        door_step(door);
+    await_scripts(doors);
+    for (unsigned i = 0; i < USERS; i++) {
+        if (users[i].repeats != NULL && users[i].connection->first == NULL) {
+            count_reply(i);
+            say(i, users[i].repeats);
+        }
+    }
+    for (struct door *door = doors; door != doors + 2; door++)
+        for (; door->touched != NULL; door->touched = door->touched->next_touched)
+            door->touched->is_touched = false;
+    const uint64_t wake_ns = torc_client_wake_ns(doors->own.client);
+    burst->wake_ns = burst->now_ns + (wake_ns < MS ? wake_ns + 1000 : MS);
+    world_host_end();
+}
+
+static void await(unsigned who)
+{
+    for (unsigned ms = 0; users[who].connection->first != NULL; ms++) {
+        assert_true(ms < 5000);
+        world_run(world, MS);
+    }
+}
+
+/* A reply that ends in ~ only has to begin so. */
+static void check(unsigned who, const char *line, const char *wanted)
+{
+    say(who, line);
+    say(who, "\r\n");
+    await(who);
+    const char *reply = take(who);
+    if (strncmp(reply, wanted, strcspn(wanted, "~") + (strchr(wanted, '~') == NULL)) != 0)
+        fail_msg("%.100s is answered with %s, not with %s", line, reply, wanted);
+}
+
+static void repeat(unsigned who, const char *line)
+{
+    users[who].repeats = line;
+    users[who].replies = 0;
+    say(who, line);
+}
+
+/* Returns how often the user's request has run. */
+static uint32_t stop(unsigned who)
+{
+    users[who].repeats = NULL;
+    await(who);
+    count_reply(who);
+    return users[who].replies;
+}
+
+/* Returns a command on `key` with the numbers below `count`, each `times` times, of `digits`. */
+static const char *many(
+    const char *name, const char *key, unsigned count, unsigned times, int digits)
+{
+    char *at = request + sprintf(request, "*%u\r\n$%zu\r\n%s\r\n$%zu\r\n%s", 2 + count * times,
+                             strlen(name), name, strlen(key), key);
+    assert_true((size_t)count * times * ((size_t)digits + 9) < sizeof request);
+    for (unsigned i = 0; i < count * times; i++)
+        at += sprintf(at, "\r\n$%d\r\n%0*u", digits, digits, i / times);
+    return request;
+}
+
+static int start(void **state)
+{
+    (void)state;
+    world = divide_world((struct world_config){
+        .partitions = 2, .places = 2, .delay_ns = 200000, .class.kv_blocks = 60000});
+    settings = (struct door_settings){
+        .password = "", .version = "", .memory_max = 256 << 20, .sandbox = &sandbox};
+    memset(doors, 0, sizeof doors);
+    doors->now_ns = world_now_ns(world);
+    door_init(&doors[0], &settings, world_host_open(world, doors, 256));
+    door_init(&doors[1], &settings, doors->own.client);
+    for (unsigned i = 0; i < USERS; i++)
+        users[i] = (struct user){.connection = connection_open(&doors[i % 2], NULL)};
+    world_client(world, 1, step, NULL);
+    world_run(world, 20 * MS);
+    return 0;
+}
+
+static int finish(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < USERS; i++) {
+        users[i].repeats = NULL;
+        await(i);
+    }
+    world_run(world, 20 * MS);
+    for (unsigned i = 0; i < USERS; i++)
+        connection_close(users[i].connection);
+    doors[1].logins = NULL;
+    door_end(&doors[1]);
+    logins_stop(&doors[0]);
+    door_end(&doors[0]);
+    world_destroy(world);
+    return doors[0].budget.used != 0 || doors[1].budget.used != 0;
+}
+
+/* ---- large ---- */
+
+static void test_a_large_store_is_atomic(void **state)
+{
+    (void)state;
+    char score[32];
+    check(0, many("ZADD", "total", 2000, 2, 4), ":2000");
+    check(0, "ZADD today 1 new", ":1");
+    repeat(1, "ZCARD total\r\n");
+    repeat(3, "EVAL \"return redis.call('zincrby', KEYS[1], 1, '1999') + 0\" 1 total\r\n");
+    check(0, "ZUNIONSTORE total 2 total today", ":2001");
+    (void)stop(1);
+    assert_int_equal(users[1].lowest, 2000);
+    sprintf(score, "$4 %u", 1999 + stop(3));
+    check(0, "ZSCORE total 1999", score);
+}
+
+static void test_large_commands_outlast_the_timeout(void **state)
+{
+    (void)state;
+    check(0, "SET b 1", "+OK");
+    settings.answer_ns = 20 * MS;
+    check(0, many("RPUSH", "a", 20000, 1, 5), ":20000");
+    settings.answer_ns = 0;
+    check(0, many("RPUSH", "a", 1500, 1, 700), ":21500");
+    check(0, "EXPIRE a 99\r\nRENAME a b\r\nEXISTS a\r\nLLEN b\r\nLINDEX b 19999\r\nPERSIST b",
+        ":1 +OK :0 :21500 $5 19999 :1");
+    check(0, "MULTI\r\nLTRIM b 3000 3001\r\nLRANGE b 0 -1\r\nEXEC",
+        "+OK +QUEUED +QUEUED *2 +OK *2 $5 03000 $5 03001");
+}
+
+static void test_a_large_stream_is_renamed_with_its_groups(void **state)
+{
+    (void)state;
+    for (unsigned i = 1; i <= 1500; i++) {
+        sprintf(request, "%sXADD a %u f %0800u\r\n", i == 1 ? "MULTI\r\n" : "", i, i);
+        say(0, request);
+    }
+    (void)take(0);
+    check(0, "EXEC", "*1500~");
+    check(0, "XGROUP CREATE a g 0\r\nXREADGROUP GROUP g c COUNT 1400 STREAMS a >", "+OK *1~");
+    check(0, "RENAME a b\r\nXLEN b\r\nXPENDING b g", "+OK :1500 *4 :1400 $3 1-0 $6 1400-0~");
+}
+
+static void test_many_keys(void **state)
+{
+    (void)state;
+    say(0, "MULTI\r\n");
+    for (unsigned i = 0; i < 1500; i++) {
+        sprintf(request, "%s %06u x\r\n", i % 5 != 0 ? "APPEND" : "SET", i);
+        say(0, request);
+    }
+    (void)take(0);
+    check(0, "EXEC", "*1500 +OK :1 :1~");
+    check(0, many("DEL", "k", TORC_TX_KEYS_MAX, 1, 6),
+        "-ERR too large for one transaction, so nothing was changed: a transaction has at most "
+        "131,072 keys");
+    check(0, many("DEL", "k", 2000, 1, 6), ":1500");
+}
+
+static void test_a_failed_script_of_an_open_multi_changes_nothing(void **state)
+{
+    (void)state;
+    check(0, many("RPUSH", "l", 4000, 1, 4), ":4000");
+    check(0,
+        "MULTI\r\nLTRIM l 1500 -1\r\n"
+        "EVAL \"redis.call('lpop', 'l', 2000) error({err = 'NO ' .. redis.call('llen', 'l')})\" "
+        "0\r\n"
+        "EVAL \"return redis.call('lpop', 'l')\" 0\r\nEXEC\r\nLLEN l",
+        "+OK +QUEUED +QUEUED +QUEUED *3 +OK -NO 500 $4 1500 :2499");
+}
+
+static void test_a_scan_does_not_wait_for_its_own_script(void **state)
+{
+    (void)state;
+    check(0,
+        "EVAL \"for i = 1, 40 do redis.call('rpush', 'l', i) redis.call('lindex', 'l', 1) end "
+        "return redis.call('scan', 0, 'count', 1000)[1]\" 0",
+        "$1 0");
+}
+
+static void test_a_full_partition_takes_removals_only(void **state)
+{
+    (void)state;
+    check(0, many("RPUSH", "l", 3000, 1, 4), ":3000");
+    for (unsigned count = 1024; count != 0;) {
+        say(0, many("RPUSH", "l", count, 1, 900));
+        say(0, "\r\n");
+        await(0);
+        count /= *take(0) == '-' ? 4 : 1;
+    }
+    check(0, many("LPUSH", "l", 3000, 1, 100), "-OOM~");
+    check(0, "LINDEX l 0", "$4 0000");
+    check(0, "LTRIM l 2999 2999\r\nLRANGE l 0 -1", "+OK *1 $4 2999");
+}
+
+/* ---- contended ---- */
+
+static void test_writers_of_another_proxy_starve_nothing(void **state)
+{
+    (void)state;
+    check(0, many("RPUSH", "l", 20, 1, 2), ":20");
+    check(0, many("RPUSH", "l", 1500, 1, 900), ":1520");
+    repeat(1, "RPUSH l x\r\n");
+    repeat(3, "RPUSH l x\r\n");
+    check(0,
+        "EVAL \"local s = '' for i = 1, 5 do s = s .. redis.call('lpop', KEYS[1]) .. "
+        "redis.call('lindex', KEYS[1], 1) end return s\" 1 l",
+        "$20 00020103020403050406");
+    check(0, "LMOVE l m LEFT LEFT", "$2 05");
+    check(0, "LRANGE l 0 1499", "*1500 $2 06~");
+    check(0, "WATCH w\r\nMULTI\r\nLMOVE l m LEFT LEFT\r\nEXEC", "+OK +OK +QUEUED *1 $2 06");
+    assert_true(stop(1) + stop(3) > 5);
+}
+
+/* Their declared keys differ, so they take no turns. Each proxy has two processes. */
+static void test_scripts_that_hold_keys_do_not_deadlock(void **state)
+{
+    (void)state;
+    static char scripts[USERS][128];
+    uint32_t runs = 0;
+    doors[0].own.scripts.processes = doors[1].own.scripts.processes = SANDBOX_SHARE - 2;
+    for (unsigned i = 0; i < USERS; i++) {
+        sprintf(scripts[i],
+            "EVAL \"redis.call('incr', ARGV[1]) return redis.call('incr', ARGV[2])\" 1 own%u "
+            "%s\r\n",
+            i, i % 3 == 0 ? "a b" : "b a");
+        repeat(i, scripts[i]);
+    }
+    for (unsigned i = 0; i < USERS; i++)
+        while (users[i].replies < 3)
+            world_run(world, MS);
+    for (unsigned i = 0; i < USERS; i++)
+        runs += stop(i);
+    sprintf(request, "DECRBY a %u\r\nDECRBY b %u", runs, runs);
+    check(0, request, ":0 :0");
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, start, finish)
+
+int main(int count, char **values)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_writers_of_another_proxy_starve_nothing),
+        TEST(test_scripts_that_hold_keys_do_not_deadlock),
+        TEST(test_a_large_store_is_atomic),
+        TEST(test_large_commands_outlast_the_timeout),
+        TEST(test_a_large_stream_is_renamed_with_its_groups),
+        TEST(test_many_keys),
+        TEST(test_a_failed_script_of_an_open_multi_changes_nothing),
+        TEST(test_a_scan_does_not_wait_for_its_own_script),
+        TEST(test_a_full_partition_takes_removals_only),
+    };
+    sandbox_enter(count, values);
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
