@@ -17,7 +17,7 @@ static const char *const seeds[] = {
     "EVAL \"return {redis.call('incrby', KEYS[1], ARGV[1]), {ok='a\\nb'}, 1.5}\" 1 n 7\r\n",
     "EVAL \"return redis.pcall('set', KEYS[1], ('x'):rep(50)).ok\" 1 n\r\nSCRIPT LOAD x\r\n",
     "COMMAND INFO get\r\nCONFIG GET m*\r\nINFO server\r\nCLIENT LIST\r\nCLIENT SETNAME x\r\n",
-    "*2\r\n$3\r\nGET\r\n$1048577\r\nx",
+    "*2\r\n$3\r\nGET\r\n$16777217\r\nx",
     "INCRBYFLOAT f 1e300\r\nGETEX f PERSIST\r\nDELIFEQ f 1\r\nQUIT\r\nPING\r\n",
 };
 

@@ -202,7 +202,7 @@ def are_alike(command: Command, one: Reply, other: Reply, is_old: bool) -> bool:
 
 
 def short(what: Any) -> str:
-    return re.sub(r"(.)\1{15,}", r"\1...", str(what))[:1500]
+    return re.sub(r"(.)\1{15,}", r"\1...", str(what)[:50000])[:1500]
 
 
 # ---- both servers ----

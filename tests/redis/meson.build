@@ -38,6 +38,8 @@ test('lab-import-sources', own_net, args: files('lab_import_sources'), env: lab_
   suite: ['cluster', 'lab'], timeout: 240)
 test('lab-redis-groups', own_net, args: files('lab_groups'), env: lab_env, depends: [torcd, torc, torc_redis],
   suite: ['cluster', 'lab'], timeout: 240)
+test('lab-redis-long-strings', own_net, args: files('lab_long_strings'), env: lab_env,
+  depends: [torcd, torc, torc_redis], suite: ['cluster', 'lab'], timeout: 240)
 test('lab-redis-held', own_net, args: [files('lab_held'), xa_prepare], env: lab_env, depends: [torcd, torc, torc_redis],
   suite: ['cluster', 'lab'], timeout: 240)
 test('lab-doors', own_net, args: files('lab_doors'), env: lab_env, depends: [torcd, torc, torc_redis],

@@ -131,13 +131,13 @@ static void test_too_long(void **state)
 {
     (void)state;
     struct feed in = {.parser.word.budget = &budget};
-    static const char head[] = "*4\r\n$3\r\nSET\r\n$1\r\nk\r\n$1048577\r\n";
+    static const char head[] = "*4\r\n$3\r\nSET\r\n$1\r\nk\r\n$16777217\r\n";
     static const char tail[] = "\r\n$2\r\nNX\r\n";
-    static uint8_t value[TORC_VALUE_BYTES_MAX + 1];
+    static uint8_t value[16777217];
     assert_int_equal(feed(&in, head, sizeof head - 1), REQUEST_PARTIAL);
     assert_int_equal(feed(&in, value, sizeof value), REQUEST_PARTIAL);
     assert_int_equal(feed(&in, tail, sizeof tail - 1), REQUEST_REFUSED);
-    assert_string_equal(in.parser.refusal, "ERR the value has 1048577 bytes; torc takes 1048576");
+    assert_string_equal(in.parser.refusal, "ERR the value has 16777217 bytes; torc takes 16777216");
     request_next(&in.parser);
     in.buffered = 0;
     assert_int_equal(feed(&in, "PING\r\n", 6), REQUEST_WHOLE);

@@ -12,7 +12,8 @@ redis_door_sources = files(
   'session/census.c', 'session/connection.c', 'session/database.c', 'session/door.c', 'session/errors.c',
   'session/login.c',
   # plans, and how they reach the cluster
-  'executor/element.c', 'executor/fallback.c', 'executor/job.c', 'executor/lanes.c', 'executor/parts.c',
+  'executor/element.c', 'executor/fallback.c', 'executor/job.c', 'executor/lanes.c', 'executor/long_strings.c',
+  'executor/parts.c',
   'executor/pipeline.c',
   'executor/plan.c', 'executor/record.c', 'executor/removals.c', 'executor/run.c', 'executor/step.c', 'executor/task.c',
   'executor/transaction.c', 'executor/unsettled.c', 'executor/view.c', 'executor/view_requests.c',

@@ -72,6 +72,31 @@ void fallback_begin(struct job *job)
         check_level(job);
 }
 
+/* True if the refused action may have been the job's first read of a long string. */
+static bool meets_long_string(
+    const struct job *job, const struct task *task, enum torc_tx_limit limit)
+{
+    if (job->view.long_strings != LONG_STRINGS_UNSEEN ||
+        job->fallback.limit == TORC_TX_LIMIT_UPGRADE ||
+        (task->count > 2 && limit != TORC_TX_LIMIT_ONE_ACTION))
+        return false;
+    for (uint32_t i = 0; i < task->count; i++)
+        if (record_needs_value(&task->action[i]))
+            return true;
+    return false;
+}
+
+/* The last resort for a value of almost 1 MiB, since plain gets cannot read pieces. */
+static bool splits_more(struct job *job)
+{
+    if (job->fallback.limit != TORC_TX_LIMIT_VALUE_BYTES || job->parts.has_begun ||
+        job->view.long_strings == LONG_STRINGS_SPLIT_MORE)
+        return false;
+    job->view.long_strings = LONG_STRINGS_SPLIT_MORE;
+    job->fallback = (struct fallback){.reach = VIEW_LARGE, .portion = PORTION};
+    return true;
+}
+
 /* False: there is no other way. */
 static bool after_too_large(struct job *job, const struct task *task)
 {
@@ -80,8 +105,13 @@ static bool after_too_large(struct job *job, const struct task *task)
         task->way == TASK_ALONE ? TORC_TX_LIMIT_LIST : job->view.exceeded;
     const bool is_of_list = limit == TORC_TX_LIMIT_LIST || limit == TORC_TX_LIMIT_ONE_ACTION;
     check_level(job);
+    if (meets_long_string(job, task, limit)) {
+        job->view.long_strings = LONG_STRINGS_SEEN;
+        if (fallback->reach != VIEW_MAY_OPEN)
+            return true;
+    }
     if (fallback->reach == VIEW_SHORT)
-        return parts_shrink(job, task);
+        return parts_shrink(job, task) || splits_more(job);
     fallback->limit = limit;
     /* A SCAN promises no single moment, and may be a part of a script that holds its keys. */
     if (is_of_list && fallback->reach == VIEW_MAY_OPEN && job->command->scan == NULL) {

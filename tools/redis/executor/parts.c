@@ -57,6 +57,7 @@ void parts_resume(struct job *job)
     struct plan *plan = &job->step->plan;
     plan->round = parts->plan.round;
     plan->state = parts->plan.state;
+    plan->long_round = NULL; /* a rewritten round ends no part */
     plan->done = parts->plan.done;
     plan->count = parts->plan.count;
     plan->portion = job->fallback.portion;

@@ -1,10 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tools/redis/executor/plan.h"
 
+#include <torc/admin.h>
+
 #include <string.h>
 
 #include "engine/base/assert.h"
 #include "engine/wire/actions.h"
+#include "engine/wire/level.h"
+#include "tools/common/redis_layout.h"
+#include "tools/redis/session/connection.h"
 
 /* Most rounds have one action, and need no memory for it. */
 static bool grow(struct plan *plan)
@@ -47,20 +52,29 @@ struct torc_bytes plan_copy(struct plan *plan, const void *data, size_t bytes)
     return (struct torc_bytes){copy, copy != NULL ? bytes : 0};
 }
 
+/* Before the client knows the level, the cluster decides. */
+size_t plan_string_max(const struct plan *plan)
+{
+    const uint32_t level = torc_client_level(plan->connection->login->client);
+    return level != 0 && level < LEVEL_0_3 ? TORC_VALUE_BYTES_MAX : REDIS_STRING_BYTES_MAX;
+}
+
 /* False, after an error in place of the reply. */
 static bool is_possible(struct plan *plan, const struct torc_action *action)
 {
+    const bool is_long = action->value.bytes > TORC_VALUE_BYTES_MAX && action->verb == TORC_DO_PUT;
+    const size_t value_max = is_long ? plan_string_max(plan) : TORC_VALUE_BYTES_MAX;
     const size_t key_max =
-        action->type != TORC_TYPE_NONE ? TORC_LIST_KEY_BYTES_MAX : TORC_KEY_BYTES_MAX;
+        action->type != TORC_TYPE_NONE || is_long ? TORC_LIST_KEY_BYTES_MAX : TORC_KEY_BYTES_MAX;
     const bool key_fits = action->key.bytes != 0 && action->key.bytes <= key_max;
     TORC_ASSERT((action->flags & TORC_MUST) == 0 && action->verb != TORC_DO_EXPECT &&
                 action->verb != TORC_DO_EXPECT_ELEMENT);
-    if (TORC_LIKELY(key_fits && action->value.bytes <= TORC_VALUE_BYTES_MAX))
+    if (TORC_LIKELY(key_fits && action->value.bytes <= value_max))
         return true;
     reply_rewind(plan->reply, 0);
     if (key_fits)
-        reply_error(plan->reply, "ERR the value would have %zu bytes; torc takes %u",
-            action->value.bytes, TORC_VALUE_BYTES_MAX);
+        reply_error(plan->reply, "ERR the value would have %zu bytes; torc takes %zu",
+            action->value.bytes, value_max);
     else
         reply_error(plan->reply, "ERR the key has %zu bytes; torc takes 1 to %zu",
             action->key.bytes, key_max);
@@ -98,5 +112,6 @@ void plan_clear(struct plan *plan)
     memset(&plan->state, 0, sizeof plan->state);
     plan->round = plan->count = plan->actions = plan->capacity = 0;
     plan->done = NULL;
+    plan->long_round = NULL;
     plan->lacks_memory = false;
 }

@@ -65,6 +65,7 @@ enum plan_next {
 
 struct command;
 struct connection;
+struct long_round;
 
 struct plan {
     const struct words *words;
@@ -106,6 +107,7 @@ struct plan {
     /* The runner's. */
     struct torc_action *action, first_action;
     uint32_t actions, capacity;
+    struct long_round *long_round; /* NULL, unless long_strings.c has rewritten the round */
     bool lacks_memory;
     struct scratch memory;
 };
@@ -129,6 +131,9 @@ void *plan_take(struct plan *plan, size_t bytes);
 
 /* Returns a copy in such memory. Without memory it is empty, and the runner answers as above. */
 struct torc_bytes plan_copy(struct plan *plan, const void *data, size_t bytes);
+
+/* Returns the length of the longest string that a PUT may write. */
+size_t plan_string_max(const struct plan *plan);
 
 /* Replies with an error. */
 static inline enum plan_next plan_refuse(struct plan *plan, const char *error)

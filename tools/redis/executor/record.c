@@ -14,6 +14,7 @@ struct record record_of(const struct torc_done *look)
         return (struct record){0};
     return (struct record){.type = look->type,
         .existed = true,
+        .is_long = look->more,
         .number = look->number,
         .expiry = look->expiry_ms,
         .value = look->value};
@@ -56,6 +57,7 @@ static void write_value(
     record->value = value;
     record->number = (int64_t)value.bytes;
     record->is_written = true;
+    record->is_long = false;
     move(record, expiry == TORC_EXPIRY_KEPT && is_new ? TORC_EXPIRY_NEVER : expiry, now_ms);
 }
 
@@ -119,6 +121,7 @@ struct torc_done record_run(struct record *record, const struct torc_action *act
         done.status = expire(record, action, now_ms);
     } else if (action->verb == TORC_DO_LOOK) {
         done.number = record->number;
+        done.more = record->is_long;
         done.expiry_ms = time_of(record->expiry, now_ms);
         done.value = record->type == TORC_TYPE_STREAM ? record->value : done.value;
     }
@@ -155,6 +158,7 @@ void record_settle(struct record *record, uint8_t type, int64_t number)
     else
         *record = (struct record){.type = type,
             .existed = true,
+            .is_long = record->is_long,
             .number = number,
             .expiry = record->expiry,
             .value = record->value};

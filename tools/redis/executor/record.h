@@ -17,6 +17,7 @@ struct record {
     bool is_written;         /* `value` is another one */
     bool is_moved;           /* `expiry` is another one; else the cluster is told to keep it */
     bool is_touched;         /* a cache is to store it again, even if it is as it was */
+    bool is_long;            /* a string in pieces, whose value is never here */
     int64_t number;          /* as LOOK tells it */
     uint64_t expiry;         /* TORC_EXPIRY_NEVER, ms since 1970, or TORC_EXPIRY_IN(ms) */
     struct torc_bytes value; /* of a string, if it was needed; of a stream, its highest id */

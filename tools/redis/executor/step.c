@@ -29,7 +29,7 @@ enum step_result step_run(struct step *step, struct view *view, unsigned mode)
     struct plan *plan = &step->plan;
     for (;;) {
         if (step->done == NULL) {
-            step->next = plan_call(plan, step->function);
+            step->next = long_strings_call(plan, step->function, view->long_strings);
             if (step->next == PLAN_REPLIED) {
                 buffer_free(&step->reused);
                 return STEP_REPLIED;
@@ -60,7 +60,7 @@ void step_committed(struct step *step)
         plan->lacks_memory |= !view_keep(&step->done[i], &plan->memory);
     end_round(step);
     if (step->next == PLAN_LAST) {
-        step->next = plan_call(plan, step->function);
+        step->next = long_strings_call(plan, step->function, LONG_STRINGS_UNSEEN);
         TORC_ASSERT(step->next == PLAN_REPLIED);
         step->reply.is_cut |= plan->lacks_memory;
     }

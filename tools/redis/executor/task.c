@@ -72,7 +72,7 @@ static uint16_t operation_of(const struct torc_action *action, const struct torc
 static uint16_t operation_of_task(const struct task *task)
 {
     const struct torc_action *first = task->action;
-    if (task->way != TASK_ALONE)
+    if (task->way != TASK_ALONE || task->needs_list)
         return 0;
     if (task->count == 1)
         return operation_of(first, NULL);
@@ -127,6 +127,11 @@ static void called(void *context, const struct torc_called *called)
     const struct torc_result *result = &called->result;
     if (is_settling(task, result))
         return;
+    if (TORC_UNLIKELY(result->status == TORC_STATUS_WRONG_TYPE)) {
+        task->needs_list = true;
+        task_retry(task);
+        return;
+    }
     const struct torc_action *first = task->action;
     struct torc_done done[2];
     struct torc_acted acted = {.outcome = TORC_DONE, .done = done, .count = task->count};

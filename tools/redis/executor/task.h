@@ -41,6 +41,7 @@ struct task {
 
     /* task.c's; all 0 at first. */
     bool writes, is_held;
+    bool needs_list;   /* a plain call cannot tell a long string from a collection */
     struct task *next; /* of login->delayed, or of door->held */
     struct unsettled unsettled;
 };

@@ -127,6 +127,12 @@ static struct view_key *key_of(struct view *view, const struct torc_action *acti
 
 static void want(struct view *view, struct view_key *key, enum view_want what)
 {
+    /* A GET that is sent ahead must not meet a long string again. */
+    if (what == VIEW_WANTS_VALUE && view->long_strings != LONG_STRINGS_UNSEEN) {
+        if (key->look.more)
+            return;
+        what = key->has_look ? what : VIEW_WANTS_LOOK;
+    }
     if (key->wants == 0) {
         key->next_wanted = view->wanted;
         view->wanted = key;
@@ -138,11 +144,13 @@ void view_restart(struct view *view, enum view_reach reach)
 {
     const struct view_key *keys = view->keys;
     const uint64_t latest_ns = view->latest_ns;
+    const enum long_strings long_strings = view->long_strings;
     struct scratch memory = view->memory;
     view->memory.last = NULL;
     view_free(view);
     view_init(view, view->command, view->attempts);
     view->reach = reach;
+    view->long_strings = long_strings;
     view->latest_ns = latest_ns;
     for (const struct view_key *i = keys; i != NULL && view_holds(view); i = i->next) {
         struct view_key *key = i->has_look || i->wants != 0 ? key_of(view, &i->name, false) : NULL;

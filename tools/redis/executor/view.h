@@ -14,6 +14,7 @@
 #define EXECUTOR_VIEW_H
 
 #include "tools/redis/executor/element.h"
+#include "tools/redis/executor/long_strings.h"
 #include "tools/redis/executor/plan.h"
 #include "tools/redis/executor/record.h"
 #include "tools/redis/executor/task.h"
@@ -81,6 +82,7 @@ struct view {
     struct command *command;
     struct torc_tx_attempts *attempts;
     enum view_reach reach;
+    enum long_strings long_strings; /* lasts for all attempts */
     uint64_t latest_ns; /* large requests move the command's deadline, but not beyond this */
     struct torc_transaction *tx; /* NULL: nothing has needed one */
     size_t tx_bytes;             /* of its writes, which count in the budget */

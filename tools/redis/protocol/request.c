@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include <torc/types.h>
+#include "tools/common/redis_layout.h"
 
 #define LENGTH_LINE_MAX 32u /* bytes of "*65536\r\n" and the like, with some to spare */
 
@@ -100,9 +100,9 @@ static enum request_state read_string_head(
         return state;
     if (length < 0 || length > REQUEST_STRING_MAX)
         return BREAK(parser, "invalid bulk length");
-    if (length > TORC_VALUE_BYTES_MAX)
+    if (length > REDIS_STRING_BYTES_MAX)
         REFUSE(parser, "ERR the value has %lld bytes; torc takes %u", (long long)length,
-            TORC_VALUE_BYTES_MAX);
+            REDIS_STRING_BYTES_MAX);
     else if (parser->at + (size_t)length > REQUEST_BYTES_MAX)
         REFUSE(parser, "ERR the request has more than %u bytes: send fewer values at once",
             REQUEST_BYTES_MAX);

@@ -18,7 +18,7 @@
 #include "tools/redis/protocol/buffer.h"
 
 #define REQUEST_WORDS_MAX      2097152u
-#define REQUEST_BYTES_MAX      (16u << 20) /* of a whole request that is kept */
+#define REQUEST_BYTES_MAX      (64u << 20) /* of a whole request that is kept */
 #define REQUEST_LINE_BYTES_MAX 65536u
 #define REQUEST_STRING_MAX     (512u << 20) /* longer than Redis takes: a protocol error */
 

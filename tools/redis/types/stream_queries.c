@@ -2,9 +2,10 @@
  *
  * Actions on the records of consumer groups, and queries: see stream.h.
  */
+#include <torc/admin.h>
+
 #include "engine/base/assert.h"
 #include "engine/wire/level.h"
-#include "lib/client/client_host.h"
 #include "tools/redis/session/connection.h"
 #include "tools/redis/types/stream.h"
 
@@ -12,8 +13,7 @@
 
 bool plan_has_level_3(const struct plan *plan)
 {
-    const struct ring *ring = client_ring_table(plan->connection->login->client);
-    return ring != NULL && ring->level >= LEVEL_0_3;
+    return torc_client_level(plan->connection->login->client) >= LEVEL_0_3;
 }
 
 struct torc_action record_action(
