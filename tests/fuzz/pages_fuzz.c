@@ -4,6 +4,7 @@
  * its pages. No damage may trip an assertion or lead outside a page, and remains must end. Until
  * the first damage the tree must stay sound, and a removal must not need more blocks.
  */
+#include "engine/wire/groups.h"
 #include "tests/unit/engine/kv/kv_pages_fixture.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -68,6 +69,44 @@ static void act(struct heap *heap, uint8_t type, struct step step, bool is_sound
                                  (!removes || (heap->blocks <= blocks && heap->fine <= fine))));
 }
 
+/* The SET creates the group, or moves it back. The RANGE also meets records that have no tally. */
+static void act_on_group(struct heap *heap, struct step step, bool is_sound)
+{
+    const struct torc_bytes group = TORC_TEXT("g");
+    const struct wire_record_name name = wire_record_name(WIRE_RECORD_GROUP, &group, NULL, NULL);
+    const struct wire_record_value value =
+        wire_record_value(&(struct wire_group){0}, sizeof(struct wire_group), group);
+    struct torc_done some = heap_act(heap, (struct torc_action){.verb = TORC_DO_RANGE,
+                                               .type = TORC_TYPE_STREAM,
+                                               .number = step.number,
+                                               .last_number = -1,
+                                               .limit = 1});
+    struct wire_claim claim = {.forces = step.value & 1};
+    struct torc_element entry;
+    uint8_t consumer[TORC_NAME_BYTES_MAX];
+    if (torc_elements_next(&some.elements, &entry) && entry.name.bytes == sizeof claim.id)
+        memcpy(claim.id, entry.name.data, sizeof claim.id);
+    const struct torc_bytes id = {claim.id, sizeof claim.id}, last = text_of(step.last, consumer);
+    const struct torc_action all[] = {{.verb = WIRE_DO_ACK, .name = group, .value = id},
+        {.verb = WIRE_DO_DISMISS, .name = group, .last = last},
+        {.verb = WIRE_DO_DELIVER, .name = group, .last = last, .limit = step.limit},
+        {.verb = WIRE_DO_REDELIVER, .name = group, .last = last, .value = id},
+        {.verb = WIRE_DO_CLAIM,
+            .name = group,
+            .last = last,
+            .value = {&claim, sizeof claim},
+            .skip = step.limit},
+        {.verb = TORC_DO_RANGE, .flags = TORC_FOLLOWS},
+        {.verb = TORC_DO_SET, .name = WIRE_RECORD_BYTES(name), .value = WIRE_RECORD_BYTES(value)}};
+    struct torc_action action = all[step.name % (sizeof all / sizeof *all)];
+    const uint64_t blocks = heap->blocks;
+    action.type = TORC_TYPE_STREAM;
+    action.flags |= TORC_GROUPS;
+    const bool is_damaged = heap_act(heap, action).status == TORC_STATUS_DAMAGED;
+    TORC_ASSERT(!is_sound || !is_damaged || action.verb == TORC_DO_RANGE);
+    TORC_ASSERT(!is_sound || action.verb < WIRE_DO_DISMISS || heap->blocks <= blocks);
+}
+
 static void damage(struct heap *heap, struct step step)
 {
     const struct heap_page *page = &heap->page[step.name % heap->numbers];
@@ -91,6 +130,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (size_t at = 2; at + sizeof(struct step) <= size; at += sizeof(struct step)) {
         struct step step;
         memcpy(&step, data + at, sizeof step);
+        if (type == TORC_TYPE_STREAM && step.verb > INT8_MAX) {
+            act_on_group(heap, step, is_sound);
+            continue;
+        }
         step.verb %= TORC_DO_FIND - TORC_DO_ELEMENT + 2;
         if (TORC_DO_ELEMENT + step.verb <= TORC_DO_FIND) {
             act(heap, type, step, is_sound);
