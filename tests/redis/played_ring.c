@@ -34,7 +34,7 @@ uint64_t client_now_ns(void)
 const struct ring *client_ring_table(const struct torc_client *client)
 {
     (void)client;
-    return NULL;
+    abort();
 }
 
 int torc_client_poll(struct torc_client *client, uint64_t timeout_ns)

@@ -7,6 +7,7 @@
 #include "engine/base/assert.h"
 
 #define FIRST_BYTES 64u
+#define LARGE_BYTES (4u << 20) /* from here on, doubling would take much of a budget */
 
 static bool is_allowed(const struct buffer_budget *budget, size_t bytes)
 {
@@ -19,7 +20,7 @@ static bool grow(struct buffer *buffer, size_t wanted)
 {
     size_t capacity = buffer->capacity != 0 ? buffer->capacity : FIRST_BYTES;
     while (capacity < wanted)
-        capacity *= 2;
+        capacity += capacity < LARGE_BYTES ? capacity : capacity / 8;
     if (!is_allowed(buffer->budget, capacity))
         capacity = wanted; /* without a reserve it may fit */
     if (!is_allowed(buffer->budget, capacity))
