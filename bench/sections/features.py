@@ -76,6 +76,16 @@ def transactions(bench: Bench) -> Result:
                   f"make {number(crowd['per_second'])}, each {crowd['fewest']:,} to {crowd['most']:,}.")
 
 
+def large(bench: Bench) -> Result:
+    """large transactions beside the same writes in separate lists"""
+    with Torc(bench, bench.size(512, 64), partitions=8) as torc:
+        seen = bench.json(f"build/bench/bench-large-transactions {torc.seed} {bench.size(1, 0.01)}")
+    keys, elements, values = (seen[name]["actions"] for name in ("keys", "elements", "bytes"))
+    seconds, ratios = (series(*(one[field] for one in seen.values())) for field in ("transaction_s", "ratio"))
+    return Result(f"One transaction of {keys:,} keys / {elements:,} elements / {values:,} values of 64 KiB takes "
+                  f"{seconds} s, which is {ratios} times as long as separate lists.")
+
+
 def log(bench: Bench) -> Result:
     """an ordered log beside libraft"""
     seen = bench.json("bench/log --json --build build --entries " + bench.size("64000", "12800 --rounds 1"))

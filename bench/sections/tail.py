@@ -27,7 +27,7 @@ def rest(store: Store, _: int) -> Iterator[float]:
 def fill_expiring(store: Store, keys: int) -> float:
     """Adds keys that all expire at the time that it returns. A trial tells how long adding them takes."""
     trial = store.fill(keys // 10, prefix="e", expiry=int(time.time() + 3600) * 1000)
-    due = time.time() + 15 * trial["seconds"] + 2
+    due = time.time() + 20 * trial["seconds"] + 1
     while True:
         took = store.fill(keys, prefix="e", expiry=int(due * 1000))["seconds"]
         if time.time() + WARMUP_S < due:
@@ -149,9 +149,9 @@ def during(store: Store, work: Work, keys: int, rate: float) -> Figures:
 
 def tail(bench: Bench) -> Result:
     """latency at half the capacity, at rest and during background work, beside Valkey"""
-    keys, rows, seen, rates = bench.size(1_000_000, 50_000), [], {}, []
+    keys, rows, seen, rates = bench.size(500_000, 50_000), [], {}, []
     for disk, works in (False, IN_MEMORY), (True, ON_DISK):
-        with Torc(bench, bench.size(512, 64), disk=disk, spare_partitions=32) as torc, \
+        with Torc(bench, bench.size(320, 64), disk=disk, spare_partitions=32) as torc, \
                 Valkey(bench, disk=disk) as valkey:
             rates.append(min(capacity(torc, keys), capacity(valkey, keys)) / bench.size(2, 10))
             for name, work in works.items():
