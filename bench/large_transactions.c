@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Writes 100,000 keys, a million elements and 64 MiB, each in separate lists and as one
- * transaction, and reads them back. Times include the ENDs. Prints JSON for bench/transactions.
+ * transaction, and reads them back. Times include the ENDs. Prints JSON for bench/page.
  *
  *   bench-large-transactions SEEDS SCALE
  */
