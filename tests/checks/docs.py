@@ -116,7 +116,7 @@ def broken_commands(root: pathlib.Path) -> Iterator[str]:
 def broken_figures(root: pathlib.Path) -> Iterator[str]:
     known = set(re.findall(r"[\d.,]+", (root / "docs/reference/performance.md").read_text()))
     table = (root / "README.md").read_text().partition("## Figures\n")[2].partition("\n## ")[0]
-    for cell in re.findall(r"(?<=\| )[\d.,]{3,}(?= \|)", table):
+    for cell in re.findall(r"\d[\d.,]+\d", "".join(re.findall(r"(?m)^\|.*", table))):
         if re.search(r"[.,]", cell) and cell not in known:
             yield f"README.md: docs/reference/performance.md does not have the figure {cell}"
 
