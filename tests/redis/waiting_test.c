@@ -499,6 +499,62 @@ static void subscribers_count_on_all_proxies(void **state)
     CHECK(0, "PUBSUB CHANNELS", "*0");
 }
 
+static bool count_message(
+    void *context, struct torc_watcher *watcher, const struct torc_event *event)
+{
+    (void)watcher;
+    *(unsigned *)context += event->kind == TORC_EVENT_MESSAGE;
+    return true;
+}
+
+static void expect_done(void *context, const struct torc_acted *acted)
+{
+    (void)context;
+    assert_int_equal(acted->outcome, TORC_DONE);
+}
+
+/* Programs with libtorc, and proxies of 0.2.0, use the database's bucket and announce nothing. */
+static void a_channel_is_a_key_of_its_database(void **state)
+{
+    (void)state;
+    struct torc_watch watch = {.flags = TORC_WATCH_MESSAGES, .key = TORC_TEXT("c")};
+    struct torc_watcher *watcher;
+    unsigned messages = 0;
+    CHECK(0, "SELECT 1", "+OK");
+    assert_true(database_find(&door.own, 1, &watch.bucket));
+    assert_int_equal(
+        torc_client_watch(door.own.client, &watch, count_message, &messages, &watcher), 0);
+    run(10 * MS);
+    CHECK(0, "PUBLISH c 1", ":0");
+    CHECK(0, "SUBSCRIBE c", "*3 $9 subscribe $1 c :1");
+    torc_watcher_close(watcher);
+    assert_int_equal(messages, 1);
+    const struct torc_action action = {
+        .verb = TORC_DO_PUBLISH, .bucket = watch.bucket, .key = watch.key, .value = TORC_TEXT("2")};
+    const struct torc_list list = {.action = &action, .count = 1};
+    assert_int_equal(torc_client_act(door.own.client, &list, expect_done, NULL), 0);
+    run(10 * MS);
+    HEARS(0, "*3 $7 message $1 c $1 2");
+}
+
+static void each_database_gets_one_copy_from_another_proxy(void **state)
+{
+    (void)state;
+    start_second();
+    CHECK(FAR, "PUBLISH c 0", ":0"); /* its ring is older than the database */
+    CHECK(1, "SELECT 1", "+OK");
+    CHECK(2, "SELECT 1", "+OK");
+    CHECK(1, "SUBSCRIBE c", "*3 $9 subscribe $1 c :1");
+    CHECK(2, "PSUBSCRIBE c*", "*3 $10 psubscribe $2 c* :1");
+    CHECK(3, "SUBSCRIBE c", "*3 $9 subscribe $1 c :1");
+    CHECK(FAR, "PUBLISH c 1", ":3");
+    run(10 * MS);
+    HEARS(1, "*3 $7 message $1 c $1 1");
+    HEARS(2, "*4 $8 pmessage $2 c* $1 c $1 1");
+    HEARS(3, "*3 $7 message $1 c $1 1");
+    CHECK(FAR, "PUBSUB CHANNELS", "*1 $1 c");
+}
+
 /* Whenever the count is 1, the message arrives, and it follows the reply to SUBSCRIBE. */
 static void a_subscriber_that_is_counted_gets_the_message(void **state)
 {
@@ -533,8 +589,9 @@ static void subscribers_of_a_silent_proxy_count_again_when_it_returns(void **sta
     world_lose_if(world, is_of_second, NULL);
     run(5000 * MS);
     CHECK(0, "PUBSUB NUMSUB c", "*2 $1 c :1");
-    assert_int_equal(
-        tally_count(&second.pubsub.tallies, (struct topic_id){.name = word_of("c")}), 2);
+    assert_non_null(LIST_NEXT(
+        LIST_FIRST(&tally_find(&second.pubsub.tallies, TOPIC_CHANNEL, word_of("c"))->shares),
+        of_tally));
     world_lose_if(world, NULL, NULL);
     run(4000 * MS);
     CHECK(0, "PUBSUB NUMSUB c", "*2 $1 c :2");
@@ -544,7 +601,7 @@ static void subscribers_of_a_silent_proxy_count_again_when_it_returns(void **sta
 #define ANNOUNCE(number, flags, entry)                                                             \
     CHECK(0,                                                                                       \
         "SPUBLISH \"\\x00torc-redis subscribers 1\" \"77777777" number                             \
-        "\\x00\\x00\\x00\\x00\\x00\\x00\\x00" flags "\\x05\\x00\\x00\\x00" entry "\"",             \
+        "\\x00\\x00\\x00\\x00\\x00\\x00\\x00" flags "\\x05\\x00\\x00\\x00\\x00\\x00" entry "\"",   \
         ":0")
 
 static void missed_and_malformed_announcements_do_no_lasting_harm(void **state)
@@ -701,6 +758,8 @@ int main(int count, char **values)
         TEST(a_subscriber_that_has_missed_a_message_is_closed),
         TEST(channels_span_databases_unless_set_otherwise),
         TEST(subscribers_count_on_all_proxies),
+        TEST(a_channel_is_a_key_of_its_database),
+        TEST(each_database_gets_one_copy_from_another_proxy),
         TEST(a_subscriber_that_is_counted_gets_the_message),
         TEST(subscribers_of_a_silent_proxy_count_again_when_it_returns),
         TEST(missed_and_malformed_announcements_do_no_lasting_harm),

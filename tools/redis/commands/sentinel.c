@@ -139,7 +139,7 @@ static void announce_master(const struct command *command, const struct cluster_
     struct roster *roster = roster_of(connection->door, connection->login, 0);
     snprintf(address, sizeof address, "%s %u", self->host, self->port);
     if (roster != NULL)
-        (void)roster_add(roster, TOPIC_MASTER, word_of(address));
+        (void)roster_add(roster, (struct topic_id){.name = word_of(address), .kind = TOPIC_MASTER});
 }
 
 static bool begins_with(const struct reply *reply, const char *text)

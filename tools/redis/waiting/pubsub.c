@@ -93,7 +93,7 @@ static void subscription_free(struct subscription *subscription)
     TAILQ_REMOVE(&topic->subscriptions, subscription, of_topic);
     subscriber->count[topic->kind]--;
     topic->count--;
-    roster_remove(topic->hub->roster, topic->kind, topic->name);
+    roster_remove(topic->hub->roster, subscription->id);
     budget_return(&topic->hub->door->budget, subscription, sizeof *subscription);
     topic_free_unused(topic);
 }
@@ -143,9 +143,13 @@ static bool add_subscription(struct subscriber *subscriber, struct topic *topic,
     struct subscription *subscription = take(door, sizeof *subscription);
     if (subscription == NULL)
         return false;
-    *subscription = (struct subscription){.topic = topic, .subscriber = subscriber, .after = after};
+    const struct connection *connection = subscriber->connection;
+    *subscription = (struct subscription){.topic = topic,
+        .subscriber = subscriber,
+        .id = {topic->name, topic->kind, (uint8_t)connection->database, channels_span(connection)},
+        .after = after};
     if (tsearch(subscription, &subscriber->tree, compare_subscriptions) == NULL ||
-        !roster_add(topic->hub->roster, topic->kind, topic->name)) {
+        !roster_add(topic->hub->roster, subscription->id)) {
         tdelete(subscription, &subscriber->tree, compare_subscriptions);
         budget_return(&door->budget, subscription, sizeof *subscription);
         return false;
@@ -307,10 +311,10 @@ static bool take_event(void *context, struct torc_watcher *watcher, const struct
 
 /* ---- hubs ---- */
 
-uint16_t channels_bucket(const struct connection *connection, uint16_t selected)
+bool channels_span(const struct connection *connection)
 {
-    const bool is_shared = connection->door->settings->channels == DOOR_CHANNELS_SHARED;
-    return is_shared && login_has_bucket(connection->login, 0) ? 0 : selected;
+    return connection->door->settings->channels == DOOR_CHANNELS_SHARED &&
+           connection->login->account.buckets == 0;
 }
 
 static struct hub *hub_create(const struct connection *connection, struct torc_watch watch)
@@ -350,12 +354,12 @@ static struct hub *hub_find(const struct connection *connection, const struct to
     LIST_FOREACH(hub, &connection->door->pubsub.hubs, listed)
     {
         size_t same = 0;
-        if (hub->login != connection->login || hub->bucket != watch->bucket ||
-            hub->watcher == NULL || hub->is_prefix != ((watch->flags & TORC_WATCH_PREFIX) != 0))
+        if (hub->login != connection->login || hub->watcher == NULL ||
+            hub->is_prefix != ((watch->flags & TORC_WATCH_PREFIX) != 0))
             continue;
         while (same < key.bytes && same < hub->key.bytes && key.at[same] == hub->key.at[same])
             same++;
-        if (same == key.bytes && same == hub->key.bytes)
+        if (same == key.bytes && same == hub->key.bytes && hub->bucket == watch->bucket)
             return hub;
         alike[same]++;
         ++*hubs;
@@ -408,6 +412,16 @@ void pubsub_init(struct door *door)
     TAILQ_INIT(&door->pubsub.commands);
 }
 
+/* Not possible in a callback of a torc client. */
+static void ask_for_rings(struct door *door)
+{
+    uint16_t none;
+    door->pubsub.tallies.wants_rings = false;
+    for (const struct login *i = door->logins; i != NULL; i = i->next)
+        if (i->state == LOGIN_VALID)
+            (void)torc_client_bucket(i->client, "", 0, &none);
+}
+
 void pubsub_step(struct door *door)
 {
     struct pubsub *pubsub = &door->pubsub;
@@ -422,6 +436,8 @@ void pubsub_step(struct door *door)
     }
     subscribing_step(door);
     rosters_step(door);
+    if (pubsub->tallies.wants_rings)
+        ask_for_rings(door);
 }
 
 uint64_t pubsub_wake_ns(const struct door *door)

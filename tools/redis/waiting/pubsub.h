@@ -41,7 +41,8 @@ struct subscription {
     TAILQ_ENTRY(subscription) of_topic, of_subscriber;
     struct topic *topic;
     struct subscriber *subscriber;
-    uint64_t after; /* messages up to this version were published before it began */
+    struct topic_id id; /* in the roster */
+    uint64_t after;     /* messages up to this version were published before it began */
 };
 
 /* What a connection in the mode of subscribers has. */
@@ -93,8 +94,8 @@ void pubsub_step(struct door *door);
 /* Returns when pubsub_step is due. */
 uint64_t pubsub_wake_ns(const struct door *door);
 
-/* Returns the bucket of a connection's channels, given that of its database. */
-uint16_t channels_bucket(const struct connection *connection, uint16_t selected);
+/* True if messages pass between the connection and those in other databases. */
+bool channels_span(const struct connection *connection);
 
 /* Returns a hub of the connection's login that gets at least the messages of `wanted`, and holds
  * it. NULL: no memory. */

@@ -191,7 +191,7 @@ static bool begin_wish(struct subscribing *subscribing, uint32_t i)
     const enum topic_kind kind = kind_of(command);
     struct wish *wish = &subscribing->wish[i];
     uint8_t room[TORC_LIST_KEY_BYTES_MAX];
-    struct torc_watch watch = {.bucket = channels_bucket(connection, command->bucket),
+    struct torc_watch watch = {.bucket = command->bucket,
         .flags = TORC_WATCH_MESSAGES,
         .key = word_bytes(key_of(kind, name, room))};
     if (kind == TOPIC_PATTERN) {
@@ -304,42 +304,98 @@ bool subscriber_admits(struct command *command)
 
 /* ---- PUBLISH, PUBSUB ---- */
 
-static int64_t count_receivers(const struct door *door, struct topic_id channel)
+/* The other databases that need a copy of a message. All are below `end`. */
+struct copies {
+    bool is_needed[DATABASES];
+    int end;
+};
+
+/* Returns the subscribers that the connection reaches from a bucket. `tally` and `copies` may be
+ * NULL. */
+static int64_t count_reached(const struct connection *connection, uint16_t from,
+    const struct tally *tally, struct copies *copies)
 {
-    const struct tallies *tallies = &door->pubsub.tallies;
-    int64_t count = tally_count(tallies, channel);
-    for (const struct tally *i = LIST_FIRST(&tallies->of_kind[TOPIC_PATTERN]);
-         i != NULL && channel.kind == TOPIC_CHANNEL; i = LIST_NEXT(i, listed))
-        if (i->id.bucket == channel.bucket && word_matches(channel.name, i->id.name))
-            count += i->count;
+    int64_t count = 0;
+    for (const struct share *i = tally != NULL ? LIST_FIRST(&tally->shares) : NULL; i != NULL;
+         i = LIST_NEXT(i, of_tally)) {
+        uint16_t bucket;
+        if (!database_find(connection->login, i->id.database, &bucket)) {
+            connection->door->pubsub.tallies.wants_rings = true;
+            continue;
+        }
+        if (i->count == 0 || (bucket != from && !(i->id.spans && channels_span(connection))))
+            continue;
+        count += i->count;
+        if (bucket != from && copies != NULL) {
+            copies->is_needed[i->id.database] = true;
+            copies->end = i->id.database < copies->end ? copies->end : i->id.database + 1;
+        }
+    }
     return count;
 }
 
+static int64_t count_receivers(const struct plan *plan, enum topic_kind kind, struct copies *copies)
+{
+    const struct tallies *tallies = &plan->connection->door->pubsub.tallies;
+    const struct word name = plan_word(plan, 1);
+    int64_t count =
+        count_reached(plan->connection, plan->bucket, tally_find(tallies, kind, name), copies);
+    for (const struct tally *i = LIST_FIRST(&tallies->of_kind[TOPIC_PATTERN]);
+         i != NULL && kind == TOPIC_CHANNEL; i = LIST_NEXT(i, listed))
+        if (word_matches(name, i->name))
+            count += count_reached(plan->connection, plan->bucket, i, copies);
+    return count;
+}
+
+static void add_message(struct plan *plan, enum topic_kind kind, uint16_t bucket)
+{
+    uint8_t room[TORC_LIST_KEY_BYTES_MAX];
+    struct word key = key_of(kind, plan_word(plan, 1), room);
+    if (key.at == room)
+        key = word_from(plan_copy(plan, key.at, key.bytes));
+    struct torc_action *action = plan_add(plan, TORC_DO_PUBLISH, TORC_TYPE_NONE, key);
+    action->bucket = bucket;
+    action->value = word_bytes(plan_word(plan, 2));
+}
+
+struct publishing {
+    int64_t count;
+    int database; /* those below have their copies */
+    bool has_begun;
+};
+
+/* The message goes to the selected database, and to each other one that has subscribers. */
 static enum plan_next publish(struct plan *plan, enum topic_kind kind)
 {
     const struct connection *connection = plan->connection;
-    const struct word name = plan_word(plan, 1);
-    const uint16_t bucket = channels_bucket(connection, plan->bucket);
-    int64_t *before = PLAN_STATE(plan, int64_t);
-    if (!name_fits(plan->reply, name))
+    struct publishing *state = PLAN_STATE(plan, struct publishing);
+    struct copies copies = {.end = 0};
+    if (!name_fits(plan->reply, plan_word(plan, 1)))
         return PLAN_REPLIED;
-    /* Counted in both rounds: a subscriber may get the message and leave before this is answered,
+    /* Counted in each round: a subscriber may get the message and leave before this is answered,
      * and the announcement of a new one may be on its way. */
-    const int64_t count = count_receivers(connection->door, (struct topic_id){name, kind, bucket});
-    if (plan->round != 0) {
-        reply_number(plan->reply, count > *before ? count : *before);
-        return PLAN_REPLIED;
+    const int64_t count = count_receivers(plan, kind, &copies);
+    state->count = count > state->count ? count : state->count;
+    bool has_added = !state->has_begun;
+    if (!state->has_begun) {
+        state->has_begun = true;
+        (void)roster_of(connection->door, connection->login, plan->bucket); /* for the next count */
+        add_message(plan, kind, plan->bucket);
     }
-    *before = count;
-    (void)roster_of(connection->door, connection->login, bucket); /* for a script's next count */
-    uint8_t *room = kind == TOPIC_SHARD ? plan_take(plan, name.bytes + SHARD_SUFFIX_BYTES) : NULL;
-    if (kind == TOPIC_SHARD && room == NULL)
-        return PLAN_REPLIED;
-    struct torc_action *action =
-        plan_add(plan, TORC_DO_PUBLISH, TORC_TYPE_NONE, key_of(kind, name, room));
-    action->bucket = bucket;
-    action->value = word_bytes(plan_word(plan, 2));
-    return PLAN_LAST;
+    for (uint16_t bucket; state->database < copies.end; state->database++) {
+        if (!copies.is_needed[state->database] ||
+            !database_find(connection->login, state->database, &bucket))
+            continue;
+        if (has_added && plan->portion != PLAN_WHOLE)
+            return PLAN_PART;
+        add_message(plan, kind, bucket);
+        has_added = true;
+    }
+    state->database = DATABASES;
+    if (has_added)
+        return PLAN_LAST;
+    reply_number(plan->reply, state->count);
+    return PLAN_REPLIED;
 }
 
 static enum plan_next plan_publish(struct plan *plan)
@@ -355,27 +411,19 @@ static enum plan_next plan_spublish(struct plan *plan)
 /* Finds the bucket of the connection's channels. False: it is missing, or not the account's. */
 static bool find_bucket(const struct connection *connection, uint16_t *bucket)
 {
-    uint16_t selected;
-    if (!database_find(connection->login, connection->database, &selected))
-        return false;
-    *bucket = channels_bucket(connection, selected);
-    return login_has_bucket(connection->login, *bucket);
+    return database_find(connection->login, connection->database, bucket) &&
+           login_has_bucket(connection->login, *bucket);
 }
 
 /* An account sees the channels that it may subscribe to, and of patterns only the number. */
-static bool may_see(const struct login *login, struct topic_id id)
+static int64_t count_subscribers(const struct connection *connection, const struct tally *tally)
 {
-    return (login->account.rights & TORC_RIGHT_READ) != 0 &&
-           (id.kind == TOPIC_PATTERN || login_has_key(login, id.name));
-}
-
-static int64_t count_subscribers(
-    const struct connection *connection, enum topic_kind kind, struct word name)
-{
-    struct topic_id id = {.name = name, .kind = kind};
-    return find_bucket(connection, &id.bucket) && may_see(connection->login, id)
-               ? tally_count(&connection->door->pubsub.tallies, id)
-               : 0;
+    const struct login *login = connection->login;
+    uint16_t bucket;
+    if (tally == NULL || (login->account.rights & TORC_RIGHT_READ) == 0 ||
+        (tally->kind != TOPIC_PATTERN && !login_has_key(login, tally->name)))
+        return 0;
+    return find_bucket(connection, &bucket) ? count_reached(connection, bucket, tally, NULL) : 0;
 }
 
 /* Appends the names that match to `names`, unless that is NULL. Returns how many there are. */
@@ -384,17 +432,13 @@ static size_t list_topics(const struct connection *connection, enum topic_kind k
 {
     const struct tally *i;
     size_t count = 0;
-    uint16_t bucket;
-    if (!find_bucket(connection, &bucket))
-        return 0;
     LIST_FOREACH(i, &connection->door->pubsub.tallies.of_kind[kind], listed)
     {
-        if (i->count == 0 || i->id.bucket != bucket || !may_see(connection->login, i->id) ||
-            !word_matches(i->id.name, pattern))
+        if (!word_matches(i->name, pattern) || count_subscribers(connection, i) == 0)
             continue;
         count++;
         if (names != NULL)
-            reply_string(names, i->id.name.at, i->id.name.bytes);
+            reply_string(names, i->name.at, i->name.bytes);
     }
     return count;
 }
@@ -425,7 +469,9 @@ static void answer_pubsub(struct command *command)
         reply_array(reply, 2 * (size_t)(words->count - 2));
         for (uint32_t i = 2; i < words->count; i++) {
             reply_string(reply, word_at(words, i).at, word_at(words, i).bytes);
-            reply_number(reply, count_subscribers(connection, kind, word_at(words, i)));
+            const struct tally *tally =
+                tally_find(&connection->door->pubsub.tallies, kind, word_at(words, i));
+            reply_number(reply, count_subscribers(connection, tally));
         }
     } else if (word_is(verb, "numpat") && words->count == 2) {
         reply_number(reply, (int64_t)list_topics(connection, TOPIC_PATTERN, pattern, NULL));

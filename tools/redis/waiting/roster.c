@@ -34,6 +34,7 @@ struct __attribute__((packed)) announcement {
 /* The topic's name follows. */
 struct __attribute__((packed)) entry {
     uint32_t count;
+    uint8_t database, spans;
     uint16_t name_bytes;
     uint8_t kind; /* enum topic_kind; others are skipped */
 };
@@ -126,9 +127,9 @@ static void settle(struct roster *roster, struct share *share)
 
 static void change(struct roster *roster, struct share *share, uint32_t count)
 {
-    uint32_t *topics = &roster->door->pubsub.topics[share->tally->id.kind];
+    uint32_t *topics = &roster->door->pubsub.topics[share->id.kind];
     *topics = *topics + (count != 0) - (share->count != 0);
-    share_set(share, count);
+    share->count = count;
     if (count == 0 && !share->is_announced) {
         settle(roster, share);
     } else if (share->stamp == 0) {
@@ -137,19 +138,17 @@ static void change(struct roster *roster, struct share *share, uint32_t count)
     }
 }
 
-bool roster_add(struct roster *roster, enum topic_kind kind, struct word name)
+bool roster_add(struct roster *roster, struct topic_id id)
 {
-    struct share *share = share_open(
-        tallies_of(roster), &roster->shares, (struct topic_id){name, kind, roster->bucket});
-    if (share != NULL && (kind != TOPIC_MASTER || share->count == 0))
+    struct share *share = share_open(tallies_of(roster), &roster->shares, id);
+    if (share != NULL && (id.kind != TOPIC_MASTER || share->count == 0))
         change(roster, share, share->count + 1);
     return share != NULL;
 }
 
-void roster_remove(struct roster *roster, enum topic_kind kind, struct word name)
+void roster_remove(struct roster *roster, struct topic_id id)
 {
-    struct share *share =
-        share_find(&roster->shares, (struct topic_id){name, kind, roster->bucket});
+    struct share *share = share_find(&roster->shares, id);
     TORC_ASSERT(share != NULL && share->count != 0);
     change(roster, share, share->count - 1);
 }
@@ -161,8 +160,9 @@ static bool add_entry(struct roster *roster, struct share *share)
 {
     if (share == NULL)
         return false;
-    const struct topic_id id = share->tally->id;
-    const struct entry entry = {share->count, (uint16_t)id.name.bytes, (uint8_t)id.kind};
+    const struct topic_id id = share->id;
+    const struct entry entry = {
+        share->count, id.database, id.spans, (uint16_t)id.name.bytes, (uint8_t)id.kind};
     if (roster->bytes + sizeof entry + id.name.bytes > sizeof roster->text)
         return false;
     memcpy(roster->text + roster->bytes, &entry, sizeof entry);
@@ -289,13 +289,24 @@ static void take_entry(struct roster_peer *peer, struct topic_id id, uint32_t co
     } else if (count == 0) {
         share_free(tallies, &peer->shares, share);
     } else {
-        share_set(share, count);
+        share->count = count;
         share->stamp = peer->number;
     }
 }
 
 /* Whoever may write the channel's key may have sent the text. So an account's roster takes only the
- * account's own channels. */
+ * account's own channels, and one in another bucket than the first only those of that bucket. */
+static bool may_take(const struct roster *roster, struct topic_id id)
+{
+    uint16_t bucket;
+    if (id.kind >= TOPIC_KINDS ||
+        (id.kind != TOPIC_PATTERN && !login_has_key(roster->login, id.name)))
+        return false;
+    return roster->bucket == 0 ||
+           (!id.spans && database_find(roster->login, id.database, &bucket) &&
+               bucket == roster->bucket);
+}
+
 static void take_entries(struct roster_peer *peer, struct word text)
 {
     const struct roster *roster = peer->roster;
@@ -306,9 +317,9 @@ static void take_entries(struct roster_peer *peer, struct word text)
         const struct word name = {text.at + at, entry.name_bytes};
         if (name.bytes > text.bytes - at || name.bytes > TOPIC_BYTES_MAX)
             return;
-        if (entry.kind == TOPIC_PATTERN ||
-            (entry.kind < TOPIC_KINDS && login_has_key(roster->login, name)))
-            take_entry(peer, (struct topic_id){name, entry.kind, roster->bucket}, entry.count);
+        const struct topic_id id = {name, entry.kind, entry.database, entry.spans != 0};
+        if (may_take(roster, id))
+            take_entry(peer, id, entry.count);
     }
 }
 
@@ -353,8 +364,9 @@ static void peer_tick(struct roster_peer *peer)
     if (peer->silent <= SILENT_MAX)
         return;
     for (struct share *i = TAILQ_FIRST(&peer->shares.all); i != NULL; i = TAILQ_NEXT(i, listed))
-        if (i->tally->id.kind == TOPIC_MASTER && i->tally->shares == 1)
-            sentinel_switch(roster->door, i->tally->id.name);
+        if (i->id.kind == TOPIC_MASTER &&
+            LIST_NEXT(LIST_FIRST(&i->tally->shares), of_tally) == NULL)
+            sentinel_switch(roster->door, i->id.name);
     peer_free(peer);
 }
 
@@ -398,6 +410,8 @@ struct roster *roster_of(struct door *door, struct login *login, uint16_t bucket
     struct roster *roster = LIST_FIRST(&door->pubsub.rosters);
     if (door->own.account.rights != 0 && door->own.account.id == 0)
         login = &door->own;
+    if (login_has_bucket(login, 0))
+        bucket = 0;
     while (roster != NULL && (roster->login != login || roster->bucket != bucket))
         roster = LIST_NEXT(roster, listed);
     if (roster != NULL) {

@@ -20,8 +20,8 @@ struct roster;
 struct roster *roster_of(struct door *door, struct login *login, uint16_t bucket);
 
 /* Count a subscriber of this proxy, or a TOPIC_MASTER once. False: no memory. */
-bool roster_add(struct roster *roster, enum topic_kind kind, struct word name);
-void roster_remove(struct roster *roster, enum topic_kind kind, struct word name);
+bool roster_add(struct roster *roster, struct topic_id id);
+void roster_remove(struct roster *roster, struct topic_id id);
 
 /* Returns a number other than 0 for roster_awaits. */
 uint64_t roster_sync(struct roster *roster);

@@ -23,36 +23,27 @@ static void give(struct tallies *tallies, void *memory, size_t bytes)
 
 static int compare_tallies(const void *one, const void *other)
 {
-    const struct topic_id *a = one, *b = other;
-    if (a->bucket != b->bucket)
-        return a->bucket - b->bucket;
+    const struct tally *a = one, *b = other;
     return a->kind != b->kind ? (int)a->kind - (int)b->kind : word_compare(a->name, b->name);
 }
 
-static struct tally *tally_find(const struct tallies *tallies, struct topic_id id)
+struct tally *tally_find(const struct tallies *tallies, enum topic_kind kind, struct word name)
 {
-    struct tally *const *found = tfind(&id, &tallies->tree, compare_tallies);
+    struct tally *const *found =
+        tfind(&(struct tally){.name = name, .kind = kind}, &tallies->tree, compare_tallies);
     return found != NULL ? *found : NULL;
 }
 
-int64_t tally_count(const struct tallies *tallies, struct topic_id id)
+static struct tally *tally_open(struct tallies *tallies, struct topic_id id)
 {
-    const struct tally *tally = tally_find(tallies, id);
-    return tally != NULL ? tally->count : 0;
-}
-
-static struct tally *tally_hold(struct tallies *tallies, struct topic_id id)
-{
-    struct tally *tally = tally_find(tallies, id);
-    if (tally != NULL) {
-        tally->shares++;
+    struct tally *tally = tally_find(tallies, id.kind, id.name);
+    if (tally != NULL)
         return tally;
-    }
     tally = take(tallies, sizeof *tally + id.name.bytes);
     if (tally == NULL)
         return NULL;
     id.name.at = memcpy(tally + 1, id.name.at, id.name.bytes);
-    *tally = (struct tally){.id = id, .shares = 1};
+    *tally = (struct tally){.name = id.name, .kind = id.kind};
     if (tsearch(tally, &tallies->tree, compare_tallies) == NULL) {
         give(tallies, tally, sizeof *tally + id.name.bytes);
         return NULL;
@@ -61,27 +52,30 @@ static struct tally *tally_hold(struct tallies *tallies, struct topic_id id)
     return tally;
 }
 
-static void tally_release(struct tallies *tallies, struct tally *tally)
+static void tally_free_unused(struct tallies *tallies, struct tally *tally)
 {
-    if (tally == NULL || --tally->shares != 0)
+    if (tally == NULL || !LIST_EMPTY(&tally->shares))
         return;
     tdelete(tally, &tallies->tree, compare_tallies);
     LIST_REMOVE(tally, listed);
-    give(tallies, tally, sizeof *tally + tally->id.name.bytes);
+    give(tallies, tally, sizeof *tally + tally->name.bytes);
 }
 
 /* ---- shares ---- */
 
 static int compare_shares(const void *one, const void *other)
 {
-    return compare_tallies(
-        ((const struct share *)one)->tally, ((const struct share *)other)->tally);
+    const struct topic_id *a = one, *b = other;
+    if (a->database != b->database)
+        return a->database - b->database;
+    if (a->spans != b->spans)
+        return a->spans - b->spans;
+    return a->kind != b->kind ? (int)a->kind - (int)b->kind : word_compare(a->name, b->name);
 }
 
 struct share *share_find(const struct shares *shares, struct topic_id id)
 {
-    const struct share wanted = {.tally = &(struct tally){.id = id}};
-    struct share *const *found = tfind(&wanted, &shares->tree, compare_shares);
+    struct share *const *found = tfind(&id, &shares->tree, compare_shares);
     return found != NULL ? *found : NULL;
 }
 
@@ -93,27 +87,25 @@ struct share *share_open(struct tallies *tallies, struct shares *shares, struct 
     share = take(tallies, sizeof *share);
     if (share == NULL)
         return NULL;
-    *share = (struct share){.tally = tally_hold(tallies, id)};
+    *share = (struct share){.id = id, .tally = tally_open(tallies, id)};
     if (share->tally == NULL || tsearch(share, &shares->tree, compare_shares) == NULL) {
-        tally_release(tallies, share->tally);
+        tally_free_unused(tallies, share->tally);
         give(tallies, share, sizeof *share);
         return NULL;
     }
+    share->id.name = share->tally->name;
+    tallies->wants_rings |= id.database != 0 && !tallies->has_seen[id.database];
+    tallies->has_seen[id.database] = true;
+    LIST_INSERT_HEAD(&share->tally->shares, share, of_tally);
     TAILQ_INSERT_TAIL(&shares->all, share, listed);
     return share;
 }
 
-void share_set(struct share *share, uint32_t count)
-{
-    share->tally->count += (int64_t)count - share->count;
-    share->count = count;
-}
-
 void share_free(struct tallies *tallies, struct shares *shares, struct share *share)
 {
-    share_set(share, 0);
+    LIST_REMOVE(share, of_tally);
     tdelete(share, &shares->tree, compare_shares);
     TAILQ_REMOVE(&shares->all, share, listed);
-    tally_release(tallies, share->tally);
+    tally_free_unused(tallies, share->tally);
     give(tallies, share, sizeof *share);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * How many subscribers each topic has, over all proxies. A tally is the sum of its shares: one for
- * each roster (roster.h) of this or another proxy that has subscribers of the topic.
+ * How many subscribers each topic has, over all proxies. A tally has a share for each roster
+ * (roster.h) of this or another proxy and each database with subscribers of the topic.
  *
  * Context: the thread of the event loop.
  */
@@ -12,6 +12,7 @@
 
 #include "tools/redis/protocol/buffer.h"
 #include "tools/redis/protocol/words.h"
+#include "tools/redis/session/database.h"
 
 /* These numbers stand in announcements. */
 enum topic_kind {
@@ -25,14 +26,15 @@ enum topic_kind {
 struct topic_id {
     struct word name;
     enum topic_kind kind;
-    uint16_t bucket;
+    uint8_t database;
+    bool spans; /* its subscribers get the messages of other databases, too */
 };
 
 struct tally {
-    struct topic_id id;
+    struct word name;
+    enum topic_kind kind;
     LIST_ENTRY(tally) listed;
-    int64_t count;
-    uint32_t shares;
+    LIST_HEAD(, share) shares;
 };
 
 struct tallies {
@@ -40,10 +42,14 @@ struct tallies {
     size_t bytes; /* of tallies and shares */
     void *tree;   /* of tsearch */
     LIST_HEAD(, tally) of_kind[TOPIC_KINDS];
+    bool has_seen[DATABASES];
+    bool wants_rings; /* a share has a database that the ring of a login may lack */
 };
 
 struct share {
+    struct topic_id id;
     struct tally *tally;
+    LIST_ENTRY(share) of_tally;
     TAILQ_ENTRY(share) listed;
     uint32_t count;
     /* The rest belongs to roster.c. */
@@ -58,13 +64,11 @@ struct shares {
     TAILQ_HEAD(, share) all;
 };
 
-int64_t tally_count(const struct tallies *tallies, struct topic_id id);
-
 /* NULL: there is none. */
+struct tally *tally_find(const struct tallies *tallies, enum topic_kind kind, struct word name);
 struct share *share_find(const struct shares *shares, struct topic_id id);
 /* Returns the topic's share, perhaps a new one with the count 0. NULL: no memory. */
 struct share *share_open(struct tallies *tallies, struct shares *shares, struct topic_id id);
-void share_set(struct share *share, uint32_t count);
 void share_free(struct tallies *tallies, struct shares *shares, struct share *share);
 
 #endif
