@@ -228,6 +228,8 @@ uint32_t kv_home_next(const struct kv_store *kv, uint32_t vnode, uint32_t home)
 uint32_t kv_home_next_since(
     const struct kv_store *kv, uint32_t vnode, uint32_t home, uint64_t since)
 {
+    if (home < kv->homes && kv_home_at(kv, vnode, home)->tag[0] != 0)
+        return home;
     const uint32_t occupied = kv_home_next(kv, vnode, home);
     if (occupied == home || kv->vnode[vnode].restored > since)
         return home;
