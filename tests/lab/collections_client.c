@@ -5,14 +5,16 @@
  *   collections-client SEEDS fill [BUCKET]         writes collections of each type
  *   collections-client SEEDS transfer              runs transactions until killed, or for 5 minutes
  *   collections-client SEEDS abandon ANCHOR KEY    commits a put of both, and sends no END
+ *   collections-client SEEDS grow                  holds a longer list; commits when input ends
  */
 #include <err.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <torc/actions.h>
+#include <torc/tx.h>
 
 #include "engine/base/prng.h"
 #include "engine/wire/tx.h"
@@ -141,6 +143,34 @@ static void transfer(void)
     }
 }
 
+/* An open transaction adds elements to the list `grown`. */
+static void grow(void)
+{
+    static struct torc_action insert[2 * TORC_LIST_ELEMENTS_MAX];
+    const struct torc_list list = {
+        .action = insert, .count = sizeof insert / sizeof *insert, .timeout_ns = TIMEOUT_NS};
+    struct torc_tx_attempts attempts = {0};
+    struct torc_transaction *tx;
+    struct torc_acted acted;
+    alarm(300);
+    for (uint32_t i = 0; i < list.count; i++)
+        insert[i] = (struct torc_action){.verb = TORC_DO_INSERT,
+            .type = TORC_TYPE_LIST,
+            .flags = TORC_MUST,
+            .key = TORC_TEXT("grown"),
+            .number = i / 2,
+            .value = {&"abcdefghijklmnopqrstuvwxyz"[i % 17], 9}};
+    if (torc_tx_begin(client, &tx) != 0 || torc_tx_allow_open(tx, &attempts) != 0 ||
+        torc_tx_act(tx, &list, &acted) != 0 || !torc_tx_is_open(tx))
+        errx(1, "the transaction does not open");
+    puts("held");
+    fflush(stdout);
+    while (poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, 10) == 0)
+        torc_client_poll(client, 0);
+    if (torc_tx_commit(tx, TIMEOUT_NS, NULL) != 0)
+        errx(1, "the transaction does not commit");
+}
+
 struct answer {
     bool has_come, is_ok;
     uint64_t *voids;
@@ -204,7 +234,8 @@ int main(int argc, char **argv)
 {
     char error[256];
     if (argc < 3)
-        errx(2, "usage: collections-client SEEDS fill [BUCKET] | transfer | abandon ANCHOR KEY");
+        errx(2,
+            "usage: collections-client SEEDS fill [BUCKET] | transfer | abandon ANCHOR KEY | grow");
     if (torc_client_create(argv[1], NULL, &client, error, sizeof error) != 0)
         errx(1, "%s", error);
     for (size_t i = 0; i < sizeof noise; i++)
@@ -215,6 +246,8 @@ int main(int argc, char **argv)
         errx(1, "there is no bucket %s", argv[3]);
     if (argc == 5)
         abandon(argv[3], argv[4]);
+    else if (strcmp(argv[2], "grow") == 0)
+        grow();
     else
         fill_all();
     torc_client_close(client);
