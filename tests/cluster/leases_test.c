@@ -235,7 +235,7 @@ static void a_pause_delays_only_decisions_that_write(void **state)
 static void a_large_branch_outlives_a_restart_and_a_division(void **state)
 {
     (void)state;
-    for (uint8_t verb = WIRE_END_COMMIT; verb <= WIRE_END_ROLLBACK; verb++) {
+    for (uint8_t verb = WIRE_END_COMMIT; verb <= (uint8_t)WIRE_END_ROLLBACK; verb++) {
         struct caller *caller = start((struct world_config){.class = {.kv_blocks = 8000,
                                                                 .durability = RING_DURABILITY_DISK,
                                                                 .on_loss = RING_ON_LOSS_WAIT}});

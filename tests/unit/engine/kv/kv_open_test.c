@@ -242,7 +242,7 @@ static void a_refused_hold_changes_nothing_and_end_needs_no_memory(void **state)
     (void)state;
     static char key[TORC_LIST_KEY_BYTES_MAX + 1];
     memset(key, 'k', TORC_LIST_KEY_BYTES_MAX);
-    for (uint8_t verb = WIRE_END_WRITE; verb <= WIRE_END_DROP; verb++) {
+    for (uint8_t verb = WIRE_END_WRITE; verb <= (uint8_t)WIRE_END_DROP; verb++) {
         struct lists lists = lists_create(1, 6000);
         struct torc_action insert = lists_push(key, 100);
         uint32_t earlier = 0;
