@@ -42,6 +42,14 @@ unsigned fallback_step_mode(const struct job *job)
     return STEP_MAY_DEFER | (job->fallback.may_part ? STEP_MAY_PART : 0u);
 }
 
+static bool has_long_word(const struct words *words)
+{
+    for (uint32_t i = 0; i < words->count; i++)
+        if (word_at(words, i).bytes > TORC_VALUE_BYTES_MAX)
+            return true;
+    return false;
+}
+
 /* The job goes on within the limits of a list. */
 static void make_short(struct job *job, enum torc_status cause, enum torc_tx_limit limit)
 {
@@ -50,9 +58,11 @@ static void make_short(struct job *job, enum torc_status cause, enum torc_tx_lim
     fallback->portion = PLAN_WHOLE;
     fallback->cause = cause;
     fallback->limit = limit;
-    /* The longest keys and values fit only plain calls, also those of an MSET. */
-    fallback->may_part = job->is_alone && (limit == TORC_TX_LIMIT_UPGRADE || !job->view.adds ||
-                                              fallback_may_divide(job));
+    /* The longest keys and values fit only plain calls, also those of an MSET. But a long string
+     * fits no part, and would fail after others have taken effect. */
+    fallback->may_part =
+        job->is_alone && !has_long_word(job->step->plan.words) &&
+        (limit == TORC_TX_LIMIT_UPGRADE || !job->view.adds || fallback_may_divide(job));
 }
 
 /* Before the client knows the level, libtorc finds that out. */
