@@ -46,7 +46,7 @@ static __attribute__((noinline)) bool is_deferred(struct vnode_set *set, const s
     const struct wire_request *request, const struct torc_answer *answer)
 {
     if (answer->status == TORC_STATUS_HELD && chain_is_tail(chain))
-        resolver_met_hold(set, chain->vnode, lists_request_key(request));
+        resolver_met_hold(set, chain->vnode, lists_request_key(request), NULL);
     return answer->status == TORC_STATUS_FULL &&
            vnode_limits_defer(
                set, chain->vnode, kv_blocks(0, request->length - (uint32_t)sizeof *request));

@@ -105,7 +105,7 @@ static bool read_into(struct vnode_set *set, uint32_t vnode, struct wire_builder
     if (TORC_UNLIKELY(answer.status == TORC_STATUS_HELD) &&
         services_is_store(&set->services, vnode)) {
         const struct wire_key key = kv_held_key(set->services.store, command);
-        resolver_met_hold(set, vnode, key);
+        resolver_met_hold(set, vnode, key, NULL);
         watches_note_held(set, vnode, caller, key);
     }
     COUNT(set->counters->reads);

@@ -4,6 +4,7 @@
  * resolver makes of a client that stops. The anchor is in partition 0, and the keys in partition 1.
  */
 #include "engine/node/internal.h"
+#include "engine/replication/lists/lists.h"
 #include "engine/seal/seal.h"
 #include "tests/harness/caller.h"
 #include "tests/harness/divide.h"
@@ -158,6 +159,35 @@ static void the_keys_of_a_dead_client_are_served_within_three_seconds(void **sta
     }
 }
 
+static void a_reader_that_wants_to_write_ends_a_dead_reader_behind_it(void **state)
+{
+    (void)state;
+    struct caller *caller = start((struct world_config){.nodes = 1});
+    const struct vnode_set *set = &world_node(caller->world, 1)->worker[0]->vnodes;
+    struct wire_tx_name reader[2];
+    hand_key(caller->world, 1, 0, key[0]);
+    struct torc_action action = {.verb = TORC_DO_GET, .key = caller_text(key[0])};
+    for (unsigned i = 0; i < 2; i++) {
+        begin(caller, 1 + i, 0);
+        caller_begin_part(caller, WIRE_OP_HOLD, part_of(0), &action, 1);
+        ASSERT_STATUS(caller_await(caller), OK);
+        reader[i] = name;
+    }
+    const uint64_t died_ns = world_now_ns(caller->world);
+    /* The next walk is as far away as in a large vnode. */
+    set->lists->resolver.vnode[set->by_place[1]].walk_ns = set->chains.now_ns + 60000 * MS;
+    name = reader[0];
+    action.verb = TORC_DO_PUT;
+    do {
+        assert_in_range(world_now_ns(caller->world) - died_ns, 0, 2750 * MS);
+        world_run(caller->world, WIRE_RENEW_MS * MS);
+        ASSERT_STATUS(stage(caller, WIRE_STAGE_RENEW, 0), OK);
+        caller_begin_part(caller, WIRE_OP_HOLD, part_of(1), &action, 1);
+    } while (caller_await(caller) == TORC_STATUS_HELD);
+    ASSERT_STATUS(caller->result.status, OK);
+    finish(caller, 1);
+}
+
 static void the_resolver_continues_an_end_that_reaches_its_bound(void **state)
 {
     (void)state;
@@ -278,6 +308,7 @@ TEST_GROUP(leases)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_lease_lasts_while_it_is_renewed_but_not_beyond_the_limit),
         cmocka_unit_test(the_keys_of_a_dead_client_are_served_within_three_seconds),
+        cmocka_unit_test(a_reader_that_wants_to_write_ends_a_dead_reader_behind_it),
         cmocka_unit_test(the_resolver_continues_an_end_that_reaches_its_bound),
         cmocka_unit_test(a_new_head_begins_each_lease_again),
         cmocka_unit_test(the_place_and_the_record_of_a_dead_waiter_go),

@@ -79,10 +79,11 @@ void kv_branches_mark(struct kv_store *kv, uint32_t vnode, uint64_t version);
  * kv_ask. */
 struct wire_key kv_held_key(const struct kv_store *kv, const struct torc_command *read);
 
-/* Finds the transaction that has held the command's key the longest. The command needs its times.
- * The result is valid until the next call of the store. False: there is none. */
-bool kv_hold_of(
-    struct kv_store *kv, uint32_t vnode, const struct torc_command *at, struct wire_doubt *oldest);
+/* Finds the transaction that has held the command's key the longest, other than `except`, which may
+ * be NULL. The command needs its times. The result is valid until the next call of the store.
+ * False: there is none. */
+bool kv_hold_of(struct kv_store *kv, uint32_t vnode, const struct torc_command *at,
+    const struct wire_tx_name *except, struct wire_doubt *oldest);
 
 struct kv_record_facts {
     uint8_t state;     /* enum wire_tx_state; NEVER: there is no record now */

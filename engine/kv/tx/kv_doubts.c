@@ -29,21 +29,24 @@ void kv_branches_mark(struct kv_store *kv, uint32_t vnode, uint64_t version)
 
 struct kv_first_holder {
     struct kv_visit visit;
+    const struct wire_tx_name *except;
     struct wire_doubt *doubt;
 };
 
 static bool kv_first_holder_take(struct kv_visit *visit, const struct wire_doubt *doubt)
 {
-    *((struct kv_first_holder *)visit)->doubt = *doubt;
-    return false;
+    const struct kv_first_holder *first = (struct kv_first_holder *)visit;
+    *first->doubt = *doubt;
+    return first->except != NULL && wire_tx_same(&doubt->name, first->except) &&
+           !MUTANT(waiter_hides_holder);
 }
 
-bool kv_hold_of(
-    struct kv_store *kv, uint32_t vnode, const struct torc_command *at, struct wire_doubt *oldest)
+bool kv_hold_of(struct kv_store *kv, uint32_t vnode, const struct torc_command *at,
+    const struct wire_tx_name *except, struct wire_doubt *oldest)
 {
     const struct torc_command name = kv_named(kv, at->bucket, at->key, at->key_bytes);
     const struct kv_item *hold = kv_index_find_kind(kv, vnode, &name, KV_KIND_HOLD);
-    struct kv_first_holder first = {{kv_first_holder_take, at->day_ahead_ms}, oldest};
+    struct kv_first_holder first = {{kv_first_holder_take, at->day_ahead_ms}, except, oldest};
     return hold != NULL && !kv_hold_visit(kv, hold, &first.visit);
 }
 

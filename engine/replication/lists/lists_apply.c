@@ -135,13 +135,23 @@ static void note_record(struct vnode_set *set, uint32_t vnode, const struct wire
         resolver_met_record(set, vnode, &record.name, anchor);
 }
 
+static void note_hold(
+    struct vnode_set *set, uint32_t vnode, const struct wire_request *request, struct wire_key key)
+{
+    struct wire_part part;
+    const bool is_open = wire_part_open(request->operation, lists_request_key(request),
+                             lists_request_body(request), &part) &&
+                         (part.flags & WIRE_PART_OPEN) != 0;
+    resolver_met_hold(set, vnode, key, is_open ? &part.name : NULL);
+}
+
 /* Only the tail counts, so the sum of all nodes is the cluster's. */
 static void count(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
     const struct kv_outcome *outcome)
 {
     const uint8_t operation = request->operation;
     if (outcome->status == TORC_STATUS_HELD)
-        resolver_met_hold(set, vnode, (struct wire_key){outcome->key, outcome->bucket});
+        note_hold(set, vnode, request, (struct wire_key){outcome->key, outcome->bucket});
     if (outcome->status != TORC_STATUS_OK)
         COUNT_ADD(
             set->counters->lists_refused, operation == WIRE_OP_HOLD || operation == WIRE_OP_COMMIT);

@@ -116,7 +116,7 @@ static void ask_store(struct vnode_set *set, const struct lists_read *read)
     if (value.bytes != 0)
         memcpy(reply + 1, value.data, value.bytes);
     if (outcome.status == TORC_STATUS_HELD)
-        resolver_met_hold(set, read->vnode, (struct wire_key){outcome.key, outcome.bucket});
+        resolver_met_hold(set, read->vnode, (struct wire_key){outcome.key, outcome.bucket}, NULL);
 }
 
 static void answer_missing(struct vnode_set *set, const struct lists_read *read, uint64_t ticket)

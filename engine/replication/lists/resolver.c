@@ -240,7 +240,8 @@ static void begin_if_old(
         begin(set, job, vnode, doubt, age);
 }
 
-void resolver_met_hold(struct vnode_set *set, uint32_t vnode, struct wire_key key)
+void resolver_met_hold(
+    struct vnode_set *set, uint32_t vnode, struct wire_key key, const struct wire_tx_name *waiter)
 {
     struct resolver *resolver = &set->lists->resolver;
     struct resolver_job *idle = NULL;
@@ -257,7 +258,7 @@ void resolver_met_hold(struct vnode_set *set, uint32_t vnode, struct wire_key ke
     }
     const struct torc_command at = resolver_command(set, vnode, key);
     struct wire_doubt doubt;
-    if (idle != NULL && kv_hold_of(set->services.store, vnode, &at, &doubt))
+    if (idle != NULL && kv_hold_of(set->services.store, vnode, &at, waiter, &doubt))
         begin_if_old(set, idle, vnode, &doubt);
 }
 

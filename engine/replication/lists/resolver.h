@@ -104,8 +104,10 @@ struct resolver {
 /* Call it once. Lets reads of held keys use the verdicts and the clock. */
 void resolver_connect(struct vnode_set *set);
 
-/* Call it when this member answers HELD for a key. It ends what the store last returned. */
-void resolver_met_hold(struct vnode_set *set, uint32_t vnode, struct wire_key key);
+/* Call it when this member answers HELD for a key. It ends what the store last returned.
+ * `waiter`: the refused transaction if it is open, since it may be a holder itself; else NULL. */
+void resolver_met_hold(
+    struct vnode_set *set, uint32_t vnode, struct wire_key key, const struct wire_tx_name *waiter);
 
 /* Call it when this member answers that an open transaction is committed. The asker does not learn
  * all its keys, so the resolver ends them. It ends what the store last returned. */

@@ -20,7 +20,7 @@ static int keys_count(struct lists *lists, const char *prefix, uint8_t flags)
             struct wire_doubt doubt;
             const struct torc_command at =
                 lists_command(KV_GET, kv_held_key(lists->store.kv, &scan), lists_bytes(0));
-            assert_true(kv_hold_of(lists->store.kv, 0, &at, &doubt));
+            assert_true(kv_hold_of(lists->store.kv, 0, &at, NULL, &doubt));
             return -1;
         }
         assert_int_equal(lists->outcome.status, TORC_STATUS_OK);
