@@ -268,6 +268,30 @@ static void test_a_full_partition_takes_removals_only(void **state)
     check(0, "LTRIM l 2999 2999\r\nLRANGE l 0 -1", "+OK *1 $4 2999");
 }
 
+/* It is refused at a read, where it still looks like a removal. */
+static void test_a_store_from_a_full_partition_is_not_made_in_parts(void **state)
+{
+    (void)state;
+    char small[16], large[16], result[16], filler[16];
+    hand_key(world, 0, 0, small);
+    hand_key(world, 0, 1, large);
+    hand_key(world, 1, 0, result);
+    check(0, many("SADD", small, 4100, 1, 5), ":4100");
+    check(0, many("SADD", large, 33000, 1, 5), ":33000");
+    world_run(world, 100 * MS);
+    for (unsigned i = 2, bytes = 1 << 18; bytes != 0; i++) {
+        hand_key(world, 0, i, filler);
+        say(0, many("SET", filler, 1, 1, (int)bytes));
+        say(0, "\r\n");
+        await(0);
+        bytes /= *take(0) == '-' ? 4 : 1;
+    }
+    sprintf(request, "SINTERSTORE %s %s %s", result, small, large);
+    check(0, request, "-OOM~");
+    sprintf(request, "EXISTS %s\r\nSINTERCARD 2 %s %s", result, small, large);
+    check(0, request, ":0 :4100");
+}
+
 /* ---- contended ---- */
 
 static void test_writers_of_another_proxy_starve_nothing(void **state)
@@ -324,6 +348,7 @@ int main(int count, char **values)
         TEST(test_a_failed_script_of_an_open_multi_changes_nothing),
         TEST(test_a_scan_does_not_wait_for_its_own_script),
         TEST(test_a_full_partition_takes_removals_only),
+        TEST(test_a_store_from_a_full_partition_is_not_made_in_parts),
     };
     sandbox_enter(count, values);
     return cmocka_run_group_tests(tests, NULL, NULL);

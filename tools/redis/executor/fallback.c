@@ -50,6 +50,21 @@ static bool has_long_word(const struct words *words)
     return false;
 }
 
+/* The longest keys and values fit only plain calls, also those of an MSET. */
+static bool may_part(const struct job *job)
+{
+    return job->is_alone && (job->fallback.limit == TORC_TX_LIMIT_UPGRADE || !job->view.adds ||
+                                fallback_may_divide(job));
+}
+
+bool fallback_may_commit(struct job *job)
+{
+    if (!job->fallback.may_part || job->parts.has_begun || may_part(job))
+        return true;
+    job->fallback.may_part = false;
+    return false;
+}
+
 /* The job goes on within the limits of a list. */
 static void make_short(struct job *job, enum torc_status cause, enum torc_tx_limit limit)
 {
@@ -58,11 +73,8 @@ static void make_short(struct job *job, enum torc_status cause, enum torc_tx_lim
     fallback->portion = PLAN_WHOLE;
     fallback->cause = cause;
     fallback->limit = limit;
-    /* The longest keys and values fit only plain calls, also those of an MSET. But a long string
-     * fits no part, and would fail after others have taken effect. */
-    fallback->may_part =
-        job->is_alone && !has_long_word(job->step->plan.words) &&
-        (limit == TORC_TX_LIMIT_UPGRADE || !job->view.adds || fallback_may_divide(job));
+    /* A long string fits no part, and would fail after others have taken effect. */
+    fallback->may_part = may_part(job) && !has_long_word(job->step->plan.words);
 }
 
 /* Before the client knows the level, libtorc finds that out. */

@@ -31,6 +31,10 @@ bool fallback_exists(enum torc_status refusal);
 /* Call before each attempt. */
 void fallback_begin(struct job *job);
 
+/* Call before each commit. False: the job must begin again. It was taken for a removal, which may
+ * go in parts, when it had only read. */
+bool fallback_may_commit(struct job *job);
+
 enum fallback_way {
     FALLBACK_NONE,
     FALLBACK_AGAIN, /* the job begins again, as job->fallback now says */

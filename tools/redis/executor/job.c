@@ -348,6 +348,8 @@ static void work(struct job *job)
         job->asked_ns = door_of(job)->now_ns;
         if ((!may_lose(job) || has_turn(job)) && script_run_may_ask(job))
             view_ask(view, answered);
+    } else if (!fallback_may_commit(job)) {
+        job->is_stale = job->has_work = true;
     } else if (job->parts.has_begun || !must_queue(job) || has_turn(job)) {
         view_commit(
             view, job->is_alone ? 0 : TORC_LIST_NO_VERSIONS, fallback_may_divide(job), committed);
