@@ -110,7 +110,7 @@ enum wire_group_verb {
     /* Gives the consumer pending entries, and forgets deleted ones. `value` is a struct wire_claim.
      * It examines up to `skip` of them, and sets `examined`; with 0, exactly the entry `id`. */
     WIRE_DO_CLAIM = 34,
-    /* Removes the consumer with its pending entries. */
+    /* Removes up to `limit` of the consumer's pending entries, and with the last one itself. */
     WIRE_DO_DISMISS = 35,
     /* The entry `value` is no longer pending. NOT_FOUND: it was not. */
     WIRE_DO_ACK = 36,

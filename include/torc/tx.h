@@ -127,7 +127,7 @@ struct torc_tx_attempts {
  *
  * `attempts` must stay until the rollback, or the commit's first callback. With NULL, torc_tx_run
  * uses its own; any other transaction counts as a first attempt. -TORC_EINUSE: a read is in
- * flight.
+ * flight. From now on, a write returns that also while a read of its key is in flight.
  *
  * While a transaction is open:
  * - Calls outside the transaction wait for its keys, also those of the same client.

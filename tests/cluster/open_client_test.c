@@ -6,7 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/client/tx/txn_state.h"
 #include "engine/ring/image.h"
+#include "engine/wire/groups.h"
 #include "lib/client/client_act.h"
 #include "lib/client/client_host.h"
 #include "tests/harness/actor.h"
@@ -188,6 +190,56 @@ static void many_elements_come_and_go(void **state)
     assert_int_equal(acted.done->number, 1);
 }
 
+static void partial_verbs_of_groups_are_repeated(void **state)
+{
+    (void)state;
+    enum { ENTRIES = 1500 };
+    const struct torc_bytes group = TORC_TEXT("g"), consumer = TORC_TEXT("c");
+    const struct wire_record_name record = wire_record_name(WIRE_RECORD_GROUP, &group, NULL, NULL);
+    const struct wire_group head = {.entries_read = 0};
+    const struct wire_record_value value = wire_record_value(&head, sizeof head, group);
+    struct torc_action action = {.verb = TORC_DO_APPEND, .type = TORC_TYPE_STREAM, .key = group};
+    struct torc_transaction *tx = begin(1);
+    for (unsigned i = 0; i < ENTRIES; i++)
+        OK(torc_tx_queue(tx, &action, 1));
+    OK(torc_tx_act(tx,
+        LIST({.verb = TORC_DO_SET,
+            .type = action.type,
+            .flags = TORC_GROUPS,
+            .key = action.key,
+            .name = WIRE_RECORD_BYTES(record),
+            .value = WIRE_RECORD_BYTES(value)}),
+        NULL));
+    action.flags = TORC_GROUPS | TORC_PARTLY;
+    action.name = group;
+    action.last = consumer;
+    for (int dismisses = 0; dismisses < 2; dismisses++) {
+        action.verb = dismisses ? WIRE_DO_DISMISS : WIRE_DO_DELIVER;
+        do {
+            OK(torc_tx_act(tx, LIST(action), &acted));
+            assert_in_range(acted.done->number, 1, ENTRIES - 1);
+        } while (acted.done->more);
+    }
+    const int64_t last = acted.done->number;
+    world_run(world, 5000 * MS);
+    OK(torc_tx_commit(tx, LONG_NS, &acted));
+    assert_int_equal(client->acts.counters.aborted, 1);
+    assert_int_equal(acted.done[acted.count - 1].number, last);
+}
+
+static void a_write_keeps_no_result_of_a_read(void **state)
+{
+    (void)state;
+    static const char value[10000];
+    const struct torc_action get = {.verb = TORC_DO_GET, .key = caller_text(a)};
+    struct torc_transaction *tx = begin(1);
+    OK(torc_tx_put(tx, a, strlen(a), value, sizeof value));
+    OK(torc_tx_act(tx, LIST(get, add(a, 1), get), &acted));
+    assert_int_equal(acted.done[2].value.bytes, sizeof value);
+    assert_in_range(tx->result_bytes, 1, 100);
+    torc_tx_rollback(tx);
+}
+
 static void long_values_are_written_and_read(void **state)
 {
     (void)state;
@@ -310,6 +362,25 @@ static void the_younger_of_two_yields(void **state)
     assert_int_equal(done, 1);
     assert_int_equal(client->acts.counters.aborted, 1);
     finds(a, "1");
+}
+
+static void a_repeated_read_sees_no_later_write(void **state)
+{
+    (void)state;
+    const struct torc_action get = {.verb = TORC_DO_GET, .key = caller_text(a)};
+    struct torc_transaction *tx = hold_both();
+    unsigned done = 0;
+    world_run(world, 5000 * MS);
+    OK(torc_client_tx_act(tx, LIST(get), count_done, &done));
+    OK(torc_client_tx_act(tx, LIST(get), count_done, &done));
+    assert_int_equal(torc_tx_add(tx, a, strlen(a), 1), -TORC_EINUSE);
+    assert_int_equal(torc_tx_act(tx, LIST(add(a, 1)), NULL), -TORC_EINUSE);
+    OK(torc_tx_add(tx, b, strlen(b), 1));
+    reads(tx, a, "1");
+    assert_int_equal(done, 2);
+    OK(torc_tx_add(tx, a, strlen(a), 1));
+    OK(torc_tx_commit(tx, LONG_NS, NULL));
+    finds(a, "2");
 }
 
 static void a_silent_client_loses_its_keys(void **state)
@@ -502,12 +573,15 @@ TEST_GROUP(open_client)
     const struct CMUnitTest tests[] = {
         TEST(many_keys_change_together_or_not_at_all, NULL),
         TEST(many_elements_come_and_go, NULL),
+        TEST(partial_verbs_of_groups_are_repeated, NULL),
+        TEST(a_write_keeps_no_result_of_a_read, NULL),
         TEST(long_values_are_written_and_read, NULL),
         TEST(a_read_does_not_repeat_all_writes, NULL),
         TEST(each_limit_is_named, NULL),
         TEST(a_large_branch_is_prepared, NULL),
         TEST(work_that_has_lost_holds_its_keys, NULL),
         TEST(the_younger_of_two_yields, NULL),
+        TEST(a_repeated_read_sees_no_later_write, NULL),
         TEST(a_silent_client_loses_its_keys, NULL),
         TEST(refused_tried_and_dropped_writes_leave_nothing, NULL),
         TEST(nobody_starves_at_a_hot_key, NULL),

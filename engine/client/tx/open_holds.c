@@ -187,6 +187,38 @@ static void place_actions(struct txn_open *open)
 
 /* ---- answers ---- */
 
+/* Copies the results of up to `most` adjacent writes, or reads. They share no block, since those of
+ * writes stay until the commit. False: the attempt is given up. */
+static bool keep_results(
+    struct txn_open *open, struct txn_action *first, uint32_t most, struct torc_bytes *unread)
+{
+    const struct torc_bytes all = *unread;
+    const bool are_writes = writes(first);
+    uint32_t count = 0, bytes = 0;
+    for (struct txn_action *i = first; count < most && writes(i) == are_writes; i = i->next) {
+        struct torc_done done;
+        if (!wire_done_next(unread, &done)) {
+            open_give_up(open, OPEN_REFUSES, TORC_STATUS_INVALID);
+            return false;
+        }
+        i->offset = bytes;
+        bytes = (uint32_t)(all.bytes - unread->bytes);
+        i->result_bytes = bytes - i->offset;
+        count++;
+    }
+    struct txn_answer *answer = open->tx->memory.take(sizeof *answer + bytes);
+    if (answer == NULL) {
+        open_give_up(open, OPEN_REFUSES, TORC_STATUS_BUSY);
+        return false;
+    }
+    *answer = (struct txn_answer){.users = count, .bytes = bytes};
+    memcpy(answer->data, all.data, bytes);
+    open->tx->result_bytes += bytes;
+    for (struct txn_action *i = first; count != 0; i = i->next, count--)
+        i->answer = answer;
+    return true;
+}
+
 static void take_results(const struct open_request *request, const struct client_result *result)
 {
     struct txn_open *open = request->open;
@@ -196,29 +228,13 @@ static void take_results(const struct open_request *request, const struct client
         open_exceed(open, TORC_TX_LIMIT_RESULTS);
         return;
     }
-    struct txn_action own = {.answer = tx->memory.take(sizeof *own.answer + result->value_bytes)};
-    if (own.answer == NULL) {
-        open_give_up(open, OPEN_REFUSES, TORC_STATUS_BUSY);
-        return;
-    }
-    *own.answer = (struct txn_answer){.users = 1, .bytes = result->value_bytes};
-    if (result->value_bytes != 0)
-        memcpy(own.answer->data, result->value, result->value_bytes);
-    tx->result_bytes += result->value_bytes;
-    open->mark++;
     struct torc_bytes unread = {result->value, result->value_bytes};
+    open->mark++;
     for (uint32_t i = 0; i < strand->sent; i++) {
         struct txn_action *action = strand->actions.first;
         struct txn_hold *hold = &tx->key[action->key].hold;
-        struct torc_done done;
-        action->offset = result->value_bytes - (uint32_t)unread.bytes;
-        if (!wire_done_next(&unread, &done)) {
-            open_give_up(open, OPEN_REFUSES, TORC_STATUS_INVALID);
-            break;
-        }
-        action->result_bytes = result->value_bytes - (uint32_t)unread.bytes - action->offset;
-        action->answer = own.answer;
-        own.answer->users++;
+        if (action->answer == NULL && !keep_results(open, action, strand->sent - i, &unread))
+            return;
         if (request->operation == WIRE_OP_HOLD && hold->mark != open->mark && hold->holds++ == 0)
             hold->held_at = result->version;
         hold->mark = open->mark;
@@ -229,7 +245,6 @@ static void take_results(const struct open_request *request, const struct client
         }
         finish_first(open, &strand->actions);
     }
-    txn_drop_result(tx, &own);
     if (open->holds_since_ns == 0)
         open->holds_since_ns = tx->acts->now_ns;
     strand->held_since_ns = 0;

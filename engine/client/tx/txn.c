@@ -281,12 +281,15 @@ static void queue_writes(struct txn_call *read, const struct torc_done *done)
 }
 
 /* An open attempt also runs the writes that are only tried. */
-static void mark_written(const struct txn_call *read, bool is_written)
+static void mark_keys(const struct txn_call *read, bool is_in_flight)
 {
     const bool marks = read->queues || (read->writes && read->tx->attempts != NULL);
-    for (size_t i = 0; i < read->count && marks; i++)
-        if (wire_action_writes(&read->own[i]->action))
-            read->tx->key[read->own[i]->key].is_written = is_written;
+    for (size_t i = 0; i < read->count; i++) {
+        struct txn_key *key = &read->tx->key[read->own[i]->key];
+        key->readers = is_in_flight ? key->readers + 1 : key->readers - 1;
+        if (marks && wire_action_writes(&read->own[i]->action))
+            key->is_written = is_in_flight;
+    }
 }
 
 static void end_read(struct txn_call *read, const struct torc_acted *acted)
@@ -294,7 +297,7 @@ static void end_read(struct txn_call *read, const struct torc_acted *acted)
     struct torc_transaction *tx = read->tx;
     const torc_acted_callback done = read->done;
     void *context = read->context;
-    mark_written(read, false);
+    mark_keys(read, false);
     if (acted->outcome == TORC_DONE && read->queues)
         queue_writes(read, acted->done);
     tx->planned -= read->planned;
@@ -374,7 +377,7 @@ int txn_act(struct torc_transaction *tx, const struct client_list_call *call)
         tx->planned = planned;
         return status;
     }
-    mark_written(read, true);
+    mark_keys(read, true);
     add_call(read);
     return 0;
 }

@@ -164,6 +164,9 @@ static int copy_action(
     const int key = status != 0 ? status : key_index(tx, wire_key_of(action));
     if (key < 0 || tx->key[key].is_written)
         return key < 0 ? key : -TORC_EINUSE;
+    /* T34 repeats a read behind the whole queue, where it would see this later write. */
+    if (tx->key[key].readers != 0 && tx->attempts != NULL && wire_action_writes(action))
+        return -TORC_EINUSE;
     const size_t bytes = action->name.bytes + action->last.bytes + action->value.bytes;
     if (tx->attempts != NULL && tx->bytes + bytes > TORC_TX_BYTES_MAX)
         return txn_exceed(tx, TORC_TX_LIMIT_BYTES);

@@ -36,13 +36,14 @@ struct txn_key {
     struct wire_key key; /* allocated */
     uint64_t hash;
     uint64_t version;
-    bool is_read;    /* `version` is known */
-    bool is_written; /* by a list in flight */
-    bool is_chosen;  /* while a list is being made */
+    uint32_t readers; /* its actions in reads in flight */
+    bool is_read;     /* `version` is known */
+    bool is_written;  /* by a list in flight */
+    bool is_chosen;   /* while a list is being made */
     struct txn_hold hold;
 };
 
-/* The results of one request. */
+/* The results of adjacent reads, or of adjacent writes, of one request. */
 struct txn_answer {
     uint32_t users, bytes;
     uint8_t data[];

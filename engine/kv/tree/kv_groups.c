@@ -420,5 +420,6 @@ bool kv_do_group(struct kv_acting *acting)
         return false;
     if (action->verb != WIRE_DO_DISMISS)
         return note_consumer(&serving);
-    return acting->done->more || record_remove(tree, consumer_name(action));
+    const bool has_pending = acting->done->value.bytes != 0;
+    return has_pending || record_remove(tree, consumer_name(action));
 }
