@@ -75,8 +75,13 @@ static void turn(void)
 }
 
 #define AWAIT(condition)                                                                           \
-    for (const time_t until = time(NULL) + PATIENCE_S; !(condition); turn())                       \
-    assert_true(time(NULL) < until)
+    do {                                                                                           \
+        const time_t until = time(NULL) + PATIENCE_S;                                              \
+        while (!(condition)) {                                                                     \
+            assert_true(time(NULL) < until);                                                       \
+            turn();                                                                                \
+        }                                                                                          \
+    } while (0)
 
 static void wait_in_loop(struct torc_net *net, unsigned queue, uint64_t timeout_ns)
 {
