@@ -34,7 +34,9 @@ static double now_s(void)
 static void check(int code, const struct torc_acted *acted)
 {
     if (code != 0)
-        errx(1, "%s: %s", torc_strerror(code), torc_status_text((int)acted->status));
+        errx(1, "%s: %s", torc_strerror(code),
+            acted->status == TORC_STATUS_TOO_LARGE ? torc_tx_limit_text(torc_tx_exceeded(client))
+                                                   : torc_status_text((int)acted->status));
 }
 
 /* Returns the list that begins with that action. It is valid until the next call. */
