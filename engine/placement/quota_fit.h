@@ -19,6 +19,12 @@
 
 #define QUOTA_BLOCK_BYTES 128u /* memory for keys and values is counted in these */
 
+/* Returns the lowest quota that holds so many bytes. Members and the leader must round alike. */
+static inline uint64_t quota_blocks_for(uint64_t bytes)
+{
+    return (bytes + QUOTA_BLOCK_BYTES - 1) / QUOTA_BLOCK_BYTES;
+}
+
 struct quota_fit_member {
     uint16_t workers; /* 0: the member may hold no replicas */
     uint16_t rack;    /* as in struct plan_member */

@@ -4,6 +4,7 @@
  */
 #include <stdio.h>
 
+#include "engine/control/leader/leader.h"
 #include "engine/node/internal.h"
 #include "tests/harness/actor.h"
 #include "tests/harness/divide.h"
@@ -112,11 +113,30 @@ static void a_prepared_branch_keeps_the_coarse_charge(void **state)
     end(caller);
 }
 
+/* Otherwise it lends a block that members cannot give, and a joiner waits for that one. */
+static void the_leader_counts_a_partly_used_block(void **state)
+{
+    (void)state;
+    struct caller *caller = start(RING_DURABILITY_MEMORY);
+    struct world *world = caller->world;
+    assert_int_equal(upgrade_finish(world), TORC_STATUS_OK);
+    world_run(world, 200 * MS);
+    for (char key[] = "00000000"; key[0] < '4'; key[0]++)
+        assert_int_equal(caller_plain(caller, WIRE_OP_PUT, key, key), TORC_STATUS_OK);
+    world_run(world, 1000 * MS);
+    all_charge_finely(world, 1, 4);
+    const struct membership *leader = world_node(world, world_leader(world))->control->membership;
+    assert_int_equal(leader->quotas.lending.use[0].used, 2);
+    assert_int_equal(capacity_own(leader).kv_fullest, 2);
+    end(caller);
+}
+
 TEST_GROUP(charge)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(joiners_replays_and_heirs_have_the_fine_charge),
         cmocka_unit_test(a_prepared_branch_keeps_the_coarse_charge),
+        cmocka_unit_test(the_leader_counts_a_partly_used_block),
     };
     return GROUP_RUN(tests);
 }

@@ -36,7 +36,7 @@ struct member_memory capacity_own(const struct membership *m)
         for (uint32_t i = 0; i < shared->worker[w].report_count; i++) {
             const struct shared_report *report = &shared->worker[w].report[i];
             const uint64_t blocks =
-                __atomic_load_n(&report->bytes, __ATOMIC_RELAXED) / QUOTA_BLOCK_BYTES;
+                quota_blocks_for(__atomic_load_n(&report->bytes, __ATOMIC_RELAXED));
             const uint64_t place = __atomic_load_n(&report->place, __ATOMIC_RELAXED);
             if (place == SHARED_NO_PLACE)
                 continue;

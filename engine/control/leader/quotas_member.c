@@ -56,7 +56,7 @@ static bool add(struct usage_report *report, uint32_t index, enum usage_choice c
         .what = WIRE_FACT_USAGE,
         .holds_more = __atomic_load_n(&vnode->holds, __ATOMIC_RELAXED) > quota,
         .epoch = (uint16_t)state->epoch,
-        .used = (uint32_t)(__atomic_load_n(&vnode->bytes, __ATOMIC_RELAXED) / QUOTA_BLOCK_BYTES),
+        .used = (uint32_t)quota_blocks_for(__atomic_load_n(&vnode->bytes, __ATOMIC_RELAXED)),
         .needs = __atomic_load_n(&vnode->needs, __ATOMIC_RELAXED)};
     const bool asks = (usage.needs > quota || usage.holds_more != 0) &&
                       (state->chain[place].flags & STATE_CHAIN_CAPPED) == 0;

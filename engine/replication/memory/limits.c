@@ -113,7 +113,7 @@ uint64_t vnode_limits_used(const struct vnode_set *set, uint32_t vnode)
 {
     if (set->service->ops->usage == NULL)
         return vnode_limits_blocks(set, vnode);
-    return (vnode_usage(set, vnode).bytes + QUOTA_BLOCK_BYTES - 1) / QUOTA_BLOCK_BYTES;
+    return quota_blocks_for(vnode_usage(set, vnode).bytes);
 }
 
 void vnode_limits_rest(struct vnode_set *set, uint32_t vnode)
