@@ -370,8 +370,7 @@ void kv_draft_settle(struct kv_draft *draft)
         kv_draft_compact(draft);
 }
 
-int64_t kv_item_growth(
-    const struct kv_draft *draft, const struct kv_item *item, size_t bytes)
+int64_t kv_item_growth(const struct kv_draft *draft, const struct kv_item *item, size_t bytes)
 {
     return kv_growth_of(draft->of.kv->vnode[draft->of.vnode].is_fine,
         item != NULL ? kv_item_size(item) : 0, (uint32_t)bytes);

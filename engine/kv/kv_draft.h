@@ -143,7 +143,8 @@ bool kv_draft_publish(struct kv_draft *draft, struct torc_bytes text);
 const struct kv_draft_page *kv_draft_page_find(const struct kv_draft *draft, uint64_t number);
 struct kv_pages_of *kv_pages_of_key(struct kv_draft *draft, const struct kv_draft_key *key);
 /* As kv_draft_growth and kv_draft_write, for one page. */
-int64_t kv_page_growth(const struct kv_draft *draft, const struct kv_draft_key *key, const struct kv_draft_page *page);
+int64_t kv_page_growth(
+    const struct kv_draft *draft, const struct kv_draft_key *key, const struct kv_draft_page *page);
 void kv_page_write(
     struct kv_draft *draft, const struct kv_draft_key *key, struct kv_draft_page *page);
 

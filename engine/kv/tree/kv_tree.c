@@ -69,7 +69,8 @@ static bool page_passes(struct kv_pages *pages, const struct kv_page *page, uint
 static bool is_root(const struct kv_page *page, uint32_t bytes)
 {
     const uint32_t records = kv_root_records(page, bytes);
-    return records <= page->count && bytes == kv_page_bytes(page) + id_bytes(page) + spare_bytes(page, records) &&
+    return records <= page->count &&
+           bytes == kv_page_bytes(page) + id_bytes(page) + spare_bytes(page, records) &&
            (page->count != 0 || page->type == TORC_TYPE_STREAM);
 }
 
