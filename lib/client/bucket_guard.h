@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Keeps a bucket that has tables (D9) or ordered logs from removing keys by itself.
+ * Keeps a bucket that has tables (TB9) or ordered logs from removing keys by itself.
  */
 #ifndef CLIENT_BUCKET_GUARD_H
 #define CLIENT_BUCKET_GUARD_H

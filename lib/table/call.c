@@ -187,7 +187,7 @@ static void request_submit(struct table_request wanted, struct torc_action *acti
     }
     request->list.flags = request->writes ? TORC_LIST_NO_VERSIONS : 0;
     if (request->writes && call->write != NULL && action[count - 1].key.data != action->key.data)
-        request->list.flags |= TORC_LIST_UNLESS_LOSS; /* D11: a document with its claims */
+        request->list.flags |= TORC_LIST_UNLESS_LOSS; /* TB11: a document with its claims */
     request->list.action = action;
     request->list.count = count;
     request->list.timeout_ns = call->given.timeout_ns;
@@ -203,7 +203,7 @@ static void request_submit(struct table_request wanted, struct torc_action *acti
         TAILQ_INSERT_TAIL(&table->queued, request, link);
 }
 
-/* D9: a bucket's time to live applies to each new key, so the list takes it back. */
+/* TB9: a bucket's time to live applies to each new key, so the list takes it back. */
 static void request_send(struct table_request wanted, struct torc_action *action, size_t count)
 {
     if (!wanted.call->table->bucket_has_ttl) {

@@ -68,7 +68,7 @@ struct table_search {
     uint32_t wanted;
     size_t bytes;
     bool more; /* further documents match */
-    /* D14: whether a document may come twice: never; if it has moved; in the review, as a rule. */
+    /* TB14: whether a document may come twice: never; if it has moved; in the review, as a rule. */
     enum { TABLE_REPEATS_NONE, TABLE_REPEATS_FEW, TABLE_REPEATS_MANY } repeats;
     uint64_t *version;         /* of each shard, in a count that takes several lists per shard */
     struct table_buffer bound; /* if `more`: the least key that was dropped */
@@ -88,7 +88,7 @@ struct table_walk {
     uint64_t elements, bytes; /* received */
     enum { TABLE_WALK_FILLS, TABLE_WALK_GIVES, TABLE_WALK_ENDED } phase;
     const struct table_index *index; /* whose spans are read or listed */
-    bool is_torn;     /* D14: documents may have moved between two pieces of a shard */
+    bool is_torn;     /* TB14: documents may have moved between two pieces of a shard */
     bool passes_lost; /* set by the caller: a missing shard counts as empty, */
     uint32_t lost;    /* and this is 1 + its number */
 };
@@ -99,7 +99,7 @@ struct table_description {
     uint32_t suspect;   /* 1 + a shard that is damaged unless the description has changed */
     bool is_read;       /* by this call; else the call has the cached one */
     bool is_published;  /* the last table_publish took effect */
-    bool is_sent_alone; /* a full partition has refused the transaction of D10 */
+    bool is_sent_alone; /* a full partition has refused the transaction of TB10 */
 };
 
 struct table_repair {
@@ -256,7 +256,7 @@ const char *table_warning(struct table_call *call);
 
 /* Reads the description, and continues with call->begin. */
 table_step table_description_ask;
-/* D10, D12: writes the description with its copies, and raises the first and the last shard. The
+/* TB10, TB12: writes the description with its copies, and raises the first and the last shard. The
  * first action refuses the list unless the description has schema->version. */
 void table_description_send(
     struct table_call *call, const struct table_schema *schema, table_handler *handler);
@@ -264,18 +264,18 @@ void table_description_send(
 void table_publish(struct table_call *call, struct table_schema *next);
 void table_description_free(struct table_description *description);
 
-/* D11: the bucket's loss epoch; whether it differs from that of the description. */
+/* TB11: the bucket's loss epoch; whether it differs from that of the description. */
 uint64_t table_loss_epoch(const struct table_call *call);
 bool table_has_new_loss(const struct table_call *call);
-/* D11: true if the index is unique, and only its elements tell which values are taken. */
+/* TB11: true if the index is unique, and only its elements tell which values are taken. */
 bool table_may_lack_claims(const struct table_call *call, const struct table_index *index);
 
-/* D2: returns the action that refuses a list unless the shard has the call's revision. */
+/* TB2: returns the action that refuses a list unless the shard has the call's revision. */
 struct torc_action table_expect_revision(const struct table_call *call, const struct table_key *key,
     uint8_t revision[TABLE_REVISION_BYTES]);
-/* D2: checks a shard's element "r". False: the call will begin again, with a new description. */
+/* TB2: checks a shard's element "r". False: the call will begin again, with a new description. */
 bool table_revision_fits(struct table_call *call, uint32_t shard, const struct torc_done *done);
-/* D2: call when a shard has refused table_expect_revision. The call reads the description, raises
+/* TB2: call when a shard has refused table_expect_revision. The call reads the description, raises
  * the shard to it, and begins again. */
 void table_revision_refused(struct table_call *call, uint32_t shard);
 /* Raises all shards to the call's revision, for the step `then`. */
@@ -285,11 +285,11 @@ void table_raise_all(struct table_call *call, table_step *then);
 
 /* Begins to read the spans of a plan from all shards, at first about `wanted` elements. */
 void table_walk_begin(struct table_call *call, struct table_plan plan, uint64_t wanted);
-/* D14: begins to read by rising _id, from about that in query.after on; the query gets this order.
+/* TB14: begins to read by rising _id, from about that in query.after on; the query gets this order.
  * The walk gives each document once that matches until its end, and maybe others. */
 void table_walk_by_id(struct table_call *call);
-/* D14: replaces a torn walk by one that gives the documents in its spans again, for the shards that
- * have changed. It misses none that stays within the spans. */
+/* TB14: replaces a torn walk by one that gives the documents in its spans again, for the shards
+ * that have changed. It misses none that stays within the spans. */
 void table_walk_review(struct table_call *call);
 /* Gives the next element with its document, valid until the next call. False: the walk has ended,
  * or it waits for lists that it has sent. */
@@ -303,7 +303,7 @@ struct torc_action table_span_action(const struct table_key *key, const struct t
 #define TABLE_HEAD_ACTIONS (1 + TABLE_OUTLIERS_MAX)
 uint32_t table_head_put(
     const struct table_call *call, const struct table_key *key, struct torc_action *list);
-/* D2, D15: returns the results behind those actions. NULL: the call will begin again. */
+/* TB2, TB15: returns the results behind those actions. NULL: the call will begin again. */
 const struct torc_done *table_head_check(
     struct table_call *call, uint32_t shard, const struct torc_acted *acted);
 
@@ -340,7 +340,7 @@ struct table_write {
     /* For claim.c. `owner` is the document that has the value; NULL: the claim has gone. */
     void (*judged)(struct table_call *call, struct table_write *write, const json_t *owner);
     uint64_t claim_version;
-    /* D11, for table_claims_verify: */
+    /* TB11, for table_claims_verify: */
     uint64_t loss_epoch;
     struct table_write_shard {
         struct table_write *write;
@@ -355,7 +355,7 @@ struct table_write {
     uint8_t old_room[TABLE_ROOM_BYTES], room[TABLE_ROOM_BYTES]; /* not zeroed */
 };
 
-/* D1: sends the change. If it takes effect, the call's count rises. */
+/* TB1: sends the change. If it takes effect, the call's count rises. */
 void table_write_send(struct table_call *call, struct table_write *write);
 /* The same after table_claims_verify. */
 void table_write_send_verified(struct table_call *call, struct table_write *write);
@@ -399,7 +399,7 @@ void table_claim_ask(struct table_call *call, struct table_write *write, table_h
 /* Deletes that claim unless its owner has the value. Then calls write->judged. */
 void table_claim_judge(
     struct table_call *call, struct table_write *write, const struct torc_done *claim);
-/* D11: searches the indexes that may lack claims for the new values. Calls write->judged with the
+/* TB11: searches the indexes that may lack claims for the new values. Calls write->judged with the
  * owner of one, or else table_write_send_verified. */
 void table_claims_verify(struct table_call *call, struct table_write *write);
 /* The steps before and after table_write_send_alone; the first one calls it. */
@@ -474,7 +474,7 @@ table_step table_check_clear, table_check_documents, table_check_elements, table
 /* ---- repair.c ---- */
 
 table_step table_repair;
-/* D11: publishes the bucket's loss epoch if all shards fit the description, and begins again. */
+/* TB11: publishes the bucket's loss epoch if all shards fit the description, and begins again. */
 table_step table_loss_record;
 /* True if the call is a repair that completes this index. */
 bool table_repair_covers(const struct table_call *call, const struct table_index *index);

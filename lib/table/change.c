@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * The verbs that change documents: they find the old ones, compute the new ones, and begin again
- * after a conflict (D1, D5, D7).
+ * after a conflict (TB1, TB5, TB7).
  */
 #include <stddef.h>
 #include <stdlib.h>

@@ -136,7 +136,7 @@ static void rival_ask(struct table_call *call, struct table_subject *asked, stru
     table_send(call, list, 2, rival_read, asked);
 }
 
-/* D16: reads or writes all elements of a document in an index on items, which need their own list.
+/* TB16: reads or writes all elements of a document in an index on items, which need their own list.
  */
 static void items_send(
     struct table_call *call, struct table_subject *asked, enum torc_do verb, table_handler *handler)

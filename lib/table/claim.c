@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Claims (D4). A claim counts only while its document has the value. Once it does not count, it
+ * Claims (TB4). A claim counts only while its document has the value. Once it does not count, it
  * never counts again, since a document gets a value only with a new claim.
  *
  * A list over several partitions needs memory, so in a full partition a delete takes three steps
@@ -112,7 +112,7 @@ void table_claim_judge(
     table_send(call, &read, 1, owner_read, write);
 }
 
-/* ---- a write while claims may be missing (D11) ---- */
+/* ---- a write while claims may be missing (TB11) ---- */
 
 static void verify_from(struct table_call *call, struct table_write *write, uint32_t first);
 

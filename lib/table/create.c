@@ -52,7 +52,7 @@ static void description_put(struct table_call *call)
     table_description_send(call, call->schema, described);
 }
 
-/* D9. False: the call has failed. */
+/* TB9. False: the call has failed. */
 static bool bucket_read(struct table_call *call, struct torc_bucket_info *bucket)
 {
     const struct torc_table *table = call->table;

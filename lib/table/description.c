@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Reads and writes the description with its copies, and compares shards with it (D2, D10 to D12).
+ * Reads and writes the description with its copies, and compares shards with it (TB2, TB10 to
+ * TB12).
  */
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
@@ -84,7 +85,7 @@ static void shard_raise(struct table_call *call, uint32_t shard)
     TORC_ASSERT(call->description.is_read);
     if (call->given.verb == TABLE_REPAIR)
         list[0].flags = TORC_IF_GREATER; /* creates a shard that was lost */
-    /* D11: a shard that has lost its last writes may lack elements, so it is only compared. */
+    /* TB11: a shard that has lost its last writes may lack elements, so it is only compared. */
     const size_t skipped = table_has_new_loss(call) && !call->schema->removed;
     table_send_outside(call, list + skipped, 2 - skipped, raised, (void *)(uintptr_t)shard);
 }
@@ -169,8 +170,7 @@ static void copy_discard(struct table_call *call)
     description_use(call);
 }
 
-/* D12. A copy counts only if it has a shard, since release 0.2 removes a table without its copies.
- */
+/* TB12. A copy counts only with a shard, since release 0.2 removes a table without its copies. */
 static void copy_choose(struct table_call *call, const struct torc_done copy[TABLE_COPIES])
 {
     struct table_schema **newest = &call->description.found;

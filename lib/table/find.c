@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Finds and counts (D6, D14). The order of the results is the query's, whichever index is read: a
+ * Finds and counts (TB6, TB14). The order of the results is the query's, whichever index is read: a
  * search keeps the least documents that it has seen, and ends when no later one can be less.
  */
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Builds and removes indexes (D3, D4). Each round reads the description, raises the shards to it,
+ * Builds and removes indexes (TB3, TB4). Each round reads the description, raises the shards to it,
  * does the work that the index's state asks for, and publishes the next state. So any client can
  * continue the work of another, also while that one still runs.
  */
@@ -228,7 +228,7 @@ static const char *fields_text(struct table_call *call)
 static bool may_index_items(struct table_call *call)
 {
     const struct table_store *store = &call->table->store;
-    if (store->level(store->context) < LEVEL_0_3) /* D17 */
+    if (store->level(store->context) < LEVEL_0_3) /* TB17 */
         table_fail_by(
             call, &(struct torc_acted){.outcome = TORC_REFUSED, .status = TORC_STATUS_UPGRADE});
     else if (table_schema_item_indexes(call->schema) >= TORC_TABLE_ITEM_INDEXES_MAX)

@@ -25,7 +25,7 @@ static struct table_field key_field(const struct table_index *index, uint32_t at
     return id;
 }
 
-/* D15: returns how many spans of a field may have outliers: that of containers; that of null. */
+/* TB15: returns how many spans of a field may have outliers: that of containers; that of null. */
 static uint32_t outlier_spans(const struct table_field *field)
 {
     return 1 + (!field->has_items && table_field_is_nested(field));
@@ -123,7 +123,7 @@ static struct table_plan plan_best(const struct table_schema *schema,
         if (schema->index[i].state != TABLE_READY && !MUTANT(table_uses_building_index))
             continue;
         const struct table_plan plan = plan_of(&schema->index[i], query);
-        /* D16: a document without items has no element. */
+        /* TB16: a document without items has no element. */
         const struct table_field *items = table_items_field(&plan.index->fields);
         if (items != NULL && items >= plan.index->fields.field + plan.points + plan.has_range)
             continue;

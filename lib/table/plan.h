@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * How a query runs (D6): which index it reads, which spans of it, and in which direction.
+ * How a query runs (TB6): which index it reads, which spans of it, and in which direction.
  */
 #ifndef TABLE_PLAN_H
 #define TABLE_PLAN_H
@@ -28,7 +28,7 @@ struct table_plan {
     uint32_t grouping;
     uint32_t leads; /* fields of the order that this covers */
     bool reverse;
-    /* D15: outliers are documents whose arrays may match, though their elements do not show it. */
+    /* TB15: outliers are documents whose arrays may match, though their elements do not show it. */
     bool reads_outliers; /* else each list must show that there are none */
     bool repeats;        /* a document may have several elements in the spans */
     bool inspects;       /* set by the caller: `outlier` is for the plain conditions instead */
@@ -50,7 +50,7 @@ struct table_plan table_plan_ordered(
 /* True if the query names one value for each field of the plan's index, and that is unique. */
 bool table_plan_is_lookup(const struct table_plan *plan, const struct table_query *query);
 
-/* D14: true if a document cannot move within the plan's spans. */
+/* TB14: true if a document cannot move within the plan's spans. */
 bool table_plan_is_stable(const struct table_plan *plan, const struct table_query *query);
 
 /* Computes the spans, which the caller frees; there is room for at least one. False: no memory. */

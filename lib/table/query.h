@@ -10,7 +10,7 @@
 struct table_query {
     json_t *json; /* only an upsert keeps it */
     struct table_filter filter;
-    uint64_t has_outliers;     /* D15: a bit for each such index, by its number modulo 64 */
+    uint64_t has_outliers;     /* TB15: a bit for each such index, by its number modulo 64 */
     struct table_buffer after; /* the values of `order` in the cursor; empty: none */
     struct table_buffer scratch;
     /* Ends with _id. Has no other field for which the query names one value. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Makes a table whole again from the documents that it has (D13). The first description that a
+ * Makes a table whole again from the documents that it has (TB13). The first description that a
  * repair publishes says what calls must not rely on, and the last one takes that back. So clients
  * may use the table meanwhile, and a repair may stop at any step.
  */

@@ -8,7 +8,7 @@
 #include "lib/table/name.h"
 
 #define TABLE_FORMAT         1u
-#define TABLE_FORMAT_ITEMS   2u /* D17: while the table has an index on items */
+#define TABLE_FORMAT_ITEMS   2u /* TB17: while the table has an index on items */
 #define TABLE_COPIES         8u /* of the description */
 #define TABLE_GUARDS         1024u
 #define TABLE_REVISION_BYTES 8u
@@ -23,7 +23,7 @@ struct table_index {
     struct table_fields fields;
     uint16_t number; /* 0: the documents themselves, by _id */
     bool unique;
-    bool lacks_claims; /* D11: a value without a claim may be taken */
+    bool lacks_claims; /* TB11: a value without a claim may be taken */
     enum table_index_state state;
 };
 
@@ -33,7 +33,7 @@ struct table_schema {
     uint64_t version;     /* of the description's key; 0: it is missing */
     uint32_t incarnation; /* random: tells a table from an earlier one of the same name */
     uint64_t revision;
-    uint64_t loss_epoch; /* D11: of the bucket, when all shards last had the revision */
+    uint64_t loss_epoch; /* TB11: of the bucket, when all shards last had the revision */
     bool removed;
     uint32_t numbers; /* of indexes, that were used */
     uint32_t indexes, shards;
@@ -120,7 +120,7 @@ struct table_entry {
 /* Not for an index on items. If memory is short, `scratch` has failed. */
 struct table_entry table_entry_of(const struct table_schema *schema,
     const struct table_index *index, const json_t *document, struct table_buffer *scratch);
-/* D16: writes the rising names of a document's elements in any index, and returns their number. */
+/* TB16: writes the rising names of a document's elements in any index, and returns their number. */
 uint32_t table_names_of(const struct table_index *index, const json_t *document,
     struct table_buffer *scratch, struct table_name name[TORC_TABLE_ITEMS_MAX]);
 

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Reads the spans of a plan from each shard, piece by piece, and merges them by name (D6).
+ * Reads the spans of a plan from each shard, piece by piece, and merges them by name (TB6).
  *
  * If few documents are wanted from many shards, most that a shard could send would be dropped. Then
  * the walk first *probes*: it reads only names, and asks for documents where the least names are.
  *
  * A write between two pieces may move a document in an index. Its _id never moves. So a walk by _id
- * *lists* the documents in the spans of a shard at one moment, and then fetches them (D14).
+ * *lists* the documents in the spans of a shard at one moment, and then fetches them (TB14).
  */
 #include <stdlib.h>
 #include <string.h>
@@ -176,7 +176,7 @@ static void listing_keep(struct table_call *call, struct table_stream *stream,
     qsort(stream->listed, stream->names, sizeof *stream->listed, name_order);
     count = stream->names;
     stream->names = 0;
-    for (size_t i = 0; i < count; i++) /* D16: several items may name one document */
+    for (size_t i = 0; i < count; i++) /* TB16: several items may name one document */
         if (i == 0 || table_compare(stream->listed[i], stream->listed[i - 1]) != 0)
             stream->listed[stream->names++] = stream->listed[i];
 }

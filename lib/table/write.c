@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Changes one document with its index elements and claims, by one list (D1, D2, D4).
+ * Changes one document with its index elements and claims, by one list (TB1, TB2, TB4).
  */
 #include <stdlib.h>
 #include <string.h>
@@ -80,7 +80,7 @@ static bool shares_values(const struct table_write *write, const struct table_fi
     return shares;
 }
 
-/* D16: notes the elements that only one of the two documents has. */
+/* TB16: notes the elements that only one of the two documents has. */
 static void items_add(struct listing *listing, uint8_t i)
 {
     struct table_call *call = listing->call;
@@ -163,8 +163,8 @@ struct table_key table_guard_key(const struct table_call *call)
         call->table->name, "g/", (uint32_t)(table_query_hash(&call->query) % TABLE_GUARDS));
 }
 
-/* D5. An update that moves the document in an index may hide it from another upsert's search, so it
- * writes the guard, too. */
+/* TB5. An update that moves the document in an index may hide it from another upsert's search, so
+ * it writes the guard, too. */
 static void guard_add(struct listing *listing)
 {
     const struct table_call *call = listing->call;
@@ -276,7 +276,7 @@ static bool write_ended(struct table_call *call, void *subject, const struct tor
     size_t refuser = table_refuser(acted);
     if (refuser >= write->items_at)
         refuser = refuser - write->items_at >= write->items ? refuser - write->items : SIZE_MAX;
-    /* D11: a loss during the list refuses it, except in a transaction. */
+    /* TB11: a loss during the list refuses it, except in a transaction. */
     const bool met_loss = acted->outcome == TORC_REFUSED && acted->status == TORC_STATUS_CHANGED;
     if (call->given.tx != NULL && write->claims == TABLE_WITH_CLAIMS &&
         write->loss_epoch != table_loss_epoch(call)) {

@@ -137,7 +137,7 @@ static void documents_check(struct table_load *load, const char *text)
         if (key != NULL && json_integer_value(key) == last_key &&
             !EXCUSED(table_write_split,
                 load->damages != 0 && (load->split_keys >> (last_key & 63) & 1) != 0))
-            violation(load, "D5: two documents have the key %lld", last_key);
+            violation(load, "TB5: two documents have the key %lld", last_key);
         last_key = key != NULL ? json_integer_value(key) : -1;
         if (id >= 0 && id < TABLE_LOAD_FIXED)
             fixed[id] = document;
@@ -154,7 +154,7 @@ static void documents_check(struct table_load *load, const char *text)
             json_integer_value(json_object_get(document, field)) < update[i].value &&
             !may_be_lost(load, update[i].document))
             violation(
-                load, "D1: document -%u has lost an update of %s", update[i].document + 1, field);
+                load, "TB1: document -%u has lost an update of %s", update[i].document + 1, field);
     }
     json_decref(all);
 }

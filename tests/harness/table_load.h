@@ -2,12 +2,12 @@
  *
  * Clients that use one table at random, over any store, and check what its rules promise:
  *
- *   - An update that was answered is not lost to the update of another field (D1).
- *   - A query finds the documents whose values never change, whatever happens to indexes (D2, D3).
- *   - Upserts with the same query make one document (D5).
- *   - At the end, documents, index elements and claims agree (D1 to D4).
+ *   - An update that was answered is not lost to the update of another field (TB1).
+ *   - A query finds documents whose values never change, whatever happens to indexes (TB2, TB3).
+ *   - Upserts with the same query make one document (TB5).
+ *   - At the end, documents, index elements and claims agree (TB1 to TB4).
  *   - After a loss, all that holds for the documents that survived, and their unique values stay
- *     taken (D11, D12). After a repair, no call reports damage (D13).
+ *     taken (TB11, TB12). After a repair, no call reports damage (TB13).
  *
  * Any call may time out or end as unknown.
  */

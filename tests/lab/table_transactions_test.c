@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * D8: calls of a table in transactions that conflict, through libtorc and real nodes.
+ * TB8: calls of a table in transactions that conflict, through libtorc and real nodes.
  */
 #include "tests/lab/torcd_process.h"
 
