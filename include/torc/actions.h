@@ -192,7 +192,7 @@ enum torc_set_effect { TORC_SAME = 0, TORC_ADDED = 1, TORC_CHANGED = 2 };
 struct torc_action {
     uint8_t verb;    /* enum torc_do */
     uint8_t type;    /* enum torc_type */
-    uint16_t bucket; /* of the key; 0: the first, whatever torc_client_use said */
+    uint16_t bucket; /* of the key; 0: "default". See torc_client_current_bucket */
     uint32_t flags;  /* enum torc_action_flag */
     struct torc_bytes key, name, last, value;
     int64_t number, last_number;

@@ -238,7 +238,7 @@ enum torc_call_flag {
  */
 struct torc_call {
     uint16_t operation;
-    uint16_t bucket; /* that has the key; 0: the first, whatever torc_client_use said */
+    uint16_t bucket; /* that has the key; 0: "default". See torc_client_current_bucket */
     uint32_t flags;  /* of enum torc_call_flag */
     const void *key; /* 1 to TORC_KEY_BYTES_MAX bytes */
     size_t key_bytes;
@@ -448,6 +448,13 @@ int torc_client_bucket(
  * the bucket is removed, calls end with status NO_BUCKET.
  */
 int torc_client_use(struct torc_client *client, uint16_t bucket);
+
+/*
+ * Returns the bucket that torc_client_use named last; 0 before that, and for NULL. Actions, calls
+ * of services, watches, waits, logs and tables name their own bucket, and follow torc_client_use
+ * only if you give them this number. Sends nothing, and may be called from a callback.
+ */
+uint16_t torc_client_current_bucket(const struct torc_client *client);
 
 /* What of a key decides about its partition. Keys with the same part are in the same one. */
 enum torc_part {

@@ -65,7 +65,7 @@ enum torc_log_open_flag {
 /* All but `name` may be 0. */
 struct torc_log_options {
     const char *name;
-    uint16_t bucket; /* 0: the first, whatever torc_client_use said */
+    uint16_t bucket; /* 0: "default". See torc_client_current_bucket */
     /* The same for all handles; 0: `bucket`. In a bucket of another group, a checkpoint finds room
      * even if the log is full. */
     uint16_t checkpoint_bucket;

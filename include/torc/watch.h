@@ -62,7 +62,7 @@ enum torc_watch_flag {
 
 /* An account needs the read right, and gets only the events of its own keys. */
 struct torc_watch {
-    uint16_t bucket; /* 0: the first, whatever torc_client_use said */
+    uint16_t bucket; /* 0: "default". See torc_client_current_bucket */
     uint32_t flags;  /* enum torc_watch_flag */
     struct torc_bytes key;
     /* NULL: from now on. Else the text of torc_watcher_cursor, from a watch of any client with the

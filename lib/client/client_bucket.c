@@ -78,6 +78,11 @@ int torc_client_use(struct torc_client *client, uint16_t bucket)
     return 0;
 }
 
+uint16_t torc_client_current_bucket(const struct torc_client *client)
+{
+    return client != NULL ? client->bucket : 0;
+}
+
 enum torc_read_level client_bucket_level(const struct torc_client *client)
 {
     const struct ring_bucket *bucket = client_core_bucket(client->core, client->bucket);

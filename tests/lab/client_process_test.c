@@ -12,11 +12,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include <cmocka.h>
 
 #include <torc/account.h>
+#include <torc/watch.h>
 
 #include "engine/client/core.h"
 #include "lib/client/client_host.h"
@@ -336,6 +338,58 @@ static void a_running_client_learns_of_a_new_ttl(void **state)
     torc_client_close(admin);
 }
 
+static bool note_event(void *context, struct torc_watcher *watcher, const struct torc_event *event)
+{
+    (void)watcher;
+    *(enum torc_event_kind *)context = event->kind;
+    return true;
+}
+
+static void await_event(
+    struct torc_client *client, const enum torc_event_kind *last, enum torc_event_kind wanted)
+{
+    for (const time_t began = time(NULL); *last != wanted; torc_client_poll(client, SECOND / 10))
+        assert_true(time(NULL) - began < 120);
+}
+
+static void actions_calls_and_watches_name_the_current_bucket(void **state)
+{
+    (void)state;
+    struct torc_client *client = client_with("current", 4);
+    assert_int_equal(torc_client_current_bucket(NULL), 0);
+    assert_int_equal(torc_client_current_bucket(client), 0);
+    const uint16_t created = create_bucket(client, "current");
+    torc_client_use(client, created);
+    const uint16_t bucket = torc_client_current_bucket(client);
+
+    enum torc_event_kind last = TORC_EVENT_END;
+    struct torc_watcher *watcher;
+    const struct torc_watch watch = {
+        .bucket = bucket, .flags = TORC_WATCH_MESSAGES, .key = {"news", 4}};
+    assert_int_equal(torc_client_watch(client, &watch, note_event, &last, &watcher), 0);
+    await_event(client, &last, TORC_EVENT_READY);
+    const struct torc_action actions[] = {
+        {.verb = TORC_DO_PUT, .bucket = bucket, .key = {"n", 1}, .value = {"4", 1}},
+        {.verb = TORC_DO_PUBLISH, .bucket = created, .key = watch.key, .value = {"x", 1}}};
+    for (size_t i = 0; i < 2; i++) {
+        const struct torc_list list = {.action = &actions[i], .count = 1, .timeout_ns = LONG_NS};
+        assert_int_equal(torc_act(client, &list, NULL), 0);
+    }
+    await_event(client, &last, TORC_EVENT_MESSAGE);
+    assert_int_equal(add(client, "n", 1), 5);
+
+    char value = 0;
+    struct torc_called called;
+    const struct torc_call get = {.operation = TORC_OPERATION_GET,
+        .bucket = bucket,
+        .key = "n",
+        .key_bytes = 1,
+        .timeout_ns = LONG_NS};
+    assert_int_equal(torc_call(client, &get, &value, 1, &called), 0);
+    assert_int_equal(value, '5');
+    torc_client_close(client);
+}
+
 /* Adds an account, and writes its file. */
 static void add_account(struct torc_client *admin, const char *name, const char *path)
 {
@@ -413,6 +467,7 @@ int main(void)
         cmocka_unit_test(a_failed_assertion_ends_calls_and_not_the_program),
         cmocka_unit_test(a_callback_that_closes_its_client_stops_it),
         cmocka_unit_test(a_running_client_learns_of_a_new_ttl),
+        cmocka_unit_test(actions_calls_and_watches_name_the_current_bucket),
         cmocka_unit_test(running_clients_follow_a_cluster_that_was_created_again),
     };
     return cmocka_run_group_tests(tests, start_nodes, end_nodes);
