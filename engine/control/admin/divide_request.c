@@ -28,6 +28,7 @@ bool divide_request_answered(struct membership *m, const struct operator_request
     const struct ring_class *class = state_class(&m->state, number);
     const bool divides =
         class != NULL && (command->blocks != 0 || command->goal > class->partitions);
+    const bool has_goal = command->what != COMMAND_DIVIDE_ABOVE;
     if (m->state.level < command_level(command)) {
         operator_answer(m, to, TORC_STATUS_UPGRADE, torc_status_text(TORC_STATUS_UPGRADE));
     } else if (bucket == NULL && admin->name[0] != 0) {
@@ -35,12 +36,10 @@ bool divide_request_answered(struct membership *m, const struct operator_request
             m, to, TORC_STATUS_NOT_FOUND, "no bucket has that name: torc bucket list shows them");
     } else if (divides && divide_service_fault(m, class) != NULL) {
         operator_answer(m, to, TORC_STATUS_INVALID, divide_service_fault(m, class));
-    } else if (command->what == COMMAND_DIVIDE_ABOVE) {
-        return false;
-    } else if (state_goal_is_answered(&m->state, command, &result)) {
+    } else if (has_goal && state_goal_is_answered(&m->state, command, &result)) {
         operator_answer(m, to, result.status, result.text);
-    } else if (command->goal == m->state.class[number].partitions) {
-        return false; /* it stops the divisions */
+    } else if (!has_goal || command->goal == m->state.class[number].partitions) {
+        return false; /* it sets a size, or stops the divisions */
     } else if (capacity_is_known(m) && m->plan.planned_changes != 0) {
         const char *fault = divide_fault(m, &m->state.class[number], command -> goal);
         if (fault == NULL)
