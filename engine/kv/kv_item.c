@@ -175,8 +175,8 @@ __attribute__((noinline)) void kv_item_fill(const struct kv_store *kv, struct kv
         kv_copy_long(kv, item, first, (uint8_t *)(uintptr_t)from, bytes, KV_INTO_ITEM);
 }
 
-void kv_item_copy(const struct kv_store *kv, const struct kv_item *item, uint32_t first,
-    uint8_t *out, uint32_t bytes)
+__attribute__((noinline)) void kv_item_copy(const struct kv_store *kv, const struct kv_item *item,
+    uint32_t first, uint8_t *out, uint32_t bytes)
 {
     if (TORC_LIKELY(kv_item_is_whole(item)))
         kv_copy_piece(kv_item_key(item) + first, out, bytes, KV_OUT_OF_ITEM);
