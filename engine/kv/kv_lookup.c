@@ -21,6 +21,15 @@ static inline void answer(const struct kv_item *item, const struct kv_lookup *ke
     asked->value = kv_item_key(item) + asked->key_bytes;
 }
 
+/* True if the first item with the key's tag is its string, and is not held; or if there is none. */
+static inline bool is_answer(
+    const struct kv_item *item, uint16_t bucket, const struct torc_lookup *asked)
+{
+    return item == NULL ||
+           TORC_LIKELY((item->key_bytes & ~KV_EXPIRES) == asked->key_bytes &&
+                       item->bucket == bucket && kv_item_is(item, asked->key, asked->key_bytes));
+}
+
 /* The first item with the key's tag belongs to another key, is held, or is no string. */
 static __attribute__((noinline)) void search(
     const struct kv_store *kv, uint16_t bucket, const struct kv_lookup *key)
@@ -62,11 +71,20 @@ void kv_lookup(
     for (size_t i = 0; i < count; i++) {
         const struct kv_item *item = guess[i];
         const struct torc_lookup *asked = key[i].asked;
-        if (item == NULL ||
-            TORC_LIKELY((item->key_bytes & ~KV_EXPIRES) == asked->key_bytes &&
-                        item->bucket == bucket && kv_item_is(item, asked->key, asked->key_bytes)))
+        if (is_answer(item, bucket, asked))
             answer(item, &key[i]);
         else
             search(kv, bucket, &key[i]);
     }
+}
+
+bool kv_get_in_place(const struct kv_store *kv, uint32_t vnode, const struct torc_command *get,
+    struct torc_lookup *got)
+{
+    const struct kv_item *item = kv_bucket_guess(kv, kv_home(kv, vnode, get->hash), get->hash);
+    *got = (struct torc_lookup){.key = get->key, .key_bytes = get->key_bytes};
+    if (!is_answer(item, get->bucket, got))
+        return false;
+    answer(item, &(struct kv_lookup){.asked = got, .time_ms = get->time_ms});
+    return got->status != TORC_STATUS_TOO_LARGE;
 }

@@ -303,14 +303,20 @@ static __attribute__((noinline)) void receive_data(
     chain_activate(chains, number);
 }
 
-static __attribute__((noinline)) void receive_read_or_fragment(
+/* The common case of a GET is compiled into this function. */
+static __attribute__((noinline, flatten)) void receive_read(
+    struct worker *worker, const struct wire_frame *frame, const struct vnode_client *client)
+{
+    if (worker->vnodes.burst.chains != 0 || worker->vnodes.burst.entries != 0)
+        vnode_apply_all(&worker->vnodes);
+    vnode_read(&worker->vnodes, frame, *client);
+}
+
+static __attribute__((noinline)) void receive_fragment(
     struct worker *worker, const struct wire_frame *frame, const struct vnode_client *client)
 {
     vnode_apply_all(&worker->vnodes);
-    if (frame->type == WIRE_FRAME_WRITE_FRAGMENT)
-        vnode_write_fragment(&worker->vnodes, (const struct wire_write_fragment *)frame, *client);
-    else
-        vnode_read(&worker->vnodes, frame, *client);
+    vnode_write_fragment(&worker->vnodes, (const struct wire_write_fragment *)frame, *client);
 }
 
 static inline void receive_request_frame(
@@ -318,8 +324,10 @@ static inline void receive_request_frame(
 {
     if (TORC_LIKELY(frame->type == WIRE_FRAME_WRITE))
         vnode_write(&worker->vnodes, frame, client);
+    else if (frame->type == WIRE_FRAME_READ)
+        receive_read(worker, frame, client);
     else
-        receive_read_or_fragment(worker, frame, client);
+        receive_fragment(worker, frame, client);
 }
 
 /* False, and answered, if a client's packet is not for this node as it is now. */

@@ -7,50 +7,66 @@
  */
 #include "engine/replication/head.h"
 
-/* True if the service of class 0 accepts the write. It is not asked about what it always accepts.
- */
-static inline bool head_service_accepts(
-    const struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
+/* The common case is compiled once for each. */
+enum head_kind {
+    HEAD_PLAIN,    /* no flags, bucket 0 and class 0 */
+    HEAD_NAMED,    /* no flags, any bucket */
+    HEAD_EXPIRING, /* an expiry, any bucket */
+};
+
+static inline bool head_is_of_kind(
+    const struct vnode_set *set, const struct wire_request *request, enum head_kind kind)
 {
-    return TORC_LIKELY(set->accepted[request->operation] && request->argument == 0) ||
-           head_accepts(set, vnode, request) == TORC_STATUS_OK;
+    if (kind == HEAD_PLAIN)
+        return wire_request_is_usual(request);
+    if (kind == HEAD_NAMED)
+        return request->flags == 0 && request->operation >= WIRE_OP_PUT;
+    return (request->flags & WIRE_EXPIRES) != 0 && head_knows_flags(set, request);
 }
 
-/* The common case is compiled once for each. */
-enum head_kind { HEAD_PLAIN, HEAD_EXPIRING };
+/* True if the vnode's service accepts the write. That of class 0 is not asked about what it always
+ * accepts. */
+static inline bool head_service_accepts(
+    const struct vnode_set *set, uint16_t class, uint32_t vnode, const struct wire_request *request)
+{
+    return TORC_LIKELY(set->accepted[request->operation] && request->argument == 0 &&
+                       set->served_by[class] == set->served_by[0]) ||
+           head_accepts(set, vnode, request) == TORC_STATUS_OK;
+}
 
 static inline __attribute__((always_inline)) bool head_write(struct vnode_set *set,
     const struct wire_frame *frame, const struct vnode_client *client, enum head_kind kind)
 {
     const struct wire_request *request = (const struct wire_request *)(frame + 1);
-    const bool is_of_kind = kind == HEAD_PLAIN
-                                ? wire_request_is_usual(request)
-                                : request->bucket == 0 && (request->flags & WIRE_EXPIRES) != 0 &&
-                                      head_knows_flags(set, request);
-    if (TORC_UNLIKELY(!is_of_kind || set->writes_are_unusual != 0))
+    if (TORC_UNLIKELY(!head_is_of_kind(set, request, kind) || set->writes_are_unusual != 0))
         return false;
-    const uint64_t hash =
-        ring_hash_quick(kind == HEAD_PLAIN ? wire_usual_key(request) : wire_request_key(request),
-            request->key_bytes);
+    const uint64_t hash = kind == HEAD_PLAIN
+                              ? ring_hash_quick(wire_usual_key(request), request->key_bytes)
+                              : vnode_hash(request);
 
     /* Is this the head of the key's chain, in the client's epoch (rules 1 and 3)? */
-    const uint32_t partition = vnode_frame_word(frame);
-    if (TORC_UNLIKELY(partition >= set->partitions)) /* bucket 0 is in class 0 */
+    const uint32_t word = vnode_frame_word(frame);
+    if (kind == HEAD_PLAIN && TORC_UNLIKELY(word >= set->partitions))
         return false;
-    const uint32_t vnode = set->by_place[partition];
+    const uint32_t vnode = vnode_of_frame(set, frame);
     if (TORC_UNLIKELY(vnode == VNODE_NONE))
         return false;
     struct chain *chain = &set->chains.chain[vnode];
+    const uint16_t number = kind == HEAD_PLAIN ? 0 : chain->class;
+    const struct ring_class *class = &set->ring->class[number];
     uint16_t position;
-    if (TORC_UNLIKELY(
-            !chain_is_head(chain) || frame->epoch != chain->epoch || chain->refuses != 0) ||
-        !vnode_places_usual_key(
-            set->ring, &set->ring->class[0], request, hash, (uint16_t)partition, &position))
+    if (TORC_UNLIKELY(!chain_is_head(chain) || frame->epoch != chain->epoch ||
+                      !head_chain_is_open(set, chain)))
+        return false;
+    if (kind == HEAD_PLAIN
+            ? !vnode_places_usual_key(set->ring, class, request, hash, (uint16_t)word, &position)
+            : !vnode_has_bucket(set->ring, class, request) ||
+                  !vnode_places_key(set->ring, class, request, hash, (uint16_t)word, &position))
         return false;
 
     /* Can it be executed and stored, and is it new (rule 11)? */
     if (TORC_UNLIKELY(
-            !head_service_accepts(set, vnode, request) ||
+            !head_service_accepts(set, number, vnode, request) ||
             (kind == HEAD_EXPIRING && vnode_time_refusal(set, vnode, request) != TORC_STATUS_OK) ||
             !chain_log_accepts(&set->chains, chain, head_entry_bytes(request)) ||
             !session_take(set->sessions, vnode, request, client->life, set->chains.now_ns)))
@@ -65,7 +81,8 @@ static inline __attribute__((always_inline)) bool head_write(struct vnode_set *s
 static __attribute__((noinline, flatten)) void head_write_other(
     struct vnode_set *set, const struct wire_frame *frame, const struct vnode_client *client)
 {
-    if (!head_write(set, frame, client, HEAD_EXPIRING))
+    if (!head_write(set, frame, client, HEAD_NAMED) &&
+        !head_write(set, frame, client, HEAD_EXPIRING))
         head_write_rare(set, frame, *client);
 }
 

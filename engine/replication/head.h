@@ -14,6 +14,13 @@ static inline uint32_t head_entry_bytes(const struct wire_request *request)
     return (uint32_t)(sizeof(struct wire_entry) - sizeof *request) + request->length;
 }
 
+/* False if the chain refuses new writes now. */
+static inline bool head_chain_is_open(const struct vnode_set *set, const struct chain *chain)
+{
+    return TORC_LIKELY(chain->refuses == 0) ||
+           (chain->refuses == CHAIN_REFUSES_UNLEASED && set->chains.lease);
+}
+
 /* Returns the counter that says why the log takes no entry of `bytes` now, or NULL if it does. */
 static inline uint64_t *chain_refuses(
     struct chain_set *set, const struct chain *chain, uint32_t bytes)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Requests that the common path (head.c) leaves alone: those with a bucket or rare flags, those
+ * Requests that the common path (head.c) leaves alone: those with rare flags, those
  * that are repeated or refused, and those of the engine itself.
  */
 #include <string.h>
@@ -204,7 +204,7 @@ static bool vnode_refused(
     struct vnode_set *set, uint32_t vnode, const struct vnode_caller *caller, uint64_t nonce)
 {
     uint8_t refuses = set->chains.chain[vnode].refuses;
-    if (TORC_LIKELY(refuses == 0))
+    if (head_chain_is_open(set, &set->chains.chain[vnode]))
         return false;
     if ((refuses & CHAIN_REFUSES_TOO_FEW) != 0) {
         COUNT(set->counters->refused_too_few);
@@ -331,7 +331,7 @@ uint32_t head_find(struct vnode_set *set, const struct wire_frame *frame,
     return vnode;
 }
 
-/* Flattened for writes with a bucket, which all come this way. */
+/* Flattened for lists of actions, which all come this way. */
 __attribute__((noinline, flatten)) void head_write_rare(
     struct vnode_set *set, const struct wire_frame *frame, struct vnode_client client)
 {

@@ -81,7 +81,7 @@ static void prefetch_keys(const struct vnode_set *set, const struct torc_ahead *
 }
 
 /* The key of each read. Its hash is wrong if the request has an expiry, which does no harm. */
-static __attribute__((noinline)) void prefetch_reads(
+static __attribute__((noinline, flatten)) void prefetch_reads(
     const struct vnode_set *set, const struct wire_view *view, const struct wire_view *end)
 {
     struct torc_ahead key[TORC_AHEAD_MOST];

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
+#include "engine/kv/kv_lookup.h"
 #include "engine/kv/tx/kv_actions.h"
 #include "engine/replication/feed/watches.h"
 #include "engine/replication/lists/lists.h"
@@ -41,16 +42,26 @@ static bool read_belongs(
         set->chains.chain[vnode].partition, &position);
 }
 
-static uint16_t read_refusal(struct vnode_set *set, uint32_t vnode, const struct wire_frame *frame,
-    const struct wire_request *request, struct torc_addr client)
+/* Returns OK if the client's ring and this one agree on the read's chain and bucket. */
+static uint16_t read_refusal_by_ring(const struct vnode_set *set, uint32_t vnode,
+    const struct wire_frame *frame, const struct wire_request *request)
 {
     if (vnode == VNODE_NONE)
         return vnode_waits(set, frame) ? TORC_STATUS_WAITING : TORC_STATUS_WRONG_NODE;
-    const struct chain *chain = &set->chains.chain[vnode];
-    if (frame->epoch != chain->epoch)
+    if (frame->epoch != set->chains.chain[vnode].epoch)
         return TORC_STATUS_WRONG_EPOCH;
     if (!vnode_has_bucket(set->ring, vnode_class(set, vnode), request))
         return TORC_STATUS_NO_BUCKET;
+    return TORC_STATUS_OK;
+}
+
+static uint16_t read_refusal(struct vnode_set *set, uint32_t vnode, const struct wire_frame *frame,
+    const struct wire_request *request, struct torc_addr client)
+{
+    uint16_t status = read_refusal_by_ring(set, vnode, frame, request);
+    if (status != TORC_STATUS_OK)
+        return status;
+    const struct chain *chain = &set->chains.chain[vnode];
     if (TORC_UNLIKELY(request->operation > WIRE_OP_SCAN)) {
         const uint16_t refusal = lists_admit_read(set, vnode, request, client);
         if (refusal != TORC_STATUS_OK)
@@ -60,7 +71,6 @@ static uint16_t read_refusal(struct vnode_set *set, uint32_t vnode, const struct
         request->length > VNODE_WAIT_BYTES ||
         (vnode_is_frozen_scan(request) && frame->flags != WIRE_READ_TAIL))
         return TORC_STATUS_INVALID;
-    uint16_t status = TORC_STATUS_OK;
     if (TORC_UNLIKELY(frame->flags == WIRE_READ_LOCAL))
         status = set->vnode[vnode].join != VNODE_JOIN_NONE ? TORC_STATUS_WRONG_NODE : status;
     else
@@ -77,6 +87,13 @@ static uint16_t read_refusal(struct vnode_set *set, uint32_t vnode, const struct
 }
 
 /* ---- answering ---- */
+
+static inline struct torc_command read_command(
+    const struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
+{
+    return vnode_command(request, vnode_usual_hash(request), 0,
+        MUTANT(due_by_clock) ? set->time_ms : set->chains.chain[vnode].time_ms);
+}
 
 /* Tries to answer in this packet, with at most `max` bytes of value. False: they do not fit. */
 static bool read_into(struct vnode_set *set, uint32_t vnode, struct wire_builder *builder,
@@ -118,8 +135,7 @@ void vnode_read_answer(struct vnode_set *set, uint32_t vnode, const struct wire_
 {
     struct vnode_caller caller = vnode_caller_of(frame, request, client);
     uint8_t flags = 0;
-    struct torc_command command = vnode_command(request, vnode_usual_hash(request), 0,
-        MUTANT(due_by_clock) ? set->time_ms : set->chains.chain[vnode].time_ms);
+    struct torc_command command = read_command(set, vnode, request);
     if (TORC_UNLIKELY(frame->flags == WIRE_READ_LOCAL)) {
         flags = WIRE_REPLY_STALE;
         command.flags = services_is_store(&set->services, vnode) ? KV_READS_LOCALLY : 0;
@@ -154,7 +170,7 @@ void vnode_read_answer(struct vnode_set *set, uint32_t vnode, const struct wire_
 
 /* True if an entry that is not applied yet may write, expire or evict the key. In a service with
  * memory of its own, any entry may change the answer for any key. */
-static bool read_is_dirty(
+static __attribute__((noinline)) bool read_is_dirty(
     const struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
 {
     const struct log_stream *log = set->chains.log;
@@ -257,11 +273,11 @@ static void read_without_lease(struct vnode_set *set, uint32_t vnode,
 
 /* ---- a client's read ---- */
 
-void vnode_read(struct vnode_set *set, const struct wire_frame *frame, struct vnode_client client)
+static __attribute__((noinline)) void read_any(
+    struct vnode_set *set, const struct wire_frame *frame, struct vnode_client client)
 {
     const struct wire_request *request = (const struct wire_request *)(frame + 1);
     uint32_t vnode = vnode_find(set, frame->class, frame->partition);
-    COUNT(set->counters->client_requests);
     uint16_t refusal = read_refusal(set, vnode, frame, request, client.address);
     if (refusal != TORC_STATUS_OK) {
         const bool delays = refusal == TORC_STATUS_SETTLING || refusal == TORC_STATUS_WAITING;
@@ -285,4 +301,63 @@ void vnode_read(struct vnode_set *set, const struct wire_frame *frame, struct vn
         COUNT(set->counters->reads_clean);
         vnode_read_answer(set, vnode, frame, request, client.address);
     }
+}
+
+/* True for a linearizable GET of a whole value. */
+static inline bool read_is_usual(const struct wire_frame *frame, const struct wire_request *request)
+{
+    return request->operation == WIRE_OP_GET && request->flags == 0 && request->argument == 0 &&
+           wire_usual_value_bytes(request) == 0 && frame->flags != WIRE_READ_LOCAL;
+}
+
+/* The common case of read_any, with the same tests: a clean GET under the lease, whose answer fits
+ * a packet. False: nothing happened. */
+static inline bool read_usual(
+    struct vnode_set *set, const struct wire_frame *frame, struct torc_addr client)
+{
+    const struct wire_request *request = (const struct wire_request *)(frame + 1);
+    const uint32_t vnode = vnode_of_frame(set, frame);
+    if (TORC_UNLIKELY(!read_is_usual(frame, request) || vnode == VNODE_NONE ||
+                      !vnode_lease_in_force(set) || vnode_any_is_overdue(set)))
+        return false;
+    const struct chain *chain = &set->chains.chain[vnode];
+    struct torc_command get = read_command(set, vnode, request);
+    uint16_t position;
+    if (TORC_UNLIKELY(read_refusal_by_ring(set, vnode, frame, request) != TORC_STATUS_OK ||
+                      !vnode_places_key(set->ring, vnode_class(set, vnode), request, get.hash,
+                          chain->partition, &position) ||
+                      read_refusal_strict(set, vnode, frame) != TORC_STATUS_OK ||
+                      set->vnode[vnode].halved || !services_is_store(&set->services, vnode)))
+        return false;
+    if (!chain_is_tail(chain) && chain->log.last != chain->applied &&
+        read_is_dirty(set, vnode, request))
+        return false;
+    struct torc_lookup got;
+    vnode_command_time(set, vnode, &get);
+    if (TORC_UNLIKELY(!kv_get_in_place(set->services.store, vnode, &get, &got) ||
+                      got.value_bytes > wire_read_value_max(request, set->outbox.packet_bytes)))
+        return false;
+    struct wire_builder *builder = outbox_open(
+        &set->outbox, client, wire_pad((uint32_t)sizeof(struct wire_reply) + got.value_bytes));
+    COUNT(set->counters->reads_clean);
+    if (TORC_UNLIKELY(builder == NULL))
+        return true;
+    struct wire_reply *reply = vnode_reply_add(builder, chain_partition_word(chain), chain->epoch,
+        &request->session, request->number, got.value_bytes);
+    reply->status = got.status;
+    reply->version = got.version;
+    reply->total = reply->bytes = (uint16_t)got.value_bytes;
+    size_t bytes = got.value_bytes;
+    __asm__("" : "+r"(bytes)); /* with a known bound, gcc uses a string instruction */
+    wire_copy_any(reply + 1, got.value, bytes);
+    COUNT(set->counters->reads);
+    COUNT(set->counters->client_replies);
+    return true;
+}
+
+void vnode_read(struct vnode_set *set, const struct wire_frame *frame, struct vnode_client client)
+{
+    COUNT(set->counters->client_requests);
+    if (TORC_UNLIKELY(!read_usual(set, frame, client.address)))
+        read_any(set, frame, client);
 }

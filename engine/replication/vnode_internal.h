@@ -402,7 +402,7 @@ static inline bool vnode_has_bucket(
 bool vnode_places_key_any(const struct ring *ring, const struct ring_class *class,
     const struct wire_request *request, uint64_t hash, uint16_t partition, uint16_t *position);
 
-/* vnode_places_key for a request of bucket 0. */
+/* vnode_places_key for a request whose whole key is hashed. */
 static inline bool vnode_places_usual_key(const struct ring *ring, const struct ring_class *class,
     const struct wire_request *request, uint64_t hash, uint16_t partition, uint16_t *position)
 {
@@ -420,7 +420,11 @@ static inline bool vnode_places_usual_key(const struct ring *ring, const struct 
 static inline bool vnode_places_key(const struct ring *ring, const struct ring_class *class,
     const struct wire_request *request, uint64_t hash, uint16_t partition, uint16_t *position)
 {
-    return TORC_LIKELY(request->bucket == 0)
+    const struct ring_bucket *bucket =
+        TORC_LIKELY(request->bucket == 0)
+            ? NULL
+            : ring_bucket_find(ring->bucket, ring->buckets, request->bucket);
+    return request->bucket == 0 || (bucket != NULL && bucket->part == RING_PART_ALL)
                ? vnode_places_usual_key(ring, class, request, hash, partition, position)
                : vnode_places_key_any(ring, class, request, hash, partition, position);
 }

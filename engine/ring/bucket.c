@@ -38,6 +38,8 @@ const char *ring_bucket_level_fault(const struct ring_bucket *bucket, uint16_t l
 const struct ring_bucket *ring_bucket_find(
     const struct ring_bucket *bucket, uint32_t count, uint16_t id)
 {
+    if (__builtin_expect(id < count && bucket[id].id == id, 1)) /* no earlier one was removed */
+        return &bucket[id];
     uint32_t first = 0;
     while (first < count) {
         const uint32_t middle = first + (count - first) / 2;

@@ -21,8 +21,16 @@ __attribute__((flatten)) uint64_t ring_hash_quick(const void *key, size_t bytes)
     return XXH3_64bits(key, bytes);
 }
 
-uint64_t ring_hash_in(uint16_t bucket, const void *key, size_t bytes)
+static __attribute__((noinline)) uint64_t hash_long_in(
+    uint16_t bucket, const void *key, size_t bytes)
 {
+    return XXH3_64bits_withSeed(key, bytes, bucket);
+}
+
+__attribute__((flatten)) uint64_t ring_hash_in(uint16_t bucket, const void *key, size_t bytes)
+{
+    if (TORC_UNLIKELY(bytes > 16))
+        return hash_long_in(bucket, key, bytes);
     return XXH3_64bits_withSeed(key, bytes, bucket);
 }
 

@@ -53,7 +53,8 @@ static __attribute__((noinline)) uint32_t build_crc(
     return header->length;
 }
 
-/* The same, without a call as long as the frames are of this constant type. */
+/* The same, without a call as long as the frames are of this constant type. The CRC covers a READ
+ * as it does a WRITE. */
 static inline __attribute__((always_inline)) uint32_t build_crc_of(
     struct wire_packet *header, uint64_t crc, enum wire_frame_type type)
 {
@@ -61,8 +62,8 @@ static inline __attribute__((always_inline)) uint32_t build_crc_of(
                   *end = (const uint8_t *)header + header->length;
     do {
         const struct wire_frame *frame = (const struct wire_frame *)at;
-        if (TORC_UNLIKELY(frame->type != type ||
-                          (type == WIRE_FRAME_REPLY && frame->length != sizeof(struct wire_reply))))
+        const bool is_read = type == WIRE_FRAME_WRITE && frame->type == WIRE_FRAME_READ;
+        if (TORC_UNLIKELY(frame->type != type) && !is_read)
             return build_crc(header, at, crc);
         crc = wire_crc_frame(crc, frame, type);
         at += frame->length;

@@ -49,7 +49,15 @@ static inline __attribute__((always_inline)) enum wire_drop check_service_operat
     return WIRE_TAKEN;
 }
 
-/* Checks a request of the engine, or one with a bucket or flags. A vnode refuses unknown flags. */
+/* True for a service's operation without flags, in any bucket. One comparison covers both fields.
+ */
+static inline bool check_is_usual(const struct wire_request *request)
+{
+    return (uint32_t)(request->operation | request->flags << 8) - WIRE_OP_PUT <=
+           UINT8_MAX - WIRE_OP_PUT;
+}
+
+/* Checks a request of the engine, or one with flags. A vnode refuses unknown flags. */
 static inline enum wire_drop check_unusual(const struct wire_request *request)
 {
     if (wire_operation_is_numbered(request->operation))
@@ -65,7 +73,7 @@ static inline __attribute__((always_inline)) enum wire_drop check_request(
         return WIRE_DROP_bad_request;
     if (TORC_UNLIKELY(check_request_crc(request) != request->crc && !MUTANT(entry_crc_unchecked)))
         return WIRE_DROP_bad_request_crc;
-    if (TORC_UNLIKELY(!wire_request_is_usual(request)))
+    if (TORC_UNLIKELY(!check_is_usual(request)))
         return check_unusual(request);
     return check_service_operation(request, wire_usual_value_bytes(request));
 }
@@ -123,7 +131,7 @@ static inline __attribute__((always_inline)) enum wire_drop check_entry(
     enum wire_drop drop = check_request(&entry->request, entry->request.length);
     if (TORC_UNLIKELY(drop != WIRE_TAKEN))
         return drop;
-    if (TORC_LIKELY(wire_request_is_usual(&entry->request)))
+    if (TORC_LIKELY(check_is_usual(&entry->request)))
         return check_entry_fields(entry);
     drop = check_unusual_entry(entry);
     return drop != WIRE_TAKEN ? drop : check_entry_fields(entry);

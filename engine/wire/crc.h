@@ -155,6 +155,8 @@ static inline __attribute__((always_inline)) uint64_t wire_crc_frame(
         return wire_crc_short(seed, bytes, sizeof *frame, 0);
     if (type == WIRE_FRAME_REPLY && frame->length == sizeof(struct wire_reply))
         return wire_crc_short(seed, bytes, sizeof(struct wire_reply), 0);
+    if (type == WIRE_FRAME_REPLY)
+        return wire_crc_run((uint32_t)seed, bytes, frame->length);
     if (type == WIRE_FRAME_LINK_ACK && frame->length == sizeof(struct wire_link_ack))
         return wire_crc_short(seed, bytes, sizeof(struct wire_link_ack), 0);
     if (TORC_UNLIKELY(frame->flags >= WIRE_FRAGMENT_JUMBO)) {
