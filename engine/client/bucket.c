@@ -17,10 +17,12 @@
 
 uint16_t client_core_bucket_id(const struct client_core *core, uint16_t number)
 {
+    if (TORC_LIKELY(core->aliases == 0))
+        return number;
     for (uint32_t i = 0; i < core->aliases; i++)
         if (core->alias[i].number == number)
             return core->alias[i].id;
-    return core->aliases == 0 ? number : CLIENT_NO_BUCKET;
+    return CLIENT_NO_BUCKET;
 }
 
 const struct ring_bucket *client_core_bucket(const struct client_core *core, uint16_t number)
@@ -141,7 +143,7 @@ static uint8_t ttl_flags(const struct ring_class *class, const struct client_req
     return request->operation == WIRE_OP_ADD || !is_kv ? WIRE_EXPIRES | WIRE_KEEPS_EXPIRY : 0;
 }
 
-static void add_ttl(
+static __attribute__((noinline)) void add_ttl(
     struct client_core *core, struct client_request *request, const struct ring_bucket *bucket)
 {
     const uint8_t flags = ttl_flags(&core->ring->class[bucket->class], request);
@@ -152,15 +154,17 @@ static void add_ttl(
     request->wants_large = client_payload(request) > core->payload_max;
 }
 
-__attribute__((noinline)) void client_bucket_bind(
+const struct ring_bucket *client_bucket_bind(
     struct client_core *core, struct client_request *request)
 {
-    const struct ring_bucket *bucket = client_core_bucket(core, request->bucket);
+    const struct ring_bucket *bucket = ring_bucket_find(
+        core->ring->bucket, core->ring->buckets, client_core_bucket_id(core, request->bucket));
     TORC_ASSERT(!request->sent);
     request->bound = true;
     request->bucket = bucket != NULL ? bucket->id : CLIENT_NO_BUCKET;
     if (bucket != NULL && bucket->ttl_ms != 0)
         add_ttl(core, request, bucket);
+    return bucket;
 }
 
 uint64_t client_core_loss_epoch(const struct client_core *core, uint16_t number)

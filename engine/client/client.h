@@ -179,6 +179,9 @@ uint64_t client_core_life(const struct client_core *core);
 /* Calls under way. */
 uint32_t client_core_pending(const struct client_core *core);
 
+/* True if there are new calls, and no answer is awaited. So the next step needs no packets. */
+bool client_core_only_sends(const struct client_core *core);
+
 /* The ring in use; NULL while none has come. Valid until the next step. */
 const struct ring *client_core_ring(const struct client_core *core);
 

@@ -288,6 +288,13 @@ uint32_t client_core_pending(const struct client_core *core)
     return core->config.requests - core->free_requests;
 }
 
+bool client_core_only_sends(const struct client_core *core)
+{
+    const uint32_t fresh = core->submitted_put - core->submitted_taken;
+    return fresh != 0 && fresh == client_core_pending(core) && !core->ring_fetch.active &&
+           !core->info_fetch.active && !core->admin.active && client_mtu_due(core) == UINT64_MAX;
+}
+
 const struct ring *client_core_ring(const struct client_core *core)
 {
     return core->ring;

@@ -146,7 +146,8 @@ struct client_core {
     uint32_t ready_destinations;
     uint32_t *open_destination; /* with a packet being filled */
     uint32_t open_destinations;
-    uint32_t packet; /* last stamp given; never 0 */
+    uint32_t read_destination; /* of the last read that any replica could answer; only a hint */
+    uint32_t packet;           /* last stamp given; never 0 */
     uint64_t packet_number;
     uint64_t read_mask; /* over the numbers of reads on the wire; 0: there is none */
     uint64_t life;      /* identifies this client as the owner of its sessions; not 0 */
@@ -306,8 +307,10 @@ void client_note_held(
 
 /* ---- bucket.c ---- */
 
-/* Gives a request what its bucket adds. Call it once, before the request is first sent. */
-void client_bucket_bind(struct client_core *core, struct client_request *request);
+/* Gives a request what its bucket adds. Call it once, before the request is first sent. Returns the
+ * bucket, or NULL if the ring lacks it. */
+const struct ring_bucket *client_bucket_bind(
+    struct client_core *core, struct client_request *request);
 
 /* Call before a ring is adopted. `is_other`: it may be that of another cluster. */
 void client_buckets_follow(struct client_core *core, const struct ring *ring, bool is_other);
@@ -408,6 +411,18 @@ void client_send(struct client_core *core, struct client_request *request);
 void client_send_write(struct client_core *core, struct client_request *request,
     const struct client_session *session, struct client_destination *destination,
     uint32_t expiry_bytes);
+/* Likewise, of a GET. */
+void client_send_get(struct client_core *core, struct client_request *request,
+    struct client_destination *destination);
+/* True if the destination has a packet being filled, with room for a request of so many bytes. */
+static inline bool client_packet_takes(
+    const struct client_core *core, const struct client_destination *destination, uint32_t bytes)
+{
+    return destination->tx != NULL &&
+           wire_free_bytes(&destination->builder) >=
+               wire_pad((uint32_t)sizeof(struct wire_frame) + bytes) &&
+           destination->builder.frames < core->config.packet_requests;
+}
 /* Adds a SESSION_CLOSE for the partition's session; false: no room now. */
 bool client_send_close(struct client_core *core, uint32_t partition);
 /* Sends what waits on destinations that have room again. */
@@ -436,9 +451,9 @@ uint64_t client_timers_next(const struct client_core *core);
 /* Sets sent_ns, due_ns and the timer of a request that just went out to `destination`. */
 void client_sent(struct client_core *core, struct client_request *request,
     const struct client_destination *destination);
-/* The same for the first try of a write that opens no session. */
-void client_write_sent(struct client_core *core, struct client_request *request,
-    const struct client_destination *destination);
+/* The same for the first try of a request that opens no session. */
+void client_first_sent(
+    struct client_core *core, struct client_request *request, const struct client_path *path);
 /* An answer came: measures the round trip (Karn: of what was sent once). `read` is the request's.
  */
 void client_answered(struct client_core *core, struct client_request *request, bool read);

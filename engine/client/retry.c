@@ -91,11 +91,11 @@ void client_sent(struct client_core *core, struct client_request *request,
     watch(core, request, rto(core, request, &destination->path[client_is_read(request)]));
 }
 
-void client_write_sent(struct client_core *core, struct client_request *request,
-    const struct client_destination *destination)
+void client_first_sent(
+    struct client_core *core, struct client_request *request, const struct client_path *path)
 {
     request->sent = true;
-    watch(core, request, rto(core, request, &destination->path[0]));
+    watch(core, request, rto(core, request, path));
 }
 
 static inline void measure(struct client_core *core, struct client_path *path, uint64_t rtt_ns)

@@ -97,13 +97,10 @@ void client_seal_all(struct client_core *core)
 static bool ensure_frame_fits(
     struct client_core *core, struct client_destination *destination, uint32_t bytes)
 {
-    const uint32_t frame_bytes = wire_pad((uint32_t)sizeof(struct wire_frame) + bytes);
-    if (destination->tx != NULL) {
-        if (wire_free_bytes(&destination->builder) >= frame_bytes &&
-            destination->builder.frames < core->config.packet_requests)
-            return true;
+    if (client_packet_takes(core, destination, bytes))
+        return true;
+    if (destination->tx != NULL)
         seal(core, destination);
-    }
     return open_packet(core, destination);
 }
 
@@ -352,7 +349,20 @@ void client_send_write(struct client_core *core, struct client_request *request,
         return;
     }
     placed(request, destination);
-    client_write_sent(core, request, destination);
+    client_first_sent(core, request, &destination->path[0]);
+}
+
+void client_send_get(struct client_core *core, struct client_request *request,
+    struct client_destination *destination)
+{
+    TORC_ASSERT(request->value_bytes == 0);
+    if (TORC_UNLIKELY(!client_list_empty(&destination->pending) ||
+                      !add_request(core, destination, request, NULL, WIRE_FRAME_READ, 0))) {
+        wait_for(core, request, destination);
+        return;
+    }
+    placed(request, destination);
+    client_first_sent(core, request, &destination->path[1]);
 }
 
 void client_dispatch_destinations(struct client_core *core)

@@ -525,17 +525,28 @@ static uint32_t too_long(const struct torc_client *client, struct torc_addr *to)
                                                                             : 0;
 }
 
+/* Returns true if more packets may be waiting. */
+static bool receive(struct torc_client *client, struct torc_rx *rx, uint32_t *count)
+{
+    const bool had_full_burst = client->had_full_burst;
+    /* That saves a system call. Other drivers also serve their port when they receive. */
+    if (!client->is_on_port && client->descriptor >= 0 && !had_full_burst &&
+        client_core_only_sends(client->core))
+        return false;
+    *count = client->net->ops->receive(client->net, 0, rx, TORC_RX_BURST, client_now_ns());
+    client->had_full_burst = *count == TORC_RX_BURST;
+    return client->had_full_burst || (had_full_burst && *count != 0);
+}
+
 static void turn(struct torc_client *client, void *unused)
 {
     (void)unused;
     const struct torc_net_ops *ops = client->net->ops;
     struct torc_rx rx[TORC_RX_BURST];
-    const uint64_t before = client_now_ns();
     struct torc_burst burst = {.rx = rx, .tx = client->tx};
-    burst.rx_count = ops->receive(client->net, 0, rx, TORC_RX_BURST, before);
+    const bool has_more = receive(client, rx, &burst.rx_count);
     burst.tx_count = ops->buffers(client->net, 0, client->tx, TORC_TX_BURST);
     burst.now_ns = client_now_ns();
-    const bool full = burst.rx_count == TORC_RX_BURST;
     struct seal *seal = client->seal.seal;
     if (seal != NULL) {
         look_at_keys(client, burst.now_ns);
@@ -561,8 +572,7 @@ static void turn(struct torc_client *client, void *unused)
         seal_send(seal, &burst);
     ops->send(client->net, 0, client->tx, burst.tx_used, burst.now_ns);
     ops->release(client->net, 0);
-    /* A full burst: there may be more. */
-    client->wake_ns = full ? burst.now_ns : burst.wake_ns;
+    client->wake_ns = has_more ? burst.now_ns : burst.wake_ns;
     /* No packet wakes a client without a descriptor. */
     if (client->is_on_port && client->descriptor < 0) {
         const uint64_t poll_ns =

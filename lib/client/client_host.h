@@ -101,9 +101,10 @@ struct torc_client {
     struct client_call_slot *slots;
     uint8_t (*copy)[TORC_KEY_BYTES_MAX]; /* of key and value of calls without callback, by slot */
     uint32_t slot_free;
-    uint32_t ended;  /* callbacks since the poll began */
-    bool inside;     /* a callback runs */
-    uint16_t bucket; /* of calls that name none */
+    uint32_t ended;      /* callbacks since the poll began */
+    bool inside;         /* a callback runs */
+    bool had_full_burst; /* in the last turn: the driver may hold the rest of a train */
+    uint16_t bucket;     /* of calls that name none */
     uint64_t wake_ns;
     uint64_t piece_ns; /* how long the last short piece of a frozen scan took */
     /* Where the client has a key file or an account. */

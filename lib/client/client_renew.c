@@ -114,6 +114,8 @@ static int open_socket(struct torc_client *client, char *error, size_t error_byt
     const struct torc_socket_config socket = {.address = client->local,
         .ports = 1,
         .queues = 1,
+        .gathers = true,
+        .is_sparse = true,
         .packet_bytes = client->config.packet_bytes};
     struct torc_net *net;
     const int status = torc_socket_open(&socket, &net, error, error_bytes);

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -443,7 +444,9 @@ static struct socket_net *allocate(const struct torc_socket_config *config)
         return NULL;
     }
     memset(net, 0, net_bytes);
-    if (config->gathers) /* no page fault on a node's hot path; a client uses few of its buffers */
+    if (config->is_sparse)
+        (void)madvise(data, queues * queue_bytes, MADV_NOHUGEPAGE);
+    else if (config->gathers) /* no page fault on a node's hot path */
         memset(data, 0, queues * queue_bytes);
     memset(fd, 0xff, config->ports * sizeof *fd);
     net->net = (struct torc_net){.ops = &socket_ops,

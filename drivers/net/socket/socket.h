@@ -25,6 +25,7 @@ struct torc_socket_config {
     uint32_t packet_bytes;    /* largest UDP payload to send; 0: 1472 */
     uint32_t receive_bytes;   /* wanted kernel buffer of one socket; 0: 4 MiB */
     bool gathers;             /* receives a peer's trains whole (UDP_GRO): 4 MiB a queue */
+    bool is_sparse;           /* of which only the pages that packets have filled take memory */
 };
 
 /*

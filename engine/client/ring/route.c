@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Finds a request's destination: key, partition, worker. A write goes to the head. A read goes to a
- * random full member, so that all share the load, and to a silent one last. With level tail, or
- * without spread_reads, it goes to the tail.
+ * Finds a request's destination: key, partition, worker. A write goes to the head. A read may go to
+ * any full member, and to a silent one last. A packet costs more than a read, so it joins one that
+ * is being filled; only a new packet draws a member. With level tail, or without spread_reads, it
+ * goes to the tail.
  */
 #include "engine/base/mutant.h"
 #include "engine/base/touch.h"
@@ -10,10 +11,20 @@
 #include "engine/client/lists.h"
 #include "engine/wire/operations.h"
 
+#define AHEAD_CALLS 16u /* among which a read looks for a write whose packet it can share */
+
 static bool asks_tail(const struct client_core *core, const struct client_request *request)
 {
     return !core->config.spread_reads ||
            (request->level == WIRE_READ_TAIL && !MUTANT(read_tail_anywhere));
+}
+
+static __attribute__((noinline)) uint32_t partition_of_part(const struct client_request *request,
+    const struct ring_class *class, const struct ring_bucket *bucket, uint64_t quick)
+{
+    const struct ring_hash hash = ring_hash_part(
+        (enum torc_hash) class->hash, bucket, quick, request->key, request->key_bytes);
+    return ring_partition(class, &hash);
 }
 
 /* Routes a key of a bucket, which defines the hashed part of the key and the class. */
@@ -22,10 +33,12 @@ static void route_in_bucket(const struct client_core *core, struct client_reques
 {
     const struct ring_class *class = &core->ring->class[bucket->class];
     const uint64_t quick = ring_hash_in(bucket->id, request->key, request->key_bytes);
-    const struct ring_hash hash = ring_hash_part(
-        (enum torc_hash) class->hash, bucket, quick, request->key, request->key_bytes);
+    uint32_t near;
+    if (bucket->part != RING_PART_ALL ||
+        TORC_UNLIKELY(class->hash != TORC_HASH_XXH3 || !ring_partition_near(class, quick, &near)))
+        near = partition_of_part(request, class, bucket, quick);
     request->class = (uint8_t)bucket->class;
-    request->partition = class->first + ring_partition(class, &hash);
+    request->partition = class->first + near;
     request->routed = true;
 }
 
@@ -121,6 +134,63 @@ static uint8_t chosen_place(const struct client_core *core, const struct client_
     return CLIENT_ANYWHERE;
 }
 
+static inline struct client_request *submitted_at(const struct client_core *core, uint32_t number)
+{
+    return &core->requests[core->submitted[number & core->submitted_mask]];
+}
+
+/* Returns the destination of a write among the next calls, or CLIENT_NONE. */
+static uint32_t next_head(const struct client_core *core)
+{
+    for (uint32_t i = 0; i < AHEAD_CALLS && core->submitted_taken + i != core->submitted_put; i++) {
+        const struct client_request *next = submitted_at(core, core->submitted_taken + i);
+        if (next->read || next->key_bytes == 0)
+            continue;
+        const uint32_t partition =
+            client_core_place(core, next->bucket, (struct torc_bytes){next->key, next->key_bytes});
+        return partition != RING_NO_PLACE ? core->sessions[partition].head : CLIENT_NONE;
+    }
+    return CLIENT_NONE;
+}
+
+/* Draws a member for a read of so many bytes. Prefers one that gets a packet in this step anyway.
+ */
+static __attribute__((noinline)) uint32_t draw_place(
+    struct client_core *core, uint32_t partition, uint32_t bytes)
+{
+    const uint32_t length = core->ring->chain_length[partition];
+    const uint32_t first = (uint32_t)((client_random(core) >> 32) * length >> 32);
+    const uint32_t head = core->open_destinations == 0 ? next_head(core) : CLIENT_NONE;
+    uint32_t place = first;
+    do {
+        const uint32_t at = destination_at(core, partition, place);
+        if ((at == head || client_packet_takes(core, &core->destinations[at], bytes)) &&
+            place_reads(core, partition, place))
+            return place;
+        place = place + 1 == length ? 0 : place + 1;
+    } while (place != first);
+    return place_from(core, partition, first);
+}
+
+/* Returns the member for a read that any may answer. In the packet of the last such read, it shares
+ * that of the answers too. */
+static inline uint32_t spread_place(struct client_core *core, const struct client_request *request)
+{
+    const uint32_t partition = request->partition, length = core->ring->chain_length[partition];
+    const uint32_t bytes =
+        (uint32_t)sizeof(struct wire_request) + request->key_bytes + request->value_bytes;
+    uint32_t place = 0;
+    while (place < length && destination_at(core, partition, place) != core->read_destination)
+        place++;
+    if (place < length &&
+        client_packet_takes(core, &core->destinations[core->read_destination], bytes) &&
+        place_reads(core, partition, place))
+        return place;
+    place = draw_place(core, partition, bytes);
+    core->read_destination = destination_at(core, partition, place);
+    return place;
+}
+
 static void choose_place(struct client_core *core, struct client_request *request)
 {
     const uint32_t length = core->ring->chain_length[request->partition];
@@ -130,8 +200,7 @@ static void choose_place(struct client_core *core, struct client_request *reques
     else if (TORC_UNLIKELY(request->operation == WIRE_OP_WAIT)) /* the tail applies first */
         place = place_from(core, request->partition, place);
     else if (!asks_tail(core, request))
-        place = place_from(
-            core, request->partition, (uint32_t)((client_random(core) >> 32) * length >> 32));
+        place = spread_place(core, request);
     request->place = (uint8_t)place;
 }
 
@@ -288,7 +357,7 @@ static bool prepare(struct client_core *core, struct client_request *request)
         if (refuse_above_level(core, request))
             return false;
         TORC_ASSERT(wire_operations[request->operation].level <= core->ring->level);
-        client_bucket_bind(core, request);
+        (void)client_bucket_bind(core, request);
     }
     const struct ring_bucket *bucket = bucket_of(core, request);
     if (TORC_UNLIKELY(
@@ -361,13 +430,69 @@ static inline __attribute__((always_inline)) void dispatch_write(
 
 static inline bool is_usual_write(const struct client_request *request)
 {
-    return !request->read && !request->wants_large && !request->has_body &&
-           (request->bucket | request->class) == 0;
+    return request->bucket == 0 && !request->read && !request->wants_large && !request->has_body &&
+           request->class == 0;
 }
 
-static inline struct client_request *submitted_at(const struct client_core *core, uint32_t number)
+/* The same for a GET. */
+static inline void dispatch_get(struct client_core *core, struct client_request *request)
 {
-    return &core->requests[core->submitted[number & core->submitted_mask]];
+    const uint32_t length = core->ring->chain_length[request->partition];
+    if (TORC_UNLIKELY(length == 0) || MUTANT(read_anywhere)) {
+        client_dispatch(core, request);
+        return;
+    }
+    const uint32_t place = asks_tail(core, request) ? length - 1 : spread_place(core, request);
+    number_read(request, client_index(core, request));
+    request->place = (uint8_t)place;
+    request->destination = destination_at(core, request->partition, place);
+    struct client_destination *destination = client_destination_of(core, request);
+    if (is_known(core, request, destination))
+        client_send_get(core, request, destination);
+}
+
+/* Binds and routes a new call of a service. False: it needs client_dispatch. */
+static inline bool route_new(struct client_core *core, struct client_request *request)
+{
+    if (TORC_UNLIKELY(!core->is_plain || request->has_body || request->class != 0))
+        return false;
+    if (request->bucket == 0) {
+        route_in_class(request, &core->ring->class[0]);
+    } else {
+        const struct ring_bucket *bucket = client_bucket_bind(core, request);
+        if (TORC_UNLIKELY(bucket == NULL))
+            return false;
+        route_in_bucket(core, request, bucket);
+    }
+    return !request->wants_large;
+}
+
+static inline void dispatch_other(struct client_core *core, struct client_request *request)
+{
+    if (request->operation == WIRE_OP_GET && request->to == CLIENT_TO_ANY &&
+        route_new(core, request))
+        dispatch_get(core, request);
+    else if (!request->read && route_new(core, request))
+        dispatch_write(core, request, (request->flags & WIRE_EXPIRES) != 0 ? WIRE_EXPIRY_BYTES : 0);
+    else
+        client_dispatch(core, request);
+}
+
+/* Dispatches a call that is no usual write, and all such behind it. Gets, and writes in named
+ * buckets, are compiled into this loop. */
+static __attribute__((noinline, flatten)) void dispatch_others(
+    struct client_core *core, struct client_request *request, uint32_t end)
+{
+    for (;;) {
+        dispatch_other(core, request);
+        if (core->submitted_taken == end)
+            return;
+        request = submitted_at(core, core->submitted_taken);
+        if (is_usual_write(request))
+            return;
+        core->submitted_taken++;
+        request->state = CLIENT_DELAYED; /* on no list */
+    }
 }
 
 /* With many partitions, a write's session is in no near cache. Prefetches all of them. */
@@ -405,7 +530,7 @@ __attribute__((flatten)) void client_dispatch_submitted(struct client_core *core
         struct client_request *request = submitted_at(core, core->submitted_taken++);
         request->state = CLIENT_DELAYED; /* on no list */
         if (TORC_UNLIKELY(!core->is_plain || !is_usual_write(request)))
-            client_dispatch(core, request);
+            dispatch_others(core, request, end);
         else if (TORC_LIKELY((request->flags & WIRE_EXPIRES) == 0))
             dispatch_write(core, request, 0);
         else

@@ -104,6 +104,84 @@ static void reads_are_spread_evenly_over_full_members(void **state)
     assert_int_equal(counters->reads_tail, count[member_of(fake, 0, 2)]);
 }
 
+static void answer_all(struct fake *fake)
+{
+    for (uint32_t i = 0; i < fake->frames; i++) {
+        const struct wire_reply reply = fake_answer(&fake->frame[i], TORC_STATUS_OK);
+        fake_reply(fake, fake->frame[i].member, &reply, NULL);
+    }
+    fake_step(fake);
+    assert_int_equal(client_core_pending(fake->core), 0);
+    fake_forget(fake);
+}
+
+/* Even those of one key, and in one step. */
+static void reads_fill_packets_and_these_are_spread(void **state)
+{
+    ((struct fake *)*state)->config.packet_requests = 4;
+    struct fake *fake = ready(state);
+    struct fake_result result;
+    uint32_t count[FAKE_MEMBERS] = {0}, split = 0;
+    fake_forget(fake);
+    for (uint32_t i = 0; i < 150; i++) {
+        for (uint32_t k = 0; k < 8; k++)
+            assert_int_equal(noted(fake, WIRE_READ_LINEARIZABLE, &result), 0);
+        fake_step(fake);
+        assert_int_equal(fake->frames, 8);
+        assert_int_equal(fake->packets, 2);
+        count[fake->frame[0].member]++;
+        count[fake->frame[4].member]++;
+        split += fake->frame[0].member != fake->frame[4].member;
+        answer_all(fake);
+    }
+    assert_in_range(split, 80, 120);
+    for (uint32_t i = 0; i < FAKE_MEMBERS; i++)
+        assert_in_range(count[i], 70, 130);
+}
+
+static void a_read_shares_the_packet_of_a_write_in_either_order(void **state)
+{
+    struct fake *fake = ready(state);
+    struct fake_result get, put;
+    assert_int_equal(fake_put(fake, fake_key(fake, 0, 0), "v", &put), 0);
+    fake_step(fake);
+    fake_open_sessions(fake);
+    fake_forget(fake);
+    fake_step(fake);
+    answer_all(fake);
+    for (uint32_t i = 0; i < 20; i++) {
+        for (uint32_t k = 0; k < 2; k++)
+            assert_int_equal(k == i % 2 ? fake_put(fake, fake_key(fake, 0, 0), "v", &put)
+                                        : noted(fake, WIRE_READ_LINEARIZABLE, &get),
+                0);
+        fake_step(fake);
+        assert_int_equal(fake->packets, 1);
+        assert_int_equal(fake->frame[i % 2].request.operation, WIRE_OP_PUT);
+        answer_all(fake);
+    }
+}
+
+static void a_step_needs_packets_while_any_answer_is_awaited(void **state)
+{
+    struct fake *fake = ready(state);
+    struct fake_result result;
+    assert_false(client_core_only_sends(fake->core));
+    for (uint32_t i = 0; i < 2; i++) {
+        assert_int_equal(noted(fake, WIRE_READ_LINEARIZABLE, &result), 0);
+        assert_int_equal(client_core_only_sends(fake->core), i == 0);
+        fake_step(fake);
+    }
+    answer_all(fake);
+    /* Calls that are refused at once must not keep the next ring from being received. */
+    fake->silent_about_ring = true;
+    client_core_look(fake->core);
+    for (const uint32_t infos = fake->infos; fake->infos == infos; fake->now_ns += MS)
+        fake_step(fake);
+    assert_int_equal(noted(fake, WIRE_READ_LINEARIZABLE, &result), 0);
+    assert_false(client_core_only_sends(fake->core));
+    client_core_stop(fake->core);
+}
+
 static void a_joiner_is_asked_nothing(void **state)
 {
     struct fake *fake = *state;
@@ -276,6 +354,11 @@ TEST_GROUP(client_read)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(reads_are_spread_evenly_over_full_members, setup, teardown),
+        cmocka_unit_test_setup_teardown(reads_fill_packets_and_these_are_spread, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_read_shares_the_packet_of_a_write_in_either_order, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_step_needs_packets_while_any_answer_is_awaited, setup, teardown),
         cmocka_unit_test_setup_teardown(a_joiner_is_asked_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(reads_of_level_tail_go_to_the_tail_alone, setup, teardown),
         cmocka_unit_test_setup_teardown(reads_that_are_not_spread_go_to_the_tail, setup, teardown),
