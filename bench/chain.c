@@ -42,6 +42,18 @@ static uint64_t chain_turns(const struct options *options)
     return options->keys / options->rounds / options->window + 1;
 }
 
+static struct load_mix chain_mix(const struct options *options)
+{
+    const uint32_t kind = options->kind;
+    const bool reads = kind == KIND_GET || kind == KIND_GET_MISSING || kind == KIND_GET_EXPIRING;
+    return (struct load_mix){.reads = reads ? 100 : 0,
+        .adds = kind == KIND_NEW,
+        .expires = kind == KIND_EXPIRING || kind == KIND_GET_EXPIRING,
+        .resizes = kind == KIND_RESIZED,
+        .misses = kind == KIND_GET_MISSING,
+        .bucket = options->bucket ? CLUSTER_NAMED_BUCKET : 0};
+}
+
 static bool chain_prepare(struct chain_bench *bench)
 {
     const struct options *options = &bench->options;
@@ -61,10 +73,12 @@ static bool chain_prepare(struct chain_bench *bench)
             CHAIN_ADDED_MAX);
         return false;
     }
+    const struct load_mix mix = chain_mix(options);
     const struct cluster_config cluster = {.partitions = options->partitions,
         .keys = options->keys,
         .more_keys = expiring + 2 * prepared + (uint32_t)added,
-        .expiries = expiring != 0 || options->kind == KIND_EXPIRING,
+        .expiries = expiring != 0 || mix.expires,
+        .named_bucket = options->bucket,
         .value_bytes = options->value_bytes,
         .key_bytes = sizeof(uint64_t),
         .window = options->window,
@@ -82,9 +96,7 @@ static bool chain_prepare(struct chain_bench *bench)
     bench->load = bench->cluster != NULL ? load_create(&bench->cluster->core[0]) : NULL;
     if (bench->load == NULL)
         return false;
-    load_mix(bench->load, &(struct load_mix){.reads = options->kind == KIND_GET ? 100 : 0,
-                              .adds = options->kind == KIND_NEW,
-                              .expires = options->kind == KIND_EXPIRING});
+    load_mix(bench->load, &mix);
     return (expiring == 0 || load_add_expiring(bench->load, expiring)) &&
            load_add_prepared(bench->load, prepared) && load_fill(bench->load);
 }

@@ -415,27 +415,25 @@ static void cluster_bucket_answered(
         (void)cluster_complain("bucket", answer != NULL ? answer->text : torc_status_text(status));
 }
 
-static bool cluster_has_bucket(const struct cluster *cluster)
+static bool cluster_has_bucket(const struct cluster *cluster, const char *name)
 {
     const struct ring *ring = client_core_ring(cluster->core[0].client);
-    return ring != NULL && ring->buckets == 2 &&
-           ring->chain_length[ring->class[1].first] == cluster->config.nodes;
+    return ring != NULL && strcmp(ring->bucket[ring->buckets - 1].name, name) == 0 &&
+           ring->chain_length[ring->partitions - 1] == cluster->config.nodes;
 }
 
-/* Creates a bucket of idle_service, as an operator would. */
-static bool cluster_add_bucket(struct cluster *cluster)
+/* Creates a bucket, as an operator would. */
+static bool cluster_add_bucket(
+    struct cluster *cluster, struct ring_bucket bucket, struct ring_image_class class)
 {
     const struct cluster_core *core = &cluster->core[0];
-    const struct ring_bucket bucket = {.name = "idle"};
-    const struct ring_image_class class = {.partitions = 1,
-        .hash = TORC_HASH_XXH3,
-        .replicas = (uint16_t)cluster->config.nodes,
-        .service = "idle"};
+    class.hash = TORC_HASH_XXH3;
+    class.replicas = (uint16_t)cluster->config.nodes;
     struct wire_admin question = {.verb = WIRE_VERB_BUCKET, .first = WIRE_BUCKET_CREATE};
     memcpy(question.bucket, &bucket, sizeof bucket);
     memcpy(question.class, &class, sizeof class);
     const uint64_t until_ns = core->now_ns + CLUSTER_START_NS;
-    for (bool asked = false; !cluster_has_bucket(cluster); cluster_turn(cluster)) {
+    for (bool asked = false; !cluster_has_bucket(cluster, bucket.name); cluster_turn(cluster)) {
         client_core_look(core->client);
         asked = asked || client_core_admin(
                              core->client, &question, until_ns, cluster_bucket_answered, NULL) == 0;
@@ -443,6 +441,17 @@ static bool cluster_add_bucket(struct cluster *cluster)
             return cluster_complain("bucket", "it was not created in time");
     }
     return true;
+}
+
+static bool cluster_buckets(struct cluster *cluster)
+{
+    const struct cluster_config *config = &cluster->config;
+    if (config->named_bucket && !cluster_add_bucket(cluster, (struct ring_bucket){.name = "named"},
+                                    (struct ring_image_class){.partitions = config->partitions}))
+        return false;
+    return !config->service_bucket ||
+           cluster_add_bucket(cluster, (struct ring_bucket){.name = "idle"},
+               (struct ring_image_class){.partitions = 1, .service = "idle"});
 }
 
 struct cluster *cluster_start(const struct cluster_config *config)
@@ -455,7 +464,7 @@ struct cluster *cluster_start(const struct cluster_config *config)
         cluster->config.cores = 1;
     const bool started = cluster_ports(cluster) && cluster_nodes(cluster) &&
                          cluster_cores(cluster) && cluster_wait(cluster) &&
-                         (!config->service_bucket || cluster_add_bucket(cluster));
+                         cluster_buckets(cluster);
     return started ? cluster : NULL;
 }
 

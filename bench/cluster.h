@@ -21,6 +21,8 @@
 #include "engine/client/client.h"
 #include "engine/node/node.h"
 
+#define CLUSTER_NAMED_BUCKET 1u
+
 #define CLUSTER_NODES_MAX 3u
 #define CLUSTER_CORES_MAX 4u
 #define CLUSTER_PLACES    (CLUSTER_NODES_MAX + 1) /* of a core; that behind the nodes: the client */
@@ -56,6 +58,7 @@ struct cluster_config {
     bool threads;                    /* more than one thread will use it */
     bool service;                    /* nodes also load a service of records */
     bool service_bucket;             /* and hold a bucket of it, with one partition */
+    bool named_bucket;               /* CLUSTER_NAMED_BUCKET shares the partitions of default */
     bool expiries;                   /* items need room for an expiry */
     bool is_tight;                   /* the keys fill the quotas; else they have whole blocks */
     enum seal_mode protect;          /* of all packets */

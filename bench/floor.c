@@ -6,6 +6,7 @@
 #include <rte_eth_ring.h>
 
 #include "bench/clock.h"
+#include "bench/draw.h"
 #include "bench/floor_internal.h"
 #include "bench/memory.h"
 
@@ -102,8 +103,7 @@ struct floor *floor_create(const struct floor_config *config, const char **why)
 
 static inline uint64_t floor_key(const struct floor *floor, bool store, uint64_t sequence)
 {
-    uint64_t mixed = sequence * FLOOR_GOLDEN;
-    return store ? ((mixed >> 32) * floor->config.keys >> 32) + 1 : mixed;
+    return store ? bench_draw(sequence, floor->config.keys) + 1 : sequence * FLOOR_GOLDEN;
 }
 
 static inline void floor_request(struct floor *floor, struct rte_mbuf *packet, bool store)

@@ -8,7 +8,7 @@
 #include "bench/floor_internal.h"
 #include "bench/memory.h"
 
-#define CORRECT_WINDOW  2048u /* entries that a log keeps, and answers: more than are in flight */
+#define CORRECT_WINDOW  2048u /* packets and answers that are kept: more than are in flight */
 #define CORRECT_STEP_NS 1000u /* a loop, as far as round trips are concerned */
 
 /* A packet in flight on a link, or a request that a client awaits. */
@@ -28,8 +28,9 @@ struct floor_member {
     uint64_t packets; /* passed on */
     struct floor_sent sent[CORRECT_WINDOW];
     struct floor_answer answer[CORRECT_WINDOW];
-    uint8_t *log;   /* the last entries, by number */
-    uint8_t *value; /* by key */
+    uint64_t log_mask; /* it keeps one burst, and so stays in the cache as the engine's does */
+    uint8_t *log;      /* the last entries, by number */
+    uint8_t *value;    /* by key */
 };
 
 struct floor_client {
@@ -48,7 +49,9 @@ void floor_correct_create(struct floor *floor)
     floor->client = bench_memory(sizeof *floor->client);
     for (unsigned i = 0; i < FLOOR_REPLICAS; i++) {
         struct floor_member *member = bench_memory(sizeof *member);
-        member->log = bench_memory((size_t)CORRECT_WINDOW * floor->entry_bytes);
+        while (member->log_mask + 1 < (uint64_t)FLOOR_BURST * floor->config.batch)
+            member->log_mask = 2 * member->log_mask + 1;
+        member->log = bench_memory((member->log_mask + 1) * floor->entry_bytes);
         member->value = bench_memory((floor->config.keys + 1) * correct_value_capacity(floor));
         floor->replica[i].member = member;
     }
@@ -58,8 +61,8 @@ void floor_correct_create(struct floor *floor)
 static inline struct floor_entry *correct_logged(
     const struct floor *floor, const struct floor_replica *replica, uint64_t number)
 {
-    return (
-        struct floor_entry *)(replica->member->log + number % CORRECT_WINDOW * floor->entry_bytes);
+    return (struct floor_entry *)(replica->member->log +
+                                  (number & replica->member->log_mask) * floor->entry_bytes);
 }
 
 static inline bool correct_is_news(const struct floor_member *member, uint64_t request)
@@ -93,8 +96,10 @@ static inline void correct_apply(
     }
     for (uint64_t i = first; i <= until; i++) {
         slot[i - first] = floor_slot(floor, replica, correct_logged(floor, replica, i)->key);
-        __builtin_prefetch(
-            replica->member->value + slot[i - first]->key * correct_value_capacity(floor), 1);
+        const uint8_t *value =
+            replica->member->value + slot[i - first]->key * correct_value_capacity(floor);
+        for (size_t at = 0; at < floor->config.value_bytes; at += 64)
+            __builtin_prefetch(value + at, 1);
     }
     for (uint64_t i = first; i <= until; i++)
         correct_apply_one(floor, replica, correct_logged(floor, replica, i), slot[i - first]);

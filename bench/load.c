@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "bench/draw.h"
 #include "bench/memory.h"
 #include "engine/wire/tx.h"
 #include "tools/load/call.h"
@@ -30,7 +31,7 @@ struct load {
     struct cluster_core *core;
     struct load_mix mix;
     struct load_window window;
-    uint32_t value_bytes;
+    uint32_t value_bytes; /* of the next put */
     uint32_t keys;
     uint64_t added;    /* keys above `keys` */
     bool is_plain;     /* the mix has only overwrites without an expiry */
@@ -73,6 +74,14 @@ static inline uint64_t load_number(uint64_t key, uint64_t sequence)
     return (key + sequence * LOAD_GOLDEN) ^ key << 40;
 }
 
+/* Returns the length of the value with that number. */
+static inline uint32_t load_length(const struct load *load, uint64_t number)
+{
+    if (!load->mix.resizes)
+        return load->value_bytes;
+    return LOAD_RESIZED_MIN + bench_draw(number, LOAD_RESIZED_MAX - LOAD_RESIZED_MIN + 1);
+}
+
 static inline uint64_t load_clock_ns(const struct load *load)
 {
     return load->mix.exact ? bench_clock_exact_ns(&load->core->clock) : load->core->now_ns;
@@ -90,7 +99,7 @@ static inline bool load_end(
 {
     const bool well = result->outcome == TORC_DONE && result->status == TORC_STATUS_OK;
     load->done++;
-    if (!well) {
+    if (!well && (result->status != TORC_STATUS_NOT_FOUND || call->key <= load->keys)) {
         load->failed++;
         load->failure = result->status;
     }
@@ -116,7 +125,8 @@ static void load_get_done(void *context, const struct client_result *result)
     const bool is_any = call->number == 0 && bytes >= sizeof(uint64_t);
     const uint64_t number =
         is_any ? load_value_number(result->value, bytes) : load_number(call->key, call->number);
-    if (bytes != load->value_bytes || !load_value_is(LOAD_REPEATED, number, result->value, bytes))
+    if (bytes != load_length(load, number) ||
+        !load_value_is(LOAD_REPEATED, number, result->value, bytes))
         load->wrong++;
 }
 
@@ -128,6 +138,7 @@ static inline void load_submit(
         .value = put ? call->value : NULL,
         .value_bytes = put ? load->value_bytes : 0,
         .key_bytes = sizeof call->key,
+        .bucket = load->mix.bucket,
         .operation = operation,
         .level = level,
         .flags = flags,
@@ -156,6 +167,7 @@ static inline void load_put_with(struct load *load, uint64_t key, uint8_t flags)
 
 static void load_put(struct load *load, uint64_t key)
 {
+    load->value_bytes = load_length(load, load_number(key, load->sequence + 1));
     load_put_with(load, key, load->mix.expires ? WIRE_EXPIRES : 0);
 }
 
@@ -168,13 +180,12 @@ static void load_get(struct load *load, uint64_t key, uint64_t number)
     load_submit(load, call, WIRE_OP_GET, load->mix.level, 0);
 }
 
-/* Keys 1..keys, or those that stay, in an order without a pattern. */
+/* Keys 1..keys, or those that stay, at random. */
 static inline uint64_t load_random_key(const struct load *load, uint64_t number)
 {
-    const uint64_t mixed = (number * LOAD_GOLDEN) >> 32;
     if (__builtin_expect(load->mix.stays, 0))
-        return load->staying[mixed * load->staying_keys >> 32];
-    return (mixed * load->keys >> 32) + 1;
+        return load->staying[bench_draw(number, load->staying_keys)];
+    return bench_draw(number, load->keys) + 1;
 }
 
 static bool load_complain(const struct load *load, const char *what)
@@ -291,7 +302,7 @@ bool load_find_staying(struct load *load, const struct ring *ring)
 void load_mix(struct load *load, const struct load_mix *mix)
 {
     load->mix = *mix;
-    load->is_plain = mix->reads == 0 && !mix->adds && !mix->expires;
+    load->is_plain = mix->reads == 0 && !mix->adds && !mix->expires && !mix->resizes;
 }
 
 uint64_t load_done(const struct load *load)
@@ -319,7 +330,7 @@ static inline void load_next(struct load *load)
     }
     load->credit -= 100;
     load->sequence++;
-    load_get(load, key, 0);
+    load_get(load, load->mix.misses ? ~key : key, 0);
 }
 
 /* Not inlined: what callgrind collects under this name is a run. */

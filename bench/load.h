@@ -3,8 +3,8 @@
  * Calls to a cluster, a window of them in flight: puts, and gets that see what the puts left.
  *
  * Window, calls and values are those of tools/load. The choice of the next call is made here and
- * not by tools/load/generator.h, because its instructions count as a put's: keys are 8 bytes, and
- * nothing is drawn. Where a later get must know the last put of a key, only one is in flight.
+ * not by tools/load/generator.h, because its instructions count as a put's: keys are 8 bytes.
+ * Where a later get must know the last put of a key, only one is in flight.
  *
  * Context: the core's thread. What is said to turn all cores: the cluster's only thread.
  */
@@ -30,12 +30,18 @@ bool load_add_expiring(struct load *load, uint32_t count);
  */
 bool load_add_prepared(struct load *load, uint32_t count);
 
+#define LOAD_RESIZED_MIN 16u
+#define LOAD_RESIZED_MAX 88u
+
 /* What to do. All 0: puts alone. */
 struct load_mix {
-    uint32_t reads;             /* of 100 calls */
-    uint8_t level;              /* of those: enum wire_read_level */
-    bool adds;                  /* each put has a new key */
-    bool expires;               /* each put has a time to live of an hour */
+    uint32_t reads; /* of 100 calls */
+    uint8_t level;  /* of those: enum wire_read_level */
+    bool adds;      /* each put has a new key */
+    bool expires;   /* each put has a time to live of an hour */
+    bool resizes; /* each put draws a length; the cluster's value_bytes must be LOAD_RESIZED_MAX */
+    bool misses;  /* gets name keys that do not exist */
+    uint16_t bucket;            /* of all calls */
     bool stays;                 /* only keys that load_find_staying found */
     bool charged;               /* cluster_core_turn_charged */
     bool exact;                 /* durations to the nanosecond; else by the loops' readings */

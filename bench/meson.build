@@ -55,7 +55,7 @@ if get_option('b_sanitize') == 'none'
   test('bench-scale', bench_scale, args: ['--max', '3.4'], suite: ['bench', 'guard'], timeout: 120)
   bench_syscalls = executable('bench-syscalls', files('syscalls.c', 'lockstep.c'), c_args: '-D_GNU_SOURCE',
     include_directories: [include, root], dependencies: [host_dep, libtorc_dep, threads])
-  foreach guard : [['1', '14.0', '4.35'], ['16', '1.72', '1.51']]
+  foreach guard : [['1', '13.0', '4.35'], ['16', '1.72', '1.51']]
     test('bench-syscalls-' + guard[0], bench_syscalls,
       args: ['--window', guard[0], '--max-calls', guard[1], '--max-packets', guard[2]],
       suite: ['bench', 'guard'], timeout: 120)
@@ -114,7 +114,7 @@ if get_option('dpdk')
              '--verify', '2000', '--floor-log', '16'],
       suite: 'bench', is_parallel: false, timeout: 60)
   endforeach
-  foreach kind : ['new', 'expiring']
+  foreach kind : ['new', 'expiring', 'resized', 'get-missing']
     test('bench-chain-' + kind, bench_chain,
       args: ['--kind', kind, '--value', '256', '--keys', '4000', '--seconds', '0.05', '--rounds', '2',
              '--verify', '1000', '--floor-log', '1'],

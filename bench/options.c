@@ -9,6 +9,7 @@
 #include <torc/types.h>
 
 #include "bench/floor.h"
+#include "bench/load.h"
 #include "engine/client/client.h"
 #include "engine/seal/keys.h"
 
@@ -18,7 +19,9 @@ static const char options_help[] =
     "core,\n"
     "over DPDK's ring ports. In turns with it, it measures the floor: the same packets and copies\n"
     "without the replication protocol.\n\n"
-    "  --kind KIND         overwrite, new (keys), expiring (overwrites with a time to live), get\n"
+    "  --kind KIND         overwrite, new (keys), expiring (overwrites with a time to live),\n"
+    "                      resized (values of 16 to 88 bytes), get, get-missing, get-expiring\n"
+    "  --bucket            use a named bucket instead of default\n"
     "  --beside WHAT       nodes also hold expiring (keys), prepared (branches), or a bucket of a\n"
     "                      service\n"
     "  --value BYTES       size of each value (64)\n"
@@ -51,6 +54,7 @@ enum options_name {
     OPTION_FLOOR_LOG,
     OPTION_PROTECT,
     OPTION_SERVICE,
+    OPTION_BUCKET,
     OPTION_HUGEPAGES,
     OPTION_JSON,
     OPTION_HELP,
@@ -71,6 +75,7 @@ static const struct option options_known[] = {
     {"floor-log", required_argument, NULL, OPTION_FLOOR_LOG},
     {"protect", required_argument, NULL, OPTION_PROTECT},
     {"service", no_argument, NULL, OPTION_SERVICE},
+    {"bucket", no_argument, NULL, OPTION_BUCKET},
     {"hugepages", no_argument, NULL, OPTION_HUGEPAGES},
     {"json", no_argument, NULL, OPTION_JSON},
     {"help", no_argument, NULL, OPTION_HELP},
@@ -128,7 +133,8 @@ static bool options_word(int option, const char *text, const char *const *words,
 
 static bool options_set(struct options *options, int option, const char *text)
 {
-    static const char *const kinds[] = {"overwrite", "new", "expiring", "get", NULL};
+    static const char *const kinds[] = {
+        "overwrite", "new", "expiring", "get", "resized", "get-missing", "get-expiring", NULL};
     static const char *const besides[] = {"nothing", "expiring", "service", "prepared", NULL};
     double loops;
     switch (option) {
@@ -163,6 +169,8 @@ static bool options_set(struct options *options, int option, const char *text)
         return options_protect(text, &options->protect);
     case OPTION_SERVICE:
         return options->service = true;
+    case OPTION_BUCKET:
+        return options->bucket = true;
     case OPTION_HUGEPAGES:
         return options->hugepages = true;
     default:
@@ -172,6 +180,8 @@ static bool options_set(struct options *options, int option, const char *text)
 
 static bool options_agree(struct options *options)
 {
+    if (options->kind == KIND_RESIZED)
+        options->value_bytes = LOAD_RESIZED_MAX;
     uint32_t max = floor_batch_max(options->value_bytes);
     if (options->batch > max) {
         (void)fprintf(stderr,

@@ -9,7 +9,15 @@
 #include <stdint.h>
 
 /* What the measured calls are, and what else the nodes hold. */
-enum options_kind { KIND_OVERWRITE, KIND_NEW, KIND_EXPIRING, KIND_GET };
+enum options_kind {
+    KIND_OVERWRITE,
+    KIND_NEW,
+    KIND_EXPIRING,
+    KIND_GET,
+    KIND_RESIZED,
+    KIND_GET_MISSING,
+    KIND_GET_EXPIRING
+};
 enum options_beside { BESIDE_NOTHING, BESIDE_EXPIRING, BESIDE_SERVICE, BESIDE_PREPARED };
 
 struct options {
@@ -28,6 +36,7 @@ struct options {
     double seconds;
     bool json;
     bool service;
+    bool bucket;
     bool hugepages;
 };
 
