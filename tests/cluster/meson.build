@@ -22,3 +22,11 @@ test('cluster-log', executable('test-log', 'log_test.c', dependencies: [program_
   args: 'log', suite: 'cluster', timeout: 120)
 test('cluster-open_client', executable('test-open-client', 'open_client_test.c', dependencies: [program_dep, cluster_world_dep, group_dep]),
   args: 'open_client', suite: 'cluster', timeout: 120)
+
+if cc.has_header('valgrind/callgrind.h')
+  cluster_steps = executable('steps', 'steps.c', c_args: '-D_GNU_SOURCE', dependencies: [program_dep, cluster_world_dep])
+  if engine_lto and march == 'x86-64-v3' and get_option('optimization') == '3'
+    test('bench-steps', files('../../bench/steps'), args: ['--check', meson.project_build_root()], depends: cluster_steps,
+      suite: ['bench', 'guard'], timeout: 300)
+  endif
+endif
