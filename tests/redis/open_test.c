@@ -216,6 +216,18 @@ static void test_a_large_stream_is_renamed_with_its_groups(void **state)
     check(0, "RENAME a b\r\nXLEN b\r\nXPENDING b g", "+OK :1500 *4 :1400 $3 1-0 $6 1400-0~");
 }
 
+static void test_a_large_command_survives_a_node(void **state)
+{
+    (void)state;
+    settings.answer_ns = 10000 * MS;
+    check(0, many("RPUSH", "a", 5000, 1, 4), ":5000");
+    say(0, "RENAME a b\r\n");
+    world_run(world, 5 * MS);
+    assert_non_null(users->connection->first);
+    world_kill(world, 2);
+    check(0, "EXISTS a\r\nLLEN b", "+OK :0 :5000");
+}
+
 static void test_many_keys(void **state)
 {
     (void)state;
@@ -344,6 +356,7 @@ int main(int count, char **values)
         TEST(test_a_large_store_is_atomic),
         TEST(test_large_commands_outlast_the_timeout),
         TEST(test_a_large_stream_is_renamed_with_its_groups),
+        TEST(test_a_large_command_survives_a_node),
         TEST(test_many_keys),
         TEST(test_a_failed_script_of_an_open_multi_changes_nothing),
         TEST(test_a_scan_does_not_wait_for_its_own_script),

@@ -143,6 +143,16 @@ static void test_other_mistakes_get_an_error(void **state)
     clear(table);
 }
 
+static void test_garbage_is_collected(void **state)
+{
+    (void)state;
+    struct table *table = lay();
+    check_script(table,
+        "local s, t = ('x'):rep(10000) for i = 1, 500 do t = s .. i end return gcinfo() < 1000",
+        "0", ":1");
+    clear(table);
+}
+
 /* A function that is added here needs a look at what it can do to the process that runs it. */
 static void test_what_scripts_can_reach(void **state)
 {
@@ -465,6 +475,7 @@ int main(void)
         cmocka_unit_test(test_the_time_limit_holds_everywhere),
         cmocka_unit_test(test_the_record_comes_back_as_the_script_left_it),
         cmocka_unit_test(test_other_mistakes_get_an_error),
+        cmocka_unit_test(test_garbage_is_collected),
         cmocka_unit_test(test_what_scripts_can_reach),
         cmocka_unit_test(test_the_process_reaches_no_file_or_socket),
         cmocka_unit_test(test_a_declared_key_needs_the_right),

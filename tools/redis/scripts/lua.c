@@ -2,6 +2,7 @@
 #include "tools/redis/scripts/lua.h"
 
 #include <setjmp.h>
+#include <stdalign.h>
 #include <string.h>
 
 #include "tools/redis/commands/command.h"
@@ -11,9 +12,14 @@
 #define MUCH_BYTES     (8u << 20)
 #define VERSION_NUMBER 0x070204 /* of DOOR_REDIS_VERSION */
 
+/* Most scripts end before they have used this up. Until then nothing is freed or collected. */
+static alignas(max_align_t) uint8_t arena[256u << 10];
+
 struct lua {
     lua_State *state;
     size_t memory, memory_max; /* bytes */
+    size_t arena_used;
+    bool collects; /* the arena is used up */
     bool was_full;
     bool is_resp3; /* by redis.setresp */
     const struct lua_script *script;
@@ -29,6 +35,34 @@ static struct lua *run_of(lua_State *lua)
     return run;
 }
 
+static bool is_in_arena(const void *memory)
+{
+    return (uintptr_t)memory - (uintptr_t)arena < sizeof arena;
+}
+
+static void *take(struct lua *run, size_t bytes)
+{
+    if (!run->collects && bytes <= sizeof arena - run->arena_used) {
+        void *memory = arena + run->arena_used;
+        run->arena_used += (bytes + alignof(max_align_t) - 1) & ~(alignof(max_align_t) - 1);
+        return memory;
+    }
+    if (!run->collects) /* it only sets a threshold, so an allocator may call it */
+        (void)lua_gc(run->state, LUA_GCRESTART, 0);
+    run->collects = true;
+    return malloc(bytes);
+}
+
+static void *resize(struct lua *run, void *memory, size_t before, size_t after)
+{
+    if (memory != NULL && !is_in_arena(memory))
+        return realloc(memory, after);
+    if (after <= before)
+        return memory;
+    void *moved = take(run, after);
+    return moved != NULL && memory != NULL ? memcpy(moved, memory, before) : moved;
+}
+
 static void *allocate(void *context, void *memory, size_t before, size_t after)
 {
     struct lua *run = context;
@@ -37,11 +71,12 @@ static void *allocate(void *context, void *memory, size_t before, size_t after)
         return NULL;
     }
     if (after == 0) {
-        free(memory);
+        if (!is_in_arena(memory))
+            free(memory);
         run->memory -= before;
         return NULL;
     }
-    void *moved = realloc(memory, after);
+    void *moved = resize(run, memory, before, after);
     if (moved != NULL)
         run->memory += after - before;
     run->was_full |= run->memory > MUCH_BYTES;
@@ -234,6 +269,7 @@ static void set_words(
 /* This and the next run in protected mode: an error ends them anywhere. */
 static int prepare(lua_State *lua)
 {
+    (void)lua_gc(lua, LUA_GCSTOP, 0);
     lua_open_libraries(lua);
     open_redis(lua);
     return 0;

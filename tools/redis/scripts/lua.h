@@ -22,7 +22,7 @@ struct lua_script {
     void *context;
 };
 
-/* Returns a Lua for one script; NULL: no memory. */
+/* Returns a Lua for one script, of which a process has one at a time; NULL: no memory. */
 struct lua *lua_prepare(void);
 
 /* Writes what the script returns, or why it failed, to an empty reply. False: it failed, or `call`
