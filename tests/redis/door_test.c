@@ -197,6 +197,7 @@ static void test_exec_without_memory_for_a_value_has_no_effect(void **state)
         check(table, "MULTI\r\nSET k v\r\n", "+OK\r\n+QUEUED\r\n");
         check_large(table, heads[i], "+QUEUED\r\n");
         check(table, "GET k\r\n", "+QUEUED\r\n");
+        table->door.budget.max = table->door.budget.used;
         check(table, "EXEC\r\n", "-" ERROR_NO_MEMORY "\r\n");
         check(table, "GET k\r\n", "$-1\r\n");
         clear(table);

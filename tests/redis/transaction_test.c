@@ -556,6 +556,19 @@ static void test_a_transaction_beyond_the_limits_changes_nothing(void **state)
     clear(table);
 }
 
+static void test_commands_that_are_queued_singly_share_their_input(void **state)
+{
+    (void)state;
+    struct table *table = lay();
+    check(table, "MULTI\r\n", "+OK\r\n");
+    for (unsigned i = 0; i < 1000; i++)
+        check(table, "INCR n\r\n", "+QUEUED\r\n");
+    assert_in_range(table->door.budget.used, 0, 1000 * 200);
+    check_start(table, "EXEC\r\n", "*1000\r\n:1\r\n");
+    assert_null(table->connection->input);
+    clear(table);
+}
+
 /* Such a value fits a plain call, but no list. */
 static void test_the_longest_value_with_a_condition(void **state)
 {
@@ -617,6 +630,7 @@ int main(void)
         cmocka_unit_test(test_rename_of_a_large_collection_needs_the_upgrade),
         cmocka_unit_test(test_a_pop_without_memory_for_its_answer),
         cmocka_unit_test(test_a_transaction_beyond_the_limits_changes_nothing),
+        cmocka_unit_test(test_commands_that_are_queued_singly_share_their_input),
         cmocka_unit_test(test_the_longest_value_with_a_condition),
         cmocka_unit_test(test_a_split_multi_takes_as_long_as_it_needs),
     };

@@ -328,8 +328,9 @@ static void take_requests(struct connection *connection)
     while (wants_requests(connection) && connection->begin != connection->end &&
            take_request(connection))
         continue;
-    /* An idle connection holds no input. */
-    if (connection->input != NULL && connection->begin == connection->end &&
+    /* An idle connection holds no input, unless the commands of its MULTI hold that anyway. */
+    const bool queues = connection->transaction != NULL && connection->transaction->first != NULL;
+    if (connection->input != NULL && !queues && connection->begin == connection->end &&
         connection->commands == 0) {
         input_release(connection->input);
         connection->input = NULL;
