@@ -15,6 +15,15 @@
 #define SEGMENTS_READ    2u   /* that a worker has in memory while it reads its log */
 #define PAGE_TABLE_SHARE 512u /* control groups count page tables, too */
 
+uint64_t host_add_driver(const struct host_config *config, struct node_memory_term *terms)
+{
+    while (terms->name != NULL)
+        terms++;
+    terms[0] = (struct node_memory_term){"network driver", net_driver_bytes(config)};
+    terms[1] = (struct node_memory_term){0};
+    return terms->bytes;
+}
+
 /* Returns the bytes of the whole process; 0, and *why, if the configuration is wrong. */
 static uint64_t measure(const struct host_config *config, const struct node_config *engine,
     const struct host_shape *shape, struct host_estimate *estimate, const char **why)
@@ -24,12 +33,9 @@ static uint64_t measure(const struct host_config *config, const struct node_conf
     const uint64_t block = host_measure(engine, shape, term, &engine_bytes, why);
     if (block == 0)
         return 0;
-    while (term->name != NULL)
-        term++;
-    *term = (struct node_memory_term){"network driver", net_driver_bytes(config)};
     const uint64_t reading =
         host_keeps_logs(config) ? SEGMENTS_READ * engine->disk.segment_bytes : 0;
-    estimate->bytes = block + term->bytes;
+    estimate->bytes = block + host_add_driver(config, term);
     estimate->total_bytes = estimate->bytes + block / PAGE_TABLE_SHARE + PROGRAM_BYTES +
                             shape->workers * (THREADS_BYTES + reading);
     estimate->store_bytes =

@@ -99,9 +99,9 @@ int host_layout(struct torc_node *node, char *error, size_t error_bytes)
     const uint64_t bytes = host_measure(&node->engine_config, &shape, terms, &engine_bytes, &why);
     if (bytes == 0)
         return FAIL_WITH(-TORC_ECONFIG, error, error_bytes, "configuration: %s", why);
-    host_memory_sum(bytes, terms, sum, sizeof sum);
-    host_trace(&node->trace, "memory: %s", sum);
     result = host_memory_take(&node->memory, bytes, terms, error, error_bytes);
+    host_memory_sum(bytes + host_add_driver(&node->config, terms), terms, sum, sizeof sum);
+    host_trace(&node->trace, "memory: %s", sum);
     if (result != 0)
         return result;
     if (!touch_all(node, engine_bytes))

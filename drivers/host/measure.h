@@ -40,5 +40,7 @@ void host_cut(struct arena *arena, const struct node_config *engine, const struc
  */
 uint64_t host_measure(const struct node_config *engine, const struct host_shape *shape,
     struct node_memory_term terms[HOST_TERMS], uint64_t *engine_bytes, const char **why);
+/* Appends the network driver's memory to these terms, and returns its bytes. */
+uint64_t host_add_driver(const struct host_config *config, struct node_memory_term *terms);
 
 #endif

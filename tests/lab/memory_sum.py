@@ -60,7 +60,8 @@ def main(torc: str, torcd: str) -> int:
                                                capture_output=True, text=True, check=False).stdout)["checks"]
             what = next(check["what"] for check in checks if check["name"] == "memory")
             said, resident = announced(torcd, config)
-            good = f"takes {said:.1f} MiB" in what and said <= resident <= said + BESIDES
+            touched = said - float(re.findall(r"network driver ([\d.]+) MiB", what)[0])  # it fills buffers on demand
+            good = f"takes {said:.1f} MiB" in what and touched <= resident <= touched + BESIDES
             print(f"{'ok' if good else 'WRONG'}: {queues} queues: torc check: {what}; torcd: {said} MiB; "
                   f"resident: {resident:.1f} MiB")
             wrong += not good
