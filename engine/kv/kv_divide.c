@@ -26,21 +26,24 @@ static bool kv_item_is_upper(const struct kv_store *kv, const struct kv_item *it
 }
 
 static void kv_item_move(struct kv_store *kv, const struct kv_division *division,
-    struct kv_bucket *home, struct kv_slot slot, uint64_t hash)
+    struct kv_bucket *home, struct kv_slot slot, struct kv_item *item, uint64_t hash)
 {
     const uint32_t to = division->to;
-    struct kv_item *item = kv_slot_item(kv, slot);
+    const uint32_t size = kv_item_size(item);
     kv_tally_out(kv, division->from, item);
-    kv_account(kv, division->from, kv_item_size(item), 0);
     kv_index_remove(kv, home, slot);
     if (kv_item_is_timed(item))
         kv_due_drop(kv, division->from, home, item->serial);
     if (to == KV_NO_VNODE) {
+        kv_account(kv, division->from, size, 0);
         kv_item_destroy(kv, item);
         return;
     }
     kv_tally_in(kv, to, item);
-    kv_account(kv, to, 0, kv_item_size(item));
+    for (int is_fine = 0; is_fine <= 1; is_fine++) { /* both halves have the same charge */
+        kv->vnode[division->from].used[is_fine] -= kv_charge_of(is_fine, size);
+        kv->vnode[to].used[is_fine] += kv_charge_of(is_fine, size);
+    }
     item->vnode = to % KV_ITEM_VNODES;
     kv_segments_look(kv, to);
     kv_index_add(kv, to, hash, item);
@@ -56,11 +59,11 @@ static uint32_t kv_divide_home(
     uint32_t items = 0;
     for (bool is_last = home->tag[0] == 0; !is_last; items++) {
         const bool is_end = slot.index + 1 == KV_BUCKET_SLOTS;
-        const struct kv_item *item = kv_slot_item(kv, slot);
+        struct kv_item *item = kv_slot_item(kv, slot);
         uint64_t hash;
         is_last = is_end ? slot.bucket->next == 0 : slot.bucket->tag[slot.index + 1] == 0;
         if (kv_item_is_upper(kv, item, division->cut, &hash) != division->moves_lower)
-            kv_item_move(kv, division, home, slot, hash); /* the last item takes its slot */
+            kv_item_move(kv, division, home, slot, item, hash); /* the last item takes its slot */
         else if (is_end)
             slot = (struct kv_slot){.bucket = kv_bucket_next(kv, slot.bucket)};
         else
