@@ -55,7 +55,8 @@ bool divides_word(
         .last = partitions + 1 + prng_below(prng, left < 6 ? left : 6)};
     if (state->division.goal != 0 && prng_below(prng, 3) == 0) {
         word->last = partitions;
-    } else if (prng_below(prng, 4) == 0) {
+    } else if (prng_below(prng, 4) == 0 && state->buckets > plan->buckets) {
+        /* Not earlier: it has no goal, and may take the places that are planned for buckets. */
         word->verb = WIRE_VERB_DIVIDE_ABOVE;
         word->last = 4u << prng_below(prng, 6);
     } else if (prng_below(prng, 3) == 0) {
