@@ -39,8 +39,9 @@ struct user {
     char text[PIPELINE * (LARGE_BYTES + 64)]; /* of the pipeline */
     size_t bytes, sent;
     enum expected expected[PIPELINE];
+    bool is_script[PIPELINE];
     unsigned commands, answered;
-    uint64_t since_ns;           /* when it last sent a byte */
+    uint64_t since_ns;           /* when it last sent a byte, or a script succeeded */
     uint32_t written, concluded; /* the last number that it sent; that was answered */
     uint32_t stored;             /* the last one that was answered with OK, or read */
     uint32_t pushes, pushes_concluded;
@@ -68,6 +69,7 @@ static uint64_t first_seed = 1, seeds = 2;
 static void add(struct user *user, enum expected expected, const char *line)
 {
     user->bytes += (size_t)sprintf(user->text + user->bytes, "%s\r\n", line);
+    user->is_script[user->commands] = strncmp(line, "EVAL", 4) == 0;
     user->expected[user->commands++] = expected;
 }
 
@@ -221,6 +223,8 @@ static void hear(struct user *user)
         const char *at = (const char *)connection->out.bytes + connection->sent, *last;
         const size_t bytes = (size_t)(skip_reply(at, &last) - at);
         assert_true(user->answered < user->commands);
+        if (user->is_script[user->answered] && *at != '-')
+            user->since_ns = sim.door.now_ns;
         judge(user, user->expected[user->answered++], last);
         connection_taken(connection, bytes);
     }
