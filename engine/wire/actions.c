@@ -12,7 +12,7 @@ uint8_t *wire_bytes_put(struct wire_writer *writer, const void *data, size_t byt
 {
     const size_t at = writer->bytes;
     writer->bytes += bytes;
-    if (!wire_writer_fits(writer) || writer->out == NULL)
+    if (at > writer->capacity || bytes > writer->capacity - at || writer->out == NULL)
         return NULL;
     if (data != NULL && bytes != 0)
         memcpy(writer->out + at, data, bytes);
