@@ -94,12 +94,7 @@ static void kv_insert(struct kv_store *kv, uint32_t vnode, const struct torc_com
         kv_answer(answer, TORC_STATUS_FULL, 0);
         return;
     }
-    kv_segments_look(kv, vnode);
-    item = kv_item_create(kv, vnode, command);
-    kv_index_add(kv, vnode, command->hash, item);
-    if (kv_command_expires(command))
-        kv_due_add(kv, vnode, kv_home(kv, vnode, command->hash), item);
-    kv->vnode[vnode].keys++;
+    item = kv_string_add(kv, vnode, command);
     kv_changed(kv, vnode, item, command->sequence, KV_WRITTEN);
     kv_answer(answer, TORC_STATUS_OK, command->sequence);
 }

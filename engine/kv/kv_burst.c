@@ -133,6 +133,59 @@ inline __attribute__((always_inline)) bool kv_put_at(struct kv_store *kv, struct
     return true;
 }
 
+/* Adds a key, if the quota has room. */
+static __attribute__((noinline, flatten)) bool kv_add_key(
+    struct kv_store *kv, uint32_t vnode, const struct torc_command *restrict put)
+{
+    if (put->value_bytes > TORC_VALUE_BYTES_MAX || !kv_quota(kv, vnode, 0, kv_command_bytes(put)))
+        return false;
+    kv_puts_end(kv); /* the index may grow */
+    kv_string_add(kv, vnode, put);
+    return true;
+}
+
+/* No item has the key's tag, so the key has no hold either. Passes a copy on, so that the caller's
+ * command can stay in registers. */
+static inline __attribute__((always_inline)) bool kv_put_new(struct kv_store *kv, uint32_t vnode,
+    const struct torc_command *command, struct torc_answer *answer)
+{
+    struct torc_command put; /* field by field: an item needs no others */
+    put.flags = command->flags;
+    put.bucket = command->bucket;
+    put.key_bytes = command->key_bytes;
+    put.value_bytes = command->value_bytes;
+    put.key = command->key;
+    put.value = command->value;
+    put.hash = command->hash;
+    put.sequence = command->sequence;
+    put.expiry_ms = kv_command_expires(command) ? command->expiry_ms : 0;
+    if (command->operation != KV_PUT || !kv_add_key(kv, vnode, &put))
+        return false;
+    kv_answer(answer, TORC_STATUS_OK, command->sequence);
+    return true;
+}
+
+/* Gives *item a value of another length, if the quota has room. */
+static inline __attribute__((always_inline)) bool kv_resize(
+    struct kv_store *kv, uint32_t vnode, struct kv_item **item, const struct torc_command *command)
+{
+    if (!kv_quota(kv, vnode, kv_item_size(*item), kv_command_bytes(command)))
+        return false;
+    *item = kv_item_set(kv, vnode, *item, command);
+    return true;
+}
+
+/* Compiles that once more for small items, which have no chunks and the same coarse charge. */
+static inline __attribute__((always_inline)) bool kv_put_resized(
+    struct kv_store *kv, uint32_t vnode, struct kv_item **item, const struct torc_command *command)
+{
+    if (TORC_LIKELY(command->value_bytes <= KV_SMALL_BYTES &&
+                    kv_command_bytes(command) <= KV_SMALL_BYTES &&
+                    kv_item_size(*item) - 1 < KV_SMALL_BYTES))
+        return kv_resize(kv, vnode, item, command);
+    return command->value_bytes <= TORC_VALUE_BYTES_MAX && kv_resize(kv, vnode, item, command);
+}
+
 inline __attribute__((always_inline)) bool kv_put_over(struct kv_store *kv, uint32_t vnode,
     const struct torc_command *command, struct torc_answer *answer)
 {
@@ -146,21 +199,18 @@ inline __attribute__((always_inline)) bool kv_put_over(struct kv_store *kv, uint
     uint32_t match;
     while (TORC_UNLIKELY((match = kv_bucket_match(slot.bucket, kv_tag(command->hash))) == 0))
         if ((slot.bucket = kv_bucket_next(kv, slot.bucket)) == NULL)
-            return false;
+            return kv_put_new(kv, vnode, command, answer);
     slot.index = (uint32_t)__builtin_ctz(match);
     struct kv_item *item = kv_slot_item(kv, slot);
     if (TORC_UNLIKELY(!kv_is_put_over(item, command)))
         return false;
     const struct kv_due old = {.expiry = kv_item_expiry(item), .serial = item->serial};
-    if (item->value_bytes == command->value_bytes) {
+    if (item->value_bytes == command->value_bytes)
         kv_item_overwrite(kv, item, command);
-    } else if (TORC_LIKELY(command->value_bytes <= TORC_VALUE_BYTES_MAX) &&
-               kv_quota(kv, vnode, kv_item_size(item), kv_command_bytes(command))) {
-        item = kv_item_set(kv, vnode, item, command);
+    else if (kv_put_resized(kv, vnode, &item, command))
         kv_slot_set(kv, slot, item);
-    } else {
+    else
         return false;
-    }
     kv_answer(answer, TORC_STATUS_OK, command->sequence);
     if (!kv_command_expires(command))
         return true;

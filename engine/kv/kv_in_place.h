@@ -80,6 +80,19 @@ static inline void kv_item_overwrite(
         kv_item_fill(kv, item, command->key_bytes, command->value, command->value_bytes);
 }
 
+/* Adds the string of a new key. The caller has charged it. */
+static inline struct kv_item *kv_string_add(
+    struct kv_store *kv, uint32_t vnode, const struct torc_command *command)
+{
+    kv_segments_look(kv, vnode);
+    struct kv_item *item = kv_item_create(kv, vnode, command);
+    kv_index_add(kv, vnode, command->hash, item);
+    if (kv_command_expires(command))
+        kv_due_add(kv, vnode, kv_home(kv, vnode, command->hash), item);
+    kv->vnode[vnode].keys++;
+    return item;
+}
+
 /* Call when a command has replaced an item that had this serial and an expiry, or none. */
 static inline void kv_due_replaced(struct kv_store *kv, uint32_t vnode, const struct kv_item *item,
     const struct torc_command *command, bool had_expiry, uint64_t serial)

@@ -22,8 +22,8 @@ enum apply_kind {
 };
 
 /*
- * Applies the common case to entry `i`: the next request of its session, whose value the store can
- * write over the one that its key has. No key is due. False: nothing happened.
+ * Applies the common case to entry `i`: the next request of its session, a put that needs no room
+ * to be made. No key is due. False: nothing happened.
  */
 static inline __attribute__((always_inline)) bool apply_in_place(
     struct vnode_set *set, size_t i, enum apply_kind kind)
@@ -42,7 +42,11 @@ static inline __attribute__((always_inline)) bool apply_in_place(
             TORC_UNLIKELY(command.key_bytes + command.value_bytes > KV_SMALL_BYTES)))
         return false;
     if (kind == APPLY_EXPIRING) {
-        vnode_command_time(set, chain->vnode, &command);
+        struct torc_command times; /* a copy, so that `command` can stay in registers */
+        times.time_ms = command.time_ms;
+        vnode_command_time(set, chain->vnode, &times);
+        command.time_ms = times.time_ms;
+        command.day_ahead_ms = times.day_ahead_ms;
         vnode_command_expiry(request, &command);
     }
     struct torc_answer answer;
@@ -86,6 +90,14 @@ static __attribute__((noinline)) size_t apply_small(struct vnode_set *set, size_
     return i;
 }
 
+/* True if entry `i` is for the store, and has an item there or is a put. */
+static inline bool apply_is_worth_a_try(const struct vnode_set *set, size_t i)
+{
+    return TORC_LIKELY(set->burst.item[i] != NULL) ||
+           (set->burst.entry[i]->request.operation == WIRE_OP_PUT &&
+               services_is_store(&set->services, set->burst.key[i].vnode));
+}
+
 /* Applies the entries from `first` on. Any of them may move items, so those that were found ahead
  * only say whether the common case is worth a try. */
 static __attribute__((noinline, flatten)) void apply_mixed(
@@ -97,7 +109,7 @@ static __attribute__((noinline, flatten)) void apply_mixed(
         kv_puts_begin(store, burst->key + first, burst->item + first, count - first);
     for (size_t i = first; i < count; i++) {
         if (store != NULL) {
-            while (i < count && burst->item[i] != NULL && !apply_is_due(set, i) &&
+            while (i < count && apply_is_worth_a_try(set, i) && !apply_is_due(set, i) &&
                    (burst->entry[i]->request.flags == 0 ? apply_in_place(set, i, APPLY_PLAIN)
                                                         : apply_in_place(set, i, APPLY_EXPIRING)))
                 i++;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Applies any entry, also those that the common path (apply.c) leaves alone: entries of the engine
- * itself, requests that were answered before, and writes that change the service's index.
+ * itself, requests that were answered before, and writes other than simple puts.
  */
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"

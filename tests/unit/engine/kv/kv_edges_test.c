@@ -282,7 +282,7 @@ static void a_put_of_any_length_takes_a_common_path(void **state)
             put.sequence++;
             put.value_bytes = i < 3500 ? i : 6999 - i;
             fixture_value(store.value, put.sequence, put.value_bytes);
-            assert_int_equal(fixture_apply_ahead(&store, 0, &put, &answer), i != 0);
+            assert_true(fixture_apply_ahead(&store, 0, &put, &answer));
             answer = fixture_get(&store, 0, key, put.key_bytes, 0, 0, 3500);
             assert_true(answer.version == put.sequence && answer.total == put.value_bytes);
             fixture_check_out(&store, put.sequence, 0, put.value_bytes);
