@@ -2,6 +2,8 @@
  *
  * Many commands at a time: their keys are loaded together, and most puts then need no lookup.
  */
+#include "engine/kv/kv_burst.h"
+
 #include "engine/kv/kv_frozen.h"
 #include "engine/kv/kv_in_place.h"
 
@@ -133,6 +135,36 @@ inline __attribute__((always_inline)) bool kv_put_at(struct kv_store *kv, struct
     return true;
 }
 
+/* True if a put makes its key no earlier in the order of expiry. */
+static inline bool kv_is_no_earlier(const struct torc_command *command, struct kv_due old)
+{
+    return TORC_LIKELY(command->expiry_ms >= old.expiry && command->sequence >= old.serial);
+}
+
+/* Call it after such a put. */
+static inline void kv_due_postponed(
+    struct kv_store *kv, const struct kv_bucket *home, struct kv_due old)
+{
+    if (kv->due[home - kv->home].serial == old.serial)
+        kv_due_look_later(kv, home);
+}
+
+inline __attribute__((always_inline)) bool kv_renew_at(struct kv_store *kv, uint32_t vnode,
+    struct kv_item *item, const struct torc_command *command, struct torc_answer *answer)
+{
+    if (TORC_UNLIKELY(command->flags != TORC_COMMAND_EXPIRES || item == NULL ||
+                      command->key_bytes > TORC_KEY_BYTES_MAX ||
+                      item->value_bytes != command->value_bytes || !kv_is_put_over(item, command)))
+        return false;
+    const struct kv_due old = {.expiry = kv_item_expiry(item), .serial = item->serial};
+    if (!kv_is_no_earlier(command, old))
+        return false;
+    kv_item_overwrite(kv, item, command);
+    kv_due_postponed(kv, kv_home(kv, vnode, command->hash), old);
+    kv_answer(answer, TORC_STATUS_OK, command->sequence);
+    return true;
+}
+
 /* Adds a key, if the quota has room. */
 static __attribute__((noinline, flatten)) bool kv_add_key(
     struct kv_store *kv, uint32_t vnode, const struct torc_command *restrict put)
@@ -214,9 +246,9 @@ inline __attribute__((always_inline)) bool kv_put_over(struct kv_store *kv, uint
     kv_answer(answer, TORC_STATUS_OK, command->sequence);
     if (!kv_command_expires(command))
         return true;
-    if (TORC_UNLIKELY(command->expiry_ms < old.expiry || command->sequence < old.serial))
+    if (kv_is_no_earlier(command, old))
+        kv_due_postponed(kv, home, old);
+    else
         kv_due_replaced(kv, vnode, item, command, true, old.serial);
-    else if (kv->due[home - kv->home].serial == old.serial)
-        kv_due_look_later(kv, home);
     return true;
 }

@@ -8,6 +8,7 @@
 #include "engine/replication/apply.h"
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
+#include "engine/kv/kv_burst.h"
 #include "engine/replication/head_answers.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/session/session_table.h"
@@ -19,7 +20,19 @@ enum apply_kind {
     APPLY_SMALL,    /* no flags, short, and as long as the item that was found ahead */
     APPLY_PLAIN,    /* no flags */
     APPLY_EXPIRING, /* an expiry, and no other flag */
+    APPLY_RENEWAL,  /* the same, and as long as the item that was found ahead */
 };
+
+static inline __attribute__((always_inline)) bool apply_put(struct vnode_set *set, size_t i,
+    enum apply_kind kind, const struct torc_command *command, struct torc_answer *answer)
+{
+    struct kv_store *store = set->services.store;
+    if (kind == APPLY_SMALL)
+        return kv_put_at(store, set->burst.item[i], command, answer);
+    if (kind == APPLY_RENEWAL)
+        return kv_renew_at(store, set->burst.of[i]->vnode, set->burst.item[i], command, answer);
+    return kv_put_over(store, set->burst.of[i]->vnode, command, answer);
+}
 
 /*
  * Applies the common case to entry `i`: the next request of its session, a put that needs no room
@@ -28,6 +41,7 @@ enum apply_kind {
 static inline __attribute__((always_inline)) bool apply_in_place(
     struct vnode_set *set, size_t i, enum apply_kind kind)
 {
+    const bool expires = kind == APPLY_EXPIRING || kind == APPLY_RENEWAL;
     struct chain *chain = set->burst.of[i];
     const struct wire_entry *entry = set->burst.entry[i];
     const struct wire_request *request = &entry->request;
@@ -37,11 +51,11 @@ static inline __attribute__((always_inline)) bool apply_in_place(
         return false;
     struct torc_command command =
         vnode_command(request, entry->hash, entry->sequence + chain->ahead, wire_entry_time(entry));
-    if (TORC_UNLIKELY(command.flags != (kind == APPLY_EXPIRING ? WIRE_EXPIRES : 0)) ||
+    if (TORC_UNLIKELY(command.flags != (expires ? WIRE_EXPIRES : 0)) ||
         (kind == APPLY_SMALL &&
             TORC_UNLIKELY(command.key_bytes + command.value_bytes > KV_SMALL_BYTES)))
         return false;
-    if (kind == APPLY_EXPIRING) {
+    if (expires) {
         struct torc_command times; /* a copy, so that `command` can stay in registers */
         times.time_ms = command.time_ms;
         vnode_command_time(set, chain->vnode, &times);
@@ -50,11 +64,9 @@ static inline __attribute__((always_inline)) bool apply_in_place(
         vnode_command_expiry(request, &command);
     }
     struct torc_answer answer;
-    struct kv_store *store = set->services.store;
-    if (TORC_UNLIKELY(kind == APPLY_SMALL ? !kv_put_at(store, set->burst.item[i], &command, &answer)
-                                          : !kv_put_over(store, chain->vnode, &command, &answer)))
+    if (TORC_UNLIKELY(!apply_put(set, i, kind, &command, &answer)))
         return false;
-    if (kind == APPLY_EXPIRING)
+    if (expires)
         vnode_command_due(set, chain->vnode, &command);
     chain->time_ms = wire_entry_time(entry);
     session_applied_next(set->sessions, chain->vnode, session, request, &answer);
@@ -90,6 +102,17 @@ static __attribute__((noinline)) size_t apply_small(struct vnode_set *set, size_
     return i;
 }
 
+/* Applies the entries from `i` on while they are renewals, which move no item. Returns the next. */
+static __attribute__((noinline, flatten)) size_t apply_renewals(
+    struct vnode_set *set, size_t i, size_t count)
+{
+    while (i < count && set->burst.item[i] != NULL && !apply_is_due(set, i) &&
+           apply_in_place(set, i, APPLY_RENEWAL))
+        i++;
+    kv_puts_end(set->services.store);
+    return i;
+}
+
 /* True if entry `i` is for the store, and has an item there or is a put. */
 static inline bool apply_is_worth_a_try(const struct vnode_set *set, size_t i)
 {
@@ -105,8 +128,11 @@ static __attribute__((noinline, flatten)) void apply_mixed(
 {
     const struct vnode_burst *burst = &set->burst;
     struct kv_store *store = set->services.store;
-    if (store != NULL)
+    if (store != NULL) {
         kv_puts_begin(store, burst->key + first, burst->item + first, count - first);
+        if (burst->entry[first]->request.flags != 0)
+            first = apply_renewals(set, first, count);
+    }
     for (size_t i = first; i < count; i++) {
         if (store != NULL) {
             while (i < count && apply_is_worth_a_try(set, i) && !apply_is_due(set, i) &&

@@ -6,6 +6,7 @@
 #define KV_KV_FIXTURE_H
 
 #include "engine/kv/kv.h"
+#include "engine/kv/kv_burst.h"
 #include "tests/harness/memory_fixture.h"
 
 struct kv_fixture {
@@ -79,7 +80,8 @@ static inline bool fixture_apply_ahead(struct kv_fixture *fixture, uint32_t vnod
     kv_puts_begin(kv, &key, &item, 1);
     const bool is_due = kv_has_expiries(kv) && kv_may_be_due(kv, vnode, command->time_ms);
     if (!is_due &&
-        (kv_put_at(kv, item, command, answer) || kv_put_over(kv, vnode, command, answer))) {
+        (kv_put_at(kv, item, command, answer) || kv_renew_at(kv, vnode, item, command, answer) ||
+            kv_put_over(kv, vnode, command, answer))) {
         kv_puts_end(kv);
         return true;
     }
