@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Open transactions as a program sees them through torc/tx.h (T33 to T36).
+ * Open transactions as a program sees them through torc/tx.h (T33 to T37).
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -529,6 +529,8 @@ static void a_lost_hold_guards_no_commit(void **state)
     OK(operator_ask(world, &word).status);
     world_start(world, id);
     client_pause(client, 1000 * MS, UINT64_MAX);
+    client_want_ring(client);
+    client_pause(client, 100 * MS, UINT64_MAX);
     OK(torc_tx_commit(tx, LONG_NS, NULL));
     OK(torc_act(client, LIST(weak), &acted));
     assert_int_equal(acted.done->number, 2);

@@ -25,11 +25,16 @@ uint64_t txn_open_epoch(const struct client_acts *acts)
     return acts->core->ring != NULL ? acts->core->ring->epoch : 0;
 }
 
-/* T24: no attempt outlasts a forced recovery, or its cluster. This number changes with both. */
-static uint64_t history_of(const struct client_acts *acts)
+/* T37: returns a number that changes whenever holds may have been lost. */
+static uint64_t losses_of(const struct client_core *core)
 {
-    return acts->core->counters.clusters_followed << 32 |
-           wire_epoch_recoveries(txn_open_epoch(acts));
+    if (core->ring == NULL || MUTANT(open_ignores_loss))
+        return 0;
+    uint64_t sum = core->counters.clusters_followed << 56 |
+                   (uint64_t)wire_epoch_recoveries(core->ring->epoch) << 40;
+    for (uint32_t i = 0; i < core->ring->classes; i++)
+        sum += core->ring->class[i].loss_epoch;
+    return sum;
 }
 
 /* ---- requests ---- */
@@ -319,7 +324,7 @@ static void free_open(struct act_job *job)
 static void run(struct txn_open *open)
 {
     struct client_acts *acts = open->job.acts;
-    if (open->history != history_of(acts) || !txn_open_is_offered(acts))
+    if (open->losses != losses_of(acts->core) || !txn_open_is_offered(acts))
         open_give_up(open, OPEN_REPEATS, TORC_STATUS_VOIDED);
     report_reads(open);
     if (open_is_running(open) && acts->core->ring == NULL) {
@@ -417,7 +422,7 @@ static bool begin_attempt(struct torc_transaction *tx)
     if (open == NULL)
         return false;
     *open = (struct txn_open){
-        .tx = tx, .refused = SIZE_MAX, .history = history_of(acts), .wait.job = &open->job};
+        .tx = tx, .refused = SIZE_MAX, .losses = losses_of(acts->core), .wait.job = &open->job};
     act_job_add(acts, &open->job, &kind);
     acts->counters.opened++;
     tx->open = open;

@@ -61,7 +61,7 @@ struct txn_open {
     size_t refused; /* index of a queued action that has refused, or SIZE_MAX */
     uint64_t wake_ns;
     uint64_t deadline_ns; /* the latest of its calls */
-    uint64_t history;     /* T24: when it began */
+    uint64_t losses;      /* T37: when it began */
 
     /* The record. */
     struct wire_tx_name name;
