@@ -362,7 +362,7 @@ struct run_result run_seed(uint64_t seed, const struct run_options *options)
     struct run run = {.options = options, .plan = plan_draw(seed, &options->plan)};
     run.result.passed = true;
     history_init(&run.history);
-    run.plan.world.moves_items = true;
+    run.plan.world.moves_items = !options->plan.benchmark; /* which has no checks and no faults */
     run.world = world_create(&run.plan.world);
     days_begin(&run.days, run.world, &run.plan);
     run_begin_checks(&run);
