@@ -30,8 +30,10 @@ void node_disk_complete(struct node *node, unsigned worker,
     struct vnode_disk *disk = node->worker[worker]->vnodes.disk;
     for (uint32_t i = 0; i < count && disk != NULL; i++) {
         const struct torc_disk_completion *done = &completion[i];
-        if (journal_complete(disk->journal, done) && done->what == TORC_DISK_DELETE &&
-            done->outcome == TORC_DISK_OK)
+        const bool is_removed = done->what == TORC_DISK_DELETE && done->outcome == TORC_DISK_OK;
+        if (is_removed && done->stream != TORC_DISK_STREAM_WORKER + worker)
+            restore_removed(node);
+        else if (journal_complete(disk->journal, done) && is_removed)
             disk->tidy_ns = disk->oldest_ns = 0; /* a timer would be too slow for a fast disk */
     }
 }

@@ -117,6 +117,36 @@ static void a_move_survives_a_crash_at_any_moment(void **state)
     scene_free(scene);
 }
 
+static int segments_of_second(struct world *world)
+{
+    struct torc_disk_segment segment[64];
+    struct torc_disk *disk = world_disk(world, 1);
+    return disk->ops->list(disk, FIRST + 1, segment, 64);
+}
+
+static void a_former_stream_is_removed_in_order(void **state)
+{
+    (void)state;
+    const struct scene scene = scene_begin();
+    for (unsigned i = 0; i < 3; i++) { /* each start begins a segment, for a PLACES */
+        (void)start_with(scene.world, 2);
+        world_node(scene.world, 1)->worker[1]->vnodes.disk->placed = UINT64_MAX;
+        scene_verify(scene);
+        world_kill(scene.world, 1);
+    }
+    const int segments = segments_of_second(scene.world);
+    assert_true(segments >= 3);
+    disk_sim_fail(world_disk(scene.world, 1), FIRST + 1, TORC_DISK_DELETE, 1, TORC_DISK_FAILED);
+    for (unsigned i = 0; i < 2; i++) {
+        (void)start_with(scene.world, 1);
+        scene_verify(scene);
+        world_run(scene.world, 300 * MS);
+        world_kill(scene.world, 1);
+        assert_int_equal(segments_of_second(scene.world), i == 0 ? segments - 1 : 0);
+    }
+    scene_free(scene);
+}
+
 /* Starts with two workers. The second cannot write, and the first compacts its log. */
 static void start_stuck(struct world *world)
 {
@@ -203,6 +233,7 @@ TEST_GROUP(workers)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_the_surplus_of_each_worker_moves),
+        cmocka_unit_test(a_former_stream_is_removed_in_order),
         cmocka_unit_test(a_move_survives_a_crash_at_any_moment),
         cmocka_unit_test(the_old_stream_keeps_its_segments_until_the_move_ends),
         cmocka_unit_test(a_torn_end_is_remembered_during_a_move),

@@ -103,6 +103,11 @@ void world_live_complete(struct world *world, const struct world_end *end)
     while ((count = disk->ops->complete(
                 disk, TORC_DISK_STREAM_WORKER + end->worker, done, LIVE_DISK_REQUESTS)) > 0)
         node_disk_complete(end->node, end->worker, done, count);
+    /* Worker 0 also removes the segments of workers that are gone. */
+    const unsigned ever = end->worker == 0 ? world->config.workers : 0;
+    for (unsigned i = world_workers_of(world, end->id); i < ever; i++)
+        if (disk->ops->complete(disk, TORC_DISK_STREAM_WORKER + i, done, 1) > 0)
+            node_disk_complete(end->node, 0, done, 1);
 }
 
 uint64_t world_live_request(struct world *world, const struct world_end *end)

@@ -42,11 +42,21 @@ uint32_t restore_requests(struct node *node, struct torc_disk_request *request)
     restore->remove_ns = now_ns + RESTORE_REMOVE_NS;
     if (restore_needs_former(node))
         return 0;
-    struct restore_former *run = &restore->former[restore->removed];
+    const struct restore_former *run = &restore->former[restore->removed];
     *request = (struct torc_disk_request){
         .what = TORC_DISK_DELETE, .stream = run->stream, .segment = run->segment};
-    restore->removed += run->segment++ == run->last;
+    restore->remove_ns = UINT64_MAX;
     return 1;
+}
+
+/* One at a time, and none after a failure: a segment that outlasts later ones looks like damage. */
+void restore_removed(struct node *node)
+{
+    struct restore *restore = node->restore;
+    TORC_ASSERT(restore->removed < restore->formers && restore->remove_ns == UINT64_MAX);
+    struct restore_former *run = &restore->former[restore->removed];
+    restore->removed += run->segment++ == run->last;
+    restore->remove_ns = node->worker[0]->vnodes.chains.now_ns + RESTORE_REMOVE_NS;
 }
 
 /* ---- streams that continue ---- */

@@ -131,6 +131,8 @@ bool restore_needs_former(const struct node *node);
 void restore_release_moved(struct node *node, uint32_t worker);
 /* For worker 0: gets a request to remove a segment that has no worker. Returns 0 or 1. */
 uint32_t restore_requests(struct node *node, struct torc_disk_request *request);
+/* Call when that request has succeeded. */
+void restore_removed(struct node *node);
 
 /* ---- restore_replay.c ---- */
 
