@@ -183,6 +183,7 @@ static int send_call(struct txn_call *call)
     if (tx->open != NULL)
         txn_open_review(tx, is_commit(call));
     const bool could_open = can_open(tx);
+    TORC_ASSERT(!could_open || tx->attempts != NULL);
     if (tx->failure != TORC_STATUS_OK && (is_commit(call) || tx->attempts != NULL))
         return answer(call, tx->failure);
     if (is_commit(call) && txn_is_empty(tx))
