@@ -245,7 +245,7 @@ struct kv_item *kv_item_set(
     }
     kv_item_shape(item, vnode, command);
     kv_item_overwrite(kv, item, command);
-    if (MUTANT(kv_keeps_tail) && had_bytes > command->value_bytes)
+    if (had_bytes > command->value_bytes && MUTANT(kv_keeps_tail))
         item->value_bytes = had_bytes;
     return item;
 }
