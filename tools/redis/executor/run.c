@@ -30,9 +30,9 @@ static void job_ended(struct job *job)
 static void begin_job(struct command *command, enum torc_status refusal, bool needs_turn)
 {
     struct job *job = job_create(command, 1, job_ended);
-    plan_clear(&command->plan);
     reply_rewind(&command->reply, 0);
     if (job == NULL) {
+        plan_clear(&command->plan);
         reply_error(&command->reply, ERROR_NO_MEMORY);
         command->planned(command);
         return;
@@ -42,6 +42,7 @@ static void begin_job(struct command *command, enum torc_status refusal, bool ne
     job->is_alone = true;
     job->needs_turn = needs_turn;
     (void)fallback_choose(job, &command->task, refusal);
+    plan_clear(&command->plan); /* it has the task's actions */
     job_resume(job);
 }
 
