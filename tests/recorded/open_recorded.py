@@ -98,9 +98,10 @@ def finish_torn(caller: Caller, said: dict[str, Any], format_1: bool) -> list[st
 
 def check(cluster: Cluster, calls: Path, said: dict[str, Any], format_1: bool) -> list[str]:
     caller = Caller(calls, cluster.seeds())
+    refused = [] if "is_finished" in said else said["refused"]  # level 3 charges keys less, so these fit
     try:
         return (wrong_keys(caller, said["keys"]) + wrong_retries(caller, said["writes"], format_1) +
-                wrong_refusals(caller, said["refused"]) + finish_torn(caller, said, format_1) +
+                wrong_refusals(caller, refused) + finish_torn(caller, said, format_1) +
                 wrong_keys(caller, said["keys"]) + wrong_buckets(cluster, said.get("buckets", {})) +
                 wrong_expiries(cluster, said.get("expiries", {})) + wrong_at_level_2(cluster, said))
     finally:
@@ -116,8 +117,9 @@ def start_as_recorded(cluster: Cluster, said: dict[str, Any]) -> bool:
     return True
 
 
-def finish_upgrade(cluster: Cluster, _: dict[str, Any]) -> bool:
+def finish_upgrade(cluster: Cluster, said: dict[str, Any]) -> bool:
     cluster.must("upgrade", "finish")
+    said["is_finished"] = True
     return True
 
 
