@@ -438,20 +438,26 @@ void resolver_scan(struct vnode_set *set, uint32_t count)
         resolver->first_day_ms = day_ms_of(set);
     if (set->ring == NULL || set->ring->level < LEVEL_ACTIONS || MUTANT(holds_unmet_stay))
         return;
-    for (uint32_t i = 0; i < count && i < set->chains.vnodes && !walk->is_active; i++) {
-        const uint32_t vnode = resolver->scanned = (resolver->scanned + 1) % set->chains.vnodes;
-        uint64_t *walk_ns = &resolver->vnode[vnode].walk_ns;
-        if (vnode == 0) {
+    const uint32_t vnodes = set->chains.vnodes;
+    uint32_t vnode = resolver->scanned;
+    for (uint32_t left = walk->is_active ? 0 : count < vnodes ? count : vnodes; left > 0; left--) {
+        if (++vnode == vnodes) {
+            vnode = 0;
             resolver->branches = resolver->counting;
             resolver->counting = (struct resolver_branches){0};
         }
-        plan_walk(set, vnode);
-        if (*walk_ns == 0 || set->chains.now_ns < *walk_ns)
+        struct resolver_vnode *state = &resolver->vnode[vnode];
+        if (!chain_is_head(&set->chains.chain[vnode]) && (state->walk_ns | state->marked) == 0)
             continue;
-        *walk_ns = 0;
+        plan_walk(set, vnode);
+        if (state->walk_ns == 0 || set->chains.now_ns < state->walk_ns)
+            continue;
+        state->walk_ns = 0;
         *walk = (struct resolver_walk){.is_active = true, .vnode = vnode};
         wake_at(set, set->chains.now_ns);
+        break;
     }
+    resolver->scanned = vnode;
 }
 
 void resolver_step(struct vnode_set *set)
