@@ -304,11 +304,15 @@ static inline uint64_t end_call(
 }
 
 /* Of an end that lives and is not paused. */
-static void end_step(struct world *world, struct world_end *end)
+/* `is_plain` is a constant: nothing observes or changes the packets. */
+static inline __attribute__((always_inline)) void end_step_as(
+    struct world *world, struct world_end *end, bool is_plain)
 {
     struct torc_rx rx[WORLD_RX];
     const unsigned count = end->count < WORLD_RX ? end->count : WORLD_RX;
-    const bool is_observed = world->hear != NULL || world->rewrite != NULL;
+    const bool is_observed = !is_plain && (world->hear != NULL || world->rewrite != NULL);
+    const bool translates = !is_plain && world->translates,
+               seals = !is_plain && world->seals != NULL;
     for (unsigned i = 0; i < count; i++) {
         const struct net_sim_packet *packet = end->inbox[i];
         rx[i] = (struct torc_rx){.data = packet->data,
@@ -316,12 +320,12 @@ static void end_step(struct world *world, struct world_end *end)
             .from = packet->from,
             .ecn = packet->is_marked ? TORC_ECN_CONGESTED : TORC_ECN_CAPABLE};
     }
-    for (unsigned i = 0; TORC_UNLIKELY(world->translates) && i < count; i++)
+    for (unsigned i = 0; TORC_UNLIKELY(translates) && i < count; i++)
         rx[i].from = world_source(world, end, rx[i].from);
     struct torc_burst burst = {
         .rx = rx, .tx = world->tx, .rx_count = count, .tx_count = WORLD_TX, .wake_ns = UINT64_MAX};
     burst.now_ns = end->home != NULL ? clock_at(end->home, world->now_ns) : world->now_ns;
-    if (world->seals != NULL)
+    if (seals)
         world_seals_receive(world->seals, end, &burst);
     for (unsigned i = 0; is_observed && i < burst.rx_count; i++)
         end_hear(world, end, false, burst.rx[i].from, burst.rx[i].data, burst.rx[i].bytes,
@@ -329,9 +333,9 @@ static void end_step(struct world *world, struct world_end *end)
     const uint64_t wake_ns = end_call(world, end, &burst), now_ns = world->now_ns;
     for (unsigned i = 0; is_observed && i < burst.tx_used; i++)
         end_tell(world, end, &world->tx[i]);
-    if (world->seals != NULL)
+    if (seals)
         world_seals_send(world->seals, end, &burst);
-    for (unsigned i = 0; TORC_UNLIKELY(world->translates) && i < burst.tx_used; i++)
+    for (unsigned i = 0; TORC_UNLIKELY(translates) && i < burst.tx_used; i++)
         world->tx[i].to = world_destination(world, end, world->tx[i].to);
     if (TORC_UNLIKELY(world->train != NULL))
         world_send_trains(world, end, burst.tx_used);
@@ -345,6 +349,14 @@ static void end_step(struct world *world, struct world_end *end)
     agenda_set(&world->agenda, end->slot, end->wake_ns, now_ns);
     if (world->watch != NULL && end->home != NULL)
         world->watch(world->watch_context, end->id, end->worker);
+}
+
+static __attribute__((flatten)) void end_step(struct world *world, struct world_end *end)
+{
+    if (world->hear == NULL && world->rewrite == NULL && world->seals == NULL && !world->translates)
+        end_step_as(world, end, true);
+    else
+        end_step_as(world, end, false);
 }
 
 void world_watch(struct world *world, void (*watch)(void *, unsigned, unsigned), void *context)
