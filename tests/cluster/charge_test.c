@@ -74,8 +74,8 @@ static void all_charge_finely(struct world *world, uint32_t partitions, unsigned
 static void joiners_replays_and_heirs_have_the_fine_charge(void **state)
 {
     (void)state;
-    for (uint8_t durability = 0; durability <= RING_DURABILITY_DISK; durability++) {
-        struct caller *caller = start(durability);
+    for (unsigned durability = 0; durability <= RING_DURABILITY_DISK; durability++) {
+        struct caller *caller = start((uint8_t)durability);
         struct world *world = caller->world;
         unsigned keys = fill(caller);
         assert_int_equal(keys, quota_bytes(world) / KV_BLOCK_BYTES);
