@@ -3,6 +3,7 @@
  * Clusters whose members come and go at random, while joiners catch up in any order and steps are
  * committed or not.
  */
+#include "engine/base/assert.h"
 #include "engine/base/prng.h"
 #include "tests/harness/group.h"
 #include "tests/unit/engine/placement/ring_plan_fixture.h"
@@ -383,6 +384,7 @@ static void walk_check_target(const struct walk *walk)
             capacity += planned->member[member].capacity;
     }
     assert_int_equal(placed, capacity < wanted ? capacity : wanted);
+    TORC_ASSERT(planned->in.partitions > 0);
     const uint32_t shortest = placed / planned->in.partitions;
     for (uint32_t i = 0; i < planned->in.partitions; i++)
         assert_in_range(planned->target[i].length, shortest, shortest + 1);
