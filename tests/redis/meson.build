@@ -46,7 +46,8 @@ test('lab-doors', own_net, args: files('lab_doors'), env: lab_env, depends: [tor
   suite: ['cluster', 'lab'], timeout: 120)
 test('lab-redis-sockets', own_net, args: files('lab_sockets'), env: lab_env, suite: ['cluster', 'lab'], timeout: 120,
   depends: [torc_redis, executable('without-pwait2', 'without_pwait2.c', c_args: '-D_GNU_SOURCE')])
-foreach name, arguments : {'redis_clients': ['--all'], 'sentinel': ['--all'], 'applications': [], 'like_redis': ['--seeds', '100']}
+foreach name, arguments : {'redis_clients': ['--all'], 'sentinel': ['--all'], 'applications': [], 'like_redis': ['--seeds', '100'],
+  'backlog': ['--jobs', '2000']}
   test('all-' + name.replace('_', '-'), files('lab_' + name), args: arguments, env: lab_env,
     depends: [torcd, torc, torc_redis], suite: 'applications', is_parallel: false, timeout: 1800)
 endforeach
