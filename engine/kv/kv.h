@@ -138,14 +138,18 @@ bool kv_put_at(struct kv_store *kv, struct kv_item *item, const struct torc_comm
     struct torc_answer *answer);
 
 /*
- * The same for a put of any length over a string, where both have an expiry or neither. It finds
- * the item itself. Call kv_puts_begin while the items of kv_keys_ahead are valid: it prefetches.
- * Call kv_puts_end before any other call but kv_may_be_due; further puts may follow that.
+ * The same for a put of any length over a string, where both have an expiry or neither, and for a
+ * new key. It finds the item itself. Call kv_puts_begin while the items of kv_keys_ahead are valid:
+ * it prefetches. Call kv_puts_end before any other call but kv_may_be_due; further puts may follow
+ * that.
  */
 void kv_puts_begin(const struct kv_store *kv, const struct torc_ahead *key,
     struct kv_item *const *item, size_t count);
 bool kv_put_over(struct kv_store *kv, uint32_t vnode, const struct torc_command *command,
     struct torc_answer *answer);
+/* As kv_put_at, where both have an expiry. */
+bool kv_renew_at(struct kv_store *kv, uint32_t vnode, struct kv_item *item,
+    const struct torc_command *command, struct torc_answer *answer);
 void kv_puts_end(struct kv_store *kv);
 
 /* The operations, by the numbers they have on the wire. */

@@ -2,7 +2,6 @@
  *
  * Many commands at a time: their keys are loaded together, and most puts then need no lookup.
  */
-#include "engine/kv/kv_burst.h"
 
 #include "engine/kv/kv_frozen.h"
 #include "engine/kv/kv_in_place.h"

@@ -8,7 +8,6 @@
 #include "engine/replication/apply.h"
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
-#include "engine/kv/kv_burst.h"
 #include "engine/replication/head_answers.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/session/session_table.h"

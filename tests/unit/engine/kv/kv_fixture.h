@@ -6,7 +6,6 @@
 #define KV_KV_FIXTURE_H
 
 #include "engine/kv/kv.h"
-#include "engine/kv/kv_burst.h"
 #include "tests/harness/memory_fixture.h"
 
 struct kv_fixture {
