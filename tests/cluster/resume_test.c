@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Rules 10a to 10c: all members of a chain go down, and logs lose their synced ends.
+ * Rules 10a to 10d: all members of a chain go down, and logs lose their synced ends.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -10,6 +10,7 @@
 
 #include "engine/cluster/state.h"
 #include "engine/node/recovery/verdict.h"
+#include "engine/storage/journal.h"
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"
 #include "tests/harness/health.h"
@@ -364,6 +365,60 @@ static void a_snapshot_of_the_state_has_the_loss(void **state)
     world_destroy(scene.world);
 }
 
+/* ---- 10d ---- */
+
+static void damage_second(const struct scene *scene, uint16_t kind)
+{
+    assert_true(scar_records(scene->world, scene->member[1], TORC_DISK_STREAM_WORKER, kind, 0) > 0);
+}
+
+/* The head's log is short. The other one ends even earlier, or has lost its snapshot. */
+static void a_damaged_log_shows_that_the_other_is_short(void **state)
+{
+    (void)state;
+    static const uint16_t lost[] = {JOURNAL_ENTRY, JOURNAL_PIECE};
+    for (unsigned i = 0; i < 2; i++) {
+        struct scene scene = scene_of(2, 0);
+        world_run(scene.world, 200 * MS);
+        end_all(&scene, world_kill);
+        shorten(&scene, 0, DISK_SIM_CUT);
+        damage_second(&scene, lost[i]);
+        start_first(&scene, 2);
+        assert_true(state_halted(world_newest(scene.world), 0));
+        accept_loss(&scene);
+        all_are(&scene, 1);
+        world_destroy(scene.world);
+    }
+}
+
+static void a_damaged_log_alone_stops_no_chain(void **state)
+{
+    (void)state;
+    struct scene scene = scene_of(2, 0);
+    end_all(&scene, world_kill);
+    damage_second(&scene, JOURNAL_PIECE);
+    needs_second_log(&scene, 2);
+}
+
+static void an_operator_gets_the_damaged_log_if_that_is_longer(void **state)
+{
+    (void)state;
+    struct scene scene = scene_of(2, 0);
+    world_run(scene.world, 200 * MS);
+    const unsigned batches = scar_batches(scene.world, scene.member[1], TORC_DISK_STREAM_WORKER);
+    put_all(&scene, 3);
+    world_stop(scene.world, scene.member[1]);
+    end_all(&scene, world_kill);
+    scene.batches[1] = batches; /* before its stop mark, which is damage */
+    for (unsigned i = 0; i < 2; i++)
+        shorten(&scene, i, DISK_SIM_CUT);
+    start_first(&scene, 2);
+    assert_true(state_halted(world_newest(scene.world), 0));
+    accept_loss(&scene);
+    all_are(&scene, 2);
+    world_destroy(scene.world);
+}
+
 /* ---- the verdict ---- */
 
 static void each_combination_of_facts_matches_one_case(void **state)
@@ -402,6 +457,9 @@ TEST_GROUP(resume)
         cmocka_unit_test(a_log_that_is_ahead_does_not_join),
         cmocka_unit_test(a_snapshot_of_the_state_has_the_loss),
         cmocka_unit_test(each_combination_of_facts_matches_one_case),
+        cmocka_unit_test(a_damaged_log_shows_that_the_other_is_short),
+        cmocka_unit_test(a_damaged_log_alone_stops_no_chain),
+        cmocka_unit_test(an_operator_gets_the_damaged_log_if_that_is_longer),
     };
     return GROUP_RUN(tests);
 }

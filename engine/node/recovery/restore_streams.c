@@ -206,6 +206,15 @@ static void look_delta(struct restore_vnode *vnode, const struct recovery_pass *
     }
 }
 
+/* Rule 10d. A record that no replay reaches still tells what the chain had committed. */
+static void look_commit(struct restore_vnode *vnode, uint16_t kind, uint64_t number)
+{
+    if (kind == JOURNAL_BEGIN || kind == JOURNAL_ENTRY || kind == JOURNAL_COMMITTED)
+        vnode->last_commit = (struct shared_commit){.index = number, .begun = vnode->begun};
+    else if (kind == JOURNAL_ANEW || kind == JOURNAL_LEFT)
+        vnode->last_commit = (struct shared_commit){0};
+}
+
 /* Follows the records of snapshots, to find the newest complete one of each vnode. */
 static void look_record(struct restore *restore, const struct recovery_pass *pass)
 {
@@ -256,6 +265,7 @@ static void look_record(struct restore *restore, const struct recovery_pass *pas
     }
     look_dates(restore, pass);
     restore_weigh(restore, item);
+    look_commit(vnode, item->kind, head->number);
 }
 
 static void look_damage(struct restore *restore, const struct recovery_pass *pass)
@@ -319,6 +329,8 @@ static void merge_vnode(struct restore *restore, const struct restore *table, ui
     const uint64_t orphans = vnode->orphans | found->orphans;
     const bool has_left = found->stream == 0 && found->base.life > vnode->left_life;
     const uint64_t left_life = has_left ? found->base.life : vnode->left_life;
+    if (vnode->stream == 0 && found->last_commit.index > vnode->last_commit.index)
+        vnode->last_commit = found->last_commit; /* unless a stream has a snapshot */
     if (found->stream != 0 && (vnode->stream == 0 || merge_is_newer(&found->base, &vnode->base) ||
                                   MUTANT(last_stream_counts))) {
         *vnode = *found;
@@ -475,6 +487,7 @@ static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
     struct restore *restore = node->restore;
     const struct restore_vnode *vnode = &restore->vnode[index];
     if (vnode->worker == RESTORE_NOWHERE) {
+        node->shared.kept[kept].last_commit = vnode->last_commit;
         if (!MUTANT(lost_snapshot_unmissed))
             node->shared.kept[kept].suspect = node->shared.kept_else;
         return;
@@ -512,6 +525,7 @@ static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
     node->shared.kept[kept] = (struct shared_kept){.last = log_last(set->chains.log, vnode->slot),
         .last_epoch = chain->last_epoch,
         .committed = chain->committed,
+        .last_commit = vnode->last_commit,
         .begun = set->chains.cold[vnode->slot].begun,
         .is_present = !is_unborn,
         .is_marked = verdict == VERDICT_MARKED,
