@@ -213,6 +213,7 @@ struct vnode_wait {
 struct ledger {
     uint64_t reserved;                 /* by all vnodes, and for the division */
     uint64_t division;                 /* for the replay of a division */
+    uint64_t spare;                    /* what of `reserved` is in the store's spare blocks */
     uint64_t counted_ns;               /* when all vnodes were last counted */
     uint64_t short_since_ns, short_ns; /* when it first and last asked for lower quotas */
     bool is_open;                      /* else limits_level2.c decides */

@@ -216,7 +216,8 @@ bool vnode_limits_are_awaited(const struct vnode_set *set, uint32_t vnode)
 
 bool vnode_limits_all_fit(const struct vnode_set *set)
 {
-    return set->ledger.is_open ? set->ledger.reserved <= set->service_blocks : level2_all_fit(set);
+    return set->ledger.is_open ? set->ledger.reserved <= set->service_blocks + set->ledger.spare
+                               : level2_all_fit(set);
 }
 
 void vnode_limits_change(struct vnode_set *set, uint32_t vnode)

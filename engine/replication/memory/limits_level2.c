@@ -233,7 +233,7 @@ bool level2_all_fit(const struct vnode_set *set)
     for (uint32_t i = 0; i < set->chains.vnodes && set->service->ops->limit != NULL; i++)
         if (set->vnode[i].use != VNODE_FREE && set->vnode[i].use != VNODE_CLEARING)
             sum += limits_reserved(set, i);
-    return sum <= set->service_blocks;
+    return sum <= set->service_blocks + ledger_spare_max(set);
 }
 
 bool level2_admit_new(struct vnode_set *set, uint64_t blocks)
