@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Live clusters of torcd processes on loopback, for tests that kill, pause and add nodes. TORC_BUILD
-names the build folder. What is meant is waited for, however busy the machine is."""
+names the build folder (build). What is meant is waited for, however busy the machine is."""
 import contextlib
 import json
 import os
@@ -11,7 +11,7 @@ import tempfile
 import time
 from pathlib import Path
 
-BUILD = Path(os.environ["TORC_BUILD"])
+BUILD = Path(os.environ.get("TORC_BUILD", Path(__file__).resolve().parents[2] / "build"))
 TORC, TORCD = BUILD / "tools/torc", BUILD / "tools/torcd"
 CHECK = BUILD / "tests/torc-check-history"
 PORT = 20000 + os.getpid() * 16 % 12000
