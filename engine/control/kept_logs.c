@@ -106,7 +106,7 @@ unsigned kept_logs_facts(
         fact[count++] = (struct wire_fact){
             .partition = name, .what = WIRE_FACT_KEPT_EPOCH, .chain_epoch = kept->last_epoch};
     if ((fact[0].suspect & WIRE_KEPT_DAMAGED) != 0) {
-        const bool counts = kept != NULL && kept->last_commit.begun == state->chain[place].begun;
+        const bool counts = kept != NULL && kept->last_commit.epoch >= state->chain[place].begun;
         fact[count++] = (struct wire_fact){.partition = name,
             .what = WIRE_FACT_KEPT_COMMIT,
             .chain_epoch = counts ? kept->last_commit.index : 0};

@@ -96,9 +96,9 @@ struct shared_transfer {
  */
 struct shared_kept {
     /* Rule 10d: the commit index in its last readable record, also behind damage or without a
-     * snapshot, and the epoch in which that record's chain began. */
+     * snapshot, and an epoch in which that record's chain existed. */
     struct shared_commit {
-        uint64_t index, begun;
+        uint64_t index, epoch;
     } last_commit;
     uint64_t last;       /* number of the last entry */
     uint64_t last_epoch; /* its chain epoch */

@@ -207,12 +207,23 @@ static void look_delta(struct restore_vnode *vnode, const struct recovery_pass *
 }
 
 /* Rule 10d. A record that no replay reaches still tells what the chain had committed. */
-static void look_commit(struct restore_vnode *vnode, uint16_t kind, uint64_t number)
+static void look_commit(struct restore_vnode *vnode, const struct disk_scan_item *item)
 {
-    if (kind == JOURNAL_BEGIN || kind == JOURNAL_ENTRY || kind == JOURNAL_COMMITTED)
-        vnode->last_commit = (struct shared_commit){.index = number, .begun = vnode->begun};
-    else if (kind == JOURNAL_ANEW || kind == JOURNAL_LEFT)
-        vnode->last_commit = (struct shared_commit){0};
+    const struct journal_head *head = item->body;
+    const struct wire_entry *entry = (const struct wire_entry *)(head + 1);
+    const uint16_t kind = item->kind;
+    struct shared_commit *last = &vnode->last_commit;
+    if (kind == JOURNAL_ANEW || kind == JOURNAL_LEFT)
+        *last = (struct shared_commit){0};
+    if (kind != JOURNAL_BEGIN && kind != JOURNAL_ENTRY && kind != JOURNAL_COMMITTED)
+        return;
+    last->index = head->number;
+    if (vnode->begun > last->epoch)
+        last->epoch = vnode->begun;
+    /* The damage may have taken the BEGIN or HEIR. */
+    if (kind == JOURNAL_ENTRY && item->bytes >= sizeof *head + sizeof *entry &&
+        entry->epoch > last->epoch)
+        last->epoch = entry->epoch;
 }
 
 /* Follows the records of snapshots, to find the newest complete one of each vnode. */
@@ -265,7 +276,7 @@ static void look_record(struct restore *restore, const struct recovery_pass *pas
     }
     look_dates(restore, pass);
     restore_weigh(restore, item);
-    look_commit(vnode, item->kind, head->number);
+    look_commit(vnode, item);
 }
 
 static void look_damage(struct restore *restore, const struct recovery_pass *pass)
