@@ -98,7 +98,7 @@ static void rates_are_estimated_whatever_the_pattern(void **state)
         end_round(caller);
         assert_in_range(rows->rate.reads, packets * 16 * 98 / 100, packets * 16);
         assert_int_equal(row_of(WIRE_TOP_PARTITION, 0)->rate.reads, rows->rate.reads);
-        assert_string_equal(row_of(WIRE_TOP_KEY, 0)->name, "hot");
+        assert_string_equal((const char *)row_of(WIRE_TOP_KEY, 0)->name, "hot");
         assert_in_range(row_of(WIRE_TOP_KEY, 0)->rate.reads, packets * 3, packets * 5);
         assert_null(row_of(WIRE_TOP_KEY, 1));
         assert_in_range(row_of(WIRE_TOP_CLIENT, 0)->rate.reads, packets * 11, packets * 13);
