@@ -293,10 +293,10 @@ static struct view_key *put_off(struct view *view)
  * holds is an entry in a log, so those go together. */
 void view_ask(struct view *view, void (*ended)(struct view *view))
 {
-    TORC_ASSERT(view->wanted != NULL);
     begin(view, ended);
     view->asking = 1;
     struct view_key *later = put_off(view);
+    TORC_ASSERT(view->wanted != NULL);
     for (struct view_key *i = view->wanted; i != NULL; i = i->next_wanted)
         if (i->wants == VIEW_WANTS_RESULTS && removals_can_read(i))
             i->wants = VIEW_WANTS_REMOVAL;
