@@ -10,6 +10,8 @@
 #include <cmocka.h>
 
 #include "engine/node/internal.h"
+#include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/vnode_internal.h"
 #include "tests/harness/divide.h"
 #include "tests/harness/group.h"
 #include "tests/harness/load.h"
@@ -250,6 +252,43 @@ static void keys_expire_on_time_while_they_wait_to_be_freed(void **unused)
     end();
 }
 
+/* Returns the vnodes of node 1, whose compaction has begun and gets no turn. */
+static const struct vnode_set *stall_compaction(void)
+{
+    begin(RING_DURABILITY_DISK);
+    world_run(world, 200 * MS);
+    struct vnode_set *set = &world_node(world, 1)->worker[0]->vnodes;
+    const uint64_t count = WORLD_COUNTER(world, 1, disk_snapshots);
+    set->background.piece_ns = UINT64_MAX;
+    node_disk_renew(world_node(world, 1), 0, UINT64_MAX);
+    world_run(world, 200 * MS);
+    assert_non_null(set->disk->save.frozen);
+    assert_int_equal(WORLD_COUNTER(world, 1, disk_snapshots), count);
+    return set;
+}
+
+static void a_comparison_hurries_the_snapshot_in_its_way(void **unused)
+{
+    (void)unused;
+    const struct vnode_set *set = stall_compaction();
+    uint64_t count = WORLD_COUNTER(world, 1, disk_snapshots) + 1;
+    const struct wire_entry mark = {.request = {.operation = WIRE_OP_NOOP, .argument = 1}};
+    vnode_digest_begin(
+        &world_node(world, 1)->worker[0]->vnodes, set->disk->save.frozen->vnode, &mark);
+    assert_true(world_run_until(world, has_snapshots, &count, 500 * MS));
+    end();
+}
+
+static void a_damaged_segment_is_replaced_without_turns(void **unused)
+{
+    (void)unused;
+    const struct journal *journal = stall_compaction()->disk->journal;
+    uint64_t count = WORLD_COUNTER(world, 1, disk_snapshots) + PARTITIONS;
+    node_disk_renew(world_node(world, 1), 0, journal->segment[journal->segments - 1].segment);
+    assert_true(world_run_until(world, has_snapshots, &count, 2000 * MS));
+    end();
+}
+
 TEST_GROUP(background)
 {
     const struct CMUnitTest tests[] = {
@@ -258,6 +297,8 @@ TEST_GROUP(background)
         cmocka_unit_test(a_removed_bucket_is_cleared_in_turns),
         cmocka_unit_test(the_log_is_compacted_in_turns),
         cmocka_unit_test(keys_expire_on_time_while_they_wait_to_be_freed),
+        cmocka_unit_test(a_comparison_hurries_the_snapshot_in_its_way),
+        cmocka_unit_test(a_damaged_segment_is_replaced_without_turns),
     };
     return GROUP_RUN(tests);
 }

@@ -66,6 +66,7 @@ static inline bool pace_is_background(const struct vnode_set *set)
     const struct vnode_frozen *frozen = disk->save.frozen;
     return frozen != NULL && !frozen->is_in_the_way && disk->unbased == 0 &&
            disk->owed < PACE_SLACK / 8 && disk->vnode[frozen->vnode].overruns == 0 &&
+           disk->journal->vnode[frozen->vnode].base[0] >= disk->damaged &&
            !journal_is_nearly_full(disk->journal) && !journal_full(disk->journal) &&
            set->services.store != NULL && !kv_frozen_keep_much(set->services.store);
 }
