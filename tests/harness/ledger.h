@@ -37,10 +37,7 @@ static inline const char *ledger_fault(const struct vnode_set *set)
     }
     if (sum != set->ledger.reserved)
         return "the ledger's sum is wrong";
-    if (set->ledger.spare >= set->chains.vnodes)
-        return "more spare blocks are taken than the store has";
-    return sum > set->service_blocks + set->ledger.spare ? "more is reserved than the store has"
-                                                         : NULL;
+    return sum > set->service_blocks ? "more is reserved than the store has" : NULL;
 }
 
 #endif

@@ -38,8 +38,7 @@ static bool fact_counts(const struct state *state, const struct chain_fact *fact
 
 void leader_note_fact(struct membership *m, uint32_t id, const struct wire_fact *given)
 {
-    if (given->what == WIRE_FACT_KEPT || given->what == WIRE_FACT_KEPT_EPOCH ||
-        given->what == WIRE_FACT_KEPT_COMMIT) {
+    if (given->what == WIRE_FACT_KEPT || given->what == WIRE_FACT_KEPT_EPOCH) {
         recovered_note(m, id, given);
         return;
     }

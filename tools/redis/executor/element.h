@@ -17,8 +17,7 @@ struct element {
     uint64_t hash;
     uint64_t collection; /* a number that stands for it */
     struct torc_bytes name, value;
-    uint32_t removed; /* removals.c's */
-    uint8_t type;     /* enum torc_type: of the collection */
+    uint8_t type; /* enum torc_type: of the collection */
     bool is_wanted, is_known, exists;
 };
 
