@@ -12,14 +12,15 @@
 
 #include <torc/tx.h>
 
-#define TIMEOUT_NS 60000000000ull
+#define TIMEOUT_NS 300000000000ull
 #define LIST_MAX   1000u
+#define FIELDS_MAX 500u /* of a list: in a large hash, each changes pages of its own */
 
 static const struct shape {
     const char *name;
     uint32_t count, per_list, value_bytes;
     bool has_elements;
-} shapes[] = {{"keys", 100000, LIST_MAX, 16, false}, {"elements", 1000000, LIST_MAX, 8, true},
+} shapes[] = {{"keys", 100000, LIST_MAX, 16, false}, {"elements", 1000000, FIELDS_MAX, 8, true},
     {"bytes", 1024, 8, 65536, false}};
 
 static struct torc_client *client;
@@ -35,8 +36,9 @@ static void check(int code, const struct torc_acted *acted)
 {
     if (code != 0)
         errx(1, "%s: %s", torc_strerror(code),
-            acted->status == TORC_STATUS_TOO_LARGE ? torc_tx_limit_text(torc_tx_exceeded(client))
-                                                   : torc_status_text((int)acted->status));
+            torc_tx_exceeded(client) != TORC_TX_LIMIT_NONE
+                ? torc_tx_limit_text(torc_tx_exceeded(client))
+                : torc_status_text((int)acted->status));
 }
 
 /* Returns the list that begins with that action. It is valid until the next call. */

@@ -107,7 +107,7 @@ static struct torc_client *start(void)
         worker[i] = (struct host_worker){.provider = &provider,
             .queue = true,
             .control_fd = eventfd(0, EFD_NONBLOCK),
-            .disk.wake_fd = -1};
+            .disk.wake_fd = eventfd(0, EFD_NONBLOCK)};
         lockstep_must(torc_socket_open(&config, &worker[i].net, error, sizeof error) == 0, error);
         cluster.address[i] = (struct torc_addr){LOOPBACK, torc_socket_port(worker[i].net, 0)};
     }

@@ -40,7 +40,7 @@ cluster:                      # the same on all nodes, with members in the same 
   data_away: 3s               # default; a member that data does not reach, or whose disk hangs, for this long is isolated
   form: auto                  # default; never: nodes with an empty data_dir form no new cluster; set it once the cluster exists
   form_wait: 5s               # default; how long a new cluster waits for all its members
-  transaction_time: 30s       # default; an open transaction that has not committed by then is aborted
+  transaction_time: 5m        # default; an open transaction that has not committed by then is aborted
   compare_every: 1h           # default; the replicas of each partition are compared this often; 0s: only by torc compare
   members:                    # a node that is added later may list only itself and some of the others
                               # address: IPv4, IPv6 or a host name (docs/operating/addresses.md); port: 7400 by default,

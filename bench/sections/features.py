@@ -63,21 +63,17 @@ def queues(bench: Bench) -> Result:
 
 
 def transactions(bench: Bench) -> Result:
-    """transactions beside puts and under contention; large ones beside separate lists"""
+    """transactions beside puts and under contention"""
     seconds = bench.size(1, 0.1)
-    with Torc(bench, bench.size(512, 64), partitions=8) as torc:
+    with Torc(bench, 64, partitions=8) as torc:
         lists = bench.json(f"build/bench/bench-lists {torc.seed} {seconds}")
         alone, crowd = (bench.json(f"build/tests/lab/transfers {torc.seed} {clients} {seconds}") for clients in (1, 50))
-        large = bench.json(f"build/bench/bench-large-transactions {torc.seed} {bench.size(1, 0.011)}")
-    took, ratios = (series(*(one[field] for one in large.values())) for field in ("transaction_s", "ratio"))
     rates, times = (series(*(lists[name][field] for name in ("put", "one_partition", "two_partitions")))
                     for field in ("per_second", "p50_us"))
     return Result(f"**Transactions.** A put / two in one partition / two in two partitions: {rates} per second with 64 "
                   f"in flight, and {times} µs alone.\n"
                   f"Between 10 accounts, one client makes {number(alone['per_second'])} transfers per second, and 50 "
-                  f"make {number(crowd['per_second'])}, each {crowd['fewest']:,} to {crowd['most']:,}.\n"
-                  f"100,000 keys / a million elements / 64 MiB commit in {took} s, which is {ratios} times as long as "
-                  "in separate lists.")
+                  f"make {number(crowd['per_second'])}, each {crowd['fewest']:,} to {crowd['most']:,}.")
 
 
 def large(bench: Bench) -> Result:

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """What an operator plans with: disks, large nodes and large clusters."""
 import re
+import sys
 
-from sections.rig import Bench, Failed, Result, number, output, series, table
+from sections.rig import Bench, Failed, Result, finish, number, output, running, series, table
 
 CONTROL_COLUMNS = ["seconds", "packets", "mb", "sent", "sent_mb", "received", "received_mb", "others", "lost",
                    "leader_ms", "longest_ms"]
@@ -46,13 +47,20 @@ def size_table(said: str) -> str:
     """Of what bench/size prints."""
     larger = said.rpartition("memory.total ")[2]
     steps = re.findall(r"^  ([a-z ]+?) +([\d.]+) +([\d.]+) +([\d.]+)$", larger, re.M)
-    relative = dict(re.findall(r"^  ([a-z ]+?) +([\d.-]+) +[\d.-]+$", larger, re.M))
+    relative = {name: " / ".join(both) for name, *both in
+                re.findall(r"^  ([a-z ]+?) +([\d.-]+) +([\d.-]+)$", larger, re.M)}
     names, *figures = zip(*steps)
     rows = [[name, *row] for name, row in zip(["seconds", "CPU seconds per GB", "bytes written per byte"], figures)]
-    rows.append(["CPU per GB, relative to a tenth of the size", *(relative[name] for name in names)])
+    rows.append(["CPU / bytes, relative to a tenth of the size", *(relative[name] for name in names)])
     return table([f"Nodes of {larger.splitlines()[0]}", *names], rows)
 
 
 def size(bench: Bench) -> Result:
     """restarts, a replacement, divisions, backup and restore at 4 GiB; needs 12 GiB of memory and 28 of disk"""
-    return Result(size_table(output(*bench.words(f"bench/size --memory {bench.size(4096, 276)} build"))))
+    said = ""
+    with running(*bench.words(f"bench/size --memory {bench.size(4096, 276)} build")) as process:
+        for line in process.stdout or ():
+            print(line, end="", file=sys.stderr, flush=True)
+            said += line
+        finish(process)
+    return Result(size_table(said))

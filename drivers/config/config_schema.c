@@ -77,7 +77,7 @@ static const struct config_field cluster_fields[] = {
     {"form", AT(cluster.never_forms), CONFIG_CHOICE, 0, 0, forms, "auto"},
     {"form_wait", AT(cluster.form_wait_ns), CONFIG_DURATION, MSEC, DAY, NULL, "5s"},
     {"compare_every", AT(cluster.compare_ns), CONFIG_DURATION, 0, 365 * DAY, NULL, "1h"},
-    {"transaction_time", AT(cluster.transaction_ns), CONFIG_DURATION, SEC, DAY, NULL, "30s"},
+    {"transaction_time", AT(cluster.transaction_ns), CONFIG_DURATION, SEC, DAY, NULL, "5m"},
     {0},
 };
 static const struct config_field member_fields[] = {

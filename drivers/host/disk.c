@@ -3,7 +3,6 @@
 
 #include <string.h>
 #include <sys/statvfs.h>
-#include <unistd.h>
 
 #include "drivers/host/host.h"
 #include "engine/storage/journal.h"
@@ -34,13 +33,6 @@ void host_disk_ask(struct host_disk_end *end, struct node *node)
     const uint32_t taken = end->disk->ops->submit(end->disk, end->request, end->requests);
     end->requests -= taken;
     memmove(end->request, end->request + taken, end->requests * sizeof *end->request);
-}
-
-void host_disk_woken(const struct host_disk_end *end)
-{
-    uint64_t count;
-    if (read(end->wake_fd, &count, sizeof count) < 0)
-        return; /* another event woke the worker */
 }
 
 void host_disk_lend(struct torc_node *node)

@@ -41,9 +41,6 @@ void host_disk_ask(struct host_disk_end *end, struct node *node);
 void host_disk_watch(struct torc_node *node);
 void host_disk_say(struct torc_node *node, uint32_t worker, const struct node_disk_state *now);
 
-/* After a sleep that wake_fd may have ended. */
-void host_disk_woken(const struct host_disk_end *end);
-
 /* disk_restore.c: replays all workers' logs. Returns 0, or an error with a message in `error`; then
  * the node must not start. */
 int host_disk_restore(struct torc_node *node, char *error, size_t error_bytes);

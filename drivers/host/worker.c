@@ -114,6 +114,16 @@ static bool loop_guest(struct host_worker *worker)
     return rx_count > 0 || worker->burst.tx_used > 0;
 }
 
+/* Empties the eventfd. If only control writes to it, its count mostly saves that system call. */
+static void read_wakes(struct host_worker *worker)
+{
+    eventfd_t count;
+    const bool is_empty = worker->disk.disk == NULL && worker->steer == NULL &&
+                          __atomic_load_n(&worker->wakes, __ATOMIC_ACQUIRE) == worker->wakes_read;
+    if (!is_empty && eventfd_read(worker->disk.wake_fd, &count) == 0)
+        worker->wakes_read += count;
+}
+
 /* Sleeps for as long as the engine needs no step. If a packet ends the sleep, it sleeps at once,
  * since the kernel looks for packets first. Otherwise it first runs some loops without work. */
 static void idle(struct host_worker *worker, bool busy)
@@ -141,7 +151,7 @@ static void idle(struct host_worker *worker, bool busy)
     if (worker->steer != NULL)
         steer_awake(worker->steer, worker->number);
     if (disk.fd >= 0)
-        host_disk_woken(&worker->disk);
+        read_wakes(worker);
     ring_online();
 }
 

@@ -4,23 +4,33 @@
 #include "engine/base/mutant.h"
 #include "engine/wire/control.h"
 
-bool log_tally_add(struct log_tally *tally, unsigned suspect)
+bool log_tally_add(struct log_tally *tally, unsigned suspect, uint64_t last, uint64_t committed)
 {
     tally->reported++;
-    if ((suspect & WIRE_KEPT_DAMAGED) != 0 && !MUTANT(damaged_wins))
+    if ((suspect & WIRE_KEPT_DAMAGED) != 0 && !MUTANT(damaged_wins)) {
+        tally->committed = committed > tally->committed ? committed : tally->committed;
         return false;
+    }
     if ((suspect & WIRE_KEPT_NOTHING) != 0) {
         tally->empty++;
         return false;
     }
+    tally->last = last > tally->last ? last : tally->last;
     tally->torn += (suspect & WIRE_KEPT_TORN) != 0;
     tally->whole += (suspect & WIRE_KEPT_TORN) == 0;
     tally->proven += (suspect & WIRE_KEPT_PROVEN) != 0;
     return true;
 }
 
+bool log_tally_shows_loss(const struct log_tally *tally)
+{
+    return tally->committed > tally->last && !MUTANT(known_loss_resumes);
+}
+
 bool log_tally_suffices(const struct log_tally *tally, const struct state *state, uint32_t place)
 {
+    if (log_tally_shows_loss(tally))
+        return false;
     /* Rule 10b: a stop mark proves a log. */
     if (tally->proven > 0)
         return true;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Rules 10a and 10b: whether the known logs of a chain have all its acknowledged writes. The leader
- * asks this before a chain resumes, and so does a backup from data directories.
+ * Rules 10a, 10b and 10d: whether the known logs of a chain have all its acknowledged writes. The
+ * leader asks this before a chain resumes, and so does a backup from data directories.
  */
 #ifndef CLUSTER_LOG_TALLY_H
 #define CLUSTER_LOG_TALLY_H
@@ -12,10 +12,16 @@
 struct log_tally {
     unsigned reported;
     unsigned empty, torn, whole, proven; /* of them, without damage; proven logs are whole, too */
+    uint64_t last;                       /* the highest entry number of those */
+    uint64_t committed;                  /* the highest commit index in the damaged ones */
 };
 
-/* Counts a member by its enum wire_kept_suspect. True if its log is whole or torn. */
-bool log_tally_add(struct log_tally *tally, unsigned suspect);
+/* Counts a member by its enum wire_kept_suspect, its last entry, and its last readable commit
+ * index. True if its log is whole or torn. */
+bool log_tally_add(struct log_tally *tally, unsigned suspect, uint64_t last, uint64_t committed);
+
+/* Rule 10d: true if a damaged log shows that all others lack committed entries. */
+bool log_tally_shows_loss(const struct log_tally *tally);
 
 /* True if the longest of the whole and torn logs needs no further confirmation. */
 bool log_tally_suffices(const struct log_tally *tally, const struct state *state, uint32_t place);

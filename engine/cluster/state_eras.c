@@ -20,8 +20,9 @@ static void begin_era(struct state *state, uint32_t skipped)
 {
     if (MUTANT(loss_keeps_era))
         return;
-    /* A partition may have entered the next era without a report. */
-    const uint32_t unused = state->eras.reached + 2 + skipped;
+    /* A partition may have entered the next era without a report. The one after that stays
+     * empty, since transactions know a loss by a step of a whole era (T20, T25). */
+    const uint32_t unused = state->eras.reached + 3 + skipped;
     TORC_ASSERT(unused > state->eras.lowest);
     state->eras.lowest = state->eras.reached = unused < WIRE_ERA_MAX ? unused : WIRE_ERA_MAX;
 }

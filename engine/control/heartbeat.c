@@ -195,7 +195,7 @@ static void report(struct membership *m, const struct peer *leader)
             report_large(&reporting);
         m->heartbeat.kept_at_ns = membership_now(m) + RARE_HEARTBEATS * m->config.heartbeat_ns;
         for (uint32_t p = 0; p < m->state.places; p++) {
-            struct wire_fact kept[2];
+            struct wire_fact kept[KEPT_FACTS_MAX];
             const unsigned count = kept_logs_facts(m, p, kept);
             for (unsigned i = 0; i < count; i++)
                 reporting_add(&reporting, &kept[i]);

@@ -97,7 +97,9 @@ struct ring *build_ring(struct membership *m, void *memory);
 
 /* Tells the workers which recovered logs are ahead of their chains. Call it before each ring. */
 void kept_logs_protect(const struct membership *m);
+#define KEPT_FACTS_MAX 3
 /* Fills in what this node reports of its recovered log of a chain. Returns the number of facts. */
-unsigned kept_logs_facts(const struct membership *m, uint32_t place, struct wire_fact fact[2]);
+unsigned kept_logs_facts(
+    const struct membership *m, uint32_t place, struct wire_fact fact[KEPT_FACTS_MAX]);
 
 #endif

@@ -80,7 +80,8 @@ static unsigned suspect_of(
     return suspect == 0 && kept->is_marked && mark_is_current(m) ? WIRE_KEPT_PROVEN : suspect;
 }
 
-unsigned kept_logs_facts(const struct membership *m, uint32_t place, struct wire_fact fact[2])
+unsigned kept_logs_facts(
+    const struct membership *m, uint32_t place, struct wire_fact fact[KEPT_FACTS_MAX])
 {
     const struct state *state = &m->state;
     const uint16_t self = own_slot(m);
@@ -93,11 +94,22 @@ unsigned kept_logs_facts(const struct membership *m, uint32_t place, struct wire
     const struct shared_kept *kept = shared_kept_named(m->control->shared, name);
     fact[0] = (struct wire_fact){
         .partition = name, .what = WIRE_FACT_KEPT, .suspect = (uint8_t)suspect_of(m, place, kept)};
-    if (kept == NULL || (fact[0].suspect & WIRE_KEPT_NOTHING) != 0)
-        return is_awaited ? 1 : 0;
-    fact[0].worker = kept->worker;
-    fact[0].chain_epoch = kept->last;
-    fact[1] = (struct wire_fact){
-        .partition = name, .what = WIRE_FACT_KEPT_EPOCH, .chain_epoch = kept->last_epoch};
-    return is_awaited && state->level >= LEVEL_0_3 ? 2 : 1;
+    const bool has_log = kept != NULL && (fact[0].suspect & WIRE_KEPT_NOTHING) == 0;
+    if (has_log) {
+        fact[0].worker = kept->worker;
+        fact[0].chain_epoch = kept->last;
+    }
+    if (!is_awaited || state->level < LEVEL_0_3)
+        return is_awaited || has_log ? 1 : 0;
+    unsigned count = 1;
+    if (has_log)
+        fact[count++] = (struct wire_fact){
+            .partition = name, .what = WIRE_FACT_KEPT_EPOCH, .chain_epoch = kept->last_epoch};
+    if ((fact[0].suspect & WIRE_KEPT_DAMAGED) != 0) {
+        const bool counts = kept != NULL && kept->last_commit.epoch >= state->chain[place].begun;
+        fact[count++] = (struct wire_fact){.partition = name,
+            .what = WIRE_FACT_KEPT_COMMIT,
+            .chain_epoch = counts ? kept->last_commit.index : 0};
+    }
+    return count;
 }

@@ -85,6 +85,11 @@ void kv_frozen_pace(struct kv_store *kv, uint32_t vnode, bool is_paced);
 /* True while the vnode's snapshot keeps as many blocks as are left, and may need more than these.
  * Reading frees them. */
 bool kv_frozen_is_short(struct kv_store *kv, uint32_t vnode);
+/* True if snapshots use a quarter of the memory for old values, so well before one is short. */
+bool kv_frozen_keep_much(const struct kv_store *kv);
+
+/* True if a TIME entry would free more than a few items. It is an estimate: replicas may differ. */
+bool kv_many_are_due(const struct kv_store *kv, uint32_t vnode, uint64_t time_ms);
 /* Returns the share of `whole` that corresponds to what frozen_done has passed. */
 uint32_t kv_frozen_progress(struct kv_store *kv, uint32_t vnode, uint32_t whole);
 

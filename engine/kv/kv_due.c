@@ -16,6 +16,8 @@
 #include "engine/kv/kv_change.h"
 #include "engine/kv/tx/kv_actions.h"
 
+#define KV_DUE_MANY 16u /* home buckets */
+
 static bool kv_due_before(const struct kv_due *one, const struct kv_due *other)
 {
     if (one->expiry != other->expiry || MUTANT(due_in_any_order))
@@ -70,17 +72,23 @@ void kv_puts_end(struct kv_store *kv)
         kv_due_look(kv, kv->stale[--kv->stale_count]);
 }
 
-__attribute__((noinline)) void kv_due_look_later(struct kv_store *kv, const struct kv_bucket *home)
+void kv_due_prefetch(const struct kv_store *kv, const struct kv_bucket *home)
 {
     const uint32_t number = (uint32_t)(home - kv->home), own = number % kv->homes;
-    if (kv->stale_count == KV_STALE_MAX)
-        kv_puts_end(kv);
-    kv->stale[kv->stale_count++] = home;
     for (uint32_t i = 0; i < KV_BUCKET_SLOTS && home->tag[i] != 0; i++)
         __builtin_prefetch(&kv_bucket_item(kv, home, i)->key_bytes);
     __builtin_prefetch(kv_bucket_next(kv, home));
     for (uint32_t round = 1; round <= 3; round++)
         __builtin_prefetch(&kv->due_first[number - own + ((own + kv->homes) >> round)], 1);
+}
+
+__attribute__((noinline, flatten)) void kv_due_look_later(
+    struct kv_store *kv, const struct kv_bucket *home)
+{
+    if (kv->stale_count == KV_STALE_MAX)
+        kv_puts_end(kv);
+    kv->stale[kv->stale_count++] = home;
+    kv_due_prefetch(kv, home);
 }
 
 /* Remains win the tournament, and hide the first key. So its expiry is noted before they enter. */
@@ -140,6 +148,35 @@ struct kv_due kv_due_next(const struct kv_store *kv, uint32_t vnode, struct kv_b
             *home = &kv->home[number];
     }
     return next;
+}
+
+/* Counts a segment's home buckets in which a key is due, up to KV_DUE_MANY. */
+static uint32_t kv_due_homes(const struct kv_store *kv, size_t segment, uint64_t time_ms)
+{
+    uint32_t count = 0, match = 1;
+    do {
+        const uint32_t winner = kv_due_winner(kv->homes, &kv->due_first[segment], match);
+        const bool is_due = winner != 0 && kv->due[segment + winner - 1].expiry - 1 < time_ms;
+        if (is_due && match < kv->homes) {
+            match *= 2;
+            continue;
+        }
+        count += is_due;
+        match = (match + 1) >> __builtin_ctz(match + 1); /* the next subtree to the right */
+    } while (match != 1 && count < KV_DUE_MANY);
+    return count;
+}
+
+bool kv_many_are_due(const struct kv_store *kv, uint32_t vnode, uint64_t time_ms)
+{
+    const struct kv_segments *segments = &kv->segments[vnode];
+    const uint32_t count = (uint32_t)segments->count << (segments->split != 0);
+    uint32_t homes = 0;
+    for (uint32_t i = 0; i < count && homes < KV_DUE_MANY && kv->expiring[vnode] >= KV_DUE_MANY;
+         i++)
+        homes +=
+            kv_due_homes(kv, (size_t)(i == 0 ? vnode : segments->segment[i]) * kv->homes, time_ms);
+    return homes >= KV_DUE_MANY || kv->hidden[vnode].remains != 0;
 }
 
 uint64_t kv_keys_due(const struct kv_store *kv, uint32_t vnode)

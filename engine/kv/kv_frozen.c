@@ -314,6 +314,14 @@ bool kv_frozen_is_short(struct kv_store *kv, uint32_t vnode)
     return frozen->units >= left && frozen->may_keep > left;
 }
 
+bool kv_frozen_keep_much(const struct kv_store *kv)
+{
+    uint64_t units = 0;
+    for (uint32_t i = 0; i < TORC_FROZEN_MOST; i++)
+        units += kv->frozen[i].units;
+    return units >= kv->kept_max / 4;
+}
+
 uint32_t kv_frozen_progress(struct kv_store *kv, uint32_t vnode, uint32_t whole)
 {
     const struct kv_frozen *frozen = kv_frozen_of(kv, vnode);

@@ -165,6 +165,7 @@ uint32_t kv_end_one(struct kv_store *kv, uint32_t vnode, uint64_t time_ms, uint6
         kv->due_floor[vnode] = due.expiry != 0 ? due.expiry : UINT64_MAX;
         return 0;
     }
+    kv_due_prefetch(kv, home);
     const struct kv_slot slot = kv_slot_of(kv, home, due.serial);
     const struct kv_item *item = kv_slot_item(kv, slot);
     if (TORC_UNLIKELY(kv_item_kind(item) == KV_KIND_REMAINS)) {

@@ -621,6 +621,8 @@ void kv_due_drop(struct kv_store *kv, uint32_t vnode, struct kv_bucket *home, ui
 void kv_due_look(struct kv_store *kv, const struct kv_bucket *home);
 /* The same, but it only prefetches, and kv_puts_end does the rest. */
 void kv_due_look_later(struct kv_store *kv, const struct kv_bucket *home);
+/* Starts loading what kv_due_look reads. */
+void kv_due_prefetch(const struct kv_store *kv, const struct kv_bucket *home);
 /* Call when the vnode is empty, after kv_due_look on each of its home buckets. */
 void kv_due_clear(struct kv_store *kv, uint32_t vnode);
 /* Returns the item that expires next (expiry 0: none), and sets *home unless `home` is NULL. */

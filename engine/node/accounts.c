@@ -141,6 +141,24 @@ static uint64_t rate_wait_ns(
     return 0;
 }
 
+/* T26: a stage that has to wait still shows that its client is alive. The frame may be a first
+ * fragment, which nothing has checked. */
+static __attribute__((noinline)) void keep_lease(struct worker *worker,
+    const struct account *account, const struct wire_frame *frame, uint64_t wait_ns)
+{
+    const struct wire_request *request = wire_request_of(frame);
+    struct wire_tx_name name;
+    if (request == NULL || request->operation != WIRE_OP_COMMIT)
+        return;
+    const uint8_t *flags = wire_request_key(request) + request->key_bytes;
+    if (flags + 1 + sizeof name > (const uint8_t *)frame + frame->length ||
+        (*flags & WIRE_PART_OPEN) == 0)
+        return;
+    memcpy(&name, flags + 1, sizeof name);
+    if (name.account == account->id)
+        resolver_met_delay(&worker->vnodes, &name, wait_ns);
+}
+
 struct lists_accounts accounts_of_lists(struct worker *worker)
 {
     return (struct lists_accounts){
@@ -175,10 +193,11 @@ const struct wire_frame *accounts_admit(struct worker *worker, const struct acco
     if (admitted == NULL)
         return refuse(worker, account, frame, from, ACCOUNT_REFUSED_key, 0);
     const uint64_t wait_ns = account->rate != 0 ? rate_wait_ns(worker, account, frame) : 0;
-    if (wait_ns != 0)
-        return refuse(worker, account, frame, from, ACCOUNT_REFUSED_rate,
-            (uint32_t)(wait_ns / 1000) + RATE_DELAY_US);
-    return admitted;
+    if (wait_ns == 0)
+        return admitted;
+    keep_lease(worker, account, frame, wait_ns);
+    return refuse(worker, account, frame, from, ACCOUNT_REFUSED_rate,
+        (uint32_t)(wait_ns / 1000) + RATE_DELAY_US);
 }
 
 bool accounts_may_ask_control(

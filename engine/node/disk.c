@@ -55,9 +55,12 @@ void node_set_disk_free(struct node *node, unsigned worker, uint64_t bytes)
 
 void node_disk_renew(struct node *node, unsigned worker, uint64_t segment)
 {
-    const struct vnode_disk *disk = node->worker[worker]->vnodes.disk;
-    if (disk != NULL)
-        journal_renew(disk->journal, segment);
+    struct vnode_disk *disk = node->worker[worker]->vnodes.disk;
+    if (disk == NULL)
+        return;
+    journal_renew(disk->journal, segment);
+    if (segment != UINT64_MAX)
+        disk->damaged = disk->journal->renew;
 }
 
 bool node_stop_mark(const struct node *node, struct torc_disk_stop *stop)

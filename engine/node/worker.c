@@ -540,6 +540,7 @@ void worker_step(struct worker *worker, struct torc_burst *burst)
     vnode_time(&worker->vnodes, &burst->wake_ns);
     if (now_ns >= worker->next_scan_ns) {
         worker_scan(worker, now_ns);
+        background_wake(&worker->vnodes.background, &burst->wake_ns);
         if (worker->next_scan_ns < burst->wake_ns)
             burst->wake_ns = worker->next_scan_ns;
     }

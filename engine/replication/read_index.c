@@ -8,6 +8,7 @@
 
 #include "engine/base/assert.h"
 #include "engine/base/mutant.h"
+#include "engine/replication/send/packet.h"
 #include "engine/replication/vnode_internal.h"
 
 static void wait_free(struct vnode_set *set, uint16_t number)
@@ -52,19 +53,36 @@ void vnode_waits_refuse(struct vnode_set *set, uint32_t vnode, uint16_t status)
     }
 }
 
+/* Sends a request or reply of `bytes`. It shares a packet with the step's entries and commit
+ * indexes, unless those wait, or the link needs a datagram to measure its round trip. */
+static void index_send(struct vnode_set *set, uint32_t vnode, uint32_t to,
+    enum wire_frame_type type, const void *message, uint32_t bytes)
+{
+    struct chain_set *chains = &set->chains;
+    struct vnode_datagram datagram = {.tx = NULL};
+    struct wire_frame *frame = NULL;
+    if (to == CHAIN_NO_LINK)
+        return;
+    struct link *link = &chains->link[to];
+    if (link->path_ns != 0 && chains->now_ns - link->path_since_ns < LINK_PATH_NS)
+        frame = chain_add_unreliable(chains, link, &chains->chain[vnode], type, bytes);
+    if (frame == NULL)
+        frame = vnode_datagram_start(set, vnode, to, type, bytes, &datagram);
+    if (frame == NULL)
+        return;
+    memcpy(frame + 1, (const uint8_t *)message + sizeof *frame, bytes - sizeof *frame);
+    if (datagram.tx != NULL)
+        vnode_datagram_send(set, &datagram);
+}
+
 /* Sends the newest read index request. */
 static void waits_send(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode *state = &set->vnode[vnode];
-    struct vnode_datagram datagram;
     state->read_ns =
         set->chains.now_ns + vnode_patience_ns(set, state->tail_link, VNODE_READ_WAIT_NS);
-    struct wire_read_index_request *ask = vnode_datagram_start(
-        set, vnode, state->tail_link, WIRE_FRAME_READ_INDEX_REQUEST, sizeof *ask, &datagram);
-    if (ask == NULL)
-        return;
-    ask->number = state->read_asked;
-    vnode_datagram_send(set, &datagram);
+    const struct wire_read_index_request ask = {.number = state->read_asked};
+    index_send(set, vnode, state->tail_link, WIRE_FRAME_READ_INDEX_REQUEST, &ask, sizeof ask);
 }
 
 static void waits_ask_next(struct vnode_set *set, uint32_t vnode)
@@ -145,27 +163,20 @@ enum chain_result vnode_read_index_request(
     struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_read_index_request *ask)
 {
     const struct chain *chain = &set->chains.chain[vnode];
-    struct vnode_datagram datagram;
     if (!chain_is_tail(chain) || (chain->special & CHAIN_CLOSED) != 0) {
         COUNT(set->counters->drop_not_neighbour);
         return CHAIN_TAKEN;
     }
     chain_hurry_all(&set->chains);
-    struct wire_read_index_reply *reply = vnode_datagram_start(
-        set, vnode, from, WIRE_FRAME_READ_INDEX_REPLY, sizeof *reply, &datagram);
-    if (reply == NULL)
-        return CHAIN_TAKEN;
-    reply->number = ask->number;
-    reply->committed = chain->committed;
+    struct wire_read_index_reply reply = {.number = ask->number, .committed = chain->committed};
     if ((set->vnode[vnode].gave_up != 0 && !MUTANT(gave_up_reads)) ||
         (!vnode_lease_in_force(set) && !MUTANT(word_without_lease)))
-        reply->status = TORC_STATUS_NO_LEASE;
+        reply.status = TORC_STATUS_NO_LEASE;
     else if (!chain_is_ready(&set->chains, vnode) && !MUTANT(word_unsettled))
-        reply->status = TORC_STATUS_SETTLING;
+        reply.status = TORC_STATUS_SETTLING;
     else
-        reply->status = TORC_STATUS_OK;
-    reply->reserved = 0;
-    vnode_datagram_send(set, &datagram);
+        reply.status = TORC_STATUS_OK;
+    index_send(set, vnode, from, WIRE_FRAME_READ_INDEX_REPLY, &reply, sizeof reply);
     COUNT(set->counters->read_words);
     return CHAIN_TAKEN;
 }

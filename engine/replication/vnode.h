@@ -15,6 +15,7 @@
 
 #include "engine/base/durations.h"
 #include "engine/base/mutant.h"
+#include "engine/replication/background.h"
 #include "engine/replication/burst.h"
 #include "engine/replication/chain.h"
 #include "engine/replication/failing.h"
@@ -89,6 +90,8 @@ struct vnode {
     uint64_t expects_ns; /* until when */
     uint32_t expects;    /* the highest quota of a ring that no entry has brought yet; 0: none */
     bool fell_early;     /* an entry has lowered the quota, and no ring has had that one since */
+    /* background.c */
+    bool awaits_turn;
     /* limits_need.c */
     uint32_t needs;    /* the quota under which the recent writes would have fitted; 0: all did */
     uint64_t needs_ns; /* when the last one did not */
@@ -123,8 +126,9 @@ struct vnode_frozen {
     uint32_t vnode;
     uint8_t for_whom; /* enum vnode_frozen_for */
     bool thawing;
-    bool delta; /* of the service's state, only changes since the joiner's state are read */
-    bool ended; /* a scan's last piece was sent */
+    bool is_in_the_way; /* another snapshot waits for its vnode or its slot */
+    bool delta;         /* of the service's state, only changes since the joiner's state are read */
+    bool ended;         /* a scan's last piece was sent */
     struct torc_cursor asked; /* where the joiner's last request began */
     /* What is left of the joiner's last request. */
     uint16_t owed;      /* pieces */
@@ -213,6 +217,7 @@ struct vnode_wait {
 struct ledger {
     uint64_t reserved;                 /* by all vnodes, and for the division */
     uint64_t division;                 /* for the replay of a division */
+    uint64_t spare;                    /* what of `reserved` is in the store's spare blocks */
     uint64_t counted_ns;               /* when all vnodes were last counted */
     uint64_t short_since_ns, short_ns; /* when it first and last asked for lower quotas */
     bool is_open;                      /* else limits_level2.c decides */
@@ -305,6 +310,7 @@ struct vnode_set {
     struct backlog backlog[BACKLOGS];
     uint64_t join_stall_ns; /* writers wait no longer for a joiner that makes no progress */
     struct ledger ledger;
+    struct background background;
 };
 
 /* True if this node may answer linearizable reads now (rule 6): see worker_read_lease. */
@@ -405,6 +411,9 @@ void vnode_slots_init(struct vnode_set *set, uint32_t vnodes);
 /* Sets the quota that vnodes of a class have before their first LIMITS entry. It comes from the
  * ring, since the configurations of nodes may differ. 0: the ring does not know it. */
 void vnode_limits_first(struct vnode_set *set, uint16_t class, uint64_t blocks);
+/* At a head: appends the next entry by which a cache evicts down to a lower quota, in its turn.
+ * False: it needs none. */
+bool vnode_limits_shrink(struct vnode_set *set, uint32_t vnode);
 /* Call for each new ring, once it is adopted. */
 void vnode_limits_note_ring(struct vnode_set *set);
 
@@ -536,6 +545,9 @@ static inline void vnode_time(struct vnode_set *set, uint64_t *wake_ns)
     if (TORC_UNLIKELY(set->due_ms != UINT64_MAX))
         vnode_time_look(set, wake_ns);
 }
+
+/* At a head: appends a TIME entry if keys or remains are due; if they are many, in its turn. */
+void vnode_free_expired(struct vnode_set *set, uint32_t vnode);
 
 /* ---- digest.c ---- */
 

@@ -280,6 +280,7 @@ void vnode_tidy(struct vnode_set *set, uint64_t *wake_ns)
         vnode_feed_timer(set);
         vnode_digest_timer(set);
         vnode_pause_timer(set);
+        background_timer(set);
     }
     uint64_t wake = set->clear_first != VNODE_NONE ? set->chains.now_ns : set->join_ns;
     if (set->chains.timed_ns < wake)

@@ -95,6 +95,11 @@ struct shared_transfer {
  * step; later its worker alone sets `is_present` to 0, once it takes part in a chain or is dropped.
  */
 struct shared_kept {
+    /* Rule 10d: the commit index in its last readable record, also behind damage or without a
+     * snapshot, and an epoch in which that record's chain existed. */
+    struct shared_commit {
+        uint64_t index, epoch;
+    } last_commit;
     uint64_t last;       /* number of the last entry */
     uint64_t last_epoch; /* its chain epoch */
     uint64_t committed;  /* the commit index on disk */

@@ -148,11 +148,12 @@ enum wire_fact_what {
     WIRE_FACT_PLACES = 10,   /* the sender has memory for `partition` partitions of all classes */
     WIRE_FACT_PREPARED =
         12, /* the sender obeys the stage of settings that began in `chain_epoch` */
-    WIRE_FACT_KEPT_EPOCH = 13, /* behind a KEPT, at level 3: the epoch of its last entry */
-    WIRE_FACT_ERA = 20,        /* a vnode of the sender has reached the era `partition` (eras.h) */
-    WIRE_FACT_SCANNED = 24,    /* from the tail, at level 3: a frozen scan reads the partition */
-    WIRE_FACT_LARGE = 25,      /* from the head, at level 3: the partition is due for a division.
-                                  `chain_epoch` has its blocks in the upper half */
+    WIRE_FACT_KEPT_EPOCH = 13,  /* behind a KEPT, at level 3: the epoch of its last entry */
+    WIRE_FACT_KEPT_COMMIT = 14, /* the same, of a damaged log: its last readable commit index */
+    WIRE_FACT_ERA = 20,         /* a vnode of the sender has reached the era `partition` (eras.h) */
+    WIRE_FACT_SCANNED = 24,     /* from the tail, at level 3: a frozen scan reads the partition */
+    WIRE_FACT_LARGE = 25,       /* from the head, at level 3: the partition is due for a division.
+                                   `chain_epoch` has its blocks in the upper half */
 };
 /* What is known of a recovered log: bits of wire_fact.suspect. */
 enum wire_kept_suspect {

@@ -244,7 +244,9 @@ static bool has_enough_logs(const struct directories *all, uint32_t place)
         if (!node->replica[place].exists || !is_member(state, place, node) || is_counted[slot])
             continue;
         is_counted[slot] = true;
-        (void)log_tally_add(&tally, suspect_of(&node->replica[place].log, &state->member[slot]));
+        const struct node_salvaged *log = &node->replica[place].log;
+        (void)log_tally_add(
+            &tally, suspect_of(log, &state->member[slot]), log->last, log->committed);
     }
     return log_tally_suffices(&tally, state, place);
 }

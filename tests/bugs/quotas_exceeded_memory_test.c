@@ -149,6 +149,25 @@ static void a_first_snapshot_follows_the_commits_that_made_room(void **unused)
     world_destroy(world);
 }
 
+static void empty_vnodes_take_no_memory_from_a_snapshot_at_a_start(void **unused)
+{
+    (void)unused;
+    struct hand hand[PARTITIONS];
+    struct world *world = with_fixed_quota(hand, 1, FIRST);
+    for (unsigned key = 0; key < FIRST / VALUE_BLOCKS; key++)
+        assert_int_equal(write_key(&hand[0], 0, WIRE_OP_PUT, key), TORC_STATUS_OK);
+    node_disk_renew(world_node(world, 1), 0, UINT64_MAX);
+    world_run(world, 100 * MS);
+    world_kill(world, 1);
+    world->node[1].config.store_blocks = FIRST - PARTITIONS;
+    assert_int_equal(start_with(world, 1), -TORC_ENOMEM);
+    world_kill(world, 1);
+    world->node[1].config.store_blocks = FIRST;
+    assert_int_equal(start_with(world, 1), 0);
+    assert_int_equal(node_restore_report(world_node(world, 1))->entries, 0);
+    world_destroy(world);
+}
+
 /* Each value has the bytes of 235 blocks, and needs 251. */
 static void a_value_needs_more_memory_than_its_length(void **unused)
 {
@@ -206,6 +225,23 @@ static void a_snapshot_leaves_memory_for_the_quotas_of_the_ring(void **unused)
     world_destroy(world);
 }
 
+/* A chain has outgrown the low quota with which its joiner was admitted. The leader then raises the
+ * ring's quota to what the chain uses, without asking for room. */
+static void a_raise_in_the_ring_makes_no_room_for_a_snapshot(void **unused)
+{
+    (void)unused;
+    struct hand hand[PARTITIONS];
+    struct world *world = with_fixed_quota(hand, 1, FIRST);
+    struct vnode_set *set = &world_node(world, 1)->worker[0]->vnodes;
+    put_one_each(hand);
+    vnode_limits_set(set, set->by_place[0], 1);
+    set->service_blocks = (PARTITIONS - 1) * FIRST + VALUE_BLOCKS;
+    assert_true(vnode_limits_snapshot_fits(set, set->by_place[0]));
+    set->service_blocks--;
+    assert_false(vnode_limits_snapshot_fits(set, set->by_place[0]));
+    world_destroy(world);
+}
+
 /* The worker has promised too much, and gets memory back only from vnodes that have joined. */
 static void a_vnode_does_not_wait_for_memory_that_it_has(void **unused)
 {
@@ -238,6 +274,8 @@ TEST_GROUP(quotas_exceeded_memory)
         cmocka_unit_test(a_higher_quota_counts_before_it_is_committed),
         cmocka_unit_test(a_snapshot_leaves_memory_for_the_quotas_of_the_ring),
         cmocka_unit_test(a_vnode_does_not_wait_for_memory_that_it_has),
+        cmocka_unit_test(a_raise_in_the_ring_makes_no_room_for_a_snapshot),
+        cmocka_unit_test(empty_vnodes_take_no_memory_from_a_snapshot_at_a_start),
     };
     return GROUP_RUN(tests);
 }

@@ -79,6 +79,13 @@ static void they_do_not_wait_while_reads_ask_the_tail(void **state)
     assert_in_range(outcome.longest_ns, 20 * US, 50 * US);
 }
 
+static void read_indexes_share_their_packets(void **state)
+{
+    (void)state;
+    const struct outcome outcome = steady((struct world_config){.class.window = 256}, 5 * US, 50);
+    assert_in_range(100 * outcome.packets / outcome.calls, 300, 430); /* 439 with their own */
+}
+
 static void a_new_session_takes_writes_at_once(void **state)
 {
     (void)state;
@@ -99,6 +106,7 @@ TEST_GROUP(commits)
         cmocka_unit_test(they_do_not_wait_until_a_small_window_is_full),
         cmocka_unit_test(they_do_not_wait_until_a_small_credit_is_used_up),
         cmocka_unit_test(they_do_not_wait_while_reads_ask_the_tail),
+        cmocka_unit_test(read_indexes_share_their_packets),
         cmocka_unit_test(a_new_session_takes_writes_at_once),
     };
     return GROUP_RUN(tests);

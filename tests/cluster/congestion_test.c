@@ -2,6 +2,7 @@
  *
  * Clients, links and joiners behind a switch whose ports are slow and have short queues.
  */
+#include "drivers/disk/sim.h"
 #include "drivers/net/sim/sim.h"
 #include "engine/node/internal.h"
 #include "tests/harness/durable.h"
@@ -123,6 +124,52 @@ static void clients_and_links_slow_down_for_marks_alone(void **state)
     world_destroy(world);
 }
 
+/* Syncs take 1 ms, and every 40 ms a disk stalls for stall_ns. */
+static struct client_counters write_to_disks(uint64_t stall_ns, uint32_t buffer_bytes)
+{
+    struct world *world = world_create(&(struct world_config){.seed = 1,
+        .nodes = 3,
+        .partitions = 6,
+        .claim = TORC_CLAIM_SPREAD,
+        .heartbeat_ns = 50 * MS,
+        .lease_ns = 1000 * MS,
+        .large_logs = true,
+        .class = {.durability = RING_DURABILITY_DISK,
+            .window = 256,
+            .session_window = 64,
+            .kv_blocks = 2000},
+        .port_mbit = buffer_bytes != 0 ? 50 : 0,
+        .port_buffer_bytes = buffer_bytes});
+    assert_true(world_serving(world, 20000 * MS));
+    for (unsigned id = 1; id <= 3; id++)
+        disk_sim_mend(world_disk(world, id), MS);
+    struct load *load = load_create(world, &(struct load_config){.clients = 1,
+                                               .keys = 150,
+                                               .value_bytes = 700,
+                                               .only_puts = true,
+                                               .operations = 3000,
+                                               .in_flight = 64,
+                                               .deadline_ns = 5000 * MS});
+    for (unsigned round = 0; !load_run(load, 40 * MS); round++) {
+        assert_true(round < 1000);
+        disk_sim_sick(world_disk(world, 1 + round % 3), world_now_ns(world) + stall_ns, 0);
+    }
+    assert_int_equal(load_counts(load).done, 3000);
+    const struct client_counters counters = *load_client_counters(load, 0);
+    load_destroy(load);
+    world_destroy(world);
+    return counters;
+}
+
+static void a_client_slows_down_for_loss_but_not_for_slow_syncs(void **state)
+{
+    (void)state;
+    const struct client_counters stalled = write_to_disks(25 * MS, 0);
+    assert_in_range(stalled.timeouts, 100, 10000);
+    assert_int_equal(stalled.congested, 0);
+    assert_in_range(write_to_disks(0, 8000).congested, 3, 1000);
+}
+
 static bool is_whole(struct world *world, void *context)
 {
     (void)context;
@@ -181,6 +228,7 @@ TEST_GROUP(congestion)
         cmocka_unit_test(no_call_starves_if_nodes_also_pause),
         cmocka_unit_test(marks_keep_the_queues_short),
         cmocka_unit_test(clients_and_links_slow_down_for_marks_alone),
+        cmocka_unit_test(a_client_slows_down_for_loss_but_not_for_slow_syncs),
         cmocka_unit_test(a_joiner_requests_what_its_port_can_queue),
         cmocka_unit_test(neighbours_share_a_workers_credit),
     };

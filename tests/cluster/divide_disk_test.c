@@ -200,7 +200,7 @@ static bool has_divided(struct world *world, void *set)
 struct parent_log {
     const struct membership *member;
     uint32_t place;
-    struct wire_fact fact[2];
+    struct wire_fact fact[KEPT_FACTS_MAX];
 };
 
 static bool is_reported(struct world *world, void *context)

@@ -352,6 +352,40 @@ static void halves_that_exceed_their_parent_vote_before_they_write(void **state)
     world_destroy(world);
 }
 
+/* Two small keys share a block until each goes to a half of its own. */
+static void the_halves_of_a_block_fit_a_full_worker(void **state)
+{
+    (void)state;
+    struct world *world =
+        new_world((struct world_config){.nodes = 1, .replicas = 1, .partitions = 1, .places = 2});
+    struct vnode_set *set = set_of(world, 1);
+    struct hand hand;
+    fill(&hand, world, 0, 0);
+    for (unsigned is_upper = 0; is_upper < 2; is_upper++) {
+        char key[16];
+        divide_key(is_upper, 0, key);
+        hand_send(&hand, 0, 0, WIRE_OP_PUT, ++hand.number, key, "v", 0);
+        assert_int_equal(hand_wait(&hand, hand.number, 100 * MS).status, TORC_STATUS_OK);
+    }
+    const uint64_t store = set->service_blocks;
+    assert_int_equal(divide_ask_one(world, 0).status, TORC_STATUS_OK);
+    vnode_limits_set(set, set->by_place[0], WIRE_LIMITS_FINE | 1);
+    ledger_count(set, set->by_place[0]);
+    set->service_blocks = 1;
+    world_watch(world, check, world);
+    divide_await_step(world, 1, VNODE_DIVISION_DONE);
+    assert_int_equal(set->ledger.reserved, 2);
+    assert_true(vnode_limits_all_fit(set));
+    /* A start asks this of resting vnodes, before it knows the level. */
+    vnode_limits_rest(set, set->division->parent);
+    assert_true(level2_all_fit(set));
+    vnode_limits_wake(set, set->division->parent);
+    set->service_blocks = store;
+    divide_await_end(world);
+    assert_int_equal(set->ledger.spare, 0);
+    world_destroy(world);
+}
+
 TEST_GROUP(ledger)
 {
     const struct CMUnitTest tests[] = {
@@ -368,6 +402,7 @@ TEST_GROUP(ledger)
         cmocka_unit_test(other_chains_make_room_if_one_keeps_its_quota),
         cmocka_unit_test(a_head_with_less_memory_takes_the_quota_that_fits_at_once),
         cmocka_unit_test(halves_that_exceed_their_parent_vote_before_they_write),
+        cmocka_unit_test(the_halves_of_a_block_fit_a_full_worker),
     };
     return GROUP_RUN(tests);
 }

@@ -187,6 +187,43 @@ static void each_action_counts_for_the_rate(void **state)
     finish(caller);
 }
 
+/* Its HOLD uses up the rate for three leases. */
+static void a_lease_outlasts_the_wait_for_the_rate(void **state)
+{
+    (void)state;
+    static struct torc_action many[600];
+    uint8_t row[4000]; /* for several fragments */
+    uint16_t id;
+    struct caller *caller = start(ALL, 100, &id);
+    struct wire_part part = {.flags = WIRE_PART_NAMED | WIRE_PART_OPEN | WIRE_PART_NO_VERSIONS,
+        .name = {.life = 7, .account = id, .voids = WIRE_VOIDS_OPEN | 1},
+        .anchor.key = TORC_TEXT("my/k")};
+    caller->timeout_ns = 20000 * MS;
+    for (size_t i = 0; i < 600; i++)
+        many[i] = (struct torc_action){.verb = TORC_DO_PUT, .key = part.anchor.key};
+    for (unsigned keys = 1; keys < 500; keys *= 400) {
+        struct wire_writer writer = {.out = row, .capacity = sizeof row};
+        part.name.number++;
+        struct wire_part stage = part;
+        stage.stage = WIRE_STAGE_BEGIN;
+        caller_begin_part(caller, WIRE_OP_COMMIT, stage, NULL, 0);
+        assert_int_equal(caller_await(caller), TORC_STATUS_OK);
+        const uint64_t begun_ns = world_now_ns(caller->world);
+        caller_begin_part(caller, WIRE_OP_HOLD, part, many, 600);
+        assert_int_equal(caller_await(caller), TORC_STATUS_OK);
+        for (unsigned i = 0; i < keys; i++)
+            wire_key_put(&writer, part.anchor);
+        stage.stage = WIRE_STAGE_DECIDE;
+        stage.held = (struct torc_bytes){row, writer.bytes};
+        caller_begin_part(caller, WIRE_OP_COMMIT, stage, NULL, 0);
+        assert_int_equal(caller_await(caller), TORC_STATUS_OK);
+        assert_true(world_now_ns(caller->world) - begun_ns > 5000 * MS);
+        caller_finds(caller, "my/k", "");
+        world_run(caller->world, 500 * MS);
+    }
+    finish(caller);
+}
+
 /* Fills the buffer three times. What is still there is whole, and only its account finds it. */
 static void results_are_kept_for_their_account(void **state)
 {
@@ -225,6 +262,7 @@ TEST_GROUP(lists_accounts)
         cmocka_unit_test(a_repeated_list_that_is_forbidden_is_refused),
         cmocka_unit_test(an_account_that_only_reads_reads_many_keys),
         cmocka_unit_test(each_action_counts_for_the_rate),
+        cmocka_unit_test(a_lease_outlasts_the_wait_for_the_rate),
         cmocka_unit_test(results_are_kept_for_their_account),
     };
     return GROUP_RUN(tests);

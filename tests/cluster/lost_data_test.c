@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/cluster/state.h"
+#include "engine/node/internal.h"
 #include "engine/ring/image.h"
 #include "engine/wire/eras.h"
 #include "tests/harness/actor.h"
@@ -146,7 +147,7 @@ static void one_record_cannot_use_up_the_eras(void **state)
     start(RING_DURABILITY_MEMORY);
     (void)put_scratch(WIRE_RESTORED_MAX);
     lose_scratch();
-    assert_int_equal(put_scratch(0) / WIRE_ERA_VERSIONS, 2);
+    assert_int_equal(put_scratch(0) / WIRE_ERA_VERSIONS, 3);
 }
 
 static void a_lock_that_was_lost_guards_no_commit(void **state)
@@ -312,12 +313,35 @@ static void a_hold_that_was_dropped_is_not_acknowledged(void **state)
     assert_int_equal(actor->acted.outcome, TORC_OUTCOME_UNKNOWN);
 }
 
+/* The key is held in an era whose report does not reach the leader before the loss. */
+static void nor_is_one_of_an_unreported_era(void **state)
+{
+    (void)state;
+    start(RING_DURABILITY_DISK);
+    for (unsigned id = 1; id <= config.nodes; id++) /* reports have only the lower half */
+        world_node(world, id)->shared.worker[0].era = UINT64_C(1) << 32;
+    caller_begin(other, (struct client_call){.operation = WIRE_OP_PUT,
+                            .key = "k",
+                            .key_bytes = 1,
+                            .flags = WIRE_RESTORES,
+                            .argument = 2 * WIRE_ERA_VERSIONS - 1000});
+    assert_int_equal(caller_await(other), TORC_STATUS_OK);
+    withheld = WIRE_OP_END;
+    actor_begin_list(actor, put_both, 2);
+    world_run(world, 50 * MS);
+    assert_int_equal(world_newest(world)->eras.reached, 0);
+    lose_scratch();
+    caller_finds(other, "k", "");
+    withheld = 0;
+    assert_int_equal(actor_await(actor), TORC_STATUS_UNKNOWN_SESSION);
+}
+
 static void the_status_warns_before_the_eras_end(void **state)
 {
     (void)state;
     start(RING_DURABILITY_MEMORY);
     assert_false(health_has(world, HEALTH_CLUSTER, CONDITION(losses_near_limit)));
-    for (unsigned id = 1; id <= config.nodes; id++) { /* in place of 30,000 losses */
+    for (unsigned id = 1; id <= config.nodes; id++) { /* in place of 20,000 losses */
         struct state *own = (struct state *)world_state(world, id);
         own->eras.lowest = own->eras.reached = 60000;
     }
@@ -341,6 +365,7 @@ TEST_GROUP(lost_data)
         TEST(that_wait_ends_at_the_deadline),
         TEST(that_wait_can_be_settled),
         TEST(a_hold_that_was_dropped_is_not_acknowledged),
+        TEST(nor_is_one_of_an_unreported_era),
     };
     return GROUP_RUN(tests);
 }

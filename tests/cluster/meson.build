@@ -16,6 +16,8 @@ test_cluster = executable('test-cluster', cluster_sources, dependencies: [cluste
 foreach name : cluster_groups
   test('cluster-' + name, test_cluster, args: name, suite: 'cluster', timeout: name == 'damage' ? 300 : 120)
 endforeach
+test('cluster-background', executable('test-background', 'background_test.c', dependencies: [program_dep, cluster_world_dep, group_dep]),
+  args: 'background', suite: 'cluster', timeout: 120)
 test('cluster-backup', executable('test-backup', 'backup_test.c', dependencies: [program_dep, cluster_world_dep, group_dep]),
   args: 'backup', suite: 'cluster', timeout: 120)
 test('cluster-log', executable('test-log', 'log_test.c', dependencies: [program_dep, cluster_world_dep, group_dep]),

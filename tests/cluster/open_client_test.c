@@ -522,15 +522,20 @@ static void a_lost_hold_guards_no_commit(void **state)
     const unsigned id = divide_member(world, 2, 0);
     world_kill(world, id);
     client_pause(client, 1000 * MS, UINT64_MAX);
+    /* The anchor's head would refuse the next RENEW, but it may learn of the loss later. */
+    const unsigned head = divide_member(world, 0, 0);
+    const uint64_t aborted = tx->acts->counters.aborted;
+    world_cut(world, WORLD_CLIENT_HOST + 1, head, true);
     word = (struct wire_admin){.verb = WIRE_VERB_RESET,
         .first = 1 << 16,
         .last = 1 << 16,
         .epoch = world_newest(world)->epoch};
     OK(operator_ask(world, &word).status);
-    world_start(world, id);
-    client_pause(client, 1000 * MS, UINT64_MAX);
     client_want_ring(client);
-    client_pause(client, 100 * MS, UINT64_MAX);
+    client_pause(client, 1000 * MS, UINT64_MAX);
+    assert_int_equal(tx->acts->counters.aborted, aborted + 1);
+    world_cut(world, WORLD_CLIENT_HOST + 1, head, false);
+    world_start(world, id);
     OK(torc_tx_commit(tx, LONG_NS, NULL));
     OK(torc_act(client, LIST(weak), &acted));
     assert_int_equal(acted.done->number, 2);

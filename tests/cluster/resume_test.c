@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Rules 10a to 10c: all members of a chain go down, and logs lose their synced ends.
+ * Rules 10a to 10d: all members of a chain go down, and logs lose their synced ends.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -10,6 +10,8 @@
 
 #include "engine/cluster/state.h"
 #include "engine/node/recovery/verdict.h"
+#include "engine/storage/journal.h"
+#include "tests/harness/divide.h"
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"
 #include "tests/harness/health.h"
@@ -57,6 +59,7 @@ static struct scene scene_of(unsigned replicas, unsigned older)
         .voters = scene.nodes,
         .replicas = replicas,
         .partitions = 1,
+        .places = 2,
         .older = older,
         .claim = TORC_CLAIM_SPREAD,
         .class = {.durability = RING_DURABILITY_DISK, .kv_blocks = 2000}});
@@ -364,6 +367,85 @@ static void a_snapshot_of_the_state_has_the_loss(void **state)
     world_destroy(scene.world);
 }
 
+/* ---- 10d ---- */
+
+static void damage_second(const struct scene *scene, uint16_t kind)
+{
+    assert_true(scar_records(scene->world, scene->member[1], TORC_DISK_STREAM_WORKER, kind, 0) > 0);
+}
+
+/* The head's log is short. The other one ends even earlier, or has lost its snapshot. */
+static void a_damaged_log_shows_that_the_other_is_short(void **state)
+{
+    (void)state;
+    static const uint16_t lost[] = {JOURNAL_ENTRY, JOURNAL_PIECE};
+    for (unsigned i = 0; i < 2; i++) {
+        struct scene scene = scene_of(2, 0);
+        world_run(scene.world, 200 * MS);
+        end_all(&scene, world_kill);
+        shorten(&scene, 0, DISK_SIM_CUT);
+        damage_second(&scene, lost[i]);
+        start_first(&scene, 2);
+        end_all(&scene, world_kill); /* the next start finds the same */
+        start_first(&scene, 2);
+        assert_true(state_halted(world_newest(scene.world), 0));
+        accept_loss(&scene);
+        all_are(&scene, 1);
+        world_destroy(scene.world);
+    }
+}
+
+static void a_damaged_log_alone_stops_no_chain(void **state)
+{
+    (void)state;
+    struct scene scene = scene_of(2, 0);
+    end_all(&scene, world_kill);
+    damage_second(&scene, JOURNAL_PIECE);
+    needs_second_log(&scene, 2);
+}
+
+/* No record is left that says when the chain began. */
+static void entries_alone_are_evidence_after_a_division(void **state)
+{
+    (void)state;
+    for (unsigned is_short = 0; is_short < 2; is_short++) {
+        struct scene scene = scene_of(2, 0);
+        divide_to(scene.world, 2);
+        world_run(scene.world, 500 * MS);
+        for (unsigned i = 0; i < 2; i++)
+            scene.member[i] = divide_member(scene.world, 0, i);
+        checkpoint(&scene);
+        put_all(&scene, 3);
+        end_all(&scene, world_kill);
+        if (is_short)
+            shorten(&scene, 0, DISK_SIM_CUT);
+        (void)scar_records(scene.world, scene.member[1], TORC_DISK_STREAM_WORKER, JOURNAL_HEIR, 0);
+        damage_second(&scene, JOURNAL_BEGIN);
+        start_first(&scene, 2);
+        assert_int_equal(state_halted(world_newest(scene.world), 0), is_short);
+        world_destroy(scene.world);
+    }
+}
+
+static void an_operator_gets_the_damaged_log_if_that_is_longer(void **state)
+{
+    (void)state;
+    struct scene scene = scene_of(2, 0);
+    world_run(scene.world, 200 * MS);
+    const unsigned batches = scar_batches(scene.world, scene.member[1], TORC_DISK_STREAM_WORKER);
+    put_all(&scene, 3);
+    world_stop(scene.world, scene.member[1]);
+    end_all(&scene, world_kill);
+    scene.batches[1] = batches; /* before its stop mark, which is damage */
+    for (unsigned i = 0; i < 2; i++)
+        shorten(&scene, i, DISK_SIM_CUT);
+    start_first(&scene, 2);
+    assert_true(state_halted(world_newest(scene.world), 0));
+    accept_loss(&scene);
+    all_are(&scene, 2);
+    world_destroy(scene.world);
+}
+
 /* ---- the verdict ---- */
 
 static void each_combination_of_facts_matches_one_case(void **state)
@@ -402,6 +484,10 @@ TEST_GROUP(resume)
         cmocka_unit_test(a_log_that_is_ahead_does_not_join),
         cmocka_unit_test(a_snapshot_of_the_state_has_the_loss),
         cmocka_unit_test(each_combination_of_facts_matches_one_case),
+        cmocka_unit_test(a_damaged_log_shows_that_the_other_is_short),
+        cmocka_unit_test(a_damaged_log_alone_stops_no_chain),
+        cmocka_unit_test(entries_alone_are_evidence_after_a_division),
+        cmocka_unit_test(an_operator_gets_the_damaged_log_if_that_is_longer),
     };
     return GROUP_RUN(tests);
 }

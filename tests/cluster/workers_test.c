@@ -12,6 +12,7 @@
 
 #include "engine/node/internal.h"
 #include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/vnode_internal.h"
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"
 #include "tests/harness/load.h"
@@ -114,6 +115,32 @@ static void a_move_survives_a_crash_at_any_moment(void **state)
     }
     (void)start_with(scene.world, 4);
     scene_verify(scene);
+    scene_free(scene);
+}
+
+/* The quotas in the first log exceed its worker's store, as those of vnodes outside their chains
+ * may. Only a smaller store is a reason to move them. */
+static void vnodes_stay_with_the_worker_that_had_room_for_them(void **state)
+{
+    (void)state;
+    const struct scene scene = scene_begin();
+    struct world *world = scene.world;
+    (void)start_with(world, 2);
+    world_run(world, 1200 * MS); /* until the first PLACES after the move */
+    struct vnode_set *set = &world_node(world, 1)->worker[0]->vnodes;
+    const uint32_t store = (uint32_t)set->service_blocks;
+    struct wire_request raise = {
+        .length = sizeof raise, .operation = WIRE_OP_LIMITS, .argument = store / 2};
+    for (uint32_t i = 0; i < PARTITIONS / 2; i++) {
+        vnode_append_own(set, i, &raise);
+        set->vnode[i].gave_up = set->chains.chain[i].epoch; /* so it keeps this quota */
+    }
+    world_run(world, 20 * MS);
+    world_kill(world, 1);
+    assert_int_equal(start_with(world, 2), 0);
+    world_kill(world, 1);
+    world->node[1].config.store_blocks = store - PARTITIONS;
+    assert_int_not_equal(start_with(world, 2), 0);
     scene_free(scene);
 }
 
@@ -239,6 +266,7 @@ TEST_GROUP(workers)
         cmocka_unit_test(a_torn_end_is_remembered_during_a_move),
         cmocka_unit_test(a_damaged_log_stays_in_its_old_stream),
         cmocka_unit_test(a_start_without_enough_memory_writes_nothing),
+        cmocka_unit_test(vnodes_stay_with_the_worker_that_had_room_for_them),
     };
     return GROUP_RUN(tests);
 }

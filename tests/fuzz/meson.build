@@ -135,6 +135,36 @@ test('fuzz-table-input', fuzz_table_input, args: ['-max_total_time=3', '-max_len
     '-dict=' + meson.current_source_dir() / 'table_input.dict'],
   suite: 'fuzz', timeout: 60)
 
+# Seeded by seeds.py. Each has its longest input, its dependencies, and by folder the sources that guide it.
+fuzz_seeds = custom_target('fuzz-seeds', output: 'seeds.done',
+  command: [python, files('seeds.py'), meson.current_build_dir(), '@OUTPUT@'])
+foreach name, target : {
+  'backup': [32768, [backup_dep], {'lib/backup': 'backup_read backup_summary items'}],
+  'cluster-state': [1024, [engine_dep, cmocka_as_is], {'engine/cluster': 'command state state_accounts state_buckets ' +
+    'state_chains state_classes state_divide state_image_read state_level state_members state_order state_plan ' +
+    'state_quotas state_recover state_settings state_transfers'}],
+  'config': [4096, [host_config_dep], {'lib/client': 'xa_text', 'tests/unit/drivers/config': 'host_names',
+    'drivers/config': 'config config_addresses config_check config_memory config_read config_syntax config_value ' +
+    'cpu_list endpoint units'}],
+  'journal': [512, [cluster_world_dep], {'engine/node/recovery': 'restore_assign restore_heirs restore_replay restore_streams',
+    'engine/replication': 'snapshot journal/journal_delta journal/journal_heir journal/journal_replay'}],
+  'redis-import': [1024, [hiredis, redis_layout_dep, options_dep, backup_dep],
+    {'tools/cli': 'values', 'tools/cli/import': 'redis_groups redis_link redis_servers redis_source redis_url'}],
+  'table-query': [1024, [table_dep], {'lib/table': 'condition document filter filter_read name path query schema selection update'}],
+}
+  fuzz_sources = files(name.underscorify() + '_fuzz.c')
+  foreach folder, stems : target[2]
+    foreach stem : stems.split()
+      fuzz_sources += files('../..' / folder / stem + '.c')
+    endforeach
+  endforeach
+  test('fuzz-' + name, executable('fuzz-' + name, fuzz_sources, dependencies: target[1],
+      c_args: fuzz_args + '-D_GNU_SOURCE', link_args: fuzz_args),
+    args: ['-max_total_time=2', '-max_len=@0@'.format(target[0]), '-timeout=25', '-rss_limit_mb=1024', '-print_final_stats=1',
+      '-verbosity=1', '-error_exitcode=1', meson.current_build_dir() / name + '-found', meson.current_build_dir() / name + '-corpus'],
+    depends: fuzz_seeds, suite: 'fuzz', timeout: 60)
+endforeach
+
 if lua.found()
   fuzz_redis_door = executable('fuzz-redis-door', files('redis_door_fuzz.c'), redis_door_sources,
     link_with: redis_table, include_directories: [include, root],

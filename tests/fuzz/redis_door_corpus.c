@@ -18,6 +18,12 @@ static const char *const seeds[] = {
     "EVAL \"return redis.pcall('set', KEYS[1], ('x'):rep(50)).ok\" 1 n\r\nSCRIPT LOAD x\r\n",
     "COMMAND INFO get\r\nCONFIG GET m*\r\nINFO server\r\nCLIENT LIST\r\nCLIENT SETNAME x\r\n",
     "*2\r\n$3\r\nGET\r\n$16777217\r\nx",
+    "XADD s 1 a b\r\nXGROUP CREATE s g 0\r\nXREADGROUP GROUP g c STREAMS s >\r\nXACK s g 1\r\n",
+    "XGROUP CREATE s g $ MKSTREAM\r\nXADD s 1 a b\r\nXCLAIM s g d 0 1 IDLE 5 FORCE JUSTID\r\n",
+    "XGROUP CREATE s g 0 MKSTREAM\r\nXAUTOCLAIM s g d 0 0 COUNT 2\r\nXPENDING s g - + 9 d\r\n",
+    "XADD s 1 a b\r\nXINFO STREAM s FULL\r\nXINFO GROUPS s\r\nXINFO CONSUMERS s g\r\n",
+    "SENTINEL MASTERS\r\nSENTINEL GET-MASTER-ADDR-BY-NAME m\r\nSLOWLOG GET 2\r\n",
+    "SETRANGE l 1048570 abcdefghij\r\nGETRANGE l -9 -1\r\nSTRLEN l\r\n",
     "INCRBYFLOAT f 1e300\r\nGETEX f PERSIST\r\nDELIFEQ f 1\r\nQUIT\r\nPING\r\n",
 };
 

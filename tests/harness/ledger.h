@@ -37,7 +37,10 @@ static inline const char *ledger_fault(const struct vnode_set *set)
     }
     if (sum != set->ledger.reserved)
         return "the ledger's sum is wrong";
-    return sum > set->service_blocks ? "more is reserved than the store has" : NULL;
+    if (set->ledger.spare >= set->chains.vnodes)
+        return "more spare blocks are taken than the store has";
+    return sum > set->service_blocks + set->ledger.spare ? "more is reserved than the store has"
+                                                         : NULL;
 }
 
 #endif

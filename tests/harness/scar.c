@@ -157,6 +157,20 @@ static void batch_write(const struct scar_segment *segment, struct disk_builder 
     disk_do(disk, &request);
 }
 
+void scar_append(struct world *world, unsigned id, struct disk_builder *builder)
+{
+    struct torc_disk *disk = world_disk(world, id);
+    struct torc_disk_segment listed[SCAR_SEGMENTS];
+    const int count = disk->ops->list(disk, TORC_DISK_STREAM_WORKER, listed, SCAR_SEGMENTS);
+    const struct scar_segment segment =
+        segment_open(disk, TORC_DISK_STREAM_WORKER, &listed[count - 1]);
+    uint64_t at = TORC_DISK_BLOCK, number = segment.listed.first_batch;
+    for (const struct disk_batch *batch; (batch = batch_at(&segment, at)) != NULL; number++)
+        at += batch->bytes;
+    batch_write(&segment, builder, number, at);
+    free(segment.data);
+}
+
 void scar_return(struct world *world, unsigned id, uint32_t partition)
 {
     struct torc_disk *disk = world_disk(world, id);

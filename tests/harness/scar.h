@@ -19,6 +19,10 @@ unsigned scar_records(
  */
 void scar_return(struct world *world, unsigned id, uint32_t partition);
 
+/* Worker 0's log gets this batch. */
+struct disk_builder;
+void scar_append(struct world *world, unsigned id, struct disk_builder *builder);
+
 /* Behind the last batch of worker 0's log there is a sector of a write that was cut short. */
 void scar_tear(struct world *world, unsigned id);
 

@@ -295,7 +295,7 @@ static void world_add_node(struct world *world, const struct ring_spec *spec, un
         .packet_bytes = world_packet_bytes(world),
         .log_bytes = world->config.log_bytes,
         .backlog_bytes = world->config.backlog_bytes,
-        .transaction_ms = world->config.transaction_ms,
+        .transaction_ms = world->config.transaction_ms != 0 ? world->config.transaction_ms : 30000,
         .resolver_ms = world->config.resolver_ms,
         .receive_packets = world->config.receive_packets,
         .parked_packets = world->config.parked_packets};

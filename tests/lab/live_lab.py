@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Live clusters of torcd processes on loopback, for tests that kill, pause and add nodes. TORC_BUILD
-names the build folder. What is meant is waited for, however busy the machine is."""
+names the build folder (build). What is meant is waited for, however busy the machine is."""
 import contextlib
 import json
 import os
@@ -11,7 +11,7 @@ import tempfile
 import time
 from pathlib import Path
 
-BUILD = Path(os.environ["TORC_BUILD"])
+BUILD = Path(os.environ.get("TORC_BUILD", Path(__file__).resolve().parents[2] / "build"))
 TORC, TORCD = BUILD / "tools/torc", BUILD / "tools/torcd"
 CHECK = BUILD / "tests/torc-check-history"
 PORT = 20000 + os.getpid() * 16 % 12000
@@ -139,7 +139,7 @@ class Lab:
         return self.torc("load", "--seconds", "3600", "--keys", "100", "--json", "--history",
                          f"{self.folder}/history", "--timeout", "10", *arguments)
 
-    def explained(self, load):
+    def explained(self, load, history="history"):
         """Ends the load, whose answers must all be explained by an order: its figures, and what was checked."""
         load.send_signal(signal.SIGINT)
         said = load.communicate()[0]
@@ -149,7 +149,7 @@ class Lab:
             self.fail(f"the load ended with {load.returncode}:\n{said}")
         if any(figures[kind][how] for kind in ("put", "get", "cas") for how in ("refused", "wrong", "unknown")):
             self.fail(f"calls failed:\n{said}")
-        return figures, self.check(f"{self.folder}/history")
+        return figures, self.check(f"{self.folder}/{history}")
 
     def check(self, history):
         """What the checker says of a history that is linearizable; of another one it is the end."""

@@ -99,11 +99,13 @@ def back_up_recording(torc: str, recording: Path) -> None:
         check(keys, said)
         assert not gaps, gaps
         for directory in directories if len(directories) > 1 else []:
+            if directory.name == f"d{said.get('witness')}":
+                continue
             keys, gaps = back_up(torc, [directory, directory])  # twice the same is no majority
             check(keys, said)
             assert set(gaps) == {"behind"}, gaps
         assert fingerprint(Path(name)) == before
-        for mark in Path(name).glob("d[0-9]/stopped"):
+        for mark in Path(name).glob("d[0-9]/stopped") if recording.stem.endswith("stopped") else []:
             check_stop_mark(torc, mark.parent)
     print(f"{recording.stem}: {len(keys)} keys")
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """A cluster of torcd processes on recorded data directories. Its members keep the addresses that their logs
 name, so only one such cluster runs on a machine at a time."""
+import contextlib
 import hashlib
 import json
 import signal
@@ -8,10 +9,15 @@ import socket
 import subprocess
 import sys
 import time
+from collections.abc import Iterator
 from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parent.parent / "redis"))
+from resp import Client, Refused  # noqa: E402
 
 ADDRESS, PORT = "127.66.65.{}", 7400
 PATIENCE_S = 120
+MANY = 1500  # keys: more than a list of actions can have
 
 
 def take_turn() -> socket.socket:
@@ -104,6 +110,47 @@ class Cluster:
     def settings(self, bucket: str) -> dict[str, object]:
         shown = json.loads(self.must("bucket", "show", bucket, "--json"))
         return {name: shown[name] for name in ("partitions", "replicas", "durability", "feed")}
+
+    @contextlib.contextmanager
+    def redis(self) -> Iterator[Client]:
+        """A connection to a new torc-redis."""
+        with subprocess.Popen([self.build / "tools/torc-redis", "--port", str(PORT), "--seed", self.seeds(),
+                               "--timeout", "20s"]) as proxy:
+            try:
+                deadline = time.monotonic() + PATIENCE_S
+                while True:
+                    with contextlib.suppress(OSError, Refused):
+                        client = Client(PORT, PATIENCE_S)
+                        client.call("EXISTS", "key")
+                        break
+                    if proxy.poll() is not None or time.monotonic() > deadline:
+                        self.fail("torc-redis does not serve")
+                    time.sleep(0.05)
+                yield client
+            finally:
+                proxy.kill()
+
+    def tally(self, number: int) -> str:
+        """Adds to the total of examples/tally.c, which first loads its checkpoint."""
+        return subprocess.check_output([self.build / "tests/lab/tally", self.seeds(), str(number)], text=True)
+
+    def documents(self, table: str, query: str = "{}") -> list[object]:
+        return [json.loads(line) for line in self.must("table", "find", table, query, "--sort", "_id").splitlines()]
+
+    def applications(self) -> dict[str, object]:
+        """What programs see of the recording with this name."""
+        def digest(value: object) -> str:
+            return hashlib.sha1(repr(value).encode()).hexdigest()
+
+        self.must("table", "check", "books")
+        with self.redis() as redis:
+            redis.call("LSET", "grown", 0, "0")  # waits until the open transaction is aborted
+            return {"log": self.must("log", "follow", "news", "--once"), "tally": self.tally(0),
+                    "books": self.documents("books"), "tagged": self.documents("books", '{"tags": {"$eq": "entry"}}'),
+                    "groups": repr(redis.call("XINFO", "GROUPS", "jobs")),
+                    "pending": repr([row[:2] + row[3:] for row in redis.call("XPENDING", "jobs", "g", "-", "+", 99)]),
+                    "long": digest(redis.call("GET", "long")), "grown": digest(redis.call("LRANGE", "grown", 0, -1)),
+                    "many": digest(redis.call("MGET", *(f"many-{i}" for i in range(MANY))))}
 
     def kill(self) -> None:
         """All at once."""

@@ -23,9 +23,23 @@ foreach recording : [
   'eeba10af/three-nodes-transactions',
   'eeba10af/three-nodes-reshaped',
   'stop-mark/three-nodes-stopped',
+  'level-3/three-nodes-every-feature',
+  'level-3/three-nodes-killed',
+  'level-3/three-nodes-transactions',
+  'level-3/three-nodes-reshaped',
+  'level-3/three-nodes-stopped',
+  'level-3/one-node-full-store',
+  'level-3/pair-applications',
 ]
+  recorded_needs = []
+  if recording.endswith('applications')
+    if not lua.found()
+      continue
+    endif
+    recorded_needs = [torc_redis, state_machines]
+  endif
   test('recorded-' + recording.split('disk-')[-1].replace('/', '-'), own_net, args: [files('open_recorded.py'),
-    meson.project_build_root(), torc_session_calls, files(recording + '.json')], depends: [torcd, torc],
+    meson.project_build_root(), torc_session_calls, files(recording + '.json')], depends: [torcd, torc, recorded_needs],
     suite: ['cluster', 'lab'] + (recording.endswith('three-nodes-killed') ? ['main'] : []), timeout: 300)
   test('recorded-backup-' + recording.split('disk-')[-1].replace('/', '-'), python,
     args: [files('back_up_recorded.py'), torc.full_path(), files(recording + '.json')], depends: torc, suite: 'cluster', timeout: 120)

@@ -70,9 +70,10 @@ def wrong_expiries(cluster: Cluster, expiries: dict[str, int | None]) -> list[st
             if abs((found[key] or 0) - (right or 0)) > EXPIRY_ERROR_MS]
 
 
-def wrong_at_level_2(cluster: Cluster, said: dict[str, Any]) -> list[str]:
+def wrong_features(cluster: Cluster, said: dict[str, Any]) -> list[str]:
     found = {"settings": lambda: {bucket: cluster.settings(bucket) for bucket in said["settings"]},
              "collections": cluster.collections,
+             "applications": cluster.applications,
              "branches": lambda: {branch["xid"]: said["branches"].get(branch["xid"])
                                   for branch in json.loads(cluster.must("tx", "list", "--json"))["branches"]}}
     return [f"{name}: found {now}, recorded {said[name]}" for name, find in found.items()
@@ -98,12 +99,12 @@ def finish_torn(caller: Caller, said: dict[str, Any], format_1: bool) -> list[st
 
 def check(cluster: Cluster, calls: Path, said: dict[str, Any], format_1: bool) -> list[str]:
     caller = Caller(calls, cluster.seeds())
-    refused = [] if "is_finished" in said else said["refused"]  # level 3 charges keys less, so these fit
+    refused = [] if said.get("is_charged_less") else said["refused"]
     try:
         return (wrong_keys(caller, said["keys"]) + wrong_retries(caller, said["writes"], format_1) +
                 wrong_refusals(caller, refused) + finish_torn(caller, said, format_1) +
                 wrong_keys(caller, said["keys"]) + wrong_buckets(cluster, said.get("buckets", {})) +
-                wrong_expiries(cluster, said.get("expiries", {})) + wrong_at_level_2(cluster, said))
+                wrong_expiries(cluster, said.get("expiries", {})) + wrong_features(cluster, said))
     finally:
         caller.end()
 
@@ -119,7 +120,7 @@ def start_as_recorded(cluster: Cluster, said: dict[str, Any]) -> bool:
 
 def finish_upgrade(cluster: Cluster, said: dict[str, Any]) -> bool:
     cluster.must("upgrade", "finish")
-    said["is_finished"] = True
+    said["is_charged_less"] = said.get("level", 0) < 3  # so refused keys fit now
     return True
 
 
@@ -157,6 +158,13 @@ def restore_backup(cluster: Cluster, said: dict[str, Any]) -> bool:
     return True
 
 
+def import_table(cluster: Cluster, said: dict[str, Any]) -> bool:
+    if (cluster.folder / "export.db").exists():
+        cluster.must("table", "remove", "books")
+        cluster.must("table", "import", "books", str(cluster.folder / "export.db"))
+    return "applications" in said
+
+
 def open_recording(build: Path, calls: Path, recording: Path) -> None:
     said = json.loads(recording.read_text(encoding="ascii"))
     with tempfile.TemporaryDirectory(prefix="torc-recorded-", dir="/var/tmp") as folder:
@@ -164,7 +172,7 @@ def open_recording(build: Path, calls: Path, recording: Path) -> None:
             archive.extractall(folder)
         cluster = Cluster(Path(folder), build, said["nodes"], said["config"])
         try:
-            for step in (start_as_recorded, finish_upgrade, start_again, end_branches, restore_backup):
+            for step in (start_as_recorded, finish_upgrade, start_again, end_branches, restore_backup, import_table):
                 if not step(cluster, said):
                     continue
                 wrong = check(cluster, calls, said, recording.name.startswith("disk-format-1-"))

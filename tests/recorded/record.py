@@ -14,11 +14,10 @@ import sys
 import tempfile
 import threading
 import time
-from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from cluster import ADDRESS, PATIENCE_S, PORT, Caller, Cluster, take_turn
+from cluster import ADDRESS, MANY, PATIENCE_S, PORT, Caller, Cluster, take_turn
 
 PUT, DELETE, CAS = 16, 17, 18
 BLOCK, SECTOR = 4096, 512
@@ -27,7 +26,7 @@ data_dir: {{folder}}/d{{node}}
 cluster:
   name: recorded
   partitions: {partitions}
-  replicas: {nodes}
+  replicas: {replicas}
   session_idle: 1h
   durability: disk
   membership: live
@@ -48,11 +47,12 @@ class Recording:
     """A cluster under way, and what it answered."""
 
     def __init__(self, build: Path, calls: Path, folder: Path, nodes: int, workers: int, partitions: int,
-                 more: int) -> None:
+                 more: int, witness: int = 0) -> None:
         members = "".join(f"    - {{{{id: {i}, name: n{i}, address: {ADDRESS.format(i)}, port: {PORT}, "
-                          f"workers: {workers}}}}}\n" for i in range(1, nodes + 1))
-        config = CONFIG.format(partitions=partitions, nodes=nodes, members=members, kv="4MiB" if more else "1MiB",
-                               more=more)
+                          f"workers: {workers}{', witness: true' * (i == witness)}}}}}\n"
+                          for i in range(1, nodes + 1))
+        config = CONFIG.format(partitions=partitions, replicas=nodes - bool(witness), members=members, more=more,
+                               kv="32MiB" if witness else "4MiB" if more else "1MiB")
         self.cluster = Cluster(folder, build, nodes, config)
         self.calls_program = calls
         self.said: dict[str, Any] = {"nodes": nodes, "config": config, "keys": {}, "writes": [], "refused": []}
@@ -287,8 +287,58 @@ def stopped_in_order(recording: Recording) -> None:
         assert process.wait(PATIENCE_S) == 0 and (cluster.folder / f"d{node}/stopped").exists()
 
 
-RECORDINGS: dict[str, tuple[Callable[[Recording], None], int, int, int, int]] = {
-    # nodes, workers, partitions, and partitions of other buckets
+def use_applications(cluster: Cluster, part: str) -> None:
+    for number in range(4):
+        cluster.must("log", "append", "news", f"{part}-{number}")
+        cluster.tally(number)
+        cluster.must("table", "insert", "books", json.dumps({"title": f"{part}-{number}", "tags": [part, number]}))
+    with cluster.redis() as redis:
+        ids = [redis.call("XADD", "jobs", "*", part, number) for number in range(5)]
+        if part == "snapshot":
+            redis.call("XGROUP", "CREATE", "jobs", "g", 0)
+            redis.call("RPUSH", "grown", *range(500))
+        redis.call("XREADGROUP", "GROUP", "g", part, "COUNT", 4, "STREAMS", "jobs", ">")
+        redis.call("XACK", "jobs", "g", ids[0])
+        redis.call("XCLAIM", "jobs", "g", "other", 0, ids[1])
+        if part == "snapshot":
+            cluster.must("backup", str(cluster.folder / "backup-small"))
+        redis.call("APPEND", "long", f"{part:.<10}" * 110000)
+        redis.call("MSET", *(word for i in range(MANY) for word in (f"many-{i}", f"{part}-{i}")))
+
+
+def applications(recording: Recording) -> None:
+    """What level 3 added, in snapshots and behind them: on node 1 as entries, on node 2 as deltas."""
+    cluster, said = recording.cluster, recording.said
+
+    def open_transaction() -> subprocess.Popen[bytes]:
+        client = subprocess.Popen([cluster.build / "tests/lab/collections-client", cluster.seeds(), "grow"],
+                                  stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        assert client.stdout and client.stdout.readline() == b"held\n"
+        return client
+
+    cluster.must("bucket", "change", "default", "--divide-above", "512MiB")
+    cluster.must("table", "create", "books", "--shards", "2", "--index", "tags[]", "--unique", "title")
+    use_applications(cluster, "snapshot")
+    with open_transaction() as committed:
+        cluster.must("snapshot")
+    assert committed.returncode == 0
+    with cluster.running.pop(2) as absent:
+        absent.terminate()
+    use_applications(cluster, "entry")
+    cluster.start()
+    said["witness"], said["applications"] = 3, cluster.applications()
+    cluster.must("table", "export", "books", str(cluster.folder / "export.db"))
+    cluster.must("backup", str(cluster.folder / "backup"))
+    with open_transaction() as undecided:
+        cluster.kill()
+        undecided.kill()
+    assert any(b"delta" in subprocess.run([cluster.build / "tools/torc", "log", "show", cluster.folder / "d2", number],
+                                          capture_output=True, check=False).stdout for number in "01")
+
+
+RECORDINGS: dict[str, tuple[Any, ...]] = {
+    # the function; nodes, workers, partitions, partitions of other buckets, and the witness
+    "pair-applications": (applications, 3, 1, 2, 0, 3),
     "one-node-full-store": (full_store, 1, 1, 2, 0),
     "one-node-torn-end": (torn_end, 1, 2, 4, 0),
     "three-nodes-killed": (killed_under_load, 3, 2, 4, 0),
@@ -331,7 +381,8 @@ def record(build: Path, calls: Path, out: Path, name: str) -> None:
             make(recording)
         finally:
             recording.end()
-        files = sorted(path.name for pattern in ("d[0-9]", "backup") for path in Path(folder).glob(pattern))
+        files = sorted(path.name for pattern in ("d[0-9]", "backup*", "export.db")
+                       for path in Path(folder).glob(pattern))
         subprocess.run(["tar", "--sparse", "--hole-detection=raw", "--owner=0", "--group=0", "-C", folder, "-cJf",
                         out / f"{name}.tar.xz", *files], check=True)
     lines = (f"{json.dumps(part)}: {json.dumps(recording.said[part])}" for part in sorted(recording.said))

@@ -6,7 +6,7 @@ test('unit-redis-request', executable('unit-test-redis-request', 'request_test.c
 redis_table = static_library('redis_table', files('played_accounts.c', 'played_torc.c', 'played_watch.c', 'table.c',
   'played_ring.c', 'played_tx.c', '../../lib/client/client_tx.c', '../../lib/client/scanner.c'), c_args: '-D_GNU_SOURCE',
   dependencies: [redis_door_dep, engine_dep, cmocka])
-foreach name : ['commands', 'database', 'documents', 'door', 'expiry', 'login', 'pipeline', 'scan', 'script', 'transaction', 'types', 'unsettled']
+foreach name : ['commands', 'database', 'documents', 'door', 'expiry', 'login', 'pipeline', 'scan', 'script', 'series', 'transaction', 'types', 'unsettled']
   program = executable('unit-test-redis-' + name, name + '_test.c', link_with: redis_table,
     c_args: '-D_GNU_SOURCE', dependencies: [redis_door_dep, engine_dep, cmocka])
   test('unit-redis-' + name, program, suite: 'unit')
@@ -47,7 +47,7 @@ test('lab-doors', own_net, args: files('lab_doors'), env: lab_env, depends: [tor
 test('lab-redis-sockets', own_net, args: files('lab_sockets'), env: lab_env, suite: ['cluster', 'lab'], timeout: 120,
   depends: [torc_redis, executable('without-pwait2', 'without_pwait2.c', c_args: '-D_GNU_SOURCE')])
 foreach name, arguments : {'redis_clients': ['--all'], 'sentinel': ['--all'], 'applications': [], 'like_redis': ['--seeds', '100'],
-  'backlog': ['--jobs', '2000']}
+  'large': [], 'backlog': ['--jobs', '2000']}
   test('all-' + name.replace('_', '-'), files('lab_' + name), args: arguments, env: lab_env,
     depends: [torcd, torc, torc_redis], suite: 'applications', is_parallel: false, timeout: 1800)
 endforeach

@@ -10,6 +10,7 @@
 #include "tests/harness/memory_fixture.h"
 #include "tests/redis/scripts.h"
 #include "tests/redis/world_host.h"
+#include "tools/redis/executor/job.h"
 #include "tools/redis/session/connection.h"
 
 #define MS    TALE_MS
@@ -189,6 +190,18 @@ static void test_a_large_store_is_atomic(void **state)
     check(0, "ZSCORE total 1999", score);
 }
 
+static void test_an_mset_with_the_longest_plain_value_is_atomic(void **state)
+{
+    (void)state;
+    repeat(1, "EVAL \"return 0 - redis.call('exists', 'a', 'b') % 2\" 0\r\n");
+    sprintf(
+        request, "*5\r\n$4\r\nMSET\r\n$1\r\na\r\n$1\r\nx\r\n$1\r\nb\r\n$1048576\r\n%01048576d", 0);
+    check(0, request, "+OK");
+    (void)stop(1);
+    assert_int_equal(users[1].lowest, 0);
+    check(0, "STRLEN b", ":1048576");
+}
+
 static void test_large_commands_outlast_the_timeout(void **state)
 {
     (void)state;
@@ -263,6 +276,13 @@ static void test_a_scan_does_not_wait_for_its_own_script(void **state)
         "EVAL \"for i = 1, 40 do redis.call('rpush', 'l', i) redis.call('lindex', 'l', 1) end "
         "return redis.call('scan', 0, 'count', 1000)[1]\" 0",
         "$1 0");
+    for (unsigned keys = 2; keys <= 1500; keys += 1498) {
+        check(0, many("MSET", "k", 2 * keys - 1, 1, 4), "+OK");
+        check(0,
+            "EVAL \"for i = 1, 40 do redis.call('rpush', 'l', i) redis.call('lindex', 'l', 1) end "
+            "return redis.call('scan', 0, 'count', 9000, 'type', 'list')[2]\" 1 l",
+            "*1 $1 l");
+    }
 }
 
 static void test_a_full_partition_takes_removals_only(void **state)
@@ -346,6 +366,27 @@ static void test_scripts_that_hold_keys_do_not_deadlock(void **state)
     check(0, request, ":0 :0");
 }
 
+/* Each peeks at the key that the other has declared. */
+static void test_scripts_that_peek_lose_no_write(void **state)
+{
+    (void)state;
+    repeat(0, "EVAL \"redis.call('incr', 'a') redis.call('lindex', 'l', 1) return "
+              "redis.call('incr', 'b')\" 1 a\r\n");
+    repeat(1, "EVAL \"redis.call('incr', 'b') redis.call('lindex', 'l', 1) return "
+              "redis.call('incr', 'a')\" 1 b\r\n");
+    bool has_peeked = false;
+    while (users[0].replies < 20 || users[1].replies < 20) {
+        world_run(world, MS / 4);
+        for (unsigned i = 0; i < 2; i++)
+            has_peeked |= users[i].connection->first->job->view.has_peeked;
+    }
+    assert_true(has_peeked);
+    uint32_t runs = stop(0);
+    runs += stop(1);
+    sprintf(request, "DECRBY a %u\r\nDECRBY b %u", runs, runs);
+    check(0, request, ":0 :0");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, finish)
 
 int main(int count, char **values)
@@ -353,6 +394,8 @@ int main(int count, char **values)
     const struct CMUnitTest tests[] = {
         TEST(test_writers_of_another_proxy_starve_nothing),
         TEST(test_scripts_that_hold_keys_do_not_deadlock),
+        TEST(test_scripts_that_peek_lose_no_write),
+        TEST(test_an_mset_with_the_longest_plain_value_is_atomic),
         TEST(test_a_large_store_is_atomic),
         TEST(test_large_commands_outlast_the_timeout),
         TEST(test_a_large_stream_is_renamed_with_its_groups),

@@ -32,7 +32,7 @@ redis_door_sources = files(
   # Lua
   'scripts/channel.c', 'scripts/confine.c', 'scripts/lua.c', 'scripts/lua_cmsgpack.c', 'scripts/lua_code.c',
   'scripts/lua_libraries.c', 'scripts/lua_struct.c', 'scripts/lua_values.c', 'scripts/sandbox.c', 'scripts/script.c',
-  'scripts/script_process.c', 'scripts/script_run.c')
+  'scripts/script_process.c', 'scripts/script_run.c', 'scripts/series.c')
 redis_door = static_library('torc_redis', redis_door_sources, c_args: '-D_GNU_SOURCE',
   include_directories: [include, root], dependencies: redis_deps)
 redis_door_dep = declare_dependency(link_with: redis_door, include_directories: [include, root],

@@ -38,7 +38,8 @@ static bool fact_counts(const struct state *state, const struct chain_fact *fact
 
 void leader_note_fact(struct membership *m, uint32_t id, const struct wire_fact *given)
 {
-    if (given->what == WIRE_FACT_KEPT || given->what == WIRE_FACT_KEPT_EPOCH) {
+    if (given->what == WIRE_FACT_KEPT || given->what == WIRE_FACT_KEPT_EPOCH ||
+        given->what == WIRE_FACT_KEPT_COMMIT) {
         recovered_note(m, id, given);
         return;
     }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * The leader, where durability is `disk`: collects what restarted members report of their logs
- * (kept_logs.c), and decides from which log a halted chain goes on (rules 10a to 10c).
+ * (kept_logs.c), and decides from which log a halted chain goes on (rules 10a to 10d).
  */
 #include <string.h>
 
@@ -69,6 +69,9 @@ void recovered_note(struct membership *m, uint32_t id, const struct wire_fact *f
     if (fact->what == WIRE_FACT_KEPT_EPOCH) {
         kept->last_epoch = fact->chain_epoch;
         kept->has_epoch = true;
+    } else if (fact->what == WIRE_FACT_KEPT_COMMIT) {
+        kept->committed = fact->chain_epoch;
+        kept->has_commit = true;
     } else {
         kept->last = fact->chain_epoch;
         kept->worker = fact->worker;
@@ -140,6 +143,13 @@ static const struct recovered_chain *longer(
     return wins != MUTANT(shortest_resumes) ? other : one;
 }
 
+/* At level 3 a report has several facts, which may be in different packets. */
+static bool has_all_facts(const struct recovered_chain *kept)
+{
+    return (kept->has_epoch || (kept->suspect & WIRE_KEPT_NOTHING) != 0) &&
+           (kept->has_commit || (kept->suspect & WIRE_KEPT_DAMAGED) == 0);
+}
+
 static struct choice choose(const struct membership *m, uint32_t partition)
 {
     const struct state *state = &m->state;
@@ -151,13 +161,13 @@ static struct choice choose(const struct membership *m, uint32_t partition)
             !state_awaits_log(state, partition, slot))
             continue;
         const struct recovered_chain *kept = kept_find(m, partition, slot);
-        if (kept == NULL || (state->level >= LEVEL_0_3 && !kept->has_epoch &&
-                                (kept->suspect & WIRE_KEPT_NOTHING) == 0)) {
+        if (kept == NULL || (state->level >= LEVEL_0_3 && !has_all_facts(kept))) {
             choice.silent = true;
             continue;
         }
         choice.any = longer(choice.any, kept);
-        if (log_tally_add(&choice.tally, MUTANT(suspect_ignored) ? 0 : kept->suspect))
+        if (log_tally_add(&choice.tally, MUTANT(suspect_ignored) ? 0 : kept->suspect, kept->last,
+                kept->committed))
             choice.sound = longer(choice.sound, kept);
     }
     return choice;
@@ -173,6 +183,9 @@ static const struct recovered_chain *resumes(const struct membership *m, uint32_
         (m->state.chain[partition].flags & STATE_CHAIN_RESET) != 0 && !choice.silent;
     if (!is_accepted && !log_tally_suffices(&choice.tally, &m->state, partition))
         return NULL;
+    /* Rule 10d. During a division, a damaged log may lack half of the keys. */
+    if (log_tally_shows_loss(&choice.tally) && !state_is_halving(&m->state, partition))
+        return choice.any;
     /* One that was damaged may be longer for want of the record that cut it. */
     return choice.sound != NULL ? choice.sound : choice.any;
 }

@@ -31,11 +31,12 @@ struct recovered_chain {
     uint64_t incarnation; /* of that member; 0: the entry is free */
     uint64_t last;        /* number of its last entry */
     uint64_t last_epoch;  /* of that entry, if `has_epoch` */
+    uint64_t committed;   /* of a damaged log, if `has_commit` (rule 10d) */
     uint64_t ahead_of;    /* the chain's resumed.epoch, if the log was ahead then; else 0 */
     uint16_t slot;
     uint16_t worker;
     uint8_t suspect; /* enum wire_kept_suspect */
-    bool has_epoch;
+    bool has_epoch, has_commit;
 };
 
 /* Why a member is to leave chains. */

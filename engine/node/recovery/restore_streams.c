@@ -206,6 +206,26 @@ static void look_delta(struct restore_vnode *vnode, const struct recovery_pass *
     }
 }
 
+/* Rule 10d. A record that no replay reaches still tells what the chain had committed. */
+static void look_commit(struct restore_vnode *vnode, const struct disk_scan_item *item)
+{
+    const struct journal_head *head = item->body;
+    const struct wire_entry *entry = (const struct wire_entry *)(head + 1);
+    const uint16_t kind = item->kind;
+    struct shared_commit *last = &vnode->last_commit;
+    if (kind == JOURNAL_ANEW || kind == JOURNAL_LEFT)
+        *last = (struct shared_commit){0};
+    if (kind != JOURNAL_BEGIN && kind != JOURNAL_ENTRY && kind != JOURNAL_COMMITTED)
+        return;
+    last->index = head->number;
+    if (vnode->begun > last->epoch)
+        last->epoch = vnode->begun;
+    /* The damage may have taken the BEGIN or HEIR. */
+    if (kind == JOURNAL_ENTRY && item->bytes >= sizeof *head + sizeof *entry &&
+        entry->epoch > last->epoch)
+        last->epoch = entry->epoch;
+}
+
 /* Follows the records of snapshots, to find the newest complete one of each vnode. */
 static void look_record(struct restore *restore, const struct recovery_pass *pass)
 {
@@ -256,6 +276,7 @@ static void look_record(struct restore *restore, const struct recovery_pass *pas
     }
     look_dates(restore, pass);
     restore_weigh(restore, item);
+    look_commit(vnode, item);
 }
 
 static void look_damage(struct restore *restore, const struct recovery_pass *pass)
@@ -319,6 +340,8 @@ static void merge_vnode(struct restore *restore, const struct restore *table, ui
     const uint64_t orphans = vnode->orphans | found->orphans;
     const bool has_left = found->stream == 0 && found->base.life > vnode->left_life;
     const uint64_t left_life = has_left ? found->base.life : vnode->left_life;
+    if (vnode->stream == 0 && found->last_commit.index > vnode->last_commit.index)
+        vnode->last_commit = found->last_commit; /* unless a stream has a snapshot */
     if (found->stream != 0 && (vnode->stream == 0 || merge_is_newer(&found->base, &vnode->base) ||
                                   MUTANT(last_stream_counts))) {
         *vnode = *found;
@@ -475,6 +498,7 @@ static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
     struct restore *restore = node->restore;
     const struct restore_vnode *vnode = &restore->vnode[index];
     if (vnode->worker == RESTORE_NOWHERE) {
+        node->shared.kept[kept].last_commit = vnode->last_commit;
         if (!MUTANT(lost_snapshot_unmissed))
             node->shared.kept[kept].suspect = node->shared.kept_else;
         return;
@@ -512,6 +536,7 @@ static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
     node->shared.kept[kept] = (struct shared_kept){.last = log_last(set->chains.log, vnode->slot),
         .last_epoch = chain->last_epoch,
         .committed = chain->committed,
+        .last_commit = vnode->last_commit,
         .begun = set->chains.cold[vnode->slot].begun,
         .is_present = !is_unborn,
         .is_marked = verdict == VERDICT_MARKED,

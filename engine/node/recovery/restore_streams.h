@@ -8,6 +8,7 @@
 #include "engine/base/assert.h"
 #include "engine/node/node.h"
 #include "engine/replication/journal/vnode_journal.h"
+#include "engine/shared/shared.h"
 
 #define RESTORE_NOWHERE    UINT16_MAX
 #define RESTORE_FORMER_MAX 256u
@@ -51,6 +52,7 @@ struct restore_vnode {
     bool is_awake;    /* its quota is in force */
     uint16_t worker;  /* RESTORE_NOWHERE: none */
     uint64_t orphans; /* bit i: its last records of worker i continue no whole snapshot */
+    struct shared_commit last_commit;
     struct restore_trail trail;
     struct restore_coming coming;
     struct restore_coming whole; /* the last one in the stream that is being read */

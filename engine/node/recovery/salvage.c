@@ -48,6 +48,7 @@ int node_salvage_find(
         .last_epoch = chain->last_epoch,
         .last = chain->applied,
         .time_ms = chain->time_ms,
+        .committed = found->last_commit.index,
         .stopped = is_marked ? node->shared.stopped : 0,
         .suspect = set->disk->vnode[found->slot].suspect,
         .worker = found->worker,

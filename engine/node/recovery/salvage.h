@@ -21,6 +21,7 @@ struct node_salvaged {
     uint64_t last_epoch, last; /* epoch and number of its last entry */
     uint64_t time_ms;          /* of that entry, by the cluster's log */
     uint64_t ends;             /* that node_salvage_end has applied after it */
+    uint64_t committed;        /* its last readable commit index, also behind damage */
     uint64_t stopped;          /* the incarnation whose stop mark it reaches; 0: none */
     uint8_t suspect;           /* enum journal_suspect */
     uint16_t worker;

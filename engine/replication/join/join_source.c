@@ -102,6 +102,9 @@ struct vnode_frozen *vnode_frozen_begin(
     const uint64_t number = set->chains.chain[vnode].applied;
     const uint64_t known = vnode_service_number(set, vnode, number);
     const struct torc_service_ops *ops = set->service->ops;
+    struct vnode_frozen *saved = set->disk != NULL ? set->disk->save.frozen : NULL;
+    if (frozen == NULL && saved != NULL && (saved->vnode == vnode || for_whom == VNODE_FOR_JOINER))
+        saved->is_in_the_way = true;
     if (frozen == NULL || ops->freeze == NULL || ops->freeze(set->service, vnode, known) != 0)
         return NULL;
     if (for_whom != VNODE_FOR_SCAN && session_freeze(set->sessions, vnode) != 0) {

@@ -2,7 +2,8 @@
  *
  * Rule J1: while a snapshot is written, it gets two bytes of the disk for each byte of entries. So
  * compaction keeps up with any rate of writes, and no entry waits for a whole snapshot. Either side
- * may use what the other one leaves.
+ * may use what the other one leaves; a snapshot that nothing waits for only in turns
+ * (background.h).
  */
 #ifndef JOURNAL_JOURNAL_PACE_H
 #define JOURNAL_JOURNAL_PACE_H
@@ -14,6 +15,8 @@
 
 #define PACE_RATIO 2u
 #define PACE_SLACK (256u << 10) /* bytes of snapshots by which either side may be ahead */
+
+#define PACE_BYTE_NS 6u /* what a byte of a snapshot costs, mostly of the disk's time */
 
 #define PACE_BACKOFF_BITS 3u
 #define PACE_OVERRUNS_MAX 16u
@@ -54,6 +57,23 @@ static inline bool pace_holds_pieces(const struct vnode_disk *disk)
     return disk->owed == 0 && journal->entries + journal->entries_before > 0 &&
            journal_open_pieces(journal) >= PACE_SLACK &&
            disk->vnode[disk->save.frozen->vnode].has_snapshot;
+}
+
+/* True if nothing waits for the snapshot that is being written, or is about to. */
+static inline bool pace_is_background(const struct vnode_set *set)
+{
+    const struct vnode_disk *disk = set->disk;
+    const struct vnode_frozen *frozen = disk->save.frozen;
+    return frozen != NULL && !frozen->is_in_the_way && disk->unbased == 0 &&
+           disk->owed < PACE_SLACK / 8 && disk->vnode[frozen->vnode].overruns == 0 &&
+           disk->journal->vnode[frozen->vnode].base[0] >= disk->damaged &&
+           !journal_is_nearly_full(disk->journal) && !journal_full(disk->journal) &&
+           set->services.store != NULL && !kv_frozen_keep_much(set->services.store);
+}
+
+static inline bool pace_awaits_turn(const struct vnode_set *set)
+{
+    return set->chains.now_ns < set->background.piece_ns && pace_is_background(set);
 }
 
 static inline void pace_count_entry(struct vnode_disk *disk, const struct wire_entry *entry)

@@ -221,9 +221,11 @@ static bool save_step(struct vnode_set *set)
         TORC_ASSERT(save->frozen != NULL);
         save->frozen->touched_ns = set->chains.now_ns;
         while (save->frozen != NULL && save->part != WIRE_SNAPSHOT_END && bytes < SAVE_STEP_BYTES) {
-            const uint32_t piece = save_piece(set);
+            const uint32_t piece = pace_awaits_turn(set) ? 0 : save_piece(set);
             if (piece == 0)
                 return true;
+            if (set->chains.now_ns >= set->background.piece_ns)
+                set->background.piece_ns = background_charge(set, (uint64_t)piece * PACE_BYTE_NS);
             pace_count_piece(set->disk, piece);
             bytes += piece;
         }

@@ -299,9 +299,11 @@ void vnode_disk_write(struct vnode_set *set, uint64_t *wake_ns)
     const uint64_t again_ns = journal_group_commit(disk->journal, set->chains.now_ns);
     if (again_ns < *wake_ns)
         *wake_ns = again_ns;
-    if (TORC_UNLIKELY(disk->is_saving || disk->unbased > 0) && vnode_save_has_room(set) &&
-        set->chains.now_ns + WRITTEN_SAVE_NS < *wake_ns)
-        *wake_ns = set->chains.now_ns + WRITTEN_SAVE_NS;
+    if (TORC_UNLIKELY(disk->is_saving || disk->unbased > 0) && vnode_save_has_room(set)) {
+        const uint64_t save_ns =
+            pace_awaits_turn(set) ? set->background.piece_ns : set->chains.now_ns + WRITTEN_SAVE_NS;
+        *wake_ns = save_ns < *wake_ns ? save_ns : *wake_ns;
+    }
 }
 
 /* ---- what happens to a vnode ---- */

@@ -69,6 +69,7 @@ struct vnode_disk {
     uint32_t unplaced; /* recovered vnodes whose partitions are in no ring yet */
     struct vnode_save save;
     uint64_t owed;             /* bytes of snapshots that are due for the entries written */
+    uint64_t damaged;          /* a batch before this one was found damaged */
     uint32_t round_first;      /* vnodes taken from chains.unwritten that have not had their turn */
     bool is_saving;            /* a snapshot is being written, or waits only for a buffer */
     struct vnode_delta *delta; /* [VNODE_FETCHES] */

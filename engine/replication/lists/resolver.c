@@ -63,8 +63,36 @@ static void note_epoch(struct vnode_set *set, uint32_t vnode)
     }
 }
 
+/* Returns the transaction's entry, or else the one that ends first. */
+static struct resolver_delayed *delayed_of(struct vnode_set *set, const struct wire_tx_name *name)
+{
+    struct resolver_delayed *all = set->lists->resolver.delayed, *first = all;
+    for (struct resolver_delayed *i = all; i != all + RESOLVER_DELAYED; i++) {
+        if (memcmp(i->id, name, sizeof i->id) == 0)
+            return i;
+        first = i->until_ns < first->until_ns ? i : first;
+    }
+    return first;
+}
+
+void resolver_met_delay(struct vnode_set *set, const struct wire_tx_name *name, uint64_t delay_ns)
+{
+    struct resolver_delayed *delayed = delayed_of(set, name);
+    memcpy(delayed->id, name, sizeof delayed->id);
+    /* Clients add up to a quarter to a delay. */
+    delayed->until_ns = set->chains.now_ns + delay_ns * 5 / 4 + WIRE_LEASE_MS * MS_NS;
+}
+
+static bool is_delayed(struct vnode_set *set, const struct wire_tx_name *name)
+{
+    const struct resolver_delayed *delayed = delayed_of(set, name);
+    return memcmp(delayed->id, name, sizeof delayed->id) == 0 &&
+           set->chains.now_ns < delayed->until_ns;
+}
+
 /* No client could renew while the chain was broken, so a change begins each lease again. */
-bool resolver_is_leased(struct vnode_set *set, uint32_t vnode, struct kv_record_facts record)
+bool resolver_is_leased(struct vnode_set *set, uint32_t vnode, const struct wire_tx_name *name,
+    struct kv_record_facts record)
 {
     const struct resolver *resolver = &set->lists->resolver;
     const uint64_t age = age_ms(set, record.since_ms);
@@ -73,6 +101,7 @@ bool resolver_is_leased(struct vnode_set *set, uint32_t vnode, struct kv_record_
     note_epoch(set, vnode);
     return record.state == WIRE_TX_OPEN && !MUTANT(lease_of_transaction_ignored) &&
            (age < WIRE_LEASE_MS ||
+               (is_delayed(set, name) && record.open_ms + age < resolver->open_ms) ||
                set->chains.now_ns - resolver->vnode[vnode].epoch_ns < WIRE_LEASE_MS * MS_NS);
 }
 

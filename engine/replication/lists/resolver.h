@@ -23,8 +23,9 @@ struct ring;
 struct vnode_set;
 
 #define RESOLVER_OLD_MS   1000u
-#define RESOLVER_OPEN_MS  30000u
+#define RESOLVER_OPEN_MS  300000u
 #define RESOLVER_VERDICTS 16u
+#define RESOLVER_DELAYED  16u
 
 /* Job 0 is for the walk. Then come those for holds that requests meet, and those for records, which
  * can take long. */
@@ -54,6 +55,12 @@ struct resolver_verdict {
     struct wire_tx_name name;
     uint8_t state; /* enum wire_tx_state */
     uint64_t until_ns;
+};
+
+/* An open transaction whose stage waits for its account's rate. */
+struct resolver_delayed {
+    uint8_t id[WIRE_TX_ID_BYTES];
+    uint64_t until_ns; /* its lease lasts */
 };
 
 /* Goes through the holds and records of one vnode. */
@@ -97,6 +104,7 @@ struct resolver {
     struct resolver_job job[RESOLVER_JOBS];
     struct resolver_verdict verdict[RESOLVER_VERDICTS];
     uint32_t verdicts; /* so far */
+    struct resolver_delayed delayed[RESOLVER_DELAYED];
 };
 
 /* ---- resolver.c ---- */
@@ -115,7 +123,11 @@ void resolver_met_record(
     struct vnode_set *set, uint32_t vnode, const struct wire_tx_name *name, struct wire_key anchor);
 
 /* T26, at the head: true if this record of an open transaction is still left to its client. */
-bool resolver_is_leased(struct vnode_set *set, uint32_t vnode, struct kv_record_facts record);
+bool resolver_is_leased(struct vnode_set *set, uint32_t vnode, const struct wire_tx_name *name,
+    struct kv_record_facts record);
+
+/* T26: call it when a stage of the transaction is told to come again after so long. */
+void resolver_met_delay(struct vnode_set *set, const struct wire_tx_name *name, uint64_t delay_ns);
 
 /* Call it now and then. Looks whether one of the next `count` vnodes is due for a walk. */
 void resolver_scan(struct vnode_set *set, uint32_t count);

@@ -136,7 +136,8 @@ static bool answer_waiting(struct vnode_set *set, uint32_t vnode, const struct w
     const struct kv_record_facts record =
         kv_record_of(set->services.store, vnode, &at, &asked->name);
     const bool is_prepared = record.state == WIRE_TX_PREPARED && !MUTANT(prepared_takes_entries);
-    if (!is_prepared && !(wire_tx_is_open(&asked->name) && resolver_is_leased(set, vnode, record)))
+    if (!is_prepared &&
+        !(wire_tx_is_open(&asked->name) && resolver_is_leased(set, vnode, &asked->name, record)))
         return false;
     const struct resolver_keys anchor = resolver_keys_of(asked);
     send(set,

@@ -28,11 +28,27 @@ static uint64_t blocks_free(const struct vnode_set *set)
     return set->service_blocks - blocks_min(set->ledger.reserved, set->service_blocks);
 }
 
+uint64_t ledger_spare_max(const struct vnode_set *set)
+{
+    uint64_t rounded = 0;
+    for (uint32_t i = 0; i < set->chains.vnodes && set->services.store != NULL; i++)
+        rounded += (set->limits[i] & WIRE_LIMITS_FINE) != 0;
+    return rounded - (rounded != 0);
+}
+
+/* Takes as many spare blocks as are missing, up to `most` in all. */
+static void set_spare(struct vnode_set *set, uint64_t most)
+{
+    const uint64_t reserved = set->ledger.reserved;
+    set->ledger.spare = blocks_min(most, reserved - blocks_min(reserved, set->service_blocks));
+}
+
 static void set_reserved(struct vnode_set *set, uint32_t vnode, uint64_t blocks)
 {
     set->ledger.reserved -= set->vnode[vnode].reserved;
     set->vnode[vnode].reserved = (uint32_t)blocks_min(blocks, UINT32_MAX);
     set->ledger.reserved += set->vnode[vnode].reserved;
+    set_spare(set, set->ledger.spare);
 }
 
 /* Returns the blocks that a vnode can come to use, apart from its promise. */
@@ -120,6 +136,7 @@ void ledger_follow_ring(struct vnode_set *set)
         ledger_count(set, i);
     }
     level2_hand_over(set);
+    set_spare(set, ledger_spare_max(set));
 }
 
 /* M4: a tail needs no vote to keep a quota that fits. So neither does a chain of one. */
@@ -218,6 +235,8 @@ void ledger_divided(struct vnode_set *set, uint64_t quota)
         blocks_max(quota, ledger_used(set, parent) + ledger_used(set, child)))
         set->vnode[parent].resumes = set->vnode[child].resumes = true;
     set->vnode[parent].promised = 0; /* no entry follows DIVIDE in its epoch */
+    const uint64_t spare = set->ledger.spare;
     ledger_count(set, parent);
     ledger_count(set, child);
+    set_spare(set, blocks_min(spare + 1, ledger_spare_max(set)));
 }

@@ -15,7 +15,9 @@
 #include "engine/replication/memory/memory.h"
 #include "engine/replication/operations/divide.h"
 
-#define LIMITS_STEP 1024u /* blocks, and keys, that one entry evicts, about: 0.5 ms */
+#define SHRINK_KEYS   128u    /* that one entry evicts, about, */
+#define SHRINK_BLOCKS 1024u   /* but no more than these */
+#define SHRINK_NS     200000u /* what that costs */
 
 bool vnode_has_former_quota(const struct vnode_set *set, uint32_t vnode)
 {
@@ -105,8 +107,14 @@ void vnode_limits_apply(struct vnode_set *set, uint32_t vnode, const struct wire
     vnode_limits_set(set, vnode, with_possible_charge(set, vnode, entry->request.argument));
     if (!set->ledger.is_open)
         level2_arrived(set, vnode, had);
-    if ((entry->request.argument & WIRE_LIMITS_EVICTS) != 0 && ops->evict != NULL)
-        ops->evict(set->service, vnode, true, vnode_service_number(set, vnode, entry->sequence));
+    if ((entry->request.argument & WIRE_LIMITS_EVICTS) == 0 || ops->evict == NULL)
+        return;
+    ops->evict(set->service, vnode, true, vnode_service_number(set, vnode, entry->sequence));
+    if (blocks >= had)
+        return;
+    set->ledger.short_since_ns = set->chains.now_ns; /* M6: recovered data stays while room comes */
+    if (vnode_may_resize(set, vnode))
+        background_await_turn(set, vnode); /* the scan would come too rarely for the next step */
 }
 
 uint64_t vnode_limits_used(const struct vnode_set *set, uint32_t vnode)
@@ -216,7 +224,8 @@ bool vnode_limits_are_awaited(const struct vnode_set *set, uint32_t vnode)
 
 bool vnode_limits_all_fit(const struct vnode_set *set)
 {
-    return set->ledger.is_open ? set->ledger.reserved <= set->service_blocks : level2_all_fit(set);
+    return set->ledger.is_open ? set->ledger.reserved <= set->service_blocks + set->ledger.spare
+                               : level2_all_fit(set);
 }
 
 void vnode_limits_change(struct vnode_set *set, uint32_t vnode)
@@ -262,7 +271,8 @@ uint64_t limits_next(const struct vnode_set *set, uint32_t vnode)
         return wanted;
     const uint64_t used = vnode_limits_used(set, vnode);
     const uint64_t keys = vnode_usage(set, vnode).keys;
-    const uint64_t most = keys > used ? LIMITS_STEP * used / keys + 1 : LIMITS_STEP;
+    const uint64_t most =
+        keys != 0 ? blocks_min(SHRINK_KEYS * used / keys + 1, SHRINK_BLOCKS) : SHRINK_BLOCKS;
     const uint64_t step = used > most ? used - most : 0;
     const uint64_t policy = (wanted & WIRE_LIMITS_EVICTS) != 0 ? wanted : set->limits[vnode];
     return (blocks > step ? blocks : step) | (policy & WIRE_LIMITS_POLICY) |
@@ -276,14 +286,32 @@ bool limits_may_append(struct vnode_set *set, uint32_t vnode)
            vnode_may_append(set, vnode);
 }
 
-void vnode_limits_scan(struct vnode_set *set, uint32_t vnode)
+static void limits_follow_ring(struct vnode_set *set, uint32_t vnode)
 {
-    if (set->service->ops->limit == NULL || !vnode_may_resize(set, vnode))
-        return;
     if (!set->ledger.is_open)
         level2_scan(set, vnode);
     else if (limits_may_append(set, vnode))
         reserve_follow_ring(set, vnode);
+}
+
+bool vnode_limits_shrink(struct vnode_set *set, uint32_t vnode)
+{
+    if (set->service->ops->limit == NULL || vnode_limits_are_awaited(set, vnode))
+        return false; /* writes wait for that entry */
+    const uint64_t limits = limits_next(set, vnode);
+    if ((limits & WIRE_LIMITS_EVICTS) == 0 || limits == set->limits[vnode] ||
+        (limits & WIRE_LIMITS_BLOCKS) >= vnode_limits_used(set, vnode))
+        return false;
+    if (limits_may_append(set, vnode) && background_take_turn(set, vnode, SHRINK_NS))
+        limits_follow_ring(set, vnode);
+    return true;
+}
+
+void vnode_limits_scan(struct vnode_set *set, uint32_t vnode)
+{
+    if (set->service->ops->limit != NULL && vnode_may_resize(set, vnode) &&
+        !vnode_limits_shrink(set, vnode))
+        limits_follow_ring(set, vnode);
 }
 
 void limits_append(struct vnode_set *set, uint32_t vnode, uint64_t limits)

@@ -123,8 +123,11 @@ bool level2_snapshot_fits(const struct vnode_set *set, uint32_t vnode)
         MUTANT(outgrown_snapshot_joins))
         return true;
     const uint64_t used = vnode_limits_used(set, vnode);
-    return used <= ring_quota(set->ring, set->vnode[vnode].place) ||
-           used <= blocks_unclaimed(set, vnode);
+    /* The snapshot's quota was admitted. The ring's may have risen since, to cover what the chain
+     * uses beyond that, and such a raise waits for no room. */
+    const uint64_t admitted =
+        blocks_min(vnode_limits_blocks(set, vnode), ring_quota(set->ring, set->vnode[vnode].place));
+    return used <= admitted || used <= blocks_unclaimed(set, vnode);
 }
 
 void level2_admit_resumed(struct vnode_set *set)
@@ -230,7 +233,7 @@ bool level2_all_fit(const struct vnode_set *set)
     for (uint32_t i = 0; i < set->chains.vnodes && set->service->ops->limit != NULL; i++)
         if (set->vnode[i].use != VNODE_FREE && set->vnode[i].use != VNODE_CLEARING)
             sum += limits_reserved(set, i);
-    return sum <= set->service_blocks;
+    return sum <= set->service_blocks + ledger_spare_max(set);
 }
 
 bool level2_admit_new(struct vnode_set *set, uint64_t blocks)

@@ -5,6 +5,7 @@
  */
 #include "engine/base/mutant.h"
 #include "engine/kv/kv_draft.h"
+#include "engine/replication/memory/memory.h"
 #include "engine/replication/vnode_internal.h"
 
 #define REPLAY_BURST_BLOCKS 64u /* entries that need no more are applied in bursts */
@@ -35,7 +36,8 @@ static uint64_t blocks_unused(const struct vnode_set *set)
     uint64_t used = 0;
     for (uint32_t i = 0; i < set->chains.vnodes; i++)
         used += set->vnode[i].use != VNODE_FREE ? vnode_limits_used(set, i) : 0;
-    return used < set->service_blocks ? set->service_blocks - used : 0;
+    const uint64_t store = set->service_blocks + ledger_spare_max(set);
+    return used < store ? store - used : 0;
 }
 
 /* Applies the next entry alone, so that it counts with what it takes, and not with its bound. */

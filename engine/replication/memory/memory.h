@@ -42,6 +42,10 @@ void limits_append(struct vnode_set *set, uint32_t vnode, uint64_t limits);
 
 /* Call for each ring, before its chains are adopted. Opens the ledger once the level allows it. */
 void ledger_follow_ring(struct vnode_set *set);
+
+/* Use is rounded up to blocks, so two halves can count one more than their partition did. Returns
+ * the blocks that the store has for that beyond service_blocks. No vote gives them away. */
+uint64_t ledger_spare_max(const struct vnode_set *set);
 /* True if the vnode has no quota for which all members have reserved memory (M4). */
 bool ledger_awaits_quota(const struct vnode_set *set, uint32_t vnode);
 /* Returns the blocks that the vnode uses; 0 if the service cannot tell. */

@@ -86,10 +86,12 @@ static struct vnode_frozen *digest_freeze(struct vnode_set *set, uint32_t vnode,
     struct vnode_frozen *place = NULL;
     for (uint32_t i = 0; i < VNODE_FROZEN; i++) {
         struct vnode_frozen *other = &set->frozen[i];
-        if (other->id == 0)
+        if (other->id == 0) {
             place = other;
-        else if (other->vnode == vnode || vnode_frozen_yields(other->for_whom))
+        } else if (other->vnode == vnode || vnode_frozen_yields(other->for_whom)) {
+            other->is_in_the_way = true; /* the leader tries only a few times */
             return NULL;
+        }
     }
     if (place == NULL ||
         ops->freeze(set->service, vnode, vnode_service_number(set, vnode, number)) != 0)

@@ -3,6 +3,8 @@
  * Expiry (rule 14). Every entry has a time, and a key is gone once the log has reached its expiry.
  * If no entry comes by then, the head appends a TIME entry, at most every VNODE_TIME_MS. If that
  * entry does not arrive, or a node is not sure of the time, calls that could show the key wait.
+ *
+ * A TIME entry also frees keys. If these are many it waits for its turn, and a NOOP moves the time.
  */
 #include "engine/base/mutant.h"
 #include "engine/kv/tx/kv_actions.h"
@@ -10,6 +12,7 @@
 #include "engine/replication/lists/lists.h"
 
 #define VNODE_TIME_MS 10u
+#define FREE_MANY_NS  150000u /* what a TIME entry costs that frees all that it may */
 
 bool vnode_takes_writes(const struct vnode_set *set, uint32_t vnode, uint8_t ignored)
 {
@@ -54,6 +57,37 @@ static uint64_t due_with_log(const struct vnode_set *set, uint32_t vnode)
 
 /* ---- the head ---- */
 
+/* A chain that is too short for writes still answers reads, which may wait for the time. */
+static bool may_move_time(struct vnode_set *set, uint32_t vnode)
+{
+    const uint8_t ignored = MUTANT(short_chain_keeps_expired) ? 0 : CHAIN_REFUSES_TOO_FEW;
+    return vnode_takes_writes(set, vnode, ignored) && vnode_may_append(set, vnode) &&
+           !MUTANT(time_never_added);
+}
+
+static void append(struct vnode_set *set, uint32_t vnode, uint8_t operation)
+{
+    struct wire_request request = {.length = sizeof request, .operation = operation};
+    vnode_append_own(set, vnode, &request);
+}
+
+static bool may_free_now(struct vnode_set *set, uint32_t vnode)
+{
+    struct torc_command now = {.time_ms = set->time_ms};
+    vnode_command_time(set, vnode, &now);
+    return set->services.store == NULL ||
+           !kv_many_are_due(set->services.store, vnode, now.time_ms) ||
+           background_take_turn(set, vnode, FREE_MANY_NS);
+}
+
+void vnode_free_expired(struct vnode_set *set, uint32_t vnode)
+{
+    if (set->time_ms != 0 && entry_due_of(set, vnode) <= set->time_ms &&
+        !vnode_clock_is_needed(set, vnode) && !vnode_log_has(set, vnode, WIRE_OP_TIME) &&
+        may_move_time(set, vnode) && may_free_now(set, vnode))
+        append(set, vnode, WIRE_OP_TIME);
+}
+
 /* Appends the entry that is due. Returns when to look again. */
 static uint64_t head_look(struct vnode_set *set, uint32_t vnode, uint64_t due_ms)
 {
@@ -73,13 +107,12 @@ static uint64_t head_look(struct vnode_set *set, uint32_t vnode, uint64_t due_ms
     const uint64_t at_ms = due_ms > next_ms ? due_ms : next_ms;
     if (at_ms > set->time_ms)
         return at_ms;
-    /* A chain that is too short for writes still answers reads, which may wait for this entry. */
-    const uint8_t ignored = MUTANT(short_chain_keeps_expired) ? 0 : CHAIN_REFUSES_TOO_FEW;
-    if ((under_way && chain->made_ms >= due_ms) || !vnode_takes_writes(set, vnode, ignored) ||
-        !vnode_may_append(set, vnode) || MUTANT(time_never_added))
+    if ((under_way && chain->made_ms >= due_ms) || !may_move_time(set, vnode))
         return again_ms;
-    struct wire_request request = {.length = sizeof request, .operation = WIRE_OP_TIME};
-    vnode_append_own(set, vnode, &request);
+    if (may_free_now(set, vnode))
+        append(set, vnode, WIRE_OP_TIME);
+    else if (due_of(set, vnode) <= set->time_ms)
+        append(set, vnode, WIRE_OP_NOOP);
     return again_ms;
 }
 
@@ -109,8 +142,10 @@ static void look_at_all(struct vnode_set *set)
 
 void vnode_time_look(struct vnode_set *set, uint64_t *wake_ns)
 {
-    if (set->time_ms >= set->due_ms)
+    if (set->time_ms >= set->due_ms) {
         look_at_all(set);
+        background_wake(&set->background, wake_ns);
+    }
     const uint64_t left_ms = set->due_ms - set->time_ms;
     if (set->time_ms != 0 && left_ms < VNODE_TIME_MS * 100 &&
         set->chains.now_ns + left_ms * 1000000 < *wake_ns)

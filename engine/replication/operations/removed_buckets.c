@@ -11,8 +11,9 @@
 #include "engine/kv/tx/kv_actions.h"
 #include "engine/replication/vnode_internal.h"
 
-#define CLEAR_BLOCKS 4096u /* of the vnode's memory that one entry searches, at most */
-#define CLEAR_SHARES 20u   /* log2 of the maximum number of shares */
+#define CLEAR_BLOCKS   4096u /* of the vnode's memory that one entry searches, at most */
+#define CLEAR_BLOCK_NS 100u  /* what each block in use costs */
+#define CLEAR_SHARES   20u   /* log2 of the maximum number of shares */
 
 /* The argument of CLEAR has the share's number, and above 32 bits log2 of the number of shares. */
 
@@ -89,6 +90,9 @@ void vnode_buckets_scan(struct vnode_set *set, uint32_t vnode)
         while (state->clear_bits < CLEAR_SHARES && blocks >> state->clear_bits > CLEAR_BLOCKS)
             state->clear_bits++;
     }
+    const uint64_t searched = vnode_usage(set, vnode).bytes / 128 >> state->clear_bits;
+    if (!background_take_turn(set, vnode, searched * CLEAR_BLOCK_NS))
+        return;
     struct wire_request request = {.length = sizeof request,
         .operation = WIRE_OP_CLEAR,
         .bucket = bucket->id,

@@ -134,6 +134,10 @@ static inline void chain_list_from(struct link *link, uint32_t rank, uint32_t it
 
 /* ---- send.c and send_rare.c ---- */
 
+/* Adds a frame that the link does not repeat to its packet of this step. NULL: it can have none. */
+void *chain_add_unreliable(struct chain_set *set, struct link *link, const struct chain *chain,
+    enum wire_frame_type type, uint32_t bytes);
+
 /* Adds the vnode's commit index, as a frame of that kind. */
 enum chain_fill chain_put_number(
     struct chain_packet *packet, uint32_t vnode, enum link_frame_kind kind);

@@ -211,11 +211,12 @@ void chain_end_packet(struct chain_set *set, struct link *link)
     COUNT(set->counters->tx_packets);
 }
 
-__attribute__((noinline)) bool chain_next_packet(
-    struct chain_set *set, struct link *link, const struct wire_entry *entry)
+/* Begins a packet that stays open for further frames. False: the link takes none now. */
+static inline __attribute__((always_inline)) bool chain_open_packet(
+    struct chain_set *set, struct link *link)
 {
     const bool others_wait = (link->pending_ranks & ~1u) != 0 || link_resend_any(link);
-    if (set->burst == NULL || !chain_entry_fits(link, entry) || others_wait || link->backoff != 0)
+    if (set->burst == NULL || others_wait || link->backoff != 0)
         return false;
     chain_end_packet(set, link);
     if (!link_may_send(link) || !link_may_note(link, LINK_RANKS - 1) ||
@@ -225,6 +226,20 @@ __attribute__((noinline)) bool chain_next_packet(
     if (!link->queued)
         chain_activate(set, (uint32_t)(link - set->link));
     return true;
+}
+
+__attribute__((noinline)) bool chain_next_packet(
+    struct chain_set *set, struct link *link, const struct wire_entry *entry)
+{
+    return chain_entry_fits(link, entry) && chain_open_packet(set, link);
+}
+
+void *chain_add_unreliable(struct chain_set *set, struct link *link, const struct chain *chain,
+    enum wire_frame_type type, uint32_t bytes)
+{
+    if (!link_packet_takes(link, wire_pad(bytes)) && !chain_open_packet(set, link))
+        return NULL;
+    return chain_add_frame(link, chain, type, bytes);
 }
 
 /* Sends a packet with the frames that wait for the link. */

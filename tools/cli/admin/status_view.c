@@ -254,7 +254,8 @@ static const struct cli_item chain_whys[] = {
     {"starts_empty", "starts empty, as an operator ordered"},
     {"waits_for_member", "waits for the last node that holds its data, which is down: start it"},
     {"waits_for_log", "all its replicas restarted: it waits for two undamaged logs, or "
-                      "for all of them; if no more will come, torc partition reset "
+                      "for all of them, and for one with all writes known to be committed; "
+                      "if no more will come, torc partition reset "
                       "NUMBER --accept-loss continues with the longest log"},
     {"joining", "a replica is being copied to a node: see torc transfers"},
     {"leaving", "a replica is leaving a node"},

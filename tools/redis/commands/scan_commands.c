@@ -241,9 +241,10 @@ static struct scan *begin(struct command *command, uint32_t lanes, void (*reply)
             .context = scan,
             .client = command->connection->login->client,
             .lanes_max = lanes}};
-    /* At another level it would wait for the keys that its own script creates or deletes. */
+    /* At another level it would wait for the keys that its own script has written. */
     const struct job *job = command->parent != NULL ? command->parent->job : NULL;
-    if (job != NULL && job->view.writes != 0 && view_is_open(&job->view))
+    command->reads_locally = job != NULL && job->view.writes != 0 && view_is_open(&job->view);
+    if (command->reads_locally)
         scan->scanner.scan.level = TORC_READ_LOCAL;
     command->scan = scan;
     return scan;

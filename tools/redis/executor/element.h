@@ -17,7 +17,8 @@ struct element {
     uint64_t hash;
     uint64_t collection; /* a number that stands for it */
     struct torc_bytes name, value;
-    uint8_t type; /* enum torc_type: of the collection */
+    uint32_t removed; /* removals.c's */
+    uint8_t type;     /* enum torc_type: of the collection */
     bool is_wanted, is_known, exists;
 };
 

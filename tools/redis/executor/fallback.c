@@ -50,7 +50,7 @@ static bool has_long_word(const struct words *words)
     return false;
 }
 
-/* The longest keys and values fit only plain calls, also those of an MSET. */
+/* The longest keys fit only plain calls, also those of an MSET. */
 static bool may_part(const struct job *job)
 {
     return job->is_alone && (job->fallback.limit == TORC_TX_LIMIT_UPGRADE || !job->view.adds ||
@@ -141,6 +141,8 @@ static bool after_too_large(struct job *job, const struct task *task)
         fallback->portion = fallback_may_divide(job) ? PLAN_WHOLE : PORTION;
         return true;
     }
+    if (fallback_may_divide(job) && job->view.keys_used > 1 && splits_more(job)) /* MSET */
+        return true;
     if (!is_of_list && limit != TORC_TX_LIMIT_UPGRADE && limit != TORC_TX_LIMIT_KEY_BYTES &&
         limit != TORC_TX_LIMIT_VALUE_BYTES)
         return false;

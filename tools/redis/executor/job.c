@@ -35,7 +35,8 @@ struct job *job_create(struct command *command, uint32_t steps, void (*ended)(st
         .random = door_random(door),
         .spare_ns = door->settings->sandbox->limit_ns,
         .is_stale = true,
-        .count = steps};
+        .count = steps,
+        .capacity = steps};
     view_init(&job->view, command, &job->attempts);
     return command->job = job;
 }
@@ -61,7 +62,7 @@ void job_free(struct job *job)
         step_clear(&job->step[i]);
     script_run_free(job->script);
     view_free(&job->view);
-    budget_return(job->view.memory.budget, job, sizeof *job + job->count * sizeof *job->step);
+    budget_return(job->view.memory.budget, job, sizeof *job + job->capacity * sizeof *job->step);
 }
 
 static void end(struct job *job, enum job_outcome outcome)
@@ -93,6 +94,7 @@ static void begin_again(struct job *job)
     scratch_free(&job->command->task_memory);
     job->bucket = job->command->bucket;
     job->at = job->round_trips = job->steps_read_ahead = 0;
+    job->attempt_ns = door_of(job)->now_ns;
     job->is_stale = false;
     if (job->parts.has_begun)
         parts_resume(job);
@@ -249,7 +251,7 @@ static bool has_turn(struct job *job)
 }
 
 /* True if a commit would starve others or be starved: by its holds, by theirs, or by making a job
- * lose again. */
+ * lose again. A SCAN may be a part of the script that it would wait for. */
 static bool must_queue(const struct job *job)
 {
     const struct lanes *lanes = &door_of(job)->lanes;
@@ -261,7 +263,7 @@ static bool must_queue(const struct job *job)
             must = lanes->insisting != 0 && lanes_have(lanes, key->name.bucket, key->name.key);
         else
             must = view->keys_used > 1 && lanes_have_writer(lanes, key->name.bucket, key->name.key);
-    return must;
+    return must && job->command->scan == NULL;
 }
 
 /* ---- failures ---- */

@@ -40,11 +40,12 @@ struct job {
     struct torc_tx_attempts attempts;
     struct fallback fallback;
     struct parts parts;
-    struct script_run *script; /* of the step under way; NULL before the first */
-    uint32_t at, count;        /* steps */
-    uint32_t scripts_end;      /* no step from this one on is a script */
+    struct script_run *script;    /* of the step under way; NULL before the first */
+    uint32_t at, count, capacity; /* steps */
+    uint32_t scripts_end;         /* no step from this one on is a script */
     uint32_t conflicts;
-    uint64_t spare_ns; /* by which its deadline may still move: see job_excuse */
+    uint64_t attempt_ns; /* when this attempt began */
+    uint64_t spare_ns;   /* by which its deadline may still move: see job_excuse */
 
     /* job.c's. */
     bool is_working, has_work, has_ended, is_stale;

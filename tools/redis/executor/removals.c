@@ -12,41 +12,59 @@ static bool is_removal(const struct torc_action *action)
            action->type != TORC_TYPE_STREAM;
 }
 
-bool removals_as_read(const struct view_key *key, struct torc_action *read)
+bool removals_can_read(const struct view_key *key)
 {
-    const struct view_pending *last = key->state.last;
-    if (key->state.is_changed || last->into == NULL || !is_removal(&last->action))
+    const struct view_state *state = &key->state;
+    const struct view_pending *last = state->last, *before = state->removals.last;
+    if (state->is_changed || last->into == NULL || !is_removal(&last->action))
         return false;
-    uint32_t count = 0;
-    *read = last->action;
-    for (const struct view_pending *i = key->state.first; i != last; i = i->next) {
-        if (i->removed == 0 || i->action.flags != read->flags || ++count == TORC_LIST_ELEMENTS_MAX)
-            return false;
-        if (read->verb == TORC_DO_RANGE ||
-            word_equals(word_from(i->action.value), word_from(read->value)))
-            read->skip += i->removed;
-    }
-    read->flags &= ~(uint32_t)TORC_REMOVES;
-    return true;
+    if (before == NULL)
+        return state->first == last;
+    return before->next == last && before->action.flags == last->action.flags &&
+           state->removals.actions < TORC_LIST_ELEMENTS_MAX;
+}
+
+/* Adds to the elements that were removed by actions like the last one. Returns the sum. */
+static uint32_t count_alike(struct view *view, struct view_state *state, uint32_t more)
+{
+    const struct torc_action *last = &state->last->action;
+    const struct torc_action named = {
+        .name = last->verb == TORC_DO_FIND ? last->value : (struct torc_bytes)TORC_TEXT("")};
+    if (state->removals.collection == 0)
+        state->removals.collection = ++view->collections;
+    struct element *counter =
+        element_of(&view->elements, state->removals.collection, 0, &named, &view->memory);
+    view->lacks_memory |= counter == NULL;
+    return counter != NULL ? counter->removed += more : 0;
+}
+
+struct torc_action removals_as_read(struct view *view, struct view_key *key)
+{
+    struct torc_action read = key->state.last->action;
+    read.flags &= ~(uint32_t)TORC_REMOVES;
+    read.skip = count_alike(view, &key->state, 0);
+    return read;
 }
 
 void removals_learn(struct view *view, struct view_key *key, const struct torc_done *done)
 {
     struct view_state *state = &key->state;
-    struct view_pending *last = state->last, *before = NULL;
+    struct view_pending *last = state->last, *before = state->removals.last;
     struct torc_bytes *value = &last->action.value;
-    int64_t left = key->look.number;
-    for (struct view_pending *i = state->first; i != last; before = i, i = i->next)
-        left -= i->removed;
-    const bool is_gone = before != NULL && left == 0;
+    const bool is_gone = before != NULL && key->look.number == state->removals.removed;
     *last->into = is_gone ? (struct torc_done){.status = TORC_STATUS_NOT_FOUND} : *done;
-    last->removed = last->into->status == TORC_STATUS_OK ? (uint32_t)done->number : 0;
+    const uint32_t removed = last->into->status == TORC_STATUS_OK ? (uint32_t)done->number : 0;
+    (void)count_alike(view, state, removed);
     value->data = scratch_copy(&view->memory, value->data, value->bytes);
     view->lacks_memory |= value->data == NULL || !view_keep(last->into, last->memory);
     last->into = NULL;
     key->is_read = true;
-    if (last->removed != 0)
+    if (removed != 0) {
+        state->removals.last = last;
+        state->removals.actions++;
+        state->removals.removed += removed;
         return;
+    }
     *(before != NULL ? &before->next : &state->first) = NULL;
     state->last = before;
     TAILQ_REMOVE(&view->pending, last, link);

@@ -10,7 +10,8 @@
 #include "tools/redis/executor/view.h"
 
 /* True if such a read has the result of the key's last pending action, and no other lacks one. */
-bool removals_as_read(const struct view_key *key, struct torc_action *read);
+bool removals_can_read(const struct view_key *key);
+struct torc_action removals_as_read(struct view *view, struct view_key *key);
 
 /* Takes the result of that read. The action stays pending, unless it removes nothing. */
 void removals_learn(struct view *view, struct view_key *key, const struct torc_done *done);

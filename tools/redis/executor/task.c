@@ -148,6 +148,12 @@ static void called(void *context, const struct torc_called *called)
     task->ended(task, &acted);
 }
 
+static enum torc_read_level level_of(const struct task *task)
+{
+    return task->is_local || task->command->reads_locally ? TORC_READ_LOCAL
+                                                          : TORC_READ_LINEARIZABLE;
+}
+
 static int submit_call(struct task *task, uint16_t operation, uint64_t timeout_ns)
 {
     const struct torc_action *action = &task->action[task->count - 1];
@@ -159,6 +165,7 @@ static int submit_call(struct task *task, uint16_t operation, uint64_t timeout_n
         .value = action->value.data,
         .value_bytes = action->value.bytes,
         .argument = task->writes ? (uint64_t)task->action->number : 0,
+        .level = level_of(task),
         .timeout_ns = timeout_ns,
         .expiry = adds ? TORC_EXPIRY_KEPT : action->expiry};
     return torc_client_call(task->command->connection->login->client, &call, called, task);
@@ -224,6 +231,7 @@ static int submit_list(struct task *task, uint64_t timeout_ns)
     const struct torc_list list = {.action = task->action,
         .count = task->count,
         .flags = task->flags,
+        .level = level_of(task),
         .timeout_ns = timeout_ns};
     if (task->way == TASK_ALONE && task->count > TORC_LIST_ACTIONS_MAX)
         return -TORC_ETOOBIG;
@@ -289,7 +297,9 @@ void task_submit(struct task *task)
     TORC_ASSERT(task->count != 0 && task->unsettled.command == NULL);
     for (uint32_t i = 0; i < task->count && !task->writes; i++)
         task->writes = wire_action_writes(&task->action[i]) && task->way != TASK_IN_TX;
-    if (TORC_UNLIKELY(door_lacks_lists(task->command->connection->door)) && can_divide(task))
+    if (TORC_UNLIKELY(
+            door_lacks_lists(task->command->connection->door) || task->command->reads_locally) &&
+        can_divide(task))
         divide(task);
     else
         task_retry(task);

@@ -33,6 +33,9 @@ struct task {
     struct torc_transaction **tx; /* a commit that frees it leaves NULL */
     /* If the list cannot run as a whole, each action may run by itself, in any order. */
     bool may_divide;
+    /* It reads at level local, so it waits for no transaction. It must be short: libtorc makes a
+     * log entry of a list beyond TORC_KEY_BYTES_MAX. */
+    bool is_local;
     /* If not 0: it is refused at this time, which is before the command's deadline. Only a write
      * whose outcome is unknown then goes on. */
     uint64_t give_up_ns;

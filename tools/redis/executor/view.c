@@ -11,7 +11,7 @@
 #include "tools/redis/session/connection.h"
 
 #define SLOTS_MIN 16u
-#define LARGE_NS  UINT64_C(60000000000) /* that a large job may take, with all its attempts */
+#define LARGE_NS  UINT64_C(300000000000) /* that a large job may take, with all its attempts */
 
 /* ---- memory ---- */
 
@@ -118,7 +118,8 @@ static struct view_key *key_of(struct view *view, const struct torc_action *acti
             .written.budget = view->memory.budget};
         put_in_slot(view, key);
         view->keys = key;
-        view->key_count++;
+        if (view->key_count++ == 0)
+            view->first = key;
     }
     view->keys_used += uses && !key->is_used;
     key->is_used |= uses;
@@ -142,7 +143,7 @@ static void want(struct view *view, struct view_key *key, enum view_want what)
 
 void view_restart(struct view *view, enum view_reach reach)
 {
-    const struct view_key *keys = view->keys;
+    const struct view_key *keys = view->keys, *first = view->first;
     const uint64_t latest_ns = view->latest_ns;
     const enum long_strings long_strings = view->long_strings;
     struct scratch memory = view->memory;
@@ -152,6 +153,8 @@ void view_restart(struct view *view, enum view_reach reach)
     view->reach = reach;
     view->long_strings = long_strings;
     view->latest_ns = latest_ns;
+    if (first != NULL && view_holds(view))
+        (void)key_of(view, &first->name, false);
     for (const struct view_key *i = keys; i != NULL && view_holds(view); i = i->next) {
         struct view_key *key = i->has_look || i->wants != 0 ? key_of(view, &i->name, false) : NULL;
         if (key != NULL)

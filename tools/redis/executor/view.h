@@ -8,7 +8,10 @@
  * transaction. Those that are left go with the commit, which also expects the version of each key
  * whose cache was used.
  *
- * The cache is filled outside the transaction, unless that holds its keys or is large.
+ * The cache is filled outside the transaction, unless that holds its keys or is large. One that
+ * holds its contended keys may *peek* at further ones: it reads them outside, at level local, and
+ * holds them all at once in the commit. A read at another level could wait for a transaction that
+ * waits for this one.
  */
 #ifndef EXECUTOR_VIEW_H
 #define EXECUTOR_VIEW_H
@@ -25,7 +28,6 @@ struct view_pending {
     struct torc_action action;
     struct torc_done *into; /* gets its result; or NULL */
     struct scratch *memory; /* for the bytes of that */
-    uint32_t removed;       /* elements, if removals.h has found that out */
 };
 
 /* What the next request for a key has to bring. */
@@ -37,11 +39,19 @@ enum view_want {
     VIEW_WANTS_REMOVAL = 16, /* in place of those: see removals.h */
 };
 
+/* A key's first pending actions, if removals.h has found their results. */
+struct view_removals {
+    struct view_pending *last; /* NULL: there are none */
+    uint64_t collection;       /* of the elements that count what was removed, by value */
+    uint32_t actions, removed;
+};
+
 /* What the actions so far have made of a key. */
 struct view_state {
     struct record record;
     struct record_tail tail;
     struct view_pending *first, *last;
+    struct view_removals removals;
     uint64_t collection; /* of its elements in the cache; 0: none */
     int64_t front;       /* of a list: the position of its first element (element.h) */
     int64_t sent_front;  /* the same, without the pending actions */
@@ -83,11 +93,13 @@ struct view {
     struct torc_tx_attempts *attempts;
     enum view_reach reach;
     enum long_strings long_strings; /* lasts for all attempts */
-    uint64_t latest_ns; /* large requests move the command's deadline, but not beyond this */
+    uint64_t latest_ns;  /* large requests move the command's deadline, but not beyond this */
+    uint64_t give_up_ns; /* task.h: of its requests, but for the commit */
     struct torc_transaction *tx; /* NULL: nothing has needed one */
     size_t tx_bytes;             /* of its writes, which count in the budget */
     struct scratch memory, requests;
     struct view_key **slot, *keys, *wanted;
+    struct view_key *first; /* that the job has named */
     uint32_t slots, key_count, keys_used;
     TAILQ_HEAD(, view_pending) pending, spare;
     struct elements elements;
@@ -97,6 +109,8 @@ struct view {
     uint64_t writes;   /* rounds that had one */
     bool adds;         /* one of them does more than remove */
     bool has_deferred; /* a result was left to the commit */
+    bool may_peek, has_peeked;
+    bool must_check;   /* the commit checks even a single read */
     bool lacks_memory; /* then nothing else counts */
 
     /* The requests under way, and how they ended. */
@@ -163,7 +177,7 @@ bool view_keep(struct torc_done *done, struct scratch *memory);
 
 /* ---- view_requests.c: each sets the verdict and calls `ended`, perhaps at once ---- */
 
-/* Asks about all wanted keys. */
+/* Asks about the wanted keys. Some may stay wanted. */
 void view_ask(struct view *view, void (*ended)(struct view *view));
 
 /* Uses command->task, with `flags` and `may_divide` as there. The results that it fills in are

@@ -13,6 +13,9 @@
 #define ACTION_NS 200000u
 #define BYTE_NS   200u
 
+#define ACTION_BYTES ((size_t)64) /* of a read in a packet at most, without key, name and value */
+#define KEYS_FEW     4u           /* that a job which has lost asks for at once */
+
 static struct torc_action verb_on(const struct view_key *key, enum torc_do verb)
 {
     struct torc_action action = key->name;
@@ -88,6 +91,7 @@ static void learn_pending(struct view *view, struct view_key *key, const struct 
         TAILQ_INSERT_HEAD(&view->spare, i, link);
     }
     state->first = NULL;
+    state->removals = (struct view_removals){0};
 }
 
 /* False: the key has had two versions. */
@@ -178,7 +182,7 @@ static bool charge(struct view *view, const struct torc_action *action)
 /* Returns how many actions put_wanted writes at most. */
 static size_t count_wanted(const struct view_key *key)
 {
-    size_t count = 2;
+    size_t count = 2; /* a removal comes alone */
     for (const struct element *i = key->wanted; i != NULL; i = i->next_wanted)
         count++;
     if ((key->wants & VIEW_WANTS_RESULTS) != 0)
@@ -201,10 +205,8 @@ static void put_wanted(
         element_ask(i, is_in_tx && !MUTANT(held_list_keeps_ranks) ? key->state.sent_front : 0,
             &action[count++]);
     }
-    if (key->wants == VIEW_WANTS_RESULTS && removals_as_read(key, &action[count])) {
-        key->wants = VIEW_WANTS_REMOVAL;
-        count++;
-    }
+    if (key->wants == VIEW_WANTS_REMOVAL)
+        action[count++] = removals_as_read(view, key);
     for (const struct view_pending *i = key->state.first;
          i != NULL && (key->wants & VIEW_WANTS_RESULTS) != 0; i = i->next) {
         view->lacks_memory |= !charge(view, &i->action);
@@ -242,20 +244,65 @@ static void ask_about(struct view *view, struct view_key *key, bool together)
         .way = is_in_tx ? TASK_IN_TX : TASK_ALONE,
         .tx = &view->tx,
         .may_divide = true,
+        .is_local = !is_in_tx && view->has_peeked,
+        .give_up_ns = view->give_up_ns,
         .ended = answered,
         .context = view};
     view->asking++;
     submit(view, &request->task);
 }
 
+/* True if the key's request is sure to be short enough for task->is_local. */
+static bool is_short(const struct view_key *key)
+{
+    size_t bytes = key->name.key.bytes + 3 * ACTION_BYTES;
+    for (const struct element *i = key->wanted; i != NULL; i = i->next_wanted)
+        bytes += ACTION_BYTES + i->name.bytes;
+    if (key->wants == VIEW_WANTS_REMOVAL)
+        bytes += key->state.last->action.value.bytes;
+    return bytes <= TORC_KEY_BYTES_MAX;
+}
+
+static bool peeks(const struct view *view)
+{
+    bool may = view->may_peek && view->reach == VIEW_MAY_OPEN && view_is_open(view) &&
+               view->key_count <= TORC_LIST_KEYS_MAX;
+    for (const struct view_key *i = view->wanted; i != NULL && may; i = i->next_wanted)
+        may = !i->state.is_in_tx && !i->is_watched && (i->wants & VIEW_WANTS_RESULTS) == 0 &&
+              is_short(i);
+    return may;
+}
+
+/* Rivals that ask for many keys at once get some each, and all but one abort. So they queue at
+ * their first key. Returns the wanted keys that have to wait for that. */
+static struct view_key *put_off(struct view *view)
+{
+    if (view->tx != NULL || !view_holds(view) || view->key_count <= KEYS_FEW ||
+        view->first->wants == 0)
+        return NULL;
+    struct view_key *others = view->wanted, **link = &others;
+    while (*link != view->first)
+        link = &(*link)->next_wanted;
+    *link = view->first->next_wanted;
+    view->first->next_wanted = NULL;
+    view->wanted = view->first;
+    return others;
+}
+
 /* Requests for single keys share packets, and none waits for another partition. But each that takes
  * holds is an entry in a log, so those go together. */
 void view_ask(struct view *view, void (*ended)(struct view *view))
 {
-    TORC_ASSERT(view->wanted != NULL);
     begin(view, ended);
     view->asking = 1;
-    if (view_holds(view) || view->reach == VIEW_LARGE ||
+    struct view_key *later = put_off(view);
+    TORC_ASSERT(view->wanted != NULL);
+    for (struct view_key *i = view->wanted; i != NULL; i = i->next_wanted)
+        if (i->wants == VIEW_WANTS_RESULTS && removals_can_read(i))
+            i->wants = VIEW_WANTS_REMOVAL;
+    const bool is_peek = peeks(view);
+    view->has_peeked |= is_peek;
+    if ((view_holds(view) && !is_peek) || view->reach == VIEW_LARGE ||
         (view->reach == VIEW_MAY_OPEN && view->key_count > TORC_LIST_KEYS_MAX &&
             view->wanted->next_wanted != NULL))
         ask_about(view, view->wanted, true);
@@ -263,7 +310,7 @@ void view_ask(struct view *view, void (*ended)(struct view *view))
         for (struct view_key *i = view->wanted; i != NULL && !view->lacks_memory;
              i = i->next_wanted)
             ask_about(view, i, false);
-    view->wanted = NULL;
+    view->wanted = later;
     if (--view->asking == 0)
         ended(view);
 }
@@ -379,7 +426,8 @@ void view_commit(
     const struct view_key *expected = put_actions(view, task, action);
     task->may_divide = may_divide && expected == NULL;
     /* Nothing is to check if all that was read is of one version of one key. */
-    if (task->count == 0 || (task->count == 1 && expected != NULL && expected->has_look))
+    if (task->count == 0 || (task->count == 1 && expected != NULL && expected->has_look &&
+                                !view->must_check && !view->has_peeked))
         ended(view);
     else
         submit(view, task);

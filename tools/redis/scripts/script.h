@@ -10,6 +10,8 @@
 
 #include "tools/redis/executor/step.h"
 
+#define SCRIPT_KEY_WORD 3u /* of EVAL: the keys, then the arguments */
+
 struct door;
 struct job;
 struct script_run;
@@ -18,9 +20,12 @@ struct script {
     LIST_ENTRY(script) link;
     TAILQ_ENTRY(script) use; /* unless it is loaded */
     char hash[WORD_SHA1_BYTES];
-    bool is_loaded;        /* by SCRIPT LOAD: it stays */
-    bool has_written;      /* so it is likely to write again */
-    uint64_t contended_ns; /* it has lost lately, and holds its keys at once until then */
+    bool is_loaded;   /* by SCRIPT LOAD: it stays */
+    bool has_written; /* so it is likely to write again */
+    /* It has lost lately. So it holds its keys at once until then, and for so many runs. */
+    uint64_t contended_ns;
+    uint32_t contended_runs;
+    bool holds_all; /* meanwhile, since it has lost after peeking (view.h) */
     size_t bytes;
     uint8_t text[];
 };

@@ -11,12 +11,13 @@
 #include "tools/redis/commands/commands.h"
 #include "tools/redis/executor/job.h"
 #include "tools/redis/scripts/script.h"
+#include "tools/redis/scripts/series.h"
 #include "tools/redis/session/connection.h"
 #include "tools/redis/session/errors.h"
 
-#define KEY_WORD     3u  /* of EVAL: the keys, then the arguments */
-#define PREFETCH_MAX 32u /* declared keys that are read before the script runs */
-#define CONTENDED_NS 1000000000u
+#define PREFETCH_MAX   32u /* declared keys that are read before the script runs */
+#define CONTENDED_NS   1000000000u
+#define CONTENDED_RUNS 64u
 
 #define ERROR_NO_TIME "TRYAGAIN the commands before this script took all its time"
 #define ERROR_SLOW    "TRYAGAIN the commands of this script took too long; nothing was changed"
@@ -61,8 +62,11 @@ void script_run_rewind(struct script_run *run)
 void script_run_lost(const struct script_run *run)
 {
     struct script *script = run != NULL ? script_find(door_of(run), word_of(run->hash)) : NULL;
-    if (script != NULL)
-        script->contended_ns = door_of(run)->now_ns + CONTENDED_NS;
+    if (script == NULL)
+        return;
+    script->contended_ns = door_of(run)->now_ns + CONTENDED_NS;
+    script->contended_runs = CONTENDED_RUNS;
+    script->holds_all |= run->job->view.has_peeked;
 }
 
 void script_run_free(struct script_run *run)
@@ -86,7 +90,7 @@ static bool is_answered_in_scripts(const struct command_kind *kind)
 /* A listing is no part of the transaction, and lacks its writes. SCAN promises no more anyway. */
 static void begin_listing(struct script_run *run, struct step *step)
 {
-    if (run->follows_write && step->kind->run != run_scan)
+    if (run->follows_write && step->kind->run != run_scan && !series_follows(run->job))
         reply_error(&step->reply,
             "ERR a script can call '%s' only before its first write, and not in a MULTI",
             step->kind->name);
@@ -146,6 +150,11 @@ static void listed(struct command *part)
 
 static enum step_result list_keys(struct script_run *run)
 {
+    if (series_follows(run->job)) { /* it must see the writes of the scripts before it */
+        reply_error(&run->job->command->reply, ERROR_NO_TIME);
+        job_fail(run->job);
+        return STEP_PAUSES;
+    }
     struct command *part = command_part(run->job->command, run->call.kind, run->lua.call, listed);
     run->lists = false;
     run->job->view.lacks_memory |= part == NULL;
@@ -215,6 +224,19 @@ static bool find_text(struct script_run *run, struct step *step, struct word *te
     return script_read_flags(text, &run->only_reads, &step->reply);
 }
 
+/* The job expects what the script's last runs have met. */
+static void apply_history(const struct script_run *run, struct script *script, bool declares_keys)
+{
+    struct job *job = run->job;
+    const bool is_contended =
+        script->contended_runs != 0 || door_of(run)->now_ns < script->contended_ns;
+    script->contended_runs -= script->contended_runs != 0;
+    script->holds_all &= is_contended;
+    job->may_write |= script->has_written;
+    job->attempts.lost += is_contended && job->attempts.lost == 0;
+    job->view.may_peek = is_contended && declares_keys && !script->holds_all && job->conflicts <= 1;
+}
+
 /* False, after an error. */
 static bool begin(struct script_run *run, struct step *step)
 {
@@ -227,17 +249,15 @@ static bool begin(struct script_run *run, struct step *step)
         reply_error(&step->reply, ERROR_NOT_A_NUMBER);
     else if (keys < 0)
         reply_error(&step->reply, "ERR Number of keys can't be negative");
-    else if (keys > words->count - KEY_WORD)
+    else if (keys > words->count - SCRIPT_KEY_WORD)
         reply_error(&step->reply, "ERR Number of keys can't be greater than number of args");
     if (step->reply.buffer.used != 0 || !find_text(run, step, &text))
         return false;
-    const struct script *script = has_its_text(step)
-                                      ? script_remember(door_of(run), word_at(words, 1), run->hash)
-                                      : script_find(door_of(run), word_of(run->hash));
-    run->job->may_write |= script != NULL && script->has_written;
-    if (script != NULL && door_of(run)->now_ns < script->contended_ns &&
-        run->job->attempts.lost == 0)
-        run->job->attempts.lost = 1;
+    struct script *script = has_its_text(step)
+                                ? script_remember(door_of(run), word_at(words, 1), run->hash)
+                                : script_find(door_of(run), word_of(run->hash));
+    if (script != NULL)
+        apply_history(run, script, keys != 0);
     run->keys = (uint32_t)keys;
     run->bucket = step->plan.bucket;
     run->writes_before = run->job->view.writes;
@@ -249,7 +269,7 @@ static bool begin(struct script_run *run, struct step *step)
 static void read_declared_keys(const struct script_run *run, const struct step *step)
 {
     for (uint32_t i = 0; i < run->keys && i < PREFETCH_MAX; i++) {
-        const struct word key = word_at(step->plan.words, KEY_WORD + i);
+        const struct word key = word_at(step->plan.words, SCRIPT_KEY_WORD + i);
         const struct torc_action get = {
             .verb = TORC_DO_GET, .bucket = run->bucket, .key = word_bytes(key)};
         if (key.bytes != 0 && key.bytes <= TORC_KEY_BYTES_MAX)
@@ -260,8 +280,10 @@ static void read_declared_keys(const struct script_run *run, const struct step *
 /* A script that fails changes nothing. */
 static enum step_result end(struct script_run *run, bool is_good)
 {
-    const struct job *job = run->job;
+    struct job *job = run->job;
     forget_script(run);
+    if (is_good)
+        series_extend(job);
     if (view_holds(&job->view) && job->count > 1 && (job->at + 1 < job->scripts_end || !is_good))
         sandbox_keep(&run->lua);
     else
@@ -285,7 +307,8 @@ static void join_pool(struct script_run *run)
     run->lua = (struct sandbox_run){.sandbox = door_of(run)->settings->sandbox,
         .share = &command->connection->login->scripts,
         .reply = &command->reply,
-        .deadline_ns = command->deadline_ns,
+        .deadline_ns =
+            run->job->view.give_up_ns != 0 ? run->job->view.give_up_ns : command->deadline_ns,
         .wake = wake};
     sandbox_join(&run->lua);
 }
@@ -293,8 +316,10 @@ static void join_pool(struct script_run *run)
 /* False, after an error: SCRIPT FLUSH has come meanwhile. */
 static bool start(struct script_run *run, struct step *step)
 {
-    struct sandbox_script script = {
-        .words = step->plan.words, .first = KEY_WORD, .keys = run->keys, .seed = step->plan.random};
+    struct sandbox_script script = {.words = step->plan.words,
+        .first = SCRIPT_KEY_WORD,
+        .keys = run->keys,
+        .seed = step->plan.random};
     if (!find_text(run, step, &script.text))
         return false;
     run->lua.reply = &step->reply;
@@ -372,32 +397,13 @@ enum step_result script_run(struct job *job, struct step *step)
     job->view.lacks_memory |= run == NULL;
     if (run == NULL)
         return STEP_REPLIED;
+    /* A follower whose keys are unavailable leaves time for those before it. */
+    if (series_follows(job) && job->view.give_up_ns == 0 && !MUTANT(series_takes_all_time))
+        job->view.give_up_ns = door_of(run)->now_ns / 2 + job->command->deadline_ns / 2;
     if (!run->has_begun) {
         if (!begin(run, step))
             return STEP_REPLIED;
         read_declared_keys(run, step);
     }
     return job->view.wanted != NULL || job->view.lacks_memory ? STEP_ASKS : go_on(run, step);
-}
-
-/* ---- EVAL and its kin, alone ---- */
-
-static void ended(struct job *job)
-{
-    struct command *command = job->command;
-    if (job->outcome == JOB_DONE)
-        reply_take(&command->reply, &job->step->reply);
-    command_drop_job(command);
-    connection_answered(command);
-}
-
-void run_eval(struct command *command)
-{
-    struct job *job = job_create(command, 1, ended);
-    if (job == NULL) {
-        command_refuse(command, ERROR_NO_MEMORY);
-        return;
-    }
-    job_step(job, 0, command->kind, &command->words);
-    job_resume(job);
 }

@@ -56,7 +56,8 @@ struct command {
     enum command_state state;
     uint16_t bucket;    /* of the connection's database, from database_enter on */
     int16_t database;   /* that it waits for */
-    bool is_single;     /* it joins no list of a pipeline */
+    bool is_single;     /* it joins no list of a pipeline, and no series */
+    bool reads_locally; /* as task->is_local, for its tasks, which are divided */
     uint32_t unsettled; /* of its writes */
     uint64_t arrived_ns, begun_ns, deadline_ns;
     struct words words;
@@ -118,6 +119,7 @@ struct connection {
     int16_t database;   /* or DATABASE_NONE. Changes only while no other command runs */
     bool fills_backlog; /* connection_space returned a place in it */
     bool is_resp3;
+    bool sends_series; /* its last script had a possible follower (series.h) */
     bool is_exclusive; /* a command runs that must be alone */
     bool is_ending;    /* takes no more requests; ends once all is answered */
     bool has_finished; /* the client sends no more; ends once all that came is answered */

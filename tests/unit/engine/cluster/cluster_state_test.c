@@ -289,7 +289,7 @@ static void has_one_loss(struct states *states)
     for (uint32_t p = 0; p < states->state.places; p++)
         restarted += states_step(states, COMMAND_RESTART, p, 1)->ring;
     assert_int_equal(restarted, 4);
-    assert_int_equal(states->state.eras.lowest, 2);
+    assert_int_equal(states->state.eras.lowest, 3);
     assert_int_equal(states->state.class[0].loss_epoch, epoch);
 }
 
