@@ -259,10 +259,12 @@ uint32_t journal_oldest(struct journal *journal)
 void journal_renew(struct journal *journal, uint64_t segment)
 {
     (void)disk_writer_close(journal->writer);
-    for (uint32_t i = 0; i < journal->segments; i++)
-        if (journal->segment[i].segment <= segment)
-            journal->renew = i + 1 < journal->segments ? journal->segment[i + 1].first_batch
+    for (uint32_t i = 0; i < journal->segments; i++) {
+        const uint64_t end = i + 1 < journal->segments ? journal->segment[i + 1].first_batch
                                                        : disk_writer_batch(journal->writer);
+        if (journal->segment[i].segment <= segment && end > journal->renew)
+            journal->renew = end;
+    }
 }
 
 bool journal_renewed(const struct journal *journal)

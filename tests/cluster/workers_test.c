@@ -144,6 +144,56 @@ static void vnodes_stay_with_the_worker_that_had_room_for_them(void **state)
     scene_free(scene);
 }
 
+/* The first log must say that it needs a larger store before it has the others' vnodes. */
+static void a_move_to_fewer_workers_can_be_undone_at_any_moment(void **state)
+{
+    (void)state;
+    const struct scene scene = scene_begin();
+    struct world *world = scene.world;
+    struct node_config *config = &world->node[1].config;
+    for (unsigned ms = 0; ms < 32; ms = 2 * ms + 1) {
+        world_workers(world, 1, 1);
+        config->store_blocks = PARTITIONS * 600;
+        world_start(world, 1);
+        disk_sim_faults(world_disk(world, 1), &(struct disk_sim_faults){.rate = 200000000});
+        world_run(world, ms * MS);
+        world_kill(world, 1);
+        world_workers(world, 1, 4);
+        config->store_blocks /= 4;
+        world_start(world, 1);
+        unsigned of_first = 0;
+        for (uint32_t i = 0; i < PARTITIONS; i++)
+            of_first += log_of(world, i)->worker == 0;
+        assert_int_equal(of_first, PARTITIONS / 4);
+        world_run(world, 1200 * MS); /* until the first PLACES after the move */
+        world_kill(world, 1);
+    }
+    world_start(world, 1);
+    scene_verify(scene);
+    scene_free(scene);
+}
+
+static void damage_does_not_shorten_a_request_for_snapshots(void **state)
+{
+    (void)state;
+    const struct scene scene = scene_begin();
+    struct world *world = scene.world;
+    (void)start_with(world, 1);
+    durable_whole(world);
+    const uint64_t damaged = oldest_segment(world);
+    struct vnode_set *set = &world_node(world, 1)->worker[0]->vnodes;
+    set->disk->tidy_ns = UINT64_MAX; /* the segment stays, as for disk.snapshots_kept */
+    for (unsigned i = 0; i < 2; i++) {
+        const uint64_t before = WORLD_COUNTER(world, 1, disk_snapshots);
+        node_disk_renew(world_node(world, 1), 0, UINT64_MAX);
+        node_disk_renew(world_node(world, 1), 0, damaged);
+        world_run(world, 200 * MS);
+        assert_true(vnode_disk_renewed(set));
+        assert_int_equal(WORLD_COUNTER(world, 1, disk_snapshots), before + PARTITIONS);
+    }
+    scene_free(scene);
+}
+
 static int segments_of_second(struct world *world)
 {
     struct torc_disk_segment segment[64];
@@ -267,6 +317,8 @@ TEST_GROUP(workers)
         cmocka_unit_test(a_damaged_log_stays_in_its_old_stream),
         cmocka_unit_test(a_start_without_enough_memory_writes_nothing),
         cmocka_unit_test(vnodes_stay_with_the_worker_that_had_room_for_them),
+        cmocka_unit_test(a_move_to_fewer_workers_can_be_undone_at_any_moment),
+        cmocka_unit_test(damage_does_not_shorten_a_request_for_snapshots),
     };
     return GROUP_RUN(tests);
 }
