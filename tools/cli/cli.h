@@ -58,8 +58,9 @@ struct cli {
     const char *bucket;    /* its name; NULL: the first */
     const char *prefix;    /* NULL: not given */
     uint64_t timeout_ns;
-    uint64_t window; /* calls that each client must be able to have in progress */
-    uint8_t *hex;    /* the key that --hex gave; NULL: none */
+    bool has_timeout; /* false: that is the default */
+    uint64_t window;  /* calls that each client must be able to have in progress */
+    uint8_t *hex;     /* the key that --hex gave; NULL: none */
     size_t hex_bytes;
     int level;             /* enum torc_read_level */
     bool has_level;        /* false: gets go by their bucket */

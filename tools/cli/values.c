@@ -140,7 +140,7 @@ static const char *take_hex(struct cli *cli, const char *value)
     return NULL;
 }
 
-CLI_PARSE(take_timeout, cli_take_seconds(value, &cli->timeout_ns))
+CLI_PARSE(take_timeout, (cli->has_timeout = true, cli_take_seconds(value, &cli->timeout_ns)))
 
 /* ---- the table ---- */
 

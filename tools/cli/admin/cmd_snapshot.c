@@ -17,40 +17,65 @@ static uint64_t only_node; /* 0: all */
 /* For this long after a request, the node's cached statistics may lack the request. */
 #define STALE_NS (2 * CONTROL_STATS_FRESH_NS)
 
+#define STALLED_NS UINT64_C(30000000000)
+
 struct snapshot {
     struct torc_member_info member;
     const char *failure; /* why it failed; NULL: it did not */
     uint64_t number;     /* of the request */
     uint64_t asked_ns;   /* when the node's answer to the request arrived */
+    uint64_t written;    /* bytes that it has written to its logs */
+    uint64_t until_ns;   /* the wait for it ends; without --timeout, not while it writes */
     bool asked, done;
 };
 
-/* Asks the node for its progress. True if the snapshot is done or has failed. */
-static bool has_ended(struct torc_client *client, struct snapshot *one, uint64_t timeout_ns)
+static uint64_t bytes_written(const json_t *stats)
+{
+    uint64_t bytes = 0;
+    for (unsigned i = 0; i < TORC_WORKERS_MAX; i++) {
+        char name[32];
+        snprintf(name, sizeof name, "worker.%u.disk_bytes", i);
+        bytes += (uint64_t)status_number(stats, name);
+    }
+    return bytes;
+}
+
+static void ask_progress(
+    const struct cli *cli, struct torc_client *client, struct snapshot *one, uint64_t timeout_ns)
 {
     int code;
-    if (one->done || one->failure != NULL)
-        return true;
     const bool is_fresh = cli_now_ns() - one->asked_ns >= STALE_NS;
     json_t *stats = stats_ask(client, one->member.id, timeout_ns, &code);
     one->done = code >= 0 && (uint64_t)status_number(stats, "node.snapshots_done") >= one->number;
     if (code >= 0 && is_fresh &&
         (uint64_t)status_number(stats, "node.snapshots_asked") < one->number)
         one->failure = "it restarted meanwhile: repeat the command";
+    const uint64_t written = bytes_written(stats);
+    if (!cli->has_timeout && written > one->written) {
+        one->written = written;
+        one->until_ns = cli_now_ns() + STALLED_NS;
+    }
     json_decref(stats);
-    return one->done || one->failure != NULL;
+}
+
+static bool is_awaited(const struct snapshot *one, uint64_t now_ns)
+{
+    return !one->done && one->failure == NULL && now_ns < one->until_ns;
 }
 
 static void await(
-    struct torc_client *client, struct snapshot *list, uint32_t count, uint64_t until_ns)
+    const struct cli *cli, struct torc_client *client, struct snapshot *list, uint32_t count)
 {
     for (;; cli_sleep_ns(POLL_NS)) {
-        bool all = true;
-        for (uint32_t i = 0; i < count; i++) {
+        bool waits = false;
+        for (struct snapshot *one = list; one < list + count; one++) {
             const uint64_t now_ns = cli_now_ns();
-            all &= now_ns < until_ns && has_ended(client, &list[i], until_ns - now_ns);
+            if (is_awaited(one, now_ns))
+                ask_progress(
+                    cli, client, one, cli->has_timeout ? one->until_ns - now_ns : cli->timeout_ns);
+            waits |= is_awaited(one, cli_now_ns());
         }
-        if (all || cli_now_ns() >= until_ns)
+        if (!waits)
             return;
     }
 }
@@ -110,21 +135,21 @@ static int run_snapshot(struct cli *cli)
     int status = CLI_DONE;
     uint32_t count = 0;
     struct torc_member_info member;
-    const uint64_t until_ns = cli_now_ns() + cli->timeout_ns;
+    const uint64_t until_ns = cli_now_ns() + (cli->has_timeout ? cli->timeout_ns : STALLED_NS);
     struct torc_client *client = cli_connect_admin(cli, &status);
     if (client == NULL)
         return status;
     struct snapshot *list = calloc(TORC_NODES_MAX, sizeof *list);
     for (uint32_t i = 0; list != NULL && torc_client_member(client, i, &member) == 0; i++)
         if (member.id != 0 && (only_node == 0 || only_node == member.id))
-            list[count++].member = member;
+            list[count++] = (struct snapshot){.member = member, .until_ns = until_ns};
     if (count == 0)
         cli_say(cli, "the cluster has no node %" PRIu64 "; torc member list shows its nodes",
             only_node);
     /* a node that is down must not take the others' time */
     for (uint32_t i = 0; i < count; i++)
         ask(client, &list[i], cli->timeout_ns / (2 * count));
-    await(client, list, count, until_ns);
+    await(cli, client, list, count);
     status = count == 0 ? CLI_NO : report(cli, list, count);
     free(list);
     torc_client_close(client);
@@ -145,8 +170,9 @@ const struct cli_verb cli_verbs_snapshot[] = {
                 "background. It then "
                 "removes the log segments that are older than the snapshots that it keeps "
                 "(disk.snapshots_kept). Reads and writes do not wait for this. The command waits "
-                "for up to "
-                "--timeout; the nodes continue after that. Nodes also do this by themselves before "
+                "until each node has finished, or has written nothing for 30 s. With --timeout, it "
+                "waits for up to that time in all. The nodes continue after that. "
+                "They also do this by themselves before "
                 "their logs reach the size that disk.log sets.",
         .exits = CLI_ITEMS({"0", "done"}, {"1", "refused, or not reached"},
             {"2", "the command line is wrong"},
