@@ -190,16 +190,45 @@ static void test_a_large_store_is_atomic(void **state)
     check(0, "ZSCORE total 1999", score);
 }
 
-static void test_an_mset_with_the_longest_plain_value_is_atomic(void **state)
+static void note_length(void *context, const struct torc_called *called)
+{
+    *(size_t *)context = called->result.value_bytes;
+}
+
+/* Returns the length of the value that a get of libtorc finds. */
+static size_t plain_bytes(const char *key)
+{
+    const struct torc_call get = {.operation = TORC_OPERATION_GET,
+        .key = key,
+        .key_bytes = strlen(key),
+        .timeout_ns = 1000 * MS};
+    size_t bytes = SIZE_MAX;
+    assert_int_equal(torc_client_call(doors->own.client, &get, note_length, &bytes), 0);
+    while (bytes == SIZE_MAX)
+        world_run(world, MS);
+    return bytes;
+}
+
+static void test_an_mset_keeps_the_longest_values_plain(void **state)
 {
     (void)state;
-    repeat(1, "EVAL \"return 0 - redis.call('exists', 'a', 'b') % 2\" 0\r\n");
-    sprintf(
-        request, "*5\r\n$4\r\nMSET\r\n$1\r\na\r\n$1\r\nx\r\n$1\r\nb\r\n$1048576\r\n%01048576d", 0);
-    check(0, request, "+OK");
-    (void)stop(1);
-    assert_int_equal(users[1].lowest, 0);
-    check(0, "STRLEN b", ":1048576");
+    for (int bytes = TORC_VALUE_BYTES_MAX - 80; bytes <= (int)TORC_VALUE_BYTES_MAX; bytes += 40) {
+        sprintf(request, "*5\r\n$4\r\nMSET\r\n$1\r\na\r\n$1\r\nx\r\n$1\r\nb\r\n$%d\r\n%0*d", bytes,
+            bytes, 0);
+        check(0, request, "+OK");
+        assert_int_equal(plain_bytes("a"), 1);
+        assert_int_equal(plain_bytes("b"), bytes);
+    }
+}
+
+static void test_pipelined_scripts_keep_the_longest_value_plain(void **state)
+{
+    (void)state;
+    check(0,
+        "EVAL \"return redis.call('set', 'b', ('x'):rep(2^20))\" 1 b\r\n"
+        "EVAL \"return redis.call('incr', 'a')\" 1 b\r\nPING",
+        "+OK :1 +PONG");
+    assert_int_equal(plain_bytes("b"), TORC_VALUE_BYTES_MAX);
 }
 
 static void test_large_commands_outlast_the_timeout(void **state)
@@ -395,7 +424,8 @@ int main(int count, char **values)
         TEST(test_writers_of_another_proxy_starve_nothing),
         TEST(test_scripts_that_hold_keys_do_not_deadlock),
         TEST(test_scripts_that_peek_lose_no_write),
-        TEST(test_an_mset_with_the_longest_plain_value_is_atomic),
+        TEST(test_an_mset_keeps_the_longest_values_plain),
+        TEST(test_pipelined_scripts_keep_the_longest_value_plain),
         TEST(test_a_large_store_is_atomic),
         TEST(test_large_commands_outlast_the_timeout),
         TEST(test_a_large_stream_is_renamed_with_its_groups),

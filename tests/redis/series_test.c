@@ -3,6 +3,7 @@
  * The scripts of a pipeline share a commit, and answer as if each had its own.
  */
 #include "tests/redis/table.h"
+#include "tools/redis/executor/job.h"
 
 #define INCR "EVAL \"return redis.call('incr', KEYS[1])\" 1 k\r\n"
 
@@ -67,7 +68,51 @@ static void test_an_unavailable_key_fails_no_earlier_script(void **state)
     played_trouble(TORC_OUTCOME_UNKNOWN, TORC_STATUS_TIMED_OUT, 1);
     check_start(table, "SET l 1\r\n", "-UNKNOWN ");
     check_start(table, INCR "EVAL \"return redis.call('get', 'l')\" 1 k\r\n", ":1\r\n-TRYAGAIN ");
+    assert_true(table->door.now_ns < UINT64_C(2) * DOOR_ANSWER_NS);
     played_decide();
+    clear(table);
+}
+
+static void test_a_script_that_takes_all_time_fails_no_earlier_one(void **state)
+{
+    (void)state;
+    struct table *table = lay();
+    check(table, "HSET h f v\r\n", ":1\r\n");
+    say(table, INCR INCR "EVAL \"while true do redis.call('hvals', 'h') end\" 1 k\r\n");
+    while (played_step(false) != 0) {
+        const struct command *first = table->connection->first;
+        if (first != NULL && (first->job->at == 2 || first->next == NULL))
+            table->door.now_ns += DOOR_ANSWER_NS;
+    }
+    check_start(table, "", ":1\r\n:2\r\n-TRYAGAIN ");
+    check(table, INCR, ":3\r\n");
+    clear(table);
+}
+
+/* A client that has closed its connection may have sent the scripts again. */
+static void test_a_late_refusal_fails_only_scripts_of_a_closed_connection(void **state)
+{
+    (void)state;
+    for (unsigned closes = 0; closes < 2; closes++) {
+        struct table *table = lay();
+        say(table, INCR INCR);
+        run_until_write();
+        if (closes)
+            connection_finish(table->connection);
+        table->door.now_ns += DOOR_ANSWER_NS;
+        played_trouble(TORC_REFUSED, TORC_STATUS_TIMED_OUT, 1);
+        check_start(table, "", closes ? "-TRYAGAIN " : ":1\r\n:2\r\n");
+        clear(table);
+    }
+}
+
+static void test_a_script_beyond_a_limit_fails_alone(void **state)
+{
+    (void)state;
+    struct table *table = lay();
+    check_start(table, INCR "EVAL \"for i = 1, 1100 do redis.call('set', i, 1) end\" 1 k\r\n" INCR,
+        ":1\r\n-ERR too large ");
+    check(table, INCR "EXISTS 1\r\n", ":3\r\n:0\r\n");
     clear(table);
 }
 
@@ -97,6 +142,9 @@ int main(int count, char **values)
         cmocka_unit_test(test_each_script_has_its_own_outcome),
         cmocka_unit_test(test_an_unknown_commit_is_not_repeated),
         cmocka_unit_test(test_an_unavailable_key_fails_no_earlier_script),
+        cmocka_unit_test(test_a_script_that_takes_all_time_fails_no_earlier_one),
+        cmocka_unit_test(test_a_late_refusal_fails_only_scripts_of_a_closed_connection),
+        cmocka_unit_test(test_a_script_beyond_a_limit_fails_alone),
         cmocka_unit_test(test_a_late_script_sees_what_was_written_before_it),
     };
     sandbox_enter(count, values);

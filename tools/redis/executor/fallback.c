@@ -6,6 +6,7 @@
 #include "engine/base/mutant.h"
 #include "engine/wire/level.h"
 #include "tools/redis/executor/job.h"
+#include "tools/redis/scripts/series.h"
 #include "tools/redis/session/connection.h"
 
 #define PORTION 16384u /* elements in a round of a large job, which bounds its memory */
@@ -50,7 +51,7 @@ static bool has_long_word(const struct words *words)
     return false;
 }
 
-/* The longest keys fit only plain calls, also those of an MSET. */
+/* The longest keys and values fit only plain calls, also those of an MSET. */
 static bool may_part(const struct job *job)
 {
     return job->is_alone && (job->fallback.limit == TORC_TX_LIMIT_UPGRADE || !job->view.adds ||
@@ -108,11 +109,12 @@ static bool meets_long_string(
     return false;
 }
 
-/* The last resort for a value of almost 1 MiB, since plain gets cannot read pieces. */
+/* The last resort for a value of almost 1 MiB, since plain gets cannot read pieces. The
+ * scripts of a series may do without, each by itself. */
 static bool splits_more(struct job *job)
 {
     if (job->fallback.limit != TORC_TX_LIMIT_VALUE_BYTES || job->parts.has_begun ||
-        job->view.long_strings == LONG_STRINGS_SPLIT_MORE)
+        job->view.long_strings == LONG_STRINGS_SPLIT_MORE || series_has_followers(job))
         return false;
     job->view.long_strings = LONG_STRINGS_SPLIT_MORE;
     job->fallback = (struct fallback){.reach = VIEW_LARGE, .portion = PORTION};
@@ -141,8 +143,6 @@ static bool after_too_large(struct job *job, const struct task *task)
         fallback->portion = fallback_may_divide(job) ? PLAN_WHOLE : PORTION;
         return true;
     }
-    if (fallback_may_divide(job) && job->view.keys_used > 1 && splits_more(job)) /* MSET */
-        return true;
     if (!is_of_list && limit != TORC_TX_LIMIT_UPGRADE && limit != TORC_TX_LIMIT_KEY_BYTES &&
         limit != TORC_TX_LIMIT_VALUE_BYTES)
         return false;

@@ -397,7 +397,7 @@ enum step_result script_run(struct job *job, struct step *step)
     job->view.lacks_memory |= run == NULL;
     if (run == NULL)
         return STEP_REPLIED;
-    /* A follower whose keys are unavailable leaves time for those before it. */
+    /* A follower whose keys are unavailable does not make those before it late. */
     if (series_follows(job) && job->view.give_up_ns == 0 && !MUTANT(series_takes_all_time))
         job->view.give_up_ns = door_of(run)->now_ns / 2 + job->command->deadline_ns / 2;
     if (!run->has_begun) {

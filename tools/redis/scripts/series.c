@@ -30,6 +30,11 @@ static bool may_follow(const struct command *first, const struct command *next)
                word_at(&first->words, SCRIPT_KEY_WORD), word_at(&next->words, SCRIPT_KEY_WORD));
 }
 
+bool series_has_followers(const struct job *job)
+{
+    return job->count > 1 && job->command->kind->run == run_eval;
+}
+
 bool series_follows(const struct job *job)
 {
     return job->at != 0 && job->command->kind->run == run_eval;
@@ -40,6 +45,7 @@ void series_extend(struct job *job)
     struct command *first = job->command, *next = first;
     const struct door *door = first->connection->door;
     if (job->at + 1 != job->count || job->count == job->capacity || job->view.writes == 0 ||
+        job->view.long_strings == LONG_STRINGS_SPLIT_MORE ||
         door->now_ns - job->attempt_ns > door_answer_ns(door) / TIME_SHARE)
         return;
     for (uint32_t i = 0; i < job->count; i++)
@@ -91,6 +97,9 @@ static void ended(struct job *job)
     for (uint32_t i = 0; i < job->count && splits; i++, each = each->next)
         each->is_single = true;
     command_drop_job(first);
+    /* A client that has closed its connection may have sent the scripts again. */
+    if (splits && !connection->has_finished)
+        command_extend(first);
     if (splits && connection->door->now_ns < first->deadline_ns) {
         reply_rewind(&first->reply, 0);
         run_eval(first);

@@ -3,7 +3,7 @@
  * Group commit for EVAL and its kin outside a MULTI. When a script has written, and the next
  * command of its connection is a script with the same first key, that one becomes the next step of
  * its job. These *followers* stay waiting commands until the job ends. If it fails without effect,
- * each script runs again by itself.
+ * each script runs again by itself, with a new timeout.
  */
 #ifndef SCRIPTS_SERIES_H
 #define SCRIPTS_SERIES_H
@@ -12,6 +12,8 @@
 
 /* Call it when the script under way has returned. It may add a step. */
 void series_extend(struct job *job);
+
+bool series_has_followers(const struct job *job);
 
 /* True if the step under way is a follower. */
 bool series_follows(const struct job *job);
