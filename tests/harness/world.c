@@ -137,6 +137,13 @@ void world_stall(struct world *world, unsigned id, uint64_t ns)
     world_due(world, id);
 }
 
+bool world_control_runs(const struct world *world, unsigned id)
+{
+    const struct world_node *node = &world->node[id];
+    return node->node != NULL && node->paused_ns <= world->now_ns &&
+           node->stalled_ns <= world->now_ns;
+}
+
 static void create_node(struct world *world, unsigned id)
 {
     struct world_node *node = &world->node[id];

@@ -214,6 +214,8 @@ struct net_sim *world_net(struct world *world);
 void world_pause(struct world *world, unsigned id, uint64_t ns);
 /* Its control alone does nothing for so long: another process has its core. Workers go on. */
 void world_stall(struct world *world, unsigned id, uint64_t ns);
+/* False while the node is down, paused or stalled. */
+bool world_control_runs(const struct world *world, unsigned id);
 /* The node's clock goes wrong by so much of a million, and jumps, from now on. */
 void world_clock(struct world *world, unsigned id, int drift_ppm, int64_t jump_ns);
 /* NTP changes the rate of that clock by so much of a million, from now on. */

@@ -134,11 +134,11 @@ static bool was_common(const struct days *days, int64_t ahead_ms)
     return false;
 }
 
-/* A member that has crashed is up until its lease ends, but its clock is not counted. */
+/* A member that has crashed or pauses is up until its lease ends, but its clock is not counted. */
 static bool is_absent(const struct days *days, const struct state_member *member)
 {
     return member->id != 0 &&
-           (member->state != STATE_UP || world_node(days->world, member->id) == NULL);
+           (member->state != STATE_UP || !world_control_runs(days->world, member->id));
 }
 
 static void note_absence(struct days *days, const struct state *state)
