@@ -41,7 +41,6 @@ static void wake_workers(const struct torc_node *node)
             continue;
         if (is_polled)
             __atomic_store_n(&node->worker[i].is_called, true, __ATOMIC_RELEASE);
-        __atomic_add_fetch(&node->worker[i].wakes, 1, __ATOMIC_RELEASE);
         if (fd >= 0)
             (void)eventfd_write(fd, 1); /* fails only if it will wake up anyway */
     }

@@ -114,14 +114,13 @@ static bool loop_guest(struct host_worker *worker)
     return rx_count > 0 || worker->burst.tx_used > 0;
 }
 
-/* Empties the eventfd. If only control writes to it, its count mostly saves that system call. */
-static void read_wakes(struct host_worker *worker)
+/* Empties the eventfd. If only control writes to it, that system call is saved while packets come:
+ * an unread eventfd merely ends the next sleep at once. */
+static void read_wakes(const struct host_worker *worker)
 {
     eventfd_t count;
-    const bool is_empty = worker->disk.disk == NULL && worker->steer == NULL &&
-                          __atomic_load_n(&worker->wakes, __ATOMIC_ACQUIRE) == worker->wakes_read;
-    if (!is_empty && eventfd_read(worker->disk.wake_fd, &count) == 0)
-        worker->wakes_read += count;
+    if (worker->disk.disk != NULL || worker->steer != NULL || worker->burst.rx_count == 0)
+        (void)eventfd_read(worker->disk.wake_fd, &count);
 }
 
 /* Sleeps for as long as the engine needs no step. If a packet ends the sleep, it sleeps at once,

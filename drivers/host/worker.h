@@ -37,8 +37,6 @@ struct host_worker {
     int control_fd;               /* an eventfd that wakes control */
     uint64_t mail;                /* packets left for control when that was last written */
     uint64_t stepped_ns;          /* when its last step began; any thread reads it */
-    uint64_t wakes;               /* control counts each before it writes to disk.wake_fd */
-    uint64_t wakes_read;
     struct torc_burst burst;
     struct torc_rx rx[TORC_RX_BURST];
     struct torc_tx tx[TORC_TX_BURST];
