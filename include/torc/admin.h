@@ -51,7 +51,8 @@ int torc_client_usage(
 /*
  * Asks a node to write a snapshot of each partition to disk, so that it can remove old parts of its
  * logs. Sets *number. The snapshots are complete when the node's counter "node.snapshots_done" has
- * reached this number. -TORC_EREFUSED: the node keeps no data on disk (durability: memory).
+ * reached this number. A node that is busy with an earlier request gives its number instead.
+ * -TORC_EREFUSED: the node keeps no data on disk (durability: memory).
  */
 int torc_client_snapshot(
     struct torc_client *client, uint32_t node, uint64_t timeout_ns, uint64_t *number);

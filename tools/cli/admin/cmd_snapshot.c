@@ -23,6 +23,7 @@ struct snapshot {
     struct torc_member_info member;
     const char *failure; /* why it failed; NULL: it did not */
     uint64_t number;     /* of the request */
+    uint64_t earlier;    /* the last request before this command, which may lack recent writes */
     uint64_t asked_ns;   /* when the node's answer to the request arrived */
     uint64_t written;    /* bytes that it has written to its logs */
     uint64_t until_ns;   /* the wait for it ends; without --timeout, not while it writes */
@@ -38,6 +39,31 @@ static uint64_t bytes_written(const json_t *stats)
         bytes += (uint64_t)status_number(stats, name);
     }
     return bytes;
+}
+
+static void ask(struct torc_client *client, struct snapshot *one, uint64_t timeout_ns)
+{
+    const int status = torc_client_snapshot(client, one->member.id, timeout_ns, &one->number);
+    one->asked = status == 0;
+    one->asked_ns = cli_now_ns();
+    if (status == -TORC_EREFUSED)
+        one->failure =
+            "it keeps nothing on disk (durability: memory); torc backup FILE saves the data";
+    else if (status != 0)
+        one->failure = torc_strerror(status);
+}
+
+/* A node that is busy with an earlier request answers with its number. */
+static void begin(struct torc_client *client, struct snapshot *one, uint64_t timeout_ns)
+{
+    int code;
+    json_t *stats = stats_ask(client, one->member.id, timeout_ns, &code);
+    one->earlier = (uint64_t)status_number(stats, "node.snapshots_asked");
+    json_decref(stats);
+    if (code < 0)
+        one->failure = torc_strerror(code);
+    else
+        ask(client, one, timeout_ns);
 }
 
 static void ask_progress(
@@ -56,6 +82,10 @@ static void ask_progress(
         one->until_ns = cli_now_ns() + STALLED_NS;
     }
     json_decref(stats);
+    if (one->done && one->number == one->earlier) {
+        one->done = false;
+        ask(client, one, cli->timeout_ns);
+    }
 }
 
 static bool is_awaited(const struct snapshot *one, uint64_t now_ns)
@@ -78,18 +108,6 @@ static void await(
         if (!waits)
             return;
     }
-}
-
-static void ask(struct torc_client *client, struct snapshot *one, uint64_t timeout_ns)
-{
-    const int status = torc_client_snapshot(client, one->member.id, timeout_ns, &one->number);
-    one->asked = status == 0;
-    one->asked_ns = cli_now_ns();
-    if (status == -TORC_EREFUSED)
-        one->failure =
-            "it keeps nothing on disk (durability: memory); torc backup FILE saves the data";
-    else if (status != 0)
-        one->failure = torc_strerror(status);
 }
 
 static void print_json(const struct snapshot *list, uint32_t count)
@@ -148,7 +166,7 @@ static int run_snapshot(struct cli *cli)
             only_node);
     /* a node that is down must not take the others' time */
     for (uint32_t i = 0; i < count; i++)
-        ask(client, &list[i], cli->timeout_ns / (2 * count));
+        begin(client, &list[i], cli->timeout_ns / (2 * count));
     await(cli, client, list, count);
     status = count == 0 ? CLI_NO : report(cli, list, count);
     free(list);
