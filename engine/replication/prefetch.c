@@ -13,10 +13,7 @@
 
 struct prefetch_frames {
     uint32_t count;
-    struct {
-        uint16_t class, partition;
-        uint32_t vnode;
-    } frame[PREFETCH_FRAMES];
+    uint32_t word[PREFETCH_FRAMES]; /* as from vnode_frame_word */
 };
 
 /* Each loop needs what the loop before it has prefetched. */
@@ -24,17 +21,20 @@ static void prefetch_chains(const struct vnode_set *set, struct prefetch_frames 
 {
     const struct chain *chains = set->chains.chain;
     const uint32_t mask = set->chains.log->mask;
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < frames->count; i++) {
-        const uint32_t vnode = vnode_find(set, frames->frame[i].class, frames->frame[i].partition);
+    const struct chain *found[PREFETCH_FRAMES];
+    size_t count = 0;
+    for (const uint32_t *word = frames->word, *end = word + frames->count; word < end; word++) {
+        const uint32_t vnode = TORC_LIKELY(*word < set->partitions)
+                                   ? set->by_place[*word]
+                                   : vnode_find(set, (uint16_t)(*word >> 16), (uint16_t)*word);
         if (vnode == VNODE_NONE)
             continue;
-        frames->frame[count++].vnode = vnode;
+        found[count++] = &chains[vnode];
         __builtin_prefetch(&chains[vnode], 1);
         __builtin_prefetch(&chains[vnode].log, 1);
     }
-    for (uint32_t i = 0; i < count; i++) {
-        const struct chain *chain = &chains[frames->frame[i].vnode];
+    for (size_t i = 0; i < count; i++) {
+        const struct chain *chain = found[i];
         touch(&chain->log);
         if (!chain_is_tail(chain))
             __builtin_prefetch(&chain->log.handle[(chain->log.released + 1) & mask], 1);
@@ -44,14 +44,13 @@ static void prefetch_chains(const struct vnode_set *set, struct prefetch_frames 
 }
 
 static inline void prefetch_add(
-    const struct vnode_set *set, struct prefetch_frames *frames, uint16_t class, uint16_t partition)
+    const struct vnode_set *set, struct prefetch_frames *frames, uint32_t word)
 {
     if (frames->count == PREFETCH_FRAMES)
         prefetch_chains(set, frames);
-    frames->frame[frames->count].class = class;
-    frames->frame[frames->count++].partition = partition;
-    if (class == 0 && partition < set->partitions)
-        __builtin_prefetch(&set->by_place[partition]);
+    frames->word[frames->count++] = word;
+    if (word < set->partitions)
+        __builtin_prefetch(&set->by_place[word]);
 }
 
 /* The vnodes that the frames are for. */
@@ -63,12 +62,13 @@ static __attribute__((noinline)) void prefetch_vnodes(
     for (const struct wire_view *end = view + count; view < end; view++) {
         const uint8_t *cursor = view->frames;
         for (const struct wire_frame *frame; (frame = wire_next(view, &cursor)) != NULL;) {
-            prefetch_add(set, &frames, frame->class, frame->partition);
+            prefetch_add(set, &frames, vnode_frame_word(frame));
             if (frame->type != WIRE_FRAME_COMMITTED)
                 continue;
             const struct wire_committed *committed = (const struct wire_committed *)frame;
             for (uint32_t i = 1; i < wire_commits(committed); i++)
-                prefetch_add(set, &frames, frame->class, wire_commit(committed, i).partition);
+                prefetch_add(set, &frames,
+                    (uint32_t)frame->class << 16 | wire_commit(committed, i).partition);
         }
     }
     prefetch_chains(set, &frames);
