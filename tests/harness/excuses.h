@@ -64,6 +64,7 @@
     X(restore_without_memory)                                                                      \
     X(pair_needs_both)                                                                             \
     X(late_change)                                                                                 \
+    X(link_seeks_mtu)                                                                              \
     X(parts_dropped)
 
 #define EXCUSE_NUMBER(name) EXCUSE_##name,

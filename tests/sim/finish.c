@@ -6,6 +6,7 @@
 #include "engine/control/leader/leader.h"
 #include "engine/node/internal.h"
 #include "tests/harness/excuses.h"
+#include "tests/harness/world_inside.h"
 #include "tests/sim/buckets.h"
 #include "tests/sim/expiry.h"
 #include "tests/sim/outage.h"
@@ -19,6 +20,7 @@
 #define RUN_ADOPTED_NS      (10 * MS) /* then all members have a new ring, and have compared logs */
 #define RUN_SETTLE_NS       400000000ull /* twice the longest timeout of a link */
 #define RUN_SETTLE_TIGHT_NS 3000000000ull
+#define RUN_MTU_NS          (2 * S) /* a search for the MTU, with that timeout */
 #define RUN_EXPIRY_MS       300u
 #define RUN_LOOK_AGAIN_NS   50000000u
 
@@ -72,6 +74,22 @@ static bool run_whole(struct world *world, void *context)
     return admin_mended(run->admin) && world_whole(world);
 }
 
+static bool run_links_fit_paths(struct world *world, void *context)
+{
+    (void)context;
+    const uint32_t mtu = world->config.path_mtu;
+    for (unsigned id = 1; mtu != 0 && id <= world->config.nodes; id++) {
+        const struct node *node = world_node(world, id);
+        for (uint32_t w = 0; node != NULL && w < node->shared.workers; w++) {
+            const struct chain_set *set = &node->worker[w]->vnodes.chains;
+            for (const struct link *link = set->link; link < set->link + set->links; link++)
+                if (!link->dead && link->is_probed && link->packet_bytes + WIRE_IP_UDP_BYTES > mtu)
+                    return false;
+        }
+    }
+    return true;
+}
+
 /*
  * Once everything healed, and what waited for a timeout has been sent, links lose nothing: a chain
  * that is still stuck has an entry that was forgotten. Only a large entry needs the last net: one
@@ -81,6 +99,10 @@ static bool run_whole(struct world *world, void *context)
 static void run_settle(struct run *run)
 {
     world_run(run->world, run->plan.tight ? RUN_SETTLE_TIGHT_NS : RUN_SETTLE_NS);
+    if (EXCUSED(link_seeks_mtu, !run_links_fit_paths(run->world, NULL))) {
+        (void)world_run_until(run->world, run_links_fit_paths, NULL, RUN_MTU_NS);
+        world_run(run->world, RUN_SETTLE_NS);
+    }
     run->stuck = run_stuck(run);
 }
 
