@@ -3,7 +3,7 @@
 """Runs the planted bugs of mutants.txt: each must make one of its tests fail.
 
 usage: mutants.py BUILD [--record] [NAME...]
-       mutants.py --check    the list and the sources have the same bugs
+       mutants.py --check    the list and the sources have the same bugs, and the listed tests exist
        mutants.py --names    prints the list as a C macro
 
 The list names tests in these ways, and the first that fails is enough:
@@ -18,7 +18,8 @@ The list names tests in these ways, and the first that fails is enough:
 
 A bug counts as seen if the program passes without it and fails with it. A program that does not end
 sees nothing: the test needs an assertion for that bug. Each change of the engine changes what a seed does. So if no
-listed seed shows the bug, the first 200 are tried, and --record writes the one that does into the list.
+listed test shows the bug, the first 200 seeds are tried, and --record writes the one that does into the list.
+A directed test after the seed saves that search.
 """
 import functools
 import os
@@ -138,6 +139,15 @@ def record(name: str, programs: list[str], found: str) -> None:
     LIST.write_text(re.sub(rf"(?m)^{name} [^#\n]*", line, LIST.read_text(encoding="utf-8")), encoding="utf-8")
 
 
+def missing_tests() -> list[str]:
+    """The single tests of the list that their files do not have. A program passes if it has no such test."""
+    named = {test for line in listed() for test in re.findall(r" (\w+)/(\w+):(\w+)(?!\S)", " ".join(line))}
+    files = {(path.relative_to(LIST.parent).parts[0], path.stem.removesuffix("_test")): path
+             for path in LIST.parent.rglob("*.c") if "TEST_GROUP(" in path.read_text(encoding="utf-8")}
+    return [f"{folder}/{group}:{test}" for folder, group, test in sorted(named)
+            if (folder, group) not in files or f" {test}(" not in files[folder, group].read_text(encoding="utf-8")]
+
+
 def check() -> int:
     names = [line[0] for line in listed()]
     planted = {name for top in ("engine", "drivers", "lib", "tools") for path in (LIST.parents[1] / top).rglob("*.[ch]")
@@ -147,6 +157,7 @@ def check() -> int:
     wrong += [f"{name} is listed, but not planted" for name in names if name not in planted]
     wrong += [f"{name} is listed twice" for name in sorted(planted) if names.count(name) > 1]
     wrong += [f"{line[0]} has no test" for line in listed() if len(line) == 1]
+    wrong += [f"{test} is listed, but does not exist" for test in missing_tests()]
     # Only a failure counts as one, and a program that spins until its limit does not.
     scripts = {"true": PASSES, "exit 3": "exit 3", "echo '[  FAILED  ] one'": "one", "while :; do :; done": HANGS}
     wrong += [f"misjudged: {script}" for script, due in scripts.items()

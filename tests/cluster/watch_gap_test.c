@@ -20,7 +20,7 @@ static void events_that_were_dropped_are_a_gap(void **state)
     finish();
 }
 
-/* Stops the watch of one key. A restart makes all members of only some chains join again. */
+/* Stops the watch of one key. */
 static void stop_watch_of(unsigned number)
 {
     static char key[8];
@@ -43,7 +43,8 @@ static void earlier_events_that_were_dropped_are_a_gap(void **state)
     for (unsigned i = 0; i < KEYS / 2; i++) {
         stop_watch_of(i);
         write_some(200);
-        restart(2);
+        for (unsigned id = 1; id <= 3; id++)
+            rejoin(id);
         write_some(240);
         ends_with_gap();
     }

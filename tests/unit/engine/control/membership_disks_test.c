@@ -359,10 +359,12 @@ static void one_that_was_drained_first_does_not_wait(void **unused)
     struct sim *sim = served_with_waits(13, 1);
     const uint32_t who = follower(sim);
     restart(sim, who);
-    SIM_UNTIL(sim, sim_holds(sim, who), WAIT);
+    SIM_UNTIL(sim, sim_holds(sim, who) && sim_balanced(sim, 3), WAIT);
     assert_int_equal(sim_ask(sim, WIRE_VERB_DRAIN, who + 1, 1), TORC_STATUS_OK);
     SIM_UNTIL(sim, !sim_holds(sim, who), WAIT);
     restart(sim, who);
+    run(sim, 2 * MS);
+    assert_false(is_isolated(sim, who));
     assert_int_equal(sim_ask(sim, WIRE_VERB_DRAIN, who + 1, 0), TORC_STATUS_OK);
     SIM_UNTIL(sim, sim_holds(sim, who), WAIT / 2);
     sim_end(sim);
