@@ -271,7 +271,10 @@ bool journal_renewed(const struct journal *journal)
 {
     for (uint32_t i = 0; i < journal->config.vnodes; i++) {
         const struct journal_vnode *state = &journal->vnode[i];
-        if (!state->pinned && (state->base[0] < journal->renew || state->begins != JOURNAL_NOTHING))
+        /* Other snapshots do not count: under heavy writes, one is always in progress. */
+        const bool awaits_first =
+            state->base[0] == JOURNAL_NOTHING && state->begins != JOURNAL_NOTHING;
+        if (!state->pinned && (state->base[0] < journal->renew || awaits_first))
             return false;
     }
     return true;

@@ -146,6 +146,31 @@ static void no_put_waits_for_a_round_of_snapshots(void **state)
     assert_in_range(outcome.longest, 1, 3 * MIB / 2);
 }
 
+/* On a saturated disk, each snapshot begins before the previous one is synced. */
+static void a_request_for_snapshots_ends_while_compaction_continues(void **state)
+{
+    (void)state;
+    const struct shape shape = {.partitions = 16, .data_bytes = 16 * MIB, .log_bytes = 9 * MIB};
+    struct world *world = one_node(&shape);
+    struct shared *shared = &world_node(world, 1)->shared;
+    struct load *load = load_create(world, &(struct load_config){.clients = 1,
+                                               .keys = (unsigned)(shape.data_bytes / VALUE_BYTES),
+                                               .operations = 20000,
+                                               .in_flight = 250,
+                                               .value_bytes = VALUE_BYTES,
+                                               .only_puts = true,
+                                               .deadline_ns = 5000 * MS});
+    while (WORLD_COUNTER(world, 1, disk_snapshots) < UINT64_C(4) * shape.partitions)
+        assert_false(load_run(load, MS));
+    const uint64_t before = WORLD_COUNTER(world, 1, disk_snapshots);
+    for (shared->renew++; shared->worker[0].renewed != shared->renew;)
+        assert_false(load_run(load, MS));
+    assert_in_range(
+        WORLD_COUNTER(world, 1, disk_snapshots) - before, shape.partitions, shape.partitions + 4);
+    world_destroy(world);
+    load_destroy(load);
+}
+
 /* The clients alone would fill each batch. */
 static void the_log_stays_bounded_on_a_saturated_disk(void **state)
 {
@@ -212,6 +237,7 @@ TEST_GROUP(compaction)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_put_waits_for_a_round_of_snapshots),
+        cmocka_unit_test(a_request_for_snapshots_ends_while_compaction_continues),
         cmocka_unit_test(the_log_stays_bounded_on_a_saturated_disk),
         cmocka_unit_test(an_automatic_budget_writes_each_byte_about_twice),
         cmocka_unit_test(a_snapshot_ends_although_its_partition_changes_fast),
