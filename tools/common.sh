@@ -66,3 +66,18 @@ bootstrap_debian() {
     mirror=$(apt-get indextargets --format '$(REPO_URI) $(CODENAME)' | sed -n "s/ $own\$//p" | head -n 1)
     debootstrap --variant=minbase "$1" "$2" "$mirror" && cp /etc/resolv.conf /etc/hosts "$2/etc/"
 }
+
+# run_in_system FOLDER COMMAND: runs it in that Debian, in a new copy of the sources without git's history.
+run_in_system() {
+    rm -rf "$1/torc" && mkdir "$1/torc" && copy_sources "$1/torc" || return 1
+    # The mounts end with their namespace. Labs make namespaces, which a plain chroot does not allow.
+    # shellcheck disable=SC2016 # the inner shell expands them
+    unshare --mount sh -ec '
+        mount --bind "$1" "$1"
+        cd "$1"
+        for folder in proc sys dev; do mount --rbind /$folder $folder; done
+        pivot_root . mnt
+        umount --lazy /mnt
+        cd /torc
+        exec env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive sh -c "$2"' sh "$1" "$2"
+}

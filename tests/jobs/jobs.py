@@ -75,8 +75,10 @@ JOBS = {
         "tools/lint --build build-asan --all tidy"]),
     "applications": Job("programs of others on torc-redis, and an XA transaction manager", "test applications xa", [
         Tests(RELEASE, "applications")]),
-    "packages": Job("the Debian packages, in a bare Debian and under systemd", "package-tests", [
-        "tests/packages/run"]),
+    "packages": Job("the Debian packages, in a bare Debian 12 and 13; torc as a subproject", "package-tests", [
+        "tests/packages/run debian-12",
+        "tests/packages/run debian-13",
+        "tests/packages/subproject"]),
     "systems": Job("bare Debian 12 and 13, the oldest libraries, arm64", "package-tests", [
         f"tests/systems/run {system}" for system in ("oldest", "arm64", "debian-12", "debian-13")]),
 }
