@@ -31,8 +31,8 @@ int main(int argc, char **argv)
         errx(1, "%s", error);
     const struct torc_scan users = {.prefix = "user:", .prefix_bytes = 5, .timeout_ns = 5 * SECOND};
     code = torc_scan(client, &users, print, NULL, NULL);
-    torc_client_close(client);
     if (code != 0)
-        errx(1, "%s", torc_strerror(code));
+        errx(1, "%s. %s", torc_strerror(code), torc_client_trouble(client));
+    torc_client_close(client);
     return 0;
 }

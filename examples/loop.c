@@ -4,12 +4,14 @@
  *
  *   loop CONFIG ADDRESS KEY VALUE    writes the key, and reads it from the local replica
  *
- * CONFIG describes a node with one worker at ADDRESS, such as 127.0.0.1:7400.
+ * CONFIG describes a node with one worker at ADDRESS, such as 127.0.0.1:7400. With a key
+ * file in TORC_KEYS, node and client sign their packets.
  */
 #include <arpa/inet.h>
 #include <err.h>
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
 
@@ -140,8 +142,10 @@ int main(int argc, char **argv)
     struct torc_addr address;
     if (argc != 5 || torc_address_read(argv[2], &address, NULL, 0) != 0)
         errx(2, "usage: loop CONFIG ADDRESS KEY VALUE");
-    const struct torc_node_options of_node = {
-        .config_path = argv[1], .net = udp_open(&node_udp, address), .receive_packets = 64};
+    const struct torc_node_options of_node = {.config_path = argv[1],
+        .keys = getenv("TORC_KEYS"),
+        .net = udp_open(&node_udp, address),
+        .receive_packets = 64};
     address.port = 0;
     const struct torc_client_options of_client = {.net = udp_open(&client_udp, address)};
     if (torc_node_create(&of_node, &node, error) != 0 || torc_node_start(node, error) != 0 ||

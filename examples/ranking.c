@@ -16,7 +16,7 @@
 int main(int argc, char **argv)
 {
     struct torc_client *client;
-    struct torc_acted acted;
+    struct torc_acted acted = {0};
     uint8_t points[TORC_SCORE_BYTES];
     char error[256];
     if (argc != 4)
@@ -41,7 +41,7 @@ int main(int argc, char **argv)
     const struct torc_list list = {.action = actions, .count = 2, .timeout_ns = 5 * SECOND};
     const int code = torc_act(client, &list, &acted);
     if (code != 0)
-        errx(1, "%s", torc_strerror(code));
+        errx(1, "%s: %s", torc_strerror(code), torc_status_text((int)acted.status));
     struct torc_bytes best = acted.done[1].elements;
     for (struct torc_element player; torc_elements_next(&best, &player);)
         printf("%.*s %g\n", (int)player.name.bytes, (const char *)player.name.data,

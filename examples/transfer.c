@@ -47,9 +47,9 @@ int main(int argc, char **argv)
     int code = torc_tx_run(client, move, &transfer, 10 * SECOND, NULL);
     if (code == -TORC_EUNKNOWN)
         code = torc_settle(client, 60 * SECOND, NULL);
-    torc_client_close(client);
     if (code < 0)
-        errx(1, "%s", torc_strerror(code));
+        errx(1, "%s. %s", torc_strerror(code), torc_client_trouble(client));
+    torc_client_close(client);
     puts(code == TOO_LITTLE ? "too little" : "moved");
     return 0;
 }
