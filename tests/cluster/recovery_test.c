@@ -4,7 +4,7 @@
  */
 #include <string.h>
 
-#include "engine/control/internal.h"
+#include "engine/control/peers/peers.h"
 #include "engine/node/internal.h"
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"
@@ -348,6 +348,23 @@ static void nodes_that_return_with_their_disks_stop_serving(void **state)
     end(&scene);
 }
 
+static void an_old_answer_does_not_bring_a_lost_member_up(void **state)
+{
+    struct scene scene = begin((struct world_config){.nodes = 3});
+    (void)state;
+    const unsigned leader = world_leader(scene.world), survivor = leader % 3 + 1;
+    cut_off(&scene, survivor);
+    world_run(scene.world, 200 * MS);
+    /* As if its last answer had come before the cluster was formed. */
+    peer_find(control_of(&scene, survivor), leader)->state = false;
+    (void)recover(&scene, survivor);
+    const uint64_t epoch = world_state(scene.world, survivor)->epoch;
+    world_cut(scene.world, leader, survivor, false);
+    world_run(scene.world, S);
+    assert_int_equal(world_state(scene.world, survivor)->epoch, epoch);
+    end(&scene);
+}
+
 static void a_second_recovery_leaves_out_whom_the_first_did(void **state)
 {
     struct scene scene = begin((struct world_config){.nodes = 7});
@@ -507,6 +524,7 @@ TEST_GROUP(recovery)
         cmocka_unit_test(a_command_for_an_earlier_report_is_refused),
         cmocka_unit_test(numbers_that_the_lost_side_used_do_not_come_again),
         cmocka_unit_test(nodes_that_return_with_their_disks_stop_serving),
+        cmocka_unit_test(an_old_answer_does_not_bring_a_lost_member_up),
         cmocka_unit_test(a_second_recovery_leaves_out_whom_the_first_did),
         cmocka_unit_test(a_majority_that_returns_goes_on_without_a_node_that_has_voted),
         cmocka_unit_test(the_vote_of_a_node_without_a_log_stops_no_survivor),

@@ -258,13 +258,17 @@ static bool lead_up_one(struct membership *m, uint16_t slot)
         .is_witness = control->member[control->self].is_witness,
         .memory.sessions = m->config.sessions,
         .heard_ns = membership_now(m)};
-    const struct peer *peer = member->id == own_id(m) ? &self : peer_find(m, member->id);
+    struct peer *peer = member->id == own_id(m) ? &self : peer_find(m, member->id);
     if (peer == NULL || !peer_is_heard(m, peer) || state_is_past(member, peer->incarnation))
         return false;
     const bool same = member->incarnation == peer->incarnation && !state_was_lost(member);
     if (address_has_changed(m, member))
         return false; /* MOVE comes first */
     if (same && !has_returned(m, slot))
+        return false;
+    /* R2: since an earlier answer, it may have got the state of the lost side. */
+    if (state_was_lost(member) && peer != &self &&
+        !peer_answered_since(m, peer, m->leader.since_ns))
         return false;
     if (!same && member->incarnation != 0 &&
         (!lease_book_ended(&m->leader.leases, slot) || others_go_first(m, slot)))
