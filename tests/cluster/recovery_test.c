@@ -26,7 +26,7 @@ struct scene {
 static struct scene begin(struct world_config config)
 {
     config.partitions = 1;
-    config.replicas = config.nodes;
+    config.replicas = config.members != 0 ? config.members : config.nodes;
     config.class.kv_blocks = 2000;
     struct scene scene = {.world = world_create(&config), .nodes = config.nodes};
     scene.rescue = rescue_create(scene.world, &config, OPERATOR);
@@ -365,6 +365,41 @@ static void an_old_answer_does_not_bring_a_lost_member_up(void **state)
     end(&scene);
 }
 
+/* Node 4 answers the survivor while it is empty, and then comes up on the lost side only. */
+static void an_old_answer_does_not_bring_a_new_member_up(void **state)
+{
+    struct scene scene = begin((struct world_config){.nodes = 4, .members = 3});
+    const struct torc_addr at = world_address(4, 0);
+    (void)state;
+    cut_off(&scene, 4);
+    tale_operate(scene.world,
+        &(struct wire_admin){
+            .verb = WIRE_VERB_ADD, .id = 4, .ip = at.ip, .port = at.port, .workers = 1});
+    world_run(scene.world, 50 * MS);
+    cut_off(&scene, 1);
+    world_run(scene.world, 200 * MS);
+    world_cut(scene.world, 1, 4, false);
+    world_cut(scene.world, 4, 1, false);
+    world_run(scene.world, 200 * MS);
+    assert_int_not_equal(peer_incarnation(control_of(&scene, 1), 4), 0);
+    world_heal(scene.world);
+    cut_off(&scene, 1);
+    world_run(scene.world, 200 * MS);
+    assert_true(control_of(&scene, 4)->consensus.has_state);
+    cut_off(&scene, 4);
+    (void)recover(&scene, 1);
+    world_cut(scene.world, 4, 1, false);
+    (void)rescue_ask(scene.rescue, 4); /* its survey reaches node 1 */
+    assert_int_equal(state_member(world_state(scene.world, 1), 4)->incarnation, 0);
+
+    world_kill(scene.world, 4);
+    world_cut(scene.world, 1, 4, false);
+    start_empty(&scene, 4);
+    world_run(scene.world, 200 * MS);
+    assert_int_equal(state_member(world_state(scene.world, 1), 4)->state, STATE_UP);
+    end(&scene);
+}
+
 static void a_second_recovery_leaves_out_whom_the_first_did(void **state)
 {
     struct scene scene = begin((struct world_config){.nodes = 7});
@@ -525,6 +560,7 @@ TEST_GROUP(recovery)
         cmocka_unit_test(numbers_that_the_lost_side_used_do_not_come_again),
         cmocka_unit_test(nodes_that_return_with_their_disks_stop_serving),
         cmocka_unit_test(an_old_answer_does_not_bring_a_lost_member_up),
+        cmocka_unit_test(an_old_answer_does_not_bring_a_new_member_up),
         cmocka_unit_test(a_second_recovery_leaves_out_whom_the_first_did),
         cmocka_unit_test(a_majority_that_returns_goes_on_without_a_node_that_has_voted),
         cmocka_unit_test(the_vote_of_a_node_without_a_log_stops_no_survivor),

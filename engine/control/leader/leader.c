@@ -267,7 +267,7 @@ static bool lead_up_one(struct membership *m, uint16_t slot)
     if (same && !has_returned(m, slot))
         return false;
     /* R2: since an earlier answer, it may have got the state of the lost side. */
-    if (state_was_lost(member) && peer != &self &&
+    if (wire_epoch_recoveries(m->state.epoch) != 0 && member->disk != peer->disk && peer != &self &&
         !peer_answered_since(m, peer, m->leader.since_ns))
         return false;
     if (!same && member->incarnation != 0 &&
