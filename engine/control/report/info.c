@@ -112,8 +112,11 @@ static struct info_source info_snapshot(struct control *control, uint32_t offset
     struct shared *shared = control->shared;
     if (shared->kept == NULL)
         return (struct info_source){0};
-    if (offset == 0 && control_renewed(control) == shared->renew)
+    if (offset == 0 && control_renewed(control) == shared->renew) {
         __atomic_store_n(&shared->renew, shared->renew + 1, __ATOMIC_RELAXED);
+        /* The next caller learns from the statistics that this request is not its own. */
+        control->stats_ns = control->now_ns - CONTROL_STATS_FRESH_NS;
+    }
     text_print(control->renewal, sizeof control->renewal, "%lu", shared->renew);
     return (struct info_source){
         (const uint8_t *)control->renewal, (uint32_t)strlen(control->renewal), shared->renew};

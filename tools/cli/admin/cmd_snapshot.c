@@ -14,7 +14,7 @@
 static uint64_t only_node; /* 0: all */
 
 #define POLL_NS  100000000u
-/* For this long after a request, the node's cached statistics may lack the request. */
+/* For this long after a request, the cached statistics of an older release may lack it. */
 #define STALE_NS (2 * CONTROL_STATS_FRESH_NS)
 
 #define STALLED_NS UINT64_C(30000000000)
@@ -58,12 +58,10 @@ static void begin(struct torc_client *client, struct snapshot *one, uint64_t tim
 {
     int code;
     json_t *stats = stats_ask(client, one->member.id, timeout_ns, &code);
-    one->earlier = (uint64_t)status_number(stats, "node.snapshots_asked");
+    ask(client, one, timeout_ns);
+    /* The statistics take many round trips. Without them, assume that the node was busy. */
+    one->earlier = code < 0 ? one->number : (uint64_t)status_number(stats, "node.snapshots_asked");
     json_decref(stats);
-    if (code < 0)
-        one->failure = torc_strerror(code);
-    else
-        ask(client, one, timeout_ns);
 }
 
 static void ask_progress(

@@ -187,6 +187,7 @@ static void snapshots_are_asked_for_once_at_a_time(void **state)
         fixture->side[0].renewed = 1; /* the other worker is not done */
     }
     fixture->side[1].renewed = 1;
+    assert_true(ask(fixture, WIRE_INFO_STATS, 0, 0, WIRE_LENGTH_MAX, &chunk)); /* now cached */
     assert_int_equal(
         fixture_read_all(fixture, WIRE_INFO_SNAPSHOT, WIRE_LENGTH_MAX, got, sizeof got), 1);
     assert_int_equal(got[0], '2');
