@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "engine/client/scan_parts.h"
+#include "engine/control/leader/leader.h"
 #include "engine/kv/kv.h"
 #include "engine/node/internal.h"
 #include "engine/ring/image.h"
@@ -398,6 +399,26 @@ static void later_classes_go_on_and_divide_too(void **unused)
     world_destroy(world);
 }
 
+/* With their mean, it gave a worker a join for which that had no memory. */
+static void the_leader_counts_unequal_partitions_by_their_own_quotas(void **unused)
+{
+    (void)unused;
+    struct world *world = divide_world((struct world_config){.workers = 1, .spare = 4});
+    create_bucket(world, RING_PART_ALL, 3);
+    assert_int_equal(divide_ask(world, 1, 4).status, TORC_STATUS_OK);
+    divide_await_end(world);
+    durable_whole(world);
+    const struct membership *m = world_node(world, world_leader(world))->control->membership;
+    for (uint16_t slot = 0; slot < m->state.slots; slot++) {
+        uint64_t blocks = 0;
+        for (uint32_t place = 1; place < m->state.places; place++)
+            if (state_position(&m->state, place, slot) >= 0)
+                blocks += state_quota(&m->state, place);
+        assert_int_equal(worker_load(m, slot, 0)->blocks, blocks);
+    }
+    world_destroy(world);
+}
+
 /* ---- requests ---- */
 
 static void what_cannot_be_done_is_refused_beforehand(void **unused)
@@ -522,6 +543,7 @@ TEST_GROUP(divide)
         cmocka_unit_test(keys_with_one_tag_stay_together),
         cmocka_unit_test(each_half_gets_the_memory_that_it_uses),
         cmocka_unit_test(later_classes_go_on_and_divide_too),
+        cmocka_unit_test(the_leader_counts_unequal_partitions_by_their_own_quotas),
         cmocka_unit_test(what_cannot_be_done_is_refused_beforehand),
         cmocka_unit_test(a_division_that_has_not_paused_can_be_stopped),
         cmocka_unit_test(a_division_may_follow_one_that_was_called_off),

@@ -7,10 +7,10 @@
 
 /* ---- workers ---- */
 
-/* Blocks that a vnode at that place may hold. */
-static uint32_t blocks_at(const struct membership *m, uint32_t place)
+uint32_t joiners_blocks_at(const struct membership *m, uint32_t place)
 {
-    return state_class_of(&m->state, place)->kv_blocks;
+    const struct ring_class *first = &m->state.class[0];
+    return place < first->partitions ? first->kv_blocks : state_quota(&m->state, place);
 }
 
 uint8_t joiners_count_vnode(struct membership *m, uint32_t place, uint16_t slot, uint8_t worker)
@@ -19,7 +19,7 @@ uint8_t joiners_count_vnode(struct membership *m, uint32_t place, uint16_t slot,
     const bool is_first = place < m->state.class[0].partitions;
     load->vnodes++;
     load->first += is_first;
-    load->blocks += is_first ? 0 : blocks_at(m, place);
+    load->blocks += is_first ? 0 : joiners_blocks_at(m, place);
     return worker;
 }
 
@@ -27,7 +27,7 @@ uint8_t joiners_count_vnode(struct membership *m, uint32_t place, uint16_t slot,
  * the one with the most memory left. */
 uint8_t joiners_pick_worker(struct membership *m, uint32_t place, uint16_t slot)
 {
-    const uint32_t blocks = blocks_at(m, place);
+    const uint32_t blocks = joiners_blocks_at(m, place);
     uint16_t best = 0;
     int64_t best_left = capacity_left_of_worker(m, slot, 0);
     for (uint16_t i = 1; i < m->state.member[slot].workers; i++) {
@@ -48,7 +48,7 @@ static uint8_t joiner_worker(struct membership *m, uint32_t place, uint16_t slot
     const uint8_t kept = recovered_worker(m, place, slot, RECOVERED_NO_WORKER);
     if (kept == RECOVERED_NO_WORKER ||
         (!lending_counts_use(&m->quotas.lending) &&
-            capacity_left_of_worker(m, slot, kept) < blocks_at(m, place)))
+            capacity_left_of_worker(m, slot, kept) < joiners_blocks_at(m, place)))
         return joiners_pick_worker(m, place, slot);
     return joiners_count_vnode(m, place, slot, kept);
 }

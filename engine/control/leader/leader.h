@@ -55,6 +55,9 @@ bool steps_propose(struct steps *steps);
 
 /* ---- joiners.c ---- */
 
+/* Blocks to plan for a vnode at that place: its share in class 0, whose loans can be recalled. In
+ * other classes, a division leaves each chain a quota of its own. */
+uint32_t joiners_blocks_at(const struct membership *m, uint32_t place);
 /* Counts the vnode at that place in the worker's load. Returns the worker. */
 uint8_t joiners_count_vnode(struct membership *m, uint32_t place, uint16_t slot, uint8_t worker);
 /* Chooses the member's worker for the vnode at that place, and counts it there. */

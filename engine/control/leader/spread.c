@@ -38,7 +38,7 @@ static bool may_move(struct membership *m, uint32_t place, unsigned position, co
                worker_load(m, replica.member, to)->vnodes + 2 &&
            class->divisions != 0 && spread_is_possible(class) &&
            state_full_up(&m->state, place) == class->replicas && !digests_are_open(m, place) &&
-           capacity_left_of_worker(m, replica.member, to) >= class->kv_blocks;
+           capacity_left_of_worker(m, replica.member, to) >= joiners_blocks_at(m, place);
 }
 
 /* Adds the step for the newest such replica. Tails go first: they return to their position, so the
