@@ -15,9 +15,11 @@
 #include "engine/replication/vnode_internal.h"
 #include "engine/ring/image.h"
 #include "tests/cluster/lending_fixture.h"
+#include "tests/harness/divide.h"
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"
 #include "tests/harness/load.h"
+#include "tests/harness/upgrade.h"
 #include "tests/harness/world_inside.h"
 
 static struct vnode_set *set_of(struct world *world, unsigned id)
@@ -551,6 +553,48 @@ static void a_chain_that_begins_again_waits_for_memory_that_was_lent(void **stat
     reset_beside_borrowers(7);
 }
 
+/* A bucket of 2400 blocks, of which the first partition has half. */
+static struct world *world_with_uneven_bucket(uint32_t partitions)
+{
+    struct world *world = new_world((struct world_config){
+        .nodes = 3, .replicas = 2, .partitions = 3, .places = 48, .is_lean = true});
+    struct wire_admin word = {.verb = WIRE_VERB_BUCKET, .first = WIRE_BUCKET_CREATE};
+    const struct ring_bucket bucket = {.name = "uneven"};
+    const struct ring_image_class class = {
+        .partitions = 2, .replicas = 2, .hash = TORC_HASH_XXH3, .kv_blocks = 1200};
+    memcpy(word.bucket, &bucket, sizeof bucket);
+    memcpy(word.class, &class, sizeof class);
+    assert_int_equal(operator_ask(world, &word).status, TORC_STATUS_OK);
+    durable_whole(world);
+    for (uint32_t p = 2; p < partitions; p++) {
+        word =
+            (struct wire_admin){.verb = WIRE_VERB_DIVIDE, .id = 1, .first = p / 2, .last = p + 1};
+        assert_int_equal(operator_ask(world, &word).status, TORC_STATUS_OK);
+        divide_await_end(world);
+    }
+    return world;
+}
+
+/* By the mean of the quotas, the plan wants it there. */
+static void a_large_partition_of_a_bucket_avoids_a_small_node(void **state)
+{
+    (void)state;
+    struct world *world = world_with_uneven_bucket(12);
+    const uint32_t large = world_newest(world)->class[1].first;
+    world_kill(world, 3);
+    world->config.class.kv_blocks = 23; /* for each of its 49 slots */
+    world_start(world, 3);
+    world_run(world, 1000 * MS);
+    const uint64_t epoch = world_newest(world)->epoch;
+    for (uint32_t p = 0; p < world_newest(world)->places; p++)
+        assert_int_equal(state_full_up(world_newest(world), p), 2);
+    assert_true(leader_of(world)->quotas.join_is_refused);
+    assert_true(state_position(world_newest(world), large, 2) < 0);
+    world_run(world, 500 * MS);
+    assert_int_equal(world_newest(world)->epoch, epoch);
+    world_destroy(world);
+}
+
 TEST_GROUP(lending)
 {
     const struct CMUnitTest tests[] = {
@@ -560,6 +604,7 @@ TEST_GROUP(lending)
         cmocka_unit_test(without_a_leader_a_write_ends_as_full),
         cmocka_unit_test(all_replicas_return_after_the_loss_of_a_node),
         cmocka_unit_test(only_a_current_report_confirms_a_quota),
+        cmocka_unit_test(a_large_partition_of_a_bucket_avoids_a_small_node),
         cmocka_unit_test(a_borrower_moves_only_to_a_worker_with_memory_for_its_data),
         cmocka_unit_test(a_missing_replica_goes_to_the_one_member_that_has_memory),
         cmocka_unit_test(a_stand_in_is_in_another_rack_if_possible),

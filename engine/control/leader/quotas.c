@@ -181,6 +181,15 @@ static bool is_overfull(const struct lending *lending, struct ring_replica repli
     return lending_worker(lending, replica)->used + more > lending->member[replica.member].blocks;
 }
 
+/* True if a chain of a divided bucket has more than the mean quota, which the plan counts. */
+static bool has_uneven_class(const struct state *state)
+{
+    for (uint32_t p = state->class[0].partitions; p < state->places; p++)
+        if (state->chain[p].quota > state_class_of(state, p)->kv_blocks)
+            return true;
+    return false;
+}
+
 void quotas_begin_plan(struct steps *steps)
 {
     struct membership *m = steps->m;
@@ -190,8 +199,10 @@ void quotas_begin_plan(struct steps *steps)
     if (!quotas_follow_use(m))
         return;
     follow_state(m);
-    lending->lacks_shares = m->capacity.fits < state->class[0].kv_blocks &&
-                            !capacity_quota_will_fall(m) && !ring_bucket_evicts(&state->bucket[0]);
+    const bool is_tight =
+        m->capacity.fits < state->class[0].kv_blocks && !capacity_quota_will_fall(m);
+    lending->lacks_shares =
+        (is_tight || has_uneven_class(state)) && !ring_bucket_evicts(&state->bucket[0]);
     if (m->quotas.has_own || lending->lacks_shares)
         (void)look(m);
     for (uint32_t p = 0; p < state->class[0].partitions && lending_counts_use(lending); p++) {
