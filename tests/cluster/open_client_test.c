@@ -315,6 +315,24 @@ static void a_large_branch_is_prepared(void **state)
     many_are(1);
 }
 
+static void a_branch_is_prepared_while_its_bucket_moves_to_disk(void **state)
+{
+    (void)state;
+    const struct client_ending_call end = {
+        .anchor.key = TORC_TEXT("xid"), .verb = CLIENT_BRANCH_COMMIT};
+    const struct wire_settings to_disk = {.durability = COMMAND_DURABILITY_DISK};
+    struct wire_admin request = {.verb = WIRE_VERB_SETTINGS, .name = "default"};
+    memcpy(request.bucket, &to_disk, sizeof to_disk);
+    struct torc_transaction *tx = add_to_many();
+    reads(tx, a, "0"); /* the client keeps this ring until the branch has begun */
+    OK(operator_ask(world, &request).status);
+    world_run(world, 100 * MS);
+    assert_int_equal(world_newest(world)->class[0].durability, RING_DURABILITY_DISK);
+    OK(client_tx_prepare(tx, end.anchor, LONG_NS, NULL));
+    OK(client_end_transaction(client, &end, LONG_NS, NULL));
+    many_are(1);
+}
+
 /* ---- conflicts ---- */
 
 static int read_beside_writer(struct torc_transaction *tx, void *runs)
@@ -584,6 +602,8 @@ TEST_GROUP(open_client)
         TEST(a_read_does_not_repeat_all_writes, NULL),
         TEST(each_limit_is_named, NULL),
         TEST(a_large_branch_is_prepared, NULL),
+        TEST(a_branch_is_prepared_while_its_bucket_moves_to_disk,
+            &(struct world_config){.logs = true}),
         TEST(work_that_has_lost_holds_its_keys, NULL),
         TEST(the_younger_of_two_yields, NULL),
         TEST(a_repeated_read_sees_no_later_write, NULL),

@@ -119,7 +119,8 @@ void open_holds_free(struct txn_open *open)
     open->strand_at = NULL;
 }
 
-/* Takes all actions out of their strands, since another ring may have other places. */
+/* Takes all actions out of their strands, since another ring may have other places, and other
+ * settings for the anchor. */
 static void follow_ring(struct txn_open *open)
 {
     const struct client_acts *acts = open->job.acts;
@@ -134,6 +135,9 @@ static void follow_ring(struct txn_open *open)
     }
     open_holds_free(open);
     open->epoch = acts->core->ring->epoch;
+    const struct ring_bucket *bucket = client_core_bucket(acts->core, open->anchor.bucket);
+    if (bucket != NULL)
+        open->rank = act_rank_of(&acts->core->ring->class[bucket->class]);
     open->strand_at = acts->memory.take(bytes);
     if (open->strand_at != NULL)
         memset(open->strand_at, 0, bytes);
