@@ -135,9 +135,11 @@ static void follow_ring(struct txn_open *open)
     }
     open_holds_free(open);
     open->epoch = acts->core->ring->epoch;
-    const struct ring_bucket *bucket = client_core_bucket(acts->core, open->anchor.bucket);
+    const struct ring *ring = acts->core->ring;
+    const struct ring_bucket *bucket =
+        ring_bucket_find(ring->bucket, ring->buckets, open->anchor.bucket);
     if (bucket != NULL)
-        open->rank = act_rank_of(&acts->core->ring->class[bucket->class]);
+        open->rank = act_rank_of(&ring->class[bucket->class]);
     open->strand_at = acts->memory.take(bytes);
     if (open->strand_at != NULL)
         memset(open->strand_at, 0, bytes);
