@@ -194,7 +194,9 @@ static void lose(struct run *run)
     cut_from_clients(run, disaster->lost);
     for (unsigned id = 1; id <= run->plan.world.nodes; id++) {
         if ((disaster->lost & BIT(id)) == 0) {
-            if (draw(run, 5) == 0 || world_level_max(run->world, id) < LEVEL_RECOVERY)
+            /* A node that was removed may have missed the upgrade. */
+            const unsigned level = world_level_max(run->world, id);
+            if (draw(run, 5) == 0 || level < LEVEL_RECOVERY || level < fate_state(run->fate)->level)
                 restart(run, id, 0);
         } else if ((!keep_running && draw(run, 4) == 0) || has_no_state(run, id)) {
             empty(run, id);
