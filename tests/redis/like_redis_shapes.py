@@ -96,7 +96,8 @@ XREADGROUP GROUP g ann COUNT 3 STREAMS y1 y2 > >|XREADGROUP GROUP g bob COUNT 2 
 """
 # They run alone and in a MULTI.
 SERVER = """
-KEYS (A,[h-l]*,KEY:3)|SCAN 0 COUNT 1000 ?MATCH+h* ?TYPE+list|SCAN (x,0+COUNT,0+COUNT+0,0+COUNT+x,0+BAD+1)|DBSIZE
+KEYS (A,[h-l]*,KEY:3)|SCAN 0 COUNT 1000 ?MATCH+h* ?TYPE+list
+SCAN (x,0+COUNT+1000+COUNT,0+COUNT+0,0+COUNT+x,0+BAD+1)|DBSIZE
 RANDOMKEY|DELEX K|DELIFEQ K V
 EVAL return{KEYS[1],ARGV[1],3.7,true,false} 1 K V|EVALSHA ffffffffffffffffffffffffffffffffffffffff 0|TIME
 EVAL_RO (return(ARGV[1]),return(1)) 0 V|EVALSHA_RO ffffffffffffffffffffffffffffffffffffffff 0
