@@ -145,6 +145,8 @@ static void a_head_stays_until_its_results_are_fetched(void **state)
     leader->plan.planned_changes = 0;
     world_run(world, 150 * MS);
     assert_int_equal(divide_member(world, 0, 0), head);
+    push(1, 100); /* others need not wait until the leader gives up */
+    assert_true(state_is_paused(&leader->state, 0));
     stuck = 0;
     gets_its_job(0);
     world_run(world, 100 * MS);
@@ -163,10 +165,11 @@ static void unfilled_room_holds_up_no_change_of_order(void **state)
     answers_create(&answers, &arena, 4096, 100);
     struct answer *room = answers_reserve(&answers, (struct answer_name){.partition = 7}, 100, 0);
     room->needed_ns = MS;
-    assert_false(answers_are_needed(&answers, 7, 0));
+    assert_int_equal(answers_first_expiry(&answers, 7, 0), UINT64_MAX);
     answers_fill(&answers, room, key_of(0));
-    assert_true(answers_are_needed(&answers, 7, 0));
-    assert_false(answers_are_needed(&answers, 8, 0) || answers_are_needed(&answers, 7, MS));
+    assert_int_equal(answers_first_expiry(&answers, 7, 0), MS);
+    assert_int_equal(answers_first_expiry(&answers, 8, 0), UINT64_MAX);
+    assert_int_equal(answers_first_expiry(&answers, 7, MS), UINT64_MAX);
 }
 
 static void others_pass_a_slow_client(void **state)

@@ -94,16 +94,17 @@ struct answer *answers_reserve(
     return answer;
 }
 
-bool answers_are_needed(const struct answers *answers, uint32_t partition, uint64_t now_ns)
+uint64_t answers_first_expiry(const struct answers *answers, uint32_t partition, uint64_t now_ns)
 {
+    uint64_t first_ns = UINT64_MAX;
     for (uint64_t at = answers->oldest; at < answers->next;) {
         const struct answer *answer = answer_at(answers, at);
         if (answer->needed_ns > now_ns && !answer->name.is_unfilled &&
-            answer->name.partition == partition)
-            return true;
+            answer->name.partition == partition && answer->needed_ns < first_ns)
+            first_ns = answer->needed_ns;
         at += room_for(answer->bytes);
     }
-    return false;
+    return first_ns;
 }
 
 void answers_fill(struct answers *answers, struct answer *answer, struct torc_bytes results)

@@ -38,8 +38,9 @@ struct answers {
 /* Takes about `bytes` from the arena, and at least what results of `longest` bytes need. */
 void answers_create(struct answers *answers, struct arena *arena, uint64_t bytes, uint32_t longest);
 
-/* True if a reader may still fetch results of the partition. Visits all results. */
-bool answers_are_needed(const struct answers *answers, uint32_t partition, uint64_t now_ns);
+/* Returns the lowest needed_ns among the partition's results that a reader may still fetch;
+ * UINT64_MAX: there are none. Visits all results. */
+uint64_t answers_first_expiry(const struct answers *answers, uint32_t partition, uint64_t now_ns);
 
 /* Takes room for results of up to `bytes`. NULL: those that are still needed at now_ns leave none.
  */

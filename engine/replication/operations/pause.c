@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The head's part in a change of order (control/leader/order.c). It appends nothing more in this
- * chain epoch, and reports once all entries are committed. Then all members have the same log.
+ * The head's part in a change of order (control/leader/order.c). It stops appending, and reports
+ * once all entries are committed. Then all members have the same log until the chain epoch ends.
  */
 #include "engine/base/mutant.h"
 #include "engine/replication/lists/lists.h"
 #include "engine/replication/vnode_internal.h"
 
-#define PAUSE_LOOK_NS 250000u
+#define PAUSE_LOOK_NS  250000u
+#define PAUSE_FETCH_NS 20000000u /* that writes wait for a client that does not fetch its results  \
+                                  */
 
 void vnode_pause_soon(struct vnode_set *set)
 {
@@ -24,14 +26,20 @@ static bool pause_head(struct vnode_set *set, uint32_t vnode)
             CHAIN_REFUSES_PAUSED | CHAIN_REFUSES_TOO_FEW | CHAIN_REFUSES_UNLEASED |
                 CHAIN_REFUSES_DISK_FULL))
         return false;
+    /* Only this member has reserved the results, and clients will ask the next head. */
+    const uint64_t expiry_ns = answers_first_expiry(
+        &set->lists->of_writes.reserved, chain_partition_word(chain), set->chains.now_ns);
+    if (expiry_ns < set->chains.now_ns + WRITE_RESULTS_NEEDED_NS - PAUSE_FETCH_NS) {
+        chain->refuses &=
+            (uint8_t)~CHAIN_REFUSES_PAUSED; /* nobody relies on it before the report */
+        return false;
+    }
     if (!MUTANT(paused_head_appends))
         chain->refuses |= CHAIN_REFUSES_PAUSED;
     if ((chain->applied < chain->log.last || (chain->special & CHAIN_UNSYNCED) != 0) &&
         !MUTANT(order_before_commit))
         return false;
-    /* Only this member has reserved the results, and clients will ask the next head. */
-    if (answers_are_needed(
-            &set->lists->of_writes.reserved, chain_partition_word(chain), set->chains.now_ns))
+    if (expiry_ns != UINT64_MAX)
         return false;
     TORC_ASSERT(chain->steps + 1 == chain->length); /* no joiner, so the report has one meaning */
     set->chains.cold[vnode].reported = true;
