@@ -3,7 +3,7 @@
  * The leader gives chains the order of their targets, one batch at a time. Nothing is copied.
  *
  *   leader                                head (replication/operations/pause.c)
- *   ORDER (pause) ----------------------> appends nothing more
+ *   ORDER (pause) ----------------------> stops appending
  *                 <---------------------- REPORT (caught up), once all is committed
  *   ORDER (permute), or after a timeout ORDER (cancel): a new chain epoch
  */

@@ -10,6 +10,13 @@
 
 #define REPLAY_BURST_BLOCKS 64u /* entries that need no more are applied in bursts */
 
+/* A log can have such entries while its vnode has reserved nothing (M4). */
+static bool stores_nothing(uint8_t operation)
+{
+    return operation == WIRE_OP_SESSION_OPEN || operation == WIRE_OP_SESSION_CLOSE ||
+           operation == WIRE_OP_NOOP || operation == WIRE_OP_CLOCK || operation == WIRE_OP_RAISE;
+}
+
 /* Returns the most blocks that applying the entry can add, whatever the quota. */
 static uint64_t growth_of(
     const struct vnode_set *set, uint32_t vnode, const struct wire_entry *entry)
@@ -18,6 +25,8 @@ static uint64_t growth_of(
     const uint32_t bytes = wire_entry_bytes(entry);
     if (MUTANT(growth_by_length))
         return bytes / KV_BLOCK_BYTES + 2;
+    if (stores_nothing(operation))
+        return 0;
     if (operation == WIRE_OP_HOLD || operation == WIRE_OP_COMMIT) {
         /* Each page and record repeats a key. A hold is padded to the blocks that it will add. */
         const uint64_t items = KV_DRAFT_PAGES + 2 * TORC_LIST_KEYS_MAX;
