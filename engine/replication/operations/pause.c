@@ -7,10 +7,8 @@
 #include "engine/replication/lists/lists.h"
 #include "engine/replication/vnode_internal.h"
 
-#define PAUSE_LOOK_NS 250000u
-#define PAUSE_FETCH_NS                                                                             \
-    20000000u /* that writes wait for a client that does not fetch its results                     \
-               */
+#define PAUSE_LOOK_NS  250000u
+#define PAUSE_FETCH_NS 20000000u /* that writes wait for results that nobody fetches */
 
 void vnode_pause_soon(struct vnode_set *set)
 {
