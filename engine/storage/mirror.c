@@ -193,8 +193,9 @@ const struct disk_mirror_copy *disk_mirror_merge(struct disk_mirror_segment *seg
     struct disk_mirror_copy *half = segment->half;
     if (half[0].data == NULL || half[1].data == NULL)
         return &half[half[0].data == NULL];
-    if (memcmp(half[0].data, half[1].data, segment->capacity) == 0)
-        return &half[half[1].bytes > half[0].bytes];
+    const struct disk_mirror_copy *longer = &half[half[1].bytes > half[0].bytes];
+    if (memcmp(half[0].data, half[1].data, longer->bytes) == 0)
+        return longer;
     const bool used[DISK_COPIES] = {mirror_used(segment, 0), mirror_used(segment, 1)};
     mirror_mend_all(segment);
     return &half[segment->next_first == 0 ? mirror_choose(segment, used) : 0];
