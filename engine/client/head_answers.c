@@ -9,6 +9,7 @@
  *
  * A chain that is stalled answers no retry, so the client learns nothing while its timeouts grow.
  * If it has never heard a tail, it then asks heads on suspicion, and gets the answer at the commit.
+ * A timeout as long as a new client's first one is enough, since the next would be twice as long.
  *
  * Answers are watched only after a write timed out, until WATCHED packets in a row came from tails.
  */
@@ -19,8 +20,6 @@
 
 #define WATCHED 64u
 #define MISSED  3u /* answers of one tail in a row, which a lossy network seldom loses */
-
-#define STALLED_NS 25000000u /* a timeout so long means that the next one costs too much */
 
 static const char not_upgraded[] =
     "answers of tails do not reach this client, as behind a NAT, so each write waits for a retry: "
@@ -38,20 +37,35 @@ static void watch_answers(struct client_core *core)
     core->answers.watched = WATCHED;
 }
 
-static void ask_heads(struct client_core *core)
+/* Writes that left without the flag would each wait for a timeout, which may be long by now. */
+static void repeat_writes(struct client_core *core, const struct client_request *except)
+{
+    for (uint32_t i = 0; i < core->config.requests; i++) {
+        struct client_request *request = &core->requests[i];
+        if (request != except && request->state == CLIENT_SENT && !client_is_read(request) &&
+            (request->large == CLIENT_NO_LARGE || request->opening))
+            client_delay(core, request, 0);
+    }
+}
+
+/* `due` is a write that the caller repeats, or NULL. */
+static void ask_heads(struct client_core *core, const struct client_request *due)
 {
     core->answers.needs_heads = true;
     core->counters.heads_asked++;
     set_flags(core);
+    if (core->ring->level >= LEVEL_ADDRESSES)
+        repeat_writes(core, due);
 }
 
 void client_answers_timed_out(struct client_core *core, const struct client_request *write)
 {
     watch_answers(core);
     if (!core->answers.needs_heads && !core->answers.knows_tails &&
-        core->now_ns - write->sent_ns >= STALLED_NS && core->ring->level >= LEVEL_ADDRESSES &&
-        core->ring->chain_length[write->partition] > 1 && !MUTANT(stall_hides_nat))
-        ask_heads(core);
+        core->now_ns - write->sent_ns >= core->config.rto_initial_ns &&
+        core->ring->level >= LEVEL_ADDRESSES && core->ring->chain_length[write->partition] > 1 &&
+        !MUTANT(stall_hides_nat))
+        ask_heads(core, write);
 }
 
 void client_answers_follow(struct client_core *core)
@@ -96,17 +110,6 @@ static void tail_heard(struct client_core *core, uint8_t *missed)
         core->trouble = "";
 }
 
-/* Writes that left without the flag would each wait for a timeout, which may be long by now. */
-static void repeat_writes(struct client_core *core)
-{
-    for (uint32_t i = 0; i < core->config.requests; i++) {
-        struct client_request *request = &core->requests[i];
-        if (request->state == CLIENT_SENT && !client_is_read(request) &&
-            (request->large == CLIENT_NO_LARGE || request->opening))
-            client_delay(core, request, 0);
-    }
-}
-
 static void tail_missed(struct client_core *core, uint32_t partition, uint8_t *missed)
 {
     const struct client_path *path = &core->destinations[core->sessions[partition].head].path[0];
@@ -118,9 +121,7 @@ static void tail_missed(struct client_core *core, uint32_t partition, uint8_t *m
     const bool is_costly = path->rto_ns >= CLIENT_RTO_LONG_NS && !MUTANT(long_timeouts_hide_nat);
     if (core->answers.needs_heads || (*missed < MISSED && path->srtt_ns != 0 && !is_costly))
         return;
-    ask_heads(core);
-    if (core->ring->level >= LEVEL_ADDRESSES)
-        repeat_writes(core);
+    ask_heads(core, NULL);
 }
 
 void client_answers_note(struct client_core *core, const struct wire_view *view)

@@ -36,7 +36,9 @@ static inline uint64_t rto(
 {
     if (TORC_LIKELY((request->tries | path->backoff) == 0))
         return path->rto_ns;
-    const uint32_t doublings = request->tries > path->backoff ? request->tries : path->backoff;
+    /* Redirections are tries, too. The initial timeout is too long to be doubled for them. */
+    const uint32_t tries = path->srtt_ns != 0 ? request->tries : 0;
+    const uint32_t doublings = tries > path->backoff ? tries : path->backoff;
     uint64_t ns = path->rto_ns << (doublings < BACKOFF_MAX ? doublings : BACKOFF_MAX);
     if (ns > core->config.rto_max_ns)
         ns = core->config.rto_max_ns;

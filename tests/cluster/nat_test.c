@@ -230,11 +230,10 @@ static void pause_tail(struct world *world, uint64_t ns)
     world_pause(world, ring->member[ring_chain(ring, 0)[2].member].id, ns);
 }
 
-static void a_new_client_is_answered_as_soon_as_a_stall_ends(void **state)
+static void expect_answer_after_stall(uint64_t stall_ns)
 {
-    (void)state;
     struct world *world = world_with_long_lease(1);
-    pause_tail(world, 200 * MS);
+    pause_tail(world, stall_ns);
     struct load *load = load_create(world, &(struct load_config){.clients = 1,
                                                .keys = 1,
                                                .operations = 1,
@@ -242,10 +241,17 @@ static void a_new_client_is_answered_as_soon_as_a_stall_ends(void **state)
                                                .only_puts = true,
                                                .value_bytes = 8,
                                                .deadline_ns = S});
-    assert_true(load_run(load, 210 * MS));
+    assert_true(load_run(load, stall_ns + 10 * MS));
     assert_int_equal(load_counts(load).done, 1);
     load_destroy(load);
     world_destroy(world);
+}
+
+static void a_new_client_is_answered_as_soon_as_a_stall_ends(void **state)
+{
+    (void)state;
+    expect_answer_after_stall(200 * MS);
+    expect_answer_after_stall(30 * MS); /* after one timeout */
 }
 
 static void a_stall_involves_no_heads_once_a_tail_has_answered(void **state)
