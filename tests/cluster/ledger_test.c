@@ -87,8 +87,8 @@ static void a_quota_rises_only_as_far_as_all_members_have_memory(void **state)
     }
 }
 
-/* A chain appends it before it has a quota, so a full node must be able to start with it. */
-static void an_uncommitted_raise_needs_no_memory(void **state)
+/* A chain appends these before it has a quota, so a full node must be able to start with them. */
+static void uncommitted_raises_and_limits_need_no_memory(void **state)
 {
     (void)state;
     struct world *world = checked((struct world_config){0});
@@ -96,6 +96,8 @@ static void an_uncommitted_raise_needs_no_memory(void **state)
     const uint32_t vnode = head->by_place[0];
     vnode_raise_append(head, vnode);
     assert_true(vnode_log_has(head, vnode, WIRE_OP_RAISE));
+    limits_append(head, vnode, head->limits[vnode]);
+    assert_true(vnode_log_has(head, vnode, WIRE_OP_LIMITS));
     assert_int_equal(vnode_limits_logged(head, vnode), 0);
     world_destroy(world);
 }
@@ -403,7 +405,7 @@ TEST_GROUP(ledger)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_quota_rises_only_as_far_as_all_members_have_memory),
-        cmocka_unit_test(an_uncommitted_raise_needs_no_memory),
+        cmocka_unit_test(uncommitted_raises_and_limits_need_no_memory),
         cmocka_unit_test(only_an_entry_ends_a_promise_and_it_voids_the_grant),
         cmocka_unit_test(a_new_chain_takes_no_write_before_all_have_reserved),
         cmocka_unit_test(a_node_joins_only_the_chains_that_it_has_memory_for),

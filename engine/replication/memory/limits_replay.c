@@ -10,11 +10,11 @@
 
 #define REPLAY_BURST_BLOCKS 64u /* entries that need no more are applied in bursts */
 
-/* A log can have such entries while its vnode has reserved nothing (M4). */
+/* Of the engine's entries, only those of transactions store anything. A log can have the others
+ * while its vnode has reserved nothing (M4). */
 static bool stores_nothing(uint8_t operation)
 {
-    return operation == WIRE_OP_SESSION_OPEN || operation == WIRE_OP_SESSION_CLOSE ||
-           operation == WIRE_OP_NOOP || operation == WIRE_OP_CLOCK || operation == WIRE_OP_RAISE;
+    return operation < WIRE_OP_HOLD || (operation > WIRE_OP_END && operation < WIRE_OP_PUT);
 }
 
 /* Returns the most blocks that applying the entry can add, whatever the quota. */
