@@ -414,7 +414,7 @@ static const char *left_text(enum shared_left left)
 {
     switch (left) {
     case SHARED_LEFT:
-        return "stopping: the other members have taken over all of this node's partitions";
+        return "stopping: no partition depends on this node any more";
     case SHARED_NEEDED:
         return "stopping: too few other members hold some of this node's partitions; these are "
                "served again once this node's lease has ended, or this node is back";
