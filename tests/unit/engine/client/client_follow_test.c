@@ -113,6 +113,18 @@ static void writes_that_wait_keep_their_order_in_a_new_ring(void **state)
         assert_string_equal((const char *)fake->frame[i].key, fake_key(fake, 0, i));
 }
 
+static void a_moved_write_waits_for_the_initial_timeout_only_once(void **state)
+{
+    struct fake *fake = *state;
+    struct fake_result result;
+    fake_without(fake, under_way(fake, &result).member);
+    while (counters(fake)->moved == 0 && !result.ended)
+        fake_run(fake, MS, 0);
+    const uint64_t timeouts = counters(fake)->timeouts;
+    fake_run(fake, 27 * MS, 0);
+    assert_int_equal(counters(fake)->timeouts, timeouts + 1);
+}
+
 static void a_ring_that_leaves_a_chain_alone_leaves_its_calls_alone(void **state)
 {
     struct fake *fake = *state;
@@ -275,6 +287,8 @@ TEST_GROUP(client_follow)
             a_session_that_was_opening_opens_at_the_new_head, setup, teardown),
         cmocka_unit_test_setup_teardown(
             writes_that_wait_keep_their_order_in_a_new_ring, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_moved_write_waits_for_the_initial_timeout_only_once, setup, teardown),
         cmocka_unit_test_setup_teardown(
             a_ring_that_leaves_a_chain_alone_leaves_its_calls_alone, setup, teardown),
         cmocka_unit_test_setup_teardown(

@@ -65,18 +65,6 @@ static void silence_is_retried_less_and_less_often_until_the_deadline(void **sta
     assert_int_equal(client_core_counters(fake->core)->retries, sent - 1);
 }
 
-static void a_refusal_does_not_double_the_initial_timeout(void **state)
-{
-    struct fake *fake = *state;
-    struct fake_result result;
-    assert_int_equal(fake_put(fake, "key", "v", &result), 0);
-    fake_run(fake, 21 * MS, 0);
-    assert_int_equal(fake_count(fake, WIRE_OP_SESSION_OPEN), 2);
-    answer(fake, fake_last(fake, WIRE_OP_SESSION_OPEN), TORC_STATUS_BUSY, 100);
-    fake_run(fake, 60 * MS, 0); /* one timeout has doubled it to 40 ms */
-    assert_int_equal(fake_count(fake, WIRE_OP_SESSION_OPEN), 4);
-}
-
 static void a_lost_reply_costs_one_retry(void **state)
 {
     struct fake *fake = *state;
@@ -281,8 +269,6 @@ TEST_GROUP(client_retry)
         cmocka_unit_test_setup_teardown(
             silence_is_retried_less_and_less_often_until_the_deadline, setup, teardown),
         cmocka_unit_test_setup_teardown(a_lost_reply_costs_one_retry, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            a_refusal_does_not_double_the_initial_timeout, setup, teardown),
         cmocka_unit_test_setup_teardown(a_second_reply_is_dropped_and_counted, setup, teardown),
         cmocka_unit_test_setup_teardown(
             a_read_of_a_reused_slot_takes_no_old_answer, setup, teardown),
