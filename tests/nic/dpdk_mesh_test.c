@@ -348,9 +348,9 @@ static void what_cannot_be_is_refused_in_a_sentence(void **state)
     assert_int_equal(torc_dpdk_mesh_open(&bad, none, error, sizeof error), -TORC_EINVAL);
     assert_non_null(strstr(error, "one address"));
     struct torc_dpdk_config port = {
-        .ip = ips[0], .prefix = 24, .base_port = PORT, .ports = 1, .device = "net_nonsense0"};
+        .ip = ips[0], .prefix = 24, .base_port = PORT, .ports = 1, .device = "net_no_such0"};
     assert_int_equal(torc_dpdk_open(&port, none, error, sizeof error), -TORC_ENODEV);
-    assert_non_null(strstr(error, "librte-net-nonsense"));
+    assert_non_null(strstr(error, "librte-net-no-such"));
     port.device = "net_af_packet0,iface=nowhere9";
     assert_int_equal(torc_dpdk_open(&port, none, error, sizeof error), -TORC_ENODEV);
     assert_non_null(strstr(error, "nowhere9"));

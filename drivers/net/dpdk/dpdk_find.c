@@ -4,6 +4,7 @@
  */
 #include <ifaddrs.h>
 #include <netinet/in.h>
+#include <stdio.h>
 
 #include <rte_dev.h>
 #include <rte_errno.h>
@@ -81,7 +82,10 @@ static int find_virtual(struct dpdk_net *net, char *error, size_t bytes)
         return 0;
     if (code == -EPERM || code == -EACCES)
         return dpdk_fail(error, bytes, TORC_EPERM, "%s: not permitted; run as root", device->name);
-    const char *package = strncmp(device->driver, "net_", 4) == 0 ? device->driver + 4 : "";
+    char package[64] = "";
+    (void)sscanf(device->driver, "net_%63s", package);
+    for (char *at = package; (at = strchr(at, '_')) != NULL;)
+        *at = '-';
     return dpdk_fail(error, bytes, TORC_ENODEV,
         "%s: DPDK could not create this device (%s): check its arguments, the rights of this user, "
         "and that the driver is installed (package librte-net-%s)",
