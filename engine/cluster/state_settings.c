@@ -51,6 +51,8 @@ const char *state_settings_fault(
     if (aim.on_disk && aim.empties)
         return "durability disk needs on_loss wait, since nodes that restart bring their data "
                "back: change --durability and --on-loss together";
+    if (aim.replicas > state->replicas_max)
+        return "the nodes have no memory for so many replicas";
     if (aim.replicas < class->min_members)
         return "chains would be shorter than min_members, and refuse all writes: lower "
                "cluster.min_members on each node first";

@@ -15,6 +15,16 @@
 #include "tests/unit/engine/cluster/cluster_state_fixture.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+uint64_t XXH3_64bits_withSeed(const void *data, size_t bytes, uint64_t seed);
+
+/* Replaces the library's, so that the digest does not stop a patched image before its records. */
+uint64_t XXH3_64bits_withSeed(const void *data, size_t bytes, uint64_t seed)
+{
+    (void)data;
+    (void)bytes;
+    (void)seed;
+    return 1;
+}
 
 /* Returns the number of bytes that were taken. */
 static size_t apply(struct states *states, const uint8_t *data, size_t size)

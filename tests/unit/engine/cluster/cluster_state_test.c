@@ -2,6 +2,7 @@
  *
  * The cluster state, command by command.
  */
+#include "engine/wire/level.h"
 #include "tests/harness/group.h"
 #include "tests/unit/engine/cluster/cluster_state_fixture.h"
 
@@ -47,6 +48,22 @@ static void a_shape_there_is_no_memory_for_is_refused(void **unused)
     assert_int_equal(states_form(&states, 8, 4, COMMAND_LOSS_WAIT)->status, TORC_STATUS_INVALID);
     assert_int_equal(states_form(&states, 8, 3, 3)->status, TORC_STATUS_INVALID);
     assert_false(states.state.formed);
+    states_end(&states);
+}
+
+static void replicas_rise_only_as_far_as_the_state_has_memory(void **unused)
+{
+    (void)unused;
+    struct states states;
+    const struct command_raise raise = {.head = command_head(COMMAND_LEVEL, 0), .level = LEVEL_MAX};
+    struct command_settings more = {
+        .head = command_head(COMMAND_SETTINGS, 0), .what = COMMAND_SETTINGS_BEGIN, .replicas = 4};
+    states_begin(&states, 8, 3);
+    states_go(&states, 8, 2, 3, COMMAND_LOSS_WAIT);
+    assert_int_equal(states_apply(&states, &raise, sizeof raise)->status, TORC_STATUS_OK);
+    assert_int_equal(states_apply(&states, &more, sizeof more)->status, TORC_STATUS_MISMATCH);
+    more.replicas = 3;
+    assert_int_equal(states_apply(&states, &more, sizeof more)->status, TORC_STATUS_OK);
     states_end(&states);
 }
 
@@ -480,6 +497,7 @@ TEST_GROUP(cluster_state)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(nothing_but_form_changes_a_cluster_that_is_not_formed),
         cmocka_unit_test(a_shape_there_is_no_memory_for_is_refused),
+        cmocka_unit_test(replicas_rise_only_as_far_as_the_state_has_memory),
         cmocka_unit_test(a_claim_deals_replicas_and_workers_evenly_once),
         cmocka_unit_test(a_claim_spreads_who_is_second),
         cmocka_unit_test(fewer_members_than_replicas_get_shorter_chains),
