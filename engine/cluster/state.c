@@ -48,6 +48,8 @@ const char *state_form_fault(const struct state *state, const struct command_for
             .hash = form->hash,
             .replicas = (uint8_t)form->replicas,
             .partitions = form->partitions}}};
+    if (form->class_number != 0)
+        return "the first class must have the number 0";
     if (form->on_loss != COMMAND_LOSS_WAIT && form->on_loss != COMMAND_LOSS_EMPTY)
         return "on_loss must be wait or empty";
     if (form->durability > RING_DURABILITY_DISK)
@@ -67,8 +69,7 @@ void state_shape_set(struct state *state, const struct command_form *form)
     state->config_hash = form->config_hash;
     state->members_max = form->members_max;
     state->claim = form->claim;
-    state->class[0] = (struct ring_class){.number = form->class_number,
-        .partitions = form->partitions,
+    state->class[0] = (struct ring_class){.partitions = form->partitions,
         .replicas = (uint8_t)form->replicas,
         .hash = form->hash,
         .service = "kv",

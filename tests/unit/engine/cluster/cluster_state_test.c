@@ -47,6 +47,10 @@ static void a_shape_there_is_no_memory_for_is_refused(void **unused)
     assert_int_equal(states_form(&states, 9, 3, COMMAND_LOSS_WAIT)->status, TORC_STATUS_INVALID);
     assert_int_equal(states_form(&states, 8, 4, COMMAND_LOSS_WAIT)->status, TORC_STATUS_INVALID);
     assert_int_equal(states_form(&states, 8, 3, 3)->status, TORC_STATUS_INVALID);
+    struct command_form form;
+    (void)command_form_of(&form, 8, 3, COMMAND_LOSS_WAIT);
+    form.class_number = 1;
+    assert_int_equal(states_apply(&states, &form, sizeof form)->status, TORC_STATUS_INVALID);
     assert_false(states.state.formed);
     states_end(&states);
 }
