@@ -52,7 +52,7 @@ struct client_history {
 struct client_answers {
     uint8_t watched;  /* packets of tails until the watch ends; 0: answers are not watched */
     bool needs_heads; /* to answer writes */
-    bool knows_tails; /* another node than the head has answered a SESSION_OPEN */
+    bool knows_tails; /* a tail has answered a SESSION_OPEN, or many writes in a row */
     uint8_t missed[CLIENT_SENDERS]; /* by member: its lost answers in a row */
 };
 

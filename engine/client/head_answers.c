@@ -105,6 +105,7 @@ static void tail_heard(struct client_core *core, uint8_t *missed)
     if (--core->answers.watched != 0 || MUTANT(head_answers_for_ever))
         return;
     core->answers.needs_heads = false;
+    core->answers.knows_tails = true;
     set_flags(core);
     if (core->trouble == not_upgraded)
         core->trouble = "";

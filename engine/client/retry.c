@@ -36,8 +36,8 @@ static inline uint64_t rto(
 {
     if (TORC_LIKELY((request->tries | path->backoff) == 0))
         return path->rto_ns;
-    /* Redirections are tries, too. The initial timeout is too long to be doubled for them. */
-    const uint32_t tries = path->srtt_ns != 0 ? request->tries : 0;
+    /* A redirection counts as one try. The initial timeout is too long to be doubled for that. */
+    const uint32_t tries = request->tries - (request->tries != 0 && path->srtt_ns == 0);
     const uint32_t doublings = tries > path->backoff ? tries : path->backoff;
     uint64_t ns = path->rto_ns << (doublings < BACKOFF_MAX ? doublings : BACKOFF_MAX);
     if (ns > core->config.rto_max_ns)

@@ -95,6 +95,17 @@ static void a_large_put_is_whole_when_all_parts_are_there(void **state)
     assert_int_equal(result.outcome, TORC_DONE);
 }
 
+static void a_large_put_backs_off_on_an_unmeasured_path(void **state)
+{
+    struct fake *fake = *state;
+    struct fake_result result;
+    put_big(fake, "key", &result);
+    fake_run(fake, 21 * MS, 0); /* a repeated SESSION_OPEN measures nothing */
+    fake_settle(fake);
+    fake_run(fake, 1000 * MS, 0);
+    assert_in_range(client_core_counters(fake->core)->timeouts, 3, 9);
+}
+
 static void only_missing_parts_are_sent_again(void **state)
 {
     struct fake *fake = *state;
@@ -385,6 +396,8 @@ TEST_GROUP(client_large)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(
             a_large_put_is_whole_when_all_parts_are_there, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_large_put_backs_off_on_an_unmeasured_path, setup, teardown),
         cmocka_unit_test_setup_teardown(only_missing_parts_are_sent_again, setup, teardown),
         cmocka_unit_test_setup_teardown(
             no_room_for_parts_asks_with_one_until_there_is, setup, teardown),
