@@ -72,6 +72,19 @@ static uint32_t former_records(uint8_t *records, uint32_t bytes)
     return to;
 }
 
+/* A delta that replaces key 1, and empties the first half of all hashes. */
+static void seed_delta(uint8_t since)
+{
+    const struct __attribute__((packed)) {
+        struct kv_record item;
+        uint32_t key;
+        struct kv_record removal;
+    } delta = {{.version = since + 1u, .key_bytes = sizeof delta.key}, 1,
+        {.version = since + 2u, .value_bytes = 2}};
+    seed_piece(&since, sizeof since);
+    seed_piece((const uint8_t *)&delta, sizeof delta);
+}
+
 static bool seed_store(const char *folder, uint32_t keys, uint32_t value_bytes, bool former)
 {
     struct arena arena;
@@ -94,6 +107,8 @@ static bool seed_store(const char *folder, uint32_t keys, uint32_t value_bytes, 
         if (piece.bytes != 0)
             seed_piece(out, former ? former_records(out, piece.bytes) : piece.bytes);
     }
+    if (!former && keys % 2 == 0)
+        seed_delta((uint8_t)keys);
     seed_piece(seed, 0);
     seed_add(&first, sizeof first);
     seed_add(&piece.next, sizeof piece.next);

@@ -6,7 +6,8 @@
  * snapshot; and it can be dropped. Each piece lies in a block of its exact size.
  *
  * The input: a byte that says whose records they are (1: sessions), and whether of disk format 1
- * (2), then pieces: two bytes of length, their bytes.
+ * (2), then pieces: two bytes of length, their bytes. For the store, a piece of one byte begins a
+ * delta since that sequence number.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -176,8 +177,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     while (result == 0 && input.left >= 2) {
         uint32_t bytes;
         uint8_t *piece = input_piece(&input, &bytes);
-        result =
-            former ? restore_former(sessions, piece, bytes) : restore(sessions, 0, piece, bytes);
+        if (!sessions && bytes == 1 && *piece != 0)
+            store->ops->restore_since(store, 0, *piece);
+        else if (former)
+            result = restore_former(sessions, piece, bytes);
+        else
+            result = restore(sessions, 0, piece, bytes);
         free(piece);
         if (bytes == 0)
             break; /* the rest are places */
