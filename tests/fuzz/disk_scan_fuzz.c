@@ -4,7 +4,7 @@
  * the CRCs are made right again: so fields lie, and not only bytes. Recovery must end, stay inside,
  * give records and batches in order, say the same twice, and agree with reading backwards.
  *
- *   input   flags, next_first, end of the file (in sectors) | patch | patch ...
+ *   input   flags, next_first + 16 * stop mark, end of the file (in sectors) | patch | patch ...
  *   patch   offset / 4 (2 bytes), length (1), bytes
  */
 #include <stdlib.h>
@@ -124,8 +124,10 @@ static void patch(uint8_t *image, const uint8_t *data, size_t size)
 }
 
 /* What a scan says, in one number; holds it to its promises. */
-static uint64_t scan(const uint8_t *image, uint64_t bytes, uint64_t next_first, bool salvages)
+static uint64_t scan(const uint8_t *image, uint64_t bytes, uint8_t numbers, bool salvages)
 {
+    const uint64_t next_first = numbers % 16, mark = numbers / 16;
+    const struct torc_disk_stop stop = {.batch = {mark < 14 ? mark : DISK_NUMBER_MAX - mark % 2}};
     const struct torc_disk_segment segment = {.segment = 1, .first_batch = 1, .bytes = bytes};
     const struct disk_view view = {image, bytes, disk_seed(&place)};
     struct disk_scan scan;
@@ -134,6 +136,7 @@ static uint64_t scan(const uint8_t *image, uint64_t bytes, uint64_t next_first, 
     enum disk_scan_what what;
     disk_scan_begin(&scan, &identity, 0);
     scan.salvages = salvages;
+    scan.marked = disk_scan_marked(&stop, 0);
     const enum disk_head head = disk_scan_feed(&scan, &segment, image, bytes, next_first);
     if (head > DISK_HEAD_DAMAGED)
         return head;
@@ -154,6 +157,7 @@ static uint64_t scan(const uint8_t *image, uint64_t bytes, uint64_t next_first, 
     if (scan.batches > 0 && scan.damaged_batches == 0 && !scan.torn && next_first == 0)
         promise(disk_batch_before(&view, scan.offset) != NULL);
     promise(disk_scan_next_batch(&scan) > batch);
+    promise(next_first != 0 || disk_scan_next_batch(&scan) > scan.marked);
     return said;
 }
 
@@ -169,8 +173,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     uint8_t *exact = malloc(bytes > 0 ? bytes : 1);
     memcpy(exact, image, bytes);
     const bool salvages = (data[0] & SALVAGE) != 0;
-    const uint64_t first = scan(exact, bytes, data[1] % 16, salvages);
-    promise(scan(exact, bytes, data[1] % 16, salvages) == first);
+    const uint64_t first = scan(exact, bytes, data[1], salvages);
+    promise(scan(exact, bytes, data[1], salvages) == first);
     free(exact);
     free(image);
     return 0;
