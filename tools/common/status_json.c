@@ -107,9 +107,9 @@ static void take_chains(json_t *status, const char *number, char *fields)
     const json_int_t last = json_integer_value(json_object_get(one, "last"));
     json_object_del(one, "last");
     json_array_append(json_object_get(status, "chains"), one);
-    for (json_int_t i = first + 1; i <= last && i < TORC_PARTITIONS_MAX; i++) {
+    for (json_int_t i = first; i < last && i < TORC_PARTITIONS_MAX - 1; i++) {
         json_t *next = json_copy(one);
-        json_object_set_new(next, "partition", json_integer(i));
+        json_object_set_new(next, "partition", json_integer(i + 1));
         json_array_append_new(json_object_get(status, "chains"), next);
     }
     json_decref(one);
@@ -138,10 +138,11 @@ static void take_status(json_t *status, char *name, char *value)
 /* Nodes of torc 0.1.0 and before name the first 24 chains, and do not say how many are left out. */
 static json_t *count_unlisted(const json_t *status)
 {
-    const json_int_t few = json_integer_value(json_object_get(status, "chains.short")) +
-                           json_integer_value(json_object_get(status, "chains.waiting"));
-    const json_int_t listed = (json_int_t)json_array_size(json_object_get(status, "chains"));
-    return json_integer(few > listed ? few - listed : 0);
+    const uint64_t few = (uint64_t)status_number(status, "chains.short") +
+                         (uint64_t)status_number(status, "chains.waiting");
+    const uint64_t listed = json_array_size(json_object_get(status, "chains"));
+    const uint64_t unlisted = few > listed ? few - listed : 0;
+    return json_integer(unlisted < INT64_MAX ? (json_int_t)unlisted : INT64_MAX);
 }
 
 json_t *status_json(char *text)

@@ -208,20 +208,21 @@ static void judge_heads(json_t *status)
 {
     size_t i;
     const json_t *member;
-    long long heads = 0, replicas = 0;
+    uint64_t heads = 0, replicas = 0; /* absurd figures wrap around */
     if (status_number(status, "cluster.level") >= LEVEL_0_3 ||
         status_number(status, "node.level_max") < LEVEL_0_3)
         return;
     json_array_foreach(json_object_get(status, "members"), i, member)
     {
-        heads += status_number(member, "heads");
-        replicas += status_number(member, "replicas");
+        heads += (uint64_t)status_number(member, "heads");
+        replicas += (uint64_t)status_number(member, "replicas");
     }
     json_array_foreach(json_object_get(status, "members"), i, member)
     {
-        const long long share =
-            replicas > 0 ? heads * status_number(member, "replicas") / replicas : 0;
-        add_if(status, CONDITION(heads_uneven), 2 * status_number(member, "heads") < share);
+        const uint64_t share =
+            replicas > 0 ? heads * (uint64_t)status_number(member, "replicas") / replicas : 0;
+        add_if(
+            status, CONDITION(heads_uneven), 2 * (uint64_t)status_number(member, "heads") < share);
     }
 }
 

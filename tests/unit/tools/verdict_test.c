@@ -66,11 +66,26 @@ static void conditions_of_later_releases_count(void **state)
     json_decref(status);
 }
 
+#define LARGEST "9223372036854775807"
+
+/* An overflow shows under UBSan. */
+static void the_largest_figures_do_not_overflow(void **state)
+{
+    (void)state;
+    assert_true(gives("chain." LARGEST " last=3", "ok", NULL));
+    json_t *status =
+        judge("chains.short " LARGEST "\nchains.waiting 1\nnode.level_max 9\n"
+              "member.1 heads=" LARGEST " replicas=" LARGEST "\nmember.2 heads=1 replicas=1");
+    assert_string_equal(status_text(status, "health"), "critical");
+    json_decref(status);
+}
+
 TEST_GROUP(verdict)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(older_releases_are_judged_by_their_figures),
         cmocka_unit_test(conditions_of_later_releases_count),
+        cmocka_unit_test(the_largest_figures_do_not_overflow),
     };
     return GROUP_RUN(tests);
 }
