@@ -18,6 +18,21 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 enum { DOCUMENT, QUERY, UPDATE, SELECTION, SORT, AFTER, DESCRIPTION, LINES };
 
+/* Reads the cursor again, behind the check that the order demands. */
+static void try_cursor(const struct table_query *first, struct torc_table_call call)
+{
+    struct table_buffer cursor = {0};
+    struct table_query query = {0};
+    struct table_fault fault = {0};
+    table_cursor_put(&cursor, first, (struct torc_bytes){"", 0});
+    table_buffer_add_text(&cursor, call.after);
+    call.after = table_buffer_text(&cursor);
+    if (!table_query_read(&query, &call, &fault))
+        TORC_ASSERT(fault.message[0] != 0);
+    table_query_free(&query);
+    table_buffer_free(&cursor);
+}
+
 static void try_query(char *const *line, const json_t *document)
 {
     const struct torc_table_call call = {
@@ -31,6 +46,8 @@ static void try_query(char *const *line, const json_t *document)
     } else {
         TORC_ASSERT(fault.message[0] != 0);
     }
+    if (call.after != NULL)
+        try_cursor(&query, call);
     table_query_free(&query);
 }
 
