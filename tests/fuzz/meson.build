@@ -169,7 +169,7 @@ if lua.found()
   fuzz_redis_door = executable('fuzz-redis-door', files('redis_door_fuzz.c'), redis_door_sources,
     link_with: redis_table, include_directories: [include, root],
     dependencies: [redis_deps, engine_dep, cmocka_as_is], c_args: fuzz_args + '-D_GNU_SOURCE',
-    link_args: fuzz_args)
+    link_args: fuzz_args + '-Wl,--wrap=torc_client_watch,--wrap=torc_watcher_close,--wrap=torc_client_level')
   redis_door_corpus = custom_target('redis-door-corpus', output: 'redis-door-corpus.done',
     command: [executable('make-redis-door-corpus', files('redis_door_corpus.c')), meson.current_build_dir(),
       '@OUTPUT@'])

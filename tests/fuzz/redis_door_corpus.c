@@ -24,8 +24,15 @@ static const char *const seeds[] = {
     "XADD s 1 a b\r\nXINFO STREAM s FULL\r\nXINFO GROUPS s\r\nXINFO CONSUMERS s g\r\n",
     "SENTINEL MASTERS\r\nSENTINEL GET-MASTER-ADDR-BY-NAME m\r\nSLOWLOG GET 2\r\n",
     "SETRANGE l 1048570 abcdefghij\r\nGETRANGE l -9 -1\r\nSTRLEN l\r\n",
+    "GET l\r\nINCR l\r\nAPPEND l b\r\nRENAME l m\r\nGETDEL m\r\n",
+    "SUBSCRIBE c d\r\nPSUBSCRIBE c*\r\nSSUBSCRIBE s\r\nUNSUBSCRIBE c\r\nPUNSUBSCRIBE\r\n",
+    "PUBSUB CHANNELS [a-c]*\r\nPUBSUB NUMSUB c\r\nPUBSUB NUMPAT\r\nPUBSUB SHARDCHANNELS\r\n",
     "INCRBYFLOAT f 1e300\r\nGETEX f PERSIST\r\nDELIFEQ f 1\r\nQUIT\r\nPING\r\n",
 };
+
+/* Follows the seed with PUBSUB: two listings of another proxy, with a channel and a pattern. */
+static const char announcements[] = "<>77777777\1\0\0\0\0\0\0\0\3\5\0\0\0\0\0\2\0\1c*"
+                                    "<>77777777\2\0\0\0\0\0\0\0\7\5\0\0\0\0\0\1\0\0c";
 
 int main(int argc, char **argv)
 {
@@ -43,6 +50,8 @@ int main(int argc, char **argv)
         FILE *file = fopen(path, "wb");
         is_written = is_written && file != NULL && fputc((int)(i % 4 + 40), file) != EOF &&
                      fwrite(seed, strlen(seed), 1, file) == 1;
+        if (is_written && strstr(seed, "PUBSUB") != NULL)
+            is_written = fwrite(announcements, sizeof announcements - 1, 1, file) == 1;
         if (file != NULL)
             is_written = fclose(file) == 0 && is_written;
     }

@@ -3,10 +3,101 @@
  * A client of the Redis door sends anything at all, cut into pieces of any size, over a store that
  * the test plays. What it reads must be whole replies of the protocol, however wild the requests
  * were, and the door must give back all memory.
+ *
+ * Each SEPARATOR in the input begins an announcement of another proxy. These arrive first.
  */
+#include "engine/wire/level.h"
 #include "tests/redis/table.h"
+#include "tools/redis/waiting/roster.h"
+
+#define SEPARATOR       "<>"
+#define SEPARATOR_BYTES (sizeof SEPARATOR - 1)
+#define WATCHERS_MAX    32u
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+__typeof__(torc_client_watch) watcher_open __asm__("__wrap_torc_client_watch");
+__typeof__(torc_watcher_close) watcher_close __asm__("__wrap_torc_watcher_close");
+__typeof__(torc_client_level) level_of __asm__("__wrap_torc_client_level");
+
+static struct torc_watcher {
+    torc_event_callback callback; /* NULL: closed */
+    void *context;
+} watchers[WATCHERS_MAX];
+static uint32_t opened, ready;
+static uint32_t level;
+
+uint32_t level_of(struct torc_client *client)
+{
+    (void)client;
+    return level;
+}
+
+int watcher_open(struct torc_client *client, const struct torc_watch *watch,
+    torc_event_callback callback, void *context, struct torc_watcher **watcher)
+{
+    (void)client, (void)watch;
+    *watcher = opened < WATCHERS_MAX ? &watchers[opened++] : NULL;
+    if (*watcher == NULL)
+        return -TORC_ENOMEM;
+    **watcher = (struct torc_watcher){callback, context};
+    return 0;
+}
+
+void watcher_close(struct torc_watcher *watcher)
+{
+    if (watcher != NULL)
+        watcher->callback = NULL;
+}
+
+static void deliver(struct torc_watcher *watcher, struct torc_event event)
+{
+    if (watcher->callback != NULL)
+        (void)watcher->callback(watcher->context, watcher, &event);
+}
+
+static size_t part_bytes(const uint8_t *data, size_t size)
+{
+    const uint8_t *end = memmem(data, size, SEPARATOR, SEPARATOR_BYTES);
+    return end != NULL ? (size_t)(end - data) : size;
+}
+
+/* Ends the roster's watch afterwards, so that no command waits for an echo. */
+static void announce(struct door *door, const uint8_t *data, size_t size)
+{
+    opened = ready = 0;
+    door->own.account.rights = TORC_RIGHT_READ | TORC_RIGHT_WRITE | TORC_RIGHT_ADMIN;
+    assert_non_null(roster_of(door, &door->own, 0));
+    assert_int_equal(opened, 1);
+    for (size_t at = part_bytes(data, size); at < size;) {
+        at += SEPARATOR_BYTES;
+        const size_t bytes = part_bytes(data + at, size - at);
+        void *exact = memcpy(malloc(bytes + (bytes == 0)), data + at, bytes);
+        deliver(watchers, (struct torc_event){.kind = TORC_EVENT_MESSAGE, .value = {exact, bytes}});
+        free(exact);
+        at += bytes;
+    }
+    deliver(watchers, (struct torc_event){.kind = TORC_EVENT_END});
+}
+
+static void piece_stored(void *context, const struct torc_acted *acted)
+{
+    (void)context;
+    assert_int_equal(acted->outcome, TORC_DONE);
+}
+
+/* Makes "l" a string of pieces, which no command can: the played store opens no transaction.
+ * Unless `index` is 0, it lacks its first piece. */
+static void store_piece(struct torc_client *client, uint8_t index)
+{
+    const struct torc_action set = {.verb = TORC_DO_SET,
+        .type = TORC_TYPE_PIECES,
+        .key = {"l", 1},
+        .name = {&index, 1},
+        .value = {"piece", 5}};
+    const struct torc_list list = {.action = &set, .count = 1, .timeout_ns = 1};
+    assert_int_equal(torc_client_act(client, &list, piece_stored, NULL), 0);
+    (void)played_step(false);
+}
 
 /* Reads one reply at `at`. Returns its end, or traps. */
 static const uint8_t *skip_reply(const uint8_t *at, const uint8_t *end)
@@ -28,6 +119,10 @@ static const uint8_t *skip_reply(const uint8_t *at, const uint8_t *end)
 
 static void hear(struct connection *connection)
 {
+    while (ready < opened) {
+        deliver(&watchers[ready++], (struct torc_event){.kind = TORC_EVENT_READY});
+        door_step(connection->door);
+    }
     while (connection->sent != connection->out.used) {
         const uint8_t *end = connection->out.bytes + connection->out.used;
         for (const uint8_t *at = connection->out.bytes + connection->sent; at != end;)
@@ -41,11 +136,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (size == 0)
         return 0;
     played_size(500);
+    level = data[0] & 128 ? LEVEL_0_3 - 1 : LEVEL_0_3;
     /* The first byte: how it is cut, and how the door is set. */
     struct table *table = lay_with(
         data[0] & 1 ? DOOR_ORDER_KEY : DOOR_ORDER_CONNECTION, "", data[0] & 2 ? 40000 : 1 << 24);
     const size_t at_once = data[0] & 4 ? SIZE_MAX : 1 + data[0] / 8;
     table->settings.exec = (enum door_exec)(data[0] & 1);
+    if (level == LEVEL_0_3)
+        store_piece(table->door.own.client, (data[0] & 64) != 0);
+    announce(&table->door, data, size);
+    size = part_bytes(data, size);
     for (size_t at = 1; at < size;) {
         size_t space;
         uint8_t *to = connection_space(table->connection, &space);
@@ -64,6 +164,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     while (played_step(data[0] & 16) != 0)
         hear(table->connection);
     hear(table->connection);
+    while (ready < opened)
+        hear(table->connection);
+    opened = WATCHERS_MAX; /* a later watch would never be ready */
     clear(table);
     return 0;
 }
