@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Any text as a node's configuration, as the string of xa_open, and as the anchor of an XID. Each
- * refusal must have a message. The resolver is that of the unit tests, which asks nobody.
+ * Any text as the configuration of a node and of torc-redis, as the string of xa_open, and as the
+ * anchor of an XID. Each refusal must have a message. The resolver is that of the unit tests, which
+ * asks nobody.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -9,8 +10,41 @@
 #include "drivers/config/config.h"
 #include "engine/base/assert.h"
 #include "lib/client/xa_resource.h"
+#include "tests/fuzz/memory_file.h"
+#include "tools/common/daemon.h"
+#include "tools/redis/commands/command.h"
+#include "tools/redis/server/say.h"
+#include "tools/redis/settings.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static bool has_message;
+
+void redis_say(const char *format, ...)
+{
+    (void)format;
+    has_message = true;
+}
+
+/* Only --help needs them. */
+const struct command_kind *command_kinds(void)
+{
+    static const struct command_kind none;
+    return &none;
+}
+
+/* With --seed, no file of this host is read. */
+static void try_proxy(const uint8_t *data, size_t size)
+{
+    static struct redis_settings settings;
+    struct memory_file file = memory_file_of(data, size);
+    char *words[] = {
+        (char[]){"torc-redis"}, (char[]){"--seed=db1"}, (char[]){"--config"}, file.path, NULL};
+    has_message = false;
+    const int status = redis_settings_read(4, words, &settings);
+    TORC_ASSERT(has_message == (status != DAEMON_RUN));
+    close(file.fd);
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -30,5 +64,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (xa_anchor_read((struct torc_bytes){data, size}, "xa/", &xid))
         TORC_ASSERT(xa_anchor_write(&anchor, "xa/", &xid));
     free(text);
+    try_proxy(data, size);
     return 0;
 }

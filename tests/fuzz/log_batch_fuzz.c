@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Any bytes as a batch of an ordered log, and as its directory of checkpoints. An accepted batch
- * must have the same entries after it is written again.
+ * Any bytes as a batch of an ordered log, as its directory of checkpoints, and as a piece of one.
+ * An accepted batch must have the same entries after it is written again.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "engine/base/assert.h"
-#include "lib/log/format.h"
+#include "lib/log/log.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);
 
@@ -33,6 +33,33 @@ static void check_batch(struct torc_bytes id, struct torc_bytes value)
     free(written);
 }
 
+/* True if the loader accepts the value as the only piece of checkpoint 1. */
+static bool load_piece(struct torc_bytes value)
+{
+    static struct torc_log log;
+    struct torc_log_piece piece;
+    log.loader = (struct olog_loader){.request = {.answer = OLOG_DONE, .done.value = value},
+        .directory.newest = {.id = 1, .pieces = 1},
+        .has_directory = true};
+    if (olog_loader_receive(&log, 0, &piece) != OLOG_PIECE)
+        return false;
+    TORC_ASSERT(piece.is_last && piece.data.bytes + sizeof(uint64_t) == value.bytes);
+    return true;
+}
+
+static void check_piece(struct torc_bytes data)
+{
+    const uint64_t checksum = olog_piece_checksum(1, 0, data);
+    uint8_t *value = malloc(sizeof checksum + data.bytes);
+    TORC_ASSERT(value != NULL);
+    memcpy(value, &checksum, sizeof checksum);
+    memcpy(value + sizeof checksum, data.data, data.bytes);
+    (void)load_piece(data);
+    const bool is_loaded = load_piece((struct torc_bytes){value, sizeof checksum + data.bytes});
+    TORC_ASSERT(is_loaded);
+    free(value);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
     const struct torc_bytes all = {data, bytes};
@@ -43,5 +70,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
         check_batch((struct torc_bytes){data + bytes - sizeof id, sizeof id}, all);
     if (olog_directory_read(all, &directory))
         TORC_ASSERT(directory.newest.pieces <= directory.keys[directory.slot]);
+    check_piece(all);
     return 0;
 }

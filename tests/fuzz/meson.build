@@ -13,7 +13,7 @@ fuzz_args = ['-fsanitize=fuzzer,address,undefined', '-fno-sanitize-recover=all']
 fuzz_wire = executable('fuzz-wire',
   files('wire_fuzz.c', '../../engine/wire/build.c', '../../engine/wire/crc.c',
     '../../engine/wire/frames.c', '../../engine/wire/operations.c', '../../engine/wire/names.c', '../../engine/wire/open.c',
-    '../../engine/wire/operations.c',
+    '../../engine/wire/actions.c', '../../engine/wire/groups.c', '../../engine/wire/tx.c',
     '../../engine/wire/refuse.c', '../../engine/wire/request.c', '../../engine/base/assert.c'),
   include_directories: [include, root], dependencies: isal,
   c_args: fuzz_args, link_args: fuzz_args)
@@ -121,8 +121,8 @@ test('fuzz-raft-message', fuzz_raft_message, args: ['-max_total_time=2', '-max_l
     '-timeout=5', '-rss_limit_mb=1024', '-print_final_stats=1', '-verbosity=1', '-error_exitcode=1'],
   suite: 'fuzz', timeout: 60)
 
-fuzz_log_batch = executable('fuzz-log-batch', files('log_batch_fuzz.c', '../../lib/log/format.c', '../../engine/base/assert.c'),
-  include_directories: [include, root], dependencies: xxhash, c_args: fuzz_args + '-D_GNU_SOURCE', link_args: fuzz_args)
+fuzz_log_batch = executable('fuzz-log-batch', files('log_batch_fuzz.c', '../../lib/log/format.c', '../../lib/log/loader.c'),
+  dependencies: [libtorc_dep, xxhash], c_args: fuzz_args + '-D_GNU_SOURCE', link_args: fuzz_args)
 test('fuzz-log-batch', fuzz_log_batch, args: ['-max_total_time=2', '-max_len=512', '-len_control=0', '-timeout=5',
     '-rss_limit_mb=1024', '-print_final_stats=1', '-verbosity=1', '-error_exitcode=1'],
   suite: 'fuzz', timeout: 60)
@@ -143,7 +143,7 @@ foreach name, target : {
   'cluster-state': [1024, [engine_dep, cmocka_as_is], {'engine/cluster': 'command state state_accounts state_buckets ' +
     'state_chains state_classes state_divide state_image_read state_level state_members state_order state_plan ' +
     'state_quotas state_recover state_settings state_transfers'}],
-  'config': [4096, [host_config_dep], {'lib/client': 'xa_text', 'tests/unit/drivers/config': 'host_names',
+  'config': [4096, [options_dep], {'lib/client': 'xa_text', 'tools/redis': 'settings', 'tests/unit/drivers/config': 'host_names',
     'drivers/config': 'config config_addresses config_check config_memory config_read config_syntax config_value ' +
     'cpu_list endpoint units'}],
   'journal': [512, [cluster_world_dep], {'engine/node/recovery': 'restore_assign restore_heirs restore_replay restore_streams',
@@ -151,6 +151,9 @@ foreach name, target : {
   'redis-import': [1024, [hiredis, redis_layout_dep, options_dep, backup_dep],
     {'tools/cli': 'values', 'tools/cli/import': 'redis_groups redis_link redis_servers redis_source redis_url'}],
   'table-query': [1024, [table_dep], {'lib/table': 'condition document filter filter_read name path query schema selection update'}],
+  'tool-texts': [512, [cli_dep, status_json_dep, table_dep,
+      declare_dependency(link_args: '-Wl,--wrap=cli_connect,--wrap=cli_say')],
+    {'tools/cli': 'data/tx_run text_file values', 'tools/common': 'status_json verdict'}],
 }
   fuzz_sources = files(name.underscorify() + '_fuzz.c')
   foreach folder, stems : target[2]

@@ -30,6 +30,7 @@ def configurations():
     yield ("node: 1\ndata_dir: /d\nmemory: {total: 8GiB}\ncluster:\n name: c\n partitions: auto\n replicas: 1\n"
            " members: [{id: 1, name: a, address: db1}, {id: 2, name: w, address: 10.0.0.2, witness: true}]")
     yield "seeds=db1 bucket=b prefix=xa/ timeout_ms=5 read_only=release"
+    yield "port: 1\nlisten: '*'\norder: key\ntimeout: 2s\nflush: true\nmemory: 1GiB\nsentinel-name: m\npassword: p"
     yield "xa/4660.6162.63"
 
 
@@ -69,11 +70,22 @@ def queries():
                           ({"$or": [{"t": {"$all": ["a"]}}, {"n": {"$nin": [[1]]}}]}, {"$inc": {"n": 2}}),
                           ({"o": {"$elemMatch": {"p": {"$gte": 1, "$ne": 2}}}}, {"$push": {"t": {"$each": [3]}}}),
                           ({"$and": [{"o.p": {"$exists": True, "$eq": 1}}]}, {"$pull": {"o": {"p": {"$lt": 2}}}})):
-        yield "\n".join([*map(json.dumps, (document, query, update)), "n,o.p", "-n", "", json.dumps(description)])
+        for order in ("-n", ""), ("-n", "efed"), ("t", "40610000290100"):  # with a cursor that lacks its check
+            yield "\n".join([*map(json.dumps, (document, query, update)), "n,o.p", *order, json.dumps(description)])
+
+
+def texts():
+    yield '# c\nbucket b\nget k\nput "k\\u0000" v 3\ndelete k\nadd n -1\nexpire k 5m\nexpect k 7\n'
+    yield "get k\r\n".encode("utf-16")
+    yield "condition.0 disk_full critical node full\ncondition.1 no_leader warning cluster none\ndiffers.1 nodes=2"
+    for n in 2, 2**63 - 1:
+        yield f"chain.{n} last=3 writes=refused\nchains.short {n}\nchains.waiting 1\nbucket.1 replicas=3"
+        yield f"node.level_max 9\nmember.1 role=leader heads={n} replicas={n}\nmember.2 state=down heads=1 replicas=1"
+        yield f"round_trip.us {n}\nround_trip.lease_us 1\ncluster.critical_rack 1\nduration.get.counts 1023:{n}"
 
 
 for fuzzer, seeds in {"backup": backups, "cluster-state": commands, "config": configurations, "journal": records,
-                      "redis-import": replies, "table-query": queries}.items():
+                      "redis-import": replies, "table-query": queries, "tool-texts": texts}.items():
     for folder in "found", "corpus":
         Path(sys.argv[1], f"{fuzzer}-{folder}").mkdir(exist_ok=True)
     for number, seed in enumerate(seeds()):

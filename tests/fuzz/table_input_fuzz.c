@@ -5,11 +5,10 @@
  * that Jansson reads as one object must come back equal.
  */
 #include <stdarg.h>
-#include <sys/mman.h>
-#include <unistd.h>
 
 #include "engine/base/assert.h"
 #include "lib/table/document.h"
+#include "tests/fuzz/memory_file.h"
 #include "tools/cli/table/table_input.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -53,23 +52,19 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         {.format = TABLE_FORMAT_MONGO, .rename_id = "a"}, {.array = "a"}, {.array = "a.b"},
         {.format = TABLE_FORMAT_CSV}, {.separator = ';', .decimal = ',', .header = TABLE_NO_HEADER},
         {.encoding = "latin1", .header = 2}};
-    char path[32];
     if (size < 2)
         return 0;
-    const int file = memfd_create("input", 0);
-    const ssize_t written = write(file, data + 2, size - 2);
-    TORC_ASSERT(written == (ssize_t)size - 2);
-    snprintf(path, sizeof path, "/proc/self/fd/%d", file);
-    json_decref(documents_read(path, &options[data[0] % CLI_COUNT(options)], data[1]));
+    const struct memory_file file = memory_file_of(data + 2, size - 2);
+    json_decref(documents_read(file.path, &options[data[0] % CLI_COUNT(options)], data[1]));
 
     json_t *whole = json_loadb((const char *)data + 2, size - 2, TABLE_JSON_FLAGS, NULL);
     if (json_is_object(whole) && memchr(data + 2, 0, size - 2) == NULL) {
-        json_t *documents = documents_read(path, &options[0], 0);
+        json_t *documents = documents_read(file.path, &options[0], 0);
         TORC_ASSERT(
             json_array_size(documents) == 1 && json_equal(json_array_get(documents, 0), whole));
         json_decref(documents);
     }
     json_decref(whole);
-    close(file);
+    close(file.fd);
     return 0;
 }

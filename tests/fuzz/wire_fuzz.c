@@ -10,6 +10,7 @@
 #include "engine/wire/frames.h"
 #include "engine/wire/kept.h"
 #include "engine/wire/operations.h"
+#include "engine/wire/tx.h"
 #include "tests/fuzz/wire_fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -203,6 +204,18 @@ static void read_packet(const uint8_t *packet, size_t bytes)
     promise(frames > 0 && frames == view.header.frames);
 }
 
+static void read_doubts(struct torc_bytes rest)
+{
+    struct wire_record record;
+    struct wire_doubt doubt;
+    (void)wire_record_read(rest, &record);
+    while (wire_doubt_next(&rest, &doubt)) {
+        promise(doubt.state != WIRE_TX_NEVER && doubt.state <= WIRE_TX_OPEN);
+        touch(doubt.anchor.key.data, doubt.anchor.key.bytes);
+        touch(doubt.key.key.data, doubt.key.key.bytes);
+    }
+}
+
 static void run(uint8_t mode, uint8_t *bytes, size_t count)
 {
     if (mode & FUZZ_REQUEST) {
@@ -215,6 +228,8 @@ static void run(uint8_t mode, uint8_t *bytes, size_t count)
             sign_entry((struct wire_entry *)bytes, count);
         if (wire_entry_check((const struct wire_entry *)bytes, count) == WIRE_TAKEN)
             read_entry((const struct wire_entry *)bytes, count);
+    } else if (mode & FUZZ_DOUBTS) {
+        read_doubts((struct torc_bytes){bytes, count});
     } else {
         if (mode & FUZZ_SEAL)
             seal(bytes, count, (mode & FUZZ_SIGN) != 0);

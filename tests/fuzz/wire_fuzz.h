@@ -14,6 +14,8 @@
 /* Not a packet but a request, or an entry, as parts put together give it; FUZZ_SIGN applies. */
 #define FUZZ_REQUEST 0x04
 #define FUZZ_ENTRY   0x08
+/* Not a packet but an answer about transactions: a record, or a list of those in doubt. */
+#define FUZZ_DOUBTS  0x10
 
 #define FUZZ_CLUSTER 0x1122334455667788u
 

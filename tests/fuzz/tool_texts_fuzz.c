@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Any text as a script of torc tx, and as a node's status, counters and ring. A refused script must
+ * have a message, and each status must get a verdict. No script runs: nothing is connected.
+ */
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tests/fuzz/memory_file.h"
+#include "tools/cli/data/tx_run.h"
+#include "tools/common/verdict.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+__typeof__(cli_connect) connect_nowhere __asm__("__wrap_cli_connect");
+__attribute__((format(printf, 2, 3))) __typeof__(cli_say) keep_message __asm__("__wrap_cli_say");
+
+static char message[1024];
+
+void keep_message(const struct cli *cli, const char *format, ...)
+{
+    va_list arguments;
+    (void)cli;
+    va_start(arguments, format);
+    vsnprintf(message, sizeof message, format, arguments);
+    va_end(arguments);
+}
+
+struct torc_client *connect_nowhere(const struct cli *cli, int *status)
+{
+    (void)cli;
+    *status = CLI_UNREACHABLE;
+    return NULL;
+}
+
+static json_t *judge(char *text)
+{
+    json_t *status = verdict_of_node(text, 1);
+    TORC_ASSERT(json_is_string(json_object_get(status, "health")));
+    return status;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    static json_t *(*const parsers[])(char *) = {judge, status_stats_json, status_ring_json};
+    const struct memory_file file = memory_file_of(data, size);
+    *message = 0;
+    const int status = tx_run(&(struct cli){.verb = "tx"}, file.path);
+    TORC_ASSERT(status == CLI_UNREACHABLE || (status == CLI_USAGE && *message != 0));
+    close(file.fd);
+    for (size_t i = 0; i < CLI_COUNT(parsers); i++) {
+        char *text = strndup((const char *)data, size);
+        json_decref(parsers[i](text));
+        free(text);
+    }
+    return 0;
+}
