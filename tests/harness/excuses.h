@@ -61,6 +61,7 @@
     X(frozen_scan_waits)                                                                           \
     X(memory_outgrown)                                                                             \
     X(reset_without_memory)                                                                        \
+    X(damage_hides_move)                                                                           \
     X(restore_without_memory)                                                                      \
     X(pair_needs_both)                                                                             \
     X(late_change)                                                                                 \

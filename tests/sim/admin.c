@@ -7,6 +7,8 @@
 
 #include "engine/base/prng.h"
 #include "engine/client/client.h"
+#include "engine/node/internal.h"
+#include "engine/node/recovery/restore_streams.h"
 #include "tests/harness/excuses.h"
 #include "tests/sim/buckets.h"
 #include "tests/sim/divides.h"
@@ -88,6 +90,29 @@ static bool waits_for_lost_disk(const struct state *state, uint32_t place)
     return (chain->flags & (STATE_CHAIN_SHORT | STATE_CHAIN_RESET)) == STATE_CHAIN_SHORT;
 }
 
+/* True if the chain's only log is suspect, although its stream is undamaged and merely has no
+ * worker: the verdict "moved, closed". */
+static bool waits_for_former_worker(const struct admin *admin, uint32_t place)
+{
+    const struct state *state = fate_state(admin->fate);
+    const struct state_chain *chain = &state->chain[place];
+    if (chain->length != 1 || chain->restarted == 0 || chain->flags != 0)
+        return false;
+    const struct node *node =
+        world_node(admin->world, state->member[state_replicas(state, place)->member].id);
+    if (node == NULL || node->restore == NULL || node->restore->report.damaged == 0)
+        return false;
+    const uint32_t name = state_name_of(state, place);
+    const uint32_t index = restore_index(node->restore, (uint16_t)(name >> 16), (uint16_t)name);
+    if (index == RESTORE_NONE)
+        return false;
+    const struct restore_vnode *log = &node->restore->vnode[index];
+    return log->worker != RESTORE_NOWHERE && node->restore->stream[log->stream].damaged == 0 &&
+           log->stream >= TORC_DISK_STREAM_WORKER + node->shared.workers &&
+           (node->worker[log->worker]->vnodes.disk->vnode[log->slot].suspect & JOURNAL_DAMAGED) !=
+               0;
+}
+
 /* Is none left who could have it? Only then may a chain begin anew by an operator's word. */
 static bool is_lost(const struct admin *admin, uint32_t place)
 {
@@ -95,7 +120,9 @@ static bool is_lost(const struct admin *admin, uint32_t place)
     const struct state_chain *chain = &state->chain[place];
     if (state_class_of(state, place)->durability == RING_DURABILITY_DISK &&
         (chain->length > 0 || fate_recoveries(admin->fate) == 0))
-        return admin->mending && waits_for_lost_disk(state, place);
+        return admin->mending &&
+               (waits_for_lost_disk(state, place) ||
+                   EXCUSED(damage_hides_move, waits_for_former_worker(admin, place)));
     for (unsigned i = 0; i < chain->length; i++) {
         const struct state_member *member = &state->member[state_replicas(state, place)[i].member];
         if (world_node(admin->world, member->id) != NULL &&
