@@ -55,6 +55,28 @@ static void joins_wait_for_the_entry_that_lowers_the_quota(void **unused)
     world_destroy(world);
 }
 
+/* The leader raises the quota to the use that the head has reported, even if it has fallen since.
+ */
+static void a_chain_that_outgrew_its_quota_keeps_that_memory_for_a_while(void **unused)
+{
+    (void)unused;
+    struct hand hand;
+    struct world *world =
+        new_world((struct world_config){.nodes = 3, .partitions = 2, .older = 7, .older_level = 2});
+    struct vnode_set *head = set_at(world, 0, 0), *tail = set_at(world, 0, 2);
+    const uint32_t used = fill(&hand, world, 0, 2);
+    show_quota(tail, 0, VALUE_BLOCKS);
+    show_quota(head, 0, VALUE_BLOCKS);
+    head->scan_rare = head->chains.vnodes;
+    world_run(world, 100 * MS);
+    assert_int_equal(write_key(&hand, 0, WIRE_OP_DELETE, 0), TORC_STATUS_OK);
+    tail->service_blocks = FIRST + used - 1;
+    assert_false(vnode_limits_admit(tail, tail->by_place[1]));
+    world_run(world, 2000 * MS);
+    assert_true(vnode_limits_admit(tail, tail->by_place[1]));
+    world_destroy(world);
+}
+
 static void joins_go_on_if_the_head_never_raised_it(void **unused)
 {
     (void)unused;
@@ -157,6 +179,7 @@ TEST_GROUP(raise_came_late)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(joins_wait_for_the_entry_that_lowers_the_quota),
+        cmocka_unit_test(a_chain_that_outgrew_its_quota_keeps_that_memory_for_a_while),
         cmocka_unit_test(joins_go_on_if_the_head_never_raised_it),
         cmocka_unit_test(joins_go_on_if_the_entry_came_before_its_ring),
         cmocka_unit_test(a_tail_waits_for_the_ring_of_its_joiner),

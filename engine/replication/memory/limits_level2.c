@@ -65,6 +65,13 @@ void level2_arrived(struct vnode_set *set, uint32_t vnode, uint64_t had)
         vnode_limits_blocks(set, vnode) == ring_quota(set->ring, state->place))
         state->expects = 0;
     level2_expect(set, vnode);
+    /* The leader raises an outgrown quota to the reported use, even if that has fallen since. */
+    const uint64_t used = vnode_limits_used(set, vnode);
+    if (set->ring != NULL && vnode_limits_follow_use(set, vnode) && used > blocks &&
+        used > level2_expected(set, vnode)) {
+        state->expects = (uint32_t)blocks_min(used, UINT32_MAX);
+        state->expects_ns = set->chains.now_ns + LATE_WAIT_NS;
+    }
 }
 
 void vnode_limits_note_ring(struct vnode_set *set)
