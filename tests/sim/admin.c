@@ -96,18 +96,22 @@ static bool waits_for_former_worker(const struct admin *admin, uint32_t place)
 {
     const struct state *state = fate_state(admin->fate);
     const struct state_chain *chain = &state->chain[place];
-    if (chain->length != 1 || chain->restarted == 0 || chain->flags != 0)
+    if (chain->length != 1 || chain->restarted == 0 || (chain->flags & STATE_CHAIN_RESET) != 0)
         return false;
     const struct node *node =
         world_node(admin->world, state->member[state_replicas(state, place)->member].id);
-    if (node == NULL || node->restore == NULL || node->restore->report.damaged == 0)
+    if (node == NULL || node->restore == NULL)
         return false;
     const uint32_t name = state_name_of(state, place);
     const uint32_t index = restore_index(node->restore, (uint16_t)(name >> 16), (uint16_t)name);
     if (index == RESTORE_NONE)
         return false;
     const struct restore_vnode *log = &node->restore->vnode[index];
-    return log->worker != RESTORE_NOWHERE && node->restore->stream[log->stream].damaged == 0 &&
+    bool has_later_damage = false;
+    for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX; i++)
+        has_later_damage |= node->restore->stream[i].damaged_life > log->life;
+    return has_later_damage && log->worker != RESTORE_NOWHERE &&
+           node->restore->stream[log->stream].damaged == 0 &&
            log->stream >= TORC_DISK_STREAM_WORKER + node->shared.workers &&
            (node->worker[log->worker]->vnodes.disk->vnode[log->slot].suspect & JOURNAL_DAMAGED) !=
                0;
