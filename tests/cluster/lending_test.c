@@ -126,6 +126,38 @@ static void all_replicas_return_after_the_loss_of_a_node(void **state)
     world_destroy(world);
 }
 
+/* Below level 2, a partition that fills while a class is created keeps all quotas from falling. */
+static void no_bucket_is_created_in_a_class_without_memory(void **state)
+{
+    (void)state;
+    struct hand hand;
+    struct world *world = new_world((struct world_config){
+        .nodes = 3, .partitions = 4, .places = 8, .older = 7, .older_level = 1});
+    struct load *admin = load_create(
+        world, &(struct load_config){.keys = 1, .every_ns = 1000 * MS, .deadline_ns = 1000 * MS});
+    const struct command_class class = {.head = command_head(COMMAND_CLASS, 0),
+        .number = 1,
+        .replicas = 3,
+        .hash = TORC_HASH_XXH3,
+        .partitions = 2,
+        .kv_blocks = FIRST,
+        .on_loss = COMMAND_LOSS_WAIT,
+        .min_members = 1,
+        .service = "kv"};
+    const uint32_t used = fill(&hand, world, 0, FIRST);
+    assert_int_equal(ask_for_cache(world, admin, FIRST), TORC_STATUS_INVALID);
+    assert_int_equal(world_ring(world)->classes, 1); /* the leader has asked for new reports */
+    assert_true(consensus_propose(leader_of(world), &class));
+    world_run(world, 100 * MS);
+    assert_int_equal(ask_for_cache(world, admin, FIRST), TORC_STATUS_INVALID);
+    for (unsigned key = 0; key < used / VALUE_BLOCKS; key++)
+        assert_int_equal(write_key(&hand, 0, WIRE_OP_DELETE, key), TORC_STATUS_OK);
+    world_run(world, 2000 * MS);
+    assert_int_equal(ask_for_cache(world, admin, FIRST), TORC_STATUS_OK);
+    load_destroy(admin);
+    world_destroy(world);
+}
+
 static void only_a_current_report_confirms_a_quota(void **state)
 {
     (void)state;
@@ -603,6 +635,7 @@ TEST_GROUP(lending)
         cmocka_unit_test(a_client_behind_nat_learns_that_its_write_waits),
         cmocka_unit_test(without_a_leader_a_write_ends_as_full),
         cmocka_unit_test(all_replicas_return_after_the_loss_of_a_node),
+        cmocka_unit_test(no_bucket_is_created_in_a_class_without_memory),
         cmocka_unit_test(only_a_current_report_confirms_a_quota),
         cmocka_unit_test(a_large_partition_of_a_bucket_avoids_a_small_node),
         cmocka_unit_test(a_borrower_moves_only_to_a_worker_with_memory_for_its_data),

@@ -85,6 +85,8 @@ static bool class_is_missing(
     }
     if (answer == CLASS_EXISTS && same == NULL && row.kv_blocks != 0)
         answer = memory_choose(m, number, row.kv_blocks * row.partitions, &why);
+    if (answer == CLASS_EXISTS && same == NULL)
+        answer = class_check_room(m, number, &why);
     if (answer == CLASS_REFUSED)
         operator_answer(m, to, TORC_STATUS_INVALID, why);
     bucket.class = number;

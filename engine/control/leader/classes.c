@@ -7,8 +7,14 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
+#include "engine/cluster/quota.h"
 #include "engine/control/leader/leader.h"
 
+#define REQUEST_NS 2000000000u /* an operator repeats a request within this time */
+
+static const char too_little[] =
+    "the nodes have too little memory for it: raise that on each node, add a node, "
+    "delete keys, or ask for less memory";
 static const char borrowed[] = "a large partition uses this memory on one node (see torc status): "
                                "raise memory.total, delete keys, or ask for less memory";
 
@@ -34,6 +40,18 @@ static bool suits(const struct membership *m, const struct ring_class *class,
     return has == NULL || !ring_bucket_evicts(has);
 }
 
+/* Below level 2, the fullest partition alone decides whether a class fits. So its size must be from
+ * after the operator's first request. */
+static bool knows_fullest(struct membership *m)
+{
+    uint64_t *asked_ns = &m->capacity.class_asked_ns;
+    if (!capacity_is_configured(m) || quotas_follow_use(m))
+        return true;
+    if (*asked_ns == 0 || membership_now(m) - *asked_ns > REQUEST_NS)
+        *asked_ns = membership_now(m);
+    return capacity_all_reported_since(m, *asked_ns);
+}
+
 enum class_answer class_choose(struct membership *m, const struct ring_class *wanted,
     const char *service, uint16_t *number, const char **why)
 {
@@ -44,10 +62,11 @@ enum class_answer class_choose(struct membership *m, const struct ring_class *wa
             return CLASS_EXISTS;
     }
     if (!m->leader.leading || m->consensus.inflight != 0 || !m->state.claimed ||
-        !capacity_is_known(m) || !services_are_known(m, service))
+        !capacity_is_known(m) || !services_are_known(m, service) || !knows_fullest(m))
         return CLASS_PENDING;
     if (quotas_have_borrower(m) && !quotas_are_settled(m) && !MUTANT(class_before_use_is_known))
         return CLASS_PENDING; /* a new leader does not know yet what chains use */
+    m->capacity.class_asked_ns = 0;
     *why = state_class_fault(&m->state, wanted);
     if (*why == NULL && wanted->partitions + m->state.places > divide_places(m))
         *why = "a node has memory for too few partitions: give all nodes the same "
@@ -77,6 +96,23 @@ enum class_answer class_choose(struct membership *m, const struct ring_class *wa
     return CLASS_PENDING;
 }
 
+/* The memory comes from class 0, whose equal share cannot fall if a partition has filled since the
+ * class was admitted. From level 2 on, the other partitions lend it. */
+enum class_answer class_check_room(struct membership *m, uint16_t number, const char **why)
+{
+    if (!capacity_is_configured(m) || quotas_follow_use(m) ||
+        state_bucket_in(&m->state, number, NULL) != NULL)
+        return CLASS_EXISTS;
+    if (!m->leader.leading || m->consensus.inflight != 0 || !capacity_is_known(m))
+        return CLASS_PENDING;
+    if (m->capacity.now >= m->state.class[0].kv_blocks)
+        return CLASS_EXISTS;
+    if (m->capacity.fits != 0 && m->capacity.now >= quota_floor(m->capacity.fullest))
+        return CLASS_PENDING;
+    *why = too_little;
+    return CLASS_REFUSED;
+}
+
 /* True if the class has a bucket, even a removed one whose keys are being cleared. */
 static bool has_keys(const struct membership *m, uint16_t number)
 {
@@ -99,8 +135,7 @@ static const char *resize_fault(
                "bucket, and copy the keys";
     changed.kv_blocks = (uint32_t)blocks;
     if (blocks > class->kv_blocks && !capacity_takes_change(m, &changed))
-        return "the nodes have too little memory for it: raise that on each node, add a node, "
-               "delete keys, or ask for less memory";
+        return too_little;
     if (blocks > class->kv_blocks && quotas_have_borrower(m) &&
         !quotas_admit_raise(m, class, changed.kv_blocks))
         return borrowed;

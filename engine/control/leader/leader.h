@@ -410,6 +410,8 @@ enum class_answer class_choose(struct membership *m, const struct ring_class *wa
 /* True if the class of that number has these settings and that service. */
 bool class_is_such(const struct membership *m, uint16_t number, const struct ring_class *wanted,
     const char *service);
+/* Checks that the workers have memory for a class that is about to get its first bucket. */
+enum class_answer class_check_room(struct membership *m, uint16_t number, const char **why);
 /* The leader lets all partitions of a class other than 0 hold so many bytes together. */
 enum class_answer class_resize(
     struct membership *m, uint16_t number, uint64_t bytes, const char **why);

@@ -165,11 +165,12 @@ struct capacity {
     uint32_t usable; /* members that may hold replicas */
     uint32_t fits;   /* the largest quota under which all replicas find memory */
     uint32_t now;    /* the largest under which every worker can hold its vnodes */
-    uint32_t with_spare; /* the largest under which it can hold one vnode more */
-    uint32_t fullest;    /* blocks of the fullest vnode */
-    uint64_t unfit;      /* a bit for each other class whose replicas do not all find memory */
-    uint64_t lacks_ns;   /* since when the quota in force does not fit; 0: it does */
-    uint64_t asked_ns;   /* since when members are asked how full they are; 0: they are not */
+    uint32_t with_spare;     /* the largest under which it can hold one vnode more */
+    uint32_t fullest;        /* blocks of the fullest vnode */
+    uint64_t unfit;          /* a bit for each other class whose replicas do not all find memory */
+    uint64_t lacks_ns;       /* since when the quota in force does not fit; 0: it does */
+    uint64_t asked_ns;       /* since when members are asked how full they are; 0: they are not */
+    uint64_t class_asked_ns; /* the same, for a new class */
     char fault[STATE_TEXT];
 };
 
