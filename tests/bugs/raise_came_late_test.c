@@ -65,10 +65,10 @@ static void a_chain_that_outgrew_its_quota_keeps_that_memory_for_a_while(void **
         new_world((struct world_config){.nodes = 3, .partitions = 2, .older = 7, .older_level = 2});
     struct vnode_set *head = set_at(world, 0, 0), *tail = set_at(world, 0, 2);
     const uint32_t used = fill(&hand, world, 0, 2);
-    show_quota(tail, 0, VALUE_BLOCKS);
     show_quota(head, 0, VALUE_BLOCKS);
     head->scan_rare = head->chains.vnodes;
     world_run(world, 100 * MS);
+    show_quota(tail, 0, VALUE_BLOCKS); /* after its entry */
     assert_int_equal(write_key(&hand, 0, WIRE_OP_DELETE, 0), TORC_STATUS_OK);
     tail->service_blocks = FIRST + used - 1;
     assert_false(vnode_limits_admit(tail, tail->by_place[1]));

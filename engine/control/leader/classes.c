@@ -107,7 +107,10 @@ enum class_answer class_check_room(struct membership *m, uint16_t number, const 
         return CLASS_PENDING;
     if (m->capacity.now >= m->state.class[0].kv_blocks)
         return CLASS_EXISTS;
-    if (m->capacity.fits != 0 && m->capacity.now >= quota_floor(m->capacity.fullest))
+    const struct quota_facts facts = {.current = m->state.class[0].kv_blocks,
+        .fits = m->capacity.fits < m->capacity.now ? m->capacity.fits : m->capacity.now,
+        .fullest = m->capacity.fullest};
+    if (facts.fits != 0 && quota_lowered(&facts) <= m->capacity.now)
         return CLASS_PENDING;
     *why = too_little;
     return CLASS_REFUSED;

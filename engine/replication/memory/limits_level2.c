@@ -30,6 +30,14 @@ uint64_t level2_expected(const struct vnode_set *set, uint32_t vnode)
     return state->expects;
 }
 
+/* The leader raises an outgrown quota to the reported use, even if that has fallen since. */
+static uint64_t cover_expected(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct vnode *state = &set->vnode[vnode];
+    const bool lasts = set->chains.now_ns - state->outgrew_ns < LATE_WAIT_NS;
+    return state->use == VNODE_IN_CHAIN && lasts ? state->outgrew : 0;
+}
+
 void level2_expect(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode *state = &set->vnode[vnode];
@@ -65,12 +73,11 @@ void level2_arrived(struct vnode_set *set, uint32_t vnode, uint64_t had)
         vnode_limits_blocks(set, vnode) == ring_quota(set->ring, state->place))
         state->expects = 0;
     level2_expect(set, vnode);
-    /* The leader raises an outgrown quota to the reported use, even if that has fallen since. */
     const uint64_t used = vnode_limits_used(set, vnode);
-    if (set->ring != NULL && vnode_limits_follow_use(set, vnode) && used > blocks &&
-        used > level2_expected(set, vnode)) {
-        state->expects = (uint32_t)blocks_min(used, UINT32_MAX);
-        state->expects_ns = set->chains.now_ns + LATE_WAIT_NS;
+    if (vnode_limits_follow_use(set, vnode) && (set->limits[vnode] & WIRE_LIMITS_EVICTS) == 0 &&
+        used > blocks_max(blocks, cover_expected(set, vnode))) {
+        state->outgrew = (uint32_t)blocks_min(used, UINT32_MAX);
+        state->outgrew_ns = set->chains.now_ns;
     }
 }
 
@@ -213,7 +220,8 @@ static uint64_t limits_on_their_way(const struct vnode_set *set, uint32_t except
 {
     uint64_t sum = 0;
     for (uint32_t i = 0; i < set->chains.vnodes; i++) {
-        const uint64_t expected = i != except ? level2_expected(set, i) : 0;
+        const uint64_t expected =
+            i != except ? blocks_max(level2_expected(set, i), cover_expected(set, i)) : 0;
         const uint64_t reserved = expected != 0 ? limits_reserved(set, i) : 0;
         sum += expected > reserved ? expected - reserved : 0;
     }
