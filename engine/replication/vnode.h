@@ -88,10 +88,10 @@ struct vnode {
     uint64_t limits_at;      /* the last LIMITS entry that it applied in this chain epoch */
     /* limits_level2.c */
     uint64_t expects_ns; /* until when */
-    uint64_t outgrew_ns; /* when it last got a quota below its use, */
-    uint32_t outgrew;    /* and that use in blocks */
     uint32_t expects;    /* the highest quota of a ring that no entry has brought yet; 0: none */
     bool fell_early;     /* an entry has lowered the quota, and no ring has had that one since */
+    uint32_t outgrew;    /* its use when it last got a quota below that */
+    uint64_t outgrew_ns; /* when that was */
     /* background.c */
     bool awaits_turn;
     /* limits_need.c */
