@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tests/lab/torcd_process.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -11,8 +12,6 @@
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
-
-#include "drivers/net/socket/socket.h"
 
 #define PATIENCE_MS 10000
 
@@ -33,14 +32,17 @@ static void pause_ms(long ms)
 /* `count` ports in a row that are free now, from `from` on. */
 static uint16_t free_ports(unsigned count, uint16_t from)
 {
-    for (uint16_t base = from; base < 32000; base = (uint16_t)(base + count)) {
-        struct torc_socket_config config = {.address = {0x7f000001, base}, .ports = count};
-        struct torc_net *net = NULL;
-        char error[256];
-        if (torc_socket_open(&config, &net, error, sizeof error) == 0) {
-            net->ops->close(net);
+    for (uint16_t base = from, port = from; port < 32000; port++) {
+        const struct sockaddr_in in = {.sin_family = AF_INET,
+            .sin_port = htons(port),
+            .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+        const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+        must(fd >= 0, "socket");
+        if (bind(fd, (const struct sockaddr *)&in, sizeof in) != 0)
+            base = port + 1;
+        close(fd);
+        if (port + 1u == base + count)
             return base;
-        }
     }
     must(false, "no free ports");
     return 0;
