@@ -90,7 +90,7 @@ struct vnode {
     uint64_t expects_ns; /* until when */
     uint32_t expects;    /* the highest quota of a ring that no entry has brought yet; 0: none */
     bool fell_early;     /* an entry has lowered the quota, and no ring has had that one since */
-    uint32_t outgrew;    /* its use when it last got a quota below that */
+    uint32_t outgrew;    /* blocks in use when it last got a quota below its use */
     uint64_t outgrew_ns; /* when that was */
     /* background.c */
     bool awaits_turn;

@@ -91,7 +91,7 @@ static bool waits_for_lost_disk(const struct state *state, uint32_t place)
 }
 
 /* True if the chain's only log is suspect, although its stream is undamaged and merely has no
- * worker: the verdict "moved, closed". */
+ * worker, while another stream has damage that may be newer. */
 static bool waits_for_former_worker(const struct admin *admin, uint32_t place)
 {
     const struct state *state = fate_state(admin->fate);
