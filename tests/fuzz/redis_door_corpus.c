@@ -26,6 +26,9 @@ static const char *const seeds[] = {
     "SETRANGE l 1048570 abcdefghij\r\nGETRANGE l -9 -1\r\nSTRLEN l\r\n",
     "GET l\r\nINCR l\r\nAPPEND l b\r\nRENAME l m\r\nGETDEL m\r\n",
     "SUBSCRIBE c d\r\nPSUBSCRIBE c*\r\nSSUBSCRIBE s\r\nUNSUBSCRIBE c\r\nPUNSUBSCRIBE\r\n",
+    "PSUBSCRIBE c*\r\nPSUBSCRIBE c*\r\nPSUBSCRIBE c*\r\nPSUBSCRIBE c*\r\nSSUBSCRIBE s\r\n",
+    "HELLO 3\r\nPSUBSCRIBE c*\r\nBLPOP q 0\r\nPSUBSCRIBE c*\r\nSELECT 1\r\nSUBSCRIBE c\r\n",
+    "XREAD BLOCK 5 STREAMS s $\r\nBLMOVE q r LEFT RIGHT 1\r\nBZPOPMIN z 0\r\n",
     "PUBSUB CHANNELS [a-c]*\r\nPUBSUB NUMSUB c\r\nPUBSUB NUMPAT\r\nPUBSUB SHARDCHANNELS\r\n",
     "INCRBYFLOAT f 1e300\r\nGETEX f PERSIST\r\nDELIFEQ f 1\r\nQUIT\r\nPING\r\n",
 };

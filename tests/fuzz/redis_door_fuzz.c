@@ -7,12 +7,14 @@
  * Each SEPARATOR in the input begins an announcement of another proxy. These arrive first.
  */
 #include "engine/wire/level.h"
+#include "tests/redis/scripts.h"
 #include "tests/redis/table.h"
 #include "tools/redis/waiting/roster.h"
 
 #define SEPARATOR       "<>"
 #define SEPARATOR_BYTES (sizeof SEPARATOR - 1)
 #define WATCHERS_MAX    32u
+#define TURNS_MAX       2000u /* each command of the longest input may use up its time */
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 __typeof__(torc_client_watch) watcher_open __asm__("__wrap_torc_client_watch");
@@ -131,6 +133,22 @@ static void hear(struct connection *connection)
     }
 }
 
+/* The client has sent everything. Turns the server's loop, a second at a time, until all is
+ * answered. */
+static void finish(struct connection *connection)
+{
+    connection_finish(connection);
+    for (uint32_t turn = 0; !connection_is_over(connection); turn++) {
+        assert_true(turn < TURNS_MAX);
+        door_step(connection->door);
+        await_scripts(connection->door);
+        do
+            hear(connection);
+        while (played_step(false) != 0);
+        connection->door->now_ns += UINT64_C(1000000000);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (size == 0)
@@ -164,9 +182,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     while (played_step(data[0] & 16) != 0)
         hear(table->connection);
     hear(table->connection);
-    while (ready < opened)
-        hear(table->connection);
-    opened = WATCHERS_MAX; /* a later watch would never be ready */
+    finish(table->connection);
     clear(table);
     return 0;
 }
