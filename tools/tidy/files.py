@@ -2,14 +2,17 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Which files clang-tidy has to look at: for tools/lint.
 
-usage: files.py ROOT COMPILE_COMMANDS --changed|--all
+usage: files.py ROOT COMPILE_COMMANDS --changed|--all NEW_COMMANDS
 
 Prints the sources that have changed since the last release, and for each changed header one source that includes it.
 With --all, or without git's history, prints every source.
+
+clang-tidy checks a source once for each command that compiles it. NEW_COMMANDS gets one for each set of macros.
 """
 import functools
 import json
 import re
+import shlex
 import subprocess
 import sys
 from pathlib import Path
@@ -72,13 +75,22 @@ def to_look_at(tree: Tree, changed: set[str]) -> list[str]:
     return chosen
 
 
+def write_distinct(commands: Path, to: Path) -> None:
+    distinct = {}
+    for unit in json.loads(commands.read_text(encoding="utf-8")):
+        macros = frozenset(word for word in shlex.split(unit["command"]) if word.startswith(("-D", "-U")))
+        distinct.setdefault((unit["file"], macros - {"-D_GNU_SOURCE"}), unit)  # it only adds to libc's headers
+    to.write_text(json.dumps(list(distinct.values())), encoding="utf-8")
+
+
 def main() -> None:
     if sys.argv[1:] in (["-h"], ["--help"]):
         print(__doc__.strip())
         return
-    if len(sys.argv) < 4:
+    if len(sys.argv) < 5:
         sys.exit(__doc__)
     tree = Tree(Path(sys.argv[1]).resolve(), Path(sys.argv[2]))
+    write_distinct(Path(sys.argv[2]), Path(sys.argv[4]))
     changed = None if sys.argv[3] == "--all" else changed_files(tree.root)
     print("\n".join(tree.sources if changed is None else to_look_at(tree, changed)))
 
