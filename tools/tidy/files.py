@@ -76,7 +76,7 @@ def to_look_at(tree: Tree, changed: set[str]) -> list[str]:
 
 
 def write_distinct(commands: Path, to: Path) -> None:
-    distinct = {}
+    distinct: dict[tuple[str, frozenset[str]], dict[str, str]] = {}
     for unit in json.loads(commands.read_text(encoding="utf-8")):
         macros = frozenset(word for word in shlex.split(unit["command"]) if word.startswith(("-D", "-U")))
         distinct.setdefault((unit["file"], macros - {"-D_GNU_SOURCE"}), unit)  # it only adds to libc's headers
