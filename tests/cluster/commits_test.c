@@ -43,6 +43,7 @@ static struct outcome steady(struct world_config config, uint64_t every_ns, unsi
         assert_true(record[i].is_ok);
         outcome.longest_ns = ns > outcome.longest_ns ? ns : outcome.longest_ns;
     }
+    assert_true(count > 0);
     outcome.calls = count;
     load_destroy(load);
     world_destroy(world);
@@ -83,7 +84,8 @@ static void read_indexes_share_their_packets(void **state)
 {
     (void)state;
     const struct outcome outcome = steady((struct world_config){.class.window = 256}, 5 * US, 50);
-    assert_in_range(100 * outcome.packets / outcome.calls, 300, 430); /* 439 with their own */
+    /* With packets of their own, a call takes 4.39. */
+    assert_in_range(outcome.packets * 10, outcome.calls * 30, outcome.calls * 43);
 }
 
 static void a_new_session_takes_writes_at_once(void **state)
