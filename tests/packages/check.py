@@ -44,7 +44,9 @@ def development(root: pathlib.Path, build: pathlib.Path) -> None:
         return
     package = re.search(r"^Package: libtorc-dev$.*?^Description", (root / "debian/control").read_text(), re.M | re.S)
     assert package, "debian/control has no libtorc-dev"
-    paths = run("dpkg", "-L", *re.findall(r"^ +(lib(?!ipsec)[\w.+-]+-dev),", package[0], re.M)).split()
+    wanted = re.findall(r"^ +([\w.+-]+-dev)\b", package[0], re.M)
+    # Those that only other systems need are not installed, and bring nothing.
+    paths = subprocess.run(["dpkg", "-L", *wanted], capture_output=True, text=True, check=False).stdout.split()
     brought = {pathlib.Path(file).stem for file in paths if file.endswith(".pc")}
     needed = run("pkg-config", "--print-requires-private", build / "meson-private/torc.pc").splitlines()
     lacks = {line.split()[0] for line in needed} - brought
