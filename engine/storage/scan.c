@@ -253,6 +253,7 @@ enum disk_scan_what disk_scan_next(struct disk_scan *scan, struct disk_scan_item
             return scan_missing(scan, item);
         scan_open(scan, batch);
         scan->broken = false;
+        scan->cut = false; /* the first batch after a start records it */
         scan->batches++;
     }
 }

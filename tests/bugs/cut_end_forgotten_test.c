@@ -11,6 +11,8 @@
 
 #include <cmocka.h>
 
+#include "engine/node/internal.h"
+#include "engine/replication/journal/vnode_journal.h"
 #include "engine/shared/shared.h"
 #include "engine/wire/control.h"
 #include "tests/harness/durable.h"
@@ -18,6 +20,7 @@
 #include "tests/harness/scar.h"
 
 #define US 1000u
+#define MS UINT64_C(1000000)
 
 static uint8_t suspect_of(struct world *world, unsigned id)
 {
@@ -43,8 +46,78 @@ static void it_is_known_after_another_crash(void **state)
     }
 }
 
+static void run_until_a_batch_is_synced(struct world *world, unsigned id)
+{
+    const struct journal *journal = world_node(world, id)->worker[0]->vnodes.disk->journal;
+    const uint64_t before = disk_writer_synced(journal->writer);
+    for (uint64_t ns = 0; disk_writer_synced(journal->writer) == before; ns += US) {
+        assert_true(ns < 100 * MS);
+        world_run(world, US);
+    }
+}
+
+/* A disk that has only its reserve left takes no entries, but snapshots, which hide the end. */
+static void it_is_known_on_a_nearly_full_disk(void **state)
+{
+    (void)state;
+    enum { PARTITIONS = 64 };
+    struct world *world = durable_world(1, 3, 1, PARTITIONS);
+    struct hand hand;
+    for (unsigned segment = 0; segment < 3; segment++) {
+        durable_down_and_up(world, 3);
+        durable_whole(world);
+        durable_open(&hand, world, 1);
+        durable_put(&hand, 0, 0, segment);
+    }
+    world_run(world, 20 * MS);
+    for (unsigned id = 1; id <= 3; id++)
+        world_kill(world, id);
+    scar_tear(world, 1);
+    world_start(world, 1);
+    node_set_disk_free(world_node(world, 1), 0, 0);
+    run_until_a_batch_is_synced(world, 1);
+    world_kill(world, 1);
+    /* Nothing of the next batch has reached the disk. */
+    scar_shorten(world, 1, TORC_DISK_STREAM_WORKER, 1, DISK_SIM_ZEROED);
+    world_start(world, 1);
+    const struct shared *shared = (const struct shared *)world_node(world, 1);
+    for (unsigned partition = 0; partition < PARTITIONS; partition++)
+        assert_int_equal(shared->kept[partition].suspect, WIRE_KEPT_TORN);
+    world_destroy(world);
+}
+
+/* The torn segment may stay for months. With only torn logs, a chain waits for all its members. */
+static void it_counts_no_more_once_the_chain_has_resumed(void **state)
+{
+    (void)state;
+    struct hand hand;
+    struct world *world = durable_small(1, &hand, 3);
+    for (unsigned id = 1; id <= 3; id++) {
+        world_kill(world, id);
+        scar_tear(world, id);
+    }
+    for (unsigned id = 1; id <= 3; id++)
+        world_start(world, id);
+    durable_whole(world);
+    durable_put(&hand, 0, 0, 77);
+    world_run(world, 20 * MS);
+    for (unsigned id = 1; id <= 3; id++)
+        world_kill(world, id);
+    for (unsigned id = 1; id <= 2; id++) {
+        world_start(world, id);
+        assert_int_equal(suspect_of(world, id), 0);
+    }
+    world_run(world, 2000 * MS);
+    durable_is_there(&hand, 0, 0, 77);
+    world_destroy(world);
+}
+
 TEST_GROUP(cut_end_forgotten)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(it_is_known_after_another_crash)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(it_is_known_after_another_crash),
+        cmocka_unit_test(it_is_known_on_a_nearly_full_disk),
+        cmocka_unit_test(it_counts_no_more_once_the_chain_has_resumed),
+    };
     return GROUP_RUN(tests);
 }

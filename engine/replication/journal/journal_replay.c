@@ -221,6 +221,7 @@ void vnode_restore_end(struct vnode_set *set, uint32_t vnode, const struct vnode
     chain_mark_durable(&set->chains, vnode, last);
     if (on_disk->inherits)
         disk->unbased = 2;
-    if (on_disk->suspect != on_disk->suspect_written)
-        chain_unwritten(&set->chains, vnode); /* later batches would hide the reason */
+    /* Any later batch hides a torn end, so the DOUBT cannot wait with the entries for space. */
+    if (!vnode_disk_suspect(set, vnode))
+        chain_unwritten(&set->chains, vnode);
 }

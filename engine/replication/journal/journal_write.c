@@ -132,7 +132,7 @@ bool vnode_disk_all_committed(struct vnode_set *set)
     return true;
 }
 
-static bool written_suspect(struct vnode_set *set, uint32_t vnode)
+bool vnode_disk_suspect(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode_on_disk *on_disk = &set->disk->vnode[vnode];
     if (TORC_LIKELY(on_disk->suspect == on_disk->suspect_written))
@@ -167,7 +167,7 @@ static bool written_vnode(struct vnode_set *set, uint32_t vnode, enum written_pa
     if (!on_disk->based)
         return true; /* its snapshot comes first */
     const uint32_t place = set->disk->journal->vnode[vnode].place;
-    bool fits = written_suspect(set, vnode) && written_cut(set, vnode);
+    bool fits = vnode_disk_suspect(set, vnode) && written_cut(set, vnode);
     while (fits && cold->written < log_last(log, vnode)) {
         const struct wire_entry *entry = log_entry(log, vnode, cold->written + 1);
         fits = written_entry(set, vnode, entry);

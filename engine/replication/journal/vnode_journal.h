@@ -215,6 +215,8 @@ struct journal_head *vnode_disk_add(
 /* Adds a record that has only a number. False: there is no buffer now. */
 bool vnode_disk_note(
     struct vnode_set *set, uint32_t vnode, enum journal_kind kind, uint64_t number);
+/* Writes a DOUBT if `suspect` has changed. False: there is no buffer now. */
+bool vnode_disk_suspect(struct vnode_set *set, uint32_t vnode);
 /* Writes the vnode's new entries. False: there is no buffer for all of them. */
 bool vnode_disk_entries(struct vnode_set *set, uint32_t vnode);
 /* Writes the commit indexes that have grown. False: there is no buffer for all of them. */
