@@ -281,7 +281,7 @@ static void print_lost_partitions(const json_t *report)
     if (emptied > 0)
         printf("; %lld will start empty, by on_loss", emptied);
     if (emptied < lost)
-        printf("; %lld will wait for torc partition reset --accept-loss", lost - emptied);
+        printf("; %lld will wait for torc partition reset NUMBER --accept-loss", lost - emptied);
     putchar('\n');
 }
 
