@@ -111,7 +111,8 @@ static bool scan_nothing_left(const struct disk_scan *scan)
 
 static enum disk_scan_what scan_end(struct disk_scan *scan, struct disk_scan_item *item)
 {
-    scan->cut |= !scan->ended && !scan_nothing_left(scan) && !MUTANT(cut_end_forgotten);
+    if (!scan->ended && !scan_nothing_left(scan) && !MUTANT(cut_end_forgotten))
+        scan->cut = scan->expected;
     scan->ended = true;
     return scan_fill(scan, item, DISK_SCAN_END, 0);
 }
@@ -253,7 +254,6 @@ enum disk_scan_what disk_scan_next(struct disk_scan *scan, struct disk_scan_item
             return scan_missing(scan, item);
         scan_open(scan, batch);
         scan->broken = false;
-        scan->cut = false; /* the first batch after a start records it */
         scan->batches++;
     }
 }

@@ -45,7 +45,7 @@ struct disk_scan {
     uint64_t batches, damaged_batches, damaged_heads;
     uint64_t last_segment; /* highest number fed */
     bool torn;             /* the last segment ended in a torn batch, which was cut off */
-    bool cut;              /* so did an earlier one, and no batch followed */
+    uint64_t cut;          /* the last batch that was cut off an earlier segment; 0: none */
 };
 
 enum disk_scan_what {

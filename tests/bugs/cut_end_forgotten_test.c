@@ -22,6 +22,8 @@
 #define US 1000u
 #define MS UINT64_C(1000000)
 
+enum { PARTITIONS = 64 }; /* more snapshots than one loop writes */
+
 static uint8_t suspect_of(struct world *world, unsigned id)
 {
     return ((const struct shared *)world_node(world, id))->kept[0].suspect;
@@ -46,21 +48,31 @@ static void it_is_known_after_another_crash(void **state)
     }
 }
 
-static void run_until_a_batch_is_synced(struct world *world, unsigned id)
+static const struct journal *journal_of(struct world *world, unsigned id)
 {
-    const struct journal *journal = world_node(world, id)->worker[0]->vnodes.disk->journal;
-    const uint64_t before = disk_writer_synced(journal->writer);
-    for (uint64_t ns = 0; disk_writer_synced(journal->writer) == before; ns += US) {
+    return world_node(world, id)->worker[0]->vnodes.disk->journal;
+}
+
+/* Node 1 has just started. It syncs one batch, and nothing of the next reaches its disk. */
+static void assert_torn_after_one_batch(struct world *world)
+{
+    const struct disk_writer *writer = journal_of(world, 1)->writer;
+    const uint64_t before = disk_writer_synced(writer);
+    for (uint64_t ns = 0; disk_writer_synced(writer) == before; ns += US) {
         assert_true(ns < 100 * MS);
         world_run(world, US);
     }
+    world_kill(world, 1);
+    scar_shorten(world, 1, TORC_DISK_STREAM_WORKER, 1, DISK_SIM_ZEROED);
+    world_start(world, 1);
+    for (unsigned partition = 0; partition < PARTITIONS; partition++)
+        assert_int_equal(world_node(world, 1)->shared.kept[partition].suspect, WIRE_KEPT_TORN);
 }
 
 /* A disk that has only its reserve left takes no entries, but snapshots, which hide the end. */
 static void it_is_known_on_a_nearly_full_disk(void **state)
 {
     (void)state;
-    enum { PARTITIONS = 64 };
     struct world *world = durable_world(1, 3, 1, PARTITIONS);
     struct hand hand;
     for (unsigned segment = 0; segment < 3; segment++) {
@@ -75,14 +87,31 @@ static void it_is_known_on_a_nearly_full_disk(void **state)
     scar_tear(world, 1);
     world_start(world, 1);
     node_set_disk_free(world_node(world, 1), 0, 0);
-    run_until_a_batch_is_synced(world, 1);
-    world_kill(world, 1);
-    /* Nothing of the next batch has reached the disk. */
-    scar_shorten(world, 1, TORC_DISK_STREAM_WORKER, 1, DISK_SIM_ZEROED);
+    assert_torn_after_one_batch(world);
+    world_destroy(world);
+}
+
+/* Behind an ANEW whose snapshot was torn off, no DOUBT counts. */
+static void it_is_known_of_a_closed_log(void **state)
+{
+    (void)state;
+    struct world *world = durable_world(1, 3, 1, PARTITIONS);
+    world_run(world, 100 * MS);
+    static _Alignas(TORC_DISK_BLOCK) uint8_t memory[2 * TORC_DISK_BLOCK];
+    struct disk_builder builder;
+    disk_batch_begin(&builder, memory, sizeof memory);
+    const struct chain *chain = world_node(world, 1)->worker[0]->vnodes.chains.chain;
+    for (unsigned vnode = 0; vnode < PARTITIONS; vnode++) {
+        struct journal_head *anew = disk_batch_add(&builder, JOURNAL_ANEW, sizeof *anew);
+        *anew = (struct journal_head){.partition = chain[vnode].partition,
+            .place = journal_of(world, 1)->vnode[vnode].place + 1};
+    }
+    for (unsigned id = 1; id <= 3; id++)
+        world_kill(world, id);
+    scar_append(world, 1, &builder);
+    scar_tear(world, 1);
     world_start(world, 1);
-    const struct shared *shared = (const struct shared *)world_node(world, 1);
-    for (unsigned partition = 0; partition < PARTITIONS; partition++)
-        assert_int_equal(shared->kept[partition].suspect, WIRE_KEPT_TORN);
+    assert_torn_after_one_batch(world);
     world_destroy(world);
 }
 
@@ -117,6 +146,7 @@ TEST_GROUP(cut_end_forgotten)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(it_is_known_after_another_crash),
         cmocka_unit_test(it_is_known_on_a_nearly_full_disk),
+        cmocka_unit_test(it_is_known_of_a_closed_log),
         cmocka_unit_test(it_counts_no_more_once_the_chain_has_resumed),
     };
     return GROUP_RUN(tests);

@@ -309,8 +309,9 @@ static int look_at_stream(struct restore *restore, const struct recovery_stream 
         else
             look_record(restore, &pass);
     }
-    found->torn = pass.scan.torn || pass.scan.cut;
     found->next_batch = disk_scan_next_batch(&pass.scan);
+    found->cut = pass.scan.cut;
+    found->torn = pass.scan.torn || found->cut == found->next_batch;
     found->next_segment = disk_scan_next_segment(&pass.scan);
     restore->report.segments += stream->segments;
     restore->report.batches += pass.scan.batches;
@@ -518,7 +519,9 @@ static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
         [FACT_MOVED] = end_may_have_moved(restore, vnode, has_worker, on_disk->ended) &&
                        !MUTANT(former_believed),
         [FACT_CLOSED] = !has_worker || on_disk->ended,
-        [FACT_TORN] = stream->torn || (on_disk->suspect & JOURNAL_TORN) != 0,
+        /* A DOUBT tells of an earlier cut, but a closed log can take none. */
+        [FACT_TORN] = stream->torn || (on_disk->suspect & JOURNAL_TORN) != 0 ||
+                      (on_disk->ended && stream->cut > vnode->base.batch),
         [FACT_MARKED] = node->shared.stopped != 0,
     };
     end_other_streams(restore, vnode->stream, facts);

@@ -67,7 +67,8 @@ struct restore_stream {
     uint32_t from;         /* first segment that is needed after LOOK */
     uint32_t fits_blocks;  /* a store that holds its vnodes, as of its last PLACES; 0: not known */
     bool needed;           /* any segment is needed */
-    bool torn;             /* its end was cut */
+    bool torn;             /* its end was cut, and no batch followed */
+    uint64_t cut;          /* as in struct disk_scan */
     uint64_t whole_at;     /* where the last snapshot ends that is needed */
     uint64_t damaged;      /* the last batch that is lost; 0: none */
     uint64_t damaged_life; /* it was written at this boot count or before; UINT64_MAX: unknown */
