@@ -73,8 +73,9 @@ static void print_next(const struct torc_change *what, const struct torc_changed
 {
     if (what->verb == TORC_MEMBER_ADD && *result->text == 0)
         printf("node %u is a member: now start torcd on it, with \"node: %u\" in its "
-               "configuration; torc status shows how it receives data\n",
-            what->node, what->node);
+               "configuration; torc status shows %s\n",
+            what->node, what->node,
+            (what->flags & TORC_CHANGE_WITNESS) != 0 ? "when it is up" : "how it receives data");
     else if (what->verb == TORC_MEMBER_REMOVE && *result->text == 0)
         printf("node %u is no longer a member: its torcd can be stopped\n", what->node);
     else if (what->verb == TORC_MEMBER_REMOVE && strstr(result->text, " leaves ") != NULL)
