@@ -82,6 +82,23 @@ static void a_node_that_is_cut_off_is_not_ready(void **state)
     world_destroy(world);
 }
 
+static void a_slow_election_makes_no_node_unready(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 4; seed++) {
+        struct world *world = world_create(&(struct world_config){
+            .seed = seed, .nodes = 3, .heartbeat_ns = 500 * MS, .lease_ns = 5 * S});
+        world_run(world, 40 * S);
+        const unsigned id = follower(world);
+        world_kill(world, world_leader(world));
+        for (unsigned i = 0; i < 300; i++) {
+            assert_true(health_is_ready(world, id));
+            world_run(world, 100 * MS);
+        }
+        world_destroy(world);
+    }
+}
+
 static void a_node_is_ready_once_it_has_its_replicas(void **state)
 {
     (void)state;
@@ -300,6 +317,7 @@ TEST_GROUP(health)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_dead_member_counts_before_and_after_its_lease_ends),
         cmocka_unit_test(a_node_that_is_cut_off_is_not_ready),
+        cmocka_unit_test(a_slow_election_makes_no_node_unready),
         cmocka_unit_test(a_node_is_ready_once_it_has_its_replicas),
         cmocka_unit_test(a_removed_node_does_not_harm_the_cluster),
         cmocka_unit_test(notices_leave_the_status_ok),

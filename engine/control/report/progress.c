@@ -58,6 +58,14 @@ static void report_failing(struct health *facts, uint64_t failing)
     health_report(facts, condition, buffer);
 }
 
+/* An election must not make all nodes unready. It may need a second round, and the new leader
+ * waits for the leases of the old one. */
+static uint64_t ticks_without_lease_max(const struct membership *m)
+{
+    const uint64_t ticks = (2 * m->consensus.config.election_max_ns + m->config.lease_ns) / TICK_NS;
+    return ticks > NO_LEASE_TICKS ? ticks : NO_LEASE_TICKS;
+}
+
 void progress_diagnose(struct membership *m, bool is_explained)
 {
     struct progress *progress = m->progress;
@@ -78,8 +86,8 @@ void progress_diagnose(struct membership *m, bool is_explained)
         report_failing(facts, failing);
     if (has_current_lease(m))
         progress->leased_tick = progress->tick;
-    if (progress->tick - progress->leased_tick < NO_LEASE_TICKS)
-        return; /* an election must not make all nodes unready */
+    if (progress->tick - progress->leased_tick < ticks_without_lease_max(m))
+        return;
     /* Before its first lease a node is still catching up, and the log says that. */
     if (is_explained || m->heartbeat.lease.epoch == 0)
         health_note(facts, CONDITION(no_lease));
