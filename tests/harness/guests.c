@@ -80,6 +80,7 @@ static void end_begin(struct guests *guests, struct end *end, uint16_t account)
     end->bytes = client_core_bytes(&config);
     end->memory = pages_take(end->bytes);
     end->core = client_core_create(&config, end->memory, end->bytes);
+    guests->result.clients++;
 }
 
 static void end_step(struct end *end, const struct guests *guests, struct torc_burst *burst)

@@ -28,6 +28,7 @@ const char *guests_broken(const struct guests *guests);
 struct guests_result {
     uint64_t done, forbidden, denied;
     uint64_t changes; /* of the account */
+    uint64_t clients; /* that were created */
 };
 struct guests_result guests_result(const struct guests *guests);
 

@@ -95,8 +95,17 @@ uint64_t crew_value_number(struct crew *crew, const uint8_t *value, uint32_t byt
 
 /* ---- calls ---- */
 
+/* Each client that is replaced leaves its sessions behind, and each new head counts their idle
+ * time from 0. An account may have half of a partition's sessions. */
+static bool may_lack_sessions(const struct crew *crew)
+{
+    const struct world_config *world = &crew->plan->world;
+    return world->sessions_differ ||
+           (crew->guests != NULL && guests_result(crew->guests).clients >= world->sessions / 2);
+}
+
 /* What will pass: a call waits for that as long as it has time. */
-static bool will_pass(const struct plan *plan, enum torc_status status)
+static bool will_pass(const struct crew *crew, enum torc_status status)
 {
     switch (status) {
     case TORC_STATUS_BUSY:
@@ -110,7 +119,7 @@ static bool will_pass(const struct plan *plan, enum torc_status status)
     case TORC_STATUS_NO_SPACE:
         return true;
     case TORC_STATUS_SESSIONS_FULL:
-        return !EXCUSED(sessions_refused, plan->world.sessions_differ);
+        return !EXCUSED(sessions_refused, may_lack_sessions(crew));
     default:
         return false;
     }
@@ -147,7 +156,7 @@ static void call_done(void *context, const struct client_result *result)
         snprintf(crew->broken, sizeof crew->broken,
             "a call of client %u ended %llu us after its deadline", client->number,
             (unsigned long long)(now_ns - call->deadline_ns) / 1000);
-    if (result->outcome != TORC_DONE && will_pass(crew->plan, result->status) &&
+    if (result->outcome != TORC_DONE && will_pass(crew, result->status) &&
         now_ns < call->deadline_ns && crew->broken[0] == 0)
         snprintf(crew->broken, sizeof crew->broken,
             "a call of client %u was given up for %s %llu us before its deadline", client->number,

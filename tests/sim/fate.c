@@ -555,6 +555,14 @@ unsigned fate_revivals(const struct fate *fate)
     return count;
 }
 
+bool fate_key_revived(const struct fate *fate, struct state_key key, uint64_t from_ns)
+{
+    for (const struct fate_loss *loss = fate->loss; loss < fate->loss + fate->losses; loss++)
+        if (loss->copy.number != 0 && loss->at_ns >= from_ns && hits(fate, loss, key))
+            return true;
+    return false;
+}
+
 uint64_t fate_revived_ns(const struct fate *fate)
 {
     for (unsigned i = fate->losses; i-- > 0;)

@@ -56,6 +56,8 @@ uint64_t fate_revived(const struct fate *fate, uint32_t name, uint64_t epoch);
 /* How often partitions did, and when the last one did; 0: none has. */
 unsigned fate_revivals(const struct fate *fate);
 uint64_t fate_revived_ns(const struct fate *fate);
+/* True if the key's chain did, from that time on. */
+bool fate_key_revived(const struct fate *fate, struct state_key key, uint64_t from_ns);
 /* True if that life of the key began so. */
 bool fate_key_inherits(const struct fate *fate, struct state_key key, uint32_t life);
 

@@ -334,6 +334,12 @@ static void draw_topology(struct plan *plan, const struct plan_options *options)
     world->far_ns =
         draw(&prng, 1, longest_ns < 100 * MS ? (uint32_t)(longest_ns / MS) : 100) * MS / 2;
     world->far_hosts = prng_next(&prng);
+    /* A partition commits one window per round trip along its chain, and the load must fit. */
+    const uint64_t used = plan->keys < world->partitions ? plan->keys : world->partitions;
+    const uint64_t in_flight =
+        2 * world->far_ns * (world->replicas - 1) * plan->calls_per_s / (used * 1000 * MS);
+    while (world->class.window < in_flight && world->class.window < 16)
+        world->class.window *= 2;
 }
 
 /*

@@ -228,11 +228,13 @@ void tx_commit(struct tx_job *job, const struct torc_action *action, size_t coun
                     .done = prepared});
 }
 
-/* A client whose ring is from before the upgrade says UPGRADE once more. */
-static bool is_unavailable(const struct transactions *all, enum torc_status status)
+/* True if the cluster cannot have the branch. A client says the same while its ring is older than
+ * the bucket or the upgrade, and must then try again. */
+static bool is_unavailable(const struct tx_job *job, enum torc_status status)
 {
-    return status == TORC_STATUS_NO_BUCKET ||
-           (status == TORC_STATUS_UPGRADE && fate_state(all->fate)->level < LEVEL_ACTIONS);
+    const struct state *state = fate_state(job->all->fate);
+    return (status == TORC_STATUS_NO_BUCKET && job->branch->anchor.bucket >= state->buckets) ||
+           (status == TORC_STATUS_UPGRADE && state->level < LEVEL_ACTIONS);
 }
 
 static bool may_be_lost(const struct transactions *all, const struct tx_branch *branch)
@@ -254,7 +256,7 @@ static void decided(void *context, const struct torc_acted *acted)
     if (acted->outcome == TORC_DONE || (is_missing && !branch->may_come)) {
         branch->may_come = false;
         end_record(job, branch->record, branch->commits ? TORC_DONE : TORC_REFUSED);
-    } else if (!job->all->is_stopped || (!is_missing && !is_unavailable(job->all, acted->status))) {
+    } else if (!job->all->is_stopped || (!is_missing && !is_unavailable(job, acted->status))) {
         decide_later(job->all, branch);
     }
 }

@@ -78,10 +78,13 @@ static bool may_be_undone(const struct watching *all, const struct numbered *one
 }
 
 /* True if a stale copy may have brought an element back, or have taken a repeated write again. */
-static bool may_come_again(const struct watching *all, const struct numbered *one)
+static bool may_come_again(const struct watching *all, const struct numbered *one, unsigned writer)
 {
+    char name[32];
+    snprintf(name, sizeof name, PREFIX "%u", writer);
+    const struct state_key key = {.name = one->deed == DEED_PUSH ? QUEUE : name};
     return may_be_undone(all, one) ||
-           EXCUSED(event_revived, one->begun_ns <= fate_revived_ns(all->fate));
+           EXCUSED(event_revived, fate_key_revived(all->fate, key, one->begun_ns));
 }
 
 static bool may_be_lost(const struct watching *all, const struct numbered *push)
@@ -139,7 +142,7 @@ static bool take_event(void *context, const struct torc_event *event)
     if (one == NULL)
         return true;
     all->counts.events++;
-    if ((one->seen >> user->index & 1) != 0 && !may_come_again(all, one))
+    if ((one->seen >> user->index & 1) != 0 && !may_come_again(all, one, token.writer))
         complain(all, "came twice", user->index, token);
     if (one->outcome == TORC_REFUSED && !may_be_undone(all, one))
         complain(all, "came although it was refused", user->index, token);
@@ -204,7 +207,7 @@ static void take_pop(struct user *user, const struct torc_acted *acted)
     if (one == NULL)
         return;
     all->counts.pops++;
-    if ((one->seen != 0 && !may_come_again(all, one)) ||
+    if ((one->seen != 0 && !may_come_again(all, one, token.writer)) ||
         (one->outcome == TORC_REFUSED && !may_be_undone(all, one)))
         complain(all, "was popped twice, or although it was refused", user->index, token);
     one->seen = 1;
