@@ -177,7 +177,7 @@ static struct worker *worker_take(struct arena *arena, const struct node_config 
     w->vnodes.waits = WORKER_WAITS;
     w->vnodes.awaited_words = (class->window + 63u) / 64;
     w->vnodes.awaited = ARENA_ARRAY(arena, uint64_t, (size_t)vnodes * w->vnodes.awaited_words);
-    w->vnodes.early = ARENA_ARRAY(arena, struct vnode_early, VNODE_FETCHES * VNODE_FETCH_PIECES);
+    w->vnodes.early = ARENA_ARRAY(arena, struct vnode_early, VNODE_FETCHES * TRAIN_PIECES);
     park_init(&w->vnodes.chains.park, arena, config->parked_packets);
     size->rest += worker_cut(arena, &mark);
     chain_set_create(&w->vnodes.chains, arena, config->log_bytes, vnodes, class->window);

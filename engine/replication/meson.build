@@ -11,7 +11,7 @@ engine_sources += files('memory/ledger.c', 'memory/limits.c', 'memory/limits_joi
 engine_sources += files('operations/backup_versions.c', 'operations/clock.c', 'operations/digest.c',
   'operations/divide.c', 'operations/pause.c', 'operations/raise.c')
 engine_sources += files('send/datagram.c', 'send/outbox.c', 'send/pending.c', 'send/reply.c', 'send/send.c',
-  'send/send_rare.c')
+  'send/send_rare.c', 'send/train.c')
 engine_sources += files('session/head_sessions.c', 'session/session.c', 'session/session_apply.c',
   'session/session_head.c', 'session/session_restore.c', 'session/session_snapshot.c',
   'session/session_window.c')

@@ -19,6 +19,7 @@
 #include "engine/replication/chain.h"
 #include "engine/replication/failing.h"
 #include "engine/replication/send/outbox.h"
+#include "engine/replication/send/train.h"
 #include "engine/replication/session/session.h"
 #include "engine/replication/vnode_time.h"
 #include "engine/ring/ring.h"
@@ -126,19 +127,15 @@ struct vnode_frozen {
     bool delta;         /* of the service's state, only changes since the joiner's state are read */
     bool ended;         /* a scan's last piece was sent */
     struct torc_cursor asked; /* where the joiner's last request began */
-    /* What is left of the joiner's last request. */
-    uint16_t owed;      /* pieces */
-    uint16_t owed_part; /* of the next one, as is the cursor */
+    struct train train;       /* what is left of the reader's last request */
+    uint16_t owed_part;       /* of the next piece, as is the cursor */
     struct torc_cursor owed_cursor;
-    uint64_t owed_ns, owed_gap_ns; /* when the next one is due; the pause between two */
 };
 #define VNODE_FROZEN_IDLE_NS 2000000000u /* until a snapshot that is not read ends */
 
 /* A snapshot that a joiner fetches. */
-#define VNODE_FETCHES          4u   /* of a worker at once */
-#define VNODE_FETCH_PIECES     16u  /* that a tail sends in one loop */
-#define VNODE_FETCH_PIECES_MAX 256u /* of one request, from LEVEL_LONG_FETCHES on */
-#define VNODE_FETCH_WAIT_NS    5000000u
+#define VNODE_FETCHES       4u /* of a worker at once */
+#define VNODE_FETCH_WAIT_NS 5000000u
 struct vnode_fetch {
     uint32_t vnode;    /* VNODE_NONE: free */
     uint32_t expected; /* pieces of the last request that have not arrived */
@@ -150,16 +147,18 @@ struct vnode_fetch {
     struct epoch_history since_history; /* epoch history of that state */
     struct wire_epoch_start mixed; /* target of an earlier delta that broke off; first 0: none */
     uint64_t asked_ns;
-    uint64_t wait_ns;             /* timeout of the request, on a short path */
-    struct congestion congestion; /* limits the pieces of a request */
-    uint32_t asked, marks;        /* pieces of the last request; link.marks when it was sent */
+    uint64_t wait_ns;           /* timeout of the request, on a short path */
+    struct train_window window; /* limits the pieces of a request */
+    uint32_t marks;             /* link.marks when the last request was sent */
+    uint32_t early;             /* pieces that are kept in vnode_set.early */
+    uint64_t charged;           /* so many of `bytes` were charged to the worker's share of time */
     struct epoch_history history;
     uint64_t bytes, begun_ns; /* received of this snapshot, and since when */
     uint16_t part;            /* of the next piece, as is the cursor */
     uint8_t cursor[16];
 };
 
-/* A piece that arrived early; [VNODE_FETCH_PIECES] for each fetch. */
+/* A piece that arrived early; [TRAIN_PIECES] for each fetch. */
 struct vnode_early {
     uint64_t used; /* 64 bits, so that the frame is aligned */
     uint8_t frame[sizeof(struct wire_snapshot_piece) + WIRE_SNAPSHOT_BYTES_MAX];
@@ -283,14 +282,12 @@ struct vnode_set {
     uint64_t join_serial, snapshot_id;
     struct vnode_frozen frozen[VNODE_FROZEN];
     struct vnode_fetch fetch[VNODE_FETCHES];
-    struct vnode_early *early; /* [VNODE_FETCHES * VNODE_FETCH_PIECES] */
+    struct vnode_early *early; /* [VNODE_FETCHES * TRAIN_PIECES] */
     struct backlog backlog[BACKLOGS];
     uint32_t join_percent;
-    uint64_t join_turn_ns;   /* the fetches have used up their share of time until then */
     uint64_t join_bandwidth; /* of this node (shared/transfer.h) */
-    uint64_t join_served, join_served_ns; /* requests and entries so far, and when that grew */
-    uint64_t join_paid_ns;  /* what was fetched has used up the bandwidth until then */
-    uint64_t join_stall_ns; /* writers wait no longer for a joiner that makes no progress */
+    uint64_t join_paid_ns;   /* what was fetched has used up the bandwidth until then */
+    uint64_t join_stall_ns;  /* writers wait no longer for a joiner that makes no progress */
 
     /* Memory (memory/). */
     struct ledger ledger;

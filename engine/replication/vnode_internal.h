@@ -132,14 +132,6 @@ static inline bool join_is_limited(const struct vnode_set *set)
     return set->join_bandwidth != TRANSFER_BANDWIDTH_ANY &&
            set->join_bandwidth != TRANSFER_BANDWIDTH_NONE;
 }
-/* Returns the number of pieces for the request that is sent now. */
-uint16_t join_pace_pieces(struct vnode_set *set, struct vnode_fetch *fetch);
-/* Makes the next requests smaller, since a piece of the last one was lost or marked. */
-void join_pace_congested(struct vnode_fetch *fetch);
-/* Counts a piece of so many bytes against the bandwidth. */
-void join_pace_received(struct vnode_set *set, struct vnode_fetch *fetch, uint32_t bytes);
-/* Returns when to send the first request, or the next one after all pieces have come. */
-uint64_t join_pace_next_ns(struct vnode_set *set, const struct vnode_fetch *fetch);
 
 /* backpressure.c: at a tail with a joiner */
 

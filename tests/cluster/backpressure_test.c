@@ -111,6 +111,7 @@ static void slowed_writers_go_on(void **unused)
 {
     struct rejoin_config config = outrun(REJOIN_NO_DELTAS);
     (void)unused;
+    config.keys = 4000; /* their copy outlasts the five intervals */
     config.world.backlog_bytes = 1u << 18;
     config.world.spare = 30;
     struct rejoin rejoin = start(config);
@@ -155,11 +156,12 @@ static void a_stalled_joiner_is_cancelled(void **unused)
     config.world.data_away_ns = 200 * MS;
     struct rejoin rejoin = start(config);
     await_report(&rejoin, "writers=slowed");
-    uint64_t *timer_ns =
-        &world_node(rejoin.world, REJOIN_TARGET)->worker[0]->vnodes.vnode[0].join_ns;
+    struct vnode_set *set = &world_node(rejoin.world, REJOIN_TARGET)->worker[0]->vnodes;
     for (unsigned i = 0; i < 250 && WORLD_COUNTER(rejoin.world, REJOIN_SOURCE, joins_stalled) == 0;
          i++) {
-        *timer_ns = UINT64_MAX; /* the joiner requests nothing, but its links work */
+        /* The joiner's turn never comes, so it requests nothing. But its links work. */
+        set->background.paid_ns[BACKGROUND_FETCHING] = set->chains.now_ns + 10 * MS;
+        set->vnode[0].join_ns = UINT64_MAX;
         world_run(rejoin.world, MS);
     }
     assert_int_equal(WORLD_COUNTER(rejoin.world, REJOIN_SOURCE, joins_stalled), 1);

@@ -118,7 +118,8 @@ static const char *check(struct rejoin *rejoin)
     const struct load_counts counts = load_counts(rejoin->load);
     if (counts.mismatches + counts.refused + counts.unknown != 0)
         return "a call failed, or got a wrong answer";
-    world_run(world, S / 2);
+    /* An idle vnode writes its last commit index within a second, and the disk may be slow. */
+    world_run(world, S + S / 4);
     if (!is_whole(world, NULL) || digest_of(world, REJOIN_TARGET) != digest_of(world, 1))
         return "the new replica differs";
     if (rejoin->config.world.class.durability != RING_DURABILITY_DISK)

@@ -1,26 +1,48 @@
-/* SPDX-License-Identifier: BSD-3-Clause
- *
- * When a joiner requests the next pieces of a snapshot, and how many. The joiner alone sets the
- * pace, since a tail sends only what was requested. Two limits apply to all fetches of a worker
- * together: its share of time (`join_percent`), and the bandwidth that an operator set.
- * Each fetch also has a congestion window.
- *
- * A fetch has one request in flight. So on a long path its requests are longer, and the time in
- * which they travel does not count as the worker's.
- */
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "engine/replication/join/join_pace.h"
+
 #include "engine/replication/vnode_internal.h"
 #include "engine/wire/level.h"
 
-#define PACE_SECOND_NS   1000000000u
-#define PACE_BURST_NS    1000000u /* one request is for what the bandwidth allows in this time */
+#define PACE_SECOND_NS      1000000000u
+#define PACE_BURST_NS       1000000u /* one request is for what the bandwidth allows in this time */
 /* Bytes a second of a worker, however many its node has. With less, a tail would end a snapshot
  * as idle between two requests. */
-#define PACE_WORKER_MIN  4096u
-#define PACE_PIECES_BUSY 4u        /* of one request while clients are active */
-#define PACE_BUSY_NS     10000000u /* clients count as active for so long after a request */
-#define PACE_LONG_BYTES  131072u   /* a shorter snapshot is over before it matters */
-#define PACE_PIECE_NS    50000u    /* a request has a piece for so much of the round trip */
-#define PACE_NEAR_NS     200000u   /* so much of a round trip may be the work of the two hosts */
+#define PACE_WORKER_MIN     4096u
+#define PACE_PIECE_NS       2000u /* a request has a further piece for so much of the round trip */
+#define PACE_PIECES_LEVEL_1 16u   /* of one request, below LEVEL_LONG_FETCHES */
+#define PACE_RECORD_BYTES   32u   /* that a record has beside its key and value, roughly */
+
+static uint64_t at_most(uint64_t value, uint64_t max)
+{
+    return value < max ? value : max;
+}
+
+uint32_t join_piece_capacity(const struct link *link)
+{
+    /* If possible, an acknowledgement fits beside the piece. */
+    const uint32_t shorter =
+        link->packet_bytes < WIRE_PACKET_BYTES ? WIRE_PACKET_BYTES - link->packet_bytes : 0;
+    const uint32_t bytes = (uint32_t)WIRE_SNAPSHOT_BYTES_MAX - shorter;
+    static_assert(
+        sizeof(struct wire_snapshot_piece) + TORC_FROZEN_BYTES_MIN <= WIRE_FRAMES_BYTES_MIN,
+        "a piece fits every path");
+    return bytes > TORC_FROZEN_BYTES_MIN ? bytes : TORC_FROZEN_BYTES_MIN;
+}
+
+bool join_piece_is_padded(const struct link *link, uint32_t bytes)
+{
+    /* The pieces of a small delta are nearly empty. Padding would multiply its traffic. */
+    return bytes >= join_piece_capacity(link) / 8 * 7;
+}
+
+uint64_t join_records_ns(const struct vnode_set *set, uint32_t vnode, uint64_t bytes)
+{
+    const struct torc_usage usage = vnode_usage(set, vnode);
+    const uint64_t keys =
+        usage.keys != 0 ? bytes / (PACE_RECORD_BYTES + usage.bytes / usage.keys) : 0;
+    return background_records_ns(bytes, keys);
+}
 
 /* Returns the link to the fetch's tail; NULL: it has none any more. */
 static const struct link *link_of(const struct vnode_set *set, const struct vnode_fetch *fetch)
@@ -29,14 +51,16 @@ static const struct link *link_of(const struct vnode_set *set, const struct vnod
     return link == CHAIN_NO_LINK ? NULL : &set->chains.link[link];
 }
 
-/* Returns for how long a request and its pieces only travel, or wait for their turn at the tail. */
-static uint64_t travel_ns(const struct vnode_set *set, const struct vnode_fetch *fetch)
+static uint64_t path_ns(const struct link *link)
 {
-    const struct link *link = link_of(set, fetch);
-    if (link == NULL || link->path_ns < PACE_NEAR_NS)
-        return 0;
-    return link->path_ns - PACE_NEAR_NS +
-           (fetch->asked > VNODE_FETCH_PIECES ? link->path_ns / 4 : 0);
+    return link != NULL ? link->path_ns : 0;
+}
+
+/* Returns the time for which a request may use the bandwidth. It includes the round trip, and the
+ * quarter of it over which the tail spreads the pieces, so that a long path lowers no rate. */
+static uint64_t request_ns(const struct link *link)
+{
+    return PACE_BURST_NS + path_ns(link) + path_ns(link) / 4;
 }
 
 /* Returns the maximum number of workers of the chain's last two members. It reads the ring, since a
@@ -65,88 +89,61 @@ static uint64_t pace_bandwidth(const struct vnode_set *set, uint32_t vnode)
     return share > PACE_WORKER_MIN ? share : PACE_WORKER_MIN;
 }
 
-/*
- * A worker serves nobody while it reads or restores the pieces of one request. So a long snapshot
- * comes in small requests while clients are active. They grow if the joiner falls behind.
- */
-static uint32_t pieces_beside_clients(struct vnode_set *set, const struct vnode_fetch *fetch)
-{
-    const uint64_t served = set->counters->entries_received + set->counters->client_requests;
-    if (served != set->join_served) {
-        set->join_served = served;
-        set->join_served_ns = set->chains.now_ns;
-    }
-    const bool is_busy = served != 0 && set->chains.now_ns - set->join_served_ns < PACE_BUSY_NS;
-    if (!is_busy || fetch->bytes < PACE_LONG_BYTES)
-        return VNODE_FETCH_PIECES;
-    return PACE_PIECES_BUSY << set->vnode[fetch->vnode].join_tries / 2;
-}
-
-void join_pace_congested(struct vnode_fetch *fetch)
-{
-    (void)congestion_shrink(&fetch->congestion, fetch->asked, CONGESTION_PROMPT);
-}
-
-static uint64_t at_most(uint64_t value, uint64_t max)
-{
-    return value < max ? value : max;
-}
-
 uint16_t join_pace_pieces(struct vnode_set *set, struct vnode_fetch *fetch)
 {
     const struct link *link = link_of(set, fetch);
-    const uint32_t marks = link != NULL ? link->marks : 0;
-    if (marks != fetch->marks && fetch->asked != 0)
-        join_pace_congested(fetch);
-    fetch->marks = marks;
-    const bool may_be_long = set->ring != NULL && set->ring->level >= LEVEL_LONG_FETCHES;
-    const uint64_t far_ns = travel_ns(set, fetch);
     const uint64_t bandwidth = pace_bandwidth(set, fetch->vnode);
-    uint64_t pieces = at_most(pieces_beside_clients(set, fetch) + far_ns / PACE_PIECE_NS,
-        may_be_long ? VNODE_FETCH_PIECES_MAX : VNODE_FETCH_PIECES);
+    const bool may_be_long = set->ring != NULL && set->ring->level >= LEVEL_LONG_FETCHES;
+    uint64_t pieces = at_most(TRAIN_PIECES + path_ns(link) / PACE_PIECE_NS,
+        may_be_long ? TRAIN_REQUEST_PIECES : PACE_PIECES_LEVEL_1);
     if (bandwidth != 0) {
-        const uint64_t ms = (PACE_BURST_NS + far_ns) / 1000000;
+        const uint64_t ms = request_ns(link) / 1000000;
         pieces = at_most(pieces, 1 + bandwidth / 1000 * ms / WIRE_PACKET_BYTES);
     }
-    if (pieces >= fetch->congestion.window) {
-        pieces = fetch->congestion.window;
-        congestion_full(&fetch->congestion);
-    }
-    fetch->asked = (uint32_t)pieces;
-    return (uint16_t)pieces;
+    fetch->marks = link != NULL ? link->marks : 0;
+    return train_window_ask(&fetch->window, (uint32_t)pieces);
 }
 
-void join_pace_received(struct vnode_set *set, struct vnode_fetch *fetch, uint32_t bytes)
+void join_pace_received(
+    struct vnode_set *set, struct vnode_fetch *fetch, const struct wire_snapshot_piece *piece)
 {
+    const struct link *link = link_of(set, fetch);
     const uint64_t bandwidth = pace_bandwidth(set, fetch->vnode);
-    fetch->bytes += bytes;
+    TORC_ASSERT(link != NULL);
+    fetch->bytes += piece->frame.length;
     if (bandwidth == 0)
         return;
-    /* The time since the request counts, so that round trips do not lower the rate. */
-    const uint64_t now_ns = set->chains.now_ns;
-    const uint64_t from_ns = now_ns - at_most(PACE_BURST_NS + travel_ns(set, fetch), now_ns);
+    const uint64_t padded =
+        join_piece_is_padded(link, piece->bytes) ? sizeof *piece + join_piece_capacity(link) : 0;
+    const uint64_t bytes = padded > piece->frame.length ? padded : piece->frame.length;
+    const uint64_t from_ns = set->chains.now_ns - at_most(request_ns(link), set->chains.now_ns);
     if (set->join_paid_ns < from_ns)
         set->join_paid_ns = from_ns;
-    set->join_paid_ns += (uint64_t)bytes * PACE_SECOND_NS / bandwidth;
+    set->join_paid_ns += bytes * PACE_SECOND_NS / bandwidth;
 }
 
-/*
- * The fetches of a worker take turns, so that a client's call meets the pieces of one request at
- * most. A turn is as long as the last request took, and the pause that `join_percent` adds.
- */
-uint64_t join_pace_next_ns(struct vnode_set *set, const struct vnode_fetch *fetch)
+/* Lets the window follow what became of the request in flight. */
+static void request_end(const struct vnode_set *set, struct vnode_fetch *fetch)
 {
-    const uint64_t now_ns = set->chains.now_ns;
-    const uint32_t percent = set->join_percent << set->vnode[fetch->vnode].join_tries;
-    uint64_t next_ns = now_ns;
-    if (fetch->asked_ns != 0 && percent < 100) {
-        const uint64_t took_ns = now_ns - fetch->asked_ns;
-        const uint64_t work_ns = took_ns - at_most(travel_ns(set, fetch), took_ns);
-        const uint64_t turn_ns = work_ns * 100 / percent;
-        next_ns += turn_ns - work_ns;
-        if (next_ns < set->join_turn_ns)
-            next_ns = set->join_turn_ns;
-        set->join_turn_ns = next_ns + turn_ns;
-    }
-    return join_is_limited(set) && set->join_paid_ns > next_ns ? set->join_paid_ns : next_ns;
+    const struct link *link = link_of(set, fetch);
+    const bool is_marked = link != NULL && link->marks != fetch->marks;
+    if (fetch->expected != 0 || is_marked)
+        train_window_congested(&fetch->window, fetch->window.asked - fetch->expected);
+    else
+        train_window_complete(&fetch->window, set->chains.now_ns - fetch->asked_ns, path_ns(link));
+    fetch->asked_ns = 0;
+}
+
+uint64_t join_pace_next_ns(struct vnode_set *set, struct vnode_fetch *fetch)
+{
+    if (fetch->asked_ns != 0)
+        request_end(set, fetch);
+    /* The next request gets the first free turn, and is expected to cost as much as the last one.
+     * Each time that the joiner fell behind the writers doubles its share. */
+    const uint64_t turn_ns = background_paid_ns(set, BACKGROUND_FETCHING);
+    const uint64_t cost_ns = join_records_ns(set, fetch->vnode, fetch->bytes - fetch->charged);
+    (void)background_charge(
+        set, BACKGROUND_FETCHING, cost_ns >> set->vnode[fetch->vnode].join_tries);
+    fetch->charged = fetch->bytes;
+    return join_is_limited(set) && set->join_paid_ns > turn_ns ? set->join_paid_ns : turn_ns;
 }

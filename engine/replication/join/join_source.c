@@ -8,13 +8,16 @@
 #include <string.h>
 
 #include "engine/base/assert.h"
+#include "engine/replication/join/join_pace.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/operations/divide.h"
 #include "engine/replication/vnode_internal.h"
 #include "engine/wire/level.h"
 
 #define SNAPSHOT_THAW_BUDGET 256u
-#define SNAPSHOT_TX_KEPT     8u         /* send buffers that pieces leave to others */
+/* For one piece of a delta, the service may look at hundreds of keys that have not changed. */
+#define DELTA_PIECE_NS       8000u
+#define DELTA_TRAIN_PIECES   16u
 #define SNAPSHOT_ENDED_NS    500000000u /* for a client to request the last piece again */
 
 /* ---- frozen vnodes ---- */
@@ -371,6 +374,19 @@ enum chain_result vnode_join_ask(
 
 /* ---- pieces ---- */
 
+/* Fills the packet with a PROBE, which every release ignores, so that all of a train have one
+ * length. Pieces are no jumbo frames, and neither are their packets. */
+static void packet_pad(struct wire_builder *builder)
+{
+    const uint32_t standard = WIRE_PACKET_BYTES - WIRE_AUTH_BYTES;
+    const uint32_t rest =
+        (builder->limit < standard ? builder->limit & ~7u : standard) - builder->used;
+    if (rest < sizeof(struct wire_frame))
+        return;
+    struct wire_frame *probe = wire_add(builder, WIRE_FRAME_PROBE, rest);
+    memset(probe + 1, 0, rest - sizeof *probe);
+}
+
 /* Sends the piece, and moves `piece` on. False if nothing was sent, or this was the last one. */
 static bool piece_send(
     struct vnode_set *set, struct vnode_frozen *frozen, struct vnode_piece *piece)
@@ -389,6 +405,8 @@ static bool piece_send(
     frame->bytes = (uint16_t)piece->read.bytes;
     frame->reserved = 0;
     memcpy(frame + 1, piece->out, piece->read.bytes);
+    if (join_piece_is_padded(datagram.link, piece->read.bytes))
+        packet_pad(&datagram.builder);
     vnode_datagram_send(set, &datagram);
     struct chain_copy *copy = &set->chains.cold[frozen->vnode].copy;
     copy->bytes += piece->read.bytes;
@@ -402,19 +420,6 @@ static bool piece_send(
     return piece->part != WIRE_SNAPSHOT_END;
 }
 
-/* Returns the bytes of records in a piece, so that it fits the link's packets. If possible, an
- * acknowledgement fits beside it. */
-static uint32_t piece_capacity(const struct link *link)
-{
-    const uint32_t shorter =
-        link->packet_bytes < WIRE_PACKET_BYTES ? WIRE_PACKET_BYTES - link->packet_bytes : 0;
-    const uint32_t bytes = (uint32_t)WIRE_SNAPSHOT_BYTES_MAX - shorter;
-    static_assert(
-        sizeof(struct wire_snapshot_piece) + TORC_FROZEN_BYTES_MIN <= WIRE_FRAMES_BYTES_MIN,
-        "a piece fits every path");
-    return bytes > TORC_FROZEN_BYTES_MIN ? bytes : TORC_FROZEN_BYTES_MIN;
-}
-
 /* More has changed than the snapshot could keep. */
 static void snapshot_failed(struct vnode_set *set, uint32_t vnode)
 {
@@ -425,37 +430,39 @@ static void snapshot_failed(struct vnode_set *set, uint32_t vnode)
     join_cancel(set, vnode);
 }
 
-/* Sends the pieces that are owed and due, but no more than one loop should take. */
+/* Sends the next train of the joiner's request, if it is due. */
 static void pieces_send(struct vnode_set *set, struct vnode_frozen *frozen)
 {
-    const struct torc_burst *burst = set->outbox.burst;
-    const uint64_t now_ns = set->chains.now_ns;
-    uint8_t bytes[WIRE_SNAPSHOT_BYTES_MAX];
+    const uint32_t link = set->chains.chain[frozen->vnode].link[CHAIN_DOWN];
+    uint8_t records[WIRE_SNAPSHOT_BYTES_MAX];
     struct vnode_piece piece = {.part = frozen->owed_part,
         .cursor = frozen->owed_cursor,
-        .out = bytes,
-        .capacity =
-            piece_capacity(&set->chains.link[set->chains.chain[frozen->vnode].link[CHAIN_DOWN]])};
-    for (uint32_t i = 0; i < VNODE_FETCH_PIECES && frozen->owed > 0 && frozen->owed_ns <= now_ns &&
-                         burst->tx_used + SNAPSHOT_TX_KEPT <= burst->tx_count;
-         i++) {
-        int result = vnode_piece_read(set, frozen, &piece);
+        .out = records,
+        .capacity = join_piece_capacity(&set->chains.link[link])};
+    uint32_t due = train_due(set, &frozen->train), read = 0, bytes = 0;
+    if (frozen->delta && due > DELTA_TRAIN_PIECES)
+        due = DELTA_TRAIN_PIECES;
+    for (; read < due && frozen->train.owed != 0; read++) {
+        const int result = vnode_piece_read(set, frozen, &piece);
         if (result == -TORC_ENOMEM && !set->chains.cold[frozen->vnode].counted)
             snapshot_failed(set, frozen->vnode);
-        frozen->owed = result == 0 && piece_send(set, frozen, &piece) ? frozen->owed - 1 : 0;
-        frozen->owed_ns += frozen->owed_gap_ns;
-        frozen->touched_ns = now_ns;
+        if (result != 0 || !piece_send(set, frozen, &piece))
+            train_stop(&frozen->train);
+        bytes += piece.read.bytes;
+        frozen->touched_ns = set->chains.now_ns;
     }
     frozen->owed_part = piece.part;
     frozen->owed_cursor = piece.cursor;
-    if (frozen->owed > 0 && frozen->owed_ns < set->join_ns)
-        set->join_ns = frozen->owed_ns;
+    train_sent(set, &frozen->train, read,
+        frozen->delta ? (uint64_t)read * DELTA_PIECE_NS
+                      : join_records_ns(set, frozen->vnode, bytes));
+    train_wake(&frozen->train, &set->join_ns);
 }
 
 void vnode_feed_timer(struct vnode_set *set)
 {
     for (struct vnode_frozen *at = set->frozen; at < set->frozen + VNODE_FROZEN; at++)
-        if (at->id != 0 && !at->thawing && at->owed > 0)
+        if (at->id != 0 && !at->thawing && at->for_whom == VNODE_FOR_JOINER && at->train.owed != 0)
             pieces_send(set, at);
 }
 
@@ -486,11 +493,8 @@ enum chain_result vnode_snapshot_ask(
     memcpy(&frozen->asked, ask->cursor, sizeof frozen->asked);
     memcpy(&frozen->owed_cursor, ask->cursor, sizeof frozen->owed_cursor);
     frozen->owed_part = ask->part;
-    frozen->owed = ask->pieces < VNODE_FETCH_PIECES_MAX ? ask->pieces : VNODE_FETCH_PIECES_MAX;
-    frozen->owed_ns = frozen->touched_ns = set->chains.now_ns;
-    /* A long request is spread over a quarter of the round trip, for switches and for clients. */
-    frozen->owed_gap_ns =
-        frozen->owed > VNODE_FETCH_PIECES ? set->chains.link[from].path_ns / 4 / frozen->owed : 0;
+    frozen->touched_ns = set->chains.now_ns;
+    train_request(&frozen->train, ask->pieces, set->chains.link[from].path_ns);
     vnode_piece_passed(set, frozen, frozen->owed_part, &frozen->owed_cursor);
     pieces_send(set, frozen);
     return CHAIN_TAKEN;

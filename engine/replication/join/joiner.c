@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "engine/base/assert.h"
+#include "engine/replication/join/join_pace.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/operations/divide.h"
 #include "engine/replication/stale.h"
@@ -354,7 +355,7 @@ static void join_begin_fetch(
         .number = agreed->number,
         .mixed = fetch->mixed,
         .wait_ns = VNODE_FETCH_WAIT_NS,
-        .congestion = congestion_begin(VNODE_FETCH_PIECES, VNODE_FETCH_PIECES_MAX),
+        .window = train_window_begin(),
         .begun_ns = set->chains.now_ns,
         .part = WIRE_SNAPSHOT_HISTORY};
     if (agreed->verdict == WIRE_JOIN_DELTA) {
@@ -426,7 +427,7 @@ enum chain_result vnode_join_agreed(
 
 static struct vnode_early *early_of(const struct vnode_set *set, const struct vnode_fetch *fetch)
 {
-    return &set->early[(size_t)(fetch - set->fetch) * VNODE_FETCH_PIECES];
+    return &set->early[(size_t)(fetch - set->fetch) * TRAIN_PIECES];
 }
 
 static bool is_next(const struct vnode_fetch *fetch, const struct wire_snapshot_piece *piece)
@@ -442,31 +443,35 @@ static void early_keep(
 {
     struct vnode_early *early = early_of(set, fetch);
     uint32_t i = 0;
-    while (i < VNODE_FETCH_PIECES && early[i].used != 0)
+    while (i < TRAIN_PIECES && early[i].used != 0)
         i++;
-    if (i == VNODE_FETCH_PIECES || piece->bytes > WIRE_SNAPSHOT_BYTES_MAX)
-        return;                           /* it will be requested again */
+    if (i < TRAIN_PIECES && piece->bytes <= WIRE_SNAPSHOT_BYTES_MAX) { /* else it comes again */
+        early[i].used = 1;
+        fetch->early++;
+        memcpy(early[i].frame, piece, sizeof *piece + piece->bytes);
+    }
     fetch->wait_ns = VNODE_FETCH_WAIT_NS; /* the tail answers */
-    early[i].used = 1;
-    memcpy(early[i].frame, piece, sizeof *piece + piece->bytes);
-    /* Within a round trip of the last request, this piece may still answer the one before. */
+    /* The missing piece counts as lost once the others have stopped coming. But for as long as a
+     * request usually takes, they may still answer the request before. */
     const uint32_t link = set->chains.chain[fetch->vnode].link[CHAIN_UP];
-    const uint64_t answered_ns = fetch->asked_ns + vnode_patience_ns(set, link, 0) * 3 / 4;
+    const uint64_t slow_ns = train_window_patience_ns(&fetch->window, 0);
+    const uint64_t answered_ns = fetch->asked_ns + vnode_patience_ns(set, link, slow_ns) * 3 / 4;
     const uint64_t gap_ns = set->chains.now_ns + VNODE_FETCH_GAP_NS;
     join_at(set, fetch->vnode, gap_ns > answered_ns ? gap_ns : answered_ns);
 }
 
 /* Returns the next piece if it has been kept, else NULL. */
 static const struct wire_snapshot_piece *early_next(
-    const struct vnode_set *set, const struct vnode_fetch *fetch)
+    const struct vnode_set *set, struct vnode_fetch *fetch)
 {
     struct vnode_early *early = early_of(set, fetch);
-    for (uint32_t i = 0; i < VNODE_FETCH_PIECES; i++) {
+    for (uint32_t i = 0; fetch->early != 0 && i < TRAIN_PIECES; i++) {
         const struct wire_snapshot_piece *piece =
             (const struct wire_snapshot_piece *)early[i].frame;
         if (early[i].used == 0 || !is_next(fetch, piece))
             continue;
         early[i].used = 0;
+        fetch->early--;
         return piece;
     }
     return NULL;
@@ -478,19 +483,19 @@ static void fetch_ask(struct vnode_set *set, struct vnode_fetch *fetch)
 {
     struct vnode_datagram datagram;
     uint32_t vnode = fetch->vnode;
-    if (join_pauses(set, vnode)) {
-        fetch->asked_ns = 0;
+    TORC_ASSERT(fetch->asked_ns == 0);
+    if (join_pauses(set, vnode))
         return;
-    }
     if (!vnode_delta_make_room(set, fetch)) {
         fetch_await_disk(set, fetch);
         return;
     }
     struct wire_snapshot_ask *ask = vnode_datagram_start(set, vnode,
         set->chains.chain[vnode].link[CHAIN_UP], WIRE_FRAME_SNAPSHOT_ASK, sizeof *ask, &datagram);
-    join_await(set, vnode, fetch->wait_ns);
-    for (uint32_t i = 0; i < VNODE_FETCH_PIECES; i++)
+    join_await(set, vnode, train_window_patience_ns(&fetch->window, fetch->wait_ns));
+    for (uint32_t i = 0; i < TRAIN_PIECES; i++)
         early_of(set, fetch)[i].used = 0;
+    fetch->early = 0;
     if (ask == NULL)
         return;
     ask->snapshot = fetch->snapshot;
@@ -507,13 +512,10 @@ static void fetch_ask(struct vnode_set *set, struct vnode_fetch *fetch)
 static void fetch_pace(struct vnode_set *set, struct vnode_fetch *fetch)
 {
     const uint64_t next_ns = join_pace_next_ns(set, fetch);
-    fetch->wait_ns = VNODE_FETCH_WAIT_NS;
-    if (next_ns <= set->chains.now_ns) {
+    if (next_ns <= set->chains.now_ns)
         fetch_ask(set, fetch);
-        return;
-    }
-    fetch->asked_ns = 0;
-    join_at(set, fetch->vnode, next_ns);
+    else
+        join_at(set, fetch->vnode, next_ns);
 }
 
 /* True if the keys that an earlier delta brought belong to the same history as this delta. */
@@ -564,14 +566,16 @@ static bool fetch_take(
     fetch->part = piece->next_part;
     memcpy(fetch->cursor, piece->next, sizeof fetch->cursor);
     fetch->wait_ns = VNODE_FETCH_WAIT_NS;
-    join_await(set, vnode, VNODE_FETCH_WAIT_NS);
-    congestion_arrived(&fetch->congestion, 1, VNODE_FETCH_PIECES_MAX);
     if (fetch->part == WIRE_SNAPSHOT_END) {
         fetch_finish(set, fetch);
         return false;
     }
-    if (--fetch->expected > 0)
+    if (fetch->asked_ns == 0)
+        return true; /* a late piece; the next request has its time already */
+    if (--fetch->expected > 0) {
+        join_await(set, vnode, train_window_patience_ns(&fetch->window, fetch->wait_ns));
         return true;
+    }
     fetch_pace(set, fetch);
     return false;
 }
@@ -583,9 +587,10 @@ enum chain_result vnode_snapshot_piece(
     if (fetch == NULL || set->chains.chain[vnode].link[CHAIN_UP] != from ||
         set->vnode[vnode].join != VNODE_JOIN_FETCH || piece->snapshot != fetch->snapshot)
         return CHAIN_TAKEN; /* of another snapshot */
-    join_pace_received(set, fetch, piece->frame.length);
+    join_pace_received(set, fetch, piece);
     if (!is_next(fetch, piece)) {
-        early_keep(set, fetch, piece);
+        if (fetch->asked_ns != 0)
+            early_keep(set, fetch, piece);
         return CHAIN_TAKEN;
     }
     while (piece != NULL && fetch_take(set, fetch, piece))
@@ -605,16 +610,13 @@ static void fetch_timer(struct vnode_set *set, uint32_t vnode)
     }
     if (join_awaits_source(set, vnode))
         return;
-    if (fetch->asked_ns != 0)
-        join_pace_congested(fetch);
-    if (fetch->asked_ns != 0 && join_is_limited(set) && set->join_paid_ns > set->chains.now_ns) {
-        fetch->asked_ns = 0; /* a repetition keeps to the bandwidth, too */
-        join_at(set, vnode, set->join_paid_ns);
+    if (fetch->asked_ns == 0) { /* its turn has come */
+        fetch_ask(set, fetch);
         return;
     }
-    if (fetch->asked_ns != 0 && fetch->wait_ns < 20 * VNODE_FETCH_WAIT_NS)
-        fetch->wait_ns *= 2; /* no answer */
-    fetch_ask(set, fetch);
+    if (fetch->wait_ns < 20 * VNODE_FETCH_WAIT_NS)
+        fetch->wait_ns *= 2; /* until a piece comes */
+    fetch_pace(set, fetch);
 }
 
 static void join_clear(struct vnode_set *set, uint32_t vnode)

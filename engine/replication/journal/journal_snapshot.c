@@ -224,7 +224,8 @@ static bool save_step(struct vnode_set *set)
             if (piece == 0)
                 return true;
             if (set->chains.now_ns >= set->background.piece_ns)
-                set->background.piece_ns = background_charge(set, (uint64_t)piece * PACE_BYTE_NS);
+                set->background.piece_ns =
+                    background_charge(set, BACKGROUND_UPKEEP, (uint64_t)piece * PACE_BYTE_NS);
             pace_count_piece(set->disk, piece);
             bytes += piece;
         }

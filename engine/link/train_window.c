@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "engine/link/train_window.h"
+
+#define FIRST_PIECES    16u
+#define QUEUE_NS        1000000u /* that a request may wait in queues without being late */
+#define LATE_REQUESTS   4u       /* in a row mean a queue. Fewer may have waited for a core. */
+#define PATIENCE_MAX_NS 100000000u
+
+struct train_window train_window_begin(void)
+{
+    return (struct train_window){
+        .congestion = congestion_begin(FIRST_PIECES, TRAIN_REQUEST_PIECES)};
+}
+
+uint16_t train_window_ask(struct train_window *window, uint32_t wanted)
+{
+    TORC_ASSERT(wanted > 0 && window->congestion.window > 0);
+    if (wanted >= window->congestion.window) {
+        wanted = window->congestion.window;
+        congestion_full(&window->congestion);
+    }
+    window->asked = (uint16_t)wanted;
+    return window->asked;
+}
+
+void train_window_complete(struct train_window *window, uint64_t took_ns, uint64_t path_ns)
+{
+    window->took_ns = took_ns;
+    /* The source spreads a request over a quarter of the round trip, and long paths have jitter. */
+    if (took_ns <= path_ns + path_ns / 2 + QUEUE_NS) {
+        window->late = 0;
+        congestion_arrived(&window->congestion, window->asked, TRAIN_REQUEST_PIECES);
+    } else if (window->late + 1u < LATE_REQUESTS) {
+        window->late++;
+    } else {
+        train_window_congested(window, 1);
+    }
+}
+
+void train_window_congested(struct train_window *window, uint32_t arrived)
+{
+    /* One piece shows that the source is not silent. More would let the window grow first. */
+    if (arrived != 0)
+        congestion_arrived(&window->congestion, 1, TRAIN_REQUEST_PIECES);
+    (void)congestion_shrink(&window->congestion, window->asked, CONGESTION_PROMPT);
+}
+
+uint64_t train_window_patience_ns(const struct train_window *window, uint64_t min_ns)
+{
+    const uint64_t slow_ns =
+        window->took_ns < PATIENCE_MAX_NS / 2 ? 2 * window->took_ns : PATIENCE_MAX_NS;
+    return slow_ns > min_ns ? slow_ns : min_ns;
+}
