@@ -25,6 +25,11 @@ test('cluster-log', executable('test-log', 'log_test.c', dependencies: [program_
 test('cluster-open_client', executable('test-open-client', 'open_client_test.c', dependencies: [program_dep, cluster_world_dep, group_dep]),
   args: 'open_client', suite: 'cluster', timeout: 120)
 
+# This benchmark is built here, since it needs the simulated cluster.
+test('bench-virtual', executable('bench-virtual', '../../bench/virtual.c', c_args: '-D_GNU_SOURCE',
+  link_args: '-Wl,--wrap=node_worker_step', dependencies: [program_dep, cluster_world_dep]),
+  args: ['--keys=2000', '--rate=0', 'join', 'backup', 'log'], suite: 'cluster', timeout: 120)
+
 if cc.has_header('valgrind/callgrind.h')
   cluster_steps = executable('steps', 'steps.c', c_args: '-D_GNU_SOURCE', dependencies: [program_dep, cluster_world_dep])
   if engine_lto and march == 'x86-64-v3' and get_option('optimization') == '3'

@@ -15,7 +15,7 @@
 
 #define SECOND_NS UINT64_C(1000000000)
 #define TURN_NS   1000u /* that each turn of the client takes */
-#define PACKETS   256u  /* in each direction */
+#define PACKETS   1024u /* in each direction */
 
 struct queue {
     uint32_t first, end;
@@ -167,7 +167,10 @@ struct torc_client *program_open(const struct program_config *config)
         .wait = net_wait,
         .close = net_close};
     static struct torc_net net = {.ops = &ops, .packet_bytes = WIRE_PACKET_BYTES};
-    const struct torc_client_options options = {.requests = 64, .partitions_max = 512, .keys = ""};
+    const struct torc_client_options options = {
+        .requests = config->requests != 0 ? config->requests : 64,
+        .partitions_max = 512,
+        .keys = ""};
     struct torc_client *client;
     char seeds[WORLD_NODES_MAX * 16 + 1], *end = seeds;
     for (unsigned id = 1; id <= config->cluster->nodes && id <= 3; id++) {

@@ -13,7 +13,8 @@
 struct program_config {
     struct world *world;
     const struct world_config *cluster;
-    unsigned number; /* of the client */
+    unsigned number;   /* of the client */
+    uint32_t requests; /* that it can have in flight; 0: 64 */
     /* May be NULL. Is called before the cluster runs, and returns the time of its next call. */
     uint64_t (*turn)(void *context);
     void *context;
