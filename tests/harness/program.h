@@ -13,11 +13,11 @@
 struct program_config {
     struct world *world;
     const struct world_config *cluster;
-    unsigned number;   /* of the client */
-    uint32_t requests; /* that it can have in flight; 0: 64 */
+    unsigned number; /* of the client */
     /* May be NULL. Is called before the cluster runs, and returns the time of its next call. */
     uint64_t (*turn)(void *context);
     void *context;
+    uint32_t requests; /* that the client can have in flight; 0: 64 */
 };
 
 /* Returns a client, which may have no ring yet. torc_client_close ends the program. */

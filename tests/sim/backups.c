@@ -72,7 +72,11 @@ struct backups *backups_create(struct run *run)
     struct backups *backups = malloc(sizeof *backups);
     TORC_ASSERT(backups != NULL);
     *backups = (struct backups){.run = run,
-        .program = {run->world, &plan->world, number, turn_weather, run},
+        .program = {.world = run->world,
+            .cluster = &plan->world,
+            .number = number,
+            .turn = turn_weather,
+            .context = run},
         .job.options = {.prefix = "",
             .overwrite = true,
             .notice = notice,
