@@ -41,8 +41,8 @@ struct control *control_create(
         control->ring[i].memory = arena_take(arena, ring_bytes(&largest));
     control->image_capacity = (uint32_t)ring_image_bytes_max(
         largest.members, largest.partitions, (uint8_t)largest.replicas);
-    control->image[0].bytes = arena_take(arena, control->image_capacity);
-    control->image[1].bytes = arena_take(arena, control->image_capacity);
+    for (unsigned i = 0; i < CONTROL_IMAGES; i++)
+        control->image[i].bytes = arena_take(arena, control->image_capacity);
     control->stats_capacity = CONTROL_STATS_COMMON + CONTROL_STATS_DURATION * CONTROL_DURATIONS +
                               CONTROL_STATS_CLASS * RING_CLASSES_MAX +
                               CONTROL_STATS_WORKER * plan->member[control->self].workers;

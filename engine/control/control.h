@@ -102,12 +102,12 @@ struct control_ring {
 };
 
 /* A ring as clients fetch it (ring_image.c). */
+#define CONTROL_IMAGES 4u
 struct control_image {
     uint8_t *bytes; /* [image_capacity] */
     uint32_t count;
-    bool is_fragmented;  /* a client needed several chunks for it */
     uint64_t generation; /* revision of the ring; 0: none */
-    uint64_t made_ns;
+    uint64_t kept_ns;    /* a client may be fetching its fragments until then */
 };
 
 struct control_counters {
@@ -127,7 +127,7 @@ struct control {
     struct ring *current; /* published */
     struct ring *old;     /* unpublished, not yet adopted away by every worker */
     uint64_t revision;
-    struct control_image image[2];
+    struct control_image image[CONTROL_IMAGES];
     uint8_t image_newest; /* of these */
     uint32_t image_capacity;
     char *stats; /* text, as of stats_ns */
