@@ -113,6 +113,7 @@ net:                          # How this node sends and receives packets.
   mtu: 1500                   # The longest packet to send: 1280 to 9000 bytes. Default: the interface's MTU, or 1500 on a card
                               # that DPDK owns.
   join_percent: 50            # Default. The share of its time that a worker may spend fetching replicas from other nodes.
+                              # The time is estimated from bytes and keys: 50 allows about 750 MB/s with values of 1KiB.
   xdp:                        # Only for driver: xdp, which uses the card that has this node's address.
     mode: auto                # Default. Takes the first of "zero_copy", "copy" and "generic" that the card supports.
     first_queue: 0            # Default. The card's queue for the first worker. Lower queues are left to the kernel.

@@ -9,9 +9,8 @@
 /* Bytes a second of a worker, however many its node has. With less, a tail would end a snapshot
  * as idle between two requests. */
 #define PACE_WORKER_MIN     4096u
-#define PACE_PIECE_NS       2000u /* a request has a further piece for so much of the round trip */
-#define PACE_PIECES_LEVEL_1 16u   /* of one request, below LEVEL_LONG_FETCHES */
-#define PACE_RECORD_BYTES   32u   /* that a record has beside its key and value, roughly */
+#define PACE_PIECES_LEVEL_1 16u /* of one request, below LEVEL_LONG_FETCHES */
+#define PACE_RECORD_BYTES   32u /* that a record has beside its key and value, roughly */
 
 static uint64_t at_most(uint64_t value, uint64_t max)
 {
@@ -94,7 +93,10 @@ uint16_t join_pace_pieces(struct vnode_set *set, struct vnode_fetch *fetch)
     const struct link *link = link_of(set, fetch);
     const uint64_t bandwidth = pace_bandwidth(set, fetch->vnode);
     const bool may_be_long = set->ring != NULL && set->ring->level >= LEVEL_LONG_FETCHES;
-    uint64_t pieces = at_most(TRAIN_PIECES + path_ns(link) / PACE_PIECE_NS,
+    /* One train, and further pieces that keep the worker busy for half of the round trip. */
+    const uint64_t piece_ns = join_records_ns(set, fetch->vnode, WIRE_SNAPSHOT_BYTES_MAX);
+    const uint64_t train = at_most(1 + JOIN_TRAIN_NS / piece_ns, TRAIN_PIECES);
+    uint64_t pieces = at_most(train + path_ns(link) / 2 / piece_ns,
         may_be_long ? TRAIN_REQUEST_PIECES : PACE_PIECES_LEVEL_1);
     if (bandwidth != 0) {
         const uint64_t ms = request_ns(link) / 1000000;

@@ -15,10 +15,12 @@
 #include "engine/wire/level.h"
 
 #define SNAPSHOT_THAW_BUDGET 256u
-/* For one piece of a delta, the service may look at hundreds of keys that have not changed. */
-#define DELTA_PIECE_NS       8000u
-#define DELTA_TRAIN_PIECES   16u
 #define SNAPSHOT_ENDED_NS    500000000u /* for a client to request the last piece again */
+
+/* For a piece of a delta, the service also looks at keys that have not changed. If the piece is not
+ * full, it has looked at as many as one read may. */
+#define DELTA_FULL_NS   1000u
+#define DELTA_SPARSE_NS 6000u
 
 /* ---- frozen vnodes ---- */
 
@@ -433,29 +435,31 @@ static void snapshot_failed(struct vnode_set *set, uint32_t vnode)
 /* Sends the next train of the joiner's request, if it is due. */
 static void pieces_send(struct vnode_set *set, struct vnode_frozen *frozen)
 {
-    const uint32_t link = set->chains.chain[frozen->vnode].link[CHAIN_DOWN];
+    const struct link *link = &set->chains.link[set->chains.chain[frozen->vnode].link[CHAIN_DOWN]];
     uint8_t records[WIRE_SNAPSHOT_BYTES_MAX];
     struct vnode_piece piece = {.part = frozen->owed_part,
         .cursor = frozen->owed_cursor,
         .out = records,
-        .capacity = join_piece_capacity(&set->chains.link[link])};
-    uint32_t due = train_due(set, &frozen->train), read = 0, bytes = 0;
-    if (frozen->delta && due > DELTA_TRAIN_PIECES)
-        due = DELTA_TRAIN_PIECES;
-    for (; read < due && frozen->train.owed != 0; read++) {
+        .capacity = join_piece_capacity(link)};
+    const uint32_t due = train_due(set, &frozen->train);
+    const uint64_t piece_ns = join_records_ns(set, frozen->vnode, piece.capacity);
+    uint64_t cost_ns = 0;
+    uint32_t read = 0;
+    for (; read < due && cost_ns <= JOIN_TRAIN_NS && frozen->train.owed != 0; read++) {
         const int result = vnode_piece_read(set, frozen, &piece);
         if (result == -TORC_ENOMEM && !set->chains.cold[frozen->vnode].counted)
             snapshot_failed(set, frozen->vnode);
         if (result != 0 || !piece_send(set, frozen, &piece))
             train_stop(&frozen->train);
-        bytes += piece.read.bytes;
+        cost_ns += piece_ns;
+        if (frozen->delta)
+            cost_ns +=
+                join_piece_is_padded(link, piece.read.bytes) ? DELTA_FULL_NS : DELTA_SPARSE_NS;
         frozen->touched_ns = set->chains.now_ns;
     }
     frozen->owed_part = piece.part;
     frozen->owed_cursor = piece.cursor;
-    train_sent(set, &frozen->train, read,
-        frozen->delta ? (uint64_t)read * DELTA_PIECE_NS
-                      : join_records_ns(set, frozen->vnode, bytes));
+    train_sent(set, &frozen->train, read, cost_ns);
     train_wake(&frozen->train, &set->join_ns);
 }
 
