@@ -122,6 +122,7 @@ struct COMMAND_PACKED state_division {
 
 /* Limits on transfers, as in struct wire_transfer_limits. Each is 1 + what an operator set; 0: the
  * default. */
+#define STATE_TRANSFERS_AUTO UINT16_MAX /* per_node: WIRE_TRANSFERS_AUTO */
 struct COMMAND_PACKED state_transfers {
     uint16_t count, per_node;
     uint32_t paused; /* 1: by an operator, whatever the limits are */

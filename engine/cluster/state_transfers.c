@@ -5,16 +5,23 @@
 #include <string.h>
 
 #include "engine/cluster/state_internal.h"
+#include "engine/wire/level.h"
+
+static_assert((uint16_t)(WIRE_TRANSFERS_AUTO + 1) == STATE_TRANSFERS_AUTO, "encoded like a number");
 
 static uint64_t encoded(uint64_t value)
 {
     return value == WIRE_TRANSFERS_DEFAULT ? 0 : value + 1;
 }
 
-static const char *limits_fault(const struct wire_transfer_limits *wanted)
+static const char *limits_fault(
+    const struct state *state, const struct wire_transfer_limits *wanted)
 {
+    const bool is_auto = wanted->per_node == WIRE_TRANSFERS_AUTO;
+    if (is_auto && state->level < LEVEL_0_4)
+        return "--per-node auto needs level 4: run torc upgrade finish, or give a number";
     if (encoded(wanted->count) > WIRE_TRANSFERS_MAX + 1 ||
-        encoded(wanted->per_node) > WIRE_TRANSFERS_MAX + 1)
+        (!is_auto && encoded(wanted->per_node) > WIRE_TRANSFERS_MAX + 1))
         return "at most 1024 transfers can run at a time";
     if (wanted->bandwidth != 0 && wanted->bandwidth < WIRE_TRANSFERS_BANDWIDTH_MIN)
         return "the bandwidth must be at least 64KiB a second; 0 pauses transfers";
@@ -35,7 +42,7 @@ void state_apply_transfers(
 {
     const struct wire_transfer_limits wanted = command->limits;
     struct state_transfers limits = state->transfers;
-    const char *fault = limits_fault(&wanted);
+    const char *fault = limits_fault(state, &wanted);
     if (fault != NULL) {
         state_refuse(result, TORC_STATUS_INVALID, "%s", fault);
         return;

@@ -334,6 +334,7 @@ enum wire_transfer_field {
     WIRE_TRANSFERS_RESUME = 16, /* also sets each limit that is 0 back to its default */
 };
 #define WIRE_TRANSFERS_DEFAULT       UINT64_MAX
+#define WIRE_TRANSFERS_AUTO          (UINT64_MAX - 1) /* per_node follows the workers; level 4 */
 #define WIRE_TRANSFERS_MAX           1024u
 #define WIRE_TRANSFERS_BANDWIDTH_MIN 65536u
 /* New limits on transfers. A limit of 0 pauses them. Fields that are not named are 0. */

@@ -219,6 +219,92 @@ static void a_node_whose_disk_failed_names_itself_as_the_reason(void **unused)
     world_destroy(scene.world);
 }
 
+/* Simulated nodes have up to four workers, so these tests lower the defaults of 16 and 64. */
+#define DEFAULT_LIMIT 5u
+
+static const struct wire_transfer_limits automatic = {
+    .fields = WIRE_TRANSFERS_PER_NODE, .per_node = WIRE_TRANSFERS_AUTO};
+
+static bool is_join_ask(
+    void *context, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
+{
+    (void)context, (void)from, (void)to;
+    struct wire_view view;
+    if (wire_open(packet, bytes, WORLD_CLUSTER, &view) != WIRE_TAKEN)
+        return false;
+    const uint8_t *cursor = view.frames;
+    for (const struct wire_frame *frame; (frame = wire_next(&view, &cursor)) != NULL;)
+        if (frame->type == WIRE_FRAME_JOIN_ASK)
+            return true;
+    return false;
+}
+
+/* Restarts member 3 with so many workers, and counts the transfers that begin while none can end.
+ */
+static uint32_t transfers_into(const struct scene *scene, unsigned workers)
+{
+    struct transfer_counts counts;
+    world_kill(scene->world, 3);
+    world_run(scene->world, 300 * MS);
+    world_workers(scene->world, 3, workers);
+    world_lose_if(scene->world, is_join_ask, NULL);
+    world_start(scene->world, 3);
+    for (unsigned id = 1; id <= 3; id++) {
+        struct membership *m = world_node(scene->world, id)->control->membership;
+        m->config.joins_member = DEFAULT_LIMIT;
+        m->config.joins = 2 * DEFAULT_LIMIT;
+    }
+    world_run(scene->world, 200 * MS);
+    transfers_count(world_newest(scene->world), &counts);
+    for (unsigned i = 0; i < workers && counts.running >= 4 * workers; i++) /* none is idle */
+        assert_int_not_equal(world_node(scene->world, 3)->worker[i]->vnodes.join_first, VNODE_NONE);
+    world_lose_if(scene->world, NULL, NULL);
+    assert_true(world_run_until(scene->world, is_whole, NULL, 5000 * MS));
+    return counts.running;
+}
+
+static struct scene begin_empty(struct world_config config)
+{
+    config.nodes = 3;
+    config.heartbeat_ns = 10 * MS;
+    config.lease_ns = 100 * MS;
+    struct world *world = world_create(&config);
+    assert_true(world_run_until(world, is_whole, NULL, 5000 * MS));
+    return (struct scene){
+        world, load_create(world,
+                   &(struct load_config){
+                       .keys = 1, .value_bytes = 100, .every_ns = MS, .deadline_ns = 2000 * MS})};
+}
+
+static void with_auto_the_limit_follows_a_nodes_workers(void **unused)
+{
+    (void)unused;
+    const struct scene scene = begin_empty((struct world_config){
+        .workers = 4, .partitions = 32, .claim = TORC_CLAIM_SPREAD, .class.kv_blocks = 64});
+    assert_int_equal(transfers_into(&scene, 4), DEFAULT_LIMIT);
+    assert_int_equal(limit(&scene, automatic), TORC_STATUS_OK);
+    assert_int_equal(transfers_into(&scene, 4), 16);
+    assert_non_null(strstr(text_of(&scene, world_leader(scene.world)),
+        "limit.count 64\nlimit.per_node 16\nlimit.auto yes"));
+    assert_int_equal(transfers_into(&scene, 3), 12);
+    assert_int_equal(transfers_into(&scene, 1), DEFAULT_LIMIT);
+    assert_int_equal(
+        limit(&scene, (struct wire_transfer_limits){.fields = WIRE_TRANSFERS_COUNT, .count = 7}),
+        TORC_STATUS_OK);
+    assert_int_equal(transfers_into(&scene, 4), 7);
+    load_destroy(scene.load);
+    world_destroy(scene.world);
+}
+
+static void auto_needs_level_4(void **unused)
+{
+    (void)unused;
+    const struct scene scene = begin_empty((struct world_config){.older = 1, .older_level = 3});
+    assert_int_equal(limit(&scene, automatic), TORC_STATUS_INVALID);
+    load_destroy(scene.load);
+    world_destroy(scene.world);
+}
+
 TEST_GROUP(transfers)
 {
     const struct CMUnitTest tests[] = {
@@ -228,6 +314,8 @@ TEST_GROUP(transfers)
         cmocka_unit_test(a_joiner_that_falls_behind_keeps_what_it_has),
         cmocka_unit_test(a_joiner_with_a_slow_disk_catches_up),
         cmocka_unit_test(a_node_whose_disk_failed_names_itself_as_the_reason),
+        cmocka_unit_test(with_auto_the_limit_follows_a_nodes_workers),
+        cmocka_unit_test(auto_needs_level_4),
     };
     return GROUP_RUN(tests);
 }

@@ -562,8 +562,8 @@ void digests_receive(
 
 /* The limits in force: an operator's, or the defaults. */
 struct transfer_limits {
-    uint32_t count, per_node;
-    uint64_t bandwidth; /* bytes a second of each node; WIRE_TRANSFERS_DEFAULT: any number */
+    uint32_t count, per_node; /* with `auto`, per_node is that of the node with the most workers */
+    uint64_t bandwidth;       /* bytes a second of each node; WIRE_TRANSFERS_DEFAULT: any number */
     bool paused;
 };
 struct transfer_limits transfers_limits(const struct membership *m);

@@ -10,11 +10,43 @@
 
 /* ---- limits ---- */
 
+/* With `--per-node auto`: */
+#define AUTO_PER_WORKER 4u /* transfers; a worker fetches so many snapshots at a time */
+#define AUTO_NODES      4u /* that can receive at their limit at once, as with the defaults */
+
+static uint32_t between(uint32_t value, uint32_t min, uint32_t max)
+{
+    return value < min ? min : value < max ? value : max;
+}
+
+/* Returns how many transfers a node with so many workers may receive at a time, and send. */
+static uint32_t node_limit(const struct membership *m, uint32_t workers)
+{
+    const uint32_t set = m->state.transfers.per_node;
+    if (set == STATE_TRANSFERS_AUTO)
+        return between(AUTO_PER_WORKER * workers, m->config.joins_member, WIRE_TRANSFERS_MAX);
+    return set != 0 ? set - 1 : m->config.joins_member;
+}
+
+static uint32_t most_workers(const struct state *state)
+{
+    uint32_t most = 0;
+    for (uint16_t slot = 0; slot < state->slots; slot++)
+        if (state->member[slot].id != 0 && state->member[slot].workers > most)
+            most = state->member[slot].workers;
+    return most;
+}
+
 struct transfer_limits transfers_limits(const struct membership *m)
 {
     const struct state_transfers *set = &m->state.transfers;
-    return (struct transfer_limits){.count = set->count != 0 ? set->count - 1u : m->config.joins,
-        .per_node = set->per_node != 0 ? set->per_node - 1u : m->config.joins_member,
+    const bool is_auto = set->per_node == STATE_TRANSFERS_AUTO;
+    const uint32_t per_node = node_limit(m, is_auto ? most_workers(&m->state) : 0);
+    const uint32_t unset_count =
+        is_auto ? between(AUTO_NODES * per_node, m->config.joins, WIRE_TRANSFERS_MAX)
+                : m->config.joins;
+    return (struct transfer_limits){.count = set->count != 0 ? set->count - 1u : unset_count,
+        .per_node = per_node,
         .bandwidth = set->bandwidth != 0 ? set->bandwidth - 1 : WIRE_TRANSFERS_DEFAULT,
         .paused = state_transfers_paused(&m->state)};
 }
@@ -55,7 +87,8 @@ enum transfer_why transfers_limit_reached(const struct membership *m,
     const struct transfer_limits limits = transfers_limits(m);
     if (transfers_active(counts) >= limits.count)
         return TRANSFER_COUNT;
-    if (counts->receives[target] >= limits.per_node || counts->sends[source] >= limits.per_node)
+    if (counts->receives[target] >= node_limit(m, m->state.member[target].workers) ||
+        counts->sends[source] >= node_limit(m, m->state.member[source].workers))
         return TRANSFER_PER_NODE;
     return TRANSFER_MOVES;
 }

@@ -114,6 +114,8 @@ static void write_limits(const struct membership *m, struct text *text)
     const struct transfer_limits limits = transfers_limits(m);
     text_add_line(text, "limit.count ", limits.count);
     text_add_line(text, "limit.per_node ", limits.per_node);
+    if (m->state.transfers.per_node == STATE_TRANSFERS_AUTO)
+        text_add(text, "limit.auto yes\n");
     if (limits.bandwidth != WIRE_TRANSFERS_DEFAULT)
         text_add_line(text, "limit.bandwidth ", limits.bandwidth);
     text_add(text, limits.paused ? "limit.paused yes\n" : "limit.paused no\n");

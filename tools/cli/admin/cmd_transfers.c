@@ -26,7 +26,16 @@ static const char *take_limit(const char *value, enum torc_transfer_field field,
 }
 
 CLI_PARSE(take_count, take_limit(value, TORC_TRANSFERS_COUNT, &wanted.count))
-CLI_PARSE(take_per_node, take_limit(value, TORC_TRANSFERS_PER_NODE, &wanted.per_node))
+
+static const char *take_per_node(struct cli *cli, const char *value)
+{
+    (void)cli;
+    if (take_limit(value, TORC_TRANSFERS_PER_NODE, &wanted.per_node) == NULL)
+        return NULL;
+    wanted.per_node = TORC_TRANSFERS_AUTO;
+    return strcmp(value, "auto") == 0 ? NULL
+                                      : "must be a number from 0 to 1024, or default, or auto";
+}
 
 static const char *take_bandwidth(struct cli *cli, const char *value)
 {
@@ -52,7 +61,9 @@ CLI_TAKE(take_watch, cli->watch = true)
 static const struct cli_row rows[] = {
     {"--watch", NULL, "show the transfers every second, until none is left", 0, take_watch},
     {"--count", "N", "limit: transfers at a time in the cluster (64)", 0, take_count},
-    {"--per-node", "N", "limit: transfers that a node receives at a time, and that it sends (16)",
+    {"--per-node", "N",
+        "limit: transfers that a node receives at a time, and that it sends; auto: 4 per worker, "
+        "and at least 16 (16)",
         0, take_per_node},
     {"--bandwidth", "SIZE",
         "limit: bytes a second that a node receives, and that it sends; any: no limit (any)", 0,
@@ -155,7 +166,8 @@ const struct cli_verb cli_verbs_transfers[] = {
             {"leaving", "partitions that a node is leaving"},
             {"nodes",
                 "what each has left to receive and to send: node, in, in_bytes, out, out_bytes"},
-            {"limits", "count, per_node, bandwidth (null: any), paused"}),
+            {"limits", "count, per_node, auto (true: per_node is that of the largest node), "
+                       "bandwidth (null: any), paused"}),
         .examples = CLI_ITEMS({"transfers --watch", "ends when all replicas are in place"},
             {"transfers limit --bandwidth 50MiB", "no node copies more than 50 MiB a second"},
             {"transfers limit --count default --bandwidth any", "removes these two limits"}),

@@ -36,8 +36,9 @@ void transfers_print_limits(const json_t *transfers)
 {
     const json_t *limits = json_object_get(transfers, "limits");
     char size[32];
-    printf("limits: %lld transfers at a time, %lld for each node, ", status_number(limits, "count"),
-        status_number(limits, "per_node"));
+    printf("limits: %lld transfers at a time, %lld for %s, ", status_number(limits, "count"),
+        status_number(limits, "per_node"),
+        json_is_true(json_object_get(limits, "auto")) ? "the largest node (auto)" : "each node");
     if (json_is_null(json_object_get(limits, "bandwidth")))
         puts("any bandwidth");
     else
