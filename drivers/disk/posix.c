@@ -14,14 +14,8 @@
 #include "drivers/disk/posix_calls.h"
 #include "drivers/disk/posix_directory.h"
 #include "drivers/disk/posix_level.h"
-#include "drivers/disk/posix_segment.h"
+#include "drivers/disk/posix_upkeep.h"
 #include "drivers/os.h"
-
-#define POSIX_QUEUE 128u /* requests of a stream, from submit to complete */
-/* The share of its time that the disk may spend on the next segment. With more, some syncs take
- * several times as long. On a busy disk, little of the segment is filled; on an idle one, all of
- * it. */
-#define POSIX_SHARE 8u
 
 struct posix;
 
@@ -35,12 +29,12 @@ struct posix_stream {
     /* under the mutex */
     struct torc_disk_request asked[POSIX_QUEUE];
     struct torc_disk_completion done[POSIX_QUEUE];
-    uint32_t asked_count, done_count, busy; /* busy: taken by the thread */
+    uint32_t asked_count, done_count, busy; /* busy: taken by either thread */
     /* the thread's: the newest segment */
     int fd; /* -1: none */
     uint64_t segment, first_batch;
     int dead; /* a negative errno, with which all requests for the segment fail */
-    struct segment_spare spare;
+    struct upkeep upkeep;
 };
 
 struct posix {
@@ -73,9 +67,27 @@ void disk_posix_failed(const struct torc_disk *disk, const struct torc_disk_requ
 
 /* ---- what the thread does ---- */
 
-static bool stream_is_rafts(const struct posix_stream *stream)
+/* Passes completions to the stream's owner. Both threads call it. */
+static void stream_complete(
+    struct posix_stream *stream, const struct torc_disk_request *request, uint32_t count, int error)
 {
-    return stream->number == TORC_DISK_STREAM_RAFT || stream->number == TORC_DISK_STREAM_COPY;
+    (void)pthread_mutex_lock(&stream->mutex);
+    for (uint32_t i = 0; i < count; i++)
+        stream->done[stream->done_count++] = calls_completion(&request[i], error);
+    stream->busy -= count;
+    (void)pthread_mutex_unlock(&stream->mutex);
+    const int wake_fd = disk_posix_wake_fd(&stream->posix->config, stream->number);
+    if (wake_fd >= 0)
+        (void)eventfd_write(wake_fd, 1); /* fails only if its reader is awake */
+}
+
+/* Completes a request that is no write, and reports it if it failed. */
+static void stream_conclude(void *context, const struct torc_disk_request *request, int error)
+{
+    struct posix_stream *stream = context;
+    if (error != 0)
+        posix_report(stream->posix);
+    stream_complete(stream, request, 1, error);
 }
 
 static void stream_close_segment(struct posix_stream *stream)
@@ -91,14 +103,12 @@ static int stream_start(struct posix_stream *stream, const struct torc_disk_requ
     stream->segment = request->segment;
     stream->first_batch = request->batch;
     stream->dead = 0;
-    const int fd = segment_start(&stream->posix->folder, request, &stream->spare);
+    const int fd = upkeep_start_segment(&stream->upkeep, request);
     if (fd < 0) {
         stream->dead = fd;
         return fd;
     }
     stream->fd = fd;
-    if (stream->posix->config.spare_bytes != 0)
-        stream->spare.bytes = request->reserve;
     return 0;
 }
 
@@ -108,13 +118,14 @@ static int stream_write(struct posix_stream *stream, const struct torc_disk_requ
         return stream->dead;
     if (stream->fd < 0 || stream->segment != request->segment)
         return (int)calls_note(DISK_POSIX_pwrite, -EBADF);
+    upkeep_count_batch(&stream->upkeep, request->bytes);
     return calls_write(stream->posix->config.faults, stream->fd, request->data, request->bytes,
         (off_t)request->offset);
 }
 
 /* Writes that go to one segment share a sync and its outcome. Returns their number. */
-static uint32_t stream_write_group(struct posix_stream *stream,
-    const struct torc_disk_request *request, uint32_t count, struct torc_disk_completion *done)
+static uint32_t stream_write_group(
+    struct posix_stream *stream, const struct torc_disk_request *request, uint32_t count)
 {
     uint32_t group = 0;
     int error = 0;
@@ -132,77 +143,45 @@ static uint32_t stream_write_group(struct posix_stream *stream,
             &stream->posix->folder, stream->number, stream->segment, stream->first_batch, error);
         posix_report(stream->posix);
     }
-    for (uint32_t i = 0; i < group; i++)
-        done[i] = calls_completion(&request[i], error);
+    stream_complete(stream, request, group, error);
     return group;
 }
 
-static void stream_carry_out(struct posix_stream *stream, const struct torc_disk_request *request,
-    uint32_t count, struct torc_disk_completion *done)
+/* Carries out the requests that wait. It is called with the mutex, and releases it meanwhile. A
+ * removal begins after the requests before it have ended, but later ones do not wait for it. */
+static void stream_carry_out(struct posix_stream *stream)
 {
-    for (uint32_t i = 0; i < count;) {
-        if (request[i].what == TORC_DISK_WRITE) {
-            i += stream_write_group(stream, &request[i], count - i, &done[i]);
-            continue;
-        }
-        int error = -EINVAL;
-        if (request[i].what == TORC_DISK_START)
-            error = stream_start(stream, &request[i]);
+    struct torc_disk_request request[POSIX_QUEUE];
+    const uint32_t count = stream->asked_count;
+    memcpy(request, stream->asked, count * sizeof *request);
+    stream->asked_count = 0;
+    stream->busy += count;
+    (void)pthread_mutex_unlock(&stream->mutex);
+    for (uint32_t i = 0, taken; i < count; i += taken) {
+        taken = 1;
+        if (request[i].what == TORC_DISK_WRITE)
+            taken = stream_write_group(stream, &request[i], count - i);
+        else if (request[i].what == TORC_DISK_START)
+            stream_conclude(stream, &request[i], stream_start(stream, &request[i]));
         else if (request[i].what == TORC_DISK_DELETE)
-            error = segment_delete(&stream->posix->folder, request[i].stream, request[i].segment);
-        if (error != 0)
-            posix_report(stream->posix);
-        done[i] = calls_completion(&request[i], error);
-        i++;
+            upkeep_remove(&stream->upkeep, &request[i]);
+        else
+            stream_conclude(stream, &request[i], -EINVAL);
     }
-}
-
-/* Prepares the next segment until a request comes, or the thread is to end. The mutex is held. */
-static void stream_await(struct posix_stream *stream)
-{
-    bool spare = true;
-    while (stream->asked_count == 0 && !stream->stop) {
-        if (!spare) {
-            (void)pthread_cond_wait(&stream->work, &stream->mutex);
-            continue;
-        }
-        (void)pthread_mutex_unlock(&stream->mutex);
-        const uint64_t begun_ns = os_clock_ns(CLOCK_MONOTONIC);
-        spare = segment_spare_step(&stream->posix->folder, stream->number, &stream->spare);
-        const uint64_t worked_ns = os_clock_ns(CLOCK_MONOTONIC) - begun_ns;
-        (void)pthread_mutex_lock(&stream->mutex);
-        /* Leave the disk to other requests for a while. */
-        const struct timespec until = os_timespec(begun_ns + POSIX_SHARE * worked_ns);
-        if (spare && stream->asked_count == 0 && !stream->stop)
-            (void)pthread_cond_timedwait(&stream->work, &stream->mutex, &until);
-    }
+    if (stream->posix->config.in_place)
+        upkeep_catch_up(&stream->upkeep);
+    (void)pthread_mutex_lock(&stream->mutex);
 }
 
 static void *stream_thread(void *context)
 {
     struct posix_stream *stream = context;
-    struct torc_disk_request request[POSIX_QUEUE];
-    struct torc_disk_completion done[POSIX_QUEUE];
     (void)pthread_mutex_lock(&stream->mutex);
-    for (;;) {
-        stream_await(stream);
-        if (stream->asked_count == 0)
-            break;
-        const uint32_t count = stream->asked_count;
-        memcpy(request, stream->asked, count * sizeof *request);
-        stream->asked_count = 0;
-        stream->busy = count;
-        (void)pthread_mutex_unlock(&stream->mutex);
-        stream_carry_out(stream, request, count, done);
-        (void)pthread_mutex_lock(&stream->mutex);
-        memcpy(stream->done + stream->done_count, done, count * sizeof *done);
-        stream->done_count += count;
-        stream->busy = 0;
-        (void)pthread_mutex_unlock(&stream->mutex);
-        const int wake_fd = disk_posix_wake_fd(&stream->posix->config, stream->number);
-        if (wake_fd >= 0)
-            (void)eventfd_write(wake_fd, 1); /* fails only if its reader is awake */
-        (void)pthread_mutex_lock(&stream->mutex);
+    while (stream->asked_count > 0 || !stream->stop) {
+        if (stream->asked_count > 0)
+            stream_carry_out(stream);
+        else
+            (void)pthread_cond_wait(&stream->work, &stream->mutex);
     }
     (void)pthread_mutex_unlock(&stream->mutex);
     return NULL;
@@ -223,13 +202,10 @@ static uint32_t posix_submit(
         (void)pthread_mutex_lock(&stream->mutex);
         const bool has_space =
             stream->asked_count + stream->busy + stream->done_count < POSIX_QUEUE;
-        if (has_space && stream->threaded)
+        if (has_space)
             stream->asked[stream->asked_count++] = request[taken];
-        else if (has_space) {
-            stream_carry_out(stream, &request[taken], 1, &stream->done[stream->done_count++]);
-            while (segment_spare_step(&stream->posix->folder, stream->number, &stream->spare))
-                ;
-        }
+        if (posix->config.in_place)
+            stream_carry_out(stream);
         (void)pthread_cond_signal(&stream->work);
         (void)pthread_mutex_unlock(&stream->mutex);
         if (!has_space)
@@ -290,12 +266,7 @@ static void stream_end(struct posix_stream *stream)
         (void)pthread_join(stream->thread, NULL);
     }
     stream_close_segment(stream);
-    /* A worker's spare stays for the next start. To free so many blocks can stop a disk for 10 ms,
-     * and with it the other nodes that use this disk. */
-    if (stream->spare.bytes != 0 && stream_is_rafts(stream))
-        segment_spare_drop(&stream->posix->folder, stream->number, &stream->spare);
-    else if (stream->spare.fd >= 0)
-        (void)close(stream->spare.fd);
+    upkeep_end(&stream->upkeep);
     (void)pthread_cond_destroy(&stream->work);
     (void)pthread_mutex_destroy(&stream->mutex);
 }
@@ -310,7 +281,7 @@ static void posix_close(struct torc_disk *disk)
     free(posix);
 }
 
-/* Returns 0, or the errno with which the thread failed to start. */
+/* Returns 0, or the errno with which a thread failed to start. */
 static int stream_begin(struct posix *posix, uint32_t number)
 {
     char name[16];
@@ -318,19 +289,20 @@ static int stream_begin(struct posix *posix, uint32_t number)
     stream->posix = posix;
     stream->number = number;
     stream->fd = -1;
-    stream->spare.fd = -1;
     (void)pthread_mutex_init(&stream->mutex, NULL);
     os_condition_init(&stream->work);
-    if (posix->config.spare_bytes != 0 && stream_is_rafts(stream))
-        segment_spare_drop(&posix->folder, number, &stream->spare); /* left by an earlier process */
-    else if (posix->config.spare_bytes != 0)
-        segment_spare_reuse(&posix->folder, number, posix->config.spare_bytes, &stream->spare);
+    const struct upkeep_config upkeep = {.folder = &posix->folder,
+        .stream = number,
+        .spare_bytes = posix->config.spare_bytes,
+        .removed = stream_conclude,
+        .context = stream};
+    upkeep_begin(&stream->upkeep, &upkeep);
     if (posix->config.in_place)
         return 0;
     (void)snprintf(name, sizeof name, "disk-%" PRIu32, number);
     const int error = os_thread_start(&stream->thread, NULL, name, stream_thread, stream);
     stream->threaded = error == 0;
-    return error;
+    return error != 0 ? error : upkeep_start_thread(&stream->upkeep);
 }
 
 static int posix_convert(struct torc_disk *disk, char *why, size_t why_bytes)
@@ -370,18 +342,37 @@ static const struct torc_disk_ops posix_ops = {.name = "posix",
     .mark_stop = posix_mark_stop,
     .last_stop = posix_last_stop};
 
-/* Not every file system supports writes past the page cache. */
+/*
+ * Returns why segments cannot be written past the page cache, or NULL. A file system may open a
+ * file for that, and yet refuse each transfer because the disk's sectors are larger than our
+ * blocks. Not every one tells its alignment through statx, so this tries a block.
+ */
+static const char *posix_direct_obstacle(const struct posix *posix)
+{
+    uint8_t block[TORC_DISK_BLOCK] __attribute__((aligned(TORC_DISK_BLOCK)));
+    const struct disk_posix_faults *faults = posix->config.faults;
+    const int fd = calls_open(faults, posix->directory.fd, DIRECTORY_IDENTITY, O_RDONLY | O_DIRECT);
+    if (fd < 0)
+        return "its file system refuses O_DIRECT";
+    const ssize_t result = calls_read_once(faults, fd, block, sizeof block);
+    (void)close(fd);
+    return result == -EINVAL ? "O_DIRECT needs sectors of at most 4 KiB" : NULL;
+}
+
 static void posix_choose_direct(struct posix *posix, char *why, size_t why_bytes)
 {
-    const int fd = calls_open(
-        posix->config.faults, posix->directory.fd, DIRECTORY_IDENTITY, O_RDONLY | O_DIRECT);
-    posix->folder.direct = fd >= 0;
-    if (fd >= 0)
-        (void)close(fd);
-    else
-        (void)snprintf(why, why_bytes,
-            "data directory %s: written through the page cache: its file system refuses O_DIRECT",
-            posix->config.path);
+    const char *obstacle = posix_direct_obstacle(posix);
+    posix->folder.direct = obstacle == NULL;
+    if (obstacle != NULL)
+        (void)snprintf(why, why_bytes, "data directory %s: written through the page cache: %s",
+            posix->config.path, obstacle);
+}
+
+void disk_posix_count_batch(struct torc_disk *disk, const struct torc_disk_request *request)
+{
+    struct posix *posix = (struct posix *)disk;
+    upkeep_count_batch(
+        &posix->stream[disk_posix_slot(request->stream, posix->slots)].upkeep, request->bytes);
 }
 
 int disk_posix_descriptor(const struct torc_disk *disk, uint32_t stream)

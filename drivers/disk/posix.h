@@ -2,7 +2,8 @@
  *
  * Streams as files of a directory, with plain system calls. Each stream has a thread that writes
  * and syncs, so the caller never waits for the disk. Writes that have queued up share one
- * fdatasync.
+ * fdatasync. A second thread removes old segments and prepares the next one (posix_upkeep.h). All
+ * threads run on the processors of the thread that opens the directory.
  *
  *   DIR/identity                     which cluster and node the directory belongs to
  *   DIR/lock                         locked while it is in use; has the process's id
@@ -143,6 +144,9 @@ const char *disk_posix_error(void);
 /* Reports a failed write or sync, for a driver that writes to these segments itself. */
 void disk_posix_failed(const struct torc_disk *disk, const struct torc_disk_request *request,
     enum disk_posix_call call, int error);
+
+/* Such a driver calls this for each write. It never waits for the disk. */
+void disk_posix_count_batch(struct torc_disk *disk, const struct torc_disk_request *request);
 
 /* Returns the descriptor of a stream's newest segment after its START has completed; -1: none. */
 int disk_posix_descriptor(const struct torc_disk *disk, uint32_t stream);

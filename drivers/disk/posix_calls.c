@@ -118,6 +118,11 @@ ssize_t calls_read(
     return (ssize_t)done;
 }
 
+ssize_t calls_read_once(const struct disk_posix_faults *faults, int fd, void *data, size_t bytes)
+{
+    return CALL(faults, pread, (int)pread(fd, data, bytes, 0));
+}
+
 int calls_write(
     const struct disk_posix_faults *faults, int fd, const void *data, size_t bytes, off_t offset)
 {

@@ -39,6 +39,8 @@ int calls_lock(const struct disk_posix_faults *faults, int fd, bool shared);
 /* Reads `bytes`, or up to the end of the file. Returns how many were read. */
 ssize_t calls_read(
     const struct disk_posix_faults *faults, int fd, void *data, size_t bytes, off_t offset);
+/* Reads from the beginning of a file with a single system call. Returns how many bytes it got. */
+ssize_t calls_read_once(const struct disk_posix_faults *faults, int fd, void *data, size_t bytes);
 /* Writes all bytes. */
 int calls_write(
     const struct disk_posix_faults *faults, int fd, const void *data, size_t bytes, off_t offset);

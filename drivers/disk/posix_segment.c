@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -198,14 +199,33 @@ static bool find_segment(void *context, const char *name)
     return false;
 }
 
-int segment_delete(const struct segment_folder *folder, uint32_t stream, uint64_t segment)
+/*
+ * True if the file has no name and no other descriptor. An operator may have linked it elsewhere,
+ * or the scrubber may be reading it. The kernel grants a write lease only to a file's sole user. If
+ * that lease is broken it sends a signal, so this asks for one that is ignored by default.
+ */
+static bool segment_is_orphan(int fd)
+{
+    struct stat file;
+    return fstat(fd, &file) == 0 && file.st_nlink == 0 && fcntl(fd, F_SETSIG, SIGURG) == 0 &&
+           fcntl(fd, F_SETLEASE, F_WRLCK) == 0 && fcntl(fd, F_SETLEASE, F_UNLCK) == 0;
+}
+
+int segment_delete(
+    const struct segment_folder *folder, uint32_t stream, uint64_t segment, int *orphan)
 {
     struct segment_find find = {.stream = stream, .segment = segment};
+    int fd = -1;
     int error = calls_names(folder->faults, folder->fd, find_segment, &find);
-    if (error == 0 && find.name[0] != '\0')
+    if (error == 0 && find.name[0] != '\0') {
+        fd = calls_open(folder->faults, folder->fd, find.name, O_WRONLY | O_NOFOLLOW);
         error = calls_unlink(folder->faults, folder->fd, find.name);
+    }
     if (error == 0)
         error = calls_sync(folder->faults, folder->fd);
+    *orphan = fd >= 0 && error == 0 && segment_is_orphan(fd) ? fd : -1;
+    if (fd >= 0 && *orphan < 0)
+        (void)close(fd);
     return error == 0 ? 0 : segment_failed(folder, find.name, error);
 }
 

@@ -5,10 +5,10 @@
  *   DIR/STREAM-SEGMENT-BATCH.seg     a segment; BATCH is its first one
  *   DIR/STREAM.spare                 becomes the stream's next segment
  *
- * A spare file was filled with zeros. Later writes to it change no extent of the file, so a sync
+ * A spare file can be filled with zeros. Later writes to it change no extent of the file, so a sync
  * does not wait for the file system's journal. On ext4 this halves the time of a sync.
  *
- * Internal to drivers/disk. Context: a stream's thread; list and read: any thread.
+ * Internal to drivers/disk. Context: a stream's threads; list and read: any thread.
  */
 #ifndef DISK_POSIX_SEGMENT_H
 #define DISK_POSIX_SEGMENT_H
@@ -36,7 +36,13 @@ struct segment_spare {
  */
 int segment_start(const struct segment_folder *folder, const struct torc_disk_request *request,
     struct segment_spare *spare);
-int segment_delete(const struct segment_folder *folder, uint32_t stream, uint64_t segment);
+/*
+ * Removes a segment's name, and syncs the directory. Returns 0 or a negative errno. If nobody else
+ * uses the file, *orphan is its descriptor, and its blocks stay until the caller truncates or
+ * closes it. Otherwise *orphan is -1.
+ */
+int segment_delete(
+    const struct segment_folder *folder, uint32_t stream, uint64_t segment, int *orphan);
 
 /* As calls_describe, for a failed call on a segment. */
 const char *segment_describe(const struct segment_folder *folder, uint32_t stream, uint64_t segment,

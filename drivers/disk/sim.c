@@ -225,6 +225,8 @@ static uint32_t sim_submit(
         under_way->at_ns += sim_transfer(sim, request[i].bytes);
         if (sim_chance(sim, sim->faults.straggle))
             under_way->at_ns += sim->faults.straggle_ns;
+        if (request[i].what == TORC_DISK_DELETE)
+            under_way->at_ns += sim->faults.removal_ns;
         under_way->at_ns += sim->more_ns;
         if (under_way->at_ns < sim->hangs_ns)
             under_way->at_ns = sim->hangs_ns;

@@ -20,9 +20,10 @@ struct disk_sim_faults {
     uint64_t jitter_ns;   /* and up to so much more: reorders */
     uint64_t straggle_ns; /* added to some: a disk that collects its garbage */
     uint32_t straggle;
-    uint32_t failure;  /* a request fails, and its segment with it */
-    uint64_t capacity; /* bytes, reserved ones counted; 0: no limit */
-    uint64_t rate;     /* bytes per second that all streams together can write; 0: no limit */
+    uint32_t failure;    /* a request fails, and its segment with it */
+    uint64_t capacity;   /* bytes, reserved ones counted; 0: no limit */
+    uint64_t rate;       /* bytes per second that all streams together can write; 0: no limit */
+    uint64_t removal_ns; /* added to a DELETE; as with files, other requests do not wait for it */
 };
 
 struct disk_sim_counters {

@@ -3,10 +3,14 @@
 
 #include <errno.h>
 #include <liburing.h>
+#include <pthread.h>
+#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <torc/error.h>
+#include <unistd.h>
 
 #include "drivers/disk/posix_calls.h"
 
@@ -38,6 +42,8 @@ struct uring_stream {
     uint64_t lent_bytes;
     uint64_t under_way; /* a bit for each of `write` */
     uint32_t done_count;
+    bool has_owner;
+    pthread_t owner; /* the thread that wrote last */
     struct uring_write write[URING_WRITES];
     struct torc_disk_completion done[URING_WRITES];
 };
@@ -47,9 +53,42 @@ struct uring {
     struct torc_disk *files;
     const struct disk_posix_faults *faults;
     bool in_place, sqpoll;
+    cpu_set_t cores; /* for the kernel's threads: those of the thread that opened the disk */
     uint32_t slots;
     struct uring_stream stream[]; /* by slot, as in posix.h */
 };
+
+/* ---- the kernel's threads ---- */
+
+/*
+ * The kernel carries out syncs in threads that may run on any processor, even an isolated one.
+ * There they would wait behind a polling worker, or preempt it. Each thread that submits has its
+ * own pool of them, so each must restrict that pool itself. Before Linux 5.14 this has no effect.
+ */
+static void uring_adopt_thread(const struct uring *uring, struct uring_stream *stream)
+{
+    if (stream->has_owner && pthread_equal(stream->owner, pthread_self()))
+        return;
+    stream->has_owner = true;
+    stream->owner = pthread_self();
+    /* The first attempt to submit creates the pool. With an empty queue, it starts no thread yet.
+     */
+    if (io_uring_sq_ready(&stream->ring) == 0)
+        (void)syscall(SYS_io_uring_enter, stream->ring.ring_fd, 1, 0, 0, NULL, (size_t)0);
+    (void)io_uring_register_iowq_aff(&stream->ring, sizeof uring->cores, &uring->cores);
+}
+
+/* The thread of `sqpoll` can have one processor, or all. Unless all are allowed, it gets the last.
+ */
+static void uring_place_poller(const struct uring *uring, struct io_uring_params *setup)
+{
+    if (CPU_COUNT(&uring->cores) >= sysconf(_SC_NPROCESSORS_ONLN))
+        return;
+    setup->flags |= IORING_SETUP_SQ_AFF;
+    for (uint32_t core = 0; core < CPU_SETSIZE; core++)
+        if (CPU_ISSET(core, &uring->cores))
+            setup->sq_thread_cpu = core;
+}
 
 /* ---- writes ---- */
 
@@ -167,6 +206,8 @@ static void uring_write(
         uring_done(stream, request, open ? stream->dead : -EBADF);
         return;
     }
+    uring_adopt_thread(uring, stream);
+    disk_posix_count_batch(uring->files, request);
     const uint32_t slot = (uint32_t)__builtin_ctzll(~stream->under_way);
     stream->under_way |= UINT64_C(1) << slot;
     stream->write[slot] = (struct uring_write){.request = *request};
@@ -414,8 +455,10 @@ void disk_uring_leave_thread(struct torc_disk *disk, uint32_t stream)
         return;
     struct uring *uring = (struct uring *)disk;
     const uint32_t slot = disk_posix_slot(stream, uring->slots);
-    if (slot != UINT32_MAX)
-        uring_settle(uring, &uring->stream[slot]);
+    if (slot == UINT32_MAX)
+        return;
+    uring_settle(uring, &uring->stream[slot]);
+    uring->stream[slot].has_owner = false; /* a new thread may get the same id */
 }
 
 /* ---- opening and closing ---- */
@@ -441,6 +484,8 @@ static int uring_begin(struct uring *uring, const struct disk_posix_config *conf
     struct io_uring_params setup = {
         .flags = config->sqpoll ? IORING_SETUP_SQPOLL : 0, .sq_thread_idle = URING_SQPOLL_IDLE_MS};
     size_t bytes = 0;
+    if (config->sqpoll)
+        uring_place_poller(uring, &setup);
     if (config->sqpoll && uring->slots > 0) { /* all rings share one thread of the kernel */
         setup.flags |= IORING_SETUP_ATTACH_WQ;
         setup.wq_fd = (uint32_t)uring->stream[0].ring.ring_fd;
@@ -471,6 +516,8 @@ int disk_uring_open(
     uring->faults = config->faults;
     uring->in_place = config->in_place;
     uring->sqpoll = config->sqpoll;
+    if (sched_getaffinity(0, sizeof uring->cores, &uring->cores) != 0)
+        memset(&uring->cores, 0xff, sizeof uring->cores);
     for (uint32_t i = 0; i < slots && error == 0; i++)
         error = uring_begin(uring, config);
     if (error != 0) {

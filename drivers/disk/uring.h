@@ -2,7 +2,7 @@
  *
  * Streams as files of a directory, written through io_uring. The caller neither waits for the disk
  * nor needs a thread for it. Each stream has a ring. Directories and segments are those of posix.h:
- * a thread for each stream starts and removes segments, and prepares the next one. Needs Linux 5.6,
+ * its threads start and remove segments, and prepare the next one. Needs Linux 5.6,
  * with `sqpoll` 5.11.
  *
  * Each batch is a write past the page cache (O_DIRECT) with a linked fdatasync. A write that syncs

@@ -17,12 +17,14 @@ void weather_disk_begin(struct world *world, const struct plan *plan, struct prn
 {
     const bool fails = prng_below(prng, 4) == 0 && !plan->sick_alone;
     struct prng rates = {plan->world.seed ^ 0xd15c4a7eull};
+    struct prng removals = {plan->world.seed ^ 0xde1e7eull};
     for (unsigned id = 1; id <= plan->world.nodes; id++) {
         const struct disk_sim_faults faults = {.delay_ns = 1 + prng_below(prng, 300) * US,
             .jitter_ns = prng_below(prng, 2) * prng_below(prng, 2000) * US,
             .straggle = prng_below(prng, 2) * prng_below(prng, 500),
             .straggle_ns = 20000 * US,
             .rate = DISK_RATE_MIN << prng_below(&rates, 6),
+            .removal_ns = 400 * US << prng_below(&removals, 8),
             .failure = fails ? prng_below(prng, DISK_FAILURES_OF) : 0};
         disk_sim_faults(world_disk(world, id), &faults);
     }

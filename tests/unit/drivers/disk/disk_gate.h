@@ -15,13 +15,14 @@ struct gate {
     pthread_cond_t changed;
     uint32_t syncs;
     bool open;
+    bool holds_removal; /* it holds and counts unlink instead */
 };
 
 static inline int gate_before(void *context, enum disk_posix_call call, size_t *bytes)
 {
     struct gate *gate = context;
     (void)bytes;
-    if (call != DISK_POSIX_fdatasync)
+    if (call != (gate->holds_removal ? DISK_POSIX_unlink : DISK_POSIX_fdatasync))
         return 0;
     (void)pthread_mutex_lock(&gate->mutex);
     gate->syncs++;

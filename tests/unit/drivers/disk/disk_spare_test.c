@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Spare files, which become the next segments, and what an earlier process left of them.
+ * Spare files, which become the next segments, and what an earlier process left of them. Also
+ * what keeps the disk's other work away from syncs and workers.
  */
 #include <fcntl.h>
 #include <sys/stat.h>
 
 #include "tests/harness/group.h"
-#include "tests/unit/drivers/disk/disk_files.h"
+#include "tests/unit/drivers/disk/disk_gate.h"
 
 static bool has_file(const char *folder, const char *name)
 {
@@ -161,14 +162,226 @@ static void a_spare_that_became_a_segment_is_not_emptied(void **state)
     files_forget(path);
 }
 
+/* Submits a request for stream 0. A write has `bytes`. */
+static void submit(struct torc_disk *disk, uint32_t what, uint64_t segment, uint32_t bytes)
+{
+    static uint8_t data[FILES_SEGMENT_BYTES] __attribute__((aligned(TORC_DISK_BLOCK)));
+    const struct torc_disk_request request = {.what = what,
+        .segment = segment,
+        .batch = 1,
+        .reserve = FILES_SEGMENT_BYTES,
+        .data = data,
+        .bytes = bytes};
+    assert_int_equal(disk->ops->submit(disk, &request, 1), 1);
+}
+
+static void await(struct torc_disk *disk, uint32_t what)
+{
+    struct torc_disk_completion done;
+    while (disk->ops->complete(disk, 0, &done, 1) == 0)
+        (void)usleep(100);
+    assert_int_equal(done.what, what);
+    assert_int_equal(done.outcome, TORC_DISK_OK);
+}
+
+static void carry_out(struct torc_disk *disk, uint32_t what, uint64_t segment, uint32_t bytes)
+{
+    submit(disk, what, segment, bytes);
+    await(disk, what);
+}
+
+static void writes_go_on_during_a_removal(void **state)
+{
+    (void)state;
+    char path[64];
+    struct disk_posix_config config;
+    struct files files;
+    struct gate gate = {.mutex = PTHREAD_MUTEX_INITIALIZER,
+        .changed = PTHREAD_COND_INITIALIZER,
+        .holds_removal = true};
+    files_folder(path);
+    files_config(&config, path);
+    config.in_place = false;
+    config.spare_bytes = 0;
+    config.faults = &(struct disk_posix_faults){.before = gate_before, .context = &gate};
+    assert_int_equal(files_open(&files, &config), 0);
+    carry_out(files.disk, TORC_DISK_START, 1, TORC_DISK_BLOCK);
+    carry_out(files.disk, TORC_DISK_START, 2, TORC_DISK_BLOCK);
+    submit(files.disk, TORC_DISK_DELETE, 1, 0);
+    gate_await_sync(&gate);
+    carry_out(files.disk, TORC_DISK_WRITE, 2, TORC_DISK_BLOCK);
+    carry_out(files.disk, TORC_DISK_START, 3, TORC_DISK_BLOCK);
+    gate_let_go(&gate);
+    await(files.disk, TORC_DISK_DELETE);
+    submit(files.disk, TORC_DISK_DELETE, 2, 0);
+    files_close(&files); /* waits for it */
+    assert_false(has_file(path, "00000-0000000000000002-0000000000000001.seg"));
+    files_forget(path);
+}
+
+/* A removed file is truncated in steps, unless somebody has opened or linked it. */
+static void a_removal_leaves_other_users_their_data(void **state)
+{
+    (void)state;
+    enum { UNUSED, OPENED, LINKED, BYTES = 4 << 20 };
+    char path[64], name[128], copy[128];
+    struct disk_posix_config config;
+    struct files files;
+    struct stat file;
+    files_folder(path);
+    files_config(&config, path);
+    assert_int_equal(files_open(&files, &config), 0);
+    (void)snprintf(name, sizeof name, "%s/00000-0000000000000001-0000000000000001.seg", path);
+    (void)snprintf(copy, sizeof copy, "%s/copy", path);
+    for (int use = UNUSED; use <= LINKED; use++) {
+        assert_int_equal(mknod(name, S_IFREG | 0600, 0), 0);
+        assert_int_equal(truncate(name, BYTES), 0);
+        assert_true(use != LINKED || link(name, copy) == 0);
+        const int fd = open(name, use == OPENED ? O_RDONLY : O_PATH);
+        carry_out(files.disk, TORC_DISK_DELETE, 1, 0);
+        assert_int_equal(fstat(fd, &file), 0);
+        assert_int_equal(file.st_size < BYTES, use == UNUSED);
+        (void)close(fd);
+    }
+    files_close(&files);
+    files_forget(path);
+}
+
+static void a_spare_gets_zeros_only_beside_short_batches(void **state)
+{
+    (void)state;
+    char path[64];
+    struct disk_posix_config config;
+    struct files files;
+    struct files_faults faults = {0};
+    files_folder(path);
+    files_config(&config, path);
+    config.spare_bytes = FILES_SEGMENT_BYTES;
+    config.faults = &(struct disk_posix_faults){.before = files_before, .context = &faults};
+    assert_int_equal(files_open(&files, &config), 0);
+    carry_out(files.disk, TORC_DISK_START, 1, TORC_DISK_BLOCK);
+    for (uint64_t segment = 1; segment <= 3; segment++) {
+        const bool is_short = segment != 2;
+        for (int i = 0; i < 50; i++)
+            carry_out(files.disk, TORC_DISK_WRITE, segment,
+                is_short ? TORC_DISK_BLOCK : FILES_SEGMENT_BYTES);
+        faults.count[DISK_POSIX_pwrite] = 0;
+        carry_out(files.disk, TORC_DISK_START, segment + 1, TORC_DISK_BLOCK);
+        assert_int_equal(faults.count[DISK_POSIX_pwrite] > 1, is_short); /* one is the head */
+        assert_true(has_file(path, "00000.spare"));
+    }
+    files_close(&files);
+    files_forget(path);
+}
+
+static int refuse_blocks(void *context, enum disk_posix_call call, size_t *bytes)
+{
+    unsigned *direct_opens = context;
+    (void)bytes;
+    *direct_opens += call == DISK_POSIX_open_direct;
+    return call == DISK_POSIX_pread && *direct_opens > 0 ? EINVAL : 0;
+}
+
+static void large_sectors_are_written_through_the_page_cache(void **state)
+{
+    (void)state;
+    char path[64];
+    struct disk_posix_config config;
+    struct files files;
+    unsigned direct_opens = 0;
+    files_folder(path);
+    files_config(&config, path);
+    config.direct = true;
+    config.faults = &(struct disk_posix_faults){.before = refuse_blocks, .context = &direct_opens};
+    assert_int_equal(files_open(&files, &config), 0);
+    assert_non_null(strstr(files.why, "through the page cache"));
+    carry_out(files.disk, TORC_DISK_START, 1, TORC_DISK_BLOCK);
+    carry_out(files.disk, TORC_DISK_WRITE, 1, TORC_DISK_BLOCK);
+    assert_int_equal(direct_opens, 1);
+    files_close(&files);
+    files_forget(path);
+}
+
+struct pinned {
+    struct torc_disk *disk;
+    cpu_set_t opener, worker;
+    unsigned threads,
+        strays; /* of io_uring, for the worker; those on other processors than the opener */
+};
+
+static void count_thread(void *context, const char *task)
+{
+    struct pinned *pinned = context;
+    char path[600], name[32] = "", wanted[32];
+    cpu_set_t cores;
+    (void)snprintf(path, sizeof path, "%s/comm", task);
+    (void)snprintf(wanted, sizeof wanted, "iou-wrk-%d\n", gettid());
+    FILE *file = fopen(path, "r");
+    if (file == NULL)
+        return;
+    if (fgets(name, sizeof name, file) != NULL && strcmp(name, wanted) == 0 &&
+        sched_getaffinity((pid_t)strtol(strrchr(task, '/') + 1, NULL, 10), sizeof cores, &cores) ==
+            0) {
+        pinned->threads++;
+        pinned->strays += !CPU_EQUAL(&cores, &pinned->opener);
+    }
+    (void)fclose(file);
+}
+
+static void *write_as_worker(void *context)
+{
+    struct pinned *pinned = context;
+    (void)sched_setaffinity(0, sizeof pinned->worker, &pinned->worker);
+    carry_out(pinned->disk, TORC_DISK_WRITE, 1, TORC_DISK_BLOCK);
+    files_each("/proc/self/task", count_thread, pinned);
+    disk_leave_thread(pinned->disk, 0);
+    return NULL;
+}
+
+static void the_kernels_threads_stay_off_a_workers_processor(void **state)
+{
+    (void)state;
+    char path[64];
+    struct disk_posix_config config;
+    struct files files;
+    struct pinned pinned = {0};
+    cpu_set_t all;
+    assert_int_equal(sched_getaffinity(0, sizeof all, &all), 0);
+    if (CPU_COUNT(&all) < 2)
+        skip();
+    CPU_SET(sched_getcpu(), &pinned.worker);
+    CPU_XOR(&pinned.opener, &all, &pinned.worker);
+    files_folder(path);
+    files_config(&config, path);
+    assert_int_equal(sched_setaffinity(0, sizeof all, &pinned.opener), 0);
+    assert_int_equal(files_open(&files, &config), 0);
+    assert_int_equal(sched_setaffinity(0, sizeof all, &all), 0);
+    pinned.disk = files.disk;
+    carry_out(files.disk, TORC_DISK_START, 1, TORC_DISK_BLOCK);
+    for (int owners = 0; owners < 2; owners++) {
+        pthread_t thread;
+        assert_int_equal(pthread_create(&thread, NULL, write_as_worker, &pinned), 0);
+        assert_int_equal(pthread_join(thread, NULL), 0);
+    }
+    assert_true(pinned.threads >= 2);
+    assert_int_equal(pinned.strays, 0);
+    files_close(&files);
+    files_forget(path);
+}
+
 TEST_GROUP(disk_spare)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_former_streams_files_are_removed),
+        cmocka_unit_test(writes_go_on_during_a_removal),
+        cmocka_unit_test(a_removal_leaves_other_users_their_data),
+        cmocka_unit_test(a_spare_gets_zeros_only_beside_short_batches),
+        cmocka_unit_test(large_sectors_are_written_through_the_page_cache),
         cmocka_unit_test(a_workers_spare_is_emptied_and_kept),
         cmocka_unit_test(a_spare_that_became_a_segment_is_not_emptied),
     };
     const struct CMUnitTest uring_tests[] = {
+        cmocka_unit_test(the_kernels_threads_stay_off_a_workers_processor),
         cmocka_unit_test(a_spare_becomes_the_next_segment),
         cmocka_unit_test(a_spare_of_a_former_life_is_removed),
     };
