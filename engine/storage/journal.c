@@ -60,6 +60,7 @@ void journal_begin(struct journal *journal, uint64_t next_batch, uint64_t next_s
         journal->segment[i] = (struct journal_segment){
             .segment = segment[i].segment, .first_batch = segment[i].first_batch};
     journal->segments = segments;
+    journal->started = next_segment - 1;
 }
 
 /* ---- records ---- */
@@ -235,14 +236,22 @@ uint64_t journal_group_commit(struct journal *journal, uint64_t now_ns)
     return again_ns;
 }
 
+static bool journal_is_crowded(const struct journal *journal)
+{
+    return journal->segments > JOURNAL_SEGMENTS_MAX - JOURNAL_SEGMENTS_LEFT;
+}
+
 /* Removes the newest segment, which has no batch that counts. While another removal is under way,
  * it stays in the list, so that it goes in its turn. */
 static void journal_drop_newest(struct journal *journal)
 {
     const uint64_t segment = journal->segment[journal->segments - 1].segment;
+    /* A torn batch may be what a disk left of a synced one. Until a DOUBT is synced, only this
+     * segment tells the next start about it, and a closed log never gets a DOUBT. */
+    if (segment == journal->torn && !journal_is_crowded(journal))
+        return;
     const bool goes = journal->unremoved == 0 && disk_writer_remove(journal->writer, segment);
-    if (goes || segment > journal->started ||
-        journal->segments > JOURNAL_SEGMENTS_MAX - JOURNAL_SEGMENTS_LEFT)
+    if (goes || segment > journal->started || journal_is_crowded(journal))
         journal->segments--;
 }
 

@@ -141,7 +141,7 @@ bool journal_record_is_known(uint16_t kind, const void *body, uint32_t bytes);
 #define JOURNAL_SEGMENTS_MAX    4096u
 #define JOURNAL_BUDGET_MIN      8u         /* segments that a stream may take, at least */
 #define JOURNAL_BUDGET_MAX      2048u      /* and at most, unless its data needs more */
-#define JOURNAL_BUDGET_AUTO     UINT64_MAX /* as stream_bytes: compact at twice the live size */
+#define JOURNAL_BUDGET_AUTO     UINT64_MAX /* as stream_bytes: compact at twice the data's size */
 #define JOURNAL_GROUP_COMMIT_NS 5000000u   /* a batch waits no longer than this for more entries */
 #define JOURNAL_CONFIRM_NS      50000000u /* without entries, until an empty batch confirms the last */
 #define JOURNAL_SEGMENTS_LEFT   8u        /* of the maximum, reserved for snapshots */
@@ -227,16 +227,19 @@ struct journal {
     uint32_t segments;
     uint32_t pinned_at, pinned; /* index of the first pinned segment, and number of them */
     /* space: see journal_clean.c */
-    uint64_t live;       /* total size of the newest snapshots */
-    uint64_t largest;    /* size of the largest one */
-    uint64_t fresh;      /* bytes of other records written; at start a high number */
+    uint64_t live;    /* total size of the newest snapshots */
+    uint64_t largest; /* size of the largest one */
+    uint64_t data;  /* what snapshots of all vnodes would take now, as their services estimate it */
+    uint64_t fresh; /* bytes of other records written; at start a high number */
     uint64_t free_bytes; /* free bytes of the disk for more segments; UINT64_MAX: enough */
     uint64_t started;    /* the newest segment that the disk has made */
-    uint64_t unremoved;  /* a segment whose removal failed, and is to be tried again; 0: none */
-    uint32_t refusals;   /* of that removal */
-    uint32_t stuck;      /* checks for which space was missing and no snapshot could free any */
-    bool cleans;         /* a vnode gets a new snapshot so that segments can be removed */
-    uint64_t renew;      /* vnodes with data in batches before this one get new snapshots */
+    uint64_t
+        torn; /* the newest segment at the start, if the stream ended in a torn batch; else 0 */
+    uint64_t unremoved; /* a segment whose removal failed, and is to be tried again; 0: none */
+    uint32_t refusals;  /* of that removal */
+    uint32_t stuck;     /* checks for which space was missing and no snapshot could free any */
+    bool cleans;        /* a vnode gets a new snapshot so that segments can be removed */
+    uint64_t renew;     /* vnodes with data in batches before this one get new snapshots */
     /* group commit: see journal_group_commit */
     uint64_t records;                 /* of vnodes, since the start */
     uint32_t entries, entries_before; /* in the open batch, and in the last one */

@@ -12,6 +12,10 @@
 #include "engine/base/assert.h"
 #include "engine/storage/journal.h"
 
+#define JOURNAL_ROUND_ROOM                                                                         \
+    3u /* free bytes per byte of data, to give every vnode a new snapshot                          \
+        */
+
 /* ---- snapshots ---- */
 
 void journal_snapshot_begins(struct journal *journal, uint32_t vnode)
@@ -85,13 +89,30 @@ uint64_t journal_bytes(const struct journal *journal)
     return (journal->segments - journal->pinned) * journal->config.writer.segment_bytes;
 }
 
+/*
+ * J2. Returns the size at which a stream without a configured budget is compacted: twice its newest
+ * snapshots, and more if the data has grown since. An entry that added a key is no garbage, so a
+ * fill needs no compaction.
+ *
+ * After a fill, however, all vnodes need the oldest segment, and nothing is freed until each has a
+ * new snapshot. That takes more space than usual. So the growth is allowed only a third of garbage,
+ * and counts only while the disk has room for those snapshots and for what clients add meanwhile.
+ */
+static uint64_t journal_threshold(const struct journal *journal)
+{
+    const uint64_t growth = journal->data > journal->live ? journal->data - journal->live : 0;
+    const bool has_room = journal->free_bytes / JOURNAL_ROUND_ROOM > journal->data;
+    return 2 * (journal->live + journal->config.writer.segment_bytes) +
+           (has_room ? growth + growth / 3 : 0);
+}
+
 /* J2. Half of the table of segments is left for a stream that outgrows its budget. */
 static uint64_t journal_budget(const struct journal *journal)
 {
     const uint64_t segment = journal->config.writer.segment_bytes;
     uint64_t budget = journal->config.stream_bytes;
     if (budget == JOURNAL_BUDGET_AUTO)
-        budget = 4 * (journal->live + segment) * journal->config.snapshots;
+        budget = 2 * journal_threshold(journal) * journal->config.snapshots;
     if (budget < JOURNAL_BUDGET_MIN * segment)
         return JOURNAL_BUDGET_MIN * segment;
     return budget < JOURNAL_BUDGET_MAX * segment ? budget : JOURNAL_BUDGET_MAX * segment;
@@ -320,7 +341,8 @@ void journal_tidy(struct journal *journal)
     const uint32_t first = journal_first(journal);
     const bool goes =
         first + 1 < journal->segments && needed >= journal->segment[first + 1].first_batch;
-    journal->stuck = goes || journal->cleans || !journal_short(journal) ? 0 : journal->stuck + 1;
+    const bool space_comes = goes || journal->cleans || journal->writer->removing;
+    journal->stuck = space_comes || !journal_short(journal) ? 0 : journal->stuck + 1;
     /* No later segment goes first: recovery would take the hole between them for damage. */
     if (journal->unremoved != 0) {
         if (disk_writer_remove(journal->writer, journal->unremoved))

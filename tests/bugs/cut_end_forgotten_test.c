@@ -69,6 +69,32 @@ static void assert_torn_after_one_batch(struct world *world)
         assert_int_equal(world_node(world, 1)->shared.kept[partition].suspect, WIRE_KEPT_TORN);
 }
 
+/* A segment whose first batch is torn has nothing that counts. Still it must outlast the start,
+ * since the power may fail again before the DOUBT is synced. */
+static void it_is_known_of_a_segments_first_batch(void **state)
+{
+    (void)state;
+    struct hand hand;
+    struct world *world = durable_small(1, &hand, 3);
+    durable_down_and_up(world, 3);
+    durable_whole(world);
+    for (unsigned id = 1; id <= 3; id++)
+        world_kill(world, id);
+    scar_shorten(world, 1, TORC_DISK_STREAM_WORKER, 0, DISK_SIM_ZEROED);
+    scar_tear(world, 1);
+    for (unsigned starts = 0; starts < 3; starts++) {
+        world_start(world, 1);
+        assert_int_equal(suspect_of(world, 1), WIRE_KEPT_TORN);
+        for (uint64_t ns = 0; journal_of(world, 1)->writer->batches == 0; ns += US) {
+            assert_true(ns < 100 * MS);
+            world_run(world, US);
+        }
+        world_kill(world, 1);
+        scar_shorten(world, 1, TORC_DISK_STREAM_WORKER, 0, DISK_SIM_ZEROED);
+    }
+    world_destroy(world);
+}
+
 /* A disk that has only its reserve left takes no entries, but snapshots, which hide the end. */
 static void it_is_known_on_a_nearly_full_disk(void **state)
 {
@@ -145,6 +171,7 @@ TEST_GROUP(cut_end_forgotten)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(it_is_known_after_another_crash),
+        cmocka_unit_test(it_is_known_of_a_segments_first_batch),
         cmocka_unit_test(it_is_known_on_a_nearly_full_disk),
         cmocka_unit_test(it_is_known_of_a_closed_log),
         cmocka_unit_test(it_counts_no_more_once_the_chain_has_resumed),

@@ -33,10 +33,12 @@ struct shape {
     unsigned in_flight;
     unsigned times; /* that the clients write the data */
     bool overruns;  /* the first attempt at each snapshot fails */
+    uint64_t removal_ns;
 };
 
 struct outcome {
     uint64_t longest; /* bytes written during one small put */
+    uint64_t longest_ns;
     uint64_t peak;    /* bytes of the batches in all segments */
     uint64_t written; /* bytes */
     uint64_t snapshots, paced, overruns;
@@ -78,8 +80,9 @@ static struct world *one_node(const struct shape *shape)
         world->node[1].config.disk.buffers = shape->buffers;
     world_start(world, 1);
     durable_whole(world);
-    disk_sim_faults(
-        world_disk(world, 1), &(struct disk_sim_faults){.delay_ns = MS / 10, .rate = RATE});
+    disk_sim_faults(world_disk(world, 1),
+        &(struct disk_sim_faults){
+            .delay_ns = MS / 10, .rate = RATE, .removal_ns = shape->removal_ns});
     return world;
 }
 
@@ -109,11 +112,13 @@ static struct outcome run(struct shape shape)
             kv_frozen_break(store_kv(set), 0);
             outcome.overruns++;
         }
-        const uint64_t before = disk_sim_counters(disk)->bytes;
+        const uint64_t before = disk_sim_counters(disk)->bytes, sent_ns = world_now_ns(world);
         hand_send(&hand, 0, 0, WIRE_OP_PUT, ++hand.number, key, "v", 0);
         const struct hand_reply reply = hand_wait(&hand, hand.number, 5000 * MS);
         assert_true(reply.came);
         assert_int_equal(reply.status, TORC_STATUS_OK);
+        if (world_now_ns(world) - sent_ns > outcome.longest_ns)
+            outcome.longest_ns = world_now_ns(world) - sent_ns;
         outcome.written = disk_sim_counters(disk)->bytes;
         if (outcome.written - before > outcome.longest)
             outcome.longest = outcome.written - before;
@@ -146,6 +151,20 @@ static void no_put_waits_for_a_round_of_snapshots(void **state)
         .times = 3});
     assert_true(outcome.snapshots >= 64);
     assert_in_range(outcome.longest, 1, 3 * MIB / 2);
+}
+
+/* The disk could write 5 MB during each removal. */
+static void no_put_waits_for_a_removal(void **state)
+{
+    (void)state;
+    const struct outcome outcome = run((struct shape){.partitions = 8,
+        .data_bytes = 4 * MIB,
+        .log_bytes = 9 * MIB,
+        .in_flight = 8,
+        .times = 6,
+        .removal_ns = 100 * MS});
+    assert_true(outcome.snapshots >= 8);
+    assert_in_range(outcome.longest_ns, 1, 40 * MS);
 }
 
 /* On a saturated disk, each snapshot begins before the previous one is synced. */
@@ -199,6 +218,31 @@ static void an_automatic_budget_writes_each_byte_about_twice(void **state)
     assert_in_range(outcome.written, 1, 64 * MIB * 5 / 2);
 }
 
+/* Among so many keys, the clients hardly write one twice. */
+static void neither_a_fill_nor_the_next_start_compacts(void **state)
+{
+    (void)state;
+    const struct shape shape = {
+        .partitions = 8, .data_bytes = 32 * MIB, .log_bytes = JOURNAL_BUDGET_AUTO};
+    struct world *world = one_node(&shape);
+    const uint64_t before = WORLD_COUNTER(world, 1, disk_snapshots);
+    struct load *load = load_create(world, &(struct load_config){.clients = 1,
+                                               .keys = 100000,
+                                               .operations = 3000,
+                                               .in_flight = 16,
+                                               .value_bytes = VALUE_BYTES,
+                                               .only_puts = true,
+                                               .deadline_ns = 5000 * MS});
+    assert_true(load_run(load, 5000 * MS));
+    assert_true(
+        world_node(world, 1)->worker[0]->vnodes.disk->journal->segments > JOURNAL_BUDGET_MIN);
+    assert_int_equal(WORLD_COUNTER(world, 1, disk_snapshots), before);
+    durable_down_and_up(world, 1);
+    assert_int_equal(WORLD_COUNTER(world, 1, disk_snapshots), 0);
+    load_destroy(load);
+    world_destroy(world);
+}
+
 /* Old values may take only an eighth of the store, which is less than the clients replace. */
 static void a_snapshot_ends_although_its_partition_changes_fast(void **state)
 {
@@ -240,6 +284,8 @@ TEST_GROUP(compaction)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_put_waits_for_a_round_of_snapshots),
+        cmocka_unit_test(no_put_waits_for_a_removal),
+        cmocka_unit_test(neither_a_fill_nor_the_next_start_compacts),
         cmocka_unit_test(a_request_for_snapshots_ends_while_compaction_continues),
         cmocka_unit_test(the_log_stays_bounded_on_a_saturated_disk),
         cmocka_unit_test(an_automatic_budget_writes_each_byte_about_twice),

@@ -567,6 +567,7 @@ static void end_all(struct node *node, const struct recovery_stream *stream)
         const struct recovery_stream *own = &stream[TORC_DISK_STREAM_WORKER + i];
         const struct restore_stream *found = &restore->stream[TORC_DISK_STREAM_WORKER + i];
         disk->journal->life = restore->life;
+        disk->journal->torn = found->torn ? found->next_segment - 1 : 0;
         if (own->segments > 0)
             journal_begin(
                 disk->journal, found->next_batch, found->next_segment, own->segment, own->segments);

@@ -271,6 +271,18 @@ static void written_places(struct vnode_set *set)
 
 /* ---- the disk itself ---- */
 
+/* Tells the journal how much data its vnodes have, if its budget follows that (rule J2). */
+static void written_measure(const struct vnode_set *set)
+{
+    struct journal *journal = set->disk->journal;
+    if (journal->config.stream_bytes != JOURNAL_BUDGET_AUTO)
+        return;
+    journal->data = 0;
+    for (uint32_t i = 0; i < set->chains.vnodes; i++)
+        if (written_counts(set, i))
+            journal->data += vnode_usage(set, i).bytes;
+}
+
 void vnode_disk_write(struct vnode_set *set, uint64_t *wake_ns)
 {
     struct vnode_disk *disk = set->disk;
@@ -282,13 +294,16 @@ void vnode_disk_write(struct vnode_set *set, uint64_t *wake_ns)
         if (disk->retry_ns < *wake_ns)
             *wake_ns = disk->retry_ns;
     }
+    const bool tidies = set->chains.now_ns >= disk->tidy_ns;
+    if (tidies) /* first, or a node would compact its log at each start */
+        written_measure(set);
     if (written_is_behind(set))
         written_entries(set);
     const bool was_saving = disk->is_saving;
     vnode_save_step(set);
     if (TORC_UNLIKELY(was_saving) && written_is_behind(set))
         written_entries(set); /* those that waited for this step */
-    if (set->chains.now_ns >= disk->tidy_ns) {
+    if (tidies) {
         disk->tidy_ns = set->chains.now_ns + WRITTEN_TIDY_NS;
         journal_tidy(disk->journal);
         written_places(set);

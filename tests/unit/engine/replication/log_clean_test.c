@@ -183,6 +183,36 @@ static void an_automatic_budget_follows_the_data(void **state)
     }
 }
 
+/* Clients add so many bytes of new keys. */
+static void clean_grow(struct clean *clean, uint32_t bytes)
+{
+    for (uint32_t added = 0; added < bytes; added += CLEAN_VNODES * CLEAN_ENTRY) {
+        clean->size += CLEAN_ENTRY;
+        clean->journal->data = (uint64_t)clean->size * CLEAN_VNODES;
+        clean_write(clean, CLEAN_VNODES * CLEAN_ENTRY);
+    }
+}
+
+/* The second disk has the least space that the manual allows. */
+static void a_fill_is_compacted_only_if_its_disk_is_small(void **state)
+{
+    (void)state;
+    const uint32_t data = 32 * CLEAN_SEGMENT;
+    for (int is_small = 0; is_small < 2; is_small++) {
+        struct clean clean;
+        clean_begin(&clean, 0, CLEAN_SEGMENT, 1);
+        clean.journal->config.stream_bytes = JOURNAL_BUDGET_AUTO;
+        clean.disk = is_small ? 2 * data + 3 * CLEAN_SEGMENT : 5 * data;
+        clean_fill(&clean);
+        clean_grow(&clean, data);
+        assert_int_equal(clean.saved > 0, is_small);
+        clean_write(&clean, 2 * (uint64_t)data);
+        assert_in_range(clean.max, data, is_small ? clean.disk : data / 10 * 26);
+        assert_false(journal_no_space(clean.journal));
+        free(clean.memory);
+    }
+}
+
 /* The budget is far more than the table of segments can hold. */
 static void a_huge_budget_leaves_segments_to_spare(void **state)
 {
@@ -260,6 +290,7 @@ TEST_GROUP(log_clean)
         cmocka_unit_test(nothing_is_written_where_nobody_writes),
         cmocka_unit_test(what_makes_room_is_in_proportion),
         cmocka_unit_test(an_automatic_budget_follows_the_data),
+        cmocka_unit_test(a_fill_is_compacted_only_if_its_disk_is_small),
         cmocka_unit_test(a_huge_budget_leaves_segments_to_spare),
         cmocka_unit_test(as_many_snapshots_stay_as_are_wanted),
         cmocka_unit_test(a_disk_with_less_keeps_a_reserve),
