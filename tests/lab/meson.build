@@ -112,6 +112,16 @@ foreach part : ['ipv4', 'ipv6', 'nat']
   test('lab-addresses-' + part, files('lab_addresses'), args: part, env: lab_env, depends: [torcd, torc],
     suite: ['cluster', 'lab'], timeout: 300)
 endforeach
+fuse = dependency('fuse3', required: false, include_type: 'system')
+if fuse.found()
+  power_programs = [
+    executable('volatile-disk', 'volatile_disk.c', c_args: '-D_GNU_SOURCE', include_directories: [include, root], dependencies: fuse),
+    executable('values', '../../bench/values.c', c_args: '-D_GNU_SOURCE', include_directories: root, dependencies: libtorc_dep)]
+  foreach part : ['posix', 'uring', 'cluster', 'ignore-files', 'ignore-directories']
+    test('lab-power-' + part, own_net, args: [files('lab_power'), part], env: lab_env, depends: [torcd, torc, power_programs],
+      suite: ['cluster', 'lab'], timeout: 300)
+  endforeach
+endif
 # Every combination of driver, protection and durability. The rows of DPDK are in tests/nic.
 lab_matrix = files('lab_matrix')
 test('lab-matrix-socket', lab_matrix, args: 'socket', env: lab_env, depends: [torcd, torc],
