@@ -15,6 +15,12 @@ struct olog_id olog_id(uint64_t number, uint64_t stamp)
     return (struct olog_id){htobe64(number), htobe64(stamp)};
 }
 
+uint64_t olog_next_stamp(struct olog_id before, uint64_t nonce)
+{
+    const uint64_t word[] = {before.number, before.stamp, nonce};
+    return XXH3_64bits(word, sizeof word) | 1;
+}
+
 static struct olog_id id_of(struct torc_bytes id)
 {
     struct olog_id read = {0};

@@ -62,6 +62,9 @@ struct olog_id olog_id(uint64_t number, uint64_t stamp);
 uint64_t olog_id_number(struct torc_bytes id);
 uint64_t olog_id_stamp(struct torc_bytes id);
 
+/* Returns the stamp that the nodes give a batch with this nonce, directly behind that id. */
+uint64_t olog_next_stamp(struct olog_id before, uint64_t nonce);
+
 /* Writes an entry, and returns its end. */
 uint8_t *olog_entry_write(uint8_t *to, struct torc_bytes data);
 

@@ -10,11 +10,13 @@
 static void for_each_request(
     struct torc_log *log, void (*visit)(struct torc_log *, struct olog_request *))
 {
-    struct olog_request *const single[] = {&log->writer.request, &log->reader.request,
-        &log->reader.wait, &log->loader.request, &log->saver.request, &log->saver.note,
-        &log->trimmer.request, &log->pin.request, &log->clock.request, NULL};
+    struct olog_request *const single[] = {&log->reader.request, &log->reader.wait,
+        &log->loader.request, &log->saver.request, &log->saver.note, &log->trimmer.request,
+        &log->pin.request, &log->clock.request, NULL};
     for (size_t i = 0; single[i] != NULL; i++)
         visit(log, single[i]);
+    for (size_t i = 0; i < OLOG_PIPELINE; i++)
+        visit(log, &log->writer.pipeline[i]);
     for (size_t i = 0; i < OLOG_WINDOW; i++) {
         visit(log, &log->loader.fetch[i].request);
         visit(log, &log->pieces.transfer[i].request);
@@ -62,7 +64,7 @@ int olog_open(
         .options = *options,
         .attempt_ns = ATTEMPT_NS,
         .nonce = host->random,
-        .writer.request.settles = true,
+        .writer.request = made->writer.pipeline,
         .loader.width = OLOG_WINDOW,
         .pieces.width = OLOG_WINDOW,
         .saver.note.is_optional = true,
@@ -86,6 +88,8 @@ int olog_open(
     if (options->after.position != 0 || options->load == NULL)
         made->reader.phase = OLOG_FOLLOWING;
     for_each_request(made, adopt_request);
+    for (size_t i = 0; i < OLOG_PIPELINE; i++)
+        made->writer.pipeline[i].settles = true;
     *host->wake_ns = 0;
     *log = made;
     return 0;

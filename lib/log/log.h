@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Ordered logs over a client core, without I/O. docs/internals/log.md has the rules L1 to L16.
+ * Ordered logs over a client core, without I/O. docs/internals/log.md has the rules L1 to L17.
  * Names begin with olog, since the engine has logs of its own.
  *
  *   log.c      a handle and its steps      writer.c       appends
@@ -33,8 +33,13 @@ struct olog_call {
     void *context;
 };
 
+#define OLOG_PIPELINE 4u /* batches of a writer in flight, at most */
+
 struct olog_writer {
-    struct olog_request request;
+    struct olog_request pipeline[OLOG_PIPELINE]; /* a ring */
+    struct olog_request *request;                /* in that ring: the one for `unwritten` */
+    uint32_t followers; /* batches behind `unwritten` that were sent, with the next requests */
+    uint32_t caution;   /* so many batches must be written smoothly before any gets followers */
     enum { OLOG_LOOKING, OLOG_APPENDING, OLOG_SEARCHING } phase;
     struct olog_anchor anchor;        /* the newest batch that the writer knows */
     struct olog_queued *first, *last; /* batches whose callbacks are to come */

@@ -208,8 +208,8 @@ void olog_reader_send(struct torc_log *log)
         return;
     const bool hurries = reader->pace == OLOG_BEHIND || reader->first != NULL ||
                          reader->whole < writer->anchor.number;
-    if (!hurries && writer->request.is_sent && writer->request.failed_ns == 0 &&
-        !olog_is_due(log, writer->request.sent_ns + APPEND_NS))
+    if (!hurries && writer->request->is_sent && writer->request->failed_ns == 0 &&
+        !olog_is_due(log, writer->request->sent_ns + APPEND_NS))
         return;
     if (hurries || (reader->pace == OLOG_POLLING && olog_is_due(log, reader->poll_ns))) {
         advance_syncs(reader, UNASKED, ASKED);

@@ -130,8 +130,11 @@ static void answered(void *context, const struct torc_acted *acted)
 {
     struct olog_request *request = context;
     struct torc_log *log = request->log;
-    if (acted->status == TORC_STATUS_MISMATCH && acted->refused == 0 &&
-        request->anchor.stamp != 0) {
+    const bool lacks_anchor =
+        acted->status == TORC_STATUS_MISMATCH && acted->refused == 0 && request->anchor.stamp != 0;
+    if (lacks_anchor && request->guesses) {
+        finish(request, OLOG_AGAIN, TORC_STATUS_BUSY);
+    } else if (lacks_anchor) {
         const struct torc_action first = olog_on_stream(log, TORC_DO_RANGE, TORC_NO_VALUES);
         submit(request, &first, 1, diagnosed);
     } else if (acted->outcome == TORC_REFUSED) {

@@ -29,6 +29,7 @@ struct olog_request {
     bool has_part_per_key; /* as in client_list_call */
     bool is_optional;      /* no failure of it ends the handle */
     bool is_dry_run;
+    bool guesses; /* its anchor is a batch in flight. If the log lacks that, the answer is AGAIN */
     uint64_t patience_ns; /* shortens each attempt to this; 0: it does not */
     enum olog_answer answer;
     enum torc_status status;

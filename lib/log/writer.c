@@ -1,10 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Appends. One batch is in flight, while the next ones fill (L2).
+ * Appends. While one batch is in flight, the next one fills (L2).
  *
  *   LOOKING     reads the log's last batch, which becomes the anchor
  *   APPENDING   sends the first unwritten batch
  *   SEARCHING   reads on from the anchor, since the cluster has forgotten that batch's outcome (L3)
+ *
+ * A batch that is complete does not wait for the answer to the one before it. It leaves as a
+ * *follower*, which expects the id that its predecessor gets if no other writer comes between
+ * (L17). Answers are taken in order, so the phases above concern only the first unwritten batch. If
+ * that one is not in the log, none of its followers can be, and they are sent again.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -12,8 +17,9 @@
 #include "engine/base/assert.h"
 #include "lib/log/log.h"
 
-#define BATCH_BYTES 65536u /* unless it has only one entry */
-#define QUEUE_BYTES (4u << 20)
+#define BATCH_BYTES     65536u /* unless it has only one entry */
+#define QUEUE_BYTES     (4u << 20)
+#define CAUTION_BATCHES 8u /* go one by one after a sign that followers would be sent in vain */
 
 static_assert(BATCH_BYTES <= 1u << OLOG_INDEX_BITS, "each entry of a batch has a position");
 
@@ -172,39 +178,54 @@ const struct olog_call *olog_writer_recognize(struct torc_log *log, const struct
 
 /* ---- requests ---- */
 
+/* Returns the request of the batch that is so many places behind the first unwritten one. */
+static struct olog_request *request_at(struct olog_writer *writer, uint32_t places)
+{
+    return &writer->pipeline[(writer->request - writer->pipeline + places) % OLOG_PIPELINE];
+}
+
+/* Call once the first unwritten batch is given up or is to be sent again. Its followers have their
+ * answers by then. */
+static void drop_followers(struct olog_writer *writer)
+{
+    struct olog_queued *batch = writer->unwritten;
+    for (uint32_t i = 1; i <= writer->followers; i++, batch = batch->next) {
+        const enum olog_answer answer = olog_take(request_at(writer, i));
+        TORC_ASSERT(answer != OLOG_NONE);
+        batch->next->may_exist =
+            batch->may_exist && (answer == OLOG_DONE || answer == OLOG_UNKNOWN);
+    }
+    writer->followers = 0;
+}
+
 static void fail(struct torc_log *log, enum torc_status status)
 {
+    TORC_ASSERT(log->writer.followers == 0);
     log->writer.unwritten->failure = status;
     log->writer.is_full = log->autosave.is_forced = status == TORC_STATUS_FULL;
     log->reader.pace = OLOG_BEHIND;
     log->has_news = true;
 }
 
-static void send_batch(struct torc_log *log, struct olog_queued *batch)
+static bool is_fenced(const struct olog_queued *batch)
 {
-    struct olog_writer *writer = &log->writer;
-    const struct olog_reader *reader = &log->reader;
-    const struct olog_anchor applied = olog_anchor_at(reader->at);
-    const bool is_fenced = batch->flags != 0;
-    if (is_fenced && batch->foreign != reader->foreign) { /* L8 */
-        fail(log, TORC_STATUS_CHANGED);
-        return;
-    }
-    /* The reader must first confirm `after` or its checkpoint; for L8, all that the writer knows.
-     */
-    if (reader->whole < applied.number || (is_fenced && reader->whole < writer->anchor.number))
-        return;
-    if (applied.number > writer->anchor.number || is_fenced)
-        writer->anchor = applied;
+    return batch->flags != 0;
+}
+
+static void send_batch(struct torc_log *log, struct olog_queued *batch,
+    struct olog_request *request, struct olog_anchor anchor)
+{
+    const struct olog_writer *writer = &log->writer;
+    request->guesses = batch != writer->unwritten;
     batch->nonce = olog_draw_nonce(log);
     batch->may_exist = true;
     *(struct olog_header *)batch->value.data = (struct olog_header){
         .format = OLOG_FORMAT, .nonce = batch->nonce, .time_ms = olog_clock_ms(log)};
-    const struct olog_id end = olog_id(writer->anchor.number, writer->anchor.stamp);
+    const struct olog_id end = olog_id(anchor.number, anchor.stamp);
     struct torc_action action[4];
     struct olog_note note;
     size_t count = 0;
-    if (is_fenced || writer->anchor.number == 0)
+    if (is_fenced(batch) || anchor.number == 0)
         action[++count] = olog_expect_end(log, &end);
     if (!writer->has_written && log->options.load != NULL) { /* L11 */
         note = olog_checkpoints_note(log);
@@ -214,24 +235,89 @@ static void send_batch(struct torc_log *log, struct olog_queued *batch)
     action[++count] = olog_on_stream(log, TORC_DO_APPEND, TORC_CHAINED | TORC_MUST);
     action[count].name = (struct torc_bytes){&batch->nonce, sizeof batch->nonce};
     action[count].value = (struct torc_bytes){batch->value.data, batch->value.bytes};
-    olog_ask(&writer->request, writer->anchor, action, count);
+    olog_ask(request, anchor, action, count);
+}
+
+static void send_first(struct torc_log *log, struct olog_queued *batch)
+{
+    struct olog_writer *writer = &log->writer;
+    const struct olog_reader *reader = &log->reader;
+    const struct olog_anchor applied = olog_anchor_at(reader->at);
+    TORC_ASSERT(writer->followers == 0);
+    if (is_fenced(batch) && batch->foreign != reader->foreign) { /* L8 */
+        fail(log, TORC_STATUS_CHANGED);
+        return;
+    }
+    /* The reader must first confirm `after` or its checkpoint; for L8, all that the writer knows.
+     */
+    if (reader->whole < applied.number ||
+        (is_fenced(batch) && reader->whole < writer->anchor.number))
+        return;
+    if (applied.number > writer->anchor.number || is_fenced(batch))
+        writer->anchor = applied;
+    send_batch(log, batch, writer->request, writer->anchor);
+}
+
+/* The last batch waits, since it may still get entries. A fenced one may follow only if the reader
+ * has applied all that precedes the batches in flight (L8). */
+static bool may_follow(const struct torc_log *log, const struct olog_queued *batch)
+{
+    const struct olog_reader *reader = &log->reader;
+    const struct olog_anchor base = log->writer.request->anchor;
+    if (batch == NULL || batch->next == NULL || batch->number != 0)
+        return false;
+    return !is_fenced(batch) || (batch->foreign == reader->foreign &&
+                                    reader->whole == base.number && reader->at.stamp == base.stamp);
+}
+
+/* L17 */
+static void send_followers(struct torc_log *log)
+{
+    struct olog_writer *writer = &log->writer;
+    struct olog_queued *before = writer->unwritten;
+    for (uint32_t i = 1; i < OLOG_PIPELINE; i++, before = before->next) {
+        if (i <= writer->followers)
+            continue;
+        if (!may_follow(log, before->next))
+            return;
+        const struct olog_anchor base = request_at(writer, i - 1)->anchor;
+        const struct olog_anchor guess = {
+            base.number + 1, olog_next_stamp(olog_id(base.number, base.stamp), before->nonce)};
+        struct olog_request *request = request_at(writer, i);
+        request->failed_ns = 0;
+        writer->followers++;
+        olog_clock_send(log);
+        send_batch(log, before->next, request, guess);
+    }
+}
+
+/* Sends the request that the phase calls for. */
+static void send_next(struct torc_log *log, struct olog_queued *batch)
+{
+    struct olog_writer *writer = &log->writer;
+    writer->request->guesses = false;
+    olog_clock_send(log);
+    if (writer->phase == OLOG_LOOKING)
+        olog_ask_last(writer->request);
+    else if (writer->phase == OLOG_SEARCHING)
+        olog_ask_batches(writer->request, writer->anchor, writer->anchor.number + 1);
+    else if (batch->number != 0) /* the reader saw it, but the log has lost it */
+        olog_end(log, TORC_STATUS_MISMATCH);
+    else if (log->clock.was_asked)
+        send_first(log, batch);
 }
 
 void olog_writer_send(struct torc_log *log)
 {
     struct olog_writer *writer = &log->writer;
     struct olog_queued *batch = writer->unwritten;
-    if (batch == NULL || batch->failure != TORC_STATUS_OK || !olog_is_ready(&writer->request))
+    if (batch == NULL || batch->failure != TORC_STATUS_OK)
         return;
-    olog_clock_send(log);
-    if (writer->phase == OLOG_LOOKING)
-        olog_ask_last(&writer->request);
-    else if (writer->phase == OLOG_SEARCHING)
-        olog_ask_batches(&writer->request, writer->anchor, writer->anchor.number + 1);
-    else if (batch->number != 0) /* the reader saw it, but the log has lost it */
-        olog_end(log, TORC_STATUS_MISMATCH);
-    else if (log->clock.was_asked)
-        send_batch(log, batch);
+    if (olog_is_ready(writer->request))
+        send_next(log, batch);
+    if (writer->phase == OLOG_APPENDING && writer->request->is_sent && writer->has_written &&
+        writer->caution == 0)
+        send_followers(log);
 }
 
 /* ---- answers ---- */
@@ -256,14 +342,38 @@ static void note_written(struct torc_log *log, uint64_t number, uint64_t stamp)
     writer->phase = OLOG_APPENDING;
     writer->anchor = (struct olog_anchor){number, stamp};
     if (log->options.apply != NULL)
-        olog_reader_offer(log, &batch, writer->request.anchor);
+        olog_reader_offer(log, &batch, writer->request->anchor);
+    if (writer->followers > 0) {
+        writer->followers--;
+        writer->request = request_at(writer, 1);
+    }
+}
+
+/* Followers are refused if another writer comes between, or if they overtake a longer batch or a
+ * lost packet. On a slow link, they would bring each other close to their deadlines. */
+static void adjust_caution(struct torc_log *log, enum olog_answer answer)
+{
+    struct olog_writer *writer = &log->writer;
+    const struct olog_request *request = writer->request;
+    const bool is_smooth =
+        answer == OLOG_DONE && olog_id_number(request->done.value) == request->anchor.number + 1 &&
+        olog_now_ns(log) - request->sent_ns < log->attempt_ns / OLOG_PIPELINE / 2;
+    writer->caution = is_smooth ? writer->caution - (writer->caution > 0) : CAUTION_BATCHES;
+}
+
+static bool has_follower_with(struct olog_writer *writer, enum olog_answer answer)
+{
+    for (uint32_t i = 1; i <= writer->followers; i++)
+        if (request_at(writer, i)->answer == answer)
+            return true;
+    return false;
 }
 
 static void looked(struct torc_log *log)
 {
     struct olog_writer *writer = &log->writer;
     struct olog_batch last = {0};
-    if (!olog_take_batch(&writer->request, &last) && writer->request.done.version != 0)
+    if (!olog_take_batch(writer->request, &last) && writer->request->done.version != 0)
         olog_end(log, TORC_STATUS_DAMAGED); /* a trim leaves a batch */
     if (last.number < writer->anchor.number)
         olog_end(log, TORC_STATUS_MISMATCH);
@@ -274,11 +384,17 @@ static void looked(struct torc_log *log)
 static void appended(struct torc_log *log, enum olog_answer answer)
 {
     struct olog_writer *writer = &log->writer;
-    const enum torc_status status = writer->request.status;
+    const enum torc_status status = writer->request->status;
     writer->unwritten->may_exist = answer == OLOG_DONE || answer == OLOG_UNKNOWN;
+    adjust_caution(log, answer);
+    if (!writer->unwritten->may_exist)
+        drop_followers(writer);
     if (answer == OLOG_DONE)
-        note_written(log, olog_id_number(writer->request.done.value),
-            olog_id_stamp(writer->request.done.value));
+        note_written(log, olog_id_number(writer->request->done.value),
+            olog_id_stamp(writer->request->done.value));
+    else if (has_follower_with(writer, OLOG_DONE)) /* which proves that the guess was right */
+        note_written(
+            log, request_at(writer, 1)->anchor.number, request_at(writer, 1)->anchor.stamp);
     else if (answer == OLOG_UNKNOWN)
         writer->phase = OLOG_SEARCHING;
     else if (answer == OLOG_TRIMMED ||
@@ -294,7 +410,7 @@ static void searched(struct torc_log *log, enum olog_answer answer)
     struct olog_queued *own = writer->unwritten;
     bool has_gap = answer == OLOG_TRIMMED;
     for (struct olog_batch batch;
-         answer == OLOG_DONE && olog_take_batch(&writer->request, &batch);) {
+         answer == OLOG_DONE && olog_take_batch(writer->request, &batch);) {
         if (batch.nonce == own->nonce) {
             note_written(log, batch.number, batch.stamp);
             return;
@@ -306,26 +422,35 @@ static void searched(struct torc_log *log, enum olog_answer answer)
         note_written(log, own->number, own->stamp);
     } else if (has_gap) {
         writer->phase = OLOG_LOOKING;
+        drop_followers(writer);
         fail(log, TORC_STATUS_TOO_OLD);
-    } else if (!writer->request.done.more && log->status == TORC_STATUS_OK) {
+    } else if (!writer->request->done.more && log->status == TORC_STATUS_OK) {
         writer->phase = OLOG_APPENDING;
         own->may_exist = false;
+        drop_followers(writer);
     }
 }
 
-void olog_writer_receive(struct torc_log *log)
+static void take_answer(struct torc_log *log)
 {
     struct olog_writer *writer = &log->writer;
-    const enum olog_answer answer = olog_take(&writer->request);
-    if (answer == OLOG_NONE)
-        return;
+    const enum olog_answer answer = olog_take(writer->request);
     TORC_ASSERT(writer->unwritten != NULL);
     if (answer == OLOG_DIVERGED || (answer == OLOG_REFUSED && writer->phase != OLOG_APPENDING))
-        olog_end(log, writer->request.status);
+        olog_end(log, writer->request->status);
     if (writer->phase == OLOG_APPENDING)
         appended(log, answer);
     else if (writer->phase == OLOG_LOOKING && answer == OLOG_DONE)
         looked(log);
     else if (answer == OLOG_DONE || answer == OLOG_TRIMMED)
         searched(log, answer);
+}
+
+/* L3. A failure waits until no follower can take effect any more. */
+void olog_writer_receive(struct torc_log *log)
+{
+    struct olog_writer *writer = &log->writer;
+    while (writer->request->answer == OLOG_DONE ||
+           (writer->request->answer != OLOG_NONE && !has_follower_with(writer, OLOG_NONE)))
+        take_answer(log);
 }
