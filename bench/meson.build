@@ -75,6 +75,7 @@ if engine_lto
     depends: [torcd, bench_embedded, bench_puts, bench_puts_shared], suite: ['bench', 'guard'], timeout: 300)
 endif
 
+executable('bench-bulk-floor', 'bulk_floor.c', c_args: '-D_GNU_SOURCE', include_directories: [include, root], dependencies: isal)
 bench_values = executable('bench-values', 'values.c', c_args: '-D_GNU_SOURCE', include_directories: [include, root],
   link_with: libtorc)
 test('bench-size', files('../tests/harness/own_net'), args: [files('size'), '--once', '--memory', '288', meson.project_build_root()],

@@ -46,11 +46,12 @@ def control(bench: Bench) -> Result:
 def size_table(said: str) -> str:
     """Of what bench/size prints."""
     larger = said.rpartition("memory.total ")[2]
-    steps = re.findall(r"^  ([a-z ]+?) +([\d.]+) +([\d.]+) +([\d.]+)$", larger, re.M)
+    steps = re.findall(r"^  ([a-z ]+?) +([\d.]+) +([\d.]+) +([\d.]+) +([\d.]+)$", larger, re.M)
     relative = {name: " / ".join(both) for name, *both in
                 re.findall(r"^  ([a-z ]+?) +([\d.-]+) +([\d.-]+)$", larger, re.M)}
     names, *figures = zip(*steps)
-    rows = [[name, *row] for name, row in zip(["seconds", "CPU seconds per GB", "bytes written per byte"], figures)]
+    measures = ["seconds", "MB/s", "CPU seconds per GB", "bytes written per byte"]
+    rows = [[name, *row] for name, row in zip(measures, figures)]
     rows.append(["CPU / bytes, relative to a tenth of the size", *(relative[name] for name in names)])
     return table([f"Nodes of {larger.splitlines()[0]}", *names], rows)
 

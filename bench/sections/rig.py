@@ -97,6 +97,7 @@ def free_ports(count: int, kind: int = socket.SOCK_STREAM) -> list[int]:
 class Servers:
     """Processes and their folder, which exist inside a `with` block."""
     name: str
+    poll_s = 0.1
 
     def __init__(self, bench: Bench) -> None:
         self.bench = bench
@@ -127,10 +128,16 @@ class Servers:
         self.pids.append(process.pid)
         return log
 
+    def kill_last(self) -> None:
+        process, _ = self.logs.popitem()
+        self.pids.remove(process.pid)
+        process.kill()
+        process.wait()
+
     def wait(self, what: str, holds: Callable[[], object]) -> None:
         deadline, error = time.monotonic() + PATIENCE_S, ""
         while time.monotonic() < deadline:
-            time.sleep(0.1)
+            time.sleep(self.poll_s)
             for process, log in self.logs.items():
                 if process.poll() is not None:
                     raise Failed(f"{self.name} ended before {what}:\n{log.read_text(errors='replace')[-1000:]}")
@@ -142,8 +149,9 @@ class Servers:
         raise Failed(f"{self.name}: waited {PATIENCE_S} s for {what}. {error}")
 
     def cpu_s(self) -> float:
-        ticks = (Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:13] for pid in self.pids)
-        return sum(int(user) + int(system) for user, system in ticks) / os.sysconf("SC_CLK_TCK")
+        """Of the servers, and of their children that have ended."""
+        ticks = (Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:15] for pid in self.pids)
+        return sum(sum(map(int, own)) for own in ticks) / os.sysconf("SC_CLK_TCK")
 
     def resident(self) -> int:
         """Bytes of the first server."""

@@ -135,6 +135,7 @@ class Proxy(Resp):
 class Valkey(Resp):
     """A primary and its replicas. A write is answered when it is as safe as one of torc."""
     name = "Valkey"
+    options: tuple[object, ...] = ()
 
     def __init__(self, bench: Bench, nodes: int = 3, disk: bool = False) -> None:
         super().__init__(bench)
@@ -144,11 +145,11 @@ class Valkey(Resp):
     def start_server(self) -> None:
         self.ports += free_ports(1)
         folder = self.folder / str(len(self.ports))
-        folder.mkdir()
+        folder.mkdir(exist_ok=True)
         self.spawn(installed("valkey-server"), "--bind", "127.0.0.1", "--port", self.ports[-1], "--dir", folder,
                    "--save", "", "--appendonly", "yes" if self.disk else "no", "--appendfsync", "always",
                    "--auto-aof-rewrite-percentage", 0, "--repl-diskless-sync-delay", 0,
-                   "--client-output-buffer-limit", "replica", 0, 0, 0)
+                   "--client-output-buffer-limit", "replica", 0, 0, 0, *self.options)
         self.wait("its first reply", lambda: self.call("PING", -1))
 
     def replicate(self) -> None:

@@ -1,0 +1,260 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The paths that move all of a store's data: their rate and their cost, beside Valkey and the floor.
+
+A path's cost is the CPU time of all servers and of its command, less what the servers use at rest in as long a time.
+Every value is verified after each path: torc's by bench-values and `torc compare`, Valkey's by its digest.
+"""
+import contextlib
+import dataclasses
+import json
+import re
+import resource
+import shutil
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+from sections.rig import Bench, Failed, Figures, Result, Servers, ahead, finish, number, output, running, table
+from sections.stores import Torc, Valkey
+
+VALUE_BYTES = 1024
+PUTS_PER_S = 1000
+POLL_S = 0.03
+BUSY_JOIN = "join beside puts"
+
+
+@dataclasses.dataclass
+class Cost:
+    mb_per_s: float
+    cpu_s_per_gb: float
+    written_per_byte: float
+
+
+class Meter:
+    """Measures paths on a set of servers."""
+
+    def __init__(self, servers: Servers, keys: int, costs: dict[str, Cost], verify: Callable[[], None]) -> None:
+        self.servers, self.data, self.costs, self.verify = servers, keys * VALUE_BYTES, costs, verify
+        self.commands_s = self.rest = 0.0
+
+    def used(self) -> tuple[float, float, int]:
+        """The time, seconds of CPU, and bytes that the servers have written. Their children count once they end."""
+        cpu_s, written = self.commands_s + self.servers.cpu_s(), 0
+        for pid in self.servers.pids:
+            written += int(re.findall(r"(?m)^write_bytes: (\d+)", Path(f"/proc/{pid}/io").read_text())[0])
+        return time.monotonic(), cpu_s, written
+
+    def command(self, run: Callable[[], object]) -> None:
+        """Counts a program that is part of the path, unlike those that only ask whether it has ended."""
+        before = resource.getrusage(resource.RUSAGE_CHILDREN)
+        run()
+        self.commands_s += sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - sum(before[:2])
+
+    def measure_rest(self) -> None:
+        before = self.used()
+        time.sleep(self.servers.bench.size(1, 0.2))
+        after = self.used()
+        self.rest = (after[1] - before[1]) / (after[0] - before[0])
+
+    @contextlib.contextmanager
+    def path(self, name: str) -> Iterator[None]:
+        self.measure_rest()
+        before = self.used()
+        yield
+        seconds, cpu_s, written = (late - early for early, late in zip(before, self.used()))
+        self.costs[name] = Cost(self.data / seconds / 1e6, max(0, cpu_s - self.rest * seconds) / self.data * 1e9,
+                                written / self.data)
+        self.verify()
+
+
+# ---- torc ----
+
+class Nodes(Torc):
+    poll_s = POLL_S
+
+    def __init__(self, bench: Bench, keys: int, disk: bool, ledger: Path) -> None:
+        super().__init__(bench, 256 + (keys * 1700 >> 20), disk=disk, limit="total")
+        self.cluster["lease"] = "2s"
+        self.ledger = ledger
+
+    def values(self, what: object) -> list[object]:
+        return [self.bench.build / "bench/bench-values", self.seed, self.ledger, what]
+
+    def verify(self) -> None:
+        output(*self.values("verify"))
+        self.torc("compare")
+
+    def wait_full(self, chains: int) -> None:
+        self.wait(f"{chains} full chains", lambda: json.loads(
+            output(self.bench.build / "tools/torc", "status", "--json", "--seed", self.addresses[0])
+        ).get("chains.full") == chains)
+
+    def lose_last(self) -> None:
+        self.kill_last()
+        self.wait_full(0)
+
+
+def torc_join(torc: Nodes, meter: Meter, name: str) -> None:
+    """Node 3 comes back without its data."""
+    torc.torc("transfers", "pause")
+    torc.lose_last()
+    shutil.rmtree(torc.folder / "d3")
+    torc.start_node(3)
+    torc.wait("node 3", lambda: [member["state"] for member in torc.ask("status").get("members", [])] == ["up"] * 3)
+    torc.wait_full(0)
+    with meter.path(name):
+        torc.torc("transfers", "resume")
+        torc.wait_full(torc.partitions)
+
+
+def torc_paths(bench: Bench, keys: int, disk: bool, folder: Path) -> dict[str, Cost]:
+    costs: dict[str, Cost] = {}
+    ledger, backup = folder / "ledger", folder / "backup"
+    ledger.write_bytes(bytes(8 * keys))
+    with Nodes(bench, keys, disk, ledger) as torc:
+        meter = Meter(torc, keys, costs, torc.verify)
+        with meter.path("fill"):
+            meter.command(lambda: output(*torc.values("fill")))
+        with meter.path("backup"):
+            meter.command(lambda: torc.torc("backup", backup))
+        if disk:
+            with meter.path("compaction"):
+                meter.command(lambda: torc.torc("snapshot"))
+            torc.lose_last()
+            with meter.path("restart"):
+                torc.start_node(3)
+                torc.wait_full(torc.partitions)
+    with Nodes(bench, keys, disk, ledger) as torc:
+        meter = Meter(torc, keys, costs, torc.verify)
+        with meter.path("restore"):
+            meter.command(lambda: torc.torc("restore", backup))
+        torc_join(torc, meter, "join")
+        if not disk:
+            with running(*torc.values(PUTS_PER_S)) as writer:
+                torc_join(torc, meter, BUSY_JOIN)
+                finish(writer)
+    backup.unlink()
+    return costs
+
+
+def torc_load(bench: Bench, keys: int) -> Cost:
+    """The yardstick for joins and restores."""
+    costs: dict[str, Cost] = {}
+    with Nodes(bench, keys, False, Path()) as torc:
+        def verify() -> None:
+            if int(torc.torc("count").split()[0]) != keys:
+                raise Failed("torc load has not written all keys")
+
+        meter = Meter(torc, keys, costs, verify)
+        with meter.path("load"):
+            meter.command(lambda: torc.torc("load", "--keys", keys, "--value", VALUE_BYTES))
+    return costs["load"]
+
+
+# ---- Valkey ----
+
+class Replicas(Valkey):
+    poll_s = POLL_S
+    options = ("--rdbcompression", "no", "--enable-debug-command", "local", "--hz", 50)
+    digest = ""
+
+    def verify(self) -> None:
+        """Each server must have what the primary had after the fill."""
+        digests = {self.call("DEBUG DIGEST", server) for server in range(len(self.ports))}
+        self.digest = self.digest or min(digests)
+        if digests != {self.digest}:
+            raise Failed(f"{self.name} has lost or changed values")
+
+    def settle(self) -> None:
+        busy = ("rdb_bgsave_in_progress", "aof_rewrite_in_progress", "aof_rewrite_scheduled")
+        self.wait("its children", lambda: all(self.info("persistence", server)[name] == "0"
+                                              for server in range(len(self.ports)) for name in busy))
+
+    def lose_last(self, files: bool) -> None:
+        self.kill_last()
+        if files:
+            shutil.rmtree(self.folder / str(len(self.ports)))
+        self.ports.pop()
+
+    def add_replicas(self, count: int) -> None:
+        for _ in range(count):
+            self.start_server()
+            self.call(f"REPLICAOF 127.0.0.1 {self.ports[0]}", -1)
+        self.wait_equal()
+        self.settle()
+
+    def wait_equal(self) -> None:
+        self.wait("its replicas", lambda: len({self.call("DBSIZE", server) for server in range(len(self.ports))}) == 1)
+
+
+def valkey_paths(bench: Bench, keys: int, disk: bool) -> dict[str, Cost]:
+    costs: dict[str, Cost] = {}
+    with Replicas(bench, disk=disk) as valkey:
+        meter = Meter(valkey, keys, costs, valkey.verify)
+        valkey.settle()
+        del valkey.target["confirm"]    # with a single client, each WAITAOF takes a second
+        with meter.path("fill"):
+            meter.command(lambda: valkey.drive(keys=keys, calls=keys, value=VALUE_BYTES, draw="turn", clients=1,
+                                               window=256, together=1))
+            valkey.wait_equal()
+        with meter.path("backup"):
+            valkey.call("BGSAVE")
+            valkey.settle()
+        valkey.lose_last(files=True)
+        with meter.path("join"):
+            valkey.add_replicas(1)
+        if disk:
+            with meter.path("compaction"):
+                for server in range(valkey.nodes):
+                    valkey.call("BGREWRITEAOF", server)
+                valkey.settle()
+            valkey.lose_last(files=False)
+            with meter.path("restart"):
+                valkey.start_server()
+        valkey.lose_last(files=True)
+        valkey.lose_last(files=True)
+        valkey.call("CONFIG SET appendonly no")
+        valkey.call("FLUSHDB SYNC")
+        with meter.path("restore"):
+            valkey.call("DEBUG RELOAD NOSAVE")
+            valkey.call(f"CONFIG SET appendonly {'yes' if disk else 'no'}")
+            valkey.add_replicas(2)
+    return costs
+
+
+# ---- the table ----
+
+def floors(unit: Figures, disk: bool) -> Figures:
+    """What each path would cost if it only moved its bytes. `unit` is the output of bench-bulk-floor."""
+    replica = unit["hop"] + disk * unit["direct"]
+    return {"fill": 3 * replica, "join": replica, BUSY_JOIN: replica, "backup": unit["hop"] + unit["buffered"],
+            "restore": unit["read"] + 3 * replica, "compaction": 3 * (unit["copy"] + unit["direct"]),
+            "restart": unit["read"] + unit["copy"]}
+
+
+def bulk(bench: Bench) -> Result:
+    """fill, join, backup, restore, compaction and restart, in MB/s and CPU per GB, beside Valkey"""
+    keys = bench.size(300_000, 5000)
+    rows: list[list[object]] = []
+    both: dict[str, tuple[Cost, Cost]] = {}
+    load = torc_load(bench, keys)
+    with tempfile.TemporaryDirectory(prefix="torc-page-", dir="/var/tmp") as folder:
+        unit = bench.json(f"build/bench/bench-bulk-floor {folder}/floor {keys * VALUE_BYTES >> 20}")
+        for disk in False, True:
+            own, peer = torc_paths(bench, keys, disk, Path(folder)), valkey_paths(bench, keys, disk)
+            for path, floor in floors(unit, disk).items():
+                if path not in own:
+                    continue
+                name, cost, other = f"{path}, {'disk' if disk else 'memory'}", own[path], peer.get(path)
+                rows.append([name, cost.mb_per_s, cost.cpu_s_per_gb, cost.cpu_s_per_gb / load.cpu_s_per_gb,
+                             cost.written_per_byte if disk else "",
+                             *((other.mb_per_s, other.cpu_s_per_gb) if other else ("", "")), floor])
+                if other:
+                    both[name] = cost, other
+    heads = [f"{keys:,} values of 1 KiB", "torc: MB/s", "CPU s/GB", "relative to `torc load`", "bytes written per byte",
+             "Valkey: MB/s", "CPU s/GB", "floor: CPU s/GB"]
+    verdict = ahead("Valkey", {"rate": {name: (-a.mb_per_s, -b.mb_per_s) for name, (a, b) in both.items()},
+                               "CPU": {name: (a.cpu_s_per_gb, b.cpu_s_per_gb) for name, (a, b) in both.items()}})
+    return Result(f"{table(heads, rows)}\n\nIn memory, `torc load` writes as many keys at {number(load.mb_per_s)} MB/s "
+                  f"and {number(load.cpu_s_per_gb)} CPU s/GB.\n{verdict}")
