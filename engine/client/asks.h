@@ -47,6 +47,18 @@ struct client_questions {
     } question[CLIENT_QUESTIONS];
 };
 
+/* The test of whether a path really carries less than WIRE_MTU_MIN (mtu.c). */
+struct client_mtu_trial {
+    enum {
+        CLIENT_TRIAL_NONE,
+        CLIENT_TRIAL_LONG_DUE,
+        CLIENT_TRIAL_SHORT_DUE,
+        CLIENT_TRIAL_SENT
+    } state;
+    uint8_t answered;   /* pairs of probes of which the short one was answered */
+    uint8_t unanswered; /* pairs since the last of those */
+};
+
 /* The search for the longest packets that pass between this client and its nodes: mtu.c. */
 struct client_mtu {
     uint16_t bytes;           /* of UDP payload that packets may have */
@@ -60,11 +72,14 @@ struct client_mtu {
     uint64_t searched;        /* bitmap of the nodes that were */
     uint32_t vain;            /* searches in a row that changed nothing */
     uint64_t longer_ns;       /* when to try longer packets; 0: they are the longest */
-    uint64_t jumbo_ns;        /* no jumbo frames before this time */
-    uint32_t jumbo_failures;  /* since one last arrived */
-    uint32_t small_seeds;     /* bitmap: those that packets of WIRE_MTU_MIN do not reach */
-    bool narrow;              /* that is true of all of them, and there is no ring */
-    char text[160];           /* explains that to a person */
+    struct torc_addr shortened_for; /* the node whose search last made packets shorter */
+    uint32_t rechecks;              /* searches of that node that are still to come */
+    struct client_mtu_trial trial;  /* the last phase of a search that found too little */
+    uint64_t jumbo_ns;              /* no jumbo frames before this time */
+    uint32_t jumbo_failures;        /* since one last arrived */
+    uint32_t small_seeds;           /* bitmap: those that packets of WIRE_MTU_MIN do not reach */
+    bool narrow;                    /* that is true of all of them, and there is no ring */
+    char text[160];                 /* explains that to a person */
 };
 
 /* An operator's command in progress. */

@@ -125,6 +125,68 @@ static void a_path_below_1280_is_refused(void **state)
     world_destroy(world);
 }
 
+/* Control's queue while many clients start. It takes the first probes of a burst, which are the
+ * shortest, and little else. */
+struct crowd {
+    struct world *world;
+    uint32_t places; /* that a burst finds free */
+    uint32_t loss;   /* of 100 other questions and probes */
+    uint32_t left;   /* of the places */
+};
+
+static bool crowds_out(
+    void *context, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
+{
+    struct crowd *crowd = context;
+    const struct wire_packet *header = packet;
+    (void)to;
+    if (!is_client(from) || header->type != WIRE_INFO)
+        return false;
+    if (bytes + WIRE_IP_UDP_BYTES <= 576) /* the first probe of a burst */
+        crowd->left = crowd->places;
+    if (crowd->left == 0)
+        return world_random(crowd->world, 100) < crowd->loss;
+    crowd->left--;
+    return false;
+}
+
+static void lost_probes_are_no_narrow_path(void **state)
+{
+    (void)state;
+    struct crowd crowds[] = {{.places = 2, .loss = 100}, {.places = 3, .loss = 100},
+        {.places = 3, .loss = 95}, {.loss = 90}, {.loss = 70}};
+    for (unsigned i = 0; i < sizeof crowds / sizeof *crowds; i++) {
+        struct world *world = crowds[i].world = tunnel(&(struct path){.mtu = 1500}, 0, 4);
+        world_lose_if(world, crowds_out, &crowds[i]);
+        struct load *load = load_create(world, &work);
+        (void)load_run(load, 3 * S);
+        world_lose_if(world, NULL, NULL);
+        everything_is_done(world, load);
+        load_destroy(load);
+        world_destroy(world);
+    }
+}
+
+static void packets_that_lost_probes_shortened_soon_grow_again(void **state)
+{
+    (void)state;
+    struct path path = {.mtu = 1280};
+    struct world *world = tunnel(&path, 0, 4);
+    struct load *load = load_create(
+        world, &(struct load_config){
+                   .keys = 20, .value_bytes = 1300, .every_ns = 10 * MS, .deadline_ns = S});
+    load_resume(load);
+    world_run(world, 500 * MS);
+    assert_int_equal(load_client_counters(load, 0)->mtu_changes, 1);
+    path.mtu = 1500;
+    world_run(world, S);
+    path.longest = 0;
+    world_run(world, 100 * MS);
+    assert_true(path.longest > 1300);
+    load_destroy(load);
+    world_destroy(world);
+}
+
 static void nodes_may_be_far_away(void **state)
 {
     (void)state;
@@ -186,6 +248,8 @@ TEST_GROUP(mtu)
         cmocka_unit_test(clients_work_at_every_mtu_down_to_1280),
         cmocka_unit_test(a_path_may_become_narrower_while_it_is_used),
         cmocka_unit_test(a_path_below_1280_is_refused),
+        cmocka_unit_test(lost_probes_are_no_narrow_path),
+        cmocka_unit_test(packets_that_lost_probes_shortened_soon_grow_again),
         cmocka_unit_test(nodes_may_be_far_away),
         cmocka_unit_test(a_client_that_waited_for_long_finds_nodes_soon),
         cmocka_unit_test(a_mailbox_takes_no_jumbo_packet),
