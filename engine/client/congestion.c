@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * When the congestion window of a destination shrinks (engine/link/congestion.h): after a timeout,
- * after a lost fragment, and after an ECN mark on a request or on an answer. A worker reports a
- * marked request by a REPLY that answers nothing.
+ * When the congestion window of a destination shrinks (engine/link/congestion.h): after some
+ * timeouts, after a lost fragment, and after an ECN mark on a request or on an answer. A worker
+ * reports a marked request by a REPLY that answers nothing.
  */
 #include "engine/client/core.h"
+
+#define PAUSE_MAX_NS 20000000u /* a few time slices of a core that a node has to share */
 
 void client_congested(struct client_core *core, struct client_destination *destination,
     enum congestion_sign sign, uint64_t lasts_ns)
@@ -14,6 +16,54 @@ void client_congested(struct client_core *core, struct client_destination *desti
         return;
     destination->shrunk_until_ns = core->now_ns + lasts_ns;
     core->counters.congested++;
+}
+
+/* A write waits for the other members. So does a read of a key that is being written, unless it
+ * asks the tail. */
+static bool may_await_chain(const struct client_core *core, const struct client_request *request)
+{
+    return !client_is_read(request) ||
+           request->place + 1u < core->ring->chain_length[request->partition];
+}
+
+/* When a node pauses, writes that have already passed it overtake others by a little, and then the
+ * answers stop. So the last answered request must lead by more than the silence since. */
+static bool is_overtaken(
+    const struct client_path *path, const struct client_request *request, uint64_t now_ns)
+{
+    const uint64_t answered_sent_ns = path->heard_ns - path->rtt_ns;
+    return answered_sent_ns > request->sent_ns + (now_ns - path->heard_ns);
+}
+
+/*
+ * Most timeouts on a busy cluster are no losses: a node has paused, or a request waits for its
+ * chain. A window that shrank for those would stay near its minimum, and calls would queue in the
+ * client for many round trips. So a request counts as lost only if a later one has overtaken it.
+ *
+ * A delay that is too long for a pause counts, too. It suggests a deep queue, which retries would
+ * only lengthen. But a sync may take that long, and a smaller window would put fewer writes into
+ * each.
+ */
+bool client_timeout_shows_congestion(
+    const struct client_core *core, const struct client_request *request)
+{
+    const struct client_destination *destination = client_destination_of(core, request);
+    const struct client_path *path = &destination->path[client_is_read(request)];
+    if (path->srtt_ns == 0) /* the path may just be long */
+        return false;
+    if (request->large != CLIENT_NO_LARGE) /* its fragments may be all that is in flight */
+        return true;
+    const bool awaits_disks =
+        !client_is_read(request) &&
+        ring_class_of(core->ring, request->partition)->durability == RING_DURABILITY_DISK;
+    if (!awaits_disks && core->now_ns - request->sent_ns >= PAUSE_MAX_NS)
+        return true;
+    /* Another request of its packet was answered, or has been judged here. If answers are being
+     * lost, the reads at tails show that. */
+    const bool packet_has_ended = destination->stamp[request->packet_slot] != request->packet;
+    if (packet_has_ended && may_await_chain(core, request))
+        return false;
+    return is_overtaken(path, request, core->now_ns);
 }
 
 void client_marked(struct client_core *core, uint16_t worker)

@@ -276,6 +276,9 @@ static inline bool client_window_is_full(
 /* Shrinks the destination's window for a loss or a mark, and then ignores those for `lasts_ns`. */
 void client_congested(struct client_core *core, struct client_destination *destination,
     enum congestion_sign sign, uint64_t lasts_ns);
+/* For a request that has timed out: true if the network is probably the cause. */
+bool client_timeout_shows_congestion(
+    const struct client_core *core, const struct client_request *request);
 /* The packet that is being read, from that worker of core->answering, has an ECN mark. */
 void client_marked(struct client_core *core, uint16_t worker);
 /* That member reports a mark on a request for this partition. */

@@ -173,21 +173,6 @@ static uint8_t timeout_weight(const struct client_path *path)
     return path->rto_ns >= CLIENT_RTO_LONG_NS ? 2 : 1;
 }
 
-/*
- * Before the first measurement, a timeout may only mean that the path is long. A write that waits
- * for disks also times out whenever a sync is slow, and a smaller window would only put fewer
- * writes into each sync. So it counts as lost only if a write that was sent later has its answer.
- */
-static bool timeout_shows_loss(struct client_core *core, const struct client_request *request)
-{
-    const struct client_path *path = path_of(core, request);
-    const bool awaits_disks =
-        !client_is_read(request) && request->large == CLIENT_NO_LARGE &&
-        ring_class_of(core->ring, request->partition)->durability == RING_DURABILITY_DISK;
-    const bool is_overtaken = path->heard_ns - path->rtt_ns > request->sent_ns;
-    return path->srtt_ns != 0 && (!awaits_disks || is_overtaken);
-}
-
 static void timed_out(struct client_core *core, struct client_request *request)
 {
     struct client_destination *destination = &core->destinations[request->destination];
@@ -198,7 +183,7 @@ static void timed_out(struct client_core *core, struct client_request *request)
     core->silent += !was && client_is_silent(destination);
     if (client_is_silent(destination))
         client_ring_want(core);
-    if (timeout_shows_loss(core, request))
+    if (client_timeout_shows_congestion(core, request))
         client_congested(core, destination, CONGESTION_LATE, path_of(core, request)->rto_ns);
     back_off(core, request);
     if (!client_is_read(request))

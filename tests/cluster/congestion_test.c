@@ -170,6 +170,43 @@ static void a_client_slows_down_for_loss_but_not_for_slow_syncs(void **state)
     assert_in_range(write_to_disks(0, 8000).congested, 3, 1000);
 }
 
+/* Reads and writes share packets. The nodes pause in turn, as if they shared a core. */
+static struct client_counters mix_with_pauses(uint64_t pause_ns, unsigned loss)
+{
+    struct world *world = world_create(&(struct world_config){.seed = 1,
+        .nodes = 3,
+        .partitions = 6,
+        .claim = TORC_CLAIM_SPREAD,
+        .delay_ns = 200000,
+        .loss = loss,
+        .receive_packets = 1024,
+        .class = {.window = 256, .session_window = 64, .kv_blocks = 2000}});
+    assert_true(world_serving(world, 20000 * MS));
+    struct load *load = load_create(world, &(struct load_config){.clients = 1,
+                                               .keys = 500,
+                                               .value_bytes = 64,
+                                               .operations = 40000,
+                                               .in_flight = 200,
+                                               .deadline_ns = 5000 * MS});
+    for (unsigned round = 0; !load_run(load, 10 * MS); round++) {
+        assert_true(round < 1000);
+        world_pause(world, 1 + round % 3, pause_ns);
+    }
+    const struct client_counters counters = *load_client_counters(load, 0);
+    load_destroy(load);
+    world_destroy(world);
+    return counters;
+}
+
+static void a_client_slows_down_for_loss_but_not_for_pauses(void **state)
+{
+    (void)state;
+    const struct client_counters paused = mix_with_pauses(5 * MS, 0);
+    assert_in_range(paused.timeouts, 1000, 100000);
+    assert_in_range(paused.congested, 0, 3);
+    assert_in_range(mix_with_pauses(0, 20).congested, 20, 1000);
+}
+
 static bool is_whole(struct world *world, void *context)
 {
     (void)context;
@@ -229,6 +266,7 @@ TEST_GROUP(congestion)
         cmocka_unit_test(marks_keep_the_queues_short),
         cmocka_unit_test(clients_and_links_slow_down_for_marks_alone),
         cmocka_unit_test(a_client_slows_down_for_loss_but_not_for_slow_syncs),
+        cmocka_unit_test(a_client_slows_down_for_loss_but_not_for_pauses),
         cmocka_unit_test(a_joiner_requests_what_its_port_can_queue),
         cmocka_unit_test(neighbours_share_a_workers_credit),
     };
