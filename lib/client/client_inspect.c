@@ -9,10 +9,12 @@
 #include <torc/transfers.h>
 
 #include "engine/base/address_book.h"
+#include "engine/client/lists.h"
 #include "engine/client/ping.h"
 #include "engine/ring/range.h"
 #include "engine/wire/level.h"
 #include "lib/client/client_host.h"
+#include "lib/client/client_place.h"
 
 #define LOOK_AGAIN_NS 10000000u
 
@@ -128,6 +130,25 @@ int torc_client_locate(const struct torc_client *client, const void *key, size_t
 {
     return client_locate(
         client, client != NULL ? client->bucket : 0, key, key_bytes, hash, partition);
+}
+
+uint64_t client_ring_stamp(const struct torc_client *client)
+{
+    /* A client that starts again counts from 0, but draws another id. */
+    return client_core_life(client->core) + client_core_counters(client->core)->rings;
+}
+
+uint32_t client_store_place(
+    const struct torc_client *client, uint16_t bucket, struct torc_bytes key)
+{
+    const struct ring *ring = client_ring_table(client);
+    const struct ring_bucket *row = ring != NULL ? client_core_bucket(client->core, bucket) : NULL;
+    if (row == NULL)
+        return UINT32_MAX;
+    const char *service = ring->class[row->class].service;
+    if (service[0] != 0 && memcmp(service, "kv", sizeof "kv") != 0)
+        return UINT32_MAX;
+    return client_core_place(client->core, row->id, key);
 }
 
 /* ---- statistics ---- */

@@ -12,8 +12,9 @@ foreach name : ['commands', 'database', 'documents', 'door', 'expiry', 'login', 
   test('unit-redis-' + name, program, suite: 'unit')
 endforeach
 # The door and libtorc in a simulated world.
-foreach name : ['open', 'waiting', 'world']
-  program = executable('cluster-redis-' + name, name + '_test.c', 'world_host.c', c_args: '-D_GNU_SOURCE',
+foreach name : ['open', 'order', 'waiting', 'world']
+  program = executable('cluster-redis-' + name, name + '_test.c', 'world_host.c',
+    name == 'order' ? files('../sim/serial.c') : [], c_args: '-D_GNU_SOURCE',
     link_args: '-Wl,--wrap=clock_gettime,--wrap=getrandom',
     dependencies: [redis_door_dep, libtorc_dep, cluster_world_dep])
   test('cluster-redis-' + name, program, suite: 'cluster')

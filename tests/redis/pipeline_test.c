@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Clients that send much before they read.
+ * Clients that send much before they read, and how their commands travel together.
  */
 #include "tests/redis/table.h"
 
@@ -115,7 +115,8 @@ static void test_nothing_runs_behind_a_quit(void **state)
     clear(table);
 }
 
-/* Two calls that are under way together may read in either order. */
+/* Two calls that are under way together may read in either order. A missing key does not show when
+ * it was read, so those behind it are read again. */
 static void test_no_read_overtakes_an_earlier_one(void **state)
 {
     (void)state;
@@ -123,8 +124,8 @@ static void test_no_read_overtakes_an_earlier_one(void **state)
         enum door_order order;
         const char *requests;
         uint32_t calls[3]; /* under way in each round trip */
-    } cases[] = {{DOOR_ORDER_CONNECTION, "GET a\r\nGET b\r\n", {1, 1, 0}},
-        {DOOR_ORDER_CONNECTION, "GET a\r\nGET b\r\nGET a\r\nGET c\r\n", {1, 0, 0}},
+    } cases[] = {{DOOR_ORDER_CONNECTION, "GET a\r\nGET b\r\n", {2, 1, 0}},
+        {DOOR_ORDER_CONNECTION, "GET a\r\nGET b\r\nGET a\r\nGET c\r\nGET d\r\n", {5, 1, 0}},
         {DOOR_ORDER_KEY, "GET a\r\nGET b\r\nGET a\r\n", {2, 1, 0}}};
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct table *table = lay_with(cases[i].order, "", 16 << 20);
@@ -137,10 +138,104 @@ static void test_no_read_overtakes_an_earlier_one(void **state)
     }
 }
 
+static void test_gets_of_unchanged_keys_take_one_round_trip(void **state)
+{
+    (void)state;
+    struct table *table = lay_with(DOOR_ORDER_CONNECTION, "", 16 << 20);
+    check(table, "SET a 1\r\nSET b 2\r\n", "+OK\r\n+OK\r\n");
+    check(table, "MSET c 3 d 4\r\n", "+OK\r\n"); /* a batch raises no mark */
+    for (uint32_t repeated = 2, i = 0; i < 2; i++, repeated = 0) {
+        assert_true(push(table, "GET a\r\nGET c\r\nGET b\r\nGET d\r\n"));
+        assert_int_equal(played_step(true), 4);
+        assert_int_equal(played_step(true), repeated);
+        assert_int_equal(played_step(true), 0);
+        check(table, "", "$1\r\n1\r\n$1\r\n3\r\n$1\r\n2\r\n$1\r\n4\r\n");
+    }
+    assert_int_equal(table->door.counters.hits, 8);
+    clear(table);
+}
+
+static void test_gets_are_batches_while_they_miss(void **state)
+{
+    (void)state;
+    static const uint32_t calls[] = {4, 1, 1, 4};
+    struct table *table = lay_with(DOOR_ORDER_CONNECTION, "", 16 << 20);
+    for (size_t i = 0; i < 4; i++) {
+        if (i == 2)
+            check(table, "SET a 1\r\n", "+OK\r\n");
+        assert_true(push(table, "GET a\r\nGET a\r\nGET a\r\nGET a\r\n"));
+        assert_int_equal(played_step(true), calls[i]);
+        check_start(table, "", i < 2 ? "$-1" : "$1");
+    }
+    assert_int_equal(table->door.counters.misses, 8);
+    clear(table);
+}
+
+static void test_each_get_has_its_own_error(void **state)
+{
+    (void)state;
+    struct table *table = lay_with(DOOR_ORDER_CONNECTION, "", 16 << 20);
+    check(table, "HSET h f 1\r\nSET a 1\r\n", ":1\r\n+OK\r\n");
+    played_trouble(TORC_REFUSED, TORC_STATUS_TIMED_OUT, 1);
+    check(table, "GET a\r\nGET h\r\nGET a\r\nGET \"\"\r\nGET a\r\n",
+        "$1\r\n1\r\n-WRONGTYPE Operation against a key holding the wrong kind of value\r\n"
+        "$1\r\n1\r\n-ERR the key has 0 bytes; torc takes 1 to 1024\r\n$1\r\n1\r\n");
+    clear(table);
+}
+
+static void test_a_round_keeps_few_long_replies(void **state)
+{
+    (void)state;
+    char text[64 * 8] = "";
+    struct table *table = lay_with_value(16 << 20);
+    for (size_t i = 0; i < 64; i++)
+        strcpy(text + 7 * i, "GET k\r\n");
+    assert_true(push(table, text));
+    assert_int_equal(played_step(true), 64);
+    assert_in_range(table->door.budget.used, VALUE_BYTES, 3 << 20);
+    for (unsigned i = 0; i < 64; i++)
+        take(table, "$100000\r\nx", VALUE_BYTES + 11);
+    clear(table);
+}
+
+static void test_a_busy_proxy_locks_no_reads_for_a_few_writes(void **state)
+{
+    (void)state;
+    static const char few[] = "SET a 1\r\nGET a\r\nGET a\r\nGET a\r\n";
+    static const struct {
+        unsigned readers;
+        const char *requests;
+        uint32_t batches;
+    } cases[] = {{7, few, 1}, {8, few, 0}, {8, "SET a 1\r\nGET a\r\nSET b 1\r\nGET b\r\n", 1}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct table *table = lay_with(DOOR_ORDER_CONNECTION, "", 16 << 20);
+        struct connection *own = table->connection, *reader[8];
+        for (unsigned k = 0; k < cases[i].readers; k++) {
+            table->connection = reader[k] = connection_open(&table->door, NULL);
+            assert_true(push(table, "GET b\r\n"));
+        }
+        table->connection = own;
+        const uint32_t before = played_list_count();
+        assert_true(push(table, cases[i].requests));
+        check_start(table, "", "+OK\r\n$1\r\n1");
+        assert_int_equal(played_list_count() - before, cases[i].batches);
+        assert_int_equal(table->door.busy, 0);
+        untouch(table);
+        for (unsigned k = 0; k < cases[i].readers; k++)
+            connection_close(reader[k]);
+        clear(table);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_no_read_overtakes_an_earlier_one),
+        cmocka_unit_test(test_gets_of_unchanged_keys_take_one_round_trip),
+        cmocka_unit_test(test_gets_are_batches_while_they_miss),
+        cmocka_unit_test(test_each_get_has_its_own_error),
+        cmocka_unit_test(test_a_round_keeps_few_long_replies),
+        cmocka_unit_test(test_a_busy_proxy_locks_no_reads_for_a_few_writes),
         cmocka_unit_test(test_a_pipeline_may_be_sent_whole),
         cmocka_unit_test(test_a_client_that_never_reads_leaves_half_of_the_memory),
         cmocka_unit_test(test_nothing_runs_behind_a_quit),

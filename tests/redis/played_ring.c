@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What the real scanner and WAIT need of libtorc beyond played_torc.c. The proxy makes no frozen
- * scan, and never waits.
+ * What the real scanner, WAIT and marks need of libtorc beyond played_torc.c. The proxy makes no
+ * frozen scan, and never waits.
  */
 #include <stdlib.h>
 
 #include "engine/client/ring/outdated.h"
 #include "lib/client/client_host.h"
+#include "lib/client/client_place.h"
 #include "lib/client/client_scan.h"
 
 int client_scan(struct torc_client *client, const struct torc_scan *scan,
@@ -35,8 +36,10 @@ uint64_t client_now_ns(void)
 const struct ring *client_ring_table(const struct torc_client *client)
 {
     static uint8_t lengths[] = {3};
-    static const struct ring ring = {
-        .classes = 1, .chain_length = lengths, .class = {{.partitions = 1, .replicas = 3}}};
+    static const struct ring ring = {.classes = 1,
+        .partitions = 1,
+        .chain_length = lengths,
+        .class = {{.partitions = 1, .replicas = 3}}};
     (void)client;
     return &ring;
 }
@@ -46,6 +49,19 @@ int client_locate(const struct torc_client *client, uint16_t bucket, const void 
 {
     (void)client, (void)bucket, (void)key, (void)key_bytes, (void)hash;
     *partition = 0;
+    return 0;
+}
+
+uint64_t client_ring_stamp(const struct torc_client *client)
+{
+    (void)client;
+    return 1;
+}
+
+uint32_t client_store_place(
+    const struct torc_client *client, uint16_t bucket, struct torc_bytes key)
+{
+    (void)client, (void)bucket, (void)key;
     return 0;
 }
 

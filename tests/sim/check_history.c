@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Is a history that `torc load --history` wrote linearizable? Are its transactions, as
- * `torc-sim --history` writes them, strictly serializable?
+ * `torc-sim --history` writes them, strictly serializable? Transactions with the same
+ * "connection" are a pipeline, and must also take effect in the order of their lines.
  *
  *   torc-check-history FILE...
  *
@@ -117,6 +118,11 @@ static int take_transaction(struct reading *reading, const json_t *json)
     if (outcome < 0 || !json_is_array(steps) || !number(json, "start_ns", &tx.start_ns) ||
         !number(json, "end_ns", &tx.end_ns) || (tx.outcome == TORC_DONE && tx.end_ns < tx.start_ns))
         return wrong(reading, "a transaction has an outcome, steps, start_ns and a later end_ns");
+    uint64_t connection = 0;
+    if (json_object_get(json, "connection") != NULL &&
+        (!number(json, "connection", &connection) || connection == 0 || connection > UINT16_MAX))
+        return wrong(reading, "a connection is a number from 1 to 65535");
+    tx.connection = (uint16_t)connection;
     const uint32_t index = serial_begin(&reading->transactions, tx);
     for (size_t i = 0; i < json_array_size(steps); i++)
         if (!take_step(reading, index, json_array_get(steps, i)))

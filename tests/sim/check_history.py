@@ -63,6 +63,22 @@ for what, line in [("no JSON", "{\n"), ("another operation", call("move", 1, 2))
                    ("no time", {**PUT, "end_ns": "later"}), ("no value", {**PUT, "value": "x"})]:
     done = run([PUT, line])
     same(what, (done.returncode, done.stderr.split(": ")[0].endswith("0:2")), (2, True))
+
+
+def command(connection, verb, key, numbers, outcome="done"):
+    return {"operation": "transaction", "connection": connection, "start_ns": 1, "end_ns": 9, "outcome": outcome,
+            "steps": [{verb: key, "numbers": numbers}]}
+
+
+data, flag = command(1, "append", "data", [1]), command(1, "append", "flag", [1])
+new_flag, old_data = command(2, "read", "flag", [1]), command(2, "read", "data", [])
+done = run([data, flag, new_flag, old_data])
+same("a read overtakes", (done.returncode, "is on its connection behind" in done.stdout), (1, True))
+same("the other order", run([data, flag, old_data, new_flag]).returncode, 0)
+same("two connections", run([data, flag, new_flag, {**old_data, "connection": 3}]).returncode, 0)
+same("an unknown write comes late", run([{**data, "outcome": "unknown"}, flag, new_flag, old_data,
+                                         command(2, "read", "data", [1])]).returncode, 0)
+same("no connection", run([{**data, "connection": "x"}]).returncode, 2)
 same("no file", subprocess.run([tool, "/nowhere/at.all"], capture_output=True).returncode, 2)
 same("no arguments", subprocess.run([tool], capture_output=True).returncode, 2)
 sys.exit(wrong != 0)

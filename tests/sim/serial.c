@@ -85,7 +85,10 @@ void serial_write(const struct serial_history *history, const char *const *names
             fputs(steps++ != 0 ? ", " : "", out);
             write_step(history, history->step[i], names[history->step[i].key], out);
         }
-        fputs("]}\n", out);
+        fputc(']', out);
+        if (tx->connection != 0)
+            fprintf(out, ", \"connection\": %u", tx->connection);
+        fputs("}\n", out);
     }
 }
 
@@ -97,7 +100,7 @@ struct append {
 };
 
 /* Why one transaction comes before another. */
-enum edge_kind { WRITE_WRITE, WRITE_READ, READ_WRITE, REAL_TIME };
+enum edge_kind { WRITE_WRITE, WRITE_READ, READ_WRITE, REAL_TIME, PIPELINE };
 struct edge {
     uint32_t to, next, key;
     enum edge_kind kind;
@@ -314,6 +317,20 @@ static void add_real_time(struct graph *graph)
     free(moment);
 }
 
+static void add_pipelines(struct graph *graph)
+{
+    const struct serial_history *history = graph->history;
+    uint32_t *last = calloc(UINT16_MAX + 1, sizeof *last); /* by connection, counted from 1 */
+    for (uint32_t tx = 0; tx < history->txs; tx++) {
+        const uint16_t connection = history->tx[tx].connection;
+        if (last[connection] != 0 && graph->has_committed[tx])
+            add_edge(graph, last[connection] - 1, (struct edge){.to = tx, .kind = PIPELINE});
+        if (connection != 0 && history->tx[tx].outcome == TORC_DONE)
+            last[connection] = tx + 1;
+    }
+    free(last);
+}
+
 /* ---- cycles ---- */
 
 /* Tells the shortest cycle through a node that is on one. */
@@ -322,7 +339,8 @@ static bool tell_cycle(struct graph *graph, uint32_t start)
     static const char *const words[] = {[WRITE_WRITE] = "appends after",
         [WRITE_READ] = "reads the append of",
         [READ_WRITE] = "appends after the read of",
-        [REAL_TIME] = "begins after the end of"};
+        [REAL_TIME] = "begins after the end of",
+        [PIPELINE] = "is on its connection behind"};
     const uint32_t txs = graph->history->txs;
     struct reached {
         uint32_t from;
@@ -349,7 +367,7 @@ static bool tell_cycle(struct graph *graph, uint32_t start)
         for (at = reached[at].from; at >= txs;)
             at = reached[at].from;
         tell(graph, "%u", at + 1);
-        if (edge->kind != REAL_TIME)
+        if (edge->kind < REAL_TIME)
             tell(graph, " (key %s)", graph->names[edge->key]);
     } while (at != start);
     free(queue);
@@ -407,6 +425,7 @@ static bool check(struct graph *graph)
         if (is_read(history, &history->step[i]) && !place_read(graph, &history->step[i]))
             return false;
     add_real_time(graph);
+    add_pipelines(graph);
     if (graph->edges == 0)
         return true;
     const uint32_t node = find_cycle(graph);

@@ -20,6 +20,9 @@ struct serial_tx {
     /* Unless it is DONE or REFUSED, it may take effect at any time after its start, or never. */
     enum torc_outcome outcome;
     unsigned client;
+    /* If not 0, it is a command of a pipeline. It takes effect after the DONE ones of the same
+     * connection that were added before it, even if their times overlap. */
+    uint16_t connection;
 };
 
 /* The steps of a transaction are in the order in which they were added. */

@@ -29,6 +29,8 @@ enum command_flag {
     COMMAND_TWO_DATABASES = 8192,
     /* It may return fewer entries than it was asked for, and does so if memory is short. */
     COMMAND_MAY_TAKE_LESS = 16384,
+    /* It reads one string, and does nothing else: gets.h. */
+    COMMAND_PLAIN_GET = 32768,
 };
 
 struct command;

@@ -401,7 +401,7 @@ const struct command_kind string_kinds[] = {
         .plan = plan_delex},
     {"delifeq", 3, KEYS_UPDATE, 1, 1, 1, "string", "deletes a key that has this value",
         .plan = plan_delifeq},
-    {"get", 2, KEYS_READ, 1, 1, 1, "string", "reads a value", .plan = plan_get},
+    {"get", 2, KEYS_READ | COMMAND_PLAIN_GET, 1, 1, 1, "string", "reads a value", .plan = plan_get},
     {"getdel", 2, KEYS_UPDATE, 1, 1, 1, "string", "reads a value and deletes the key",
         .plan = plan_getdel},
     {"getex", -2, KEYS_UPDATE, 1, 1, 1, "string", "reads a value and changes when the key expires",

@@ -3,34 +3,43 @@
 
 #include <string.h>
 
+#include "tools/redis/executor/gets.h"
 #include "tools/redis/session/connection.h"
 
-/* A list over several partitions takes two round trips, and three times the work of plain calls.
- * That pays for some commands, and for writes only while few connections write: many fill packets
- * anyway. */
-#define COMMANDS_MIN 4u
-#define WRITERS_MAX  8u
-#define ACTIONS_MAX  256u
-#define BYTES_MAX    (128u << 10)
+#define COMMANDS_MIN     4u
+#define CONNECTIONS_MANY 8u
+#define ACTIONS_MAX      256u
+#define BYTES_MAX        (128u << 10)
 
 static bool may_join(const struct command *command)
 {
-    if (command == NULL || command->kind == NULL || command->kind->plan == NULL ||
-        command->kind->run != NULL || command->is_single ||
-        (command->kind->flags & COMMAND_TWO_DATABASES) != 0)
-        return false;
-    const struct door *door = command->connection->door;
-    return (command->kind->flags & COMMAND_WRITE) == 0 ||
-           (door->writers < WRITERS_MAX && door->lanes.insisting == 0);
+    return command != NULL && command->kind != NULL && command->kind->plan != NULL &&
+           command->kind->run == NULL && !command->is_single &&
+           (command->kind->flags & COMMAND_TWO_DATABASES) == 0;
 }
 
-static bool looks_worthwhile(const struct connection *connection)
+/*
+ * Returns how many of the waiting commands should travel as one batch.
+ *
+ * A batch over several partitions takes two round trips, and three times the work of plain calls.
+ * For writes that pays only while few connections write, since many fill packets anyway. A batch
+ * with a write also locks the keys that it merely reads, which makes other connections wait. So
+ * while many are busy, at least half of its commands must be writes.
+ */
+static uint32_t batch_length(const struct connection *connection)
 {
-    uint32_t commands = 0;
-    for (const struct command *i = connection->waiting; may_join(i); i = i->next)
-        if (++commands >= COMMANDS_MIN)
-            return !door_lacks_lists(connection->door);
-    return false;
+    const struct door *door = connection->door;
+    const bool may_write = door->writers < CONNECTIONS_MANY && door->lanes.insisting == 0;
+    const bool is_busy = door->busy >= door->blocking.count + CONNECTIONS_MANY;
+    uint32_t commands = 0, writes = 0, first_reads = 0;
+    for (const struct command *i = connection->waiting; may_join(i); i = i->next) {
+        writes += (i->kind->flags & COMMAND_WRITE) != 0;
+        if (writes != 0 && !may_write)
+            return first_reads;
+        first_reads += writes == 0;
+        commands++;
+    }
+    return is_busy && 2 * writes < commands ? first_reads : commands;
 }
 
 static void refused(struct command *first, const struct task *task, const struct torc_acted *acted)
@@ -55,7 +64,9 @@ static void ended(struct task *task, const struct torc_acted *acted)
         acted->outcome == TORC_REFUSED || (acted->outcome != TORC_DONE && !task->writes);
     const bool repeats = has_no_effect && connection->door->now_ns < first->deadline_ns;
     task->context = connection->waiting;
-    if (acted->outcome != TORC_DONE && !repeats)
+    if (acted->outcome == TORC_DONE)
+        gets_note_batch(connection, task->action, acted);
+    else if (!repeats)
         refused(first, task, acted);
     for (struct command *i = first; i != task->context; i = i->next) {
         const uint32_t actions = i->plan.actions;
@@ -82,16 +93,16 @@ static size_t bytes_of(const struct plan *plan)
     return bytes;
 }
 
-bool pipeline_begin(struct connection *connection)
+static bool batch_begin(struct connection *connection, uint32_t length)
 {
     struct command *first = connection->waiting, *end = first;
     uint32_t commands = 0, actions = 0, flags = 0;
     size_t bytes = 0;
     uint16_t bucket;
-    if (!looks_worthwhile(connection) ||
+    if (length < COMMANDS_MIN || door_lacks_lists(connection->door) ||
         !database_find(connection->login, connection->database, &bucket))
         return false;
-    for (; may_join(end); end = end->next) {
+    for (; length != 0; length--, end = end->next) {
         end->bucket = bucket;
         end->reply.is_resp3 = connection->is_resp3;
         const enum plan_next next = command_first_round(end, end->kind->plan);
@@ -126,4 +137,10 @@ bool pipeline_begin(struct connection *connection)
     connection_list_begun(connection, (flags & COMMAND_WRITE) != 0);
     task_submit(&first->task);
     return true;
+}
+
+bool pipeline_begin(struct connection *connection)
+{
+    const uint32_t gets = gets_waiting(connection), length = batch_length(connection);
+    return (length > gets && batch_begin(connection, length)) || gets_begin(connection, gets);
 }

@@ -84,15 +84,20 @@ enum plan_next command_first_round(
     return plan_call(plan, function);
 }
 
-void command_last_round(struct command *command, const struct torc_done *done)
+void command_write_reply(struct command *command, const struct torc_done *done)
 {
     command->plan.done = done;
     command->plan.count = command->plan.actions;
-    if ((command->kind->flags & COMMAND_READONLY) != 0)
-        info_count_reads(command->connection->door, done, command->plan.count);
     const enum plan_next next = plan_call(&command->plan, command->function);
     TORC_ASSERT(next == PLAN_REPLIED);
     command->reply.is_cut |= command->plan.lacks_memory;
+}
+
+void command_last_round(struct command *command, const struct torc_done *done)
+{
+    if ((command->kind->flags & COMMAND_READONLY) != 0)
+        info_count_reads(command->connection->door, done, command->plan.actions);
+    command_write_reply(command, done);
 }
 
 static void task_ended(struct task *task, const struct torc_acted *acted)

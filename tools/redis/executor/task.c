@@ -160,6 +160,8 @@ static void called(void *context, const struct torc_called *called)
         acted = (struct torc_acted){.outcome = TORC_REFUSED, .status = TORC_STATUS_MISMATCH};
     } else {
         done[0] = done[1] = done_of(&first[task->count - 1], called);
+        if (result->status == TORC_STATUS_OK && level_of(task) == TORC_READ_LINEARIZABLE)
+            mark_raise(task->command->connection->login, &task->mark, result->version);
         note_done(task);
     }
     task->ended(task, &acted);
@@ -179,7 +181,9 @@ static int submit_call(struct task *task, uint16_t operation, uint64_t timeout_n
         .level = level_of(task),
         .timeout_ns = timeout_ns,
         .expiry = adds ? TORC_EXPIRY_KEPT : action->expiry};
-    return torc_client_call(task->command->connection->login->client, &call, called, task);
+    struct login *login = task->command->connection->login;
+    task->mark = mark_take(login, action);
+    return torc_client_call(login->client, &call, called, task);
 }
 
 /* ---- lists ---- */

@@ -9,6 +9,7 @@
 
 #include <torc/tx.h>
 
+#include "tools/redis/executor/marks.h"
 #include "tools/redis/executor/unsettled.h"
 #include "tools/redis/protocol/reply.h"
 
@@ -46,6 +47,7 @@ struct task {
     bool writes, is_held;
     bool needs_list;   /* a plain call cannot tell a long string from a collection */
     struct task *next; /* of login->delayed, or of door->held */
+    struct mark mark;  /* of a plain call, when it was submitted */
     struct unsettled unsettled;
 };
 

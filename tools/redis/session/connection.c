@@ -382,14 +382,14 @@ static bool is_allowed(struct command *command)
 
 static void count_begun(struct connection *connection, bool writes, bool is_exclusive)
 {
-    connection->running++;
+    connection->door->busy += connection->running++ == 0;
     connection->door->writers += writes && connection->writing++ == 0;
     connection->is_exclusive = is_exclusive;
 }
 
 static void count_ended(struct connection *connection, bool writes)
 {
-    connection->running--;
+    connection->door->busy -= --connection->running == 0;
     connection->door->writers -= writes && --connection->writing == 0;
     connection->is_exclusive = false;
     work(connection);

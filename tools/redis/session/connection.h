@@ -58,6 +58,7 @@ struct command {
     uint16_t bucket;    /* of the connection's database, from database_enter on */
     int16_t database;   /* that it waits for */
     bool is_single;     /* it joins no list of a pipeline, and no series */
+    uint8_t rounds;     /* of gets.h that it has been in */
     bool reads_locally; /* as task->is_local, for its tasks, which are divided */
     uint32_t unsettled; /* of its writes */
     uint32_t takes_max; /* COMMAND_MAY_TAKE_LESS: entries that its plan may take; 0: any number */
@@ -122,14 +123,15 @@ struct connection {
     int16_t database;   /* or DATABASE_NONE. Changes only while no other command runs */
     bool fills_backlog; /* connection_space returned a place in it */
     bool is_resp3;
-    bool sends_series; /* its last script had a possible follower (series.h) */
-    bool is_exclusive; /* a command runs that must be alone */
-    bool is_ending;    /* takes no more requests; ends once all is answered */
-    bool has_finished; /* the client sends no more; ends once all that came is answered */
-    bool is_lost;      /* the client takes no answers any more */
-    bool is_touched;   /* on door->touched */
-    bool is_working;   /* work() runs */
-    bool has_work;     /* work() has to run once more */
+    bool sends_series;  /* its last script had a possible follower (series.h) */
+    bool avoids_rounds; /* its last GETs found missing keys or long values (gets.h) */
+    bool is_exclusive;  /* a command runs that must be alone */
+    bool is_ending;     /* takes no more requests; ends once all is answered */
+    bool has_finished;  /* the client sends no more; ends once all that came is answered */
+    bool is_lost;       /* the client takes no answers any more */
+    bool is_touched;    /* on door->touched */
+    bool is_working;    /* work() runs */
+    bool has_work;      /* work() has to run once more */
 };
 
 /* Puts the connection on door->touched: server.c has something to do for it. */
@@ -186,6 +188,8 @@ void command_plan(struct command *command, enum plan_next (*function)(struct pla
 enum plan_next command_first_round(
     struct command *command, enum plan_next (*function)(struct plan *plan));
 void command_last_round(struct command *command, const struct torc_done *done);
+/* As command_last_round, for a reply that may yet be dropped: INFO counts no hits or misses. */
+void command_write_reply(struct command *command, const struct torc_done *done);
 
 /* Frees command->job, unless an unsettled write needs its memory. */
 void command_drop_job(struct command *command);
@@ -220,7 +224,7 @@ static inline void command_set_done(struct command *command)
 struct command *command_part(struct command *parent, const struct command_kind *kind,
     struct words words, void (*answered)(struct command *part));
 
-/* A list of pipeline.h begins, or has ended. */
+/* A list of pipeline.h or a round of gets.h begins, or has ended. */
 void connection_list_begun(struct connection *connection, bool writes);
 void connection_list_ended(struct connection *connection);
 

@@ -103,6 +103,7 @@ struct door {
     struct scripts *scripts;        /* that clients loaded; NULL: none */
     struct connection *touched;     /* with answers to send, or ended: for server.c */
     struct command *waiting;        /* see door_wait */
+    uint32_t busy;                  /* connections with a command under way */
     uint32_t writers;               /* connections with a write under way */
     uint64_t random;
     uint64_t lists_ns;     /* the cluster is believed to take no lists before */

@@ -219,6 +219,7 @@ static void unlink_and_free(struct door *door, struct login **link)
     rosters_free(door, login);
     table_handles_free(login->tables);
     OPENSSL_cleanse(login->secret, sizeof login->secret);
+    marks_free(&login->marks);
     free(login->census);
     free(login);
 }
@@ -246,6 +247,7 @@ void logins_stop(struct door *door)
 void logins_free(struct door *door)
 {
     rosters_free(door, &door->own);
+    marks_free(&door->own.marks);
     free(door->own.census);
     door->own.census = NULL;
     while (door->logins != NULL && door->logins != &door->own)

@@ -11,6 +11,7 @@
 
 #include <torc/account.h>
 
+#include "tools/redis/executor/marks.h"
 #include "tools/redis/executor/unsettled.h"
 #include "tools/redis/protocol/words.h"
 #include "tools/redis/scripts/sandbox.h"
@@ -43,6 +44,7 @@ struct login {
     struct database_requests databases;
     struct table_handles *tables; /* NULL: it has used none */
     struct unsettled_counts unsettled;
+    struct marks marks;
     struct sandbox_share scripts;
     struct census *census;       /* NULL: none of its connections has sent INFO */
     struct torc_account account; /* rights 0: not known yet; else id 0: it is none, and has all */
