@@ -356,6 +356,8 @@ void client_core_step(struct client_core *core, struct torc_burst *burst)
     if (core->ready_destinations != 0)
         client_dispatch_destinations(core);
     client_dispatch_submitted(core);
+    if (core->submitted_taken == core->submitted_put) /* the next calls use the same cache lines */
+        core->submitted_taken = core->submitted_put = 0;
     if (core->large_active != 0)
         client_pump(core);
     if (core->open_destinations != 0)

@@ -270,6 +270,8 @@ static const struct client_recent *oldest(struct client_core *core)
     while (at != end && !is_awaited(core, &core->recent[at & core->recent_mask]))
         at++;
     core->recent_taken = at;
+    if (at == end) /* so that a client with few calls keeps using the same cache lines */
+        core->recent_taken = core->recent_put = 0;
     return at == end ? NULL : &core->recent[at & core->recent_mask];
 }
 
