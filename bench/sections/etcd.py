@@ -39,6 +39,7 @@ class Etcd(Servers):
     def puts(self, clients: int, window: int, seconds: int) -> Figures:
         body, log = self.folder / "put", self.folder / "calls"
         body.write_bytes(b"\0" + len(PUT).to_bytes(4, "big") + PUT)
+        log.unlink(missing_ok=True)     # of an earlier run
         before = self.sample()
         output(installed("h2load"), "-c", clients, "-m", window, "-D", seconds, "-d", body, "--log-file", log,
                "-H", "content-type: application/grpc", "-H", "te: trailers",

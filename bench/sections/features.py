@@ -2,10 +2,12 @@
 """What is built on keys: Redis's types, job queues, transactions, ordered logs and tables."""
 import csv
 import json
+import statistics
 import sys
 import time
 
-from sections.rig import ROOT, Bench, Failed, Result, ahead, installed, number, output, table
+from sections.rig import (ROOT, RUNS, Bench, Failed, Result, ahead, ahead_in_runs, installed, number, output, ratios,
+                          spread, table)
 from sections.stores import Proxy, Resp, Torc, Valkey
 
 VALUE = "12345678"
@@ -17,23 +19,35 @@ COMMANDS = [f"SET k:__rand_int__ {VALUE}", f"HSET hash __rand_int__ {VALUE}", "H
 BYTES_PER_DOCUMENT = 800    # with its claim, and room for uneven partitions
 
 
-def command_rates(store: Resp) -> list[float]:
-    elements, count = store.bench.size((1_000_000, 200_000), (1000, 1600))
+def fill_collections(store: Resp, elements: int) -> None:
     for first in range(0, elements, AT_ONCE):
         store.call("HSET hash" + "".join(f" {field:012} {VALUE}" for field in range(first, first + AT_ONCE)))
         store.call("LPUSH list" + f" {VALUE}" * AT_ONCE)
-    reports = [output(installed("redis-benchmark"), "-h", "127.0.0.1", "-p", store.ports[0], "-n", count, "-c", 50,
-                      "-P", 16, "-r", elements, "--csv", *command.split()) for command in COMMANDS]
-    return [float(list(csv.DictReader(report.splitlines()))[-1]["rps"]) for report in reports]
+
+
+def command_rate(store: Resp, command: str, elements: int) -> float:
+    report = output(installed("redis-benchmark"), "-h", "127.0.0.1", "-p", store.ports[0], "-c", 50, "-P", 16,
+                    "-n", store.bench.size(100_000, 4000), "-r", elements, "--csv", *command.split())
+    return float(list(csv.DictReader(report.splitlines()))[-1]["rps"])
 
 
 def redis(bench: Bench) -> Result:
     """collections through torc-redis, beside Valkey"""
+    elements = bench.size(1_000_000, 1000)
+    own: list[list[float]] = [[] for _ in COMMANDS]
+    peer: list[list[float]] = [[] for _ in COMMANDS]
     with Torc(bench, bench.size(512, 64), partitions=4) as torc, Proxy(torc) as proxy, Valkey(bench) as valkey:
-        own, peer = command_rates(proxy), command_rates(valkey)
+        fill_collections(proxy, elements)
+        fill_collections(valkey, elements)
+        for _ in range(bench.size(RUNS, 2)):
+            for index, command in enumerate(COMMANDS):
+                own[index].append(command_rate(proxy, command, elements))
+                peer[index].append(command_rate(valkey, command, elements))
     names = [f"`{command.split()[0]}`" for command in COMMANDS]
-    return Result(table(["Commands/s", *names], [[proxy.name, *own], [valkey.name, *peer]]) + "\n\n" +
-                  ahead("Valkey", {"rate": {name: (1 / a, 1 / b) for name, a, b in zip(names, own, peer)}}))
+    rates = table(["Commands/s", *names], [[proxy.name, *(statistics.median(runs) for runs in own)],
+                                           [valkey.name, *(statistics.median(runs) for runs in peer)],
+                                           ["relative to Valkey", *map(spread, map(ratios, own, peer))]])
+    return Result(f"{rates}\n\n" + ahead_in_runs("Valkey", {"rate": dict(zip(names, map(ratios, peer, own)))}))
 
 
 def job_rate(store: Resp, name: str) -> float:

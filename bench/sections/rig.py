@@ -18,6 +18,7 @@ from typing import Any, Self, TypeVar
 ROOT = Path(__file__).resolve().parents[2]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "torc")
 PATIENCE_S = 90
+RUNS = 5    # behind a ratio with a spread
 T = TypeVar("T")
 Figures = dict[str, float]
 
@@ -174,6 +175,16 @@ def series(*values: float) -> str:
     return " / ".join(map(number, values))
 
 
+def ratios(own: list[float], peer: list[float]) -> list[float]:
+    """Run by run, so that a slow phase of the machine affects both sides of a ratio."""
+    return [one / other for one, other in zip(own, peer, strict=True)]
+
+
+def spread(values: list[float]) -> str:
+    """The median, and in brackets the lowest and the highest value."""
+    return f"{number(statistics.median(values))} ({number(min(values))} to {number(max(values))})"
+
+
 def table(heads: list[str], rows: list[list[Any]], texts: int = 1) -> str:
     """The first `texts` columns are aligned left."""
     lines = ["| " + " | ".join(cell if isinstance(cell, str) else number(cell) for cell in row) + " |"
@@ -188,3 +199,14 @@ def ahead(peer: str, costs: dict[str, dict[str, tuple[float, float]]]) -> str:
     named = [f"in {measure}" + ("" if len(cases) == len(costs[measure]) else f" ({'; '.join(cases)})")
              for measure, cases in lost.items() if cases]
     return f"**{peer} is ahead** {' and '.join(named)}." if named else f"{peer} is not ahead in {' or '.join(costs)}."
+
+
+def ahead_in_runs(peer: str, costs: dict[str, dict[str, list[float]]]) -> str:
+    """`costs` has torc's relative to the peer's in each run. The median decides who is ahead. A second sentence
+    names the cases that torc wins only in some runs."""
+    middle = {measure: {case: (statistics.median(runs), 1.0) for case, runs in cases.items()}
+              for measure, cases in costs.items()}
+    close = {measure: [case for case, runs in cases.items() if statistics.median(runs) <= 1 < max(runs)]
+             for measure, cases in costs.items()}
+    named = " and ".join(f"in {measure} ({'; '.join(cases)})" for measure, cases in close.items() if cases)
+    return ahead(peer, middle) + (f" In single runs it was ahead {named}." if named else "")

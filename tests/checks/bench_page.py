@@ -10,7 +10,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(ROOT / "bench"))
-from sections.rig import Bench, Failed, Result, ahead, output  # noqa: E402
+from sections.rig import Bench, Failed, Result, ahead, ahead_in_runs, output, ratios, spread  # noqa: E402
 
 page = runpy.run_path(str(ROOT / "bench/page"))
 TEXT = (ROOT / page["PAGE"]).read_text(encoding="utf-8")
@@ -56,6 +56,11 @@ class Page(unittest.TestCase):
         self.assertEqual(ahead("P", {"CPU": {"a": (2, 1), "b": (1, 2)}, "p99": {"a": (1, 1)}}),
                          "**P is ahead** in CPU (a).")
         self.assertEqual(ahead("P", {"CPU": {"a": (1, 2)}}), "P is not ahead in CPU.")
+
+    def test_runs_are_compared_in_pairs_and_the_median_decides(self):
+        self.assertEqual(spread(ratios([1, 4, 9], [2, 2, 10])), "0.90 (0.50 to 2.00)")
+        self.assertEqual(ahead_in_runs("P", {"CPU": {"a": [0.5, 2, 0.9], "b": [0.5, 2, 1.1], "c": [0.9] * 3}}),
+                         "**P is ahead** in CPU (b). In single runs it was ahead in CPU (a).")
 
 
 if __name__ == "__main__":
