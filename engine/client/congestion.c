@@ -5,6 +5,7 @@
  * reports a marked request by a REPLY that answers nothing.
  */
 #include "engine/client/core.h"
+#include "engine/client/ring/outdated.h"
 
 #define PAUSE_MAX_NS 20000000u /* a few time slices of a core that a node has to share */
 
@@ -35,6 +36,15 @@ static bool is_overtaken(
     return answered_sent_ns > request->sent_ns + (now_ns - path->heard_ns);
 }
 
+/* A chain that changes stops for a few round trips, while calls to other chains overtake its own.
+ * The client then knows of a newer ring, or has adopted one since it sent the request. Adopting a
+ * ring takes all requests out of their packets. */
+static bool chains_have_changed(
+    const struct client_core *core, const struct client_request *request)
+{
+    return client_core_ring_is_outdated(core) || request->packet == 0;
+}
+
 /*
  * Most timeouts on a busy cluster are no losses: a node has paused, or a request waits for its
  * chain. A window that shrank for those would stay near its minimum, and calls would queue in the
@@ -58,6 +68,8 @@ bool client_timeout_shows_congestion(
         ring_class_of(core->ring, request->partition)->durability == RING_DURABILITY_DISK;
     if (!awaits_disks && core->now_ns - request->sent_ns >= PAUSE_MAX_NS)
         return true;
+    if (chains_have_changed(core, request))
+        return false;
     /* Another request of its packet was answered, or has been judged here. If answers are being
      * lost, the reads at tails show that. */
     const bool packet_has_ended = destination->stamp[request->packet_slot] != request->packet;

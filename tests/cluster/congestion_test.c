@@ -236,6 +236,37 @@ static void a_joiner_requests_what_its_port_can_queue(void **state)
     world_destroy(world);
 }
 
+/* A chain that changes stops for a few round trips, so calls time out although nothing is lost. */
+static void changes_of_chains_are_no_congestion(void **state)
+{
+    (void)state;
+    struct world *world = world_create(&(struct world_config){.seed = 1,
+        .nodes = 3,
+        .partitions = 64,
+        .delay_ns = MS / 2,
+        .heartbeat_ns = 20 * MS,
+        .lease_ns = 200 * MS,
+        .class = {.window = 256, .session_window = 64}});
+    durable_whole(world);
+    struct load *load = load_create(world, &(struct load_config){.keys = 1000,
+                                               .value_bytes = 100,
+                                               .every_ns = MS / 50,
+                                               .reads = 50,
+                                               .deadline_ns = 2000 * MS});
+    world_kill(world, 3);
+    world_run(world, 500 * MS);
+    assert_int_equal(load_all(load, LOAD_PUT, NULL, NULL), 1000);
+    const struct client_counters before = *load_client_counters(load, 0);
+    load_resume(load);
+    world_start(world, 3);
+    assert_true(world_run_until(world, is_whole, NULL, 5000 * MS));
+    const struct client_counters *after = load_client_counters(load, 0);
+    assert_in_range(after->timeouts - before.timeouts, 30, 1000);
+    assert_in_range(after->congested - before.congested, 0, 3);
+    load_destroy(load);
+    world_destroy(world);
+}
+
 /* Nine nodes of three workers have blocks of partitions, so a worker has few neighbours. */
 static void neighbours_share_a_workers_credit(void **state)
 {
@@ -268,6 +299,7 @@ TEST_GROUP(congestion)
         cmocka_unit_test(a_client_slows_down_for_loss_but_not_for_slow_syncs),
         cmocka_unit_test(a_client_slows_down_for_loss_but_not_for_pauses),
         cmocka_unit_test(a_joiner_requests_what_its_port_can_queue),
+        cmocka_unit_test(changes_of_chains_are_no_congestion),
         cmocka_unit_test(neighbours_share_a_workers_credit),
     };
     return GROUP_RUN(tests);
