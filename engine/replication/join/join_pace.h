@@ -11,7 +11,7 @@
 
 /* A worker serves no call while it reads or restores a train. So a train of many small keys, or of
  * a delta, has only as many pieces as take this long. */
-#define JOIN_TRAIN_NS 30000u
+#define JOIN_TRAIN_NS 25000u
 
 /* Returns the bytes of records that fit a piece on this link. */
 uint32_t join_piece_capacity(const struct link *link);
