@@ -12,6 +12,8 @@ test('stress-ring-swap', executable('stress-test-ring-swap', files('ring_swap_te
   dependencies: [stress_dep, cmocka, threads]), suite: 'stress', is_parallel: false, timeout: 60)
 test('stress-mailbox', executable('stress-test-mailbox', files('mailbox_test.c'),
   dependencies: [stress_dep, cmocka, threads]), suite: 'stress', is_parallel: false, timeout: 60)
+test('stress-steer', executable('stress-test-steer', files('steer_test.c', '../../drivers/host/network/steer.c'),
+  dependencies: [stress_dep, cmocka, threads]), suite: 'stress', is_parallel: false, timeout: 60)
 test('stress-start', executable('stress-test-start', files('start_test.c'), host_start_sources, c_args: '-D_GNU_SOURCE',
   link_whole: get_variable('sharing_code', []), dependencies: [stress_dep, cluster_world_dep, host_dep, cmocka]),
   suite: 'stress', timeout: 60)

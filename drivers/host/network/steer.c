@@ -13,8 +13,12 @@ struct steer_worker {
     uint64_t too_short; /* for a buffer: packets to send that the port could not take */
     unsigned turn;      /* mailbox to take from first, or to collect from first */
     unsigned collect;
-    uint32_t taken[TORC_WORKERS_MAX];             /* since the last release, by queue */
-    uint32_t asleep __attribute__((aligned(64))); /* 1 until a worker with a packet wakes it */
+    uint64_t unread;     /* a bit for each queue that has rung, until its mailbox is found empty */
+    uint64_t unreleased; /* a bit for each queue whose `taken` is not 0 */
+    uint32_t taken[TORC_WORKERS_MAX]; /* since the last release, by queue */
+    /* Other workers write these. */
+    uint64_t doorbell __attribute__((aligned(64)));
+    uint32_t asleep; /* 1 until a worker with a packet wakes it */
 } __attribute__((aligned(64)));
 
 void steer_init(struct steer *steer, struct arena *arena, unsigned workers, unsigned queues,
@@ -60,10 +64,9 @@ static void wake(struct steer *steer, uint64_t workers)
 
 bool steer_may_sleep(struct steer *steer, unsigned worker)
 {
-    bool is_empty = true;
-    (void)__atomic_exchange_n(&steer->worker[worker].asleep, 1, __ATOMIC_ACQ_REL);
-    for (unsigned queue = 0; queue < steer->queues && is_empty; queue++)
-        is_empty = queue == worker || mailbox_peek(in_box(steer, queue, worker)) == NULL;
+    struct steer_worker *own = &steer->worker[worker];
+    (void)__atomic_exchange_n(&own->asleep, 1, __ATOMIC_ACQ_REL);
+    bool is_empty = own->unread == 0 && __atomic_load_n(&own->doorbell, __ATOMIC_RELAXED) == 0;
     for (unsigned i = worker + steer->queues; worker < steer->queues && i < steer->workers;
          i += steer->queues)
         is_empty = is_empty && mailbox_peek(&steer->out[i]) == NULL;
@@ -86,7 +89,9 @@ uint32_t steer_pass(struct steer *steer, unsigned worker, struct torc_rx *rx, ui
         unsigned to = wire_peek_worker(rx[i].data, rx[i].bytes);
         /* The engine drops and counts a packet for a worker that does not exist. */
         if (to == worker || to >= steer->workers) {
-            rx[kept++] = rx[i];
+            if (kept != i)
+                rx[kept] = rx[i];
+            kept++;
             continue;
         }
         passed += mailbox_put_received(in_box(steer, worker, to), &rx[i]);
@@ -94,6 +99,9 @@ uint32_t steer_pass(struct steer *steer, unsigned worker, struct torc_rx *rx, ui
     }
     if (passed > 0) {
         COUNT_ADD(steer->worker[worker].passed, passed);
+        for (uint64_t rest = receivers; rest != 0; rest &= rest - 1)
+            __atomic_fetch_or(
+                &steer->worker[__builtin_ctzll(rest)].doorbell, 1ull << worker, __ATOMIC_RELEASE);
         wake(steer, receivers);
     }
     return kept;
@@ -103,31 +111,33 @@ uint32_t steer_take(struct steer *steer, unsigned worker, struct torc_rx *rx, ui
 {
     struct steer_worker *own = &steer->worker[worker];
     uint32_t used = 0;
-    for (unsigned i = 0; i < steer->queues; i++) {
-        unsigned queue = own->turn + i;
-        queue -= queue >= steer->queues ? steer->queues : 0;
-        if (queue == worker)
-            continue;
+    if (__atomic_load_n(&own->doorbell, __ATOMIC_RELAXED) != 0)
+        own->unread |= __atomic_exchange_n(&own->doorbell, 0, __ATOMIC_ACQUIRE);
+    while (own->unread != 0 && used < max) {
+        const uint64_t from_turn = own->unread & UINT64_MAX << own->turn;
+        const unsigned queue = (unsigned)__builtin_ctzll(from_turn != 0 ? from_turn : own->unread);
         struct mailbox *box = in_box(steer, queue, worker);
         const struct mailbox_packet *packet = NULL;
-        while (used < max && (packet = mailbox_peek_at(box, own->taken[queue])) != NULL) {
+        while ((packet = mailbox_peek_at(box, own->taken[queue])) != NULL && used < max) {
             rx[used++] = (struct torc_rx){.data = packet->data,
                 .bytes = packet->bytes,
                 .from = packet->address,
                 .ecn = (uint8_t)packet->ecn};
             own->taken[queue]++;
+            own->unreleased |= 1ull << queue;
         }
+        if (packet == NULL)
+            own->unread &= ~(1ull << queue);
+        own->turn = (queue + 1) % TORC_WORKERS_MAX;
     }
-    own->turn = own->turn + 1 < steer->queues ? own->turn + 1 : 0;
     return used;
 }
 
 void steer_release(struct steer *steer, unsigned worker)
 {
     struct steer_worker *own = &steer->worker[worker];
-    for (unsigned queue = 0; queue < steer->queues; queue++) {
-        if (own->taken[queue] == 0)
-            continue;
+    for (; own->unreleased != 0; own->unreleased &= own->unreleased - 1) {
+        const unsigned queue = (unsigned)__builtin_ctzll(own->unreleased);
         mailbox_pop(in_box(steer, queue, worker), own->taken[queue]);
         own->taken[queue] = 0;
     }

@@ -8,6 +8,10 @@
  *
  * Every mailbox has one thread that puts and one that takes. A port that steers, with a queue for
  * each worker, needs none of this and none is made.
+ *
+ * With 64 queues, looking into all its mailboxes would cost a worker more than a put does. So each
+ * worker has a doorbell, a word with a bit for each queue. The sender sets its bit after it has put
+ * packets. The receiver clears the word before it looks, so no packet stays unnoticed.
  */
 #ifndef HOST_NETWORK_STEER_H
 #define HOST_NETWORK_STEER_H
