@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "engine/placement/plan_inside.h"
+#include "engine/placement/plan_workers.h"
 
 /* Cuts the scratch memory; with a counting arena only counts. */
 static void plan_cut(
@@ -33,7 +34,8 @@ size_t plan_scratch_bytes(uint32_t partitions, uint16_t members)
     struct plan_work work;
     arena_init(&count, NULL, 0);
     plan_cut(&work, &count, partitions, members);
-    return count.used;
+    const size_t of_workers = plan_workers_bytes(partitions, members);
+    return count.used > of_workers ? count.used : of_workers;
 }
 
 /* Numbers the racks in the order in which members name them; fills `usable` and `racks`. */

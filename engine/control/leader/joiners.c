@@ -12,14 +12,32 @@ uint32_t joiners_blocks_at(const struct membership *m, uint32_t place)
     return place < first->partitions ? first->kv_blocks : state_quota(&m->state, place);
 }
 
+static bool will_be_head(const struct membership *m, uint32_t place, uint16_t slot)
+{
+    const struct plan_chain *target = &m->plan.target[place];
+    return target->length != 0 && target->member[0] == slot;
+}
+
 uint8_t joiners_count_vnode(struct membership *m, uint32_t place, uint16_t slot, uint8_t worker)
 {
     struct worker_load *load = worker_load(m, slot, worker);
     const bool is_first = place < m->state.class[0].partitions;
     load->vnodes++;
+    load->heads += will_be_head(m, place, slot);
     load->first += is_first;
     load->blocks += is_first ? 0 : joiners_blocks_at(m, place);
     return worker;
+}
+
+/* True if `one` suits a new vnode better than `other`: it has fewer vnodes. Between equals, a head
+ * goes to the one with fewer heads, and any other vnode leaves that worker free for the next head.
+ */
+static bool suits_better(
+    const struct worker_load *one, const struct worker_load *other, bool is_head)
+{
+    if (one->vnodes != other->vnodes)
+        return one->vnodes < other->vnodes;
+    return is_head ? one->heads < other->heads : one->heads > other->heads;
 }
 
 /* The worker of the slot with the fewest vnodes that has memory for the one at that place, or else
@@ -27,12 +45,14 @@ uint8_t joiners_count_vnode(struct membership *m, uint32_t place, uint16_t slot,
 uint8_t joiners_pick_worker(struct membership *m, uint32_t place, uint16_t slot)
 {
     const uint32_t blocks = joiners_blocks_at(m, place);
+    const bool is_head = will_be_head(m, place, slot);
     uint16_t best = 0;
     int64_t best_left = capacity_left_of_worker(m, slot, 0);
     for (uint16_t i = 1; i < m->state.member[slot].workers; i++) {
         const int64_t left = capacity_left_of_worker(m, slot, (uint8_t)i);
-        const bool has_fewer = worker_load(m, slot, i)->vnodes < worker_load(m, slot, best)->vnodes;
-        if (left >= blocks && best_left >= blocks ? has_fewer : left > best_left) {
+        const bool is_better =
+            suits_better(worker_load(m, slot, i), worker_load(m, slot, best), is_head);
+        if (left >= blocks && best_left >= blocks ? is_better : left > best_left) {
             best = i;
             best_left = left;
         }

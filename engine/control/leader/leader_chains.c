@@ -15,6 +15,7 @@
 
 #include "engine/cluster/quota.h"
 #include "engine/control/leader/leader.h"
+#include "engine/placement/plan_workers.h"
 
 /* By then a new leader knows which members are about to stop, and plans without them. */
 #define PLAN_HEARTBEATS 2u
@@ -297,6 +298,12 @@ static bool partition_is_held(void *context, uint32_t partition)
     return is_held(of->m, of->class->first + partition);
 }
 
+static uint8_t worker_of_replica(void *context, uint32_t partition, unsigned position)
+{
+    const struct planned_class *of = context;
+    return (uint8_t)state_replicas(&of->m->state, of->class->first + partition)[position].worker;
+}
+
 /* Returns the joiners of the class that have a source. */
 static uint32_t count_joiners(const struct state *state, const struct ring_class *class)
 {
@@ -463,6 +470,8 @@ static struct plan_report make_target(
         look_at_capacities(m, class, CAPACITY_TARGET);
         struct plan_report of_class;
         plan_target(&in, m->plan.scratch, target + class->first, &of_class);
+        plan_workers(&in, worker_of_replica, &(struct planned_class){m, class}, m->plan.scratch,
+            target + class->first);
         if (i == 0)
             report = of_class;
         keep_what_stays(m, class, target);

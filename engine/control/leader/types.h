@@ -174,6 +174,7 @@ struct pace {
 struct worker_load {
     uint32_t vnodes; /* of all classes */
     uint32_t first;  /* of class 0 */
+    uint32_t heads;  /* of its vnodes, once the target is reached */
     uint64_t blocks; /* that its vnodes of other classes may hold */
 };
 
