@@ -18,6 +18,11 @@ void crypt_destroy(struct torc_crypt *crypt)
     *crypt = (struct torc_crypt){0};
 }
 
+crypt_prefetch *crypt_prefetch_of(const struct torc_crypt *crypt)
+{
+    return library_of(crypt)->prefetch;
+}
+
 const char *crypt_name(const struct torc_crypt *crypt)
 {
     return library_of(crypt)->name;

@@ -26,12 +26,18 @@ void crypt_destroy(struct torc_crypt *crypt);
 /* "libipsec-mb" or "libcrypto" */
 const char *crypt_name(const struct torc_crypt *crypt);
 
+/* Starts loading the key of a place into the cache. It takes the context of struct torc_crypt. */
+typedef void crypt_prefetch(void *context, uint32_t place);
+/* Returns that function, or NULL if the library does not show where its keys are. */
+crypt_prefetch *crypt_prefetch_of(const struct torc_crypt *crypt);
+
 /* ---- for the files here ---- */
 
 /* The first thing in each context. */
 struct crypt_library {
     const char *name;
     void (*destroy)(void *context);
+    crypt_prefetch *prefetch;
 };
 
 /* HMAC-SHA-256 of libcrypto. */

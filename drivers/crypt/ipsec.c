@@ -13,6 +13,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define KEY_LINES 6u /* cache lines of a key that are prefetched */
+
 struct places {
     const struct crypt_library *library;
     struct gcm_key_data *place; /* pages that are never touched take no memory */
@@ -74,6 +76,15 @@ static bool open(void *context, uint32_t place, const uint8_t nonce[TORC_CRYPT_N
     return same(right, tag);
 }
 
+/* A key begins with the round keys of AES and the first powers of the hash key. The rest of it is
+ * only used with VAES. */
+static void prefetch(void *context, uint32_t place)
+{
+    const struct places *places = context;
+    for (size_t line = 0; line < KEY_LINES; line++)
+        __builtin_prefetch((const uint8_t *)&places->place[place] + 64 * line);
+}
+
 static void destroy(void *context)
 {
     struct places *places = context;
@@ -83,7 +94,7 @@ static void destroy(void *context)
 
 bool crypt_create_ipsec(struct torc_crypt *crypt, uint32_t places)
 {
-    static const struct crypt_library library = {"libipsec-mb", destroy};
+    static const struct crypt_library library = {"libipsec-mb", destroy, prefetch};
     pthread_once(&manager_made, make_manager);
     struct places *made = manager != NULL ? calloc(1, sizeof *made) : NULL;
     if (made == NULL)

@@ -107,7 +107,7 @@ static void destroy(void *context)
 
 bool crypt_create_libcrypto(struct torc_crypt *crypt, uint32_t places)
 {
-    static const struct crypt_library library = {"libcrypto", destroy};
+    static const struct crypt_library library = {"libcrypto", destroy, NULL};
     struct places *made = calloc(1, sizeof *made + places * sizeof(void *));
     if (made == NULL)
         return false;

@@ -23,6 +23,7 @@ bool host_seal_make(struct host_seal *made, struct seal_keys *keys, uint64_t lif
         host_seal_free(made);
         return false;
     }
+    config.prefetch_key = crypt_prefetch_of(&made->crypt);
     arena_init(&arena, made->memory, made->bytes);
     made->seal = seal_create(&arena, &config);
     return true;

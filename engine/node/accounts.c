@@ -7,11 +7,10 @@
 #include "engine/wire/fragments.h"
 #include "engine/wire/operations.h"
 
-#define RATE_SAVED_NS  100000000u /* an idle account saves up the requests of this time */
-#define RATE_DELAY_US  25000u     /* after which a refused client asks again, at the earliest */
-#define RATE_FRAGMENTS 64u        /* later fragments of large values that count as one request */
+#define RATE_DELAY_US  25000u /* after which a refused client asks again, at the earliest */
+#define RATE_FRAGMENTS 64u    /* later fragments of large values that count as one request */
 
-static void count(
+static __attribute__((noinline)) void count(
     struct worker *worker, enum account_refusal why, uint32_t id, struct torc_addr from)
 {
     account_refuse(&worker->side->refusals, why, id, from, worker->vnodes.chains.now_ns);
@@ -83,10 +82,10 @@ static bool has_key(const struct account *account, const struct wire_frame *fram
  * Returns a scan that finds only keys of the account, or NULL. If the scan's prefix covers exactly
  * one prefix of the account, the scan gets that one. So a scan of all keys lists the account's.
  */
-static const struct wire_frame *scan_within(
+static __attribute__((noinline)) const struct wire_frame *scan_within(
     const struct account *account, const struct wire_frame *frame, struct accounts_scan *scan)
 {
-    const struct wire_request *request = wire_request_of(frame);
+    const struct wire_request *request = (const struct wire_request *)(frame + 1);
     const uint8_t *key = wire_request_key(request), *text = wire_request_value(request);
     const uint32_t bytes = wire_request_value_bytes(request);
     const bool of_all_buckets = request->key_bytes == sizeof(struct torc_scan_frozen) &&
@@ -112,30 +111,15 @@ static const struct wire_frame *scan_within(
 
 /* ---- rate ---- */
 
-/*
- * Charges a request to the account and returns 0, or returns the ns until the account may send one.
- * All workers of the node share one number for each account: the time up to which it has used its
- * rate.
- */
-static uint64_t rate_wait_ns(
-    struct worker *worker, const struct account *account, const struct wire_frame *frame)
+static uint32_t cost_ns(const struct account *account, const struct wire_frame *frame)
 {
-    uint64_t *shared = &worker->shared->account_used_ns[account->id % ACCOUNTS_MAX];
     const struct wire_request *request = wire_request_of(frame);
     const bool continues =
         request == NULL ||
         ((request->operation == WIRE_OP_GET || request->operation == WIRE_OP_ANSWER) &&
             (uint32_t)request->argument >= TORC_KEY_BYTES_MAX);
-    const uint64_t cost = 1000000000u / account->rate / (continues ? RATE_FRAGMENTS : 1);
-    const uint64_t from_ns = worker->vnodes.chains.now_ns;
-    uint64_t used_ns = __atomic_load_n(shared, __ATOMIC_RELAXED), next_ns;
-    do {
-        if (used_ns > from_ns + RATE_SAVED_NS)
-            return used_ns - from_ns - RATE_SAVED_NS;
-        next_ns = (used_ns > from_ns ? used_ns : from_ns) + cost;
-    } while (!__atomic_compare_exchange_n(
-        shared, &used_ns, next_ns, true, __ATOMIC_RELAXED, __ATOMIC_RELAXED));
-    return 0;
+    const uint32_t whole_ns = 1000000000u / account->rate;
+    return continues ? whole_ns / RATE_FRAGMENTS : whole_ns;
 }
 
 /* T26: a stage that has to wait still shows that its client is alive. The frame may be a first
@@ -158,15 +142,14 @@ static __attribute__((noinline)) void keep_lease(struct worker *worker,
 
 struct lists_accounts accounts_of_lists(struct worker *worker)
 {
-    return (struct lists_accounts){
-        .refusals = &worker->side->refusals, .used_ns = worker->shared->account_used_ns};
+    return (struct lists_accounts){.refusals = &worker->side->refusals, .rates = &worker->rates};
 }
 
 /* ---- requests ---- */
 
-static const struct wire_frame *refuse(struct worker *worker, const struct account *account,
-    const struct wire_frame *frame, struct torc_addr from, enum account_refusal why,
-    uint32_t delay_us)
+static __attribute__((noinline)) const struct wire_frame *refuse(struct worker *worker,
+    const struct account *account, const struct wire_frame *frame, struct torc_addr from,
+    enum account_refusal why, uint32_t delay_us)
 {
     const struct wire_request *request = wire_request_of(frame);
     const uint16_t status =
@@ -189,9 +172,14 @@ const struct wire_frame *accounts_admit(struct worker *worker, const struct acco
         admitted = NULL;
     if (admitted == NULL)
         return refuse(worker, account, frame, from, ACCOUNT_REFUSED_key, 0);
-    const uint64_t wait_ns = account->rate != 0 ? rate_wait_ns(worker, account, frame) : 0;
-    if (wait_ns == 0)
+    if (account->rate == 0)
         return admitted;
+    const uint64_t now_ns = worker->vnodes.chains.now_ns;
+    const uint64_t wait_ns = rate_wait_ns(&worker->rates, account->id, now_ns);
+    if (wait_ns == 0) {
+        rate_charge(&worker->rates, account->id, cost_ns(account, frame), now_ns);
+        return admitted;
+    }
     keep_lease(worker, account, frame, wait_ns);
     return refuse(worker, account, frame, from, ACCOUNT_REFUSED_rate,
         (uint32_t)(wait_ns / 1000) + RATE_DELAY_US);

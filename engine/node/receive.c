@@ -3,7 +3,7 @@
  * Takes a burst of packets to their vnodes. worker_receive, at the end of this file, does one kind
  * of work for the whole burst before the next, so that the waits for memory overlap:
  *
- *   1. check each packet completely (wire/open.c)
+ *   1. check each packet completely (wire/open.c), and start loading the keys of its reads
  *   2. start loading the chains and sessions that the frames name (prefetch.c)
  *   3. hand each frame to the head, a middle member or the tail of its chain
  *   4. apply the entries that were committed, and answer their clients (apply.c)
@@ -16,6 +16,7 @@
  * a vnode's state, so vnode_apply_all comes before it.
  */
 #include "engine/base/assert.h"
+#include "engine/base/prefetch.h"
 #include "engine/node/accounts.h"
 #include "engine/node/worker.h"
 #include "engine/replication/head_answers.h"
@@ -323,6 +324,7 @@ static __attribute__((noinline, flatten)) void receive_read(
 {
     if (worker->vnodes.burst.chains != 0 || worker->vnodes.burst.entries != 0)
         vnode_apply_all(&worker->vnodes);
+    read_ahead_advance(&worker->reads, &worker->vnodes);
     vnode_read(&worker->vnodes, frame, *client);
 }
 
@@ -376,8 +378,9 @@ static __attribute__((noinline)) void receive_marked_request(
     vnode_reply(&worker->vnodes, &caller, TORC_STATUS_BUSY, 0, 0);
 }
 
-/* A packet of a client with an account, or with WIRE_HEAD_ANSWERS. */
-static __attribute__((noinline)) void receive_unusual_request(
+/* A packet of a client with an account, or with WIRE_HEAD_ANSWERS. The account's checks and a put
+ * at the head are compiled into this function. */
+static __attribute__((noinline, flatten)) void receive_unusual_request(
     struct worker *worker, const struct wire_view *view, const struct torc_rx *rx)
 {
     const struct torc_addr from = rx->from;
@@ -481,8 +484,11 @@ static __attribute__((noinline, flatten)) void receive_open(
     struct wire_view *view = worker->view;
     for (; count != 0; count--, rx++, view++, drop++) {
         *drop = wire_open(rx->data, rx->bytes, worker->cluster, view);
-        if (TORC_LIKELY(*drop == WIRE_TAKEN))
+        if (TORC_LIKELY(*drop == WIRE_TAKEN)) {
+            if (view->header.type == WIRE_REQUEST)
+                read_ahead_add(&worker->reads, &worker->vnodes, view);
             continue;
+        }
         COUNT(worker->side->drops[*drop]);
         /* The prefetch walks the frames of all views, and must find none here. */
         view->frames = view->end = NULL;
@@ -511,7 +517,12 @@ void worker_receive(struct worker *worker, const struct torc_rx *rx, uint32_t co
     enum wire_drop drop[TORC_RX_BURST];
     TORC_ASSERT(count <= TORC_RX_BURST);
     COUNT_ADD(worker->side->counters.rx_packets, count);
+    if (!worker->vnodes.outbox.burst->is_signed) /* otherwise the seal has just read them */
+        for (uint32_t i = 0; i < count; i++)
+            prefetch_rest_of_packet(rx[i].data, rx[i].bytes & ~WIRE_SIGNED);
+    read_ahead_clear(&worker->reads);
     receive_open(worker, rx, count, drop);
+    read_ahead_begin(&worker->reads, &worker->vnodes);
     vnode_prefetch(&worker->vnodes, worker->view, count);
     if (TORC_UNLIKELY(worker->sampler.period != 0))
         worker_sample(worker, rx, count);

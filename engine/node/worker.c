@@ -230,6 +230,7 @@ static void worker_connect_store(struct worker *worker, const struct node_config
     resolver->worker = (uint8_t)worker->number;
     lists_begin(worker->vnodes.machine->lists, config->incarnation + worker->number,
         accounts_of_lists(worker));
+    rates_init(&worker->rates, worker->shared->account_used_ns, worker->shared->workers);
     store_connect(&worker->vnodes, worker->side);
 }
 

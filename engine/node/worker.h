@@ -23,7 +23,9 @@
 #include "engine/node/node.h"
 #include "engine/replication/vnode.h"
 #include "engine/ring/range.h"
+#include "engine/seal/rate.h"
 #include "engine/shared/shared.h"
+#include "engine/store/read_ahead.h"
 #include "engine/store/store.h"
 
 #define WORKER_SCAN_NS     10000000u /* how often a few vnodes are looked after */
@@ -125,6 +127,8 @@ struct worker {
     uint32_t coming_count;
     struct ring_layout layout; /* of the ring by which tables have their places */
     struct wire_view view[TORC_RX_BURST];
+    struct rates rates;
+    struct read_ahead reads;
 };
 
 /* Takes a worker and all that it owns from the arena. NULL when the arena only counts. */

@@ -73,7 +73,8 @@ static bool is_put_off(struct vnode_set *set, const struct wire_entry *entry,
     return true;
 }
 
-void head_answers_ask(struct vnode_set *set, const struct wire_view *view, struct torc_addr from)
+__attribute__((noinline)) void head_answers_ask(
+    struct vnode_set *set, const struct wire_view *view, struct torc_addr from)
 {
     const uint8_t *cursor = view->frames;
     for (const struct wire_frame *frame; (frame = wire_next(view, &cursor)) != NULL;) {

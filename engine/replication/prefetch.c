@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Prefetches the memory that a burst of packets will touch, before any of its frames is handled. So
- * the processor waits once for many cache lines, and not once for each.
+ * the processor waits once for many cache lines, and not once for each. The keys of reads
+ * are left to store/read_ahead.c.
  */
 #include "engine/base/touch.h"
 #include "engine/replication/session/session_table.h"
@@ -74,41 +75,11 @@ static __attribute__((noinline)) void prefetch_vnodes(
     prefetch_chains(set, &frames);
 }
 
-static void prefetch_keys(const struct vnode_set *set, const struct torc_ahead *key, uint32_t count)
-{
-    if (count != 0 && set->service->ops->prefetch != NULL)
-        set->service->ops->prefetch(set->service, key, count);
-}
-
-/* The key of each read. Its hash is wrong if the request has an expiry, which does no harm. */
-static __attribute__((noinline, flatten)) void prefetch_reads(
-    const struct vnode_set *set, const struct wire_view *view, const struct wire_view *end)
-{
-    struct torc_ahead key[TORC_AHEAD_MOST];
-    uint32_t keys = 0;
-    for (; view < end; view++) {
-        const uint8_t *cursor = view->frames;
-        for (const struct wire_frame *frame; (frame = wire_next(view, &cursor)) != NULL;) {
-            const struct wire_request *request = (const struct wire_request *)(frame + 1);
-            const uint32_t vnode =
-                frame->type == WIRE_FRAME_READ ? vnode_of_frame(set, frame) : VNODE_NONE;
-            if (vnode == VNODE_NONE)
-                continue;
-            key[keys++] = (struct torc_ahead){.hash = vnode_usual_hash(request), .vnode = vnode};
-            if (keys < TORC_AHEAD_MOST)
-                continue;
-            prefetch_keys(set, key, keys);
-            keys = 0;
-        }
-    }
-    prefetch_keys(set, key, keys);
-}
-
 __attribute__((noinline)) void vnode_prefetch(
     const struct vnode_set *set, const struct wire_view *view, uint32_t count)
 {
     const struct session_places places = session_places_of(set->sessions);
-    const struct wire_view *first_read = NULL, *const end = view + count;
+    const struct wire_view *const end = view + count;
     if (set->chains.vnodes >= PREFETCH_VNODES_MIN)
         prefetch_vnodes(set, view, count);
     for (; view < end; view++) {
@@ -116,16 +87,13 @@ __attribute__((noinline)) void vnode_prefetch(
             continue;
         const uint8_t *cursor = view->frames;
         for (const struct wire_frame *frame; (frame = wire_next(view, &cursor)) != NULL;) {
-            if (TORC_UNLIKELY(frame->type != WIRE_FRAME_WRITE)) {
-                first_read = first_read != NULL ? first_read : view;
+            if (TORC_UNLIKELY(frame->type != WIRE_FRAME_WRITE))
                 continue;
-            }
             const struct wire_request *request = (const struct wire_request *)(frame + 1);
             const uint32_t vnode = vnode_of_frame(set, frame);
             if (TORC_LIKELY(vnode != VNODE_NONE))
                 __builtin_prefetch(session_at_home(places, vnode, &request->session), 1);
         }
     }
-    if (first_read != NULL)
-        prefetch_reads(set, first_read, end);
+    __asm__ volatile(""); /* as in prefetch_chains */
 }

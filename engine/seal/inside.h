@@ -72,6 +72,8 @@ struct seal_name {
     uint16_t account;
 };
 
+/* Returns the place at which the search for a sender begins. Most senders have this one. */
+const struct seal_sender *seal_sender_home(struct seal *seal, const struct seal_name *name);
 /* Returns the place of a sender, or NULL. */
 struct seal_sender *seal_sender_find(struct seal *seal, const struct seal_name *name);
 /* Gives a place to a sender that has none. Returns NULL if none is free or may be taken. */

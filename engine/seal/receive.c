@@ -5,11 +5,14 @@
  */
 #include <string.h>
 
+#include "engine/base/prefetch.h"
 #include "engine/seal/inside.h"
+
+#define PACKETS_AHEAD 2u /* that are being loaded while one is checked */
 
 /* A signed packet that is being checked. */
 struct received {
-    struct wire_packet header;
+    const struct wire_packet *header;
     uint64_t word;
     bool commands; /* is_command */
     struct seal_name name;
@@ -27,7 +30,7 @@ static bool drop(uint64_t *counter)
 
 static uint32_t key_place(const struct seal *seal, const struct seal_sender *sender, uint32_t odd)
 {
-    return SEAL_PLACE_SENDERS + 2 * (uint32_t)(sender - seal->sender) + odd;
+    return SEAL_PLACE_SENDERS + odd * 2 * seal->config.senders + sender->number - 1;
 }
 
 /* Stores the derived key as that of the packet's sender. */
@@ -58,7 +61,7 @@ static bool is_command(const uint8_t *data, uint32_t bytes)
  */
 static bool is_question(const struct received *packet)
 {
-    const uint8_t type = packet->header.type;
+    const uint8_t type = packet->header->type;
     return (type == WIRE_INFO && !packet->commands) || type == WIRE_PRESENT;
 }
 
@@ -113,9 +116,9 @@ static bool check_tag(struct seal *seal, const struct received *packet, uint32_t
 {
     const struct torc_crypt *crypt = seal->config.crypt;
     const seal_nonce nonce = seal_nonce_of(salt, packet->word);
-    const uint8_t *tag = out->data + packet->header.length + sizeof packet->word;
+    const uint8_t *tag = out->data + packet->header->length + sizeof packet->word;
     uint8_t *copy = seal->opened[at];
-    uint32_t length = packet->header.length;
+    uint32_t length = packet->header->length;
     if (TORC_LIKELY((packet->word & SEAL_ENCRYPTED) == 0))
         return crypt->open(
             crypt->context, place, (const uint8_t *)&nonce, out->data, length, NULL, 0, tag);
@@ -140,7 +143,7 @@ static bool check_tag(struct seal *seal, const struct received *packet, uint32_t
  */
 static bool control_may_receive(struct seal *seal, const struct received *packet)
 {
-    const struct wire_packet *header = &packet->header;
+    const struct wire_packet *header = packet->header;
     const uint64_t time = (packet->word & SEAL_COUNT) >> SEAL_TIME_BITS;
     if (header->receiver_worker != seal->config.core ||
         (packet->commands && header->receiver_incarnation != seal->config.life))
@@ -170,7 +173,7 @@ static bool take_proven(struct seal *seal, struct received *packet, struct torc_
         seal_address_note(seal, from,
             (packet->key->number + ((packet->word & SEAL_NEWER) != 0)) |
                 ((packet->word & SEAL_STRICT) != 0 ? SEAL_PEER_STRICT : 0));
-    return (!packet->commands && packet->header.type != WIRE_CONTROL) ||
+    return (!packet->commands && packet->header->type != WIRE_CONTROL) ||
            control_may_receive(seal, packet);
 }
 
@@ -185,7 +188,7 @@ static uint32_t account_claimed(const struct wire_packet *header)
 /* Replaces the packet's key by that of its account. False, and counted, if there is none. */
 static bool find_account(struct seal *seal, struct received *packet, const struct torc_rx *rx)
 {
-    const struct account *account = seal_account(seal, packet->header.sender);
+    const struct account *account = seal_account(seal, packet->header->sender);
     if (account == NULL || packet->key->number == 0 || packet->name.life == 0) {
         seal_refuse_account(
             seal, rx, account == NULL ? ACCOUNT_REFUSED_unknown : ACCOUNT_REFUSED_old_key);
@@ -200,18 +203,18 @@ static bool find_account(struct seal *seal, struct received *packet, const struc
 static bool take_signed(struct seal *seal, uint32_t at, struct torc_rx *out)
 {
     struct received packet;
-    memcpy(&packet.header, out->data, sizeof packet.header);
-    memcpy(&packet.word, out->data + packet.header.length, sizeof packet.word);
+    packet.header = (const struct wire_packet *)out->data;
+    memcpy(&packet.word, out->data + packet.header->length, sizeof packet.word);
     packet.key = &seal->key[(packet.word & SEAL_KEY_ODD) != 0];
     packet.name = (struct seal_name){
-        .life = packet.header.sender_incarnation, .core = packet.header.sender_worker};
-    if (account_claimed(&packet.header) != 0 && !find_account(seal, &packet, out))
+        .life = packet.header->sender_incarnation, .core = packet.header->sender_worker};
+    if (account_claimed(packet.header) != 0 && !find_account(seal, &packet, out))
         return false;
     if (TORC_UNLIKELY(packet.key->number == 0)) {
         seal_refuse(seal, out, SEAL_REFUSED_OTHER_KEY);
         return drop(&seal->counters.drop_other_key);
     }
-    if (packet.header.sender_incarnation == seal->config.life)
+    if (packet.header->sender_incarnation == seal->config.life)
         return drop(&seal->counters.drop_reflected);
     packet.sender = seal_sender_find(seal, &packet.name);
     if (packet.sender != NULL && !seal_sender_awaits(packet.sender, packet.word & SEAL_COUNT))
@@ -237,11 +240,11 @@ static bool take_signed(struct seal *seal, uint32_t at, struct torc_rx *out)
         seal->mode = SEAL_ENCRYPT;
     }
     COUNT(seal->counters.received);
-    out->bytes = packet.header.length;
+    out->bytes = packet.header->length;
     packet.commands = is_command(out->data, out->bytes);
     /* Other packets keep their CRC, which also tells two clusters with one key file apart. */
-    if (packet.header.version == WIRE_VERSION && packet.header.type >= WIRE_DATA &&
-        packet.header.type <= WIRE_REPLY)
+    if (packet.header->version == WIRE_VERSION && packet.header->type >= WIRE_DATA &&
+        packet.header->type <= WIRE_REPLY)
         out->bytes |= WIRE_SIGNED;
     return take_proven(seal, &packet, out->from);
 }
@@ -255,7 +258,7 @@ static bool is_refusal(const struct torc_rx *rx)
            chunk->kind == WIRE_INFO_RING && chunk->status == TORC_STATUS_DENIED;
 }
 
-static bool take_plain(struct seal *seal, const struct torc_rx *rx)
+static __attribute__((noinline)) bool take_plain(struct seal *seal, const struct torc_rx *rx)
 {
     const bool claims_account =
         rx->bytes >= WIRE_PACKET_MIN && account_claimed((const struct wire_packet *)rx->data) != 0;
@@ -283,21 +286,69 @@ static bool is_signed(const struct torc_rx *rx)
            rx->bytes <= WIRE_JUMBO_BYTES;
 }
 
+/* ---- a burst ---- */
+
+/* Starts loading the place that the packet's sender probably has, and returns it. */
+static const struct seal_sender *prefetch_sender(struct seal *seal, const struct torc_rx *rx)
+{
+    const struct wire_packet *header = (const struct wire_packet *)rx->data;
+    const struct seal_name name = {.life = header->sender_incarnation,
+        .core = header->sender_worker,
+        .account = header->type == WIRE_REQUEST ? (uint16_t)header->sender : 0};
+    const struct seal_sender *home = seal_sender_home(seal, &name);
+    for (size_t at = 0; at < sizeof *home; at += PREFETCH_LINE)
+        __builtin_prefetch((const uint8_t *)home + at);
+    return home;
+}
+
+/* Starts loading the rest of a packet, and the key of its sender. If another sender has the home,
+ * this one probably has the next place. A wrong guess does no harm. */
+static void prefetch_packet(
+    const struct seal *seal, const struct torc_rx *rx, const struct seal_sender *home)
+{
+    if (home == NULL)
+        return;
+    prefetch_rest_of_packet(rx->data, rx->bytes);
+    const struct wire_packet *header = (const struct wire_packet *)rx->data;
+    const struct seal_sender *sender = home + (home->life != header->sender_incarnation);
+    if (seal->config.prefetch_key != NULL && sender->number != 0)
+        seal->config.prefetch_key(
+            seal->config.crypt->context, key_place(seal, sender, seal->newest & 1));
+}
+
+/*
+ * Returns how many packets it has put into seal->rx. Checking a packet needs its bytes, its
+ * sender's place and that sender's key, and with many clients none of them is in the core's cache.
+ * So they are loaded while earlier packets are checked. All but the rare cases is compiled into
+ * this loop.
+ */
+static __attribute__((noinline, flatten)) uint32_t take_all(
+    struct seal *seal, const struct torc_rx *rx, uint32_t count)
+{
+    const struct seal_sender *home[TORC_RX_BURST]; /* NULL: the packet is not signed */
+    uint32_t taken = 0;
+    for (uint32_t i = 0; i < count; i++)
+        home[i] = TORC_LIKELY(is_signed(&rx[i])) ? prefetch_sender(seal, &rx[i]) : NULL;
+    for (uint32_t i = 0, loaded = 0; i < count; i++) {
+        for (; loaded < count && loaded <= i + PACKETS_AHEAD; loaded++)
+            prefetch_packet(seal, &rx[loaded], home[loaded]);
+        seal->rx[taken] = rx[i];
+        if (TORC_LIKELY(home[i] != NULL))
+            taken += take_signed(seal, taken, &seal->rx[taken]);
+        else
+            taken += take_plain(seal, &rx[i]);
+    }
+    return taken;
+}
+
 void seal_receive(struct seal *seal, struct torc_burst *burst)
 {
-    uint32_t taken = 0;
     TORC_ASSERT(burst->rx_count <= TORC_RX_BURST);
     seal->now_ns = burst->now_ns;
     seal_refresh(seal);
     seal->trials = 0;
     burst->is_signed = seal->mode >= SEAL_SIGN;
-    for (uint32_t i = 0; i < burst->rx_count; i++) {
-        seal->rx[taken] = burst->rx[i];
-        if (TORC_LIKELY(is_signed(&burst->rx[i])))
-            taken += take_signed(seal, taken, &seal->rx[taken]);
-        else
-            taken += take_plain(seal, &burst->rx[i]);
-    }
+    if (burst->rx_count != 0)
+        burst->rx_count = take_all(seal, burst->rx, burst->rx_count);
     burst->rx = seal->rx;
-    burst->rx_count = taken;
 }

@@ -29,7 +29,8 @@ static void prepare(struct seal *seal, const struct torc_rx *rx, const char *why
             .bytes_max = (rx->bytes - ANSWER_HEAD_BYTES) & ~(WIRE_ALIGN - 1)};
 }
 
-void seal_refuse(struct seal *seal, const struct torc_rx *rx, enum seal_refused why)
+__attribute__((noinline)) void seal_refuse(
+    struct seal *seal, const struct torc_rx *rx, enum seal_refused why)
 {
     const struct wire_packet *header = (const struct wire_packet *)rx->data;
     if (rx->bytes < WIRE_PACKET_MIN || header->magic != WIRE_MAGIC)
@@ -40,7 +41,8 @@ void seal_refuse(struct seal *seal, const struct torc_rx *rx, enum seal_refused 
     prepare(seal, rx, reasons[why]);
 }
 
-void seal_refuse_account(struct seal *seal, const struct torc_rx *rx, enum account_refusal why)
+__attribute__((noinline)) void seal_refuse_account(
+    struct seal *seal, const struct torc_rx *rx, enum account_refusal why)
 {
     const struct wire_packet *header = (const struct wire_packet *)rx->data;
     if (seal->accounts == NULL) { /* a starting node cannot judge */

@@ -102,6 +102,10 @@ struct seal_sender {
     uint16_t account;
     uint32_t key[2]; /* ids of its keys, by whether the secret's number is odd; 0: none */
     uint32_t salt[2];
+    /* Says where its keys are. Places are numbered from 1 when they are first used, so that the
+     * keys in use lie together. Spread out like the places, they would compete for a few cache
+     * sets. */
+    uint32_t number;
     uint64_t highest; /* count */
     uint64_t seen[SEAL_SEEN];
 };
@@ -139,6 +143,8 @@ struct seal_config {
     uint16_t core;                  /* worker; of a client its instance */
     uint32_t first_count;           /* random: where counts begin in each unit of time */
     uint32_t senders;               /* places: a power of 2, at least SEAL_WAYS */
+    /* Starts loading a key of `crypt`, whose context it takes. May be NULL. */
+    void (*prefetch_key)(void *context, uint32_t place);
 };
 
 struct seal {
@@ -154,6 +160,8 @@ struct seal {
     uint64_t count;         /* of the last packet sent */
     uint64_t floor;         /* senders without a place need a later time; 0: any */
     uint64_t account_floor; /* the same for senders with an account */
+    uint64_t mode_flags;    /* of the words that this step sends */
+    uint32_t numbered;      /* places of senders that have a number */
     uint32_t trials;
     uint16_t account;     /* of this end, if it is a client; 0: none */
     bool hears_encrypted; /* an account's client: it encrypts, since a node did */

@@ -9,20 +9,23 @@
 
 #define TRY_EVERY_NS 1000000u
 
-/* Returns a count that was not used before, since nonces contain it. */
-static uint64_t next_count(struct seal *seal)
+/* Prepares what the words of a step have in common: the time in their counts, and the mode. The
+ * count never falls, since nonces contain it. */
+static void begin_words(struct seal *seal)
 {
     /* Below 2^30, and so 55 million counts below WIRE_MAGIC: in a train of packets, a signature
      * must not look like the next packet. */
     static_assert(WIRE_MAGIC > UINT32_MAX / 4 + 55000000, "see drivers/net/train.c");
     const uint32_t first = seal->config.first_count / 4;
     const uint64_t begun = (seal_time(seal) << SEAL_TIME_BITS) + first;
-    seal->count = seal->count >= begun ? seal->count + 1 : begun;
-    return seal->count;
+    if (seal->count < begun)
+        seal->count = begun - 1;
+    seal->mode_flags = (seal->mode >= SEAL_SIGN ? SEAL_STRICT : 0) |
+                       (seal->mode == SEAL_ENCRYPT ? SEAL_ENCRYPTED : 0);
 }
 
 /* Encrypts the frames, and the CRC, from which short values could be guessed. Signs all. */
-static void encrypt_and_sign(
+static __attribute__((noinline)) void encrypt_and_sign(
     struct seal *seal, struct torc_tx *tx, uint32_t place, const seal_nonce *nonce, uint8_t *tag)
 {
     const struct torc_crypt *crypt = seal->config.crypt;
@@ -43,24 +46,20 @@ static void sign_with(
     const struct torc_crypt *crypt = seal->config.crypt;
     const struct wire_packet *header = (const struct wire_packet *)tx->data;
     const uint32_t odd = key->number & 1;
-    const bool encrypts = seal->mode == SEAL_ENCRYPT;
-    const uint64_t word = next_count(seal) | (odd ? SEAL_KEY_ODD : 0) |
-                          (key->number != seal->newest ? SEAL_NEWER : 0) |
-                          (seal->mode >= SEAL_SIGN ? SEAL_STRICT : 0) |
-                          (encrypts ? SEAL_ENCRYPTED : 0);
+    const uint64_t word = ++seal->count | seal->mode_flags | (odd ? SEAL_KEY_ODD : 0) |
+                          (key->number != seal->newest ? SEAL_NEWER : 0);
     const seal_nonce nonce = seal_nonce_of(key->salt, word);
-    uint8_t tag[TORC_CRYPT_TAG_BYTES];
+    uint8_t *end = tx->data + tx->bytes, *tag = end + sizeof word;
     /* The key belongs to this life and core: with others, nonces would repeat. */
     TORC_ASSERT(header->sender_incarnation == seal->config.life &&
                 header->sender_worker == seal->config.core);
     TORC_ASSERT(tx->bytes + WIRE_AUTH_BYTES <= tx->capacity && tx->bytes == header->length);
-    if (TORC_UNLIKELY(encrypts))
+    if (TORC_UNLIKELY((word & SEAL_ENCRYPTED) != 0))
         encrypt_and_sign(seal, tx, place, &nonce, tag);
     else
         crypt->seal(
             crypt->context, place, (const uint8_t *)&nonce, tx->data, tx->bytes, NULL, 0, tag);
-    memcpy(tx->data + tx->bytes, &word, sizeof word);
-    memcpy(tx->data + tx->bytes + sizeof word, tag, sizeof tag);
+    memcpy(end, &word, sizeof word);
     tx->bytes += WIRE_AUTH_BYTES;
     COUNT(seal->counters.sent);
 }
@@ -71,7 +70,7 @@ static void sign_own(struct seal *seal, struct torc_tx *tx, const struct seal_ke
 }
 
 /* Returns a copy to send in another form. NULL if no buffer is free: the packet counts as lost. */
-static struct torc_tx *copy_packet(
+static __attribute__((noinline)) struct torc_tx *copy_packet(
     struct seal *seal, struct torc_burst *burst, const struct torc_tx *packet)
 {
     if (burst->tx_used == burst->tx_count)
@@ -85,7 +84,8 @@ static struct torc_tx *copy_packet(
 }
 
 /* Returns the newest secret that both ends have, or NULL if the receiver is unknown or unsigned. */
-static const struct seal_key *common_key(const struct seal *seal, struct torc_addr to)
+static __attribute__((noinline)) const struct seal_key *common_key(
+    const struct seal *seal, struct torc_addr to)
 {
     const uint32_t theirs = seal_peer(seal, to) & (SEAL_PEER_STRICT - 1); /* 0: not known */
     const struct seal_key *newest = &seal->key[seal->newest & 1];
@@ -96,7 +96,8 @@ static const struct seal_key *common_key(const struct seal *seal, struct torc_ad
 }
 
 /* Sends a packet unsigned (OFFER), and signed with each secret. */
-static void send_each_form(struct seal *seal, struct torc_burst *burst, struct torc_tx *packet)
+static __attribute__((noinline)) void send_each_form(
+    struct seal *seal, struct torc_burst *burst, struct torc_tx *packet)
 {
     const struct seal_key *newest = &seal->key[seal->newest & 1];
     const struct seal_key *older = &seal->key[~seal->newest & 1];
@@ -204,13 +205,21 @@ static void send_packet(struct seal *seal, struct torc_burst *burst, struct torc
     }
 }
 
-void seal_send(struct seal *seal, struct torc_burst *burst)
+/* All but the rare cases is compiled into this loop. */
+static __attribute__((noinline, flatten)) void send_all(struct seal *seal, struct torc_burst *burst)
 {
     const uint64_t unsent = seal->counters.unsent_no_account;
     const uint32_t count = burst->tx_used;
+    begin_words(seal);
     for (uint32_t i = 0; i < count; i++)
         send_packet(seal, burst, &burst->tx[i]);
     if (TORC_UNLIKELY(seal->counters.unsent_no_account != unsent))
         remove_empty(burst);
+}
+
+void seal_send(struct seal *seal, struct torc_burst *burst)
+{
+    if (burst->tx_used != 0)
+        send_all(seal, burst);
     seal_refusal_send(seal, burst);
 }

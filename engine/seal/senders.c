@@ -23,6 +23,11 @@ static bool is_of_account(const struct seal_sender *sender, const struct seal_na
     return sender->account_salt == name->account_salt && sender->account == name->account;
 }
 
+const struct seal_sender *seal_sender_home(struct seal *seal, const struct seal_name *name)
+{
+    return sender_ways(seal, name, 0);
+}
+
 struct seal_sender *seal_sender_find(struct seal *seal, const struct seal_name *name)
 {
     for (unsigned second = 0; second < 2; second++) {
@@ -42,7 +47,7 @@ static void free_revoked(const struct seal *seal, struct seal_sender *way)
     for (unsigned i = 0; i < SEAL_WAYS; i++) {
         const struct account *account = seal_account(seal, way[i].account);
         if (way[i].account != 0 && (account == NULL || account->salt != way[i].account_salt))
-            way[i] = (struct seal_sender){0};
+            way[i] = (struct seal_sender){.number = way[i].number};
     }
 }
 
@@ -81,7 +86,10 @@ struct seal_sender *seal_sender_add(struct seal *seal, const struct seal_name *n
         if (heard >= *floor)
             *floor = heard != 0 ? heard : 1;
     }
+    const uint32_t number = oldest->number != 0 ? oldest->number : ++seal->numbered;
+    TORC_ASSERT(number <= 2 * seal->config.senders);
     *oldest = (struct seal_sender){.life = name->life,
+        .number = number,
         .account_salt = name->account_salt,
         .core = name->core,
         .account = name->account};

@@ -13,6 +13,7 @@
  * calls a train.
  */
 #include "drivers/net/dpdk/dpdk_net.h"
+#include "engine/base/prefetch.h"
 
 /* Returns which checksums the card has verified, so that frame_parse need not compute them. */
 static unsigned rx_checked(const struct dpdk_queue *queue, const struct rte_mbuf *packet)
@@ -155,12 +156,12 @@ static uint32_t rx_all(struct dpdk_queue *queue, struct torc_rx *rx, uint32_t go
     uint64_t last_mac = 0;
     uint64_t bytes = 0;
     uint64_t flags = 0;
+    for (uint32_t i = 0; i < got; i++)
+        prefetch_headers(rte_pktmbuf_mtod(queue->packet[i], const uint8_t *));
     for (struct rte_mbuf **held = queue->packet, **end = held + got; held != end; held++) {
         struct frame_view view;
         const struct rte_mbuf *packet = *held;
         flags |= packet->ol_flags;
-        if (held + 2 < end)
-            rte_prefetch0(rte_pktmbuf_mtod(held[2], void *));
         if (TORC_UNLIKELY(!frame_udp_fast(&queue->self, rte_pktmbuf_mtod(packet, const uint8_t *),
                 packet->data_len, rx_checked(queue, packet), &view))) {
             if (rx_slow(queue, (uint32_t)(held - queue->packet), next, now_ns))

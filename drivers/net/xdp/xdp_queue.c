@@ -10,6 +10,7 @@
 #include "drivers/os.h"
 #include "engine/base/assert.h"
 #include "engine/base/counters.h"
+#include "engine/base/prefetch.h"
 
 #define KERNEL_LOOK_NS 50000u   /* between two system calls that look into idle UDP sockets */
 #define KERNEL_BUSY_NS 1000000u /* after a packet, they count as busy for so long */
@@ -169,6 +170,8 @@ static uint32_t receive_socket(const struct xdp_net *net, struct xdp_queue *queu
 {
     const struct xdp_desc *slot = socket->rx.slots;
     const uint32_t end = shared_counter(socket->rx.producer);
+    for (uint32_t at = socket->rx.next; at != end && at - socket->rx.next < max; at++)
+        prefetch_headers(socket->channel->memory + slot[at & socket->rx.mask].addr);
     uint32_t count = 0;
     while (count < max && socket->rx.next != end) {
         const struct xdp_desc *one = &slot[socket->rx.next++ & socket->rx.mask];

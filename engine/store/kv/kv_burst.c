@@ -3,6 +3,7 @@
  * Many commands at a time: their keys are loaded together, and most puts then need no lookup.
  */
 
+#include "engine/store/kv/kv_ahead.h"
 #include "engine/store/kv/kv_frozen.h"
 #include "engine/store/kv/kv_in_place.h"
 
@@ -76,6 +77,20 @@ inline __attribute__((always_inline)) void kv_keys_ahead(
         __builtin_prefetch(home[i], 1);
     }
     kv_items_ahead(kv, key, count, home, item);
+}
+
+const struct kv_bucket *kv_ahead_home(const struct kv_store *kv, uint32_t vnode, uint64_t hash)
+{
+    const struct kv_bucket *home = kv_home(kv, vnode, hash);
+    __builtin_prefetch(home);
+    return home;
+}
+
+const struct kv_bucket *kv_ahead_item(
+    const struct kv_store *kv, const struct kv_bucket *bucket, uint64_t hash)
+{
+    struct kv_item *item;
+    return kv_bucket_ahead(kv, hash, &bucket, &item) ? NULL : bucket;
 }
 
 void kv_prefetch(struct torc_service *service, const struct torc_ahead *ahead, uint32_t count)

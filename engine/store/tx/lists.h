@@ -23,7 +23,7 @@
 /* Where the worker counts what accounts do. */
 struct lists_accounts {
     struct account_refusals *refusals;
-    uint64_t *used_ns; /* shared.account_used_ns */
+    struct rates *rates;
 };
 
 struct vnode_lists {

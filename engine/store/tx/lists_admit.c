@@ -7,6 +7,7 @@
 
 #include "engine/replication/head.h"
 #include "engine/replication/vnode_internal.h"
+#include "engine/seal/rate.h"
 #include "engine/store/tx/lists.h"
 #include "engine/store/watch/watches.h"
 #include "engine/wire/level.h"
@@ -258,8 +259,8 @@ static uint16_t body_refusal(
     if (demand.has_foreign_key)
         return forbid(set, ACCOUNT_REFUSED_key, id, client);
     if (account->rate != 0 && demand.cost > 1)
-        __atomic_fetch_add(&set->machine->lists->accounts.used_ns[id % ACCOUNTS_MAX],
-            (demand.cost - UINT64_C(1)) * 1000000000u / account->rate, __ATOMIC_RELAXED);
+        rate_charge(set->machine->lists->accounts.rates, id,
+            (demand.cost - UINT64_C(1)) * 1000000000u / account->rate, set->chains.now_ns);
     return TORC_STATUS_OK;
 }
 
