@@ -164,6 +164,24 @@ if get_option('dpdk')
   endif
 endif
 
+# One worker of a large cluster. It writes packets past the caches with instructions of x86.
+if get_option('dpdk') and host_machine.cpu_family() == 'x86_64' and cc.has_header('valgrind/callgrind.h')
+  bench_replay = executable('bench-replay',
+    files('replay/calls.c', 'replay/card.c', 'replay/cluster.c', 'replay/floor.c', 'replay/main.c', 'replay/measure.c',
+      'replay/recording.c', 'lockstep.c'), bench_memory,
+    c_args: ['-D_GNU_SOURCE'] + (march != '' ? ['-march=' + march] : []), link_args: engine_lto_args,
+    link_with: host_seal, dependencies: [engine_dep, host_config_dep, crypt_dep, net_dpdk_dep, libdpdk, net_ring])
+  if engine_lto and march == 'x86-64-v3' and get_option('optimization') == '3'
+    foreach check : ['sharing', 'balance'] + (ipsec_mb.found() ? ['instructions'] : [])
+      test('bench-scaling-' + check, files('scaling'), args: [check, bench_replay], suite: ['bench', 'guard'], timeout: 300)
+    endforeach
+    foreach mode : ['client', 'unsigned']
+      test('bench-replay-' + mode, bench_replay, suite: 'bench', timeout: 60,
+        args: ['--' + mode, '--nodes', '3', '--workers', '2', '--clients', '8', '--keys', '2000', '--passes', '2', 'mix'])
+    endforeach
+  endif
+endif
+
 # Executable only where it is built: beside its source there is no torc to run.
 configure_file(input: 'torc-bench.sh', output: 'torc-bench',
   command: ['install', '-m', '755', '@INPUT@', '@OUTPUT@'])
