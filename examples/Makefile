@@ -6,7 +6,7 @@ CFLAGS ?= -O2 -Wall -Wextra
 HEADERS := $(shell $(PKG_CONFIG) --cflags torc)
 
 CLIENTS := hello bypass import book sell transfer list ranking follow logstats tally scheduler
-WITH_NODES := appliance cache loop
+WITH_NODES := appliance cache lookup loop
 
 all: $(CLIENTS) visits.so stats.so $(WITH_NODES) library
 
@@ -19,7 +19,7 @@ $(CLIENTS): %: %.c
 	$(CC) $(CFLAGS) $(HEADERS) $< -o $@ $(shell $(PKG_CONFIG) --libs torc)
 
 $(WITH_NODES): %: %.c
-	$(CC) $(CFLAGS) $(HEADERS) $< -o $@ $(shell $(PKG_CONFIG) --libs torc-node torc)
+	$(CC) $(CFLAGS) $(HEADERS) $< -o $@ $(shell $(PKG_CONFIG) --libs torc-node)
 
 all: exchange.so $(shell $(PKG_CONFIG) --exists sqlite3 && echo replica)
 
@@ -33,7 +33,7 @@ library: library.c
 
 # These need DPDK, rustc or go, and are built only by name.
 nat: nat.c nat_port.c nat_port.h
-	$(CC) $(CFLAGS) nat.c nat_port.c -o $@ $(shell $(PKG_CONFIG) --cflags --libs torc-node torc libdpdk)
+	$(CC) $(CFLAGS) nat.c nat_port.c -o $@ $(shell $(PKG_CONFIG) --cflags --libs torc-node libdpdk)
 
 client-rust: client.rs
 	rustc --edition 2021 -O -L $(shell $(PKG_CONFIG) --variable=libdir torc) $< -o $@

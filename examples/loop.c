@@ -5,7 +5,7 @@
  *   loop CONFIG ADDRESS KEY VALUE    writes the key, and reads it from the local replica
  *
  * CONFIG describes a node with one worker at ADDRESS, such as 127.0.0.1:7400. With a key
- * file in TORC_KEYS, node and client sign their packets.
+ * file beside it or in TORC_KEYS, node and client sign their packets.
  */
 #include <arpa/inet.h>
 #include <err.h>
@@ -149,7 +149,7 @@ int main(int argc, char **argv)
     address.port = 0;
     const struct torc_client_options of_client = {.net = udp_open(&client_udp, address)};
     if (torc_node_create(&of_node, &node, error) != 0 || torc_node_start(node, error) != 0 ||
-        torc_client_create(argv[2], &of_client, &client, error, sizeof error) != 0)
+        torc_node_client(node, &of_client, &client, error) != 0)
         errx(1, "%s", error);
     torc_node_attach(node, 0);
 

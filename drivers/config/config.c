@@ -54,6 +54,7 @@ int host_config_load(const char *path, struct host_config *config, char *error)
 
 void host_config_free(struct host_config *config)
 {
+    free(config->bucket);
     free(config->member);
     free(config->host_name);
     free(config->rack_name);

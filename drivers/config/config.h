@@ -125,7 +125,9 @@ struct host_config {
     char (*host_name)[ENDPOINT_NAME_BYTES]; /* [members] of those that are named; likewise */
     char (*rack_name)[RING_NAME_BYTES];     /* [members]; "": a number; likewise */
     uint32_t members;
-    uint32_t self; /* index of this node in member */
+    uint32_t self;                /* index of this node in member */
+    struct node_declared *bucket; /* [buckets]; freed by host_config_free */
+    uint32_t buckets;
 
     /* Derived. */
     enum endpoint_family family; /* of all members; EITHER until this node's name resolves */

@@ -30,6 +30,12 @@ struct config_member {
     char name[32];
 };
 
+/* A bucket, converted. 0 or "": not given. */
+struct config_bucket {
+    char name[32], service[TORC_SERVICE_NAME_BYTES], part[32];
+    uint64_t read, ttl_ns, feed, eviction, memory, partitions, replicas, hash, durability;
+};
+
 /* A mapping of the file. */
 struct config_section {
     const char *path; /* "net.dpdk"; "": the whole file; NULL ends a table */
@@ -40,7 +46,8 @@ struct config_section {
 
 /*
  * All sections, each behind the one that contains it. `out` of fields is an offset into struct
- * host_config; of cluster.members, into struct config_member.
+ * host_config; of cluster.members, into struct config_member; of buckets, into struct
+ * config_bucket.
  */
 extern const struct config_section config_sections[];
 

@@ -9,6 +9,8 @@
 
 #include "drivers/config/nearest.h"
 #include "drivers/os.h"
+#include "engine/node/declared.h"
+#include "engine/placement/new_bucket.h"
 #include "engine/ring/naming.h"
 
 #define PATH_BYTES     192u
@@ -252,6 +254,81 @@ static int read_section(const struct config_report *report, const struct scope *
     return result;
 }
 
+/* Reads one mapping of a list into scope->out, and fills in the rest of `scope`. `wrong` is the
+ * message for an entry that is no mapping. */
+static int read_entry(const struct config_report *report, const struct scope *list, uint32_t index,
+    struct scope *scope, const char *wrong)
+{
+    scope->section = list->section;
+    scope->missing = list->missing;
+    scope->node =
+        yaml_document_get_node(report->document, list->node->data.sequence.items.start[index]);
+    scope->mark = scope->node->start_mark;
+    snprintf(scope->path, sizeof scope->path, "%.100s[%u]", list->path, index);
+    if (scope->node->type != YAML_MAPPING_NODE)
+        return config_wrong_at(report, scope->mark, scope->path, "%s", wrong);
+    return read_section(report, scope);
+}
+
+/* ---- buckets ---- */
+
+/* Returns what is wrong with the bucket, or NULL. */
+static const char *add_bucket(struct host_config *config, const struct config_bucket *given)
+{
+    struct torc_bucket_info wanted = {.read = (enum torc_read_level)given->read,
+        .ttl_ms = (given->ttl_ns + 999999) / 1000000,
+        .feed = given->feed != 0,
+        .eviction = (enum torc_eviction)given->eviction,
+        .memory = given->memory,
+        .partitions = (uint32_t)given->partitions,
+        .replicas = (uint16_t)given->replicas,
+        .hash = (enum torc_hash)given->hash,
+        .durability = (enum torc_durability)given->durability};
+    memcpy(wanted.name, given->name, sizeof wanted.name);
+    memcpy(wanted.service, given->service, sizeof wanted.service);
+    if (strncmp(given->part, "delimiter:", 10) == 0 && strlen(given->part) == 11) {
+        wanted.part = TORC_PART_DELIMITER;
+        wanted.delimiter = given->part[10];
+    } else if (words_alike(given->part, "tag")) {
+        wanted.part = TORC_PART_TAG;
+    } else if (!words_alike(given->part, "all")) {
+        return "its part is not valid; expected all, tag, or delimiter:C with one character as C";
+    }
+    if (strcmp(wanted.name, RING_BUCKET_FIRST_NAME) == 0)
+        return "every cluster has the bucket default; choose another name, or use torc bucket "
+               "change";
+    for (uint32_t i = 0; i < config->buckets; i++)
+        if (strcmp(config->bucket[i].wanted.name, wanted.name) == 0)
+            return "an earlier bucket has the same name; leave one";
+    const struct ring_bucket row = ring_bucket_wanted(&wanted, &(struct ring_image_class){0});
+    config->bucket[config->buckets++].wanted = wanted;
+    return ring_bucket_fault(&row);
+}
+
+static int read_buckets(
+    const struct config_report *report, const struct scope *list, struct host_config *config)
+{
+    const size_t count =
+        (size_t)(list->node->data.sequence.items.top - list->node->data.sequence.items.start);
+    if (count >= RING_BUCKETS_MAX)
+        return config_wrong_at(report, list->mark, list->path,
+            "%zu entries; expected at most %u buckets", count, RING_BUCKETS_MAX - 1);
+    if (count != 0 && (config->bucket = calloc(count, sizeof *config->bucket)) == NULL)
+        return FAIL_WITH(-TORC_ENOMEM, report->error, HOST_ERROR_BYTES,
+            "%s: not enough memory to read it", report->name);
+    int result = 0;
+    for (uint32_t i = 0; i < count && result == 0; i++) {
+        struct config_bucket bucket = {0};
+        struct scope scope = {.out = &bucket};
+        result =
+            read_entry(report, list, i, &scope, "not a bucket; expected {name: flows, ttl: 5m}");
+        const char *fault = result == 0 && bucket.name[0] != 0 ? add_bucket(config, &bucket) : NULL;
+        if (fault != NULL)
+            result = config_wrong_at(report, scope.mark, scope.path, "%s", fault);
+    }
+    return result;
+}
+
 /* ---- members ---- */
 
 static int set_member(const struct config_report *report, const struct scope *scope,
@@ -298,15 +375,9 @@ static int read_members(
     int result = 0;
     for (uint32_t i = 0; i < count && result == 0; i++) {
         struct config_member member = {0};
-        struct scope scope = {.section = list->section, .out = &member, .missing = list->missing};
-        scope.node = yaml_document_get_node(report->document, item[i]);
-        scope.mark = scope.node->start_mark;
-        snprintf(scope.path, sizeof scope.path, "%.100s[%u]", list->path, i);
-        if (scope.node->type != YAML_MAPPING_NODE)
-            result = config_wrong_at(report, scope.mark, scope.path,
-                "not a member; expected {id: 1, name: a, address: 10.0.0.1}");
-        if (result == 0)
-            result = read_section(report, &scope);
+        struct scope scope = {.out = &member};
+        result = read_entry(
+            report, list, i, &scope, "not a member; expected {id: 1, name: a, address: 10.0.0.1}");
         if (result == 0)
             result = set_member(report, &scope, &member, config, i);
         config->members = i + 1;
@@ -341,16 +412,22 @@ static int read_child(const struct config_report *report, const struct scope *pa
         .missing = parent->missing};
     path_of(parent, config_section_key(section), scope.path);
     config_section_expected(section, keys, sizeof keys);
-    snprintf(
-        expected, sizeof expected, "%s%s", section->is_list ? "a list of members with " : "", keys);
+    if (section->is_list)
+        snprintf(expected, sizeof expected, "a list of %.12s with %s", config_section_key(section),
+            keys);
+    else
+        snprintf(expected, sizeof expected, "%s", keys);
     if (value == NULL && section->is_list) {
-        add_missing(report, &scope, scope.path, expected);
+        if (section->is_required)
+            add_missing(report, &scope, scope.path, expected);
         return 0;
     }
     if (value != NULL && value->type != (section->is_list ? YAML_SEQUENCE_NODE : YAML_MAPPING_NODE))
         return no_section(report, &scope, expected);
-    return section->is_list ? read_members(report, &scope, parent->out)
-                            : read_section(report, &scope);
+    if (!section->is_list)
+        return read_section(report, &scope);
+    return strcmp(section->path, "buckets") == 0 ? read_buckets(report, &scope, parent->out)
+                                                 : read_members(report, &scope, parent->out);
 }
 
 /* True if the file has one of the two keys that a node's configuration needs at its top. */

@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include <torc/client.h>
+
 #include "drivers/net/xdp/xdp.h"
 
 #define MIB  (1ull << 20)
@@ -32,10 +34,17 @@ static const struct config_choice xdp_modes[] = {{"auto", TORC_XDP_AUTO},
     {NULL, 0}};
 static const struct config_choice forms[] = {{"auto", 0}, {"never", 1}, {NULL, 0}};
 static const struct config_choice logins[] = {{"optional", 0}, {"required", 1}, {NULL, 0}};
+static const struct config_choice reads[] = {{"linearizable", TORC_READ_LINEARIZABLE},
+    {"tail", TORC_READ_TAIL}, {"local", TORC_READ_LOCAL}, {NULL, 0}};
+static const struct config_choice evictions[] = {{"none", TORC_EVICTION_NONE},
+    {"oldest", TORC_EVICTION_BY_AGE}, {"expiring-first", TORC_EVICTION_EXPIRING_FIRST}, {NULL, 0}};
+static const struct config_choice bucket_durabilities[] = {
+    {"memory", TORC_DURABILITY_MEMORY}, {"disk", TORC_DURABILITY_DISK}, {NULL, 0}};
 
-/* In host_config, or in config_member, where a value goes. */
+/* In host_config, config_member or config_bucket, where a value goes. */
 #define AT(field)        offsetof(struct host_config, field)
 #define MEMBER_AT(field) offsetof(struct config_member, field)
+#define BUCKET_AT(field) offsetof(struct config_bucket, field)
 
 /* key, where it goes, kind, min, max, choices, what stands for a missing one */
 static const struct config_field root_fields[] = {
@@ -91,6 +100,21 @@ static const struct config_field member_fields[] = {
     {"witness", MEMBER_AT(witness), CONFIG_SWITCH, 0, 0, NULL, "false"},
     {0},
 };
+static const struct config_field bucket_fields[] = {
+    {"name", BUCKET_AT(name), CONFIG_NAME, 1, TORC_BUCKET_NAME_BYTES - 1, NULL, NULL},
+    {"part", BUCKET_AT(part), CONFIG_TEXT, 1, 31, NULL, "all"},
+    {"read", BUCKET_AT(read), CONFIG_CHOICE, 0, 0, reads, "linearizable"},
+    {"ttl", BUCKET_AT(ttl_ns), CONFIG_DURATION, 0, 36500 * DAY, NULL, ""},
+    {"feed", BUCKET_AT(feed), CONFIG_SWITCH, 0, 0, NULL, "false"},
+    {"evict", BUCKET_AT(eviction), CONFIG_CHOICE, 0, 0, evictions, "none"},
+    {"memory", BUCKET_AT(memory), CONFIG_SIZE, 1024, 1024 * TIB, NULL, ""},
+    {"partitions", BUCKET_AT(partitions), CONFIG_NUMBER, 1, TORC_PARTITIONS_MAX, NULL, ""},
+    {"replicas", BUCKET_AT(replicas), CONFIG_NUMBER, 1, TORC_REPLICAS_MAX, NULL, ""},
+    {"hash", BUCKET_AT(hash), CONFIG_CHOICE, 0, 0, hashes, ""},
+    {"durability", BUCKET_AT(durability), CONFIG_CHOICE, 0, 0, bucket_durabilities, ""},
+    {"service", BUCKET_AT(service), CONFIG_NAME, 1, TORC_SERVICE_NAME_BYTES - 1, NULL, ""},
+    {0},
+};
 static const struct config_field memory_fields[] = {
     {"total", AT(total_bytes), CONFIG_SHARE, MIB, 16 * TIB, NULL, ""},
     {"kv", AT(kv_bytes), CONFIG_SIZE, MIB, 16 * TIB, NULL, ""},
@@ -141,6 +165,7 @@ const struct config_section config_sections[] = {
     {.path = "net.xdp", .fields = xdp_fields},
     {.path = "net.dpdk", .fields = dpdk_fields},
     {.path = "tls", .fields = tls_fields},
+    {.path = "buckets", .is_list = true, .fields = bucket_fields},
     {0},
 };
 

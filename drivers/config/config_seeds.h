@@ -16,4 +16,8 @@
  */
 void host_config_seeds(const char *path, char seeds[HOST_SEEDS_BYTES]);
 
+/* The same for a configuration that is loaded. Leaves `seeds` alone if no member has an address. */
+struct host_config;
+void host_config_member_seeds(const struct host_config *config, char seeds[HOST_SEEDS_BYTES]);
+
 #endif

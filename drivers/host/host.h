@@ -3,6 +3,7 @@
  * The implementation of include/torc/node.h: a node's configuration, memory, port and threads.
  *
  *   node.c     the calls: create, start, stop, destroy, questions
+ *   client.c   a client with the node's addresses and keys
  *   stop.c     the steps of an orderly stop
  *   addresses.c checks this node's address, and follows the names of members
  *   measure.c  how much memory the node needs

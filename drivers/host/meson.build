@@ -61,16 +61,6 @@ host_dep = declare_dependency(link_with: [host, net_frame],
 install_data('../../docs/torc.yaml', install_dir: get_option('datadir') / 'doc' / 'torc')
 
 # Neither library can be unloaded, since a thread that looks a name up may outlive its client or node.
-# libtorc-node: a node to embed; all it needs of us is inside, but for libtorc-dpdk.
-node_map = meson.current_source_dir() / 'node.map'
-libtorc_node = shared_library('torc-node', link_whole: [host] + node_parts,
-  dependencies: [engine_deps, host_deps, crypt_deps],
-  link_args: ['-Wl,--version-script=' + node_map, '-Wl,--as-needed', '-Wl,-z,nodelete'] + engine_lto_args,
-  link_depends: node_map, version: meson.project_version(), soversion: '0', install: true)
-libtorc_node_dep = declare_dependency(link_with: libtorc_node,
-  include_directories: [include, root])
-import('pkgconfig').generate(libtorc_node, name: 'torc-node', filebase: 'torc-node',
-  description: 'A node of the torc replication engine, to embed')
 
 # libtorc (lib/client), shared and static; the engine's parts that it needs are inside. Programs look for
 # it in this folder of the build. Our own link the internal archive, which shows all names.
@@ -91,15 +81,47 @@ if has_dpdk
     link_args: ['-Wl,--version-script=' + net_dpdk_client_map, '-Wl,--as-needed'], link_depends: net_dpdk_client_map,
     version: meson.project_version(), soversion: '0', install: true)
 endif
-libtorc_static = custom_target('libtorc.a', input: [libtorc_internal, libtorc], output: 'libtorc.a',
-  command: [client_archive, '@INPUT@', '@OUTPUT@', find_program('nm'), find_program('objcopy'), find_program('ar'),
-    cc.cmd_array(), engine_lto ? engine_lto_args + ['-fPIC', '-flinker-output=nolto-rel'] : no_lto_args],
+archive_command = [client_archive, '@OUTPUT@', find_program('nm'), find_program('objcopy'), find_program('ar')]
+archive_linker = ['--', cc.cmd_array(), engine_lto ? engine_lto_args + ['-fPIC', '-flinker-output=nolto-rel'] : no_lto_args]
+libtorc_static = custom_target('libtorc.a', input: [libtorc, libtorc_internal], output: 'libtorc.a',
+  command: [archive_command, 'torc_', '@INPUT@', archive_linker],
   install: true, install_dir: get_option('libdir'), install_tag: 'devel')
+# For a build that is not installed, Meson would look for the headers beside the library.
 import('pkgconfig').generate(libtorc, name: 'torc', filebase: 'torc', libraries_private: libtorc_deps,
-  description: 'Client library of the torc replication engine')
+  variables: 'headers=${includedir}', uninstalled_variables: 'headers=' + meson.project_source_root() / 'include',
+  extra_cflags: '-I${headers}', description: 'Client library of the torc replication engine')
+
+# libtorc-node, shared and static: a node to embed. It finds libtorc beside itself, also for a program that does not link that.
+node_map = meson.current_source_dir() / 'node.map'
+node_deps = [engine_deps, host_deps, crypt_deps]
+node_parts += [host, static_library('torc_host_client', 'client.c', c_args: host_args,
+  include_directories: [include, root], dependencies: host_deps, pic: true)]
+libtorc_node = shared_library('torc-node', link_whole: node_parts, link_with: libtorc, dependencies: node_deps,
+  link_args: ['-Wl,--version-script=' + node_map, '-Wl,--as-needed', '-Wl,-z,nodelete'] + engine_lto_args,
+  install_rpath: get_option('prefix') == '/usr' ? '' : '$ORIGIN',
+  link_depends: node_map, version: meson.project_version(), soversion: '0', install: true)
+libtorc_node_dep = declare_dependency(link_with: libtorc_node,
+  include_directories: [include, root])
+libtorc_node_static = custom_target('libtorc-node.a', input: [libtorc_node, node_parts, host_text], output: 'libtorc-node.a',
+  command: [archive_command, 'torc_node_', '@INPUT@', archive_linker],
+  install: true, install_dir: get_option('libdir'), install_tag: 'devel')
+import('pkgconfig').generate(libtorc_node, name: 'torc-node', filebase: 'torc-node', requires: 'torc',
+  libraries_private: node_deps, description: 'A node of the torc replication engine, to embed')
 
 # For a project that has torc as a subproject.
-meson.override_dependency('torc', declare_dependency(link_with: libtorc_static,
-  include_directories: include, dependencies: libtorc_deps, version: meson.project_version()))
-meson.override_dependency('torc-node', declare_dependency(link_with: libtorc_node,
-  include_directories: include, version: meson.project_version()))
+torc_provided = declare_dependency(link_with: libtorc_static,
+  include_directories: include, dependencies: libtorc_deps, version: meson.project_version())
+meson.override_dependency('torc', torc_provided, static: true)
+meson.override_dependency('torc', torc_provided, static: false)
+meson.override_dependency('torc-node', declare_dependency(link_with: [libtorc_node, libtorc],
+  include_directories: include, version: meson.project_version()), static: false)
+meson.override_dependency('torc-node', declare_dependency(link_with: libtorc_node_static,
+  dependencies: [torc_provided, node_deps], version: meson.project_version()), static: true)
+
+# For CMake's find_package.
+foreach name : ['torc-config.cmake', 'torc-config-version.cmake']
+  configure_file(input: '../../lib/cmake' / name + '.in', output: name,
+    configuration: {'version': meson.project_version(), 'libdir': get_option('prefix') / get_option('libdir'),
+      'includedir': get_option('prefix') / get_option('includedir')},
+    install_dir: get_option('libdir') / 'cmake/torc', install_tag: 'devel')
+endforeach

@@ -90,7 +90,7 @@ int torc_node_create(const struct torc_node_options *options, struct torc_node *
     node->workers = node->config.member[node->config.self].workers;
     memset(node->wake_fd, -1, sizeof node->wake_fd);
     result = find_keys(options, node->keys_path, error);
-    if (result == 0 && options->net != NULL)
+    if (result == 0)
         result = host_program_choose(node, options, error);
     if (result == 0)
         result = host_services_load(node, error, TORC_NODE_ERROR_BYTES);
@@ -105,6 +105,11 @@ void torc_node_destroy(struct torc_node *node)
 {
     if (node == NULL)
         return;
+    if (node->program.is_reporting) {
+        host_trace(
+            &node->trace, "torc_node_destroy: called from a callback, so the node is not freed");
+        return;
+    }
     for (unsigned i = 0; i < node->workers; i++)
         (void)torc_node_detach(node, i);
     if (torc_node_stop(node, 0) == -TORC_EINUSE) {
@@ -180,7 +185,7 @@ static void log_cores(struct torc_node *node)
     char workers[128], others[128];
     cpu_list_format(&node->cores.workers, workers, sizeof workers);
     cpu_list_format(&node->cores.others, others, sizeof others);
-    if (node->program.net != NULL)
+    if (node->program.polls)
         host_trace(
             &node->trace, "cores: the program runs the workers, other threads on %s", others);
     else if (node->cores.pinned)
@@ -197,7 +202,7 @@ static int take_cores(struct torc_node *node, const cpu_set_t *allowed, char *er
 {
     struct host_cores *cores = &node->cores;
     cpu_set_t got;
-    if (node->program.net != NULL)
+    if (node->program.polls)
         host_cores_plan_beside(cores, &node->config, allowed, "");
     else
         host_cores_plan(cores, &node->config, allowed, "");
@@ -253,7 +258,7 @@ static void end_threads(struct torc_node *node)
     if (node->control_running)
         pthread_join(node->control, NULL);
     node->control_running = false;
-    if (node->program.net == NULL)
+    if (!node->program.polls)
         ring_retire_barrier();
 }
 
@@ -263,7 +268,7 @@ static int start_threads(struct torc_node *node, char *error, size_t error_bytes
     node->stepped_ns = host_now_ns(); /* a thread is not stalled before its first step */
     for (unsigned i = 0; i < node->workers; i++)
         node->worker[i].stepped_ns = node->stepped_ns;
-    while (cause == 0 && node->program.net == NULL && node->workers_running < node->workers) {
+    while (cause == 0 && !node->program.polls && node->workers_running < node->workers) {
         cause = host_worker_start(&node->worker[node->workers_running]);
         node->workers_running += cause == 0;
     }
@@ -338,7 +343,7 @@ static void configure_engine(struct torc_node *node)
     const uint32_t carried = node->port.net->packet_bytes & ~(WIRE_ALIGN - 1);
     config->packet_bytes = carried < longest ? carried : longest;
     config->receive_packets = node->port.receive_packets;
-    config->retire = node->program.net == NULL ? host_ring_retire : NULL;
+    config->retire = !node->program.polls ? host_ring_retire : NULL;
     host_services_config(node, config);
     host_data_dir_config(node);
     node_config_defaults(config);
@@ -371,6 +376,8 @@ static int start(struct torc_node *node, char *error)
         result = read_disk(node, error, TORC_NODE_ERROR_BYTES);
     if (result == 0)
         result = host_protect_start(node, error, TORC_NODE_ERROR_BYTES);
+    if (result == 0)
+        result = host_program_start(node, error);
     if (result == 0) {
         if (host_keeps_logs(&node->config))
             host_disk_lend(node);
@@ -379,6 +386,7 @@ static int start(struct torc_node *node, char *error)
     }
     if (result != 0) {
         close_port(node);
+        host_program_end(node);
         host_data_dir_close(node);
         host_protect_close(node);
         host_layout_free(node);
@@ -392,7 +400,7 @@ int torc_node_start(struct torc_node *node, char *error)
 {
     char unread[TORC_NODE_ERROR_BYTES];
     error = error != NULL ? error : unread;
-    if (state_get(node) != TORC_NODE_CREATED)
+    if (state_get(node) != TORC_NODE_CREATED || node->program.is_reporting)
         return FAIL_WITH(-TORC_EINVAL, error, TORC_NODE_ERROR_BYTES,
             "a node can be started only once; create another one");
     base_assert_handler_set(assertion_failed);
@@ -425,7 +433,7 @@ int torc_node_stop(struct torc_node *node, uint32_t drain_ms)
         return -TORC_EINVAL;
     if (host_program_refuses_stop(node))
         return -TORC_EINUSE;
-    if (node->program.net != NULL)
+    if (node->program.polls)
         drain_ms = 0;
     int result;
     while ((result = host_leave_step(node, drain_ms)) == -TORC_EAGAIN && drain_ms > 0)
@@ -435,6 +443,7 @@ int torc_node_stop(struct torc_node *node, uint32_t drain_ms)
     host_disk_mark_stop(node);
     host_addresses_close(node);
     close_port(node);
+    host_program_end(node);
     host_data_dir_close(node);
     host_protect_close(node);
     state_set(node, TORC_NODE_STOPPED);

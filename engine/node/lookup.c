@@ -57,6 +57,14 @@ static void set_read_times(const struct vnode_set *set, struct kv_lookup *key, u
     }
 }
 
+/* Turns a stored expiry into a time of day, as a client's look does. */
+static uint64_t expiry_of_day(const struct vnode_set *set, uint32_t vnode, uint64_t expiry_ms)
+{
+    struct torc_command command = {0};
+    vnode_command_time(set, vnode, &command);
+    return wire_time_moved(expiry_ms, command.day_ahead_ms);
+}
+
 static __attribute__((flatten)) void lookup_burst(const struct worker *worker,
     const struct ring_bucket *bucket, struct torc_lookup *restrict lookup, uint32_t count)
 {
@@ -89,6 +97,9 @@ static __attribute__((flatten)) void lookup_burst(const struct worker *worker,
         return;
     set_read_times(set, key, (uint32_t)(next - key));
     kv_lookup(store_kv(set), id, key, (uint32_t)(next - key));
+    for (const struct kv_lookup *at = key; set->clock.has_bases && at != next; at++)
+        if (at->asked->status == TORC_STATUS_OK || at->asked->status == TORC_STATUS_TOO_LARGE)
+            at->asked->expiry_ms = expiry_of_day(set, at->vnode, at->asked->expiry_ms);
 }
 
 static void refuse_all(struct torc_lookup *lookup, uint32_t count, enum torc_status status)
@@ -122,4 +133,25 @@ void node_lookup(const struct node *node, unsigned number, uint16_t bucket_id,
         burst = count < TORC_AHEAD_MOST ? count : TORC_AHEAD_MOST;
         lookup_burst(worker, bucket, lookup, burst);
     }
+}
+
+/* ---- updates ---- */
+
+static void report_update(struct kv_mirror *of_store, uint32_t vnode, struct torc_update *update)
+{
+    const struct node_mirror *mirror = (const struct node_mirror *)of_store;
+    update->worker = mirror->worker->number;
+    update->expiry_ms = expiry_of_day(&mirror->worker->vnodes, vnode, update->expiry_ms);
+    mirror->updated(mirror->context, update);
+}
+
+bool node_mirror_begin(struct node *node, unsigned number, struct node_mirror *mirror)
+{
+    struct kv_store *store = store_kv(&node->worker[number]->vnodes);
+    if (store == NULL)
+        return false;
+    mirror->worker = node->worker[number];
+    mirror->of_store.report = report_update;
+    kv_mirror_begin(store, &mirror->of_store);
+    return true;
 }

@@ -345,7 +345,7 @@ typedef void (*torc_acted_callback)(void *context, const struct torc_acted *acte
 /*
  * Submits a batch, which takes effect once or not at all. The client copies it with all its keys
  * and values, so the caller may free them at once. The actions for one partition may have up to 1
- * MiB, and so may their results.
+ * MiB, and so may their results. `callback` may be NULL if you do not need them.
  *
  * If the outcome is UNKNOWN, the callback may call torc_client_settle. That finds out how the last
  * attempt ended, and starts no new one. With status TOO_OLD there is nothing to settle.

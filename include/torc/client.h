@@ -198,16 +198,20 @@ typedef void (*torc_callback)(void *context, const struct torc_result *result);
  * Submits a put, which stores the value under the key and replaces any earlier value.
  *
  * All asynchronous calls on a key follow the same rules. The function returns at once, and a later
- * poll runs the callback, which must not be NULL. Nothing is sent before the next poll, so that
- * calls to the same worker can share packets. timeout_ns counts from the submission.
+ * poll runs the callback. Nothing is sent before the next poll, so that calls to the same worker
+ * can share packets. timeout_ns counts from the submission.
  *
  * A key has 1 to TORC_KEY_BYTES_MAX bytes, and a value up to TORC_VALUE_BYTES_MAX. The client does
  * not copy them unless it has TORC_CLIENT_COPIES, so keep both unchanged until the callback runs.
+ *
+ * If you do not need the result of a write, pass NULL as `callback`. The client then copies key and
+ * value. It still retries until it has an answer or the timeout passes, so keep polling.
  *
  * Returns 0 if the call was submitted. After an error, the callback does not run:
  *
  *     -TORC_EAGAIN    options.requests calls are already in flight; poll, then submit again
  *     -TORC_ETOOBIG   the key or the value is too long
+ *     -TORC_ENOMEM    there is no memory for the copy
  *     -TORC_ESTOPPED  the client is being closed
  */
 int torc_client_put(struct torc_client *client, const void *key, size_t key_bytes,

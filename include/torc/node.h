@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * A torc node inside your own program. `torcd` is itself a small program around these calls. Link
- * with `pkg-config --libs torc-node torc`. docs/using/embedding.md is a tutorial.
+ * with `pkg-config --libs torc-node`. docs/using/embedding.md is a tutorial.
  *
  *   create --> CREATED --start--> STARTING -------is ready------> SERVING <--> DEGRADED
  *                                     |                               |
  *                                     +--------stop (drains)----------+--> STOPPED --> destroy
  *
  * By default a node starts its own threads: one for each worker, one for the control plane, and
- * some that wait for disks. They block all signals. A program with its own packet loop sets `net`
- * in the options instead, and polls the workers from its own threads. The node's log is called the
- * trace.
+ * some that wait for disks. They block all signals. A program with its own packet loop sets
+ * TORC_NODE_POLLED or `net` in the options instead, and polls the workers from its own threads.
+ * That is a polled node. The node's log is called the trace.
  *
  * With `net.driver: dpdk` the library loads libtorc-dpdk.so.0, and a process can run only one such
  * node at a time. If the program has already initialised DPDK, the node leaves it running when it
@@ -33,10 +33,49 @@
 extern "C" {
 #endif
 
+struct torc_client;
+struct torc_client_options;
 struct torc_net;
 struct torc_node;
 
 #define TORC_NODE_ERROR_BYTES 512u /* size of an error buffer, with the terminating 0 */
+
+/* Why a key of the local replica has changed. After the first two the key exists, and after the
+ * others it does not. */
+enum torc_update_cause {
+    TORC_UPDATE_WRITTEN = 1, /* by any write, also one that only changed its expiry */
+    TORC_UPDATE_COPIED = 2,  /* from another node, or from this node's disk */
+    TORC_UPDATE_DELETED = 3,
+    TORC_UPDATE_EXPIRED = 4,
+    TORC_UPDATE_EVICTED = 5,
+    /* This worker no longer stores the key: its partition has moved or is being copied again, or
+     * its bucket was removed. The key may still exist in the cluster. */
+    TORC_UPDATE_DROPPED = 6,
+};
+
+/* A change of one key. If the key was removed, the fields describe its last state. */
+struct torc_update {
+    const void *key;
+    const void *value; /* the whole value, possibly unaligned; NULL for a collection */
+    uint64_t version;
+    uint64_t expiry_ms; /* in ms since 1970; 0: the key does not expire */
+    uint32_t value_bytes;
+    uint16_t key_bytes;
+    uint16_t bucket;
+    uint16_t worker; /* that stores the key */
+    uint8_t cause;   /* enum torc_update_cause */
+    bool exists;     /* true: put the key into your table; false: remove it, if it is there */
+    uint32_t reserved[5];
+};
+
+/* `update` and all that it points to are valid only during the call. */
+typedef void (*torc_update_callback)(void *context, const struct torc_update *update);
+
+enum torc_node_flag {
+    /* The node opens the driver that net.driver names, but starts no worker threads. The program
+     * polls the workers: see torc_node_attach. */
+    TORC_NODE_POLLED = 1,
+};
 
 /* Options for torc_node_create. Set config_path or config_text. All other fields may be 0. */
 struct torc_node_options {
@@ -63,7 +102,7 @@ struct torc_node_options {
      *
      * With NULL, the node uses the file `keys` beside config_path, if there is one. With
      * config_text, it uses the file named by the environment variable TORC_KEYS, if that is set.
-     * Clients never look beside the configuration, so give your own clients the path, too.
+     * torc_node_client creates a client with the same file.
      */
     const char *keys;
     /*
@@ -75,7 +114,21 @@ struct torc_node_options {
     /* With `net`: how many packets each receive queue holds before it drops any. At least 64; 0
      * means 1,024. */
     uint64_t receive_packets;
-    uint64_t reserved[5]; /* 0 */
+    uint64_t flags; /* of enum torc_node_flag; since release 0.4.0 */
+    /*
+     * Optional, for a polled node: reports each change of the keys that a worker stores, so that
+     * the program can keep a table of its own. Since release 0.4.0.
+     *
+     * It runs inside torc_node_poll of that worker, and gets committed writes in the order of their
+     * partition. Keys that the node finds on its disk are reported inside torc_node_start, in the
+     * calling thread. A node that stops reports nothing.
+     *
+     * The worker waits for it, so it must not block. It may submit asynchronous calls to a client.
+     * Synchronous calls, and polls or lookups of this worker, return -TORC_EINVAL there.
+     */
+    torc_update_callback updated;
+    void *updated_context;
+    uint64_t reserved[2]; /* 0 */
 };
 
 enum torc_node_state {
@@ -99,7 +152,7 @@ enum torc_node_state {
  *     -TORC_ECONFIG  the configuration is wrong
  *     -TORC_EIO      the configuration file or the key file cannot be read
  *     -TORC_ENOMEM   the program is out of memory
- *     -TORC_EINVAL   the options give no configuration, or `net` does not match it
+ *     -TORC_EINVAL   the options give no configuration, or do not match it or each other
  */
 int torc_node_create(const struct torc_node_options *options, struct torc_node **node, char *error);
 
@@ -134,6 +187,19 @@ int torc_node_add_service(
 int torc_node_start(struct torc_node *node, char *error);
 
 /*
+ * Creates a client of a running node's cluster, as torc_client_create (torc/client.h) does. Its
+ * seeds are this node and the other configured members. It signs with the node's key file, if that
+ * exists and `options` name no other credentials. `options` may be NULL. Since release 0.4.0.
+ *
+ * It is an ordinary client: one thread uses and polls it, and the program closes it. It sends
+ * through a kernel socket, unless `options` have a `port` or a `net`. `error` is as for
+ * torc_node_create. Returns what torc_client_create does, or -TORC_EINVAL if the node is not
+ * running.
+ */
+int torc_node_client(struct torc_node *node, const struct torc_client_options *options,
+    struct torc_client **client, char *error);
+
+/*
  * Stops the node gracefully, within `drain_ms` milliseconds:
  *
  * 1. It hands its partitions and its leadership to other members, for at most half of the time. If
@@ -142,7 +208,7 @@ int torc_node_start(struct torc_node *node, char *error);
  * 3. It refuses new writes, and waits for those in progress.
  * 4. It ends its threads and closes the port.
  *
- * If `drain_ms` is 0, it does only step 4. So does a node with `net`, because the other steps need
+ * If `drain_ms` is 0, it does only step 4. So does a polled node, because the other steps need
  * the program to poll: call torc_node_leave first. Returns 0, or:
  *
  *     -TORC_ETIMEDOUT  the node has stopped, but some work was still in progress
@@ -252,7 +318,7 @@ uint16_t torc_node_port(const struct torc_node *node);
  * most `bytes`, including the terminating 0. */
 void torc_node_drivers(char *text, size_t bytes);
 
-/* ---- workers in the program's loop, with `net` ---- */
+/* ---- workers in the program's loop, for a polled node ---- */
 
 /* Returns the number of workers, as configured. */
 unsigned torc_node_workers(const struct torc_node *node);
@@ -262,7 +328,7 @@ unsigned torc_node_workers(const struct torc_node *node);
  * up keys in it, and detach it. A thread may attach several workers, even of different nodes, and
  * must detach them before it exits. Returns 0, or:
  *
- *     -TORC_EINVAL  the node is not running or has no `net`, or there is no such worker
+ *     -TORC_EINVAL  the node is not running or not polled, or there is no such worker
  *     -TORC_EINUSE  the worker is already attached
  */
 int torc_node_attach(struct torc_node *node, unsigned worker);
@@ -285,11 +351,12 @@ unsigned torc_node_attached(void);
 
 /*
  * Runs one step of an attached worker: receives up to TORC_RX_BURST packets, runs timers, and
- * sends. It never sleeps, and makes system calls only to wake the control thread and to submit disk
- * writes.
+ * sends. It never sleeps. Apart from its driver's, it makes system calls only to wake the control
+ * thread and to submit disk writes.
  *
- * Returns how many nanoseconds may pass until the next poll. Poll earlier if a packet arrives or
- * net->wake_fd[worker] becomes readable. Returns -TORC_EINVAL if the worker is not attached to this
+ * Returns how many nanoseconds may pass until the next poll. With `net`, poll earlier if a packet
+ * arrives or net->wake_fd[worker] becomes readable. Without `net`, poll in every turn of your loop,
+ * and sleep only in torc_node_wait. Returns -TORC_EINVAL if the worker is not attached to this
  * thread, or is already inside a poll.
  *
  * While a worker is not polled, its partitions stall, and the cluster may treat a pause longer than
@@ -297,6 +364,17 @@ unsigned torc_node_attached(void);
  * worker.
  */
 int64_t torc_node_poll(struct torc_node *node, unsigned worker);
+
+/*
+ * For a node with TORC_NODE_POLLED: sleeps until the worker needs a poll, `fd` is readable,
+ * `timeout_ns` have passed, or a signal arrives. `fd` is -1, or a descriptor of the program, such
+ * as torc_client_fd or an epoll instance. The call may return early. With `idle: poll` in the
+ * configuration, it never sleeps. Since release 0.4.0.
+ *
+ * Returns 0. Returns -TORC_EINVAL if the worker is not the only one attached to this thread or is
+ * inside a poll, if the node has `net`, or if epoll does not accept `fd`.
+ */
+int torc_node_wait(struct torc_node *node, unsigned worker, int fd, uint64_t timeout_ns);
 
 #define TORC_NO_WORKER 0xffffu
 
@@ -327,7 +405,10 @@ struct torc_lookup {
     /* With WRONG_NODE: the worker of this node that has the key's partition, or TORC_NO_WORKER
      * if none has. */
     uint16_t worker;
-    uint16_t reserved[7];
+    uint16_t reserved[3];
+    /* With status OK or TOO_LARGE: when the key expires, in ms since 1970, or 0 if it does not.
+     * Since release 0.4.0. */
+    uint64_t expiry_ms;
 };
 
 /*

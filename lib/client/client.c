@@ -304,6 +304,8 @@ static void ended(void *context, const struct client_result *result)
     const struct torc_result outcome = client_public_result(result);
     client_give_slot(slot);
     client->ended++;
+    if (callback == NULL)
+        return;
     const bool inside = client->inside;
     client->inside = true;
     callback(callers, &outcome);
@@ -323,13 +325,14 @@ uint8_t *client_slot_memory(struct client_call_slot *slot, size_t bytes)
     return slot->copied;
 }
 
-/* False: no memory. */
+/* Uses `spare` if the call fits into its `spare_bytes`, and else allocates. False: no memory. */
 static __attribute__((noinline)) bool copy_call(
-    struct client_call_slot *slot, struct client_call *call)
+    struct client_call_slot *slot, struct client_call *call, uint8_t *spare, size_t spare_bytes)
 {
     if (call->key == NULL || call->key_bytes == 0) /* the core refuses it */
         return true;
-    uint8_t *copy = client_slot_memory(slot, (size_t)call->key_bytes + call->value_bytes);
+    const size_t bytes = (size_t)call->key_bytes + call->value_bytes;
+    uint8_t *copy = bytes <= spare_bytes ? spare : client_slot_memory(slot, bytes);
     if (copy == NULL)
         return false;
     call->key = memcpy(copy, call->key, call->key_bytes);
@@ -343,7 +346,7 @@ int client_submit(struct torc_client *client, struct client_call *call, int32_t 
     struct client_call_slot *slot = &client->slots[client->slot_free];
     call->context = slot;
     if (TORC_UNLIKELY((client->flags & TORC_CLIENT_COPIES) != 0) && scanned == CLIENT_NO_SCAN &&
-        !copy_call(slot, call))
+        !copy_call(slot, call, NULL, 0))
         return -TORC_ENOMEM;
     const int status = scanned == CLIENT_NO_SCAN
                            ? client_core_submit(client->core, call)
@@ -358,7 +361,7 @@ int client_submit(struct torc_client *client, struct client_call *call, int32_t 
 static int submit(struct torc_client *client, struct client_call *call, size_t key_bytes,
     size_t value_bytes, uint64_t timeout_ns, torc_callback callback, void *context)
 {
-    if (client == NULL || callback == NULL)
+    if (client == NULL || (callback == NULL && WIRE_OP_IS_READ(call->operation)))
         return -TORC_EINVAL;
     if (key_bytes > TORC_KEY_BYTES_MAX || value_bytes > TORC_VALUE_BYTES_MAX)
         return -TORC_ETOOBIG;
@@ -373,6 +376,10 @@ static int submit(struct torc_client *client, struct client_call *call, size_t k
     call->deadline_ns = client_deadline(timeout_ns);
     call->bucket = client->bucket;
     call->done = ended;
+    /* Without a callback, the caller could not know how long to keep key and value. */
+    if (TORC_UNLIKELY(callback == NULL) && (client->flags & TORC_CLIENT_COPIES) == 0 &&
+        !copy_call(slot, call, client->copy[client->slot_free], sizeof client->copy[0]))
+        return -TORC_ENOMEM;
     return client_submit(client, call, CLIENT_NO_SCAN);
 }
 

@@ -78,10 +78,16 @@ static int client_list_submit(struct torc_client *client, const struct torc_list
     return status != 0 ? status : take_slot(call.context, client_acts_submit(&client->acts, &call));
 }
 
+static void ignore_results(void *context, const struct torc_acted *acted)
+{
+    (void)context, (void)acted;
+}
+
 int torc_client_act(struct torc_client *client, const struct torc_list *list,
     torc_acted_callback callback, void *context)
 {
-    return client_list_submit(client, list, (struct wire_key){0}, callback, context);
+    return client_list_submit(
+        client, list, (struct wire_key){0}, callback != NULL ? callback : ignore_results, context);
 }
 
 /* ---- waiting ---- */

@@ -7,6 +7,7 @@
 #include <torc/admin.h>
 
 #include "engine/client/lists.h"
+#include "engine/placement/new_bucket.h"
 #include "engine/placement/quota_fit.h"
 #include "engine/ring/image.h"
 #include "engine/wire/control.h"
@@ -31,12 +32,6 @@ static_assert((int)TORC_BUCKET_CREATE == WIRE_BUCKET_CREATE &&
                   (int)TORC_BUCKET_CHANGE == WIRE_BUCKET_CHANGE &&
                   (int)TORC_BUCKET_REMOVE == WIRE_BUCKET_REMOVE,
     "verbs are those on the wire");
-
-static enum torc_eviction eviction_of(const struct ring_bucket *bucket)
-{
-    return bucket->order != RING_ORDER_EXPIRING_FIRST ? TORC_EVICTION_BY_AGE
-                                                      : (enum torc_eviction)bucket->eviction;
-}
 
 static const struct ring_bucket *bucket_named(const struct ring *ring, const char *name)
 {
@@ -117,7 +112,7 @@ void client_bucket_describe(
         .hash = (enum torc_hash) class->hash,
         .durability = class->durability == RING_DURABILITY_DISK ? TORC_DURABILITY_DISK
                                                                 : TORC_DURABILITY_MEMORY,
-        .eviction = eviction_of(bucket),
+        .eviction = ring_bucket_eviction(bucket),
         .group = bucket->class,
         .divisions = (uint16_t) class->divisions};
     memcpy(info->name, bucket->name, sizeof info->name);
@@ -151,40 +146,6 @@ uint32_t torc_client_level(struct torc_client *client)
 uint64_t torc_client_loss_epoch(const struct torc_client *client, uint16_t bucket)
 {
     return client != NULL ? client_core_loss_epoch(client->core, bucket) : 0;
-}
-
-/* The class that a new bucket is to lie in; all 0: the first. One that evicts shares it only if the
- * first bucket has the same policy, and it asks for no memory of its own. Nor does one that asks
- * for memory and another number of partitions, as large collections need. */
-static struct ring_image_class class_of(
-    const struct torc_bucket_info *wanted, const struct ring *ring)
-{
-    const struct ring_class *first = &ring->class[0];
-    const uint32_t partitions = wanted->partitions != 0 ? wanted->partitions : first->partitions;
-    const bool may_share = wanted->eviction == eviction_of(&ring->bucket[0]) &&
-                           (wanted->memory == 0 || (wanted->eviction == TORC_EVICTION_NONE &&
-                                                       partitions == first->partitions));
-    const uint64_t block = (uint64_t)QUOTA_BLOCK_BYTES * partitions;
-    struct ring_image_class class = {.replicas = first->replicas,
-        .hash = first->hash,
-        .durability = first->durability,
-        .partitions = partitions,
-        .kv_blocks = wanted->memory / block + (wanted->memory % block != 0)};
-    if (wanted->replicas != 0)
-        class.replicas = wanted->replicas;
-    if (wanted->hash != 0)
-        class.hash = (uint8_t)wanted->hash;
-    if (wanted->durability != 0)
-        class.durability = wanted->durability == TORC_DURABILITY_DISK ? RING_DURABILITY_DISK
-                                                                      : RING_DURABILITY_MEMORY;
-    const bool same_service =
-        wanted->service[0] == 0 || strcmp(wanted->service, first->service) == 0;
-    if (!same_service)
-        memcpy(class.service, wanted->service, sizeof class.service);
-    const bool is_first = may_share && class.replicas == first->replicas &&
-                          class.hash == first->hash && class.durability == first->durability &&
-                          same_service;
-    return is_first ? (struct ring_image_class){0} : class;
 }
 
 static bool has_names(const struct torc_bucket_info *wanted)
@@ -245,19 +206,12 @@ static struct wire_admin question_of(const struct torc_client *client, enum torc
         return settings_question(wanted, fields);
     const bool joins = (fields & CLIENT_BUCKET_IN_GROUP) != 0;
     fields &= ~CLIENT_BUCKET_IN_GROUP;
+    const struct ring *ring = client_ring_table(client);
     if (verb == TORC_BUCKET_CREATE && !joins)
-        class = class_of(wanted, client_ring_table(client));
-    const bool by_age = wanted->eviction == TORC_EVICTION_BY_AGE;
-    struct ring_bucket bucket = {.class = joins ? wanted->group : 0,
-        .part = (uint8_t)wanted->part,
-        .delimiter = (uint8_t)wanted->delimiter,
-        .read = (uint8_t)wanted->read,
-        .eviction = by_age ? RING_EVICTION_ON : (uint8_t)wanted->eviction,
-        .order = by_age ? RING_ORDER_BY_AGE : RING_ORDER_EXPIRING_FIRST,
-        .feed = (fields & TORC_BUCKET_FEED) != 0 && wanted->feed,
-        .ttl_ms = wanted->ttl_ms,
-        .memory = class.partitions == 0 ? wanted->memory : 0};
-    memcpy(bucket.name, wanted->name, strlen(wanted->name));
+        class = ring_class_wanted(wanted, &ring->class[0], &ring -> bucket[0]);
+    struct ring_bucket bucket = ring_bucket_wanted(wanted, &class);
+    bucket.class = joins ? wanted->group : 0;
+    bucket.feed = (fields & TORC_BUCKET_FEED) != 0 && wanted->feed;
     struct wire_admin question = {
         .verb = WIRE_VERB_BUCKET, .first = (uint32_t)verb, .last = fields};
     if (verb != TORC_BUCKET_CHANGE)

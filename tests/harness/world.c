@@ -161,6 +161,8 @@ static void create_node(struct world *world, unsigned id)
         if (node->node->worker[w]->vnodes.machine->services.store != NULL)
             kv_keep_moving(node->node->worker[w]->vnodes.machine->services.store);
     world_live_restore(world, node);
+    if (world->config.has_mirrors && world->restore_error == 0)
+        world_mirrors_begin(world, id);
 }
 
 void world_start(struct world *world, unsigned id)
@@ -207,6 +209,7 @@ void world_kill(struct world *world, unsigned id)
         end_drop_inbox(world, end);
         end->node = NULL;
     }
+    world_mirrors_end(&world->node[id]);
     pages_give(world->node[id].memory, world->node[id].memory_bytes);
     world->node[id].memory = NULL;
     world_live_end(&world->node[id]);

@@ -82,6 +82,7 @@ struct world_config {
     uint32_t
         memory; /* if not 0, drawn at each start: a quota for each place, and 1 to so many more */
     bool moves_items;     /* kv_keep_moving */
+    bool has_mirrors;     /* each worker reports its updates to a table (world_mirror.c) */
     bool has_memory_kv;   /* stores are laid out as memory.kv does it, not as memory.total */
     bool memory_shrinks;  /* also at the start of a node that has logs on disk */
     uint16_t sessions;    /* that each vnode has memory for; 0: class.sessions if set, else 64 */

@@ -70,6 +70,7 @@ struct world_node {
     uint64_t disk_bytes;    /* that it holds; 0: no limit */
     struct host_storage *storage;
     struct membership_store store;
+    struct world_mirror *mirror[WORLD_WORKERS_MAX]; /* or NULL */
 };
 
 struct world {
@@ -111,6 +112,8 @@ struct world {
     struct torc_tx tx[WORLD_TX];             /* each the data of a blank packet of `net` */
     bool restore_may_fail; /* else that ends the program. Such a node must not run */
     int restore_error;     /* of the last start */
+    uint64_t updates[TORC_UPDATE_DROPPED + 1]; /* that mirrors got, by cause */
+    char mirror_fault[128];
 };
 
 /* The end with that address; NULL: none. */
@@ -171,6 +174,14 @@ void world_equip(struct world *world, unsigned id);
 void world_first_memory(struct world *world, unsigned id);
 /* For a node that refused to start with less memory than before. */
 void world_give_memory_back(struct world *world, struct world_node *node);
+
+/* ---- world_mirror.c ---- */
+
+void world_mirrors_begin(struct world *world, unsigned id);
+void world_mirrors_end(struct world_node *node);
+/* Returns the first difference between a table and its store, now or when a node was killed; or "".
+ */
+const char *world_mirror_fault(struct world *world);
 
 /* ---- world_trains.c ---- */
 

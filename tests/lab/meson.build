@@ -12,6 +12,8 @@ lab_tests = {
     dependencies: [libtorc_node_dep, libtorc_dep, cmocka]),
   'cluster-loop': executable('cluster-loop', 'loop_test.c', 'memory_net.c', c_args: '-D_GNU_SOURCE',
     dependencies: [libtorc_node_dep, libtorc_dep, cmocka]),
+  'cluster-polled': executable('cluster-polled', 'polled_test.c', c_args: '-D_GNU_SOURCE',
+    link_with: libtorc, dependencies: [libtorc_node_dep, cmocka, threads]),
   'cluster-calls': executable('cluster-calls', 'calls_test.c', c_args: '-D_GNU_SOURCE',
     dependencies: [libtorc_node_dep, libtorc_dep, cmocka]),
   'cluster-own-scan': executable('cluster-own-scan', 'own_scan_test.c', c_args: '-D_GNU_SOURCE',
@@ -151,7 +153,7 @@ if get_option('b_sanitize') == 'none'
     suite: ['bench', 'plain'], is_parallel: false, timeout: 300)
   # Nobody installs a library with a sanitizer in it, nor links one without the sanitizer.
   test('examples', files('examples'), env: lab_env,
-    depends: [libtorc, libtorc_static, libtorc_backup, libtorc_table, libtorc_node, torcd, torc],
+    depends: [libtorc, libtorc_static, libtorc_backup, libtorc_table, libtorc_node, libtorc_node_static, torcd, torc],
     suite: ['cluster', 'plain'], is_parallel: false, timeout: 180)
   test('lab-start', own_net, args: files('lab_start'), env: lab_env, depends: [libtorc, torcd, torc], suite: 'main',
     timeout: 300)
@@ -162,5 +164,5 @@ if get_option('b_sanitize') == 'none'
   test('examples-languages', own_net, args: files('languages'), env: lab_env, depends: [libtorc, torcd, torc],
     suite: ['cluster', 'plain'], timeout: 300)
   test('client-install', files('client_install'), env: lab_env,
-    depends: [libtorc, libtorc_static, libtorc_backup, libtorc_node, torcd, torc], suite: ['cluster', 'plain'], is_parallel: false, timeout: 60)
+    depends: [libtorc, libtorc_static, libtorc_backup, libtorc_node, libtorc_node_static, torcd, torc], suite: ['cluster', 'plain'], is_parallel: false, timeout: 60)
 endif

@@ -241,6 +241,9 @@ static void run_check_state(struct run *run)
         if (!state_same(run->world, &key, why, sizeof why))
             run_fail(run, "state", why);
     }
+    const char *fault = world_mirror_fault(run->world);
+    if (*fault != 0)
+        run_fail(run, "mirror", fault);
 }
 
 static void fail_whole(struct run *run, const char *what)

@@ -364,6 +364,8 @@ struct run_result run_seed(uint64_t seed, const struct run_options *options)
     run.result.passed = true;
     history_init(&run.history);
     run.plan.world.moves_items = !options->plan.benchmark; /* which has no checks and no faults */
+    /* Only in some runs, since puts then leave their common path. */
+    run.plan.world.has_mirrors = !options->plan.benchmark && seed % 3 == 0;
     run.world = world_create(&run.plan.world);
     days_begin(&run.days, run.world, &run.plan);
     run_begin_checks(&run);

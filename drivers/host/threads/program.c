@@ -1,6 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "drivers/host/threads/program.h"
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <unistd.h>
+
 #include "drivers/host/host.h"
 #include "drivers/net/program.h"
 #include "drivers/os.h"
@@ -14,6 +20,8 @@
 
 /* Values of host_worker.owner beside a pthread_t. */
 enum { OWNER_NONE, OWNER_STOP };
+
+static _Thread_local unsigned attached;
 
 /* ---- the driver ---- */
 
@@ -44,7 +52,7 @@ static int program_open(struct torc_node *node, char *error, size_t error_bytes)
 
 static const struct host_provider program_provider = {.open = program_open};
 
-int host_program_choose(
+static int choose_driver(
     struct torc_node *node, const struct torc_node_options *options, char *error)
 {
     struct host_config *config = &node->config;
@@ -60,21 +68,104 @@ int host_program_choose(
         fault = "options.receive_packets must be at least 64";
     if (fault != NULL)
         return FAIL_WITH(-TORC_EINVAL, error, TORC_NODE_ERROR_BYTES, "%s", fault);
-    node->program = (struct host_program){.net = options->net,
-        .receive_packets = packets < RECEIVE_PACKETS_MAX ? (uint32_t)packets : RECEIVE_PACKETS_MAX};
+    node->program.net = options->net;
+    node->program.receive_packets =
+        packets < RECEIVE_PACKETS_MAX ? (uint32_t)packets : RECEIVE_PACKETS_MAX;
     node->provider = &program_provider;
     config->driver = &program_driver;
     return 0;
 }
 
-/* ---- threads ---- */
+/* ---- start and end ---- */
 
-static _Thread_local unsigned attached;
+int host_program_choose(
+    struct torc_node *node, const struct torc_node_options *options, char *error)
+{
+    node->program = (struct host_program){
+        .polls = options->net != NULL || (options->flags & TORC_NODE_POLLED) != 0,
+        .updated = options->updated,
+        .updated_context = options->updated_context};
+    if (options->flags > TORC_NODE_POLLED)
+        return FAIL_WITH(
+            -TORC_EINVAL, error, TORC_NODE_ERROR_BYTES, "options.flags has an unknown bit");
+    if (options->updated != NULL && !node->program.polls)
+        return FAIL_WITH(-TORC_EINVAL, error, TORC_NODE_ERROR_BYTES,
+            "options.updated runs inside torc_node_poll; set TORC_NODE_POLLED in options.flags");
+    return options->net != NULL ? choose_driver(node, options, error) : 0;
+}
+
+static bool epoll_add(int epoll_fd, int fd)
+{
+    return epoll_ctl(epoll_fd, EPOLL_CTL_ADD, fd, &(struct epoll_event){.events = EPOLLIN}) == 0;
+}
+
+static int open_epolls(struct torc_node *node, char *error)
+{
+    struct host_program *program = &node->program;
+    for (unsigned i = 0; i < node->workers; i++) {
+        const int fd = epoll_create1(EPOLL_CLOEXEC);
+        if (fd >= 0)
+            program->epoll_fd[program->epolls++] = fd;
+        if (fd < 0 || !epoll_add(fd, node->wake_fd[TORC_DISK_STREAM_WORKER + i]))
+            return FAIL_WITH(-TORC_EIO, error, TORC_NODE_ERROR_BYTES,
+                "an epoll instance cannot be created: %s; raise the limit of open files (ulimit "
+                "-n)",
+                strerror(errno));
+    }
+    node->port.net->wake_fd = program->epoll_fd;
+    return 0;
+}
+
+static int begin_updates(struct torc_node *node, char *error)
+{
+    struct host_program *program = &node->program;
+    bool has_store = true;
+    program->mirror = calloc(node->workers, sizeof *program->mirror);
+    if (program->mirror == NULL)
+        return FAIL_WITH(
+            -TORC_ENOMEM, error, TORC_NODE_ERROR_BYTES, "not enough memory for options.updated");
+    host_progress(node, "reporting the stored keys to the program");
+    program->is_reporting = true;
+    attached++; /* so that the callback cannot wait for this node */
+    for (unsigned i = 0; i < node->workers && has_store; i++) {
+        program->mirror[i].updated = program->updated;
+        program->mirror[i].context = program->updated_context;
+        has_store = node_mirror_begin(node->engine, i, &program->mirror[i]);
+    }
+    attached--;
+    program->is_reporting = false;
+    if (!has_store)
+        return FAIL_WITH(-TORC_ECONFIG, error, TORC_NODE_ERROR_BYTES,
+            "cluster.service: %s manages its own memory, so torc cannot report its keys; leave "
+            "options.updated out",
+            node->config.cluster.service);
+    return 0;
+}
+
+int host_program_start(struct torc_node *node, char *error)
+{
+    const struct host_program *program = &node->program;
+    const bool may_wait =
+        program->polls && program->net == NULL && node->config.idle != HOST_IDLE_POLL;
+    const int result = may_wait ? open_epolls(node, error) : 0;
+    return result == 0 && program->updated != NULL ? begin_updates(node, error) : result;
+}
+
+void host_program_end(struct torc_node *node)
+{
+    struct host_program *program = &node->program;
+    while (program->epolls > 0)
+        (void)close(program->epoll_fd[--program->epolls]);
+    free(program->mirror);
+    program->mirror = NULL;
+}
+
+/* ---- threads ---- */
 
 /* NULL: the program has no such worker. */
 static inline struct host_worker *worker_of(const struct torc_node *node, unsigned number)
 {
-    const bool exists = node != NULL && node->program.net != NULL && number < node->workers &&
+    const bool exists = node != NULL && node->program.polls && number < node->workers &&
                         __atomic_load_n(&node->state, __ATOMIC_ACQUIRE) != TORC_NODE_CREATED;
     return exists ? &node->worker[number] : NULL;
 }
@@ -120,7 +211,7 @@ unsigned torc_node_attached(void)
 
 bool host_program_refuses_stop(struct torc_node *node)
 {
-    for (unsigned i = 0; node->program.net != NULL && i < node->workers; i++) {
+    for (unsigned i = 0; node->program.polls && i < node->workers; i++) {
         if (claim(&node->worker[i], OWNER_STOP) == OWNER_NONE)
             continue;
         while (i-- > 0)
@@ -141,7 +232,7 @@ static bool is_unpolled(const struct host_worker *worker)
 
 void host_program_watch(struct torc_node *node, uint64_t now_ns)
 {
-    for (unsigned i = 0; node->program.net != NULL && i < node->workers; i++) {
+    for (unsigned i = 0; node->program.polls && i < node->workers; i++) {
         struct host_worker *worker = &node->worker[i];
         const uint64_t stepped_ns = __atomic_load_n(&worker->stepped_ns, __ATOMIC_RELAXED);
         if (now_ns < stepped_ns + UNPOLLED_NS || worker->unpolled_ns == stepped_ns)
@@ -153,7 +244,7 @@ void host_program_watch(struct torc_node *node, uint64_t now_ns)
 
 bool host_program_trouble(const struct torc_node *node, char *text, size_t bytes)
 {
-    for (unsigned i = 0; node->program.net != NULL && i < node->workers; i++) {
+    for (unsigned i = 0; node->program.polls && i < node->workers; i++) {
         if (!is_unpolled(&node->worker[i]))
             continue;
         if (bytes != 0)
@@ -181,6 +272,7 @@ static __attribute__((noinline)) uint64_t step(struct host_worker *worker, uint6
     (void)__atomic_exchange_n(&worker->is_called, false, __ATOMIC_ACQUIRE);
     worker->burst.now_ns = now_ns;
     const bool was_busy = host_worker_step(worker);
+    worker->idle_loops = !was_busy;
     worker->asleep_ns = now_ns = host_now_ns();
     worker->until_ns = worker->burst.wake_ns > now_ns ? worker->burst.wake_ns : now_ns;
     return was_busy ? 0 : worker->until_ns - now_ns;
@@ -193,10 +285,30 @@ int64_t torc_node_poll(struct torc_node *node, unsigned number)
         return -TORC_EINVAL;
     const uint64_t now_ns = host_now_ns();
     worker->is_in_poll = true;
-    const uint64_t pause_ns =
-        is_due(worker, now_ns) ? step(worker, now_ns) : worker->burst.wake_ns - now_ns;
+    /* torc's own drivers show their packets only to a step. */
+    const uint64_t pause_ns = node->program.net == NULL || is_due(worker, now_ns)
+                                  ? step(worker, now_ns)
+                                  : worker->burst.wake_ns - now_ns;
     worker->is_in_poll = false;
     return (int64_t)pause_ns;
+}
+
+int torc_node_wait(struct torc_node *node, unsigned number, int fd, uint64_t timeout_ns)
+{
+    struct host_worker *worker = worker_of(node, number);
+    if (!is_callers(worker) || worker->is_in_poll || attached != 1 || node->program.net != NULL)
+        return -TORC_EINVAL;
+    const uint64_t now_ns = host_now_ns(), wake_ns = worker->burst.wake_ns;
+    if (worker->poll || worker->idle_loops == 0 || wake_ns <= now_ns || timeout_ns == 0)
+        return 0;
+    const int epoll_fd = node->program.epoll_fd[number];
+    if (fd >= 0 && !epoll_add(epoll_fd, fd))
+        return -TORC_EINVAL;
+    host_worker_sleep(
+        worker, epoll_fd, wake_ns - now_ns < timeout_ns ? wake_ns - now_ns : timeout_ns);
+    if (fd >= 0) /* the program may close it before the next wait */
+        (void)epoll_ctl(epoll_fd, EPOLL_CTL_DEL, fd, NULL);
+    return 0;
 }
 
 int torc_node_lookup(struct torc_node *node, unsigned number, uint16_t bucket,

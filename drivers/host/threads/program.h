@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Workers in the threads of a program that has its own driver: attach, poll and lookup.
+ * Workers in the threads of a program, with its driver or with torc's: attach, poll, wait and
+ * lookup.
  *
  * These threads are no readers of liburcu, which the program may use itself. A worker's report that
  * it has adopted a ring is its quiescent state: it reads no older ring afterwards.
@@ -11,16 +12,30 @@
 #include "drivers/host/network/provider.h"
 
 struct host_program {
-    struct torc_net *net; /* NULL: the node has a driver and worker threads of its own */
+    bool polls;           /* false: the node has worker threads of its own */
+    struct torc_net *net; /* NULL: the node has a driver of its own */
     uint32_t receive_packets;
+    torc_update_callback updated; /* or NULL */
+    void *updated_context;
+    struct node_mirror *mirror; /* [workers], from calloc, while a node with `updated` runs */
+    bool is_reporting;          /* torc_node_start is calling `updated` */
+    /* A driver's wait watches one descriptor beside its port. For torc_node_wait that is an epoll
+     * instance, with the worker's eventfd and the program's descriptor. */
+    int epoll_fd[TORC_WORKERS_MAX];
+    unsigned epolls;
 };
 
-/* Checks the options' driver, and makes it the node's. 0, or an error with its line. */
+/* Checks the options that concern polling, and makes their driver the node's. 0, or an error with
+ * its line. */
 int host_program_choose(
     struct torc_node *node, const struct torc_node_options *options, char *error);
 
 /* Each of these does nothing, or returns false, for a node with its own threads. */
 
+/* Call it once the logs are replayed, before any step. 0, or an error with its line. */
+int host_program_start(struct torc_node *node, char *error);
+/* Frees what that took, also if it failed. */
+void host_program_end(struct torc_node *node);
 /* Bars all further attaches. Returns true, and changes nothing, if a worker is attached. */
 bool host_program_refuses_stop(struct torc_node *node);
 /* Control's thread, periodically: marks the workers that are not polled. */

@@ -84,7 +84,7 @@ static bool start_thread(const struct torc_node *node, struct starter *starter)
     if (pthread_attr_init(&attributes) != 0)
         return false;
     host_cores_of_worker(&node->cores, starter->first, &cores);
-    if (node->program.net == NULL) /* else the program may poll on these processors */
+    if (!node->program.polls) /* else the program may poll on these processors */
         pthread_attr_setaffinity_np(&attributes, sizeof cores, &cores);
     snprintf(name, sizeof name, "start-%u", (uint8_t)starter->first);
     const int error = os_thread_start(&starter->thread, &attributes, name, starter_main, starter);

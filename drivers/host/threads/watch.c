@@ -6,6 +6,7 @@
 #include <sys/eventfd.h>
 
 #include "drivers/os.h"
+#include "engine/node/declared.h"
 #include "engine/shared/publish.h"
 
 #define ADOPT_SLEEP_NS   50000u /* until control looks again whether workers use a new ring */
@@ -34,12 +35,21 @@ static void watch_state(struct torc_node *node)
             host_trace(&node->trace, "%s", news);
 }
 
+static void declare_buckets(struct torc_node *node, uint64_t now_ns)
+{
+    for (uint32_t i = 0; i < node->config.buckets; i++) {
+        struct node_declared *bucket = &node->config.bucket[i];
+        if (node_declare(node->engine, bucket, now_ns))
+            host_trace(&node->trace, "buckets: %s %s", bucket->wanted.name, bucket->problem);
+    }
+}
+
 /* Wakes sleeping workers for which control has left something. */
 static void wake_workers(const struct torc_node *node)
 {
     for (unsigned i = 0; i < node->workers; i++) {
         const int fd = node->wake_fd[TORC_DISK_STREAM_WORKER + i];
-        const bool is_polled = node->program.net != NULL;
+        const bool is_polled = node->program.polls;
         if ((fd < 0 && !is_polled) || !node_worker_called(node->engine, i))
             continue;
         if (is_polled)
@@ -104,6 +114,7 @@ void *host_control_main(void *argument)
             host_port_tick(node);
             host_program_watch(node, now_ns);
             watch_state(node);
+            declare_buckets(node, now_ns);
             if (node->provider->report != NULL)
                 node->provider->report(node);
             host_data_dir_tick(node, now_ns);

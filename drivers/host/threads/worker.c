@@ -123,6 +123,21 @@ static void read_wakes(const struct host_worker *worker)
         (void)eventfd_read(worker->disk.wake_fd, &count);
 }
 
+void host_worker_sleep(struct host_worker *worker, int wake_fd, uint64_t pause_ns)
+{
+    const struct timespec pause = os_timespec(pause_ns);
+    if (worker->steer != NULL && !steer_may_sleep(worker->steer, worker->number))
+        return;
+    if (worker->queue)
+        worker->net->ops->wait(worker->net, worker->number, pause_ns);
+    else
+        ppoll(&(struct pollfd){.fd = wake_fd, .events = POLLIN}, 1, &pause, NULL);
+    if (worker->steer != NULL)
+        steer_awake(worker->steer, worker->number);
+    if (wake_fd >= 0)
+        read_wakes(worker);
+}
+
 /* Sleeps for as long as the engine needs no step. If a packet ends the sleep, it sleeps at once,
  * since the kernel looks for packets first. Otherwise it first runs some loops without work. */
 static void idle(struct host_worker *worker, bool busy)
@@ -134,36 +149,29 @@ static void idle(struct host_worker *worker, bool busy)
     const uint64_t now_ns = host_now_ns(), wake_ns = worker->burst.wake_ns;
     if (wake_ns <= now_ns)
         return;
-    if (worker->steer != NULL && !steer_may_sleep(worker->steer, worker->number))
-        return;
-    const uint64_t pause_ns = wake_ns - now_ns;
     worker->asleep_ns = now_ns;
-    worker->until_ns = now_ns + pause_ns;
-    const struct timespec pause = os_timespec(pause_ns);
-    struct pollfd disk = {.fd = worker->disk.wake_fd, .events = POLLIN};
+    worker->until_ns = wake_ns;
     /* A sleeping worker holds no ring, so old ones can be freed. */
     ring_offline();
-    if (worker->queue)
-        worker->net->ops->wait(worker->net, worker->number, pause_ns);
-    else
-        ppoll(&disk, 1, &pause, NULL);
-    if (worker->steer != NULL)
-        steer_awake(worker->steer, worker->number);
-    if (disk.fd >= 0)
-        read_wakes(worker);
+    host_worker_sleep(worker, worker->disk.wake_fd, wake_ns - now_ns);
     ring_online();
+}
+
+static inline __attribute__((always_inline)) bool loop(struct host_worker *worker)
+{
+    return worker->steer == NULL ? loop_direct(worker)
+           : worker->queue       ? loop_shared(worker)
+                                 : loop_guest(worker);
 }
 
 bool host_worker_step(struct host_worker *worker)
 {
-    return loop_direct(worker);
+    return loop(worker);
 }
 
 void host_worker_turn(struct host_worker *worker)
 {
-    const bool busy = worker->steer == NULL ? loop_direct(worker)
-                      : worker->queue       ? loop_shared(worker)
-                                            : loop_guest(worker);
+    const bool busy = loop(worker);
     ring_quiescent();
     idle(worker, busy);
 }

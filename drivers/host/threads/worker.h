@@ -56,6 +56,10 @@ void host_worker_turn(struct host_worker *worker);
 /* One loop of a worker in a program's thread. True if there was work. */
 bool host_worker_step(struct host_worker *worker);
 
+/* Sleeps until a packet comes, the time is over, or `wake_fd` is readable. If the worker has a
+ * queue, that must be its descriptor in net->wake_fd. */
+void host_worker_sleep(struct host_worker *worker, int wake_fd, uint64_t pause_ns);
+
 /* Call after a thread's last step. It may wait for the disk. */
 void host_worker_leave_thread(struct host_worker *worker);
 

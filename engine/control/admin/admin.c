@@ -17,6 +17,10 @@
 static void answer_send(
     struct membership *m, const struct operator_request *to, struct wire_answer *answer)
 {
+    if (to->own != NULL) {
+        *to->own = *answer;
+        return;
+    }
     struct wire_packet header = control_header(m->control, WIRE_ANSWER);
     header.number = to->number;
     header.receiver_worker = to->worker;
@@ -517,6 +521,16 @@ void operator_receive(struct membership *m, const struct wire_view *view, struct
         digests_request(m, &to, admin);
     else
         lead_admin(m, &to, admin);
+}
+
+bool operator_ask_self(
+    struct membership *m, const struct wire_admin *admin, struct wire_answer *answer)
+{
+    if (!m->leader.leading || m->consensus.phase == PHASE_FAILED ||
+        !raft_may_lead(m->consensus.raft) || !m->state.formed)
+        return false;
+    lead_admin(m, &(struct operator_request){.request = 1, .own = answer}, admin);
+    return true;
 }
 
 void operator_applied(struct membership *m, uint64_t index)

@@ -11,6 +11,10 @@
 
 /* Handles an operator's command. */
 void operator_receive(struct membership *m, const struct wire_view *view, struct torc_addr from);
+/* The same for a command of this node itself. `answer` is written now, or when the command is
+ * applied, or never: then ask again. False: this node does not lead. */
+bool operator_ask_self(
+    struct membership *m, const struct wire_admin *admin, struct wire_answer *answer);
 /* Answers a question with a status and a text of less than WIRE_ANSWER_TEXT bytes. */
 void operator_answer(
     struct membership *m, const struct operator_request *to, uint16_t status, const char *words);

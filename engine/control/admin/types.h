@@ -14,9 +14,10 @@ struct operator_request {
     struct torc_addr from;
     uint64_t number;
     uint16_t worker;
-    uint32_t account; /* of the operator; 0: none */
-    bool stays;       /* it ends the removal of a member that is added again */
-    bool forces;      /* it has WIRE_ADMIN_FORCE, and a verb for which that counts */
+    uint32_t account;        /* of the operator; 0: none */
+    bool stays;              /* it ends the removal of a member that is added again */
+    bool forces;             /* it has WIRE_ADMIN_FORCE, and a verb for which that counts */
+    struct wire_answer *own; /* gets the answer if this node itself asks; else NULL */
 };
 #define OPERATOR_REQUESTS_MAX 8u
 

@@ -8,6 +8,7 @@
  */
 #include "engine/ring/range.h"
 #include "engine/store/kv/kv_change.h"
+#include "engine/store/kv/kv_mirror.h"
 
 #define KV_DIVIDE_AHEAD 2u /* home buckets whose items are being loaded */
 
@@ -34,6 +35,8 @@ static void kv_item_move(struct kv_store *kv, const struct kv_division *division
     if (kv_item_is_timed(item))
         kv_due_drop(kv, division->from, home, item->serial);
     if (to == KV_NO_VNODE) {
+        if (TORC_UNLIKELY(kv->mirror != NULL))
+            kv_mirror_drop(kv, division->from, item);
         kv_account(kv, division->from, size, 0);
         kv_item_destroy(kv, item);
         return;

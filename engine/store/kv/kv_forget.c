@@ -5,6 +5,7 @@
  * go by their own hashes, so a collection leaves no remains.
  */
 #include "engine/store/kv/kv_change.h"
+#include "engine/store/kv/kv_mirror.h"
 #include "engine/store/kv/tx/kv_actions.h"
 
 static bool kv_is_of_commit(struct kv_store *kv, uint32_t vnode, const struct kv_item *item)
@@ -43,6 +44,8 @@ static void kv_forget_home(
         const uint64_t spread = hash * TORC_HASH_SPREAD;
         if (item->bucket == forget->bucket && spread >= forget->first && spread <= forget->last &&
             !kv_spares(kv, vnode, item)) {
+            if (TORC_UNLIKELY(kv->mirror != NULL))
+                kv_mirror_report(kv, vnode, item, TORC_UPDATE_DROPPED);
             kv_take_out(kv, vnode, home, slot, forget->sequence);
             /* Begin again: the last item moved to this slot, and its bucket may be gone. */
             slot = (struct kv_slot){.bucket = home};

@@ -21,6 +21,14 @@ static inline void answer(const struct kv_item *item, const struct kv_lookup *ke
     asked->value = kv_item_key(item) + asked->key_bytes;
 }
 
+/* A get has no use for the expiry, and does not pay for it. */
+static inline void answer_with_expiry(const struct kv_item *item, const struct kv_lookup *key)
+{
+    const uint64_t expiry_ms = item != NULL ? kv_item_expiry(item) : 0;
+    answer(item, key);
+    key->asked->expiry_ms = expiry_ms;
+}
+
 /* True if the first item with the key's tag is its string, and is not held; or if there is none. */
 static inline bool is_answer(
     const struct kv_item *item, uint16_t bucket, const struct torc_lookup *asked)
@@ -49,7 +57,7 @@ static __attribute__((noinline)) void search(
         kv_item_kind(item) != KV_KIND_STRING)
         key->asked->status = TORC_STATUS_WRONG_TYPE;
     else
-        answer(item, key);
+        answer_with_expiry(item, key);
 }
 
 /* Three passes, so that the cache misses of all keys overlap. */
@@ -72,7 +80,7 @@ void kv_lookup(
         const struct kv_item *item = guess[i];
         const struct torc_lookup *asked = key[i].asked;
         if (is_answer(item, bucket, asked))
-            answer(item, &key[i]);
+            answer_with_expiry(item, &key[i]);
         else
             search(kv, bucket, &key[i]);
     }

@@ -2,6 +2,7 @@
 #include "engine/store/kv/kv_observe.h"
 
 #include "engine/store/kv/kv_change.h"
+#include "engine/store/kv/kv_mirror.h"
 
 void kv_report_to(struct kv_store *kv, kv_report report, void *context)
 {
@@ -21,9 +22,19 @@ void kv_observe(struct kv_store *kv, uint32_t vnode, bool begins)
 __attribute__((noinline)) void kv_report_item(struct kv_store *kv, uint32_t vnode,
     const struct kv_item *item, uint64_t sequence, enum kv_cause cause)
 {
+    static const enum torc_update_cause causes[] = {[KV_WRITTEN] = TORC_UPDATE_WRITTEN,
+        [KV_DELETED] = TORC_UPDATE_DELETED,
+        [KV_EXPIRED] = TORC_UPDATE_EXPIRED,
+        [KV_EVICTED] = TORC_UPDATE_EVICTED};
     uint8_t value[TORC_EVENT_VALUE_BYTES_MAX];
     if (kv->observers[vnode] == 0)
         return;
+    if (kv->mirror != NULL) {
+        TORC_ASSERT(cause <= KV_EVICTED);
+        kv_mirror_report(kv, vnode, item, causes[cause]);
+        if (kv->observers[vnode] == 1) /* the mirror itself */
+            return;
+    }
     struct kv_event change = {.version = kv_serial_version(sequence),
         .vnode = vnode,
         .bucket = item->bucket,

@@ -8,6 +8,7 @@
  */
 #include "engine/store/kv/kv_change.h"
 #include "engine/store/kv/kv_frozen.h"
+#include "engine/store/kv/kv_mirror.h"
 #include "engine/store/kv/tree/kv_elements.h"
 
 /* ---- restore ---- */
@@ -71,6 +72,8 @@ static void kv_restore_fill(
         return;
     kv_item_enter(kv, vnode, restoring->filling_hash, restoring->filling);
     restoring->filling = NULL;
+    if (TORC_UNLIKELY(kv->mirror != NULL))
+        kv_mirror_report(kv, vnode, item, TORC_UPDATE_COPIED);
 }
 
 /* True if an item of the home bucket has this serial. Snapshots need serials to be unique. */
@@ -107,6 +110,8 @@ static void kv_restore_empty(struct kv_store *kv, uint32_t vnode, uint32_t home,
         const uint64_t hash = kv_item_hash(kv, item);
         if (!kv_restore_is_anew(&kv->restoring[vnode], hash))
             continue;
+        if (TORC_UNLIKELY(kv->mirror != NULL))
+            kv_mirror_drop(kv, vnode, item);
         kv_item_remove(kv, vnode, item, hash, version);
         walk = first;
     }
@@ -170,6 +175,8 @@ static bool kv_restore_replaces(
         return true;
     if (since == 0 || kv_item_version(older) > version)
         return false;
+    if (TORC_UNLIKELY(kv->mirror != NULL))
+        kv_mirror_drop(kv, vnode, older);
     /* The key comes back at once, so the last removal from its home bucket stays the same. */
     kv_item_remove(kv, vnode, older, command->hash, *kv_removed_at(kv, vnode, home));
     return true;
@@ -314,6 +321,8 @@ static void kv_clear_next(struct kv_store *kv, uint32_t vnode)
     TORC_ASSERT(restoring->cleared < kv->homes); /* for there are keys */
     struct kv_item *item = kv_index_pop(kv, vnode, restoring->cleared);
     if (item != NULL) {
+        if (TORC_UNLIKELY(kv->mirror != NULL))
+            kv_mirror_drop(kv, vnode, item);
         kv_tally_out(kv, vnode, item);
         kv_discard(kv, vnode, item);
         return;
@@ -332,6 +341,8 @@ bool kv_clear(struct torc_service *service, uint32_t vnode, uint32_t budget)
     struct kv_vnode *owner = &kv->vnode[vnode];
     struct kv_restoring *restoring = &kv->restoring[vnode];
     kv_frozen_break(kv, vnode);
+    if (kv->mirror != NULL)
+        budget = kv_mirror_budget(kv, budget);
     for (; kv_used(owner) != 0 || restoring->cleared < kv->homes; budget--) {
         if (budget == 0)
             return false;

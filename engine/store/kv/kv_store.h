@@ -229,6 +229,7 @@ struct kv_store {
     uint16_t *observers; /* per vnode */
     kv_report report;    /* or NULL */
     void *report_context;
+    struct kv_mirror *mirror;       /* or NULL */
     const struct kv_reader *reader; /* or NULL */
     void *reader_context;
     /* Home buckets, numbered as in `removed`. Walks skip all others, so they cost by keys. */

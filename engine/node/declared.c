@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "engine/node/declared.h"
+
+#include <string.h>
+
+#include "engine/control/admin/admin.h"
+#include "engine/node/internal.h"
+#include "engine/placement/new_bucket.h"
+
+#define PATIENCE_NS 10000000000u /* after a refusal, and with another leader */
+
+static bool set_problem(struct node_declared *declared, const char *what, const char *why)
+{
+    char problem[sizeof declared->problem];
+    text_print(problem, sizeof problem, "%s%s", what, why);
+    const bool is_new = problem[0] != 0 && strcmp(problem, declared->problem) != 0;
+    text_print(declared->problem, sizeof declared->problem, "%s", problem);
+    return is_new;
+}
+
+/* Partitions and memory do not count, since they change as a bucket grows. */
+static bool is_as_declared(const struct ring_bucket *bucket, const struct ring_class *class,
+    const struct torc_bucket_info *wanted)
+{
+    const bool is_on_disk = class->durability == RING_DURABILITY_DISK;
+    return bucket->part == wanted->part && bucket->delimiter == (uint8_t)wanted->delimiter &&
+           bucket->read == wanted->read && bucket->ttl_ms == wanted->ttl_ms &&
+           (bucket->feed != 0) == wanted->feed &&
+           ring_bucket_eviction(bucket) == wanted->eviction &&
+           (wanted->replicas == 0 || wanted->replicas == class->replicas) &&
+           (wanted->hash == 0 || wanted->hash == class->hash) &&
+           (wanted->durability == 0 ||
+               (wanted->durability == TORC_DURABILITY_DISK) == is_on_disk) &&
+           (wanted->service[0] == 0 ||
+               strcmp(wanted->service, class->service[0] != 0 ? class->service : "kv") == 0);
+}
+
+static struct wire_admin request_for(
+    const struct state *state, const struct torc_bucket_info *wanted)
+{
+    const struct ring_image_class class =
+        ring_class_wanted(wanted, &state->class[0], &state -> bucket[0]);
+    struct ring_bucket bucket = ring_bucket_wanted(wanted, &class);
+    struct wire_admin request = {.verb = WIRE_VERB_BUCKET, .first = WIRE_BUCKET_CREATE};
+    bucket.feed = wanted->feed;
+    memcpy(request.bucket, &bucket, sizeof bucket);
+    memcpy(request.class, &class, sizeof class);
+    return request;
+}
+
+bool node_declare(struct node *node, struct node_declared *declared, uint64_t now_ns)
+{
+    struct membership *m = node->control->membership;
+    const bool was_refused = declared->answer.status != TORC_STATUS_OK;
+    declared->answer.status = TORC_STATUS_OK;
+    if (!m->state.formed)
+        return false;
+    const struct ring_bucket *bucket = state_bucket_named(&m->state, declared->wanted.name);
+    if (bucket != NULL) {
+        declared->missing_ns = 0;
+        if (is_as_declared(bucket, state_class(&m->state, bucket->class), &declared->wanted))
+            return set_problem(declared, "", "");
+        return set_problem(declared,
+            "exists with other settings: ", "correct the file, or use torc bucket change");
+    }
+    if (was_refused) {
+        declared->ask_ns = now_ns + PATIENCE_NS;
+        return set_problem(declared, "cannot be created: ", declared->answer.text);
+    }
+    const struct wire_admin request = request_for(&m->state, &declared->wanted);
+    if (now_ns < declared->ask_ns || operator_ask_self(m, &request, &declared->answer)) {
+        declared->missing_ns = 0;
+        return false;
+    }
+    if (declared->missing_ns == 0)
+        declared->missing_ns = now_ns;
+    return now_ns >= declared->missing_ns + PATIENCE_NS &&
+           set_problem(declared, "does not exist: ",
+               "only the leader creates it, so declare it on all members, and read the leader's "
+               "log");
+}
