@@ -64,6 +64,7 @@ endif
 
 # Ship what is measured: the shared libraries beside programs that contain the engine.
 bench_embedded = executable('bench-embedded', 'embedded.c', dependencies: libtorc_node_dep)
+executable('bench-box', 'box.c', c_args: '-D_GNU_SOURCE', link_with: libtorc, dependencies: libtorc_node_dep)
 bench_puts = executable('bench-puts', 'puts.c', link_args: engine_lto_args, dependencies: libtorc_dep)
 bench_puts_shared = executable('bench-puts-shared', 'puts.c', include_directories: include, link_with: libtorc)
 bench_loop = executable('bench-loop', 'loop.c', '../tests/lab/memory_net.c', link_with: libtorc, dependencies: libtorc_node_dep)

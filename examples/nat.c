@@ -3,21 +3,26 @@
  * A NAT for UDP whose flows survive the failure of its box. The program owns DPDK, its port and its
  * lcores. Each lcore also runs a worker of the box's node, and a client.
  *
- *   nat EAL_ARGUMENTS -- CONFIG ADDRESS PUBLIC_ADDRESS
+ *   nat EAL_ARGUMENTS -- [--idle SECONDS] [--sleep] CONFIG ADDRESS PUBLIC_ADDRESS
  *
  * CONFIG describes the node at ADDRESS, with as many workers as there are lcores. All boxes share
  * PUBLIC_ADDRESS. A router sends each packet to any box, and gets it back translated.
  *
  * A flow is two keys: the inside endpoint maps to the public one, and the public one maps back. Its
- * first packet leaves only when all replicas have both. A flow ends after an hour; a product would
- * prolong those in use with torc_client_expire.
+ * first packet leaves only when all replicas have both. A flow lasts for at least --idle seconds
+ * (300) after its last outbound packet.
+ *
+ * Lcores never sleep, unless --sleep says that they share their processors.
  */
 #include <err.h>
+#include <getopt.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <time.h>
 #include <unistd.h>
 
+#include <rte_cycles.h>
 #include <rte_random.h>
 
 #include <torc/client.h>
@@ -25,7 +30,8 @@
 
 #include "nat_port.h"
 
-#define FLOW_MS    3600000
+#define GRACE_MS   60000 /* for which a public port stays taken after its flow */
+#define REQUESTS   1024  /* in flight on one lcore */
 #define TIMEOUT_NS 5000000000
 #define CALLS_MAX  16 /* for one packet */
 
@@ -38,12 +44,29 @@ struct endpoint {
 static struct lcore {
     _Alignas(RTE_CACHE_LINE_SIZE) struct torc_client *client;
     struct rte_ring *inbox; /* packets whose flow this lcore's worker has */
-    unsigned long long local, handed_over, asked;
+    unsigned long long local, handed_over, asked, refreshed;
+    uint16_t refreshed_s[65536]; /* by public port: the second of its last refresh */
 } lcores[TORC_WORKERS_MAX];
 
 static struct torc_node *node;
+static struct rte_mempool *waiting_pool;
 static uint32_t public_ip;
+static uint64_t idle_ms = 300000;
+static bool may_sleep;
 static atomic_bool is_leaving, has_left;
+
+/* A flow gets half as much again as the idle timeout, so that few packets have to refresh it. */
+static uint64_t lifetime_ms(void)
+{
+    return idle_ms + idle_ms / 2;
+}
+
+static uint64_t time_of_day_ms(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME_COARSE, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
 
 /* ---- translation ---- */
 
@@ -82,13 +105,23 @@ struct waiting {
     unsigned calls;
 };
 
+/* NULL: too many calls are in flight. */
+static struct waiting *waiting_new(const struct lcore *lcore, struct endpoint key)
+{
+    void *waiting;
+    if (rte_mempool_get(waiting_pool, &waiting) != 0)
+        return NULL;
+    *(struct waiting *)waiting = (struct waiting){.client = lcore->client, .key = key};
+    return waiting;
+}
+
 static void finish(struct waiting *waiting, const struct endpoint *mapped)
 {
     if (mapped != NULL)
         forward(waiting->packet, mapped);
     else
         rte_pktmbuf_free(waiting->packet);
-    free(waiting);
+    rte_mempool_put(waiting_pool, waiting);
 }
 
 static void answered(void *context, const struct torc_called *called);
@@ -104,10 +137,10 @@ static void ask(struct waiting *waiting, enum step step)
         waiting->public = (struct endpoint){public_ip, htons(1024 + rte_rand_max(65536 - 1024))};
         call.key = &waiting->public;
         call.value = &waiting->key;
-        call.expiry = TORC_EXPIRY_IN(FLOW_MS + 60000); /* the port outlives its flow */
+        call.expiry = TORC_EXPIRY_IN(lifetime_ms() + GRACE_MS);
     } else if (step == BIND) {
         call.value = &waiting->public;
-        call.expiry = TORC_EXPIRY_IN(FLOW_MS);
+        call.expiry = TORC_EXPIRY_IN(lifetime_ms());
     }
     if (step != READ) {
         call.operation = TORC_OPERATION_CAS;
@@ -139,14 +172,47 @@ static void answered(void *context, const struct torc_called *called)
 
 static void ask_cluster(struct lcore *lcore, struct rte_mbuf *packet)
 {
-    struct waiting *waiting = malloc(sizeof *waiting);
+    struct waiting *waiting = waiting_new(lcore, key_of(packet));
     if (waiting == NULL) {
         rte_pktmbuf_free(packet);
         return;
     }
-    *waiting = (struct waiting){.packet = packet, .client = lcore->client, .key = key_of(packet)};
+    waiting->packet = packet;
     lcore->asked++;
     ask(waiting, READ);
+}
+
+/* ---- idle timers ---- */
+
+static void port_refreshed(void *context, const struct torc_result *result)
+{
+    struct waiting *waiting = context;
+    if (result->outcome == TORC_DONE && result->status == TORC_STATUS_OK)
+        torc_client_expire(waiting->client, &waiting->key, sizeof waiting->key,
+            TORC_EXPIRY_IN(lifetime_ms()), TIMEOUT_NS, NULL, NULL);
+    rte_mempool_put(waiting_pool, waiting);
+}
+
+/*
+ * The port is extended first, so that no flow outlives it. No packet waits for this. Until the
+ * replica shows the new expiry, the flow's packets try again once a second.
+ */
+static void refresh(
+    struct lcore *lcore, struct endpoint key, const struct endpoint *public, uint64_t now_ms)
+{
+    const uint16_t now_s = (uint16_t)(now_ms / 1000);
+    struct waiting *waiting =
+        lcore->refreshed_s[public->port] != now_s ? waiting_new(lcore, key) : NULL;
+    if (waiting == NULL)
+        return;
+    waiting->public = *public;
+    if (torc_client_expire(lcore->client, &waiting->public, sizeof waiting->public,
+            TORC_EXPIRY_IN(lifetime_ms() + GRACE_MS), TIMEOUT_NS, port_refreshed, waiting) != 0) {
+        rte_mempool_put(waiting_pool, waiting);
+        return;
+    }
+    lcore->refreshed_s[public->port] = now_s;
+    lcore->refreshed++;
 }
 
 /* ---- the fast path ---- */
@@ -154,6 +220,7 @@ static void ask_cluster(struct lcore *lcore, struct rte_mbuf *packet)
 /* Only the first `fresh` packets may be handed over, so that none goes back and forth. */
 static void translate(unsigned self, struct rte_mbuf **packet, unsigned fresh, unsigned count)
 {
+    const uint64_t now_ms = time_of_day_ms();
     struct endpoint key[2 * BURST];
     struct torc_lookup lookup[2 * BURST];
     for (unsigned i = 0; i < count; i++) {
@@ -164,6 +231,8 @@ static void translate(unsigned self, struct rte_mbuf **packet, unsigned fresh, u
         torc_node_poll(node, self);
     for (unsigned i = 0; i < count; i++) {
         if (lookup[i].status == TORC_STATUS_OK && lookup[i].value_bytes == sizeof key[i]) {
+            if (lookup[i].expiry_ms < now_ms + idle_ms && !is_inbound(packet[i]))
+                refresh(&lcores[self], key[i], lookup[i].value, now_ms);
             forward(packet[i], lookup[i].value);
             lcores[self].local++;
         } else if (lookup[i].status == TORC_STATUS_WRONG_NODE &&
@@ -176,11 +245,35 @@ static void translate(unsigned self, struct rte_mbuf **packet, unsigned fresh, u
     }
 }
 
+/* ---- the loop ---- */
+
+/* Where this prints, a product would announce or withdraw its routes. */
+static void supervise(void)
+{
+    static uint64_t next_cycles;
+    static bool was_ready;
+    char why[TORC_NODE_ERROR_BYTES];
+    if (rte_get_timer_cycles() < next_cycles)
+        return;
+    next_cycles = rte_get_timer_cycles() + rte_get_timer_hz() / 100;
+    const bool is_ready = torc_node_is_ready(node, why, sizeof why);
+    if (is_ready != was_ready)
+        warnx("%s%s", is_ready ? "ready" : "not ready: ", why);
+    was_ready = is_ready;
+    if (is_leaving && torc_node_leave(node, 2000) != -TORC_EAGAIN)
+        has_left = true;
+}
+
 static int run(void *unused)
 {
     const unsigned self = (unsigned)rte_lcore_index(-1);
     struct lcore *lcore = &lcores[self];
+    const struct torc_client_options options = {.net = port_client_net(self), .requests = REQUESTS};
+    char error[TORC_NODE_ERROR_BYTES];
     (void)unused;
+    /* Each lcore creates its client, so that the memory is on its NUMA node. */
+    if (torc_node_client(node, &options, &lcore->client, error) != 0)
+        errx(1, "%s", error);
     if (torc_node_attach(node, self) != 0)
         errx(1, "lcore %u has no worker", self);
     for (unsigned idle = 0; !has_left;) {
@@ -192,14 +285,16 @@ static int run(void *unused)
             translate(self, packet, fresh, count);
         torc_client_poll(lcore->client, 0);
         idle = torc_node_poll(node, self) > 0 && count == 0 ? idle + 1 : 0;
-        if (idle > 100) /* only for processors that are shared */
+        port_flush();
+        if (self == 0)
+            supervise();
+        if (may_sleep && idle > 100)
             usleep(500);
-        if (self == 0 && is_leaving && torc_node_leave(node, 2000) != -TORC_EAGAIN)
-            has_left = true;
     }
     torc_client_close(lcore->client);
-    printf("lcore %u: %llu local, %llu handed over, %llu asked\n", self, lcore->local,
-        lcore->handed_over, lcore->asked);
+    port_flush();
+    printf("lcore %u: %llu local, %llu handed over, %llu asked, %llu refreshed\n", self,
+        lcore->local, lcore->handed_over, lcore->asked, lcore->refreshed);
     return torc_node_detach(node, self);
 }
 
@@ -209,15 +304,37 @@ static void leave(int number)
     is_leaving = true;
 }
 
+/* Returns the path of the configuration, or NULL if the arguments are wrong. */
+static const char *read_arguments(int argc, char **argv, struct torc_addr *own)
+{
+    static const struct option options[] = {
+        {"idle", required_argument, NULL, 'i'}, {"sleep", no_argument, NULL, 's'}, {0}};
+    for (int option; (option = getopt_long(argc, argv, "", options, NULL)) != -1;) {
+        char *end;
+        const long seconds = option == 'i' ? strtol(optarg, &end, 10) : 0;
+        if (seconds >= 1 && seconds <= INT32_MAX && *end == 0)
+            idle_ms = (uint64_t)seconds * 1000;
+        else if (option == 's')
+            may_sleep = true;
+        else
+            return NULL;
+    }
+    if (argc - optind != 3 || torc_address_read(argv[optind + 1], own, NULL, 0) != 0 ||
+        inet_pton(AF_INET, argv[optind + 2], &public_ip) != 1)
+        return NULL;
+    return argv[optind];
+}
+
 int main(int argc, char **argv)
 {
-    char error[TORC_NODE_ERROR_BYTES], seed[TORC_ADDRESS_TEXT_BYTES];
+    char error[TORC_NODE_ERROR_BYTES];
     struct torc_addr own;
     const int taken = rte_eal_init(argc, argv);
-    if (taken < 0 || argc - taken != 4 || torc_address_read(argv[taken + 2], &own, NULL, 0) != 0 ||
-        inet_pton(AF_INET, argv[taken + 3], &public_ip) != 1)
-        errx(2, "usage: nat EAL_ARGUMENTS -- CONFIG ADDRESS PUBLIC_ADDRESS");
-    const struct torc_node_options of_node = {.config_path = argv[taken + 1],
+    const char *config = taken >= 0 ? read_arguments(argc - taken, argv + taken, &own) : NULL;
+    if (config == NULL)
+        errx(2,
+            "usage: nat EAL_ARGUMENTS -- [--idle SECONDS] [--sleep] CONFIG ADDRESS PUBLIC_ADDRESS");
+    const struct torc_node_options of_node = {.config_path = config,
         .keys = getenv("TORC_KEYS"),
         .net = port_node_net(),
         .receive_packets = RING_PACKETS};
@@ -225,13 +342,12 @@ int main(int argc, char **argv)
         errx(1, "%s", error);
     own.port = torc_node_port(node);
     port_start(own);
-    for (unsigned i = 0; i < rte_lcore_count(); i++) {
-        const struct torc_client_options options = {.net = port_client_net(i), .requests = 1024};
-        if (torc_client_create(torc_address_text(own, seed), &options, &lcores[i].client, error,
-                sizeof error) != 0)
-            errx(1, "%s", error);
+    for (unsigned i = 0; i < rte_lcore_count(); i++)
         lcores[i].inbox = inbox_create();
-    }
+    waiting_pool = rte_mempool_create("waiting", 2 * REQUESTS * rte_lcore_count() - 1,
+        sizeof(struct waiting), 64, 0, NULL, NULL, NULL, NULL, rte_eth_dev_socket_id(0), 0);
+    if (waiting_pool == NULL)
+        errx(1, "DPDK has too little memory");
     if (torc_node_start(node, error) != 0)
         errx(1, "%s", error);
     signal(SIGINT, leave);
@@ -239,5 +355,5 @@ int main(int argc, char **argv)
     rte_eal_mp_remote_launch(run, NULL, CALL_MAIN);
     rte_eal_mp_wait_lcore();
     torc_node_destroy(node);
-    return rte_eth_dev_stop(0) != 0;
+    return rte_eth_dev_stop(0) != 0 || rte_eth_dev_close(0) != 0 || rte_eal_cleanup() != 0;
 }

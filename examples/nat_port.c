@@ -4,12 +4,13 @@
 #include <err.h>
 
 #include <rte_arp.h>
+#include <rte_malloc.h>
 
 #define PAYLOAD 1472
 
 /* The packets of one UDP port. */
 static struct end {
-    struct rte_ring *inbox;
+    _Alignas(RTE_CACHE_LINE_SIZE) struct rte_ring *inbox;
     struct rte_mbuf *received[TORC_RX_BURST], *lent[TORC_TX_BURST];
     unsigned held;    /* of `received` */
     unsigned missing; /* the first ones of `lent`, which were sent */
@@ -21,6 +22,7 @@ static struct driver {
 } node_driver, client_driver[TORC_WORKERS_MAX];
 
 static struct rte_mempool *pool;
+static struct rte_eth_dev_tx_buffer *outbox[TORC_WORKERS_MAX]; /* by lcore */
 static struct torc_addr own;
 static struct rte_ether_addr own_mac;
 static _Atomic uint64_t neighbour[256]; /* MACs by the address's last byte; 0: not known */
@@ -30,7 +32,8 @@ struct rte_ring *inbox_create(void)
     static unsigned count;
     char name[24];
     snprintf(name, sizeof name, "inbox%u", count++);
-    struct rte_ring *inbox = rte_ring_create(name, RING_PACKETS, SOCKET_ID_ANY, RING_F_SC_DEQ);
+    struct rte_ring *inbox =
+        rte_ring_create(name, RING_PACKETS, rte_eth_dev_socket_id(0), RING_F_SC_DEQ);
     if (inbox == NULL)
         errx(1, "no memory for a ring");
     return inbox;
@@ -49,8 +52,14 @@ static void transmit(struct rte_mbuf *packet, const void *mac, uint16_t type)
     memcpy(&ETHER(packet)->dst_addr, mac, RTE_ETHER_ADDR_LEN);
     ETHER(packet)->src_addr = own_mac;
     ETHER(packet)->ether_type = htons(type);
-    if (rte_eth_tx_burst(0, (uint16_t)rte_lcore_index(-1), &packet, 1) == 0)
-        rte_pktmbuf_free(packet);
+    const uint16_t self = (uint16_t)rte_lcore_index(-1);
+    rte_eth_tx_buffer(0, self, outbox[self], packet);
+}
+
+void port_flush(void)
+{
+    const uint16_t self = (uint16_t)rte_lcore_index(-1);
+    rte_eth_tx_buffer_flush(0, self, outbox[self]);
 }
 
 void port_return(struct rte_mbuf *packet)
@@ -214,10 +223,11 @@ struct torc_net *port_client_net(unsigned lcore)
 void port_start(struct torc_addr node)
 {
     const uint16_t lcores = (uint16_t)rte_lcore_count();
+    const int socket = rte_eth_dev_socket_id(0); /* the card reads and writes the buffers */
     struct rte_eth_dev_info info;
     own = node;
-    pool = rte_pktmbuf_pool_create(
-        "nat", 8191u * lcores, 256, 0, RTE_MBUF_DEFAULT_BUF_SIZE, SOCKET_ID_ANY);
+    pool =
+        rte_pktmbuf_pool_create("nat", 8191u * lcores, 256, 0, RTE_MBUF_DEFAULT_BUF_SIZE, socket);
     if (pool == NULL || rte_eth_dev_info_get(0, &info) != 0)
         errx(1, "DPDK has no port, or too little memory");
     const uint64_t hash = info.flow_type_rss_offloads & RTE_ETH_RSS_UDP;
@@ -226,10 +236,15 @@ void port_start(struct torc_addr node)
         .rx_adv_conf.rss_conf.rss_hf = hash};
     bool works = rte_eth_dev_configure(0, lcores, lcores, &conf) == 0;
     for (uint16_t i = 0; i < lcores && works; i++)
-        works = rte_eth_rx_queue_setup(0, i, RING_PACKETS, rte_socket_id(), NULL, pool) == 0 &&
-                rte_eth_tx_queue_setup(0, i, RING_PACKETS, rte_socket_id(), NULL) == 0;
+        works = rte_eth_rx_queue_setup(0, i, RING_PACKETS, socket, NULL, pool) == 0 &&
+                rte_eth_tx_queue_setup(0, i, RING_PACKETS, socket, NULL) == 0;
     if (!works || rte_eth_dev_start(0) != 0 || rte_eth_macaddr_get(0, &own_mac) != 0)
         errx(1, "the port does not start with %u queues", lcores);
+    for (unsigned i = 0; i < lcores; i++) {
+        outbox[i] = rte_zmalloc_socket(NULL, RTE_ETH_TX_BUFFER_SIZE(BURST), 0, socket);
+        if (rte_eth_tx_buffer_init(outbox[i], BURST) != 0) /* it frees what the card refuses */
+            errx(1, "DPDK has too little memory");
+    }
     for (unsigned i = 0; i < 2u * lcores; i++)
         ends[i] = (struct end){.inbox = inbox_create(), .missing = TORC_TX_BURST};
 }

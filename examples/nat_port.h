@@ -31,6 +31,10 @@ unsigned port_receive(struct rte_mbuf *traffic[BURST]);
 /* Sends a frame back to the station that it came from. */
 void port_return(struct rte_mbuf *packet);
 
+/* Frames leave in bursts, since each send rings the card's doorbell. Call this at the end of each
+ * turn of the loop, to send a burst that is not full. */
+void port_flush(void);
+
 /* A ring that all lcores fill and one empties. A packet that finds it full is dropped. */
 struct rte_ring *inbox_create(void);
 void inbox_put(struct rte_ring *inbox, struct rte_mbuf *packet);

@@ -7,6 +7,7 @@
 #include "engine/node/lookup.h"
 #include "tests/harness/divide.h"
 #include "tests/harness/group.h"
+#include "tests/harness/world_inside.h"
 
 #define MS   TALE_MS
 #define KEYS (TORC_AHEAD_MOST + 6)
@@ -44,6 +45,7 @@ static void no_key_is_missing_during_joins_and_divisions(void **unused)
     for (unsigned durability = 0; durability <= RING_DURABILITY_DISK; durability++) {
         struct world *world = divide_world((struct world_config){.seed = 1,
             .workers = 2,
+            .has_mirrors = true,
             .lease_ns = 40 * MS,
             .class.durability = (uint8_t)durability,
             .class.kv_blocks = 1024});
@@ -71,6 +73,8 @@ static void no_key_is_missing_during_joins_and_divisions(void **unused)
             read_all(&reader, 1 + i / 2, i % 2);
         assert_int_equal(reader.found, 3 * KEYS);
         assert_int_equal(reader.passed_on, 3 * KEYS);
+        assert_string_equal(world_mirror_fault(world), "");
+        assert_true(world->updates[TORC_UPDATE_COPIED] >= 2 * KEYS);
         world_destroy(world);
     }
 }

@@ -37,6 +37,8 @@ lab_tests = {
     c_args: '-D_GNU_SOURCE', dependencies: [table_dep, libtorc_dep, net_dep, cmocka]),
   'cluster-memory-sum': [files('memory_sum.py'), torc.full_path(), torcd.full_path()],
   'cluster-notify': [files('notify.py'), torcd.full_path(), torc.full_path()],
+  'lab-lookup': [files('lab_lookup'),
+    executable('example-lookup', '../../examples/lookup.c', c_args: '-D_GNU_SOURCE', link_with: libtorc, dependencies: libtorc_node_dep)],
   'lab-socket': files('lab_socket'),
   'lab-live': files('lab_live'),
   'lab-disk': files('lab_disk'),

@@ -39,7 +39,7 @@ unit_folders = {
   'engine/storage': ['disk_batch', 'disk_directory', 'disk_mirror', 'disk_scan', 'disk_segment', 'disk_writer'],
   'engine/store': ['service_table'],
   'engine/store/kv': ['kv_delta', 'kv_digest', 'kv_edges', 'kv_evict', 'kv_expiry', 'kv_frozen', 'kv_frozen_scan', 'kv_holds', 'kv_open',
-    'kv_heap', 'kv_limit', 'kv_lists', 'kv_lists_model', 'kv_model', 'kv_restore', 'kv_scan', 'kv_tree', 'kv_tree_model', 'kv_walk'],
+    'kv_heap', 'kv_limit', 'kv_lists', 'kv_lists_model', 'kv_mirror', 'kv_model', 'kv_restore', 'kv_scan', 'kv_tree', 'kv_tree_model', 'kv_walk'],
   'engine/wire': ['wire_actions', 'wire_build', 'wire_control', 'wire_crc', 'wire_damage', 'wire_drops', 'wire_frames', 'wire_golden',
     'wire_operations', 'wire_request'],
   'tools': ['http_metrics', 'load_arrivals', 'load_generator', 'load_keys', 'load_search', 'status_json', 'verdict'],

@@ -1,0 +1,68 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""A pair of boxes that embed their nodes (bench/box.c), and a witness."""
+import json
+import os
+import signal
+import socket
+import time
+from pathlib import Path
+
+from sections.rig import Bench, Figures, Result, Servers, free_ports, output, table
+
+CONFIG = """node: {node}
+data_dir: {folder}/{node}
+memory: {{kv: {mib}MiB}}
+cluster:
+  name: pair
+  partitions: 8
+  replicas: 2
+  on_loss: empty
+  members:
+    - {{id: 1, name: box1, address: 127.0.0.1, port: {ports[0]}}}
+    - {{id: 2, name: box2, address: 127.0.0.1, port: {ports[1]}}}
+    - {{id: 3, name: witness, address: 127.0.0.1, port: {ports[2]}, witness: true}}
+"""
+AWAY_S = 1.5    # by then the other box has taken over
+
+
+class Pair(Servers):
+    name = "the pair"
+
+    def start(self) -> None:
+        ports = free_ports(3, socket.SOCK_DGRAM)
+        output(self.bench.build / "tools/torc", "key", "new", "--protect", "sign", self.folder / "keys")
+        for node in 1, 2, 3:
+            text = CONFIG.format(node=node, folder=self.folder, mib=self.bench.size(192, 16), ports=ports)
+            (self.folder / f"{node}.yaml").write_text(text, encoding="utf-8")
+        self.spawn(self.bench.build / "tools/torcd", "3.yaml")
+
+    def report(self, log: Path, index: int = 0) -> Figures:
+        def reports() -> list[Figures]:
+            return [json.loads(line) for line in log.read_text(encoding="utf-8").splitlines() if line.startswith("{")]
+
+        self.wait("a box's report", lambda: len(reports()) > index)
+        return reports()[index]
+
+    def restart_a_box(self, flows: int, rate: int) -> Figures:
+        box = self.bench.build / "bench/bench-box"
+        survivor = self.spawn(box, "1.yaml", flows, rate)
+        self.report(self.spawn(box, "2.yaml", flows))
+        victim, _ = self.logs.popitem()
+        victim.kill()
+        time.sleep(AWAY_S)
+        os.kill(self.pids[1], signal.SIGUSR1)
+        self.report(survivor)
+        figures = self.report(self.spawn(box, "2.yaml", flows))
+        os.kill(self.pids[1], signal.SIGUSR1)
+        return figures | self.report(survivor, 1)
+
+
+def embedded(bench: Bench) -> Result:
+    """a box of a pair returns, and gets a million flows while the other one writes"""
+    flows, rows = bench.size(1_000_000, 20_000), []
+    for rate in bench.size((1_000, 100_000), (1_000,)):
+        with Pair(bench) as pair:
+            figures = pair.restart_a_box(flows, rate)
+        rows.append([flows, rate, *(figures[name] for name in ("per_second", "ready_s", "copy_s", "longest_ms"))])
+    return Result(table(["Flows", "Writes/s offered", "Writes/s done", "Start to ready, s", "First flow to ready, s",
+                         "Slowest write, ms"], rows, texts=0))
