@@ -132,17 +132,11 @@ tls:                          # With this section, the http port accepts only HT
   key: /etc/torc/tls/key.pem  # Its private key in PEM format, without a passphrase.
 
 buckets:                      # The leader creates these if they do not exist, so list them on all members. It never changes or
-                              # removes one. The keys are the options of "torc bucket create". Default: none.
-  - name: flows               # Required.
-    ttl: 5m                   # Keys expire this long after they were written. Default: they stay.
-    part: all                 # Default. Or "tag" or "delimiter:C": the part of a key that chooses its partition.
-    read: linearizable        # Default. Or "tail" or "local".
-    feed: false               # Default. "true" keeps recent changes for watches.
-  - name: cache               # The next keys give a bucket partitions of its own, which memory.partitions must cover.
-    evict: oldest             # Or "expiring-first". Default: "none".
-    memory: 16MiB             # Default: an eighth of what the bucket "default" has.
-    partitions: 4             # The default of this and the following keys is the cluster's setting.
-    replicas: 1
-    hash: xxh3
-    durability: memory
-    service: kv
+                              # removes one. Each entry needs a name. Its other keys are the options of "torc bucket create", with
+                              # the same values and defaults: ttl, part, read, feed and evict. A cache, or a bucket with other
+                              # settings than the cluster, gets partitions of its own, which memory.partitions must cover. The
+                              # keys for those are memory, partitions, replicas, hash, durability and service. Default: none.
+  - {name: flows, ttl: 5m, part: all }
+  - {name: leases, read: linearizable }
+  - {name: routes, evict: none }
+  - {name: alarms, feed: false }

@@ -3,6 +3,7 @@
  * A table that follows a mirror has the keys of the store, however they came and went.
  */
 #include "engine/store/kv/kv_mirror.h"
+#include "engine/store/kv/kv_observe.h"
 #include "tests/harness/group.h"
 #include "tests/unit/engine/store/kv/kv_fixture.h"
 
