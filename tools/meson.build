@@ -3,7 +3,7 @@
 # The programs are linked here, so that they are build/tools/NAME.
 subdir('common')
 subdir('daemon/http')
-torcd = executable('torcd', files('daemon/main.c', 'common/notify.c'),
+torcd = executable('torcd', files('daemon/main.c', 'daemon/probe/probe.c', 'daemon/probe/traffic.c', 'common/notify.c'),
   c_args: '-D_GNU_SOURCE', link_whole: has_dpdk ? net_dpdk_client : [],
   link_args: engine_lto_args, dependencies: [host_dep, http_dep, options_dep, processor_dep], install: true,
   install_dir: get_option('sbindir'))
@@ -23,6 +23,7 @@ if lua.found()
     dependencies: [redis_server_dep, libtorc_dep, options_dep, processor_dep], build_rpath: libtorc_rpath, install: true,
     link_args: engine_lto_args, install_dir: get_option('sbindir'))
 endif
+subdir('qualify')
 if meson.can_run_host_binaries()
   subdir('manual')
 endif

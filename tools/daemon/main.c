@@ -22,6 +22,7 @@
 #include "tools/common/daemon.h"
 #include "tools/common/notify.h"
 #include "tools/daemon/http/http.h"
+#include "tools/daemon/probe/probe.h"
 
 #define HTTP_PORT        7400u /* where the configuration names none */
 #define DRAIN_MS         5000u
@@ -34,7 +35,7 @@
 
 struct arguments {
     const char *config;
-    bool check;
+    bool check, probe;
     bool notifies_ready;    /* READY=1 waits until the node is ready */
     const char *const *eal; /* NULL-terminated, or NULL */
 };
@@ -42,7 +43,7 @@ struct arguments {
 static const struct cli_program program = {
     .name = "torcd", .spelling = CLI_SPELL_GETOPT, DAEMON_PROGRAM};
 
-enum { ROW_CONFIG, ROW_CHECK, ROW_NOTIFY };
+enum { ROW_CONFIG, ROW_CHECK, ROW_NOTIFY, ROW_PROBE };
 
 static const struct cli_row rows[] = {
     [ROW_CONFIG] = {"--config", "FILE", "the configuration (" HOST_CONFIG_DEFAULT ")", 0, NULL},
@@ -51,6 +52,10 @@ static const struct cli_row rows[] = {
     [ROW_NOTIFY] = {"--notify", "WHEN",
         "when to tell systemd that the start is complete: started (the default), or ready, once "
         "the node has its replicas",
+        0, NULL},
+    [ROW_PROBE] = {"--probe", NULL,
+        "run no node, but open its port for the measurements of torc-qualify, until standard "
+        "input ends",
         0, NULL},
     {0}};
 
@@ -89,6 +94,8 @@ static int parse(int argc, char **argv, struct arguments *arguments)
     while (daemon_next(&parser, &status)) {
         if (parser.row == &rows[ROW_CHECK])
             arguments->check = true;
+        else if (parser.row == &rows[ROW_PROBE])
+            arguments->probe = true;
         else if (parser.row == &rows[ROW_CONFIG])
             arguments->config = parser.value;
         else if (parser.row == &rows[ROW_NOTIFY])
@@ -349,7 +356,11 @@ int main(int argc, char **argv)
         return EXIT_FAILURE;
     }
     const struct http_options http = http_options(node);
-    if (!arguments.check) {
+    if (arguments.probe && !arguments.check) {
+        result = probe_run(node, error, sizeof error) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+        if (result != EXIT_SUCCESS)
+            complain(error);
+    } else if (!arguments.check) {
         result = run(node, arguments.notifies_ready);
     } else if (host_services_check(node, error, sizeof error) != 0 ||
                host_layout_check(node, error, sizeof error) != 0 ||

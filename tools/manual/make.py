@@ -12,6 +12,7 @@ from completion import bash, fish, zsh
 from header import header_page
 from page import daemon_page, torc_page
 from program import Item, read_daemon, read_verbs
+from qualify_page import qualify_page
 from settings import settings_page
 
 TABLE_HEADER = pathlib.Path(__file__).resolve().parents[2] / "include/torc/table.h"
@@ -25,6 +26,7 @@ def main() -> None:
     redis = [read_daemon(path) for path in redis_path]
     files = {
         "torc.1": torc_page(torc),
+        "torc-qualify.1": qualify_page(torc.version),
         "torcd.8": daemon_page(torcd, CONFIG, "\\fBtorc.yaml\\fR(5), \\fBtorc\\fR(1)"),
         "torc.yaml.5": settings_page(pathlib.Path(settings).read_text("utf-8"), torc.version),
         "torc-table.3": header_page("torc-table", "tables of JSON documents in a torc cluster",

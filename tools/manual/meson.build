@@ -5,7 +5,7 @@ manual_files = {
   'torc.1': 'man/man1', 'torcd.8': 'man/man8', 'torc.yaml.5': 'man/man5', 'torc-table.3': 'man/man3',
   'torc.bash': 'bash-completion/completions', 'torcd.bash': 'bash-completion/completions',
   'torc.fish': 'fish/vendor_completions.d', 'torcd.fish': 'fish/vendor_completions.d',
-  '_torc': 'zsh/site-functions',
+  'torc-qualify.1': 'man/man1', '_torc': 'zsh/site-functions',
 }
 manual_of = [torc, torcd]
 if lua.found()
@@ -21,5 +21,6 @@ foreach name, folder : manual_files
 endforeach
 manual = custom_target('manual', output: manual_names, input: '../../docs/torc.yaml',
   command: [import('python').find_installation('python3'), files('make.py'), '@OUTDIR@', '@INPUT@', manual_of],
-  depend_files: files('completion.py', 'header.py', 'page.py', 'program.py', 'settings.py', '../../include/torc/table.h'),
+  depend_files: files('completion.py', 'header.py', 'page.py', 'program.py', 'settings.py', '../../include/torc/table.h',
+    'qualify_page.py', '../qualify/arguments.py'),
   install: true, install_dir: manual_folders)
