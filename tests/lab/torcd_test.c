@@ -184,7 +184,7 @@ static void test_an_unknown_key_ends_it_at_once_in_one_line(void **state)
     snprintf(expected, sizeof expected,
         "torcd: %s:10:1: speed: no such key; expected the keys node, idle, cores, data_dir, "
         "services, "
-        "http, http_login, cluster, memory, disk, net, tls\n",
+        "http, http_login, cluster, memory, disk, net, tls, buckets\n",
         torcd_config(&cluster, 2));
     assert_string_equal(text, expected);
     torcd_cluster_end(&cluster);
