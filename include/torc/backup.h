@@ -27,6 +27,8 @@
 extern "C" {
 #endif
 
+#define TORC_BACKUP_THREADS_MAX 64u
+
 enum torc_notice {
     TORC_NOTICE_ERROR = 1,   /* the call will fail */
     TORC_NOTICE_WARNING = 2, /* what a backup lacks, or what a restore has left different */
@@ -65,7 +67,10 @@ struct torc_backup_options {
      * cancel the call. May be NULL. */
     bool (*progress)(void *context, uint64_t done, uint64_t all, uint64_t keys);
     void *context;
-    uint64_t reserved[8];
+    /* How many threads read the cluster or write to it, up to TORC_BACKUP_THREADS_MAX; 0: one.
+     * Each has its own client, so with several, `client` must allow that many at once. */
+    uint64_t threads;
+    uint64_t reserved[7];
 };
 
 struct torc_backup_result {

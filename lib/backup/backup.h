@@ -3,7 +3,11 @@
  * Backup files, as docs/internals/storage.md describes them: written block by block, and read to
  * verify or restore them.
  *
- *   head | bucket ... | records or gap ... | end
+ *   head | bucket ... | records, commit or gap ... | end
+ *
+ * A *section* is the records of one partition at one moment. In version 1 its blocks follow each
+ * other. In version 2 they may be written as they arrive, between those of other sections. They
+ * then have the section's number, and count only if a COMMIT block with that number follows.
  */
 #ifndef BACKUP_BACKUP_H
 #define BACKUP_BACKUP_H
@@ -18,8 +22,12 @@
 #include "lib/backup/items.h"
 
 #define BACKUP_MAGIC    "TORCBKUP" /* 8 bytes, with which each block begins */
-#define BACKUP_VERSION  1u
 #define BACKUP_BODY_MAX (UINT32_C(1) << 20)
+
+enum backup_version {
+    BACKUP_IN_ORDER = 1,    /* all releases read it */
+    BACKUP_INTERLEAVED = 2, /* written from level 4 on */
+};
 
 enum backup_kind {
     BACKUP_HEAD = 1,    /* struct backup_head */
@@ -29,17 +37,18 @@ enum backup_kind {
     BACKUP_GAP = 5, /* struct backup_gap. Releases without this kind refuse an incomplete backup */
     /* As RECORDS, with roots or pages. Releases without this kind would restore them as strings */
     BACKUP_ITEMS = 6,
+    BACKUP_COMMIT = 7, /* without a body: its section is complete */
 };
 
 /* Little-endian, packed; what is reserved is 0. */
 struct WIRE_PACKED backup_block {
     uint8_t magic[8];
-    uint32_t crc; /* CRC32C of all behind it, the body included */
-    uint16_t version;
-    uint16_t kind;  /* enum backup_kind */
-    uint32_t bytes; /* of the body */
-    uint32_t reserved;
-    uint64_t number; /* from 0, in the file */
+    uint32_t crc;     /* CRC32C of all behind it, the body included */
+    uint16_t version; /* enum backup_version */
+    uint16_t kind;    /* enum backup_kind */
+    uint32_t bytes;   /* of the body */
+    uint32_t section; /* from 1, in the order of their first blocks; 0: it needs no COMMIT */
+    uint64_t number;  /* from 0, in the file */
 };
 static_assert(sizeof(struct backup_block) == 32, "block");
 
@@ -139,6 +148,16 @@ struct WIRE_PACKED backup_end {
 
 /* ---- backup_summary.c: what a file has ---- */
 
+/* What some blocks of records have. */
+struct backup_tally {
+    uint64_t keys, value_bytes, collections;
+    uint64_t highest; /* version */
+};
+
+/* Counts a block of RECORDS or ITEMS. False: it is malformed. */
+bool backup_tally_add(
+    struct backup_tally *tally, uint16_t kind, const uint8_t *body, uint32_t bytes);
+
 /* Begin with all bytes 0, and call backup_summary_free at the end. */
 struct backup_summary {
     struct backup_head head;
@@ -151,7 +170,9 @@ struct backup_summary {
     json_t *gaps;                   /* as --json prints them; NULL: the backup is complete */
 };
 
-/* Adds the next block. False: it is malformed, or of an unknown kind. */
+/* Adds the records of a section. */
+void backup_summary_count(struct backup_summary *summary, const struct backup_tally *tally);
+/* Adds a block that belongs to no section. False: it is malformed, or of an unknown kind. */
 bool backup_summary_add(
     struct backup_summary *summary, uint16_t kind, const uint8_t *body, uint32_t bytes);
 void backup_summary_free(struct backup_summary *summary);
@@ -210,6 +231,13 @@ bool backup_write_all(int file, const void *bytes, size_t count);
 
 /* ---- backup_read.c ---- */
 
+struct backup_section {
+    struct backup_partition where;
+    struct backup_tally tally;
+    uint32_t first, last; /* of its blocks, as indexes in the reader's `extent` */
+    bool is_committed;
+};
+
 struct backup_reader {
     struct backup_job *job;
     const char *path;
@@ -221,6 +249,15 @@ struct backup_reader {
     struct backup_block block;
     uint8_t *body; /* of the block that was read last: BACKUP_BODY_MAX */
     struct backup_summary *summary;
+
+    /* Once the file is open, these are the sections that count. Each has whole values and whole
+     * collections, so they can be read in any order. A partition may have several. */
+    struct backup_section *section;
+    uint32_t sections;
+    struct backup_extent *extent; /* one for each block of records */
+    uint32_t extents;
+    uint32_t *numbered; /* while the file is checked: index in `section`, by a block's number - 1 */
+    uint32_t numbers;
 };
 
 /* Opens a file, and checks all of it. "-" is standard input. A pipe is copied to a temporary file
@@ -228,7 +265,23 @@ struct backup_reader {
 bool backup_open(struct backup_reader *reader, struct backup_job *job, const char *path);
 void backup_close(struct backup_reader *reader);
 
-/* Reads all keys, and leaves the reader at the beginning. */
+/* Reads one section at a time. Cursors do not change their reader, so several threads may each use
+ * any number of them. The caller sets the first two fields, and the others to 0. */
+struct backup_cursor {
+    const struct backup_reader *reader;
+    struct backup_job *job; /* of the cursor's thread; it gets the errors */
+    uint32_t next;          /* index in the reader's `extent` */
+    uint8_t *body;
+};
+
+/* Moves to the beginning of reader->section[section]. */
+void backup_cursor_seek(struct backup_cursor *cursor, uint32_t section);
+/* Reads the section's next records, for items_add. They are valid until the cursor's next call, and
+ * empty at the section's end. */
+bool backup_cursor_next(struct backup_cursor *cursor, struct torc_bytes *records);
+void backup_cursor_close(struct backup_cursor *cursor);
+
+/* Reads all keys, section by section. */
 bool backup_each_key(struct backup_reader *reader, stored_take *take, void *context);
 
 #endif

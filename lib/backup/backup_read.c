@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Reads and checks a backup file.
+ * Reads a backup file. Opening it checks all blocks in their order, and notes where the blocks of
+ * each section are. Cursors then read sections by that index.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -11,7 +12,19 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "engine/base/assert.h"
 #include "lib/backup/backup.h"
+
+#define NO_EXTENT UINT32_MAX
+
+/* Where a block of records is. */
+struct backup_extent {
+    uint64_t at;
+    uint32_t crc;  /* that the block had when the file was checked */
+    uint32_t next; /* of the same section, or NO_EXTENT */
+};
+
+/* ---- blocks ---- */
 
 /* Copies a pipe to an unlinked file, because a restore reads it twice. */
 static bool copy_input(struct backup_reader *reader, int input)
@@ -70,7 +83,7 @@ static const char *wrong_block(struct backup_reader *reader)
         return strerror(errno);
     if (memcmp(block->magic, BACKUP_MAGIC, sizeof block->magic) != 0)
         return reader->at == 0 ? "it is not a torc backup" : "it is damaged";
-    if (block->version != BACKUP_VERSION)
+    if (block->version != BACKUP_IN_ORDER && block->version != BACKUP_INTERLEAVED)
         return "a newer release of torc wrote it; use that release";
     if (block->bytes > BACKUP_BODY_MAX || block->number != reader->blocks)
         return "it is damaged";
@@ -122,15 +135,127 @@ static bool backup_read(struct backup_reader *reader)
     return true;
 }
 
-static bool check(struct backup_reader *reader, struct backup_summary *summary)
+/* ---- the index ---- */
+
+/* Returns an array of `count` elements with room for one more, or NULL. Its capacity is the next
+ * power of 2. */
+static void *with_room(void *array, uint32_t count, size_t element_bytes)
+{
+    if ((count & (count - 1)) != 0)
+        return array;
+    return count <= INT32_MAX
+               ? reallocarray(array, count != 0 ? 2 * (size_t)count : 1, element_bytes)
+               : NULL;
+}
+
+/* Makes room for all that one block can add to the index. */
+static bool grow_index(struct backup_reader *reader)
+{
+    struct backup_section *section = with_room(reader->section, reader->sections, sizeof *section);
+    struct backup_extent *extent = with_room(reader->extent, reader->extents, sizeof *extent);
+    uint32_t *numbered = with_room(reader->numbered, reader->numbers, sizeof *numbered);
+    reader->section = section != NULL ? section : reader->section;
+    reader->extent = extent != NULL ? extent : reader->extent;
+    reader->numbered = numbered != NULL ? numbered : reader->numbered;
+    return (section != NULL && extent != NULL && numbered != NULL) || BACKUP_NO_MEMORY(reader->job);
+}
+
+/* Returns the section that the last block names, if that has begun and awaits its COMMIT. */
+static struct backup_section *open_section(const struct backup_reader *reader)
+{
+    const uint32_t number = reader->block.section;
+    if (number == 0 || number > reader->numbers)
+        return NULL;
+    struct backup_section *section = &reader->section[reader->numbered[number - 1]];
+    return section->is_committed ? NULL : section;
+}
+
+/* Returns the section that a block of records continues or begins. NULL: its number is wrong. */
+static struct backup_section *section_of(
+    struct backup_reader *reader, struct backup_partition where)
+{
+    const uint32_t number = reader->block.section;
+    struct backup_section *next = &reader->section[reader->sections];
+    if (number != 0 && number != reader->numbers + 1)
+        return open_section(reader);
+    if (number == 0 && reader->sections != 0 && next[-1].is_committed &&
+        memcmp(&next[-1].where, &where, sizeof where) == 0)
+        return next - 1;
+    if (number != 0)
+        reader->numbered[reader->numbers++] = reader->sections;
+    reader->sections++;
+    *next =
+        (struct backup_section){.where = where, .first = NO_EXTENT, .is_committed = number == 0};
+    return next;
+}
+
+static bool add_records(struct backup_reader *reader, uint64_t *keys)
 {
     const struct backup_block *block = &reader->block;
+    struct backup_partition where;
+    if (block->bytes < sizeof where)
+        return false;
+    memcpy(&where, reader->body, sizeof where);
+    struct backup_section *section = section_of(reader, where);
+    if (section == NULL)
+        return false;
+    if (section->first == NO_EXTENT)
+        section->first = reader->extents;
+    else
+        reader->extent[section->last].next = reader->extents;
+    section->last = reader->extents;
+    reader->extent[reader->extents++] = (struct backup_extent){
+        .at = reader->at - block->bytes - sizeof *block, .crc = block->crc, .next = NO_EXTENT};
+    const uint64_t keys_before = section->tally.keys;
+    const bool is_sound =
+        backup_tally_add(&section->tally, block->kind, reader->body, block->bytes);
+    *keys += section->tally.keys - keys_before;
+    return is_sound;
+}
+
+/* Notes the block that was read last, and adds its keys to *keys. False: it is malformed, or of an
+ * unknown kind. */
+static bool add_block(struct backup_reader *reader, uint64_t *keys)
+{
+    const struct backup_block *block = &reader->block;
+    if ((block->kind == BACKUP_HEAD) != (reader->blocks == 1) ||
+        (block->version == BACKUP_IN_ORDER && block->section != 0))
+        return false;
+    if (block->kind == BACKUP_RECORDS || block->kind == BACKUP_ITEMS)
+        return add_records(reader, keys);
+    if (block->kind != BACKUP_COMMIT)
+        return backup_summary_add(reader->summary, block->kind, reader->body, block->bytes);
+    struct backup_section *section = open_section(reader);
+    if (section != NULL)
+        section->is_committed = true;
+    return section != NULL && block->bytes == 0;
+}
+
+/* Counts the committed sections, and forgets those that the backup has given up. */
+static void keep_committed(struct backup_reader *reader)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < reader->sections; i++) {
+        if (!reader->section[i].is_committed)
+            continue;
+        backup_summary_count(reader->summary, &reader->section[i].tally);
+        reader->section[kept++] = reader->section[i];
+    }
+    reader->sections = kept;
+}
+
+/* ---- the file ---- */
+
+static bool check(struct backup_reader *reader, struct backup_summary *summary)
+{
     const struct backup_end *end = &summary->end;
+    uint64_t keys = 0;
     bool is_known = true;
     while (is_known && backup_read(reader)) {
-        is_known = (block->kind == BACKUP_HEAD) == (reader->blocks == 1) &&
-                   backup_summary_add(summary, block->kind, reader->body, block->bytes);
-        if (!backup_progress(reader->job, reader->at, reader->bytes, summary->keys))
+        if (!grow_index(reader))
+            return false;
+        is_known = add_block(reader, &keys);
+        if (!backup_progress(reader->job, reader->at, reader->bytes, keys))
             return false;
     }
     if (!is_known)
@@ -140,6 +265,7 @@ static bool check(struct backup_reader *reader, struct backup_summary *summary)
             reader->path, reader->blocks - 1, reader->at);
     if (!reader->ended)
         return false;
+    keep_committed(reader);
     if (summary->keys != end->keys || summary->value_bytes != end->value_bytes ||
         summary->highest != end->highest)
         return BACKUP_FAIL(reader->job, TORC_EIO,
@@ -150,8 +276,6 @@ static bool check(struct backup_reader *reader, struct backup_summary *summary)
             "%s: the backup ends at byte %" PRIu64 ", but %" PRIu64
             " more follow. Copy the file again, or cut them off with head -c %" PRIu64,
             reader->path, reader->at, reader->bytes - reader->at, reader->at);
-    reader->at = reader->blocks = 0;
-    reader->ended = false;
     return true;
 }
 
@@ -177,27 +301,62 @@ void backup_close(struct backup_reader *reader)
         backup_summary_free(reader->summary);
     free(reader->summary);
     free(reader->body);
+    free(reader->section);
+    free(reader->extent);
+    free(reader->numbered);
+}
+
+/* ---- cursors ---- */
+
+void backup_cursor_seek(struct backup_cursor *cursor, uint32_t section)
+{
+    TORC_ASSERT(section < cursor->reader->sections);
+    cursor->next = cursor->reader->section[section].first;
+}
+
+bool backup_cursor_next(struct backup_cursor *cursor, struct torc_bytes *records)
+{
+    const struct backup_reader *reader = cursor->reader;
+    const uint32_t head = sizeof(struct backup_partition);
+    struct backup_block block;
+    *records = (struct torc_bytes){0};
+    if (cursor->next == NO_EXTENT)
+        return true;
+    if (cursor->body == NULL && (cursor->body = malloc(BACKUP_BODY_MAX)) == NULL)
+        return BACKUP_NO_MEMORY(cursor->job);
+    const struct backup_extent *extent = &reader->extent[cursor->next];
+    errno = 0;
+    if (!read_at(reader, &block, sizeof block, extent->at) || block.bytes <= head ||
+        block.bytes > BACKUP_BODY_MAX ||
+        !read_at(reader, cursor->body, block.bytes, extent->at + sizeof block) ||
+        backup_crc(&block, cursor->body) != extent->crc)
+        return BACKUP_FAIL(cursor->job, TORC_EIO, "%s: %s (at byte %" PRIu64 ")", reader->path,
+            errno != 0 ? strerror(errno) : "it has changed since it was checked", extent->at);
+    cursor->next = extent->next;
+    *records = (struct torc_bytes){cursor->body + head, block.bytes - head};
+    return true;
+}
+
+void backup_cursor_close(struct backup_cursor *cursor)
+{
+    free(cursor->body);
+    cursor->body = NULL;
 }
 
 bool backup_each_key(struct backup_reader *reader, stored_take *take, void *context)
 {
-    const uint32_t head = sizeof(struct backup_partition);
-    struct backup_partition partition = {0};
+    struct backup_cursor cursor = {.reader = reader, .job = reader->job};
     struct items *items = items_create(reader->job, take, context);
     bool fine = items != NULL;
-    while (fine && backup_read(reader)) {
-        const struct backup_block *block = &reader->block;
-        if ((block->kind != BACKUP_RECORDS && block->kind != BACKUP_ITEMS) || block->bytes < head)
-            continue;
-        if (memcmp(&partition, reader->body, head) != 0)
-            fine = items_end(items);
-        memcpy(&partition, reader->body, head);
-        fine =
-            fine && items_add(items, (struct torc_bytes){reader->body + head, block->bytes - head});
+    for (uint32_t section = 0; fine && section < reader->sections; section++) {
+        struct torc_bytes records;
+        backup_cursor_seek(&cursor, section);
+        do
+            fine = backup_cursor_next(&cursor, &records) && items_add(items, records);
+        while (fine && records.bytes != 0);
+        fine = fine && items_end(items);
     }
-    fine = fine && reader->ended && items_end(items);
     items_destroy(items);
-    reader->at = reader->blocks = 0;
-    reader->ended = false;
+    backup_cursor_close(&cursor);
     return fine;
 }

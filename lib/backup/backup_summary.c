@@ -89,8 +89,8 @@ static bool add_bucket(struct backup_summary *summary, const uint8_t *body, uint
     return true;
 }
 
-static bool add_records(
-    struct backup_summary *summary, uint16_t kind, const uint8_t *body, uint32_t bytes)
+bool backup_tally_add(
+    struct backup_tally *tally, uint16_t kind, const uint8_t *body, uint32_t bytes)
 {
     const uint32_t head = sizeof(struct backup_partition);
     if (bytes <= head)
@@ -101,13 +101,22 @@ static bool add_records(
         if (!record.is_item ||
             (record.kind != KV_KIND_STRING && !(is_of_tree && kind == BACKUP_ITEMS)))
             return false;
-        summary->keys += record.key.bytes != 0 && record.kind != KV_KIND_PAGE;
-        summary->collections += record.key.bytes != 0 && record.kind == KV_KIND_COLLECTION;
-        summary->value_bytes += record.value.bytes;
-        if (record.head.version > summary->highest)
-            summary->highest = record.head.version;
+        tally->keys += record.key.bytes != 0 && record.kind != KV_KIND_PAGE;
+        tally->collections += record.key.bytes != 0 && record.kind == KV_KIND_COLLECTION;
+        tally->value_bytes += record.value.bytes;
+        if (record.head.version > tally->highest)
+            tally->highest = record.head.version;
     }
     return records.bytes == 0;
+}
+
+void backup_summary_count(struct backup_summary *summary, const struct backup_tally *tally)
+{
+    summary->keys += tally->keys;
+    summary->value_bytes += tally->value_bytes;
+    summary->collections += tally->collections;
+    if (tally->highest > summary->highest)
+        summary->highest = tally->highest;
 }
 
 bool backup_summary_add(
@@ -115,8 +124,6 @@ bool backup_summary_add(
 {
     if (kind == BACKUP_BUCKET)
         return add_bucket(summary, body, bytes);
-    if (kind == BACKUP_RECORDS || kind == BACKUP_ITEMS)
-        return add_records(summary, kind, body, bytes);
     if (kind == BACKUP_GAP)
         return add_gap(summary, body, bytes);
     if (kind == BACKUP_HEAD && bytes == sizeof summary->head)

@@ -233,12 +233,16 @@ uint32_t backup_crc(const struct backup_block *block, const void *body)
 static bool write_block(
     struct backup_writer *writer, enum backup_kind kind, const void *body, uint32_t bytes)
 {
-    struct backup_block block = {.version = BACKUP_VERSION,
+    struct backup_block block = {.version = BACKUP_IN_ORDER,
         .kind = (uint16_t)kind,
         .bytes = bytes,
         .number = writer->blocks++};
-    if (!backup_summary_add(&writer->summary, block.kind, body, bytes))
+    struct backup_tally tally = {0};
+    if (kind == BACKUP_RECORDS || kind == BACKUP_ITEMS
+            ? !backup_tally_add(&tally, block.kind, body, bytes)
+            : !backup_summary_add(&writer->summary, block.kind, body, bytes))
         return backup_say_foreign(writer);
+    backup_summary_count(&writer->summary, &tally);
     memcpy(block.magic, BACKUP_MAGIC, sizeof block.magic);
     block.crc = backup_crc(&block, body);
     writer->bytes += sizeof block + bytes;

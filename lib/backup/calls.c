@@ -29,6 +29,12 @@ static bool begin(struct call *call, const char *path, const struct torc_backup_
     own->prefix = own->prefix != NULL ? own->prefix : "";
     own->timeout_ns = own->timeout_ns != 0 ? own->timeout_ns : TIMEOUT_NS;
     own->wait_ns = own->wait_ns != 0 ? own->wait_ns : FROZEN_PATIENCE_NS;
+    if (own->threads > TORC_BACKUP_THREADS_MAX)
+        return BACKUP_FAIL(
+            &call->job, TORC_EINVAL, "a call has at most %u threads", TORC_BACKUP_THREADS_MAX);
+    if (own->threads > 1 && own->client != NULL && own->client->net != NULL)
+        return BACKUP_FAIL(&call->job, TORC_EINVAL,
+            "threads cannot share the program's network driver: use a port, or one thread");
     return strlen(own->prefix) <= TORC_SCAN_FROZEN_PREFIX_BYTES_MAX ||
            BACKUP_FAIL(&call->job, TORC_EINVAL, "a prefix has at most %u bytes",
                TORC_SCAN_FROZEN_PREFIX_BYTES_MAX);
@@ -36,15 +42,8 @@ static bool begin(struct call *call, const char *path, const struct torc_backup_
 
 static bool open_client(struct call *call)
 {
-    const struct torc_backup_options *options = &call->job.options;
-    char why[256];
-    int code = torc_client_create(options->seeds, options->client, &call->client, why, sizeof why);
-    if (code != 0)
-        return BACKUP_FAIL(&call->job, -code, "%s", why);
-    code = torc_client_ring(call->client, options->timeout_ns, &(struct torc_ring_info){0});
-    const char *cause = torc_client_trouble(call->client);
-    return code == 0 || BACKUP_FAIL(&call->job, -code, "%s: %s", options->seeds,
-                            *cause != 0 ? cause : torc_strerror(code));
+    call->client = backup_connect(&call->job);
+    return call->client != NULL;
 }
 
 static void describe(struct call *call, const struct backup_summary *file, uint64_t bytes)

@@ -23,6 +23,38 @@ bool backup_progress(struct backup_job *job, uint64_t done, uint64_t all, uint64
            BACKUP_FAIL(job, TORC_ESTOPPED, "stopped by the caller");
 }
 
+struct torc_client *backup_connect(struct backup_job *job)
+{
+    const struct torc_backup_options *options = &job->options;
+    struct torc_client *client = NULL;
+    char why[256];
+    int code = torc_client_create(options->seeds, options->client, &client, why, sizeof why);
+    if (code != 0)
+        return (BACKUP_FAIL(job, -code, "%s", why), NULL);
+    code = torc_client_ring(client, options->timeout_ns, &(struct torc_ring_info){0});
+    if (code == 0)
+        return client;
+    const char *cause = torc_client_trouble(client);
+    BACKUP_FAIL(job, -code, "%s: %s", options->seeds, *cause != 0 ? cause : torc_strerror(code));
+    torc_client_close(client);
+    return NULL;
+}
+
+struct backup_job backup_job_for_thread(const struct backup_job *job)
+{
+    struct backup_job own = {.options = job->options, .memory_bytes = job->memory_bytes};
+    own.options.notice = NULL;
+    own.options.progress = NULL;
+    return own;
+}
+
+bool backup_job_collect(struct backup_job *job, const struct backup_job *of_thread)
+{
+    if (of_thread->error != 0 && job->error == 0)
+        BACKUP_FAIL(job, -of_thread->error, "%s", of_thread->message);
+    return of_thread->error == 0;
+}
+
 const char *list_text(const json_t *array, char text[LIST_TEXT_BYTES])
 {
     const size_t count = json_array_size(array);

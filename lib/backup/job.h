@@ -40,6 +40,20 @@ static inline bool backup_false(void)
 /* False: the caller of the job wants it to stop. */
 bool backup_progress(struct backup_job *job, uint64_t done, uint64_t all, uint64_t keys);
 
+/* Creates a client by the job's options, and waits for its ring. */
+struct torc_client *backup_connect(struct backup_job *job);
+
+static inline uint32_t backup_threads(const struct backup_job *job)
+{
+    return job->options.threads != 0 ? (uint32_t)job->options.threads : 1;
+}
+
+/* Returns a job for another thread. It has no callbacks, since those run in the caller's thread. */
+struct backup_job backup_job_for_thread(const struct backup_job *job);
+/* Call it after that thread has ended. Reports its error, unless the job has one already. False if
+ * the thread has failed. */
+bool backup_job_collect(struct backup_job *job, const struct backup_job *of_thread);
+
 /* Writes an array of names or rising numbers as "a, b" or "1, 4-7 and 9 more". Returns `text`. */
 #define LIST_TEXT_BYTES 160u
 const char *list_text(const json_t *array, char text[LIST_TEXT_BYTES]);

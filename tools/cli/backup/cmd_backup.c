@@ -268,6 +268,8 @@ static const char *add_to(struct backup_list *list, const char *value)
     return NULL;
 }
 
+CLI_PARSE(take_threads,
+    cli_take_number(value, 1, TORC_BACKUP_THREADS_MAX, &cli_job(cli)->options.threads))
 CLI_PARSE(take_bucket, add_to(&chosen.buckets, value))
 CLI_PARSE(take_directory, add_to(&chosen.directories, value))
 CLI_PARSE(take_service, add_to(&chosen.services, value))
@@ -312,7 +314,7 @@ static const struct cli_row restore_rows[] = {
     {"--overwrite", NULL,
         "restore even if the cluster has keys: keys in the file are replaced, all others stay", 0,
         take_overwrite},
-    {0}};
+    {"--threads", "N", "number of threads that write to the cluster (1)", 0, take_threads}, {0}};
 
 static const struct cli_item exits[] = {{"0", "done"},
     {"1", "refused or failed; the message says why"}, {"2", "the command line is wrong"},

@@ -9,6 +9,7 @@
 #define BAR_NS    UINT64_C(100000000)
 
 static struct backup_job job;
+static struct torc_client_options client_options;
 static struct backup_bar job_bar;
 
 struct backup_bar backup_bar_begin(const struct cli *cli)
@@ -60,6 +61,9 @@ static bool draw_progress(void *cli, uint64_t done, uint64_t all, uint64_t keys)
 struct backup_job *cli_job(const struct cli *cli)
 {
     job_bar = backup_bar_begin(cli);
+    client_options.keys = cli->keys_file;
+    job.options.seeds = cli->seed;
+    job.options.client = &client_options;
     job.options.timeout_ns = cli->timeout_ns;
     job.options.notice = print_notice;
     job.options.progress = draw_progress;
