@@ -16,7 +16,7 @@ struct replica tamper_replica(struct world *world, unsigned id, uint32_t place)
     return (struct replica){0};
 }
 
-static uint8_t *bucket_byte(
+static struct kv_item *bucket_item(
     const struct kv_store *kv, const struct kv_bucket *bucket, uint64_t *serial)
 {
     for (; bucket != NULL; bucket = kv_bucket_next(kv, bucket)) {
@@ -26,7 +26,7 @@ static uint8_t *bucket_byte(
                 item->key_bytes >= KV_SMALL_BYTES || (*serial != 0 && item->serial != *serial))
                 continue;
             *serial = item->serial;
-            return &item->bytes[item->key_bytes];
+            return item;
         }
     }
     return NULL;
@@ -44,14 +44,29 @@ void tamper_long_walks(struct replica replica)
         kv_bitmap_add(&kv->occupied, (uint64_t)replica.vnode * kv->homes + home);
 }
 
-uint8_t *tamper_byte(struct replica replica, uint64_t *serial)
+static struct kv_item *find_item(struct replica replica, uint64_t *serial)
 {
     const struct kv_store *kv = store_of(replica.set);
-    uint8_t *byte = NULL;
-    for (uint32_t home = 0; home < kv->homes && byte == NULL; home++)
-        for (uint32_t i = 0; i < kv_home_parts(kv, replica.vnode, home) && byte == NULL; i++)
-            byte = bucket_byte(kv, kv_home_part(kv, replica.vnode, home, i), serial);
-    return byte;
+    struct kv_item *item = NULL;
+    for (uint32_t home = 0; home < kv->homes && item == NULL; home++)
+        for (uint32_t i = 0; i < kv_home_parts(kv, replica.vnode, home) && item == NULL; i++)
+            item = bucket_item(kv, kv_home_part(kv, replica.vnode, home, i), serial);
+    return item;
+}
+
+uint8_t *tamper_byte(struct replica replica, uint64_t *serial)
+{
+    struct kv_item *item = find_item(replica, serial);
+    return item != NULL ? &item->bytes[item->key_bytes] : NULL;
+}
+
+void tamper_flip(struct world *world, unsigned id, uint32_t place, uint64_t serial, uint8_t bits)
+{
+    const struct replica replica = tamper_replica(world, id, place);
+    struct kv_item *item = find_item(replica, &serial);
+    TORC_ASSERT(item != NULL);
+    item->bytes[item->key_bytes] ^= bits;
+    world_mirror_flip(world, id, replica.set, item, bits);
 }
 
 unsigned tamper_member(const struct world *world, uint32_t place, unsigned position)

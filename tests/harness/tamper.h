@@ -20,6 +20,13 @@ struct replica tamper_replica(struct world *world, unsigned id, uint32_t place);
  * sets *serial. NULL: there is none. A version would not do: the keys of one entry share it.
  */
 uint8_t *tamper_byte(struct replica replica, uint64_t *serial);
+/* Flips bits of that byte. No update can report bad memory, so the table that the world keeps by
+ * updates gets the same damage. The repair must then correct both. */
+void tamper_flip(struct world *world, unsigned id, uint32_t place, uint64_t serial, uint8_t bits);
+/* Its second half, in world_mirror.c: changes the table of the worker that has `set`. */
+struct kv_item;
+void world_mirror_flip(struct world *world, unsigned id, const struct vnode_set *set,
+    const struct kv_item *item, uint8_t bits);
 
 /* Marks all home buckets as occupied, so that walks take as many steps as in a full replica. */
 void tamper_long_walks(struct replica replica);

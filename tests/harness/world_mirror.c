@@ -10,6 +10,7 @@
 #include "engine/node/lookup.h"
 #include "engine/store/kv/kv_change.h"
 #include "engine/store/store.h"
+#include "tests/harness/tamper.h"
 #include "tests/harness/world_inside.h"
 
 struct row {
@@ -81,25 +82,41 @@ static void updated(void *context, const struct torc_update *update)
     mirror->count += tsearch(row, &mirror->rows, order) != NULL;
 }
 
+static struct row *row_named(const struct world_mirror *mirror, const struct kv_item *item)
+{
+    const struct torc_update key = {.key = kv_item_key(item),
+        .key_bytes = (uint16_t)kv_item_key_bytes(item),
+        .bucket = item->bucket};
+    return find(mirror, &key);
+}
+
 /* Returns the row that equals an item, or NULL. */
 static struct row *row_of(const struct world_mirror *mirror, const struct kv_item *item)
 {
     static uint8_t value[TORC_VALUE_BYTES_MAX];
     const struct vnode_set *set = &mirror->of_node.worker->vnodes;
-    const struct torc_update stored = {.key = kv_item_key(item),
-        .key_bytes = (uint16_t)kv_item_key_bytes(item),
-        .bucket = item->bucket,
-        .version = kv_item_version(item),
+    const struct torc_update stored = {.version = kv_item_version(item),
         .value = value,
         .value_bytes = kv_item_kind(item) == KV_KIND_STRING ? item->value_bytes : 0};
     kv_item_read(store_kv(set), item, 0, value, stored.value_bytes);
-    struct row *row = find(mirror, &stored);
+    struct row *row = row_named(mirror, item);
     if (!has_same_value(row, &stored))
         return NULL;
     /* Once clocks were set, an expiry is stored on another scale than the time of day. */
     const bool is_same = set->clock.has_bases ? (row->last.expiry_ms != 0) == kv_item_expires(item)
                                               : row->last.expiry_ms == kv_item_expiry(item);
     return is_same ? row : NULL;
+}
+
+static void note_difference(const struct world_mirror *mirror, const struct kv_item *item)
+{
+    const struct row *row = row_named(mirror, item);
+    if (row == NULL)
+        note_fault(mirror, "the table lacks a key of a replica");
+    else if (row->last.version != kv_item_version(item))
+        note_fault(mirror, "the table has another version of a key than the replica");
+    else
+        note_fault(mirror, "the table has a key's version, but another value or expiry");
 }
 
 static void compare(struct world_mirror *mirror)
@@ -119,7 +136,7 @@ static void compare(struct world_mirror *mirror)
                     found += row->comparison != mirror->comparisons;
                     row->comparison = mirror->comparisons;
                 } else if (set->vnode[vnode].use == VNODE_IN_CHAIN) {
-                    note_fault(mirror, "a key of a replica is missing or different in the table");
+                    note_difference(mirror, item);
                 }
             }
         }
@@ -152,6 +169,18 @@ void world_mirrors_end(struct world_node *node)
         tdestroy(node->mirror[w]->rows, free);
         free(node->mirror[w]);
         node->mirror[w] = NULL;
+    }
+}
+
+void world_mirror_flip(struct world *world, unsigned id, const struct vnode_set *set,
+    const struct kv_item *item, uint8_t bits)
+{
+    const struct world_node *node = &world->node[id];
+    for (unsigned w = 0; w < WORLD_WORKERS_MAX && node->mirror[w] != NULL; w++) {
+        struct row *row = row_named(node->mirror[w], item);
+        if (&node->mirror[w]->of_node.worker->vnodes == set && row != NULL &&
+            row->last.value_bytes != 0)
+            row->bytes[row->last.key_bytes] ^= bits;
     }
 }
 

@@ -139,14 +139,14 @@ static bool damage_begin(struct world *world, struct damage *damage, struct prng
             continue;
         const unsigned id = tamper_member(world, place, prng_below(prng, length));
         const struct replica replica = tamper_replica(world, id, place);
-        uint8_t *byte = replica.set != NULL ? tamper_byte(replica, &damage->serial) : NULL;
+        const uint8_t *byte = replica.set != NULL ? tamper_byte(replica, &damage->serial) : NULL;
         if (byte == NULL)
             continue;
         damage->digests->victim = id;
         damage->digests->wrong = 1u << id;
         damage->digests->place = place;
         damage->right = *byte;
-        *byte ^= (uint8_t)(1u << prng_below(prng, 8));
+        tamper_flip(world, id, place, damage->serial, (uint8_t)(1u << prng_below(prng, 8)));
         return true;
     }
     return false;
