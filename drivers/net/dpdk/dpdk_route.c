@@ -20,8 +20,10 @@ static void route_consult(struct dpdk_queue *queue, uint32_t hop)
     for (unsigned i = 0; i < net->net.queues; i++) {
         uint64_t mac;
         uint64_t heard_ns;
-        if (i != queue->number && neighbours_peek(&net->queue[i]->neighbours, hop, &mac, &heard_ns))
-            neighbours_learn(&queue->neighbours, hop, mac, heard_ns, NEIGHBOUR_BY_TABLE);
+        enum neighbour_source source;
+        if (i != queue->number &&
+            neighbours_peek(&net->queue[i]->neighbours, hop, &mac, &heard_ns, &source))
+            neighbours_learn(&queue->neighbours, hop, mac, heard_ns, source);
     }
 }
 
@@ -36,15 +38,16 @@ static void route_confirm(struct dpdk_queue *queue, struct dpdk_slot *slot)
     slot->heard_ns = 0;
 }
 
-/* The station of a next hop, 0 if it is not known; asks where that is due. */
-static uint64_t route_station(struct dpdk_queue *queue, uint32_t hop, uint64_t now_ns)
+/* The station of a next hop; asks where that is due. */
+static struct neighbour_answer route_station(
+    struct dpdk_queue *queue, uint32_t hop, uint64_t now_ns)
 {
     if (queue->net->net.queues > 1)
         route_consult(queue, hop);
     struct neighbour_answer answer = neighbours_lookup(&queue->neighbours, hop, now_ns);
     if (answer.ask && queue->arp)
-        route_ask(queue, answer.mac ? answer.mac : FRAME_MAC_MASK, hop);
-    return answer.mac;
+        route_ask(queue, answer.mac && !answer.is_unsure ? answer.mac : FRAME_MAC_MASK, hop);
+    return answer;
 }
 
 /* The lane to a destination: a mesh has one for each, all other ports have one. */
@@ -61,7 +64,9 @@ struct dpdk_slot *dpdk_route(struct dpdk_queue *queue, uint32_t ip, uint64_t now
     struct dpdk_slot *slot = dpdk_slot_of(queue, ip);
     uint32_t hop = frame_next_hop(&queue->self, ip);
     route_confirm(queue, slot);
-    uint64_t mac = hop ? route_station(queue, hop, now_ns) : 0;
+    const struct neighbour_answer station =
+        hop ? route_station(queue, hop, now_ns) : (struct neighbour_answer){0};
+    const uint64_t mac = station.mac;
     if (hop == 0)
         __atomic_store_n(&queue->counters.unrouted, ip, __ATOMIC_RELAXED);
     else if (hop == queue->self.gateway)
@@ -71,7 +76,8 @@ struct dpdk_slot *dpdk_route(struct dpdk_queue *queue, uint32_t ip, uint64_t now
     frame_template_make(
         &slot->template, &queue->self, mac, ip, (uint16_t)(queue->self.base_port + queue->number));
     slot->lane = route_lane(queue, ip);
-    slot->until_ns = queue->arp ? now_ns + DPDK_SLOT_NS : UINT64_MAX;
+    const uint64_t trusted_ns = station.is_unsure ? NEIGHBOUR_ASK_MIN_NS : DPDK_SLOT_NS;
+    slot->until_ns = queue->arp ? now_ns + trusted_ns : UINT64_MAX;
     return slot;
 }
 
@@ -88,8 +94,8 @@ void dpdk_heard(struct dpdk_queue *queue, uint32_t ip, uint64_t mac, uint64_t no
 {
     if (!frame_is_neighbour(&queue->self, ip) || frame_mac_is_group(mac))
         return;
-    neighbours_learn(&queue->neighbours, ip, mac, now_ns, NEIGHBOUR_BY_PACKET);
-    route_expire(queue, ip, mac);
+    if (neighbours_learn(&queue->neighbours, ip, mac, now_ns, NEIGHBOUR_BY_PACKET))
+        route_expire(queue, ip, mac);
 }
 
 void dpdk_learn_neighbour(struct dpdk_queue *queue, uint32_t ip, uint64_t mac, uint64_t now_ns,

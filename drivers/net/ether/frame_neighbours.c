@@ -36,13 +36,15 @@ static struct neighbour *neighbour_find(struct neighbours *table, uint32_t ip)
  * The writer's side of the sequence lock: whoever sees a new value of a field, by an acquiring
  * load, sees the odd sequence as well.
  */
-static void neighbour_write(struct neighbour *row, uint32_t ip, uint64_t mac, uint64_t heard_ns)
+static void neighbour_write(
+    struct neighbour *row, uint32_t ip, uint64_t mac, uint64_t heard_ns, enum neighbour_trust trust)
 {
     uint32_t sequence = row->sequence;
     __atomic_store_n(&row->sequence, sequence + 1, __ATOMIC_RELAXED);
     __atomic_store_n(&row->ip, ip, __ATOMIC_RELEASE);
     __atomic_store_n(&row->mac, mac, __ATOMIC_RELEASE);
     __atomic_store_n(&row->heard_ns, heard_ns, __ATOMIC_RELEASE);
+    __atomic_store_n(&row->trust, trust, __ATOMIC_RELEASE);
     __atomic_store_n(&row->sequence, sequence + 2, __ATOMIC_RELEASE);
 }
 
@@ -65,39 +67,60 @@ static struct neighbour *neighbour_take(struct neighbours *table, uint32_t ip, u
     for (unsigned way = 1; way < NEIGHBOUR_WAYS; way++)
         if (neighbour_worse(&row[way], victim, now_ns))
             victim = &row[way];
-    neighbour_write(victim, ip, 0, 0);
+    neighbour_write(victim, ip, 0, 0, NEIGHBOUR_GUESSED);
     victim->asked_ns = 0;
     victim->tries = 0;
     return victim;
 }
 
-/* Is a row that knows a station to give it up for another one? */
-static bool neighbour_moves(
-    const struct neighbour *row, uint64_t heard_ns, enum neighbour_source source)
+static bool learn_from_packet(struct neighbour *row, uint64_t mac, uint64_t heard_ns)
 {
-    if (row->heard_ns == NEIGHBOUR_STATIC)
+    const bool is_usable = neighbour_usable(row, heard_ns);
+    if (is_usable && row->mac == mac) {
+        if (heard_ns > row->heard_ns)
+            neighbour_write(row, row->ip, mac, heard_ns, row->trust);
         return false;
-    if (source == NEIGHBOUR_BY_PACKET)
-        return neighbour_age(row, heard_ns) >= NEIGHBOUR_STICKY_NS;
-    return source != NEIGHBOUR_BY_TABLE || heard_ns > row->heard_ns;
+    }
+    if (is_usable &&
+        (neighbour_age(row, heard_ns) < NEIGHBOUR_STICKY_NS || row->trust == NEIGHBOUR_DOUBTED))
+        return false;
+    if (is_usable && row->trust == NEIGHBOUR_CONFIRMED)
+        neighbour_write(row, row->ip, row->mac, row->heard_ns, NEIGHBOUR_DOUBTED);
+    else
+        neighbour_write(row, row->ip, mac, heard_ns, is_usable ? row->trust : NEIGHBOUR_GUESSED);
+    row->tries = 0;
+    return true;
 }
 
-void neighbours_learn(struct neighbours *table, uint32_t ip, uint64_t mac, uint64_t heard_ns,
+/* Is what ARP told another table at `heard_ns` better than what this row has? */
+static bool is_better(const struct neighbour *row, uint64_t heard_ns)
+{
+    if (row->trust == NEIGHBOUR_GUESSED)
+        return heard_ns > row->heard_ns || row->heard_ns - heard_ns < NEIGHBOUR_FRESH_NS;
+    return heard_ns > (row->trust == NEIGHBOUR_SILENT ? row->asked_ns : row->heard_ns);
+}
+
+bool neighbours_learn(struct neighbours *table, uint32_t ip, uint64_t mac, uint64_t heard_ns,
     enum neighbour_source source)
 {
     if (ip == 0 || mac == 0)
-        return;
+        return false;
     struct neighbour *row = neighbour_find(table, ip);
     if (!row && source == NEIGHBOUR_BY_NEWS)
-        return;
+        return false;
     if (!row)
         row = neighbour_take(table, ip, heard_ns);
-    if (row->mac && row->mac != mac && !neighbour_moves(row, heard_ns, source))
-        return;
-    if (row->mac == mac && row->heard_ns >= heard_ns)
-        return;
-    neighbour_write(row, ip, mac, heard_ns);
+    if (row->heard_ns == NEIGHBOUR_STATIC)
+        return false;
+    if (source == NEIGHBOUR_BY_PACKET)
+        return learn_from_packet(row, mac, heard_ns);
+    if (source == NEIGHBOUR_BY_TABLE && !is_better(row, heard_ns))
+        return false;
+    const bool moves = row->mac != mac;
+    neighbour_write(row, ip, mac, moves || heard_ns > row->heard_ns ? heard_ns : row->heard_ns,
+        NEIGHBOUR_CONFIRMED);
     row->tries = 0;
+    return moves;
 }
 
 /* 50 ms, doubled each time, never over 1 s. */
@@ -124,12 +147,19 @@ struct neighbour_answer neighbours_lookup(struct neighbours *table, uint32_t ip,
         row = neighbour_take(table, ip, now_ns);
     if (neighbour_usable(row, now_ns))
         answer.mac = row->mac;
-    if (!answer.mac || neighbour_age(row, now_ns) >= NEIGHBOUR_FRESH_NS)
+    const bool is_hint =
+        answer.mac && (row->trust == NEIGHBOUR_GUESSED || row->trust == NEIGHBOUR_DOUBTED);
+    if (is_hint && row->tries >= NEIGHBOUR_QUESTIONS)
+        neighbour_write(row, ip, row->mac, row->heard_ns, NEIGHBOUR_SILENT);
+    else
+        answer.is_unsure = is_hint;
+    if (!answer.mac || answer.is_unsure || neighbour_age(row, now_ns) >= NEIGHBOUR_FRESH_NS)
         answer.ask = neighbour_ask(row, now_ns);
     return answer;
 }
 
-bool neighbours_peek(const struct neighbours *table, uint32_t ip, uint64_t *mac, uint64_t *heard_ns)
+bool neighbours_peek(const struct neighbours *table, uint32_t ip, uint64_t *mac, uint64_t *heard_ns,
+    enum neighbour_source *source)
 {
     const struct neighbour *row = table->row[neighbour_bucket(ip)];
     for (unsigned way = 0; way < NEIGHBOUR_WAYS; way++, row++) {
@@ -138,6 +168,9 @@ bool neighbours_peek(const struct neighbours *table, uint32_t ip, uint64_t *mac,
             continue;
         *mac = __atomic_load_n(&row->mac, __ATOMIC_ACQUIRE);
         *heard_ns = __atomic_load_n(&row->heard_ns, __ATOMIC_ACQUIRE);
+        const enum neighbour_trust trust = __atomic_load_n(&row->trust, __ATOMIC_ACQUIRE);
+        *source = trust == NEIGHBOUR_CONFIRMED || trust == NEIGHBOUR_DOUBTED ? NEIGHBOUR_BY_TABLE
+                                                                             : NEIGHBOUR_BY_PACKET;
         return !(sequence & 1) && *mac &&
                __atomic_load_n(&row->sequence, __ATOMIC_RELAXED) == sequence;
     }

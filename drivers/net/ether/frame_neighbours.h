@@ -7,6 +7,10 @@
  *   unknown --asked--> (asked again after 50 ms, 100 ms, ... 1 s) --heard--> usable
  *   usable, heard within FRESH: used    within KEEP: used, and asked about    older: unknown
  *
+ * A packet's source MAC is only a hint, since a bond in the mode balance-tlb sends from MACs at
+ * which it does not receive. So ARP is asked about each new one, and its answer decides. Packets
+ * decide only for a neighbour that does not answer ARP, such as a traffic generator.
+ *
  * One thread writes a table (the queue's); any thread may peek into it.
  */
 #ifndef ETHER_FRAME_NEIGHBOURS_H
@@ -22,8 +26,16 @@
 #define NEIGHBOUR_ASK_MAX_NS 1000000000ull
 #define NEIGHBOUR_STATIC     UINT64_MAX /* "heard" then: never forgotten, never asked about */
 
-#define NEIGHBOUR_WAYS    8u
-#define NEIGHBOUR_BUCKETS 256u
+#define NEIGHBOUR_QUESTIONS 5u /* about a hint, until the neighbour counts as silent */
+#define NEIGHBOUR_WAYS      8u
+#define NEIGHBOUR_BUCKETS   256u
+
+enum neighbour_trust {
+    NEIGHBOUR_GUESSED,   /* a packet gave the MAC, and ARP is being asked */
+    NEIGHBOUR_CONFIRMED, /* ARP gave it */
+    NEIGHBOUR_DOUBTED,   /* ARP gave it, but packets come from another, so ARP is asked again */
+    NEIGHBOUR_SILENT,    /* ARP got no answer */
+};
 
 /* Everything but `asked_ns` and `tries` is read by other threads: see neighbours_peek. */
 struct neighbour {
@@ -33,6 +45,7 @@ struct neighbour {
     uint64_t heard_ns;
     uint64_t asked_ns;
     uint32_t tries; /* how often asked since heard */
+    enum neighbour_trust trust;
 };
 
 struct neighbours {
@@ -42,20 +55,22 @@ struct neighbours {
 enum neighbour_source {
     NEIGHBOUR_BY_ARP,    /* it told us: believed */
     NEIGHBOUR_BY_NEWS,   /* it told everybody: believed if we know the address at all */
-    NEIGHBOUR_BY_PACKET, /* seen as a packet's sender: does not move an address just heard */
-    NEIGHBOUR_BY_TABLE,  /* another table of this port knows: believed if it heard later */
+    NEIGHBOUR_BY_PACKET, /* seen as a packet's sender: a hint */
+    NEIGHBOUR_BY_TABLE,  /* ARP told another table of this port */
 };
 
 /* An empty table; zeroed memory is one too. */
 void neighbours_init(struct neighbours *table);
 
-/* `ip` was heard at `mac`. */
-void neighbours_learn(struct neighbours *table, uint32_t ip, uint64_t mac, uint64_t heard_ns,
+/* `ip` was heard at `mac`. Returns true if the next lookup may give another answer because of it.
+ */
+bool neighbours_learn(struct neighbours *table, uint32_t ip, uint64_t mac, uint64_t heard_ns,
     enum neighbour_source source);
 
 struct neighbour_answer {
-    uint64_t mac; /* 0: not known */
-    bool ask;     /* it is time to ask (the table takes it that the caller does) */
+    uint64_t mac;   /* 0: not known */
+    bool ask;       /* it is time to ask (the table takes it that the caller does) */
+    bool is_unsure; /* ask all stations, and look again after NEIGHBOUR_ASK_MIN_NS */
 };
 
 /* Where is `ip` (not 0)? Remembers that it was wanted. */
@@ -63,9 +78,9 @@ struct neighbour_answer neighbours_lookup(struct neighbours *table, uint32_t ip,
 
 /*
  * Any thread. The station of `ip` and when it was heard, if the table holds it and no write is
- * under way; else false.
+ * under way; else false. *source is the one with which another table may learn it.
  */
-bool neighbours_peek(
-    const struct neighbours *table, uint32_t ip, uint64_t *mac, uint64_t *heard_ns);
+bool neighbours_peek(const struct neighbours *table, uint32_t ip, uint64_t *mac, uint64_t *heard_ns,
+    enum neighbour_source *source);
 
 #endif

@@ -17,6 +17,7 @@
 #define S     1000000000ull
 
 static struct neighbours *table;
+static enum neighbour_source source;
 
 static int set_up(void **state)
 {
@@ -97,6 +98,51 @@ static void a_packet_does_not_move_an_address_just_heard(void **state)
     assert_int_equal(where(7 * S), MAC);
 }
 
+static void a_sender_from_another_mac_is_answered_where_arp_says(void **state)
+{
+    (void)state;
+    unsigned questions = 0;
+    neighbours_learn(table, IP, MAC, S, NEIGHBOUR_BY_ARP);
+    for (uint64_t now = S; now <= 101 * S; now += 10 * MS) {
+        neighbours_learn(table, IP, OTHER, now, NEIGHBOUR_BY_PACKET);
+        const struct neighbour_answer answer = neighbours_lookup(table, IP, now);
+        assert_int_equal(answer.mac, MAC);
+        assert_int_equal(answer.ask, answer.is_unsure);
+        questions += answer.ask;
+        if (answer.ask)
+            neighbours_learn(table, IP, MAC, now, NEIGHBOUR_BY_ARP);
+    }
+    assert_int_equal(questions, 100 * S / NEIGHBOUR_STICKY_NS);
+}
+
+static void a_guess_is_used_until_any_table_has_the_answer_of_arp(void **state)
+{
+    (void)state;
+    uint64_t mac, heard;
+    neighbours_learn(table, IP, OTHER, 2 * S, NEIGHBOUR_BY_PACKET);
+    assert_true(asked(2 * S));
+    assert_int_equal(where(2 * S), OTHER);
+    assert_true(neighbours_peek(table, IP, &mac, &heard, &source));
+    assert_int_equal(source, NEIGHBOUR_BY_PACKET);
+    neighbours_learn(table, IP, MAC, S, NEIGHBOUR_BY_TABLE);
+    assert_false(asked(3 * S));
+    assert_int_equal(where(3 * S), MAC);
+}
+
+static void packets_move_a_neighbour_that_does_not_answer_arp(void **state)
+{
+    (void)state;
+    unsigned questions = 0;
+    for (uint64_t now = S; now < 100 * S; now += 10 * MS) {
+        neighbours_learn(table, IP, MAC, S, NEIGHBOUR_BY_TABLE);
+        neighbours_learn(table, IP, OTHER, now, NEIGHBOUR_BY_PACKET);
+        questions += asked(now);
+        if (now > 2 * S + NEIGHBOUR_STICKY_NS)
+            assert_int_equal(where(now), OTHER);
+    }
+    assert_int_equal(questions, NEIGHBOUR_QUESTIONS);
+}
+
 static void another_table_is_believed_if_it_heard_later(void **state)
 {
     (void)state;
@@ -150,7 +196,7 @@ static void the_longest_unheard_gives_way_where_all_are_usable(void **state)
         assert_int_equal(neighbours_lookup(table, IP + i, 2 * S).mac, MAC + i);
     uint64_t mac;
     uint64_t heard;
-    assert_false(neighbours_peek(table, IP, &mac, &heard));
+    assert_false(neighbours_peek(table, IP, &mac, &heard, &source));
 }
 
 static void another_thread_sees_whole_rows_or_none(void **state)
@@ -158,17 +204,17 @@ static void another_thread_sees_whole_rows_or_none(void **state)
     (void)state;
     uint64_t mac = 0;
     uint64_t heard = 0;
-    assert_false(neighbours_peek(table, IP, &mac, &heard));
+    assert_false(neighbours_peek(table, IP, &mac, &heard, &source));
     neighbours_lookup(table, IP, S);
-    assert_false(neighbours_peek(table, IP, &mac, &heard)); /* wanted, not known */
+    assert_false(neighbours_peek(table, IP, &mac, &heard, &source)); /* wanted, not known */
     neighbours_learn(table, IP, MAC, 3 * S, NEIGHBOUR_BY_ARP);
-    assert_true(neighbours_peek(table, IP, &mac, &heard));
+    assert_true(neighbours_peek(table, IP, &mac, &heard, &source));
     assert_int_equal(mac, MAC);
     assert_int_equal(heard, 3 * S);
     for (unsigned b = 0; b < NEIGHBOUR_BUCKETS; b++) /* a write under way */
         for (unsigned w = 0; w < NEIGHBOUR_WAYS; w++)
             table->row[b][w].sequence |= 1;
-    assert_false(neighbours_peek(table, IP, &mac, &heard));
+    assert_false(neighbours_peek(table, IP, &mac, &heard, &source));
 }
 
 static bool stop;
@@ -192,7 +238,7 @@ static void rows_are_whole_while_they_are_being_written(void **state)
     for (unsigned i = 0; i < 300000 || (seen == 0 && i < 30000000); i++) {
         uint64_t mac;
         uint64_t heard;
-        if (!neighbours_peek(table, IP + i % 3000, &mac, &heard))
+        if (!neighbours_peek(table, IP + i % 3000, &mac, &heard, &source))
             continue;
         assert_int_equal(heard % 3000, i % 3000);
         assert_int_equal(mac, heard * 2 + MAC + i % 3000);
@@ -222,6 +268,9 @@ TEST_GROUP(net_neighbours)
         T(what_was_heard_is_used_then_asked_about_then_forgotten),
         T(an_answer_stops_the_questions),
         T(a_packet_does_not_move_an_address_just_heard),
+        T(a_sender_from_another_mac_is_answered_where_arp_says),
+        T(a_guess_is_used_until_any_table_has_the_answer_of_arp),
+        T(packets_move_a_neighbour_that_does_not_answer_arp),
         T(another_table_is_believed_if_it_heard_later),
         T(news_is_believed_only_about_the_known),
         T(what_is_configured_stays),
