@@ -58,12 +58,16 @@ struct host_services {
 enum { HOST_WATCHER_PORT, HOST_WATCHER_KEYS, HOST_WATCHER_SPACE, HOST_WATCHERS };
 
 struct host_port_watch {
-    bool is_new; /* true: the next three belong to control; false: to the watcher */
+    bool is_new; /* true: the next four belong to control; false: to the watcher */
     enum torc_link_state link;
     const char *bypass_fault;
     struct torc_net_stats stats;
+    uint64_t card_events[NET_CARD_EVENTS];
 
     /* The watcher's own. */
+    bool has_reported;   /* a state of the link to control */
+    unsigned mute_looks; /* at which the link was up, but the card had never sent a frame */
+    bool logged_card;    /* since the link came up */
     enum torc_link_state logged_link;
     uint64_t judged_received, judged_passed; /* the counters when steering was last judged */
     bool logged_passing;

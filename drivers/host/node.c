@@ -274,6 +274,8 @@ static int start_threads(struct torc_node *node, char *error, size_t error_bytes
     }
     if (cause == 0) {
         node->logged_state = TORC_NODE_STARTING;
+        if (node->program.net == NULL) /* a program answers for its own port */
+            node_await_port(node->engine);
         cause = os_thread_start(&node->control, NULL, "control", host_control_main, node);
         node->control_running = cause == 0;
     }

@@ -36,7 +36,7 @@ if has_dpdk
   net_dpdk = static_library('torc_net_dpdk',
     files('dpdk/dpdk_af_xdp.c',
           'dpdk/dpdk.c', 'dpdk/dpdk_eal.c', 'dpdk/dpdk_link.c', 'dpdk/dpdk_mesh.c', 'dpdk/dpdk_queue.c', 'dpdk/dpdk_route.c',
-          'dpdk/dpdk_events.c', 'dpdk/dpdk_find.c', 'dpdk/dpdk_start.c', 'dpdk/dpdk_steer.c',
+          'dpdk/dpdk_events.c', 'dpdk/dpdk_facts.c', 'dpdk/dpdk_find.c', 'dpdk/dpdk_start.c', 'dpdk/dpdk_steer.c',
           'dpdk/dpdk_rx.c', 'dpdk/dpdk_telemetry.c', 'dpdk/dpdk_tx.c', 'dpdk/dpdk_wait.c'),
     c_args: ['-D_GNU_SOURCE', '-DALLOW_EXPERIMENTAL_API'] + (march != '' ? ['-march=' + march] : []),
     include_directories: [include, root], dependencies: [libdpdk, net_ring], pic: true)

@@ -140,10 +140,12 @@ struct control {
     char renewal[24]; /* text: the number of the last request for snapshots */
     struct torc_net_stats net;
     enum torc_link_state link;
-    uint64_t rx_kernel, tx_kernel;              /* see node_kernel_stats */
-    const char *bypass_fault;                   /* see node_bypass_fault */
-    uint64_t store_refused;                     /* writes refused as FULL so far, */
-    uint64_t store_refused_ns;                  /* and when the last of them was seen */
+    bool awaits_port;                                /* see node_await_port */
+    uint64_t card_errors, card_dropped, card_pauses; /* see node_card_stats */
+    uint64_t rx_kernel, tx_kernel;                   /* see node_kernel_stats */
+    const char *bypass_fault;                        /* see node_bypass_fault */
+    uint64_t store_refused;                          /* writes refused as FULL so far, */
+    uint64_t store_refused_ns;                       /* and when the last of them was seen */
     struct usage_totals totals, cluster_totals; /* this node's, and as leader the sum of all, */
     uint64_t totals_ns;                         /* until this time */
     struct control_disk disk;

@@ -387,11 +387,24 @@ bool node_drained(const struct node *node)
     return true;
 }
 
+void node_await_port(struct node *node)
+{
+    node->control->awaits_port = true;
+}
+
 void node_net_stats(
     struct node *node, const struct torc_net_stats *stats, enum torc_link_state link)
 {
     node->control->net = *stats;
     node->control->link = link;
+    node->control->awaits_port = false;
+}
+
+void node_card_stats(struct node *node, uint64_t errors, uint64_t dropped, uint64_t pauses)
+{
+    node->control->card_errors = errors;
+    node->control->card_dropped = dropped;
+    node->control->card_pauses = pauses;
 }
 
 void node_kernel_stats(struct node *node, uint64_t received, uint64_t sent)

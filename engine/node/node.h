@@ -295,9 +295,14 @@ bool node_has_last_replica(const struct node *node);
  * disk. False: the old mark has to stay. */
 bool node_stop_mark(const struct node *node, struct torc_disk_stop *stop);
 
+/* Keeps the node STARTING until node_net_stats has said whether its port works. Before control's
+ * first step. */
+void node_await_port(struct node *node);
 /* The host tells control what the driver counts: appended to the node's stats. Control's thread. */
 void node_net_stats(
     struct node *node, const struct torc_net_stats *stats, enum torc_link_state link);
+/* The same for what the card itself counts. */
+void node_card_stats(struct node *node, uint64_t errors, uint64_t dropped, uint64_t pauses);
 /* The same for packets that a driver which bypasses the kernel had to leave to it. */
 void node_kernel_stats(struct node *node, uint64_t received, uint64_t sent);
 /* The same for why that driver fails to bypass it: a constant line, or NULL. */

@@ -117,6 +117,39 @@ static enum torc_link_state look(void)
     return link_state();
 }
 
+static struct net_card card(void)
+{
+    struct net_card facts;
+    (void)look();
+    torc_dpdk_card(port.net, &facts);
+    return facts;
+}
+
+static void losses_of_the_card_are_counted_once_and_across_resets(void **state)
+{
+    (void)state;
+    open_card(&ice);
+    stand_in.counted = 10;
+    assert_int_equal(card().events[NET_CARD_ERRORS], 10);
+    stand_in.counted = 3;
+    assert_int_equal(card().events[NET_CARD_ERRORS], 13);
+    assert_int_equal(card().events[NET_CARD_DROPPED], 13);
+    assert_int_equal(card().events[NET_CARD_PAUSES], 26);
+    assert_int_equal(card().counters, 4);
+}
+
+static void a_card_is_tried_until_it_has_sent_a_frame(void **state)
+{
+    (void)state;
+    open_card(&ice);
+    stand_in.is_mute = true;
+    for (unsigned i = 0; i < 8; i++)
+        assert_false(card().has_sent);
+    assert_true(nic_stats(&port).arp_requests >= 8);
+    stand_in.is_mute = false;
+    assert_true(card().has_sent);
+}
+
 static void packets_arrive_on_their_workers_queue(void **state)
 {
     (void)state;
@@ -262,6 +295,7 @@ static void a_driver_that_recovers_by_itself_is_left_alone(void **state)
     stand_in.is_recovering = true;
     assert_int_equal(look(), TORC_LINK_DOWN);
     (void)nic_stats(&port);
+    (void)card();
     stand_in.is_recovering = false;
     stand_in_forget_rules();
     stand_in_raise(RTE_ETH_EVENT_RECOVERY_SUCCESS);
@@ -287,6 +321,8 @@ int main(void)
         return 1;
     }
     const struct CMUnitTest tests[] = {
+        T(losses_of_the_card_are_counted_once_and_across_resets),
+        T(a_card_is_tried_until_it_has_sent_a_frame),
         T(packets_arrive_on_their_workers_queue),
         T(a_card_that_cannot_steer_says_so_and_loses_nothing),
         T(interrupts_are_asked_for_only_where_they_are_used_and_exist),

@@ -238,7 +238,31 @@ int rte_eth_tx_done_cleanup(uint16_t port_id, uint16_t queue_id, uint32_t free_c
 int rte_eth_stats_get(uint16_t port_id, struct rte_eth_stats *stats)
 {
     assert_false(stand_in.is_recovering);
-    return REAL(rte_eth_stats_get)(port_id, stats);
+    const int result = REAL(rte_eth_stats_get)(port_id, stats);
+    if (stand_in.is_mute)
+        stats->opackets = 0;
+    return result;
+}
+
+static const struct rte_eth_xstat_name statistics[] = {{"rx_good_packets"}, {"rx_errors"},
+    {"rx_crc_errors"}, {"pps_allowance_exceeded"}, {"rx_xoff_packets"}, {"tx_xoff_packets"}};
+
+int rte_eth_xstats_get_names(
+    uint16_t port_id, struct rte_eth_xstat_name *xstats_names, unsigned size)
+{
+    (void)port_id;
+    assert_false(stand_in.is_recovering);
+    if (size >= RTE_DIM(statistics))
+        memcpy(xstats_names, statistics, sizeof statistics);
+    return RTE_DIM(statistics);
+}
+
+int rte_eth_xstats_get(uint16_t port_id, struct rte_eth_xstat *xstats, unsigned n)
+{
+    (void)port_id;
+    for (unsigned i = 0; i < n; i++)
+        xstats[i] = (struct rte_eth_xstat){i, stand_in.counted};
+    return RTE_DIM(statistics);
 }
 
 int rte_eth_link_get_nowait(uint16_t port_id, struct rte_eth_link *link)

@@ -35,6 +35,8 @@ struct stand_in {
     bool hangs;              /* receives nothing until it is reset or started again */
     unsigned failing_resets; /* the next ones fail */
     unsigned resets, starts, cleanups, timer_runs;
+    bool is_mute;       /* accepts frames, and sends none */
+    uint64_t counted;   /* the value of each extended statistic */
     bool is_recovering; /* any call fails the test */
     struct rte_eth_conf conf;
     uint16_t descriptors;

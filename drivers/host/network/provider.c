@@ -196,6 +196,11 @@ static void dpdk_provider_close(struct torc_net *net)
     library->close_node(net);
 }
 
+static void dpdk_provider_card(struct torc_node *node, struct net_card *card)
+{
+    library->card(node->port.net, card);
+}
+
 static bool dpdk_thread_start(void)
 {
     return library->thread_start();
@@ -217,6 +222,7 @@ const struct host_provider host_providers[NET_DRIVERS] = {
 #ifdef TORC_HAVE_DPDK
     [NET_DRIVER_DPDK] = {.open = dpdk_provider_open,
         .close = dpdk_provider_close,
+        .card = dpdk_provider_card,
         .thread_start = dpdk_thread_start,
         .thread_stop = dpdk_thread_stop},
 #endif

@@ -9,6 +9,7 @@
 #include <torc/node.h>
 
 #include "drivers/config/net_drivers.h"
+#include "drivers/net/card.h"
 
 struct host_port {
     struct torc_net *net;     /* NULL: not open */
@@ -32,6 +33,8 @@ struct host_provider {
     /* The port's watcher, periodically: logs the driver's advice. Returns a constant line if
      * packets fail to bypass the kernel, else NULL. May be NULL. */
     const char *(*look)(struct torc_node *node);
+    /* The port's watcher, after it has asked for the link. NULL if the kernel drives the card. */
+    void (*card)(struct torc_node *node, struct net_card *card);
 };
 
 extern const struct host_provider host_providers[NET_DRIVERS];

@@ -108,10 +108,10 @@ void *host_control_main(void *argument)
         uint64_t now_ns = host_now_ns();
         __atomic_store_n(&node->stepped_ns, now_ns, __ATOMIC_RELAXED);
         node_time_of_day(node->engine, now_ns, day_ms);
+        host_port_tick(node);
         uint64_t next_ns = node_control_step(node->engine, now_ns);
         wake_workers(node);
         if (now_ns >= watch_ns || node_state(node->engine) != node->logged_state) {
-            host_port_tick(node);
             host_program_watch(node, now_ns);
             watch_state(node);
             declare_buckets(node, now_ns);

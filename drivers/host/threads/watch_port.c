@@ -2,11 +2,19 @@
  *
  * The port's link state and counters. A driver may wait seconds for them: for a card's firmware,
  * for the host of a virtual function, or for the kernel's network lock.
+ *
+ * A node stays STARTING until control gets the first report from here. A card that torc drives is
+ * reported as up only once it has sent a frame. That the port also receives is shown by the lease,
+ * which a node gets only through the answers of other voters, if it has any.
  */
 #include "drivers/host/host.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #define PASSED_PACKETS 10000u /* the share of passed packets is judged over so many */
 #define PASSED_PERCENT 5u
+#define MUTE_LOOKS     10u /* until a card that has sent nothing counts as down */
 
 static const char *link_text(enum torc_link_state link)
 {
@@ -43,12 +51,44 @@ static void judge_steering(struct torc_node *node, const struct torc_net_stats *
             (unsigned)(passed * 100 / received));
 }
 
+static void log_card(struct torc_node *node, const struct net_card *card)
+{
+    char speed[32] = "unknown speed";
+    if (card->speed_mbps != 0)
+        snprintf(speed, sizeof speed, "%u Mbit/s", card->speed_mbps);
+    host_trace(&node->trace,
+        "network card: %s, %s%s%s%s%s; DPDK %s, %s addresses, pages of %llu KiB", card->driver,
+        speed, card->pause[0] != 0 ? ", PAUSE frames " : "", card->pause,
+        card->firmware[0] != 0 ? ", firmware " : "", card->firmware, card->dpdk, card->iova,
+        (unsigned long long)(card->page_bytes >> 10));
+}
+
+/* Fills in *card. Returns true if its link is up, but it has yet to send its first frame. */
+static bool look_at_card(struct torc_node *node, enum torc_link_state link, struct net_card *card)
+{
+    struct host_port_watch *watch = &node->port_watch;
+    const bool is_up = link == TORC_LINK_UP;
+    node->provider->card(node, card);
+    if (is_up && !watch->logged_card)
+        log_card(node, card);
+    watch->logged_card = is_up;
+    if (!is_up || card->has_sent)
+        return false;
+    if (++watch->mute_looks == MUTE_LOOKS)
+        host_trace(
+            &node->trace, "network card: it has a link, but has sent no frame, so it counts as "
+                          "down: run \"torc check\", and look for faults of the IOMMU in dmesg");
+    return true;
+}
+
 void host_port_look(struct torc_node *node)
 {
     struct host_port_watch *watch = &node->port_watch;
     struct torc_net *net = node->port.net;
     struct torc_net_stats stats = {0};
+    struct net_card card = {0};
     const enum torc_link_state link = net->ops->link(net);
+    const bool is_mute = node->provider->card != NULL && look_at_card(node, link, &card);
     const char *fault = node->provider->look != NULL ? node->provider->look(node) : NULL;
     net->ops->stats(net, &stats);
     if (node->steered) {
@@ -58,9 +98,12 @@ void host_port_look(struct torc_node *node)
     if (link != watch->logged_link)
         host_trace(&node->trace, "%s", link_text(link));
     watch->logged_link = link;
-    if (__atomic_load_n(&watch->is_new, __ATOMIC_ACQUIRE))
+    const bool is_undecided = is_mute && !watch->has_reported && watch->mute_looks < MUTE_LOOKS;
+    if (is_undecided || __atomic_load_n(&watch->is_new, __ATOMIC_ACQUIRE))
         return;
-    watch->link = link;
+    watch->has_reported = true;
+    watch->link = is_mute ? TORC_LINK_DOWN : link;
+    memcpy(watch->card_events, card.events, sizeof card.events);
     watch->bypass_fault = fault;
     watch->stats = stats;
     __atomic_store_n(&watch->is_new, true, __ATOMIC_RELEASE);
@@ -72,6 +115,8 @@ void host_port_tick(struct torc_node *node)
     if (!__atomic_load_n(&watch->is_new, __ATOMIC_ACQUIRE))
         return;
     node_net_stats(node->engine, &watch->stats, watch->link);
+    node_card_stats(node->engine, watch->card_events[NET_CARD_ERRORS],
+        watch->card_events[NET_CARD_DROPPED], watch->card_events[NET_CARD_PAUSES]);
     node_bypass_fault(node->engine, watch->bypass_fault);
     __atomic_store_n(&watch->is_new, false, __ATOMIC_RELEASE);
 }

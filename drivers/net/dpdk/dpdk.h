@@ -20,6 +20,8 @@
 
 #include <torc/driver.h>
 
+#include "drivers/net/card.h"
+
 struct torc_dpdk_config {
     /*
      * As EAL's --vdev or --allow takes it: "net_af_packet0,iface=eth0", "net_memif0,role=server",
@@ -65,6 +67,10 @@ enum torc_dpdk_steering {
 
 /* The thread that opened the port, before another one calls link. */
 enum torc_dpdk_steering torc_dpdk_steering(const struct torc_net *net);
+
+/* The thread that calls link, after that call; it may block. Until the card has sent a frame, each
+ * call makes the port try another. */
+void torc_dpdk_card(struct torc_net *base, struct net_card *card);
 
 #define TORC_DPDK_MESH_NODES 16u
 

@@ -200,5 +200,6 @@ const struct dpdk_client torc_dpdk_client = {.version = TORC_VERSION,
     .close_node = close_node,
     .receive_packets = torc_dpdk_receive_packets,
     .steering = torc_dpdk_steering,
+    .card = torc_dpdk_card,
     .thread_start = torc_dpdk_thread_start,
     .thread_stop = torc_dpdk_thread_stop};

@@ -41,6 +41,7 @@ struct dpdk_client {
     /* The functions torc_dpdk_NAME. */
     uint32_t (*receive_packets)(const struct torc_net *net);
     enum torc_dpdk_steering (*steering)(const struct torc_net *net);
+    void (*card)(struct torc_net *net, struct net_card *card);
     bool (*thread_start)(void);
     void (*thread_stop)(void);
 };

@@ -69,7 +69,7 @@ static bool link_too_big(struct dpdk_net *net)
     return seen && now_ns - net->too_big_ns < LINK_TOO_BIG_NS;
 }
 
-static void link_announce(struct dpdk_net *net)
+void dpdk_link_announce(struct dpdk_net *net)
 {
     __atomic_store_n(&net->queue[0]->announce_now, true, __ATOMIC_RELAXED);
     __atomic_store_n(&net->queue[0]->called, true, __ATOMIC_RELEASE);
@@ -94,7 +94,7 @@ static bool link_is_mute(struct dpdk_net *net)
         DPDK_SAY("%s: the bond sends nothing yet: the switch must use LACP on its ports",
             net->device.name);
     if (net->is_mute)
-        link_announce(net);
+        dpdk_link_announce(net);
     return net->is_mute;
 }
 
@@ -139,8 +139,12 @@ enum torc_link_state dpdk_link(struct torc_net *base)
     link_kernel(net, &up, &mtu);
     up = up && !(net->device.uses_lacp && link_is_mute(net));
     if (up && !net->was_up) /* others may have forgotten us, or a switch may */
-        link_announce(net);
+        dpdk_link_announce(net);
     net->was_up = up;
+    /* Virtual devices make a speed up. */
+    const bool has_speed =
+        up && net->device.cards > 0 && link.link_speed != RTE_ETH_SPEED_NUM_UNKNOWN;
+    net->speed_mbps = has_speed ? link.link_speed : 0;
     if (!up)
         return TORC_LINK_DOWN;
     link_log_routes(net);
@@ -166,13 +170,10 @@ void dpdk_stats(struct torc_net *base, struct torc_net_stats *stats)
     for (unsigned i = 0; i < base->queues; i++) {
         stats_add(stats, &net->queue[i]->counters.stats);
         if (net->queue[i]->ring.map != NULL)
-            net->missed += packet_ring_drops(&net->queue[i]->ring);
+            net->missed.sum += packet_ring_drops(&net->queue[i]->ring);
     }
     if (net->queue[0]->ring.map == NULL && dpdk_events_port_answers(net) &&
-        rte_eth_stats_get(net->port, &port) == 0) {
-        const uint64_t missed = port.imissed + port.rx_nombuf; /* from 0 again after a reset */
-        net->missed += missed >= net->missed_seen ? missed - net->missed_seen : missed;
-        net->missed_seen = missed;
-    }
-    stats->rx_missed = net->missed + dpdk_af_xdp_missed(net);
+        rte_eth_stats_get(net->port, &port) == 0)
+        dpdk_total_update(&net->missed, port.imissed + port.rx_nombuf);
+    stats->rx_missed = net->missed.sum + dpdk_af_xdp_missed(net);
 }

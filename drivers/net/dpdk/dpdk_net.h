@@ -26,6 +26,29 @@ struct dpdk_events {
     uint32_t pause;     /* odd while the queues must leave the port alone */
 };
 
+/* Follows a counter of the card, which begins at 0 again after a reset. */
+struct dpdk_total {
+    uint64_t sum;  /* since the port was opened */
+    uint64_t seen; /* the card's last count */
+};
+
+/* Returns by how much the sum has grown. */
+static inline uint64_t dpdk_total_update(struct dpdk_total *total, uint64_t count)
+{
+    const uint64_t more = count >= total->seen ? count - total->seen : count;
+    total->sum += more;
+    total->seen = count;
+    return more;
+}
+
+struct dpdk_facts {
+    struct net_card card; /* as it was last read */
+    struct {
+        bool exists;
+        struct dpdk_total total;
+    } counter[NET_CARD_COUNTERS];
+};
+
 struct dpdk_net {
     struct torc_net net; /* first: the driver's object */
     struct torc_dpdk_config config;
@@ -55,11 +78,13 @@ struct dpdk_net {
     bool was_up;                      /* link state when last asked */
     bool is_mute;                     /* a bond that accepts no packet */
     uint64_t sent_seen, refused_seen; /* of the queues' counters */
-    uint64_t missed, missed_seen;     /* since the port was opened; the card's own count */
-    uint32_t unrouted_logged;         /* the last address for which the log named a missing route */
-    uint32_t gateway_silent;          /* looks in a row at which the gateway had not answered */
-    uint64_t too_big_seen;            /* of the queues' counters */
-    uint64_t too_big_ns;              /* when it grew last */
+    struct dpdk_total missed;
+    struct dpdk_facts facts;
+    uint32_t speed_mbps;      /* 0: the link is down, or its speed is not known */
+    uint32_t unrouted_logged; /* the last address for which the log named a missing route */
+    uint32_t gateway_silent;  /* looks in a row at which the gateway had not answered */
+    uint64_t too_big_seen;    /* of the queues' counters */
+    uint64_t too_big_ns;      /* when it grew last */
     struct dpdk_queue *queue[TORC_WORKERS_MAX];
 };
 
@@ -143,6 +168,8 @@ bool dpdk_events_attend(struct dpdk_queue *queue, uint64_t now_ns);
 
 /* dpdk_link.c */
 enum torc_link_state dpdk_link(struct torc_net *net);
+/* The watcher: lets the first queue announce the port's address. */
+void dpdk_link_announce(struct dpdk_net *net);
 void dpdk_stats(struct torc_net *net, struct torc_net_stats *stats);
 
 #endif

@@ -60,6 +60,7 @@ struct dpdk_counters {
     struct torc_net_stats stats;
     uint64_t too_big;    /* routers that said so */
     uint32_t unrouted;   /* the last address for which there was no next hop */
+    bool was_answered;   /* a reply of ARP has arrived */
     bool gateway_silent; /* the gateway was needed, and has not answered ARP since */
 };
 

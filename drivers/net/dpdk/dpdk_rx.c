@@ -51,6 +51,7 @@ static bool rx_other(struct dpdk_queue *queue, struct rte_mbuf *packet, enum fra
         rx_answer(queue, packet, frame_arp_reply(&queue->self, frame));
         return true;
     case FRAME_ARP_REPLY:
+        __atomic_store_n(&queue->counters.was_answered, true, __ATOMIC_RELAXED);
         dpdk_learn_neighbour(queue, view->from.ip, view->from_mac, now_ns, NEIGHBOUR_BY_ARP);
         return false;
     case FRAME_ARP_NEWS:

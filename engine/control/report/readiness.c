@@ -154,7 +154,7 @@ static enum torc_node_state state_of(const struct membership *m, const struct di
         return TORC_NODE_REFUSED;
     if (m->control->current == NULL)
         return found->has_refusal ? TORC_NODE_REFUSED : TORC_NODE_STARTING;
-    if (is_about_to_serve(m, found->catch_up) && !found->has_own_fault)
+    if ((m->control->awaits_port || is_about_to_serve(m, found->catch_up)) && !found->has_own_fault)
         return TORC_NODE_STARTING;
     if (found->has_own_fault || first_unready(facts, CONDITION(catching_up)) != NULL)
         return TORC_NODE_DEGRADED;

@@ -128,6 +128,9 @@ void control_stats_write(struct control *control)
     stats_net(&text, &control->net, control->link);
     stats_line(&text, "net.", "rx_kernel", control->rx_kernel);
     stats_line(&text, "net.", "tx_kernel", control->tx_kernel);
+    stats_line(&text, "net.", "card_errors", control->card_errors);
+    stats_line(&text, "net.", "card_dropped", control->card_dropped);
+    stats_line(&text, "net.", "card_pauses", control->card_pauses);
     stats_mtu(&text, control);
 #define STATS_DISK(field) stats_line(&text, "disk.", #field, control->disk.field);
     if (control->disk.is_present) {
