@@ -6,7 +6,7 @@
 #include <strings.h>
 
 #include "drivers/config/config_internal.h"
-#include "drivers/net/dpdk/dpdk_device.h"
+#include "drivers/net/dpdk/dpdk_memory.h"
 #include "drivers/net/socket/socket.h"
 #include "drivers/net/xdp/xdp.h"
 
@@ -23,8 +23,23 @@ static uint64_t xdp_bytes(const struct host_config *config)
     return socket_bytes(config) + XDP_MEMORY_BYTES(config->queues);
 }
 
+uint32_t net_driver_dpdk_plain_mib(const struct host_config *config, const char *root)
+{
+    const unsigned queues = (unsigned)config->queues, mtu = (unsigned)config->mtu;
+    const unsigned descriptors = (unsigned)config->dpdk.descriptors;
+    struct dpdk_device device;
+    (void)dpdk_device_parse(&device, config->dpdk.device); /* check_dpdk reports errors */
+    const uint32_t usual = dpdk_device_memory_mib(&device, queues, descriptors, mtu);
+    const uint32_t needed =
+        device.cards > 0 ? dpdk_memory_plain_mib(root, &device, queues, descriptors, mtu) : 0;
+    const uint32_t mappable = dpdk_memory_mappable_mib(root, &device);
+    uint32_t mib = usual > needed ? usual : needed;
+    mib = mib > DPDK_PLAIN_MIB ? mib : DPDK_PLAIN_MIB;
+    return mib < mappable ? mib : mappable;
+}
+
 #ifdef TORC_HAVE_DPDK
-/* Without hugepages EAL maps at least DPDK_PLAIN_MIB, and VFIO pins all of that for a card. The
+/* Without hugepages EAL takes its memory at once, and VFIO pins all of that for a card. The
  * pools of net_af_xdp grow within that with the interface's queues. */
 static uint64_t dpdk_bytes(const struct host_config *config)
 {
@@ -32,8 +47,9 @@ static uint64_t dpdk_bytes(const struct host_config *config)
     (void)dpdk_device_parse(&device, config->dpdk.device); /* check_dpdk reports errors */
     const uint64_t mib = dpdk_device_memory_mib(&device, (unsigned)config->queues,
         (unsigned)config->dpdk.descriptors, (unsigned)config->mtu);
-    const bool takes_all = (device.cards > 0 && config->dpdk.hugepages == 0) ||
-                           strcmp(device.driver, "net_af_xdp") == 0;
+    if (device.cards > 0 && config->dpdk.hugepages == 0)
+        return (uint64_t)net_driver_dpdk_plain_mib(config, "") << 20;
+    const bool takes_all = strcmp(device.driver, "net_af_xdp") == 0;
     return (takes_all && mib < DPDK_PLAIN_MIB ? DPDK_PLAIN_MIB : mib) << 20;
 }
 

@@ -36,6 +36,10 @@ static inline bool net_driver_needs_mailboxes(
 /* Returns the most memory that the configured driver takes beside the node's block, on any card. */
 uint64_t net_driver_bytes(const struct host_config *config);
 
+/* Returns the MiB that DPDK is to take at its start if it has no hugepages. `root` is put before
+ * /sys. */
+uint32_t net_driver_dpdk_plain_mib(const struct host_config *config, const char *root);
+
 /* NULL if this build has no such driver. */
 const struct net_driver *net_driver_find(const char *name);
 /* Writes the names that this build has, such as "socket, xdp or dpdk". */

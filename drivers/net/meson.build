@@ -12,11 +12,18 @@ net_sim = static_library('torc_net_sim', net_sim_sources,
   include_directories: [include, root])
 net_sim_dep = declare_dependency(link_with: net_sim, include_directories: [include, root])
 
+# What code without DPDK's headers must know about the DPDK that torc is built for.
+has_dpdk = get_option('dpdk') and dependency('libdpdk', version: '>=22.11', required: is_whole).found()
+dpdk_maps_each_page = has_dpdk and dependency('libdpdk').version().version_compare('>=23.07')
+dpdk_driver_folder = has_dpdk ? cc.get_define('RTE_EAL_PMD_PATH', dependencies: dependency('libdpdk')) : ''
+dpdk_facts = ['-DDPDK_MAPS_EACH_PAGE=@0@'.format(dpdk_maps_each_page),
+  '-DDPDK_DRIVER_FOLDER=' + (dpdk_driver_folder != '' ? dpdk_driver_folder : '""')]
+
 # Ethernet to UDP, and DPDK's arguments, as pure functions, and what else needs no DPDK.
 net_frame = static_library('torc_net_frame',
-  files('dpdk/dpdk_advice.c', 'dpdk/dpdk_card.c', 'dpdk/dpdk_device.c', 'dpdk/dpdk_rss.c', 'dpdk/dpdk_sweep.c',
+  files('dpdk/dpdk_advice.c', 'dpdk/dpdk_card.c', 'dpdk/dpdk_device.c', 'dpdk/dpdk_memory.c', 'dpdk/dpdk_rss.c', 'dpdk/dpdk_sweep.c',
         'packet_ring.c', 'ether/frame.c', 'ether/frame_build.c', 'ether/frame_checksum.c',
-        'ether/frame_neighbours.c', 'ether/frame_parse.c', 'train.c'), c_args: '-D_GNU_SOURCE',
+        'ether/frame_neighbours.c', 'ether/frame_parse.c', 'train.c'), c_args: ['-D_GNU_SOURCE', dpdk_facts],
   include_directories: [include, root], pic: true)
 net_frame_dep = declare_dependency(link_with: net_frame, include_directories: [include, root])
 
@@ -29,7 +36,6 @@ net_xdp_dep = declare_dependency(link_with: [net_xdp, net_frame, net_socket], de
 
 # Any DPDK port. DPDK's own flags name an old -march: ours, given again behind them, wins. Its
 # headers are not ours to warn about. Users of the driver see no DPDK header and need no such flag.
-has_dpdk = get_option('dpdk') and dependency('libdpdk', version: '>=22.11', required: is_whole).found()
 if has_dpdk
   libdpdk = dependency('libdpdk').as_system('system')
   net_ring = cc.find_library('rte_net_ring') # makes ports from rings: the only driver called by name

@@ -209,6 +209,26 @@ static void a_queue_has_as_many_descriptors_as_wanted_and_possible(void **state)
     assert_int_equal(torc_dpdk_receive_packets(port.net), 4096);
 }
 
+static void a_full_queue_drops_its_packets_if_the_card_allows(void **state)
+{
+    (void)state;
+    struct stand_in_model refusing = ixgbe;
+    open_card(&ixgbe);
+    assert_int_equal(stand_in.dropping_queues, config.ports);
+    refusing.refuses_drops = true;
+    open_card(&refusing);
+    assert_int_equal(strays(), 0);
+}
+
+static void a_port_without_buffers_to_send_from_is_refused(void **state)
+{
+    (void)state;
+    stand_in_create(&ice);
+    stand_in.model.empties_pool = true;
+    assert_int_equal(torc_dpdk_open(&config, &port.net, nic_error, sizeof nic_error), -TORC_ENOMEM);
+    assert_non_null(strstr(nic_error, "so the port could not send"));
+}
+
 static void a_virtual_function_asks_for_its_vlan(void **state)
 {
     (void)state;
@@ -327,6 +347,8 @@ int main(void)
         T(a_card_that_cannot_steer_says_so_and_loses_nothing),
         T(interrupts_are_asked_for_only_where_they_are_used_and_exist),
         T(a_queue_has_as_many_descriptors_as_wanted_and_possible),
+        T(a_full_queue_drops_its_packets_if_the_card_allows),
+        T(a_port_without_buffers_to_send_from_is_refused),
         T(a_virtual_function_asks_for_its_vlan),
         T(a_card_that_its_host_resets_works_again),
         T(the_watchdog_of_ena_runs_and_has_no_cause_for_alarm),

@@ -168,6 +168,10 @@ int rte_eth_dev_configure(uint16_t port_id, uint16_t nb_rx_queue, uint16_t nb_tx
 int rte_eth_rx_queue_setup(uint16_t port_id, uint16_t rx_queue_id, uint16_t nb_rx_desc,
     unsigned socket_id, const struct rte_eth_rxconf *rx_conf, struct rte_mempool *mb_pool)
 {
+    const bool drops = rx_conf != NULL && rx_conf->rx_drop_en;
+    if (drops && stand_in.model.refuses_drops)
+        return -EINVAL;
+    stand_in.dropping_queues += drops;
     card.pool[rx_queue_id] = mb_pool;
     stand_in.descriptors = nb_rx_desc;
     return REAL(rte_eth_rx_queue_setup)(
@@ -192,6 +196,8 @@ int rte_eth_dev_start(uint16_t port_id)
     if (stand_in.model.has_watchdog)
         rte_timer_reset(&card.watchdog, 1, PERIODICAL, rte_lcore_id(), watchdog, NULL);
     stand_in.hangs &= stand_in.model.resets;
+    while (stand_in.model.empties_pool && rte_pktmbuf_alloc(card.pool[card.queues - 1]) != NULL)
+        continue;
     stand_in.starts++;
     card.is_started = true;
     return REAL(rte_eth_dev_start)(port_id);

@@ -26,8 +26,10 @@ struct stand_in_model {
     bool filters_vlans;      /* drops tagged frames of VLANs that were not asked for */
     bool refuses_vlans;
     bool strips_tags;
-    bool has_watchdog; /* a timer that asks for a reset if the card hangs, or seems to */
-    bool resets;       /* has rte_eth_dev_reset, which also changes its MAC */
+    bool refuses_drops; /* rx_drop_en */
+    bool empties_pool;  /* of its last queue, when it starts */
+    bool has_watchdog;  /* a timer that asks for a reset if the card hangs, or seems to */
+    bool resets;        /* has rte_eth_dev_reset, which also changes its MAC */
 };
 
 struct stand_in {
@@ -40,6 +42,7 @@ struct stand_in {
     bool is_recovering; /* any call fails the test */
     struct rte_eth_conf conf;
     uint16_t descriptors;
+    unsigned dropping_queues;
     struct rte_ether_addr mac;
 };
 

@@ -6,7 +6,6 @@
 
 #ifdef TORC_HAVE_DPDK
 #include "drivers/net/dpdk/dpdk_client.h"
-#include "drivers/net/dpdk/dpdk_device.h"
 #include "drivers/net/train.h"
 #endif
 #include "drivers/host/host.h"
@@ -154,17 +153,6 @@ static int dpdk_port_open(
     return 0;
 }
 
-/* Without hugepages DPDK maps all its memory at start. Returns its size; 0: the default. */
-static uint32_t dpdk_plain_memory_mib(const struct host_config *config)
-{
-    struct dpdk_device device;
-    if (config->dpdk.hugepages != 0 || dpdk_device_parse(&device, config->dpdk.device) != NULL)
-        return 0;
-    const uint32_t mib = dpdk_device_memory_mib(&device, (unsigned)config->queues,
-        (unsigned)config->dpdk.descriptors, (unsigned)config->mtu);
-    return mib > DPDK_PLAIN_MIB ? mib : 0;
-}
-
 static void dpdk_provider_log(void *context, const char *line)
 {
     host_trace(context, "DPDK: %s", line);
@@ -179,7 +167,8 @@ static int dpdk_provider_open(struct torc_node *node, char *error, size_t error_
         .device = &device,
         .devices = 1,
         .hugepages = node->config.dpdk.hugepages != 0,
-        .memory_mib = dpdk_plain_memory_mib(&node->config),
+        .memory_mib =
+            node->config.dpdk.hugepages != 0 ? 0 : net_driver_dpdk_plain_mib(&node->config, ""),
         /* A service has a directory of its own, in which monitoring finds this name after a
            restart. */
         .file_prefix = getenv("RUNTIME_DIRECTORY") != NULL ? name : NULL,

@@ -6,27 +6,36 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define CARD_PATH 512u
+#define CARD_TEXT 32u
 #define INTEL     0x8086u
 
 static const struct dpdk_card unknown = {.driver = "*", .needs = ""};
-static const struct dpdk_card mlx5 = {"mlx5", " and rdma-core", DPDK_CARD_RULES, true, false};
-static const struct dpdk_card mlx4 = {"mlx4", " and rdma-core", DPDK_CARD_RULES, true, false};
-static const struct dpdk_card mana = {
-    "mana", ", rdma-core and the kernel module mana_ib", DPDK_CARD_RSS, true, false};
+static const struct dpdk_card mlx5 = {
+    "mlx5", " and rdma-core", .steering = DPDK_CARD_RULES, .is_shared = true};
+static const struct dpdk_card mlx4 = {
+    "mlx4", " and rdma-core", .steering = DPDK_CARD_RULES, .is_shared = true};
+static const struct dpdk_card mana = {"mana", ", rdma-core and the kernel module mana_ib",
+    .steering = DPDK_CARD_RSS, .is_shared = true};
 static const struct dpdk_card ice = {"ice",
-    " and the firmware file /lib/firmware/intel/ice/ddp/ice.pkg", DPDK_CARD_RULES, false, false};
-static const struct dpdk_card i40e = {"i40e", "", DPDK_CARD_RULES, false, true};
-static const struct dpdk_card iavf = {"iavf", "", DPDK_CARD_RSS, false, true};
-static const struct dpdk_card ixgbe = {"ixgbe", "", DPDK_CARD_RULES, false, false};
-static const struct dpdk_card ixgbevf = {"ixgbe", "", DPDK_CARD_UNKNOWN, false, true};
-static const struct dpdk_card igb = {"e1000", "", DPDK_CARD_RSS, false, false};
-static const struct dpdk_card bnxt = {"bnxt", "", DPDK_CARD_RULES, false, false};
-static const struct dpdk_card ena = {"ena", "", DPDK_CARD_RSS, false, true};
-static const struct dpdk_card gve = {"gve", "", DPDK_CARD_HASH, false, false};
-static const struct dpdk_card virtio = {"virtio", "", DPDK_CARD_UNKNOWN, false, false};
-static const struct dpdk_card vmxnet3 = {"vmxnet3", "", DPDK_CARD_UNKNOWN, false, false};
+    " and the firmware file /lib/firmware/intel/ice/ddp/ice.pkg", .steering = DPDK_CARD_RULES,
+    .delay_us = 4, .prompt = "rx_low_latency"};
+static const struct dpdk_card i40e = {
+    "i40e", "", .steering = DPDK_CARD_RULES, .no_generic_uio = true, .delay_us = 32};
+static const struct dpdk_card iavf = {
+    "iavf", "", .steering = DPDK_CARD_RSS, .no_generic_uio = true};
+static const struct dpdk_card ixgbe = {"ixgbe", "", .steering = DPDK_CARD_RULES};
+static const struct dpdk_card ixgbevf = {
+    "ixgbe", "", .steering = DPDK_CARD_UNKNOWN, .no_generic_uio = true};
+static const struct dpdk_card igb = {"e1000", "", .steering = DPDK_CARD_RSS};
+static const struct dpdk_card bnxt = {"bnxt", "", .steering = DPDK_CARD_RULES};
+static const struct dpdk_card ena = {"ena", "", .steering = DPDK_CARD_RSS, .no_generic_uio = true};
+static const struct dpdk_card gve = {"gve", "", .steering = DPDK_CARD_HASH};
+static const struct dpdk_card virtio = {"virtio", "", .steering = DPDK_CARD_UNKNOWN};
+static const struct dpdk_card vmxnet3 = {
+    "vmxnet3", "", .steering = DPDK_CARD_UNKNOWN, .fills_two_rings = true};
 
 /* The first row that matches counts. */
 static const struct {
@@ -60,16 +69,30 @@ static const struct {
     {INTEL, 0x1521, 0x1524, &igb},
 };
 
-static unsigned long card_id(const char *root, const char *address, const char *name)
+/* Reads the first line of a file of the card; "" if there is none. */
+static void card_text(const char *root, const char *address, const char *name, char text[CARD_TEXT])
 {
-    char path[CARD_PATH], text[16] = "";
+    char path[CARD_PATH];
     snprintf(path, sizeof path, "%s/sys/bus/pci/devices/%s/%s", root, address, name);
     FILE *file = fopen(path, "re");
-    if (file == NULL)
-        return 0;
-    const bool has_line = fgets(text, sizeof text, file) != NULL;
-    fclose(file);
-    return has_line ? strtoul(text, NULL, 16) : 0;
+    if (file == NULL || fgets(text, CARD_TEXT, file) == NULL)
+        text[0] = 0;
+    if (file != NULL)
+        fclose(file);
+}
+
+static unsigned long card_id(const char *root, const char *address, const char *name)
+{
+    char text[CARD_TEXT];
+    card_text(root, address, name, text);
+    return strtoul(text, NULL, 16);
+}
+
+bool dpdk_card_has_mock_iommu(const char *root, const char *address)
+{
+    char text[CARD_TEXT];
+    card_text(root, address, "iommu_group/name", text);
+    return strstr(text, "noiommu") != NULL;
 }
 
 const struct dpdk_card *dpdk_card_find(const char *root, const char *address)
@@ -80,6 +103,19 @@ const struct dpdk_card *dpdk_card_find(const char *root, const char *address)
         if (cards[i].vendor == vendor && cards[i].first <= device && device <= cards[i].last)
             return cards[i].card;
     return &unknown;
+}
+
+bool dpdk_card_lacks_library(const char *root, const char *name)
+{
+    char pattern[CARD_PATH];
+    glob_t found = {0};
+    snprintf(pattern, sizeof pattern, "%s" DPDK_DRIVER_FOLDER, root);
+    if (strcmp(pattern, root) == 0 || access(pattern, R_OK) != 0)
+        return false;
+    snprintf(pattern, sizeof pattern, "%s" DPDK_DRIVER_FOLDER "/librte_%s.so*", root, name);
+    const bool lacks = glob(pattern, GLOB_NOSORT, NULL, &found) == GLOB_NOMATCH;
+    globfree(&found);
+    return lacks;
 }
 
 bool dpdk_card_driver_shares(const char *kernel_driver)

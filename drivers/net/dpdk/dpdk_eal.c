@@ -18,7 +18,7 @@
 #include <rte_lcore.h>
 #include <rte_log.h>
 
-#include "drivers/net/dpdk/dpdk_device.h"
+#include "drivers/net/dpdk/dpdk_memory.h"
 #include "drivers/net/dpdk/dpdk_sweep.h"
 #include <torc/error.h>
 
@@ -163,6 +163,18 @@ static void eal_log_close(void)
     eal_log = NULL;
 }
 
+/* EAL finds no card if it has more memory than can be mapped for it. */
+static uint32_t eal_plain_mib(const struct torc_dpdk_eal_config *config)
+{
+    uint32_t mib = config->memory_mib != 0 ? config->memory_mib : DPDK_PLAIN_MIB;
+    for (unsigned i = 0; i < config->devices; i++) {
+        struct dpdk_device device;
+        if (dpdk_device_parse(&device, config->device[i]) == NULL)
+            mib = RTE_MIN(mib, dpdk_memory_mappable_mib("", &device));
+    }
+    return mib;
+}
+
 int torc_dpdk_eal_start(const struct torc_dpdk_eal_config *config, char *error, size_t error_bytes)
 {
     static struct dpdk_eal_args args; /* EAL keeps pointers into it */
@@ -178,7 +190,10 @@ int torc_dpdk_eal_start(const struct torc_dpdk_eal_config *config, char *error, 
             return result;
     }
     eal_cpus(cpus, sizeof cpus);
-    const char *wrong = dpdk_eal_args_make(&args, config, cpus, (unsigned)getpid());
+    struct torc_dpdk_eal_config fitted = *config;
+    if (!config->hugepages)
+        fitted.memory_mib = eal_plain_mib(config);
+    const char *wrong = dpdk_eal_args_make(&args, &fitted, cpus, (unsigned)getpid());
     if (wrong) {
         snprintf(error, error_bytes, "%s", wrong);
         return -TORC_EINVAL;

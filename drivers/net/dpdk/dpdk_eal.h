@@ -13,11 +13,12 @@
 struct torc_dpdk_eal_config {
     const char *const *device; /* all that will be opened, as in struct torc_dpdk_config */
     unsigned devices;
-    bool hugepages;           /* false: ordinary memory, no privileges needed for it */
-    uint32_t memory_mib;      /* without hugepages: all there will ever be; 0: 512. With: 0 */
-    const char *file_prefix;  /* names this process to DPDK's tools; NULL: "torc-PID" */
-    const char *log_level;    /* as --log-level; NULL: "error" */
-    bool no_telemetry;        /* no socket for dpdk-telemetry.py */
+    bool hugepages;          /* false: ordinary memory, no privileges needed for it */
+    uint32_t memory_mib;     /* without hugepages: all there will ever be; 0: 512. With: 0. EAL gets
+                                less if a card could not reach so much */
+    const char *file_prefix; /* names this process to DPDK's tools; NULL: "torc-PID" */
+    const char *log_level;   /* as --log-level; NULL: "error" */
+    bool no_telemetry;       /* no socket for dpdk-telemetry.py */
     const char *const *extra; /* the operator's own arguments, NULL-terminated; may be NULL */
     /*
      * Told what DPDK has to say once EAL runs, by whichever thread calls DPDK: it must not wait.

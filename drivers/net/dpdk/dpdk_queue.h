@@ -14,6 +14,7 @@
 #include <rte_mbuf.h>
 
 #include "drivers/net/dpdk/dpdk.h"
+#include "drivers/net/dpdk/dpdk_memory.h"
 #include "drivers/net/ether/frame_build.h"
 #include "drivers/net/ether/frame_neighbours.h"
 #include "drivers/net/train.h"
@@ -33,7 +34,6 @@
 #define DPDK_SLOT_NS       1000000000ull /* how long a slot is trusted before the table is asked */
 #define DPDK_ANNOUNCE_NS   1000000000ull
 #define DPDK_ANNOUNCEMENTS 3u
-#define DPDK_CACHE         512u /* of a buffer pool, for each thread */
 /* Flags of a buffer that only refers to what it holds (mlx5 with mprq_en=1). */
 #define DPDK_REFERS        (RTE_MBUF_F_EXTERNAL | RTE_MBUF_F_INDIRECT)
 

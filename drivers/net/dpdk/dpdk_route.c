@@ -45,7 +45,7 @@ static struct neighbour_answer route_station(
     if (queue->net->net.queues > 1)
         route_consult(queue, hop);
     struct neighbour_answer answer = neighbours_lookup(&queue->neighbours, hop, now_ns);
-    if (answer.ask && queue->arp)
+    if (answer.ask && queue->arp && !queue->paused)
         route_ask(queue, answer.mac && !answer.is_unsure ? answer.mac : FRAME_MAC_MASK, hop);
     return answer;
 }

@@ -7,8 +7,6 @@
 #include "drivers/net/dpdk/dpdk_net.h"
 #include <torc/error.h>
 
-#define START_TX_DESCRIPTORS 1024u
-
 /* What an attempt may do without, the least valuable first. */
 enum start_without {
     WITHOUT_INTERRUPTS = 1, /* ena with UIO and ixgbe with many queues refuse them at start */
@@ -51,19 +49,10 @@ static void start_choose(struct dpdk_net *net, uint16_t queues, unsigned without
     conf->intr_conf.rxq = !(without & WITHOUT_INTERRUPTS);
 }
 
-/* A queue's buffers: all places where one can be at a time. Each card of a bond has rings. */
-static uint32_t start_pool_packets(const struct dpdk_net *net)
-{
-    const uint32_t in_rings = (uint32_t)net->descriptors_rx + net->descriptors_tx;
-    return in_rings * dpdk_device_rings(&net->device) +
-           TORC_TX_BURST + /* in the step's hands, to send from */
-           TORC_RX_BURST + /* in the step's hands, received */
-           3 * DPDK_CACHE; /* kept by threads: the queue's, the one that opens, and the watcher */
-}
-
 static int start_make_queue(struct dpdk_net *net, uint16_t number, char *error, size_t bytes)
 {
-    const uint32_t packets = start_pool_packets(net);
+    const uint32_t packets =
+        dpdk_memory_buffers("", &net->device, net->descriptors_rx, net->descriptors_tx);
     struct rte_mempool *pool =
         net->af_xdp != NULL ? dpdk_af_xdp_pool(net, packets)
                             : dpdk_pool_create(packets, net->config.packet_bytes, net->socket);
@@ -78,7 +67,20 @@ static int start_make_queue(struct dpdk_net *net, uint16_t number, char *error, 
     return dpdk_fail(error, bytes, TORC_ENOMEM,
         "%s: not enough memory for %u buffers of queue %u: give DPDK more (-m, or hugepages), or "
         "use fewer queues or descriptors",
-        net->device.name, start_pool_packets(net), number);
+        net->device.name, packets, number);
+}
+
+/* Unless a full queue drops its packets, ixgbe and igb hold up all others behind it. One stalled
+ * worker would then stop the whole port. A driver that refuses the setting gets its default. */
+static int start_receive_queue(const struct dpdk_net *net, uint16_t rx, struct rte_mempool *pool)
+{
+    const unsigned socket = (unsigned)net->socket;
+    struct rte_eth_rxconf dropping = net->info.default_rxconf;
+    dropping.rx_drop_en = 1;
+    if (net->net.queues > 1 &&
+        rte_eth_rx_queue_setup(net->port, rx, net->descriptors_rx, socket, &dropping, pool) == 0)
+        return 0;
+    return rte_eth_rx_queue_setup(net->port, rx, net->descriptors_rx, socket, NULL, pool);
 }
 
 /* Each queue keeps its object and its pool through further attempts and resets. */
@@ -97,8 +99,7 @@ static int start_queues(struct dpdk_net *net, char *error, size_t bytes)
         struct dpdk_queue **reader = net->queue;
         while ((*reader)->rx != rx)
             reader++;
-        int result = rte_eth_rx_queue_setup(
-            net->port, rx, net->descriptors_rx, (unsigned)net->socket, NULL, (*reader)->pool);
+        int result = start_receive_queue(net, rx, (*reader)->pool);
         if (result == 0)
             result = rte_eth_tx_queue_setup(
                 net->port, rx, net->descriptors_tx, (unsigned)net->socket, NULL);
@@ -118,6 +119,18 @@ static int start_failed(const struct dpdk_net *net, int code, char *error, size_
         net->device.name, rte_strerror(-code));
 }
 
+/* DPDK takes hugepages as it needs them, and ignores it if the kernel refuses to map one. */
+static int start_check_mapped(const struct dpdk_net *net, char *error, size_t bytes)
+{
+    const uint64_t taken = rte_eal_get_physmem_size(), lockable = dpdk_memory_lockable("");
+    if (taken <= lockable || !dpdk_memory_is_mapped("", &net->device))
+        return 0;
+    return dpdk_fail(error, bytes, TORC_ENOMEM,
+        "%s: the card cannot reach its %llu MiB of buffers, because only %llu KiB may be locked: "
+        "raise the limit (ulimit -l)",
+        net->device.name, (unsigned long long)(taken >> 20), (unsigned long long)(lockable >> 10));
+}
+
 /* One attempt with net->conf. -TORC_EIO if the card refuses. */
 static int start_attempt(struct dpdk_net *net, char *error, size_t bytes)
 {
@@ -131,9 +144,11 @@ static int start_attempt(struct dpdk_net *net, char *error, size_t bytes)
             net->device.name, queues, rte_strerror(-result));
     net->configured = true;
     net->descriptors_rx = net->config.descriptors;
-    net->descriptors_tx = RTE_MIN(net->config.descriptors, (uint16_t)START_TX_DESCRIPTORS);
+    net->descriptors_tx = RTE_MIN(net->config.descriptors, (uint16_t)DPDK_TX_DESCRIPTORS);
     rte_eth_dev_adjust_nb_rx_tx_desc(net->port, &net->descriptors_rx, &net->descriptors_tx);
     result = start_queues(net, error, bytes);
+    if (result == 0 && !net->started)
+        result = start_check_mapped(net, error, bytes);
     if (result != 0)
         return result;
     result = rte_eth_dev_start(net->port);
@@ -178,6 +193,21 @@ static int start_finish(struct dpdk_net *net, char *error, size_t bytes)
     return 0;
 }
 
+/* A driver may take more buffers than its descriptors, and starts even if that leaves none. */
+static int start_check_pools(const struct dpdk_net *net, char *error, size_t bytes)
+{
+    for (unsigned i = 0; i < net->net.queues; i++) {
+        struct rte_mempool *pool = net->queue[i]->pool;
+        rte_mempool_cache_flush(NULL, pool); /* a worker cannot use what this thread keeps */
+        if (rte_mempool_avail_count(pool) < TORC_TX_BURST + TORC_RX_BURST)
+            return dpdk_fail(error, bytes, TORC_ENOMEM,
+                "%s: the card's driver has taken %u of the %u buffers of queue %u, so the port "
+                "could not send: set net.dpdk.descriptors lower",
+                net->device.name, rte_mempool_in_use_count(pool), pool->size, i);
+    }
+    return 0;
+}
+
 int dpdk_start(struct dpdk_net *net, char *error, size_t bytes)
 {
     const uint16_t most = RTE_MIN(net->info.max_rx_queues, net->info.max_tx_queues);
@@ -201,6 +231,8 @@ int dpdk_start(struct dpdk_net *net, char *error, size_t bytes)
     }
     if (result == 0)
         result = start_finish(net, error, bytes);
+    if (result == 0)
+        result = start_check_pools(net, error, bytes);
     for (unsigned i = 0; i < net->net.queues && result == 0; i++)
         dpdk_queue_adopt(net->queue[i]);
     net->started = result == 0;
