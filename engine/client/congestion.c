@@ -7,7 +7,8 @@
 #include "engine/client/core.h"
 #include "engine/client/ring/outdated.h"
 
-#define PAUSE_MAX_NS 20000000u /* a few time slices of a core that a node has to share */
+#define PAUSE_MAX_NS     20000000u /* a few time slices of a core that a node has to share */
+#define TAIL_ROUND_TRIPS 3u        /* that a read may take if its node has to ask the tail */
 
 void client_congested(struct client_core *core, struct client_destination *destination,
     enum congestion_sign sign, uint64_t lasts_ns)
@@ -25,6 +26,15 @@ static bool may_await_chain(const struct client_core *core, const struct client_
 {
     return !client_is_read(request) ||
            request->place + 1u < core->ring->chain_length[request->partition];
+}
+
+/* Such a read takes a round trip more than others, and may then wait for the write's commit. On a
+ * long path, its timeout comes before that. */
+static bool may_be_asking_tail(const struct client_core *core, const struct client_path *path,
+    const struct client_request *request)
+{
+    return client_is_read(request) && may_await_chain(core, request) &&
+           core->now_ns - request->sent_ns < TAIL_ROUND_TRIPS * path->srtt_ns;
 }
 
 /* When a node pauses, writes that have already passed it overtake others by a little, and then the
@@ -63,6 +73,8 @@ bool client_timeout_shows_congestion(
         return false;
     if (request->large != CLIENT_NO_LARGE) /* its fragments may be all that is in flight */
         return true;
+    if (may_be_asking_tail(core, path, request))
+        return false;
     const bool awaits_disks =
         !client_is_read(request) &&
         ring_class_of(core->ring, request->partition)->durability == RING_DURABILITY_DISK;

@@ -207,6 +207,44 @@ static void a_client_slows_down_for_loss_but_not_for_pauses(void **state)
     assert_in_range(mix_with_pauses(0, 20).congested, 20, 1000);
 }
 
+/* A read of a key that is being written asks the tail, and so takes a second round trip. On a long
+ * path that is more than the timeout of a read. */
+static struct client_counters read_beside_far_writer(unsigned loss)
+{
+    struct world *world = world_create(&(struct world_config){.seed = 1,
+        .nodes = 3,
+        .delay_ns = MS,
+        .heartbeat_ns = 20 * MS,
+        .lease_ns = 300 * MS,
+        .class = {.window = 256, .session_window = 64, .kv_blocks = 2000}});
+    assert_true(world_serving(world, 20000 * MS));
+    struct load_config config = {
+        .keys = 50, .value_bytes = 64, .every_ns = MS / 10, .reads = 100, .deadline_ns = 5000 * MS};
+    struct load *load = load_create(world, &config);
+    assert_int_equal(load_all(load, LOAD_PUT, NULL, NULL), config.keys);
+    config.keys = config.client = 1;
+    config.reads = 0;
+    struct load *writer = load_create(world, &config);
+    load_resume(writer);
+    world_faults(world, loss, 0, 0, 0);
+    load_resume(load);
+    world_run(world, 1000 * MS);
+    const struct client_counters counters = *load_client_counters(load, 0);
+    load_destroy(writer);
+    load_destroy(load);
+    world_destroy(world);
+    return counters;
+}
+
+static void a_read_that_asks_a_far_tail_is_no_loss(void **state)
+{
+    (void)state;
+    const struct client_counters lossless = read_beside_far_writer(0);
+    assert_in_range(lossless.timeouts, 20, 1000);
+    assert_int_equal(lossless.congested, 0);
+    assert_in_range(read_beside_far_writer(20).congested, 20, 1000);
+}
+
 static bool is_whole(struct world *world, void *context)
 {
     (void)context;
@@ -298,6 +336,7 @@ TEST_GROUP(congestion)
         cmocka_unit_test(clients_and_links_slow_down_for_marks_alone),
         cmocka_unit_test(a_client_slows_down_for_loss_but_not_for_slow_syncs),
         cmocka_unit_test(a_client_slows_down_for_loss_but_not_for_pauses),
+        cmocka_unit_test(a_read_that_asks_a_far_tail_is_no_loss),
         cmocka_unit_test(a_joiner_requests_what_its_port_can_queue),
         cmocka_unit_test(changes_of_chains_are_no_congestion),
         cmocka_unit_test(neighbours_share_a_workers_credit),
