@@ -110,6 +110,8 @@ struct plan_limits {
     uint32_t joins;        /* joiners in the cluster at a time, those there are included */
     uint32_t joins_member; /* of these at one member: as joiners, and as tails that feed one */
     uint8_t min_members;   /* of the class: no step leaves a chain with fewer full members */
+    /* The limit of one member, where that is above `joins_member`. NULL: all have that one. */
+    uint32_t (*joins_of)(void *context, uint16_t member);
     /* Whether the member must not join the chain. NULL: each may. */
     bool (*is_barred)(void *context, uint32_t partition, uint16_t member);
     /* Whether the chain takes no joiner for now. NULL: each takes one. Joiners of such a chain, or

@@ -159,10 +159,18 @@ static uint16_t next_planned(struct next *next, const struct next_chain *chain)
     return RING_NO_MEMBER;
 }
 
+/* True if a member that receives, or feeds, so many joins may take one more. */
+static bool next_is_below_limit(const struct next *next, uint16_t member, uint32_t joins)
+{
+    const struct plan_limits *limits = next->limits;
+    return joins < limits->joins_member ||
+           (limits->joins_of != NULL && joins < limits->joins_of(limits->context, member));
+}
+
 static bool next_may_feed(const struct next *next, const struct next_chain *chain)
 {
     return next->joining < next->limits->joins &&
-           next->load[chain->tail].feeding < next->limits->joins_member;
+           next_is_below_limit(next, chain->tail, next->load[chain->tail].feeding);
 }
 
 /* Lets the member join, unless it has to wait. If these steps have used up its room, the next call
@@ -171,7 +179,7 @@ static void next_join(struct next *next, const struct next_chain *chain, uint16_
 {
     struct next_load *load = &next->load[member];
     const uint64_t taken = load->taken + next_blocks(next, chain);
-    if (!next_may_feed(next, chain) || load->receiving >= next->limits->joins_member ||
+    if (!next_may_feed(next, chain) || !next_is_below_limit(next, member, load->receiving) ||
         taken > next->in->member[member].room)
         return;
     load->chains++;

@@ -296,6 +296,25 @@ static void with_auto_the_limit_follows_a_nodes_workers(void **unused)
     world_destroy(scene.world);
 }
 
+/* Each source may send 8. The plan must not spend more of the joiner's 16 on one of them. */
+static void a_source_at_its_limit_holds_back_no_other(void **unused)
+{
+    (void)unused;
+    const struct scene scene = begin_empty((struct world_config){
+        .workers = 4, .partitions = 32, .claim = TORC_CLAIM_SPREAD, .class.kv_blocks = 64});
+    assert_int_equal(limit(&scene, automatic), TORC_STATUS_OK);
+    for (unsigned id = 1; id <= 2; id++) {
+        world_kill(scene.world, id);
+        world_run(scene.world, 300 * MS);
+        world_workers(scene.world, id, 2);
+        world_start(scene.world, id);
+        world_run(scene.world, 3000 * MS); /* until the chains are in their planned order */
+    }
+    assert_int_equal(transfers_into(&scene, 4), 16);
+    load_destroy(scene.load);
+    world_destroy(scene.world);
+}
+
 static void auto_needs_level_4(void **unused)
 {
     (void)unused;
@@ -315,6 +334,7 @@ TEST_GROUP(transfers)
         cmocka_unit_test(a_joiner_with_a_slow_disk_catches_up),
         cmocka_unit_test(a_node_whose_disk_failed_names_itself_as_the_reason),
         cmocka_unit_test(with_auto_the_limit_follows_a_nodes_workers),
+        cmocka_unit_test(a_source_at_its_limit_holds_back_no_other),
         cmocka_unit_test(auto_needs_level_4),
     };
     return GROUP_RUN(tests);

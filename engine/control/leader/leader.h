@@ -567,6 +567,8 @@ struct transfer_limits {
     bool paused;
 };
 struct transfer_limits transfers_limits(const struct membership *m);
+/* Returns how many transfers the member in this slot may receive at a time, and send. */
+uint32_t transfers_limit_of(const struct membership *m, uint16_t slot);
 
 /* Tells the workers their bandwidth. Call before a ring is published. */
 void transfers_publish(struct membership *m);
@@ -577,6 +579,7 @@ struct transfer_counts {
     uint32_t
         sourceless;   /* of these, without a full member that is up: they count against no limit */
     uint32_t leaving; /* chains that a full member is leaving */
+    uint32_t most_workers; /* of any member; each queued transfer needs it for the limits */
     uint16_t receives[TORC_NODES_MAX]; /* by slot */
     uint16_t sends[TORC_NODES_MAX];
 };

@@ -292,6 +292,12 @@ static bool member_is_barred(void *context, uint32_t partition, uint16_t slot)
            isolated_bars_join(of->m, of->class->first + partition, slot);
 }
 
+static uint32_t joins_of_member(void *context, uint16_t slot)
+{
+    const struct planned_class *of = context;
+    return transfers_limit_of(of->m, slot);
+}
+
 static bool partition_is_held(void *context, uint32_t partition)
 {
     const struct planned_class *of = context;
@@ -337,8 +343,8 @@ static void add_planned(struct steps *steps, const struct ring_class *class)
      * join. */
     const bool keeps = capacity_quota_will_fall(m) || set.paused;
     const struct plan_limits limits = {.joins = joins > elsewhere ? joins - elsewhere : 0,
-        .joins_member =
-            set.per_node > m->config.joins_member ? set.per_node : m->config.joins_member,
+        .joins_member = m->config.joins_member,
+        .joins_of = joins_of_member,
         .min_members = keeps ? class->replicas : copies_minimum(m, class),
         .is_barred = member_is_barred,
         .is_held = partition_is_held,

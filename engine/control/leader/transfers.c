@@ -19,13 +19,17 @@ static uint32_t between(uint32_t value, uint32_t min, uint32_t max)
     return value < min ? min : value < max ? value : max;
 }
 
-/* Returns how many transfers a node with so many workers may receive at a time, and send. */
 static uint32_t node_limit(const struct membership *m, uint32_t workers)
 {
     const uint32_t set = m->state.transfers.per_node;
     if (set == STATE_TRANSFERS_AUTO)
         return between(AUTO_PER_WORKER * workers, m->config.joins_member, WIRE_TRANSFERS_MAX);
     return set != 0 ? set - 1 : m->config.joins_member;
+}
+
+uint32_t transfers_limit_of(const struct membership *m, uint16_t slot)
+{
+    return node_limit(m, m->state.member[slot].workers);
 }
 
 static uint32_t most_workers(const struct state *state)
@@ -37,11 +41,12 @@ static uint32_t most_workers(const struct state *state)
     return most;
 }
 
-struct transfer_limits transfers_limits(const struct membership *m)
+/* Returns the limits of a cluster whose largest node has so many workers. */
+static struct transfer_limits limits_with(const struct membership *m, uint32_t workers)
 {
     const struct state_transfers *set = &m->state.transfers;
     const bool is_auto = set->per_node == STATE_TRANSFERS_AUTO;
-    const uint32_t per_node = node_limit(m, is_auto ? most_workers(&m->state) : 0);
+    const uint32_t per_node = node_limit(m, workers);
     const uint32_t unset_count =
         is_auto ? between(AUTO_NODES * per_node, m->config.joins, WIRE_TRANSFERS_MAX)
                 : m->config.joins;
@@ -49,6 +54,11 @@ struct transfer_limits transfers_limits(const struct membership *m)
         .per_node = per_node,
         .bandwidth = set->bandwidth != 0 ? set->bandwidth - 1 : WIRE_TRANSFERS_DEFAULT,
         .paused = state_transfers_paused(&m->state)};
+}
+
+struct transfer_limits transfers_limits(const struct membership *m)
+{
+    return limits_with(m, most_workers(&m->state));
 }
 
 void transfers_publish(struct membership *m)
@@ -64,6 +74,7 @@ void transfers_publish(struct membership *m)
 void transfers_count(const struct state *state, struct transfer_counts *counts)
 {
     counts->running = counts->sourceless = counts->leaving = 0;
+    counts->most_workers = most_workers(state);
     memset(counts->receives, 0, sizeof counts->receives[0] * state->slots);
     memset(counts->sends, 0, sizeof counts->sends[0] * state->slots);
     for (uint32_t p = 0; p < state->places; p++) {
@@ -84,11 +95,10 @@ void transfers_count(const struct state *state, struct transfer_counts *counts)
 enum transfer_why transfers_limit_reached(const struct membership *m,
     const struct transfer_counts *counts, uint16_t source, uint16_t target)
 {
-    const struct transfer_limits limits = transfers_limits(m);
-    if (transfers_active(counts) >= limits.count)
+    if (transfers_active(counts) >= limits_with(m, counts->most_workers).count)
         return TRANSFER_COUNT;
-    if (counts->receives[target] >= node_limit(m, m->state.member[target].workers) ||
-        counts->sends[source] >= node_limit(m, m->state.member[source].workers))
+    if (counts->receives[target] >= transfers_limit_of(m, target) ||
+        counts->sends[source] >= transfers_limit_of(m, source))
         return TRANSFER_PER_NODE;
     return TRANSFER_MOVES;
 }

@@ -49,8 +49,8 @@ static json_t *ask_node(struct torc_client *client, uint32_t node, uint64_t time
     char *text = cli_ask(torc_client_transfers, client, node, timeout_ns, error);
     if (text == NULL)
         return NULL;
-    json_t *report = json_pack("{s[]s[]s[]s{}s{}s{sn}}", "running", "own", "nodes", "queue",
-        "division", "limits", "bandwidth");
+    json_t *report = json_pack("{s[]s[]s[]s{}s{}s{snsb}}", "running", "own", "nodes", "queue",
+        "division", "limits", "bandwidth", "auto", false);
     status_parse(report, text, take_line);
     return report;
 }
