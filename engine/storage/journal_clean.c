@@ -12,9 +12,8 @@
 #include "engine/base/assert.h"
 #include "engine/storage/journal.h"
 
-#define JOURNAL_ROUND_ROOM                                                                         \
-    3u /* free bytes per byte of data, to give every vnode a new snapshot                          \
-        */
+/* Free bytes per byte of data that it takes to give every vnode a new snapshot. */
+#define JOURNAL_ROUND_ROOM 3u
 
 /* ---- snapshots ---- */
 

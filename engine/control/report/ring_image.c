@@ -40,8 +40,8 @@ const struct control_image *ring_image_of(
         for (unsigned i = 0; i < CONTROL_IMAGES; i++)
             if (control->image[i].generation == generation)
                 return &control->image[i];
-        return &control->image[control->image_newest]; /* its generation makes the client begin
-                                                          again */
+        /* That ring is gone. Another generation makes the client begin again. */
+        return &control->image[control->image_newest];
     }
     image_renew(control);
     struct control_image *image = &control->image[control->image_newest];

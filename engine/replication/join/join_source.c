@@ -381,8 +381,9 @@ enum chain_result vnode_join_ask(
 static void packet_pad(struct wire_builder *builder)
 {
     const uint32_t standard = WIRE_PACKET_BYTES - WIRE_AUTH_BYTES;
-    const uint32_t rest =
-        (builder->limit < standard ? builder->limit & ~7u : standard) - builder->used;
+    const uint32_t padded = builder->limit < standard ? builder->limit & ~7u : standard;
+    TORC_ASSERT(builder->used <= padded); /* a piece leaves room for an acknowledgement */
+    const uint32_t rest = padded - builder->used;
     if (rest < sizeof(struct wire_frame))
         return;
     struct wire_frame *probe = wire_add(builder, WIRE_FRAME_PROBE, rest);
