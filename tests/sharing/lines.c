@@ -224,6 +224,17 @@ bool __tsan_atomic64_compare_exchange_strong(
         data, expected, value, true, __ATOMIC_SEQ_CST, __ATOMIC_SEQ_CST);
 }
 
+#define LINES_UPDATE(bits, name, builtin)                                                          \
+    uint##bits##_t __tsan_atomic##bits##_##name(                                                   \
+        volatile uint##bits##_t *data, uint##bits##_t value, int order);                           \
+    uint##bits##_t __tsan_atomic##bits##_##name(                                                   \
+        volatile uint##bits##_t *data, uint##bits##_t value, int order)                            \
+    {                                                                                              \
+        (void)order;                                                                               \
+        lines_note((const void *)(uintptr_t)data, (bits) / 8, true, LINES_HERE);                   \
+        return builtin(data, value, __ATOMIC_SEQ_CST);                                             \
+    }
+
 #define LINES_ATOMIC(bits)                                                                         \
     uint##bits##_t __tsan_atomic##bits##_load(const volatile uint##bits##_t *data, int order);     \
     uint##bits##_t __tsan_atomic##bits##_load(const volatile uint##bits##_t *data, int order)      \
@@ -241,33 +252,10 @@ bool __tsan_atomic64_compare_exchange_strong(
         lines_note((const void *)(uintptr_t)data, (bits) / 8, true, LINES_HERE);                   \
         __atomic_store_n(data, value, __ATOMIC_SEQ_CST);                                           \
     }                                                                                              \
-    uint##bits##_t __tsan_atomic##bits##_exchange(                                                 \
-        volatile uint##bits##_t *data, uint##bits##_t value, int order);                           \
-    uint##bits##_t __tsan_atomic##bits##_exchange(                                                 \
-        volatile uint##bits##_t *data, uint##bits##_t value, int order)                            \
-    {                                                                                              \
-        (void)order;                                                                               \
-        lines_note((const void *)(uintptr_t)data, (bits) / 8, true, LINES_HERE);                   \
-        return __atomic_exchange_n(data, value, __ATOMIC_SEQ_CST);                                 \
-    }                                                                                              \
-    uint##bits##_t __tsan_atomic##bits##_fetch_add(                                                \
-        volatile uint##bits##_t *data, uint##bits##_t value, int order);                           \
-    uint##bits##_t __tsan_atomic##bits##_fetch_add(                                                \
-        volatile uint##bits##_t *data, uint##bits##_t value, int order)                            \
-    {                                                                                              \
-        (void)order;                                                                               \
-        lines_note((const void *)(uintptr_t)data, (bits) / 8, true, LINES_HERE);                   \
-        return __atomic_fetch_add(data, value, __ATOMIC_SEQ_CST);                                  \
-    }                                                                                              \
-    uint##bits##_t __tsan_atomic##bits##_fetch_sub(                                                \
-        volatile uint##bits##_t *data, uint##bits##_t value, int order);                           \
-    uint##bits##_t __tsan_atomic##bits##_fetch_sub(                                                \
-        volatile uint##bits##_t *data, uint##bits##_t value, int order)                            \
-    {                                                                                              \
-        (void)order;                                                                               \
-        lines_note((const void *)(uintptr_t)data, (bits) / 8, true, LINES_HERE);                   \
-        return __atomic_fetch_sub(data, value, __ATOMIC_SEQ_CST);                                  \
-    }
+    LINES_UPDATE(bits, exchange, __atomic_exchange_n)                                              \
+    LINES_UPDATE(bits, fetch_add, __atomic_fetch_add)                                              \
+    LINES_UPDATE(bits, fetch_sub, __atomic_fetch_sub)                                              \
+    LINES_UPDATE(bits, fetch_or, __atomic_fetch_or)
 LINES_ATOMIC(8)
 LINES_ATOMIC(32)
 LINES_ATOMIC(64)
