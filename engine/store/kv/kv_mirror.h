@@ -27,7 +27,7 @@ void kv_mirror_begin(struct kv_store *kv, struct kv_mirror *mirror);
 /* Call it after an item was written, or before it is removed. */
 void kv_mirror_report(
     struct kv_store *kv, uint32_t vnode, const struct kv_item *item, enum torc_update_cause cause);
-/* Call it instead if the item goes only because this copy of its partition is outdated. */
+/* Call it instead if the item goes with a former copy of its partition. It searches all vnodes. */
 void kv_mirror_drop(struct kv_store *kv, uint32_t vnode, const struct kv_item *item);
 /* Returns how many such items may go in the time that `budget` items take without a mirror. */
 uint32_t kv_mirror_budget(const struct kv_store *kv, uint32_t budget);

@@ -111,7 +111,7 @@ static void kv_restore_empty(struct kv_store *kv, uint32_t vnode, uint32_t home,
         if (!kv_restore_is_anew(&kv->restoring[vnode], hash))
             continue;
         if (TORC_UNLIKELY(kv->mirror != NULL))
-            kv_mirror_drop(kv, vnode, item);
+            kv_mirror_report(kv, vnode, item, TORC_UPDATE_DROPPED);
         kv_item_remove(kv, vnode, item, hash, version);
         walk = first;
     }
@@ -176,7 +176,7 @@ static bool kv_restore_replaces(
     if (since == 0 || kv_item_version(older) > version)
         return false;
     if (TORC_UNLIKELY(kv->mirror != NULL))
-        kv_mirror_drop(kv, vnode, older);
+        kv_mirror_report(kv, vnode, older, TORC_UPDATE_DROPPED);
     /* The key comes back at once, so the last removal from its home bucket stays the same. */
     kv_item_remove(kv, vnode, older, command->hash, *kv_removed_at(kv, vnode, home));
     return true;

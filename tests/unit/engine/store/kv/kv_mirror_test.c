@@ -90,11 +90,26 @@ static void a_former_copy_takes_no_key_of_its_successor(void **unused)
     fixture_kv_free(&store);
 }
 
+static void a_delta_brings_back_no_key_of_a_former_copy(void **unused)
+{
+    (void)unused;
+    struct kv_fixture joiner = mirrored(), source = fixture_kv(1, QUOTA);
+    write_each(&joiner, 1, KV_PUT, 1);
+    write_each(&source, 0, KV_PUT, 1);
+    copy(&source, &joiner, 0);
+    write_each(&source, 0, KV_DELETE, 7);
+    copy(&source, &joiner, KEYS);
+    assert_memory_equal(table, expected, sizeof table);
+    fixture_kv_free(&source);
+    fixture_kv_free(&joiner);
+}
+
 TEST_GROUP(kv_mirror)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_copy_and_a_delta_are_reported),
         cmocka_unit_test(a_former_copy_takes_no_key_of_its_successor),
+        cmocka_unit_test(a_delta_brings_back_no_key_of_a_former_copy),
     };
     return GROUP_RUN(tests);
 }
