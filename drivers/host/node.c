@@ -105,7 +105,7 @@ void torc_node_destroy(struct torc_node *node)
 {
     if (node == NULL)
         return;
-    if (node->program.is_reporting) {
+    if (torc_node_in_update()) {
         host_trace(
             &node->trace, "torc_node_destroy: called from a callback, so the node is not freed");
         return;
@@ -402,7 +402,10 @@ int torc_node_start(struct torc_node *node, char *error)
 {
     char unread[TORC_NODE_ERROR_BYTES];
     error = error != NULL ? error : unread;
-    if (state_get(node) != TORC_NODE_CREATED || node->program.is_reporting)
+    if (torc_node_in_update())
+        return FAIL_WITH(-TORC_EINVAL, error, TORC_NODE_ERROR_BYTES,
+            "a node cannot be started inside options.updated; start it from your loop");
+    if (state_get(node) != TORC_NODE_CREATED)
         return FAIL_WITH(-TORC_EINVAL, error, TORC_NODE_ERROR_BYTES,
             "a node can be started only once; create another one");
     base_assert_handler_set(assertion_failed);

@@ -350,6 +350,13 @@ int torc_node_detach(struct torc_node *node, unsigned worker);
 unsigned torc_node_attached(void);
 
 /*
+ * Returns true while the calling thread is inside the callback `updated` of any node. Not even a
+ * driver's `wait` can poll the calling worker then, so all synchronous client calls return
+ * -TORC_EINVAL. Nor can a node be started or destroyed. Since release 0.4.0.
+ */
+bool torc_node_in_update(void);
+
+/*
  * Runs one step of an attached worker: receives up to TORC_RX_BURST packets, runs timers, and
  * sends. It never sleeps. Apart from its driver's, it makes system calls only to wake the control
  * thread and to submit disk writes.

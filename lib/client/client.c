@@ -611,11 +611,15 @@ void client_turn(struct torc_client *client)
     (void)client_renew(client);
 }
 
-#pragma weak torc_node_attached /* NULL in a program without libtorc-node */
+/* Both are NULL in a program without libtorc-node. */
+#pragma weak torc_node_attached
+#pragma weak torc_node_in_update
 
 bool client_may_wait(const struct torc_client *client)
 {
     if (client == NULL || client->inside)
+        return false;
+    if (torc_node_in_update != NULL && torc_node_in_update())
         return false;
     if (client->program != NULL)
         return client->program->given->ops->wait != NULL && !client->program->is_waiting;

@@ -39,7 +39,7 @@ static struct torc_client *waiting; /* its driver's wait runs the loop */
 static struct torc_client *polled;  /* never waits, and copies */
 static const char *always_there;    /* a key that each turn must find */
 static unsigned skipped;            /* a bit for each worker that turns leave out */
-static atomic_uint unpolled_lines, failed_writes;
+static atomic_uint unpolled_lines, failed_writes, refused_waits;
 
 /* Looks a key up in the worker that has it. */
 static struct torc_lookup find(unsigned index, uint16_t bucket, const char *key)
@@ -97,6 +97,17 @@ static void note_line(void *unused, const char *line)
     fprintf(stderr, "%s\n", line);
 }
 
+/* The driver's wait could not poll the worker that is calling, so a put would never end. */
+static void wait_in_update(void *unused, const struct torc_update *update)
+{
+    (void)unused;
+    if (update->key_bytes != 4 || memcmp(update->key, "wait", 4) != 0)
+        return;
+    assert_int_equal(torc_client_poll(waiting, 1), -TORC_EINVAL);
+    assert_int_equal(torc_put(waiting, "wait", 4, "", 0, UINT64_MAX, NULL), -TORC_EINVAL);
+    refused_waits++;
+}
+
 static int create(
     unsigned index, const char *more, struct torc_net *net, struct torc_node **out, char *error)
 {
@@ -113,6 +124,7 @@ static int create(
         .keys = keys,
         .trace = note_line,
         .net = net,
+        .updated = index == 1 ? wait_in_update : NULL,
         .receive_packets = MEMORY_NET_PACKETS};
     return torc_node_create(&options, out, error);
 }
@@ -349,6 +361,13 @@ static void a_wait_may_poll_its_own_client(void **unused)
     waiting_net.ops.wait = wait_in_loop;
 }
 
+static void no_client_waits_in_an_update(void **unused)
+{
+    (void)unused;
+    assert_int_equal(torc_client_put(polled, "wait", 4, "", 0, TIMEOUT_NS, NULL, NULL), 0);
+    AWAIT(refused_waits == 1 && torc_client_pending(polled) == 0);
+}
+
 static void calls_go_on_after_a_pool_was_empty(void **unused)
 {
     (void)unused;
@@ -547,6 +566,7 @@ int main(void)
         cmocka_unit_test(a_wish_for_a_newer_ring_makes_a_turn_due),
         cmocka_unit_test(writes_to_the_disk_outlast_their_thread),
         cmocka_unit_test(a_wait_may_poll_its_own_client),
+        cmocka_unit_test(no_client_waits_in_an_update),
         cmocka_unit_test(calls_go_on_after_a_pool_was_empty),
         cmocka_unit_test(calls_that_would_wait_are_refused),
         cmocka_unit_test(a_worker_belongs_to_one_thread),

@@ -22,6 +22,7 @@
 enum { OWNER_NONE, OWNER_STOP };
 
 static _Thread_local unsigned attached;
+static _Thread_local unsigned updates_running; /* a callback may poll another worker */
 
 /* ---- the driver ---- */
 
@@ -116,6 +117,19 @@ static int open_epolls(struct torc_node *node, char *error)
     return 0;
 }
 
+static void call_updated(void *context, const struct torc_update *update)
+{
+    const struct host_program *program = context;
+    updates_running++;
+    program->updated(program->updated_context, update);
+    updates_running--;
+}
+
+bool torc_node_in_update(void)
+{
+    return updates_running != 0;
+}
+
 static int begin_updates(struct torc_node *node, char *error)
 {
     struct host_program *program = &node->program;
@@ -125,15 +139,11 @@ static int begin_updates(struct torc_node *node, char *error)
         return FAIL_WITH(
             -TORC_ENOMEM, error, TORC_NODE_ERROR_BYTES, "not enough memory for options.updated");
     host_progress(node, "reporting the stored keys to the program");
-    program->is_reporting = true;
-    attached++; /* so that the callback cannot wait for this node */
     for (unsigned i = 0; i < node->workers && has_store; i++) {
-        program->mirror[i].updated = program->updated;
-        program->mirror[i].context = program->updated_context;
+        program->mirror[i].updated = call_updated;
+        program->mirror[i].context = program;
         has_store = node_mirror_begin(node->engine, i, &program->mirror[i]);
     }
-    attached--;
-    program->is_reporting = false;
     if (!has_store)
         return FAIL_WITH(-TORC_ECONFIG, error, TORC_NODE_ERROR_BYTES,
             "cluster.service: %s manages its own memory, so torc cannot report its keys; leave "

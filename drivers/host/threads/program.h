@@ -18,7 +18,6 @@ struct host_program {
     torc_update_callback updated; /* or NULL */
     void *updated_context;
     struct node_mirror *mirror; /* [workers], from calloc, while a node with `updated` runs */
-    bool is_reporting;          /* torc_node_start is calling `updated` */
     /* A driver's wait watches one descriptor beside its port. For torc_node_wait that is an epoll
      * instance, with the worker's eventfd and the program's descriptor. */
     int epoll_fd[TORC_WORKERS_MAX];
