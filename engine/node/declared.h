@@ -19,11 +19,14 @@ struct node_declared {
     struct torc_bucket_info wanted;
     struct wire_answer answer;
     uint64_t ask_ns;     /* after a refusal: when to ask again */
-    uint64_t missing_ns; /* since when another leader has not created it; 0: that is not so */
+    uint64_t missing_ns; /* since when it is neither created nor refused; 0: that is not so */
+    bool was_asked;      /* this node has led since then */
+    bool is_problem_new; /* the last call of node_declare has found it */
     char problem[WIRE_ANSWER_TEXT + 32]; /* a sentence for the operator, or "" */
 };
 
-/* Call it periodically. Returns true if the bucket has a new `problem`. */
-bool node_declare(struct node *node, struct node_declared *declared, uint64_t now_ns);
+/* Call it periodically with all buckets of the configuration, and then log the new problems. */
+void node_declare(
+    struct node *node, struct node_declared *declared, uint32_t count, uint64_t now_ns);
 
 #endif

@@ -61,8 +61,9 @@ static void updated(void *context, const struct torc_update *update)
     assert_int_equal(torc_node_start(node, NULL), -TORC_EINVAL);
     assert_true(torc_node_stop(node, 1000) < 0);
     assert_int_equal(torc_put(client, "z", 1, "", 0, TIMEOUT_NS, NULL), -TORC_EINVAL);
-    if (update->cause == TORC_UPDATE_COPIED)
-        torc_node_destroy(node);
+    const unsigned attached = torc_node_attached();
+    torc_node_destroy(node);
+    assert_int_equal(torc_node_attached(), attached);
 }
 
 static void note_line(void *unused, const char *line)
@@ -222,6 +223,28 @@ static void a_declared_bucket_is_created_whenever_it_is_missing(void **unused)
     assert_int_equal(differences, 0);
 }
 
+/* A single voter without a disk applies each command at once, so the requests of both overlap. */
+static void two_declared_caches_do_not_compete_for_partitions(void **unused)
+{
+    (void)unused;
+    const struct torc_node_options options = {.keys = "keys",
+        .config_text = "node: 1\nmemory: {kv: 16MiB, partitions: 3}\n"
+                       "cluster: {name: lone, partitions: 4, lease: 2s, heartbeat: 20ms,\n"
+                       "  members: [{id: 1, name: a, address: 127.0.0.1, port: 7500}]}\nbuckets:\n"
+                       "  - {name: a, evict: oldest, partitions: 1, memory: 64KiB}\n"
+                       "  - {name: b, evict: oldest, partitions: 2, memory: 1MiB}\n"};
+    struct torc_node *lone;
+    struct torc_client *other;
+    uint16_t bucket;
+    assert_int_equal(torc_node_create(&options, &lone, NULL), 0);
+    assert_int_equal(torc_node_start(lone, NULL), 0);
+    assert_int_equal(torc_node_client(lone, NULL, &other, NULL), 0);
+    AWAIT(torc_client_poll(other, 0) >= 0 && torc_client_bucket(other, "a", 0, &bucket) == 0 &&
+          torc_client_bucket(other, "b", 0, &bucket) == 0);
+    torc_client_close(other);
+    torc_node_destroy(lone);
+}
+
 static void *run_second_worker(void *stop)
 {
     assert_int_equal(torc_node_attach(node, 1), 0);
@@ -304,6 +327,7 @@ int main(void)
         cmocka_unit_test(writes_without_a_callback_are_copied_and_reported),
         cmocka_unit_test(removals_have_the_last_value),
         cmocka_unit_test(a_declared_bucket_is_created_whenever_it_is_missing),
+        cmocka_unit_test(two_declared_caches_do_not_compete_for_partitions),
         cmocka_unit_test(workers_sleep_in_their_own_threads_while_keys_are_evicted),
         cmocka_unit_test(a_start_reports_what_the_disk_has),
         cmocka_unit_test(wrong_options_and_buckets_are_refused),

@@ -37,9 +37,10 @@ static void watch_state(struct torc_node *node)
 
 static void declare_buckets(struct torc_node *node, uint64_t now_ns)
 {
+    node_declare(node->engine, node->config.bucket, node->config.buckets, now_ns);
     for (uint32_t i = 0; i < node->config.buckets; i++) {
-        struct node_declared *bucket = &node->config.bucket[i];
-        if (node_declare(node->engine, bucket, now_ns))
+        const struct node_declared *bucket = &node->config.bucket[i];
+        if (bucket->is_problem_new)
             host_trace(&node->trace, "buckets: %s %s", bucket->wanted.name, bucket->problem);
     }
 }

@@ -19,8 +19,6 @@
 #include "tests/unit/drivers/config/host_config_fixture.h"
 
 #define MEMBER3(rest) "    - {id: 3, name: n3, address: 127.0.0.2, port: 7400" rest "}"
-#define ROOT_KEYS                                                                                  \
-    "the keys node, idle, data_dir, services, http, http_login, cluster, memory, disk, net, tls"
 #define CLUSTER_KEYS                                                                               \
     "the keys name, partitions, replicas, service, hash, claim, window, sessions, "                \
     "session_window, "                                                                             \
