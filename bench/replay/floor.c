@@ -14,6 +14,7 @@
 #include "engine/base/prng.h"
 #include "engine/wire/crc.h"
 
+#define PACKETS_AHEAD 2 /* as in engine/seal/receive.c */
 #define SLOTS_PER_KEY 3u
 #define SESSION_BITS  16
 #define LOG_ENTRIES   256u
@@ -28,6 +29,7 @@ struct item {
 
 static struct {
     struct torc_crypt crypt; /* with a key for each host */
+    crypt_prefetch *prefetch_key;
     uint32_t *index;
     struct item *item;
     uint8_t (*session)[LINE_BYTES];
@@ -43,6 +45,7 @@ void floor_create(void)
     lockstep_must(crypt_create(&bare.crypt, hosts), "out of memory");
     for (uint32_t i = 0; i < hosts; i++)
         bare.crypt.set_key(bare.crypt.context, i, (const uint8_t *)"0123456789abcdef");
+    bare.prefetch_key = options.is_unsigned ? NULL : crypt_prefetch_of(&bare.crypt);
     bare.index = bench_memory(slots * sizeof *bare.index);
     bare.item = bench_memory(options.keys * sizeof *bare.item);
     bare.session = bench_memory(sizeof *bare.session << SESSION_BITS);
@@ -51,13 +54,22 @@ void floor_create(void)
         bare.index[i] = (uint32_t)prng_below(&prng, options.keys);
 }
 
+static void prefetch_packet(const struct torc_rx *rx)
+{
+    prefetch_rest_of_packet(rx->data, rx->bytes);
+    if (bare.prefetch_key != NULL)
+        bare.prefetch_key(bare.crypt.context, rx->from.ip - FIRST_IP);
+}
+
 /* The keys are not those of the senders, but a wrong tag takes as long as a right one. */
 void floor_verify(const struct torc_burst *burst)
 {
     const struct torc_rx *end = burst->rx + burst->rx_count;
-    for (const struct torc_rx *rx = burst->rx; rx < end; rx++)
-        prefetch_rest_of_packet(rx->data, rx->bytes);
-    for (const struct torc_rx *rx = burst->rx; rx < end && !options.is_unsigned; rx++) {
+    for (const struct torc_rx *rx = burst->rx, *loaded = rx; rx < end; rx++) {
+        while (loaded < end && loaded - rx <= PACKETS_AHEAD)
+            prefetch_packet(loaded++);
+        if (options.is_unsigned)
+            continue;
         const uint32_t length = rx->bytes - WIRE_AUTH_BYTES;
         (void)bare.crypt.open(bare.crypt.context, rx->from.ip - FIRST_IP, rx->data + length,
             rx->data, length, NULL, 0, rx->data + rx->bytes - TORC_CRYPT_TAG_BYTES);

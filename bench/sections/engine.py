@@ -22,7 +22,7 @@ def kinds(bench: Bench) -> Result:
 
 
 def engine(bench: Bench) -> Result:
-    """time of a put beside its floor; signing, large values, two cores"""
+    """time of a put beside its floor; large values, two cores"""
     def run(command: str, size: str) -> Any:
         return bench.json(f"build/bench/{command} --json {bench.size(size, '--keys 4000 --seconds 0.1 --rounds 2')}")
 
@@ -31,8 +31,7 @@ def engine(bench: Bench) -> Result:
 
     puts = {name: chain(options) for name, options in {
         "overwrite": "", "8 per packet": "--batch 8", "1 KiB": "--value 1024", "new key": "--kind new",
-        "with an expiry": "--kind expiring", "signed": "--protect sign",
-        "65,536 partitions": bench.size("--partitions 65536", "")}.items()}
+        "with an expiry": "--kind expiring"}.items()}
     rows = [[name, *(put[field] for put in puts.values())]
             for name, field in [("ns", "ns_per_put"), ("relative to the floor", "correct_ratio")]]
     large = [series(*(bench.json(f"build/bench/bench-cluster large --json --value {value} --mtu {mtu} " +

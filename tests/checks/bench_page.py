@@ -10,6 +10,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(ROOT / "bench"))
+from sections.replay import link_cells  # noqa: E402
 from sections.rig import Bench, Failed, Result, ahead, ahead_in_runs, output, ratios, spread  # noqa: E402
 
 page = runpy.run_path(str(ROOT / "bench/page"))
@@ -61,6 +62,12 @@ class Page(unittest.TestCase):
         self.assertEqual(spread(ratios([1, 4, 9], [2, 2, 10])), "0.90 (0.50 to 2.00)")
         self.assertEqual(ahead_in_runs("P", {"CPU": {"a": [0.5, 2, 0.9], "b": [0.5, 2, 1.1], "c": [0.9] * 3}}),
                          "**P is ahead** in CPU (b). In single runs it was ahead in CPU (a).")
+
+    def test_the_busier_direction_fills_a_link(self):
+        """A million calls per second of 500 bytes are 4 Gbit/s."""
+        runs = [{"get": {"packets": 2, "bytes_in": 100, "bytes_out": 500, "ns": {"total": ns}}}
+                for ns in (900, 5000, 1000)]
+        self.assertEqual(link_cells(runs, "get"), [2, 500, "7", "25"])
 
 
 if __name__ == "__main__":
