@@ -67,13 +67,14 @@ static void step(void *context, struct torc_burst *burst)
 {
     (void)context;
     for (const struct torc_rx *rx = burst->rx; rx < burst->rx + burst->rx_count; rx++) {
-        if (in.end - in.first == PACKETS || rx->bytes > WIRE_PACKET_BYTES)
+        const uint32_t bytes = rx->bytes & ~WIRE_SIGNED;
+        if (in.end - in.first == PACKETS || bytes > WIRE_PACKET_BYTES)
             continue;
         struct packet *packet = &in.packet[in.end++ % PACKETS];
         packet->other = rx->from;
         packet->bytes = rx->bytes;
         packet->ecn = rx->ecn;
-        memcpy(packet->data, rx->data, rx->bytes);
+        memcpy(packet->data, rx->data, bytes);
     }
     for (burst->tx_used = 0; out.first != out.end && burst->tx_used < burst->tx_count;) {
         const struct packet *packet = &out.packet[out.first++ % PACKETS];
