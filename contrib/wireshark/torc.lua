@@ -21,7 +21,7 @@ local frame_types = {
     [23] = "READ_INDEX_REPLY", [24] = "READ_DOWN", [25] = "HEARTBEAT", [26] = "GRANT", [27] = "REPORT", [28] = "RAFT",
     [29] = "PRESENT", [30] = "ADMIN", [31] = "ANSWER", [32] = "DURABLE", [33] = "DISK_FULL", [34] = "PROBE",
     [35] = "KNOCK", [36] = "WELCOME", [37] = "COOKIE", [38] = "WHO", [39] = "DIGEST", [40] = "AWAITED",
-    [41] = "RECOVERY", [42] = "RESOLVE", [43] = "RESERVE", [44] = "REACH",
+    [41] = "RECOVERY", [42] = "RESOLVE", [43] = "RESERVE", [44] = "REACH", [45] = "SCAN_PIECE",
 }
 local operations = {
     [1] = "SESSION_OPEN", [2] = "SESSION_CLOSE", [3] = "NOOP", [4] = "TIME", [5] = "DIGEST", [6] = "DIVIDE",
@@ -123,6 +123,8 @@ local structs = {
     request = { bytes = 48, {0, 4, "crc"}, {4, 4, "length"}, {8, 16, "session"}, {24, 8, "number"},
         {32, 2, "awaited_behind"}, {34, 2, "bucket"}, {36, 1, "operation"}, {37, 1, "flags"},
         {38, 2, "key_bytes"}, {40, 8, "argument"} },
+    scan_piece = { bytes = 64, {16, 2, "bytes"}, {18, 2, "index"}, {22, 2, "account"},
+        {24, 8, "token"}, {32, 8, "number"}, {40, 8, "snapshot"}, {48, 16, "from"} },
     entry = { bytes = 48, {0, 4, "crc"}, {4, 1, "kind"}, {5, 1, "flags"}, {6, 2, "client_port"},
         {8, 2, "class"}, {10, 2, "partition"}, {12, 4, "client_ip"}, {16, 8, "epoch"},
         {24, 8, "sequence"}, {32, 8, "hash"}, {40, 6, "time"}, {46, 2, "position"},
@@ -253,6 +255,7 @@ local follows = {
         end
     end,
     REPLY = function(bytes, at, tree) rest(extra.value, bytes, at, tree) end,
+    SCAN_PIECE = function(bytes, at, tree) rest(extra.value, bytes, at, tree) end,
     JOIN_ASK = function(bytes, from, tree)
         for at = from, bytes:len() - 16, 16 do
             tree:add_le(extra.mark_epoch, bytes(at, 8))

@@ -338,6 +338,7 @@ static void configure_engine(struct torc_node *node)
     struct node_config *config = &node->engine_config;
     host_config_node(&node->config, config);
     config->incarnation = host_random();
+    config->secret = (struct siphash_key){{host_random(), host_random()}};
     /* Mailboxes for jumbo frames take six times the memory, so net.mtu has to ask for them. */
     const bool has_mailboxes = node->steered && node->workers > 1;
     const uint32_t longest =

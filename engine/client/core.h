@@ -228,6 +228,21 @@ static inline bool client_is_read(const struct client_request *request)
     return request->read;
 }
 
+/* Returns the read that an answer with this number names, or NULL. */
+static inline struct client_request *client_answered_read(
+    const struct client_core *core, uint32_t partition, uint64_t number_on_wire)
+{
+    const uint64_t number = number_on_wire ^ core->read_mask;
+    const uint32_t index = (uint32_t)number;
+    if (index >= core->config.requests)
+        return NULL;
+    struct client_request *request = &core->requests[index];
+    if (request->state == CLIENT_FREE || !client_is_read(request) || request->number != number ||
+        request->partition != partition)
+        return NULL;
+    return request;
+}
+
 static inline bool client_is_scan(const struct client_request *request)
 {
     return request->class == CLIENT_CLASS_SCAN;
@@ -375,6 +390,15 @@ bool client_scan_route(const struct client_core *core, struct client_request *re
 /* Call it if that failed. True: the range is older or newer than the ring, and the scan was refused
  * or waits for another ring. */
 bool client_scan_is_stale(struct client_core *core, struct client_request *request);
+
+/* ---- trains.c ---- */
+
+struct wire_scan_piece;
+/* `ecn` is that of the piece's packet. */
+void client_train_piece(
+    struct client_core *core, uint32_t partition, const struct wire_scan_piece *piece, uint8_t ecn);
+/* Call it for any request that has timed out. True: it has ended with the pieces that it has. */
+bool client_train_timed_out(struct client_core *core, struct client_request *request);
 
 /* ---- divided.c ---- */
 

@@ -71,6 +71,8 @@ static __attribute__((noinline, flatten)) void replies(
             core->counters.drop_bad_reply += !client_ping_reply(core, frame);
         else if (frame->type == WIRE_FRAME_REPLY)
             client_reply(core, partition, (const struct wire_reply *)frame);
+        else if (frame->type == WIRE_FRAME_SCAN_PIECE)
+            client_train_piece(core, partition, (const struct wire_scan_piece *)frame, rx->ecn);
         else
             client_fragment_ack(core, partition, (const struct wire_fragment_ack *)frame);
         if (TORC_UNLIKELY(frame->epoch > core->ring->epoch))

@@ -288,20 +288,6 @@ static struct client_request *answered_write(
     return request;
 }
 
-static struct client_request *answered_read(
-    const struct client_core *core, uint32_t partition, const struct wire_reply *reply)
-{
-    const uint64_t number = reply->number ^ core->read_mask;
-    const uint32_t index = (uint32_t)number;
-    if (index >= core->config.requests)
-        return NULL;
-    struct client_request *request = &core->requests[index];
-    if (request->state == CLIENT_FREE || !client_is_read(request) || request->number != number ||
-        request->partition != partition)
-        return NULL;
-    return request;
-}
-
 /* True if another member answered than the caller chose: a head without a lease lets the tail
  * answer. Then the read is repeated until the head has a lease. */
 static __attribute__((noinline)) bool is_of_another(
@@ -320,8 +306,8 @@ static inline __attribute__((always_inline)) void answer(
     struct client_core *core, uint32_t partition, const struct wire_reply *reply, enum answer_to to)
 {
     const bool read = to == ANSWER_TO_READ;
-    struct client_request *request =
-        read ? answered_read(core, partition, reply) : answered_write(core, partition, reply);
+    struct client_request *request = read ? client_answered_read(core, partition, reply->number)
+                                          : answered_write(core, partition, reply);
     if (TORC_UNLIKELY(request == NULL || !request->sent)) {
         core->counters.drop_unasked++;
         return;

@@ -240,7 +240,8 @@ static void fire(struct client_core *core, struct client_request *request)
     }
     const bool sent = request->state == CLIENT_SENT;
     TORC_ASSERT(sent || request->state == CLIENT_DELAYED);
-    if (sent && client_large_awaits_window(core, request))
+    if (sent &&
+        (client_large_awaits_window(core, request) || client_train_timed_out(core, request)))
         return;
     if (sent)
         timed_out(core, request);

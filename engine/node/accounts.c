@@ -88,7 +88,7 @@ static __attribute__((noinline)) const struct wire_frame *scan_within(
     const struct wire_request *request = (const struct wire_request *)(frame + 1);
     const uint8_t *key = wire_request_key(request), *text = wire_request_value(request);
     const uint32_t bytes = wire_request_value_bytes(request);
-    const bool of_all_buckets = request->key_bytes == sizeof(struct torc_scan_frozen) &&
+    const bool of_all_buckets = wire_scan_is_frozen(request->key_bytes) &&
                                 key[offsetof(struct torc_scan_frozen, all_buckets)] != 0;
     /* frozen_scan.c takes the other buckets out of a scan of items. */
     if (!account_has_bucket(account, request->bucket) ||
@@ -97,8 +97,7 @@ static __attribute__((noinline)) const struct wire_frame *scan_within(
     if (account_has_key(account, text, bytes))
         return frame;
     const struct account_prefix *prefix = account_prefix_under(account, text, bytes);
-    if (prefix == NULL || request->flags != 0 ||
-        request->key_bytes > sizeof(struct torc_scan_frozen))
+    if (prefix == NULL || request->flags != 0 || request->key_bytes > sizeof(struct wire_scan_ask))
         return NULL;
     *scan = (struct accounts_scan){.frame = *frame, .request = *request};
     memcpy(scan->payload, key, request->key_bytes);

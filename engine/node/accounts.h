@@ -11,12 +11,13 @@
 
 #include "engine/node/worker.h"
 #include "engine/store/tx/lists.h"
+#include "engine/wire/scan_trains.h"
 
 /* A scan whose prefix was made longer. */
 struct accounts_scan {
     struct wire_frame frame;
     struct wire_request request;
-    uint8_t payload[sizeof(struct torc_scan_frozen) + ACCOUNT_PREFIX_BYTES];
+    uint8_t payload[sizeof(struct wire_scan_ask) + ACCOUNT_PREFIX_BYTES];
 } __attribute__((packed));
 
 /*

@@ -17,6 +17,7 @@
 #include <torc/node.h>
 #include <torc/service.h>
 
+#include "engine/base/siphash.h"
 #include "engine/control/membership.h"
 #include "engine/ring/ring.h"
 #include "engine/shared/shared.h"
@@ -41,9 +42,10 @@ struct node_disk_config {
 struct node_config {
     const struct ring
         *plan; /* ring_build of `ring` below, in the host's memory, until the last step */
-    struct ring_spec ring; /* the cluster as configured; members without incarnations */
-    uint32_t self;         /* id of the member that this node is */
-    uint64_t incarnation;  /* random, not 0, new at each start; drawn by the host */
+    struct ring_spec ring;     /* the cluster as configured; members without incarnations */
+    uint32_t self;             /* id of the member that this node is */
+    uint64_t incarnation;      /* random, not 0, new at each start; drawn by the host */
+    struct siphash_key secret; /* likewise, but never sent; for the tokens of snapshot scans */
     uint64_t config_hash;  /* of the settings that must be equal on the nodes that form a cluster */
     uint32_t fixed_hash;   /* of those that never change afterwards; 0: config_hash alone counts */
     uint32_t packet_bytes; /* largest UDP payload to send: a multiple of 8, WIRE_PACKET_BYTES_MIN to

@@ -109,7 +109,8 @@ static struct store_sizes worker_take_store(
         .shares = shares,
         .vnodes = vnodes,
         .blocks = worker_blocks(config, vnodes),
-        .log_bytes = config->log_bytes};
+        .log_bytes = config->log_bytes,
+        .secret = config->secret};
     return store_create(set, arena, &store);
 }
 

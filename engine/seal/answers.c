@@ -6,12 +6,16 @@
 #include <string.h>
 
 #include "engine/seal/inside.h"
+#include "engine/wire/scan_trains.h"
 
 static uint16_t frame_account(const struct wire_frame *frame)
 {
     static_assert(
         offsetof(struct wire_reply, session) == offsetof(struct wire_fragment_ack, session),
-        "both frames of a REPLY packet begin with the session");
+        "a REPLY and a FRAGMENT_ACK begin with the session");
+    static_assert(offsetof(struct wire_scan_piece, account) ==
+                      offsetof(struct wire_reply, session.epoch) + WIRE_ACCOUNT_SHIFT / 8,
+        "a SCAN_PIECE has its account at the same place");
     return wire_session_account(&((const struct wire_reply *)frame)->session);
 }
 

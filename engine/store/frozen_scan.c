@@ -10,31 +10,34 @@
  *     | snapshot 7, from next -------> |  frees the old values before `next`
  *     | <-- snapshot 7, keys, end ---- |  thaws soon
  *
- * Each piece takes a round trip. So a distant client, or a backup, asks for long pieces: the tail
- * joins several reads of the service in a buffer, and the client fetches that like a large value.
+ * Each piece takes a round trip. So a backup asks for many at once (frozen_trains.c). Other
+ * clients, and all below level 4, may ask for long pieces: the tail joins several reads of the
+ * service in a buffer, and the client fetches that like a large value. Both keep the pace of
+ * background work.
  *
  * A worker has one such snapshot at a time. It ends if its client stops asking, if the chain
  * changes, and if the node needs the vnode, or the memory, for a joiner or for its disk.
  */
+#include "engine/store/frozen_scan.h"
+
 #include <string.h>
 
-#include "engine/replication/vnode_internal.h"
 #include "engine/store/expiry.h"
 #include "engine/store/kv/kv_scan_changes.h"
 #include "engine/wire/fragments.h"
 
 #define SCAN_SLOW_NS UINT64_C(500000000) /* without a request, until others get the slot */
 
-/* The work for long pieces is limited, so that a few requests cannot keep a worker busy. */
-#define SCAN_READ_NS        100000u /* one read is allowed per such time, */
-#define SCAN_FRAGMENT_READS 2u      /* and so many per fragment that a client fetches */
+/* A read that leaves its buffer half empty has looked at as many keys as one read may. */
+#define SCAN_SPARSE_NS 6000u
 
 /* A piece of a frozen scan that is made of several reads, and fetched like a large value. */
 #define SCAN_READ_BYTES 1344u
 struct long_piece {
     uint64_t snapshot; /* 0: there is none */
     struct torc_cursor from;
-    uint64_t next_ns; /* before then, the next one is made of one read */
+    uint64_t next_ns;  /* before then, the next one is made of one read */
+    bool is_unfetched; /* no fragment was asked for since the last one of several reads was made */
     uint32_t bytes;
     uint8_t data[TORC_SCAN_READS_MAX * SCAN_READ_BYTES];
 };
@@ -159,41 +162,77 @@ static bool scan_answer(struct vnode_set *set, struct vnode_frozen *frozen,
     return answer.status == TORC_STATUS_OK;
 }
 
+uint16_t frozen_scan_read(const struct vnode_set *set, const struct vnode_frozen *frozen,
+    const struct wire_request *request, struct joined_reads *reads)
+{
+    struct torc_command command = vnode_command(request, 0, 0, frozen->time_ms);
+    vnode_clock_convert(set, &frozen->time_base, &command);
+    command.key = (const uint8_t *)&reads->question;
+    command.key_bytes = sizeof reads->question;
+    command.argument = 0;
+    struct torc_scan_frozen_head all = {0}, one;
+    uint32_t records_bytes = 0;
+    for (uint32_t i = 0; i < reads->reads_max && all.ended == 0; i++) {
+        uint8_t out[SCAN_READ_BYTES];
+        const uint32_t left = reads->capacity - records_bytes;
+        const uint32_t capacity = left < sizeof out ? left : (uint32_t)sizeof out;
+        if (capacity < sizeof one + TORC_FROZEN_BYTES_MIN)
+            break;
+        const struct torc_answer answer = scan_read(set, frozen, &command, out, capacity);
+        if (answer.status != TORC_STATUS_OK)
+            return answer.status;
+        if (answer.bytes < sizeof one) /* a user's service has taken it for another request */
+            return TORC_STATUS_NO_SERVICE;
+        TORC_ASSERT(answer.bytes <= capacity);
+        memcpy(&one, out, sizeof one);
+        memcpy(
+            reads->out + sizeof all + records_bytes, out + sizeof one, answer.bytes - sizeof one);
+        records_bytes += answer.bytes - (uint32_t)sizeof one;
+        reads->bytes = (uint32_t)sizeof all + records_bytes;
+        reads->cost_ns += answer.bytes < capacity / 2
+                              ? SCAN_SPARSE_NS
+                              : background_records_ns(answer.bytes, one.keys);
+        reads->question.from = one.next;
+        one.keys += all.keys;
+        all = one;
+    }
+    if (reads->bytes == 0)
+        return TORC_STATUS_INVALID; /* the request allows no answer that holds a record */
+    memcpy(reads->out, &all, sizeof all);
+    reads->has_ended = all.ended != 0;
+    return TORC_STATUS_OK;
+}
+
+void frozen_scan_refuse(struct vnode_set *set, struct vnode_frozen *frozen,
+    const struct vnode_caller *caller, uint16_t status)
+{
+    vnode_reply(set, caller, status, frozen->id, 0);
+    if (status != TORC_STATUS_INVALID && status != TORC_STATUS_CHANGED)
+        vnode_frozen_give(set, frozen);
+}
+
 /* Makes the long piece that begins at asked.from. Returns the status of the service's reads. */
 static uint16_t long_piece_make(struct vnode_set *set, const struct vnode_frozen *frozen,
     const struct wire_request *request, struct torc_scan_frozen asked)
 {
     struct long_piece *piece = &set->machine->scan->piece;
-    const struct torc_cursor from = asked.from;
     const bool is_early = set->chains.now_ns < piece->next_ns;
     const uint32_t wanted = asked.reads < TORC_SCAN_READS_MAX ? asked.reads : TORC_SCAN_READS_MAX;
-    struct torc_command command = vnode_command(request, 0, 0, frozen->time_ms);
-    vnode_clock_convert(set, &frozen->time_base, &command);
-    command.key = (const uint8_t *)&asked;
-    command.argument = 0;
-    struct torc_scan_frozen_head all = {0}, one;
-    uint32_t bytes = sizeof all, reads = 0;
-    do {
-        uint8_t out[SCAN_READ_BYTES];
-        const struct torc_answer answer = scan_read(set, frozen, &command, out, sizeof out);
-        if (answer.status != TORC_STATUS_OK)
-            return answer.status;
-        TORC_ASSERT(answer.bytes >= sizeof one && answer.bytes <= sizeof out);
-        piece->snapshot = 0;
-        memcpy(&one, out, sizeof one);
-        memcpy(piece->data + bytes, out + sizeof one, answer.bytes - sizeof one);
-        bytes += answer.bytes - (uint32_t)sizeof one;
-        one.keys += all.keys;
-        all = one;
-        asked.from = one.next;
-    } while (++reads < wanted && all.ended == 0 && !is_early);
-    memcpy(piece->data, &all, sizeof all);
-    piece->snapshot = frozen->id;
-    piece->from = from;
-    piece->bytes = bytes;
-    if (!is_early)
-        piece->next_ns = set->chains.now_ns + (uint64_t)reads * SCAN_READ_NS;
-    return TORC_STATUS_OK;
+    struct joined_reads reads = {.question = asked,
+        .out = piece->data,
+        .capacity = sizeof piece->data,
+        .reads_max = is_early ? 1 : wanted};
+    const uint16_t status = frozen_scan_read(set, frozen, request, &reads);
+    if (reads.bytes == 0)
+        return status; /* the last piece is still in the buffer */
+    piece->snapshot = status == TORC_STATUS_OK ? frozen->id : 0;
+    piece->from = asked.from;
+    piece->bytes = reads.bytes;
+    if (!is_early) {
+        piece->next_ns = background_charge(set, BACKGROUND_SENDING, reads.cost_ns);
+        piece->is_unfetched = true;
+    }
+    return status;
 }
 
 /* As scan_answer, with the bytes of a long piece from the request's offset on. */
@@ -210,9 +249,7 @@ static bool long_piece_answer(struct vnode_set *set, struct vnode_frozen *frozen
     if (status == TORC_STATUS_OK && offset >= piece->bytes)
         status = TORC_STATUS_CHANGED;
     if (status != TORC_STATUS_OK) {
-        vnode_reply(set, caller, status, frozen->id, 0);
-        if (status != TORC_STATUS_INVALID && status != TORC_STATUS_CHANGED)
-            vnode_frozen_give(set, frozen);
+        frozen_scan_refuse(set, frozen, caller, status);
         return false;
     }
     const uint32_t bytes = fragment_length(
@@ -229,8 +266,6 @@ static bool long_piece_answer(struct vnode_set *set, struct vnode_frozen *frozen
     reply->offset = offset;
     reply->bytes = (uint16_t)bytes;
     memcpy(reply + 1, piece->data + offset, bytes);
-    const uint64_t paid_ns = offset != 0 ? SCAN_FRAGMENT_READS * SCAN_READ_NS : 0;
-    piece->next_ns -= paid_ns < piece->next_ns ? paid_ns : piece->next_ns;
     COUNT(set->counters->reads);
     COUNT(set->counters->client_replies);
     struct torc_scan_frozen_head head;
@@ -261,9 +296,19 @@ static void scan_serve(struct vnode_set *set, uint32_t vnode, const struct wire_
     if (scan->account == 0)
         frozen->touched_ns = set->chains.now_ns;
     (void)set->service->ops->frozen_done(set->service, vnode, &asked.from);
-    const bool is_long = asked.reads > 1 && asked.snapshot != 0;
-    const bool answered = is_long ? long_piece_answer(set, frozen, &caller, request, &asked)
-                                  : scan_answer(set, frozen, &caller, request);
+    /* Requests for long pieces that nobody fetches count as calls, and so slow themselves down.
+     * Otherwise a few small packets could keep an idle worker busy. */
+    const bool wants_trains = request->key_bytes == sizeof(struct wire_scan_ask);
+    scan->piece.is_unfetched &= (uint32_t)request->argument == 0;
+    if (!wants_trains && !scan->piece.is_unfetched)
+        background_ignore_request(set);
+    bool answered;
+    if (wants_trains)
+        answered = frozen_trains_answer(set, frozen, &caller, request, client.life);
+    else if (asked.reads > 1 && asked.snapshot != 0)
+        answered = long_piece_answer(set, frozen, &caller, request, &asked);
+    else
+        answered = scan_answer(set, frozen, &caller, request);
     if (answered && moves_on) {
         frozen->touched_ns = set->chains.now_ns;
         scan->from = asked.from;

@@ -51,6 +51,7 @@ struct store_sizes store_create(
     const size_t rest_at = arena->used;
     made.watches = watches_create(arena, config->vnodes, config->blocks * KV_BLOCK_BYTES);
     made.scan = frozen_scan_create(arena);
+    made.trains = frozen_trains_create(arena, config->secret);
     made.removal = ARENA_ARRAY(arena, struct bucket_removal, config->vnodes);
     set->machine = ARENA_ARRAY(arena, struct machine, 1);
     if (set->machine != NULL) {
@@ -103,6 +104,8 @@ void store_flush(struct vnode_set *set, uint64_t *wake_ns)
 {
     if (TORC_UNLIKELY(set->machine->watches->waiters.woken != 0) && watches_send_hints(set))
         *wake_ns = set->chains.now_ns;
+    if (TORC_UNLIKELY(set->machine->scan_train.owed != 0))
+        frozen_trains_send(set, wake_ns);
 }
 
 void store_scan(struct vnode_set *set, uint32_t count)

@@ -16,8 +16,10 @@
 #ifndef STORE_STORE_H
 #define STORE_STORE_H
 
+#include "engine/base/siphash.h"
 #include "engine/replication/machine.h"
 #include "engine/store/service_table.h"
+#include "engine/wire/scan_trains.h"
 
 /* A head's progress with the keys of removed buckets (removed_buckets.c). */
 struct bucket_removal {
@@ -37,13 +39,15 @@ struct bucket_removal {
 /* The store's state on one worker: vnode_set.machine. */
 struct machine {
     struct services services;
-    uint64_t due_ms;            /* when to look whether keys are due; UINT64_MAX: none will be */
-    uint64_t first_due_ms;      /* no key of this worker expires earlier; UINT64_MAX: none does */
-    uint64_t resolver_ns;       /* when the resolver does something next */
-    struct shared_worker *side; /* what the worker shares with control */
-    struct vnode_lists *lists;  /* tx/lists.h */
-    struct watches *watches;    /* watch/watches.h */
-    struct frozen_scan *scan;   /* frozen_scan.c */
+    uint64_t due_ms;              /* when to look whether keys are due; UINT64_MAX: none will be */
+    uint64_t first_due_ms;        /* no key of this worker expires earlier; UINT64_MAX: none does */
+    uint64_t resolver_ns;         /* when the resolver does something next */
+    struct shared_worker *side;   /* what the worker shares with control */
+    struct vnode_lists *lists;    /* tx/lists.h */
+    struct watches *watches;      /* watch/watches.h */
+    struct frozen_scan *scan;     /* frozen_scan.c */
+    struct frozen_trains *trains; /* frozen_trains.c */
+    struct train scan_train;      /* the pieces that it still has to send */
     struct bucket_removal *removal; /* [vnodes] */
     bool accepted[UINT8_MAX + 1];   /* by operation: class 0 accepts it with argument 0 */
     /* For each entry of vnode_set.burst, where its value should be; NULL: not known. */
@@ -76,8 +80,9 @@ struct store_config {
     uint32_t type_count;
     struct torc_service_config shares; /* the memory, in at least as many shares as vnodes */
     uint32_t vnodes;
-    uint64_t blocks;    /* for all keys and values */
-    uint64_t log_bytes; /* of the worker's log, by which the buffers for results are sized */
+    uint64_t blocks;           /* for all keys and values */
+    uint64_t log_bytes;        /* of the worker's log, by which the buffers for results are sized */
+    struct siphash_key secret; /* random, and known only to this node */
 };
 
 /* Bytes of the store's parts. */
@@ -99,7 +104,8 @@ void store_follow_ring(struct vnode_set *set);
 /*
  * Call these in each step, in this order; each may lower *wake_ns. The first moves the time of
  * vnodes whose keys expire. The second continues the work that the step has found, and may append
- * entries, too. The third tells waiting clients of changes, with the buffers that are left.
+ * entries, too. The third tells waiting clients of changes, and continues a snapshot scan, with
+ * the buffers that are left.
  */
 void store_run_timers(struct vnode_set *set, uint64_t *wake_ns);
 void store_continue(struct vnode_set *set, uint64_t *wake_ns);
@@ -127,9 +133,15 @@ struct frozen_scan *frozen_scan_create(struct arena *arena);
 /* True for a scan of a snapshot. Only the tail answers it. */
 static inline bool frozen_scan_is_asked(const struct wire_request *request)
 {
-    return request->operation == WIRE_OP_SCAN &&
-           request->key_bytes == sizeof(struct torc_scan_frozen);
+    return request->operation == WIRE_OP_SCAN && wire_scan_is_frozen(request->key_bytes);
 }
+
+/* ---- frozen_trains.c ---- */
+
+/* NULL if the arena only counts. */
+struct frozen_trains *frozen_trains_create(struct arena *arena, struct siphash_key secret);
+/* Call it while pieces are owed. Sends the next train if it is due, and may lower *wake_ns. */
+void frozen_trains_send(struct vnode_set *set, uint64_t *wake_ns);
 
 /* ---- read.c ---- */
 

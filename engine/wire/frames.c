@@ -148,6 +148,31 @@ static enum wire_drop check_snapshot_piece(const struct wire_frame *frame)
     return check_end(frame, (uint32_t)sizeof *piece + piece->bytes);
 }
 
+static enum wire_drop check_scan_piece(const struct wire_frame *frame)
+{
+    const struct wire_scan_piece *piece = (const struct wire_scan_piece *)frame;
+    const size_t used = sizeof *piece + piece->bytes;
+    if (piece->reserved != 0)
+        return WIRE_DROP_bad_flags;
+    if (piece->snapshot == 0 || piece->bytes < sizeof(struct torc_scan_frozen_head) ||
+        piece->bytes > WIRE_REPLY_VALUE_MAX)
+        return WIRE_DROP_bad_request;
+    if (used > frame->length)
+        return WIRE_DROP_bad_frame_length;
+    return is_zero((const uint8_t *)frame + used, frame->length - used) ? WIRE_TAKEN
+                                                                        : WIRE_DROP_bad_padding;
+}
+
+static enum wire_drop check_hello(const struct wire_hello *hello)
+{
+    return check_text(hello->name, sizeof hello->name);
+}
+
+static enum wire_drop check_read_index_reply(const struct wire_read_index_reply *reply)
+{
+    return reply->reserved == 0 ? WIRE_TAKEN : WIRE_DROP_bad_flags;
+}
+
 static enum wire_drop check_read_down(const struct wire_frame *frame)
 {
     const struct wire_read_down *down = (const struct wire_read_down *)frame;
@@ -274,7 +299,6 @@ static enum wire_drop check_body(const struct wire_frame *frame, uint32_t type)
 {
     const struct wire_forward_fragment *forward = (const struct wire_forward_fragment *)frame;
     const struct wire_write_fragment *write = (const struct wire_write_fragment *)frame;
-    const struct wire_hello *hello = (const struct wire_hello *)frame;
     switch ((enum wire_frame_type)type) {
     case WIRE_FRAME_FORWARD:
     case WIRE_FRAME_WRITE:
@@ -293,7 +317,7 @@ static enum wire_drop check_body(const struct wire_frame *frame, uint32_t type)
         return wire_fragment_bytes(frame) >= WIRE_FRAGMENT_BYTES_MIN ? WIRE_TAKEN
                                                                      : WIRE_DROP_bad_flags;
     case WIRE_FRAME_HELLO:
-        return check_text(hello->name, sizeof hello->name);
+        return check_hello((const struct wire_hello *)frame);
     case WIRE_FRAME_INFO:
         return check_zeros(frame, sizeof(struct wire_info));
     case WIRE_FRAME_CHUNK:
@@ -308,9 +332,10 @@ static enum wire_drop check_body(const struct wire_frame *frame, uint32_t type)
         return check_snapshot_ask(frame);
     case WIRE_FRAME_SNAPSHOT_PIECE:
         return check_snapshot_piece(frame);
+    case WIRE_FRAME_SCAN_PIECE:
+        return check_scan_piece(frame);
     case WIRE_FRAME_READ_INDEX_REPLY:
-        return ((const struct wire_read_index_reply *)frame)->reserved == 0 ? WIRE_TAKEN
-                                                                            : WIRE_DROP_bad_flags;
+        return check_read_index_reply((const struct wire_read_index_reply *)frame);
     case WIRE_FRAME_READ_DOWN:
         return check_read_down(frame);
     case WIRE_FRAME_PRESENT:

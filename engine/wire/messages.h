@@ -152,12 +152,13 @@ enum wire_frame_type {
     WIRE_FRAME_WELCOME = 36,
     WIRE_FRAME_COOKIE = 37,
     WIRE_FRAME_WHO = 38,
-    WIRE_FRAME_DIGEST = 39,   /* leader and member: a comparison of replicas */
-    WIRE_FRAME_AWAITED = 40,  /* down the chain: clients wait until the head learns of commits */
-    WIRE_FRAME_RECOVERY = 41, /* between members without a leader: a forced election */
-    WIRE_FRAME_RESOLVE = 42,  /* between any two workers, through control: resolve.h */
-    WIRE_FRAME_RESERVE = 43,  /* down and up the chain: memory for a higher quota */
-    WIRE_FRAME_REACH = 44,    /* voter and member: does a round trip work? */
+    WIRE_FRAME_DIGEST = 39,     /* leader and member: a comparison of replicas */
+    WIRE_FRAME_AWAITED = 40,    /* down the chain: clients wait until the head learns of commits */
+    WIRE_FRAME_RECOVERY = 41,   /* between members without a leader: a forced election */
+    WIRE_FRAME_RESOLVE = 42,    /* between any two workers, through control: resolve.h */
+    WIRE_FRAME_RESERVE = 43,    /* down and up the chain: memory for a higher quota */
+    WIRE_FRAME_REACH = 44,      /* voter and member: does a round trip work? */
+    WIRE_FRAME_SCAN_PIECE = 45, /* tail to client: one of many answers to a snapshot scan */
 };
 
 /* The upper half of an epoch counts the cluster's forced elections. */

@@ -24,7 +24,8 @@ struct client_scan_call {
     uint64_t deadline_ns;
     uint64_t timed_ns; /* when a frozen scan asked for a short piece; 0: it is another call */
     const void *prefix;
-    struct scan_parts *parts; /* allocated; NULL: one answer is the whole piece */
+    struct scan_parts *parts;   /* allocated; NULL: one answer is the whole piece */
+    struct client_train *train; /* the caller's; NULL: the scan is not read in trains */
     uint16_t prefix_bytes;
     uint16_t bucket;
     uint8_t level;

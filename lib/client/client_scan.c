@@ -12,15 +12,20 @@
 #include <torc/service.h>
 
 #include "engine/client/scan_parts.h"
+#include "engine/client/trains.h"
 #include "engine/store/kv/kv_scan_changes.h"
+#include "engine/wire/level.h"
 #include "lib/client/client_host.h"
 #include "lib/client/client_scan.h"
 
-#define SCAN_INSIDE       1u  /* stands for a place in cursors of frozen scans */
-#define SCAN_AGAIN_MAX    16u /* times that torc_scan begins one partition anew */
-#define SCAN_AGAIN_NS     UINT64_C(20000000)
-#define SCAN_READ_NS      500000u /* a frozen scan's piece has one read for so much of a round trip */
-#define SCAN_RECORD_READS 32u     /* but so many with records, which saves most system calls */
+#define SCAN_INSIDE    1u  /* stands for a place in cursors of frozen scans */
+#define SCAN_AGAIN_MAX 16u /* times that torc_scan begins one partition anew */
+#define SCAN_AGAIN_NS  UINT64_C(20000000)
+
+/* Without trains, a frozen scan asks for a long piece with one read for so much of the round trip.
+ * With records it has at least so many reads, which saves most system calls. */
+#define LONG_PIECE_PATH_NS 500000u
+#define LONG_PIECE_READS   32u
 
 static_assert(TORC_OPERATION_SCAN == WIRE_OP_SCAN, "the operation is that on the wire");
 static_assert(TORC_SCAN_PARTITION == TORC_SCAN_PLACES, "a partition's places");
@@ -131,7 +136,8 @@ static uint32_t range_to_ask(struct client_call_slot *slot)
     return scan_parts_range(scan->parts, class);
 }
 
-/* The key of a frozen scan's question is in the slot's copy. Only the tail answers it. */
+/* The key of a frozen scan's question is in the slot's copy, or in its train. Only the tail answers
+ * it. */
 static struct client_call call_of(struct client_call_slot *slot)
 {
     static const uint8_t wanted[] = {TORC_SCAN_KEYS, TORC_SCAN_COUNT};
@@ -151,6 +157,10 @@ static struct client_call call_of(struct client_call_slot *slot)
         call.key_bytes = sizeof(struct torc_scan_frozen);
         call.argument = 0;
         call.level = TORC_READ_TAIL;
+    }
+    if (scan->train != NULL) {
+        call.key = &scan->train->ask;
+        call.key_bytes = sizeof scan->train->ask;
     }
     return call;
 }
@@ -209,23 +219,32 @@ static bool is_sound(const struct torc_scan *scan)
 }
 
 static void keep_frozen_question(struct torc_client *client, const struct torc_scan *scan,
-    struct client_scan_items items, struct client_call_slot *slot)
+    struct client_scan_extras extras, struct client_call_slot *slot)
 {
     struct torc_scan_frozen question = {.wanted = TORC_SCAN_KEYS,
         .all_buckets = scan->all_buckets,
         .snapshot = scan->moment.snapshot};
     if (scan->count || scan->records)
         question.wanted = scan->count ? TORC_SCAN_COUNT : TORC_SCAN_RECORDS;
-    if (items.wanted != 0) {
-        question.wanted = items.wanted;
-        kv_since_write(&question, items.since);
+    if (extras.wanted != 0) {
+        question.wanted = extras.wanted;
+        kv_since_write(&question, extras.since);
     }
-    uint64_t reads = question.snapshot != 0 ? client->piece_ns / SCAN_READ_NS : 0;
-    if (question.snapshot != 0 && scan->records && reads < SCAN_RECORD_READS)
-        reads = SCAN_RECORD_READS;
+    memcpy(&question.from, scan->moment.at, sizeof question.from);
+    if (extras.train != NULL && client_ring_table(client)->level >= LEVEL_0_4 &&
+        sizeof(struct wire_scan_ask) + scan->prefix_bytes <= TORC_KEY_BYTES_MAX) {
+        /* A program that has lowered its client's window wants no longer bursts either. */
+        const uint32_t window = client->config.packet_window;
+        const bool is_limited = window < CLIENT_WINDOW_MAX && window < extras.packets;
+        client_train_prepare(extras.train, &question, is_limited ? window : extras.packets);
+        slot->scan.train = extras.train;
+        return;
+    }
+    uint64_t reads = question.snapshot != 0 ? client->piece_ns / LONG_PIECE_PATH_NS : 0;
+    if (question.snapshot != 0 && scan->records && reads < LONG_PIECE_READS)
+        reads = LONG_PIECE_READS;
     question.reads = (uint8_t)(reads < TORC_SCAN_READS_MAX ? reads : TORC_SCAN_READS_MAX);
     slot->scan.timed_ns = reads > 1 ? 0 : client_now_ns();
-    memcpy(&question.from, scan->moment.at, sizeof question.from);
     memcpy(client->copy[slot - client->slots], &question, sizeof question);
 }
 
@@ -240,7 +259,7 @@ static bool has_range(struct torc_client *client, const struct ring_class *class
 }
 
 int client_scan(struct torc_client *client, const struct torc_scan *scan,
-    struct client_scan_items items, torc_scanned_callback callback, void *context)
+    struct client_scan_extras extras, torc_scanned_callback callback, void *context)
 {
     if (client == NULL || callback == NULL || !is_sound(scan))
         return -TORC_EINVAL;
@@ -274,7 +293,7 @@ int client_scan(struct torc_client *client, const struct torc_scan *scan,
         slot->scan.prefix = memcpy(copy, scan->prefix, scan->prefix_bytes);
     }
     if (scan->frozen)
-        keep_frozen_question(client, scan, items, slot);
+        keep_frozen_question(client, scan, extras, slot);
     const uint32_t range = range_to_ask(slot);
     struct client_call call = call_of(slot);
     const int code =
@@ -287,7 +306,7 @@ int client_scan(struct torc_client *client, const struct torc_scan *scan,
 int torc_client_scan(struct torc_client *client, const struct torc_scan *scan,
     torc_scanned_callback callback, void *context)
 {
-    return client_scan(client, scan, (struct client_scan_items){0}, callback, context);
+    return client_scan(client, scan, (struct client_scan_extras){0}, callback, context);
 }
 
 bool torc_scanned_next(const struct torc_scanned *scanned, struct torc_scanned_key *key)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/client/trains.h"
 #include "engine/ring/range.h"
 #include "lib/client/client_host.h"
 #include "lib/client/client_scan.h"
@@ -14,6 +15,19 @@
 #define POLL_NS     100000000u
 #define NO_CURSOR   UINT64_MAX
 
+#define SECOND_NS UINT64_C(1000000000)
+#define BURST_NS                                                                                   \
+    2000000u /* under a limit, lanes ask for the bytes of this time and a round trip               \
+              */
+
+#define BATCH_BYTES 131072u /* from which on a frozen lane hands its pieces over */
+static_assert(BATCH_BYTES + CLIENT_TRAIN_BYTES <= SCANNER_CHUNK_BYTES, "one more piece fits");
+
+struct scanner_path {
+    uint32_t worker;
+    struct client_train_path known;
+};
+
 struct scanner_lane {
     TAILQ_ENTRY(scanner_lane) link;
     struct scanner *scanner; /* NULL: it has ended, and the lane only awaits its answer */
@@ -21,8 +35,38 @@ struct scanner_lane {
     struct scanner_batch batch;
     uint64_t asked_ns;
     uint32_t worker;
+    uint32_t path;              /* index in the scanner's */
+    struct client_train *train; /* allocated when a frozen lane begins; else NULL */
     uint8_t prefix[];
 };
+
+static void free_lane(struct scanner_lane *lane)
+{
+    free(lane->train);
+    free(lane);
+}
+
+/* ---- the bandwidth ---- */
+
+/* Returns how many packets a lane may ask for at once. */
+static uint32_t packets_allowed(const struct scanner *scanner)
+{
+    const uint64_t burst_ms = (BURST_NS + scanner->round_trip_ns) / 1000000;
+    const uint64_t packets =
+        1 + scanner->bandwidth / 1000 * burst_ms / WIRE_REPLY_VALUE_MAX / scanner->lanes;
+    return scanner->bandwidth != 0 && packets < TRAIN_REQUEST_PIECES ? (uint32_t)packets
+                                                                     : TRAIN_REQUEST_PIECES;
+}
+
+/* The time for which a piece was under way counts, so that a long path lowers no rate. */
+static void pay(struct scanner *scanner, const struct scanner_lane *lane, uint64_t bytes)
+{
+    if (scanner->bandwidth == 0)
+        return;
+    if (scanner->paid_ns + BURST_NS < lane->asked_ns)
+        scanner->paid_ns = lane->asked_ns - BURST_NS;
+    scanner->paid_ns += bytes * SECOND_NS / scanner->bandwidth;
+}
 
 /* ---- pieces ---- */
 
@@ -69,7 +113,7 @@ static void take_piece(void *context, const struct torc_scanned *piece)
     struct scanner *scanner = lane->scanner;
     struct scanner_batch *batch = &lane->batch;
     if (scanner == NULL) {
-        free(lane);
+        free_lane(lane);
         return;
     }
     lane->state = LANE_FAILED;
@@ -85,6 +129,7 @@ static void take_piece(void *context, const struct torc_scanned *piece)
         scanner->round_trip_ns +=
             (client_now_ns() - lane->asked_ns) / 4 - scanner->round_trip_ns / 4;
         scanner->heard_ns = client_now_ns();
+        pay(scanner, lane, piece->result.value_bytes);
         batch->last = *piece;
         batch->is_last = piece->cursor == 0 ||
                          (batch->part.range != RING_NO_RANGE &&
@@ -105,8 +150,11 @@ static void ask(struct scanner *scanner, struct scanner_lane *lane)
     scan.moment = lane->batch.last.moment;
     lane->asked_ns = client_now_ns();
     (void)torc_client_use(scanner->client, scanner->bucket);
-    const int code = client_scan(scanner->client, &scan,
-        (struct client_scan_items){scanner->items, lane->batch.part.since}, take_piece, lane);
+    const struct client_scan_extras extras = {.wanted = scanner->items,
+        .since = lane->batch.part.since,
+        .train = lane->train,
+        .packets = packets_allowed(scanner)};
+    const int code = client_scan(scanner->client, &scan, extras, take_piece, lane);
     lane->state = code == 0 ? LANE_ASKING : code == -TORC_EAGAIN ? LANE_IDLE : LANE_FAILED;
     if (lane->state == LANE_FAILED)
         fail(scanner, &lane->batch, TORC_STATUS_INVALID, code);
@@ -148,16 +196,41 @@ static bool add_next(struct scanner *scanner, const struct ring_class *class)
                                     .range = exists ? range : RING_NO_RANGE});
 }
 
+uint32_t scanner_worker_of(
+    const struct torc_client *client, const struct ring_class *class, uint32_t range)
+{
+    const struct ring *ring = client_ring_table(client);
+    const uint32_t place = class != NULL ? class->first + ring_range_partition(class, range) : 0;
+    const struct ring_replica *end = ring_chain(ring, place) + ring->chain_length[place];
+    return ring->chain_length[place] != 0 ? (uint32_t)end[-1].member << 16 | end[-1].worker
+                                          : UINT32_MAX;
+}
+
+/* Gives a frozen lane the memory for its trains. False: there is none. */
+static bool begin_trains(struct scanner *scanner, struct scanner_lane *lane)
+{
+    lane->path = 0;
+    while (lane->path < scanner->paths && scanner->path[lane->path].worker != lane->worker)
+        lane->path++;
+    if (lane->path == scanner->paths) {
+        struct scanner_path *more = realloc(scanner->path, (scanner->paths + 1) * sizeof *more);
+        if (more == NULL)
+            return false;
+        scanner->path = more;
+        scanner->path[scanner->paths++] = (struct scanner_path){.worker = lane->worker};
+    }
+    lane->train = malloc(sizeof *lane->train);
+    if (lane->train != NULL)
+        lane->train->path = scanner->path[lane->path].known;
+    return lane->train != NULL;
+}
+
 /* Notes the tail's worker of a frozen lane. True if another lane reads from that worker. */
 static bool meets_lane(
     const struct scanner *scanner, const struct ring_class *class, struct scanner_lane *lane)
 {
-    const struct ring *ring = client_ring_table(scanner->client);
     const uint32_t range = (uint32_t)(lane->batch.part.cursor / TORC_SCAN_PARTITION);
-    const uint32_t place = class != NULL ? class->first + ring_range_partition(class, range) : 0;
-    const struct ring_replica *end = ring_chain(ring, place) + ring->chain_length[place];
-    lane->worker = ring->chain_length[place] != 0 ? (uint32_t)end[-1].member << 16 | end[-1].worker
-                                                  : UINT32_MAX;
+    lane->worker = scanner_worker_of(scanner->client, class, range);
     const struct scanner_lane *other = TAILQ_FIRST(&scanner->reading);
     while (other != NULL && other->worker != lane->worker)
         other = TAILQ_NEXT(other, link);
@@ -180,6 +253,8 @@ static bool begin_lanes(struct scanner *scanner)
         struct scanner_lane *lane = TAILQ_FIRST(&scanner->queued);
         const bool begins = now_ns >= lane->batch.part.not_before_ns &&
                             !(scanner->scan.frozen && meets_lane(scanner, class, lane));
+        if (begins && scanner->scan.frozen && !begin_trains(scanner, lane))
+            return false;
         TAILQ_REMOVE(&scanner->queued, lane, link);
         TAILQ_INSERT_TAIL(begins ? &scanner->reading : &scanner->queued, lane, link);
         scanner->lanes += begins;
@@ -192,8 +267,7 @@ static bool has_batch(const struct scanner *scanner, const struct scanner_lane *
 {
     const struct torc_result *result = &lane->batch.piece.result;
     return lane->state >= LANE_ENDED ||
-           (scanner->scan.frozen ? result->value_bytes >= SCANNER_CHUNK_BYTES / 2
-                                 : result->value != NULL);
+           (scanner->scan.frozen ? result->value_bytes >= BATCH_BYTES : result->value != NULL);
 }
 
 /* Moves the batch of a lane to the caller. False: no lane has one. */
@@ -217,7 +291,9 @@ static bool hand_over(struct scanner *scanner)
     }
     TAILQ_REMOVE(&scanner->reading, lane, link);
     scanner->lanes--;
-    free(lane);
+    if (lane->train != NULL)
+        scanner->path[lane->path].known = lane->train->path;
+    free_lane(lane);
     return true;
 }
 
@@ -247,11 +323,13 @@ void scanner_end(struct scanner *scanner)
         free_pieces(scanner, &lane->batch);
         lane->scanner = NULL;
         if (lane->state != LANE_ASKING)
-            free(lane);
+            free_lane(lane);
     }
     free_pieces(scanner, &scanner->batch);
     TORC_ASSERT(scanner->bytes == 0);
-    scanner->lanes = scanner->queued_lanes = 0;
+    free(scanner->path);
+    scanner->path = NULL;
+    scanner->lanes = scanner->queued_lanes = scanner->paths = 0;
     scanner_begin_empty(scanner);
 }
 
@@ -271,9 +349,10 @@ enum scanner_state scanner_step(struct scanner *scanner)
         fail(scanner, &scanner->batch, TORC_STATUS_BUSY, -TORC_ENOMEM);
         return SCANNER_BATCH;
     }
+    const bool is_paid = scanner->bandwidth == 0 || client_now_ns() >= scanner->paid_ns;
     struct scanner_lane *first = TAILQ_FIRST(&scanner->reading);
     for (struct scanner_lane *lane = first; lane != NULL; lane = TAILQ_NEXT(lane, link)) {
-        if (lane->state == LANE_IDLE &&
+        if (lane->state == LANE_IDLE && is_paid &&
             (lane == first || !scanner->in_order || scanner->bytes < AHEAD_BYTES))
             ask(scanner, lane);
         state = lane->state == LANE_ASKING ? SCANNER_ASKING : state;

@@ -4,7 +4,8 @@
  * per round trip, and keeps the pieces until the caller takes them. Lanes ask only while the caller
  * waits, so a slow caller needs little memory.
  *
- * A worker keeps one snapshot for clients, so only one frozen lane at a time reads from it.
+ * A worker keeps one snapshot for clients, so only one frozen lane at a time reads from it. Such
+ * a lane reads in trains, and leaves what it has learnt about the path to the worker's next lane.
  */
 #ifndef CLIENT_SCANNER_H
 #define CLIENT_SCANNER_H
@@ -14,13 +15,15 @@
 #include <torc/actions.h>
 #include <torc/scan.h>
 
+struct ring_class;
+
 #define SCANNER_LANES       64u     /* enough for any round trip */
-#define SCANNER_CHUNK_BYTES 262144u /* of a frozen batch, at most */
+#define SCANNER_CHUNK_BYTES 524288u /* of a frozen batch, at most */
 
 /* What a lane reads: from `cursor` to the end of `range`, even if that is divided meanwhile. */
 struct scanner_part {
     uint64_t cursor;
-    uint64_t since; /* as in struct client_scan_items */
+    uint64_t since; /* as in struct client_scan_extras */
     uint64_t not_before_ns;
     uint32_t range;
     uint32_t number, losses; /* the caller's */
@@ -43,15 +46,19 @@ struct scanner {
     void *context;
     struct torc_client *client;
     uint32_t lanes_max;
-    bool in_order; /* a scan can continue at the cursor of any batch. Stop at a failure */
-    uint8_t items; /* `wanted` of struct client_scan_items */
+    bool in_order;      /* a scan can continue at the cursor of any batch. Stop at a failure */
+    uint8_t items;      /* `wanted` of struct client_scan_extras */
+    uint64_t bandwidth; /* bytes per second that frozen lanes read together; 0: any number */
 
     struct scanner_batch batch;
     TAILQ_HEAD(scanner_lanes, scanner_lane) reading, queued;
     uint32_t lanes, queued_lanes, roots;
     uint64_t next_cursor; /* of the first range without a lane; UINT64_MAX: there is none */
     uint64_t bytes, round_trip_ns;
-    uint64_t heard_ns; /* when a piece came last */
+    uint64_t heard_ns;         /* when a piece came last */
+    uint64_t paid_ns;          /* the pieces so far have used up `bandwidth` until then */
+    struct scanner_path *path; /* of each worker that a frozen lane has read from */
+    uint32_t paths;
 };
 
 /* Begins to read from scan.cursor to the end of the bucket. Not for frozen scans. */
@@ -62,6 +69,10 @@ void scanner_begin_empty(struct scanner *scanner);
 bool scanner_add(struct scanner *scanner, struct scanner_part part);
 /* May be called at any time, and repeatedly. Calls in flight end by themselves. */
 void scanner_end(struct scanner *scanner);
+
+/* Returns a number for the worker that has the tail of a range's partition. */
+uint32_t scanner_worker_of(
+    const struct torc_client *client, const struct ring_class *class, uint32_t range);
 
 bool scanner_has_more(const struct scanner *scanner);
 

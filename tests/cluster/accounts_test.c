@@ -193,6 +193,57 @@ static const struct wire_reply *scan_in(
     return await(world);
 }
 
+/* Asks for a train of records. Returns the first frame of the answer, and the number of packets. */
+static const void *ask_for_train(
+    struct world *world, uint16_t account, const struct wire_scan_ask *ask, unsigned *packets)
+{
+    static struct world_mail mail[32];
+    send_request(world, account,
+        (struct wire_request){.operation = WIRE_OP_SCAN,
+            .session = wire_no_session(account),
+            .number = 1,
+            .key_bytes = sizeof *ask},
+        ask);
+    world_run(world, MS);
+    *packets = world_mail(world, 0, mail, 32);
+    assert_true(*packets > 0);
+    return mail->data + WIRE_PACKET_MIN;
+}
+
+static void trains_keep_to_the_buckets_and_the_rate_of_their_account(void **state)
+{
+    (void)state;
+    struct world *world = make_world((struct world_config){.partitions = 1});
+    struct load *load = load_create(
+        world, &(struct load_config){
+                   .keys = 40, .value_bytes = 1000, .deadline_ns = S, .every_ns = MS, .client = 1});
+    assert_int_equal(load_all(load, LOAD_PUT, NULL, NULL), 40);
+    const struct account account = {
+        .name = "one", .salt = 1, .rights = ALL, .buckets = 1, .rate = 500};
+    assert_int_equal(change(world, 0, WIRE_ACCOUNT_ADD, account)->status, TORC_STATUS_OK);
+    world_run(world, 20 * MS);
+    const uint16_t id = account_named(&world_newest(world)->accounts, "one")->id;
+    struct wire_scan_ask ask = {
+        .question = {.wanted = TORC_SCAN_RECORDS, .all_buckets = 1}, .pieces = 30};
+    unsigned packets, pieces = 0;
+    const struct wire_reply *refusal = ask_for_train(world, id, &ask, &packets);
+    assert_true(
+        refusal->frame.type == WIRE_FRAME_REPLY && refusal->status == TORC_STATUS_FORBIDDEN);
+    ask.question.all_buckets = 0;
+    for (unsigned ms = 0; ms < 400; ms++) {
+        const struct wire_scan_piece *piece = ask_for_train(world, id, &ask, &packets);
+        if (piece->frame.type != WIRE_FRAME_SCAN_PIECE)
+            continue;
+        assert_int_equal(piece->account, id);
+        assert_int_equal(packets, ask.token != 0 ? 11 : 1);
+        ask.token = piece->token;
+        pieces += packets;
+    }
+    assert_in_range(pieces, 200, 750); /* an idle account has saved up to a second of its rate */
+    load_destroy(load);
+    world_destroy(world);
+}
+
 static void a_scan_of_items_has_only_the_buckets_of_its_account(void **state)
 {
     (void)state;
@@ -513,6 +564,7 @@ TEST_GROUP(accounts)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_session_belongs_to_its_account),
+        cmocka_unit_test(trains_keep_to_the_buckets_and_the_rate_of_their_account),
         cmocka_unit_test(a_frozen_scan_belongs_to_its_account),
         cmocka_unit_test(a_scan_of_items_has_only_the_buckets_of_its_account),
         cmocka_unit_test(a_node_takes_no_more_than_the_rate),

@@ -177,6 +177,12 @@ static void read_frame(const struct wire_frame *frame, uint8_t packet_type)
         promise(WIRE_OP_IS_READ(request->operation) == (frame->type == WIRE_FRAME_READ));
         read_request(request, available);
     }
+    if (frame->type == WIRE_FRAME_SCAN_PIECE) {
+        const struct wire_scan_piece *piece = (const struct wire_scan_piece *)frame;
+        promise(piece->snapshot != 0 && sizeof *piece + piece->bytes <= frame->length);
+        promise(piece->bytes >= sizeof(struct torc_scan_frozen_head) &&
+                piece->bytes <= WIRE_REPLY_VALUE_MAX);
+    }
     read_parts(frame);
     read_answers(frame);
     touch((const uint8_t *)frame, frame->length);

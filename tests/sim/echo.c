@@ -8,6 +8,7 @@
 #include "engine/wire/control.h"
 #include "engine/wire/events.h"
 #include "engine/wire/level.h"
+#include "engine/wire/scan_trains.h"
 #include "tests/harness/excuses.h"
 #include "tests/sim/asked.h"
 #include "tests/sim/run.h"
@@ -153,6 +154,24 @@ static bool has_results(const struct wire_request *request)
     return request->operation >= WIRE_OP_HOLD && request->operation <= WIRE_OP_END;
 }
 
+/* Under this name, the table notes that an address has got a token. */
+static struct asked_name token_name(struct torc_addr address, uint64_t token)
+{
+    return (struct asked_name){.from = address, .partition = UINT32_MAX, .nonce = token};
+}
+
+/* Returns how many pieces a request may bring beyond the first. */
+static uint32_t further_pieces(
+    const struct echo *echo, struct torc_addr from, const struct wire_request *request)
+{
+    struct wire_scan_ask ask;
+    if (request->operation != WIRE_OP_SCAN || request->key_bytes != sizeof ask)
+        return 0;
+    memcpy(&ask, wire_request_key(request), sizeof ask);
+    const struct asked_name name = token_name(from, ask.token);
+    return ask.pieces != 0 && asked_find(&echo->asked, &name) != NULL ? ask.pieces - 1u : 0;
+}
+
 /* A write with WIRE_HEAD_ANSWERS asks both the head and the tail. */
 static void echo_take_request(struct echo *echo, const struct world_heard *heard,
     const struct wire_frame *frame, uint16_t flags)
@@ -180,7 +199,7 @@ static void echo_take_request(struct echo *echo, const struct world_heard *heard
     }
     struct asked_place *place = echo_asked(echo, heard, &name);
     place->read = frame->type == WIRE_FRAME_READ || has_results(request);
-    place->replies += asks_two;
+    place->replies += asks_two + further_pieces(echo, heard->other, request);
 }
 
 static bool echo_wants_nothing(const struct wire_frame *frame)
@@ -335,6 +354,18 @@ static void echo_send_part_ack(
         place->acks--;
 }
 
+static void echo_send_piece(
+    struct echo *echo, const struct world_heard *heard, const struct wire_scan_piece *piece)
+{
+    const struct asked_name token = token_name(heard->other, piece->token);
+    (void)asked_add(&echo->asked, &token);
+    echo_send_reply(echo, heard,
+        &(struct wire_reply){.frame = piece->frame,
+            .session = wire_no_session(piece->account),
+            .number = piece->number,
+            .bytes = piece->bytes});
+}
+
 static void echo_send_replies(
     struct echo *echo, const struct world_heard *heard, const struct wire_view *view)
 {
@@ -343,6 +374,8 @@ static void echo_send_replies(
     while ((frame = wire_next(view, &cursor)) != NULL)
         if (frame->type == WIRE_FRAME_REPLY)
             echo_send_reply(echo, heard, (const struct wire_reply *)frame);
+        else if (frame->type == WIRE_FRAME_SCAN_PIECE)
+            echo_send_piece(echo, heard, (const struct wire_scan_piece *)frame);
         else
             echo_send_part_ack(echo, heard, (const struct wire_fragment_ack *)frame);
 }

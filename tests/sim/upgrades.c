@@ -219,12 +219,26 @@ static bool answers_reach(const struct upgrades *upgrades, const struct wire_pac
            frame->flags == WIRE_REACH_ANSWER && fate_state(upgrades->fate)->level >= LEVEL_0_4;
 }
 
+/* Only a client that has seen level 4 asks for trains. */
+static bool has_scan_piece(const struct upgrades *upgrades, const struct wire_packet *header)
+{
+    const uint8_t *at = (const uint8_t *)(header + 1);
+    for (uint32_t i = 0; header->type == WIRE_REPLY && i < header->frames; i++) {
+        const struct wire_frame *frame = (const void *)at;
+        if (frame->type == WIRE_FRAME_SCAN_PIECE)
+            return fate_state(upgrades->fate)->level >= LEVEL_0_4;
+        at += frame->length;
+    }
+    return false;
+}
+
 /* True for a packet that a release of this level has to understand. */
 static bool concerns_old_release(
     const struct upgrades *upgrades, uint16_t level, const struct world_heard *heard)
 {
     const uint8_t type = ((const struct wire_packet *)heard->packet)->type;
-    if (heard->sent && answers_reach(upgrades, heard->packet))
+    if (heard->sent &&
+        (answers_reach(upgrades, heard->packet) || has_scan_piece(upgrades, heard->packet)))
         return false;
     if (heard->sent && level == 0 && was_asked_for(upgrades, heard))
         return false;

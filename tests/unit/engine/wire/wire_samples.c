@@ -286,6 +286,20 @@ static void add_snapshot_ask(struct wire_builder *builder)
     frame->reserved = 0;
 }
 
+static void add_scan_piece(struct wire_builder *builder)
+{
+    struct wire_scan_piece *piece = add(builder, WIRE_FRAME_SCAN_PIECE, sizeof *piece + 40);
+    *piece = (struct wire_scan_piece){.frame = piece->frame,
+        .bytes = 27,
+        .index = 2,
+        .token = 5,
+        .number = 43,
+        .snapshot = 7,
+        .from = {9}};
+    memset(piece + 1, 0, 40);
+    fill((uint8_t *)(piece + 1), piece->bytes, 1);
+}
+
 static void add_snapshot_piece(struct wire_builder *builder)
 {
     const uint16_t bytes = 13;
@@ -395,7 +409,8 @@ static void add_reply_stale(struct wire_builder *builder)
     X(REPLY_STALE, REPLY, add_reply_stale(b))                                                      \
     X(DURABLE, DATA, add_durable(b))                                                               \
     X(DISK_FULL, DATA, add(b, WIRE_FRAME_DISK_FULL, sizeof(struct wire_frame)))                    \
-    X(PROBE, DATA, add_probe(b))
+    X(PROBE, DATA, add_probe(b))                                                                   \
+    X(SCAN_PIECE, REPLY, add_scan_piece(b))
 
 const char *sample_name(enum sample sample)
 {

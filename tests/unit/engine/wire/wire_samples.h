@@ -6,6 +6,7 @@
 #ifndef WIRE_WIRE_SAMPLES_H
 #define WIRE_WIRE_SAMPLES_H
 
+#include "engine/wire/scan_trains.h"
 #include "engine/wire/wire.h"
 
 #define SAMPLE_LIFE    0x0102030405060708u /* or the incarnation, of a node */
@@ -51,6 +52,7 @@ enum sample {
     SAMPLE_DURABLE,
     SAMPLE_DISK_FULL,
     SAMPLE_PROBE,
+    SAMPLE_SCAN_PIECE,
     SAMPLES
 };
 

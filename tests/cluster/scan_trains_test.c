@@ -1,0 +1,270 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Snapshot scans in trains: a backup is whole on every kind of path, and leaves the path to others.
+ */
+#include <string.h>
+#include <unistd.h>
+
+#include "engine/base/siphash.h"
+#include "engine/seal/keys.h"
+#include "engine/wire/scan_trains.h"
+#include "tests/harness/group.h"
+#include "tests/harness/program.h"
+
+#define US          UINT64_C(1000)
+#define MS          (1000 * US)
+#define TIMEOUT_NS  (5000 * MS)
+#define KEYS        1000u
+#define VALUE_BYTES 4000u
+#define PIECES      (KEYS * VALUE_BYTES / 1250) /* that the keys fill, roughly */
+
+static struct world_config config;
+static struct world *world;
+static struct torc_client *client;
+static struct backup_job job;
+
+/* What the node has received and sent since the backup began. */
+static struct traffic {
+    uint64_t requests, pieces, lengths; /* `lengths` counts pieces that differ from the last one */
+    uint32_t last_bytes, last_asked;
+    uint64_t ms;
+} traffic;
+
+static void hear(void *context, const struct world_heard *heard)
+{
+    const struct wire_frame *frame =
+        (const void *)((const uint8_t *)heard->packet + WIRE_PACKET_MIN);
+    const struct wire_request *request = (const void *)(frame + 1);
+    struct wire_scan_ask ask;
+    (void)context;
+    if (frame->type == WIRE_FRAME_READ && request->key_bytes == sizeof ask) {
+        memcpy(&ask, request + 1, sizeof ask);
+        traffic.requests++;
+        traffic.last_asked = ask.pieces;
+    } else if (frame->type == WIRE_FRAME_SCAN_PIECE) {
+        traffic.pieces++;
+        traffic.lengths += heard->bytes != traffic.last_bytes;
+        traffic.last_bytes = heard->bytes;
+    }
+}
+
+static const uint8_t *value_of(unsigned key)
+{
+    static uint8_t value[VALUE_BYTES];
+    for (unsigned i = 0; i < VALUE_BYTES; i++)
+        value[i] = (uint8_t)((key + i) % 251);
+    return value;
+}
+
+static void begin(struct world_config wanted)
+{
+    config = wanted;
+    config.nodes = 1;
+    config.partitions = 2;
+    config.class.kv_blocks = 30000;
+    world = world_create(&config);
+    assert_true(world_serving(world, TIMEOUT_NS));
+    client = program_open(&(struct program_config){.world = world, .cluster = &config});
+    job = (struct backup_job){.options = {.timeout_ns = TIMEOUT_NS, .prefix = ""}};
+    for (unsigned key = 0; key < KEYS; key++)
+        assert_int_equal(
+            torc_put(client, &key, sizeof key, value_of(key), VALUE_BYTES, TIMEOUT_NS, NULL), 0);
+    world_overhear(world, hear, NULL);
+}
+
+static int end(void **state)
+{
+    (void)state;
+    torc_client_close(client);
+    world_destroy(world);
+    return 0;
+}
+
+static bool check_key(void *context, const struct stored_key *stored)
+{
+    bool *is_saved = context;
+    unsigned key;
+    memcpy(&key, stored->key.data, sizeof key);
+    assert_true(key < KEYS && !is_saved[key] && stored->value.bytes == VALUE_BYTES);
+    assert_int_equal(memcmp(stored->value.data, value_of(key), VALUE_BYTES), 0);
+    is_saved[key] = true;
+    return true;
+}
+
+/* Writes a backup, and checks each byte of it. Returns its reader, which is closed. */
+static struct backup_reader back_up(void)
+{
+    struct program_backup backup;
+    struct backup_reader reader;
+    bool is_saved[KEYS] = {false};
+    const uint64_t begun_ns = world_now_ns(world);
+    traffic = (struct traffic){0};
+    if (!program_back_up(client, &job, &backup))
+        fail_msg("%s", job.message);
+    traffic.ms = (world_now_ns(world) - begun_ns) / MS;
+    print_message("%lu ms, %lu requests, the last for %u; %lu pieces\n", traffic.ms,
+        traffic.requests, traffic.last_asked, traffic.pieces);
+    job.options.progress = NULL;
+    assert_true(
+        backup_open(&reader, &job, backup.path) && backup_each_key(&reader, check_key, is_saved));
+    assert_true(reader.summary->keys == KEYS && reader.summary->gaps == NULL);
+    backup_close(&reader);
+    close(backup.file);
+    return reader;
+}
+
+/* ---- paths ---- */
+
+static void a_long_path_takes_few_requests_and_packets_of_one_length(void **state)
+{
+    (void)state;
+    begin((struct world_config){.delay_ns = 500 * US});
+    back_up();
+    assert_in_range(traffic.requests, 1, 22);
+    assert_in_range(traffic.pieces, PIECES * 9 / 10, PIECES * 11 / 10);
+    assert_in_range(traffic.lengths, 1, 10);
+}
+
+static void reordered_pieces_are_not_sent_again(void **state)
+{
+    (void)state;
+    begin((struct world_config){.delay_ns = 500 * US, .jitter_ns = 200 * US});
+    back_up();
+    assert_in_range(traffic.pieces, 1, PIECES * 11 / 10);
+}
+
+static void lost_and_repeated_packets_change_no_byte(void **state)
+{
+    (void)state;
+    begin((struct world_config){.delay_ns = 100 * US});
+    world_faults(world, 30, 100, 10, 100 * US);
+    back_up();
+    assert_in_range(traffic.pieces, 1, 2 * PIECES);
+}
+
+static void a_narrow_link_with_a_short_buffer_loses_little(void **state)
+{
+    (void)state;
+    begin((struct world_config){.port_mbit = 1000, .port_buffer_bytes = 40000});
+    back_up();
+    assert_in_range(traffic.pieces, 1, PIECES * 12 / 10);
+    assert_in_range(traffic.ms, 1, 80); /* the link needs 40 */
+}
+
+static void a_narrow_link_with_a_deep_buffer_gets_a_short_queue(void **state)
+{
+    (void)state;
+    begin((struct world_config){.port_mbit = 100, .port_buffer_bytes = 1000000});
+    back_up();
+    assert_in_range(traffic.last_asked, 1, 16);
+    assert_in_range(traffic.ms, 1, 480); /* the link needs 400 */
+}
+
+static void marks_shrink_the_requests(void **state)
+{
+    (void)state;
+    begin((struct world_config){
+        .port_mbit = 10000, .port_buffer_bytes = 1000000, .port_mark_bytes = 30000});
+    back_up();
+    assert_in_range(traffic.last_asked, 1, 64);
+}
+
+static void encrypted_trains_pass_the_smallest_mtu(void **state)
+{
+    (void)state;
+    begin((struct world_config){.client_mtu = WIRE_MTU_MIN, .protect = SEAL_ENCRYPT});
+    back_up();
+    assert_in_range(traffic.requests, 1, 30);
+}
+
+static void a_lower_level_has_no_trains(void **state)
+{
+    (void)state;
+    begin((struct world_config){.older = 1, .older_level = 3});
+    assert_int_equal(back_up().block.version, BACKUP_IN_ORDER);
+    assert_int_equal(traffic.requests + traffic.pieces, 0);
+}
+
+/* ---- requests by hand ---- */
+
+/* Sends a request from a client's address, and returns how many pieces the node sends for it. The
+ * first one's token and snapshot go into *ask. */
+static uint64_t pieces_for(unsigned from, struct wire_scan_ask *ask)
+{
+    static struct world_mail mail;
+    uint8_t packet[WIRE_PACKET_BYTES];
+    struct wire_builder builder;
+    const struct wire_request request = {.length = sizeof request + sizeof *ask,
+        .number = 1,
+        .operation = WIRE_OP_SCAN,
+        .key_bytes = sizeof *ask};
+    wire_start(&builder, packet, sizeof packet,
+        &(struct wire_packet){.type = WIRE_REQUEST,
+            .sender_incarnation = 5,
+            .receiver_incarnation = world_incarnation(world, 1)});
+    struct wire_frame *frame =
+        wire_add(&builder, WIRE_FRAME_READ, (uint32_t)sizeof *frame + request.length);
+    frame->flags = WIRE_READ_TAIL;
+    frame->epoch = world_ring(world)->chain_epoch[0];
+    struct wire_request *in_packet = memcpy(frame + 1, &request, sizeof request);
+    memcpy(in_packet + 1, ask, sizeof *ask);
+    wire_request_sign(in_packet);
+    traffic.pieces = 0;
+    world_send(world, world_client_address(from), world_address(1, 0), packet,
+        wire_seal(&builder, WORLD_CLUSTER));
+    world_run(world, 10 * MS);
+    const struct wire_scan_piece *piece = (const void *)(mail.data + WIRE_PACKET_MIN);
+    while (world_mail(world, from, &mail, 1) != 0) {
+        if (piece->frame.type != WIRE_FRAME_SCAN_PIECE)
+            continue;
+        ask->token = piece->token;
+        ask->question.snapshot = piece->snapshot;
+    }
+    return traffic.pieces;
+}
+
+static void only_an_address_that_got_the_token_gets_trains(void **state)
+{
+    struct wire_scan_ask ask = {.question.wanted = TORC_SCAN_RECORDS, .pieces = 20};
+    (void)state;
+    begin((struct world_config){0});
+    assert_int_equal(pieces_for(1, &ask), 1);
+    assert_int_equal(pieces_for(1, &ask), 20);
+    assert_int_equal(pieces_for(2, &ask), 1);
+    assert_int_equal(pieces_for(2, &ask), 20);
+    world_run(world, 60000 * MS);
+    ask.question.snapshot = 0;
+    assert_int_equal(pieces_for(2, &ask), 1);
+    ask.pieces = 0;
+    assert_int_equal(pieces_for(2, &ask), 0);
+    ask.pieces = UINT16_MAX;
+    assert_int_equal(pieces_for(2, &ask), 256);
+}
+
+/* The result is that of `openssl mac SIPHASH` for the bytes 0 to 23, with the key 0 to 15. */
+static void tokens_are_made_by_siphash(void **state)
+{
+    const uint64_t words[] = {0x0706050403020100, 0x0f0e0d0c0b0a0908, 0x1716151413121110};
+    (void)state;
+    assert_int_equal(
+        siphash_words((struct siphash_key){{words[0], words[1]}}, words, 3), 0xb8ad50c6f649af94);
+}
+
+#define TEST(name) cmocka_unit_test_teardown(name, end)
+
+TEST_GROUP(scan_trains)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_long_path_takes_few_requests_and_packets_of_one_length),
+        TEST(reordered_pieces_are_not_sent_again),
+        TEST(lost_and_repeated_packets_change_no_byte),
+        TEST(a_narrow_link_with_a_short_buffer_loses_little),
+        TEST(a_narrow_link_with_a_deep_buffer_gets_a_short_queue),
+        TEST(marks_shrink_the_requests),
+        TEST(encrypted_trains_pass_the_smallest_mtu),
+        TEST(a_lower_level_has_no_trains),
+        TEST(only_an_address_that_got_the_token_gets_trains),
+        cmocka_unit_test(tokens_are_made_by_siphash),
+    };
+    return GROUP_RUN(tests);
+}
