@@ -33,12 +33,13 @@ class Whole(Servers):
 class Healthy(Whole):
     def test_sockets(self):
         self.configure("b", workers=2)
+        sh(f"torc key new {self.work}/b/keys")     # of the real cluster
         self.before_torcd("a", "cp keys /run/server; cat keys >&2")
         self.expect_healthy(self.qualify(ALL, "--yes"))
         with tarfile.open(self.work / "report.tar.gz") as archive:
             files = {one.name: archive.extractfile(one).read().decode() for one in archive}
         self.assertIn("protect: sign, key 1", files["report/10.77.0.3/failover.log"])
-        for secret in ((self.work / "a/keys").read_text().split()[-1], "private"):
+        for secret in [(self.work / name / "keys").read_text().split()[-1] for name in "ab"] + ["private"]:
             self.assertFalse([name for name, text in files.items() if secret in text])
 
 
@@ -84,9 +85,9 @@ class Long(Whole):
 
     def test_large_nodes_with_a_disk_of_their_own(self):
         for name in "abc":
-            (self.work / name / "torc.yaml").write_text(f"data_dir: /run/disk-{name}\nmemory: {{total: 3GiB}}")
+            sh(f"sed -i 's|^data_dir.*|data_dir: /run/disk-{name}|' {self.work}/{name}/torc.yaml")
             sh(f"mkdir /run/disk-{name}; mount -t tmpfs none /run/disk-{name}")
-        step = self.qualify("steering", "--workers", "30")["steering"]
+        step = self.qualify("steering", "--workers", "30", "--memory", "3GiB")["steering"]
         self.assertEqual(sum(row["received"] > 0 for row in step["tables"]["Workers"]), 90)
         self.assertEqual(sh("find /run/disk-* -mindepth 1"), "")
 
@@ -107,9 +108,16 @@ class Long(Whole):
 
     def test_firewall(self):
         sh("ip link set to-a nomaster")
-        steps = self.qualify("wire,loads", servers="ad")
-        self.expect(steps["wire"], "FAIL", "d does not answer", "firewalls")
+        steps = self.qualify("wire,loads", servers="abd")
+        self.expect(steps["wire"], "FAIL", "a does not answer", "firewalls")
         self.expect(steps["loads"], "SKIP")
+
+    def test_switch_that_forwards_late(self):
+        sh("ip link set to-a nomaster")
+        process = self.start("wire", servers="ad")
+        until(lambda: list(self.work.glob("d/tmp/*/probe.log")))
+        sh("sleep 15; ip link set to-a master switch")
+        self.expect(self.finish(process)["wire"], "PASS")
 
 
 class Faults(Servers):
@@ -137,20 +145,30 @@ class Faults(Servers):
         self.expect(step, "FAIL", "100% of the packets for worker 1 of b", "each worker of b a queue")
         self.assertEqual(len(step["findings"]), 1)
 
-    def test_cpu_limit(self):
+    def limit_cpu(self, name, percent):
         is_old = os.path.exists("/run/cgroup/cpu/cpu.cfs_quota_us")
         group = pathlib.Path("/run/cgroup", "cpu" * is_old, f"torc-{self.work.name}")
         try:
             group.mkdir()
             self.addCleanup(group.rmdir)
-            (group / ("cpu.cfs_quota_us" if is_old else "cpu.max")).write_text("2000")
+            (group / ("cpu.cfs_quota_us" if is_old else "cpu.max")).write_text(str(1000 * percent))
         except OSError as error:
             self.skipTest(f"no control group with a CPU limit can be made: {error}")
+        self.before_torcd(name, f"echo $$ >{group}/cgroup.procs")
+
+    def test_cpu_limit(self):
         self.configure("a", "idle: poll")
-        self.before_torcd("a", f"echo $$ >{group}/cgroup.procs")
+        self.limit_cpu("a", 2)
         step = self.qualify("pauses", "--seconds", "0.2", servers="aa")["pauses"]
         self.expect(step, "FAIL", "a CPU limit stopped the idle node on a", "Remove the CPU limit")
         self.assertGreater(step["tables"]["Threads"][0]["longest pause ms"], 20)
+
+    def test_cpu_limit_of_a_node_that_sleeps_when_idle(self):
+        self.limit_cpu("a", 3)
+        self.script("a/systemctl", "#!/bin/sh\necho 500ms")
+        steps = self.qualify("loads", "--seconds", "0.3", servers="aa")
+        self.assertIn("FAIL: the service torcd on a has CPUQuota=50%", str(steps["check"]["findings"]))
+        self.expect(steps["loads"], "FAIL", "a CPU limit stopped the busy node on a", "Remove the CPU limit")
 
     def test_slow_disk(self):
         self.before_torcd("a", f"export LD_PRELOAD={BUILD}/tests/qualify/slow_sync.so SLOW_SYNC_US=20000")
@@ -173,6 +191,14 @@ class Faults(Servers):
     def test_wrong_servers(self):
         self.expect(self.qualify("", servers=["x=10.77.0.9", "d"])["inventory"], "FAIL", "x: no connection", "ssh")
         self.expect(self.qualify("", servers=["a=10.77.0.9", "d"])["inventory"], "FAIL", "no interface of a")
+        self.expect(self.qualify("", servers=["a=10.77.0.1=fast0", "d"])["inventory"], "FAIL", ".", "iface=fast0")
+        self.expect(self.qualify("", servers=["a=10.77.0.1=net_null0", "a"])["inventory"], "FAIL", "cannot share")
+
+    def test_wrong_settings(self):
+        self.expect(self.qualify("", "--data-dir", "/run/typo", servers="aa")["inventory"], "FAIL", "no directory")
+        self.expect(self.qualify("", "--memory", "64MiB", servers="aa")["check"], "FAIL", "memory.total")
+        self.configure("a", "idel: poll")
+        self.expect(self.qualify("", servers="aa")["inventory"], "FAIL", "did you mean idle", "Correct /run/server")
         self.configure("a", "net: [")
         self.expect(self.qualify("", servers="ad")["inventory"], "FAIL", "not the configuration", "torcd --check")
 
@@ -187,6 +213,16 @@ class Faults(Servers):
         os.write(keyboard, b"\ny\n")
         self.expect(self.qualify("", "--net", "xdp", servers="aa", stdin=terminal)["check"], "FAIL", "not agreed")
         self.assertIn("Ports", self.qualify("", "--net", "xdp", servers="aa", stdin=terminal)["check"]["tables"])
+
+    def test_no_change_before_the_last_answer(self):
+        _, terminal = os.openpty()
+        process = self.start("failover", stdin=terminal, stderr=subprocess.PIPE)
+        said = b""
+        while b"take fast0 of c down" not in said:
+            said += os.read(process.stderr.fileno(), 4096) or self.fail(said)
+        self.assertEqual(list(self.work.glob("*/disk/torc-*")), [])
+        process.terminate()
+        self.expect(self.finish(process)["restore"], "PASS")
 
     def test_interrupt(self):
         process = self.start("pauses", "--seconds", "100", servers="ad")

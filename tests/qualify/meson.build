@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 test('qualify-parts', files('parts.py'), suite: ['unit', 'house'], timeout: 120)
+test('qualify-probe', own_net, args: files('probe.py'), env: lab_env, depends: torcd, suite: 'lab', timeout: 300)
 qualify_programs = [torcd, torc, shared_module('slow_sync', '../../bench/slow_sync.c', c_args: '-D_GNU_SOURCE',
   name_prefix: '')]
 foreach name, suites : {'Healthy': ['nic'], 'Faults': ['nic'], 'Long': ['nic', 'long']}
@@ -7,6 +8,8 @@ foreach name, suites : {'Healthy': ['nic'], 'Faults': ['nic'], 'Long': ['nic', '
     suite: suites, timeout: 900)
 endforeach
 if get_option('dpdk')
-  test('qualify-card', files('card'), env: lab_env, depends: [torcd, torc], suite: ['nic', 'long'], is_parallel: false,
-    timeout: 440)
+  foreach name : ['card', 'cluster', 'faults']
+    test('qualify-qemu-' + name, files('qemu'), args: name, env: lab_env, depends: qualify_programs,
+      suite: ['nic', 'long'], is_parallel: false, timeout: 1300)
+  endforeach
 endif

@@ -13,6 +13,8 @@ import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tools/qualify"))
+import arguments  # noqa: E402
+import cpu_limits  # noqa: E402
 import node_file  # noqa: E402
 import remote  # noqa: E402
 import report  # noqa: E402
@@ -53,7 +55,7 @@ class Agent(unittest.TestCase):
 
 class Files(unittest.TestCase):
     def read(self, content, **given):
-        options = dict.fromkeys(["net", "workers", "idle", "lease", "data_dir"]) | {"keys": 1, "value": 64} | given
+        options = vars(arguments.make_parser().parse_args(["a=127.0.0.1"])) | given
         return node_file.interpret(content, "", argparse.Namespace(**options))
 
     def test_the_manuals_file(self):
@@ -72,6 +74,7 @@ class Files(unittest.TestCase):
     def test_wrong_command_lines(self):
         four = [f"h{i}=127.0.0.{i}" for i in range(1, 5)]
         for words, message in ((four[:3], "three nodes"), ([*four, "--seconds", "nan"], "must be a number"),
+                               ([*four, "--lease", "50"], "such as 50ms"), (["=127.0.0.9", *four], "lacks the HOST"),
                                ([*four, "--output", "/proc/absent/x"], "cannot write")):
             done = subprocess.run([ROOT / "tools/qualify/torc-qualify", "--ssh", "false", *words], capture_output=True)
             self.assertEqual(done.returncode, 2)
@@ -87,6 +90,11 @@ class Verdicts(unittest.TestCase):
     def test_pauses(self):
         for pause_ms, pattern in ((2, "PASS"), (3, "SLOW .* 16ms"), (10, "FAIL")):
             self.expect(pattern, steps_host.judge_pause, "worker 0", pause_ms, 10)
+
+    def test_quota_of_the_service(self):
+        for quota, pattern in (("", "PASS"), ("infinity", "PASS"), ("1min 4s", "PASS"), ("5s", "PASS"),
+                               ("4.500000s", "FAIL .*CPUQuota"), ("500ms", "FAIL")):
+            self.expect(pattern, cpu_limits.judge_service, "a", quota, 4)
 
     def test_cards(self):
         for facts, pattern in (({"speed": "-1", "current_link_width": "0"}, "PASS"),

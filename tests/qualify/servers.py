@@ -23,11 +23,11 @@ exec ip netns exec "$1" sh -c 'mount --bind "$0" /run/server && mount --rbind /r
 """
 CONFIG = """node: 7
 data_dir: /run/server/disk/torc
-tls: {{certificate: /etc/private.pem, key: /etc/private.key}}
 memory: {{kv: 32MiB, log: 12MiB, sessions: 1MiB}}
 disk: {{segment: 16MiB, log: 256MiB}}
 cluster:
   name: private
+  partitions: auto
   lease: 2s
   data_away: 1m
   members: [{{id: 7, name: real, address: 127.0.0.1, workers: {workers}}}]
@@ -115,7 +115,7 @@ class Servers(unittest.TestCase):
         steps = {step["name"]: step for step in results["steps"]}
         for step in steps.values():
             self.assertEqual(bool(step["remedy"]), step["verdict"] in ("SLOW", "FAIL"))
-            self.assertNotIn("Traceback", str(step["findings"]))
+            self.assertNotRegex(f"{step['findings']} {step['remedy']}", r"Traceback|\bNone\b")
         if steps["restore"]["verdict"] == "PASS":
             self.assertEqual(self.state(), self.before)
         return steps

@@ -19,8 +19,8 @@ ABOUT = [
     "ends with PASS, SLOW or FAIL. It asks before it changes a card, and restores the servers even if it is "
     "interrupted. It loads them fully, so do not use it on servers that are in service.",
     "Each NODE is HOST=ADDRESS or HOST=ADDRESS=DEVICE. HOST is a name for ssh, ADDRESS is the node's IPv4 address on "
-    "the fast card, and DEVICE is that card for DPDK. CLIENT is HOST=ADDRESS with an address that the kernel has. "
-    "Without DPDK, it may repeat a NODE. All of them need the package torc-server.",
+    "the fast card, and DEVICE is that card's PCI address, for DPDK. CLIENT is HOST=ADDRESS with an address that the "
+    "kernel has. Without DPDK, it may repeat a NODE. All of them need the package torc-server.",
     "Example: torc-qualify root@a=10.0.0.1 root@b=10.0.0.2 root@c=10.0.0.3 root@d=10.0.0.4"]
 EXITS = {"0": "all steps that ran have passed", "1": "a step has failed", "2": "the command line is wrong",
          "3": "a step is slow, and none has failed", "130": "interrupted"}
@@ -34,6 +34,15 @@ def number(kind: Callable[[str], float], least: float, most: float) -> Callable[
         except ValueError:
             pass
         raise argparse.ArgumentTypeError(f"must be a {'whole ' * (kind is int)}number from {least} to {most}")
+    return read
+
+
+def quantity(units: str, example: str) -> Callable[[str], str]:
+    """Catches a missing unit before any server is touched. torc check judges the value."""
+    def read(text: str) -> str:
+        if not re.fullmatch(rf"\d+(\.\d+)? ?({units})", text, re.I):
+            raise argparse.ArgumentTypeError(f"must be a number with a unit, such as {example}")
+        return text
     return read
 
 
@@ -55,8 +64,10 @@ def make_parser() -> argparse.ArgumentParser:
     add("--net", choices=["socket", "xdp", "dpdk"], metavar="DRIVER",
         help="socket, xdp or dpdk (dpdk with a DEVICE, else as in the file)")
     add("--workers", type=number(int, 1, 64), metavar="N", help="of each node (as in the file)")
+    add("--memory", type=quantity("[kmgt]i?b|%", "16GiB or 80%"), metavar="SIZE",
+        help="memory.total of each node, such as 16GiB (as in the file)")
     add("--idle", choices=["poll", "adaptive"], metavar="MODE", help="poll or adaptive (as in the file)")
-    add("--lease", metavar="TIME", help="such as 50ms (as in the first node's file)")
+    add("--lease", type=quantity("ms|s|m", "50ms"), metavar="TIME", help="such as 50ms (as in the first node's file)")
     add("--data-dir", metavar="DIR", help="test the disk that has this directory (data_dir in the file)")
     add("--client-net", choices=["socket", "xdp"], metavar="DRIVER",
         help="socket or xdp (xdp if the nodes bypass the kernel and the client has a server to itself)")

@@ -5,7 +5,7 @@ import re
 import shlex
 from collections.abc import Callable
 
-from remote import Host, command
+from remote import Failed, Host, command
 
 PCI = r"(?:[0-9a-f]{4}:)?[0-9a-f]{2}:[0-9a-f]{2}\.[0-7]"
 # DPDK uses a card with one of these kernel drivers as it is.
@@ -130,6 +130,9 @@ class Card:
 def find_cards(host: Host, device: str) -> list[Card]:
     """Returns the cards of DPDK's device, which may be a bond. Without a device, the card with the host's address."""
     if device:
+        if host.start(command("test", "-e", f"/sys/class/net/{device}")).wait().status == 0:
+            raise Failed(f"{device} of {host.name} is the name of an interface, and DPDK needs that of a device",
+                         f"Write {Card(host, name=device).pci or f'net_af_packet0,iface={device}'} instead.")
         names = re.findall(r"\biface=([^,]+)", device)
         slots = re.findall(rf"(?<![0-9a-f:]){PCI}", device.lower())
         return [Card(host, name=name) for name in names] + [Card(host, pci=f"0000:{slot}"[-12:]) for slot in slots]

@@ -7,21 +7,21 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from remote import Failed, Host, Job, command, wait_until
+from remote import READ_LOGS, Failed, Host, Job, command, wait_until
 
 PORT = 7600     # not the default, so that a cluster in service is not disturbed
 START_S = 600   # a node touches all its memory before it serves
 Json = dict[str, Any]
 
 
-def parse(job: Job, seconds: float = 0) -> Json:
+def parse(job: Job, seconds: float = 0, remedy: str = READ_LOGS) -> Json:
     """Returns what a command printed with --json. Many of them also do that when they report a fault."""
     try:
         said: Json = json.loads(job.wait(seconds).output)
     except ValueError:
         said = {"error": job.output}
     if "error" in said:
-        raise Failed(f"{job.host.name}: {job.errors or said['error']}")
+        raise Failed(f"{job.host.name}: {job.errors or said['error']}", remedy)
     return said
 
 
@@ -54,6 +54,10 @@ class Torcd:
         self.log = self.host.ask(f"tail -c 4000000 {self.name}.log")
         return self.log
 
+    def times_served(self) -> int:
+        """The log also has the lines of earlier starts."""
+        return len(re.findall(r"\bserving$", self.read_log(), re.M))
+
 
 class Cluster:
     def __init__(self, hosts: list[Host], client: Host, configs: list[Json], name: str, keys: str = "") -> None:
@@ -62,18 +66,19 @@ class Cluster:
         self.client, self.keys = client, keys
         self.port = configs[0]["cluster"]["members"][0]["port"]
         self.seen: set[tuple[str, ...]] = set()
+        self.writers: list[Job] = []    # clients that write in the background
 
-    def start(self) -> None:
-        def is_serving(node: Torcd) -> bool:
-            return bool(re.search(r"\bserving$", node.read_log().rpartition(" starting: ")[2], re.M))
+    def start(self, only: Torcd | None = None) -> None:
+        """Starts all nodes or one, and waits until they serve."""
+        earlier = {node: node.times_served() for node in ([only] if only else self.nodes)}
 
-        def all_serve() -> bool:
+        def late() -> list[Torcd]:
             self.expect_running()
-            return all(map(is_serving, self.nodes))
-        for node in self.nodes:
+            return [node for node, times in earlier.items() if node.times_served() == times]
+        for node in earlier:
             node.start()
-        if not wait_until(all_serve, START_S):
-            raise self.failure(next((node for node in self.nodes if not is_serving(node)), self.nodes[0]))
+        if not wait_until(lambda: not late(), START_S) and (nodes := late()):
+            raise self.failure(nodes[0])
 
     def failure(self, node: Torcd) -> Failed:
         return Failed("\n".join([f"the node on {node.host.name} does not serve:", *node.read_log().splitlines()[-12:]]))

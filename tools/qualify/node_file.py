@@ -10,7 +10,7 @@ import yaml  # type: ignore
 
 from arguments import CONFIG
 from cluster import Json, store_size
-from remote import Failed, Host
+from remote import Failed, Host, command
 
 OF_NODE = ("idle", "cores", "memory", "disk", "net")
 OF_CLUSTER = ("durability", "lease", "heartbeat", "data_away", "trust_sync", "window", "sessions", "session_window")
@@ -69,6 +69,9 @@ def interpret(content: bytes, device: str, options: argparse.Namespace) -> NodeF
     if options.lease:
         cluster["lease"] = options.lease
         cluster.pop("heartbeat", None)
+    if options.memory:
+        node.setdefault("memory", {}).pop("kv", None)
+        node["memory"]["total"] = options.memory
     node.setdefault("memory", {"kv": store_size(2 * options.keys, options.value)})
     return NodeFile(node, cluster, workers, options.data_dir or str(file.get("data_dir", "")))
 
@@ -77,7 +80,7 @@ def read(host: Host, options: argparse.Namespace) -> NodeFile:
     path = options.config or CONFIG
     job = host.start(f"[ ! -e {CONFIG} ] || " * (not options.config) + f"base64 {shlex.quote(path)}").wait()
     if job.status != 0:
-        raise Failed(f"{host.name}: cannot read {job.errors.removeprefix('base64: ')}",
+        raise Failed(f"{host.name}: cannot read {path}: {job.errors.rpartition(': ')[2]}",
                      "Name the node's file with --config, and log in as root or with --sudo.")
     try:
         file = interpret(base64.b64decode(job.output), host.device, options)
@@ -89,4 +92,10 @@ def read(host: Host, options: argparse.Namespace) -> NodeFile:
                      f"`torcd --check {path}` on {host.name} says what is wrong with it.") from None
     if file.data_dir and not file.data_dir.startswith("/"):
         raise Failed(f"{host.name}: data_dir is a relative path", "Name the directory with --data-dir.")
+    # Without these checks, a misspelt key or path would qualify other settings or another disk than the operator's.
+    if job.output and (verdict := host.start(command("torcd", "--check", "--config", path)).wait()).status != 0:
+        raise Failed(f"{host.name}: {verdict.errors}", f"Correct {path} on {host.name}.")
+    if file.data_dir and host.start(command("test", "-d", file.data_dir)).wait().status != 0:
+        raise Failed(f"{host.name} has no directory {file.data_dir}",
+                     "Mount the disk and create the directory, or name another one with --data-dir.")
     return file

@@ -41,6 +41,8 @@ def say(bed: Testbed, text: str) -> None:
 
 def announce(bed: Testbed, step: Step) -> None:
     lines = [step.summary, *step.untested] + [f"Remedy: {step.remedy}"] * bool(step.remedy)
+    if len(step.findings) > 1:
+        lines.append(f"The report lists all {len(step.findings)} findings of this step.")
     head = f"{step.number:2} {step.name:10} {step.verdict}  "
     say(bed, head + textwrap.indent("\n".join(lines), " " * len(head)).lstrip())
 

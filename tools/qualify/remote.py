@@ -17,12 +17,13 @@ from collections.abc import Callable, Iterable, Iterator
 PATIENCE_S = 180    # for a command, beyond the time that it is meant to take
 SILENCE_S = 30      # after which a server restores itself
 RESTORED = 0        # the number of the agent's last reply
+READ_LOGS = "Read the logs in the archive, which name the cause."
 
 
 class Failed(Exception):
     """What went wrong, as a sentence, and what to do about it."""
 
-    def __init__(self, text: str, remedy: str = "Read the logs in the archive, which name the cause.") -> None:
+    def __init__(self, text: str, remedy: str = READ_LOGS) -> None:
         super().__init__(text)
         self.remedy = remedy
 
@@ -40,6 +41,8 @@ def server(text: str) -> Server:
         ipaddress.IPv4Address(address)
     except ValueError:
         raise argparse.ArgumentTypeError(f"'{text}' is not HOST=ADDRESS[=DEVICE] with an IPv4 address") from None
+    if not host:
+        raise argparse.ArgumentTypeError(f"'{text}' lacks the HOST, the server's name for ssh")
     return Server(host, address, device)
 
 
@@ -73,7 +76,8 @@ class Job:
                          f"Check that {self.host.name} still runs, and read its kernel's log.")
         if self.status is None:
             raise Failed(f"{self.host.name}: no connection: {self.host.last_words or 'it has ended'}",
-                         f"Check that ssh reaches {self.host.name} without a password.")
+                         f"Check that `ssh {self.host.name}` works without a password or a question, and that "
+                         "sudo needs none if you use --sudo.")
         return self
 
     def text(self, seconds: float = 0) -> str:
@@ -103,7 +107,8 @@ class Host:
         # In a session of its own, so that Ctrl-C leaves the connection open for the server's last reply.
         self.process = subprocess.Popen([*shlex.split(ssh), where.host, line], stdin=subprocess.PIPE,
                                         stdout=subprocess.PIPE, stderr=self.errors, start_new_session=True)
-        threading.Thread(target=self.receive, daemon=True).start()
+        self.receiver = threading.Thread(target=self.receive, daemon=True)  # ends with the connection
+        self.receiver.start()
         threading.Thread(target=self.keep_alive, daemon=True).start()
 
     def send(self, request: str) -> None:
@@ -176,7 +181,8 @@ def restore(hosts: Iterable[Host]) -> list[Failed]:
             host.process.stdin.close()
     deadline = time.monotonic() + PATIENCE_S
     for host in hosts:
-        if not host.restored.ended.wait(max(0, deadline - time.monotonic())):
+        host.receiver.join(max(0, deadline - time.monotonic()))
+        if host.receiver.is_alive():
             host.process.kill()
         if host.restored.status:
             failures.append(Failed(f"{host.name} could not undo a change:\n{host.restored.errors.strip()}",

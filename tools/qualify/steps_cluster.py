@@ -9,6 +9,7 @@ from collections.abc import Callable
 
 from cards import facts_of
 from cluster import Cluster, Json, Loads, Torcd, parse
+from cpu_limits import Stops
 from remote import Failed, wait_until
 from results import Bars, Step, Timeline, figure
 from testbed import Testbed, prompt
@@ -48,6 +49,7 @@ class Writer:
                                 "--distribution", "sequential", "--keys", 10**9, "--value", 16, "--window", 4096,
                                 "--warmup", 0, "--seconds", 900, "--timeout", 60, "--prefix", self.prefix,
                                 "--history", self.file)
+        cluster.writers.append(self.job)
         self.await_writes()
 
     def await_writes(self) -> None:
@@ -132,6 +134,7 @@ def loads(bed: Testbed, step: Step) -> None:
     words: list[object] = ["--net", client.file.driver, "--keys", options.keys, "--value", options.value]
     words += ["--address", client.host.address] * (client.file.driver == "xdp") + ["--spin"] * client.file.polls
     rows: list[Json] = step.tables.setdefault("Loads", [])
+    limits = [Stops(node) for node in cluster.nodes]    # a node that sleeps when idle meets its limit only now
     try:
         verify(bed, step, cluster, REPORT_IT)
         five = Loads(cluster, words, options.clients, options.seconds)
@@ -140,6 +143,8 @@ def loads(bed: Testbed, step: Step) -> None:
         verify(bed, step, cluster, REPORT_IT, "--no-fill")
         compare(step, cluster)
     finally:
+        for stops in limits:
+            stops.judge(step, "busy node")
         judge_failovers(step, [event for _, event in cluster.failovers()])
     for node in cluster.nodes:
         judge_numa(step, node.host.name, node.host.ask(f"pid=$(cat {node.job.number}.pid); {NUMA}"))
@@ -195,8 +200,8 @@ def try_fault(bed: Testbed, step: Step, title: str, victim: Torcd, cause: Callab
 
 
 def try_link(bed: Testbed, step: Step, cluster: Cluster) -> None:
-    machine, victim = [pair for pair in zip(bed.nodes, cluster.nodes)
-                       if pair[0].host.address != bed.client.host.address][-1]
+    machine = bed.link_victim
+    victim = cluster.nodes[bed.nodes.index(machine)]
 
     def pull_cable() -> Callable[[], object]:
         prompt(f"Unplug the fast card of {machine.name} now, or shut its switch port.\n")
@@ -205,16 +210,7 @@ def try_link(bed: Testbed, step: Step, cluster: Cluster) -> None:
     def take_down() -> Callable[[], object]:
         repairs = [card.take_down() for card in machine.cards]
         return lambda: [repair() for repair in repairs]
-    if bed.options.pull_cable:
-        why = ""
-    elif not machine.cards or not all(card.name for card in machine.cards):
-        why = "DPDK owns the card; use --pull-cable"
-    elif needed := next(filter(None, (card.why_needed() for card in machine.cards)), ""):
-        why = f"{machine.name} needs its card: {needed}"
-    else:
-        names = " and ".join(card.name for card in machine.cards)
-        why = "" if bed.may(f"Take {names} of {machine.name} down for some seconds?") else "you have not agreed to it"
-    if why:
+    if why := bed.why_link_stays_up:
         step.untested.append(f"No link was taken down, because {why}.")
     else:
         cause = pull_cable if bed.options.pull_cable else take_down
@@ -231,7 +227,7 @@ def failover(bed: Testbed, step: Step) -> None:
     def kill() -> Callable[[], object]:
         follower.job.signal("KILL").wait()
         follower.job.wait()
-        return follower.start
+        return lambda: cluster.start(follower)
 
     def stop() -> Callable[[], object]:
         leader.job.signal("STOP").wait()

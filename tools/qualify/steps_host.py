@@ -3,7 +3,10 @@
 import collections
 import json
 import re
+import time
 
+import consent
+import cpu_limits
 from cards import Card, facts_of
 from cluster import Json, parse
 from remote import Failed, wait_until
@@ -23,11 +26,6 @@ awk '/^MemTotal/ { printf "memory: %.1f GiB\n", $2 / 1048576 } /^HugePages_Free/
 OTHER_NODES = """for file in $(grep -lx torcd /proc/[0-9]*/comm); do
     [ "${file%comm}ns/net" -ef /proc/self/ns/net ] && echo "$file"
 done"""
-# Prints how often each control group above process $pid has used up its CPU limit. Both versions of cgroups count that.
-THROTTLING = """while IFS=: read -r _ controllers path; do
-    [[ ,$controllers, = ,, || ,$controllers, = *,cpu,* ]] || continue
-    while grep -H nr_throttled "/sys/fs/cgroup/$controllers$path/cpu.stat"; [ -n "$path" ]; do path=${path%/*}; done
-done </proc/$pid/cgroup"""
 CARD_FACTS = {"driver": "driver", "firmware": "firmware-version", "Mbit/s": "speed", "MTU": "mtu",
               "PCIe lanes": "current_link_width", "PCIe speed": "current_link_speed", "PAUSE in": "RX",
               "PAUSE out": "TX", "NUMA node": "numa_node"}
@@ -68,44 +66,35 @@ def inventory(bed: Testbed, step: Step) -> None:
     step.conclude(f"all servers have torc {releases[0]}")
 
 
-def take_cards(bed: Testbed) -> None:
-    """Changes nothing before all questions are answered."""
-    unbound = [card for node in bed.nodes for card in node.cards if card.needs_binding]
-    for card in unbound:
-        if why := card.why_needed():
-            raise Failed(f"{card.label} of {card.host.name} cannot be given to DPDK, because {why}",
-                         "Use another card or a virtual function, or share this card with --net xdp.")
-        if "iommu" not in card.facts:
-            raise Failed(f"{card.label} of {card.host.name} is behind no IOMMU",
-                         "Enable VT-d or AMD-Vi in the firmware, and on Intel boot with intel_iommu=on.")
-    changes = [f"take {card.label} of {card.host.name} from the kernel, and bind it to vfio-pci" for card in unbound]
-    changes += [f"attach an XDP program to {card.label} of {one.name}, which may interrupt its traffic for a moment"
-                for one in bed.machines if one.file.driver == "xdp" for card in one.cards]
-    if changes and not bed.may("\n  ".join(["Until it ends, this test needs to", *changes]) + "\nContinue?"):
-        raise Failed(f"you have not agreed to {changes[0]}", "Answer the question in a terminal, or add --yes.")
-    for card in unbound:
-        card.bind()
-
-
 def check_node(step: Step, node: Machine, config: Json) -> None:
     node.host.write("check.yaml", json.dumps(config, ensure_ascii=False))
-    for line in parse(node.host.start("torc check check.yaml --json"))["checks"]:
-        text, remedy = f"{node.name}: {line['name']}: {line['what']}", f"On {node.name}: {line['command']}"
+    in_file = f"Correct that setting in the node's file on {node.name}, or the option that overrides it."
+    for line in parse(node.host.start("torc check check.yaml --json"), remedy=in_file)["checks"]:
+        text = f"{node.name}: {line['name']}: {line['what']}"
+        remedy = f"Correct this on {node.name}, and test the change there with `torc check`."
+        if line["command"]:
+            remedy = f"On {node.name}: {line['command']}"
+        elif line["name"] == "memory":
+            remedy = f"Change memory.total in the node's file on {node.name}, or try another size with --memory."
         if line["state"] != "skipped":
             step.add_row("torc check", {"server": node.name, "check": line["name"], "state": line["state"],
                                         "finding": line["what"], "to fix": line["command"] or ""})
         if line["state"] == "missing" and line["name"] == "memory":
             raise Failed(text, remedy)  # a start could make the kernel kill other programs
         if line["state"] in ("missing", "advice"):
-            step.find("FAIL" if line["state"] == "missing" else "SLOW", text,
-                      remedy if line["command"] else f"Run `torc check` on {node.name}.")
+            step.find("FAIL" if line["state"] == "missing" else "SLOW", text, remedy)
 
 
 def check(bed: Testbed, step: Step) -> None:
-    take_cards(bed)
+    unbound = consent.cards_to_bind(bed)
+    if "failover" in bed.options.steps:
+        bed.why_link_stays_up = consent.why_link_stays_up(bed)
     bed.make_files()
+    for card in unbound:
+        card.bind()
     for node, config in zip(bed.nodes, bed.configs(bed.nodes)):
         check_node(step, node, config)
+        cpu_limits.judge_service(step, node.name, node.host.ask(cpu_limits.SERVICE_QUOTA), node.file.workers)
     bed.start_probes()
     for probe in bed.probes:
         if not wait_until(lambda: probe.show()["link_up"], LINK_S):
@@ -140,24 +129,20 @@ def pauses(bed: Testbed, step: Step) -> None:
     pids = [probe.host.run(f"cat {probe.job.number}.pid") for probe in probes]
 
     def look() -> list[str]:
-        return [probe.host.ask(f"pid={pid}; {THROTTLING}; echo /proc/[0-9]*/task/*/stat | xargs cat")
-                for probe, pid in zip(probes, pids)]
-
-    def throttled(text: str) -> int:
-        return sum(map(int, re.findall(r"cpu.stat:nr_throttled (\d+)", text)))
-    befores = look()
+        return [probe.host.ask("echo /proc/[0-9]*/task/*/stat | xargs cat") for probe in probes]
+    limits = {probe: cpu_limits.Stops(probe) for probe in probes}
+    befores, started = look(), time.monotonic()
     jobs = [probe.send(f"idle {seconds * 1000:.0f}") for probe in probes]
     answers = [probe.answer(job, seconds) for probe, job in zip(probes, jobs)]
+    afters, watched_s = look(), time.monotonic() - started
     longest = {}
-    for probe, pid, answer, before, after in zip(probes, pids, answers, befores, look()):
+    for probe, pid, answer, before, after in zip(probes, pids, answers, befores, afters):
         name = probe.host.name
-        if (stops := throttled(after) - throttled(before)) > 0:
-            step.find("FAIL", f"a CPU limit stopped the idle node on {name} {stops} times",
-                      f"Remove the CPU limit on {name} (CPUQuota, cpu.max, or a container's limit).")
+        stops = limits[probe].judge(step, "idle node")
         earlier = busy_seconds(before, pid)
         others: dict[str, dict[str, float]] = collections.defaultdict(lambda: collections.defaultdict(float))
-        for number, (program, processor, time) in busy_seconds(after, pid).items():
-            if share := (time - earlier.get(number, ("", "", 0))[2]) / seconds:
+        for number, (program, processor, busy_s) in busy_seconds(after, pid).items():
+            if share := (busy_s - earlier.get(number, ("", "", 0))[2]) / watched_s:
                 others[processor][program] += share
         threads = [(f"worker {i}", worker["processors"], answer["workers_ns"][i] / 1e6)
                    for i, worker in enumerate(probe.port["workers"])] + [("control", "", answer["control_ns"] / 1e6)]

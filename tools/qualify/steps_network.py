@@ -6,11 +6,12 @@ import re
 from dataclasses import dataclass
 
 from cluster import Json
-from remote import Failed
+from remote import Failed, wait_until
 from results import Bars, Step, figure
 from testbed import Probe, Testbed
 
 ECHOES_A_SECOND = 2000  # of --seconds
+CONTACT_S = 35
 LOSS_SLOW = 0.001
 MISSTEERED_FAIL = 0.01
 INCAST_LOSS_FAIL = 0.5
@@ -26,7 +27,19 @@ def unreachable(bed: Testbed, source: Probe, target: Probe) -> Failed:
                   f"Check their addresses and VLANs, and that firewalls pass UDP ports {bed.options.port} to {last}.")
 
 
+def await_contact(bed: Testbed) -> None:
+    """Opening a port can reset its link, after which a switch with spanning tree forwards nothing for 30 s."""
+    def is_answered(source: Probe, target: Probe) -> bool:
+        return not source.answer(source.send(f"echo {target.member} 64 0"))["unanswered"]
+    first, *others = bed.probes
+    for target in others:
+        if not wait_until(lambda: is_answered(first, target), CONTACT_S):
+            is_first_cut_off = target is others[0] and len(others) > 1 and is_answered(others[1], target)
+            raise unreachable(bed, target, first) if is_first_cut_off else unreachable(bed, first, target)
+
+
 def wire(bed: Testbed, step: Step) -> None:
+    await_contact(bed)
     count = min(65535, max(200, round(bed.options.seconds * ECHOES_A_SECOND)))
     medians, lossy = {}, []
     for source, target in itertools.combinations(bed.probes, 2):
@@ -110,6 +123,7 @@ def steering_remedy(probe: Probe) -> str:
 
 
 def steering(bed: Testbed, step: Step) -> None:
+    await_contact(bed)
     shares = {}
     for target in bed.probes[:len(bed.nodes)]:
         name, result = target.host.name, flood(bed, target, 64, 16, bed.options.seconds / 10)
@@ -126,6 +140,8 @@ def steering(bed: Testbed, step: Step) -> None:
             step.find("FAIL", f"{kernel:.0%} of the packets for {name} go through the kernel", steering_remedy(target))
     if any(shares.values()):
         step.charts.append(Bars("Packets that miss their worker", "%", shares, 100 * MISSTEERED_FAIL))
+    if all(node.file.workers == 1 for node in bed.nodes):
+        step.conclude("each node has only one worker, so its card need not steer; try more with --workers")
     step.conclude(f"{figure(100 - max(shares.values()))}% of the packets arrive directly at their worker")
 
 
@@ -152,6 +168,7 @@ def judge_incast(step: Step, name: str, result: Flood) -> None:
 
 
 def incast(bed: Testbed, step: Step) -> None:
+    await_contact(bed)
     rates, size, seconds = {}, largest(*bed.probes), bed.options.seconds
     for target in bed.probes[:len(bed.nodes)]:
         # Like nodes, the senders together stay within the receiver's buffers. So a slow receiver loses nothing.

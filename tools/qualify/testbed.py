@@ -18,13 +18,9 @@ from results import printable
 # Prints a directory on the disk of $path, but outside it. Where $path is a mount point, only lost+found is safe:
 # the real node would refuse to start beside any other directory of root's.
 BESIDE = """
-if [ -d "$path" ]; then
-    path=$(readlink -f "$path")
-    [ "$(stat -c %d "$path")" = "$(stat -c %d "$path/..")" ] && dirname "$path" || echo "$path/lost+found"
-else
-    until [ -d "$path" ]; do path=$(dirname "$path"); done
-    echo "$path"
-fi"""
+path=$(readlink -f "$path")
+[ "$(stat -c %d "$path")" = "$(stat -c %d "$path/..")" ] && dirname "$path" || echo "$path/lost+found"
+"""
 
 
 def prompt(text: str) -> None:
@@ -85,12 +81,18 @@ class Testbed:
         self.processes: list[Torcd] = []    # all that ever ran, for their logs
         self.secrets: list[str] = []
         self.lease_ms = 0.0
+        self.why_link_stays_up = "you were not asked"   # empty: the step failover may interrupt a link
 
     @property
     def machines(self) -> list[Machine]:
         """Includes the client, unless it shares a node's address."""
         is_apart = all(node.host.address != self.client.host.address for node in self.nodes)
         return self.nodes + [self.client] * is_apart
+
+    @property
+    def link_victim(self) -> Machine:
+        """The node whose link fails in the step failover. The client must keep its own."""
+        return [node for node in self.nodes if node.host.address != self.client.host.address][-1]
 
     def connect(self) -> None:
         options = self.options
@@ -103,6 +105,9 @@ class Testbed:
                              f"Install the packages torc-server and iproute2 on {host.name}.")
         for host in hosts:
             file = node_file.read(host, options)
+            if file.driver == "dpdk" and host.address == client.address:
+                raise Failed(f"the client cannot share the address of {host.name}, whose node uses DPDK",
+                             "Name another server as the client, or another card of this one.")
             self.nodes.append(Machine(host, file, find_cards(host, file.device)))
         is_apart = all(host.address != client.address and host.name != client.name for host in hosts)
         first = self.nodes[0].file
@@ -114,12 +119,6 @@ class Testbed:
                 raise Failed(f"no interface of {machine.name} has the address {machine.host.address}",
                              "Give the fast card this address with `ip address add`, or name the one that it has.")
 
-    def may(self, question: str) -> bool:
-        if self.options.yes or not sys.stdin.isatty():
-            return bool(self.options.yes)
-        prompt(f"{question} [y/N] ")
-        return sys.stdin.readline().strip().lower() in ("y", "yes")
-
     def make_files(self) -> None:
         """Gives all hosts a new key, and each node a directory."""
         keys = self.client.host.run("torc key new keys --protect sign >/dev/null && cat keys")
@@ -130,9 +129,13 @@ class Testbed:
             parent = node.host.run(f"path={shlex.quote(path)}{BESIDE}") if path else "/var/tmp"
             node.folder = f"{parent.rstrip('/')}/torc-{self.name}-{node.host.address}"
             parent, folder = shlex.quote(parent), shlex.quote(node.folder)
-            if node.host.ask(f"[ -d {parent} ] || echo missing"):
-                node.host.change(f"mkdir {parent}", f"[ ! -d {parent} ] || rmdir {parent}")
-            node.host.change(f"mkdir {folder} {folder}/data", f"rm -rf {folder}")
+            try:
+                if node.host.ask(f"[ -d {parent} ] || echo missing"):
+                    node.host.change(f"mkdir {parent}", f"[ ! -d {parent} ] || rmdir {parent}")
+                node.host.change(f"mkdir {folder} {folder}/data", f"[ ! -d {folder} ] || rm -rf {folder}")
+            except Failed as failure:
+                raise Failed(str(failure), "Log in as root or with --sudo, and check that the disk is writable and "
+                             "has free space.") from None
 
     def configs(self, machines: list[Machine], **settings: str) -> list[Json]:
         port, first = self.options.port, self.nodes[0].file
@@ -154,6 +157,8 @@ class Testbed:
         while self.probes:
             self.probes.pop().job.wait()
         if self.cluster:
+            for job in self.cluster.writers:    # a step that has failed may have left one
+                job.signal("KILL").wait()
             self.cluster.kill()
         for node in self.nodes:
             node.host.run(f"rm -rf {shlex.quote(node.folder)}/data/*")
