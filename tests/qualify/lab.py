@@ -53,7 +53,10 @@ class Long(Whole):
         for name in "abc":
             sh(f"ip -n {name} address flush dev fast0")
             self.configure(name, 'net: {driver: dpdk, dpdk: {device: "net_af_packet0,iface=fast0"}}')
-        self.expect_healthy(self.qualify(ALL, "--yes", "--client-net", "socket"))
+        steps = self.qualify(ALL, "--yes", "--client-net", "socket")
+        self.expect_healthy(steps)
+        port = steps["check"]["tables"]["Ports"][0]
+        self.assertEqual((port["card's driver"], port["page bytes"]), ("net_af_packet", os.sysconf("SC_PAGESIZE")))
 
     def test_no_link_is_taken_down_without_consent(self):
         step = self.qualify("failover", servers="abca")["failover"]

@@ -11,6 +11,7 @@ from remote import READ_LOGS, Failed, Host, Job, command, wait_until
 
 PORT = 7600     # not the default, so that a cluster in service is not disturbed
 START_S = 600   # a node touches all its memory before it serves
+LOSSES = ("missed_packets", "send_dropped_packets", "mailbox_full_packets", "card_dropped_packets", "card_errors")
 Json = dict[str, Any]
 
 
@@ -136,8 +137,8 @@ class Cluster:
         text = "\n".join(node.host.run(script) for node in self.nodes)
 
         def total(*names: str) -> float:
-            return sum(map(float, re.findall(rf"^torc_net_(?:{'|'.join(names)})_packets_total (\S+)", text, re.M)))
-        return total("received", "sent"), total("missed", "send_dropped", "mailbox_full")
+            return sum(map(float, re.findall(rf"^torc_net_(?:{'|'.join(names)})_total (\S+)", text, re.M)))
+        return total("received_packets", "sent_packets"), total(*LOSSES)
 
 
 @dataclasses.dataclass

@@ -40,8 +40,12 @@ def judge_card(step: Step, card: Card, fastest: int) -> None:
     lanes, most = int(facts.get("current_link_width", 0)), int(facts.get("max_link_width", 0))
     if 0 < lanes < most <= 32:
         step.find("SLOW", f"{where} uses {lanes} of its {most} PCIe lanes", f"Move it to a slot with {most} lanes.")
-    if 0 < int(facts.get("speed", 0)) < fastest:
-        step.find("SLOW", f"{where} runs at {facts['speed']} Mbit/s, and another node's card at {fastest}",
+    judge_speed(step, where, int(facts.get("speed", 0)), fastest)
+
+
+def judge_speed(step: Step, where: str, speed: int, fastest: int) -> None:
+    if 0 < speed < fastest:
+        step.find("SLOW", f"{where} runs at {speed} Mbit/s, and another node's card at {fastest}",
                   "Check its cable and the speed of its switch port. A chain is as fast as its slowest link.")
 
 
@@ -103,6 +107,10 @@ def check(bed: Testbed, step: Step) -> None:
         step.add_row("Ports", {"server": probe.host.name, "net.driver": probe.machine.file.driver,
                                "queues": port["queues"], "payload bytes": port["packet_bytes"],
                                **{head: port.get("card", {}).get(key, "") for head, key in PORT_FACTS.items()}})
+    # The inventory cannot see the speed of a card that was already bound to vfio-pci.
+    speeds = {probe.host.name: probe.port.get("card", {}).get("speed_mbps", 0) for probe in bed.probes}
+    for name, speed in speeds.items():
+        judge_speed(step, f"the card of {name}", speed, max(speeds.values()))
     bed.lease_ms = bed.probes[0].port["lease_ns"] / 1e6
     step.conclude("nothing is missing, and all ports have started")
 

@@ -33,6 +33,27 @@ static void set_number(json_t *object, const char *name, uint64_t number)
 
 /* ---- commands ---- */
 
+/* For a card that the kernel's tools cannot see. Leaves out numbers that the card does not know. */
+static void show_card(const struct net_card *card, json_t *answer, json_t *counters)
+{
+    json_t *facts = json_object();
+    json_object_set_new(facts, "driver", json_string(card->driver));
+    json_object_set_new(facts, "firmware", json_string(card->firmware));
+    json_object_set_new(facts, "dpdk", json_string(card->dpdk));
+    json_object_set_new(facts, "iova", json_string(card->iova));
+    json_object_set_new(facts, "pause", json_string(card->pause));
+    if (card->page_bytes != 0)
+        set_number(facts, "page_bytes", card->page_bytes);
+    if (card->speed_mbps != 0)
+        set_number(facts, "speed_mbps", card->speed_mbps);
+    json_object_set_new(answer, "card", facts);
+    for (unsigned i = 0; i < card->counters; i++) {
+        char name[80];
+        snprintf(name, sizeof name, "card %s", card->counter[i].name);
+        set_number(counters, name, card->counter[i].value);
+    }
+}
+
 static void show_port(struct torc_node *node, json_t *answer)
 {
     struct torc_net *net = node->port.net;
@@ -41,6 +62,11 @@ static void show_port(struct torc_node *node, json_t *answer)
     pthread_mutex_lock(&port_lock);
     json_object_set_new(answer, "link_up", json_boolean(net->ops->link(net) == TORC_LINK_UP));
     net->ops->stats(net, &stats);
+    if (node->provider->card != NULL) {
+        struct net_card card = {0};
+        node->provider->card(node, &card);
+        show_card(&card, answer, counters);
+    }
     pthread_mutex_unlock(&port_lock);
     set_number(answer, "queues", net->queues);
     set_number(answer, "packet_bytes", net->packet_bytes);
