@@ -27,8 +27,8 @@
 #define NODES       3u
 #define PARTITIONS  64u
 #define VALUE_MAX   1024u
-#define STEP_MAX_NS 400000u /* a longer step was interrupted: bench/steps bounds the instructions  \
-                             */
+/* A longer step was interrupted, since bench/steps bounds the instructions. */
+#define STEP_MAX_NS 400000u
 
 enum { ROUND_TRIP, MBIT, LOSS, RATE, KEYS, VALUE, SYNC, SEED, SETTINGS };
 static struct {
@@ -362,6 +362,8 @@ static void append(void)
 {
     const uint64_t entries = setting[KEYS].value;
     const struct torc_bytes entry = {zeros, setting[VALUE].value};
+    /* The log has one partition, so it may grow only about as large as the keys of one. */
+    const uint64_t kept_bytes = entries * entry.bytes / PARTITIONS * 3 / 4 + 100000;
     struct torc_log *log;
     struct writes writes = {0};
     if (torc_log_open(client, &(struct torc_log_options){.name = "log"}, &log) != 0)
@@ -371,7 +373,7 @@ static void append(void)
          (void)torc_client_poll(client, MS)) {
         while (sent < entries && torc_log_append(log, entry, 0, written, &writes) == 0)
             sent++;
-        if ((writes.done - trimmed) * entry.bytes >= 200000 &&
+        if ((writes.done - trimmed) * entry.bytes >= kept_bytes &&
             torc_log_trim(log, writes.last_version, NULL, NULL) == 0)
             trimmed = writes.done;
     }

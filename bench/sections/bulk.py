@@ -15,12 +15,14 @@ import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from sections.rig import Bench, Failed, Figures, Result, Servers, ahead, finish, number, output, running, table
+from sections.rig import PATIENCE_S, Bench, Failed, Figures, Result, Servers, ahead, finish, medians, number, output
+from sections.rig import running, series, table
 from sections.stores import Torc, Valkey
 
 VALUE_BYTES = 1024
 PUTS_PER_S = 1000
 POLL_S = 0.03
+THREADS_POLL_S = 0.004
 BUSY_JOIN = "join beside puts"
 
 
@@ -152,6 +154,48 @@ def torc_load(bench: Bench, keys: int) -> Cost:
     return costs["load"]
 
 
+def with_threads(torc: Nodes, verb: str, file: Path, threads: int) -> Figures:
+    """Returns the seconds that the command takes, and those for which its busiest thread runs."""
+    begun, ran_ns = time.monotonic(), {}
+    with running(torc.bench.build / "tools/torc", verb, file, "--threads", threads, "--seed", torc.seed,
+                 "--timeout", PATIENCE_S) as command:
+        while command.poll() is None:
+            with contextlib.suppress(OSError):  # a thread has just ended
+                for thread in Path(f"/proc/{command.pid}/task").iterdir():
+                    ran_ns[thread] = int((thread / "schedstat").read_text().split()[0])
+            time.sleep(THREADS_POLL_S)
+        finish(command)
+    return {"seconds": time.monotonic() - begun, "busiest": max(ran_ns.values()) / 1e9}
+
+
+def torc_threads(bench: Bench, keys: int, folder: Path) -> str:
+    """Each cluster is restored from the backup of the one before, so verifying the last checks all runs."""
+    ledger, file = folder / "ledger", folder / "backup"
+    runs: dict[str, dict[int, list[Figures]]] = {verb: {1: [], 2: []} for verb in ("backup", "restore")}
+    ledger.write_bytes(bytes(8 * keys))
+    counts = [1, 2] * bench.size(3, 1)
+    for restoring, backing_up in zip([0, *counts], [*counts, 0]):
+        with Nodes(bench, keys, False, ledger) as torc:
+            if restoring:
+                runs["restore"][restoring].append(with_threads(torc, "restore", file, restoring))
+                file.unlink()
+            else:
+                output(*torc.values("fill"))
+            if backing_up:
+                runs["backup"][backing_up].append(with_threads(torc, "backup", file, backing_up))
+            else:
+                torc.verify()
+    rows = []
+    for verb, own in runs.items():
+        row: list[object] = [verb]
+        for limit in "seconds", "busiest":
+            one, two = (keys * VALUE_BYTES / medians(own[threads])[limit] / 1e6 for threads in (1, 2))
+            row += [series(one, two), two / one]
+        rows.append(row)
+    return table(["With 1 / 2 threads, in memory", "measured MB/s", "gain", "MB/s that the busiest thread allows",
+                  "gain"], rows)
+
+
 # ---- Valkey ----
 
 class Replicas(Valkey):
@@ -241,6 +285,7 @@ def bulk(bench: Bench) -> Result:
     load = torc_load(bench, keys)
     with tempfile.TemporaryDirectory(prefix="torc-page-", dir="/var/tmp") as folder:
         unit = bench.json(f"build/bench/bench-bulk-floor {folder}/floor {keys * VALUE_BYTES >> 20}")
+        threads = torc_threads(bench, keys, Path(folder))
         for disk in False, True:
             own, peer = torc_paths(bench, keys, disk, Path(folder)), valkey_paths(bench, keys, disk)
             for path, floor in floors(unit, disk).items():
@@ -257,4 +302,4 @@ def bulk(bench: Bench) -> Result:
     verdict = ahead("Valkey", {"rate": {name: (-a.mb_per_s, -b.mb_per_s) for name, (a, b) in both.items()},
                                "CPU": {name: (a.cpu_s_per_gb, b.cpu_s_per_gb) for name, (a, b) in both.items()}})
     return Result(f"{table(heads, rows)}\n\nIn memory, `torc load` writes as many keys at {number(load.mb_per_s)} MB/s "
-                  f"and {number(load.cpu_s_per_gb)} CPU s/GB.\n{verdict}")
+                  f"and {number(load.cpu_s_per_gb)} CPU s/GB.\n{verdict}\n\n{threads}")
