@@ -6,11 +6,13 @@
  * The halves of a divided partition share its memory by their use. So a divided bucket is created
  * with its first partitions, filled, and then divided again.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include "engine/placement/quota_fit.h"
 #include "lib/backup/restore.h"
 #include "lib/client/client_host.h"
+#include "lib/log/format.h"
 
 /* ---- the cluster's buckets ---- */
 
@@ -23,19 +25,56 @@ static bool find(
     return false;
 }
 
-static bool stop_at_first(void *context, const struct torc_scanned *piece)
+/* The first piece of a scan that has keys. */
+struct first_keys {
+    struct torc_scanned piece;
+    void *copy; /* of its keys, so that they outlive the callback; NULL: there was no memory */
+};
+
+static bool keep_first_keys(void *context, const struct torc_scanned *piece)
 {
-    *(uint64_t *)context += piece->keys;
-    return piece->keys == 0;
+    struct first_keys *first = context;
+    if (piece->keys == 0)
+        return true;
+    first->piece = *piece;
+    first->piece.result.value = first->copy = malloc(piece->result.value_bytes);
+    if (first->copy != NULL)
+        memcpy(first->copy, piece->result.value, piece->result.value_bytes);
+    return false;
 }
 
+static bool marks_removed_log(
+    struct torc_client *client, struct torc_scanned_key key, uint64_t timeout_ns)
+{
+    const size_t ending = strlen(OLOG_REMOVED_ENDING);
+    struct torc_look look;
+    if (key.key_bytes <= ending ||
+        memcmp((const char *)key.key + key.key_bytes - ending, OLOG_REMOVED_ENDING, ending) != 0)
+        return false;
+    return torc_look(client, key.key, key.key_bytes, timeout_ns, &look, NULL) == 0 &&
+           look.expiry_ms != 0 && look.value_bytes == sizeof(struct olog_id);
+}
+
+/* Operators remove an ordered log before they restore it. The key that this leaves is not their
+ * data, so it does not count. */
 int restore_has_keys(struct backup_job *job, struct torc_client *client, uint16_t id)
 {
-    const struct torc_scan scan = {.count = true, .timeout_ns = job->options.timeout_ns};
-    uint64_t keys = 0;
+    struct torc_scan scan = {.timeout_ns = job->options.timeout_ns};
+    bool has_keys;
     (void)torc_client_use(client, id);
-    const int code = torc_scan(client, &scan, stop_at_first, &keys, NULL);
-    return keys != 0 ? 1 : code;
+    do {
+        struct first_keys first = {0};
+        const int code = torc_scan(client, &scan, keep_first_keys, &first, NULL);
+        if (first.piece.keys == 0)
+            return code;
+        struct torc_scanned_key key = {0};
+        has_keys = first.copy == NULL;
+        while (!has_keys && torc_scanned_next(&first.piece, &key))
+            has_keys = !marks_removed_log(client, key, scan.timeout_ns);
+        free(first.copy);
+        scan.cursor = first.piece.cursor;
+    } while (!has_keys && scan.cursor != 0);
+    return has_keys;
 }
 
 static bool is_in_file(const struct backup_summary *file, const char *name)

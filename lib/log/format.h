@@ -16,6 +16,8 @@
 /* What follows a log's name in its keys. A scan finds logs by them. */
 #define OLOG_STREAM_ENDING    "/batches"
 #define OLOG_DIRECTORY_ENDING "/checkpoint"
+/* torc log remove leaves this key, with an expiry. Its value is the olog_id of the last batch. */
+#define OLOG_REMOVED_ENDING   "/removed"
 
 /* The name of a stream's element, as TORC_CHAINED makes it. */
 struct olog_id {

@@ -9,9 +9,8 @@
 
 #include "tools/cli/log/site.h"
 
-/* torc log remove leaves the id of the log's last batch under this key, for 30 days. */
-#define REMOVED_ENDING "/removed"
-#define REMOVED_MS     (UINT64_C(30) * 24 * 3600 * 1000)
+/* The time to live of the key that torc log remove leaves. */
+#define REMOVED_MS (UINT64_C(30) * 24 * 3600 * 1000)
 
 /* What the options say; one command runs in a process. */
 static const char *to_seed, *to_keys, *checkpoint_bucket;
@@ -63,7 +62,7 @@ static struct torc_action on_removed(
     const struct site *site, enum torc_do verb, char key[OLOG_KEY_BYTES])
 {
     struct torc_action action = olog_on_stream(site->log, verb, 0);
-    action.key = olog_key(site->log->name, REMOVED_ENDING, key);
+    action.key = olog_key(site->log->name, OLOG_REMOVED_ENDING, key);
     return action;
 }
 
