@@ -186,7 +186,6 @@ static void plan_report_write(
         for (int position = 0; position < now->length; position++)
             report->leaves += plan_chain_position(wanted, now->member[position]) < 0;
         report->missing += work->replicas - wanted->length;
-        report->short_chains += wanted->length < work->replicas;
         report->rack_faults += plan_chain_rack_fault(work, wanted);
     }
 }

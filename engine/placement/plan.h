@@ -64,14 +64,13 @@ struct plan_input {
 };
 
 struct plan_report {
-    uint16_t usable;       /* members that may hold replicas */
-    uint16_t racks;        /* in which they stand */
-    uint16_t replicas;     /* min(N, usable): what every chain should have */
-    uint32_t joins;        /* replicas that move: members of target chains not in the chain now */
-    uint32_t leaves;       /* members of chains now that are not in the target chain */
-    uint32_t rotations;    /* members that stay in a chain, and move behind others */
-    uint32_t short_chains; /* partitions with fewer than `replicas`, for want of capacity */
-    uint32_t missing;      /* replicas that they lack in all */
+    uint16_t usable;    /* members that may hold replicas */
+    uint16_t racks;     /* in which they stand */
+    uint16_t replicas;  /* min(N, usable): what every chain should have */
+    uint32_t joins;     /* replicas that move: members of target chains not in the chain now */
+    uint32_t leaves;    /* members of chains now that are not in the target chain */
+    uint32_t rotations; /* members that stay in a chain, and move behind others */
+    uint32_t missing;   /* replicas that all target chains lack, for want of capacity */
     uint32_t
         rack_faults; /* chains in fewer racks than min(replicas, racks), for want of capacity */
 };

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Reads a stream at start, for Raft (raft/store_recover.c) and for the workers
- * (node/restore_streams.c). Both go through their streams in several passes, each of which looks
+ * (restore_streams.c). Both go through their streams in several passes, each of which looks
  * like this:
  *
  *   recovery_begin(&pass, stream, from, to);

@@ -89,12 +89,6 @@ const struct ring_class *client_bucket_class(const struct torc_client *client, u
     return bucket != NULL ? &client_ring_table(client)->class[bucket->class] : NULL;
 }
 
-uint32_t client_bucket_partitions(const struct torc_client *client)
-{
-    const struct ring_class *class = client_bucket_class(client, client->bucket);
-    return class != NULL ? class->partitions : 0;
-}
-
 void client_bucket_describe(
     const struct ring_bucket *bucket, const struct ring_class *class, struct torc_bucket_info *info)
 {

@@ -283,9 +283,6 @@ void client_bucket_describe(const struct ring_bucket *bucket, const struct ring_
 /* Returns the read level of the client's bucket, for gets that name none. */
 enum torc_read_level client_bucket_level(const struct torc_client *client);
 
-/* How many partitions the client's bucket is in; 0: there is no ring, or no such bucket. */
-uint32_t client_bucket_partitions(const struct torc_client *client);
-
 /* The ring in use, or NULL; valid until the next poll. For programs linked with the internal
  * archive. */
 const struct ring *client_ring_table(const struct torc_client *client);

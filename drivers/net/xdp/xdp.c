@@ -73,11 +73,6 @@ struct torc_xdp_kernel torc_xdp_kernel_packets(const struct torc_net *net)
     return all;
 }
 
-uint16_t torc_xdp_port(const struct torc_net *net)
-{
-    return ((const struct xdp_net *)net)->self.base_port;
-}
-
 void torc_xdp_describe(const struct torc_net *base, char *text, size_t bytes)
 {
     const struct xdp_net *net = (const struct xdp_net *)base;

@@ -69,9 +69,6 @@ struct torc_xdp_kernel {
 /* Any thread; makes no system call. */
 struct torc_xdp_kernel torc_xdp_kernel_packets(const struct torc_net *net);
 
-/* The first UDP port, as bound. Any thread. */
-uint16_t torc_xdp_port(const struct torc_net *net);
-
 /* Writes the card, its queues and the mode in use, as a line for people. Any thread. */
 void torc_xdp_describe(const struct torc_net *net, char *text, size_t bytes);
 

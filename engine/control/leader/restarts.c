@@ -64,7 +64,7 @@ static void look_who_serves(struct membership *m)
             life[i].waits = false;
         if (!life[i].serves)
             life[i].served_ns = 0;
-        else if (life[i].serves && life[i].fresh && life[i].served_ns == 0)
+        else if (life[i].fresh && life[i].served_ns == 0)
             life[i].served_ns = membership_now(m);
     }
 }

@@ -81,10 +81,4 @@ bool command_fits(const struct command_kind *kind, const struct words *words, st
 /* Number of keys in a request that fits. */
 uint32_t command_keys(const struct command_kind *kind, const struct words *words);
 
-/* Returns the number of the word that is a request's key number `i`. */
-static inline uint32_t command_key(const struct command_kind *kind, uint32_t i)
-{
-    return (uint32_t)kind->first + i * (uint32_t)kind->step;
-}
-
 #endif
