@@ -10,7 +10,7 @@
 #include "engine/placement/quota_fit.h"
 #include "engine/wire/wire.h"
 
-#define PROGRAM_BYTES    (UINT64_C(32) << 20) /* code, libraries, HTTP, the buffers of Raft's log */
+#define PROGRAM_BYTES    (UINT64_C(30) << 20) /* code, libraries, HTTP, the buffers of Raft's log */
 #define THREADS_BYTES    (UINT64_C(512) << 10) /* of each worker: stacks, keys for packets */
 #define SEGMENTS_READ    2u   /* that a worker has in memory while it reads its log */
 #define PAGE_TABLE_SHARE 512u /* control groups count page tables, too */

@@ -62,6 +62,20 @@ static void three_quarters_of_a_large_server_are_store(void **state)
     }
 }
 
+/* A node whose store is full does not start with a much smaller one. So if a release needs more
+ * memory for itself, it must not take that from the keys of a small node. */
+static void an_upgrade_leaves_the_store_its_size(void **state)
+{
+    (void)state;
+    const uint64_t of_release_0_3 = 427 * MIB; /* as its log says */
+    uint64_t bytes = 0;
+    assert_int_equal(with_total(640 * MIB, 1), 0);
+    for (const struct node_memory_term *term = estimate.terms; term->name != NULL; term++)
+        if (strcmp(term->name, "key-value store") == 0)
+            bytes = term->bytes;
+    assert_in_range(bytes, of_release_0_3, 640 * MIB);
+}
+
 /* Returns the size that the error advises. */
 static uint64_t advised(void)
 {
@@ -136,6 +150,7 @@ TEST_GROUP(host_fit)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(three_quarters_of_a_large_server_are_store),
+        cmocka_unit_test(an_upgrade_leaves_the_store_its_size),
         cmocka_unit_test(any_total_bounds_the_process_or_names_one_that_works),
         cmocka_unit_test(a_percentage_is_of_the_whole_server),
         cmocka_unit_test(wrong_sizes_are_refused_with_their_reason),
