@@ -30,7 +30,7 @@ struct table_item *item_table_find(const struct item_table *table, struct item_n
     return table->slots != 0 ? *link_of(table, name) : NULL;
 }
 
-static void remove_item(struct item_table *table, struct item_name name)
+void item_table_remove(struct item_table *table, struct item_name name)
 {
     struct table_item **link = table->slots != 0 ? link_of(table, name) : NULL;
     struct table_item *item = link != NULL ? *link : NULL;
@@ -69,7 +69,7 @@ static bool grow(struct item_table *table)
 struct table_item *item_table_add(
     struct item_table *table, struct item_name name, uint32_t value_bytes)
 {
-    remove_item(table, name);
+    item_table_remove(table, name);
     if (table->items == table->slots && !grow(table))
         return NULL;
     struct table_item *item = malloc(sizeof *item + name.key.bytes + value_bytes);
@@ -146,7 +146,7 @@ static bool page_write(struct kv_pages *pages, uint64_t number, const uint8_t *d
 static bool page_drop(struct kv_pages *pages, uint64_t number)
 {
     struct table_pages *of = (struct table_pages *)pages;
-    remove_item(of->table, name_of(of, number));
+    item_table_remove(of->table, name_of(of, number));
     return true;
 }
 

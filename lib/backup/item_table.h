@@ -36,6 +36,7 @@ struct table_item *item_table_find(const struct item_table *table, struct item_n
 /* Adds an item in place of one with that name. The caller fills in its value. NULL: no memory. */
 struct table_item *item_table_add(
     struct item_table *table, struct item_name name, uint32_t value_bytes);
+void item_table_remove(struct item_table *table, struct item_name name);
 /* Returns the item behind that one, in no particular order; the first one for NULL. */
 const struct table_item *item_table_next(
     const struct item_table *table, const struct table_item *item);

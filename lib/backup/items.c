@@ -12,11 +12,14 @@ struct items {
     struct backup_job *job;
     stored_take *take;
     void *context;
-    struct item_table table; /* roots and pages */
+    struct item_table table;         /* roots and pages */
+    uint64_t kept_bytes;             /* of these */
+    const struct table_item *passed; /* the last of them that items_end_some has seen, or NULL */
 
     /* The item whose value is being joined. That of a string is in `bytes`. */
     struct item_record first;
-    uint8_t *value; /* NULL: no value lacks its end */
+    const struct table_item *item; /* unless it is a string */
+    uint8_t *value;                /* NULL: no value lacks its end */
     uint32_t filled;
     uint8_t key[TORC_KEY_BYTES_MAX];
     uint8_t bytes[TORC_VALUE_BYTES_MAX]; /* also the scratch of walks */
@@ -162,6 +165,23 @@ static bool say_malformed(const struct items *items)
         items->job, TORC_EIO, "a record is malformed, or parts of a value are missing");
 }
 
+static size_t bytes_of(const struct table_item *item)
+{
+    return sizeof *item + item->key_bytes + item->value_bytes;
+}
+
+/* Call when a root is complete. A small collection has all its elements there. */
+static bool take_if_small(struct items *items, const struct table_item *root)
+{
+    if (kv_root_facts(table_item_value(root).data, root->value_bytes).has_pages)
+        return true;
+    const bool fine = take_collection(items, root);
+    items->kept_bytes -= bytes_of(root);
+    item_table_remove(&items->table,
+        (struct item_name){.key = {root->bytes, root->key_bytes}, .bucket = root->bucket});
+    return fine;
+}
+
 static bool begin_value(struct items *items, const struct item_record *record)
 {
     items->first = *record;
@@ -179,6 +199,8 @@ static bool begin_value(struct items *items, const struct item_record *record)
         return BACKUP_NO_MEMORY(items->job);
     item->version = record->head.version;
     item->expiry_ms = record->expiry_ms;
+    items->item = item;
+    items->kept_bytes += bytes_of(item);
     items->value = item->bytes + item->key_bytes;
     return true;
 }
@@ -197,6 +219,8 @@ static bool add_record(struct items *items, const struct item_record *record)
     if (items->filled != first->head.value_bytes)
         return true;
     items->value = NULL;
+    if (first->kind == KV_KIND_COLLECTION)
+        return take_if_small(items, items->item);
     return first->kind != KV_KIND_STRING ||
            items->take(items->context, &(struct stored_key){.key = first->key,
                                            .value = {items->bytes, items->filled},
@@ -207,21 +231,47 @@ static bool add_record(struct items *items, const struct item_record *record)
                                            .items = items});
 }
 
-bool items_add(struct items *items, struct torc_bytes records)
+bool items_add_some(struct items *items, struct torc_bytes *records, size_t bytes)
 {
-    for (struct item_record record; item_record_next(&records, &record);)
+    const size_t left = records->bytes > bytes ? records->bytes - bytes : 0;
+    while (records->bytes > left) {
+        struct item_record record;
+        if (!item_record_next(records, &record))
+            return say_malformed(items);
         if (record.is_item && !add_record(items, &record))
             return false;
-    return records.bytes == 0 || say_malformed(items);
+    }
+    return true;
+}
+
+bool items_add(struct items *items, struct torc_bytes records)
+{
+    return items_add_some(items, &records, SIZE_MAX);
+}
+
+bool items_end_some(struct items *items, size_t collections)
+{
+    bool fine = items->value == NULL || say_malformed(items);
+    while (fine && (items->passed = item_table_next(&items->table, items->passed)) != NULL) {
+        if (items->passed->is_page)
+            continue;
+        fine = take_collection(items, items->passed);
+        if (fine && --collections == 0)
+            return true;
+    }
+    item_table_clear(&items->table);
+    items->kept_bytes = 0;
+    items->passed = NULL;
+    items->value = NULL;
+    return fine;
 }
 
 bool items_end(struct items *items)
 {
-    bool fine = items->value == NULL || say_malformed(items);
-    for (const struct table_item *item = NULL;
-         fine && (item = item_table_next(&items->table, item)) != NULL;)
-        fine = item->is_page || take_collection(items, item);
-    item_table_clear(&items->table);
-    items->value = NULL;
-    return fine;
+    return items_end_some(items, SIZE_MAX);
+}
+
+uint64_t items_kept_bytes(const struct items *items)
+{
+    return items->kept_bytes;
 }

@@ -2,7 +2,8 @@
  *
  * Turns records (engine/store/kv/kv.h), as frozen scans and backups have them, into whole keys. It
  * joins the parts of long values, and finds the pages of each collection. Strings are handed on at
- * once. The collections of one partition stay in memory until that partition ends.
+ * once, and so are collections without pages. Larger ones stay in memory until their partition
+ * ends.
  *
  * frozen_each_key (frozen.h) and backup_each_key (backup.h) are the usual ways to use it.
  */
@@ -63,5 +64,12 @@ void items_destroy(struct items *items);
 bool items_add(struct items *items, struct torc_bytes records);
 /* Hands on the partition's collections, and forgets the partition. */
 bool items_end(struct items *items);
+
+/* The same two in steps. The first takes about so many bytes from the front of *records. Repeat the
+ * second until no bytes are kept. */
+bool items_add_some(struct items *items, struct torc_bytes *records, size_t bytes);
+bool items_end_some(struct items *items, size_t collections);
+/* Returns the memory that the partition's collections take. */
+uint64_t items_kept_bytes(const struct items *items);
 
 #endif

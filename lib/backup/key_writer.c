@@ -6,7 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/wire/level.h"
 #include "lib/backup/collection_read.h"
+#include "lib/backup/frozen.h"
+#include "lib/backup/put_batch.h"
 
 #define FLIGHT_BYTES (UINT32_C(16) << 20)
 #define LIST_BYTES   (UINT32_C(128) << 10) /* of names and values; a longer element goes alone */
@@ -17,17 +20,21 @@
 #define FULL_NS      UINT64_C(500000000) /* between two attempts */
 #define FULL_MIN     10u                 /* attempts */
 #define FULL_MAX     120u
-#define FULL_KEYS    10000u /* that were written, for each further attempt */
+#define FULL_KEYS    10000u               /* that were written, for each further attempt */
+#define REMOVAL_NS   UINT64_C(5000000000) /* for a partial collection, after a failure */
 
-/* A key, until its last write has ended. */
+/* A key, until its last write has ended. A batch of strings goes by its first key. */
 struct written {
     struct key_writer *writer;
+    struct written *next;  /* in writer->partial */
+    uint32_t keys;         /* to count at the end; 0 for a removal */
     uint32_t calls, lists; /* in flight; submitted so far */
     uint32_t key_bytes;
     uint32_t actions_max; /* in one entry; falls with each TOO_LARGE */
     uint16_t bucket;
     uint8_t type;
-    bool is_open, counts;
+    bool is_open, has_failed;
+    bool is_begun;     /* the cluster has applied one of its lists */
     bool has_elements; /* in a list that was submitted or is being filled */
     uint8_t bytes[];   /* the key */
 };
@@ -84,7 +91,7 @@ static struct written *remember(struct key_writer *writer, const struct stored_k
         .actions_max = KEY_WRITER_ELEMENTS + 3,
         .bucket = key->bucket,
         .type = key->type,
-        .counts = true};
+        .keys = 1};
     memcpy(written->bytes, key->key.data, key->key.bytes);
     return written;
 }
@@ -93,11 +100,107 @@ static void forget_if_ended(struct written *written)
 {
     if (written->calls != 0 || written->is_open)
         return;
-    written->writer->keys += written->counts;
+    struct key_writer *writer = written->writer;
+    if (written->has_failed && written->is_begun) {
+        written->next = writer->partial;
+        writer->partial = written;
+        return;
+    }
+    writer->keys += written->has_failed ? 0 : written->keys;
     free(written);
 }
 
-/* ---- calls ---- */
+/* ---- making calls ---- */
+
+/* Returns a call with a copy of `data`, to submit. NULL: the writer has failed. */
+static struct write_call *new_call(struct written *written, size_t actions, struct torc_bytes data)
+{
+    struct key_writer *writer = written->writer;
+    const size_t bytes =
+        sizeof(struct write_call) + actions * sizeof(struct torc_action) + data.bytes;
+    struct write_call *call = malloc(bytes);
+    if (call == NULL) {
+        written->has_failed = true;
+        refuse(writer, key_of(written), -TORC_ENOMEM);
+        return NULL;
+    }
+    *call = (struct write_call){.written = written, .bytes = bytes, .count = actions};
+    if (data.bytes != 0)
+        memcpy(call->action + actions, data.data, data.bytes);
+    writer->bytes += bytes;
+    written->calls++;
+    return call;
+}
+
+/* The same for a plain call that writes so many keys. */
+static struct write_call *new_plain_call(
+    struct key_writer *writer, struct torc_call plain, uint32_t keys)
+{
+    const struct stored_key key = {.key = {plain.key, plain.key_bytes},
+        .value = {plain.value, plain.value_bytes},
+        .bucket = plain.bucket};
+    struct written *written = remember(writer, &key);
+    struct write_call *call = written != NULL ? new_call(written, 0, key.value) : NULL;
+    if (call == NULL) {
+        free(written);
+        return NULL;
+    }
+    written->keys = keys;
+    call->plain = plain;
+    call->plain.key = written->bytes;
+    call->plain.value = call->action;
+    call->plain.timeout_ns = writer->timeout_ns;
+    return call;
+}
+
+/*
+ * True for a put that stores the same alone or in a batch, and with or without TORC_CALL_RESTORES.
+ * That flag bypasses a bucket's service and its time to live, but also the nodes' fast path. Below
+ * level 3 each put needs it, since a partition could lose its raised versions unnoticed.
+ */
+static bool is_ordinary(const struct torc_client *client, const struct torc_action *action)
+{
+    if (action->verb != TORC_DO_PUT || !frozen_has_items(client, action->bucket))
+        return false;
+    const struct ring_bucket *bucket = client_core_bucket(client->core, action->bucket);
+    const bool gets_ttl = bucket->ttl_ms != 0 && action->expiry == TORC_EXPIRY_NEVER;
+    /* The id differs if the cluster was created again. Only plain calls are translated. */
+    return !gets_ttl && bucket->id == action->bucket &&
+           client_ring_table(client)->level >= LEVEL_0_3;
+}
+
+/* Returns the plain call for a put or a delete. */
+static struct torc_call plain_of(const struct key_writer *writer, const struct torc_action *action)
+{
+    const bool restores = writer->used_up != 0 && !is_ordinary(writer->client, action);
+    return (struct torc_call){
+        .operation = action->verb == TORC_DO_PUT ? TORC_OPERATION_PUT : TORC_OPERATION_DELETE,
+        .flags = restores ? TORC_CALL_RESTORES : 0,
+        .bucket = action->bucket,
+        .key = action->key.data,
+        .key_bytes = action->key.bytes,
+        .value = action->value.data,
+        .value_bytes = action->value.bytes,
+        .argument = restores ? writer->used_up : 0,
+        .expiry = action->expiry};
+}
+
+/* ---- running calls ---- */
+
+static void delay(struct key_writer *writer, struct write_call *call)
+{
+    call->next = writer->delayed;
+    writer->delayed = call;
+}
+
+static void free_call(struct write_call *call)
+{
+    struct written *written = call->written;
+    written->writer->bytes -= call->bytes;
+    free(call);
+    written->calls--;
+    forget_if_ended(written);
+}
 
 /* A loan of memory may be slow. The more work a failure would waste, the longer it is awaited. */
 static uint64_t attempts_max(const struct key_writer *writer)
@@ -134,22 +237,46 @@ static void call_ended(struct write_call *call, struct torc_result result)
     /* The list took effect, and only its results are lost. */
     if (result.outcome == TORC_OUTCOME_UNKNOWN && result.status == TORC_STATUS_TOO_OLD)
         result.outcome = TORC_DONE;
+    written->is_begun |= call->count != 0 && result.outcome == TORC_DONE;
     if (is_fine(writer) && goes_on(call, result)) {
-        call->next = writer->delayed;
-        writer->delayed = call;
+        delay(writer, call);
         return;
     }
-    if (result.outcome != TORC_DONE || call->first + call->sent != call->count)
-        written->counts = fail(writer, key_of(written), result, NULL);
-    writer->bytes -= call->bytes;
-    free(call);
-    written->calls--;
-    forget_if_ended(written);
+    if (result.outcome != TORC_DONE || call->first + call->sent != call->count) {
+        written->has_failed = true;
+        fail(writer, key_of(written), result, NULL);
+    }
+    free_call(call);
+}
+
+/* Replaces a refused batch of strings by its puts. */
+static void take_apart(struct write_call *batch)
+{
+    struct key_writer *writer = batch->written->writer;
+    struct torc_action put;
+    struct torc_bytes puts = put_batch_open(&batch->plain, &put);
+    while (is_fine(writer) && wire_action_next(&puts, &put)) {
+        struct write_call *call = new_plain_call(writer, plain_of(writer, &put), 1);
+        if (call != NULL)
+            delay(writer, call);
+    }
+    batch->written->keys = 0;
+    free_call(batch);
 }
 
 static void plain_ended(void *context, const struct torc_called *called)
 {
-    call_ended(context, called->result);
+    struct write_call *call = context;
+    const struct torc_result result = called->result;
+    /* A single put follows its key after a split, waits for a lock, and needs less memory. */
+    const bool puts_may_succeed = result.status == TORC_STATUS_WRONG_PARTITION ||
+                                  result.status == TORC_STATUS_HELD ||
+                                  result.status == TORC_STATUS_FULL;
+    if (call->plain.operation == WIRE_OP_COMMIT && result.outcome == TORC_REFUSED &&
+        puts_may_succeed)
+        take_apart(call);
+    else
+        call_ended(call, result);
 }
 
 static void list_ended(void *context, const struct torc_acted *acted)
@@ -172,7 +299,7 @@ static void submit(struct key_writer *writer, struct write_call *call)
     int code = -TORC_ESTOPPED;
     while (is_fine(writer) &&
            (code = call->count != 0 ? torc_client_act(writer->client, &list, list_ended, call)
-                                    : torc_client_call(writer->client, &call->plain, plain_ended,
+                                    : client_call_any(writer->client, &call->plain, plain_ended,
                                           call)) == -TORC_EAGAIN)
         torc_client_poll(writer->client, POLL_NS);
     if (code == 0)
@@ -198,61 +325,60 @@ static void await_calls(struct key_writer *writer)
     }
 }
 
-/* Returns a call with a copy of `data`, to submit. NULL: the writer has failed. */
-static struct write_call *new_call(struct written *written, size_t actions, struct torc_bytes data)
+static void await_room(struct key_writer *writer)
 {
-    struct key_writer *writer = written->writer;
-    const size_t bytes =
-        sizeof(struct write_call) + actions * sizeof(struct torc_action) + data.bytes;
     while (writer->bytes > FLIGHT_BYTES || writer->delayed != NULL)
         await_calls(writer);
-    struct write_call *call = malloc(bytes);
-    if (call == NULL) {
-        written->counts = refuse(writer, key_of(written), -TORC_ENOMEM);
-        return NULL;
-    }
-    *call = (struct write_call){.written = written, .bytes = bytes, .count = actions};
-    if (data.bytes != 0)
-        memcpy(call->action + actions, data.data, data.bytes);
-    writer->bytes += bytes;
-    written->calls++;
-    return call;
 }
 
 /* ---- strings ---- */
 
-static bool write_plain(struct key_writer *writer, const struct stored_key *key, uint16_t operation)
+static bool send_plain(struct key_writer *writer, struct torc_call plain, uint32_t keys)
 {
-    struct written *written = remember(writer, key);
-    struct write_call *call = written != NULL ? new_call(written, 0, key->value) : NULL;
-    if (call == NULL) {
-        free(written);
-        return false;
-    }
-    written->counts = operation == TORC_OPERATION_PUT;
-    call->plain = (struct torc_call){.operation = operation,
-        .flags = writer->used_up != 0 ? TORC_CALL_RESTORES : 0,
-        .bucket = key->bucket,
-        .key = written->bytes,
-        .key_bytes = written->key_bytes,
-        .value = call->action,
-        .value_bytes = key->value.bytes,
-        .argument = writer->used_up,
-        .expiry = key->expiry_ms,
-        .timeout_ns = writer->timeout_ns};
-    submit(writer, call);
+    await_room(writer);
+    struct write_call *call = new_plain_call(writer, plain, keys);
+    if (call != NULL)
+        submit(writer, call);
+    return is_fine(writer);
+}
+
+static void send_batch(struct key_writer *writer, struct put_batch *batch)
+{
+    if (batch->puts != 0)
+        (void)send_plain(writer, put_batch_call(batch), batch->puts);
+    batch->puts = 0;
+}
+
+static bool add_to_batch(
+    struct key_writer *writer, uint32_t partition, const struct torc_action *put)
+{
+    struct put_batch **batch = &writer->batch[partition % KEY_WRITER_BATCHES];
+    if (*batch == NULL && (*batch = calloc(1, sizeof **batch)) == NULL)
+        return refuse(writer, put->key, -TORC_ENOMEM);
+    while (!put_batch_add(*batch, writer->client, partition, put))
+        send_batch(writer, *batch);
     return is_fine(writer);
 }
 
 bool key_writer_put(struct key_writer *writer, const struct stored_key *key)
 {
-    return write_plain(writer, key, TORC_OPERATION_PUT);
+    const struct torc_client *client = writer->client;
+    const struct torc_action put = {.verb = TORC_DO_PUT,
+        .bucket = key->bucket,
+        .key = key->key,
+        .value = key->value,
+        .expiry = key->expiry_ms};
+    uint32_t partition;
+    if (put_batch_suits(client, &put) && is_ordinary(client, &put) &&
+        client_locate(client, put.bucket, put.key.data, put.key.bytes, NULL, &partition) == 0)
+        return add_to_batch(writer, partition, &put);
+    return send_plain(writer, plain_of(writer, &put), 1);
 }
 
 bool key_writer_delete(struct key_writer *writer, uint16_t bucket, struct torc_bytes key)
 {
-    return write_plain(
-        writer, &(struct stored_key){.key = key, .bucket = bucket}, TORC_OPERATION_DELETE);
+    const struct torc_action removal = {.verb = TORC_DO_DELETE, .bucket = bucket, .key = key};
+    return send_plain(writer, plain_of(writer, &removal), 0);
 }
 
 /* ---- collections ---- */
@@ -309,6 +435,7 @@ static void send_list(struct key_writer *writer, bool is_last)
         add_action(writer, (struct torc_action){.verb = TORC_DO_EXPIRE});
     while (written->calls >= (goes_alone ? 1 : LISTS_MAX))
         await_calls(writer);
+    await_room(writer);
     struct write_call *call =
         new_call(written, writer->count, (struct torc_bytes){writer->room, writer->filled});
     if (call != NULL) {
@@ -360,7 +487,7 @@ bool key_writer_end(struct key_writer *writer, const struct stored_key *key)
         return false;
     if (key == NULL) {
         writer->count = writer->filled = 0;
-        written->counts = false;
+        written->keys = 0;
         add_action(writer, (struct torc_action){.verb = TORC_DO_DELETE});
     } else {
         if (key->type == TORC_TYPE_STREAM)
@@ -377,11 +504,55 @@ bool key_writer_end(struct key_writer *writer, const struct stored_key *key)
     return is_fine(writer);
 }
 
-bool key_writer_settle(struct key_writer *writer)
+/* ---- the end ---- */
+
+static void await_all(struct key_writer *writer)
 {
     while (torc_client_pending(writer->client) > 0 || writer->delayed != NULL)
         await_calls(writer);
+}
+
+/* A reader could take a part of a collection for the whole. The writer has failed already, so it
+ * does not matter to its result whether the cluster still takes these deletes. */
+static void remove_partial(struct key_writer *writer)
+{
+    for (struct written *written; (written = writer->partial) != NULL; free(written)) {
+        const struct torc_call removal = {.operation = TORC_OPERATION_DELETE,
+            .bucket = written->bucket,
+            .key = written->bytes,
+            .key_bytes = written->key_bytes,
+            .timeout_ns = REMOVAL_NS};
+        TORC_ASSERT(!is_fine(writer));
+        writer->partial = written->next;
+        while (torc_client_call(writer->client, &removal, NULL, NULL) == -TORC_EAGAIN)
+            torc_client_poll(writer->client, POLL_NS);
+    }
+    await_all(writer);
+}
+
+bool key_writer_settle(struct key_writer *writer)
+{
+    for (uint32_t i = 0; i < KEY_WRITER_BATCHES; i++) {
+        if (writer->batch[i] == NULL)
+            continue;
+        send_batch(writer, writer->batch[i]);
+        free(writer->batch[i]);
+        writer->batch[i] = NULL;
+    }
+    await_all(writer);
+    remove_partial(writer);
+    TORC_ASSERT(writer->bytes == 0);
     return is_fine(writer);
+}
+
+void key_writer_collect(struct key_writer *writer, const struct key_writer *other)
+{
+    writer->keys += other->keys;
+    if (!is_fine(writer))
+        return;
+    writer->failure = other->failure;
+    writer->why = other->why;
+    memcpy(writer->failed_key, other->failed_key, sizeof writer->failed_key);
 }
 
 const char *key_writer_reason(const struct key_writer *writer)
@@ -389,7 +560,8 @@ const char *key_writer_reason(const struct key_writer *writer)
     if (writer->why != NULL)
         return writer->why;
     if (writer->failure.status == TORC_STATUS_FULL)
-        return "its partition is full. A collection lies in one partition, so a large one needs a "
+        return "its partition is full. Give the nodes or the bucket more memory. A collection lies "
+               "in one partition, so a large one needs a "
                "bucket with few --partitions and enough --memory";
     return client_reason(writer->failure.status);
 }

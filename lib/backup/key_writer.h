@@ -1,7 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Writes whole keys to a cluster, many at a time, for restore and import. Each replaces a key of
- * any type. A large collection takes several lists, so others may see a part of it.
+ * any type. A large collection takes several lists, so others may see a part of it. If the rest
+ * cannot be written, the writer tries to remove that part.
+ *
+ * Short strings wait until their partition has enough for a packet (put_batch.h). So writes take
+ * effect in any order, and some only in key_writer_settle, which must be called in any case.
  *
  * A write that is FULL is repeated for some seconds, since its partition may be about to get
  * memory. The functions copy what they get. They return false once a key has failed.
@@ -12,20 +16,25 @@
 #include "lib/backup/items.h"
 
 #define KEY_WRITER_ELEMENTS 1024u /* in one list, at most */
+#define KEY_WRITER_BATCHES  4096u /* that are being filled; further partitions share them */
 
 /* The caller sets the first three fields, and the others to 0. */
 struct key_writer {
     struct torc_client *client;
     uint64_t timeout_ns;
-    uint64_t used_up; /* not 0: keys are of a backup, whose versions end here */
+    /* Not 0: the keys are of a backup, whose versions end here. A delete raises the versions of its
+     * partition above that, so the caller must begin with one in each partition. */
+    uint64_t used_up;
 
     uint64_t keys;              /* that were written completely */
     struct torc_result failure; /* of the first key that failed */
     const char *why;            /* if libtorc or the allocator refused it; else NULL */
     char failed_key[STORED_KEY_TEXT_BYTES];
 
-    size_t bytes;               /* in flight */
-    struct write_call *delayed; /* calls that were FULL, or have actions left */
+    size_t bytes;                                /* in flight */
+    struct write_call *delayed;                  /* calls that were FULL, or have actions left */
+    struct written *partial;                     /* collections of which only a part was written */
+    struct put_batch *batch[KEY_WRITER_BATCHES]; /* by partition; allocated, or NULL */
     /* The collection that is being written, and its next list. */
     struct written *open;
     size_t count, filled;
@@ -43,8 +52,10 @@ bool key_writer_begin(struct key_writer *writer, const struct stored_key *key);
 bool key_writer_add(void *writer, const struct torc_element *element);
 bool key_writer_end(struct key_writer *writer, const struct stored_key *key);
 
-/* Waits for all writes. */
+/* Sends what is left, waits for all writes, and frees the writer's memory. It stays usable. */
 bool key_writer_settle(struct key_writer *writer);
+/* Adds the keys and the failure of another writer, which has settled. */
+void key_writer_collect(struct key_writer *writer, const struct key_writer *other);
 /* Returns why the first key has failed. */
 const char *key_writer_reason(const struct key_writer *writer);
 

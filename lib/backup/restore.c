@@ -2,7 +2,10 @@
  *
  * restore: the file is read twice. The first pass checks it, and finds its highest version. Then
  * the buckets are created, each partition raises its versions above that one, and the second pass
- * puts the keys, many at a time. Tables take two more passes (restore_tables.h).
+ * puts the keys, many at a time (restore_keys.h). Tables take two more passes (restore_tables.h).
+ *
+ * A partition may lose acknowledged keys meanwhile, and go on without them. No write fails because
+ * of that, so the restore asks for such losses before it reports success.
  */
 #include <inttypes.h>
 #include <stdlib.h>
@@ -13,8 +16,7 @@
 #include "drivers/os.h"
 #include "engine/ring/range.h"
 #include "engine/wire/level.h"
-#include "lib/backup/key_writer.h"
-#include "lib/backup/restore_tables.h"
+#include "lib/backup/restore_keys.h"
 #include "lib/client/client_host.h"
 
 /* Programs may remember versions that were given between the backup and the loss of the cluster. So
@@ -27,57 +29,15 @@ struct restore {
     const struct backup_summary *file;
     struct restore_buckets buckets;
     struct restore_tables *tables;
-    enum restore_turn turn;
-    bool has_shards;
-    uint64_t ended, now_ms;
+    struct restore_keys keys;
     struct key_writer writer;
+    /* The groups of partitions whose versions are raised, by the number of their class. */
+    struct raised_group {
+        const char *name; /* of one of its buckets; NULL: the group is not raised */
+        uint16_t bucket;
+        uint64_t loss_epoch; /* at that time */
+    } group[RING_CLASSES_MAX];
 };
-
-/* ---- keys ---- */
-
-/* Returns the cluster's id of a bucket that the file describes. */
-static uint16_t bucket_of(const struct restore *restore, uint16_t id_in_file)
-{
-    return restore->buckets.id[restore->file->index[id_in_file] - 1];
-}
-
-static bool put(void *context, const struct stored_key *stored)
-{
-    struct restore *restore = context;
-    struct key_writer *writer = &restore->writer;
-    if (restore->file->index[stored->bucket] == 0)
-        return true;
-    const enum restore_turn turn = restore_tables_turn(restore->tables, stored);
-    restore->has_shards |= turn == RESTORE_SHARDS;
-    writer->keys += turn == RESTORE_NEVER && restore->turn == RESTORE_FIRST;
-    if (turn != restore->turn)
-        return true;
-    if (stored->expiry_ms != 0 && stored->expiry_ms <= restore->now_ms) {
-        restore->ended++;
-        return true;
-    }
-    struct stored_key key = *stored;
-    key.bucket = bucket_of(restore, stored->bucket);
-    if (!backup_progress(
-            restore->job, writer->keys + restore->ended, restore->file->keys + 1, writer->keys))
-        return false;
-    if (key.type == TORC_TYPE_STRING)
-        return key_writer_put(writer, &key);
-    const bool is_whole =
-        key_writer_begin(writer, &key) && stored_key_walk_dense(stored, key_writer_add, writer);
-    return key_writer_end(writer, is_whole ? &key : NULL) && is_whole;
-}
-
-static bool say_failure(const struct restore *restore)
-{
-    const struct key_writer *writer = &restore->writer;
-    return BACKUP_FAIL(restore->job,
-        writer->failure.status == TORC_STATUS_TIMED_OUT ? TORC_ETIMEDOUT : TORC_EREFUSED,
-        "stopped after %" PRIu64 " of %" PRIu64
-        " keys%s%s: %s; torc restore --overwrite begins again",
-        writer->keys, restore->file->end.keys, *writer->failed_key != 0 ? ", at " : "",
-        writer->failed_key, key_writer_reason(writer));
-}
 
 /* ---- versions ---- */
 
@@ -113,7 +73,8 @@ static void note_probe(void *context, const struct torc_scanned *scanned)
     (void)context, (void)scanned;
 }
 
-/* Scans the last place of each partition. From that the client learns of all earlier divisions. */
+/* Scans the last place of each partition. From that the client learns of all earlier divisions
+ * and losses. */
 static void probe_partitions(struct restore *restore, uint16_t bucket, uint32_t partitions)
 {
     struct torc_client *client = restore->client;
@@ -132,17 +93,25 @@ static void probe_partitions(struct restore *restore, uint16_t bucket, uint32_t 
     (void)key_writer_settle(&restore->writer);
 }
 
-/* Begins again if partitions were divided meanwhile, since only one half may have been told. */
-static bool raise_group(struct restore *restore, uint16_t bucket)
+static bool has_lost_data(const struct restore *restore, const struct raised_group *group)
+{
+    return group->name != NULL && client_bucket_class(restore->client, group->bucket) != NULL &&
+           torc_client_loss_epoch(restore->client, group->bucket) != group->loss_epoch;
+}
+
+/* Begins again if partitions were divided meanwhile, since only one half may have been told, and if
+ * one has lost what it was told. */
+static bool raise_group(struct restore *restore, struct raised_group *group)
 {
     const struct ring_class *class;
     uint32_t told = 0;
-    while ((class = client_bucket_class(restore->client, bucket)) != NULL &&
-           class->partitions != told) {
+    while ((class = client_bucket_class(restore->client, group->bucket)) != NULL &&
+           (class->partitions != told || has_lost_data(restore, group))) {
         told = class->partitions;
-        if (!raise_versions(restore, bucket, told))
+        group->loss_epoch = torc_client_loss_epoch(restore->client, group->bucket);
+        if (!raise_versions(restore, group->bucket, told))
             return false;
-        probe_partitions(restore, bucket, told);
+        probe_partitions(restore, group->bucket, told);
     }
     return true;
 }
@@ -150,31 +119,86 @@ static bool raise_group(struct restore *restore, uint16_t bucket)
 /* Raises the versions of all partitions that will have keys. */
 static bool raise_all(struct restore *restore)
 {
-    bool seen[RING_CLASSES_MAX] = {false};
     for (uint32_t i = 0; i < restore->file->buckets; i++) {
         const struct ring *ring = client_ring_table(restore->client);
         const struct ring_bucket *bucket =
             ring_bucket_find(ring->bucket, ring->buckets, restore->buckets.id[i]);
-        if (bucket == NULL || seen[bucket->class])
+        if (bucket == NULL || restore->group[bucket->class].name != NULL)
             continue;
-        seen[bucket->class] = true;
-        if (!raise_group(restore, bucket->id))
+        struct raised_group *group = &restore->group[bucket->class];
+        *group = (struct raised_group){.name = restore->file->bucket[i].name, .bucket = bucket->id};
+        if (!raise_group(restore, group))
             return false;
     }
     return true;
+}
+
+/* ---- failures ---- */
+
+/* Returns a bucket that has lost data during the restore, as far as the client knows; or NULL. */
+static const char *bucket_with_loss(const struct restore *restore)
+{
+    for (uint32_t i = 0; i < RING_CLASSES_MAX; i++)
+        if (has_lost_data(restore, &restore->group[i]))
+            return restore->group[i].name;
+    return NULL;
+}
+
+static bool confirm_no_loss(struct restore *restore)
+{
+    for (uint32_t i = 0; i < RING_CLASSES_MAX; i++) {
+        const struct raised_group *group = &restore->group[i];
+        const struct ring_class *class = client_bucket_class(restore->client, group->bucket);
+        if (group->name != NULL && class != NULL)
+            probe_partitions(restore, group->bucket, class->partitions);
+    }
+    return bucket_with_loss(restore) == NULL;
+}
+
+/* Says why the restore has stopped, and how far it has come. */
+static void say_failure(const struct restore *restore)
+{
+    static const char remedy[] = "torc restore --overwrite begins again";
+    const struct key_writer *writer = &restore->writer;
+    struct backup_job *job = restore->job;
+    const char *lost = bucket_with_loss(restore);
+    char stopped[80];
+    snprintf(stopped, sizeof stopped, "stopped after %" PRIu64 " of %" PRIu64 " keys", writer->keys,
+        restore->file->end.keys);
+    if (restore->keys.is_cancelled)
+        BACKUP_FAIL(job, TORC_ESTOPPED, "%s: interrupted; %s", stopped, remedy);
+    else if (lost != NULL)
+        BACKUP_FAIL(job, TORC_EREFUSED,
+            "a partition of bucket %s lost its data during the restore, so keys are missing; %s",
+            lost, remedy);
+    else if (writer->failure.outcome != 0)
+        BACKUP_FAIL(job,
+            writer->failure.status == TORC_STATUS_TIMED_OUT ? TORC_ETIMEDOUT : TORC_EREFUSED,
+            "%s%s%s: %s; %s", stopped, *writer->failed_key != 0 ? ", at " : "", writer->failed_key,
+            key_writer_reason(writer), remedy);
+    else if (job->error == 0) /* a bucket with a loss has gone since */
+        BACKUP_FAIL(job, TORC_EREFUSED, "a bucket was removed meanwhile");
+    else if (writer->keys != 0)
+        BACKUP_WARN(job, "%s; %s", stopped, remedy);
 }
 
 /* ---- the whole ---- */
 
 static bool put_all(struct restore *restore, struct backup_reader *reader)
 {
+    struct restore_keys *keys = &restore->keys;
     restore->tables = restore_tables_survey(&restore->buckets, reader, &restore->writer);
-    if (restore->tables == NULL || !raise_all(restore) || !restore_tables_clear(restore->tables) ||
-        !backup_each_key(reader, put, restore) || !key_writer_settle(&restore->writer))
+    if (restore->tables == NULL || !raise_all(restore) || !restore_tables_clear(restore->tables))
         return false;
-    restore->turn = RESTORE_SHARDS;
-    return (!restore->has_shards || backup_each_key(reader, put, restore)) &&
-           restore_tables_publish(restore->tables);
+    *keys = (struct restore_keys){.reader = reader,
+        .buckets = &restore->buckets,
+        .tables = restore->tables,
+        .writer = &restore->writer,
+        .now_ms = os_clock_ns(CLOCK_REALTIME) / 1000000000 * 1000};
+    if (!restore_keys_write(keys, RESTORE_FIRST) ||
+        (keys->has_shards && !restore_keys_write(keys, RESTORE_SHARDS)))
+        return false;
+    return confirm_no_loss(restore) && restore_tables_publish(restore->tables);
 }
 
 bool restore_file(
@@ -194,21 +218,20 @@ bool restore_file(
     restore->file = restore->buckets.file = reader->summary;
     restore->client = restore->buckets.client = restore->writer.client = client;
     restore->buckets.report = report;
-    restore->now_ms = os_clock_ns(CLOCK_REALTIME) / 1000000000 * 1000;
     restore->writer.used_up = used_up < WIRE_RESTORED_MAX ? used_up : WIRE_RESTORED_MAX;
     restore->writer.timeout_ns =
         timeout_ns > RESTORE_PATIENCE_NS ? timeout_ns : RESTORE_PATIENCE_NS;
     const bool has_buckets = restore_buckets(&restore->buckets);
     bool fine = has_buckets && put_all(restore, reader);
-    const bool is_written = key_writer_settle(&restore->writer);
-    if (fine && is_written)
+    fine = key_writer_settle(&restore->writer) && fine;
+    if (fine)
         restore_groups(&restore->buckets);
     if (has_buckets)
         restore_compare(&restore->buckets);
-    if (!is_written)
-        fine = say_failure(restore);
+    if (!fine)
+        say_failure(restore);
     report->keys = restore->writer.keys;
-    report->ended = restore->ended;
+    report->ended = restore->keys.expired;
     restore_tables_destroy(restore->tables);
     free(restore);
     return fine && backup_progress(job, 1, 1, report->keys);

@@ -133,6 +133,12 @@ int torc_client_call(struct torc_client *client, const struct torc_call *call,
 {
     if (client == NULL || !is_sound(call))
         return -TORC_EINVAL;
+    return client_call_any(client, call, callback, context);
+}
+
+int client_call_any(struct torc_client *client, const struct torc_call *call,
+    torc_called_callback callback, void *context)
+{
     if (call->key_bytes > TORC_KEY_BYTES_MAX || call->value_bytes > TORC_VALUE_BYTES_MAX)
         return -TORC_ETOOBIG;
     struct client_call inner = {.key = call->key,

@@ -201,6 +201,10 @@ struct torc_result client_result_of_list(const struct torc_acted *acted);
 void client_set_expiry(struct client_call *call, uint64_t expiry);
 void client_give_slot(struct client_call_slot *slot);
 
+/* As torc_client_call for a well-formed call, whose operation may also be one of the engine's. */
+int client_call_any(struct torc_client *client, const struct torc_call *call,
+    torc_called_callback callback, void *context);
+
 /* Options that the public header lacks. All fields 0: as torc_client_create. */
 struct client_extras {
     uint32_t packet_requests; /* at most so many in one packet; 0: as many as fit */

@@ -22,6 +22,8 @@ test('cluster-backup', executable('test-backup', 'backup_test.c', dependencies: 
   args: 'backup', suite: 'cluster', timeout: 120)
 test('cluster-scan_trains', executable('test-scan-trains', 'scan_trains_test.c', dependencies: [program_dep, cluster_world_dep, group_dep]),
   args: 'scan_trains', suite: 'cluster', timeout: 120)
+test('cluster-restore_keys', executable('test-restore-keys', 'restore_keys_test.c', dependencies: [program_dep, cluster_world_dep, group_dep]),
+  args: 'restore_keys', suite: 'cluster', timeout: 120)
 test('cluster-log', executable('test-log', 'log_test.c', dependencies: [program_dep, cluster_world_dep, group_dep]),
   args: 'log', suite: 'cluster', timeout: 120)
 test('cluster-open_client', executable('test-open-client', 'open_client_test.c', dependencies: [program_dep, cluster_world_dep, group_dep]),

@@ -90,6 +90,8 @@ collections_client = executable('collections-client', 'collections_client.c', c_
   include_directories: root, dependencies: libtorc_dep)
 test('lab-backup-collections', own_net, args: files('lab_backup_collections'), env: lab_env,
   depends: [torcd, torc, collections_client], suite: ['cluster', 'lab'], timeout: 300)
+test('lab-restore', own_net, args: files('lab_restore'), env: lab_env,
+  depends: [torcd, torc, collections_client], suite: ['cluster', 'lab'], timeout: 300)
 test('lab-top', own_net, args: files('lab_top'), env: lab_env, depends: [torcd, torc, collections_client],
   suite: ['cluster', 'lab'], timeout: 300)
 torc_stepped = executable('torc-stepped', torc_main, 'stepped_backup.c',

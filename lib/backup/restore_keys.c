@@ -1,0 +1,207 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "lib/backup/restore_keys.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/backup/lanes.h"
+#include "lib/client/client_host.h"
+
+/* A thread reports its progress after so many bytes. A key or element counts as its value and
+ * STEP_BYTES more. */
+#define REPORT_BYTES 262144u
+#define STEP_BYTES   1024u
+#define AWAIT_NS     UINT64_C(10000000) /* between two reports, once only other threads work */
+
+struct pass {
+    struct restore_keys *keys;
+    enum restore_turn turn;
+    struct lanes_pass lanes;
+    uint64_t epoch;                    /* of a ring that has all buckets */
+    _Atomic uint64_t written, expired; /* keys, as far as the threads have reported them */
+    _Atomic uint32_t running;          /* threads besides the first */
+    _Atomic bool has_shards, is_stopping;
+};
+
+/* One thread's part of a pass. */
+struct share {
+    struct pass *pass;
+    struct backup_job *job;
+    struct key_writer *writer;
+    uint64_t reported;    /* of writer->keys */
+    uint64_t expired;     /* since the last report */
+    uint64_t quiet_bytes; /* until the next report */
+};
+
+/* A thread besides the first. */
+struct thread {
+    pthread_t id;
+    struct share share;
+    struct backup_job job;
+    struct key_writer writer;
+};
+
+/* ---- progress ---- */
+
+/* Adds a thread's progress to that of the pass. False: the thread is to stop. */
+static bool report(struct share *share)
+{
+    struct pass *pass = share->pass;
+    const struct torc_backup_options *options = &share->job->options;
+    const uint64_t written = pass->written += share->writer->keys - share->reported;
+    const uint64_t expired = pass->expired += share->expired;
+    const uint64_t all = pass->keys->reader->summary->keys + 1; /* the last step is the caller's */
+    share->reported = share->writer->keys;
+    share->expired = 0;
+    share->quiet_bytes = REPORT_BYTES;
+    if (!pass->is_stopping && options->progress != NULL &&
+        !options->progress(options->context, written + expired, all, written)) {
+        pass->keys->is_cancelled = true;
+        pass->is_stopping = true;
+    }
+    return !pass->is_stopping;
+}
+
+/* Call before each key and element. Returns as `report` does. */
+static bool step(struct share *share, struct torc_bytes value)
+{
+    if (STEP_BYTES + value.bytes > share->quiet_bytes)
+        return report(share);
+    share->quiet_bytes -= STEP_BYTES + value.bytes;
+    return true;
+}
+
+/* ---- one thread ---- */
+
+static bool write_element(void *context, const struct torc_element *element)
+{
+    struct share *share = context;
+    return step(share, element->value) && key_writer_add(share->writer, element);
+}
+
+static bool write_key(void *context, const struct stored_key *stored)
+{
+    struct share *share = context;
+    struct pass *pass = share->pass;
+    struct key_writer *writer = share->writer;
+    const struct restore_keys *keys = pass->keys;
+    const uint16_t index = keys->reader->summary->index[stored->bucket];
+    if (!step(share, stored->value))
+        return false;
+    if (index == 0)
+        return true;
+    const enum restore_turn turn = restore_tables_turn(keys->tables, stored);
+    if (turn == RESTORE_SHARDS)
+        pass->has_shards = true;
+    writer->keys += turn == RESTORE_NEVER && pass->turn == RESTORE_FIRST;
+    if (turn != pass->turn)
+        return true;
+    if (stored->expiry_ms != 0 && stored->expiry_ms <= keys->now_ms) {
+        share->expired++;
+        return true;
+    }
+    struct stored_key key = *stored;
+    key.bucket = keys->buckets->id[index - 1];
+    if (key.type == TORC_TYPE_STRING)
+        return key_writer_put(writer, &key);
+    const bool is_whole =
+        key_writer_begin(writer, &key) && stored_key_walk_dense(stored, write_element, share);
+    return key_writer_end(writer, is_whole ? &key : NULL) && is_whole;
+}
+
+static void write_share(struct share *share)
+{
+    struct pass *pass = share->pass;
+    if (!lanes_read(&pass->lanes, share->job, write_key, share))
+        pass->is_stopping = true;
+    if (!key_writer_settle(share->writer))
+        pass->is_stopping = true;
+    (void)report(share);
+}
+
+/* ---- further threads ---- */
+
+/* A new client may get its ring from a node that has not yet heard of the restored buckets. */
+static bool await_buckets(struct thread *thread)
+{
+    const uint64_t until_ns = client_deadline(RESTORE_PATIENCE_NS);
+    while (client_ring_table(thread->writer.client)->epoch < thread->share.pass->epoch)
+        if (!client_ring_look(thread->writer.client, until_ns))
+            return BACKUP_FAIL(&thread->job, TORC_ETIMEDOUT,
+                "no node sends the current ring; torc status says why");
+    return true;
+}
+
+static void *run_thread(void *context)
+{
+    struct thread *thread = context;
+    struct pass *pass = thread->share.pass;
+    thread->writer.client = backup_connect(&thread->job);
+    if (thread->writer.client != NULL && await_buckets(thread))
+        write_share(&thread->share);
+    else
+        pass->is_stopping = true;
+    torc_client_close(thread->writer.client);
+    pass->running--;
+    return NULL;
+}
+
+static struct thread *start_thread(const struct share *first)
+{
+    struct thread *thread = calloc(1, sizeof *thread);
+    if (thread == NULL)
+        return (BACKUP_NO_MEMORY(first->job), NULL);
+    thread->job = backup_job_for_thread(first->job);
+    thread->writer.timeout_ns = first->writer->timeout_ns;
+    thread->writer.used_up = first->writer->used_up;
+    thread->share =
+        (struct share){.pass = first->pass, .job = &thread->job, .writer = &thread->writer};
+    first->pass->running++;
+    const int code = pthread_create(&thread->id, NULL, run_thread, thread);
+    if (code == 0)
+        return thread;
+    first->pass->running--;
+    free(thread);
+    BACKUP_FAIL(
+        first->job, TORC_ENOMEM, "a thread cannot be started: %s; use fewer", strerror(code));
+    return NULL;
+}
+
+static void end_thread(const struct share *first, struct thread *thread)
+{
+    (void)pthread_join(thread->id, NULL);
+    (void)backup_job_collect(first->job, &thread->job);
+    key_writer_collect(first->writer, &thread->writer);
+    free(thread);
+}
+
+bool restore_keys_write(struct restore_keys *keys, enum restore_turn turn)
+{
+    struct backup_job *job = keys->buckets->job;
+    struct torc_client *client = keys->writer->client;
+    const uint32_t useful = keys->reader->sections != 0 ? keys->reader->sections : 1;
+    const uint32_t threads = backup_threads(job) < useful ? backup_threads(job) : useful;
+    struct pass pass = {.keys = keys,
+        .turn = turn,
+        .lanes = {.reader = keys->reader, .threads = threads},
+        .epoch = client_ring_table(client)->epoch,
+        .expired = keys->expired};
+    struct share first = {.pass = &pass, .job = job, .writer = keys->writer};
+    struct thread *thread[TORC_BACKUP_THREADS_MAX];
+    uint32_t started = 0;
+    TORC_ASSERT(threads <= TORC_BACKUP_THREADS_MAX);
+    while (started + 1 < threads && (thread[started] = start_thread(&first)) != NULL)
+        started++;
+    if (started + 1 == threads)
+        write_share(&first);
+    else
+        pass.is_stopping = true;
+    while (pass.running != 0 && report(&first))
+        client_pause(client, AWAIT_NS, UINT64_MAX);
+    for (uint32_t i = 0; i < started; i++)
+        end_thread(&first, thread[i]);
+    keys->expired = pass.expired;
+    keys->has_shards = pass.has_shards;
+    return !pass.is_stopping;
+}
