@@ -27,7 +27,8 @@
 extern "C" {
 #endif
 
-#define TORC_BACKUP_THREADS_MAX 64u
+#define TORC_BACKUP_THREADS_MAX   64u
+#define TORC_BACKUP_BANDWIDTH_MIN (256u << 10)
 
 enum torc_notice {
     TORC_NOTICE_ERROR = 1,   /* the call will fail */
@@ -70,7 +71,10 @@ struct torc_backup_options {
     /* How many threads read the cluster or write to it, up to TORC_BACKUP_THREADS_MAX; 0: one.
      * Each has its own client, so with several, `client` must allow that many at once. */
     uint64_t threads;
-    uint64_t reserved[7];
+    /* The bytes per second that torc_backup reads from a cluster, at least
+     * TORC_BACKUP_BANDWIDTH_MIN; 0: no limit. */
+    uint64_t bandwidth;
+    uint64_t reserved[6];
 };
 
 struct torc_backup_result {

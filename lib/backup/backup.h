@@ -14,6 +14,7 @@
 
 #include <assert.h>
 #include <limits.h>
+#include <pthread.h>
 
 #include <torc/scan.h>
 
@@ -26,7 +27,7 @@
 
 enum backup_version {
     BACKUP_IN_ORDER = 1,    /* all releases read it */
-    BACKUP_INTERLEAVED = 2, /* written from level 4 on */
+    BACKUP_INTERLEAVED = 2, /* of blocks with a section number, from level 4 on */
 };
 
 enum backup_kind {
@@ -154,9 +155,8 @@ struct backup_tally {
     uint64_t highest; /* version */
 };
 
-/* Counts a block of RECORDS or ITEMS. False: it is malformed. */
-bool backup_tally_add(
-    struct backup_tally *tally, uint16_t kind, const uint8_t *body, uint32_t bytes);
+/* Counts the records of a block of RECORDS or ITEMS. False: they are malformed. */
+bool backup_tally_add(struct backup_tally *tally, uint16_t kind, struct torc_bytes records);
 
 /* Begin with all bytes 0, and call backup_summary_free at the end. */
 struct backup_summary {
@@ -188,6 +188,8 @@ struct backup_writer {
     char *part;    /* PATH.part, until the file is finished */
     bool diverted; /* `path` got a suffix, since an incomplete backup replaces no file */
     int file;
+    pthread_mutex_t lock; /* while threads write sections: of the counts below, and the summary's */
+    uint32_t sections;    /* that have a number */
     uint64_t blocks, bytes;
     uint64_t partitions; /* that were read; the caller counts them */
     struct backup_summary summary;
@@ -207,6 +209,18 @@ bool backup_write_bucket(struct backup_writer *writer, const struct ring_bucket 
 /* Adds records of a frozen scan, but none of buckets that the file does not describe. */
 bool backup_write_records(
     struct backup_writer *writer, struct backup_partition partition, struct torc_bytes records);
+/* A section that is written as it arrives. Begin with all bytes 0. To give it up, just forget it.
+ */
+struct backup_stream {
+    uint32_t number; /* 0: it has no block yet */
+    struct backup_tally tally;
+};
+/* As backup_write_records, but it may change the records' bytes. Several threads may call these two
+ * at once, each with its own job. Not for standard output. Releases before 0.4 refuse the file. */
+bool backup_stream_add(struct backup_writer *writer, struct backup_job *job,
+    struct backup_stream *stream, struct backup_partition partition, struct torc_bytes records);
+bool backup_stream_commit(
+    struct backup_writer *writer, struct backup_job *job, struct backup_stream *stream);
 /* Adds one item with its whole value. */
 bool backup_write_key(struct backup_writer *writer, uint32_t partition,
     const struct torc_scanned_record *key, enum kv_kind kind);

@@ -30,13 +30,24 @@
 #define QUIET_LOOK_NS   UINT64_C(5000000)
 #define BREAK_NS        UINT64_C(1000000000) /* between two pauses */
 
+/* How records get into the file. */
+enum route {
+    ROUTE_INTERLEAVED, /* as they arrive */
+    ROUTE_IN_ORDER,    /* each partition when it is complete, by one thread */
+    ROUTE_SPOOL,       /* as they arrive into the spool, and from there after the last round */
+};
+
 struct cluster {
     struct backup_job *job;
     const struct torc_backup_options *options;
     struct torc_account account;      /* of the client; all 0 if it has none */
     uint16_t class[RING_BUCKETS_MAX]; /* of each bucket of the file */
-    uint16_t asked;                   /* the bucket that the scan names */
     struct backup_group group;
+    struct torc_client *other_client[TORC_BACKUP_THREADS_MAX - 1]; /* of further threads */
+    uint32_t other_clients;
+    enum route route;
+    uint64_t read_bytes;
+    struct backup_stream stream[TORC_PARTITIONS_MAX]; /* by partition of the group */
 
     struct backup_spool *spool; /* NULL: records go to the file at once */
     uint64_t spooled_keys;
@@ -154,21 +165,43 @@ static bool write_buckets(struct cluster *cluster)
 
 /* ---- keys ---- */
 
+/* Any thread may call it. */
 static bool take_partition(void *context, const struct frozen_partition *partition)
 {
     struct cluster *cluster = context;
-    struct backup_group *group = &cluster->group;
+    struct backup_writer *writer = cluster->group.writer;
+    struct backup_stream *stream = &cluster->stream[partition->number];
     const struct backup_partition where = {
         .bucket = partition->bucket, .number = partition->number};
-    if (cluster->spool != NULL ? !backup_spool_add(cluster->spool, where, partition)
-                               : !backup_write_records(group->writer, where, partition->chunk))
-        return false;
-    if (cluster->is_repeated || !partition->ends)
-        return true;
-    group->writer->partitions += partition->is_last;
-    cluster->spooled_keys += cluster->spool != NULL ? partition->keys : 0;
-    return backup_progress(cluster->job, group->writer->partitions, group->all_partitions,
-        group->writer->summary.keys + cluster->spooled_keys);
+    bool fine = true;
+    if (partition->begins)
+        *stream = (struct backup_stream){0};
+    if (cluster->route == ROUTE_IN_ORDER)
+        fine = backup_write_records(writer, where, partition->chunk);
+    if (cluster->route == ROUTE_INTERLEAVED)
+        fine = backup_stream_add(writer, partition->job, stream, where, partition->chunk) &&
+               (!partition->ends || backup_stream_commit(writer, partition->job, stream));
+    pthread_mutex_lock(&writer->lock);
+    if (cluster->route == ROUTE_SPOOL)
+        fine = backup_spool_add(cluster->spool, where, partition);
+    cluster->read_bytes += partition->chunk.bytes;
+    if (partition->ends && !cluster->is_repeated) {
+        writer->partitions += partition->is_last;
+        cluster->spooled_keys += cluster->route == ROUTE_SPOOL ? partition->keys : 0;
+    }
+    pthread_mutex_unlock(&writer->lock);
+    return fine;
+}
+
+static bool report_progress(void *context)
+{
+    struct cluster *cluster = context;
+    struct backup_writer *writer = cluster->group.writer;
+    pthread_mutex_lock(&writer->lock);
+    const uint64_t done = writer->partitions, keys = writer->summary.keys + cluster->spooled_keys;
+    cluster->job->moved_bytes = cluster->read_bytes;
+    pthread_mutex_unlock(&writer->lock);
+    return backup_progress(cluster->job, done, cluster->group.all_partitions, keys);
 }
 
 static void note_unread(void *context, uint32_t partition, uint32_t rest)
@@ -180,18 +213,16 @@ static void note_unread(void *context, uint32_t partition, uint32_t rest)
 }
 
 /* Lets the client use a bucket of the group that was not removed. False: there is none. */
-static bool choose_bucket(void *context)
+static bool choose_bucket(void *context, struct torc_client *client)
 {
-    struct cluster *cluster = context;
+    const struct cluster *cluster = context;
     const struct backup_group *group = &cluster->group;
-    const struct ring *ring = client_ring_table(group->client);
+    const struct ring *ring = client_ring_table(client);
     for (uint32_t i = 0; i < group->buckets; i++) {
         const struct ring_bucket *bucket =
             ring_bucket_find(ring->bucket, ring->buckets, group->bucket[i]);
-        if (bucket != NULL && bucket->state == RING_BUCKET_SERVES) {
-            cluster->asked = bucket->id;
-            return torc_client_use(group->client, bucket->id) == 0;
-        }
+        if (bucket != NULL && bucket->state == RING_BUCKET_SERVES)
+            return torc_client_use(client, bucket->id) == 0;
     }
     return false;
 }
@@ -217,18 +248,24 @@ static bool read_group(struct cluster *cluster)
             .all_buckets = group->buckets > 1},
         .since = cluster->spool != NULL ? cluster->since : NULL,
         .tick = cluster->renew_ns != 0 ? renew_pause : NULL,
+        .progress = cluster->is_repeated ? NULL : report_progress,
         .take = take_partition,
         .removed = choose_bucket,
         .unread = note_unread,
         .context = cluster,
         .beside = group->writer->path,
+        .bandwidth =
+            cluster->renew_ns == 0 ? cluster->options->bandwidth : 0, /* a pause is short */
+        .streams = cluster->route != ROUTE_IN_ORDER,
+        .other_client = cluster->other_client,
+        .other_clients = cluster->other_clients,
         .patience_ns = has_waited ? 0 : cluster->options->wait_ns};
-    if (!choose_bucket(cluster))
+    if (!choose_bucket(cluster, group->client))
         return true;
     /* The bucket of a service has no transactions, and tells no changes. */
-    if (cluster->is_repeated && !frozen_has_items(group->client, cluster->asked))
+    if (cluster->is_repeated && !frozen_has_items(group->client, group->client->bucket))
         return backup_spool_repeat(cluster->spool, group->bucket[0]);
-    const struct ring_class *class = client_bucket_class(group->client, cluster->asked);
+    const struct ring_class *class = client_bucket_class(group->client, group->client->bucket);
     group->all_partitions += class->partitions - group->partitions;
     group->partitions = class->partitions;
     for (uint32_t p = 0; p < class->partitions; p++)
@@ -373,6 +410,31 @@ static bool note_torn(struct cluster *cluster)
         group->writer, group->bucket, group->buckets, group->reason, group->partitions);
 }
 
+/* Chooses the route, and connects a client for each further thread that it allows. A pipe may block
+ * for longer than a snapshot lasts. Below level 4, the cluster may go back to a release that reads
+ * only files in order. */
+static bool prepare_route(struct cluster *cluster)
+{
+    const bool is_file = cluster->group.writer->part != NULL;
+    const uint32_t threads = backup_threads(cluster->job);
+    if (cluster->spool != NULL)
+        cluster->route = ROUTE_SPOOL;
+    else if (is_file && client_ring_table(cluster->group.client)->level >= LEVEL_0_4)
+        cluster->route = ROUTE_INTERLEAVED;
+    else
+        cluster->route = ROUTE_IN_ORDER;
+    if (cluster->route == ROUTE_IN_ORDER && threads > 1)
+        BACKUP_WARN(cluster->job, "this backup has one thread, since %s",
+            is_file ? "more need level 4: torc upgrade finish" : "it goes to standard output");
+    while (cluster->route != ROUTE_IN_ORDER && cluster->other_clients + 1 < threads) {
+        struct torc_client *client = backup_connect(cluster->job);
+        if (client == NULL)
+            return false;
+        cluster->other_client[cluster->other_clients++] = client;
+    }
+    return true;
+}
+
 /* Writes the head, and reads the first round. Rounds need a spool, which costs a second copy. So it
  * is used only in a cluster that may have had a transaction over several partitions. */
 static bool begin(struct cluster *cluster)
@@ -386,7 +448,7 @@ static bool begin(struct cluster *cluster)
         (cluster->spool = backup_spool_create(cluster->group.writer)) == NULL)
         return false;
     cluster->is_repeated = false;
-    return read_round(cluster, &bytes);
+    return prepare_route(cluster) && read_round(cluster, &bytes);
 }
 
 /* Reads all rounds. Begins again, if the file allows it, after a new bucket or the cluster's first
@@ -445,6 +507,8 @@ bool backup_cluster(struct backup_writer *writer, struct torc_client *client)
     const bool fine = learn_account(cluster) && check_buckets(cluster) && read_cluster(cluster) &&
                       backup_progress(writer->job, 1, 1, writer->summary.keys);
     backup_spool_destroy(cluster->spool);
+    for (uint32_t i = 0; i < cluster->other_clients; i++)
+        torc_client_close(cluster->other_client[i]);
     backup_counts_free(&cluster->before);
     backup_counts_free(&cluster->after);
     free(cluster);

@@ -207,8 +207,8 @@ static bool add_records(struct backup_reader *reader, uint64_t *keys)
     reader->extent[reader->extents++] = (struct backup_extent){
         .at = reader->at - block->bytes - sizeof *block, .crc = block->crc, .next = NO_EXTENT};
     const uint64_t keys_before = section->tally.keys;
-    const bool is_sound =
-        backup_tally_add(&section->tally, block->kind, reader->body, block->bytes);
+    const bool is_sound = backup_tally_add(&section->tally, block->kind,
+        (struct torc_bytes){reader->body + sizeof where, block->bytes - sizeof where});
     *keys += section->tally.keys - keys_before;
     return is_sound;
 }
@@ -255,6 +255,7 @@ static bool check(struct backup_reader *reader, struct backup_summary *summary)
         if (!grow_index(reader))
             return false;
         is_known = add_block(reader, &keys);
+        reader->job->moved_bytes += reader->block.bytes;
         if (!backup_progress(reader->job, reader->at, reader->bytes, keys))
             return false;
     }

@@ -17,13 +17,19 @@
 #define NO_SLICE     UINT32_MAX
 #define TABLE_FACTOR 4u /* bytes in `later` per byte of records, at most */
 
-/* Chunks in the file. */
+/* A chunk in the file. Those of several passes alternate, as they have arrived. */
+struct chunk_link {
+    uint64_t offset, bytes;
+    uint64_t next; /* index of the pass's next chunk, which is higher; UINT64_MAX: there is none */
+};
+
+/* Chunks of one pass: from the index `at` on, as long as their indexes are below `end`. */
 struct span {
     uint64_t at, end;
 };
 
 struct pass {
-    uint64_t at, end;
+    struct span chunks;
     struct frozen_moment moment;
     uint32_t before; /* the pass whose changes it has; NO_PASS: it has all items */
     uint32_t group, range;
@@ -38,7 +44,10 @@ struct backup_spool {
     struct backup_writer *writer;
     int file;
     char path[PATH_MAX];
-    uint64_t bytes, round_at, pass_at;
+    uint64_t bytes, round_at;
+    struct chunk_link *link;
+    uint64_t links, link_capacity;
+    struct span open[TORC_PARTITIONS_MAX]; /* of each partition that is being read */
     struct pass *pass;
     uint32_t passes, capacity;
     uint32_t kept, kept_end; /* the passes of the last round that was kept */
@@ -52,9 +61,9 @@ struct backup_spool {
     uint8_t chunk[SCANNER_CHUNK_BYTES];
 };
 
-static bool say_failure(const struct backup_spool *spool)
+static bool say_failure(const struct backup_spool *spool, struct backup_job *job)
 {
-    return BACKUP_FAIL(spool->writer->job, TORC_EIO,
+    return BACKUP_FAIL(job, TORC_EIO,
         "the temporary file %s cannot be used: %s. With transactions, a backup needs temporary "
         "space as large as itself%s",
         spool->path, strerror(errno),
@@ -70,7 +79,7 @@ struct backup_spool *backup_spool_create(struct backup_writer *writer)
     spool->file = backup_temporary(writer->path, spool->path);
     if (spool->file >= 0)
         return spool;
-    say_failure(spool);
+    say_failure(spool, writer->job);
     free(spool);
     return NULL;
 }
@@ -81,6 +90,7 @@ void backup_spool_destroy(struct backup_spool *spool)
         return;
     close(spool->file);
     free(spool->pass);
+    free(spool->link);
     free(spool);
 }
 
@@ -102,13 +112,13 @@ void backup_spool_group(struct backup_spool *spool, uint32_t group, const struct
     }
 }
 
-static bool add_pass(struct backup_spool *spool, struct pass pass)
+static bool add_pass(struct backup_spool *spool, struct backup_job *job, struct pass pass)
 {
     if (spool->passes == spool->capacity) {
         const uint32_t capacity = 2 * spool->capacity + 64;
         struct pass *more = reallocarray(spool->pass, capacity, sizeof *more);
         if (more == NULL)
-            return BACKUP_NO_MEMORY(spool->writer->job);
+            return BACKUP_NO_MEMORY(job);
         spool->pass = more;
         spool->capacity = capacity;
     }
@@ -119,28 +129,48 @@ static bool add_pass(struct backup_spool *spool, struct pass pass)
 bool backup_spool_repeat(struct backup_spool *spool, uint32_t group)
 {
     for (uint32_t i = spool->kept; i < spool->kept_end; i++)
-        if (spool->pass[i].group == group && !add_pass(spool, spool->pass[i]))
+        if (spool->pass[i].group == group && !add_pass(spool, spool->writer->job, spool->pass[i]))
             return false;
     return true;
+}
+
+/* Writes a chunk to the file, and links it to those before it in its pass. */
+static bool add_chunk(struct backup_spool *spool, const struct frozen_partition *partition)
+{
+    struct span *open = &spool->open[partition->number];
+    if (spool->links == spool->link_capacity) {
+        const uint64_t capacity = 2 * spool->link_capacity + 64;
+        struct chunk_link *more = reallocarray(spool->link, capacity, sizeof *more);
+        if (more == NULL)
+            return BACKUP_NO_MEMORY(partition->job);
+        spool->link = more;
+        spool->link_capacity = capacity;
+    }
+    if (partition->begins)
+        open->at = spool->links;
+    else
+        spool->link[open->end - 1].next = spool->links;
+    spool->link[spool->links++] = (struct chunk_link){
+        .offset = spool->bytes, .bytes = partition->chunk.bytes, .next = UINT64_MAX};
+    open->end = spool->links;
+    return chunk_append(spool->file, &spool->bytes, partition->chunk) ||
+           say_failure(spool, partition->job);
 }
 
 bool backup_spool_add(struct backup_spool *spool, struct backup_partition where,
     const struct frozen_partition *partition)
 {
-    const uint64_t at = spool->pass_at;
-    if (!chunk_append(spool->file, &spool->bytes, partition->chunk))
-        return say_failure(spool);
+    if (!add_chunk(spool, partition))
+        return false;
     if (!partition->ends)
         return true;
-    spool->pass_at = spool->bytes;
-    return add_pass(
-        spool, (struct pass){.at = at,
-                   .end = spool->bytes,
-                   .moment = partition->moment,
-                   .before = partition->since != 0 ? spool->before[partition->number] : NO_PASS,
-                   .group = spool->group,
-                   .range = partition->range,
-                   .where = where});
+    return add_pass(spool, partition->job,
+        (struct pass){.chunks = spool->open[partition->number],
+            .moment = partition->moment,
+            .before = partition->since != 0 ? spool->before[partition->number] : NO_PASS,
+            .group = spool->group,
+            .range = partition->range,
+            .where = where});
 }
 
 /* Frees the disk space before the first pass that is still needed, if the file system can. Rounds
@@ -150,8 +180,8 @@ static void free_outdated(struct backup_spool *spool)
     uint64_t first = spool->bytes;
     for (uint32_t i = spool->kept; i < spool->kept_end; i++)
         for (uint32_t k = i; k != NO_PASS; k = spool->pass[k].before)
-            if (spool->pass[k].at < first && spool->pass[k].end != spool->pass[k].at)
-                first = spool->pass[k].at;
+            if (spool->link[spool->pass[k].chunks.at].offset < first)
+                first = spool->link[spool->pass[k].chunks.at].offset;
     if (first != 0)
         (void)fallocate(spool->file, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 0, (off_t)first);
 }
@@ -218,21 +248,21 @@ static bool merge_pass(struct backup_spool *spool, const struct pass *latest, st
 {
     if (spool->slice == 0 && (pass->slice = calloc(spool->slices, sizeof *pass->slice)) == NULL)
         return BACKUP_NO_MEMORY(spool->writer->job);
-    const struct span all =
-        spool->slice == 0 ? (struct span){pass->at, pass->end} : pass->slice[spool->slice];
+    const struct span all = spool->slice == 0 ? pass->chunks : pass->slice[spool->slice];
     spool->item_slice = NO_SLICE;
     spool->skips = true;
-    for (struct span chunk = {all.at, all.at}; chunk.at < all.end; chunk.at = chunk.end) {
+    for (uint64_t i = all.at; i < all.end; i = spool->link[i].next) {
+        uint64_t offset = spool->link[i].offset;
         struct torc_bytes records;
-        if (!chunk_read(spool->file, &chunk.end, spool->chunk, &records))
-            return say_failure(spool);
+        if (!chunk_read(spool->file, &offset, spool->chunk, &records))
+            return say_failure(spool, spool->writer->job);
         for (struct item_record record; item_record_next(&records, &record);) {
             if (!merge_record(spool, latest, pass, &record))
                 return false;
             if (spool->slice != 0 || spool->item_slice == NO_SLICE)
                 continue;
             struct span *span = &pass->slice[spool->item_slice];
-            *span = (struct span){span->end != 0 ? span->at : chunk.at, chunk.end};
+            *span = (struct span){span->end != 0 ? span->at : i, i + 1};
         }
         if (records.bytes != 0)
             return backup_say_foreign(spool->writer);
@@ -246,7 +276,8 @@ static bool merge_partition(struct backup_spool *spool, uint32_t latest)
     uint64_t changed = 0;
     bool fine = true;
     for (uint32_t k = latest; pass[k].before != NO_PASS; k = pass[k].before)
-        changed += pass[k].end - pass[k].at;
+        for (uint64_t i = pass[k].chunks.at; i < pass[k].chunks.end; i = spool->link[i].next)
+            changed += spool->link[i].bytes;
     spool->slices =
         1 + (uint32_t)(changed * TABLE_FACTOR / backup_memory_bytes(spool->writer->job));
     for (spool->slice = 0; spool->slice < spool->slices && fine; spool->slice++) {

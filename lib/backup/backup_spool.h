@@ -22,6 +22,7 @@ void backup_spool_destroy(struct backup_spool *spool);
 /* Call before the partitions of a group are read. Sets since[p], for frozen_scan.since. */
 void backup_spool_group(struct backup_spool *spool, uint32_t group, const struct ring_class *class,
     struct frozen_moment since[TORC_PARTITIONS_MAX]);
+/* Takes a chunk of a scan that streams. Only one thread at a time may call it. */
 bool backup_spool_add(struct backup_spool *spool, struct backup_partition where,
     const struct frozen_partition *partition);
 /* Instead of reading a group again: keeps its passes for this round, too. */

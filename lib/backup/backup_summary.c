@@ -89,13 +89,10 @@ static bool add_bucket(struct backup_summary *summary, const uint8_t *body, uint
     return true;
 }
 
-bool backup_tally_add(
-    struct backup_tally *tally, uint16_t kind, const uint8_t *body, uint32_t bytes)
+bool backup_tally_add(struct backup_tally *tally, uint16_t kind, struct torc_bytes records)
 {
-    const uint32_t head = sizeof(struct backup_partition);
-    if (bytes <= head)
+    if (records.bytes == 0)
         return false;
-    struct torc_bytes records = {body + head, bytes - head};
     for (struct item_record record; item_record_next(&records, &record);) {
         const bool is_of_tree = record.kind == KV_KIND_COLLECTION || record.kind == KV_KIND_PAGE;
         if (!record.is_item ||

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include "drivers/os.h"
@@ -49,10 +50,10 @@ int backup_temporary(const char *beside, char path[PATH_MAX])
     return file;
 }
 
-static bool say_unwritten(const struct backup_writer *writer)
+static bool say_unwritten(const struct backup_writer *writer, struct backup_job *job)
 {
     const char *path = writer->part != NULL ? writer->part : "standard output";
-    return BACKUP_FAIL(writer->job, TORC_EIO, "%s cannot be written: %s%s", path, strerror(errno),
+    return BACKUP_FAIL(job, TORC_EIO, "%s cannot be written: %s%s", path, strerror(errno),
         errno == ENOSPC ? "; free some space, or write to another disk. No backup was written"
                         : "");
 }
@@ -115,6 +116,7 @@ static bool open_file(struct backup_writer *writer, struct backup_job *job, cons
 {
     char *part = NULL;
     writer->job = job;
+    writer->lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
     writer->file = STDOUT_FILENO;
     if (strcmp(path, "-") == 0 && isatty(STDOUT_FILENO) != 0)
         return BACKUP_FAIL(job, TORC_EIO,
@@ -134,7 +136,7 @@ static bool open_file(struct backup_writer *writer, struct backup_job *job, cons
     writer->file = open(part, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (writer->file >= 0 && lock(writer->file, part)) {
         writer->part = part;
-        return ftruncate(writer->file, 0) == 0 || say_unwritten(writer);
+        return ftruncate(writer->file, 0) == 0 || say_unwritten(writer, writer->job);
     }
     if (writer->file < 0) {
         BACKUP_FAIL(job, TORC_EIO, "%s cannot be written: %s", part, strerror(errno));
@@ -209,55 +211,108 @@ bool backup_rewind(struct backup_writer *writer)
 {
     backup_summary_free(&writer->summary);
     memset(&writer->summary, 0, sizeof writer->summary);
-    writer->blocks = writer->bytes = writer->partitions = writer->buffered = 0;
+    writer->blocks = writer->bytes = writer->partitions = writer->sections = writer->buffered = 0;
     writer->has_items = false;
-    return (ftruncate(writer->file, 0) == 0 && lseek(writer->file, 0, SEEK_SET) == 0) ||
-           say_unwritten(writer);
+    return ftruncate(writer->file, 0) == 0 || say_unwritten(writer, writer->job);
 }
 
 /* ---- blocks ---- */
 
+static bool say_foreign(struct backup_job *job)
+{
+    return BACKUP_FAIL(job, TORC_EIO,
+        "a node's records are not those of the key-value store; no backup was written");
+}
+
 bool backup_say_foreign(const struct backup_writer *writer)
 {
-    return BACKUP_FAIL(writer->job, TORC_EIO,
-        "a node's records are not those of the key-value store; no backup was written");
+    return say_foreign(writer->job);
+}
+
+/* Returns the checksum of a block whose body is in two parts. */
+static uint32_t crc_of(const struct backup_block *block, const struct torc_bytes body[2])
+{
+    uint32_t crc =
+        wire_crc_run(WIRE_CRC_START, (const uint8_t *)block + CRC_FROM, sizeof *block - CRC_FROM);
+    for (unsigned i = 0; i < 2; i++)
+        if (body[i].bytes != 0)
+            crc = wire_crc_run(crc, body[i].data, (uint32_t)body[i].bytes);
+    return crc;
 }
 
 uint32_t backup_crc(const struct backup_block *block, const void *body)
 {
-    const uint32_t crc =
-        wire_crc_run(WIRE_CRC_START, (const uint8_t *)block + CRC_FROM, sizeof *block - CRC_FROM);
-    return block->bytes != 0 ? wire_crc_run(crc, body, block->bytes) : crc;
+    return crc_of(block, (struct torc_bytes[2]){{body, block->bytes}});
 }
 
+/* Writes the parts at that offset of a file, or next on standard output. False, with errno. */
+static bool write_parts(
+    const struct backup_writer *writer, uint64_t at, struct iovec *part, int parts)
+{
+    while (parts > 0) {
+        const ssize_t written = writer->part != NULL ? pwritev(writer->file, part, parts, (off_t)at)
+                                                     : writev(writer->file, part, parts);
+        if (written < 0 && errno != EINTR)
+            return false;
+        size_t done = written > 0 ? (size_t)written : 0;
+        at += done;
+        for (; parts > 0 && done >= part->iov_len; part++, parts--)
+            done -= part->iov_len;
+        if (parts > 0)
+            *part = (struct iovec){(uint8_t *)part->iov_base + done, part->iov_len - done};
+    }
+    return true;
+}
+
+/* Writes the next block, of `stream` unless that is NULL. It holds the lock only to take a place in
+ * the file, so threads compute checksums and write at the same time. False, with errno. */
+static bool append(struct backup_writer *writer, enum backup_kind kind,
+    struct backup_stream *stream, const struct torc_bytes body[2])
+{
+    struct backup_block block = {.version = stream != NULL ? BACKUP_INTERLEAVED : BACKUP_IN_ORDER,
+        .kind = (uint16_t)kind,
+        .bytes = (uint32_t)(body[0].bytes + body[1].bytes)};
+    TORC_ASSERT(block.bytes <= BACKUP_BODY_MAX && (stream == NULL || writer->part != NULL));
+    pthread_mutex_lock(&writer->lock);
+    const uint64_t at = writer->bytes;
+    writer->bytes += sizeof block + block.bytes;
+    block.number = writer->blocks++;
+    if (stream != NULL && stream->number == 0)
+        stream->number = ++writer->sections;
+    pthread_mutex_unlock(&writer->lock);
+    block.section = stream != NULL ? stream->number : 0;
+    memcpy(block.magic, BACKUP_MAGIC, sizeof block.magic);
+    block.crc = crc_of(&block, body);
+    struct iovec part[] = {{&block, sizeof block}, {(void *)body[0].data, body[0].bytes},
+        {(void *)body[1].data, body[1].bytes}};
+    return write_parts(writer, at, part, 3);
+}
+
+/* Writes a block without records. */
 static bool write_block(
     struct backup_writer *writer, enum backup_kind kind, const void *body, uint32_t bytes)
 {
-    struct backup_block block = {.version = BACKUP_IN_ORDER,
-        .kind = (uint16_t)kind,
-        .bytes = bytes,
-        .number = writer->blocks++};
-    struct backup_tally tally = {0};
-    if (kind == BACKUP_RECORDS || kind == BACKUP_ITEMS
-            ? !backup_tally_add(&tally, block.kind, body, bytes)
-            : !backup_summary_add(&writer->summary, block.kind, body, bytes))
+    if (!backup_summary_add(&writer->summary, (uint16_t)kind, body, bytes))
         return backup_say_foreign(writer);
-    backup_summary_count(&writer->summary, &tally);
-    memcpy(block.magic, BACKUP_MAGIC, sizeof block.magic);
-    block.crc = backup_crc(&block, body);
-    writer->bytes += sizeof block + bytes;
-    return (backup_write_all(writer->file, &block, sizeof block) &&
-               backup_write_all(writer->file, body, bytes)) ||
-           say_unwritten(writer);
+    return append(writer, kind, NULL, (struct torc_bytes[2]){{body, bytes}}) ||
+           say_unwritten(writer, writer->job);
 }
 
 static bool flush(struct backup_writer *writer)
 {
-    const uint32_t bytes = writer->buffered;
+    const size_t head = sizeof(struct backup_partition);
     const enum backup_kind kind = writer->has_items ? BACKUP_ITEMS : BACKUP_RECORDS;
+    struct backup_tally tally = {0};
+    if (writer->buffered == 0)
+        return true;
+    const struct torc_bytes body[2] = {
+        {writer->body, head}, {writer->body + head, writer->buffered - head}};
     writer->buffered = 0;
     writer->has_items = false;
-    return bytes == 0 || write_block(writer, kind, writer->body, bytes);
+    if (!backup_tally_add(&tally, (uint16_t)kind, body[1]))
+        return backup_say_foreign(writer);
+    backup_summary_count(&writer->summary, &tally);
+    return append(writer, kind, NULL, body) || say_unwritten(writer, writer->job);
 }
 
 bool backup_write_head(struct backup_writer *writer, uint64_t cluster, uint8_t flags)
@@ -345,11 +400,16 @@ static uint8_t *reserve(
     return writer->body + writer->buffered - bytes;
 }
 
+static bool is_saved(const struct backup_writer *writer, const struct item_record *record)
+{
+    return record->is_item && writer->summary.index[record->head.bucket] != 0;
+}
+
 bool backup_write_records(
     struct backup_writer *writer, struct backup_partition partition, struct torc_bytes records)
 {
     for (struct item_record record; item_record_next(&records, &record);) {
-        if (!record.is_item || writer->summary.index[record.head.bucket] == 0)
+        if (!is_saved(writer, &record))
             continue;
         uint8_t *to = reserve(writer, partition, record.whole.bytes);
         if (to == NULL)
@@ -358,6 +418,40 @@ bool backup_write_records(
         writer->has_items |= record.kind != KV_KIND_STRING;
     }
     return records.bytes == 0 || backup_say_foreign(writer);
+}
+
+bool backup_stream_add(struct backup_writer *writer, struct backup_job *job,
+    struct backup_stream *stream, struct backup_partition partition, struct torc_bytes records)
+{
+    uint8_t *saved = (uint8_t *)records.data;
+    size_t bytes = 0;
+    enum backup_kind kind = BACKUP_RECORDS;
+    for (struct item_record record; item_record_next(&records, &record);) {
+        if (!is_saved(writer, &record))
+            continue;
+        if (saved + bytes != record.whole.data)
+            memmove(saved + bytes, record.whole.data, record.whole.bytes);
+        bytes += record.whole.bytes;
+        kind = record.kind != KV_KIND_STRING ? BACKUP_ITEMS : kind;
+    }
+    if (records.bytes == 0 && bytes == 0)
+        return true;
+    const struct torc_bytes body[2] = {{&partition, sizeof partition}, {saved, bytes}};
+    if (records.bytes != 0 || !backup_tally_add(&stream->tally, (uint16_t)kind, body[1]))
+        return say_foreign(job);
+    return append(writer, kind, stream, body) || say_unwritten(writer, job);
+}
+
+bool backup_stream_commit(
+    struct backup_writer *writer, struct backup_job *job, struct backup_stream *stream)
+{
+    if (stream->number == 0)
+        return true;
+    pthread_mutex_lock(&writer->lock);
+    backup_summary_count(&writer->summary, &stream->tally);
+    pthread_mutex_unlock(&writer->lock);
+    return append(writer, BACKUP_COMMIT, stream, (struct torc_bytes[2]){0}) ||
+           say_unwritten(writer, job);
 }
 
 bool backup_write_key(struct backup_writer *writer, uint32_t partition,
@@ -441,7 +535,7 @@ bool backup_finish(struct backup_writer *writer)
         return true;
     if (fsync(writer->file) != 0 || (summary->gaps != NULL && !divert(writer)) ||
         rename(writer->part, writer->path) != 0 || !sync_folder(writer->path))
-        return say_unwritten(writer);
+        return say_unwritten(writer, writer->job);
     close(writer->file);
     free(writer->part);
     writer->part = NULL;

@@ -35,6 +35,9 @@ static bool begin(struct call *call, const char *path, const struct torc_backup_
     if (own->threads > 1 && own->client != NULL && own->client->net != NULL)
         return BACKUP_FAIL(&call->job, TORC_EINVAL,
             "threads cannot share the program's network driver: use a port, or one thread");
+    if (own->bandwidth != 0 && own->bandwidth < TORC_BACKUP_BANDWIDTH_MIN)
+        return BACKUP_FAIL(&call->job, TORC_EINVAL, "a bandwidth is at least %u bytes per second",
+            TORC_BACKUP_BANDWIDTH_MIN);
     return strlen(own->prefix) <= TORC_SCAN_FROZEN_PREFIX_BYTES_MAX ||
            BACKUP_FAIL(&call->job, TORC_EINVAL, "a prefix has at most %u bytes",
                TORC_SCAN_FROZEN_PREFIX_BYTES_MAX);

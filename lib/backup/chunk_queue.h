@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The chunks of a partition, from their arrival until the partition is complete. The first ones
- * stay in memory. Once the queues of a scan have used their memory, the rest goes to a temporary
- * file.
+ * Holds the chunks of a partition back until the partition is complete. That is needed where they
+ * cannot be taken back or may block: on a terminal, in a pipe, and in a backup for older releases.
+ * The first ones stay in memory. Once the queues of a thread have used their memory, the rest goes
+ * to a temporary file.
  */
 #ifndef BACKUP_CHUNK_QUEUE_H
 #define BACKUP_CHUNK_QUEUE_H

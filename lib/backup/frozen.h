@@ -4,6 +4,11 @@
  * If the cluster drops the snapshot of a partition, the partition is read again before the caller
  * gets it. The caller gets it in chunks, between which the other partitions are read on: their
  * snapshots would time out otherwise.
+ *
+ * A caller that never blocks for long, and can take chunks back, may have the scan *stream*. It
+ * then gets chunks as they arrive, from several threads at once. If a snapshot is dropped, its
+ * partition begins anew, and is now held back until it is complete. So the caller takes back at
+ * most one attempt at each partition.
  */
 #ifndef BACKUP_FROZEN_H
 #define BACKUP_FROZEN_H
@@ -26,7 +31,8 @@ struct frozen_partition {
     struct frozen_moment moment; /* if it has items */
     uint64_t since;              /* not 0: it has only the changes since that version */
     struct torc_bytes chunk;     /* the next whole records, or keys */
-    bool ends;                   /* with this chunk */
+    bool begins, ends; /* with this chunk. The fields from `is_last` to `since` count at the end */
+    struct backup_job *job; /* of the thread that hands the chunk over */
 };
 
 /* Enough for a cluster to replace a failed node. */
@@ -42,11 +48,14 @@ struct frozen_scan {
     bool needs_no_values; /* then an item may come as one record without its value */
     /* Is called at least ten times a second, unless `take` blocks; may be NULL. */
     void (*tick)(void *context);
-    /* Gets all chunks of one partition, then those of another. False: the scan ends. */
+    /* Likewise, and after each partition. False: the scan ends. */
+    bool (*progress)(void *context);
+    /* Gets all chunks of one partition, then those of another, unless the scan streams. It may
+     * change the chunk's bytes. False: the scan ends. */
     bool (*take)(void *context, const struct frozen_partition *partition);
     /* The client's bucket was removed: lets it use another one with the same partitions. False: all
      * are gone, and the scan ends well. NULL: the scan fails. */
-    bool (*removed)(void *context);
+    bool (*removed)(void *context, struct torc_client *client);
     /* Gets each partition that cannot be read, after all others, and the range with which its
      * unread part begins. NULL: then the scan fails. */
     void (*unread)(void *context, uint32_t partition, uint32_t rest);
@@ -55,7 +64,15 @@ struct frozen_scan {
     /* How long no piece may come before the remaining partitions are given up. At least the
      * timeout of one call counts. */
     uint64_t patience_ns;
-    uint32_t partitions, done; /* filled in by frozen_run */
+    uint64_t bandwidth; /* bytes per second, at least TORC_BACKUP_BANDWIDTH_MIN; 0: any number */
+    bool streams;
+    /* A scan that streams has a further thread for each of these clients, as far as the cluster has
+     * workers for them. Of the callbacks, only `take` and `removed` run in those threads. */
+    struct torc_client **other_client;
+    uint32_t other_clients;
+
+    uint32_t partitions; /* filled in by frozen_run, like `done` */
+    _Atomic uint32_t done;
 };
 
 /* Reads all partitions. Returns 0, the job's error, or -TORC_ESTOPPED after `take` has failed. */

@@ -15,6 +15,7 @@ struct backup_job {
     int error;
     char message[1024];
     uint64_t memory_bytes; /* 0: the default */
+    uint64_t moved_bytes;  /* so far, by work that counts them; for the rate on a progress bar */
 };
 
 /* Returns how much memory may hold records that are being read, or keys that are being merged. */

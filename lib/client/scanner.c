@@ -225,7 +225,17 @@ static bool begin_trains(struct scanner *scanner, struct scanner_lane *lane)
     return lane->train != NULL;
 }
 
-/* Notes the tail's worker of a frozen lane. True if another lane reads from that worker. */
+/* Sets the claim on a lane's worker, and returns whether it was taken before. */
+static bool swap_claim(
+    const struct scanner *scanner, const struct scanner_lane *lane, bool is_taken)
+{
+    struct scanner_claims *claims = scanner->claims;
+    const size_t count = sizeof claims->is_taken / sizeof *claims->is_taken;
+    return claims != NULL && atomic_exchange(&claims->is_taken[lane->worker % count], is_taken);
+}
+
+/* Notes the tail's worker of a frozen lane. True if another lane reads from that worker. Otherwise
+ * the lane has claimed it. */
 static bool meets_lane(
     const struct scanner *scanner, const struct ring_class *class, struct scanner_lane *lane)
 {
@@ -234,7 +244,7 @@ static bool meets_lane(
     const struct scanner_lane *other = TAILQ_FIRST(&scanner->reading);
     while (other != NULL && other->worker != lane->worker)
         other = TAILQ_NEXT(other, link);
-    return other != NULL;
+    return other != NULL || swap_claim(scanner, lane, true);
 }
 
 /* Queued lanes take turns, so that those which cannot begin block no other. False: no memory. */
@@ -291,8 +301,10 @@ static bool hand_over(struct scanner *scanner)
     }
     TAILQ_REMOVE(&scanner->reading, lane, link);
     scanner->lanes--;
-    if (lane->train != NULL)
+    if (lane->train != NULL) {
         scanner->path[lane->path].known = lane->train->path;
+        (void)swap_claim(scanner, lane, false);
+    }
     free_lane(lane);
     return true;
 }
@@ -321,6 +333,8 @@ void scanner_end(struct scanner *scanner)
          lane = next) {
         next = TAILQ_NEXT(lane, link);
         free_pieces(scanner, &lane->batch);
+        if (lane->train != NULL)
+            (void)swap_claim(scanner, lane, false);
         lane->scanner = NULL;
         if (lane->state != LANE_ASKING)
             free_lane(lane);

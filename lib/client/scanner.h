@@ -10,6 +10,7 @@
 #ifndef CLIENT_SCANNER_H
 #define CLIENT_SCANNER_H
 
+#include <stdatomic.h>
 #include <sys/queue.h>
 
 #include <torc/actions.h>
@@ -38,6 +39,12 @@ struct scanner_batch {
     bool is_last;              /* of its range. A frozen lane also ends with its moment */
 };
 
+/* The workers that frozen lanes are reading from, if several threads have a scanner each. Workers
+ * that share an element merely take turns. Begin with all bytes 0. */
+struct scanner_claims {
+    atomic_bool is_taken[4093];
+};
+
 /* The caller sets the first fields, and the others to 0. The first four may change later. */
 struct scanner {
     struct torc_scan scan;
@@ -49,6 +56,7 @@ struct scanner {
     bool in_order;      /* a scan can continue at the cursor of any batch. Stop at a failure */
     uint8_t items;      /* `wanted` of struct client_scan_extras */
     uint64_t bandwidth; /* bytes per second that frozen lanes read together; 0: any number */
+    struct scanner_claims *claims; /* or NULL */
 
     struct scanner_batch batch;
     TAILQ_HEAD(scanner_lanes, scanner_lane) reading, queued;

@@ -181,8 +181,47 @@ static void a_lower_level_has_no_trains(void **state)
 {
     (void)state;
     begin((struct world_config){.older = 1, .older_level = 3});
-    assert_int_equal(back_up().block.version, BACKUP_IN_ORDER);
+    assert_int_equal(back_up().numbers, 0); /* so release 0.3 reads the file */
     assert_int_equal(traffic.requests + traffic.pieces, 0);
+}
+
+static void a_bandwidth_is_kept_and_used(void **state)
+{
+    for (unsigned older = 0; older < 2; older++) {
+        begin((struct world_config){.delay_ns = 500 * US, .older = older, .older_level = 3});
+        job.options.bandwidth = 8000000;
+        back_up();
+        assert_in_range(traffic.ms, 500, 560);
+        end(state);
+    }
+}
+
+/* ---- the file ---- */
+
+/* Blocks three times before any partition is complete, until the snapshot is gone. */
+static bool block_for_long(void *context, uint64_t done, uint64_t all, uint64_t keys)
+{
+    unsigned *blocks = context;
+    (void)all, (void)keys;
+    if (done == 0 && traffic.pieces > 300 && *blocks < 3) {
+        ++*blocks;
+        traffic.pieces = 0;
+        world_run(world, 2200 * MS);
+    }
+    return true;
+}
+
+static void a_file_has_at_most_one_failed_attempt_at_a_partition(void **state)
+{
+    unsigned blocks = 0;
+    (void)state;
+    begin((struct world_config){0});
+    job.options.bandwidth = 4000000;
+    job.options.progress = block_for_long;
+    job.options.context = &blocks;
+    const struct backup_reader reader = back_up();
+    assert_true(blocks == 3 && reader.sections == 2);
+    assert_in_range(reader.numbers, 3, 4);
 }
 
 /* ---- requests by hand ---- */
@@ -263,6 +302,8 @@ TEST_GROUP(scan_trains)
         TEST(marks_shrink_the_requests),
         TEST(encrypted_trains_pass_the_smallest_mtu),
         TEST(a_lower_level_has_no_trains),
+        cmocka_unit_test(a_bandwidth_is_kept_and_used),
+        TEST(a_file_has_at_most_one_failed_attempt_at_a_partition),
         TEST(only_an_address_that_got_the_token_gets_trains),
         cmocka_unit_test(tokens_are_made_by_siphash),
     };

@@ -150,6 +150,7 @@ foreach name, target : {
     'engine/replication': 'snapshot journal/journal_delta journal/journal_heir journal/journal_replay'}],
   'redis-import': [1024, [hiredis, redis_layout_dep, options_dep, backup_dep],
     {'tools/cli': 'values', 'tools/cli/import': 'redis_groups redis_link redis_servers redis_source redis_url'}],
+  'scan-trains': [96, [cluster_world_dep], {'engine/client': 'trains', 'engine/store': 'frozen_scan frozen_trains'}],
   'table-query': [1024, [table_dep], {'lib/table': 'condition document filter filter_read name path query schema selection update'}],
   'tool-texts': [512, [cli_dep, status_json_dep, table_dep,
       declare_dependency(link_args: '-Wl,--wrap=cli_connect,--wrap=cli_say')],

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Writes the seeds that need no code of torc to FOLDER/NAME-corpus, and then STAMP. usage: seeds.py FOLDER STAMP"""
 import json
+import struct
 import sys
 import tarfile
 from pathlib import Path
@@ -9,7 +10,21 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 
 
+def interleaved_backup():
+    """Three sections, of which the second is never committed. The fuzz target fills in numbers and checksums."""
+    def block(kind, section, body):
+        return struct.pack("<8sIHHIIQ", b"TORCBKUP", 0, 2 if section else 1, kind, len(body), section, 0) + body
+
+    def key(section, name):
+        return block(3, section, struct.pack("<HHIQIIHHHH", 0, 0, section, 1, 1, 0, 1, 1, 0, 0) + name + b"v")
+
+    return b"".join([block(1, 0, bytes(32)), block(2, 0, bytes(96)),
+                     key(1, b"a"), key(2, b"b"), key(3, b"c"), key(1, b"d"),
+                     block(7, 3, b""), block(7, 1, b""), block(4, 0, struct.pack("<5Q24x", 3, 3, 1, 0, 2))])
+
+
 def backups():
+    yield interleaved_backup()
     for recording, name in (("67958b8a/three-nodes-every-feature", "backup"),
                             ("level-3/three-nodes-every-feature", "backup"),
                             ("level-3/pair-applications", "backup-small")):
@@ -74,6 +89,12 @@ def queries():
             yield "\n".join([*map(json.dumps, (document, query, update)), "n,o.p", *order, json.dumps(description)])
 
 
+def scan_edits():
+    yield bytes(3)
+    for place in range(0, 88, 2):
+        yield bytes([0, place, 1, 2, place, 1])
+
+
 def texts():
     yield '# c\nbucket b\nget k\nput "k\\u0000" v 3\ndelete k\nadd n -1\nexpire k 5m\nexpect k 7\n'
     yield "get k\r\n".encode("utf-16")
@@ -85,7 +106,8 @@ def texts():
 
 
 for fuzzer, seeds in {"backup": backups, "cluster-state": commands, "config": configurations, "journal": records,
-                      "redis-import": replies, "table-query": queries, "tool-texts": texts}.items():
+                      "redis-import": replies, "scan-trains": scan_edits,
+                      "table-query": queries, "tool-texts": texts}.items():
     for folder in "found", "corpus":
         Path(sys.argv[1], f"{fuzzer}-{folder}").mkdir(exist_ok=True)
     for number, seed in enumerate(seeds()):

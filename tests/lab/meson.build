@@ -53,6 +53,7 @@ lab_tests = {
   'lab-plan': files('lab_plan'),
   'lab-double': files('lab_double'),
   'lab-backup': files('lab_backup'),
+  'lab-backup-faults': files('lab_backup_faults'),
   'lab-backup-incomplete': files('lab_backup_incomplete'),
   'lab-import': files('lab_import'),
   'lab-services': files('lab_services'),
@@ -79,7 +80,7 @@ test('lab-transactions', files('lab_transactions'), env: lab_env, depends: [torc
   suite: ['cluster', 'lab', 'main'], timeout: 300)
 test('lab-cuts', files('lab_cuts'), env: lab_env, depends: [torcd, torc], suite: ['cluster', 'lab'], timeout: 600)
 # The matrix and shorter labs cover the main paths of these.
-long_labs = ['lab-socket', 'lab-recover-disk', 'lab-members', 'lab-backup', 'lab-disk-trouble', 'lab-resize', 'lab-from-one']
+long_labs = ['lab-socket', 'lab-recover-disk', 'lab-members', 'lab-backup', 'lab-backup-faults', 'lab-disk-trouble', 'lab-resize', 'lab-from-one']
 main_labs = ['lab-live', 'lab-disk', 'lab-http', 'client-cli', 'client-xa', 'cluster-node', 'cluster-torcd']
 foreach name, program : lab_tests
   test(name, own_net, args: program, env: lab_env, depends: [torcd, torc, torc_check_history],

@@ -165,8 +165,10 @@ static int write_file(const struct cli *cli, struct backup_writer *writer, const
 }
 
 /* Returns what is wrong with the options together, or NULL. */
-static const char *wrong_options(void)
+static const char *wrong_options(const struct torc_backup_options *options)
 {
+    if ((verifies || chosen.directories.count != 0) && (options->threads | options->bandwidth) != 0)
+        return "--threads and --bandwidth are only for the backup of a running cluster";
     if (verifies && (chosen.buckets.count + chosen.directories.count + chosen.services.count != 0 ||
                         *chosen.prefix != 0 || has_wait))
         return "--verify checks the whole file: leave out the options that choose keys";
@@ -180,8 +182,9 @@ static int run_backup(struct cli *cli)
     const char *path = cli->argument[0];
     chosen.prefix = cli->prefix != NULL ? cli->prefix : "";
     chosen.wait_ns = has_wait ? chosen.wait_ns : FROZEN_PATIENCE_NS;
-    if (wrong_options() != NULL)
-        return CLI_FAIL(cli, CLI_USAGE, "%s", wrong_options());
+    const char *wrong = wrong_options(&cli_job(cli)->options);
+    if (wrong != NULL)
+        return CLI_FAIL(cli, CLI_USAGE, "%s", wrong);
     if (strlen(chosen.prefix) > TORC_SCAN_FROZEN_PREFIX_BYTES_MAX)
         return CLI_FAIL(
             cli, CLI_USAGE, "a prefix has at most %u bytes", TORC_SCAN_FROZEN_PREFIX_BYTES_MAX);
@@ -193,7 +196,11 @@ static int run_backup(struct cli *cli)
     struct backup_writer *writer = backup_create(cli_job(cli), path);
     if (writer == NULL)
         return CLI_NO;
+    cli_on_interrupt(cli,
+        writer->part != NULL ? "no backup was written" : "the output is no complete backup",
+        writer->part);
     const int status = write_file(cli, writer, path);
+    cli_on_interrupt(cli, NULL, NULL);
     if (writer->path == NULL && writer->blocks != 0)
         cli->json = false; /* no error may follow the backup on standard output */
     if (status == CLI_DONE && writer->summary.keys == 0 && strchr(chosen.prefix, '*') != NULL)
@@ -240,6 +247,8 @@ static int run_restore(struct cli *cli)
     job->options.overwrite = cli->overwrite;
     struct torc_client *client =
         backup_open(&reader, job, cli->argument[0]) ? cli_connect(cli, &status) : NULL;
+    cli_on_interrupt(cli,
+        "the cluster may have only some of the keys; torc restore --overwrite begins again", NULL);
     if (client != NULL && restore_file(&reader, client, &report)) {
         print_restored(cli, reader.summary, &report);
         status = reader.summary->gaps != NULL ? CLI_INCOMPLETE : CLI_DONE;
@@ -291,6 +300,14 @@ static const char *take_wait(struct cli *cli, const char *value)
                : "must be a time, in seconds or with a unit, such as 0, 10 or 5m";
 }
 
+static const char *take_bandwidth(struct cli *cli, const char *value)
+{
+    uint64_t *bytes = &cli_job(cli)->options.bandwidth;
+    return units_size(value, bytes) && *bytes >= TORC_BACKUP_BANDWIDTH_MIN
+               ? NULL
+               : "must be a size of at least 256KiB, such as 50MiB";
+}
+
 static const struct cli_row backup_rows[] = {
     {"--verify", NULL, "check an existing backup instead of writing one; no cluster is needed", 0,
         take_verify},
@@ -302,6 +319,9 @@ static const struct cli_row backup_rows[] = {
     {"--no-pause", NULL,
         "read each partition once, and never delay transactions; the file may have parts of them",
         0, take_no_pause},
+    {"--threads", "N", "number of threads that read the cluster (1)", 0, take_threads},
+    {"--bandwidth", "SIZE", "read at most so many bytes per second from the cluster (no limit)", 0,
+        take_bandwidth},
     {"--data-dir", "DIR",
         "read the data directory of a stopped node instead of a cluster; repeat it for each "
         "directory that is left",

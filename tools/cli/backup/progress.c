@@ -2,10 +2,12 @@
 #include "tools/cli/backup/progress.h"
 
 #include <inttypes.h>
+#include <limits.h>
+#include <signal.h>
 #include <string.h>
 #include <unistd.h>
 
-#define BAR_CELLS 30u
+#define BAR_CELLS 20u
 #define BAR_NS    UINT64_C(100000000)
 
 static struct backup_job job;
@@ -16,6 +18,14 @@ struct backup_bar backup_bar_begin(const struct cli *cli)
 {
     const bool shown = !cli->json && isatty(STDERR_FILENO) != 0;
     return (struct backup_bar){.begun_ns = cli_now_ns(), .shown = shown, .unit = "keys"};
+}
+
+static void print_time_left(double seconds)
+{
+    if (seconds < 120)
+        fprintf(stderr, "  %.0f s left", seconds);
+    else
+        fprintf(stderr, "  %.0f min left", seconds / 60);
 }
 
 void backup_bar_draw(struct backup_bar *bar, uint64_t done, uint64_t all, uint64_t keys)
@@ -34,8 +44,12 @@ void backup_bar_draw(struct backup_bar *bar, uint64_t done, uint64_t all, uint64
     memset(cells, '.', BAR_CELLS);
     memset(cells, '#', (size_t)(share * BAR_CELLS));
     fprintf(stderr, "\r[%s] %3.0f %%  %" PRIu64 " %s", cells, 100 * share, keys, bar->unit);
-    if (done != 0 && seconds > 1)
-        fprintf(stderr, "  %.0f s left", seconds / share - seconds);
+    if (seconds > 1 && bar->bytes != 0)
+        fprintf(stderr, "  %.1f MB/s", (double)bar->bytes / 1e6 / seconds);
+    else if (seconds > 1)
+        fprintf(stderr, "  %.0f/s", (double)keys / seconds);
+    if (seconds > 1 && done != 0)
+        print_time_left(seconds / share - seconds);
     fputs("\033[K", stderr);
     fflush(stderr);
 }
@@ -52,9 +66,13 @@ static void print_notice(void *context, enum torc_notice kind, const char *text)
 
 static bool draw_progress(void *cli, uint64_t done, uint64_t all, uint64_t keys)
 {
+    static uint64_t bytes_before; /* this pass over the data */
+    job_bar.bytes = job.moved_bytes - bytes_before;
     backup_bar_draw(&job_bar, done, all, keys);
-    if (done >= all)
+    if (done >= all) {
         job_bar = backup_bar_begin(cli);
+        bytes_before = job.moved_bytes;
+    }
     return true;
 }
 
@@ -74,4 +92,37 @@ struct backup_job *cli_job(const struct cli *cli)
 int cli_job_exit(int error)
 {
     return error == 0 ? CLI_DONE : error == -TORC_ETIMEDOUT ? CLI_UNREACHABLE : CLI_NO;
+}
+
+/* ---- signals ---- */
+
+static char last_words[256], unfinished_path[PATH_MAX];
+
+/* The handler does the work itself, since the command may be blocked in a pipe or in a long wait. A
+ * file that is gone has just got its final name, so the text would be wrong. */
+static void die_by(int number)
+{
+    if (*unfinished_path == 0 || unlink(unfinished_path) == 0) {
+        const ssize_t written = write(STDERR_FILENO, last_words, strlen(last_words));
+        (void)written;
+    }
+    (void)signal(number, SIG_DFL);
+    (void)raise(number);
+}
+
+void cli_on_interrupt(const struct cli *cli, const char *text, const char *unfinished)
+{
+    static const int numbers[] = {SIGINT, SIGTERM, SIGHUP, SIGXFSZ};
+    const struct sigaction action = {.sa_handler = text != NULL ? die_by : SIG_DFL};
+    if (text != NULL) {
+        snprintf(last_words, sizeof last_words, "%storc %s: interrupted; %s\n",
+            isatty(STDERR_FILENO) != 0 ? "\r\033[K" : "", cli->verb, text);
+        snprintf(
+            unfinished_path, sizeof unfinished_path, "%s", unfinished != NULL ? unfinished : "");
+    }
+    for (size_t i = 0; i < CLI_COUNT(numbers); i++) {
+        struct sigaction before;
+        if (sigaction(numbers[i], NULL, &before) == 0 && before.sa_handler != SIG_IGN) /* nohup */
+            (void)sigaction(numbers[i], &action, NULL);
+    }
 }

@@ -13,9 +13,14 @@ struct backup_job *cli_job(const struct cli *cli);
 /* Returns the exit status for 0, or for the error of a job. */
 int cli_job_exit(int error);
 
+/* From now on, a signal that ends the process first removes the file `unfinished`, unless that is
+ * NULL, and prints "interrupted; " and the text. A NULL text ends that. */
+void cli_on_interrupt(const struct cli *cli, const char *text, const char *unfinished);
+
 /* A progress bar on the terminal, drawn at most ten times a second. `done` == `all` erases it. */
 struct backup_bar {
     uint64_t begun_ns, drawn_ns;
+    uint64_t bytes; /* moved since it began; 0: the rate is that of the count */
     bool shown;
     const char *unit; /* of the count beside the bar */
 };

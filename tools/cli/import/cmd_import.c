@@ -402,6 +402,8 @@ static int import_all(struct import *import)
     import->writer.timeout_ns =
         cli->timeout_ns > RESTORE_PATIENCE_NS ? cli->timeout_ns : RESTORE_PATIENCE_NS;
     import->bar = backup_bar_begin(cli);
+    cli_on_interrupt(cli,
+        "the cluster may have only some of the keys; torc import --overwrite begins again", NULL);
     for (uint32_t i = 0; i < REDIS_DATABASES && status == CLI_DONE; i++) {
         const uint64_t before = import->writer.keys;
         import->database = i;
