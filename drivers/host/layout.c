@@ -7,9 +7,12 @@
 #include <torc/error.h>
 
 #include "drivers/host/machine/fit.h"
+#include "drivers/host/machine/numa.h"
 #include "drivers/os.h"
+#include "engine/base/assert.h"
 
-#define TOUCH_BYTES (64u << 20) /* in one step */
+#define TOUCH_BYTES   (64u << 20) /* in one step */
+#define LOCAL_PERCENT 90u /* with less of the workers' memory on their NUMA node, the log warns */
 
 static void worker_init(struct torc_node *node, unsigned number, const struct host_parts *parts)
 {
@@ -59,6 +62,27 @@ static void touch_worker(void *argument, uint32_t worker)
     touch_range(touch, from, from + touch->each);
 }
 
+static void log_numa(struct torc_node *node, const struct touch *touch)
+{
+    unsigned percent = 0;
+    for (unsigned i = 0; i < node->workers; i++) {
+        const uint8_t *part = (const uint8_t *)node->memory.base + touch->first + i * touch->each;
+        cpu_set_t cpus;
+        const int numa = host_numa_of_worker(&node->cores, i, "", &cpus);
+        const int local = numa >= 0 ? host_numa_percent_on(part, touch->each, numa) : -1;
+        if (local < 0)
+            return;
+        percent += (unsigned)local;
+    }
+    TORC_ASSERT(node->workers > 0);
+    percent /= node->workers;
+    host_trace(&node->trace, "numa: %u %% of the workers' memory is on their own NUMA node%s",
+        percent,
+        percent < LOCAL_PERCENT
+            ? "; the rest is slower: \"torc check\" shows why, once the node is stopped"
+            : "");
+}
+
 /* A page is placed on the NUMA node of the thread that touches it first. */
 static bool touch_all(struct torc_node *node, uint64_t engine_bytes)
 {
@@ -74,6 +98,8 @@ static bool touch_all(struct torc_node *node, uint64_t engine_bytes)
     touch_range(&touch, engine_bytes, node->memory.bytes);
     host_stage_run(node, &touch.stage,
         &(struct node_jobs){.count = node->workers, .run = touch_worker, .argument = &touch});
+    if (!touch.has_failed && !node->memory.is_sparse)
+        log_numa(node, &touch);
     return !touch.has_failed;
 }
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 #
 # The host: configuration, threads, memory and drivers around the engine's node.
+#   check/        what the host must provide, for `torc check` and the start of a node
 #   machine/      which processors and how much memory a node gets
 #   network/      its addresses, its keys, its port, and which worker gets a packet
 #   storage/      the data directory, and the logs of Raft and of the workers
@@ -42,8 +43,9 @@ if has_dpdk
 endif
 # The configuration by itself, for those who run no node.
 host_config = static_library('torc_host_config', config_sources,
-  files('machine/cores.c', 'machine/fit.c', 'machine/measure.c', 'machine/memory.c', 'machine/memory_available.c',
-    'network/steer.c'), link_with: host_text,
+  files('machine/cores.c', 'machine/fit.c', 'machine/measure.c', 'machine/memory.c', 'machine/limits.c',
+    'machine/numa.c', 'network/steer.c', 'check/check.c', 'check/check_device.c', 'check/check_facts.c', 'check/check_host.c',
+    'check/check_net.c', 'check/check_pages.c', 'check/check_size.c', 'check/check_xdp.c'), link_with: host_text,
   c_args: host_args, include_directories: [include, root], dependencies: host_deps, pic: true)
 host_config_dep = declare_dependency(link_with: [host_config, net_frame, net_xdp],
   include_directories: [include, root], dependencies: [host_deps, net_dep])

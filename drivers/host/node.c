@@ -10,6 +10,7 @@
 
 #include <torc/error.h>
 
+#include "drivers/host/check/check.h"
 #include "drivers/host/diagnostics/crash.h"
 #include "drivers/os.h"
 #include "engine/base/assert.h"
@@ -180,6 +181,32 @@ static int open_port(struct torc_node *node, char *error, size_t error_bytes)
     return 0;
 }
 
+/*
+ * Opens the port, and logs what `torc check` would call missing. Such a finding alone never refuses
+ * a start, since most only make a node slow, and sizes include a reserve. The host is checked
+ * first, because the port uses up some of what it needs.
+ */
+static int check_and_open_port(struct torc_node *node, const cpu_set_t *allowed, char *error)
+{
+    struct check *check = check_at_start(&node->config, &node->cores, allowed,
+        node->program.polls ? CHECK_FOR_PROGRAM : CHECK_FOR_START);
+    const int result = open_port(node, error, TORC_NODE_ERROR_BYTES);
+    for (unsigned i = 0; check != NULL && i < check->lines; i++) {
+        const struct check_line *line = &check->line[i];
+        const char *to_fix = line->command[0] != 0 ? "; to fix: " : "";
+        if (line->state == CHECK_MISSING && result == 0) {
+            host_trace(
+                &node->trace, "host: %s: %s%s%s", line->name, line->what, to_fix, line->command);
+        } else if (line->state == CHECK_MISSING && line->explains_port) {
+            host_trace(&node->trace, "%s", error);
+            snprintf(error, TORC_NODE_ERROR_BYTES, "%.20s: %.250s%s%.220s", line->name, line->what,
+                to_fix, line->command);
+        }
+    }
+    free(check);
+    return result;
+}
+
 static void log_cores(struct torc_node *node)
 {
     char workers[128], others[128];
@@ -201,22 +228,18 @@ static void log_cores(struct torc_node *node)
 static int take_cores(struct torc_node *node, const cpu_set_t *allowed, char *error)
 {
     struct host_cores *cores = &node->cores;
-    cpu_set_t got;
     if (node->program.polls)
         host_cores_plan_beside(cores, &node->config, allowed, "");
     else
         host_cores_plan(cores, &node->config, allowed, "");
-    /* The kernel leaves out processors that are offline, or outside the process's cpuset. */
-    if (node->config.cores[0] != 0 &&
-        (sched_setaffinity(0, sizeof got, &cores->workers) != 0 ||
-            sched_getaffinity(0, sizeof got, &got) != 0 || !CPU_EQUAL(&got, &cores->workers)))
+    if (node->config.cores[0] != 0 && !host_cores_are_usable(&cores->workers))
         return FAIL_WITH(-TORC_ECONFIG, error, TORC_NODE_ERROR_BYTES,
             "cores: this process may not use all of the processors %.300s; choose among those that "
             "\"lscpu\" lists as on-line and that the cpuset of its container or service has",
             node->config.cores);
-    if (sched_setaffinity(0, sizeof got, &cores->others) != 0) {
+    if (sched_setaffinity(0, sizeof *allowed, &cores->others) != 0) {
         cores->others = *allowed;
-        (void)sched_setaffinity(0, sizeof got, allowed);
+        (void)sched_setaffinity(0, sizeof *allowed, allowed);
     }
     return 0;
 }
@@ -353,7 +376,7 @@ static void configure_engine(struct torc_node *node)
 }
 
 /* Starts the node. The log's thread runs already. */
-static int start(struct torc_node *node, char *error)
+static int start(struct torc_node *node, const cpu_set_t *allowed, char *error)
 {
     host_progress(node, "opening the port and the data directory");
     int result = host_services_check(node, error, TORC_NODE_ERROR_BYTES);
@@ -362,7 +385,7 @@ static int start(struct torc_node *node, char *error)
     if (result == 0)
         result = host_addresses_open(node, error, TORC_NODE_ERROR_BYTES);
     if (result == 0)
-        result = open_port(node, error, TORC_NODE_ERROR_BYTES);
+        result = check_and_open_port(node, allowed, error);
     /* A driver may pin this thread when it opens. */
     (void)sched_setaffinity(0, sizeof node->cores.others, &node->cores.others);
     if (result != 0) {
@@ -421,7 +444,7 @@ int torc_node_start(struct torc_node *node, char *error)
         result = FAIL_WITH(-TORC_ENOMEM, error, TORC_NODE_ERROR_BYTES,
             "the thread that writes the log cannot be started: %s", strerror(cause));
     if (result == 0)
-        result = start(node, error);
+        result = start(node, &allowed, error);
     host_progress(node, "");
     if (result != 0) {
         host_addresses_close(node);

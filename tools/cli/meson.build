@@ -31,7 +31,6 @@ torc_verbs = static_library('torc_verbs', cli_input_sources, files(
   # ordered logs
   'log/facts.c', 'log/info.c', 'log/ordered_log.c', 'log/site.c', 'log/standby.c',
   # this host and its files
-  'host/check_device.c', 'host/check_facts.c', 'host/check_host.c', 'host/check_net.c', 'host/check_size.c', 'host/check_xdp.c',
   'host/cmd_check.c', 'host/cmd_key.c', 'host/cmd_log.c', 'host/log.c', 'host/log_records.c',
   'host/log_worker.c',
   # copies of a Redis

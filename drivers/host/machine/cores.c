@@ -23,7 +23,7 @@ static void read_line(const char *root, const char *path, char text[LIST_BYTES])
     text[strcspn(text, "\n")] = 0;
 }
 
-static void read_cpus(const char *root, const char *path, cpu_set_t *set)
+void host_cores_read(const char *root, const char *path, cpu_set_t *set)
 {
     char text[LIST_BYTES];
     read_line(root, path, text);
@@ -36,7 +36,7 @@ static void add_siblings(const char *root, unsigned cpu, cpu_set_t *set)
     char path[PATH_BYTES];
     cpu_set_t siblings;
     snprintf(path, sizeof path, "/sys/devices/system/cpu/cpu%u/topology/thread_siblings_list", cpu);
-    read_cpus(root, path, &siblings);
+    host_cores_read(root, path, &siblings);
     CPU_SET(cpu, &siblings);
     CPU_OR(set, set, &siblings);
 }
@@ -107,7 +107,7 @@ static void choose_others(struct host_cores *plan, const cpu_set_t *allowed, con
     if (CPU_COUNT(&plan->others) == 0) {
         const cpu_set_t balanced = without(allowed, &plan->isolated);
         cpu_set_t online;
-        read_cpus(root, "/sys/devices/system/cpu/online", &online);
+        host_cores_read(root, "/sys/devices/system/cpu/online", &online);
         plan->others = CPU_COUNT(&balanced) > 0 ? balanced : without(&online, &plan->isolated);
         if (CPU_COUNT(&plan->others) == 0)
             plan->others = *allowed;
@@ -126,10 +126,10 @@ void host_cores_plan(struct host_cores *plan, const struct host_config *config,
     const unsigned workers = config->member[config->self].workers;
     char path[PATH_BYTES];
     memset(plan, 0, sizeof *plan);
-    read_cpus(root, "/sys/devices/system/cpu/isolated", &plan->isolated);
+    host_cores_read(root, "/sys/devices/system/cpu/isolated", &plan->isolated);
     plan->numa = card_numa(config, root);
     snprintf(path, sizeof path, "/sys/devices/system/node/node%d/cpulist", plan->numa);
-    read_cpus(root, path, &plan->near);
+    host_cores_read(root, path, &plan->near);
 
     const cpu_set_t balanced = without(allowed, &plan->isolated);
     const bool needs_pinning =
@@ -154,14 +154,14 @@ void host_cores_plan_beside(struct host_cores *plan, const struct host_config *c
     const cpu_set_t *allowed, const char *root)
 {
     *plan = (struct host_cores){.workers = *allowed, .others = *allowed, .numa = -1};
-    read_cpus(root, "/sys/devices/system/cpu/isolated", &plan->isolated);
+    host_cores_read(root, "/sys/devices/system/cpu/isolated", &plan->isolated);
     if (config->cores[0] != 0)
-        (void)cpu_list_parse(&plan->workers, config->cores);
+        plan->pinned = cpu_list_parse(&plan->workers, config->cores);
     else if (CPU_COUNT(allowed) > 1)
         return;
     cpu_set_t usable = without(allowed, &plan->workers);
     if (CPU_COUNT(allowed) == 1 || CPU_COUNT(&usable) == 0) {
-        read_cpus(root, "/sys/devices/system/cpu/online", &usable);
+        host_cores_read(root, "/sys/devices/system/cpu/online", &usable);
         prefer(&usable, without(&usable, allowed), 1);
     }
     choose_others(plan, CPU_COUNT(&usable) > 0 ? &usable : allowed, root);
@@ -174,4 +174,16 @@ void host_cores_of_worker(const struct host_cores *plan, unsigned worker, cpu_se
         return;
     CPU_ZERO(set);
     CPU_SET(nth(&plan->workers, worker), set);
+}
+
+/* The kernel silently leaves such processors out of an affinity. */
+bool host_cores_are_usable(const cpu_set_t *set)
+{
+    cpu_set_t before, got;
+    if (sched_getaffinity(0, sizeof before, &before) != 0 ||
+        sched_setaffinity(0, sizeof *set, set) != 0)
+        return false;
+    const bool has_all = sched_getaffinity(0, sizeof got, &got) == 0 && CPU_EQUAL(&got, set);
+    (void)sched_setaffinity(0, sizeof before, &before);
+    return has_all;
 }

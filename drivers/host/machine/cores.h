@@ -42,4 +42,14 @@ void host_cores_plan_beside(struct host_cores *plan, const struct host_config *c
 /* Sets *set to the processors of one worker. */
 void host_cores_of_worker(const struct host_cores *plan, unsigned worker, cpu_set_t *set);
 
+/* False if one of the processors is offline, or outside the cpuset of this process. */
+bool host_cores_are_usable(const cpu_set_t *set);
+
+/* Returns the CPU limit of this process in thousandths of a processor; UINT64_MAX: none. limits.c.
+ */
+uint64_t host_cores_limit(const char *root);
+
+/* Reads a list such as "0-3,6" from a file of the kernel. The set is empty if there is none. */
+void host_cores_read(const char *root, const char *path, cpu_set_t *set);
+
 #endif

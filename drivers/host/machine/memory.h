@@ -35,7 +35,7 @@ void host_memory_free(struct host_memory *memory);
 /*
  * Bytes that this process may still take, by what the system and all control groups above it say,
  * page cache that would be given up included; UINT64_MAX: nothing says it. `root` stands before the
- * kernel's paths: "" but in tests. memory_available.c.
+ * kernel's paths: "" but in tests. limits.c.
  */
 uint64_t host_memory_available(const char *root);
 /* The same if nothing were in use. */

@@ -6,6 +6,7 @@
 
 #include "drivers/host/diagnostics/crash.h"
 #include "drivers/host/host.h"
+#include "drivers/host/machine/numa.h"
 #include "drivers/os.h"
 #include "engine/base/assert.h"
 
@@ -76,6 +77,25 @@ static void *starter_main(void *argument)
     return NULL;
 }
 
+/* A program may already poll on the workers' processors. The thread then takes the others of the
+ * same NUMA node, if there are any, so that the pages that it touches are still local. False: it
+ * may run anywhere. */
+static bool choose_cores(const struct torc_node *node, unsigned worker, cpu_set_t *cores)
+{
+    cpu_set_t spare;
+    if (!node->program.polls) {
+        host_cores_of_worker(&node->cores, worker, cores);
+        return true;
+    }
+    if (host_numa_of_worker(&node->cores, worker, "", cores) < 0)
+        return false;
+    CPU_AND(&spare, cores, &node->cores.workers);
+    CPU_XOR(&spare, cores, &spare);
+    if (host_cores_are_usable(&spare))
+        *cores = spare;
+    return true;
+}
+
 static bool start_thread(const struct torc_node *node, struct starter *starter)
 {
     pthread_attr_t attributes;
@@ -83,8 +103,7 @@ static bool start_thread(const struct torc_node *node, struct starter *starter)
     char name[16];
     if (pthread_attr_init(&attributes) != 0)
         return false;
-    host_cores_of_worker(&node->cores, starter->first, &cores);
-    if (!node->program.polls) /* else the program may poll on these processors */
+    if (choose_cores(node, starter->first, &cores))
         pthread_attr_setaffinity_np(&attributes, sizeof cores, &cores);
     snprintf(name, sizeof name, "start-%u", (uint8_t)starter->first);
     const int error = os_thread_start(&starter->thread, &attributes, name, starter_main, starter);

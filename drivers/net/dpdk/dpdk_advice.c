@@ -4,6 +4,8 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <ifaddrs.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -118,4 +120,20 @@ void dpdk_advise(char *text, size_t bytes, const char *root, const char *address
             "DPDK has not taken the card: it needs the package librte-net-%s%s%s; \"torcd ... -- "
             "--log-level=debug\" shows details",
             known->driver, known->needs, shared ? ", and access to /dev/infiniband" : "");
+}
+
+bool dpdk_kernel_has_address(uint32_t ip, char interface[IF_NAMESIZE])
+{
+    struct ifaddrs *list;
+    bool has = false;
+    if (getifaddrs(&list) != 0)
+        return false;
+    for (const struct ifaddrs *i = list; i != NULL && !has; i = i->ifa_next) {
+        const struct sockaddr_in *in = (const struct sockaddr_in *)(const void *)i->ifa_addr;
+        has = in != NULL && in->sin_family == AF_INET && ntohl(in->sin_addr.s_addr) == ip;
+        if (has)
+            snprintf(interface, IF_NAMESIZE, "%s", i->ifa_name);
+    }
+    freeifaddrs(list);
+    return has;
 }

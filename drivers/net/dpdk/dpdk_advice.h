@@ -5,8 +5,10 @@
 #ifndef DPDK_DPDK_ADVICE_H
 #define DPDK_DPDK_ADVICE_H
 
+#include <net/if.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 /* For a card that dpdk_card_is_behind_netvsc. */
 #define DPDK_ADVICE_NETVSC                                                                         \
@@ -19,5 +21,13 @@
  * thread.
  */
 void dpdk_advise(char *text, size_t bytes, const char *root, const char *address, bool hugepages);
+
+/* The kernel answers ARP for each of its addresses on all its interfaces, and would draw the node's
+ * packets away from a card that it does not drive. Returns true, with the interface, if it has
+ * `ip`. */
+bool dpdk_kernel_has_address(uint32_t ip, char interface[IF_NAMESIZE]);
+#define DPDK_ADVICE_ADDRESS "the kernel has the node's address on %s, and would take its packets"
+#define DPDK_ADVICE_ADDRESS_REMEDY                                                                 \
+    "remove it there (ip address del), or give the node another address"
 
 #endif

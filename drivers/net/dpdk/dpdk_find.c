@@ -2,8 +2,6 @@
  *
  * Finds the port that a device text names, or says why there is none that can work.
  */
-#include <ifaddrs.h>
-#include <netinet/in.h>
 #include <stdio.h>
 
 #include <rte_dev.h>
@@ -125,24 +123,14 @@ static int find_bond(struct dpdk_net *net, char *error, size_t bytes)
         net->device.text);
 }
 
-/* The kernel answers ARP for each of its addresses on all its interfaces, and would draw the node's
- * packets away from a card that it does not drive. */
 static int find_address_in_kernel(const struct dpdk_net *net, char *error, size_t bytes)
 {
-    struct ifaddrs *list;
-    int result = 0;
-    if (net->device.cards == 0 || net->info.if_index != 0 || getifaddrs(&list) != 0)
+    char interface[IF_NAMESIZE];
+    if (net->device.cards == 0 || net->info.if_index != 0 ||
+        !dpdk_kernel_has_address(net->config.ip, interface))
         return 0;
-    for (const struct ifaddrs *i = list; i != NULL && result == 0; i = i->ifa_next) {
-        const struct sockaddr_in *in = (const struct sockaddr_in *)(const void *)i->ifa_addr;
-        if (in != NULL && in->sin_family == AF_INET && ntohl(in->sin_addr.s_addr) == net->config.ip)
-            result = dpdk_fail(error, bytes, TORC_EINUSE,
-                "%s: the kernel has the node's address on %s, and would take its packets: remove "
-                "it there (ip address del), or give the node another address",
-                net->device.name, i->ifa_name);
-    }
-    freeifaddrs(list);
-    return result;
+    return dpdk_fail(error, bytes, TORC_EINUSE,
+        "%s: " DPDK_ADVICE_ADDRESS ": " DPDK_ADVICE_ADDRESS_REMEDY, net->device.name, interface);
 }
 
 int dpdk_find(struct dpdk_net *net, char *error, size_t bytes)

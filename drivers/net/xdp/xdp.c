@@ -158,6 +158,8 @@ static struct xdp_net *allocate(
     struct xdp_net *net = memset(memory, 0, bytes);
     net->net = (struct torc_net){.ops = &xdp_ops, .queues = queues};
     net->interface = *interface;
+    net->frame_bytes =
+        net->interface.card.mtu <= FRAME_SMALL - FRAME_NOT_IP ? FRAME_SMALL : FRAME_LARGE;
     net->program.map = net->program.strays = net->program.link = -1;
     net->channel = (void *)(memory + aligned(sizeof *net));
     net->queue = (void *)(net->channel + channels);
@@ -171,8 +173,9 @@ static struct xdp_net *allocate(
     return net;
 }
 
-/* Steers the ports if the card can, and chooses the layout. */
-static void choose_layout(struct xdp_net *net)
+/* Chooses the layout by whether `steer`, which is xdp_rules_add or xdp_rules_probe, succeeds. */
+static void choose_layout(
+    struct xdp_net *net, enum xdp_steering (*steer)(const struct xdp_rules *rules))
 {
     struct xdp_interface *interface = &net->interface;
     const uint32_t queues = net->net.queues;
@@ -180,7 +183,7 @@ static void choose_layout(struct xdp_net *net)
         .address = {net->self.ip, net->self.base_port},
         .ports = net->config.ports,
         .queues = queues};
-    net->steering = xdp_rules_add(&net->rules);
+    net->steering = steer(&net->rules);
     if (net->steering == XDP_STEERED) {
         net->layout = XDP_OWN;
         interface->senders = interface->senders < queues ? interface->senders : queues;
@@ -302,8 +305,6 @@ static int start(
     struct xdp_net *net, const struct torc_xdp_config *config, char *error, size_t error_bytes)
 {
     net->config = *config;
-    net->frame_bytes =
-        net->interface.card.mtu <= FRAME_SMALL - FRAME_NOT_IP ? FRAME_SMALL : FRAME_LARGE;
     const struct xdp_filter filter = {.interface = &net->interface,
         .self = &net->self,
         .queues = net->net.queues,
@@ -315,7 +316,7 @@ static int start(
         result = address(net, config, error, error_bytes);
     if (result != 0)
         return result;
-    choose_layout(net);
+    choose_layout(net, xdp_rules_add);
     result = choose_sizes(net, error, error_bytes);
     if (result == 0)
         result = xdp_program_attach(&net->program, &filter, config->mode, error, error_bytes);
@@ -349,5 +350,27 @@ int torc_xdp_open(
         xdp_close(&net->net);
     else
         *out = &net->net;
+    return result;
+}
+
+int torc_xdp_plan(
+    const struct torc_xdp_config *config, uint64_t *locked_bytes, char *error, size_t error_bytes)
+{
+    struct xdp_interface interface;
+    int result =
+        xdp_interface_find(&interface, config->address.ip, config->first_queue, error, error_bytes);
+    if (result != 0)
+        return result;
+    struct xdp_net *net = allocate(&interface, config->ports, config->queues);
+    if (net == NULL)
+        return FAIL_WITH(
+            -TORC_ENOMEM, error, error_bytes, "xdp: no memory for %u queues", config->queues);
+    net->config = *config;
+    net->self.ip = config->address.ip;
+    net->self.base_port = config->address.port;
+    choose_layout(net, xdp_rules_probe);
+    result = choose_sizes(net, error, error_bytes);
+    *locked_bytes = xdp_channels_bytes(net);
+    free(net);
     return result;
 }

@@ -58,6 +58,11 @@ struct torc_xdp_config {
 int torc_xdp_open(
     const struct torc_xdp_config *config, struct torc_net **net, char *error, size_t error_bytes);
 
+/* Chooses the sizes as torc_xdp_open would, with its errors, but changes nothing. `queues` is not
+ * 0. */
+int torc_xdp_plan(
+    const struct torc_xdp_config *config, uint64_t *locked_bytes, char *error, size_t error_bytes);
+
 /* Packets that a queue holds before the port drops. Any thread. */
 uint32_t torc_xdp_receive_packets(const struct torc_net *net);
 

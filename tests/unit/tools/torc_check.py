@@ -93,10 +93,10 @@ def lines(text, changes=None, links=None):
     return {line["name"]: line for line in it["checks"]}
 
 
-NAMES = ["cpus", "idle_cpus", "isolated_cpus", "clock", "memory", "memory_total", "data", "partitions", "disk_space",
-         "locked_memory", "open_files", "data_dir", "address", "mtu",
-         "receive_buffers", "send_buffers", "device", "iommu", "rights", "numa", "hugepages",
-         "hugetlbfs", "steering"]
+NAMES = ["cpus", "cpu_limit", "idle_cpus", "isolated_cpus", "clock", "memory", "memory_total", "data", "partitions",
+         "disk_space", "numa_memory", "numa_balancing", "thp", "locked_memory", "open_files", "data_dir", "address",
+         "mtu", "receive_buffers", "send_buffers", "device", "iommu", "rights", "dpdk_driver", "receive_delay", "numa",
+         "hugepages", "hugetlbfs", "steering"]
 
 
 def lacks(name, command, text, changes=None, links=None, state="missing"):
@@ -136,6 +136,37 @@ def processors():
     same("two share with two workers that sleep", lines(config(), two)["cpus"]["state"], "ok")
 
 
+def cpu_limits():
+    def limit(quota, cpus="0-63"):
+        return {"proc/self/cgroup": "0::/pod/torc\n", "proc/self/mountinfo": "3 2 0:2 / /cg rw - cgroup2 none rw\n",
+                "cg/pod/cpu.max": f"{quota} 100000\n", "cg/pod/torc/cpu.max": "max 100000\n",
+                "proc/self/status": f"Cpus_allowed_list:\t{cpus}\n"}
+    lacks("cpu_limit", "to 3 processors", config(idle="poll"), limit(200000))
+    lacks("cpu_limit", "to 3 processors", config(), limit(150000), state="advice")
+    lacks("idle_cpus", "workers: 14 ", config(), limit(1600000), state="advice")
+    same("none", lines(config(), limit("max"))["cpu_limit"]["state"], "skipped")
+    same("never reached", lines(config(), limit(200000, "2-3"))["cpu_limit"]["state"], "ok")
+    first = {"proc/self/cgroup": "2:cpuset:/a\n1:cpu,cpuacct:/\n", "cg/cpu.cfs_period_us": "50000\n",
+             "proc/self/mountinfo": "3 2 0:2 / /cg rw - cgroup none rw,cpu,cpuacct\n"}
+    lacks("cpu_limit", "to 3 processors", config(idle="poll"), {**first, "cg/cpu.cfs_quota_us": "100000\n"})
+    same("none", lines(config(), {**first, "cg/cpu.cfs_quota_us": "-1\n"})["cpu_limit"]["state"], "skipped")
+
+
+def pages():
+    def sockets_with(cached):
+        return {"sys/devices/system/node/online": "0-1\n", **{
+            f"sys/devices/system/node/node{n}/meminfo":
+            f"Node {n} MemFree: 3000000 kB\nNode {n} Inactive(file): {cached} kB\n" for n in (0, 1)}}
+    large = config(kv="4GiB").replace("kv:", "total:")
+    lacks("numa_memory", "lower memory.total", "cores: 4-5\n" + large, sockets_with(0), state="advice")
+    lacks("numa_memory", "drop_caches", "cores: 4-5\n" + large, sockets_with(2000000), state="advice")
+    balancing = {**sockets_with(0), "proc/sys/kernel/numa_balancing": "1\n"}
+    lacks("numa_balancing", "numa_balancing=0", "cores: 3-4\n" + large, balancing, state="advice")
+    same("workers that move gain by it", lines(large, balancing)["numa_balancing"]["state"], "skipped")
+    lacks("thp", "echo madvise", config(), {"sys/kernel/mm/transparent_hugepage/enabled": "always madvise [never]\n"},
+          state="advice")
+
+
 def isolated():
     lacks("isolated_cpus", "isolcpus=1-2 nohz_full=1-2 rcu_nocbs=1-2 to the kernel's command line, and set cores: 1-2",
           config(idle="poll"), {"sys/devices/system/cpu/isolated": "\n"}, state="advice")
@@ -159,6 +190,8 @@ def memory_and_limits():
 
 
 def sizes():
+    small = lines(config(kv="16MiB"))["memory"]["what"]
+    same(f"a long line is whole: {small}", (len(small) > 255, small.endswith("iB")), (True, True))
     server = {"proc/self/status": "CapEff:\t0\nCpus_allowed_list:\t0-31\n", "sys/devices/system/cpu/online": "0-31\n",
               "proc/meminfo": "MemAvailable: 999000000 kB\n"}
     lacks("idle_cpus", "workers: 30", config(), server, state="advice")
@@ -190,10 +223,11 @@ def sockets():
 
 
 def dpdk(device, more=""):
-    return config(net=f"  driver: dpdk\n  dpdk:\n    device: \"{device}\"\n{more}")
+    return config(address="192.0.2.1", net=f"  driver: dpdk\n  dpdk:\n    device: \"{device}\"\n{more}")
 
 
 PCI = "sys/bus/pci/devices/0000:03:00.0/"
+ROOT = {"proc/self/status": "CapEff:\t000001ffffffffff\nCpus_allowed_list:\t0-7\n"}
 
 
 def a_pci_device():
@@ -210,28 +244,49 @@ def a_pci_device():
     lacks("iommu", f"echo Y > /{unsafe}", port, {**without, unsafe: "N\n"}, vfio)
     same("without an IOMMU", lines(port, {**without, unsafe: "Y\n"}, vfio)["iommu"]["state"], "ok")
     small = dpdk("03:00.0")
-    same("an IOMMU does without hugepages", lines(small, links=vfio)["hugepages"]["state"], "skipped")
+    same("an IOMMU does without hugepages", lines(small, links=vfio)["hugepages"]["state"], "ok")
     lacks("hugepages", "hugepages: true", small, {**without, unsafe: "Y\n"}, vfio)
-    lacks("hugepages", "hugepages: true", small, links={PCI + "driver": "../drivers/uio_pci_generic"})
+    lacks("hugepages", "hugepages: true", small, ROOT, {PCI + "driver": "../drivers/uio_pci_generic"})
     far = {PCI + "numa_node": "1\n"}
     same("workers go to the card's node", lines(port, far, vfio)["numa"]["state"], "ok")
     lacks("numa", "taskset -c 4-7 torcd", port, {**far, "proc/self/status": "Cpus_allowed_list:\t2-4\n"}, vfio)
     lacks("numa", "set cores to 2 of the processors 4-7", "cores: 3-4\n" + port, far, vfio)
     locked = {"proc/self/limits": "Max locked memory         8388608  8388608 bytes\n"}
     lacks("locked_memory", "ulimit -l", dpdk("0000:03:00.0"), locked, vfio)
-    same("what is huge is not locked", lines(port, locked, vfio)["locked_memory"]["state"],
-         "skipped")
+    lacks("locked_memory", "ulimit -l", port, locked, vfio)
+    same("root may lock more", lines(port, {**locked, **ROOT}, vfio)["locked_memory"]["state"], "ok")
+    lacks("address", "ip address del", port.replace("192.0.2.1", "127.0.0.1"), links=vfio)
+
+
+def rights_for_cards():
+    port = dpdk("03:00.0", "    hugepages: true\n")
+    group = {PCI + "driver": "../vfio-pci", PCI + "iommu_group": "../../../../kernel/iommu_groups/0"}
+    lacks("rights", "/dpdk.conf", port, links=group)
+    same("its group's file", lines(port, {"dev/vfio/0": ""}, group)["rights"]["state"], "ok")
+    pair = {"dev/vfio/0": "", "sys/kernel/iommu_groups/0/devices/0000:03:00.1": ""}
+    other = "sys/bus/pci/devices/0000:03:00.1/driver"
+    lacks("iommu", "0000:03:00.1", port, pair, {**group, other: "../ixgbe"})
+    same("a bridge may stay", lines(port, pair, {**group, other: "../pcieport"})["iommu"]["state"], "ok")
+    unsafe = {**ROOT, "dev/vfio/noiommu-0": "", "sys/kernel/iommu_groups/0/name": "vfio-noiommu\n"}
+    lacks("hugepages", "hugepages: true", dpdk("03:00.0"), unsafe, group)
+    lacks("rights", "/dpdk-uio.conf", port, links={PCI + "driver": "../igb_uio"})
+    lacks("rights", "/dpdk-rdma.conf", port, {PCI + "vendor": "0x15b3\n"}, {PCI + "driver": "../mlx5_core"})
 
 
 def families_of_cards():
     def card(vendor, device):
-        return {PCI + "vendor": f"0x{vendor}\n", PCI + "device": f"0x{device}\n"}
+        return {**ROOT, PCI + "vendor": f"0x{vendor}\n", PCI + "device": f"0x{device}\n"}
 
     def bound(driver):
         return {PCI + "driver": "../drivers/" + driver}
     port = dpdk("03:00.0", "    hugepages: true\n")
     x710, mlx5, gve = card("8086", "1572"), card("15b3", "1017"), card("1ae0", "0042")
     same("rules", lines(port, x710, bound("vfio-pci"))["steering"]["state"], "ok")
+    same("a fixed delay", "32 us" in lines(port, x710, bound("vfio-pci"))["receive_delay"]["what"], True)
+    polling, e810 = port.replace("adaptive", "poll"), card("8086", "1592")
+    lacks("receive_delay", ",rx_low_latency=1", polling, e810, bound("vfio-pci"), state="advice")
+    prompt = lines(polling.replace("03:00.0", "03:00.0,rx_low_latency=1"), e810, bound("vfio-pci"))
+    same("a shortened delay", prompt["receive_delay"]["state"], "ok")
     lacks("steering", "net.driver: socket", port, gve, bound("vfio-pci"), state="advice")
     lacks("steering", "net.queues", dpdk("03:00.0", "  queues: 1\n"), x710, bound("vfio-pci"), state="advice")
     lacks("iommu", "--bind=igb_uio", port, {**x710, "sys/kernel/iommu_groups/0/type": None}, bound("vfio-pci"))
@@ -249,10 +304,10 @@ def families_of_cards():
 
 
 def routes():
-    text = dpdk("net_null0").replace("memory:", "    - {id: 2, name: b, address: 127.0.1.1}\nmemory:")
+    text = dpdk("net_null0").replace("memory:", "    - {id: 2, name: b, address: 192.0.3.1}\nmemory:")
     same("no gateway", "member b is outside this node's subnet" in run(text).stderr, True)
     same("a wider prefix", run(text + "    prefix: 16\n").stderr, "")
-    same("a gateway", run(text + "    gateway: 127.0.0.254\n").stderr, "")
+    same("a gateway", run(text + "    gateway: 192.0.2.254\n").stderr, "")
 
 
 def mailboxes():
@@ -310,11 +365,12 @@ def a_wrong_configuration():
 
 
 checks = [nothing_missing, processors, isolated, clock, memory_and_limits, data_folder, sockets, in_words,
-          sizes, a_wrong_configuration]
+          sizes, cpu_limits, pages, a_wrong_configuration]
 if "is not a driver" in run(dpdk("net_null0")).stderr:
     print("without DPDK: its devices are left out")
 else:
-    checks += [a_pci_device, families_of_cards, routes, mailboxes, hugepages, devices_upon_interfaces]
+    checks += [a_pci_device, rights_for_cards, families_of_cards, routes, mailboxes, hugepages,
+               devices_upon_interfaces]
 for check in checks:
     before = wrong
     check()

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "drivers/host/check/check.h"
 #include "tools/cli/cli.h"
-#include "tools/cli/host/check.h"
 
 static const char *config_path = HOST_CONFIG_DEFAULT;
 
@@ -73,16 +73,9 @@ static int run_check(struct cli *cli)
     if (code != 0)
         return CLI_FAIL(cli, CLI_USAGE, "%s", error);
     int status = CLI_NO;
-    struct check *check = calloc(1, sizeof *check);
+    const char *root = getenv("TORC_CHECK_ROOT"); /* for tests: where /proc and /sys are */
+    struct check *check = check_for_operator(&config, root != NULL ? root : "");
     if (check != NULL) {
-        const char *root = getenv("TORC_CHECK_ROOT"); /* for tests: where /proc and /sys are */
-        check->root = root != NULL ? root : "";
-        check->config = &config;
-        check->self = &config.member[config.self];
-        check_self(check);
-        check_port(check);
-        check_host(check);
-        check_net(check);
         if (cli->json)
             print_json(check);
         else

@@ -1,23 +1,26 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * What a host lacks for a configuration.
+ * What a host must provide for a configuration. `torc check` prints all findings, and a node that
+ * starts logs what is missing. Each size comes from the function by which the node or its driver
+ * takes it.
  *
- *   cmd_check.c     the verb: reads the configuration, prints
+ *   check.c         the list of checks
  *   check_host.c    processors, clock, limits
  *   check_size.c    memory, the data that fits, the disk
+ *   check_pages.c   the NUMA nodes and page size of that memory; locked memory
  *   check_net.c     the port: address, buffers
  *   check_device.c  the port's device for DPDK: IOMMU, rights, NUMA node, hugepages
  *   check_xdp.c     the card, rights and rules for xdp
  *   check_facts.c   what the kernel says of this process and machine
  */
-#ifndef CLI_HOST_CHECK_H
-#define CLI_HOST_CHECK_H
+#ifndef HOST_CHECK_CHECK_H
+#define HOST_CHECK_CHECK_H
 
 #include <stdarg.h>
 
 #include "drivers/config/config.h"
 #include "drivers/host/machine/cores.h"
-#include "drivers/net/dpdk/dpdk_device.h"
+#include "drivers/net/dpdk/dpdk_memory.h"
 
 enum check_state {
     CHECK_OK,
@@ -33,8 +36,16 @@ enum check_state {
 struct check_line {
     const char *name;
     enum check_state state;
-    char what[256];
-    char command[256]; /* that mends it; "" where it is not wanted, or none is known */
+    char what[1024];
+    char command[512];  /* that mends it; "" where it is not wanted, or none is known */
+    bool explains_port; /* if this is missing, DPDK fails without naming the cause */
+};
+
+/* Each of these makes the checks of the one before it, and more. */
+enum check_purpose {
+    CHECK_FOR_PROGRAM, /* the start of a node whose workers a program runs */
+    CHECK_FOR_START,
+    CHECK_FOR_OPERATOR,
 };
 
 struct check {
@@ -49,9 +60,17 @@ struct check {
     cpu_set_t allowed;         /* processors that this process may run on */
     unsigned cpus;             /* how many of them */
     uint64_t capabilities;
+    uint64_t node_bytes; /* the memory that the node takes, set by check_size; 0: not known */
     struct check_line line[CHECK_LINES_MAX];
     unsigned lines;
 };
+
+/* Both return the findings, which the caller frees; NULL if memory is short. */
+struct check *check_for_operator(const struct host_config *config, const char *root);
+/* `allowed` are the processors with which the start was called, and `cores` is the plan for them.
+ */
+struct check *check_at_start(const struct host_config *config, const struct host_cores *cores,
+    const cpu_set_t *allowed, enum check_purpose purpose);
 
 /* ---- check_facts.c ---- */
 
@@ -73,24 +92,31 @@ __attribute__((format(printf, 4, 5))) bool check_link(
 uint64_t check_limit(const struct check *check, const char *name);
 bool check_capable(const struct check *check, unsigned capability);
 
-/* Fills in what a struct check says of this process: allowed, cpus, cores, capabilities. */
-void check_self(struct check *check);
-
 /* One line; its command follows with check_mend. */
 __attribute__((format(printf, 4, 5))) void check_say(
     struct check *check, const char *name, enum check_state state, const char *what, ...);
 __attribute__((format(printf, 2, 3))) void check_mend(
     struct check *check, const char *command, ...);
 
-/* ---- check_host.c, check_net.c, check_device.c ---- */
+/* Sets explains_port in the last line. */
+void check_explains_port(struct check *check);
+
+/* ---- the checks ---- */
 
 /* Sets dpdk, device, pci and interface by the configuration. */
 void check_port(struct check *check);
-void check_host(struct check *check);
-void check_size(struct check *check); /* part of check_host */
+void check_processors(struct check *check);
+void check_clock(struct check *check);
+void check_size(struct check *check);
+void check_pages(struct check *check);
+void check_locked(struct check *check);
+void check_files(struct check *check);
+void check_data(struct check *check);
 void check_net(struct check *check);
 void check_device(struct check *check); /* part of check_net */
 void check_xdp(struct check *check);    /* part of check_device, for that driver */
+/* Returns the bytes that the driver xdp would lock; 0 if it could not open its port. */
+uint64_t check_xdp_locked_bytes(const struct check *check);
 /* As check_mend, with the command that installs a drop-in of torcd.service. */
 void check_mend_rights(struct check *check, const char *drop_in);
 /* Has the card a kernel driver with which DPDK can use it? */

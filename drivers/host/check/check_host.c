@@ -8,13 +8,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "tools/cli/host/check.h"
+#include "drivers/host/check/check.h"
 
-#define CAP_IPC_LOCK 14u
 #define CPUS_BESIDES 2u  /* for control, the disk and the system */
 #define FILES_BASE   64u /* libraries, the trace, DPDK's own */
 #define FILES_WORKER 8u  /* a socket or queue, and the segments of a log */
-#define MIB          (1ull << 20)
 
 static bool polls(const struct check *check)
 {
@@ -43,6 +41,12 @@ static void check_cpus(struct check *check)
             "cores is %.100s, but this host has the processors %.100s", check->config->cores,
             online);
         check_mend(check, "correct cores, or leave it out");
+    } else if (check->config->cores[0] != 0 && check->root[0] == 0 &&
+               !host_cores_are_usable(&check->cores.workers)) {
+        check_say(check, "cpus", CHECK_MISSING,
+            "cores is %s, but the cpuset of this container or service lacks some of these",
+            check->config->cores);
+        check_mend(check, "correct cores, or leave it out");
     } else if (check->cores.pinned && !is_within(&check->cores.others, &check->cores.workers)) {
         char own[100], others[100];
         cpu_list_format(&check->cores.workers, own, sizeof own);
@@ -67,18 +71,46 @@ static void check_cpus(struct check *check)
     }
 }
 
-static void check_idle_cpus(struct check *check)
+/* Once a control group has used up its limit, the kernel stops all its threads for the rest of a
+ * period, which is usually 100 ms. A limit that covers all of the node's processors is never
+ * reached. */
+static void check_cpu_limit(struct check *check, uint64_t millicpus)
+{
+    const unsigned workers = check->self->workers;
+    const double limit = (double)millicpus / 1000;
+    cpu_set_t used;
+    CPU_OR(&used, &check->cores.workers, &check->cores.others);
+    if (millicpus == UINT64_MAX) {
+        check_say(check, "cpu_limit", CHECK_SKIPPED, "this process has no CPU limit");
+    } else if (limit >= workers + 1 || limit >= CPU_COUNT(&used)) {
+        check_say(check, "cpu_limit", CHECK_OK, "%g processors for %u workers", limit, workers);
+    } else {
+        const bool is_certain = polls(check) && limit <= workers;
+        check_say(check, "cpu_limit", is_certain ? CHECK_MISSING : CHECK_ADVICE,
+            "%u%s workers and the control thread have a CPU limit of %g processors: %s, and it can "
+            "lose its lease",
+            workers, polls(check) ? " polling" : "", limit,
+            is_certain ? "the kernel stops the whole node in each period"
+                       : "under load the kernel may stop the whole node");
+        check_mend(check,
+            "remove the limit (cpu.max, CPUQuota, or the container's), or raise it to %u "
+            "processors",
+            workers + 1);
+    }
+}
+
+static void check_idle_cpus(struct check *check, unsigned cpus)
 {
     const unsigned used = check->self->workers + CPUS_BESIDES;
-    const unsigned idle = check->cpus > used ? check->cpus - used : 0;
+    const unsigned idle = cpus > used ? cpus - used : 0;
     if (idle == 0 || check->config->cores[0] != 0 || check->self->workers == TORC_WORKERS_MAX) {
         check_say(check, "idle_cpus", CHECK_SKIPPED, "no processor is left for another worker");
         return;
     }
     const unsigned workers = check->self->workers + idle;
-    const bool are_most = 2 * idle > check->cpus;
+    const bool are_most = 2 * idle > cpus;
     check_say(check, "idle_cpus", are_most ? CHECK_ADVICE : CHECK_OK,
-        "%u of %u processors stay idle", idle, check->cpus);
+        "%u of %u processors stay idle", idle, cpus);
     if (are_most)
         check_mend(check, "set workers: %u for this member, unless other programs need them",
             workers < TORC_WORKERS_MAX ? workers : TORC_WORKERS_MAX);
@@ -103,7 +135,17 @@ static void check_isolation(struct check *check)
         wanted, wanted, wanted, wanted);
 }
 
-static void check_clock(struct check *check)
+void check_processors(struct check *check)
+{
+    const uint64_t millicpus = host_cores_limit(check->root);
+    check_cpus(check);
+    check_cpu_limit(check, millicpus);
+    check_idle_cpus(
+        check, millicpus / 1000 < check->cpus ? (unsigned)(millicpus / 1000) : check->cpus);
+    check_isolation(check);
+}
+
+void check_clock(struct check *check)
 {
     static const char *const fast[] = {
         "tsc", "kvm-clock", "arch_sys_counter", "hyperv_clocksource_tsc_page", "riscv_clocksource"};
@@ -130,26 +172,7 @@ static void check_clock(struct check *check)
 
 /* ---- limits ---- */
 
-/* Only what a device reads and writes by itself is locked: a port that VFIO hands to DPDK. */
-static void check_locked(struct check *check)
-{
-    const uint64_t limit = check_limit(check, "Max locked memory");
-    const uint32_t least = dpdk_device_memory_mib(&check->device, (unsigned)check->config->queues,
-        (unsigned)check->config->dpdk.descriptors, (unsigned)check->config->mtu);
-    const uint32_t mib = least > DPDK_PLAIN_MIB ? least : DPDK_PLAIN_MIB;
-    if (check->pci[0] == 0 || check->config->dpdk.hugepages != 0) {
-        check_say(check, "locked_memory", CHECK_SKIPPED, "the configuration locks no memory");
-    } else if (limit >= mib * MIB || check_capable(check, CAP_IPC_LOCK)) {
-        check_say(check, "locked_memory", CHECK_OK, "enough for the network card's buffers");
-    } else {
-        check_say(check, "locked_memory", CHECK_MISSING,
-            "%llu KiB may be locked, but the network card's buffers need %u MiB",
-            (unsigned long long)(limit / 1024), mib);
-        check_mend(check, "ulimit -l unlimited");
-    }
-}
-
-static void check_files(struct check *check)
+void check_files(struct check *check)
 {
     const uint64_t limit = check_limit(check, "Max open files");
     const uint64_t wanted = FILES_BASE + (uint64_t)FILES_WORKER * check->self->workers;
@@ -163,7 +186,7 @@ static void check_files(struct check *check)
 }
 
 /* The folder in which a member keeps its logs. */
-static void check_data(struct check *check)
+void check_data(struct check *check)
 {
     const char *folder = check->config->data_dir;
     if (folder[0] == 0) {
@@ -175,16 +198,4 @@ static void check_data(struct check *check)
         check_mend(
             check, "mkdir -p %.100s && chown %u %.100s", folder, (unsigned)geteuid(), folder);
     }
-}
-
-void check_host(struct check *check)
-{
-    check_cpus(check);
-    check_idle_cpus(check);
-    check_isolation(check);
-    check_clock(check);
-    check_size(check);
-    check_locked(check);
-    check_files(check);
-    check_data(check);
 }

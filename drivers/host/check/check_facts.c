@@ -4,7 +4,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "tools/cli/host/check.h"
+#include "drivers/host/check/check.h"
+#include "engine/base/assert.h"
 
 static void path_of(
     const struct check *check, char full[CHECK_PATH], const char *path, va_list arguments)
@@ -115,25 +116,11 @@ bool check_capable(const struct check *check, unsigned capability)
     return (check->capabilities >> capability & 1) != 0;
 }
 
-void check_self(struct check *check)
-{
-    char text[1024];
-    (void)check_keyed(check, "/proc/self/status", "Cpus_allowed_list:", text, sizeof text);
-    (void)cpu_list_parse(&check->allowed, text);
-    check->cpus = (unsigned)CPU_COUNT(&check->allowed);
-    check->cores.numa = -1;
-    if (check->cpus > 0)
-        host_cores_plan(&check->cores, check->config, &check->allowed, check->root);
-    if (check_keyed(check, "/proc/self/status", "CapEff:", text, sizeof text))
-        check->capabilities = strtoull(text, NULL, 16);
-}
-
 /* ---- lines ---- */
 
 void check_say(struct check *check, const char *name, enum check_state state, const char *what, ...)
 {
-    if (check->lines == CHECK_LINES_MAX)
-        return;
+    TORC_ASSERT(check->lines < CHECK_LINES_MAX);
     struct check_line *line = &check->line[check->lines++];
     *line = (struct check_line){.name = name, .state = state};
     va_list arguments;
@@ -149,4 +136,9 @@ void check_mend(struct check *check, const char *command, ...)
     va_start(arguments, command);
     vsnprintf(line->command, sizeof line->command, command, arguments);
     va_end(arguments);
+}
+
+void check_explains_port(struct check *check)
+{
+    check->line[check->lines - 1].explains_port = true;
 }

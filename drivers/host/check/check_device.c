@@ -3,15 +3,17 @@
  * The device that DPDK is to take, and what DPDK needs for it: IOMMU, rights, NUMA node, hugepages.
  */
 #include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <linux/capability.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "drivers/host/check/check.h"
 #include "drivers/net/dpdk/dpdk_advice.h"
 #include "drivers/net/dpdk/dpdk_card.h"
-#include "tools/cli/host/check.h"
-
-#define CAP_NET_ADMIN 12u
-#define CAP_NET_RAW   13u
 
 static bool any_entry(const struct check *check, const char *path)
 {
@@ -47,6 +49,8 @@ static enum card_memory card_memory(const struct check *check, const char *drive
         return CARD_SHARED;
     if (strcmp(driver, "uio_pci_generic") == 0 || strcmp(driver, "igb_uio") == 0)
         return CARD_UIO;
+    if (dpdk_card_has_mock_iommu(check->root, check->pci))
+        return CARD_UNSAFE;
     if (any_entry(check, "/sys/kernel/iommu_groups"))
         return CARD_IOMMU;
     /* Not every kernel is built with it (CONFIG_VFIO_NOIOMMU): Debian's is not. */
@@ -56,13 +60,45 @@ static enum card_memory card_memory(const struct check *check, const char *drive
     return unsafe[0] == 'Y' ? CARD_UNSAFE : CARD_MAY_BE;
 }
 
+/* VFIO hands out only a whole IOMMU group. Reports another device of it that the kernel still
+ * drives. */
+static bool group_is_shared(struct check *check)
+{
+    char pattern[CHECK_PATH], driver[64];
+    glob_t found = {0};
+    bool is_shared = false;
+    snprintf(pattern, sizeof pattern, "%s/sys/bus/pci/devices/%s/iommu_group/devices/*",
+        check->root, check->pci);
+    (void)glob(pattern, 0, NULL, &found);
+    for (size_t i = 0; i < found.gl_pathc && !is_shared; i++) {
+        const char *other = strrchr(found.gl_pathv[i], '/') + 1;
+        if (strcmp(other, check->pci) == 0 ||
+            !check_link(check, driver, sizeof driver, "/sys/bus/pci/devices/%s/driver", other))
+            continue;
+        is_shared = strstr(driver, "vfio") == NULL && strcmp(driver, "pcieport") != 0 &&
+                    strcmp(driver, "pci-stub") != 0;
+        if (!is_shared)
+            continue;
+        check_say(check, "iommu", CHECK_MISSING,
+            "%s shares its IOMMU group with %s, which has the kernel's driver %s", check->pci,
+            other, driver);
+        check_mend(check,
+            "move the card to another slot or, if nothing needs %s, bind that to vfio-pci too",
+            other);
+        check_explains_port(check);
+    }
+    globfree(&found);
+    return is_shared;
+}
+
 static void check_iommu(struct check *check, const char *driver)
 {
     const bool needs_igb_uio = dpdk_card_find(check->root, check->pci)->no_generic_uio;
     const char *uio = needs_igb_uio ? "igb_uio" : "uio_pci_generic";
     switch (card_memory(check, driver)) {
     case CARD_IOMMU:
-        check_say(check, "iommu", CHECK_OK, "vfio-pci can use the network card");
+        if (!group_is_shared(check))
+            check_say(check, "iommu", CHECK_OK, "vfio-pci can use the network card");
         break;
     case CARD_UNSAFE:
         check_say(check, "iommu", CHECK_OK,
@@ -187,23 +223,112 @@ void check_mend_rights(struct check *check, const char *drop_in)
         drop_in);
 }
 
-static void check_rights(struct check *check)
+static bool lacks_capability(
+    struct check *check, unsigned capability, const char *name, const char *drop_in)
+{
+    if (check_capable(check, capability))
+        return false;
+    check_say(check, "rights", CHECK_MISSING,
+        "%s needs the capability %s, which this user does not have; run torcd as root, or as a "
+        "service with a drop-in",
+        check->device.name, name);
+    check_mend_rights(check, drop_in);
+    return true;
+}
+
+/* The file is not opened, since only one process at a time can have it open. */
+static bool lacks_vfio_group(struct check *check, const char *card)
+{
+    char group[32], path[CHECK_PATH];
+    if (!check_link(check, group, sizeof group, "/sys/bus/pci/devices/%s/iommu_group", card))
+        return false;
+    snprintf(path, sizeof path, "%s/dev/vfio/%s%s", check->root,
+        dpdk_card_has_mock_iommu(check->root, card) ? "noiommu-" : "", group);
+    if (faccessat(AT_FDCWD, path, R_OK | W_OK, AT_EACCESS) == 0)
+        return false;
+    check_say(check, "rights", CHECK_MISSING,
+        "%s needs %s, which this user cannot open (%s); run torcd as root, or as a service with a "
+        "drop-in",
+        card, path + strlen(check->root), strerror(errno));
+    check_mend_rights(check, "dpdk.conf");
+    return true;
+}
+
+static bool lacks_rights_for_card(struct check *check, const char *card)
+{
+    char driver[64];
+    if (!check_card_is_bound(check, card))
+        return false; /* the rights depend on the driver that it will get */
+    check_link(check, driver, sizeof driver, "/sys/bus/pci/devices/%s/driver", card);
+    if (dpdk_card_driver_shares(driver))
+        return lacks_capability(check, CAP_NET_RAW, "cap_net_raw", "dpdk-rdma.conf");
+    const bool is_vfio = strcmp(driver, "vfio-pci") == 0;
+    if (is_vfio && lacks_vfio_group(check, card))
+        return true;
+    /* The kernel tells physical addresses only to a process with that capability. */
+    const bool is_physical = !is_vfio || dpdk_card_has_mock_iommu(check->root, card);
+    return is_physical && lacks_capability(check, CAP_SYS_ADMIN, "cap_sys_admin",
+                              is_vfio ? "dpdk.conf" : "dpdk-uio.conf");
+}
+
+/* Reports the first right that is missing. */
+static bool lacks_rights(struct check *check)
 {
     const char *driver = check->device.driver;
-    const bool raw = strcmp(driver, "net_af_packet") == 0 && !check_capable(check, CAP_NET_RAW);
-    const bool admin = (strcmp(driver, "net_tap") == 0 || strcmp(driver, "net_af_xdp") == 0) &&
-                       !check_capable(check, CAP_NET_ADMIN);
-    if (!check->dpdk) {
+    if (strcmp(driver, "net_af_packet") == 0)
+        return lacks_capability(check, CAP_NET_RAW, "cap_net_raw", "dpdk.conf");
+    if (strcmp(driver, "net_tap") == 0 || strcmp(driver, "net_af_xdp") == 0)
+        return lacks_capability(check, CAP_NET_ADMIN, "cap_net_admin", "dpdk.conf");
+    for (unsigned i = 0; i < check->device.cards; i++)
+        if (lacks_rights_for_card(check, check->device.card[i])) {
+            check_explains_port(check);
+            return true;
+        }
+    return false;
+}
+
+static void check_rights(struct check *check)
+{
+    if (!check->dpdk)
         check_say(check, "rights", CHECK_SKIPPED, "net.driver: socket needs no special rights");
-    } else if (raw || admin) {
-        const char *right = raw ? "cap_net_raw" : "cap_net_admin";
-        check_say(check, "rights", CHECK_MISSING,
-            "%s needs the capability %s, which this user does not have; run torcd as root, or as a "
-            "service with a drop-in",
-            check->device.name, right);
-        check_mend_rights(check, "dpdk.conf");
-    } else {
+    else if (!lacks_rights(check))
         check_say(check, "rights", CHECK_OK, "this user has all rights for %s", check->device.name);
+}
+
+static void check_dpdk_driver(struct check *check)
+{
+    const struct dpdk_card *card = dpdk_card_find(check->root, check->pci);
+    char of_card[64];
+    snprintf(of_card, sizeof of_card, "net_%s", card->driver);
+    const char *const needed[] = {"mempool_ring", of_card,
+        check->device.is_bond ? "net_bond" : NULL, check->device.is_netvsc ? "net_netvsc" : NULL,
+        check->device.iface[0] != 0 ? check->device.driver : NULL};
+    for (size_t i = 0; check->dpdk && i < sizeof needed / sizeof needed[0]; i++)
+        if (needed[i] != NULL && dpdk_card_lacks_library(check->root, needed[i])) {
+            check_say(check, "dpdk_driver", CHECK_MISSING, "librte_%s is not installed", needed[i]);
+            check_mend(check, "apt install librte-meta-net librte-meta-mempool");
+            return;
+        }
+    check_say(check, "dpdk_driver", CHECK_SKIPPED, "none of DPDK's drivers is known to be missing");
+}
+
+/* Some cards wait for further packets before they hand one over, even to a worker that polls. */
+static void check_receive_delay(struct check *check)
+{
+    const struct dpdk_card *card = dpdk_card_find(check->root, check->pci);
+    if (card->delay_us == 0) {
+        check_say(check, "receive_delay", CHECK_SKIPPED, "none is known for this device");
+    } else if (card->prompt != NULL && strstr(check->device.text, card->prompt) != NULL) {
+        check_say(check, "receive_delay", CHECK_OK, "net.dpdk.device sets %s", card->prompt);
+    } else {
+        const bool has_remedy =
+            card->prompt != NULL && !check->device.is_bond && check->config->idle == HOST_IDLE_POLL;
+        check_say(check, "receive_delay", has_remedy ? CHECK_ADVICE : CHECK_OK,
+            "with DPDK's driver %s, a lone packet may wait %u us in the card, at each hop of a "
+            "write",
+            card->driver, card->delay_us);
+        if (has_remedy)
+            check_mend(check, "append ,%s=1 to net.dpdk.device", card->prompt);
     }
 }
 
@@ -300,6 +425,27 @@ static bool needs_hugepages(const struct check *check)
     return memory != CARD_IOMMU && memory != CARD_SHARED;
 }
 
+static void check_small_pages(struct check *check)
+{
+    const struct host_config *config = check->config;
+    const uint32_t mappable = dpdk_memory_mappable_mib(check->root, &check->device);
+    const uint32_t wanted = dpdk_memory_plain_mib(check->root, &check->device,
+        (unsigned)config->queues, (unsigned)config->dpdk.descriptors, (unsigned)config->mtu);
+    if (wanted <= mappable) {
+        check_say(check, "hugepages", CHECK_OK,
+            "none are needed: the card can reach its %u MiB in small pages, though more slowly",
+            wanted);
+        return;
+    }
+    check_say(check, "hugepages", CHECK_MISSING,
+        "%u queues need %u MiB, but without hugepages the kernel's dma_entry_limit lets the card "
+        "reach only %u MiB",
+        (unsigned)config->queues, wanted, mappable);
+    check_mend(check, "set hugepages: true under net.dpdk, or run echo %u > " DPDK_MAPPINGS_PATH,
+        wanted * DPDK_PAGES_PER_MIB);
+    check_explains_port(check);
+}
+
 static void check_hugepages(struct check *check)
 {
     const uint64_t wanted = dpdk_device_memory_mib(&check->device, (unsigned)check->config->queues,
@@ -312,6 +458,10 @@ static void check_hugepages(struct check *check)
             "them",
             check->device.is_netvsc ? "netvsc" : check->pci);
         check_mend(check, "set hugepages: true under net.dpdk");
+        return;
+    }
+    if (check->config->dpdk.hugepages == 0 && dpdk_memory_is_mapped(check->root, &check->device)) {
+        check_small_pages(check);
         return;
     }
     if (!check->dpdk || check->config->dpdk.hugepages == 0) {
@@ -330,9 +480,10 @@ static void check_hugepages(struct check *check)
     check_say(check, "hugepages", enough ? CHECK_OK : CHECK_MISSING,
         "%llu MiB are free%s; %llu queues need %llu MiB", (unsigned long long)available, where,
         (unsigned long long)check->config->queues, (unsigned long long)wanted);
+    const int64_t reserved = check_number(check, 0, "%s/hugepages-2048kB/nr_hugepages", folder);
     if (!enough)
         check_mend(check, "echo %llu > %s/hugepages-2048kB/nr_hugepages",
-            (unsigned long long)(wanted + 1) / 2, folder);
+            (unsigned long long)reserved + (wanted - available + 1) / 2, folder);
 }
 
 void check_device(struct check *check)
@@ -344,6 +495,8 @@ void check_device(struct check *check)
         check_port_device(check);
         check_rights(check);
     }
+    check_dpdk_driver(check);
+    check_receive_delay(check);
     check_numa(check);
     check_hugepages(check);
     check_say(check, "hugetlbfs", CHECK_SKIPPED, "hugepages need not be mounted");

@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <sys/statvfs.h>
 
+#include "drivers/host/check/check.h"
 #include "drivers/host/machine/fit.h"
 #include "drivers/host/machine/memory.h"
-#include "tools/cli/host/check.h"
 
 #define REPLICAS_FEW 8u    /* of a worker: with fewer, one more or less changes its load by much */
 #define LOG_PER_DATA 3u    /* bytes on disk, at the peak of a compaction */
@@ -32,7 +32,7 @@ static void terms_text(const struct host_estimate *estimate, char *text, size_t 
 
 static void check_memory(struct check *check, const struct host_estimate *estimate)
 {
-    char have[SIZE_BYTES], want[SIZE_BYTES], parts[256];
+    char have[SIZE_BYTES], want[SIZE_BYTES], parts[sizeof check->line[0].what];
     const uint64_t available = host_memory_available(check->root);
     if (available == UINT64_MAX) {
         check_say(check, "memory", CHECK_SKIPPED, "this host does not report its memory");
@@ -144,6 +144,7 @@ void check_size(struct check *check)
         check_say(check, "memory", CHECK_MISSING, "%s", error);
         return;
     }
+    check->node_bytes = estimate.bytes;
     check_memory(check, &estimate);
     if (check->self->is_witness)
         return;

@@ -8,9 +8,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "drivers/host/check/check.h"
+#include "drivers/net/dpdk/dpdk_advice.h"
+#include "drivers/net/dpdk/dpdk_card.h"
 #include "drivers/net/socket/socket_address.h"
 #include "engine/wire/messages.h"
-#include "tools/cli/host/check.h"
 
 #define CAP_NET_ADMIN 12u
 
@@ -46,6 +48,12 @@ static bool find_interface(struct check *check, char *other, size_t bytes)
     return found;
 }
 
+static bool kernel_has_lost_card(const struct check *check)
+{
+    return check->pci[0] != 0 && check_card_is_bound(check, check->pci) &&
+           !dpdk_card_find(check->root, check->pci)->is_shared;
+}
+
 static void check_address(struct check *check)
 {
     char other[64];
@@ -55,6 +63,10 @@ static void check_address(struct check *check)
         check_say(check, "address", CHECK_MISSING,
             "this node's name %s does not resolve: correct DNS or /etc/hosts",
             check->config->host_name[check->config->self]);
+    } else if (kernel_has_lost_card(check) &&
+               dpdk_kernel_has_address(check->self->address.ip, other)) {
+        check_say(check, "address", CHECK_MISSING, DPDK_ADVICE_ADDRESS, other);
+        check_mend(check, DPDK_ADVICE_ADDRESS_REMEDY);
     } else if (check->config->driver->socket_bytes == 0) {
         check_say(check, "address", CHECK_SKIPPED, "DPDK answers for %s itself", ip);
     } else if (find_interface(check, other, sizeof other)) {

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * How much memory a process can still take: the machine's, limited by each control group above it.
+ * How much memory and processor time a process can take: the machine's, limited by each control
+ * group above it.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "drivers/host/machine/cores.h"
 #include "drivers/host/machine/memory.h"
 
 #define PATH_BYTES 1024u
@@ -106,7 +108,7 @@ static bool group_mount(
     return found;
 }
 
-typedef uint64_t group_bytes(const struct group_version *version, const char *folder);
+typedef uint64_t group_amount(const struct group_version *version, const char *folder);
 
 static uint64_t group_limit(const struct group_version *version, const char *folder)
 {
@@ -135,7 +137,8 @@ static uint64_t group_available(const struct group_version *version, const char 
 }
 
 /* The limit of a group also applies to all groups below it, so the smallest counts. */
-static uint64_t groups_least(const struct group_version *version, const char *root, group_bytes *of)
+static uint64_t groups_least(
+    const struct group_version *version, const char *root, group_amount *of)
 {
     char group[PATH_BYTES], point[PATH_BYTES], top[PATH_BYTES], folder[2 * PATH_BYTES];
     uint64_t available = UINT64_MAX;
@@ -157,7 +160,7 @@ static uint64_t groups_least(const struct group_version *version, const char *ro
     }
 }
 
-static uint64_t least(const char *root, const char *of_machine, group_bytes *of_group)
+static uint64_t least(const char *root, const char *of_machine, group_amount *of_group)
 {
     const uint64_t machine = file_number(root, "proc/meminfo", of_machine);
     uint64_t available = machine == UINT64_MAX ? UINT64_MAX : machine * 1024;
@@ -176,4 +179,31 @@ uint64_t host_memory_available(const char *root)
 uint64_t host_memory_limit(const char *root)
 {
     return least(root, "MemTotal:", group_limit);
+}
+
+/* A group may run for `quota` in each `period`. No limit is "max" in cpu.max, and -1 in version 1.
+ */
+static uint64_t group_millicpus(const struct group_version *version, const char *folder)
+{
+    unsigned long long quota = UINT64_MAX, period = 0;
+    if (version->controller[0] != 0) {
+        quota = file_number(folder, "cpu.cfs_quota_us", "");
+        period = file_number(folder, "cpu.cfs_period_us", "");
+    } else {
+        FILE *file = open_in(folder, "cpu.max");
+        if (file == NULL)
+            return UINT64_MAX;
+        if (fscanf(file, "%llu %llu", &quota, &period) != 2)
+            quota = UINT64_MAX;
+        (void)fclose(file);
+    }
+    return quota == UINT64_MAX || period == 0 || period == UINT64_MAX ? UINT64_MAX
+                                                                      : quota * 1000 / period;
+}
+
+uint64_t host_cores_limit(const char *root)
+{
+    const struct group_version first = {.file_system = "cgroup", .controller = "cpu"};
+    const uint64_t limit = groups_least(&versions[0], root, group_millicpus);
+    return limit != UINT64_MAX ? limit : groups_least(&first, root, group_millicpus);
 }

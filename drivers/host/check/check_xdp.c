@@ -6,9 +6,9 @@
 #include <linux/capability.h>
 #include <linux/ethtool.h>
 
+#include "drivers/host/check/check.h"
 #include "drivers/net/xdp/xdp.h"
 #include "drivers/net/xdp/xdp_rules.h"
-#include "tools/cli/host/check.h"
 
 #define MODERATION_US 10u /* a longer delay of interrupts outweighs a hop */
 
@@ -90,14 +90,33 @@ static void check_steering(struct check *check, const struct xdp_interface *inte
         check_mend(check, "ethtool -K %s ntuple on", card->name);
 }
 
+static int plan(const struct check *check, uint64_t *locked_bytes, char *error, size_t error_bytes)
+{
+    const struct torc_xdp_config xdp = {.address = check->self->address,
+        .ports = check->self->workers,
+        .queues = (uint32_t)check->config->queues,
+        .first_queue = (uint32_t)check->config->xdp.first_queue,
+        .is_node = true};
+    return torc_xdp_plan(&xdp, locked_bytes, error, error_bytes);
+}
+
+uint64_t check_xdp_locked_bytes(const struct check *check)
+{
+    char error[sizeof check->line[0].what]; /* check_xdp reports it */
+    uint64_t bytes = 0;
+    return plan(check, &bytes, error, sizeof error) == 0 ? bytes : 0;
+}
+
 void check_xdp(struct check *check)
 {
     const struct host_config *config = check->config;
     struct xdp_interface interface;
     char error[sizeof check->line[0].what];
+    uint64_t locked_bytes;
     check_rights(check);
     if (xdp_interface_find(&interface, check->self->address.ip, (uint32_t)config->xdp.first_queue,
-            error, sizeof error) != 0) {
+            error, sizeof error) != 0 ||
+        plan(check, &locked_bytes, error, sizeof error) != 0) {
         check_say(check, "device", CHECK_MISSING, "%s", error);
         return;
     }

@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "drivers/host/check/check.h"
+
+#include <stdlib.h>
+
+/* A start leaves out memory and data_dir: it takes them right afterwards, and reports what it got.
+ */
+static const struct {
+    void (*run)(struct check *check);
+    enum check_purpose from;
+    bool is_of_port; /* left out if a program brings its own */
+} checks[] = {
+    {check_processors, .from = CHECK_FOR_START},
+    {check_clock, .from = CHECK_FOR_PROGRAM},
+    {check_size, .from = CHECK_FOR_OPERATOR},
+    {check_pages, .from = CHECK_FOR_OPERATOR},
+    {check_locked, .from = CHECK_FOR_PROGRAM, .is_of_port = true},
+    {check_files, .from = CHECK_FOR_PROGRAM},
+    {check_data, .from = CHECK_FOR_OPERATOR},
+    {check_net, .from = CHECK_FOR_PROGRAM, .is_of_port = true},
+};
+
+static void run_checks(
+    struct check *check, const struct host_config *config, enum check_purpose purpose)
+{
+    char text[32];
+    check->config = config;
+    check->self = &config->member[config->self];
+    check->cpus = (unsigned)CPU_COUNT(&check->allowed);
+    if (check_keyed(check, "/proc/self/status", "CapEff:", text, sizeof text))
+        check->capabilities = strtoull(text, NULL, 16);
+    check_port(check);
+    for (size_t i = 0; i < sizeof checks / sizeof checks[0]; i++)
+        if (purpose >= checks[i].from &&
+            (!checks[i].is_of_port || config->driver->id < NET_DRIVERS))
+            checks[i].run(check);
+}
+
+struct check *check_for_operator(const struct host_config *config, const char *root)
+{
+    char text[1024];
+    struct check *check = calloc(1, sizeof *check);
+    if (check == NULL)
+        return NULL;
+    check->root = root;
+    (void)check_keyed(check, "/proc/self/status", "Cpus_allowed_list:", text, sizeof text);
+    (void)cpu_list_parse(&check->allowed, text);
+    check->cores.numa = -1;
+    if (CPU_COUNT(&check->allowed) > 0)
+        host_cores_plan(&check->cores, config, &check->allowed, root);
+    run_checks(check, config, CHECK_FOR_OPERATOR);
+    return check;
+}
+
+struct check *check_at_start(const struct host_config *config, const struct host_cores *cores,
+    const cpu_set_t *allowed, enum check_purpose purpose)
+{
+    struct check *check = calloc(1, sizeof *check);
+    if (check == NULL)
+        return NULL;
+    check->root = "";
+    check->allowed = *allowed;
+    check->cores = *cores;
+    run_checks(check, config, purpose);
+    return check;
+}
