@@ -23,6 +23,15 @@ static uint64_t xdp_bytes(const struct host_config *config)
     return socket_bytes(config) + XDP_MEMORY_BYTES(config->queues);
 }
 
+/* DPDK gets memory to spare, for further ports of the process. But a card pins all of it, so it
+ * must not crowd the store out of a small memory.total. */
+static uint32_t least_mib(const struct host_config *config, const struct dpdk_device *device)
+{
+    const uint64_t quarter = config->total_bytes / 4 >> 20;
+    return device->cards > 0 && quarter != 0 && quarter < DPDK_PLAIN_MIB ? (uint32_t)quarter
+                                                                         : DPDK_PLAIN_MIB;
+}
+
 uint32_t net_driver_dpdk_plain_mib(const struct host_config *config, const char *root)
 {
     const unsigned queues = (unsigned)config->queues, mtu = (unsigned)config->mtu;
@@ -34,7 +43,7 @@ uint32_t net_driver_dpdk_plain_mib(const struct host_config *config, const char 
         device.cards > 0 ? dpdk_memory_plain_mib(root, &device, queues, descriptors, mtu) : 0;
     const uint32_t mappable = dpdk_memory_mappable_mib(root, &device);
     uint32_t mib = usual > needed ? usual : needed;
-    mib = mib > DPDK_PLAIN_MIB ? mib : DPDK_PLAIN_MIB;
+    mib = mib > least_mib(config, &device) ? mib : least_mib(config, &device);
     return mib < mappable ? mib : mappable;
 }
 

@@ -247,6 +247,9 @@ def a_pci_device():
     same("an IOMMU does without hugepages", lines(small, links=vfio)["hugepages"]["state"], "ok")
     lacks("hugepages", "hugepages: true", small, {**without, unsafe: "Y\n"}, vfio)
     lacks("hugepages", "hugepages: true", small, ROOT, {PCI + "driver": "../drivers/uio_pci_generic"})
+    packaged = pathlib.Path(__file__).resolve().parents[3].joinpath("debian/torc.yaml").read_text()
+    packaged += 'net: {driver: dpdk, dpdk: {device: "03:00.0"}}'
+    same("the packaged memory.total suffices for a card", lines(packaged, links=vfio)["memory"]["state"], "ok")
     far = {PCI + "numa_node": "1\n"}
     same("workers go to the card's node", lines(port, far, vfio)["numa"]["state"], "ok")
     lacks("numa", "taskset -c 4-7 torcd", port, {**far, "proc/self/status": "Cpus_allowed_list:\t2-4\n"}, vfio)
