@@ -79,6 +79,6 @@ JOBS = {
         "tests/packages/run debian-12",
         "tests/packages/run debian-13",
         "tests/packages/subproject"]),
-    "systems": Job("bare Debian 12 and 13, the oldest libraries, arm64", "package-tests", [
-        f"tests/systems/run {system}" for system in ("oldest", "arm64", "debian-12", "debian-13")]),
+    "systems": Job("bare Debian 12 and 13, the oldest libraries, arm64, cards on Debian 13", "package-tests", [
+        f"tests/systems/run {system}" for system in ("oldest", "arm64", "debian-12", "debian-13", "cards")]),
 }

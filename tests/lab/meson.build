@@ -4,6 +4,8 @@
 lab_env = {'TORC_BUILD': meson.project_build_root(), 'TORCD': torcd.full_path()}
 xa_prepare = executable('xa-prepare', 'xa_prepare.c', dependencies: [table_dep, libtorc_dep])
 take_over = executable('take-over', 'take_over.c', dependencies: libtorc_dep)
+example_lookup = executable('example-lookup', '../../examples/lookup.c', c_args: '-D_GNU_SOURCE', link_with: libtorc,
+  dependencies: libtorc_node_dep)
 lab_tests = {
   # A node as a library, as a program that embeds it sees it; services of the program, and their commands.
   'cluster-node': executable('cluster-node', 'node_test.c', c_args: '-D_GNU_SOURCE',
@@ -37,8 +39,7 @@ lab_tests = {
     c_args: '-D_GNU_SOURCE', dependencies: [table_dep, libtorc_dep, net_dep, cmocka]),
   'cluster-memory-sum': [files('memory_sum.py'), torc.full_path(), torcd.full_path()],
   'cluster-notify': [files('notify.py'), torcd.full_path(), torc.full_path()],
-  'lab-lookup': [files('lab_lookup'),
-    executable('example-lookup', '../../examples/lookup.c', c_args: '-D_GNU_SOURCE', link_with: libtorc, dependencies: libtorc_node_dep)],
+  'lab-lookup': [files('lab_lookup'), example_lookup],
   'lab-socket': files('lab_socket'),
   'lab-live': files('lab_live'),
   'lab-disk': files('lab_disk'),
