@@ -25,13 +25,11 @@ static uint32_t listening_ip(const struct check *check)
 }
 
 /* Finds the interface that carries the node's address, and one that could. */
-static bool find_interface(struct check *check, char *other, size_t bytes)
+static bool find_interface(
+    struct check *check, const struct ifaddrs *list, char *other, size_t bytes)
 {
-    struct ifaddrs *list = NULL;
     bool found = false;
     snprintf(other, bytes, "eth0");
-    if (getifaddrs(&list) != 0)
-        return false;
     for (const struct ifaddrs *i = list; i != NULL; i = i->ifa_next) {
         const uint32_t ip = socket_ip_of(i->ifa_addr), own = listening_ip(check);
         if (ip == 0)
@@ -44,7 +42,6 @@ static bool find_interface(struct check *check, char *other, size_t bytes)
         if ((i->ifa_flags & IFF_LOOPBACK) == 0)
             snprintf(other, bytes, "%s", i->ifa_name);
     }
-    freeifaddrs(list);
     return found;
 }
 
@@ -56,6 +53,7 @@ static bool kernel_has_lost_card(const struct check *check)
 
 static void check_address(struct check *check)
 {
+    struct ifaddrs *list = NULL;
     char other[64];
     const struct address_text text = address_text((struct torc_addr){.ip = listening_ip(check)});
     const char *ip = text.text;
@@ -69,7 +67,9 @@ static void check_address(struct check *check)
         check_mend(check, DPDK_ADVICE_ADDRESS_REMEDY);
     } else if (check->config->driver->socket_bytes == 0) {
         check_say(check, "address", CHECK_SKIPPED, "DPDK answers for %s itself", ip);
-    } else if (find_interface(check, other, sizeof other)) {
+    } else if (getifaddrs(&list) != 0) {
+        check_say(check, "address", CHECK_SKIPPED, "this host does not list its addresses");
+    } else if (find_interface(check, list, other, sizeof other)) {
         check_say(check, "address", CHECK_OK, "%s is on %s", ip, check->interface);
     } else if (check->config->bind.is_any) {
         check_say(check, "address", CHECK_SKIPPED, "%s must be forwarded to this host", ip);
@@ -79,6 +79,8 @@ static void check_address(struct check *check)
         check_mend(check, "ip address add %s/%u dev %s", ip,
             ip_is_handle(listening_ip(check)) ? 64 : 24, other);
     }
+    if (list != NULL)
+        freeifaddrs(list);
 }
 
 static void check_mtu(struct check *check)

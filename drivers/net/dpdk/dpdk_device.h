@@ -15,10 +15,9 @@
 #define DPDK_DEVICE_BYTES 256u
 #define DPDK_CARD_BYTES   20u
 #define DPDK_MEMBERS_MAX  8u
-#define DPDK_PLAIN_MIB                                                                             \
-    512u /* the least that EAL gets without hugepages, if so much can be mapped */
-#define DPDK_ARGS_MAX   64u
-#define DPDK_ARGS_BYTES 4096u
+#define DPDK_PLAIN_MIB    512u /* what EAL usually gets without hugepages */
+#define DPDK_ARGS_MAX     64u
+#define DPDK_ARGS_BYTES   4096u
 
 struct dpdk_device {
     char text[DPDK_DEVICE_BYTES]; /* with what we add to it */
