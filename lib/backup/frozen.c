@@ -497,7 +497,8 @@ static void free_runs(const struct team *team, struct run *run, uint32_t threads
 
 int frozen_run(struct frozen_scan *scan)
 {
-    scan->partitions = client_bucket_partitions(scan->client);
+    const struct ring_class *class = client_bucket_class(scan->client, scan->client->bucket);
+    scan->partitions = class != NULL ? class->partitions : 0;
     scan->done = 0;
     scan->scan.frozen = true;
     scan->scan.timeout_ns = scan->job->options.timeout_ns;
