@@ -3,6 +3,7 @@
  * The rules M1 to M8. A test takes memory from a worker without telling the leader, so only the
  * worker's own ledger protects it. M1 is checked after each step.
  */
+#include "drivers/net/sim/sim.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "tests/cluster/lending_fixture.h"
 #include "tests/harness/divide.h"
@@ -235,6 +236,33 @@ static void recovered_data_goes_last_and_one_vnode_at_a_time(void **state)
     assert_int_equal(kept_after_two_joins(2 * FIRST - 20), 1);
 }
 
+/* The joiner looked for memory only once per timeout of its link. By then the shortage had ended,
+ * and the quota that had fallen for the joiner could rise again. */
+static void freed_memory_waits_for_a_distant_joiner(void **state)
+{
+    (void)state;
+    struct world *world = checked((struct world_config){
+        .class.durability = RING_DURABILITY_DISK, .heartbeat_ns = 50 * MS, .lease_ns = 1000 * MS});
+    fill_each(world, 3);
+    net_sim_faults(world_net(world),
+        &(struct net_sim_faults){.delay_ns = 5000, .far_hosts = 1u << 3, .far_ns = 60 * MS});
+    const struct vnode_set *set = restart_with(world, 2 * FIRST + 15);
+    for (unsigned id = 1; id <= 2; id++)
+        world_node(world, id)->control->membership->state.member[2].capacity = 1;
+    uint64_t since_ns = 0;
+    unsigned shortages = 0;
+    for (unsigned ms = 0; ms < 6000; ms++) {
+        for (uint32_t i = 0; i < set->chains.links; i++)
+            set->chains.link[i].path_ns = 120 * MS; /* as other chains would have measured it */
+        world_run(world, MS);
+        shortages += set->ledger.short_since_ns != since_ns;
+        since_ns = set->ledger.short_since_ns;
+    }
+    assert_int_equal(complete_chains(world), 2);
+    assert_int_equal(shortages, 1);
+    world_destroy(world);
+}
+
 static void cleared_state_stays_reserved_while_a_start_would_restore_it(void **state)
 {
     (void)state;
@@ -411,6 +439,7 @@ TEST_GROUP(ledger)
         cmocka_unit_test(a_node_joins_only_the_chains_that_it_has_memory_for),
         cmocka_unit_test(a_quota_rises_during_a_join_if_the_joiner_has_memory),
         cmocka_unit_test(recovered_data_goes_last_and_one_vnode_at_a_time),
+        cmocka_unit_test(freed_memory_waits_for_a_distant_joiner),
         cmocka_unit_test(cleared_state_stays_reserved_while_a_start_would_restore_it),
         cmocka_unit_test(a_division_reserves_the_memory_of_its_replay),
         cmocka_unit_test(the_ledger_takes_over_the_loans_of_level_2),

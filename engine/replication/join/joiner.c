@@ -289,7 +289,6 @@ static void join_ask(struct vnode_set *set, uint32_t vnode)
     }
     if (join_pauses(set, vnode))
         return;
-    join_await(set, vnode, JOIN_ASK_NS);
     const bool has_memory = vnode_limits_admit(set, vnode);
     cold->blocked_by = has_memory ? TRANSFER_TARGET_BUSY : TRANSFER_NO_MEMORY;
     if (!has_memory) {
@@ -299,9 +298,13 @@ static void join_ask(struct vnode_set *set, uint32_t vnode)
             join_with_nothing(set, vnode); /* the fetch describes its mixed state */
         else
             fetch_end(set, vnode);
+        /* This wait must not grow with the path: memory that was freed for the joiner goes back to
+         * the other vnodes unless it keeps asking (shortage.c). */
+        join_at(set, vnode, set->chains.now_ns + JOIN_ASK_NS);
         return;
     }
-    if (join_awaits_source(set, vnode) || !fetch_reserve(set, vnode) || !has_memory)
+    join_await(set, vnode, JOIN_ASK_NS);
+    if (join_awaits_source(set, vnode) || !fetch_reserve(set, vnode))
         return;
     cold->blocked_by = TRANSFER_MOVES;
     const uint32_t epochs = cold->history.count;
