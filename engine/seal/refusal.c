@@ -35,6 +35,9 @@ __attribute__((noinline)) void seal_refuse(
     const struct wire_packet *header = (const struct wire_packet *)rx->data;
     if (rx->bytes < WIRE_PACKET_MIN || header->magic != WIRE_MAGIC)
         return;
+    /* A port with small buffers may have cut the signature off, which is no fault of the sender. */
+    if (why == SEAL_REFUSED_UNSIGNED && rx->bytes != header->length)
+        return;
     if (header->type == WIRE_PRESENT)
         __atomic_store_n(&seal->refused,
             (uint64_t)rx->from.ip << 32 | (uint64_t)rx->from.port << 16 | why, __ATOMIC_RELAXED);

@@ -168,6 +168,20 @@ static void unsigned_packets_pass_only_where_they_may(void **state)
     end_two(two);
 }
 
+static void a_packet_that_was_cut_off_is_not_blamed_on_its_sender(void **state)
+{
+    (void)state;
+    const struct two two = make_two(SEAL_SIGN, SEAL_SIGN);
+    seal_end_send(two.a, two.b, SAMPLE_FORWARD, WIRE_PRESENT);
+    const struct torc_tx *sent = &two.a->tx[0];
+    for (uint32_t cut = 1; cut < sent->bytes; cut++) {
+        two.b->seal->refused = 0;
+        assert_int_equal(seal_end_take(two.b, two.a->address, sent->data, sent->bytes - cut), 0);
+        assert_int_equal(two.b->seal->refused != 0, cut == WIRE_AUTH_BYTES);
+    }
+    end_two(two);
+}
+
 /* Packets that come early or late still count, once. */
 static void order_does_not_matter_within_the_window(void **state)
 {
@@ -492,6 +506,7 @@ TEST_GROUP(seal)
         cmocka_unit_test(a_sender_does_not_take_its_own_packets),
         cmocka_unit_test(another_secret_does_not_pass),
         cmocka_unit_test(unsigned_packets_pass_only_where_they_may),
+        cmocka_unit_test(a_packet_that_was_cut_off_is_not_blamed_on_its_sender),
         cmocka_unit_test(order_does_not_matter_within_the_window),
         cmocka_unit_test(a_lost_place_lets_no_old_packet_in),
         cmocka_unit_test(whoever_is_behind_learns_the_time),
