@@ -134,6 +134,7 @@ __attribute__((noinline)) void client_train_piece(
         client_answered(core, request, true);
     }
     keep(train, piece);
+    train_window_arrived(&train->path.window, core->now_ns - request->sent_ns);
     train->is_marked |= ecn == TORC_ECN_CONGESTED;
     if (train->arrived >= train->expected && train->piece[0].snapshot != 0) {
         finish(core, request, train);

@@ -4,6 +4,7 @@
 #define FIRST_PIECES    16u
 #define QUEUE_NS        1000000u /* that a request may wait in queues without being late */
 #define LATE_REQUESTS   4u       /* in a row mean a queue. Fewer may have waited for a core. */
+#define WIDE_PIECE_NS   2000u /* pieces that follow each other faster have passed no narrow link */
 #define PATIENCE_MAX_NS 100000000u
 
 struct train_window train_window_begin(void)
@@ -20,6 +21,7 @@ uint16_t train_window_ask(struct train_window *window, uint32_t wanted)
         congestion_full(&window->congestion);
     }
     window->asked = (uint16_t)wanted;
+    window->first_ns = 0;
     return window->asked;
 }
 
@@ -27,7 +29,9 @@ void train_window_complete(struct train_window *window, uint64_t took_ns, uint64
 {
     window->took_ns = took_ns;
     /* The source spreads a request over a quarter of the round trip, and long paths have jitter. */
-    if (took_ns <= path_ns + path_ns / 2 + QUEUE_NS) {
+    const bool is_in_time = took_ns <= path_ns + path_ns / 2 + QUEUE_NS;
+    const bool came_at_once = took_ns - window->first_ns < (uint64_t)window->asked * WIDE_PIECE_NS;
+    if (is_in_time || came_at_once) {
         window->late = 0;
         congestion_arrived(&window->congestion, window->asked, TRAIN_REQUEST_PIECES);
     } else if (window->late + 1u < LATE_REQUESTS) {

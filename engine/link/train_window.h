@@ -7,7 +7,8 @@
  *
  * A congestion window limits the request. It shrinks after a loss or an ECN mark. It also shrinks
  * if several requests in a row take much longer than the round trip: a narrow link with a deep
- * buffer loses nothing, but every call on it would wait behind the pieces.
+ * buffer loses nothing, but every call on it would wait behind the pieces. Pieces that come late
+ * but all at once have waited for a busy worker instead, which a shorter request would not help.
  */
 #ifndef LINK_TRAIN_WINDOW_H
 #define LINK_TRAIN_WINDOW_H
@@ -19,15 +20,23 @@
 
 struct train_window {
     struct congestion congestion;
-    uint16_t asked;   /* pieces of the last request */
-    uint16_t late;    /* requests in a row that waited in a queue */
-    uint64_t took_ns; /* the last request of which all pieces arrived */
+    uint16_t asked;    /* pieces of the last request */
+    uint16_t late;     /* requests in a row that waited in a queue */
+    uint64_t first_ns; /* from the last request to its first piece; 0: not known */
+    uint64_t took_ns;  /* the last request of which all pieces arrived */
 };
 
 struct train_window train_window_begin(void);
 
 /* Returns the number of pieces for the request that is sent now: 1 to `wanted`. */
 uint16_t train_window_ask(struct train_window *window, uint32_t wanted);
+
+/* Call it for each piece of the request that arrives, `took_ns` after it was sent. */
+static inline void train_window_arrived(struct train_window *window, uint64_t took_ns)
+{
+    if (window->first_ns == 0)
+        window->first_ns = took_ns;
+}
 
 /* Call it when all pieces have arrived, `took_ns` after their request. `path_ns` is the shortest
  * recent round trip, or 0 if none is known. */

@@ -201,6 +201,22 @@ static void a_narrow_link_is_filled_without_a_long_queue(void **unused)
     assert_in_range(sent.took_ms, 350, 450);
 }
 
+/* Each request waits for 2 ms, as in the queue of a worker that clients saturate. */
+static void a_busy_source_is_no_narrow_link(void **unused)
+{
+    (void)unused;
+    begin((struct world_config){0}, (struct net_sim_faults){0});
+    await_pieces(PIECES / 10);
+    for (unsigned round = 0; round < 30; round++) {
+        scene.traffic.longest_request = 0;
+        world_pause(scene.world, 1, 2 * MS);
+        world_pause(scene.world, 2, 2 * MS);
+        world_run(scene.world, 2 * MS + 5000);
+    }
+    assert_in_range(scene.traffic.longest_request, 24, TRAIN_REQUEST_PIECES);
+    (void)end();
+}
+
 static void ecn_marks_shorten_requests(void **unused)
 {
     (void)unused;
@@ -280,6 +296,7 @@ TEST_GROUP(join)
         cmocka_unit_test(a_path_that_becomes_narrower_gets_shorter_pieces),
         cmocka_unit_test(losses_cost_little),
         cmocka_unit_test(a_narrow_link_is_filled_without_a_long_queue),
+        cmocka_unit_test(a_busy_source_is_no_narrow_link),
         cmocka_unit_test(ecn_marks_shorten_requests),
         cmocka_unit_test(a_long_path_gets_long_requests_from_level_2_on),
         cmocka_unit_test(a_join_keeps_to_its_share_of_time),

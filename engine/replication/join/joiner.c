@@ -575,6 +575,7 @@ static bool fetch_take(
     }
     if (fetch->asked_ns == 0)
         return true; /* a late piece; the next request has its time already */
+    train_window_arrived(&fetch->window, set->chains.now_ns - fetch->asked_ns);
     if (--fetch->expected > 0) {
         join_await(set, vnode, train_window_patience_ns(&fetch->window, fetch->wait_ns));
         return true;
