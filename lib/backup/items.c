@@ -205,11 +205,26 @@ static bool begin_value(struct items *items, const struct item_record *record)
     return true;
 }
 
+static bool take_string(
+    struct items *items, const struct item_record *first, struct torc_bytes value)
+{
+    return items->take(items->context, &(struct stored_key){.key = first->key,
+                                           .value = value,
+                                           .version = first->head.version,
+                                           .expiry_ms = first->expiry_ms,
+                                           .bucket = first->head.bucket,
+                                           .type = TORC_TYPE_STRING,
+                                           .items = items});
+}
+
 static bool add_record(struct items *items, const struct item_record *record)
 {
     const struct item_record *first = &items->first;
     if ((record->head.from == 0) != (items->value == NULL))
         return say_malformed(items);
+    const bool is_whole = record->head.from == 0 && record->head.bytes == record->head.value_bytes;
+    if (is_whole && record->kind == KV_KIND_STRING)
+        return take_string(items, record, record->value);
     if (record->head.from == 0 && !begin_value(items, record))
         return false;
     if (record->head.from != items->filled || record->head.value_bytes != first->head.value_bytes)
@@ -222,13 +237,7 @@ static bool add_record(struct items *items, const struct item_record *record)
     if (first->kind == KV_KIND_COLLECTION)
         return take_if_small(items, items->item);
     return first->kind != KV_KIND_STRING ||
-           items->take(items->context, &(struct stored_key){.key = first->key,
-                                           .value = {items->bytes, items->filled},
-                                           .version = first->head.version,
-                                           .expiry_ms = first->expiry_ms,
-                                           .bucket = first->head.bucket,
-                                           .type = TORC_TYPE_STRING,
-                                           .items = items});
+           take_string(items, first, (struct torc_bytes){items->bytes, items->filled});
 }
 
 bool items_add_some(struct items *items, struct torc_bytes *records, size_t bytes)

@@ -6,12 +6,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/client/core.h"
 #include "engine/wire/level.h"
 #include "lib/backup/collection_read.h"
 #include "lib/backup/frozen.h"
 #include "lib/backup/put_batch.h"
 
 #define FLIGHT_BYTES (UINT32_C(16) << 20)
+#define WINDOWS      3u /* of packets, that are queued or in flight for each worker */
 #define LIST_BYTES   (UINT32_C(128) << 10) /* of names and values; a longer element goes alone */
 #define NAMED_MAX    64u  /* elements of a list, if each may change a path of pages */
 #define EDGE_MAX     256u /* or if all are added at an edge of the tree; these always fit an entry */
@@ -325,9 +327,20 @@ static void await_calls(struct key_writer *writer)
     }
 }
 
+/* True if the calls suffice to keep all workers busy. Further ones would only wait in the client,
+ * until their bytes have left the processor's cache. Short calls share packets, and long ones wait
+ * between their fragments, so both their number and their bytes must suffice. */
+static bool has_enough_calls(const struct key_writer *writer)
+{
+    const size_t packets =
+        (size_t)WINDOWS * CLIENT_WINDOW_MAX * writer->client->core->destinations_used;
+    return writer->bytes > packets * WIRE_PACKET_BYTES_MIN &&
+           torc_client_pending(writer->client) > packets;
+}
+
 static void await_room(struct key_writer *writer)
 {
-    while (writer->bytes > FLIGHT_BYTES || writer->delayed != NULL)
+    while (writer->bytes > FLIGHT_BYTES || has_enough_calls(writer) || writer->delayed != NULL)
         await_calls(writer);
 }
 
@@ -502,6 +515,17 @@ bool key_writer_end(struct key_writer *writer, const struct stored_key *key)
     written->is_open = false;
     forget_if_ended(written);
     return is_fine(writer);
+}
+
+void key_writer_abandon(struct key_writer *writer)
+{
+    if (writer->open != NULL && writer->open->lists != 0) {
+        (void)key_writer_end(writer, NULL);
+        return;
+    }
+    free(writer->open);
+    writer->open = NULL;
+    writer->count = writer->filled = 0;
 }
 
 /* ---- the end ---- */

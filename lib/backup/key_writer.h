@@ -46,11 +46,14 @@ struct key_writer {
 bool key_writer_put(struct key_writer *writer, const struct stored_key *key);
 bool key_writer_delete(struct key_writer *writer, uint16_t bucket, struct torc_bytes key);
 
-/* A collection: begin, its elements in their order, end. Call `end` in any case. It reads the
- * expiry and a stream's highest id from `key`, which may be NULL to remove the key instead. */
+/* A collection: begin, its elements in their order, end. Call `end` or `abandon` in any case.
+ * `end` reads the expiry and a stream's highest id from `key`, which may be NULL to remove the key
+ * instead. */
 bool key_writer_begin(struct key_writer *writer, const struct stored_key *key);
 bool key_writer_add(void *writer, const struct torc_element *element);
 bool key_writer_end(struct key_writer *writer, const struct stored_key *key);
+/* Removes what was written of the collection. If that is nothing yet, the old key stays. */
+void key_writer_abandon(struct key_writer *writer);
 
 /* Sends what is left, waits for all writes, and frees the writer's memory. It stays usable. */
 bool key_writer_settle(struct key_writer *writer);

@@ -49,8 +49,9 @@ static bool report(struct share *share)
 {
     struct pass *pass = share->pass;
     const struct torc_backup_options *options = &share->job->options;
-    const uint64_t written = pass->written += share->writer->keys - share->reported;
-    const uint64_t expired = pass->expired += share->expired;
+    pass->written += share->writer->keys - share->reported;
+    pass->expired += share->expired;
+    const uint64_t written = pass->written, expired = pass->expired;
     const uint64_t all = pass->keys->reader->summary->keys + 1; /* the last step is the caller's */
     share->reported = share->writer->keys;
     share->expired = 0;
@@ -105,9 +106,10 @@ static bool write_key(void *context, const struct stored_key *stored)
     key.bucket = keys->buckets->id[index - 1];
     if (key.type == TORC_TYPE_STRING)
         return key_writer_put(writer, &key);
-    const bool is_whole =
-        key_writer_begin(writer, &key) && stored_key_walk_dense(stored, write_element, share);
-    return key_writer_end(writer, is_whole ? &key : NULL) && is_whole;
+    if (key_writer_begin(writer, &key) && stored_key_walk_dense(stored, write_element, share))
+        return key_writer_end(writer, &key);
+    key_writer_abandon(writer);
+    return false;
 }
 
 static void write_share(struct share *share)

@@ -308,11 +308,17 @@ static void a_locked_key_is_named_and_stops_no_other(void **state)
     assert_int_equal(restore(-TORC_EREFUSED, "at k77: "), KEYS - 1);
 }
 
-static void no_part_of_a_collection_stays(void **state)
+static int64_t elements_of(uint32_t number)
 {
-    const struct torc_action look = {.verb = TORC_DO_LOOK, .key = TORC_TEXT("k1")};
+    const struct torc_action look = {.verb = TORC_DO_LOOK, .key = key_of(number).key};
     const struct torc_list list = {.action = &look, .count = 1, .timeout_ns = TIMEOUT_NS};
     struct torc_acted acted;
+    assert_int_equal(torc_act(client, &list, &acted), 0);
+    return acted.done->number;
+}
+
+static void no_part_of_a_collection_stays(void **state)
+{
     (void)state;
     FORM(.nodes = 1);
     write_map(1, 5000);
@@ -320,8 +326,34 @@ static void no_part_of_a_collection_stays(void **state)
     FORM(.nodes = 1, .class.kv_blocks = 512);
     assert_int_equal(restore(-TORC_EREFUSED, "at k1: its partition is full"), 0);
     assert_true(WORLD_COUNTER(world, 1, lists_applied) > 0);
-    assert_int_equal(torc_act(client, &list, &acted), 0);
-    assert_int_equal(acted.done->status, TORC_STATUS_NOT_FOUND);
+    assert_int_equal(elements_of(1), 0);
+}
+
+static bool count_down(void *reports, uint64_t done, uint64_t all, uint64_t keys)
+{
+    (void)done, (void)all, (void)keys;
+    return --*(unsigned *)reports != 0;
+}
+
+/* The second report comes while the collection's first batch is being filled. */
+static void an_interruption_removes_a_collection_only_if_it_is_begun(void **state)
+{
+    struct backup_reader reader;
+    (void)state;
+    FORM(.nodes = 1);
+    write_map(1, 2000);
+    back_up();
+    assert_true(backup_open(&reader, &job, backup.path));
+    job.options.overwrite = true;
+    job.options.progress = count_down;
+    for (unsigned last = 1; last <= 3; last++) {
+        unsigned reports = last;
+        job.options.context = &reports;
+        assert_false(restore_file(&reader, client, &(struct restore_report){0}));
+        assert_int_equal(elements_of(1), last <= 2 ? 2000 : 0);
+    }
+    job.options.context = NULL;
+    backup_close(&reader);
 }
 
 /* ---- lanes ---- */
@@ -400,6 +432,7 @@ TEST_GROUP(restore_keys)
         TEST(a_full_disk_is_named),
         TEST(a_locked_key_is_named_and_stops_no_other),
         cmocka_unit_test_teardown(no_part_of_a_collection_stays, end),
+        cmocka_unit_test_teardown(an_interruption_removes_a_collection_only_if_it_is_begun, end),
         TEST(partitions_are_read_in_turns),
         cmocka_unit_test_teardown(lanes_share_the_memory_for_collections, end),
     };
