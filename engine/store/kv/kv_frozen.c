@@ -205,6 +205,9 @@ __attribute__((noinline)) bool kv_frozen_keep(
         return false;
     if (home < frozen->done.home || (home == frozen->done.home && written < frozen->done.written))
         return false;
+    /* A reader of trains passes more items with one request than kv_frozen_done frees. */
+    if (units > kv_frozen_free(kv, frozen))
+        (void)kv_sweep(kv, frozen, KV_SWEEP_DONE);
     if (units > kv_frozen_free(kv, frozen) && !kv_frozen_take(kv, frozen, units)) {
         kv_frozen_fail(kv, frozen);
         return false;

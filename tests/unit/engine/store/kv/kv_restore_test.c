@@ -342,6 +342,30 @@ static void what_was_left_behind_takes_no_memory(void **state)
     fixture_kv_free(&store);
 }
 
+/* A reader of trains passes thousands of keys with one request, more than one call frees. */
+static void what_was_left_behind_at_once_breaks_no_snapshot(void **state)
+{
+    (void)state;
+    struct kv_fixture store = store_new(1, 4000, 1000);
+    struct torc_frozen_piece piece = {.next = fixture_start};
+    struct torc_cursor at = fixture_start;
+    uint8_t out[1300];
+    for (uint32_t key = 0; key < 2000; key++)
+        put(&store, 0, key, 10);
+    assert_int_equal(fixture_freeze(&store, 0), 0);
+    for (uint32_t key = 0; key < 1000; key++)
+        put(&store, 0, key, 11);
+    for (unsigned i = 0; i < 45; i++, at = piece.next) /* about two thirds of the keys */
+        assert_int_equal(fixture_frozen_read(&store, 0, &at, out, sizeof out, &piece), 0);
+    assert_int_equal(fixture_frozen_done(&store, 0, &at), 0);
+    for (uint32_t key = 1000; key < 2000; key++)
+        put(&store, 0, key, 11);
+    assert_false(piece.ended);
+    for (; !piece.ended; at = piece.next)
+        assert_int_equal(fixture_frozen_read(&store, 0, &at, out, sizeof out, &piece), 0);
+    fixture_kv_free(&store);
+}
+
 /* ---- records ---- */
 
 struct wrong {
@@ -500,6 +524,7 @@ TEST_GROUP(kv_restore)
         cmocka_unit_test(a_read_is_bounded_in_an_empty_vnode),
         cmocka_unit_test(a_place_that_is_none_is_refused),
         cmocka_unit_test(what_was_left_behind_takes_no_memory),
+        cmocka_unit_test(what_was_left_behind_at_once_breaks_no_snapshot),
         cmocka_unit_test(records_of_disk_format_1_are_read_with_bucket_and_index_0),
         cmocka_unit_test(each_mistake_in_a_record_is_refused),
         cmocka_unit_test(records_with_any_bytes_do_no_harm),
