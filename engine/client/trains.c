@@ -5,9 +5,8 @@
 
 #include "engine/client/core.h"
 
-#define REORDER_NS                                                                                 \
-    50000u /* that pieces may lag behind the last one, beside a quarter round trip                 \
-            */
+/* After the last piece, earlier ones are awaited for this time plus a quarter round trip. */
+#define REORDER_NS 50000u
 
 static void ask_for(struct client_train *train, uint32_t pieces)
 {
@@ -29,9 +28,11 @@ void client_train_prepare(
     ask_for(train, pieces);
 }
 
-/* NULL: the request is another kind of call. */
+/* Returns NULL for any other kind of call. No program can choose the key of a scan: libtorc makes
+ * it, and torc_client_call refuses the operation. */
 static struct client_train *train_of(const struct client_request *request)
 {
+    static_assert(offsetof(struct client_train, ask) == 0, "the key's address is the train's");
     const bool has_train =
         request->operation == WIRE_OP_SCAN && request->key_bytes == sizeof(struct wire_scan_ask);
     return has_train ? (struct client_train *)request->key : NULL;
@@ -81,8 +82,7 @@ static void finish(
     client_finish(core, request, &result);
 }
 
-/* The smallest window causes no queue, so a longer round trip then means that the path is longer.
- */
+/* The smallest window causes no queue, so a longer round trip then means a longer path. */
 static void measure(struct client_train_path *path, uint64_t round_trip_ns)
 {
     if (path->round_trip_ns == 0 || round_trip_ns < path->round_trip_ns ||
@@ -125,9 +125,11 @@ __attribute__((noinline)) void client_train_piece(
         core->counters.drop_unasked++;
         return;
     }
-    if (train->arrived == 0) {
-        if (request->retries == 0)
-            measure(&train->path, core->now_ns - request->sent_ns);
+    if (train->arrived == 0 && request->retries == 0)
+        measure(&train->path, core->now_ns - request->sent_ns);
+    /* Only piece 0 ends the count of timeouts. If the path drops full packets, a later piece that
+     * happens to be short would otherwise keep the request from ever asking for short ones. */
+    if (piece->index == 0) {
         /* After two timeouts the request has asked for short pieces, and these arrive. */
         if (request->tries >= 2 && request->hint == 0)
             client_mtu_suspect(core, core->ring->member[core->answering].address);

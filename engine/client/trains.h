@@ -11,9 +11,8 @@
 #include "engine/link/train_window.h"
 #include "engine/wire/scan_trains.h"
 
-#define CLIENT_TRAIN_BYTES                                                                         \
-    (TRAIN_REQUEST_PIECES * WIRE_REPLY_VALUE_MAX) /* of a result, at most                          \
-                                                   */
+/* The length of the longest result. */
+#define CLIENT_TRAIN_BYTES (TRAIN_REQUEST_PIECES * WIRE_REPLY_VALUE_MAX)
 
 /* What a reader knows about one worker. Keep it from one partition to the next; begin with 0. */
 struct client_train_path {

@@ -16,9 +16,9 @@
 #define NO_CURSOR   UINT64_MAX
 
 #define SECOND_NS UINT64_C(1000000000)
-#define BURST_NS                                                                                   \
-    2000000u /* under a limit, lanes ask for the bytes of this time and a round trip               \
-              */
+
+/* Under a limit, lanes ask for the bytes of this time and a round trip. */
+#define BURST_NS 2000000u
 
 #define BATCH_BYTES 131072u /* from which on a frozen lane hands its pieces over */
 static_assert(BATCH_BYTES + CLIENT_TRAIN_BYTES <= SCANNER_CHUNK_BYTES, "one more piece fits");

@@ -56,7 +56,7 @@ static const uint8_t *value_of(unsigned key)
     return value;
 }
 
-static void begin(struct world_config wanted)
+static void begin_empty(struct world_config wanted)
 {
     config = wanted;
     config.nodes = 1;
@@ -66,10 +66,15 @@ static void begin(struct world_config wanted)
     assert_true(world_serving(world, TIMEOUT_NS));
     client = program_open(&(struct program_config){.world = world, .cluster = &config});
     job = (struct backup_job){.options = {.timeout_ns = TIMEOUT_NS, .prefix = ""}};
+    world_overhear(world, hear, NULL);
+}
+
+static void begin(struct world_config wanted)
+{
+    begin_empty(wanted);
     for (unsigned key = 0; key < KEYS; key++)
         assert_int_equal(
             torc_put(client, &key, sizeof key, value_of(key), VALUE_BYTES, TIMEOUT_NS, NULL), 0);
-    world_overhear(world, hear, NULL);
 }
 
 static int end(void **state)
@@ -175,6 +180,33 @@ static void encrypted_trains_pass_the_smallest_mtu(void **state)
     begin((struct world_config){.client_mtu = WIRE_MTU_MIN, .protect = SEAL_ENCRYPT});
     back_up();
     assert_in_range(traffic.requests, 1, 30);
+}
+
+/* The path becomes narrow once the client has its token. */
+static bool is_too_long(
+    void *context, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
+{
+    (void)context, (void)from, (void)to, (void)packet;
+    return traffic.requests > 1 && bytes > WIRE_PACKET_BYTES_MIN;
+}
+
+/* Each request brings full pieces, which are lost, and the snapshot's short last one. */
+static void a_short_piece_does_not_hide_that_the_mtu_has_fallen(void **state)
+{
+    struct program_backup backup;
+    struct backup_reader reader;
+    (void)state;
+    begin_empty((struct world_config){0});
+    for (uint8_t key = 0; key < 4; key++)
+        assert_int_equal(torc_put(client, &key, 1, value_of(key), 1500, TIMEOUT_NS, NULL), 0);
+    traffic = (struct traffic){0};
+    world_lose_if(world, is_too_long, NULL);
+    const uint64_t begun_ns = world_now_ns(world);
+    assert_true(program_back_up(client, &job, &backup) && backup_open(&reader, &job, backup.path));
+    assert_in_range((world_now_ns(world) - begun_ns) / MS, 0, 200);
+    assert_true(reader.summary->keys == 4 && reader.summary->gaps == NULL);
+    backup_close(&reader);
+    close(backup.file);
 }
 
 static void a_lower_level_has_no_trains(void **state)
@@ -301,6 +333,7 @@ TEST_GROUP(scan_trains)
         TEST(a_narrow_link_with_a_deep_buffer_gets_a_short_queue),
         TEST(marks_shrink_the_requests),
         TEST(encrypted_trains_pass_the_smallest_mtu),
+        TEST(a_short_piece_does_not_hide_that_the_mtu_has_fallen),
         TEST(a_lower_level_has_no_trains),
         cmocka_unit_test(a_bandwidth_is_kept_and_used),
         TEST(a_file_has_at_most_one_failed_attempt_at_a_partition),
