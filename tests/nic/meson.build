@@ -7,6 +7,8 @@ test('nic-xdp-large', executable('test-xdp-large', 'xdp_large_test.c', dependenc
   args: 'xdp_large', suite: 'nic', timeout: 120)
 test('lab-matrix-xdp', lab_matrix, args: 'xdp', env: lab_env, depends: [torcd, torc], suite: 'nic',
   is_parallel: false, timeout: 300)
+test('lab-xdp-locked', files('lab_xdp_locked'), env: lab_env, depends: [torcd, torc], suite: 'nic',
+  is_parallel: false, timeout: 180)
 test('nic-xdp-cards', files('xdp_cards'), env: lab_env, depends: [torcd, torc], suite: ['nic', 'long'],
   is_parallel: false, timeout: 440)
 test('lab-servers', files('lab_servers'), env: lab_env, depends: [torcd, torc], suite: ['nic', 'long'],
@@ -25,6 +27,8 @@ if get_option('dpdk')
   test('nic-dpdk-shared', executable('nic-test-dpdk-shared', 'dpdk_shared_test.c', c_args: '-D_GNU_SOURCE',
       link_with: libtorc, dependencies: [libtorc_node_dep, libdpdk, net_ring, cmocka]),
     depends: libtorc_dpdk, suite: 'nic', is_parallel: false, timeout: 60)
+  test('nic-dpdk-mute', executable('nic-test-dpdk-mute', 'dpdk_mute_test.c', c_args: '-D_GNU_SOURCE', export_dynamic: true,
+      dependencies: [libtorc_node_dep, libdpdk, cmocka]), depends: libtorc_dpdk, suite: 'nic', is_parallel: false, timeout: 120)
   example_nat = executable('example-nat', '../../examples/nat.c', '../../examples/nat_port.c',
     link_with: libtorc, dependencies: [libtorc_node_dep, libdpdk])
   test('lab-nat', files('lab_nat'), args: [example_nat, torcd, torc], suite: 'nic', is_parallel: false, timeout: 300)
