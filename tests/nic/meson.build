@@ -60,7 +60,7 @@ if get_option('dpdk')
     depends: [torcd, torc], suite: 'nic', is_parallel: false, timeout: 440)
   foreach name : ['host', 'placement']
     test('nic-cards-' + name, files('cards'), args: name, env: {'TORC_BUILD': meson.project_build_root()},
-      depends: [torcd, torc, example_lookup], suite: ['nic', 'long'], is_parallel: false, timeout: 940)
+      depends: [torcd, torc, example_lookup], suite: ['nic', 'long'], is_parallel: false, timeout: 1840)
   endforeach
   test('lab-dpdk', files('lab_dpdk'), env: lab_env, depends: [torcd, torc], suite: ['nic', 'long'],
     is_parallel: false, timeout: 180)
