@@ -144,7 +144,9 @@ class Faults(Servers):
     def test_wrong_steering(self):
         self.configure("a", workers=2)
         self.configure("b", "net: {queues: 1}", workers=2)
-        step = self.qualify("steering", servers="abd")["steering"]
+        steps = self.qualify("steering", servers="abd")
+        self.assertNotIn("steering", str(steps["check"]["findings"]))
+        step = steps["steering"]
         self.expect(step, "FAIL", "100% of the packets for worker 1 of b", "each worker of b a queue")
         self.assertEqual(len(step["findings"]), 1)
 
@@ -172,6 +174,14 @@ class Faults(Servers):
         steps = self.qualify("loads", "--seconds", "0.3", servers="aa")
         self.assertIn("FAIL: the service torcd on a has CPUQuota=50%", str(steps["check"]["findings"]))
         self.expect(steps["loads"], "FAIL", "a CPU limit stopped the busy node on a", "Remove the CPU limit")
+
+    def test_socket_buffers_that_only_root_gets(self):
+        self.script("a/torc", f"""#!/bin/sh
+            mount -t tmpfs none /proc/sys/net/core && echo 212992 >/proc/sys/net/core/rmem_max
+            exec {BUILD}/tools/torc "$@"
+            """)
+        findings = self.qualify("", servers="ad")["check"]["findings"]
+        self.assertIn("FAIL: a: receive_buffers: net.core.rmem_max is 212992", str(findings))
 
     def test_slow_disk(self):
         self.before_torcd("a", f"export LD_PRELOAD={BUILD}/tests/qualify/slow_sync.so SLOW_SYNC_US=20000")

@@ -26,6 +26,9 @@ awk '/^MemTotal/ { printf "memory: %.1f GiB\n", $2 / 1048576 } /^HugePages_Free/
 OTHER_NODES = """for file in $(grep -lx torcd /proc/[0-9]*/comm); do
     [ "${file%comm}ns/net" -ef /proc/self/ns/net ] && echo "$file"
 done"""
+# Root may exceed the kernel's limits for the buffers of sockets, but the service may not. Other users cannot drop that
+# right, and do not have it.
+AS_SERVICE = "drop='setpriv --bounding-set -net_admin --inh-caps -net_admin'; $drop true 2>/dev/null || drop=; $drop "
 CARD_FACTS = {"driver": "driver", "firmware": "firmware-version", "Mbit/s": "speed", "MTU": "mtu",
               "PCIe lanes": "current_link_width", "PCIe speed": "current_link_speed", "PAUSE in": "RX",
               "PAUSE out": "TX", "NUMA node": "numa_node"}
@@ -70,10 +73,11 @@ def inventory(bed: Testbed, step: Step) -> None:
     step.conclude(f"all servers have torc {releases[0]}")
 
 
-def check_node(step: Step, node: Machine, config: Json) -> None:
+def check_node(step: Step, node: Machine, config: Json, steps: list[str]) -> None:
     node.host.write("check.yaml", json.dumps(config, ensure_ascii=False))
     in_file = f"Correct that setting in the node's file on {node.name}, or the option that overrides it."
-    for line in parse(node.host.start("torc check check.yaml --json"), remedy=in_file)["checks"]:
+    job = node.host.start(AS_SERVICE * (node.file.driver == "socket") + "torc check check.yaml --json")
+    for line in parse(job, remedy=in_file)["checks"]:
         text = f"{node.name}: {line['name']}: {line['what']}"
         remedy = f"Correct this on {node.name}, and test the change there with `torc check`."
         if line["command"]:
@@ -85,6 +89,8 @@ def check_node(step: Step, node: Machine, config: Json) -> None:
                                         "finding": line["what"], "to fix": line["command"] or ""})
         if line["state"] == "missing" and line["name"] == "memory":
             raise Failed(text, remedy)  # a start could make the kernel kill other programs
+        if line["state"] == "advice" and line["name"] == "steering" and "steering" in steps:
+            continue    # that step measures what the check can only expect
         if line["state"] in ("missing", "advice"):
             step.find("FAIL" if line["state"] == "missing" else "SLOW", text, remedy)
 
@@ -97,7 +103,7 @@ def check(bed: Testbed, step: Step) -> None:
     for card in unbound:
         card.bind()
     for node, config in zip(bed.nodes, bed.configs(bed.nodes)):
-        check_node(step, node, config)
+        check_node(step, node, config, bed.options.steps)
         cpu_limits.judge_service(step, node.name, node.host.ask(cpu_limits.SERVICE_QUOTA), node.file.workers)
     bed.start_probes()
     for probe in bed.probes:
