@@ -47,6 +47,8 @@ struct cluster {
     uint32_t other_clients;
     enum route route;
     uint64_t read_bytes;
+    const struct frozen_scan *scan; /* that is running, or NULL */
+    uint64_t reported_steps; /* of the first round; a failed attempt does not take them back */
     struct backup_stream stream[TORC_PARTITIONS_MAX]; /* by partition of the group */
 
     struct backup_spool *spool; /* NULL: records go to the file at once */
@@ -198,10 +200,14 @@ static bool report_progress(void *context)
     struct cluster *cluster = context;
     struct backup_writer *writer = cluster->group.writer;
     pthread_mutex_lock(&writer->lock);
-    const uint64_t done = writer->partitions, keys = writer->summary.keys + cluster->spooled_keys;
+    const uint64_t steps = writer->partitions * FROZEN_STEPS + cluster->scan->open_steps;
+    const uint64_t keys = writer->summary.keys + cluster->spooled_keys + cluster->scan->open_keys;
     cluster->job->moved_bytes = cluster->read_bytes;
     pthread_mutex_unlock(&writer->lock);
-    return backup_progress(cluster->job, done, cluster->group.all_partitions, keys);
+    if (steps > cluster->reported_steps)
+        cluster->reported_steps = steps;
+    return backup_progress(
+        cluster->job, cluster->reported_steps, cluster->group.all_partitions * FROZEN_STEPS, keys);
 }
 
 static void note_unread(void *context, uint32_t partition, uint32_t rest)
@@ -273,7 +279,9 @@ static bool read_group(struct cluster *cluster)
     memset(group->reason, BACKUP_FINE, group->partitions);
     if (cluster->spool != NULL)
         backup_spool_group(cluster->spool, group->bucket[0], class, cluster->since);
+    cluster->scan = &scan;
     const bool fine = frozen_run(&scan) == 0;
+    cluster->scan = NULL;
     if (!fine || cluster->is_repeated)
         return fine;
     return backup_replicas(group) && backup_write_gaps(group->writer, group->bucket, group->buckets,
@@ -448,6 +456,7 @@ static bool begin(struct cluster *cluster)
         (cluster->spool = backup_spool_create(cluster->group.writer)) == NULL)
         return false;
     cluster->is_repeated = false;
+    cluster->reported_steps = 0;
     return prepare_route(cluster) && read_round(cluster, &bytes);
 }
 

@@ -11,6 +11,7 @@
 #include "lib/backup/backup_counts.h"
 #include "lib/backup/backup_source.h"
 #include "lib/backup/collection_read.h"
+#include "lib/backup/frozen.h"
 #include "lib/backup/item_table.h"
 #include "lib/client/client_host.h"
 #include "lib/client/scanner.h"
@@ -206,8 +207,8 @@ static bool save_bucket(
         writer->partitions += bucket->id == group->bucket[0] &&
                               batch->part.cursor == group->rest[p] * TORC_SCAN_PARTITION;
         fine = save_keys(group, bucket, p, piece) &&
-               backup_progress(writer->job, writer->partitions, group->all_partitions + 1,
-                   writer->summary.keys);
+               backup_progress(writer->job, writer->partitions * FROZEN_STEPS,
+                   (group->all_partitions + 1) * FROZEN_STEPS, writer->summary.keys);
     }
     scanner_end(&scanner);
     return fine;

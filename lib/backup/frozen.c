@@ -10,6 +10,7 @@
 #include "engine/store/kv/kv_scan_changes.h"
 #include "engine/wire/level.h"
 #include "lib/backup/chunk_queue.h"
+#include "lib/backup/item_table.h"
 #include "lib/client/client_host.h"
 
 #define LANES_MAX  16u
@@ -26,6 +27,7 @@ struct buffered {
     STAILQ_ENTRY(buffered) link;
     struct frozen_partition partition;
     struct chunk_queue queue;
+    uint32_t steps; /* of FROZEN_STEPS that were read */
 };
 
 /* Only the thread that reads a partition uses its state. */
@@ -75,11 +77,39 @@ static void discard(struct buffered *buffered)
     free(buffered);
 }
 
-static void give_up_attempt(struct partition_state *state)
+/* The store sends items in the order of their home buckets. So the hash of any key shows how much
+ * of the partition lies before it. */
+static void count_steps(
+    struct frozen_scan *scan, struct buffered *buffered, struct torc_bytes items)
 {
-    state->is_held_back |= state->reading != NULL;
-    discard(state->reading);
+    for (struct item_record record; item_record_next(&items, &record);) {
+        if (record.key.bytes == 0)
+            continue;
+        const struct item_name name = {record.key, record.head.bucket, record.kind == KV_KIND_PAGE};
+        const uint32_t steps = kv_home_among(item_hash(name), FROZEN_STEPS);
+        if (steps > buffered->steps) {
+            scan->open_steps += steps - buffered->steps;
+            buffered->steps = steps;
+        }
+        return;
+    }
+}
+
+static void end_reading(struct frozen_scan *scan, struct partition_state *state)
+{
+    scan->open_keys -= state->reading->partition.keys;
+    scan->open_steps -= state->reading->steps;
     state->reading = NULL;
+}
+
+static void give_up_attempt(struct frozen_scan *scan, struct partition_state *state)
+{
+    struct buffered *buffered = state->reading;
+    if (buffered == NULL)
+        return;
+    state->is_held_back = true;
+    end_reading(scan, state);
+    discard(buffered);
 }
 
 static void discard_first_complete(struct run *run)
@@ -134,7 +164,7 @@ static bool take_failure(struct run *run, const struct scanner_batch *batch)
     struct frozen_scan *scan = run->scan;
     struct scanner_part part = batch->part;
     const bool again = batch->piece.again;
-    give_up_attempt(&run->team->partition[part.number]);
+    give_up_attempt(scan, &run->team->partition[part.number]);
     if (batch->error != 0)
         return BACKUP_FAIL(run->job, -batch->error, "%s",
             batch->error == -TORC_ENOMEM ? "out of memory" : torc_strerror(batch->error));
@@ -224,23 +254,26 @@ static bool take_batch(struct run *run, const struct scanner_batch *batch)
     const bool ends = batch->last.moment.snapshot == 0;
     part.since = 0;
     if (ends && !complete(run, batch)) {
-        give_up_attempt(state);
+        give_up_attempt(run->scan, state);
         return read_rest(run, part);
     }
     buffered->partition.keys += batch->piece.keys;
     buffered->partition.chunk = chunk;
     buffered->partition.ends = ends;
-    if (state->is_held_back ? !chunk_queue_add(&buffered->queue, chunk)
-                            : !hand_over(run, &buffered->partition))
-        return false;
+    run->scan->open_keys += batch->piece.keys;
+    if (run->scanner.items != 0)
+        count_steps(run->scan, buffered, chunk);
+    if (ends) /* before the caller counts it as complete */
+        end_reading(run->scan, state);
+    const bool is_taken = state->is_held_back ? chunk_queue_add(&buffered->queue, chunk)
+                                              : hand_over(run, &buffered->partition);
     if (!ends)
-        return true;
-    state->reading = NULL;
+        return is_taken;
     if (state->is_held_back)
         STAILQ_INSERT_TAIL(&run->complete, buffered, link);
     else
         discard(buffered);
-    return batch->is_last || read_rest(run, part);
+    return is_taken && (batch->is_last || read_rest(run, part));
 }
 
 /* Gives the caller the next chunk of a partition that was held back, if one is complete. */
@@ -423,6 +456,8 @@ static uint32_t divide_work(struct team *team, struct run *run, struct source *s
     for (uint32_t i = 0; scan->streams && i < scan->other_clients && threads < useful; i++)
         if (catches_up(scan, scan->other_client[i]))
             run[threads++].scanner.client = scan->other_client[i];
+        else
+            BACKUP_WARN(scan->job, "a thread gets no current ring, so the others do its work");
     for (uint32_t i = 0; i < threads; i++)
         run_begin(&run[i], team, threads);
     for (uint32_t i = 0; i < scan->partitions; i++)
@@ -499,7 +534,7 @@ int frozen_run(struct frozen_scan *scan)
 {
     const struct ring_class *class = client_bucket_class(scan->client, scan->client->bucket);
     scan->partitions = class != NULL ? class->partitions : 0;
-    scan->done = 0;
+    scan->open_keys = scan->open_steps = scan->done = 0;
     scan->scan.frozen = true;
     scan->scan.timeout_ns = scan->job->options.timeout_ns;
     struct team *team = calloc(1, sizeof *team + scan->partitions * sizeof *team->partition);

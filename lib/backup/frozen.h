@@ -35,6 +35,8 @@ struct frozen_partition {
     struct backup_job *job; /* of the thread that hands the chunk over */
 };
 
+#define FROZEN_STEPS 1024u /* in which the progress within one partition is counted */
+
 /* Enough for a cluster to replace a failed node. */
 #define FROZEN_PATIENCE_NS UINT64_C(30000000000)
 
@@ -71,8 +73,10 @@ struct frozen_scan {
     struct torc_client **other_client;
     uint32_t other_clients;
 
-    uint32_t partitions; /* filled in by frozen_run, like `done` */
+    uint32_t partitions; /* filled in by frozen_run, like the rest */
     _Atomic uint32_t done;
+    /* Of the partitions that are being read: their keys so far, and how far they have come. */
+    _Atomic uint64_t open_keys, open_steps;
 };
 
 /* Reads all partitions. Returns 0, the job's error, or -TORC_ESTOPPED after `take` has failed. */

@@ -14,6 +14,8 @@ void backup_notice(struct backup_job *job, enum torc_notice kind, const char *fo
         memcpy(job->message, text, strlen(text) + 1);
     if (job->options.notice != NULL)
         job->options.notice(job->options.context, kind, text);
+    else if (kind == TORC_NOTICE_WARNING)
+        memcpy(job->warning, text, strlen(text) + 1);
 }
 
 bool backup_progress(struct backup_job *job, uint64_t done, uint64_t all, uint64_t keys)
@@ -50,6 +52,8 @@ struct backup_job backup_job_for_thread(const struct backup_job *job)
 
 bool backup_job_collect(struct backup_job *job, const struct backup_job *of_thread)
 {
+    if (*of_thread->warning != 0)
+        BACKUP_WARN(job, "%s", of_thread->warning);
     if (of_thread->error != 0 && job->error == 0)
         BACKUP_FAIL(job, -of_thread->error, "%s", of_thread->message);
     return of_thread->error == 0;

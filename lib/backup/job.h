@@ -14,6 +14,7 @@ struct backup_job {
     struct torc_backup_options options; /* with the defaults filled in */
     int error;
     char message[1024];
+    char warning[1024];    /* the last one, if there is no callback for it */
     uint64_t memory_bytes; /* 0: the default */
     uint64_t moved_bytes;  /* so far, by work that counts them; for the rate on a progress bar */
 };
@@ -51,8 +52,8 @@ static inline uint32_t backup_threads(const struct backup_job *job)
 
 /* Returns a job for another thread. It has no callbacks, since those run in the caller's thread. */
 struct backup_job backup_job_for_thread(const struct backup_job *job);
-/* Call it after that thread has ended. Reports its error, unless the job has one already. False if
- * the thread has failed. */
+/* Call it after that thread has ended. Reports its last warning, and its error unless the job has
+ * one already. False if the thread has failed. */
 bool backup_job_collect(struct backup_job *job, const struct backup_job *of_thread);
 
 /* Writes an array of names or rising numbers as "a, b" or "1, 4-7 and 9 more". Returns `text`. */

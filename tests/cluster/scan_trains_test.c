@@ -228,14 +228,34 @@ static void a_bandwidth_is_kept_and_used(void **state)
     }
 }
 
+static bool check_progress(void *context, uint64_t done, uint64_t all, uint64_t keys)
+{
+    unsigned *within_first = context;
+    assert_in_range(done * KEYS / all + KEYS / 8, keys, keys + KEYS / 4);
+    *within_first += done > 0 && done < all / 2;
+    return true;
+}
+
+static void progress_follows_the_keys_within_a_partition(void **state)
+{
+    unsigned within_first = 0;
+    (void)state;
+    begin((struct world_config){0});
+    job.options.bandwidth = 4000000;
+    job.options.progress = check_progress;
+    job.options.context = &within_first;
+    back_up();
+    assert_true(within_first >= 3);
+}
+
 /* ---- the file ---- */
 
 /* Blocks three times before any partition is complete, until the snapshot is gone. */
 static bool block_for_long(void *context, uint64_t done, uint64_t all, uint64_t keys)
 {
     unsigned *blocks = context;
-    (void)all, (void)keys;
-    if (done == 0 && traffic.pieces > 300 && *blocks < 3) {
+    (void)keys;
+    if (done < all / 2 && traffic.pieces > 300 && *blocks < 3) {
         ++*blocks;
         traffic.pieces = 0;
         world_run(world, 2200 * MS);
@@ -336,6 +356,7 @@ TEST_GROUP(scan_trains)
         TEST(a_short_piece_does_not_hide_that_the_mtu_has_fallen),
         TEST(a_lower_level_has_no_trains),
         cmocka_unit_test(a_bandwidth_is_kept_and_used),
+        TEST(progress_follows_the_keys_within_a_partition),
         TEST(a_file_has_at_most_one_failed_attempt_at_a_partition),
         TEST(only_an_address_that_got_the_token_gets_trains),
         cmocka_unit_test(tokens_are_made_by_siphash),

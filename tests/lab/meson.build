@@ -86,7 +86,7 @@ main_labs = ['lab-live', 'lab-disk', 'lab-http', 'client-cli', 'client-xa', 'clu
 foreach name, program : lab_tests
   test(name, own_net, args: program, env: lab_env, depends: [torcd, torc, torc_check_history],
     suite: ['cluster', 'lab'] + (name in long_labs ? ['long'] : []) + (name in main_labs ? ['main'] : []),
-    timeout: 300)
+    timeout: name == 'lab-backup-incomplete' ? 900 : 300) # it takes 7 minutes on crowded cores
 endforeach
 collections_client = executable('collections-client', 'collections_client.c', c_args: '-D_GNU_SOURCE',
   include_directories: root, dependencies: libtorc_dep)
