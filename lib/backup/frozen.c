@@ -534,7 +534,9 @@ int frozen_run(struct frozen_scan *scan)
 {
     const struct ring_class *class = client_bucket_class(scan->client, scan->client->bucket);
     scan->partitions = class != NULL ? class->partitions : 0;
-    scan->open_keys = scan->open_steps = scan->done = 0;
+    scan->done = 0;
+    scan->open_keys = 0;
+    scan->open_steps = 0;
     scan->scan.frozen = true;
     scan->scan.timeout_ns = scan->job->options.timeout_ns;
     struct team *team = calloc(1, sizeof *team + scan->partitions * sizeof *team->partition);
