@@ -4,6 +4,8 @@
  * timeouts, after a lost fragment, and after an ECN mark on a request or on an answer. A worker
  * reports a marked request by a REPLY that answers nothing.
  */
+#include <string.h>
+
 #include "engine/client/core.h"
 #include "engine/client/ring/outdated.h"
 
@@ -55,6 +57,15 @@ static bool chains_have_changed(
     return client_core_ring_is_outdated(core) || request->packet == 0;
 }
 
+/* While members join, the chains of one head differ in length. On a long path, a write with one
+ * more hop than most takes longer than their timeout. */
+static bool may_have_longer_chain(const struct client_core *core, const struct client_path *path,
+    const struct client_request *request)
+{
+    return !client_is_read(request) && core->now_ns - request->sent_ns < 2 * path->srtt_ns &&
+           memchr(core->ring->joined, 1, core->ring->partitions) != NULL;
+}
+
 /*
  * Most timeouts on a busy cluster are no losses: a node has paused, or a request waits for its
  * chain. A window that shrank for those would stay near its minimum, and calls would queue in the
@@ -80,7 +91,7 @@ bool client_timeout_shows_congestion(
         ring_class_of(core->ring, request->partition)->durability == RING_DURABILITY_DISK;
     if (!awaits_disks && core->now_ns - request->sent_ns >= PAUSE_MAX_NS)
         return true;
-    if (chains_have_changed(core, request))
+    if (chains_have_changed(core, request) || may_have_longer_chain(core, path, request))
         return false;
     /* Another request of its packet was answered, or has been judged here. If answers are being
      * lost, the reads at tails show that. */

@@ -245,6 +245,36 @@ static void a_read_that_asks_a_far_tail_is_no_loss(void **state)
     assert_in_range(read_beside_far_writer(20).congested, 20, 1000);
 }
 
+/* Chains get their third member one by one, so some writes take a hop more than most. */
+static void a_chain_that_grows_on_a_long_path_is_no_loss(void **state)
+{
+    (void)state;
+    struct world *world = world_create(&(struct world_config){.seed = 1,
+        .nodes = 3,
+        .partitions = 16,
+        .claim = TORC_CLAIM_SPREAD,
+        .delay_ns = MS,
+        .heartbeat_ns = 20 * MS,
+        .lease_ns = 300 * MS,
+        .class = {.window = 64, .session_window = 64, .kv_blocks = 6000}});
+    assert_true(world_serving(world, 20000 * MS));
+    struct load *load = load_create(world,
+        &(struct load_config){
+            .keys = 6000, .value_bytes = 1000, .every_ns = MS / 10, .deadline_ns = 5000 * MS});
+    assert_int_equal(load_all(load, LOAD_PUT, NULL, NULL), 6000);
+    world_kill(world, 3);
+    world_run(world, 2000 * MS);
+    load_resume(load);
+    world_run(world, 300 * MS);
+    const struct client_counters before = *load_client_counters(load, 0);
+    world_start(world, 3);
+    durable_whole(world);
+    assert_in_range(load_client_counters(load, 0)->timeouts - before.timeouts, 5, 1000);
+    assert_in_range(load_client_counters(load, 0)->congested - before.congested, 0, 1);
+    load_destroy(load);
+    world_destroy(world);
+}
+
 static bool is_whole(struct world *world, void *context)
 {
     (void)context;
@@ -337,6 +367,7 @@ TEST_GROUP(congestion)
         cmocka_unit_test(a_client_slows_down_for_loss_but_not_for_slow_syncs),
         cmocka_unit_test(a_client_slows_down_for_loss_but_not_for_pauses),
         cmocka_unit_test(a_read_that_asks_a_far_tail_is_no_loss),
+        cmocka_unit_test(a_chain_that_grows_on_a_long_path_is_no_loss),
         cmocka_unit_test(a_joiner_requests_what_its_port_can_queue),
         cmocka_unit_test(changes_of_chains_are_no_congestion),
         cmocka_unit_test(neighbours_share_a_workers_credit),
