@@ -11,9 +11,9 @@
 #include "lib/client/client_scan.h"
 
 int client_scan(struct torc_client *client, const struct torc_scan *scan,
-    struct client_scan_items items, torc_scanned_callback callback, void *context)
+    struct client_scan_extras extras, torc_scanned_callback callback, void *context)
 {
-    TORC_ASSERT(items.wanted == 0);
+    TORC_ASSERT(extras.wanted == 0 && extras.train == NULL);
     return torc_client_scan(client, scan, callback, context);
 }
 
