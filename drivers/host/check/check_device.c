@@ -62,17 +62,17 @@ static enum card_memory card_memory(const struct check *check, const char *drive
 
 /* VFIO hands out only a whole IOMMU group. Reports another device of it that the kernel still
  * drives. */
-static bool group_is_shared(struct check *check)
+static bool group_is_shared(struct check *check, const char *card)
 {
     char pattern[CHECK_PATH], driver[64];
     glob_t found = {0};
     bool is_shared = false;
     snprintf(pattern, sizeof pattern, "%s/sys/bus/pci/devices/%s/iommu_group/devices/*",
-        check->root, check->pci);
+        check->root, card);
     (void)glob(pattern, 0, NULL, &found);
     for (size_t i = 0; i < found.gl_pathc && !is_shared; i++) {
         const char *other = strrchr(found.gl_pathv[i], '/') + 1;
-        if (strcmp(other, check->pci) == 0 ||
+        if (strcmp(other, card) == 0 ||
             !check_link(check, driver, sizeof driver, "/sys/bus/pci/devices/%s/driver", other))
             continue;
         is_shared = strstr(driver, "vfio") == NULL && strcmp(driver, "pcieport") != 0 &&
@@ -80,8 +80,8 @@ static bool group_is_shared(struct check *check)
         if (!is_shared)
             continue;
         check_say(check, "iommu", CHECK_MISSING,
-            "%s shares its IOMMU group with %s, which has the kernel's driver %s", check->pci,
-            other, driver);
+            "%s shares its IOMMU group with %s, which has the kernel's driver %s", card, other,
+            driver);
         check_mend(check,
             "move the card to another slot or, if nothing needs %s, bind that to vfio-pci too",
             other);
@@ -97,8 +97,10 @@ static void check_iommu(struct check *check, const char *driver)
     const char *uio = needs_igb_uio ? "igb_uio" : "uio_pci_generic";
     switch (card_memory(check, driver)) {
     case CARD_IOMMU:
-        if (!group_is_shared(check))
-            check_say(check, "iommu", CHECK_OK, "vfio-pci can use the network card");
+        for (unsigned i = 0; i < check->device.cards; i++)
+            if (group_is_shared(check, check->device.card[i]))
+                return;
+        check_say(check, "iommu", CHECK_OK, "vfio-pci can use the network card");
         break;
     case CARD_UNSAFE:
         check_say(check, "iommu", CHECK_OK,
@@ -198,6 +200,19 @@ static bool netvsc_is_missing(struct check *check)
     return true;
 }
 
+/* The names of DPDK's own devices begin with net_, or formerly with eth_. */
+static void check_virtual(struct check *check)
+{
+    const char *name = check->device.name;
+    if (check->device.driver[0] == 0 || strchr(name, '_') != NULL) {
+        check_say(check, "device", CHECK_OK, "DPDK makes %s", name);
+        return;
+    }
+    check_say(
+        check, "device", CHECK_MISSING, "%s is neither a PCI address nor a device of DPDK", name);
+    check_mend(check, "set net.dpdk.device to the bus-info that ethtool -i %s shows", name);
+}
+
 static void check_port_device(struct check *check)
 {
     if (check->device.is_netvsc && netvsc_is_missing(check))
@@ -209,7 +224,7 @@ static void check_port_device(struct check *check)
     else if (check->interface[0] != 0)
         check_on_interface(check);
     else
-        check_say(check, "device", CHECK_OK, "DPDK makes %s", check->device.name);
+        check_virtual(check);
     if (check->pci[0] == 0)
         check_say(check, "iommu", CHECK_SKIPPED, "only network cards on the PCI bus need one");
 }

@@ -40,9 +40,9 @@ static bool numa_is_short(struct check *check, int numa, unsigned workers)
     const uint64_t cached =
         numa_bytes(check, numa, "Active(file)") + numa_bytes(check, numa, "Inactive(file)");
     check_mend(check, "%s",
-        wanted <= unused + cached
-            ? "sync && sysctl vm.drop_caches=1"
-            : "lower memory.total, or run one node and one card on each NUMA node");
+        wanted <= unused + cached ? "sync && sysctl vm.drop_caches=1"
+                                  : "lower memory.total, or run one node and one card on each NUMA "
+                                    "node, all with the same rack");
     return true;
 }
 

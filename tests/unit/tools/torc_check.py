@@ -269,6 +269,8 @@ def rights_for_cards():
     pair = {"dev/vfio/0": "", "sys/kernel/iommu_groups/0/devices/0000:03:00.1": ""}
     other = "sys/bus/pci/devices/0000:03:00.1/driver"
     lacks("iommu", "0000:03:00.1", port, pair, {**group, other: "../ixgbe"})
+    bond, first = dpdk("net_bonding0,mode=1,slave=02:00.0,slave=03:00.0"), "sys/bus/pci/devices/0000:02:00.0/driver"
+    lacks("iommu", "0000:03:00.1", bond, pair, {**group, other: "../ixgbe", first: "../vfio-pci"})
     same("a bridge may stay", lines(port, pair, {**group, other: "../pcieport"})["iommu"]["state"], "ok")
     unsafe = {**ROOT, "dev/vfio/noiommu-0": "", "sys/kernel/iommu_groups/0/name": "vfio-noiommu\n"}
     lacks("hugepages", "hugepages: true", dpdk("03:00.0"), unsafe, group)
@@ -339,6 +341,7 @@ def hugepages():
 def devices_upon_interfaces():
     raw = {"proc/self/status": "CapEff:\t0000000000002000\nCpus_allowed_list:\t0-7\n"}
     same("there", lines(dpdk("net_af_packet0,iface=eth9"), raw)["device"]["state"], "ok")
+    lacks("device", "ethtool -i eth9", dpdk("eth9"))
     lacks("device", "ip link", dpdk("net_af_packet0,iface=eth7"), raw)
     lacks("device", "ip link set dev eth9 up", dpdk("net_af_packet0,iface=eth9"),
           {**raw, "sys/class/net/eth9/operstate": "down\n"})
