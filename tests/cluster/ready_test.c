@@ -10,6 +10,7 @@
 #include "tests/harness/group.h"
 #include "tests/harness/health.h"
 #include "tests/harness/load.h"
+#include "tests/harness/world_inside.h"
 
 #define MS TALE_MS
 #define S  (1000 * MS)
@@ -185,6 +186,23 @@ static void a_crashed_member_is_no_copy_even_while_its_lease_lasts(void **unused
     assert_false(node_has_last_replica(world_node(world, other)));
     world_run(world, S);
     assert_true(node_has_last_replica(world_node(world, other)));
+    world_destroy(world);
+}
+
+/* While the lease is being changed node by node, the leader waits longer for some members. */
+static void a_crashed_member_with_a_longer_lease_is_no_copy(void **unused)
+{
+    (void)unused;
+    begin_pair();
+    const unsigned id = data_follower();
+    world_kill(world, id);
+    world->node[id].config.membership.lease_ns = 2 * S;
+    world_start(world, id);
+    world_run(world, 4 * S);
+    assert_true(health_member_has(world, 3 - id, "stop=safe copies_left=1"));
+    world_kill(world, id);
+    world_run(world, 200 * MS);
+    assert_true(health_member_has(world, 3 - id, "stop=copies_needed copies_left=0"));
     world_destroy(world);
 }
 
@@ -392,6 +410,7 @@ TEST_GROUP(ready)
         cmocka_unit_test(a_drained_node_needs_replicas_only_after_the_drain),
         cmocka_unit_test(with_lost_partitions_a_node_is_serving_but_not_ready),
         cmocka_unit_test(a_crashed_member_is_no_copy_even_while_its_lease_lasts),
+        cmocka_unit_test(a_crashed_member_with_a_longer_lease_is_no_copy),
         cmocka_unit_test(a_member_that_cannot_hear_the_leader_is_no_copy),
         cmocka_unit_test(a_member_that_is_about_to_be_isolated_is_no_copy),
         cmocka_unit_test(of_two_that_try_to_leave_at_once_one_does),
