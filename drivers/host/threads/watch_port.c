@@ -75,9 +75,9 @@ static bool look_at_card(struct torc_node *node, enum torc_link_state link, stru
     if (!is_up || card->has_sent)
         return false;
     if (++watch->mute_looks == MUTE_LOOKS)
-        host_trace(
-            &node->trace, "network card: it has a link, but has sent no frame, so it counts as "
-                          "down: run \"torc check\", and look for faults of the IOMMU in dmesg");
+        host_trace(&node->trace,
+            "network card: it has a link, but has sent no frame, so it counts as "
+            "down: run \"torc check\", and look for faults of the IOMMU in dmesg");
     return true;
 }
 
