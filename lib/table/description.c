@@ -16,10 +16,15 @@ uint64_t table_loss_epoch(const struct table_call *call)
     return table->store.loss_epoch(table->store.context, table->bucket);
 }
 
-bool table_has_new_loss(const struct table_call *call)
+static bool predates_loss(const struct table_call *call, const struct table_schema *schema)
 {
     const uint64_t epoch = table_loss_epoch(call);
-    return epoch != 0 && epoch != call->schema->loss_epoch;
+    return epoch != 0 && epoch != schema->loss_epoch;
+}
+
+bool table_has_new_loss(const struct table_call *call)
+{
+    return predates_loss(call, call->schema);
 }
 
 bool table_may_lack_claims(const struct table_call *call, const struct table_index *index)
@@ -167,20 +172,28 @@ static void copy_discard(struct table_call *call)
     description_use(call);
 }
 
-/* TB12. A copy counts only with a shard, since release 0.2 removes a table without its copies. */
-static void copy_choose(struct table_call *call, const struct torc_done copy[TABLE_COPIES])
+/* Replaces description.found by its newest copy. If it is NULL, any incarnation counts. */
+static void copy_choose(struct table_call *call, const struct torc_done *copy, size_t copies)
 {
     struct table_schema **newest = &call->description.found;
-    for (uint32_t i = 0; i < TABLE_COPIES; i++) {
+    const bool was_found = *newest != NULL;
+    for (size_t i = 0; i < copies; i++) {
         struct table_fault ignored;
         struct table_schema *schema = table_schema_read(call->table->name, copy[i].value, &ignored);
-        if (schema != NULL && (*newest == NULL || schema->revision > (*newest)->revision))
+        if (schema != NULL && (*newest == NULL || schema->revision > (*newest)->revision) &&
+            (!was_found || schema->incarnation == (*newest)->incarnation))
             table_schema_set(newest, schema);
         table_schema_release(schema);
     }
+}
+
+/* A copy alone counts only with a shard, since release 0.2 removes a table without its copies. */
+static void copy_confirm(struct table_call *call)
+{
+    const struct table_schema *copy = call->description.found;
     call->next = copy_discard;
-    for (uint32_t shard = 0; *newest != NULL && shard < (*newest)->shards; shard++) {
-        const struct table_key key = table_shard_key(*newest, shard);
+    for (uint32_t shard = 0; copy != NULL && shard < copy->shards; shard++) {
+        const struct table_key key = table_shard_key(copy, shard);
         struct torc_action look = table_action(TORC_DO_LOOK, &key, TABLE_NO_NAME);
         table_send_outside(call, &look, 1, shard_seen, NULL);
     }
@@ -193,17 +206,27 @@ static bool keys_read(struct table_call *call, void *subject, const struct torc_
     (void)subject;
     if (acted->outcome != TORC_DONE)
         return false;
-    if (acted->done->status != TORC_STATUS_NOT_FOUND) {
-        struct table_schema *schema =
-            table_schema_read(call->table->name, acted->done->value, &call->fault);
-        if (schema != NULL)
-            schema->version = acted->done->version;
-        call->description.found = schema;
-        call->next = description_use;
-    } else if (acted->count == 1) {
+    struct table_schema **found = &call->description.found;
+    const bool is_missing = acted->done->status == TORC_STATUS_NOT_FOUND;
+    if (!is_missing) {
+        *found = table_schema_read(call->table->name, acted->done->value, &call->fault);
+        if (*found == NULL) {
+            call->next = description_use;
+            return true;
+        }
+    }
+    /* TB12: a loss may have removed the description, or set it back to before an index. */
+    if (acted->count == 1 && (is_missing || predates_loss(call, *found))) {
+        table_schema_set(found, NULL);
         keys_ask(call, TABLE_COPIES);
+        return true;
+    }
+    copy_choose(call, acted->done + 1, acted->count - 1);
+    if (is_missing) {
+        copy_confirm(call);
     } else {
-        copy_choose(call, acted->done + 1);
+        (*found)->version = acted->done->version;
+        call->next = description_use;
     }
     return true;
 }

@@ -240,11 +240,28 @@ static void a_shard_or_description_that_went_back_is_repaired(void **state)
     assert_repairs(site);
     RETURNS(site, count, json("%u", DOCUMENTS));
     description_set_back(site);
-    site->loss_epoch++;
+    for (uint32_t i = 0; i < TABLE_COPIES; i++)
+        site_lose(site, table_copy_key("t", i));
     assert_int_equal(site_run(site, 1, count), -TORC_EIO);
     assert_repairs(site);
     SUCCEEDS(site, CALL(CREATE_INDEX, .index = "a", .unique = true));
     site_check(site, 0);
+    site_free(site);
+}
+
+/* As when the description's partition continues from a stale copy. */
+static void a_description_that_went_back_keeps_its_unique_index(void **state)
+{
+    (void)state;
+    struct site *site = site_with_unique_index(1);
+    description_set_back(site);
+    shard_set_back(site, 1);
+    site->loss_epoch++;
+    const struct torc_table_call duplicate = CALL(
+        INSERT_ONE, .document = json("{'_id':%u,'a':%u}", id_in(site, 1, 100), id_in(site, 0, 0)));
+    assert_int_not_equal(site_run(site, 1, duplicate), 0);
+    assert_repairs(site);
+    assert_survivors_unique(site);
     site_free(site);
 }
 
@@ -290,6 +307,7 @@ TEST_GROUP(table_repair)
         cmocka_unit_test(duplicates_are_found_and_left_to_the_operator),
         cmocka_unit_test(copies_stand_in_for_a_lost_description),
         cmocka_unit_test(a_shard_or_description_that_went_back_is_repaired),
+        cmocka_unit_test(a_description_that_went_back_keeps_its_unique_index),
         cmocka_unit_test(indexes_can_change_after_a_loss_that_hit_no_shard),
         cmocka_unit_test(a_description_from_before_a_restore_does_no_harm)};
     return GROUP_RUN(tests);
