@@ -177,11 +177,12 @@ static void copy_choose(struct table_call *call, const struct torc_done *copy, s
 {
     struct table_schema **newest = &call->description.found;
     const bool was_found = *newest != NULL;
+    const uint64_t incarnation = was_found ? (*newest)->incarnation : 0;
     for (size_t i = 0; i < copies; i++) {
         struct table_fault ignored;
         struct table_schema *schema = table_schema_read(call->table->name, copy[i].value, &ignored);
         if (schema != NULL && (*newest == NULL || schema->revision > (*newest)->revision) &&
-            (!was_found || schema->incarnation == (*newest)->incarnation))
+            (!was_found || schema->incarnation == incarnation))
             table_schema_set(newest, schema);
         table_schema_release(schema);
     }
