@@ -19,8 +19,8 @@ int main(int argc, char **argv)
         torc_node_client(node, NULL, &client, error) || torc_node_attach(node, 0))
         errx(1, "%s", error);
     struct torc_lookup got = {.key = argv[2], .key_bytes = (uint16_t)strlen(argv[2])};
-    if (argc > 3 &&
-        torc_client_put(client, got.key, got.key_bytes, argv[3], strlen(argv[3]), 60e9, NULL, NULL))
+    if (argc > 3 && torc_client_put(client, got.key, got.key_bytes, argv[3], strlen(argv[3]),
+                        (uint64_t)60e9, NULL, NULL))
         errx(1, "the key is empty or too long, or the value is too long");
     for (uint64_t shown = 0;; shown = got.version) {
         torc_client_poll(client, 0);
