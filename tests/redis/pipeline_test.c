@@ -189,7 +189,7 @@ static void test_a_round_keeps_few_long_replies(void **state)
     char text[64 * 8] = "";
     struct table *table = lay_with_value(16 << 20);
     for (size_t i = 0; i < 64; i++)
-        strcpy(text + 7 * i, "GET k\r\n");
+        memcpy(text + 7 * i, "GET k\r\n", 8);
     assert_true(push(table, text));
     assert_int_equal(played_step(true), 64);
     assert_in_range(table->door.budget.used, VALUE_BYTES, 3 << 20);

@@ -37,7 +37,7 @@ static struct kv_fixture mirrored(void)
 
 static void write_each(struct kv_fixture *store, uint32_t vnode, uint16_t operation, unsigned step)
 {
-    for (uint8_t key = 0; key < KEYS; key += step) {
+    for (uint8_t key = 0; key < (uint8_t)KEYS; key += step) {
         const struct torc_answer answer = fixture_write(store, vnode, operation, &key, 1,
             store->service->hash(0, &key, 1), operation == KV_PUT ? 8 : 0, 0);
         assert_int_equal(answer.status, TORC_STATUS_OK);
