@@ -10,7 +10,7 @@
 #include "lib/client/client_host.h"
 #include "lib/client/client_reason.h"
 #include "lib/client/scanner.h"
-#include "lib/table/schema.h"
+#include "lib/table/copies.h"
 
 #define REVISIONS_SKIPPED     (UINT64_C(1) << 24) /* as by a repair */
 #define DESCRIPTION_BYTES_MAX 65536u
@@ -20,17 +20,19 @@ enum role { ROLE_NONE, ROLE_DESCRIPTION, ROLE_COPY, ROLE_SHARD, ROLE_CLAIM, ROLE
 /* What a key would be in the table of its name. */
 struct part {
     enum role role;
+    uint32_t copy; /* ROLE_COPY: its number */
     char name[TORC_TABLE_NAME_BYTES_MAX + 1];
 };
 
 struct restored_table {
     struct restored_table *next;
-    struct table_schema *saved, *live;          /* in the file; in the cluster. One may be NULL */
-    uint32_t index;                             /* of its bucket in the file */
-    bool is_touched;                            /* the file has keys of it */
-    bool is_clobbered;                          /* the file has other data under such a key */
-    bool has_description, has_copies, is_whole; /* in the file */
-    int64_t counter;                            /* of ids, in the cluster */
+    struct table_copies in_file;       /* of which `saved` is the one that counts */
+    struct table_schema *saved, *live; /* in the file; in the cluster. One may be NULL */
+    uint32_t index;                    /* of its bucket in the file */
+    bool is_touched;                   /* the file has keys of it */
+    bool is_clobbered;                 /* the file has other data under such a key */
+    bool has_copies, is_whole;         /* in the file */
+    int64_t counter;                   /* of ids, in the cluster */
     char name[TORC_TABLE_NAME_BYTES_MAX + 1];
 };
 
@@ -75,6 +77,8 @@ static struct part part_of(struct torc_bytes key)
         part.role = ROLE_SHARD;
     else if (*rest == 'u' && digits != 0 && rest[2 + digits] == '.')
         part.role = ROLE_CLAIM;
+    if (part.role == ROLE_COPY)
+        part.copy = (uint32_t)(rest[2] - '0');
     return part;
 }
 
@@ -189,6 +193,27 @@ static bool each_live_key(
 
 /* ---- the survey ---- */
 
+/* Sets *schema to the description or copy that counts in the cluster, if there is one. */
+static bool read_live(
+    struct restore_tables *tables, uint32_t index, const char *name, struct table_schema **schema)
+{
+    const struct restore_buckets *buckets = tables->buckets;
+    const uint64_t loss_epoch = torc_client_loss_epoch(buckets->client, buckets->id[index]);
+    struct table_copies read = {0};
+    bool fine = true;
+    for (uint32_t i = 0; fine && i <= TABLE_COPIES && table_copies_matter(&read, loss_epoch); i++) {
+        const struct table_key key = description_key(name, i);
+        struct torc_bytes value;
+        fine = get(tables, index, table_key_bytes(&key), &value);
+        *(i == 0 ? &read.description : &read.copy[i - 1]) =
+            table_schema_read(name, value, &(struct table_fault){0});
+    }
+    if (fine)
+        table_schema_set(schema, table_copies_choose(&read, loss_epoch));
+    table_copies_release(&read);
+    return fine;
+}
+
 /* A table is found by a shard, since its description may be lost. */
 static bool note_live(
     struct restore_tables *tables, uint32_t index, const struct part *part, struct torc_bytes shard)
@@ -199,13 +224,9 @@ static bool note_live(
         return true;
     if (!get(tables, index, shard, &value))
         return false;
-    for (uint32_t i = 0, is_string = value.bytes != 0;
-         !is_string && schema == NULL && i <= TABLE_COPIES; i++) {
-        const struct table_key key = description_key(part->name, i);
-        if (!get(tables, index, table_key_bytes(&key), &value))
-            return false;
-        schema = table_schema_read(part->name, value, &(struct table_fault){0});
-    }
+    const bool is_string = value.bytes != 0;
+    if (!is_string && !read_live(tables, index, part->name, &schema))
+        return false;
     if (schema == NULL)
         return true;
     struct restored_table *table = find_or_add(tables, index, part);
@@ -245,10 +266,9 @@ static bool note_saved(void *context, const struct stored_key *key)
         schema != NULL ? find_or_add(tables, index, &part) : find(tables, index, &part);
     const bool fine = table != NULL || schema == NULL;
     if (table != NULL && schema != NULL) {
-        if (part.role == ROLE_DESCRIPTION || table->saved == NULL ||
-            (!table->has_description && schema->revision > table->saved->revision))
-            table_schema_set(&table->saved, schema);
-        table->has_description |= part.role == ROLE_DESCRIPTION;
+        struct table_copies *in_file = &table->in_file;
+        table_schema_set(
+            part.role == ROLE_COPY ? &in_file->copy[part.copy] : &in_file->description, schema);
         table->has_copies |= part.role == ROLE_COPY;
     } else if (table != NULL) {
         table->is_touched |= is_shard || part.role == ROLE_CLAIM;
@@ -267,13 +287,14 @@ static bool judge(const struct restore_tables *tables, struct restored_table *ta
     const struct backup_bucket *was = &buckets->file->bucket[table->index];
     const struct ring_bucket *bucket =
         client_core_bucket(buckets->client->core, buckets->id[table->index]);
+    table_schema_set(&table->saved, table_copies_choose(&table->in_file, was->loss_epoch));
     uint32_t shards = 0;
     for (uint32_t i = 0; table->saved != NULL && i < table->saved->shards; i++) {
         const struct table_key key = table_shard_key(table->saved, i);
         shards += item_table_find(&tables->shards, (struct item_name){.key = table_key_bytes(&key),
                                                        .bucket = (uint16_t)table->index}) != NULL;
     }
-    if (shards == 0 && !table->has_description) /* copies that a removal has left */
+    if (shards == 0 && table->in_file.description == NULL) /* copies that a removal has left */
         table_schema_set(&table->saved, NULL);
     const struct table_schema *saved = table->saved, *live = table->live;
     table->is_touched |= saved != NULL;
@@ -326,6 +347,7 @@ void restore_tables_destroy(struct restore_tables *tables)
         return;
     for (struct restored_table *table = tables->first, *next; table != NULL; table = next) {
         next = table->next;
+        table_copies_release(&table->in_file);
         table_schema_release(table->saved);
         table_schema_release(table->live);
         free(table);
@@ -397,7 +419,7 @@ static const struct table_schema *describe(
         schema = table->live;
     TORC_ASSERT(schema != NULL);
     const bool is_exact = buckets->file->gaps == NULL && buckets->file->end.is_torn == 0;
-    const bool met_loss = was->loss_epoch != 0 && was->loss_epoch != schema->loss_epoch;
+    const bool met_loss = table_predates_loss(schema, was->loss_epoch);
     schema->loss_epoch = torc_client_loss_epoch(buckets->client, buckets->id[table->index]);
     if (schema->removed || (table->is_whole && (schema->indexes == 0 || (is_exact && !met_loss))))
         return schema;

@@ -2,10 +2,11 @@
  *
  * The keys of a table are valid only together, so a restore treats them as one:
  *
- *   survey   finds the tables of the file and of the cluster, and refuses before anything is
- * written clear    removes the tables that the file replaces: descriptions, then shards, then
- * claims (the caller writes all other keys with the claims, and then the shards) publish  writes
- * the descriptions
+ * - The survey finds the tables of the file and of the cluster. It may refuse the restore before
+ *   anything is written.
+ * - Clearing removes the tables that the file replaces: descriptions, then shards, then claims.
+ * - The caller writes all other keys with the claims, and then the shards.
+ * - Publishing writes the descriptions.
  *
  * A client with a cached description can write only to a complete shard, whose last element is its
  * revision. By then all claims exist. Other clients find no table until the end.

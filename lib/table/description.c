@@ -5,6 +5,7 @@
  */
 #include "engine/base/assert.h"
 #include "lib/table/call.h"
+#include "lib/table/copies.h"
 
 #define REVISION_STEP_MAX 65536u
 
@@ -16,15 +17,9 @@ uint64_t table_loss_epoch(const struct table_call *call)
     return table->store.loss_epoch(table->store.context, table->bucket);
 }
 
-static bool predates_loss(const struct table_call *call, const struct table_schema *schema)
-{
-    const uint64_t epoch = table_loss_epoch(call);
-    return epoch != 0 && epoch != schema->loss_epoch;
-}
-
 bool table_has_new_loss(const struct table_call *call)
 {
-    return predates_loss(call, call->schema);
+    return table_predates_loss(call->schema, table_loss_epoch(call));
 }
 
 bool table_may_lack_claims(const struct table_call *call, const struct table_index *index)
@@ -172,22 +167,6 @@ static void copy_discard(struct table_call *call)
     description_use(call);
 }
 
-/* Replaces description.found by its newest copy. If it is NULL, any incarnation counts. */
-static void copy_choose(struct table_call *call, const struct torc_done *copy, size_t copies)
-{
-    struct table_schema **newest = &call->description.found;
-    const bool was_found = *newest != NULL;
-    const uint64_t incarnation = was_found ? (*newest)->incarnation : 0;
-    for (size_t i = 0; i < copies; i++) {
-        struct table_fault ignored;
-        struct table_schema *schema = table_schema_read(call->table->name, copy[i].value, &ignored);
-        if (schema != NULL && (*newest == NULL || schema->revision > (*newest)->revision) &&
-            (!was_found || schema->incarnation == incarnation))
-            table_schema_set(newest, schema);
-        table_schema_release(schema);
-    }
-}
-
 /* A copy alone counts only with a shard, since release 0.2 removes a table without its copies. */
 static void copy_confirm(struct table_call *call)
 {
@@ -207,28 +186,32 @@ static bool keys_read(struct table_call *call, void *subject, const struct torc_
     (void)subject;
     if (acted->outcome != TORC_DONE)
         return false;
+    const char *name = call->table->name;
+    const uint64_t loss_epoch = table_loss_epoch(call);
     struct table_schema **found = &call->description.found;
-    const bool is_missing = acted->done->status == TORC_STATUS_NOT_FOUND;
-    if (!is_missing) {
-        *found = table_schema_read(call->table->name, acted->done->value, &call->fault);
-        if (*found == NULL) {
+    struct table_copies read = {0};
+    if (acted->done->status != TORC_STATUS_NOT_FOUND) {
+        read.description = table_schema_read(name, acted->done->value, &call->fault);
+        if (read.description == NULL) {
             call->next = description_use;
             return true;
         }
     }
-    /* TB12: a loss may have removed the description, or set it back to before an index. */
-    if (acted->count == 1 && (is_missing || predates_loss(call, *found))) {
-        table_schema_set(found, NULL);
+    for (size_t i = 1; i < acted->count; i++)
+        read.copy[i - 1] = table_schema_read(name, acted->done[i].value, &(struct table_fault){0});
+    if (acted->count == 1 && table_copies_matter(&read, loss_epoch)) {
         keys_ask(call, TABLE_COPIES);
-        return true;
-    }
-    copy_choose(call, acted->done + 1, acted->count - 1);
-    if (is_missing) {
+    } else if (read.description == NULL) {
+        table_schema_set(found, table_copies_choose(&read, loss_epoch));
         copy_confirm(call);
     } else {
-        (*found)->version = acted->done->version;
+        /* Even if a copy counts, the next change expects the version of the description's key. */
+        struct table_schema *chosen = table_copies_choose(&read, loss_epoch);
+        chosen->version = acted->done->version;
+        table_schema_set(found, chosen);
         call->next = description_use;
     }
+    table_copies_release(&read);
     return true;
 }
 

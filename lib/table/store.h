@@ -14,6 +14,7 @@
  *   condition.c values that a field may have  warn.c    calls that may mean something else
  *   path.c      fields through arrays         selection.c   fields that a find returns
  *   description.c   reads and publishes the description, and compares shards with it
+ *   copies.c        decides whether the description counts, or one of its copies
  */
 #ifndef TABLE_STORE_H
 #define TABLE_STORE_H

@@ -29,6 +29,14 @@ static const struct world_config config = {.nodes = 1,
     .spare = 8,
     .heartbeat_ns = 10 * MS,
     .lease_ns = 100 * MS};
+/* A node that restarts loses its partitions, which then continue empty. */
+static struct world_config fragile = {.nodes = 3,
+    .replicas = 1,
+    .partitions = 4,
+    .places = 32,
+    .class.on_loss = RING_ON_LOSS_EMPTY,
+    .heartbeat_ns = 10 * MS,
+    .lease_ns = 100 * MS};
 static struct world *world;
 static struct torc_client *client;
 static struct backup_job job;
@@ -43,25 +51,35 @@ static void notice(void *context, enum torc_notice kind, const char *text)
         snprintf(warning, sizeof warning, "%s", text);
 }
 
+static int open_client(const struct world_config *cluster)
+{
+    client = program_open(&(struct program_config){.world = world, .cluster = cluster});
+    assert_int_equal(torc_client_ring(client, TIMEOUT_NS, &(struct torc_ring_info){0}), 0);
+    return torc_table_open(client, 0, "shop/users", &users);
+}
+
+static void close_client(void)
+{
+    torc_table_close(users);
+    torc_client_close(client);
+}
+
 static int begin(void **state)
 {
-    (void)state;
-    world = world_create(&config);
+    const struct world_config *cluster = state != NULL && *state != NULL ? *state : &config;
+    world = world_create(cluster);
     assert_true(world_serving(world, TIMEOUT_NS));
     world_run(world, 200 * MS);
-    client = program_open(&(struct program_config){.world = world, .cluster = &config});
     job =
         (struct backup_job){.options = {.timeout_ns = TIMEOUT_NS, .prefix = "", .notice = notice}};
     warning[0] = 0;
-    assert_int_equal(torc_client_ring(client, TIMEOUT_NS, &(struct torc_ring_info){0}), 0);
-    return torc_table_open(client, 0, "shop/users", &users);
+    return open_client(cluster);
 }
 
 static int end(void **state)
 {
     (void)state;
-    torc_table_close(users);
-    torc_client_close(client);
+    close_client();
     world_destroy(world);
     return 0;
 }
@@ -436,6 +454,51 @@ static void shards_alone_give_no_wrong_answer(void **state)
         0);
 }
 
+static void assert_has_index(void)
+{
+    assert_non_null(strstr(RUN(TORC_TABLE_DESCRIBE).json, "mail"));
+}
+
+/* Creates a unique index. After a loss, only the copies of the description know of it. */
+static void set_description_back(void)
+{
+    static char first[4096];
+    struct torc_result read;
+    RUN(TORC_TABLE_CREATE, .shards = 4);
+    assert_int_equal(
+        torc_get(client, "shop/users/", 11, first, sizeof first, TIMEOUT_NS, &read), 0);
+    RUN(TORC_TABLE_CREATE_INDEX, .index = "mail", .unique = true);
+    world_kill(world, 2);
+    world_start(world, 2);
+    world_run(world, TIMEOUT_NS);
+    close_client(); /* its sessions are lost, too */
+    assert_int_equal(open_client(&fragile), 0);
+    assert_int_not_equal(torc_client_loss_epoch(client, 0), 0);
+    assert_int_equal(
+        torc_put(client, "shop/users/", 11, first, read.value_bytes, TIMEOUT_NS, NULL), 0);
+    assert_has_index();
+}
+
+static void a_backup_keeps_an_index_that_only_copies_know(void **state)
+{
+    (void)state;
+    set_description_back();
+    back_up_and_replace_cluster();
+    restore();
+    assert_has_index();
+}
+
+static void a_restore_of_shards_keeps_an_index_that_only_copies_know(void **state)
+{
+    (void)state;
+    set_description_back();
+    job.options.prefix = "shop/users/s/";
+    job.options.overwrite = true;
+    back_up();
+    restore();
+    assert_has_index();
+}
+
 /* ---- transactions ---- */
 
 static bool transfer_to_new_bucket(void *context, uint64_t done, uint64_t all, uint64_t keys)
@@ -607,6 +670,10 @@ TEST_GROUP(backup)
         TEST(other_data_does_not_replace_a_description),
         TEST(a_table_goes_into_no_cache),
         TEST(shards_alone_give_no_wrong_answer),
+        cmocka_unit_test_prestate_setup_teardown(
+            a_backup_keeps_an_index_that_only_copies_know, begin, end, &fragile),
+        cmocka_unit_test_prestate_setup_teardown(
+            a_restore_of_shards_keeps_an_index_that_only_copies_know, begin, end, &fragile),
     };
     return GROUP_RUN(tests);
 }

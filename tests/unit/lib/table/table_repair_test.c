@@ -108,11 +108,12 @@ static void shard_set_back(struct site *site, uint32_t shard)
     revision_set(site, shard, 1);
 }
 
-static void description_set_back(struct site *site)
+/* Writes the first description of that incarnation, and leaves the copies as they are. */
+static void description_set_back_to(struct site *site, uint32_t incarnation)
 {
     const struct table_key key = table_key("t", "");
     struct table_schema *first =
-        table_schema_new("t", schema_of(site)->shards, schema_of(site)->incarnation, &site->bucket);
+        table_schema_new("t", schema_of(site)->shards, incarnation, &site->bucket);
     struct table_buffer text = {0};
     struct torc_action put = table_action(TORC_DO_PUT, &key, TABLE_NO_NAME);
     table_schema_put(&text, first);
@@ -120,6 +121,11 @@ static void description_set_back(struct site *site)
     assert_int_equal(site_act(site, put), 0);
     table_buffer_free(&text);
     table_schema_release(first);
+}
+
+static void description_set_back(struct site *site)
+{
+    description_set_back_to(site, schema_of(site)->incarnation);
 }
 
 static void a_unique_index_answers_rightly_without_its_claims(void **state)
@@ -265,6 +271,18 @@ static void a_description_that_went_back_keeps_its_unique_index(void **state)
     site_free(site);
 }
 
+static void a_description_of_a_former_table_gives_no_wrong_answer(void **state)
+{
+    (void)state;
+    struct site *site = site_with_unique_index(1);
+    description_set_back_to(site, schema_of(site)->incarnation + 1000000);
+    site->loss_epoch++;
+    assert_int_equal(site_run(site, 1, CALL(COUNT)), -TORC_EIO);
+    assert_int_equal(
+        site_run(site, 1, CALL(INSERT_ONE, .document = json("{'_id':99}"))), -TORC_EIO);
+    site_free(site);
+}
+
 static void indexes_can_change_after_a_loss_that_hit_no_shard(void **state)
 {
     (void)state;
@@ -308,6 +326,7 @@ TEST_GROUP(table_repair)
         cmocka_unit_test(copies_stand_in_for_a_lost_description),
         cmocka_unit_test(a_shard_or_description_that_went_back_is_repaired),
         cmocka_unit_test(a_description_that_went_back_keeps_its_unique_index),
+        cmocka_unit_test(a_description_of_a_former_table_gives_no_wrong_answer),
         cmocka_unit_test(indexes_can_change_after_a_loss_that_hit_no_shard),
         cmocka_unit_test(a_description_from_before_a_restore_does_no_harm)};
     return GROUP_RUN(tests);
