@@ -157,10 +157,7 @@ static enum wire_drop check_scan_piece(const struct wire_frame *frame)
     if (piece->snapshot == 0 || piece->bytes < sizeof(struct torc_scan_frozen_head) ||
         piece->bytes > WIRE_REPLY_VALUE_MAX)
         return WIRE_DROP_bad_request;
-    if (used > frame->length)
-        return WIRE_DROP_bad_frame_length;
-    return is_zero((const uint8_t *)frame + used, frame->length - used) ? WIRE_TAKEN
-                                                                        : WIRE_DROP_bad_padding;
+    return used <= frame->length ? check_zeros(frame, used) : WIRE_DROP_bad_frame_length;
 }
 
 static enum wire_drop check_hello(const struct wire_hello *hello)
