@@ -121,10 +121,7 @@ void removed_buckets_scan(struct vnode_set *set, uint32_t vnode)
 static bool is_forgotten(const void *context, uint16_t bucket)
 {
     const struct ring *ring = context;
-    for (uint16_t i = 0; i < ring->buckets; i++)
-        if (ring->bucket[i].id == bucket)
-            return false;
-    return true;
+    return ring_bucket_find(ring->bucket, ring->buckets, bucket) == NULL;
 }
 
 /* B6: a stale copy has missed the CLEAR entries of buckets that were removed while it was away, and
