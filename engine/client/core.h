@@ -571,6 +571,8 @@ static inline bool client_is_jumbo(const struct client_large *large)
 {
     return large->fragment_bytes > WIRE_FRAGMENT_BYTES;
 }
+/* After so many tries, long packets may be the cause. A read then asks for a short answer. */
+#define CLIENT_MTU_TRIES 2u
 /* Long packets to or from that node seem to be lost: begins a search, unless it had one lately. */
 void client_mtu_suspect(struct client_core *core, struct torc_addr node);
 /* Call when a node has answered a request for the ring. Begins a search if none has succeeded. */

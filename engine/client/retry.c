@@ -23,8 +23,6 @@
 #define RING_SOON   50000u /* ns, doubled each time */
 #define BACKOFF_MAX 16u
 
-#define MTU_TRIES 2u /* tries after which long packets may be the cause: mtu.c */
-
 static struct client_path *path_of(struct client_core *core, const struct client_request *request)
 {
     return &client_destination_of(core, request)->path[client_is_read(request)];
@@ -188,7 +186,7 @@ static void timed_out(struct client_core *core, struct client_request *request)
     back_off(core, request);
     if (!client_is_read(request))
         client_answers_timed_out(core, request);
-    if (request->tries >= MTU_TRIES && core->sent_long)
+    if (request->tries >= CLIENT_MTU_TRIES && core->sent_long)
         client_mtu_suspect(core, core->ring->member[destination->member].address);
     if (request->tries < UINT8_MAX)
         request->tries++;

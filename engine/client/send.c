@@ -153,8 +153,9 @@ void client_wire_write(struct client_core *core, const struct client_request *re
  * long answers may not pass. */
 static uint32_t answer_bytes(const struct client_core *core, const struct client_request *request)
 {
-    const uint32_t max =
-        request->tries < 2 ? core->packet_bytes : client_packet_bytes(core, WIRE_PACKET_BYTES_MIN);
+    const uint32_t max = request->tries < CLIENT_MTU_TRIES
+                             ? core->packet_bytes
+                             : client_packet_bytes(core, WIRE_PACKET_BYTES_MIN);
     return max < WIRE_PACKET_BYTES ? client_value_max(max) : 0; /* 0: as many as fit */
 }
 

@@ -130,8 +130,8 @@ __attribute__((noinline)) void client_train_piece(
     /* Only piece 0 ends the count of timeouts. If the path drops full packets, a later piece that
      * happens to be short would otherwise keep the request from ever asking for short ones. */
     if (piece->index == 0) {
-        /* After two timeouts the request has asked for short pieces, and these arrive. */
-        if (request->tries >= 2 && request->hint == 0)
+        /* After so many timeouts the request has asked for short pieces, and these arrive. */
+        if (request->tries >= CLIENT_MTU_TRIES && request->hint == 0)
             client_mtu_suspect(core, core->ring->member[core->answering].address);
         client_answered(core, request, true);
     }
