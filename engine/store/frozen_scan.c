@@ -22,14 +22,12 @@
 
 #include <string.h>
 
+#include "engine/replication/send/piece.h"
 #include "engine/store/expiry.h"
 #include "engine/store/kv/kv_scan_changes.h"
 #include "engine/wire/fragments.h"
 
 #define SCAN_SLOW_NS UINT64_C(500000000) /* without a request, until others get the slot */
-
-/* A read that leaves its buffer half empty has looked at as many keys as one read may. */
-#define SCAN_SPARSE_NS 6000u
 
 /* A piece of a frozen scan that is made of several reads, and fetched like a large value. */
 #define SCAN_READ_BYTES 1344u
@@ -190,7 +188,7 @@ uint16_t frozen_scan_read(const struct vnode_set *set, const struct vnode_frozen
         records_bytes += answer.bytes - (uint32_t)sizeof one;
         reads->bytes = (uint32_t)sizeof all + records_bytes;
         reads->cost_ns += answer.bytes < capacity / 2
-                              ? SCAN_SPARSE_NS
+                              ? PIECE_SPARSE_NS
                               : background_records_ns(answer.bytes, one.keys);
         reads->question.from = one.next;
         one.keys += all.keys;

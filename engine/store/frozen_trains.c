@@ -10,6 +10,7 @@
  */
 #include <string.h>
 
+#include "engine/replication/send/piece.h"
 #include "engine/seal/rate.h"
 #include "engine/store/frozen_scan.h"
 #include "engine/store/tx/lists.h"
@@ -17,7 +18,6 @@
 #define SECOND_NS   UINT64_C(1000000000)
 #define TOKEN_NS    (60 * SECOND_NS)
 #define PATH_US_MAX 1000000u /* so that a request is answered before its snapshot seems idle */
-#define TRAIN_NS    25000u   /* of estimated work, after which a train ends */
 #define PIECE_READS 8u       /* of the service for one piece, if they find next to nothing */
 #define RATE_PARTS  50u /* one request uses at most this part of a second of an account's rate */
 
@@ -100,8 +100,7 @@ static bool piece_send(struct vnode_set *set, struct vnode_frozen *frozen,
         delivery->pieces = delivery->sent;
     if (delivery->sent == delivery->pieces)
         piece->frame.flags = WIRE_SCAN_LAST;
-    /* Padding a piece that is far from full would multiply the traffic of a sparse scan. */
-    if (reads.bytes >= capacity / 8 * 7)
+    if (piece_is_padded(reads.bytes, capacity))
         memset(reads.out + reads.bytes, 0, capacity - reads.bytes);
     else
         outbox_trim(builder, &piece->frame, (uint32_t)sizeof *piece + reads.bytes);
@@ -167,7 +166,7 @@ void frozen_trains_send(struct vnode_set *set, uint64_t *wake_ns)
     const uint32_t due = train_due(set, train), rate = rate_of(set, &delivery->caller);
     uint64_t cost_ns = 0;
     uint32_t read = 0;
-    for (; read < due && cost_ns <= TRAIN_NS && train->owed != 0; read++)
+    for (; read < due && cost_ns <= TRAIN_WORK_NS && train->owed != 0; read++)
         if (!piece_send(set, frozen, request, delivery, &cost_ns) ||
             delivery->sent == delivery->pieces)
             train_stop(train);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "engine/replication/join/join_pace.h"
 
+#include "engine/replication/send/piece.h"
 #include "engine/replication/vnode_internal.h"
 #include "engine/wire/level.h"
 
@@ -27,12 +28,6 @@ uint32_t join_piece_capacity(const struct link *link)
         sizeof(struct wire_snapshot_piece) + TORC_FROZEN_BYTES_MIN <= WIRE_FRAMES_BYTES_MIN,
         "a piece fits every path");
     return bytes > TORC_FROZEN_BYTES_MIN ? bytes : TORC_FROZEN_BYTES_MIN;
-}
-
-bool join_piece_is_padded(const struct link *link, uint32_t bytes)
-{
-    /* The pieces of a small delta are nearly empty. Padding would multiply its traffic. */
-    return bytes >= join_piece_capacity(link) / 8 * 7;
 }
 
 uint64_t join_records_ns(const struct vnode_set *set, uint32_t vnode, uint64_t bytes)
@@ -95,7 +90,7 @@ uint16_t join_pace_pieces(struct vnode_set *set, struct vnode_fetch *fetch)
     const bool may_be_long = set->ring != NULL && set->ring->level >= LEVEL_LONG_FETCHES;
     /* One train, and further pieces that keep the worker busy for half of the round trip. */
     const uint64_t piece_ns = join_records_ns(set, fetch->vnode, WIRE_SNAPSHOT_BYTES_MAX);
-    const uint64_t train = at_most(1 + JOIN_TRAIN_NS / piece_ns, TRAIN_PIECES);
+    const uint64_t train = at_most(1 + TRAIN_WORK_NS / piece_ns, TRAIN_PIECES);
     uint64_t pieces = at_most(train + path_ns(link) / 2 / piece_ns,
         may_be_long ? TRAIN_REQUEST_PIECES : PACE_PIECES_LEVEL_1);
     if (bandwidth != 0) {
@@ -115,8 +110,8 @@ void join_pace_received(
     fetch->bytes += piece->frame.length;
     if (bandwidth == 0)
         return;
-    const uint64_t padded =
-        join_piece_is_padded(link, piece->bytes) ? sizeof *piece + join_piece_capacity(link) : 0;
+    const uint32_t capacity = join_piece_capacity(link);
+    const uint64_t padded = piece_is_padded(piece->bytes, capacity) ? sizeof *piece + capacity : 0;
     const uint64_t bytes = padded > piece->frame.length ? padded : piece->frame.length;
     const uint64_t from_ns = set->chains.now_ns - at_most(request_ns(link), set->chains.now_ns);
     if (set->join_paid_ns < from_ns)

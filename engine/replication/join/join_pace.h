@@ -9,15 +9,8 @@
 
 #include "engine/replication/vnode.h"
 
-/* A worker serves no call while it reads or restores a train. So a train of many small keys, or of
- * a delta, has only as many pieces as take this long. */
-#define JOIN_TRAIN_NS 25000u
-
 /* Returns the bytes of records that fit a piece on this link. */
 uint32_t join_piece_capacity(const struct link *link);
-
-/* True if a piece with so many bytes of records is padded to fill its packet. */
-bool join_piece_is_padded(const struct link *link, uint32_t bytes);
 
 /* Estimates the time to read or to restore so many bytes of the vnode's snapshot. */
 uint64_t join_records_ns(const struct vnode_set *set, uint32_t vnode, uint64_t bytes);

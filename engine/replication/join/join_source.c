@@ -11,16 +11,15 @@
 #include "engine/replication/join/join_pace.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/operations/divide.h"
+#include "engine/replication/send/piece.h"
 #include "engine/replication/vnode_internal.h"
 #include "engine/wire/level.h"
 
 #define SNAPSHOT_THAW_BUDGET 256u
 #define SNAPSHOT_ENDED_NS    500000000u /* for a client to request the last piece again */
 
-/* For a piece of a delta, the service also looks at keys that have not changed. If the piece is not
- * full, it has looked at as many as one read may. */
-#define DELTA_FULL_NS   1000u
-#define DELTA_SPARSE_NS 6000u
+/* For a full piece of a delta, the service also looks at keys that have not changed. */
+#define DELTA_FULL_NS 1000u
 
 /* ---- frozen vnodes ---- */
 
@@ -408,7 +407,7 @@ static bool piece_send(
     frame->bytes = (uint16_t)piece->read.bytes;
     frame->reserved = 0;
     memcpy(frame + 1, piece->out, piece->read.bytes);
-    if (join_piece_is_padded(datagram.link, piece->read.bytes))
+    if (piece_is_padded(piece->read.bytes, join_piece_capacity(datagram.link)))
         packet_pad(&datagram.builder);
     vnode_datagram_send(set, &datagram);
     struct chain_copy *copy = &set->chains.cold[frozen->vnode].copy;
@@ -446,7 +445,7 @@ static void pieces_send(struct vnode_set *set, struct vnode_frozen *frozen)
     const uint64_t piece_ns = join_records_ns(set, frozen->vnode, piece.capacity);
     uint64_t cost_ns = 0;
     uint32_t read = 0;
-    for (; read < due && cost_ns <= JOIN_TRAIN_NS && frozen->train.owed != 0; read++) {
+    for (; read < due && cost_ns <= TRAIN_WORK_NS && frozen->train.owed != 0; read++) {
         const int result = vnode_piece_read(set, frozen, &piece);
         if (result == -TORC_ENOMEM && !set->chains.cold[frozen->vnode].counted)
             snapshot_failed(set, frozen->vnode);
@@ -455,7 +454,7 @@ static void pieces_send(struct vnode_set *set, struct vnode_frozen *frozen)
         cost_ns += piece_ns;
         if (frozen->delta)
             cost_ns +=
-                join_piece_is_padded(link, piece.read.bytes) ? DELTA_FULL_NS : DELTA_SPARSE_NS;
+                piece_is_padded(piece.read.bytes, piece.capacity) ? DELTA_FULL_NS : PIECE_SPARSE_NS;
         frozen->touched_ns = set->chains.now_ns;
     }
     frozen->owed_part = piece.part;
