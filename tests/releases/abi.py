@@ -4,6 +4,7 @@
 
 The libraries are compared for their symbols. They may lack debugging information, so types are compared in a small
 object that refers to every function and type of the old release's public headers, compiled with each release's.
+The release's build options must still exist, too, since packagers' scripts name them.
 
 usage: abi.py ROOT BUILD RELEASE
 """
@@ -87,6 +88,10 @@ def self_test(folder: Path) -> None:
         assert bool(changes) == is_break, (replacement, changes)
 
 
+def build_options(root: Path) -> set[str]:
+    return set(re.findall(r"^option\('(\w+)'", (root / "meson_options.txt").read_text("utf-8"), re.M))
+
+
 def main() -> None:
     root, build, release = Path(sys.argv[1]), Path(sys.argv[2]), sys.argv[3]
     libraries = LIBRARIES[release]
@@ -99,6 +104,8 @@ def main() -> None:
         self_test(Path(folder))
         breaks = type_changes(probe_source(old, libraries), old / "include", root / "include", Path(folder))
     breaks += filter(None, (abidiff(old / "build" / name, build / name) for name in libraries))
+    breaks += (f"meson setup refuses -D{name}; keep it as a deprecated option"
+               for name in sorted(build_options(old) - build_options(root)))
     if breaks:
         sys.exit(f"programs of release {release} would break:\n\n" + "\n\n".join(breaks))
 
