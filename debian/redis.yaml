@@ -14,9 +14,18 @@
 #tls_certificate: /etc/torc/tls/chain.pem
 #tls_key: /etc/torc/tls/key.pem
 
+# For clients of Sentinel: all proxies, and what clients call the master. With sentinel_strict, a client that
+# asks for another name is refused, since it is probably meant for another cluster.
+#sentinels: 10.0.0.1:6379,10.0.0.2:6379
+#sentinel_name: mymaster
+#sentinel_strict: true
+
 # A MULTI is one transaction. One that cannot be that is refused: one beyond the limits, which are lower
 # before "torc upgrade finish". With split it runs command by command instead, and others may see it half done.
 #exec: split
+
+# WAIT returns how many replicas have a connection's writes. With block it first waits for missing ones, as in Redis.
+#wait: block
 
 # A command waits so long for the cluster, so that a slow failover is a pause and no error: workers of job queues
 # exit on errors. If clients repeat a command after a timeout of their own, set a shorter time than theirs.

@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "engine/client/core.h"
+#include "lib/client/client_host.h"
 #include "tests/harness/divide.h"
 #include "tests/harness/memory_fixture.h"
 #include "tests/redis/scripts.h"
@@ -96,6 +98,7 @@ static int finish(void **state)
     if (user[FAR] != NULL)
         finish_second();
     settings.channels = DOOR_CHANNELS_SHARED;
+    settings.refuses_other_masters = settings.wait_blocks = false;
     for (unsigned i = 0; i < USERS; i++)
         connection_close(user[i]);
     logins_stop(&door);
@@ -647,6 +650,10 @@ static void sentinel_names_a_proxy_that_reaches_the_cluster(void **state)
     start_second();
     strcpy(user[1]->reached_at, "near:1");
     strcpy(user[FAR]->reached_at, "far:2");
+    CHECK(FAR, "SENTINEL get-master-addr-by-name any", "*2 $3 far $1 2");
+    HAS(ask(FAR, "SENTINEL MASTER any"), "$4 name $3 any $2 ip $3 far ");
+    CHECK(FAR, "SENTINEL SENTINELS any", "*0");
+    settings.refuses_other_masters = true;
     CHECK(FAR, "SENTINEL get-master-addr-by-name two", "*2 $3 far $1 2");
     CHECK(FAR, "SENTINEL get-master-addr-by-name other", "*-1");
     CHECK(FAR, "SENTINEL SENTINELS other", "-ERR No such master with that name");
@@ -699,6 +706,9 @@ static void wait_counts_the_replicas_that_have_the_write(void **state)
         say(0, "SET k after\r\nWAIT 1 0");
         run(1400 * MS);
         HEARS(0, "+OK :1");
+        settings.wait_blocks = false;
+        CHECK(0, "WAIT 2 0", ":1");
+        settings.wait_blocks = true;
         blocks(0, "WAIT 2 50");
         assert_string_equal(heard(0, 100 * MS), ":1");
         CHECK(0, "MULTI\r\nWAIT 2 0\r\nEXEC", "+OK +QUEUED *1 :1");
@@ -713,6 +723,29 @@ static void wait_counts_the_replicas_that_have_the_write(void **state)
     CHECK(0, "WAIT 1 0", ":0");
     world_lose_if(world, NULL, NULL);
     run(1000 * MS);
+}
+
+/* The proxy has heard of a newer ring, and is cut off before it can fetch that. */
+static void wait_answers_without_the_newest_ring(void **state)
+{
+    (void)state;
+    struct client_core *core = door.own.client->core;
+    CHECK(0, "SET k v\r\nWAIT 0 0", "+OK :2");
+    world_lose_if(world, is_of_door, NULL);
+    const uint64_t seen = core->epoch_seen;
+    core->epoch_seen = core->ring->epoch + 1;
+    blocks(0, "WAIT 1 0");
+    assert_string_equal(heard(0, 1100 * MS), ":0");
+    settings.wait_blocks = true;
+    blocks(0, "WAIT 0 0");
+    assert_string_equal(heard(0, 1100 * MS), ":0");
+    blocks(0, "WAIT 1 0");
+    run(1100 * MS);
+    HEARS(0, "");
+    core->epoch_seen = seen;
+    world_lose_if(world, NULL, NULL);
+    run(1000 * MS);
+    HEARS(0, ":2");
 }
 
 /* ---- INFO and CLIENT ---- */
@@ -823,6 +856,7 @@ int main(int count, char **values)
         TEST(a_burst_closes_only_the_subscribers_of_its_channel),
         TEST(a_master_that_is_cut_off_sends_its_clients_away),
         TEST(wait_counts_the_replicas_that_have_the_write),
+        TEST(wait_answers_without_the_newest_ring),
         TEST(sentinel_names_a_proxy_that_reaches_the_cluster),
         TEST(info_describes_data_and_commands),
         TEST(info_has_the_expiries_of_each_database),

@@ -33,6 +33,8 @@ static const struct config_choice orders[] = {
 
 static const struct config_choice execs[] = {{"atomic", 0}, {"split", 1}, {NULL, 0}};
 
+static const struct config_choice waits[] = {{"count", 0}, {"block", 1}, {NULL, 0}};
+
 static const struct config_choice logins[] = {{"optional", 0}, {"required", 1}, {NULL, 0}};
 
 static const struct config_choice channels[] = {
@@ -73,6 +75,9 @@ static const struct setting settings_table[] = {
         "what to do with a MULTI that cannot be one transaction, since it is too large or an "
         "upgrade "
         "is not finished: atomic refuses it; split runs it command by command"},
+    {{"wait", OUT(wait), CONFIG_CHOICE, 0, 0, waits, "count"}, "HOW",
+        "what WAIT does if too few replicas have the writes: count returns their number; block "
+        "waits for more until its timeout, as Redis does"},
     {{"timeout", OUT(timeout), CONFIG_DURATION, 1000000000, UINT64_C(60000000000), NULL, "1300ms"},
         "TIME",
         "how long a command waits for the cluster. If your clients retry after a timeout of their "
@@ -95,6 +100,8 @@ static const struct setting settings_table[] = {
         "on which it listens, else the first"},
     {{"sentinel_name", OUT(sentinel_name), CONFIG_TEXT, 1, REDIS_TEXT_BYTES - 1, NULL, "mymaster"},
         "NAME,...", "what clients of Sentinel call the master"},
+    {{"sentinel_strict", OUT(sentinel_strict), CONFIG_SWITCH, 0, 0, NULL, "false"}, "BOOL",
+        "true: refuse clients that ask for a master which --sentinel-name does not list"},
     {{"channels", OUT(channels), CONFIG_CHOICE, 0, 0, channels, "shared"}, "WHOSE",
         "shared: a message reaches subscribers in all databases; database: each database has "
         "channels of its own"},

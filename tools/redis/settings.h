@@ -34,8 +34,10 @@ struct redis_settings {
     uint64_t net_hugepages, net_clients;
     uint64_t port, tls_port;                /* 0: none */
     uint64_t login;                         /* 1: required */
+    uint64_t sentinel_strict;               /* 1: other names than sentinel_name are refused */
     uint64_t flush;                         /* 1: allowed */
     uint64_t order;                         /* enum door_order */
+    uint64_t wait;                          /* 1: block */
     uint64_t exec;                          /* 1: split */
     uint64_t timeout, script_time, slowlog; /* ns */
     uint64_t channels;                      /* enum door_channels */

@@ -7,7 +7,8 @@
 #include "tools/redis/commands/commands.h"
 #include "tools/redis/session/connection.h"
 
-#define REFRESH_NS UINT64_C(200000000)
+#define REFRESH_NS       UINT64_C(200000000)
+#define RING_PATIENCE_MS 1000 /* how long a WAIT that does not block waits for a newer ring */
 _Static_assert(RING_CLASSES_MAX <= 64, "a bit for each");
 
 static uint64_t class_bit(const struct torc_client *client, uint16_t bucket)
@@ -103,7 +104,16 @@ static void resume(struct command *command)
     connection_resume(command->connection);
 }
 
-/* It does not wait for more replicas than are configured, since those never come. */
+/* WAIT blocks only with "wait: block". Even then it does not wait for more replicas than are
+ * configured, since those never come. */
+static bool lacks_replicas(const struct connection *connection, int64_t wanted)
+{
+    const struct copies copies = count_copies(connection);
+    const int64_t present = awaits_ring(connection) ? 0 : copies.present;
+    return connection->door->settings->wait_blocks && present < wanted &&
+           present < copies.configured;
+}
+
 bool wait_delays(struct command *command)
 {
     struct connection *connection = command->connection;
@@ -121,10 +131,10 @@ bool wait_delays(struct command *command)
         door_wait(command, resume);
         return true;
     }
-    const struct copies copies = count_copies(connection);
-    const bool has_enough = copies.present >= wanted || copies.present == copies.configured;
-    if ((has_enough && !awaits_ring(connection)) ||
-        (timeout_ms != 0 && (now_ns - command->begun_ns) / 1000000 >= (uint64_t)timeout_ms))
+    const int64_t waited_ms = (int64_t)((now_ns - command->begun_ns) / 1000000);
+    const bool may_learn_more = awaits_ring(connection) && waited_ms < RING_PATIENCE_MS;
+    const bool is_over = timeout_ms != 0 && waited_ms >= timeout_ms;
+    if (is_over || !(may_learn_more || lacks_replicas(connection, wanted)))
         return false;
     if (now_ns >= connection->written.refresh_ns) {
         connection->written.refresh_ns = now_ns + REFRESH_NS;

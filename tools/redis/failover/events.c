@@ -52,8 +52,8 @@ void failover_on_silence(struct door *door, struct word announced)
     memcpy(failed.host, announced.at, bytes);
     failed.port = (uint16_t)port;
     failover_publish(door, &failed, FAILOVER_TO_ALL);
-    door->failover = (struct failover_events){
-        failed, door->now_ns + (contact_patience_s(door) + DEAF_S) * SECOND_NS};
+    door->failover.failed = failed;
+    door->failover.reminder_ns = door->now_ns + (contact_patience_s(door) + DEAF_S) * SECOND_NS;
 }
 
 /* ---- to clients ---- */

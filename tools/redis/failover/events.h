@@ -18,6 +18,7 @@ struct door;
 struct failover_events {
     struct cluster_door failed; /* the last proxy that has */
     uint64_t reminder_ns;       /* when that is published again; 0: it is not */
+    bool has_warned;            /* that a client uses a master name which no message will have */
 };
 
 enum failover_audience {

@@ -36,6 +36,23 @@ static bool is_master_name(const struct door *door, struct word asked)
     return false;
 }
 
+/* Without sentinel_strict, the proxy is the master of any name. Its messages have only the
+ * configured names, however, so it tells the operator once that a client will miss them. */
+static bool accepts_name(struct door *door, struct word asked)
+{
+    if (is_master_name(door, asked))
+        return true;
+    if (door->settings->refuses_other_masters)
+        return false;
+    if (!door->failover.has_warned)
+        (void)fputs("torc-redis: a client of Sentinel uses a master name that is not in "
+                    "sentinel_name, and will get no +switch-master for it. Add the name, or refuse "
+                    "such clients with \"sentinel_strict: true\"\n",
+            stderr);
+    door->failover.has_warned = true;
+    return true;
+}
+
 /* ---- replies ---- */
 
 static void reply_digits(struct reply *reply, uint32_t number)
@@ -145,7 +162,7 @@ static void run_sentinel(struct command *command)
     struct reply *reply = &command->reply;
     const bool asks_address = is_verb(command, "get-master-addr-by-name", 3);
     const bool is_stranger =
-        command->words.count == 3 && !is_master_name(door, word_at(&command->words, 2));
+        command->words.count == 3 && !accepts_name(door, word_at(&command->words, 2));
     if (is_stranger && asks_address) {
         reply_null_array(reply);
     } else if (is_stranger) {

@@ -53,6 +53,7 @@ struct door_settings {
     uint64_t answer_ns;     /* that a command waits for the cluster; 0: DOOR_ANSWER_NS */
     uint64_t slow_ns;       /* a command that takes so long enters the SLOWLOG */
     bool may_flush;         /* FLUSHDB and FLUSHALL work */
+    bool wait_blocks;       /* WAIT waits for missing replicas */
     bool needs_login;       /* also without a password */
     const char *password;   /* of the user "default"; "": none */
     const char *seeds;      /* for the clients of accounts: addresses, since a name would block */
@@ -62,6 +63,7 @@ struct door_settings {
     struct cluster cluster;
     struct cluster sentinels;   /* count 0: only this one, as the client has reached it */
     const char *sentinel_names; /* of the master, with commas between them; or NULL */
+    bool refuses_other_masters; /* false: the proxy answers to any name */
     enum door_channels channels;
     uint64_t memory_max;     /* bytes of requests and answers under way */
     uint16_t port;           /* that it listens on */
