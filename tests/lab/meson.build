@@ -110,7 +110,7 @@ state_machines += executable('log-counter', 'log_counter.c', dependencies: libto
 foreach name : ['replica', 'scheduler', 'tally']
   state_machines += executable(name, '../../examples' / name + '.c', c_args: '-D_GNU_SOURCE', dependencies: [libtorc_dep, sqlite])
 endforeach
-foreach part : ['commands', 'guards', 'takeover', 'sqlite', 'exchange']
+foreach part : ['commands', 'guards', 'queues', 'takeover', 'sqlite', 'exchange']
   test('lab-log-' + part, own_net, args: [files('lab_log'), part], env: lab_env, depends: [torcd, torc, state_machines],
     suite: ['cluster', 'lab'], timeout: 300)
 endforeach

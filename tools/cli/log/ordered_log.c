@@ -9,13 +9,13 @@
 
 #include "tools/cli/log/site.h"
 
-/* The time to live of the key that torc log remove leaves. */
+/* The time to live of the key that torc log remove --remember leaves. */
 #define REMOVED_MS (UINT64_C(30) * 24 * 3600 * 1000)
 
 /* What the options say; one command runs in a process. */
 static const char *to_seed, *to_keys, *checkpoint_bucket;
 static struct torc_log_mark given; /* by --after, or as the position of a trim */
-static bool is_once, is_forced, prints_marks;
+static bool is_once, is_forced, is_strict, prints_marks, remembers;
 
 static void print_entry(void *context, const struct torc_log_entry *entry)
 {
@@ -73,8 +73,8 @@ static struct olog_anchor end_of_removed_log(struct site *site)
     return (struct olog_anchor){olog_id_number(id), olog_id_stamp(id)};
 }
 
-/* A position without its stamp is refused if an earlier log of this name also had it. Returns an
- * exit status. */
+/* A position without its stamp is refused if an earlier log of this name also had it, and was
+ * removed with --remember. Returns an exit status. */
 static int check_history(struct site *site)
 {
     if (given.position == 0 || given.stamp != 0 || is_forced)
@@ -196,14 +196,16 @@ static int run_copy(struct site *from)
     other.keys_file = to_keys != NULL ? to_keys : other.keys_file;
     int status = site_open(&to, (struct torc_log_options){.name = from->log->name});
     if (to.log != NULL)
-        status = site_copy(from, &to, is_forced);
+        status = site_copy(from, &to, is_forced, is_strict);
     torc_client_close(to.client);
     return status;
 }
 
 /* ---- trim, remove ---- */
 
-/* L11. Returns an exit status. */
+/* L11. Only --strict refuses a trim that no checkpoint covers: the log's readers may store their
+ * own state, and a full log may have no room for a checkpoint before the trim. Returns an exit
+ * status. */
 static int check_trim(struct site *site)
 {
     const uint64_t kept = olog_number(given.position);
@@ -217,19 +219,20 @@ static int check_trim(struct site *site)
         site_ended(site, TORC_STATUS_MISMATCH);
         return site_finish(site);
     }
-    if (is_forced || !facts.needs_checkpoints ||
-        (facts.can_start && kept <= olog_number(checkpoint)))
-        return check_history(site);
-    if (checkpoint == 0 || !facts.can_start)
-        return CLI_FAIL(site->cli, CLI_NO,
-            "%s has no checkpoint that covers these entries, so its replicas need them. Let a "
-            "replica write a checkpoint first",
-            site->log->name);
-    return CLI_FAIL(site->cli, CLI_NO,
-        "the newest checkpoint of %s is at position %" PRIu64
-        ", and no replica could start without the entries "
-        "after it. Trim up to there, or let a replica write a newer checkpoint",
-        site->log->name, checkpoint);
+    const int status = check_history(site);
+    const bool is_covered = facts.can_start && kept <= olog_number(checkpoint);
+    if (status != CLI_DONE || is_covered || !(facts.needs_checkpoints || is_strict))
+        return status;
+    const char *result = is_strict ? "Nothing was trimmed; let a replica write a checkpoint first"
+                                   : "After this trim, no new replica can start until a running "
+                                     "one writes a checkpoint. --strict refuses such a trim";
+    if (checkpoint != 0 && facts.can_start)
+        cli_say(site->cli, "the newest checkpoint of %s is only at position %" PRIu64 ". %s",
+            site->log->name, checkpoint, result);
+    else
+        cli_say(site->cli, "%s has no checkpoint that covers these entries. %s", site->log->name,
+            result);
+    return is_strict ? CLI_NO : CLI_DONE;
 }
 
 static int run_trim(struct site *site)
@@ -284,7 +287,7 @@ static int run_remove(struct site *site)
     removal.key = log->directory_key;
     (void)site_act(site, removal);
     (void)site_act(site, olog_on_stream(log, TORC_DO_DELETE, 0));
-    if (facts.survey.first != 0)
+    if (remembers && facts.survey.first != 0)
         note_removal(*site, facts.survey.last);
     if (site->failure.outcome == 0 && site->cli->json)
         cli_print_json(json_object());
@@ -327,6 +330,8 @@ int ordered_log_run(struct cli *cli)
 CLI_PARSE(take_after, take_mark(value))
 CLI_TAKE(take_marks, prints_marks = true)
 CLI_TAKE(take_force, is_forced = true)
+CLI_TAKE(take_strict, is_strict = true)
+CLI_TAKE(take_remember, remembers = true)
 CLI_TAKE(take_once, is_once = true)
 CLI_TAKE(take_to, to_seed = value)
 CLI_TAKE(take_to_keys, to_keys = value)
@@ -338,10 +343,17 @@ const struct cli_row ordered_log_rows[] = {
     {"--marks", NULL, "follow: print each position with its stamp, as POSITION:STAMP", 0,
         take_marks},
     {"--force", NULL,
-        "trim: even if no replica can start afterwards. copy: replace a standby behind the trim, "
-        "even if it has entries of its own. follow, trim: accept a position that a removed log "
-        "also had",
+        "copy: replace a standby behind the trim, even if it has entries of its own. follow, trim: "
+        "accept a position that a removed log also had",
         0, take_force},
+    {"--strict", NULL,
+        "trim: fail unless a checkpoint covers POSITION. copy: never trim the standby before the "
+        "first checkpoint; with --once, fail unless a new replica can start from the standby",
+        0, take_strict},
+    {"--remember", NULL,
+        "remove: keep the key NAME/removed for 30 days, so that follow and trim refuse positions "
+        "of the removed log",
+        0, take_remember},
     {"--once", NULL, "follow, copy: stop at the present end of the log", 0, take_once},
     {"--to", "ADDRESS", "copy: nodes of the standby cluster, as for --seed", 0, take_to},
     {"--to-keys", "FILE", "copy: the credentials for that cluster (TORC_KEYS)", 0, take_to_keys},

@@ -13,6 +13,7 @@
 
 struct standby {
     struct site *from, *to;
+    bool is_strict;
     struct olog_copy copy;
 };
 
@@ -45,6 +46,8 @@ static bool locate(void *context)
         return false;
     }
     standby->copy.needs_checkpoints |= facts.needs_checkpoints || kept.needs_checkpoints;
+    standby->copy.trims_freely =
+        !standby->is_strict && facts.directory.newest.id == 0 && kept.directory.newest.id == 0;
     const char *name = site_bucket_name(&source, source.log->options.checkpoint_bucket);
     if (torc_client_bucket(target.client, name, target.cli->timeout_ns,
             &target.log->options.checkpoint_bucket) == 0)
@@ -114,7 +117,16 @@ static int explain_divergence(const struct standby *standby)
         there);
 }
 
-/* After --once. Success means that a replica can start there, not only that nothing is left. */
+static int print_result(const struct standby *standby)
+{
+    if (standby->from->cli->json)
+        cli_print_json(json_pack("{s:o,s:o}", "batches", cli_json_u64(standby->copy.batches),
+            "checkpoint", cli_json_u64(standby->copy.checkpoint)));
+    return CLI_DONE;
+}
+
+/* After --once. If a replica can start from the source, success means that it can from the standby,
+ * too. --strict demands that in any case. */
 static int conclude(struct standby *standby)
 {
     struct site *from = standby->from, *to = standby->to;
@@ -127,23 +139,22 @@ static int conclude(struct standby *standby)
         (void)torc_client_poll(from->client, SITE_POLL_NS / 100);
     if (!site_inspect(to, &facts))
         return site_finish(to);
-    if (!facts.can_start && standby->copy.needs_checkpoints)
+    const bool source_can_start = standby->copy.needs_checkpoints && !standby->copy.is_uncovered;
+    if (!facts.can_start && (source_can_start || standby->is_strict))
         return CLI_FAIL(from->cli, CLI_NO,
             "no replica can start from the standby at %s: it has no checkpoint that fits its "
             "entries",
             to->cli->seed);
     if (!facts.can_start)
-        cli_say(from->cli, "the log is trimmed and uses no checkpoints, so the standby has only "
-                           "its remaining entries");
-    if (from->cli->json)
-        cli_print_json(json_pack("{s:o,s:o}", "batches", cli_json_u64(standby->copy.batches),
-            "checkpoint", cli_json_u64(standby->copy.checkpoint)));
-    return CLI_DONE;
+        cli_say(from->cli,
+            "no checkpoint covers the log's trimmed entries, so the standby has only "
+            "its remaining entries");
+    return print_result(standby);
 }
 
-int site_copy(struct site *from, struct site *to, bool is_forced)
+int site_copy(struct site *from, struct site *to, bool is_forced, bool is_strict)
 {
-    struct standby standby = {from, to,
+    struct standby standby = {from, to, is_strict,
         {.from = from->log,
             .to = to->log,
             .label = to->cli->seed,
@@ -158,8 +169,8 @@ int site_copy(struct site *from, struct site *to, bool is_forced)
     if (site_inspect(&source, &facts) && facts.survey.first == 0 && site_inspect(&target, &facts) &&
         facts.survey.first == 0) {
         const int status = site_lacks_log(from);
-        if (!from->is_endless)
-            return status;
+        if (!from->is_endless) /* the name may be right, and the log still empty */
+            return is_strict ? status : print_result(&standby);
         cli_say(from->cli, "waiting for its first entry");
     }
     if (!from->is_endless && (source.failure.outcome != 0 || target.failure.outcome != 0))
