@@ -52,7 +52,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         {.format = TABLE_FORMAT_MONGO, .rename_id = "a"}, {.array = "a"}, {.array = "a.b"},
         {.format = TABLE_FORMAT_CSV}, {.separator = ';', .decimal = ',', .header = TABLE_NO_HEADER},
         {.encoding = "latin1", .header = 2, .spaces = TABLE_SPACES_KEEP},
-        {.quotes = TABLE_QUOTES_NONE, .short_rows = true}};
+        {.quotes = TABLE_QUOTES_NONE, .short_rows = true}, {.strict = true}};
     if (size < 2)
         return 0;
     const struct memory_file file = memory_file_of(data + 2, size - 2);

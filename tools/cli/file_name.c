@@ -17,18 +17,16 @@ static const struct {
                 ".jpg .jpeg .gif .zip .tar .tgz .gz .bz2 .xz .zst .7z .gpg "},
 };
 
-const char *file_name_fault(const char *path, enum file_format format)
+void file_name_check(const struct cli *cli, const char *path, enum file_format format)
 {
-    static char fault[160];
     const char *dot = strrchr(path, '.');
     char ending[16];
     bool promises_other = false;
     if (dot == NULL || snprintf(ending, sizeof ending, " %s ", dot) >= (int)sizeof ending)
-        return NULL;
+        return;
     for (size_t i = 0; i < sizeof formats / sizeof *formats; i++)
         promises_other |= i != format && strcasestr(formats[i].endings, ending) != NULL;
-    snprintf(fault, sizeof fault,
-        "the name promises another format, but this writes %s; let it end with %s",
-        formats[format].name, formats[format].usual);
-    return promises_other ? fault : NULL;
+    if (promises_other)
+        cli_say(cli, "%s: the name promises another format, but this writes %s; let it end with %s",
+            path, formats[format].name, formats[format].usual);
 }

@@ -28,6 +28,7 @@ struct text_file {
     struct text_position at;
     bool converts, has_failed;
     bool is_checked; /* may be set: an earlier pass has printed the warnings */
+    bool is_strict;  /* may be set: every doubt of an import stops it (table/doubt.h) */
     /* May be set: called before a read that may block. False: fail without a message. */
     bool (*waits)(void *context);
     void *context;

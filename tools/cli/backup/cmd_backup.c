@@ -190,9 +190,7 @@ static int run_backup(struct cli *cli)
             cli, CLI_USAGE, "a prefix has at most %u bytes", TORC_SCAN_FROZEN_PREFIX_BYTES_MAX);
     if (verifies)
         return verify(cli, path);
-    const char *fault = file_name_fault(path, FILE_BACKUP);
-    if (fault != NULL)
-        return CLI_FAIL(cli, CLI_USAGE, "%s: %s, or name - and pipe the output", path, fault);
+    file_name_check(cli, path, FILE_BACKUP);
     struct backup_writer *writer = backup_create(cli_job(cli), path);
     if (writer == NULL)
         return CLI_NO;

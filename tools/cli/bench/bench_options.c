@@ -65,8 +65,8 @@ CLI_TAKE(take_spin, all(cli)->spin = true)
 CLI_TAKE(take_together, all(cli)->together = true)
 CLI_PARSE(take_search, cli_take_number(value, 1, 1000000000, &all(cli)->search_us))
 CLI_PARSE(take_steps, cli_take_number(value, 2, BENCH_TRIALS_MAX - 1, &all(cli)->steps))
-CLI_PARSE(take_latency_svg, file_name_fault(all(cli)->latency_svg = value, FILE_SVG))
-CLI_PARSE(take_curve_svg, file_name_fault(all(cli)->curve_svg = value, FILE_SVG))
+CLI_TAKE(take_latency_svg, file_name_check(cli, all(cli)->latency_svg = value, FILE_SVG))
+CLI_TAKE(take_curve_svg, file_name_check(cli, all(cli)->curve_svg = value, FILE_SVG))
 
 /* "812,815,818" */
 static const char *take_servers(struct cli *cli, const char *value)

@@ -271,7 +271,7 @@ CLI_TAKE(take_progress, load_options.progress = true)
 CLI_TAKE(take_no_fill, load_options.no_fill = true)
 CLI_TAKE_NUMBER(take_clients, load_options.clients, 1, 64)
 CLI_TAKE_NUMBER(take_reads, load_options.reads, 0, 100)
-CLI_PARSE(take_history, file_name_fault(load_options.history = value, FILE_JSON_LINES))
+CLI_TAKE(take_history, file_name_check(cli, load_options.history = value, FILE_JSON_LINES))
 CLI_TAKE_NUMBER(take_window, cli->window, 1, 65536)
 CLI_TAKE_NUMBER(take_keys, load_options.keys, 1, 1000000000)
 CLI_PARSE(take_value, cli_take_bytes(value, TORC_VALUE_BYTES_MAX, &load_options.value_bytes))
@@ -301,7 +301,7 @@ const struct cli_row load_rows[] = {{"--keys", "N", "number of keys (100000)", 0
 
 CLI_TAKE(take_clean, load_options.clean = true)
 CLI_TAKE(take_verify, load_options.verify = true)
-CLI_PARSE(take_timeline, file_name_fault(load_options.timeline = value, FILE_JSON_LINES))
+CLI_TAKE(take_timeline, file_name_check(cli, load_options.timeline = value, FILE_JSON_LINES))
 CLI_PARSE(take_seconds, cli_take_seconds(value, &load_options.seconds_ns))
 
 static const struct cli_row rows[] = {

@@ -77,6 +77,7 @@ CLI_PARSE(take_number, set_add(&wanted.input.number, value))
 CLI_TAKE_WORD(take_quotes, wanted.input.quotes, quotes_names)
 CLI_TAKE_WORD(take_spaces, wanted.input.spaces, spaces_names)
 CLI_TAKE(take_short_rows, wanted.input.short_rows = true)
+CLI_TAKE(take_strict, wanted.input.strict = true)
 CLI_PARSE(take_null, set_add(&wanted.input.null, value))
 CLI_TAKE(take_one, wanted.one = true)
 CLI_TAKE(take_sort, wanted.options.sort = value)
@@ -119,6 +120,8 @@ static const struct cli_row rows[] = {
         "import: leave out these documents, such as 1-500,502. An import that stops prints them", 0,
         take_omit},
     {"--overwrite", NULL, "import: replace documents with the same _id", 0, take_overwrite},
+    {"--strict", NULL, "import: stop instead of warning if the file can be read in two ways", 0,
+        take_strict},
     {"--format", "json|mongo|csv",
         "import: JSON as it is, output of mongoexport, or CSV (detected)", 0, take_format},
     {"--encoding", "NAME",
@@ -533,7 +536,8 @@ static const struct cli_subcommand subcommands[] = {
         "makes indexes agree with the documents after a loss of data, also while clients write. "
         "Lost shards begin empty"},
     {"import", "NAME FILE",
-        "--index --unique --shards --omit --overwrite --format --encoding --array --rename-id "
+        "--index --unique --shards --omit --overwrite --strict --format --encoding --array "
+        "--rename-id "
         "--separator --quotes --spaces --short-rows --header --decimal --text --number --null",
         on_import, 0,
         "inserts the documents of a FILE, or of - for standard input: lines of "

@@ -224,8 +224,8 @@ static char likely_decimal(const struct csv_column *columns, size_t count, char 
         has_points |= proves_decimal(&columns[i], '.');
         has_commas |= proves_decimal(&columns[i], ',');
     }
-    if (separator == ';')
-        return has_commas && !has_points ? ',' : 0;
+    if (separator == ';' && has_commas && !has_points)
+        return ',';
     return !has_commas && (has_points || separator == ',') ? '.' : 0;
 }
 

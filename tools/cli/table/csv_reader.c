@@ -13,6 +13,9 @@ struct csv_reader {
     struct text_file *file;
     const struct table_input_options *options;
     uint64_t header_line;
+    uint64_t documents;        /* rows that were read or passed since the start of the file */
+    uint64_t total_line;       /* of the last row, if that seems to be a total; else 0 */
+    bool has_repeated_header;  /* and has said so */
     size_t columns, cells_min; /* a row need not have the last columns if they have no names */
     struct csv_column *column;
     json_t *names; /* owns those of the columns as its keys; false: it is not from the header */
@@ -102,7 +105,8 @@ static bool header_judge(struct csv_reader *reader)
     for (size_t i = 0; i < reader->columns; i++) {
         const struct csv_column *column = &reader->column[i];
         const bool has_name = json_is_true(json_object_get(reader->names, column->name));
-        if (!has_name && i != 0 && column->cells != 0) /* pandas and R give the first none */
+        /* pandas and R give the first column no name, and --text confirms a column without one. */
+        if (!has_name && i != 0 && column->cells != 0 && column->type != CSV_TEXTS)
             return header_fail(reader, "no name for", column->name);
         if (column->values == 0 || 2 * column->values < column->cells || *column->name == 0)
             continue;
@@ -143,24 +147,16 @@ static bool rows_survey(struct csv_reader *reader)
     struct csv_rows *rows = &reader->rows;
     const bool has_header = reader->options->header != TABLE_NO_HEADER;
     struct csv_survey survey = csv_survey_begin(rows, has_header);
-    uint64_t documents = 0, total_line = 0, repeats = 0;
     for (bool has_row = !has_header || csv_rows_next(rows); has_row;
          has_row = csv_rows_next(rows)) {
-        documents++;
         csv_survey_add(&survey, rows);
-        total_line = strcasecmp(csv_rows_cell(rows, 0).data, "total") == 0 ? rows->line : 0;
-        if (repeats_header(reader) && repeats++ == 0)
-            doubt_report(reader->file, rows->line, DOUBT_ROW_IS_NO_DATA,
-                "document %" PRIu64 " repeats the header", documents);
+        reader->total_line = strcasecmp(csv_rows_cell(rows, 0).data, "total") == 0 ? rows->line : 0;
         for (size_t i = 0; i < rows->width && row_fits(reader); i++)
             if (has_value(reader, csv_rows_cell(rows, i)))
                 csv_column_count(&reader->column[i], csv_rows_cell(rows, i), rows->line);
     }
     if (!csv_survey_judge(&survey, rows) || (reader->options->header == 0 && !header_judge(reader)))
         return false;
-    if (total_line != 0)
-        doubt_report(reader->file, total_line, DOUBT_ROW_IS_NO_DATA,
-            "the last row, document %" PRIu64 ", seems to be a total", documents);
     return !reader->file->has_failed;
 }
 
@@ -168,6 +164,7 @@ bool csv_reader_restart(struct csv_reader *reader)
 {
     if (!text_file_restart(reader->file))
         return false;
+    reader->documents = 0;
     text_file_pass_to(reader->file, reader->header_line);
     if (reader->options->header != TABLE_NO_HEADER)
         csv_rows_next(&reader->rows);
@@ -195,7 +192,22 @@ struct csv_reader *csv_reader_open(
 
 bool csv_reader_pass(struct csv_reader *reader)
 {
+    reader->documents++;
     return csv_rows_next(&reader->rows);
+}
+
+/* Omitted rows do not come here, so --omit settles these doubts. False: the import stops. */
+static bool row_judge(struct csv_reader *reader)
+{
+    const uint64_t line = reader->rows.line;
+    if (line == reader->total_line)
+        return doubt_report(reader->file, line, DOUBT_ROW_IS_NO_DATA,
+            "the last row, document %" PRIu64 ", seems to be a total", reader->documents);
+    if (reader->has_repeated_header || !repeats_header(reader))
+        return true;
+    reader->has_repeated_header = true;
+    return doubt_report(reader->file, line, DOUBT_ROW_IS_NO_DATA,
+        "document %" PRIu64 " repeats the header", reader->documents);
 }
 
 json_t *csv_reader_next(struct csv_reader *reader, uint64_t *line)
@@ -211,6 +223,8 @@ json_t *csv_reader_next(struct csv_reader *reader, uint64_t *line)
             rows->cells == 1 ? "" : "s", reader->header_line, reader->columns);
         return NULL;
     }
+    if (!row_judge(reader))
+        return NULL;
     json_t *document = json_object();
     for (size_t i = 0; i < rows->width; i++) {
         const struct csv_column *column = &reader->column[i];

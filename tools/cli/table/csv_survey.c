@@ -33,8 +33,12 @@ void csv_survey_add(struct csv_survey *survey, const struct csv_rows *rows)
     survey->doubles_quotes |= raw->has_doubled_quote && csv_rows_count(rows, '"') != 0;
     if (survey->quoted_line == 0)
         survey->quoted_line = rows->line;
-    if (survey->joined_line == 0 && raw->lines > 1 && csv_rows_count(rows, rows->separator) != 0)
+    if (raw->lines < 2 || csv_rows_count(rows, rows->separator) == 0)
+        return;
+    if (survey->joined_line == 0)
         survey->joined_line = rows->line;
+    if (survey->swallowing_line == 0 && raw->lines > 2)
+        survey->swallowing_line = rows->line;
 }
 
 bool csv_survey_judge(const struct csv_survey *survey, const struct csv_rows *rows)
@@ -44,10 +48,19 @@ bool csv_survey_judge(const struct csv_survey *survey, const struct csv_rows *ro
     const bool may_be_unquoted =
         options->quotes == TABLE_QUOTES_ANY && !survey->quotes_header && !survey->has_long_line &&
         (!survey->has_short_line || options->short_rows || !is_quoting_usual);
+    /* A text of several lines can look like rows by chance, as an address does between commas, or
+     * indented code in the second of two columns. It cannot if each of its lines has the same
+     * number of tabs as the header, and that is more than one. */
+    const bool is_unquoted = may_be_unquoted && !is_quoting_usual && !survey->has_short_line &&
+                             !survey->doubles_quotes && survey->columns > 2;
+    if (is_unquoted && survey->swallowing_line != 0)
+        return doubt_report(rows->file, survey->swallowing_line, DOUBT_QUOTES_SWALLOW_ROWS,
+            "a quote would join this row with the next ones, although each of them is complete");
     if (may_be_unquoted && survey->joined_line != 0)
-        return doubt_report(rows->file, survey->joined_line, DOUBT_QUOTES_JOIN_LINES,
+        doubt_report(rows->file, survey->joined_line, DOUBT_QUOTES_JOIN_LINES,
             "a quoted cell goes on in the next line, but each line may also be a row by itself");
-    if (may_be_unquoted && survey->quoted_line != 0 && !is_quoting_usual && !survey->doubles_quotes)
+    else if (may_be_unquoted && survey->quoted_line != 0 && !is_quoting_usual &&
+             !survey->doubles_quotes)
         doubt_report(rows->file, survey->quoted_line, DOUBT_QUOTES_REMOVED,
             "the quotes around a cell are removed");
     if (options->spaces == TABLE_SPACES_ANY && survey->trimmed_line != 0 && !survey->pads_header)

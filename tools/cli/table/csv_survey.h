@@ -11,9 +11,10 @@
 /* A line is that of the first such row; 0: there is none. */
 struct csv_survey {
     size_t columns;
-    uint64_t joined_line;  /* a quoted cell has a line end and a separator */
-    uint64_t quoted_line;  /* quotes were removed */
-    uint64_t trimmed_line; /* spaces were removed */
+    uint64_t joined_line;     /* a quoted cell has a line end and a separator */
+    uint64_t swallowing_line; /* and a whole line lies between its quotes */
+    uint64_t quoted_line;     /* quotes were removed */
+    uint64_t trimmed_line;    /* spaces were removed */
     /* What the lines would be if quotes meant nothing. */
     bool has_long_line, has_short_line;
     /* What the program that wrote the file evidently does. */

@@ -14,7 +14,8 @@ static const struct {
     const char *remedy;
 } doubts[] = {
     [DOUBT_SEPARATOR] = {STOPS, "name one with --separator"},
-    [DOUBT_QUOTES_JOIN_LINES] = {STOPS, NAME_QUOTES},
+    [DOUBT_QUOTES_SWALLOW_ROWS] = {STOPS, NAME_QUOTES},
+    [DOUBT_QUOTES_JOIN_LINES] = {WARNS, NAME_QUOTES},
     [DOUBT_QUOTES_REMOVED] = {WARNS, NAME_QUOTES},
     [DOUBT_SPACES_REMOVED] = {WARNS, "choose with --spaces keep or --spaces trim"},
     [DOUBT_SHORT_ROW] = {STOPS, "if only its last cells are missing, use --short-rows"},
@@ -44,7 +45,7 @@ bool doubt_report(struct text_file *file, uint64_t line, enum doubt doubt, const
     va_start(arguments, format);
     vsnprintf(found, sizeof found, format, arguments);
     va_end(arguments);
-    if (doubts[doubt].verdict == STOPS)
+    if (doubts[doubt].verdict == STOPS || file->is_strict)
         return text_file_fail(file, line, "%s; %s", found, doubts[doubt].remedy);
     text_file_warn(file, line, "%s; %s", found, doubts[doubt].remedy);
     return true;

@@ -4,8 +4,9 @@
  * reader finds a second one, and no option decides, it reports a doubt. doubt.c then decides:
  *
  *   - If one reading is much more likely, or keeps the text as it is, the import warns and goes on.
- *   - Otherwise it stops.
+ *   - Otherwise it stops, and with --strict it always does.
  *
+ * A file that an earlier release imported may stop only if that reading was certainly wrong.
  * Either way, the message ends with what the user can do about it.
  */
 #ifndef CLI_TABLE_DOUBT_H
@@ -16,6 +17,7 @@
 enum doubt {
     /* Where cells and rows end. */
     DOUBT_SEPARATOR,
+    DOUBT_QUOTES_SWALLOW_ROWS,
     DOUBT_QUOTES_JOIN_LINES,
     DOUBT_QUOTES_REMOVED,
     DOUBT_SPACES_REMOVED,

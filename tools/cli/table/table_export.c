@@ -216,10 +216,7 @@ static int file_end(struct exporter *exporter)
 int table_run_export(struct table_command *command)
 {
     struct exporter exporter = {.command = command};
-    const char *fault = file_name_fault(command->argument[0], FILE_SQLITE);
-    if (fault != NULL)
-        return CLI_FAIL(command->cli, CLI_USAGE, "%s: %s. torc table find prints lines of JSON",
-            command->argument[0], fault);
+    file_name_check(command->cli, command->argument[0], FILE_SQLITE);
     int status = command->from != NULL ? backup_file_read(&exporter) : cluster_read(&exporter);
     backup_bar_draw(&command->bar, 1, 1, 0);
     if (status == CLI_DONE && command->from == NULL)

@@ -69,6 +69,7 @@ bool table_input_open(struct table_input *input, const struct cli *cli, const ch
     *input = (struct table_input){.options = *options, .given_format = options->format};
     if (!text_file_open(file, cli, path, options->encoding) || !is_text(file))
         return false;
+    file->is_strict = options->strict;
     const bool is_for_csv = options->separator != 0 || options->decimal != 0 ||
                             options->header != 0 || options->text != NULL ||
                             options->null != NULL || options->number != NULL ||

@@ -27,7 +27,7 @@ struct table_input_options {
     char separator, decimal;
     enum table_quotes quotes;
     enum table_spaces spaces;
-    bool short_rows;
+    bool short_rows, strict;
     uint64_t header;              /* a line, or TABLE_NO_HEADER */
     json_t *text, *number, *null; /* objects whose keys are the options' values */
 };
