@@ -4,6 +4,7 @@
  */
 #include <arpa/inet.h>
 #include <ifaddrs.h>
+#include <linux/capability.h>
 #include <net/if.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,8 +14,6 @@
 #include "drivers/net/dpdk/dpdk_card.h"
 #include "drivers/net/socket/socket_address.h"
 #include "engine/wire/messages.h"
-
-#define CAP_NET_ADMIN 12u
 
 /* ---- sockets ---- */
 
@@ -105,12 +104,21 @@ static void check_buffer(struct check *check, const char *name, const char *key)
 {
     const int64_t limit = check_number(check, -1, "/proc/sys/net/core/%s", key);
     const uint32_t wanted = check->config->driver->socket_bytes;
+    const bool may_exceed = check_capable(check, CAP_NET_ADMIN);
+    /* Under systemd, a node with xdp has that capability too, from its drop-in. */
+    const bool service_may_exceed = check->config->driver->id == NET_DRIVER_XDP;
     if (wanted == 0) {
         check_say(check, name, CHECK_SKIPPED, "only net.driver: socket uses them");
     } else if (limit < 0) {
         check_say(check, name, CHECK_SKIPPED, "this host does not report their limit");
-    } else if (limit >= wanted || check_capable(check, CAP_NET_ADMIN)) {
+    } else if (limit >= wanted || (may_exceed && service_may_exceed)) {
         check_say(check, name, CHECK_OK, "%u bytes are allowed", wanted);
+    } else if (may_exceed) {
+        check_say(check, name, CHECK_ADVICE,
+            "net.core.%s is %lld, but a worker's socket needs %u: this user may exceed the limit, "
+            "but the service torcd may not",
+            key, (long long)limit, wanted);
+        check_mend(check, "sysctl -w net.core.%s=%u", key, wanted);
     } else {
         check_say(check, name, CHECK_MISSING,
             "net.core.%s is %lld, but a worker's socket needs %u: with less, packets are lost in "

@@ -219,7 +219,10 @@ def sockets():
           {"proc/sys/net/core/wmem_max": "212992\n"})
     may = {"proc/sys/net/core/rmem_max": "212992\n",
            "proc/self/status": "CapEff:\t0000000000001000\nCpus_allowed_list:\t0-7\n"}
-    same("who may exceed the limit", lines(config(), may)["receive_buffers"]["state"], "ok")
+    lacks("receive_buffers", "sysctl -w net.core.rmem_max=4194304", config(), may, state="advice")
+    with_xdp = json.loads(run(config(net="  driver: xdp\n"), may).stdout)["checks"]
+    same("the drop-in for xdp lets the service exceed the limit",
+         [line["state"] for line in with_xdp if line["name"] == "receive_buffers"], ["ok"])
 
 
 def dpdk(device, more=""):
