@@ -24,8 +24,10 @@ test('cluster-scan_trains', executable('test-scan-trains', 'scan_trains_test.c',
   args: 'scan_trains', suite: 'cluster', timeout: 120)
 test('cluster-restore_keys', executable('test-restore-keys', 'restore_keys_test.c', dependencies: [program_dep, cluster_world_dep, group_dep]),
   args: 'restore_keys', suite: 'cluster', timeout: 120)
-test('cluster-log', executable('test-log', 'log_test.c', dependencies: [program_dep, cluster_world_dep, group_dep]),
-  args: 'log', suite: 'cluster', timeout: 120)
+foreach name : ['log', 'log_checkpoint', 'log_pipeline', 'log_standby']
+  test('cluster-' + name, executable('test-' + name.replace('_', '-'), name + '_test.c', dependencies: [program_dep, cluster_world_dep, group_dep]),
+    args: name, suite: 'cluster', timeout: 120)
+endforeach
 test('cluster-open_client', executable('test-open-client', 'open_client_test.c', dependencies: [program_dep, cluster_world_dep, group_dep]),
   args: 'open_client', suite: 'cluster', timeout: 120)
 
