@@ -11,7 +11,6 @@
 
 #define PAUSE_MAX_NS     20000000u /* a few time slices of a core that a node has to share */
 #define TAIL_ROUND_TRIPS 3u        /* that a read may take if its node has to ask the tail */
-#define JOIN_ROUND_TRIPS 2u        /* that a write may take if its chain is longer than most */
 
 void client_congested(struct client_core *core, struct client_destination *destination,
     enum congestion_sign sign, uint64_t lasts_ns)
@@ -31,6 +30,24 @@ static bool may_await_chain(const struct client_core *core, const struct client_
            request->place + 1u < core->ring->chain_length[request->partition];
 }
 
+/* Such a read takes a round trip more than others, and may then wait for the write's commit. On a
+ * long path, its timeout comes before that. */
+static bool may_be_asking_tail(const struct client_core *core, const struct client_path *path,
+    const struct client_request *request)
+{
+    return client_is_read(request) && may_await_chain(core, request) &&
+           core->now_ns - request->sent_ns < TAIL_ROUND_TRIPS * path->srtt_ns;
+}
+
+/* When a node pauses, writes that have already passed it overtake others by a little, and then the
+ * answers stop. So the last answered request must lead by more than the silence since. */
+static bool is_overtaken(
+    const struct client_path *path, const struct client_request *request, uint64_t now_ns)
+{
+    const uint64_t answered_sent_ns = path->heard_ns - path->rtt_ns;
+    return answered_sent_ns > request->sent_ns + (now_ns - path->heard_ns);
+}
+
 /* A chain that changes stops for a few round trips, while calls to other chains overtake its own.
  * The client then knows of a newer ring, or has adopted one since it sent the request. Adopting a
  * ring takes all requests out of their packets. */
@@ -40,68 +57,48 @@ static bool chains_have_changed(
     return client_core_ring_is_outdated(core) || request->packet == 0;
 }
 
-/* True if answers to later requests show that no node on this one's way has paused. */
-static bool is_overtaken(const struct client_core *core, const struct client_path *path,
+/* While members join, the chains of one head differ in length. On a long path, a write with one
+ * more hop than most takes longer than their timeout. */
+static bool may_have_longer_chain(const struct client_core *core, const struct client_path *path,
     const struct client_request *request)
 {
-    if (chains_have_changed(core, request))
-        return false;
-    /* Another request of its packet was answered, or has been judged here. If answers are being
-     * lost, the reads at tails show that. */
-    const bool packet_has_ended =
-        client_destination_of(core, request)->stamp[request->packet_slot] != request->packet;
-    if (packet_has_ended && may_await_chain(core, request))
-        return false;
-    /* When a node pauses, writes that have already passed it overtake others by a little, and then
-     * the answers stop. So the last answered request must lead by more than the silence since. */
-    const uint64_t answered_sent_ns = path->heard_ns - path->rtt_ns;
-    return answered_sent_ns > request->sent_ns + (core->now_ns - path->heard_ns);
-}
-
-/* Returns the longest wait that a pause of a node explains. A longer one suggests a deep queue,
- * which retries would only lengthen. But a sync may take any time, and a smaller window would put
- * fewer writes into each. */
-static uint64_t pause_ns(const struct client_core *core, const struct client_path *path,
-    const struct client_request *request)
-{
-    if (is_overtaken(core, path, request))
-        return 0;
-    const bool awaits_disks =
-        !client_is_read(request) &&
-        ring_class_of(core->ring, request->partition)->durability == RING_DURABILITY_DISK;
-    return awaits_disks ? UINT64_MAX : PAUSE_MAX_NS;
-}
-
-/* Returns the longest wait that further hops explain. A read may have to ask the tail, and then
- * wait for a write's commit. While members join, some chains of a head are longer than the others.
- * On a long path, either takes longer than the timeout. */
-static uint64_t detour_ns(const struct client_core *core, const struct client_path *path,
-    const struct client_request *request)
-{
-    if (client_is_read(request))
-        return may_await_chain(core, request) ? TAIL_ROUND_TRIPS * path->srtt_ns : 0;
-    const bool members_join = memchr(core->ring->joined, 1, core->ring->partitions) != NULL;
-    return members_join ? JOIN_ROUND_TRIPS * path->srtt_ns : 0;
+    return !client_is_read(request) && core->now_ns - request->sent_ns < 2 * path->srtt_ns &&
+           memchr(core->ring->joined, 1, core->ring->partitions) != NULL;
 }
 
 /*
- * Most timeouts on a busy cluster are no losses: a node has paused, or a request takes a detour in
- * its chain. A window that shrank for those would stay near its minimum, and calls would queue in
- * the client for many round trips. So a timeout counts only if the request has waited longer than
- * either can explain.
+ * Most timeouts on a busy cluster are no losses: a node has paused, or a request waits for its
+ * chain. A window that shrank for those would stay near its minimum, and calls would queue in the
+ * client for many round trips. So a request counts as lost only if a later one has overtaken it.
+ *
+ * A delay that is too long for a pause counts, too. It suggests a deep queue, which retries would
+ * only lengthen. But a sync may take that long, and a smaller window would put fewer writes into
+ * each.
  */
 bool client_timeout_shows_congestion(
     const struct client_core *core, const struct client_request *request)
 {
-    const struct client_path *path =
-        &client_destination_of(core, request)->path[client_is_read(request)];
+    const struct client_destination *destination = client_destination_of(core, request);
+    const struct client_path *path = &destination->path[client_is_read(request)];
     if (path->srtt_ns == 0) /* the path may just be long */
         return false;
     if (request->large != CLIENT_NO_LARGE) /* its fragments may be all that is in flight */
         return true;
-    const uint64_t waited_ns = core->now_ns - request->sent_ns;
-    return waited_ns >= pause_ns(core, path, request) &&
-           waited_ns >= detour_ns(core, path, request);
+    if (may_be_asking_tail(core, path, request))
+        return false;
+    const bool awaits_disks =
+        !client_is_read(request) &&
+        ring_class_of(core->ring, request->partition)->durability == RING_DURABILITY_DISK;
+    if (!awaits_disks && core->now_ns - request->sent_ns >= PAUSE_MAX_NS)
+        return true;
+    if (chains_have_changed(core, request) || may_have_longer_chain(core, path, request))
+        return false;
+    /* Another request of its packet was answered, or has been judged here. If answers are being
+     * lost, the reads at tails show that. */
+    const bool packet_has_ended = destination->stamp[request->packet_slot] != request->packet;
+    if (packet_has_ended && may_await_chain(core, request))
+        return false;
+    return is_overtaken(path, request, core->now_ns);
 }
 
 void client_marked(struct client_core *core, uint16_t worker)

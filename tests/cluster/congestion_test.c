@@ -246,26 +246,26 @@ static void a_read_that_asks_a_far_tail_is_no_loss(void **state)
 }
 
 /* Chains get their third member one by one, so some writes take a hop more than most. */
-static void grow_chains(uint64_t delay_ns)
+static void a_chain_that_grows_on_a_long_path_is_no_loss(void **state)
 {
+    (void)state;
     struct world *world = world_create(&(struct world_config){.seed = 1,
         .nodes = 3,
         .partitions = 16,
         .claim = TORC_CLAIM_SPREAD,
-        .delay_ns = delay_ns,
-        .heartbeat_ns = 20 * delay_ns,
-        .lease_ns = 300 * delay_ns,
+        .delay_ns = MS,
+        .heartbeat_ns = 20 * MS,
+        .lease_ns = 300 * MS,
         .class = {.window = 64, .session_window = 64, .kv_blocks = 6000}});
     assert_true(world_serving(world, 20000 * MS));
-    struct load *load = load_create(world, &(struct load_config){.keys = 6000,
-                                               .value_bytes = 1000,
-                                               .every_ns = delay_ns / 10,
-                                               .deadline_ns = 5000 * MS});
+    struct load *load = load_create(world,
+        &(struct load_config){
+            .keys = 6000, .value_bytes = 1000, .every_ns = MS / 10, .deadline_ns = 5000 * MS});
     assert_int_equal(load_all(load, LOAD_PUT, NULL, NULL), 6000);
     world_kill(world, 3);
-    world_run(world, 2000 * delay_ns);
+    world_run(world, 2000 * MS);
     load_resume(load);
-    world_run(world, 300 * delay_ns);
+    world_run(world, 300 * MS);
     const struct client_counters before = *load_client_counters(load, 0);
     world_start(world, 3);
     durable_whole(world);
@@ -273,13 +273,6 @@ static void grow_chains(uint64_t delay_ns)
     assert_in_range(load_client_counters(load, 0)->congested - before.congested, 0, 1);
     load_destroy(load);
     world_destroy(world);
-}
-
-static void a_chain_that_grows_on_a_long_path_is_no_loss(void **state)
-{
-    (void)state;
-    grow_chains(MS);
-    grow_chains(6 * MS); /* such a write takes longer than any pause of a node */
 }
 
 static bool is_whole(struct world *world, void *context)
