@@ -20,6 +20,7 @@ static struct caller *start(uint8_t durability)
 {
     struct world *world = divide_world((struct world_config){.heartbeat_ns = 10 * MS,
         .lease_ns = 100 * MS,
+        .restart_wait_ns = WORLD_NO_RESTART_WAIT,
         .memory = 1,
         .places = 4,
         .older = ~0u,

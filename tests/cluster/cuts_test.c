@@ -26,7 +26,7 @@ static void begin(struct world_config config, unsigned leader)
 {
     config.heartbeat_ns = LEASE_NS / 10;
     config.lease_ns = LEASE_NS;
-    config.data_away_ns = config.restart_wait_ns = AWAY_NS;
+    config.data_away_ns = AWAY_NS;
     config.replicas = config.witness != 0 ? 2 : config.replicas;
     world = world_create(&config);
     assert_true(world_serving(world, 10 * AWAY_NS));

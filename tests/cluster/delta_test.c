@@ -63,7 +63,14 @@ static void change_some(struct hand *hand, unsigned turn)
 
 static struct world *with_keys(uint64_t seed, struct hand *hand)
 {
-    struct world *world = durable_world(seed, 3, 1, 1);
+    struct world *world = world_create(&(struct world_config){.seed = seed,
+        .nodes = 3,
+        .workers = 1,
+        .partitions = 1,
+        .restart_wait_ns = WORLD_NO_RESTART_WAIT,
+        .claim = TORC_CLAIM_SPREAD,
+        .class = {.durability = RING_DURABILITY_DISK, .kv_blocks = 2000}});
+    durable_whole(world);
     durable_open(hand, world, 1);
     for (unsigned i = 0; i < KEYS; i++)
         durable_put(hand, 0, i, i);

@@ -74,6 +74,7 @@ static struct world *new_world(uint64_t seed, unsigned nodes, uint32_t partition
         .partitions = partitions,
         .spare = spare,
         .voter_away_ns = 10 * MS,
+        .restart_wait_ns = WORLD_NO_RESTART_WAIT,
         .claim = TORC_CLAIM_SPREAD,
         .class = {.durability = RING_DURABILITY_DISK, .kv_blocks = FIRST}});
     durable_whole(world);

@@ -279,8 +279,11 @@ static struct scene begin_empty(struct world_config config)
 static void with_auto_the_limit_follows_a_nodes_workers(void **unused)
 {
     (void)unused;
-    const struct scene scene = begin_empty((struct world_config){
-        .workers = 4, .partitions = 32, .claim = TORC_CLAIM_SPREAD, .class.kv_blocks = 64});
+    const struct scene scene = begin_empty((struct world_config){.workers = 4,
+        .partitions = 32,
+        .restart_wait_ns = WORLD_NO_RESTART_WAIT,
+        .claim = TORC_CLAIM_SPREAD,
+        .class.kv_blocks = 64});
     assert_int_equal(transfers_into(&scene, 4), DEFAULT_LIMIT);
     assert_int_equal(limit(&scene, automatic), TORC_STATUS_OK);
     assert_int_equal(transfers_into(&scene, 4), 16);

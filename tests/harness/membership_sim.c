@@ -16,7 +16,7 @@ static struct control_config sim_config(
         .heartbeat_ns = node->lease_ns / 10,
         .voter_away_ns = 200 * MS,
         .data_away_ns = SIM_AWAY,
-        .restart_wait_ns = sim->restart_wait_ns != 0 ? sim->restart_wait_ns : 1,
+        .restart_wait_ns = sim->restart_wait_ns,
         .form_wait_ns = 500 * MS,
         .never_forms = sim->never_forms,
         .slots = SIM_PARTS + 1 + (node->blocks != 0 ? 0 : SIM_MORE),

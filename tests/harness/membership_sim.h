@@ -75,7 +75,7 @@ struct sim {
     uint16_t voters;  /* 0: up to 5 */
     bool on_disk;     /* durability is disk */
     uint8_t min_members;
-    uint64_t restart_wait_ns; /* 0: whoever restarts gets its chains at once */
+    uint64_t restart_wait_ns; /* 0: as in torcd, where it equals data_away */
     bool memory_only;
     bool never_forms;
     uint32_t filled; /* blocks that each vnode holds */

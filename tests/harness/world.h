@@ -28,6 +28,10 @@
 #define WORLD_PORT        7400u
 #define WORLD_CLUSTER     0x7465737420776c64u
 
+/* In torcd, a node that crashes again soon after its return must wait for its chains. With this
+ * restart_wait_ns it gets them at once, so that a short run can hold many crashes. */
+#define WORLD_NO_RESTART_WAIT 1u
+
 struct world_config {
     uint64_t seed;
     unsigned nodes;       /* 1..WORLD_NODES_MAX */
@@ -67,7 +71,7 @@ struct world_config {
     uint64_t
         voter_away_ns;   /* below 5 s, also until others make room for a lost member's replicas */
     uint64_t compare_ns; /* between comparisons of replicas; 0: none */
-    uint64_t restart_wait_ns;                /* 0: whoever restarts gets its chains at once */
+    uint64_t restart_wait_ns;                /* 0: as in torcd; or WORLD_NO_RESTART_WAIT */
     const struct torc_service_type *service; /* that serves the keys; NULL: the key-value store */
     const struct torc_service_type *other;   /* that nodes have besides; NULL: none */
     unsigned lacking;                        /* bit of each node that lacks `other` */

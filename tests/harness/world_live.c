@@ -37,14 +37,12 @@ void world_live_add(struct world *world, unsigned id)
     world_first_memory(world, id);
     node->config.membership.voters = (uint16_t)world->config.voters;
     node->config.membership.trust_sync = world->config.trust_sync;
-    node->config.membership.form_wait_ns = 1000000000;
     node->config.membership.heartbeat_ns = world->config.heartbeat_ns;
     node->config.membership.lease_ns = world->config.lease_ns;
     node->config.membership.data_away_ns = world->config.data_away_ns;
     node->config.membership.voter_away_ns = world->config.voter_away_ns;
     node->config.membership.compare_ns = world->config.compare_ns;
-    node->config.membership.restart_wait_ns =
-        world->config.restart_wait_ns != 0 ? world->config.restart_wait_ns : 1;
+    node->config.membership.restart_wait_ns = world->config.restart_wait_ns;
     if (id <= world->config.members) /* later ones know of all */
         node->config.ring.members = (uint16_t)world->config.members;
     /* as small as may be, so that there is something to make room for */

@@ -443,6 +443,8 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
         copies_draw(&plan, options->losses);
     lasting_draw(&plan, options->cuts);
     draw_protection(&plan, options);
+    if (plan.world.restart_wait_ns == 0) /* the seed drew neither the defaults nor another wait */
+        plan.world.restart_wait_ns = WORLD_NO_RESTART_WAIT;
     return plan;
 }
 
