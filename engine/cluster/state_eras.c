@@ -26,6 +26,8 @@ static void begin_era(struct state *state, uint32_t skipped)
 
 void state_skip_versions(struct state *state, struct state_result *result)
 {
+    if (state->level < LEVEL_0_3)
+        return;
     if (!result->new_era)
         begin_era(state, 0);
     result->new_era = result->ring = true;

@@ -341,6 +341,28 @@ static void a_loss_counts_if_its_chains_restart_at_level_3(void **unused)
     states_end(&states);
 }
 
+/* No leader proposes this step so early, but an image with an era below level 3 is unreadable. */
+static void a_trusted_resume_begins_no_era_below_level_3(void **unused)
+{
+    (void)unused;
+    struct states states;
+    struct command_form form;
+    states_begin(&states, 4, 1);
+    (void)command_form_of(&form, 4, 1, COMMAND_LOSS_WAIT);
+    form.durability = RING_DURABILITY_DISK;
+    assert_true(states_apply(&states, &form, sizeof form)->changed);
+    assert_true(states_add(&states, 1)->changed);
+    assert_true(states_up(&states, 1, 1)->changed);
+    assert_true(states_claim(&states)->ring);
+    assert_true(states_up(&states, 1, 2)->changed);
+    assert_true(states_step(&states, COMMAND_RESUME_TRUSTED, 0, 0)->ring);
+    assert_int_equal(states.state.eras.reached, 0);
+    reach_level_3(&states);
+    assert_true(states_step(&states, COMMAND_RESUME_TRUSTED, 1, 0)->ring);
+    assert_int_equal(states.state.eras.lowest, 3);
+    states_end(&states);
+}
+
 static void a_member_joins_is_promoted_and_another_leaves(void **unused)
 {
     (void)unused;
@@ -516,6 +538,7 @@ TEST_GROUP(cluster_state)
         cmocka_unit_test(a_cache_starts_empty_by_itself),
         cmocka_unit_test(chains_that_are_given_up_together_are_one_loss),
         cmocka_unit_test(a_loss_counts_if_its_chains_restart_at_level_3),
+        cmocka_unit_test(a_trusted_resume_begins_no_era_below_level_3),
         cmocka_unit_test(a_member_joins_is_promoted_and_another_leaves),
         cmocka_unit_test(a_step_from_a_chain_epoch_that_is_gone_changes_nothing),
         cmocka_unit_test(nobody_leaves_to_those_who_are_down),
