@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Any file as a backup, with the checksums of its blocks made right. Either all its keys and
- * elements can be read, or there is a message.
+ * elements can be read, or there is a message. Reading its sections in turns, as a restore does,
+ * must give the same keys as reading them one by one.
  */
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
+#include <xxhash.h>
 
 #include "engine/base/assert.h"
-#include "lib/backup/backup.h"
+#include "lib/backup/lanes.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -26,12 +28,26 @@ static bool visit(void *context, const struct torc_element *element)
     return true;
 }
 
+/* The context is a sum over all keys, which does not depend on their order. */
 static bool take(void *context, const struct stored_key *key)
 {
+    *(uint64_t *)context += XXH3_64bits_withSeed(key->key.data, key->key.bytes,
+        XXH3_64bits_withSeed(key->value.data, key->value.bytes, key->version + key->elements));
     read_all(key->key);
     read_all(key->value);
     return key->type == TORC_TYPE_STRING ||
            (stored_key_walk(key, visit, context) && stored_key_walk_dense(key, visit, context));
+}
+
+/* With one byte of memory, only one lane at a time may read large collections. */
+static void check_lanes(
+    const struct backup_reader *reader, uint64_t memory_bytes, uint64_t expected)
+{
+    struct backup_job job = {.memory_bytes = memory_bytes};
+    uint64_t sum = 0;
+    const bool is_read =
+        lanes_read(&(struct lanes_pass){.reader = reader, .threads = 1}, &job, take, &sum);
+    TORC_ASSERT(is_read && sum == expected);
 }
 
 static void write_blocks(int file, const uint8_t *data, size_t size)
@@ -57,14 +73,17 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct backup_job job = {0};
     struct backup_reader reader;
+    uint64_t sum = 0;
     char path[32];
     const int file = memfd_create("backup", 0);
     write_blocks(file, data, size);
     snprintf(path, sizeof path, "/proc/self/fd/%d", file);
-    if (backup_open(&reader, &job, path) && backup_each_key(&reader, take, NULL))
+    if (backup_open(&reader, &job, path) && backup_each_key(&reader, take, &sum)) {
         backup_say_gaps(&job, reader.summary);
-    else
+        check_lanes(&reader, sum % 2 != 0 ? 1 : UINT32_MAX, sum);
+    } else {
         TORC_ASSERT(job.error != 0 && job.message[0] != 0);
+    }
     backup_close(&reader);
     close(file);
     return 0;

@@ -2,14 +2,16 @@
  *
  * Any text as the configuration of a node and of torc-redis, as the string of xa_open, and as the
  * anchor of an XID. Each refusal must have a message. The resolver is that of the unit tests, which
- * asks nobody.
+ * asks nobody. kernel_texts.c reads the same text as files of the kernel.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "drivers/config/config.h"
 #include "engine/base/assert.h"
+#include "engine/node/declared.h"
 #include "lib/client/xa_resource.h"
+#include "tests/fuzz/kernel_texts.h"
 #include "tests/fuzz/memory_file.h"
 #include "tools/common/daemon.h"
 #include "tools/redis/commands/command.h"
@@ -33,6 +35,17 @@ const struct command_kind *command_kinds(void)
     return &none;
 }
 
+static void check_accepted(const struct host_config *config)
+{
+    TORC_ASSERT(config->cluster.replicas >= 1 && config->cluster.replicas <= TORC_REPLICAS_MAX);
+    for (uint32_t i = 0; i < config->buckets; i++) {
+        const char *name = config->bucket[i].wanted.name;
+        TORC_ASSERT(name[0] != 0 && strlen(name) < TORC_BUCKET_NAME_BYTES);
+        for (uint32_t earlier = 0; earlier < i; earlier++)
+            TORC_ASSERT(strcmp(config->bucket[earlier].wanted.name, name) != 0);
+    }
+}
+
 /* With --seed, no file of this host is read. */
 static void try_proxy(const uint8_t *data, size_t size)
 {
@@ -50,10 +63,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct host_config config;
     char error[HOST_ERROR_BYTES] = "", *text = strndup((const char *)data, size);
-    if (host_config_parse("input", (const char *)data, size, &config, error) == 0)
+    if (host_config_parse("input", (const char *)data, size, &config, error) == 0) {
+        check_accepted(&config);
         host_config_free(&config);
-    else
+    } else {
         TORC_ASSERT(error[0] != 0);
+    }
 
     struct xa_settings settings;
     struct xa_anchor anchor;
@@ -63,6 +78,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         TORC_ASSERT(torc_xa_error()[0] != 0);
     if (xa_anchor_read((struct torc_bytes){data, size}, "xa/", &xid))
         TORC_ASSERT(xa_anchor_write(&anchor, "xa/", &xid));
+    try_kernel_texts(text);
     free(text);
     try_proxy(data, size);
     return 0;

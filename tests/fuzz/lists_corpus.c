@@ -14,6 +14,7 @@
 
 static const struct wire_key key = {TORC_TEXT("k"), 0};
 static struct wire_tx_name name = {.life = 1, .number = 1};
+static struct wire_key anchor = {TORC_TEXT("k"), 0};
 static uint32_t stage; /* or `earlier`, of an open part */
 
 static uint8_t body_bytes[4096];
@@ -37,7 +38,7 @@ static void part_write(
     const struct wire_part part = {.flags = flags,
         .name = name,
         .stage = stage,
-        .anchor = key,
+        .anchor = anchor,
         .held = {"\0\0\1\0h", stage != WIRE_STAGE_BEGIN ? 5 : 0}};
     const struct torc_action first = wire_part_first(key);
     const bool has_names = action.value.bytes != 0 && action.verb == TORC_DO_SET;
@@ -76,6 +77,29 @@ static void open_write(FILE *file, struct torc_action add, struct torc_action ra
     name.voids = 0;
 }
 
+/* Three XA branches of one global transaction share a key, which the second one writes. */
+static void siblings_write(FILE *file, struct torc_action add)
+{
+    const struct torc_action look = {.verb = TORC_DO_LOOK};
+    char text[] = "xa/1.61.60";
+    name.flags = WIRE_TX_BRANCH;
+    anchor.key = (struct torc_bytes){text, sizeof text - 1};
+    for (unsigned i = 0; i < 3; i++) {
+        text[sizeof text - 2]++;
+        name.number++;
+        name.voids = i == 2 ? WIRE_VOIDS_OPEN : 0;
+        part_write(file, WIRE_OP_HOLD,
+            WIRE_PART_NAMED | WIRE_PART_SHARES | (i == 2 ? WIRE_PART_OPEN : WIRE_PART_TIMED),
+            i == 1 ? add : look, 1);
+    }
+    for (unsigned i = 0; i < 3; i++, name.number--) {
+        end_write(file, add.type % 2 == 0 ? WIRE_END_WRITE : WIRE_END_DROP);
+        name.voids = 0;
+    }
+    name.flags = 0;
+    anchor = key;
+}
+
 static void seed_write(FILE *file, uint8_t type)
 {
     static const uint8_t value[260] = {0x80};
@@ -97,6 +121,7 @@ static void seed_write(FILE *file, uint8_t type)
     wire_bytes_put(&body, &name, sizeof name);
     request_write(file, WIRE_OP_VOID);
     end_write(file, WIRE_END_FORGET);
+    siblings_write(file, add);
     open_write(file, add, range);
     part_write(file, WIRE_OP_COMMIT, 0,
         (struct torc_action){.verb = TORC_DO_EXPIRE, .expiry = TORC_EXPIRY_IN(3)}, 1);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Any bytes as a batch of an ordered log, as its directory of checkpoints, and as a piece of one.
- * An accepted batch must have the same entries after it is written again.
+ * Any bytes as a batch of an ordered log, as its directory of checkpoints, as a piece of one, and
+ * as its notes. An accepted batch must have the same entries after it is written again.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -71,5 +71,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     for (struct torc_bytes left = all; olog_note_next(&left, &note);)
         TORC_ASSERT(strlen(note.name.subject) < OLOG_SUBJECT_BYTES &&
                     strlen(note.value.bucket) < TORC_BUCKET_NAME_BYTES);
+    const struct olog_survey survey =
+        olog_take_survey(&(struct olog_request){.done.elements = all});
+    TORC_ASSERT(strlen(survey.bucket) < sizeof survey.bucket);
+    TORC_ASSERT(survey.needs_checkpoints || survey.bucket[0] == 0);
+    TORC_ASSERT(olog_number(survey.copied.number << OLOG_INDEX_BITS) == survey.copied.number);
     return 0;
 }

@@ -9,21 +9,26 @@ if cc.get_id() != 'clang'
   error('the libFuzzer targets need clang: CC=clang meson setup -Dfuzz=true ...')
 endif
 fuzz_args = ['-fsanitize=fuzzer,address,undefined', '-fno-sanitize-recover=all']
+fuzz_seeds = custom_target('fuzz-seeds', output: 'seeds.done',
+  command: [python, files('seeds.py'), meson.current_build_dir(), '@OUTPUT@'])
 
 fuzz_wire = executable('fuzz-wire',
-  files('wire_fuzz.c', '../../engine/wire/build.c', '../../engine/wire/crc.c',
+  files('wire_fuzz.c', 'wire_layers.c', 'wire_probe.c', '../../engine/wire/build.c', '../../engine/wire/crc.c',
     '../../engine/wire/frames.c', '../../engine/wire/operations.c', '../../engine/wire/names.c', '../../engine/wire/open.c',
     '../../engine/wire/actions.c', '../../engine/wire/groups.c', '../../engine/wire/tx.c',
-    '../../engine/wire/refuse.c', '../../engine/wire/request.c', '../../engine/base/assert.c'),
-  include_directories: [include, root], dependencies: isal,
-  c_args: fuzz_args, link_args: fuzz_args)
+    '../../engine/wire/refuse.c', '../../engine/wire/request.c', '../../engine/base/assert.c',
+    '../../engine/seal/receive.c', '../../engine/seal/refusal.c', '../../drivers/net/ether/frame_build.c',
+    '../../drivers/net/ether/frame_neighbours.c', '../../drivers/net/ether/frame_parse.c',
+    '../../tools/daemon/probe/probe.c', '../../tools/daemon/probe/traffic.c'),
+  link_with: wire_samples, dependencies: [engine_dep, crypt_dep, host_config_dep, jansson, cmocka_as_is],
+  c_args: fuzz_args + '-D_GNU_SOURCE', link_args: fuzz_args)
 wire_corpus = custom_target('wire-corpus', output: 'wire-corpus.done',
   command: [executable('make-wire-corpus', files('wire_corpus.c'), link_with: wire_samples,
     dependencies: engine_dep), meson.current_build_dir(), '@OUTPUT@'])
 test('fuzz-wire', fuzz_wire, args: ['-max_total_time=4', '-max_len=1600', '-timeout=5',
     '-rss_limit_mb=1024', '-print_final_stats=1', '-verbosity=1', '-error_exitcode=1',
     meson.current_build_dir() / 'wire-found', meson.current_build_dir() / 'wire-corpus'],
-  depends: wire_corpus, suite: 'fuzz', timeout: 60)
+  depends: [wire_corpus, fuzz_seeds], suite: 'fuzz', timeout: 60)
 
 fuzz_ring_image = executable('fuzz-ring-image',
   files('ring_image_fuzz.c', '../../engine/ring/bucket.c', '../../engine/ring/chains.c', '../../engine/ring/range.c', '../../engine/ring/check.c',
@@ -121,40 +126,42 @@ test('fuzz-raft-message', fuzz_raft_message, args: ['-max_total_time=2', '-max_l
     '-timeout=5', '-rss_limit_mb=1024', '-print_final_stats=1', '-verbosity=1', '-error_exitcode=1'],
   suite: 'fuzz', timeout: 60)
 
-fuzz_log_batch = executable('fuzz-log-batch', files('log_batch_fuzz.c', '../../lib/log/format.c', '../../lib/log/notes.c'),
-  dependencies: [libtorc_dep, xxhash], c_args: fuzz_args + '-D_GNU_SOURCE', link_args: fuzz_args)
-test('fuzz-log-batch', fuzz_log_batch, args: ['-max_total_time=2', '-max_len=512', '-len_control=0', '-timeout=5',
-    '-rss_limit_mb=1024', '-print_final_stats=1', '-verbosity=1', '-error_exitcode=1'],
-  suite: 'fuzz', timeout: 60)
-
 fuzz_table_input = executable('fuzz-table-input', cli_input_sources,
   files('table_input_fuzz.c', '../../drivers/config/printable.c'), dependencies: [table_dep, libcsv],
   c_args: fuzz_args + '-D_GNU_SOURCE', link_args: fuzz_args)
 test('fuzz-table-input', fuzz_table_input, args: ['-max_total_time=3', '-max_len=512', '-timeout=5',
     '-rss_limit_mb=1024', '-print_final_stats=1', '-verbosity=1', '-error_exitcode=1',
-    '-dict=' + meson.current_source_dir() / 'table_input.dict'],
-  suite: 'fuzz', timeout: 60)
+    '-dict=' + meson.current_source_dir() / 'table_input.dict',
+    meson.current_build_dir() / 'table-input-found', meson.current_build_dir() / 'table-input-corpus'],
+  depends: fuzz_seeds, suite: 'fuzz', timeout: 60)
 
 # Seeded by seeds.py. Each has its longest input, its dependencies, and by folder the sources that guide it.
-fuzz_seeds = custom_target('fuzz-seeds', output: 'seeds.done',
-  command: [python, files('seeds.py'), meson.current_build_dir(), '@OUTPUT@'])
 foreach name, target : {
-  'backup': [32768, [backup_dep], {'lib/backup': 'backup_read backup_summary items'}],
+  'backup': [32768, [backup_dep], {'lib/backup': 'backup_read backup_summary item_table items lanes'}],
   'cluster-state': [1024, [engine_dep, cmocka_as_is], {'engine/cluster': 'command state state_accounts state_buckets ' +
-    'state_chains state_classes state_divide state_image_read state_level state_members state_order state_plan ' +
+    'state_chains state_classes state_divide state_eras state_image_read state_level state_members state_order state_plan ' +
     'state_quotas state_recover state_settings state_transfers'}],
-  'config': [4096, [options_dep], {'lib/client': 'xa_text', 'tools/redis': 'settings', 'tests/unit/drivers/config': 'host_names',
+  'config': [4096, [options_dep, declare_dependency(compile_args: dpdk_facts, link_args: '-Wl,--wrap=fopen64')],
+    {'tests/fuzz': 'kernel_texts', 'drivers/host': 'check/check_facts machine/cores machine/limits',
+    'drivers/net/dpdk': 'dpdk_card dpdk_memory', 'engine/ring': 'bucket',
+    'lib/client': 'xa_text', 'tools/redis': 'settings', 'tests/unit/drivers/config': 'host_names',
     'drivers/config': 'config config_addresses config_check config_memory config_read config_syntax config_value ' +
-    'cpu_list endpoint units'}],
+    'cpu_list endpoint net_drivers units'}],
+  'control': [1024, [engine_dep, cmocka_as_is, declare_dependency(link_with: membership_sim)],
+    {'engine/wire': 'frames', 'engine/control': 'admin/admin admin/bucket_request peers/packets peers/reach',
+    'engine/control/leader': 'digests handover isolated leader leader_chains leave quotas reached resume_chains ' +
+    'revive safe_stop silences transfers try_leave'}],
   'journal': [512, [cluster_world_dep], {'engine/node/recovery': 'restore_assign restore_heirs restore_replay restore_streams',
     'engine/replication': 'snapshot journal/journal_delta journal/journal_heir journal/journal_replay'}],
+  'log-batch': [512, [libtorc_dep, xxhash], {'lib/log': 'format notes', 'engine/wire': 'actions'}],
   'redis-import': [1024, [hiredis, redis_layout_dep, options_dep, backup_dep],
     {'tools/cli': 'values', 'tools/cli/import': 'redis_groups redis_link redis_servers redis_source redis_url'}],
   'scan-trains': [96, [cluster_world_dep], {'engine/client': 'trains', 'engine/store': 'frozen_scan frozen_trains'}],
   'table-query': [1024, [table_dep], {'lib/table': 'condition document filter filter_read name path query schema selection update'}],
   'tool-texts': [512, [cli_dep, status_json_dep, table_dep,
       declare_dependency(link_args: '-Wl,--wrap=cli_connect,--wrap=cli_say')],
-    {'tools/cli': 'data/tx_run text_file values', 'tools/common': 'status_json verdict'}],
+    {'tools/cli': 'data/tx_run log/facts log/info log/ordered_log log/site log/standby text_file values',
+    'tools/common': 'status_json verdict'}],
 }
   fuzz_sources = files(name.underscorify() + '_fuzz.c')
   foreach folder, stems : target[2]
@@ -180,5 +187,5 @@ if lua.found()
   test('fuzz-redis-door', fuzz_redis_door, args: ['-max_total_time=4', '-max_len=1024', '-timeout=5',
       '-rss_limit_mb=1024', '-print_final_stats=1', '-verbosity=1', '-error_exitcode=1',
       meson.current_build_dir() / 'redis-door-found', meson.current_build_dir() / 'redis-door-corpus'],
-    depends: redis_door_corpus, suite: 'fuzz', timeout: 60)
+    depends: [redis_door_corpus, fuzz_seeds], suite: 'fuzz', timeout: 60)
 endif

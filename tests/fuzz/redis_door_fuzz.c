@@ -4,7 +4,9 @@
  * the test plays. What it reads must be whole replies of the protocol, however wild the requests
  * were, and the door must give back all memory.
  *
- * Each SEPARATOR in the input begins an announcement of another proxy. These arrive first.
+ * Each SEPARATOR in the input begins a text from another proxy. Most are announcements, which
+ * arrive first. One that begins with MESSAGE is a message in the channel "c", and arrives after the
+ * requests.
  */
 #include "engine/wire/level.h"
 #include "tests/redis/scripts.h"
@@ -13,6 +15,7 @@
 
 #define SEPARATOR       "<>"
 #define SEPARATOR_BYTES (sizeof SEPARATOR - 1)
+#define MESSAGE         '!'
 #define WATCHERS_MAX    32u
 #define TURNS_MAX       2000u /* each command of the longest input may use up its time */
 
@@ -27,6 +30,7 @@ static struct torc_watcher {
 } watchers[WATCHERS_MAX];
 static uint32_t opened, ready;
 static uint32_t level;
+static bool refuses_watches;
 
 uint32_t level_of(struct torc_client *client)
 {
@@ -38,7 +42,7 @@ int watcher_open(struct torc_client *client, const struct torc_watch *watch,
     torc_event_callback callback, void *context, struct torc_watcher **watcher)
 {
     (void)client, (void)watch;
-    *watcher = opened < WATCHERS_MAX ? &watchers[opened++] : NULL;
+    *watcher = opened < WATCHERS_MAX && !refuses_watches ? &watchers[opened++] : NULL;
     if (*watcher == NULL)
         return -TORC_ENOMEM;
     **watcher = (struct torc_watcher){callback, context};
@@ -63,6 +67,24 @@ static size_t part_bytes(const uint8_t *data, size_t size)
     return end != NULL ? (size_t)(end - data) : size;
 }
 
+/* Delivers either the announcements, to the roster, or the messages, to each open watch. */
+static void deliver_texts(const uint8_t *data, size_t size, bool wants_messages)
+{
+    for (size_t at = part_bytes(data, size), bytes; at < size; at += bytes) {
+        at += SEPARATOR_BYTES;
+        const bool is_message = at < size && data[at] == MESSAGE;
+        at += is_message;
+        bytes = part_bytes(data + at, size - at);
+        void *exact = memcpy(malloc(bytes + (bytes == 0)), data + at, bytes);
+        for (uint32_t i = 0; i < opened && is_message == wants_messages; i++)
+            deliver(&watchers[i], (struct torc_event){.kind = TORC_EVENT_MESSAGE,
+                                      .key = TORC_TEXT("c"),
+                                      .value = {exact, bytes},
+                                      .version = UINT64_MAX});
+        free(exact);
+    }
+}
+
 /* Ends the roster's watch afterwards, so that no command waits for an echo. */
 static void announce(struct door *door, const uint8_t *data, size_t size)
 {
@@ -70,14 +92,7 @@ static void announce(struct door *door, const uint8_t *data, size_t size)
     door->own.account.rights = TORC_RIGHT_READ | TORC_RIGHT_WRITE | TORC_RIGHT_ADMIN;
     assert_non_null(roster_of(door, &door->own, 0));
     assert_int_equal(opened, 1);
-    for (size_t at = part_bytes(data, size); at < size;) {
-        at += SEPARATOR_BYTES;
-        const size_t bytes = part_bytes(data + at, size - at);
-        void *exact = memcpy(malloc(bytes + (bytes == 0)), data + at, bytes);
-        deliver(watchers, (struct torc_event){.kind = TORC_EVENT_MESSAGE, .value = {exact, bytes}});
-        free(exact);
-        at += bytes;
-    }
+    deliver_texts(data, size, false);
     deliver(watchers, (struct torc_event){.kind = TORC_EVENT_END});
 }
 
@@ -133,6 +148,33 @@ static void hear(struct connection *connection)
     }
 }
 
+/* Lets seconds pass without a watch for the roster, so that the other proxies count as silent and
+ * clients of Sentinel are told so. */
+static void outlast_proxies(struct connection *connection)
+{
+    refuses_watches = true;
+    for (unsigned second = 0; second < 6; second++) {
+        connection->door->now_ns += UINT64_C(1000000000);
+        door_step(connection->door);
+        await_scripts(connection->door);
+        do
+            hear(connection);
+        while (played_step(false) != 0);
+    }
+    refuses_watches = false;
+}
+
+/* Any text as the list of proxies in the options. */
+static void try_proxies(const uint8_t *data, size_t size)
+{
+    static struct cluster proxies;
+    char *text = strndup((const char *)data, size);
+    if (cluster_read(text, &proxies) && proxies.count != 0)
+        assert_true(
+            proxies.count <= CLUSTER_DOORS_MAX && cluster_self(&proxies, "") < proxies.count);
+    free(text);
+}
+
 /* The client has sent everything. Turns the server's loop, a second at a time, until all is
  * answered. */
 static void finish(struct connection *connection)
@@ -153,23 +195,30 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (size == 0)
         return 0;
+    try_proxies(data + 1, size - 1);
     played_size(500);
-    level = data[0] & 128 ? LEVEL_0_3 - 1 : LEVEL_0_3;
+    level = data[0] & 128 ? LEVEL_0_3 - 1 : LEVEL_MAX;
     /* The first byte: how it is cut, and how the door is set. */
     struct table *table = lay_with(
         data[0] & 1 ? DOOR_ORDER_KEY : DOOR_ORDER_CONNECTION, "", data[0] & 2 ? 40000 : 1 << 24);
     const size_t at_once = data[0] & 4 ? SIZE_MAX : 1 + data[0] / 8;
     table->settings.exec = (enum door_exec)(data[0] & 1);
-    if (level == LEVEL_0_3)
+    table->settings.sentinel_names = "m,n";
+    table->settings.wait_blocks = table->settings.refuses_other_masters = (data[0] & 8) != 0;
+    if (data[0] & 16) {
+        assert_true(cluster_read("a:1,b:2", &table->settings.cluster));
+        table->settings.sentinels = table->settings.cluster;
+    }
+    if (level >= LEVEL_0_3)
         store_piece(table->door.own.client, (data[0] & 64) != 0);
     announce(&table->door, data, size);
-    size = part_bytes(data, size);
-    for (size_t at = 1; at < size;) {
+    const size_t end = part_bytes(data, size);
+    for (size_t at = 1; at < end;) {
         size_t space;
         uint8_t *to = connection_space(table->connection, &space);
         if (space != 0) {
             space = space < at_once ? space : at_once;
-            space = space < size - at ? space : size - at;
+            space = space < end - at ? space : end - at;
             memcpy(to, data + at, space);
             at += space;
             connection_received(table->connection, space);
@@ -182,6 +231,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     while (played_step(data[0] & 16) != 0)
         hear(table->connection);
     hear(table->connection);
+    deliver_texts(data, size, true);
+    if (end != size && data[0] & 1) /* else the client leaves while pieces are being fetched */
+        outlast_proxies(table->connection);
     finish(table->connection);
     clear(table);
     return 0;

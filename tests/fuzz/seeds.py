@@ -23,19 +23,115 @@ def interleaved_backup():
                      block(7, 3, b""), block(7, 1, b""), block(4, 0, struct.pack("<5Q24x", 3, 3, 1, 0, 2))])
 
 
+def interleave(backup):
+    """Returns a backup of an earlier release as level 4 writes it: each partition is a numbered section."""
+    blocks, sections, at = [], {}, 0
+    while at < len(backup):
+        magic, _, _, kind, length = struct.unpack_from("<8sIHHI", backup, at)
+        body = backup[at + 32:at + 32 + length]
+        at += 32 + length
+        if kind == 4:
+            blocks += [(7, section, b"") for section in sections.values()]
+        blocks.append((kind, sections.setdefault(body[:8], len(sections) + 1) if kind in (3, 6) else 0, body))
+    return b"".join(struct.pack("<8sIHHIIQ", magic, 0, 2 if section else 1, kind, len(body), section, 0) + body
+                    for kind, section, body in blocks)
+
+
 def backups():
     yield interleaved_backup()
     for recording, name in (("67958b8a/three-nodes-every-feature", "backup"),
                             ("level-3/three-nodes-every-feature", "backup"),
                             ("level-3/pair-applications", "backup-small")):
         with tarfile.open(ROOT / f"tests/recorded/{recording}.tar.xz") as archive:
-            yield archive.extractfile(name).read()
+            backup = archive.extractfile(name).read()
+        yield backup
+        yield interleave(backup)
 
 
 def commands():
     for kind in range(1, 64):
         for count in range(2):
-            yield bytes([3, kind, count, 32, 1]) + bytes(31 + 4)
+            yield bytes([4, kind, count, 32, 1]) + bytes(31 + 4)
+
+    def command(kind, count, body):
+        return bytes([kind, count, len(body)]) + body
+
+    def steps(kind, slot, last=b""):
+        """One step for each partition. With `last` the command is a LOGS."""
+        each = (struct.pack("<BBHHI", kind, 0, partition, slot, 0) + last for partition in range(4))
+        return command(40 if last else 8, 4, bytes(8) + b"".join(each))
+
+    two_down = command(4, 2, struct.pack("<I4xQI4xQ", 1, 1001, 2, 2001))
+    one_returns = command(3, 0, struct.pack("<IHHQQ", 1, 2, 20, 1002, 1))
+    for level in 4, 128 + 4:
+        for kind in range(3):
+            reset = command(9, kind, struct.pack("<IIq", 0, 2**32 - 1, -1))
+            yield bytes([level]) + two_down + reset + steps(12, 2) + steps(13, 2)
+            yield bytes([level]) + two_down + reset + steps(14, 2) + steps(6, 2)
+        yield bytes([level]) + two_down + one_returns + steps(15, 0, struct.pack("<Q", 9))
+        yield bytes([level]) + command(10, 0, struct.pack("<IIQ", 1, 2, 1001))
+
+
+def fact(what, partition=0, number=0, state=0):
+    return struct.pack("<IBBHQ", partition, what, state, 0, number)
+
+
+def admin(verb, member=0, first=0, last=0, flags=0, bucket=b""):
+    return struct.pack("<QQIIII14xH32xq", 1, 0, verb, member, first, last, flags, -1) + bucket
+
+
+def control_frames():
+    """Yields the type, the flags and the body of frames for a node's control."""
+    yield 25, 0, struct.pack("<QQIIQII", 1, 9, 2, 1, 0, 3, 50)
+    for partition in range(0, 16, 3):
+        copy = fact(31, partition, 7, 3) + fact(32, partition, 2) + fact(33, partition, 5)
+        yield 27, 0, fact(30, 0, 2**40) + copy + fact(34, 2**32 - 1)
+    for what in 1, 2, 3, 4, 5, 6, 7, 9, 10, 12, 13, 14, 20, 24, 25, 40, 41:
+        yield 27, 0, fact(what)
+    for kind in range(3):
+        yield 44, kind, (struct.pack("<QB", 1, 7) if kind == 2 else b"\1").ljust(136, b"\0")
+    yield 39, 0, struct.pack("<4QHH4x", 1, 0, 0, 0, 0, 2)
+    for flags in 0, 4, 8:
+        yield 30, 0, admin(4, last=2**32 - 1, flags=flags)
+    yield 30, 0, admin(12, bucket=struct.pack("<QQq", 2, 0, -2))
+    for verb in 2, 3, 5, 6, 15, 17:
+        yield 30, 0, admin(verb, 2, 1)
+
+
+def control_messages():
+    def message(kind, flags, body, sender=0):
+        return bytes([kind, flags, sender, 25, len(body)]) + body
+
+    reset = message(30, 0, admin(4, last=2**32 - 1))
+    for frame in control_frames():
+        for scene in range(3):
+            yield bytes([scene]) + message(*frame) + message(*frame, 1)
+        if frame[0] == 27 and len(frame[2]) > 16:  # a page of stale copies
+            yield bytes(1) + reset + (message(*frame) + message(*frame, 1)) * 3
+
+
+def packets():
+    """The first bytes are those of wire_fuzz.h."""
+    for kind, flags, body in control_frames():
+        body = body.ljust(296, b"\0") if kind == 30 else body
+        header = struct.pack("<9xB14xQ16x", 10 if kind == 30 else 8, 1)
+        yield b"\x01" + header + struct.pack("<BBH12x", kind, flags, 16 + len(body)) + body
+    for mode in b"\x20", b"\x21":
+        yield mode + bytes(96)
+        for kind, account in (2, 0), (3, 1), (10, 0):
+            yield mode + struct.pack("<4s4xBBHH2xI4xQ16x", b"TORC", 1, kind, 64, 1, account, 1) + bytes(16 + 24)
+
+    def ethernet(station, kind, body):
+        frame = bytes([2, 0, 0, 0, 0, 1, 2, 0, 0, 0, 0, station]) + struct.pack(">H", kind) + body
+        return bytes([len(frame), 6]) + frame
+
+    own, other = bytes([10, 0, 0, 1]), bytes([10, 0, 0, 2])
+    datagram = struct.pack(">BxH4xBB2x4s4sHHH2x", 0x45, 28, 64, 17, other, own, 9, 7400, 8)
+    for operation, target in (1, own), (2, own), (1, other):
+        arp = struct.pack(">HHBBH6s4s6x4s", 1, 0x800, 6, 4, operation, bytes([2, 0, 0, 0, 0, 2]), other, target)
+        yield b"\x40" + ethernet(3, 0x800, datagram) * 7 + ethernet(2, 0x806, arp) + ethernet(3, 0x800, datagram) * 2
+    yield b"\x80" + b"".join(struct.pack("<4s4xHH52x", b"TORC", kind, 64) for kind in range(1, 6))
+    yield b"\x81show\nidle 5\necho 2 64 3\nflood 2 1400 32 10\nend\n"
 
 
 def configurations():
@@ -44,6 +140,18 @@ def configurations():
         yield "\n".join(filter(None, lines))
     yield ("node: 1\ndata_dir: /d\nmemory: {total: 8GiB}\ncluster:\n name: c\n partitions: auto\n replicas: 1\n"
            " members: [{id: 1, name: a, address: db1}, {id: 2, name: w, address: 10.0.0.2, witness: true}]")
+    yield ("node: 1\ndata_dir: /d\nmemory: {total: 8GiB}\ncluster:\n name: c\n partitions: auto\n trust_sync: true\n"
+           " members: [{id: 1, name: a, address: 10.0.0.1}]\nbuckets:\n"
+           "- {name: a, part: 'delimiter::', read: tail, ttl: 5m, feed: true, evict: oldest, memory: 1MiB}\n"
+           "- {name: b, part: tag, partitions: 4, replicas: 1, hash: xxh3, durability: disk, service: kv}")
+    yield "sentinels: a:1,b:2\ncluster: a:1,b:2\nannounce: a:1\nsentinel_name: m,n\nsentinel_strict: true\nwait: block"
+    files = {"meminfo": "MemTotal: 900 kB\nMemAvailable: 800 kB", "online": "0-1,3", "vendor": "0x8086",
+             "device": "0x1572", "name": "vfio-noiommu", "status": "CapEff:\t00a0", "limits": "Max locked memory 64 64"}
+    for groups in ({"self/cgroup": "0::/a/b", "mountinfo": "1 2 0:3 / /c rw - cgroup2 none rw", "cpu.max": "50 100",
+                    "memory.max": "4096", "memory.current": "99", "memory.stat": "active_file 9"},
+                   {"self/cgroup": "2:cpu,memory:/a/b", "mountinfo": "1 2 0:3 /a /c rw - cgroup none rw,cpu,memory",
+                    "quota_us": "50", "period_us": "100", "limit_in_bytes": "4096", "usage_in_bytes": "99"}):
+        yield "".join(f"\f{name}\n{text}\n" for name, text in {**files, **groups}.items())
     yield "seeds=db1 bucket=b prefix=xa/ timeout_ms=5 read_only=release"
     yield "port: 1\nlisten: '*'\norder: key\ntimeout: 2s\nflush: true\nmemory: 1GiB\nsentinel-name: m\npassword: p"
     yield "xa/4660.6162.63"
@@ -54,6 +162,35 @@ def records():
         yield bytes([kind, 3, 64]) + bytes(64)
     for part in 1, 2, 4, 256:  # a DELTA, and CHANGES
         yield bytes([12, 3, 8, 3]) + bytes(7) + bytes([13, 4, 8]) + part.to_bytes(8, "little")
+
+
+def log_values():
+    def note(kind, subject=b""):
+        name, value = bytes(16) + b"L" + kind + subject, struct.pack(">QQQ32s", 1, 3, 5, b"bucket")
+        return bytes([len(name), len(value)]) + name + value
+
+    yield struct.pack("<4sQQ", b"LOG1", 1, 2) + b"\x01a\x00\x81\x01" + bytes(129)
+    yield struct.pack("<4sIII", b"LOG1", 0, 1, 0) + struct.pack("<6Q", 1, 1 << 16, 1, 1, 9, 1).ljust(120, b"\0")
+    yield note(b"i") + note(b"c") + note(b"r") + note(b"s", b"standby")
+
+
+def redis_requests():
+    """More seeds than redis_door_corpus.c has, for what other proxies send."""
+    reference = struct.pack("<27sIQQ", b"\0torc-redis long message 1", 5, 0, 0)
+    master = struct.pack("<QQBIBBHB", 7, 1, 3, 1, 0, 0, 3, 3) + b"b 2"
+    for settings in b"(", b")", b"0", b"9":
+        yield (settings + b"SET c:torc-message:%032x:0 hello\r\nSUBSCRIBE c\r\nPSUBSCRIBE *\r\n" % 0
+               + b"<>!" + reference + b"<>!short<>!" + reference)
+        yield settings + b"".join(map(resp_request, ([b"PUBLISH", b"c", reference], [b"WAIT", b"1", b"9"])))
+        yield settings + b"SUBSCRIBE +switch-master\r\nPSUBSCRIBE +s*\r\n<>" + master
+        yield settings + b"SENTINEL SENTINELS m\r\nSENTINEL MASTER n\r\nSENTINEL REPLICAS m\r\nROLE\r\n"
+        yield settings + b"CLUSTER SLOTS\r\nCLUSTER SHARDS\r\nCLUSTER NODES\r\nCOMMAND INFO xread\r\nCOMMAND DOCS\r\n"
+        yield settings + b"SET a 1\r\nGET a\r\nGET b\r\nGET a\r\nWAIT 9 1\r\nGET c\r\nGET d\r\n"
+    yield "(a:1, [::1]:2"
+
+
+def resp_request(words):
+    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words)
 
 
 def resp(value):
@@ -67,7 +204,8 @@ def resp(value):
 
 def replies():
     alone = [["\ndb0:keys=1"]] * 2
-    cluster = [["\ncluster_enabled:1", [[0, 16383, ["127.0.0.1", 1]]]], ["\ncluster_enabled:1", "nodes"]]
+    cluster = [["\ncluster_enabled:1", [[0, 16383, ["127.0.0.1", 1, "id", ["hostname", "h"]]]]],
+               ["\ncluster_enabled:1", "nodes"]]
     stream = ["+stream", [["1-1", ["a", "b"]]], -1, ["length", 1, "groups", 1, "last-generated-id", "1-1"],
               [["name", "g", "last-delivered-id", "1-1"]], [["name", "c", "idle", 5]], [["1-1", "c", 5, 1]]]
     for key in (["+string", "v", 9], ["+list", ["a"], -1], ["+set", ["0", ["a"]], -1],
@@ -84,9 +222,22 @@ def queries():
     for query, update in (({"n": {"gt": 0, "in": [1]}, "d.e": True}, {"$set": {"d.f": 1}, "$unset": {"n": 1}}),
                           ({"$or": [{"t": {"$all": ["a"]}}, {"n": {"$nin": [[1]]}}]}, {"$inc": {"n": 2}}),
                           ({"o": {"$elemMatch": {"p": {"$gte": 1, "$ne": 2}}}}, {"$push": {"t": {"$each": [3]}}}),
+                          ({"$type": "a", "$not": {"$eq": 1}, "$text": {"$search": "a"}}, {"$set": {"n": 1}}),
                           ({"$and": [{"o.p": {"$exists": True, "$eq": 1}}]}, {"$pull": {"o": {"p": {"$lt": 2}}}})):
         for order in ("-n", ""), ("-n", "efed"), ("t", "40610000290100"):  # with a cursor that lacks its check
             yield "\n".join([*map(json.dumps, (document, query, update)), "n,o.p", *order, json.dumps(description)])
+
+
+def table_files():
+    """The first byte selects the options in table_input_fuzz.c."""
+    for options in 1, 5, 6, 7, 8, 9, 10, 11:
+        for text in ('a,b\n1,"x ""y"""\n2.5, true\n,b\n', "a;b\n1.234,5;1,5\n2,000;3\n", 'a\tb\n"1\t2\n3"\t4\n5\n',
+                     "a,b\n007,1e400\n12345678901234567890,-0\n"):
+            yield bytes([options, 0]) + text.encode()
+    for options in range(5):
+        for text in ('{"a":[{"n":0.10000000000000000001}]}\n{"a":{"b":[{}]}}', '[{"n":{"$numberDecimal":"1.1"}},{}]',
+                     '{"type":"FeatureCollection","features":[{}]}\n{"_id":{"$oid":"1"}}'):
+            yield bytes([options, 0]) + text.encode()
 
 
 def scan_edits():
@@ -99,6 +250,8 @@ def texts():
     yield '# c\nbucket b\nget k\nput "k\\u0000" v 3\ndelete k\nadd n -1\nexpire k 5m\nexpect k 7\n'
     yield "get k\r\n".encode("utf-16")
     yield "condition.0 disk_full critical node full\ncondition.1 no_leader warning cluster none\ndiffers.1 nodes=2"
+    yield "65536:00000000000000a1"
+    yield "condition.0 no_leader warning cluster none\nsince_ms.no_leader 5\nmember.2 state=down since_ms=7"
     for n in 2, 2**63 - 1:
         yield f"chain.{n} last=3 writes=refused\nchains.short {n}\nchains.waiting 1\nbucket.1 replicas=3"
         yield f"node.level_max 9\nmember.1 role=leader heads={n} replicas={n}\nmember.2 state=down heads=1 replicas=1"
@@ -106,10 +259,12 @@ def texts():
 
 
 for fuzzer, seeds in {"backup": backups, "cluster-state": commands, "config": configurations, "journal": records,
-                      "redis-import": replies, "scan-trains": scan_edits,
-                      "table-query": queries, "tool-texts": texts}.items():
+                      "control": control_messages, "log-batch": log_values, "redis-door": redis_requests,
+                      "redis-import": replies, "scan-trains": scan_edits, "table-input": table_files,
+                      "table-query": queries, "tool-texts": texts, "wire": packets}.items():
     for folder in "found", "corpus":
         Path(sys.argv[1], f"{fuzzer}-{folder}").mkdir(exist_ok=True)
     for number, seed in enumerate(seeds()):
-        Path(sys.argv[1], f"{fuzzer}-corpus/{number}").write_bytes(seed.encode() if isinstance(seed, str) else seed)
+        path = Path(sys.argv[1], f"{fuzzer}-corpus/seed-{number}")
+        path.write_bytes(seed.encode() if isinstance(seed, str) else seed)
 Path(sys.argv[2]).touch()

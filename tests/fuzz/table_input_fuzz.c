@@ -24,6 +24,30 @@ void cli_say(const struct cli *cli, const char *format, ...)
     va_end(arguments);
 }
 
+/* Appends the remaining documents, except those whose bits are set in `omits`. */
+static void read_rest(struct table_input *input, unsigned omits, json_t *documents)
+{
+    for (bool goes_on = true; goes_on; omits >>= 1) {
+        const char *text = (omits & 1) == 0 ? table_input_next(input) : NULL;
+        goes_on = (omits & 1) == 0 ? text != NULL : table_input_pass(input);
+        if (text == NULL)
+            continue;
+        json_t *document = json_loads(text, TABLE_JSON_FLAGS, NULL);
+        TORC_ASSERT(json_is_object(document));
+        json_array_append_new(documents, document);
+    }
+}
+
+/* An import checks the whole file, and then reads it again to write it. */
+static void check_second_reading(struct table_input *input, unsigned omits, const json_t *first)
+{
+    json_t *second = json_array();
+    if (table_input_restart(input))
+        read_rest(input, omits, second);
+    TORC_ASSERT(!input->file.has_failed && json_equal(first, second));
+    json_decref(second);
+}
+
 /* Returns an array of the documents. */
 static json_t *documents_read(
     const char *path, const struct table_input_options *options, unsigned omits)
@@ -31,15 +55,10 @@ static json_t *documents_read(
     struct table_input input;
     json_t *documents = json_array();
     *message = 0;
-    for (bool goes_on = table_input_open(&input, NULL, path, options) && !input.is_sqlite; goes_on;
-         omits >>= 1) {
-        const char *text = (omits & 1) == 0 ? table_input_next(&input) : NULL;
-        goes_on = (omits & 1) == 0 ? text != NULL : table_input_pass(&input);
-        if (text == NULL)
-            continue;
-        json_t *document = json_loads(text, TABLE_JSON_FLAGS, NULL);
-        TORC_ASSERT(json_is_object(document));
-        json_array_append_new(documents, document);
+    if (table_input_open(&input, NULL, path, options) && !input.is_sqlite) {
+        read_rest(&input, omits, documents);
+        if (!input.file.has_failed && table_input_can_restart(&input))
+            check_second_reading(&input, omits, documents);
     }
     TORC_ASSERT(!input.file.has_failed || *message != 0);
     table_input_close(&input);
@@ -48,11 +67,18 @@ static json_t *documents_read(
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static const struct table_input_options options[] = {{.format = TABLE_FORMAT_JSON}, {0},
+    static json_t *column_a, *column_b;
+    if (column_a == NULL) {
+        column_a = json_pack("{sb}", "a", true);
+        column_b = json_pack("{sb}", "b", true);
+    }
+    const struct table_input_options options[] = {{.format = TABLE_FORMAT_JSON}, {0},
         {.format = TABLE_FORMAT_MONGO, .rename_id = "a"}, {.array = "a"}, {.array = "a.b"},
         {.format = TABLE_FORMAT_CSV}, {.separator = ';', .decimal = ',', .header = TABLE_NO_HEADER},
         {.encoding = "latin1", .header = 2, .spaces = TABLE_SPACES_KEEP},
-        {.quotes = TABLE_QUOTES_NONE, .short_rows = true}, {.strict = true}};
+        {.quotes = TABLE_QUOTES_NONE, .short_rows = true}, {.strict = true},
+        {.quotes = TABLE_QUOTES_DOUBLE, .spaces = TABLE_SPACES_TRIM, .number = column_a},
+        {.text = column_a, .null = column_b}};
     if (size < 2)
         return 0;
     const struct memory_file file = memory_file_of(data + 2, size - 2);

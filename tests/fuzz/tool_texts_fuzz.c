@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Any text as a script of torc tx, and as a node's status, counters and ring. A refused script must
- * have a message, and each status must get a verdict. No script runs: nothing is connected.
+ * Any text as a script of torc tx, as a position of torc log, and as a node's status, counters and
+ * ring. A refused script must have a message, and each status must get a verdict. No script runs:
+ * nothing is connected.
  */
 #include <stdarg.h>
 #include <stdlib.h>
@@ -9,6 +10,8 @@
 
 #include "tests/fuzz/memory_file.h"
 #include "tools/cli/data/tx_run.h"
+#include "tools/cli/log/ordered_log.h"
+#include "tools/cli/log/site.h"
 #include "tools/common/verdict.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -40,6 +43,28 @@ static json_t *judge(char *text)
     return status;
 }
 
+static bool is_position(const char *text)
+{
+    const struct cli_row *row = ordered_log_rows;
+    while (strcmp(row->name, "--after") != 0)
+        row++;
+    return row->take(NULL, text) == NULL;
+}
+
+/* Whatever torc log follow --marks can print must be accepted again. */
+static void try_positions(const uint8_t *data, size_t size)
+{
+    char *text = strndup((const char *)data, size), printed[SITE_MARK_BYTES];
+    const char *colon = strchr(text, ':');
+    if (is_position(text))
+        TORC_ASSERT(colon == NULL || strlen(colon + 1) == 16);
+    free(text);
+    struct torc_log_mark mark = {0};
+    memcpy(&mark, data, size < sizeof mark ? size : sizeof mark);
+    const bool is_accepted = is_position(site_mark_text(mark, printed));
+    TORC_ASSERT(is_accepted == (olog_number(mark.position) != 0 && mark.stamp != 0));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static json_t *(*const parsers[])(char *) = {judge, status_stats_json, status_ring_json};
@@ -48,6 +73,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const int status = tx_run(&(struct cli){.verb = "tx"}, file.path);
     TORC_ASSERT(status == CLI_UNREACHABLE || (status == CLI_USAGE && *message != 0));
     close(file.fd);
+    try_positions(data, size);
     for (size_t i = 0; i < CLI_COUNT(parsers); i++) {
         char *text = strndup((const char *)data, size);
         json_decref(parsers[i](text));

@@ -160,6 +160,15 @@ static void read_answers(const struct wire_frame *frame)
         promise(strlen(((const struct wire_hello *)frame)->name) < 32);
 }
 
+static void read_facts(const struct wire_fact *fact, size_t bytes)
+{
+    promise(bytes != 0 && bytes % sizeof *fact == 0);
+    for (size_t i = 0; i < bytes / sizeof *fact; i++)
+        if (fact[i].what == WIRE_FACT_COPY)
+            promise(fact[i].suspect != WIRE_COPY_NONE && fact[i].suspect <= WIRE_COPY_READY &&
+                    fact[i].worker < TORC_WORKERS_MAX);
+}
+
 static void read_frame(const struct wire_frame *frame, uint8_t packet_type)
 {
     const size_t available = frame->length - sizeof *frame;
@@ -183,6 +192,8 @@ static void read_frame(const struct wire_frame *frame, uint8_t packet_type)
         promise(piece->bytes >= sizeof(struct torc_scan_frozen_head) &&
                 piece->bytes <= WIRE_REPLY_VALUE_MAX);
     }
+    if (frame->type == WIRE_FRAME_REPORT)
+        read_facts((const struct wire_fact *)(frame + 1), available);
     read_parts(frame);
     read_answers(frame);
     touch((const uint8_t *)frame, frame->length);
@@ -224,7 +235,15 @@ static void read_doubts(struct torc_bytes rest)
 
 static void run(uint8_t mode, uint8_t *bytes, size_t count)
 {
-    if (mode & FUZZ_REQUEST) {
+    if (mode == FUZZ_SIGNED || mode == FUZZ_ENCRYPTED) {
+        fuzz_signatures(bytes, count, mode == FUZZ_ENCRYPTED);
+    } else if (mode == FUZZ_ETHERNET) {
+        fuzz_ethernet(bytes, count);
+    } else if (mode == FUZZ_PROBE) {
+        fuzz_probe(bytes, count);
+    } else if (mode == FUZZ_PROBE_COMMANDS) {
+        fuzz_probe_commands(bytes, count);
+    } else if (mode & FUZZ_REQUEST) {
         if (mode & FUZZ_SIGN)
             sign_request((struct wire_request *)bytes, count);
         if (wire_request_check((const struct wire_request *)bytes, count) == WIRE_TAKEN)

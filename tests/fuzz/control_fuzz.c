@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The control of one node gets any heartbeats, reports, REACH and DIGEST frames from the other
+ * members, and any commands from an operator. Its state must stay sound, and all that it sends must
+ * pass the decoder.
+ *
+ * A scene is a cluster of four members with one replica of each partition. One member has died, so
+ * some chains wait and the leader collects reports of stale copies. Building a scene takes long, so
+ * each input starts from a saved copy of the node's memory. The other members no longer run.
+ *
+ *   input     scene | message | message ...
+ *   message   struct message, and the first bytes behind the frame's head; the others are 0
+ */
+#include <malloc.h>
+
+#include "engine/control/report/report.h"
+#include "engine/wire/frames.h"
+#include "tests/harness/membership_fixture.h"
+
+#define MEMBERS 4u
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+struct message {
+    uint8_t type, flags; /* of the frame */
+    uint8_t sender;      /* 0 and 1 are the other two members that are up */
+    uint8_t elapsed;     /* before it arrives, in units of 20 us */
+    uint8_t bytes;
+};
+
+enum scene_kind {
+    ONLY_VOTER,        /* it commits its commands at once */
+    LEADER_OF_THREE,   /* it compares the rows of the other voters with its own */
+    STOPPING_FOLLOWER, /* it has asked whether it may stop; sender 0 is the leader */
+    SCENES
+};
+
+static struct scene {
+    struct sim *sim;
+    struct sim_node *node;
+    const struct sim_node *sender[MEMBERS - 1];
+    struct sim_node saved_node;
+    void *saved_memory;
+    size_t memory_bytes;
+} scenes[SCENES];
+
+static void scene_build(struct scene *scene, enum scene_kind kind)
+{
+    struct sim *sim = scene->sim = sim_begin(1, MEMBERS, MEMBERS, 1);
+    sim->memory_only = true;
+    sim->voters = kind == ONLY_VOTER ? 1 : 3;
+    sim_boot(sim);
+    SIM_UNTIL(sim, sim_balanced(sim, 1), 1000 * MS);
+    const uint32_t leader = sim_leader(sim), other = leader == 0, third = leader == 2 ? 1 : 2;
+    TORC_ASSERT(leader < MEMBERS - 1 && sim_newest(sim)->level == LEVEL_MAX);
+    sim_kill(sim, MEMBERS - 1);
+    SIM_UNTIL(sim, sim_is_down(sim, MEMBERS - 1), 1000 * MS);
+    sim_run(sim, SIM_AWAY);
+    scene->node = &sim->node[kind == STOPPING_FOLLOWER ? other : leader];
+    scene->sender[0] = &sim->node[kind == STOPPING_FOLLOWER ? leader : other];
+    scene->sender[1] = &sim->node[third];
+    scene->sender[2] = &sim->node[MEMBERS - 1];
+    if (kind == STOPPING_FOLLOWER)
+        (void)control_try_leave(scene->node->control, &(const char *){NULL});
+    scene->saved_node = *scene->node;
+    scene->memory_bytes = malloc_usable_size(scene->node->memory);
+    scene->saved_memory =
+        memcpy(malloc(scene->memory_bytes), scene->node->memory, scene->memory_bytes);
+}
+
+static void step(struct sim_node *node, uint64_t now_ns)
+{
+    struct mailbox *sent = &node->shared.from_control;
+    struct wire_view view;
+    (void)control_step(node->control, now_ns);
+    node->side->adopted = ring_read(&node->shared.ring)->revision;
+    for (const struct mailbox_packet *packet; (packet = mailbox_peek(sent)) != NULL;) {
+        const enum wire_drop drop =
+            wire_open(packet->data, packet->bytes, node->control->cluster, &view);
+        TORC_ASSERT(drop == WIRE_TAKEN);
+        mailbox_pop(sent, 1);
+    }
+}
+
+/* A member that lies in a message of Raft or in a grant can break the cluster, by design. */
+static bool is_fuzzed(uint8_t type)
+{
+    return type == WIRE_FRAME_HEARTBEAT || type == WIRE_FRAME_REPORT || type == WIRE_FRAME_REACH ||
+           type == WIRE_FRAME_DIGEST || type == WIRE_FRAME_ADMIN;
+}
+
+static void deliver(const struct scene *scene, struct message message, const uint8_t *body)
+{
+    const struct sim_node *sender = scene->sender[message.sender % (MEMBERS - 1)];
+    const bool is_admin = message.type == WIRE_FRAME_ADMIN;
+    const struct wire_packet header = {.type = is_admin ? WIRE_ADMIN : WIRE_CONTROL,
+        .sender = is_admin ? 0 : sender->id,
+        .sender_incarnation = sender->incarnation,
+        .receiver_incarnation = scene->node->incarnation};
+    const uint32_t given = wire_pad(sizeof(struct wire_frame) + message.bytes);
+    const uint32_t least = wire_frame_rules[message.type].min;
+    const uint32_t bytes = given > least ? given : least;
+    uint8_t packet[WIRE_PACKET_BYTES] = {0};
+    struct wire_builder builder;
+    wire_start(&builder, packet, sizeof packet, &header);
+    struct wire_frame *frame = wire_add(&builder, message.type, bytes);
+    frame->flags = message.flags;
+    memcpy(frame + 1, body, message.bytes);
+    const bool is_put = mailbox_put(&scene->node->side->to_control, packet,
+        wire_seal(&builder, scene->node->control->cluster), sim_address(sender->id - 1));
+    TORC_ASSERT(is_put);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    if (size == 0)
+        return 0;
+    struct scene *scene = &scenes[data[0] % SCENES];
+    if (scene->sim == NULL)
+        scene_build(scene, data[0] % SCENES);
+    struct sim_node *node = scene->node;
+    *node = scene->saved_node;
+    memcpy(node->memory, scene->saved_memory, scene->memory_bytes);
+    uint64_t now_ns = sim_clock(scene->sim, node);
+    struct message message;
+    for (size_t at = 1; size - at >= sizeof message; at += message.bytes) {
+        memcpy(&message, data + at, sizeof message);
+        at += sizeof message;
+        if (message.bytes > size - at)
+            break;
+        if (is_fuzzed(message.type))
+            deliver(scene, message, data + at);
+        step(node, now_ns += 20000u * message.elapsed);
+    }
+    step(node, now_ns + SIM_TICK);
+    struct membership *m = node->control->membership;
+    TORC_ASSERT(state_sound(&m->state));
+    status_write(m);
+    return 0;
+}
