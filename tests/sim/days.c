@@ -84,7 +84,8 @@ void days_heal(struct days *days)
     days->next_ns = UINT64_MAX;
     days->wrong = 0;
     days->had_day &= common_ms(days) == 0;
-    days->common_ms[days->commons++] = 0;
+    if (common_ms(days) != 0) /* a run may heal several times, and `turn` leaves one place free */
+        days->common_ms[days->commons++] = 0;
     set_clocks(days);
 }
 
