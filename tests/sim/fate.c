@@ -604,12 +604,20 @@ static uint32_t life_in(const struct fate *fate, uint32_t place, uint64_t epoch)
     return life;
 }
 
+/* True if that life of the partition began with a stale copy. */
+static bool is_revived(const struct fate *fate, uint32_t place, uint32_t life)
+{
+    for (unsigned i = 0; i < fate->losses && life != 0; i++)
+        if (hits_place(fate, &fate->loss[i], place) && --life == 0)
+            return fate->loss[i].copy.number != 0;
+    return false;
+}
+
 static void add_maybe(struct history *out, const struct history_op *op, uint32_t key)
 {
     struct history_op maybe = *op;
-    if (op->kind == HISTORY_GET || op->outcome == TORC_REFUSED)
-        return;
     maybe.key = key;
+    maybe.is_undone = op->outcome == TORC_REFUSED;
     maybe.outcome = 0;
     maybe.status = 0;
     maybe.version = 0;
@@ -631,8 +639,13 @@ struct history fate_split(
         op.key = first * keys->keys + key;
         if (!EXCUSED(call_during_loss, first != last))
             history_add(&out, &op);
-        for (uint32_t life = first; first != last && life <= last; life++)
-            add_maybe(&out, &op, life * keys->keys + key);
+        if (first == last || op.kind == HISTORY_GET)
+            continue;
+        /* A stale copy may have a write's session, but not the write. It then judges the retry
+         * anew, and may refuse what the lost life had accepted. */
+        for (uint32_t life = first; life <= last; life++)
+            if (op.outcome != TORC_REFUSED || (life < last && is_revived(fate, p, last)))
+                add_maybe(&out, &op, life * keys->keys + key);
     }
     return out;
 }
@@ -652,7 +665,7 @@ static void inherit(const struct fate *fate, const struct fate_loss *loss, struc
     for (size_t i = 0, count = lives->count; i < count; i++) {
         struct history_op op = lives->op[i];
         const bool is_done = op.outcome == TORC_DONE;
-        if (op.kind == HISTORY_GET || op.outcome == TORC_REFUSED ||
+        if (op.kind == HISTORY_GET || op.outcome == TORC_REFUSED || op.is_undone ||
             (is_done && (op.status != TORC_STATUS_OK || op.version > loss->copy.version)))
             continue;
         const uint32_t key = op.key % keys->keys, place = keys->place(keys->context, key);
