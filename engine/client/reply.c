@@ -50,6 +50,14 @@ static void end_with(struct client_core *core, struct client_request *request,
     client_finish(core, request, &result);
 }
 
+static void note_busy_write(struct client_session *session, const struct client_request *request)
+{
+    if (session->takes_turns || request->number == session->lowest)
+        return;
+    session->takes_turns = true;
+    session->turn = session->lowest;
+}
+
 static void later(
     struct client_core *core, struct client_request *request, const struct wire_reply *reply)
 {
@@ -61,6 +69,8 @@ static void later(
         client_reserves_room(request->operation, request->argument) &&
         !client_list_empty(&core->large_waiting))
         client_large_release(core, request);
+    if (reply->status == TORC_STATUS_BUSY && !client_is_read(request))
+        note_busy_write(client_session_of(core, request), request);
     if (request->large != CLIENT_NO_LARGE && core->large[request->large].active) {
         struct client_large *large = &core->large[request->large];
         if (!client_is_read(request) && large->header.awaited_behind != 0)
@@ -166,6 +176,27 @@ static void repeat_at_once(struct client_core *core, struct client_request *requ
     request->state = CLIENT_DELAYED; /* on no list */
     request->tries = 1;              /* a repetition measures no round trip */
     client_dispatch(core, request);
+}
+
+/*
+ * If a session has no window, the head takes only its lowest write, and answers BUSY to the others
+ * (rule S1). So a write that got BUSY is repeated as soon as it has become the lowest. Otherwise
+ * each write would wait for its timer, which is a millisecond however near the chain is. This is
+ * done once for each write, since BUSY may have other reasons.
+ */
+static __attribute__((noinline)) void give_turn(
+    struct client_core *core, struct client_session *session)
+{
+    if (session->turn == session->lowest)
+        return;
+    struct client_request *request = client_numbered(core, session, session->lowest);
+    session->takes_turns = request != NULL && request->hint == TORC_STATUS_BUSY;
+    if (!session->takes_turns || request->state != CLIENT_DELAYED)
+        return; /* if a try is in flight, its answer leads here again */
+    session->turn = session->lowest;
+    if (request->large != CLIENT_NO_LARGE) /* the head keeps no fragments of what it refuses */
+        client_put_fragments_start(core, &core->large[request->large]);
+    repeat_at_once(core, request);
 }
 
 static void again(
@@ -323,6 +354,8 @@ static inline __attribute__((always_inline)) void answer(
         written(core, request, reply);
     else
         end_with(core, request, TORC_DONE, reply);
+    if (!read && TORC_UNLIKELY(core->sessions[partition].takes_turns))
+        give_turn(core, &core->sessions[partition]);
 }
 
 void client_reply(struct client_core *core, uint32_t partition, const struct wire_reply *reply)

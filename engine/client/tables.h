@@ -107,10 +107,12 @@ struct client_session {
     uint8_t state;
     bool ready;        /* on core->ready_session */
     uint8_t hint;      /* last enum torc_status that kept it from opening; 0: none, or it opened */
+    bool takes_turns;  /* a write behind the lowest got BUSY, so the session may lack a window */
     uint32_t *numbers; /* requests by their numbers: that of n at n & core->session_mask */
     uint32_t carrier;  /* request that carries SESSION_OPEN, or CLIENT_NONE */
     uint64_t nonce;    /* of the opening under way */
     uint64_t full_ns;  /* when the head last answered SESSIONS_FULL; 0: never */
+    uint64_t turn;     /* with takes_turns: the last number that was sent as the lowest */
 } __attribute__((aligned(64)));
 
 /* Three such timeouts, each doubled, would delay a failover. */

@@ -104,15 +104,22 @@ static void more_clients_than_windows_all_get_their_answers(void **state)
     world_destroy(world);
 }
 
-static void large_writes_go_on_while_others_hold_all_windows(void **state)
+static struct world *world_without_free_windows(void)
 {
-    (void)state;
     struct world *world = new_world((struct world_config){.sessions = 20});
     struct hand *crowd = crowd_of(world, WINDOWS);
     for (unsigned i = 0; i < WINDOWS; i++) {
         crowd[i].awaited = 1;
         assert_int_equal(hand_do(&crowd[i], 0, WIRE_OP_PUT, "k", "v", 0).status, TORC_STATUS_OK);
     }
+    free(crowd);
+    return world;
+}
+
+static void large_writes_go_on_while_others_hold_all_windows(void **state)
+{
+    (void)state;
+    struct world *world = world_without_free_windows();
     struct load *load = load_create(world, &(struct load_config){.clients = 1,
                                                .keys = 4,
                                                .operations = 12,
@@ -123,8 +130,36 @@ static void large_writes_go_on_while_others_hold_all_windows(void **state)
     assert_true(load_run(load, 3000 * MS));
     assert_int_equal(load_counts(load).done, 12);
     load_destroy(load);
-    free(crowd);
     world_destroy(world);
+}
+
+/* Returns the virtual time that a client without a window takes for 200 puts. */
+static uint64_t puts_ns(unsigned in_flight, uint32_t value_bytes)
+{
+    struct world *world = world_without_free_windows();
+    struct load *load = load_create(world, &(struct load_config){.clients = 1,
+                                               .keys = 32,
+                                               .operations = 200,
+                                               .in_flight = in_flight,
+                                               .only_puts = true,
+                                               .value_bytes = value_bytes,
+                                               .deadline_ns = 500 * MS});
+    const uint64_t start_ns = world_now_ns(world);
+    assert_true(load_run(load, 3000 * MS));
+    const uint64_t took_ns = world_now_ns(world) - start_ns;
+    assert_int_equal(load_counts(load).done, 200);
+    assert_int_equal(WORLD_COUNTER(world, 1, busy_sessions) > 0, in_flight > 1);
+    load_destroy(load);
+    world_destroy(world);
+    return took_ns;
+}
+
+/* A client that has several writes waiting is about as fast as one that calls them one by one. */
+static void without_a_window_each_write_follows_the_answer_to_the_previous_one(void **state)
+{
+    (void)state;
+    assert_in_range(puts_ns(8, 20), 0, puts_ns(1, 20) * 5 / 4);
+    assert_in_range(puts_ns(4, 5000), 0, puts_ns(1, 5000) * 5 / 4);
 }
 
 static void beyond_the_limit_a_call_is_refused_at_once_and_no_session_ends(void **state)
@@ -192,6 +227,7 @@ TEST_GROUP(crowd)
         cmocka_unit_test(two_thousand_sessions_survive_joins_and_a_restart),
         cmocka_unit_test(more_clients_than_windows_all_get_their_answers),
         cmocka_unit_test(large_writes_go_on_while_others_hold_all_windows),
+        cmocka_unit_test(without_a_window_each_write_follows_the_answer_to_the_previous_one),
         cmocka_unit_test(beyond_the_limit_a_call_is_refused_at_once_and_no_session_ends),
         cmocka_unit_test(sessions_end_before_a_member_with_less_memory_joins),
         cmocka_unit_test(sessions_do_not_grow_beside_an_older_release),
