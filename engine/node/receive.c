@@ -120,14 +120,14 @@ static __attribute__((noinline, flatten)) void receive_committed(
 }
 
 /* Fragments of large entries, and frames of chains that change, of joiners, and of reads. */
-static enum chain_result receive_rare_frame(
-    struct worker *worker, uint32_t vnode, uint32_t link, const struct wire_frame *frame)
+static enum chain_result receive_rare_frame(struct worker *worker, uint32_t vnode, uint32_t link,
+    uint64_t packet, const struct wire_frame *frame)
 {
     struct vnode_set *set = &worker->vnodes;
     switch (frame->type) {
     case WIRE_FRAME_FORWARD_FRAGMENT:
         return chain_forward_fragment(
-            &set->chains, vnode, link, (const struct wire_forward_fragment *)frame);
+            &set->chains, vnode, link, packet, (const struct wire_forward_fragment *)frame);
     case WIRE_FRAME_SYNC:
         return chain_sync(&set->chains, vnode, link, (const struct wire_sync *)frame);
     case WIRE_FRAME_SYNCED:
@@ -190,13 +190,13 @@ static __attribute__((noinline, flatten)) enum chain_result receive_entries(
 
 /* Any other frame of a vnode from a peer. */
 static __attribute__((noinline)) enum chain_result receive_chain_frame(
-    struct worker *worker, uint32_t link, const struct wire_frame *frame)
+    struct worker *worker, uint32_t link, uint64_t packet, const struct wire_frame *frame)
 {
     const uint32_t vnode = vnode_of_frame(&worker->vnodes, frame);
     if (receive_chain(worker, frame, frame->partition, vnode) == NULL)
         return CHAIN_TAKEN;
     vnode_apply_all(&worker->vnodes);
-    enum chain_result result = receive_rare_frame(worker, vnode, link, frame);
+    enum chain_result result = receive_rare_frame(worker, vnode, link, packet, frame);
     vnode_advance(&worker->vnodes, vnode);
     return result;
 }
@@ -299,7 +299,8 @@ static __attribute__((noinline)) void receive_data(
                 COUNT(counters->drop_old_epoch_answer); /* this ring has that epoch already */
         } else {
             eliciting = true;
-            withheld |= receive_chain_frame(worker, number, frame) == CHAIN_WITHHELD;
+            withheld |=
+                receive_chain_frame(worker, number, view->header.number, frame) == CHAIN_WITHHELD;
         }
     }
     link->frames_since += view->header.frames;

@@ -326,15 +326,16 @@ int chain_restore_entry(struct chain_set *set, uint32_t vnode, const struct wire
 /* Whether a frame may be acknowledged. */
 enum chain_result {
     CHAIN_TAKEN,    /* handled or dropped: the sender need not repeat it */
-    CHAIN_WITHHELD, /* no memory is free: the packet must not be acknowledged */
+    CHAIN_WITHHELD, /* not taken, as for lack of memory: the packet must not be acknowledged */
 };
 
 /* ---- middle.c, out_of_order.c ---- frames of the chain's epoch that came on the link `from` */
 
 enum chain_result chain_forward(
     struct chain_set *set, struct chain *chain, uint32_t from, const struct wire_entry *entry);
+/* `packet` is the number of the fragment's packet on that link. */
 enum chain_result chain_forward_fragment(struct chain_set *set, uint32_t vnode, uint32_t from,
-    const struct wire_forward_fragment *fragment);
+    uint64_t packet, const struct wire_forward_fragment *fragment);
 /* A COMMITTED frame has the commit indexes of several vnodes: call this for each. */
 void chain_committed(struct chain_set *set, struct chain *chain, uint32_t from, uint64_t sequence);
 enum chain_result chain_sync(

@@ -117,7 +117,7 @@ static bool chain_may_assemble(
 }
 
 enum chain_result chain_forward_fragment(struct chain_set *set, uint32_t vnode, uint32_t from,
-    const struct wire_forward_fragment *fragment)
+    uint64_t packet, const struct wire_forward_fragment *fragment)
 {
     if (!chain_from(set, &set->chain[vnode], from, CHAIN_UP) ||
         !chain_takes(set, &set->chain[vnode]))
@@ -135,8 +135,14 @@ enum chain_result chain_forward_fragment(struct chain_set *set, uint32_t vnode, 
         COUNT(set->counters->drop_withheld);
         return CHAIN_WITHHELD;
     }
-    if (assembly->fragment_bytes != fragment_bytes && !assembly_whole(assembly))
-        assembly_cut(assembly, fragment_bytes); /* the path's MTU has changed */
+    if (assembly->fragment_bytes != fragment_bytes && !assembly_whole(assembly)) {
+        /* The path's MTU has changed. A packet that was overtaken may have the former length, and
+         * must not discard the fragments of the new one: the sender would not repeat them. */
+        const bool has_fragments = assembly->missing < assembly->fragments;
+        if (has_fragments && packet < set->link[from].received_largest)
+            return CHAIN_WITHHELD;
+        assembly_cut(assembly, fragment_bytes);
+    }
     bool was_whole = assembly_whole(assembly);
     if (!assembly_add(assembly, fragment->total, fragment->offset, (const uint8_t *)(fragment + 1),
             set->now_ns)) {

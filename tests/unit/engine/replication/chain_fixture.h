@@ -137,7 +137,8 @@ static inline enum chain_result fixture_forward(
         fixture_entry(vnode, sequence, value_bytes));
 }
 
-/* Part `part` of an entry that was cut into parts of that length comes from the predecessor. */
+/* Part `part` of an entry that was cut into parts of that length comes from the predecessor,
+ * in its packet number 1. */
 static inline enum chain_result fixture_forward_cut(struct chain_fixture *fixture, uint32_t vnode,
     const struct wire_entry *entry, uint32_t part, uint32_t fragment_bytes)
 {
@@ -151,7 +152,7 @@ static inline enum chain_result fixture_forward_cut(struct chain_fixture *fixtur
         .total = total,
         .offset = offset};
     memcpy(frame + 1, (const uint8_t *)entry + offset, bytes);
-    return chain_forward_fragment(&fixture->set, vnode, LINK_UP, frame);
+    return chain_forward_fragment(&fixture->set, vnode, LINK_UP, 1, frame);
 }
 
 static inline enum chain_result fixture_forward_fragment(

@@ -147,7 +147,7 @@ static void frames_from_others_than_the_neighbour_change_nothing(void **state)
     assert_int_equal(
         chain_forward(&fixture.set, &fixture.set.chain[0], LINK_DOWN, entry), CHAIN_TAKEN);
     assert_int_equal(chain_forward(&fixture.set, &fixture.set.chain[0], 7, entry), CHAIN_TAKEN);
-    assert_int_equal(chain_forward_fragment(&fixture.set, 0, LINK_DOWN, &part), CHAIN_TAKEN);
+    assert_int_equal(chain_forward_fragment(&fixture.set, 0, LINK_DOWN, 1, &part), CHAIN_TAKEN);
     chain_committed(&fixture.set, &fixture.set.chain[0], LINK_UP, 1);
     assert_true(fixture.counters.drop_not_neighbour == 4);
     assert_true(log_last(fixture.set.log, 0) == 1);
@@ -347,6 +347,24 @@ static void parts_may_begin_again_at_another_length(void **state)
     free(fixture.memory);
 }
 
+static void a_late_part_of_the_former_length_discards_no_parts(void **state)
+{
+    (void)state;
+    struct chain_fixture fixture;
+    fixture_chains(&fixture, 1, 2, 3, CHAINS_WINDOW);
+    const struct wire_entry *entry = fixture_entry(0, 1, LARGE);
+    link_received(&fixture.set.link[LINK_UP], 2, true, 1); /* so all parts below are late */
+    for (uint32_t part = 0; part < 5; part++) {
+        assert_int_equal(
+            fixture_forward_cut(&fixture, 0, entry, part, WIRE_FRAGMENT_BYTES_MIN), CHAIN_TAKEN);
+        if (part == 1)
+            assert_int_equal(fixture_forward_fragment(&fixture, 0, entry, 3), CHAIN_WITHHELD);
+    }
+    assert_true(log_last(fixture.set.log, 0) == 1);
+    fixture_check_entry(&fixture, 0, 1, LARGE);
+    free(fixture.memory);
+}
+
 static void a_part_of_another_length_is_dropped(void **state)
 {
     (void)state;
@@ -394,7 +412,7 @@ static void an_entry_that_is_not_what_its_parts_said_is_given_up(void **state)
                 (struct wire_forward_fragment){.sequence = 1, .total = total, .offset = offset};
             memcpy(frame + 1, (uint8_t *)entry + offset,
                 total - offset < WIRE_FRAGMENT_BYTES ? total - offset : WIRE_FRAGMENT_BYTES);
-            assert_int_equal(chain_forward_fragment(&fixture.set, 0, LINK_UP, frame),
+            assert_int_equal(chain_forward_fragment(&fixture.set, 0, LINK_UP, 1, frame),
                 part < 3 ? CHAIN_TAKEN : CHAIN_WITHHELD);
         }
         assert_true(fixture.counters.drop_bad_part == 1);
@@ -492,6 +510,7 @@ TEST_GROUP(chain_receive)
         cmocka_unit_test(the_entry_before_it_lets_a_large_one_follow),
         cmocka_unit_test(the_last_assembly_is_for_an_entry_that_is_next),
         cmocka_unit_test(parts_may_begin_again_at_another_length),
+        cmocka_unit_test(a_late_part_of_the_former_length_discards_no_parts),
         cmocka_unit_test(a_part_of_another_length_is_dropped),
         cmocka_unit_test(an_entry_that_is_not_what_its_parts_said_is_given_up),
         cmocka_unit_test(a_whole_entry_without_room_in_the_log_waits_and_is_retried),
