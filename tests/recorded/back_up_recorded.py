@@ -97,13 +97,13 @@ def back_up_recording(torc: str, recording: Path) -> None:
         directories = sorted(Path(name).glob("d[0-9]"))
         keys, gaps = back_up(torc, directories)
         check(keys, said)
-        assert not gaps, gaps
+        assert gaps == said.get("gaps", []), gaps
         for directory in directories if len(directories) > 1 else []:
-            if directory.name == f"d{said.get('witness')}":
+            if directory.name in (f"d{said.get('witness')}", f"d{said.get('outdated')}"):
                 continue
             keys, gaps = back_up(torc, [directory, directory])  # twice the same is no majority
             check(keys, said)
-            assert set(gaps) == {"behind"}, gaps
+            assert set(gaps) == {"behind", *said.get("gaps", [])}, gaps
         assert fingerprint(Path(name)) == before
         for mark in Path(name).glob("d[0-9]/stopped") if recording.stem.endswith("stopped") else []:
             check_stop_mark(torc, mark.parent)

@@ -9,8 +9,9 @@ import socket
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
+from typing import Any
 
 sys.path.append(str(Path(__file__).resolve().parent.parent / "redis"))
 from resp import Client, Refused  # noqa: E402
@@ -55,36 +56,39 @@ class Caller:
 class Cluster:
     """Nodes 1 to `nodes`, configured by `config`, in which {node} and {folder} are filled in."""
 
-    def __init__(self, folder: Path, build: Path, nodes: int, config: str) -> None:
-        self.folder, self.build, self.nodes = folder, build, nodes
+    def __init__(self, folder: Path, build: Path, nodes: int, config: str, port: int = PORT) -> None:
+        self.folder, self.build, self.nodes, self.port = folder, build, nodes, port
         self.running: dict[int, subprocess.Popen[bytes]] = {}
         for node in range(1, nodes + 1):
             (folder / f"n{node}.yaml").write_text(config.format(node=node, folder=folder), encoding="ascii")
 
     def seeds(self) -> str:
-        return ",".join(f"{ADDRESS.format(node)}:{PORT}" for node in range(1, self.nodes + 1))
+        return ",".join(f"{ADDRESS.format(node)}:{self.port}" for node in range(1, self.nodes + 1))
 
     def start(self) -> None:
         """All nodes that do not run; returns once every partition is served by all its replicas."""
-        for node in sorted(set(range(1, self.nodes + 1)) - set(self.running)):
+        self.launch(*sorted(set(range(1, self.nodes + 1)) - set(self.running)))
+        self.wait("all partitions are served", lambda status: status["chains.full"] > 0 and all(
+            status[f"chains.{state}"] == 0 for state in ("joining", "leaving", "short", "waiting")))
+
+    def launch(self, *nodes: int) -> None:
+        for node in nodes:
             with open(self.folder / f"n{node}.log", "ab") as log:
                 self.running[node] = subprocess.Popen(
                     [self.build / "tools/torcd", "--config", self.folder / f"n{node}.yaml"], stdout=log, stderr=log)
+
+    def wait(self, what: str, holds: Callable[[dict[str, Any]], bool]) -> None:
+        """Until the cluster's status satisfies `holds`."""
         deadline = time.monotonic() + PATIENCE_S
-        while not self.is_full():
+        while True:
+            with contextlib.suppress(ValueError, KeyError):  # no leader yet
+                if holds(json.loads(self.torc("status", "--json"))):
+                    return
             if any(process.poll() is not None for process in self.running.values()):
                 self.fail("a node ended")
             if time.monotonic() > deadline:
-                self.fail(f"not all partitions are served after {PATIENCE_S} s:\n{self.torc('status')}")
+                self.fail(f"{what}: not after {PATIENCE_S} s:\n{self.torc('status')}")
             time.sleep(0.1)
-
-    def is_full(self) -> bool:
-        try:
-            status = json.loads(self.torc("status", "--json"))
-            return status["chains.full"] > 0 and all(
-                status[f"chains.{state}"] == 0 for state in ("joining", "leaving", "short", "waiting"))
-        except (ValueError, KeyError):
-            return False  # no leader yet
 
     def torc(self, *words: str, quiet: bool = False) -> str:
         return subprocess.run([self.build / "tools/torc", *words, "--seed", self.seeds()], stdout=subprocess.PIPE,
@@ -152,13 +156,31 @@ class Cluster:
                     "long": digest(redis.call("GET", "long")), "grown": digest(redis.call("LRANGE", "grown", 0, -1)),
                     "many": digest(redis.call("MGET", *(f"many-{i}" for i in range(MANY))))}
 
-    def kill(self) -> None:
-        """All at once."""
-        for process in self.running.values():
+    def log_notes(self) -> dict[str, object]:
+        """What the log of examples/tally.c says about itself, without the ages of its standbys' reports."""
+        info = json.loads(self.must("log", "info", "tally", "--json"))
+        info["standbys"] = [{name: value for name, value in standby.items() if not name.endswith("_ms")}
+                            for standby in info["standbys"]]
+        return info
+
+    @contextlib.contextmanager
+    def standby(self, name: str, config: str, port: int) -> Iterator["Cluster"]:
+        """Another cluster of one node, in a folder beside this one's data directories."""
+        (self.folder / name).mkdir(exist_ok=True)
+        other = Cluster(self.folder / name, self.build, 1, config.replace(f"port: {PORT}", f"port: {port}"), port)
+        try:
+            other.start()
+            yield other
+        finally:
+            other.kill()
+
+    def kill(self, *nodes: int) -> None:
+        """These nodes, or else all, at once."""
+        processes = [self.running.pop(node) for node in nodes or list(self.running)]
+        for process in processes:
             process.send_signal(signal.SIGKILL)
-        for process in self.running.values():
+        for process in processes:
             process.wait()
-        self.running = {}
 
     def fail(self, what: str) -> None:
         self.kill()

@@ -3,6 +3,7 @@
 # Data directories that earlier releases wrote, opened by this one (README.md here).
 torc_session_calls = executable('torc-session-calls', 'session_calls.c', c_args: '-D_GNU_SOURCE',
   dependencies: libtorc_dep)
+executable('torc-shared-branches', 'shared_branches.c', dependencies: libtorc_dep)
 foreach recording : [
   '666e5f5/disk-format-1-one-node-full-store',
   '666e5f5/disk-format-1-one-node-torn-end',
@@ -36,9 +37,21 @@ foreach recording : [
   'ff99dd4a/three-nodes-reshaped',
   'ff99dd4a/three-nodes-stopped',
   'ff99dd4a/pair-applications',
+  'level-4/three-nodes-every-feature',
+  'level-4/three-nodes-killed',
+  'level-4/three-nodes-transactions',
+  'level-4/three-nodes-reshaped',
+  'level-4/three-nodes-stopped',
+  'level-4/one-node-full-store',
+  'level-4/pair-applications',
+  'level-4/pair-revived',
+  'level-4/pair-revived-snapshot',
+  'level-4/one-node-headroom',
+  'level-4/one-node-shared-branches',
+  'level-4/one-node-standbys',
 ]
   recorded_needs = []
-  if recording.endswith('applications')
+  if recording.endswith('applications') or recording.endswith('headroom') or recording.endswith('standbys')
     if not lua.found()
       continue
     endif

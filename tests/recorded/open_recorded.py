@@ -74,10 +74,36 @@ def wrong_features(cluster: Cluster, said: dict[str, Any]) -> list[str]:
     found = {"settings": lambda: {bucket: cluster.settings(bucket) for bucket in said["settings"]},
              "collections": cluster.collections,
              "applications": cluster.applications,
+             "log_notes": cluster.log_notes,
+             "transfers_auto": lambda: json.loads(cluster.must("transfers", "--json"))["limits"]["auto"],
              "branches": lambda: {branch["xid"]: said["branches"].get(branch["xid"])
                                   for branch in json.loads(cluster.must("tx", "list", "--json"))["branches"]}}
     return [f"{name}: found {now}, recorded {said[name]}" for name, find in found.items()
             if name in said and (now := find()) != said[name]]
+
+
+def wrong_losses(cluster: Cluster, said: dict[str, Any]) -> list[str]:
+    """The node that has writes which were given up is back. That loss was accepted, so it is not reported again."""
+    if "outdated" not in said:
+        return []
+    conditions = json.loads(cluster.must("status", "--json"))["conditions"]
+    return [f"the status reports {one}" for one in conditions if one["name"] == "lost_writes"]
+
+
+def wrong_streams(cluster: Cluster, streams: list[str]) -> list[str]:
+    """Their partitions are full, so a consumer needs the headroom."""
+    if not streams:
+        return []
+    with cluster.redis() as redis:
+        return [f"{stream}: no entry was delivered" for stream in streams
+                if not redis.call("XREADGROUP", "GROUP", "g", "ann", "COUNT", 10, "STREAMS", stream, ">")]
+
+
+def wrong_removed_logs(cluster: Cluster, positions: dict[str, int]) -> list[str]:
+    found = {name: cluster.torc("log", "follow", name, "--once", "--after", str(position))
+             for name, position in positions.items()}
+    return [f"a position of the removed log {name} got: {text}" for name, text in found.items()
+            if "removed" not in text]
 
 
 def wrong_refusals(caller: Caller, refused: list[list[Any]]) -> list[str]:
@@ -104,7 +130,9 @@ def check(cluster: Cluster, calls: Path, said: dict[str, Any], format_1: bool) -
         return (wrong_keys(caller, said["keys"]) + wrong_retries(caller, said["writes"], format_1) +
                 wrong_refusals(caller, refused) + finish_torn(caller, said, format_1) +
                 wrong_keys(caller, said["keys"]) + wrong_buckets(cluster, said.get("buckets", {})) +
-                wrong_expiries(cluster, said.get("expiries", {})) + wrong_features(cluster, said))
+                wrong_expiries(cluster, said.get("expiries", {})) + wrong_features(cluster, said) +
+                wrong_losses(cluster, said) + wrong_streams(cluster, said.get("streams", [])) +
+                wrong_removed_logs(cluster, said.get("removed_logs", {})))
     finally:
         caller.end()
 
@@ -142,6 +170,16 @@ def end_branches(cluster: Cluster, said: dict[str, Any]) -> bool:
     return bool(branches)
 
 
+def continue_standbys(cluster: Cluster, said: dict[str, Any]) -> bool:
+    """The log is trimmed beyond them, so the copy refuses unless a standby's receipt names the log's identity."""
+    for name, port in said.get("standbys", {}).items():
+        with cluster.standby(name, said["config"], port) as standby:
+            cluster.must("log", "copy", "tally", "--to", standby.seeds(), "--once", "--strict")
+            if standby.log_notes()["mark"] != said["log_notes"]["mark"]:
+                cluster.fail(f"{name} ends elsewhere than its source: {standby.log_notes()}")
+    return False
+
+
 def restore_backup(cluster: Cluster, said: dict[str, Any]) -> bool:
     if not (cluster.folder / "backup").exists():
         return False
@@ -172,7 +210,8 @@ def open_recording(build: Path, calls: Path, recording: Path) -> None:
             archive.extractall(folder)
         cluster = Cluster(Path(folder), build, said["nodes"], said["config"])
         try:
-            for step in (start_as_recorded, finish_upgrade, start_again, end_branches, restore_backup, import_table):
+            for step in (start_as_recorded, finish_upgrade, start_again, end_branches, continue_standbys,
+                         restore_backup, import_table):
                 if not step(cluster, said):
                     continue
                 wrong = check(cluster, calls, said, recording.name.startswith("disk-format-1-"))

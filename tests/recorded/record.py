@@ -9,6 +9,7 @@ its protocol. Writes NAME.tar.xz and NAME.json to FOLDER, for all recordings or 
 """
 import json
 import shutil
+import struct
 import subprocess
 import sys
 import tempfile
@@ -32,7 +33,7 @@ cluster:
   membership: live
   heartbeat: 40ms
   lease: 400ms
-  members:
+{cluster}  members:
 {members}memory:
   kv: {kv}
   partitions: {more}
@@ -40,19 +41,25 @@ cluster:
 disk:
   log: 128MiB
   segment: 16MiB
+{rest}"""
+DECLARED = """buckets:
+  - {{name: declared, part: tag, ttl: 36500d}}
 """
+# What level 4 added to Raft's log, by the numbers of engine/cluster/command.h.
+STEPS = {12: "COPY_FOUND", 13: "REVIVE", 14: "SEARCH_ENDS", 15: "RESUME_TRUSTED"}
+NEW_COMMANDS = {*STEPS.values(), "RESET_EMPTY", "ISOLATE_FULLY", "WHY_RESTARTS", "TRANSFERS_AUTO"}
 
 
 class Recording:
     """A cluster under way, and what it answered."""
 
     def __init__(self, build: Path, calls: Path, folder: Path, nodes: int, workers: int, partitions: int,
-                 more: int, witness: int = 0) -> None:
+                 more: int, witness: int = 0, cluster: str = "", rest: str = "") -> None:
         members = "".join(f"    - {{{{id: {i}, name: n{i}, address: {ADDRESS.format(i)}, port: {PORT}, "
                           f"workers: {workers}{', witness: true' * (i == witness)}}}}}\n"
                           for i in range(1, nodes + 1))
         config = CONFIG.format(partitions=partitions, replicas=nodes - bool(witness), members=members, more=more,
-                               kv="32MiB" if witness else "4MiB" if more else "1MiB")
+                               kv="32MiB" if witness else "4MiB" if more else "1MiB", cluster=cluster, rest=rest)
         self.cluster = Cluster(folder, build, nodes, config)
         self.calls_program = calls
         self.said: dict[str, Any] = {"nodes": nodes, "config": config, "keys": {}, "writes": [], "refused": []}
@@ -336,8 +343,141 @@ def applications(recording: Recording) -> None:
                                           capture_output=True, check=False).stdout for number in "01")
 
 
+def isolate_after_crashes(cluster: Cluster) -> None:
+    """Node 2 crashes whenever it has got its replicas back, until the leader makes it wait."""
+    for _ in range(10):
+        cluster.kill(2)
+        cluster.wait("node 2 is down", lambda status: status["members"][1]["state"] == "down")
+        cluster.start()
+        if "ISOLATE_FULLY" in new_commands(cluster.folder / "d3"):
+            return
+
+
+def revived(recording: Recording) -> None:
+    """A pair goes through all the commands that level 4 added. In the end node 2 serves from its stale copies, and
+    node 1, which is down, still has the writes that were given up."""
+    cluster, said = recording.cluster, recording.said
+    cluster.wait("the bucket exists", lambda _: "declared" in cluster.torc("bucket", "list"))
+    # No copy of this bucket's partition survives, so the search for one ends without a result.
+    cluster.must("bucket", "create", "volatile", "--partitions", "1", "--memory", "64KiB", "--durability", "memory")
+    cluster.must("bucket", "change", "volatile", "--on-loss", "wait")
+    cluster.start()
+    recording.put_in_bucket("declared", "{a}-key", "declared")
+    said["settings"] = {"declared": cluster.settings("declared")}
+    keys = [key_of(recording, partition, "kept") for partition in range(4)]
+    for key in keys:
+        recording.put(key, "kept.", 10)
+    cluster.must("snapshot")
+    cluster.must("transfers", "limit", "--per-node", "auto")
+    isolate_after_crashes(cluster)
+
+    cluster.kill(1, 2)
+    cluster.launch(1)
+    cluster.wait("node 1 resumes alone", lambda status: status["chains.short"] == 4
+                 and status["members"][1]["replicas"] <= 1)
+    for key in keys:
+        cluster.must("put", key, "given up")
+    cluster.kill(1)
+    cluster.launch(2)
+    cluster.wait("the copies are known", lambda status: [one.get("copy") for one in status["chains"]].count(2) == 4)
+    cluster.must("partition", "reset", "0", "--accept-loss", "--empty")
+    said["keys"][keys[0]] = []
+    subprocess.run([cluster.build / "tests/lab/take-over", cluster.seeds(), "1"], check=True)
+    cluster.must("partition", "reset", "all", "--accept-loss")
+    cluster.wait("node 2 serves", lambda status: status["chains.waiting"] == 0)
+    cluster.must("bucket", "change", "volatile", "--on-loss", "empty")  # so that it serves after a restart
+    recording.caller.end()  # its session in partition 0 is lost
+    recording.caller = recording.new_caller()
+    for partition in range(4):
+        assert recording.put(key_of(recording, partition, "revived"), "revived.", 10) == "OK"
+    said["witness"], said["outdated"], said["transfers_auto"] = 3, 1, True
+    said["gaps"] = ["in_memory"]
+    missing = NEW_COMMANDS - new_commands(cluster.folder / "d2")
+    assert not missing, f"Raft's log lacks {missing}: record it again"
+
+
+def revived_in_snapshot(recording: Recording) -> None:
+    """The same, but only Raft's snapshot tells what has happened."""
+    revived(recording)
+    cluster = recording.cluster
+    for _ in range(100):  # Raft takes a snapshot when its log is half full
+        for days in range(50):
+            cluster.must("bucket", "change", "volatile", "--ttl", f"{1 + days}d")
+        if not any(new_commands(cluster.folder / f"d{node}") for node in (2, 3)):
+            return
+    cluster.fail("Raft has taken no snapshot")
+
+
+def headroom(recording: Recording) -> None:
+    """Both partitions are full but for the headroom of a consumer group. That of partition 0 began before the
+    snapshots, and that of partition 1 behind them."""
+    cluster, said = recording.cluster, recording.said
+    said["streams"] = [key_of(recording, partition, "jobs") for partition in range(2)]
+    with cluster.redis() as redis:
+        for partition, stream in enumerate(said["streams"]):
+            for number in range(1, 101):
+                redis.call("XADD", stream, number, "job", number)
+            redis.call("XGROUP", "CREATE", stream, "g", 0)
+            if partition == 0:
+                for i in range(3):
+                    assert recording.put(key_of(recording, 0, f"large-{i}"), "fill.", 17000) == "OK"
+                cluster.must("snapshot")
+    filler = 0
+    for count in 4000, 400, 40, 1:
+        full: dict[int, str] = {}
+        while len(full) < 2:
+            key, filler = f"fill-{filler}", filler + 1
+            if recording.put(key, "fill.", count) == "FULL":
+                full[json.loads(cluster.must("hash", key, "--json"))["partition"]] = key
+        said["refused"] += [[key, "fill.", count] for key in full.values()]
+
+
+def shared_branches(recording: Recording) -> None:
+    """Prepared branches of which one writes the key that the other has read, in snapshots and in entries."""
+    cluster, said = recording.cluster, recording.said
+    said["branches"], said["after_backup"] = {}, []
+    for part, order in ("snapshot", "rw"), ("entry", "wr"):  # in which the test ends them
+        subprocess.run([cluster.build / "tests/recorded/torc-shared-branches",
+                        f"seeds={cluster.seeds()} timeout_ms=60000", part, f"shared-{part}"], check=True)
+        for branch in order:
+            said["branches"][f"xa/1.{part.encode().hex()}.{branch.encode().hex()}"] = \
+                [f"shared-{part}"] if branch == "w" else []
+        if part == "snapshot":
+            cluster.must("snapshot")
+
+
+def standbys(recording: Recording) -> None:
+    """An ordered log with each kind of note, and removed logs, in snapshots and in entries behind them; and a backup.
+    The log is trimmed beyond its two standbys, so a copy can go on only because they have receipts."""
+    cluster, said = recording.cluster, recording.said
+    said["standbys"], said["removed_logs"] = {}, {}
+    for port, part in enumerate(("snapshot", "entry"), PORT + 1):
+        cluster.tally(1)
+        cluster.must("log", "append", part, "of a removed log")
+        said["removed_logs"][part] = json.loads(cluster.must("log", "info", part, "--json"))["last"]
+        cluster.must("log", "remove", part, "--remember")
+        cluster.must("expire", f"{part}/removed", "36500d")  # it would be gone after 30 days
+        said["standbys"][f"standby-{part}"] = port
+        with cluster.standby(f"standby-{part}", said["config"], port) as standby:
+            cluster.must("log", "copy", "tally", "--to", standby.seeds(), "--once")
+            copied = standby.log_notes()["last"]
+            if part == "snapshot":
+                standby.must("snapshot")
+                cluster.must("snapshot")
+    for number in range(30):
+        cluster.tally(number)
+    said["log_notes"] = cluster.log_notes()
+    assert len(said["log_notes"]["standbys"]) == 2 and said["log_notes"]["first"] > copied, said["log_notes"]
+    cluster.must("backup", str(cluster.folder / "backup"))
+
+
 RECORDINGS: dict[str, tuple[Any, ...]] = {
-    # the function; nodes, workers, partitions, partitions of other buckets, and the witness
+    # the function; nodes, workers, partitions, partitions of other buckets, the witness, and more configuration
+    "pair-revived": (revived, 3, 1, 4, 2, 3, "  trust_sync: true\n", DECLARED),
+    "pair-revived-snapshot": (revived_in_snapshot, 3, 1, 4, 2, 3, "  trust_sync: true\n", DECLARED),
+    "one-node-headroom": (headroom, 1, 1, 2, 0),
+    "one-node-shared-branches": (shared_branches, 1, 1, 2, 0),
+    "one-node-standbys": (standbys, 1, 1, 2, 0),
     "pair-applications": (applications, 3, 1, 2, 0, 3),
     "one-node-full-store": (full_store, 1, 1, 2, 0),
     "one-node-torn-end": (torn_end, 1, 2, 4, 0),
@@ -357,6 +497,39 @@ def batches(segment: Path) -> list[tuple[int, bytes]]:
         batch = data[at:at + int.from_bytes(data[at + 24:at + 28], "little")]
         found.append((at, batch))
         at += len(batch)
+    return found
+
+
+def raft_commands(data: Path) -> list[bytes]:
+    """The commands in Raft's log behind its last snapshot (docs/internals/storage.md)."""
+    commands: dict[int, bytes] = {}
+    for batch in (batch for segment in sorted(data.glob("00000-*.seg")) for _, batch in batches(segment)):
+        at = 48
+        for _ in range(int.from_bytes(batch[28:32], "little")):
+            length, kind = struct.unpack_from("<IH", batch, at + 4)
+            body, at = batch[at + 16:at + 16 + length], at + 16 + (length + 7) // 8 * 8
+            index = int.from_bytes(body[:8], "little")
+            if kind == 2:  # TRUNCATE
+                commands = {i: command for i, command in commands.items() if i < index}
+            elif kind == 4:  # SNAPSHOT
+                commands = {i: command for i, command in commands.items() if i > index}
+            elif kind == 5 and body[16] == 2:  # an ENTRY with a command
+                commands[index] = body[24:]
+    return list(commands.values())
+
+
+def new_commands(data: Path) -> set[str]:
+    """Which of NEW_COMMANDS are behind the last snapshot of Raft's log."""
+    found: set[str] = set()
+    for command in raft_commands(data):
+        kind, count = command[:2]
+        step_types = command[16::10] if kind == 8 else command[16::18] if kind == 40 else b""  # STEPS, LOGS
+        found.update(STEPS[step] for step in step_types[:count] if step in STEPS)
+        found.update(name for name, is_it in {
+            "RESET_EMPTY": kind == 9 and count == 2,
+            "ISOLATE_FULLY": kind == 10 and command[12] == 2,
+            "WHY_RESTARTS": kind == 11 and command[12] == 2,
+            "TRANSFERS_AUTO": kind == 18 and command[24:32] == struct.pack("<q", -2)}.items() if is_it)
     return found
 
 
@@ -381,7 +554,7 @@ def record(build: Path, calls: Path, out: Path, name: str) -> None:
             make(recording)
         finally:
             recording.end()
-        files = sorted(path.name for pattern in ("d[0-9]", "backup*", "export.db")
+        files = sorted(path.relative_to(folder) for pattern in ("d[0-9]", "backup*", "export.db", "standby-*/d1")
                        for path in Path(folder).glob(pattern))
         subprocess.run(["tar", "--sparse", "--hole-detection=raw", "--owner=0", "--group=0", "-C", folder, "-cJf",
                         out / f"{name}.tar.xz", *files], check=True)
