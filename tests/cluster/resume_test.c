@@ -461,6 +461,76 @@ static void an_operator_gets_the_damaged_log_if_that_is_longer(void **state)
     world_destroy(scene.world);
 }
 
+#define PAIRS 8u /* partitions */
+
+/* The partition whose head is that worker of node 1. */
+static uint32_t headed_by(struct world *world, unsigned worker)
+{
+    const struct ring *ring = world_ring(world);
+    for (uint32_t p = 0; p < PAIRS; p++)
+        if (ring->member[ring_chain(ring, p)->member].id == 1 &&
+            ring_chain(ring, p)->worker == worker)
+            return p;
+    fail_msg("worker %u is no head", worker);
+    return 0;
+}
+
+/* Node 1 loses a batch of its first worker in its second run, and all chains become complete
+ * again. Its disk removes segments slowly, so the damaged one is still there. */
+static void damage_first_worker(const struct scene *scene, struct hand *hand, uint32_t partition)
+{
+    durable_down_and_up(scene->world, scene->nodes);
+    durable_whole(scene->world);
+    durable_put(&hand[partition], partition, 0, 1);
+    world_run(scene->world, 200 * MS);
+    end_all(scene, world_kill);
+    assert_true(
+        scar_records(scene->world, 1, TORC_DISK_STREAM_WORKER, JOURNAL_ENTRY, partition) > 0);
+    disk_sim_faults(world_disk(scene->world, 1),
+        &(struct disk_sim_faults){.delay_ns = MS / 10, .removal_ns = 60000 * MS});
+    start_first(scene, 0);
+    durable_whole(scene->world);
+}
+
+/* Each fault meets complete chains. Without its worker, node 1's undamaged log may be outdated by a
+ * move that the damage hides. So it can only show that the other log is short. */
+static void a_short_log_and_one_of_a_removed_worker_need_an_operator(void **state)
+{
+    (void)state;
+    for (unsigned workers = 1; workers <= 2; workers++) {
+        struct hand hand[PAIRS];
+        struct scene scene = {.nodes = 2};
+        struct world *world = scene.world = durable_world(1, scene.nodes, 2, PAIRS);
+        durable_open(hand, world, PAIRS);
+        const uint32_t p = headed_by(world, 1);
+        damage_first_worker(&scene, hand, headed_by(world, 0));
+
+        const struct ring_replica *other = &ring_chain(world_ring(world), p)[1];
+        assert_int_equal(world_ring(world)->member[other->member].id, 2);
+        const uint32_t stream = TORC_DISK_STREAM_WORKER + other->worker;
+        durable_put(&hand[p], p, 0, 1);
+        const unsigned batches = scar_batches(world, 2, stream);
+        durable_put(&hand[p], p, 0, 2);
+        world_run(world, 1200 * MS); /* until the commit index is on disk */
+        end_all(&scene, world_kill);
+        scar_shorten(world, 2, stream, batches, DISK_SIM_CUT);
+        world_workers(world, 1, workers);
+        start_first(&scene, 0);
+
+        const struct shared_kept *kept = &world_node(world, 1)->shared.kept[p];
+        assert_int_equal(kept->suspect, workers == 1 ? WIRE_KEPT_DAMAGED : 0);
+        assert_int_equal(state_halted(world_newest(world), p), workers == 1);
+        if (workers == 1) {
+            const struct wire_admin reset = {
+                .verb = WIRE_VERB_RESET, .first = p, .last = p, .epoch = UINT64_MAX};
+            assert_int_equal(operator_ask(world, &reset).status, TORC_STATUS_OK);
+            world_run(world, 200 * MS);
+        }
+        durable_is_there(&hand[p], p, 0, 2);
+        world_destroy(world);
+    }
+}
+
 /* ---- the verdict ---- */
 
 static void each_combination_of_facts_matches_one_case(void **state)
@@ -504,6 +574,7 @@ TEST_GROUP(resume)
         cmocka_unit_test(a_damaged_log_alone_stops_no_chain),
         cmocka_unit_test(entries_alone_are_evidence_after_a_division),
         cmocka_unit_test(an_operator_gets_the_damaged_log_if_that_is_longer),
+        cmocka_unit_test(a_short_log_and_one_of_a_removed_worker_need_an_operator),
     };
     return GROUP_RUN(tests);
 }

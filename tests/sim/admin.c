@@ -90,19 +90,12 @@ static bool waits_for_lost_disk(const struct state *state, uint32_t place)
     return (chain->flags & (STATE_CHAIN_SHORT | STATE_CHAIN_RESET)) == STATE_CHAIN_SHORT;
 }
 
-/* True if the chain's only log is suspect, although its stream is undamaged and merely has no
- * worker, while another stream has damage that may be newer. */
-static bool waits_for_former_worker(const struct admin *admin, uint32_t place)
+/* True if the node's log of a partition is suspect, although its stream is undamaged and merely has
+ * no worker, while another stream has lost batches that may be newer. */
+static bool is_of_former_worker(const struct node *node, uint32_t name)
 {
-    const struct state *state = fate_state(admin->fate);
-    const struct state_chain *chain = &state->chain[place];
-    if (chain->length != 1 || chain->restarted == 0 || (chain->flags & STATE_CHAIN_RESET) != 0)
-        return false;
-    const struct node *node =
-        world_node(admin->world, state->member[state_replicas(state, place)->member].id);
     if (node == NULL || node->restore == NULL)
         return false;
-    const uint32_t name = state_name_of(state, place);
     const uint32_t index = restore_index(node->restore, (uint16_t)(name >> 16), (uint16_t)name);
     if (index == RESTORE_NONE)
         return false;
@@ -115,6 +108,38 @@ static bool waits_for_former_worker(const struct admin *admin, uint32_t place)
            log->stream >= TORC_DISK_STREAM_WORKER + node->shared.workers &&
            (node->worker[log->worker]->vnodes.disk->vnode[log->slot].suspect & JOURNAL_DAMAGED) !=
                0;
+}
+
+/* Rule 10d: true if one node's undamaged log ends before a commit index that the other has read. */
+static bool is_shown_short(const struct node *node, const struct node *other, uint32_t name)
+{
+    const struct shared_kept *log = node != NULL ? shared_kept_named(&node->shared, name) : NULL;
+    const struct shared_kept *evidence = shared_kept_named(&other->shared, name);
+    return log != NULL && evidence != NULL && log->is_present &&
+           (log->suspect & WIRE_KEPT_DAMAGED) == 0 && log->last < evidence->last_commit.index;
+}
+
+/* True if a former worker's suspect log is the chain's only one, or shows that the only other one
+ * has lost its synced end. */
+static bool waits_for_former_worker(const struct admin *admin, uint32_t place)
+{
+    const struct state *state = fate_state(admin->fate);
+    const struct state_chain *chain = &state->chain[place];
+    const uint32_t name = state_name_of(state, place);
+    const struct node *node[2] = {NULL, NULL};
+    if (chain->length > 2 || (chain->flags & STATE_CHAIN_RESET) != 0)
+        return false;
+    for (int i = 0; i < chain->length; i++) {
+        if (!state_restarted(state, place, i))
+            return false;
+        node[i] =
+            world_node(admin->world, state->member[state_replicas(state, place)[i].member].id);
+    }
+    for (int i = 0; i < chain->length; i++)
+        if (is_of_former_worker(node[i], name) &&
+            (chain->length == 1 || is_shown_short(node[1 - i], node[i], name)))
+            return true;
+    return false;
 }
 
 /* Is none left who could have it? Only then may a chain begin anew by an operator's word. */
