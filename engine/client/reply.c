@@ -194,8 +194,13 @@ static __attribute__((noinline)) void give_turn(
     if (!session->takes_turns || request->state != CLIENT_DELAYED)
         return; /* if a try is in flight, its answer leads here again */
     session->turn = session->lowest;
-    if (request->large != CLIENT_NO_LARGE) /* the head keeps no fragments of what it refuses */
-        client_put_fragments_start(core, &core->large[request->large]);
+    if (request->large != CLIENT_NO_LARGE) {
+        /* The head keeps no fragments of what it refuses. It may still lack a buffer, too. */
+        struct client_large *large = &core->large[request->large];
+        const bool probes = large->probing;
+        client_put_fragments_start(core, large);
+        large->probing = probes;
+    }
     repeat_at_once(core, request);
 }
 

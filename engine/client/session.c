@@ -289,6 +289,7 @@ __attribute__((noinline)) void client_session_opened(
     session->hint = 0;
     session->id = id;
     session->next = session->lowest = 1;
+    session->takes_turns = false;
     session->used_ns = core->now_ns;
     session->state = CLIENT_SESSION_OPEN;
     drop_carrier(core, session);
