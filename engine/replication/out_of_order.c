@@ -138,11 +138,11 @@ enum chain_result chain_forward_fragment(struct chain_set *set, uint32_t vnode, 
     if (assembly->fragment_bytes != fragment_bytes && !assembly_whole(assembly)) {
         /* The path's MTU has changed. A packet that was overtaken may have the former length, and
          * must not discard the fragments of the new one: the sender would not repeat them. */
-        const bool has_fragments = assembly->missing < assembly->fragments;
-        if (has_fragments && packet < set->link[from].received_largest)
+        if (packet < assembly->packet)
             return CHAIN_WITHHELD;
         assembly_cut(assembly, fragment_bytes);
     }
+    assembly->packet = packet;
     bool was_whole = assembly_whole(assembly);
     if (!assembly_add(assembly, fragment->total, fragment->offset, (const uint8_t *)(fragment + 1),
             set->now_ns)) {

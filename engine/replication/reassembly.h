@@ -35,6 +35,7 @@ struct assembly {
     uint32_t missing;        /* fragments that have not come */
     uint32_t gapless;        /* fragments that came without a gap from the first */
     uint64_t touched_ns;
+    uint64_t packet; /* of an entry: the link's number of the packet with the last fragment */
     uint64_t came[ASSEMBLY_WORDS];
     uint8_t *bytes; /* 8-aligned, total of them */
 };

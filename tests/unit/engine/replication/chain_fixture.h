@@ -41,6 +41,7 @@ struct chain_fixture {
     struct chain_seen *seen; /* by the last fixture_flush */
     uint32_t seen_count;
     uint32_t tx_count; /* send buffers that a flush gets */
+    uint64_t packet;   /* number of the packet in which parts come */
     void *memory;
 };
 
@@ -137,8 +138,7 @@ static inline enum chain_result fixture_forward(
         fixture_entry(vnode, sequence, value_bytes));
 }
 
-/* Part `part` of an entry that was cut into parts of that length comes from the predecessor,
- * in its packet number 1. */
+/* Part `part` of an entry that was cut into parts of that length comes from the predecessor. */
 static inline enum chain_result fixture_forward_cut(struct chain_fixture *fixture, uint32_t vnode,
     const struct wire_entry *entry, uint32_t part, uint32_t fragment_bytes)
 {
@@ -152,7 +152,7 @@ static inline enum chain_result fixture_forward_cut(struct chain_fixture *fixtur
         .total = total,
         .offset = offset};
     memcpy(frame + 1, (const uint8_t *)entry + offset, bytes);
-    return chain_forward_fragment(&fixture->set, vnode, LINK_UP, 1, frame);
+    return chain_forward_fragment(&fixture->set, vnode, LINK_UP, fixture->packet, frame);
 }
 
 static inline enum chain_result fixture_forward_fragment(

@@ -353,10 +353,14 @@ static void a_late_part_of_the_former_length_discards_no_parts(void **state)
     struct chain_fixture fixture;
     fixture_chains(&fixture, 1, 2, 3, CHAINS_WINDOW);
     const struct wire_entry *entry = fixture_entry(0, 1, LARGE);
-    link_received(&fixture.set.link[LINK_UP], 2, true, 1); /* so all parts below are late */
+    link_received(&fixture.set.link[LINK_UP], 20, true, 1); /* it has overtaken all parts below */
+    fixture.packet = 1;
+    assert_int_equal(fixture_forward_fragment(&fixture, 0, entry, 0), CHAIN_TAKEN);
     for (uint32_t part = 0; part < 5; part++) {
+        fixture.packet = 10 + part;
         assert_int_equal(
             fixture_forward_cut(&fixture, 0, entry, part, WIRE_FRAGMENT_BYTES_MIN), CHAIN_TAKEN);
+        fixture.packet = 4;
         if (part == 1)
             assert_int_equal(fixture_forward_fragment(&fixture, 0, entry, 3), CHAIN_WITHHELD);
     }
