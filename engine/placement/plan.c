@@ -208,8 +208,9 @@ static void plan_even_out(struct plan_work *work)
     plan_seconds(work);
 }
 
-/* Arranges the rows as the target has them. Requires a usable member. */
-static void plan_rows(struct plan_work *work)
+/* Arranges the rows as the target has them. Returns true if they are the first claim. Requires a
+ * usable member. */
+static bool plan_rows(struct plan_work *work)
 {
     bool fresh = true; /* no chain has a usable member */
     for (uint32_t i = 0; i < work->partitions; i++)
@@ -221,7 +222,7 @@ static void plan_rows(struct plan_work *work)
     }
     if (fresh ? work->by_rack || !plan_within_capacity(work) : !plan_is_first_blocks(work)) {
         plan_even_out(work);
-        return;
+        return false;
     }
     /* The rows are the first claim, and keep their heads. */
     for (uint32_t i = 0; i < work->partitions; i++)
@@ -230,6 +231,7 @@ static void plan_rows(struct plan_work *work)
         plan_roles_count(work);
         plan_seconds(work);
     }
+    return true;
 }
 
 void plan_target(const struct plan_input *in, void *scratch, struct plan_chain *target,
@@ -238,9 +240,9 @@ void plan_target(const struct plan_input *in, void *scratch, struct plan_chain *
     struct plan_work work;
     plan_begin(&work, in, scratch);
     plan_rows_read(&work);
-    if (work.usable > 0)
-        plan_rows(&work);
+    const bool is_first_layout = work.usable > 0 && plan_rows(&work);
     for (uint32_t i = 0; i < work.partitions; i++)
         plan_chain_write(&work.row[i], &target[i]);
     plan_report_write(&work, target, report);
+    report->is_first_layout = is_first_layout;
 }

@@ -73,6 +73,7 @@ struct plan_report {
     uint32_t missing;   /* replicas that all target chains lack, for want of capacity */
     uint32_t
         rack_faults; /* chains in fewer racks than min(replicas, racks), for want of capacity */
+    bool is_first_layout; /* the target is that of ring_chains, and was not evened out */
 };
 
 /* Bytes of scratch memory for the calls below, 64-byte aligned; about 40 a partition. */

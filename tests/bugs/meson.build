@@ -67,6 +67,7 @@ bugs_groups = [
   'refused_steps_forgotten',
   'removed_twice',
   'repair_replays_the_log',
+  'replica_moves_for_ever',
   'replicas_went_before_the_quota',
   'request_from_port_0',
   'reset_comes_late',

@@ -358,6 +358,8 @@ static void add_planned(struct steps *steps, const struct ring_class *class)
     if (lending_counts_use(&m->quotas.lending) &&
         (progress.joins != 0 || lacks_replicas(&m->state, class)))
         quotas_plan_again_later(m); /* Q3: the data may shrink */
+    m->plan.first_layout_waits |=
+        progress.joins != 0 && (m->plan.first_layouts >> class->number & 1) != 0;
     m->plan.progress.joining += progress.joining;
     m->plan.progress.joins += progress.joins;
     m->plan.progress.leaves += progress.leaves;
@@ -465,11 +467,13 @@ static void keep_what_stays(
 }
 
 /* The chains of all classes as they should be, by m->plan.member and m->plan.chain. The report is
- * that of class 0: a small class may have memory on few members. */
-static struct plan_report make_target(
-    struct membership *m, const struct ring_class *first, struct plan_chain *target)
+ * that of class 0: a small class may have memory on few members. `first_layouts` is as in struct
+ * chain_plan. */
+static struct plan_report make_target(struct membership *m, const struct ring_class *first,
+    struct plan_chain *target, uint64_t *first_layouts)
 {
     struct plan_report report = {0};
+    *first_layouts = 0;
     for (uint16_t i = 0; i < m->state.classes; i++) {
         const struct ring_class *class = i == 0 ? first : &m->state.class[i];
         const struct plan_input in = plan_input_of(m, class);
@@ -480,6 +484,7 @@ static struct plan_report make_target(
             target + class->first);
         if (i == 0)
             report = of_class;
+        *first_layouts |= (uint64_t)of_class.is_first_layout << i;
         keep_what_stays(m, class, target);
     }
     return report;
@@ -496,7 +501,8 @@ uint64_t leader_target_of(struct membership *m, const struct state_member *membe
     if (m->capacity.fits > 0 && m->capacity.fits < first.kv_blocks)
         first.kv_blocks = m->capacity.fits;
     const uint64_t number = look_at_members(m, members, &first);
-    *report = make_target(m, &first, target);
+    uint64_t unused;
+    *report = make_target(m, &first, target, &unused);
     return number;
 }
 
@@ -517,6 +523,7 @@ static void add_classes(struct steps *steps)
     struct membership *m = steps->m;
     const bool is_limited = (m->state.transfers.count | m->state.transfers.per_node) != 0;
     m->plan.progress = (struct plan_progress){0};
+    m->plan.first_layout_waits = false;
     for (int repairs = is_limited; repairs >= 0; repairs--) {
         for (uint16_t i = 0; i < m->state.classes; i++) {
             const struct ring_class *class = &m->state.class[i];
@@ -531,15 +538,18 @@ static void add_classes(struct steps *steps)
 }
 
 /*
- * True if the target is not reached, and no join runs or can begin. With `claim: blocks` the target
- * stays the first layout, whatever memory the members have. So it may wait for a member that has no
- * memory to return, and has to be made anew.
+ * With `claim: blocks` the target stays the first layout, whatever memory the members have. So it
+ * may wait for a member that has no memory to return, and has to be made anew. True if that is so:
+ * a join is missing from the first layout, and none runs or can begin.
+ *
+ * Any other target stays, even if it cannot be reached. Each new one might undo the steps of the
+ * last, for as long as a partition has no source.
  */
 static bool blocks_are_stuck(const struct steps *steps)
 {
     const struct membership *m = steps->m;
     return m->state.claim == TORC_CLAIM_BLOCKS && m->plan.shown.members == 0 && steps->count == 0 &&
-           m->plan.progress.joining == 0 && m->plan.progress.joins > 0;
+           m->plan.progress.joining == 0 && m->plan.first_layout_waits;
 }
 
 static bool steps_of_plan(struct membership *m)
@@ -555,7 +565,7 @@ static bool steps_of_plan(struct membership *m)
         return false; /* a member that is up has not reported its memory */
     const uint64_t members = look_at_members(m, m->state.member, &m->state.class[0]);
     if (m->plan.shown.members != 0 ? !target_is_shown(m) : members != m->plan.target_members) {
-        (void)make_target(m, &m->state.class[0], m -> plan.target);
+        (void)make_target(m, m->state.class, m->plan.target, &m->plan.first_layouts);
         m->plan.shown.members = 0;
     }
     m->plan.target_members = members;
@@ -570,7 +580,7 @@ static bool steps_of_plan(struct membership *m)
         return steps_propose(&steps);
     add_classes(&steps);
     if (blocks_are_stuck(&steps)) {
-        (void)make_target(m, &m->state.class[0], m -> plan.target);
+        (void)make_target(m, m->state.class, m->plan.target, &m->plan.first_layouts);
         add_classes(&steps);
     }
     if (steps.count == 0 && transfers_rest(m, &counts))

@@ -130,6 +130,8 @@ struct chain_plan {
     uint64_t planned_changes; /* state.changes that it was made for, */
     uint8_t planned_claim;    /* and enum torc_claim */
     uint64_t target_members;  /* a number for the members that the target was made for */
+    uint64_t first_layouts;   /* bit of each class whose target is its first layout */
+    bool first_layout_waits;  /* for a join, in one of these classes */
     struct plan_usable usable;
     struct plan_usable shown;   /* of a committed target; `members` 0: there is none */
     struct plan_member *member; /* by slot */
