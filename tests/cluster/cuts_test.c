@@ -14,6 +14,7 @@
 #include "tests/harness/group.h"
 #include "tests/harness/load.h"
 #include "tests/harness/tale.h"
+#include "tests/harness/world_inside.h"
 
 #define LEASE_NS (400 * TALE_MS)
 #define AWAY_NS  (3000 * TALE_MS)
@@ -225,6 +226,71 @@ static void a_pair_stops_following_a_flapping_link(void **unused)
     }
 }
 
+/* True if the log of this node gives a vote to the present disk of the witness, node 3. */
+static bool knows_promotion(unsigned id)
+{
+    const struct raft *raft = world_node(world, id)->control->membership->consensus.raft;
+    const uint32_t witness = world_node(world, 3)->control->membership->consensus.id;
+    return raft != NULL && raft_member_role(raft, witness) == RAFT_VOTER;
+}
+
+/* Once the leader, node 1, has appended the promotion, its packets reach only the node *told. */
+static bool hides_promotion(
+    void *told, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
+{
+    (void)packet;
+    (void)bytes;
+    return world_host(world, from) == 1 && world_host(world, to) != *(unsigned *)told &&
+           knows_promotion(1);
+}
+
+static bool is_told(struct world *unused, void *told)
+{
+    (void)unused;
+    return knows_promotion(*(unsigned *)told);
+}
+
+/* The witness returns with an empty disk. The leader is cut off when it and the node `told` have
+ * the entry that gives the witness its vote back. */
+static void cut_leader_during_promotion(unsigned told)
+{
+    begin((struct world_config){.nodes = 3, .witness = 3}, 1);
+    world_kill(world, 3);
+    world_wipe(world, 3);
+    world_start(world, 3);
+    world_lose_if(world, hides_promotion, &told);
+    assert_true(world_run_until(world, is_told, &told, AWAY_NS));
+    world_lose_if(world, NULL, NULL);
+    cuts.kind[1][2] = cuts.kind[1][3] = CUT_ALL;
+}
+
+static void a_promotion_counts_if_one_of_the_majority_has_it(void **unused)
+{
+    (void)unused;
+    for (unsigned told = 2; told <= 3; told++) {
+        cut_leader_during_promotion(told);
+        serves_despite_cuts();
+        end();
+    }
+}
+
+/* For the other two, nodes 1 and 2 are the voters. They must not elect a leader: for all they
+ * know, node 1 has taken the vote of node 2 instead, and commits alone. */
+static void a_promotion_that_only_the_lost_leader_has_does_not_count(void **unused)
+{
+    (void)unused;
+    cut_leader_during_promotion(1);
+    assert_kept(cuts_last(&cuts));
+    assert_false(cuts.is_served);
+    assert_false(knows_promotion(2) || knows_promotion(3));
+    assert_int_equal(world_leader(world), 0);
+    cuts_end(&cuts);
+    world_run(world, AWAY_NS); /* for an election */
+    assert_int_equal(load_all(load, LOAD_PUT, NULL, NULL), 16);
+    assert_true(knows_promotion(2) && knows_promotion(3));
+    end();
+}
+
 /* Its workers and its control answer, but it gets none of Raft's entries. */
 static void a_member_that_adopts_no_ring_is_isolated(void **unused)
 {
@@ -278,6 +344,8 @@ TEST_GROUP(cuts)
         cmocka_unit_test(the_voter_that_reaches_the_only_copy_leads),
         cmocka_unit_test(neither_a_crash_nor_a_brief_cut_moves_the_leader),
         cmocka_unit_test(a_pair_stops_following_a_flapping_link),
+        cmocka_unit_test(a_promotion_counts_if_one_of_the_majority_has_it),
+        cmocka_unit_test(a_promotion_that_only_the_lost_leader_has_does_not_count),
         cmocka_unit_test(a_member_that_adopts_no_ring_is_isolated),
         cmocka_unit_test(an_idle_link_through_a_long_tunnel_is_not_silent),
     };

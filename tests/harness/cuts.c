@@ -90,17 +90,42 @@ static unsigned data_nodes_out(const struct state *state)
     return nodes;
 }
 
-static unsigned voters_of(struct world *world)
+/* The voters according to this node's Raft log, whose last change may be uncommitted. */
+static unsigned voters_known_to(struct world *world, unsigned id)
 {
     const struct state *state = world_newest(world);
-    unsigned id = 1, nodes = 0;
-    while (world_state(world, id) != state)
-        id++;
-    const struct raft *raft = world_node(world, id)->control->membership->consensus.raft;
+    const struct node *node = world_node(world, id);
+    const struct raft *raft = node != NULL ? node->control->membership->consensus.raft : NULL;
+    unsigned nodes = 0;
+    if (raft == NULL)
+        return 0;
     for (const struct state_member *at = state->member; at < state->member + state->slots; at++)
         if (at->disk != 0 && raft_member_role(raft, state_raft_id(at->disk)) == RAFT_VOTER)
             nodes |= 1u << at->id;
     return nodes;
+}
+
+static unsigned voters_of(struct world *world)
+{
+    unsigned id = 1;
+    while (world_state(world, id) != world_newest(world))
+        id++;
+    return voters_known_to(world, id);
+}
+
+static bool is_majority(unsigned group, unsigned voters)
+{
+    return 2 * count(group & voters) > count(voters);
+}
+
+/* A cut may keep a change of the voters from a whole group. A candidate counts votes by its own
+ * log, so the group can elect a leader only if it is a majority for one of its members. */
+static bool knows_its_majority(struct world *world, unsigned group)
+{
+    for (unsigned id = 1; id <= WORLD_NODES_MAX; id++)
+        if ((group >> id & 1) && is_majority(group, voters_known_to(world, id)))
+            return true;
+    return false;
 }
 
 /* ---- the promises ---- */
@@ -120,11 +145,11 @@ static bool progress_is_due(const struct cuts *cuts)
     const unsigned voters = voters_of(cuts->world), leader = world_leader(cuts->world);
     const bool leader_stays = leader != 0 && world_newest(cuts->world)->level < LEVEL_0_4;
     for (unsigned group = voters; group != 0; group = (group - 1) & voters) {
-        bool holds = 2 * count(group) > count(voters) && (!leader_stays || (group >> leader & 1));
+        bool holds = is_majority(group, voters) && (!leader_stays || (group >> leader & 1));
         for (unsigned id = 1; holds && id <= WORLD_NODES_MAX; id++)
             if (group >> id & 1)
                 holds = (unreached(cuts, id) & group) == 0 && reaches_all_chains(cuts, id);
-        if (holds)
+        if (holds && knows_its_majority(cuts->world, group))
             return true;
     }
     return false;
