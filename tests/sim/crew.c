@@ -228,7 +228,8 @@ static bool call_begin(struct crew_client *client, uint32_t key, enum history_ki
         .end_ns = HISTORY_NEVER,
         .key = key,
         .client = (uint16_t)client->number,
-        .kind = (uint8_t)kind};
+        .kind = (uint8_t)kind,
+        .lacked_ring = client_core_ring(client->core) == NULL};
     bool writes = kind == HISTORY_PUT || kind == HISTORY_CAS;
     uint32_t bytes = writes ? call_write_value(crew, call, &op) : 0;
     if (kind == HISTORY_CAS)

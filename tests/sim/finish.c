@@ -173,18 +173,14 @@ static bool run_is_calm(const struct plan *plan)
  * How long a call may take, at most; 0: there is no bound. Service goes on within the lease and 50
  * ms; who has a sick disk is isolated after 100 ms and data_away_ns, some looks, and a lease.
  */
-static uint64_t run_longest_call_ns(const struct plan *plan)
+static uint64_t run_longest_call_ns(const struct plan *plan, const struct history_op *op)
 {
     if (plan->sick_alone && plan->hang_every_ns != 0)
         return 100 * MS + 3 * plan->world.data_away_ns / 2 + RUN_SERVICE_NS;
     if (!run_is_calm(plan))
         return 0;
-    /* A new client may ask the member that is down for the ring first. Where packets are signed,
-     * clients are replaced when they get their account. */
-    const bool has_accounts = plan->world.protect != 0 || plan->world.key_files;
-    const bool has_new_clients =
-        plan->crash_every_ns != 0 || (has_accounts && plan->loop_every_ns != 0);
-    return RUN_SERVICE_NS + (has_new_clients ? RUN_SEED_NS : 0);
+    /* A new client may ask the member that is down for the ring first. */
+    return RUN_SERVICE_NS + (op->lacked_ring ? RUN_SEED_NS : 0);
 }
 
 /* The bound for one call; 0: there is none. While the cluster works around lasting cuts, cuts_last
@@ -193,12 +189,12 @@ static uint64_t run_bound_ns(const struct run *run, const struct history_op *op)
 {
     const uint64_t bound_ns = RUN_SERVICE_NS + RUN_SEED_NS;
     if (run->cut_ns == 0 || op->end_ns < run->cut_ns)
-        return run_longest_call_ns(&run->plan);
+        return run_longest_call_ns(&run->plan, op);
     const bool is_bypassed =
         op->start_ns >= run->bypassed_ns && op->start_ns + bound_ns < run->uncut_ns;
     if (is_bypassed)
         return bound_ns;
-    return op->start_ns > run->uncut_ns + RUN_SETTLE_NS ? run_longest_call_ns(&run->plan) : 0;
+    return op->start_ns > run->uncut_ns + RUN_SETTLE_NS ? run_longest_call_ns(&run->plan, op) : 0;
 }
 
 static void run_check_service(struct run *run)

@@ -38,6 +38,7 @@ struct history_op {
     bool ends_by_day; /* which was given as a time of day */
     bool of_scan;     /* a get that stands for what a scan showed of the key */
     bool is_undone;   /* a refused write, in a life whose loss may have undone its first try */
+    bool lacked_ring; /* its client had no ring yet when it was submitted */
     bool met_busy;    /* its client was answered BUSY meanwhile */
     bool crowded; /* shortly before it ended, the head had no room for its client's session; or a
                      frozen scan, which may wait, too */
