@@ -14,3 +14,8 @@ foreach release : ['0.1.0', '0.2.0', '0.3.0']
       depends: [libtorc, libtorc_node, libtorc_table, libtorc_backup], suite: ['unit', 'upgrade'], timeout: 600)
   endif
 endforeach
+# Earlier releases have no memory.total.
+foreach use : ['store', 'cache']
+  test('upgrade-full-' + use, own_net, args: [files('lab_full_node'), '0.3.0', use], env: lab_env,
+    depends: [torcd, torc, torc_redis], suite: ['cluster', 'plain', 'upgrade'], timeout: 600)
+endforeach
