@@ -8,12 +8,18 @@
 
 #include "drivers/os.h"
 #include "engine/placement/quota_fit.h"
+#include "engine/replication/join/backlog.h"
 #include "engine/wire/wire.h"
 
-#define PROGRAM_BYTES    (UINT64_C(30) << 20) /* code, libraries, HTTP, the buffers of Raft's log */
+#define PROGRAM_BYTES    (UINT64_C(32) << 20) /* code, libraries, HTTP, the buffers of Raft's log */
 #define THREADS_BYTES    (UINT64_C(512) << 10) /* of each worker: stacks, keys for packets */
 #define SEGMENTS_READ    2u   /* that a worker has in memory while it reads its log */
 #define PAGE_TABLE_SHARE 512u /* control groups count page tables, too */
+
+/* The parts of these two allowances that may pay for growth. A process was measured to need 16 MiB
+ * of the first, and 70 KiB of the second. */
+#define PROGRAM_SPARE_BYTES (UINT64_C(8) << 20)
+#define THREADS_SPARE_BYTES (UINT64_C(384) << 10)
 
 uint64_t host_add_driver(const struct host_config *config, struct node_memory_term *terms)
 {
@@ -22,6 +28,48 @@ uint64_t host_add_driver(const struct host_config *config, struct node_memory_te
     terms[0] = (struct node_memory_term){"network driver", net_driver_bytes(config)};
     terms[1] = (struct node_memory_term){0};
     return terms->bytes;
+}
+
+/*
+ * A full node starts only with a store that is as large as the one it filled. So what a node needs
+ * beyond release 0.3.0, the first with memory.total, must not come out of the store. The spare
+ * parts of the allowances pay for this growth, and the backlogs pay for the rest.
+ *
+ * Returns the growth, rounded up a little. More would enlarge the store, and a node that fills it
+ * could not go back. If a structure grows, host_fit_test fails until its bytes are added here.
+ */
+static uint64_t growth(const struct host_config *config, const struct node_config *engine,
+    const struct host_shape *shape)
+{
+    const uint64_t places = node_places(engine);
+    const bool has_logs = host_keeps_logs(config);
+    const uint64_t control =
+        (168u << 10) + UINT64_C(1152) * engine->members_max + (has_logs ? 176 : 656) * places;
+    const uint64_t worker = (158u << 10) + UINT64_C(172) * engine->vnodes_max +
+                            (has_logs ? 0 : 4) * places +
+                            engine->store_blocks / 55; /* the bitmap kv_store.with_doubts */
+    const uint64_t bytes = control + shape->workers * worker;
+    return bytes + bytes / PAGE_TABLE_SHARE;
+}
+
+static uint64_t growth_in_allowances(const struct host_config *config,
+    const struct node_config *engine, const struct host_shape *shape)
+{
+    const uint64_t spare = PROGRAM_SPARE_BYTES + shape->workers * THREADS_SPARE_BYTES;
+    const uint64_t bytes = growth(config, engine, shape);
+    return bytes < spare ? bytes : spare;
+}
+
+/* Returns the capacity of a backlog, once it has paid what it can for the growth. */
+static uint64_t backlog_after_growth(const struct host_config *config,
+    const struct node_config *engine, const struct host_shape *shape)
+{
+    const uint64_t usual = backlog_bytes_for((uint64_t)engine->store_blocks * QUOTA_BLOCK_BYTES);
+    const uint64_t least = backlog_bytes_for(0);
+    const uint64_t rest =
+        growth(config, engine, shape) - growth_in_allowances(config, engine, shape);
+    const uint64_t each = rest / shape->workers / BACKLOGS;
+    return usual > least + each ? usual - each : least;
 }
 
 /* Returns the bytes of the whole process; 0, and *why, if the configuration is wrong. */
@@ -37,7 +85,8 @@ static uint64_t measure(const struct host_config *config, const struct node_conf
         host_keeps_logs(config) ? SEGMENTS_READ * engine->disk.segment_bytes : 0;
     estimate->bytes = block + host_add_driver(config, term);
     estimate->total_bytes = estimate->bytes + block / PAGE_TABLE_SHARE + PROGRAM_BYTES +
-                            shape->workers * (THREADS_BYTES + reading);
+                            shape->workers * (THREADS_BYTES + reading) -
+                            growth_in_allowances(config, engine, shape);
     estimate->store_bytes =
         (uint64_t)shape->workers * engine->membership.kv_blocks * QUOTA_BLOCK_BYTES;
     return estimate->total_bytes;
@@ -49,11 +98,13 @@ static uint32_t first_quotas(const struct host_config *config, const struct host
     return (config->kv_vnodes + shape->workers - 1) / shape->workers + 1;
 }
 
-static void set_store(struct node_config *engine, uint32_t quotas, uint32_t blocks_per_slot)
+static void set_store(const struct host_config *config, struct node_config *engine,
+    const struct host_shape *shape, uint32_t blocks_per_slot)
 {
     engine->kv_vnodes = 0;
     engine->store_blocks = engine->membership.kv_blocks = engine->vnodes_max * blocks_per_slot;
-    engine->ring.class.kv_blocks = engine->store_blocks / quotas;
+    engine->ring.class.kv_blocks = engine->store_blocks / first_quotas(config, shape);
+    engine->backlog_bytes = backlog_after_growth(config, engine, shape);
 }
 
 /* Finds the largest store by bisection, since the rest grows with it in steps. */
@@ -65,7 +116,7 @@ static int search(const struct host_config *config, struct node_config *engine,
     const uint32_t slots = engine->vnodes_max, quotas = first_quotas(config, shape);
     uint32_t fits = HOST_BLOCKS_MIN * ((quotas + slots - 1) / slots);
     uint32_t too_many = HOST_BLOCKS_MAX / (NODE_FROZEN_SHARE + 1) * NODE_FROZEN_SHARE / slots;
-    set_store(engine, quotas, fits);
+    set_store(config, engine, shape, fits);
     const uint64_t least = measure(config, engine, shape, &tried, &why);
     if (least > config->total_bytes) {
         /* Sessions take a share of what is added. */
@@ -76,7 +127,7 @@ static int search(const struct host_config *config, struct node_config *engine,
             (unsigned long long)(config->total_bytes >> 20), shape->workers,
             (unsigned long long)config->cluster.partitions, (unsigned long long)(enough >> 20) + 1);
     }
-    set_store(engine, quotas, too_many);
+    set_store(config, engine, shape, too_many);
     const uint64_t most = measure(config, engine, shape, &tried, &why);
     /* A service with memory of its own need not grow with its quotas. */
     if (most < config->total_bytes && most > tried.store_bytes)
@@ -86,14 +137,14 @@ static int search(const struct host_config *config, struct node_config *engine,
             shape->workers, (unsigned long long)(tried.store_bytes >> 30));
     while (too_many - fits > 1) {
         const uint32_t blocks = fits + (too_many - fits) / 2;
-        set_store(engine, quotas, blocks);
+        set_store(config, engine, shape, blocks);
         if (measure(config, engine, shape, &tried, &why) <= config->total_bytes &&
             tried.store_bytes <= config->total_bytes)
             fits = blocks;
         else
             too_many = blocks;
     }
-    set_store(engine, quotas, fits);
+    set_store(config, engine, shape, fits);
     return 0;
 }
 

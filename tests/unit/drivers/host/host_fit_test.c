@@ -15,6 +15,8 @@
 #include <torc/error.h>
 
 #include "drivers/host/machine/memory.h"
+#include "engine/placement/quota_fit.h"
+#include "engine/replication/join/backlog.h"
 #include "tests/harness/group.h"
 
 #define MIB (UINT64_C(1) << 20)
@@ -24,18 +26,19 @@ static struct node_config engine;
 static struct host_estimate estimate;
 static char error[HOST_ERROR_BYTES];
 
-/* Of one among three equal nodes. */
-static int estimate_of(const char *memory, const char *cluster, unsigned workers)
+/* Of one among so many equal nodes. */
+static int estimate_among(
+    unsigned members, const char *memory, const char *cluster, unsigned workers)
 {
-    char text[1024];
+    char text[8192];
     struct host_config config;
-    const int bytes = snprintf(text, sizeof text,
-        "{node: 1, data_dir: /none, memory: {%s}, cluster: {name: c, %s, "
-        "replicas: 3, members: ["
-        "{id: 1, name: a, address: 127.0.0.1, workers: %u},"
-        "{id: 2, name: b, address: 127.0.0.2, workers: %u},"
-        "{id: 3, name: c, address: 127.0.0.3, workers: %u}]}}",
-        memory, cluster, workers, workers, workers);
+    int bytes = snprintf(text, sizeof text,
+        "{node: 1, data_dir: /none, memory: {%s}, cluster: {name: c, %s, replicas: %u, members: [",
+        memory, cluster, members < 3 ? members : 3);
+    for (unsigned id = 1; id <= members; id++)
+        bytes += snprintf(text + bytes, sizeof text - (size_t)bytes,
+            "{id: %u, name: n%u, address: 127.0.0.%u, workers: %u}%s", id, id, id, workers,
+            id < members ? "," : "]}}");
     int result = host_config_parse("t.yaml", text, (size_t)bytes, &config, error);
     if (result != 0)
         return result;
@@ -43,6 +46,11 @@ static int estimate_of(const char *memory, const char *cluster, unsigned workers
     result = host_estimate(&config, &engine, &estimate, error, sizeof error);
     host_config_free(&config);
     return result;
+}
+
+static int estimate_of(const char *memory, const char *cluster, unsigned workers)
+{
+    return estimate_among(3, memory, cluster, workers);
 }
 
 static int with_total(uint64_t bytes, unsigned workers)
@@ -62,18 +70,66 @@ static void three_quarters_of_a_large_server_are_store(void **state)
     }
 }
 
-/* A node whose store is full does not start with a much smaller one. So if a release needs more
- * memory for itself, it must not take that from the keys of a small node. */
+static void estimate_with(unsigned members, unsigned workers, const char *partitions,
+    const char *durability, unsigned total_mib)
+{
+    char memory[64], cluster[64];
+    (void)snprintf(memory, sizeof memory, "total: %uMiB", total_mib);
+    (void)snprintf(
+        cluster, sizeof cluster, "partitions: %s, durability: %s", partitions, durability);
+    assert_int_equal(estimate_among(members, memory, cluster, workers), 0);
+    /* Beside its block, its driver and page tables, the program must keep enough to run. */
+    const uint64_t program = 24 * MIB + workers * MIB / 8;
+    assert_in_range(estimate.total_bytes, estimate.bytes + program, total_mib * MIB);
+}
+
+/* What host_estimate of release 0.3.0 returns. Never lower these numbers. */
+static const struct {
+    unsigned members, workers;
+    const char *partitions, *durability;
+    unsigned small_mib;
+    uint64_t store_blocks[3]; /* with that total, with 32 GiB, and with 200 GiB */
+} release_0_3[] = {
+    {1, 1, "64", "disk", 256, {340328, 227151144, 1422692472}},
+    {1, 1, "64", "memory", 256, {637336, 228148008, 1429972692}},
+    {3, 1, "auto", "disk", 640, {2946596, 227079204, 1422620916}},
+    {3, 1, "auto", "memory", 640, {3311852, 228115008, 1429938924}},
+    {3, 2, "8", "disk", 512, {1485900, 226529216, 1422070304}},
+    {3, 2, "8", "memory", 512, {2106486, 227596272, 1429420680}},
+    {12, 2, "4096", "disk", 1024, {2514276, 221942460, 1420160820}},
+    {12, 2, "4096", "memory", 1024, {3190320, 223064136, 1427563122}},
+    {1, 8, "1024", "disk", 1320, {192992, 217775488, 1416890432}},
+    {1, 8, "1024", "memory", 1320, {2309984, 220196768, 1424697728}},
+    {70, 8, "256", "disk", 1536, {3519312, 221788480, 1418227200}},
+    {70, 8, "256", "memory", 1536, {5700720, 224184640, 1426008896}},
+    {5, 30, "auto", "disk", 6144, {11000610, 194135130, 1398732300}},
+    {5, 30, "auto", "memory", 6144, {19483740, 203420160, 1408017330}},
+    {3, 64, "2048", "disk", 12288, {22113280, 164654080, 1369840640}},
+    {3, 64, "2048", "memory", 12288, {39723520, 184107520, 1389166080}},
+    {70, 1, "16384", "disk", 1024, {4038866, 224110718, 1422328856}},
+};
+
+/* A full node needs the store that it filled. To go back, it may have at most as much more as each
+ * worker keeps free, which is the share of one partition. */
 static void an_upgrade_leaves_the_store_its_size(void **state)
 {
     (void)state;
-    const uint64_t of_release_0_3 = 427 * MIB; /* as its log says */
-    uint64_t bytes = 0;
-    assert_int_equal(with_total(640 * MIB, 1), 0);
-    for (const struct node_memory_term *term = estimate.terms; term->name != NULL; term++)
-        if (strcmp(term->name, "key-value store") == 0)
-            bytes = term->bytes;
-    assert_in_range(bytes, of_release_0_3, 640 * MIB);
+    for (size_t i = 0; i < sizeof release_0_3 / sizeof *release_0_3; i++) {
+        const unsigned total_mib[] = {release_0_3[i].small_mib, 32 << 10, 200 << 10};
+        for (size_t k = 0; k < sizeof total_mib / sizeof *total_mib; k++) {
+            const uint64_t former = release_0_3[i].store_blocks[k] * QUOTA_BLOCK_BYTES;
+            estimate_with(release_0_3[i].members, release_0_3[i].workers, release_0_3[i].partitions,
+                release_0_3[i].durability, total_mib[k]);
+            assert_in_range(estimate.store_bytes, former, former + former / engine.vnodes_max);
+        }
+    }
+}
+
+static void the_total_holds_where_nothing_else_can_pay_for_growth(void **state)
+{
+    (void)state;
+    estimate_with(70, 1, "32768", "memory", 2048);
+    assert_int_equal(engine.backlog_bytes, backlog_bytes_for(0));
 }
 
 /* Returns the size that the error advises. */
@@ -151,6 +207,7 @@ TEST_GROUP(host_fit)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(three_quarters_of_a_large_server_are_store),
         cmocka_unit_test(an_upgrade_leaves_the_store_its_size),
+        cmocka_unit_test(the_total_holds_where_nothing_else_can_pay_for_growth),
         cmocka_unit_test(any_total_bounds_the_process_or_names_one_that_works),
         cmocka_unit_test(a_percentage_is_of_the_whole_server),
         cmocka_unit_test(wrong_sizes_are_refused_with_their_reason),
