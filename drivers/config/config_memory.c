@@ -212,10 +212,14 @@ bool host_config_follow_cluster(struct host_config *config, const struct ring_cl
         cluster->replicas = stored->replicas;
     if (config->member[config->self].is_witness)
         return false;
-    if (config->has_auto_partitions && ring_roots(stored) > partitions)
-        cluster->partitions = ring_roots(stored);
     derive_vnodes(config);
-    /* Divisions use spare slots. More slots would take memory that the stored keys may need. */
+    /* With memory.total, more slots would take memory that the stored keys may need. */
+    const bool keeps_slots = config->total_bytes != 0 && has_slots_for(config, ring_roots(stored));
+    if (config->has_auto_partitions && ring_roots(stored) > partitions && !keeps_slots) {
+        cluster->partitions = ring_roots(stored);
+        derive_vnodes(config);
+    }
+    /* Divisions use spare slots, for the same reason. */
     if (config->has_auto_partitions && stored->partitions > cluster->partitions &&
         !has_slots_for(config, stored->partitions)) {
         cluster->partitions = stored->partitions;

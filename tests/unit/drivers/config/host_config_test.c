@@ -389,6 +389,22 @@ static void test_what_the_file_leaves_open_follows_the_stored_cluster(void **sta
     }
 }
 
+/* A full node that ran with this file would not start with more slots, and so a smaller store. */
+static void test_a_total_pays_for_more_slots_only_if_they_are_lacking(void **state)
+{
+    (void)state;
+    struct host_config config = parse_cluster(8, "partitions: auto\n  replicas: 3");
+    host_config_set_total(&config, UINT64_C(1) << 30);
+    const uint32_t partitions = (uint32_t)config.cluster.partitions, slots = config.slots;
+    struct ring_class stored = {.partitions = 2 * partitions, .replicas = 3};
+    assert_false(host_config_follow_cluster(&config, &stored));
+    assert_int_equal(config.slots, slots);
+    stored.partitions = 4 * partitions;
+    assert_true(host_config_follow_cluster(&config, &stored));
+    assert_int_equal(config.cluster.partitions, 4 * partitions);
+    host_config_free(&config);
+}
+
 static void test_a_log_on_disk_is_passed_on(void **state)
 {
     (void)state;
@@ -542,6 +558,7 @@ TEST_GROUP(host_config)
         cmocka_unit_test(test_a_segment_too_small_for_the_memory_is_refused),
         cmocka_unit_test(test_replicas_are_three_or_one_on_each_data_node),
         cmocka_unit_test(test_what_the_file_leaves_open_follows_the_stored_cluster),
+        cmocka_unit_test(test_a_total_pays_for_more_slots_only_if_they_are_lacking),
         cmocka_unit_test(test_a_log_on_disk_is_passed_on),
         cmocka_unit_test(test_the_share_for_joins_is_passed_on),
         cmocka_unit_test(test_the_engine_gets_the_first_ring),
