@@ -42,6 +42,7 @@ lab_tests = {
   'lab-lookup': [files('lab_lookup'), example_lookup],
   'lab-socket': files('lab_socket'),
   'lab-live': files('lab_live'),
+  'lab-member-down': files('lab_member_down'),
   'lab-disk': files('lab_disk'),
   'lab-short-logs': files('lab_short_logs'),
   'lab-backup-short-logs': files('lab_backup_short_logs'),

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "drivers/config/printable.h"
+#include "lib/client/client_host.h"
 #include "tools/cli/admin/stats_view.h"
 
 const char *const bucket_eviction_names[] = {[TORC_EVICTION_NONE] = "none",
@@ -89,7 +90,11 @@ static struct usage ask_usage(
     for (uint32_t i = 0; code != -TORC_EPERM && torc_client_member(client, i, &member) == 0; i++) {
         if (member.id == 0) /* the slot of a removed member */
             continue;
-        json_t *stats = stats_ask(client, member.id, cli->timeout_ns, &code);
+        json_t *stats = NULL;
+        if (client_ring_table(client)->member[i].state == RING_MEMBER_DOWN)
+            code = -TORC_ETIMEDOUT; /* without waiting for that */
+        else
+            stats = stats_ask(client, member.id, cli->timeout_ns, &code);
         if (code == -TORC_EPERM)
             cli_say(cli, "keys and bytes are not counted, since the account lacks the admin right");
         else if (code < 0)
