@@ -16,7 +16,7 @@
 /* What follows a log's name in its keys. A scan finds logs by them. */
 #define OLOG_STREAM_ENDING    "/batches"
 #define OLOG_DIRECTORY_ENDING "/checkpoint"
-/* torc log remove leaves this key, with an expiry. Its value is the olog_id of the last batch. */
+/* torc log remove --remember leaves this key, with an expiry and the last batch's olog_id. */
 #define OLOG_REMOVED_ENDING   "/removed"
 
 /* The name of a stream's element, as TORC_CHAINED makes it. */
