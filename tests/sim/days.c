@@ -165,8 +165,8 @@ static bool stopped_at(
 static bool stopped_short(const struct days *days, const struct state *state, int64_t ahead_ms)
 {
     const int64_t before_ms = ahead_ms - (state->day_offset_ms - days->offset_ms);
-    /* Once all has healed, the leader's last rounds still count the clocks as they were. */
-    bool is_needed = days->wrong == 0 && world_now_ns(days->world) < days->needed_ns;
+    /* When members return, the leader may have decided already, by rounds that lacked them. */
+    bool is_needed = world_now_ns(days->world) < days->needed_ns;
     for (uint16_t i = 0; i < state->slots && days->wrong != 0; i++)
         is_needed |= is_absent(days, &state->member[i]);
     bool stopped = stopped_at(days, before_ms, ahead_ms, days->wrong_ms);
