@@ -129,6 +129,48 @@ static void only_an_entry_ends_a_promise_and_it_voids_the_grant(void **state)
     world_destroy(world);
 }
 
+struct crossing {
+    struct vnode_set *poor, *tail;
+    uint64_t blocks; /* that `poor` had reserved at first */
+};
+
+/* Acts like a chain in the opposite direction, whose vote takes the free memory of `poor` whenever
+ * that of partition 0 has reached the tail. */
+static void cross(void *context, unsigned id, unsigned worker)
+{
+    (void)id, (void)worker;
+    const struct crossing *crossing = context;
+    const bool is_granted = crossing->tail->vnode[crossing->tail->by_place[0]].promised > FIRST;
+    crossing->poor->service_blocks = crossing->blocks + (is_granted ? 0 : 50);
+    crossing->poor->stale.may_exist = true; /* so the leader does not know of the shortage */
+}
+
+/* Returns the quota of partition 0 after 50 ms of such votes, if its writes need that much. */
+static uint64_t quota_after_crossed_votes(unsigned position, uint32_t needs)
+{
+    struct world *world = checked((struct world_config){0});
+    struct vnode_set *head = member(world, 0), *poor = member(world, position);
+    struct crossing crossing = {poor, member(world, 2), poor->ledger.reserved};
+    head->vnode[head->by_place[0]].needs = needs;
+    head->vnode[head->by_place[0]].needs_ns = head->chains.now_ns;
+    head->vnode[head->by_place[0]].waits_ns = head->chains.now_ns;
+    world_watch(world, cross, &crossing);
+    set_goal(world, FIRST + 50);
+    const uint64_t quota = quota_at(head);
+    assert_null(ledger_fault(poor));
+    world_destroy(world);
+    return quota;
+}
+
+static void a_member_makes_room_for_writes_if_votes_cross(void **state)
+{
+    (void)state;
+    for (unsigned position = 0; position < 2; position++) {
+        assert_in_range(quota_after_crossed_votes(position, FIRST + 10), FIRST + 10, FIRST + 50);
+        assert_int_equal(quota_after_crossed_votes(position, 0), FIRST);
+    }
+}
+
 static void a_new_chain_takes_no_write_before_all_have_reserved(void **state)
 {
     (void)state;
@@ -435,6 +477,7 @@ TEST_GROUP(ledger)
         cmocka_unit_test(a_quota_rises_only_as_far_as_all_members_have_memory),
         cmocka_unit_test(uncommitted_raises_and_limits_need_no_memory),
         cmocka_unit_test(only_an_entry_ends_a_promise_and_it_voids_the_grant),
+        cmocka_unit_test(a_member_makes_room_for_writes_if_votes_cross),
         cmocka_unit_test(a_new_chain_takes_no_write_before_all_have_reserved),
         cmocka_unit_test(a_node_joins_only_the_chains_that_it_has_memory_for),
         cmocka_unit_test(a_quota_rises_during_a_join_if_the_joiner_has_memory),

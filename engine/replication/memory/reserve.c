@@ -12,6 +12,10 @@
  * ASK for which writes are waiting: a member that lacks the memory tries to free it. RELEASE goes
  * up the chain, and asks the head for a LIMITS entry that lowers the quota or ends a promise.
  *
+ * A member may have room when a request passes, and none when the grant returns, since it has voted
+ * for another chain meanwhile. Two chains in opposite directions can do that to each other at every
+ * scan. So the grant for an URGE keeps its `least`, and a member that lacks this frees memory, too.
+ *
  * Each frame names a position in the log, and the next LIMITS entry behind that position makes it
  * void (rule M3). So frames may be lost, late or repeated, and no promise needs a timeout. The head
  * keeps no state for the vote, and asks again at each scan.
@@ -53,14 +57,19 @@ static void append_within(struct vnode_set *set, uint32_t vnode, uint64_t blocks
 
 static void grant(struct vnode_set *set, uint32_t vnode, struct wire_reserve reserve)
 {
+    const uint32_t offered = reserve.blocks;
+    if (reserve.frame.flags == WIRE_RESERVE_ASK)
+        reserve.least = 0; /* no write waits for any of it */
     reserve.frame.flags = WIRE_RESERVE_GRANT;
-    reserve.blocks = (uint32_t)ledger_room(set, vnode, reserve.blocks);
+    reserve.blocks = (uint32_t)ledger_room(set, vnode, offered);
     ledger_promise(set, vnode, reserve.blocks, reserve.after);
     TORC_ASSERT(reserve.blocks <= set->vnode[vnode].reserved);
     if (chain_is_head(&set->chains.chain[vnode]))
         append_within(set, vnode, blocks_max(reserve.blocks, quota_in_force(set, vnode)));
     else
         pass_on(set, vnode, CHAIN_UP, reserve);
+    if (reserve.blocks < offered && reserve.blocks < reserve.least)
+        (void)shortage_note(set, vnode, reserve.least - reserve.blocks);
 }
 
 static void ask(struct vnode_set *set, uint32_t vnode, struct wire_reserve reserve)
