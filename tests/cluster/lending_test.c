@@ -486,6 +486,65 @@ static enum class_answer ask_for_class(struct world *world, uint8_t replicas, ui
     return answer;
 }
 
+static void take_step(struct world *world, uint8_t type, uint32_t place, uint16_t slot)
+{
+    struct steps steps = {.m = leader_of(world)};
+    steps_add(&steps, type, place, slot, 0);
+    assert_true(steps_propose(&steps));
+    world_run(world, 100 * MS);
+}
+
+/* Lets a replica join its member again on worker 0, as may happen after failures. */
+static void move_to_first_worker(struct world *world, uint32_t place, uint16_t slot)
+{
+    struct state_transfers *limits = &leader_of(world)->state.transfers;
+    limits->paused = 1; /* else the plan chooses the worker; level 2 has no command for this */
+    take_step(world, COMMAND_LEAVER, place, slot);
+    take_step(world, COMMAND_JOIN, place, slot);
+    limits->paused = 0;
+    durable_whole(world);
+}
+
+/* The equal shares of two partitions fill one worker, while the other workers of its node are
+ * empty. The share cannot fall, since one of the partitions is nearly full. */
+static void lend_to_a_new_class(struct world_config config)
+{
+    struct hand hand;
+    config.nodes = 3;
+    config.workers = 3;
+    config.partitions = 2;
+    config.places = 8;
+    struct world *world = new_world(config);
+    world_run(world, 500 * MS);
+    const struct state *state = &leader_of(world)->state;
+    const uint32_t share = state->class[0].kv_blocks;
+    assert_int_equal(share, worker_blocks(world) / 2);
+    for (uint32_t p = 0; p < 2; p++)
+        if (state_replicas(state, p)[state_position(state, p, 0)].worker != 0)
+            move_to_first_worker(world, p, 0);
+    assert_int_equal(worker_load(leader_of(world), 0, 0)->first, 2);
+    const uint32_t used = fill(&hand, world, 0, (share - 1) / VALUE_BLOCKS);
+    world_run(world, 500 * MS);
+    assert_int_equal(state_quota(state, 0) + state_quota(state, 1), 2 * share);
+
+    assert_int_equal(ask_for_class(world, 2, share / 10), CLASS_EXISTS);
+    assert_int_equal(state->classes, 2);
+    world_run(world, 500 * MS);
+    assert_int_not_equal(set_of(world, 1)->by_place[3], VNODE_NONE);
+    assert_true(world_has_quotas(world));
+    assert_true(vnode_limits_all_fit(set_of(world, 1)));
+    assert_true(state_quota(state, 1) < share);
+    assert_true(state_quota(state, 0) >= used);
+    world_destroy(world);
+}
+
+static void a_worker_that_equal_shares_fill_lends_to_a_new_class(void **state)
+{
+    (void)state;
+    lend_to_a_new_class((struct world_config){.older = 7, .older_level = 2});
+    lend_to_a_new_class((struct world_config){0});
+}
+
 /* Partition 0 uses nearly half of its worker. */
 static struct world *world_with_borrower(unsigned nodes)
 {
@@ -646,6 +705,7 @@ TEST_GROUP(lending)
         cmocka_unit_test(a_stand_in_goes_on_when_the_planned_member_gets_memory),
         cmocka_unit_test(a_bucket_gets_no_memory_that_a_borrower_uses),
         cmocka_unit_test(a_new_bucket_gets_no_memory_that_a_borrower_uses),
+        cmocka_unit_test(a_worker_that_equal_shares_fill_lends_to_a_new_class),
         cmocka_unit_test(a_chain_that_begins_again_waits_for_memory_that_was_lent),
         cmocka_unit_test(a_new_leader_admits_a_bucket_only_once_it_knows_the_use),
         cmocka_unit_test(a_small_bucket_fits_beside_a_borrower),

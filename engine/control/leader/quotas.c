@@ -5,6 +5,7 @@
  */
 #include <string.h>
 
+#include "engine/cluster/quota.h"
 #include "engine/control/leader/leader.h"
 #include "engine/control/peers/peers.h"
 
@@ -188,6 +189,19 @@ static bool has_uneven_class(const struct state *state)
     return false;
 }
 
+/* True if the equal share is too high, and cannot fall. It may be so for the members' memory as a
+ * whole, or for one worker that has more vnodes than the others of its node. */
+static bool is_tight(const struct membership *m)
+{
+    const struct quota_facts worker = {.current = m->state.class[0].kv_blocks,
+        .fits = m->capacity.now,
+        .fullest = m->capacity.fullest};
+    if (capacity_quota_will_fall(m))
+        return false;
+    return m->capacity.fits < worker.current ||
+           (worker.fits < worker.current && quota_lowered(&worker) == worker.current);
+}
+
 void quotas_begin_plan(struct steps *steps)
 {
     struct membership *m = steps->m;
@@ -197,10 +211,8 @@ void quotas_begin_plan(struct steps *steps)
     if (!quotas_follow_use(m))
         return;
     follow_state(m);
-    const bool is_tight =
-        m->capacity.fits < state->class[0].kv_blocks && !capacity_quota_will_fall(m);
     lending->lacks_shares =
-        (is_tight || has_uneven_class(state)) && !ring_bucket_evicts(&state->bucket[0]);
+        (is_tight(m) || has_uneven_class(state)) && !ring_bucket_evicts(&state->bucket[0]);
     if (m->quotas.has_own || lending->lacks_shares)
         (void)look(m);
     for (uint32_t p = 0; p < state->class[0].partitions && lending_counts_use(lending); p++) {
