@@ -214,6 +214,18 @@ bool load_settle(struct load *load)
     return load_complain(load, "the load");
 }
 
+/* Gets may need larger congestion windows than the puts have left. A get that waits for a window
+ * changes how calls share packets for the rest of the run, so two runs could not be compared. */
+static void load_open_windows(struct load *load)
+{
+    for (uint32_t i = 0; i < LOAD_WARM; i++) {
+        while (load->window.idle == NULL)
+            cluster_turn(load->cluster);
+        load_get(load, bench_draw(i, load->keys) + 1, 0);
+    }
+    load_drain(load);
+}
+
 bool load_fill(struct load *load)
 {
     for (uint64_t key = 1; key <= load->keys; key++) {
@@ -224,6 +236,8 @@ bool load_fill(struct load *load)
         load_put(load, key);
     }
     load_drain(load);
+    if (load->mix.reads != 0)
+        load_open_windows(load);
     return load_complain(load, "filling the store");
 }
 

@@ -20,7 +20,8 @@ struct load;
 /* A load of `window` calls at once by the client of a core. NULL: no memory. */
 struct load *load_create(struct cluster_core *core);
 
-/* Puts each key once. Turns all cores. False, with a line on stderr, if one was not done. */
+/* Puts each key once, and reads some if the mix has reads. Turns all cores. False, with a line on
+ * stderr, if a call was not done. */
 bool load_fill(struct load *load);
 
 /* Puts `count` keys with a time to live, which no other call names. Otherwise as load_fill. */
