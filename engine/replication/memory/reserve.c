@@ -68,7 +68,8 @@ static void grant(struct vnode_set *set, uint32_t vnode, struct wire_reserve res
         append_within(set, vnode, blocks_max(reserve.blocks, quota_in_force(set, vnode)));
     else
         pass_on(set, vnode, CHAIN_UP, reserve);
-    if (reserve.blocks < offered && reserve.blocks < reserve.least)
+    /* A tail of release 0.3 leaves `least` in every grant, also if no write waits. */
+    if (reserve.blocks < offered && reserve.blocks < reserve.least && set->ring->level >= LEVEL_0_4)
         (void)shortage_note(set, vnode, reserve.least - reserve.blocks);
 }
 
