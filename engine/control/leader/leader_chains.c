@@ -358,8 +358,9 @@ static void add_planned(struct steps *steps, const struct ring_class *class)
     if (lending_counts_use(&m->quotas.lending) &&
         (progress.joins != 0 || lacks_replicas(&m->state, class)))
         quotas_plan_again_later(m); /* Q3: the data may shrink */
-    m->plan.first_layout_waits |=
-        progress.joins != 0 && (m->plan.first_layouts >> class->number & 1) != 0;
+    /* A class without any source gets its first layout again, however often it is planned. */
+    if (progress.joins != 0 && progress.sourceless < class->partitions)
+        m->plan.first_layout_waits |= (m->plan.first_layouts >> class->number & 1) != 0;
     m->plan.progress.joining += progress.joining;
     m->plan.progress.joins += progress.joins;
     m->plan.progress.leaves += progress.leaves;
