@@ -138,7 +138,8 @@ static void note_crowded(const struct crew_client *client, struct history_op *op
     const uint32_t place = state_key_place(core->ring, &wanted);
     const struct client_session *session = &core->sessions[place != RING_NO_PLACE ? place : 0];
     /* The calls that have waited for the session may take a round trip each. */
-    const uint64_t needs_ns = CREW_SESSION_NS + 2 * crew->plan->world.far_ns * CLIENT_SESSION_MAX;
+    const uint64_t round_trip_ns = 2 * (crew->plan->world.delay_ns + crew->plan->world.far_ns);
+    const uint64_t needs_ns = CREW_SESSION_NS + round_trip_ns * CLIENT_SESSION_MAX;
     op->full_ns = session->full_ns;
     op->crowded = session->full_ns != 0 && session->full_ns + needs_ns > world_now_ns(crew->world);
 }
