@@ -206,10 +206,15 @@ static void look_at_lost(
     if (state_class_of(&fate->state, place)->on_loss == RING_ON_LOSS_EMPTY &&
         command == COMMAND_DOWN)
         return;
-    /* An operator may give up a log: that of a member that is down, or any with --empty. */
-    if (fate->may_lose_disks && command == COMMAND_RESET && fate->before[place].restarted != 0)
-        return;
     if (last == NULL || !runs(fate, last))
+        return;
+    /* An operator may give up a log: that of a member that is down, or any with --empty. A takeover
+     * does so only in a later step, once it has found a stale copy (W4). */
+    const struct state_chain *before = &fate->before[place];
+    const bool has_found_copy = command == COMMAND_STEPS && last->state == STATE_DOWN &&
+                                (before->flags & STATE_CHAIN_SEEKS) != 0;
+    if (fate->may_lose_disks && before->restarted != 0 &&
+        (command == COMMAND_RESET || has_found_copy))
         return;
     broken(fate, "partition %s: the chain is given up although member %u has all of it (rule 10)",
         fate_partition(fate, place, name), last->id);
