@@ -19,6 +19,7 @@
 #endif
 
 #define LOAD_WARM     2000u /* puts before the end of the filling: they warm callgrind's caches */
+#define LOAD_OPENINGS 4u    /* rehearsals of the run's first gets: each may open a window further */
 #define LOAD_CALL_NS  10000000000u
 #define LOAD_AFTER_NS 2000000u /* for acknowledgements that are still due when all is answered */
 #define LOAD_TTL_MS   3600000u
@@ -218,12 +219,14 @@ bool load_settle(struct load *load)
  * changes how calls share packets for the rest of the run, so two runs could not be compared. */
 static void load_open_windows(struct load *load)
 {
-    for (uint32_t i = 0; i < LOAD_WARM; i++) {
-        while (load->window.idle == NULL)
-            cluster_turn(load->cluster);
-        load_get(load, bench_draw(i, load->keys) + 1, 0);
+    for (unsigned round = 0; round < LOAD_OPENINGS; round++) {
+        for (uint32_t i = 0; i < 2 * LOAD_WARM; i++) {
+            while (load->window.idle == NULL)
+                cluster_turn(load->cluster);
+            load_get(load, bench_draw(load->sequence + i, load->keys) + 1, 0);
+        }
+        load_drain(load);
     }
-    load_drain(load);
 }
 
 bool load_fill(struct load *load)
