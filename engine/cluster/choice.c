@@ -243,6 +243,59 @@ static uint16_t most_to_blame(const struct choosing *c)
     return worst;
 }
 
+/* Takes back each member that was cut off, and now has no silent link to one that serves. */
+static void take_back(struct choosing *c)
+{
+    for (uint16_t i = 0; i < c->state->slots; i++) {
+        if (c->member[i].role != CHOICE_CUT_OFF || c->member[i].conflicts > 0)
+            continue;
+        const bool is_needed = c->view->member[i].is_unfit || cluster_needs(c, i);
+        assign(c, i, is_needed ? CHOICE_NEEDED : CHOICE_SERVES);
+    }
+}
+
+/* True if `other` could take replicas, and only its silent link to `slot` keeps it out. */
+static bool keeps_out(const struct choosing *c, uint16_t slot, uint16_t other)
+{
+    return slot_set_has(&c->view->member[slot].silent, other) &&
+           c->member[other].role == CHOICE_CUT_OFF && c->member[other].conflicts == 1 &&
+           !c->view->member[other].is_unfit && takes_replicas(c, other);
+}
+
+/* Finds two members that `slot` keeps out, and that can serve together. */
+static bool find_pair(const struct choosing *c, uint16_t slot, uint16_t pair[2])
+{
+    for (pair[0] = 0; pair[0] < c->state->slots; pair[0]++) {
+        if (!keeps_out(c, slot, pair[0]))
+            continue;
+        for (pair[1] = 0; pair[1] < pair[0]; pair[1]++)
+            if (keeps_out(c, slot, pair[1]) &&
+                !slot_set_has(&c->view->member[pair[0]].silent, pair[1]))
+                return true;
+    }
+    return false;
+}
+
+/* Members may have been isolated for a fault that has ended, and now stay out only because of their
+ * links to one that serves. That one makes way for two of them, unless writes would stop without
+ * it. More members serve after each such exchange, so it is never undone in the same view. */
+static void make_way_for_two(struct choosing *c, uint16_t slot)
+{
+    const enum choice_role role = c->member[slot].role;
+    uint16_t pair[2];
+    if (!choice_serves(&c->member[slot]) || c->view->member[slot].links < 2 ||
+        !find_pair(c, slot, pair))
+        return;
+    assign(c, slot, CHOICE_CUT_OFF);
+    if (chain_needs(c, slot)) {
+        assign(c, slot, role);
+        return;
+    }
+    for (unsigned i = 0; i < 2; i++)
+        assign(c, pair[i], cluster_needs(c, pair[i]) ? CHOICE_NEEDED : CHOICE_SERVES);
+    take_back(c);
+}
+
 static void choose_serving(struct choosing *c)
 {
     const struct view_member *seen = c->view->member;
@@ -264,10 +317,11 @@ static void choose_serving(struct choosing *c)
     for (uint16_t slot = most_to_blame(c); slot != STATE_NO_SLOT; slot = most_to_blame(c))
         assign(c, slot, CHOICE_CUT_OFF);
 
-    /* Take back whoever fits in. Unfit members come last: slow writes are better than none. */
+    take_back(c);
     for (uint16_t i = 0; i < slots; i++)
-        if (c->member[i].role == CHOICE_CUT_OFF && c->member[i].conflicts == 0)
-            assign(c, i, seen[i].is_unfit || cluster_needs(c, i) ? CHOICE_NEEDED : CHOICE_SERVES);
+        make_way_for_two(c, i);
+
+    /* Unfit members come last: slow writes are better than none. */
     for (uint16_t i = 0; i < slots; i++)
         if (c->member[i].role == CHOICE_UNFIT && c->member[i].conflicts == 0 && cluster_needs(c, i))
             assign(c, i, CHOICE_NEEDED);

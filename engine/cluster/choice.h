@@ -77,8 +77,8 @@ static inline bool choice_isolates(const struct choice_member *member)
     return member->role == CHOICE_UNFIT || member->role == CHOICE_CUT_OFF;
 }
 
-/* Visits every chain once. It visits them again for each unfit member that still has replicas, and
- * for each voter if the rows differ. */
+/* Visits every chain once. It visits them again for each member that still has replicas and is
+ * unfit or keeps two others out, and for each voter if the rows differ. */
 void choice_make(const struct cluster_view *view, struct cluster_choice *choice);
 
 #endif

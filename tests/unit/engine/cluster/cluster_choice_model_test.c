@@ -2,8 +2,9 @@
  *
  * choice_make keeps the promises P1 to P3 under every set of lasting cuts, with up to four members.
  *
- * A case is a healthy cluster, a first leader, and a network in which each link works, is cut in
- * one direction, in the other or in both, or passes only control. The model has no time. It tries
+ * A case is a cluster, a first leader, and a network in which each link works, is cut in one
+ * direction, in the other or in both, or passes only control. The cluster is healthy at first, or
+ * has isolated some members for faults that have ended since. The model has no time. It tries
  * every order of reports, commands and handovers instead, and judges each state in which none is
  * left. A leader without a majority steps down, and then any voter with one may win.
  *
@@ -268,23 +269,46 @@ static unsigned set_network(unsigned number)
     return number == 0 ? networks : 0;
 }
 
-/* Returns the number of cases. */
+/* The members that serve have shared the chains among them. If some are isolated, the cuts began
+ * while they were still in the chains, so workers have found every broken link. */
+static struct situation settled(unsigned isolated)
+{
+    struct situation start = {.isolated = (uint8_t)isolated};
+    for (unsigned p = 0; p < model.holders; p++) {
+        for (unsigned i = 0; i < model.holders && start.length[p] < model.replicas; i++) {
+            const unsigned member = (p + i) % model.holders;
+            if ((isolated >> member & 1) == 0)
+                start.chain[p][start.length[p]++] = (uint8_t)member;
+        }
+        start.noticed[p] = isolated != 0 ? model.broken[p] & (uint8_t)first(model.holders) : 0;
+    }
+    return start;
+}
+
+/* A single member that serves has the only copy, so no choice could help it across a cut. */
+static void visit_all_starts(void)
+{
+    for (unsigned isolated = 0; isolated < first(model.holders); isolated++) {
+        if (model.holders - count(isolated) < 2)
+            continue;
+        struct situation start = settled(isolated);
+        model.visited = 0;
+        for (start.leader = 0; start.leader < count(VOTERS); start.leader++)
+            visit(&start);
+    }
+}
+
+/* Returns the number of networks, times the number of first leaders. */
 static unsigned explore(uint8_t members, uint8_t holders, uint8_t replicas)
 {
-    struct situation start = {0};
     unsigned cases = 0, networks;
     model.members = members;
     model.holders = holders;
     model.replicas = replicas;
-    for (unsigned p = 0; p < holders; p++)
-        for (unsigned i = 0; i < replicas; i++)
-            start.chain[p][start.length[p]++] = (uint8_t)((p + i) % holders);
     for (unsigned number = 0; (networks = set_network(number)) != 0; number++) {
         for (unsigned shows = 0; shows <= 1; shows++) {
             model.rows_show_links = shows;
-            model.visited = 0;
-            for (start.leader = 0; start.leader < count(VOTERS); start.leader++)
-                visit(&start);
+            visit_all_starts();
         }
         cases += networks * count(VOTERS);
     }

@@ -53,6 +53,61 @@ static void one_accuser_has_no_more_than_one_removed(void **unused)
     assert_int_equal(scene_choose(&s), 1 << 4);
 }
 
+/* Members 2 and 3 are isolated and cannot reach member 0, which shares all chains with member 1. */
+static void isolate_two_for_one(void)
+{
+    scene_init(&s, 4, 4, 2);
+    for (uint16_t p = 0; p < 4; p++)
+        for (uint16_t i = 0; i < 2; i++)
+            state_replicas(&s.state, p)[i].member = i;
+    for (uint16_t i = 2; i < 4; i++) {
+        s.member[i].flags = STATE_ISOLATED;
+        report(i, 0);
+    }
+}
+
+static void one_member_makes_way_for_two(void **unused)
+{
+    (void)unused;
+    isolate_two_for_one();
+    assert_int_equal(scene_choose(&s), 1 << 0);
+    /* The choice stays while the one has gone, and the two have not yet returned. */
+    s.member[0].flags = STATE_ISOLATED;
+    for (uint16_t p = 0; p < 4; p++) {
+        state_replicas(&s.state, p)[0].member = 1;
+        s.chain[p].length = 1;
+    }
+    assert_int_equal(scene_choose(&s), 1 << 0);
+}
+
+static void a_member_stays_unless_two_can_take_its_replicas(void **unused)
+{
+    (void)unused;
+    isolate_two_for_one();
+    report(2, 3);
+    assert_int_equal(scene_choose(&s), 0xc);
+    isolate_two_for_one();
+    report(2, 1);
+    assert_int_equal(scene_choose(&s), 0xc);
+    isolate_two_for_one();
+    s.seen[3].is_unfit = true;
+    assert_int_equal(scene_choose(&s), 0xc);
+    isolate_two_for_one();
+    s.member[3].flags |= STATE_DRAINING;
+    assert_int_equal(scene_choose(&s), 0xc);
+}
+
+static void a_member_that_a_chain_needs_does_not_make_way(void **unused)
+{
+    (void)unused;
+    isolate_two_for_one();
+    s.chain[3].length = 1;
+    assert_int_equal(scene_choose(&s), 0xc);
+    isolate_two_for_one();
+    s.state.class[0].min_members = 2;
+    assert_int_equal(scene_choose(&s), 0xc);
+}
+
 static void the_smaller_side_goes(void **unused)
 {
     (void)unused;
@@ -121,6 +176,9 @@ TEST_GROUP(cluster_choice)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_centre_of_a_star_goes),
         cmocka_unit_test(one_accuser_has_no_more_than_one_removed),
+        cmocka_unit_test(one_member_makes_way_for_two),
+        cmocka_unit_test(a_member_stays_unless_two_can_take_its_replicas),
+        cmocka_unit_test(a_member_that_a_chain_needs_does_not_make_way),
         cmocka_unit_test(the_smaller_side_goes),
         cmocka_unit_test(links_to_witnesses_and_unreached_members_do_not_count),
         cmocka_unit_test(unfit_members_go_unless_min_members_needs_them),
