@@ -175,16 +175,28 @@ static bool cluster_needs(const struct choosing *c, uint16_t slot)
     return takes_replicas(c, slot) && c->takers < state_min_members(c->state);
 }
 
-/* Likewise: true if one of its chains has fewer than min_members without it. */
-static bool chain_needs(const struct choosing *c, uint16_t slot)
+static bool serves(const struct choosing *c, uint16_t slot)
+{
+    return choice_serves(&c->member[slot]);
+}
+
+static bool serves_reliably(const struct choosing *c, uint16_t slot)
+{
+    return serves(c, slot) && !c->view->member[slot].is_unfit && !c->view->member[slot].is_stopping;
+}
+
+/* True if, without the member, one of its chains has fewer than min_members that count. */
+static bool chain_needs(
+    const struct choosing *c, uint16_t slot, bool (*counts)(const struct choosing *, uint16_t))
 {
     for (uint32_t p = 0; c->member[slot].replicas > 0 && p < c->state->places; p++) {
         if (state_position(c->state, p, slot) < 0)
             continue;
         unsigned others = 0;
-        for (int i = 0; i < c->state->chain[p].length; i++)
-            others += state_serves(c->state, p, i) &&
-                      choice_serves(&c->member[state_replicas(c->state, p)[i].member]);
+        for (int i = 0; i < c->state->chain[p].length; i++) {
+            const uint16_t other = state_replicas(c->state, p)[i].member;
+            others += other != slot && state_serves(c->state, p, i) && counts(c, other);
+        }
         if (others == 0 || others < state_class_of(c->state, p)->min_members)
             return true;
     }
@@ -277,23 +289,21 @@ static bool find_pair(const struct choosing *c, uint16_t slot, uint16_t pair[2])
 }
 
 /* Members may have been isolated for a fault that has ended, and now stay out only because of their
- * links to one that serves. That one makes way for two of them, unless writes would stop without
- * it. More members serve after each such exchange, so it is never undone in the same view. */
+ * links to one that serves. That one makes way for two of them, unless a chain needs it. More
+ * members serve after each such exchange, so it is never undone in the same view. */
 static void make_way_for_two(struct choosing *c, uint16_t slot)
 {
-    const enum choice_role role = c->member[slot].role;
     uint16_t pair[2];
-    if (!choice_serves(&c->member[slot]) || c->view->member[slot].links < 2 ||
-        !find_pair(c, slot, pair))
+    if (!serves(c, slot) || c->view->member[slot].links < 2 || !find_pair(c, slot, pair) ||
+        chain_needs(c, slot, serves_reliably))
         return;
     assign(c, slot, CHOICE_CUT_OFF);
-    if (chain_needs(c, slot)) {
-        assign(c, slot, role);
-        return;
-    }
     for (unsigned i = 0; i < 2; i++)
         assign(c, pair[i], cluster_needs(c, pair[i]) ? CHOICE_NEEDED : CHOICE_SERVES);
     take_back(c);
+    /* The two may have to back off first, and its copies would be missing for all that time. */
+    c->member[slot].awaits_successor = state_is_isolated(&c->state->member[pair[0]]) &&
+                                       state_is_isolated(&c->state->member[pair[1]]);
 }
 
 static void choose_serving(struct choosing *c)
@@ -310,7 +320,7 @@ static void choose_serving(struct choosing *c)
             continue;
         const bool served = choice_serves(&c->member[i]);
         assign(c, i, CHOICE_UNFIT);
-        if (served && (cluster_needs(c, i) || chain_needs(c, i)))
+        if (served && (cluster_needs(c, i) || chain_needs(c, i, serves)))
             assign(c, i, CHOICE_NEEDED);
     }
 

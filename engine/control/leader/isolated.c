@@ -43,8 +43,9 @@ static uint64_t well_for_ns(const struct membership *m, uint16_t slot)
 static bool has_to_go(const struct membership *m, uint16_t slot)
 {
     const struct choice_member *chosen = &m->isolation.choice.member[slot];
-    return choice_isolates(chosen) && (!state_is_isolated(&m->state.member[slot]) ||
-                                          (chosen->can_leave && m->state.level >= LEVEL_0_4));
+    return choice_isolates(chosen) && !chosen->awaits_successor &&
+           (!state_is_isolated(&m->state.member[slot]) ||
+               (chosen->can_leave && m->state.level >= LEVEL_0_4));
 }
 
 void isolated_note_choice(struct membership *m, bool is_look)

@@ -63,8 +63,8 @@ static unsigned members_of(const struct situation *now, unsigned p)
     return set;
 }
 
-/* Returns the members to isolate. */
-static unsigned choose(const struct situation *now, uint8_t *leader)
+/* Returns the members to isolate. Those in `later` go only after another one has returned. */
+static unsigned choose(const struct situation *now, uint8_t *leader, unsigned *later)
 {
     static struct scene s;
     const unsigned reached = model.reach[now->leader];
@@ -89,6 +89,9 @@ static unsigned choose(const struct situation *now, uint8_t *leader)
     }
     const unsigned out = scene_choose(&s);
     *leader = (uint8_t)s.choice.leader;
+    *later = 0;
+    for (unsigned i = 0; i < model.members; i++)
+        *later |= (unsigned)s.chosen[i].awaits_successor << i;
     return out;
 }
 
@@ -200,7 +203,8 @@ static bool follow(const struct situation *now, struct situation next)
 static bool follow_leader(const struct situation *now)
 {
     struct situation next = *now;
-    const unsigned out = choose(now, &next.leader);
+    unsigned later;
+    const unsigned out = choose(now, &next.leader, &later);
     const unsigned lost = first(model.members) & ~model.reach[now->leader];
     bool moves = follow(now, next), isolates = false;
     if (lost != now->down) /* DOWN and then UP take a lease, and all else takes data_away */
@@ -212,7 +216,7 @@ static bool follow_leader(const struct situation *now)
         for (unsigned b = 0; b < a; b++)
             if ((neighbours & model.broken[a]) >> b & 1)
                 moves |= follow(now, with_report(*now, a, b));
-        if (out >> a & 1) {
+        if ((out & ~later) >> a & 1) {
             next = without(*now, 1u << a);
             next.isolated |= (uint8_t)(1u << a);
             isolates |= follow(now, next);
@@ -220,9 +224,11 @@ static bool follow_leader(const struct situation *now)
     }
     if (isolates)
         return true;
-    next = *now;
-    next.isolated &= (uint8_t)(out | lost);
-    moves |= follow(now, next);
+    for (unsigned a = 0; a < model.holders; a++) { /* each has its own back-off */
+        next = *now;
+        next.isolated &= (uint8_t)(out | lost | ~(1u << a));
+        moves |= follow(now, next);
+    }
     return follow(now, repaired(now)) || moves;
 }
 

@@ -71,13 +71,10 @@ static void one_member_makes_way_for_two(void **unused)
     (void)unused;
     isolate_two_for_one();
     assert_int_equal(scene_choose(&s), 1 << 0);
-    /* The choice stays while the one has gone, and the two have not yet returned. */
-    s.member[0].flags = STATE_ISOLATED;
-    for (uint16_t p = 0; p < 4; p++) {
-        state_replicas(&s.state, p)[0].member = 1;
-        s.chain[p].length = 1;
-    }
+    assert_true(s.chosen[0].awaits_successor);
+    s.member[3].flags = 0;
     assert_int_equal(scene_choose(&s), 1 << 0);
+    assert_false(s.chosen[0].awaits_successor);
 }
 
 static void a_member_stays_unless_two_can_take_its_replicas(void **unused)
@@ -106,6 +103,16 @@ static void a_member_that_a_chain_needs_does_not_make_way(void **unused)
     isolate_two_for_one();
     s.state.class[0].min_members = 2;
     assert_int_equal(scene_choose(&s), 0xc);
+    isolate_two_for_one();
+    s.seen[1].is_stopping = true;
+    assert_int_equal(scene_choose(&s), 0xc);
+    /* Member 1 is unfit, and serves only since it has the last copy of another chain. */
+    isolate_two_for_one();
+    s.seen[1].is_unfit = true;
+    state_replicas(&s.state, 3)[0].member = 1;
+    s.chain[3].length = 1;
+    assert_int_equal(scene_choose(&s), 0xc);
+    assert_int_equal(s.chosen[1].role, CHOICE_NEEDED);
 }
 
 static void the_smaller_side_goes(void **unused)
