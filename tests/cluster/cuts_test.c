@@ -142,6 +142,34 @@ static void a_leader_with_two_bad_links_isolates_itself(void **unused)
     }
 }
 
+static unsigned isolated_nodes(void)
+{
+    unsigned nodes = 0;
+    for (unsigned id = 1; id <= world->config.nodes; id++)
+        nodes |= (unsigned)state_is_isolated(state_member(world_newest(world), id)) << id;
+    return nodes;
+}
+
+/* Nodes 3 and 4 are isolated, since they cannot exchange data with the others. Then only their
+ * cuts to node 1 remain. Node 2 must never be the only one that serves. */
+static void one_node_makes_way_for_two_once_they_can_return(void **unused)
+{
+    (void)unused;
+    begin((struct world_config){.nodes = 4}, 2);
+    for (unsigned id = 3; id <= 4; id++)
+        cuts.kind[id][1] = cuts.kind[id][2] = CUT_DATA;
+    serves_despite_cuts();
+    assert_int_equal(isolated_nodes(), 1 << 3 | 1 << 4);
+    cuts.kind[3][2] = cuts.kind[4][2] = CUT_NONE;
+    for (unsigned look = 0; look < 100; look++) {
+        world_run(world, AWAY_NS / 20);
+        assert_in_range(__builtin_popcount(isolated_nodes()), 0, 2);
+    }
+    serves_despite_cuts();
+    assert_int_equal(isolated_nodes(), 1 << 1);
+    end();
+}
+
 /* The node refuses reads, and has no newer ring to tell. */
 static void a_client_leaves_a_node_that_is_cut_off(void **unused)
 {
@@ -339,6 +367,7 @@ TEST_GROUP(cuts)
         cmocka_unit_test(a_deaf_member_goes_down_within_two_leases),
         cmocka_unit_test(a_cut_at_the_leader_stops_writes_only_once),
         cmocka_unit_test(a_leader_with_two_bad_links_isolates_itself),
+        cmocka_unit_test(one_node_makes_way_for_two_once_they_can_return),
         cmocka_unit_test(a_client_leaves_a_node_that_is_cut_off),
         cmocka_unit_test(short_writes_do_not_hide_a_path_that_drops_long_packets),
         cmocka_unit_test(the_voter_that_reaches_the_only_copy_leads),
