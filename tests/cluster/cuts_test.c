@@ -222,6 +222,20 @@ static void the_voter_that_reaches_the_only_copy_leads(void **unused)
     end();
 }
 
+/* Every voter has a link that passes only short packets, and that no chain uses. Whoever leads must
+ * see both links. Otherwise it would take back the member that the last leader has isolated. */
+static void a_leader_sees_its_own_link_that_drops_long_packets(void **unused)
+{
+    (void)unused;
+    for (unsigned leader = 1; leader <= 3; leader++) {
+        begin((struct world_config){.nodes = 6, .voters = 3, .replicas = 1}, leader);
+        cuts.kind[1][2] = cuts.kind[3][4] = CUT_LARGE;
+        serves_despite_cuts();
+        assert_int_equal(isolated_nodes(), 1 << 2 | 1 << 4);
+        end();
+    }
+}
+
 static void neither_a_crash_nor_a_brief_cut_moves_the_leader(void **unused)
 {
     (void)unused;
@@ -371,6 +385,7 @@ TEST_GROUP(cuts)
         cmocka_unit_test(a_client_leaves_a_node_that_is_cut_off),
         cmocka_unit_test(short_writes_do_not_hide_a_path_that_drops_long_packets),
         cmocka_unit_test(the_voter_that_reaches_the_only_copy_leads),
+        cmocka_unit_test(a_leader_sees_its_own_link_that_drops_long_packets),
         cmocka_unit_test(neither_a_crash_nor_a_brief_cut_moves_the_leader),
         cmocka_unit_test(a_pair_stops_following_a_flapping_link),
         cmocka_unit_test(a_promotion_counts_if_one_of_the_majority_has_it),

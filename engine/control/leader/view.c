@@ -103,10 +103,15 @@ static bool is_reluctant(const struct membership *m, uint16_t slot)
 }
 
 /* Workers notice a dead link only by using it. A row shows it earlier, so a member that the last
- * leader had lost does not stop that leader's chains a second time. */
+ * leader had lost does not stop that leader's chains a second time.
+ *
+ * The leader's own row counts too: it lacks a member whose path passes only short packets. Any
+ * other leader would see that link. If this one did not, two leaders could undo each other's
+ * isolations for ever. */
 static void add_links_of_row(struct membership *m, const struct view_voter *voter)
 {
-    if (!voter->has_row || !reach_is_steady(m, m->state.member[voter->slot].id))
+    const uint32_t id = m->state.member[voter->slot].id;
+    if (!voter->has_row || (id != own_id(m) && !reach_is_steady(m, id)))
         return;
     for (uint16_t i = 0; i < m->state.slots; i++)
         if (i != voter->slot && !slot_set_has(&voter->row, i) &&

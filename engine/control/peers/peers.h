@@ -49,7 +49,10 @@ uint64_t reach_step(struct membership *m);
 void reach_receive(struct membership *m, struct peer *peer, const struct wire_reach *frame);
 /* Copies the row of the voter with that member id, which may be this node. False: none is known. */
 bool reach_row(struct membership *m, uint32_t id, struct slot_set *row);
-/* True if that peer has answered this voter for so long that it should be in every row. */
+/* Call when the peer has answered a PRESENT. */
+void reach_note_present(const struct membership *m, struct peer *peer);
+/* True if that peer has answered this voter for so long that it should be in every row. Answers to
+ * PRESENT count too, so the peer may be missing from this voter's own row. */
 bool reach_is_steady(struct membership *m, uint32_t id);
 
 /* ---- history.c ---- */

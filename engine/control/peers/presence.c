@@ -385,6 +385,7 @@ static void prove(
         .sessions = present->level >= LEVEL_SESSIONS ? present->sessions : 0};
     memcpy(peer->service, present->service, sizeof peer->service);
     peer->heard_ns = peer->answered_ns = membership_now(m);
+    reach_note_present(m, peer);
     if (present->leader == peer->id)
         m->consensus.hint = peer->id;
     m->counters.present_proven++;

@@ -36,7 +36,8 @@ static bool own_row(struct membership *m, struct slot_set *row)
         return false;
     for (uint16_t i = 0; i < m->state.slots; i++) {
         const struct peer *peer = peer_find(m, m->state.member[i].id);
-        if (m->state.member[i].id == own_id(m) || (peer != NULL && is_recent(m, peer->reach_round)))
+        if (m->state.member[i].id == own_id(m) ||
+            (peer != NULL && is_recent(m, peer->questions.round)))
             slot_set_add(row, i);
     }
     return true;
@@ -73,10 +74,15 @@ bool reach_row(struct membership *m, uint32_t id, struct slot_set *row)
     return true;
 }
 
+static bool is_steady(const struct membership *m, const struct reach_answers *answers)
+{
+    return is_recent(m, answers->round) && answers->streak >= STEADY_ROUNDS;
+}
+
 bool reach_is_steady(struct membership *m, uint32_t id)
 {
     const struct peer *peer = peer_find(m, id);
-    return peer != NULL && is_recent(m, peer->reach_round) && peer->reach_streak >= STEADY_ROUNDS;
+    return peer != NULL && (is_steady(m, &peer->questions) || is_steady(m, &peer->presents));
 }
 
 /* ---- asking ---- */
@@ -94,8 +100,9 @@ static void send_row(struct membership *m, const struct peer *voter)
 static void ask(struct membership *m, struct peer *peer)
 {
     const struct padded_reach question = {.head.round = m->peers.reach.round};
-    if (peer->reach_round + 1 < m->peers.reach.round)
-        presence_ask(m, peer); /* it may have another incarnation or address */
+    /* It may have another incarnation or address, or a path that passes only short packets. */
+    if (peer->questions.round + 1 < m->peers.reach.round)
+        presence_ask(m, peer);
     (void)packet_send(m, peer, WIRE_FRAME_REACH, &question, sizeof question);
     if (raft_member_role(m->consensus.raft, state_raft_id(peer->disk)) == RAFT_VOTER)
         send_row(m, peer);
@@ -127,6 +134,19 @@ uint64_t reach_step(struct membership *m)
 
 /* ---- receiving ---- */
 
+static void note_answer(struct reach_answers *answers, uint64_t round)
+{
+    if (round <= answers->round)
+        return;
+    answers->streak = round == answers->round + 1 ? answers->streak + 1 : 1;
+    answers->round = round;
+}
+
+void reach_note_present(const struct membership *m, struct peer *peer)
+{
+    note_answer(&peer->presents, m->peers.reach.round);
+}
+
 void reach_receive(struct membership *m, struct peer *peer, const struct wire_reach *frame)
 {
     if (m->consensus.phase != PHASE_RUNNING)
@@ -142,8 +162,7 @@ void reach_receive(struct membership *m, struct peer *peer, const struct wire_re
         struct reach_row *row = entry_for(&m->peers.reach, peer->id);
         *row = (struct reach_row){.id = peer->id, .round = m->peers.reach.round};
         memcpy(&row->members, frame->row, sizeof frame->row);
-    } else if (frame->round > peer->reach_round && frame->round <= m->peers.reach.round) {
-        peer->reach_streak = frame->round == peer->reach_round + 1 ? peer->reach_streak + 1 : 1;
-        peer->reach_round = frame->round;
+    } else if (frame->round <= m->peers.reach.round) {
+        note_answer(&peer->questions, frame->round);
     }
 }

@@ -86,6 +86,12 @@ struct peer_survey {
     bool hears_leader;
 };
 
+/* A peer's answers, counted in the rounds of reach.c. */
+struct reach_answers {
+    uint64_t round;  /* the last one with an answer; 0: none */
+    uint64_t streak; /* rounds in a row that had one then */
+};
+
 struct peer {
     uint32_t id;     /* 0: the entry is free */
     uint8_t fault;   /* enum peer_fault */
@@ -103,10 +109,10 @@ struct peer {
     uint64_t ask_at_ns;       /* when the next request is due */
     uint64_t heard_ns;        /* the last packet of its incarnation */
     uint64_t answered_ns;     /* its last answer to a PRESENT, or to this leader's Raft */
-    uint64_t reach_round;     /* the last round of reach.c that it answered; 0: none */
-    uint64_t reach_streak;    /* rounds in a row that it had answered then */
     uint64_t epoch;           /* of the ring that it has adopted, by its heartbeats */
     uint64_t foreign_ns;      /* when it was last found to have another history; 0: it has none */
+    struct reach_answers questions; /* its answers to this voter's long questions */
+    struct reach_answers presents;  /* and to PRESENT, which is short */
     struct peer_kept kept;
     struct peer_survey survey;
     /* From its last answer. */
