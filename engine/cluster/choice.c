@@ -301,9 +301,20 @@ static void make_way_for_two(struct choosing *c, uint16_t slot)
     for (unsigned i = 0; i < 2; i++)
         assign(c, pair[i], cluster_needs(c, pair[i]) ? CHOICE_NEEDED : CHOICE_SERVES);
     take_back(c);
-    /* The two may have to back off first, and its copies would be missing for all that time. */
-    c->member[slot].awaits_successor = state_is_isolated(&c->state->member[pair[0]]) &&
-                                       state_is_isolated(&c->state->member[pair[1]]);
+}
+
+/* Isolated members may have to back off before they return. A member that makes way for them keeps
+ * its replicas meanwhile, as long as none of its silent links leads to a member of any chain. */
+static bool awaits_successor(const struct choosing *c, uint16_t slot)
+{
+    if (c->member[slot].role != CHOICE_CUT_OFF || c->member[slot].replicas == 0 ||
+        state_is_isolated(&c->state->member[slot]))
+        return false;
+    for (uint16_t i = 0; i < c->state->slots; i++)
+        if (slot_set_has(&c->view->member[slot].silent, i) &&
+            (!state_is_isolated(&c->state->member[i]) || c->member[i].replicas > 0))
+            return false;
+    return true;
 }
 
 static void choose_serving(struct choosing *c)
@@ -348,7 +359,8 @@ void choice_make(const struct cluster_view *view, struct cluster_choice *choice)
     choose_serving(&c);
     choose_leader(view, choice);
     for (uint16_t i = 0; i < view->state->slots; i++) {
-        const struct choice_member *member = &choice->member[i];
+        struct choice_member *member = &choice->member[i];
+        member->awaits_successor = awaits_successor(&c, i);
         TORC_ASSERT(
             !choice_serves(member) || (view->member[i].is_reached && member->conflicts == 0));
         TORC_ASSERT(member->role != CHOICE_CUT_OFF || member->conflicts > 0);

@@ -58,7 +58,7 @@ struct choice_member {
     uint16_t conflicts; /* silent links to members that serve */
     uint32_t replicas;  /* chains of which it is a full member */
     bool can_leave;     /* it joins a chain, or is in one that another member serves */
-    /* It makes way for two isolated members, and keeps its replicas until one of them is back. */
+    /* It makes way for isolated members, and keeps its replicas until one of them is back. */
     bool awaits_successor;
 };
 

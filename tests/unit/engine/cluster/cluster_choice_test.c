@@ -77,6 +77,23 @@ static void one_member_makes_way_for_two(void **unused)
     assert_false(s.chosen[0].awaits_successor);
 }
 
+static void a_member_awaits_a_successor_only_to_keep_working_replicas(void **unused)
+{
+    (void)unused;
+    isolate_two_for_one();
+    for (uint16_t p = 0; p < 4; p++) {
+        state_replicas(&s.state, p)[0].member = 1;
+        s.chain[p].length = 1;
+    }
+    assert_int_equal(scene_choose(&s), 1 << 0);
+    assert_false(s.chosen[0].awaits_successor);
+    /* An isolated member may still be in a chain, which the silent link then stops. */
+    isolate_two_for_one();
+    state_replicas(&s.state, 0)[s.chain[0].length++].member = 2;
+    assert_int_equal(scene_choose(&s), 1 << 0);
+    assert_false(s.chosen[0].awaits_successor);
+}
+
 static void a_member_stays_unless_two_can_take_its_replicas(void **unused)
 {
     (void)unused;
@@ -184,6 +201,7 @@ TEST_GROUP(cluster_choice)
         cmocka_unit_test(the_centre_of_a_star_goes),
         cmocka_unit_test(one_accuser_has_no_more_than_one_removed),
         cmocka_unit_test(one_member_makes_way_for_two),
+        cmocka_unit_test(a_member_awaits_a_successor_only_to_keep_working_replicas),
         cmocka_unit_test(a_member_stays_unless_two_can_take_its_replicas),
         cmocka_unit_test(a_member_that_a_chain_needs_does_not_make_way),
         cmocka_unit_test(the_smaller_side_goes),
