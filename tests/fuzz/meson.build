@@ -178,7 +178,7 @@ endforeach
 
 if lua.found()
   fuzz_redis_door = executable('fuzz-redis-door', files('redis_door_fuzz.c'), redis_door_sources,
-    link_with: redis_table, include_directories: [include, root],
+    link_whole: redis_table, include_directories: [include, root],
     dependencies: [redis_deps, engine_dep, cmocka_as_is], c_args: fuzz_args + '-D_GNU_SOURCE',
     link_args: fuzz_args + '-Wl,--wrap=torc_client_watch,--wrap=torc_watcher_close,--wrap=torc_client_level')
   redis_door_corpus = custom_target('redis-door-corpus', output: 'redis-door-corpus.done',

@@ -3,11 +3,12 @@
 # The Redis door: its parser, and its commands over a store that the test plays.
 test('unit-redis-request', executable('unit-test-redis-request', 'request_test.c',
   dependencies: [redis_door_dep, engine_dep, cmocka]), suite: 'unit')
+# The played functions replace some of the engine's. Tests link them whole, so the linker finds them first.
 redis_table = static_library('redis_table', files('played_accounts.c', 'played_torc.c', 'played_watch.c', 'table.c',
   'played_ring.c', 'played_tx.c', '../../lib/client/client_tx.c', '../../lib/client/scanner.c'), c_args: '-D_GNU_SOURCE',
   dependencies: [redis_door_dep, engine_dep, cmocka])
 foreach name : ['commands', 'database', 'documents', 'door', 'expiry', 'login', 'pipeline', 'scan', 'script', 'series', 'transaction', 'types', 'unsettled']
-  program = executable('unit-test-redis-' + name, name + '_test.c', link_with: redis_table,
+  program = executable('unit-test-redis-' + name, name + '_test.c', link_whole: redis_table,
     c_args: '-D_GNU_SOURCE', dependencies: [redis_door_dep, engine_dep, cmocka])
   test('unit-redis-' + name, program, suite: 'unit')
 endforeach
