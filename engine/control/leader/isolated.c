@@ -201,7 +201,7 @@ bool isolated_propose(struct membership *m)
         if (!may_return(m, i) || !propose_isolate(m, i, COMMAND_ISOLATE_OFF))
             continue;
         m->isolation.record[i].back_off.ended_ns = membership_now(m);
-        m->isolation.life[i].waits = false;
+        restarts_note_return(m, i);
         m->counters.members_rejoined++;
         return true;
     }

@@ -523,6 +523,8 @@ bool disks_is_needed(const struct membership *m, uint16_t slot);
 
 /* Notes members that went down or came back. Call after each change of the state. */
 void restarts_update(struct membership *m);
+/* The isolated member is being taken back. */
+void restarts_note_return(struct membership *m, uint16_t slot);
 /* True if the member is up after an early crash, and is neither isolated nor in a chain yet. */
 bool restarts_must_wait(const struct membership *m, uint16_t slot);
 

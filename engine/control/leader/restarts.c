@@ -13,15 +13,22 @@
 static void life_ended(struct membership *m, uint16_t slot)
 {
     struct member_life *life = &m->isolation.life[slot];
+    struct back_off *back_off = &m->isolation.record[slot].back_off;
     const uint64_t wait_ns = m->config.restart_wait_ns;
     const uint64_t served_ns = membership_now(m) - life->served_ns;
     life->up = false;
+    /* The leader notices a crash only after a while, so it may have taken back a dead member. That
+     * must not spare the next process its wait. */
+    if (life->wait == LIFE_WAIT_OVER) {
+        const bool stayed_up = membership_now(m) - back_off->ended_ns >= RESTARTS_EARLY * wait_ns;
+        life->wait = stayed_up ? LIFE_WAIT_NONE : LIFE_WAIT_DUE;
+    }
     if (life->served_ns == 0)
         return; /* it was in no chain, so its wait stays as it is */
-    life->waits = served_ns < RESTARTS_EARLY * wait_ns;
-    if (life->waits) {
+    life->wait = served_ns < RESTARTS_EARLY * wait_ns ? LIFE_WAIT_DUE : LIFE_WAIT_NONE;
+    if (life->wait == LIFE_WAIT_DUE) {
         life->early++;
-        back_off_relapse(m, &m->isolation.record[slot].back_off);
+        back_off_relapse(m, back_off);
     } else if (served_ns > RESTARTS_FORGETS * wait_ns) {
         life->early = 0;
     }
@@ -35,6 +42,8 @@ static void look_at_life(struct membership *m, uint16_t slot)
     if (life->id != member->id) { /* it may have served for long under an earlier leader */
         *life =
             (struct member_life){.id = member->id, .incarnation = member->incarnation, .up = up};
+        if (member->why == COMMAND_WHY_RESTARTS)
+            life->wait = LIFE_WAIT_DUE; /* an earlier leader has made it wait */
         m->isolation.record[slot] = (struct isolation_record){0};
         return;
     }
@@ -61,7 +70,7 @@ static void look_who_serves(struct membership *m)
             life[state_replicas(state, p)[i].member].serves = true;
     for (uint16_t i = 0; i < state->slots; i++) {
         if (life[i].serves && life[i].up)
-            life[i].waits = false;
+            life[i].wait = LIFE_WAIT_NONE;
         if (!life[i].serves)
             life[i].served_ns = 0;
         else if (life[i].fresh && life[i].served_ns == 0)
@@ -76,8 +85,16 @@ void restarts_update(struct membership *m)
     look_who_serves(m);
 }
 
+void restarts_note_return(struct membership *m, uint16_t slot)
+{
+    struct member_life *life = &m->isolation.life[slot];
+    if (life->wait == LIFE_WAIT_DUE)
+        life->wait = LIFE_WAIT_OVER;
+}
+
 bool restarts_must_wait(const struct membership *m, uint16_t slot)
 {
     const struct state_member *member = &m->state.member[slot];
-    return m->isolation.life[slot].waits && member->state == STATE_UP && !state_is_isolated(member);
+    return m->isolation.life[slot].wait == LIFE_WAIT_DUE && member->state == STATE_UP &&
+           !state_is_isolated(member);
 }

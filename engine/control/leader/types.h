@@ -241,6 +241,13 @@ struct isolation_record {
     struct back_off back_off;
 };
 
+/* Whether a member has to stay up for a while before it gets chains. */
+enum life_wait {
+    LIFE_WAIT_NONE,
+    LIFE_WAIT_DUE,
+    LIFE_WAIT_OVER, /* it was taken back, but is no full member of a chain yet */
+};
+
 /* What the leader remembers of how long a member stays up (restarts.c). */
 struct member_life {
     uint32_t id;    /* of the member; 0: not seen yet */
@@ -251,7 +258,7 @@ struct member_life {
     bool up;
     bool serves; /* it is a full member of a chain */
     bool fresh;  /* this leader saw it come up */
-    bool waits;  /* it has to stay up for a while before it gets chains */
+    enum life_wait wait;
 };
 
 /* The leader's. Arrays are [members_max], by slot. */

@@ -312,6 +312,58 @@ static void one_that_dies_while_it_waits_gets_no_chains(void **unused)
     sim_end(sim);
 }
 
+/* Returns a follower that has died early, and has just been isolated for it. */
+static uint32_t waiting_follower(struct sim *sim)
+{
+    const uint32_t who = follower(sim);
+    restart(sim, who);
+    SIM_UNTIL(sim, sim_holds(sim, who) && sim_balanced(sim, 3), 500 * MS);
+    restart(sim, who);
+    SIM_UNTIL(sim, is_isolated(sim, who), 2 * MS);
+    return who;
+}
+
+/* The leader notices a crash only after a while, so it may take back a member that is dead. */
+static void one_that_dies_as_it_is_taken_back_waits_again(void **unused)
+{
+    (void)unused;
+    struct sim *sim = served_with_waits(14, 1);
+    const uint32_t who = waiting_follower(sim);
+    SIM_UNTIL(sim, !is_isolated(sim, who), 4 * WAIT);
+    restart(sim, who);
+    assert_true(SIM_UNTIL(sim, sim_holds(sim, who), 4 * WAIT) >= WAIT);
+    sim_end(sim);
+}
+
+static void one_that_stayed_up_without_chains_waits_no_more(void **unused)
+{
+    (void)unused;
+    struct sim *sim = served_with_waits(15, 1);
+    const uint32_t who = waiting_follower(sim);
+    assert_int_equal(sim_ask(sim, WIRE_VERB_DRAIN, who + 1, 1), TORC_STATUS_OK);
+    SIM_UNTIL(sim, !is_isolated(sim, who), 4 * WAIT);
+    run(sim, 4 * WAIT);
+    restart(sim, who);
+    assert_int_equal(sim_ask(sim, WIRE_VERB_DRAIN, who + 1, 0), TORC_STATUS_OK);
+    SIM_UNTIL(sim, sim_holds(sim, who), WAIT / 2);
+    sim_end(sim);
+}
+
+static void a_new_leader_knows_who_waits(void **unused)
+{
+    (void)unused;
+    struct sim *sim = served_with_waits(16, 1);
+    const uint32_t who = waiting_follower(sim), first = sim_leader(sim);
+    sim_kill(sim, who);
+    SIM_UNTIL(sim, sim_is_down(sim, who), 200 * MS);
+    assert_int_equal(sim_ask(sim, WIRE_VERB_DRAIN, first + 1, 1), TORC_STATUS_OK);
+    SIM_UNTIL(sim, sim_leader(sim) != SIM_NODES && sim_leader(sim) != first, 2000 * MS);
+    run(sim, WAIT);
+    sim_start(sim, who);
+    assert_true(SIM_UNTIL(sim, sim_holds(sim, who), 4 * WAIT) >= WAIT);
+    sim_end(sim);
+}
+
 /* With min_members 3 of 3 and another one gone, nothing can be written without it. */
 static void one_that_is_needed_does_not_wait(void **unused)
 {
@@ -386,6 +438,9 @@ TEST_GROUP(membership_disks)
         cmocka_unit_test(one_of_two_slow_disks_goes_first),
         cmocka_unit_test(one_that_dies_early_waits_for_longer_each_time),
         cmocka_unit_test(one_that_dies_while_it_waits_gets_no_chains),
+        cmocka_unit_test(one_that_dies_as_it_is_taken_back_waits_again),
+        cmocka_unit_test(one_that_stayed_up_without_chains_waits_no_more),
+        cmocka_unit_test(a_new_leader_knows_who_waits),
         cmocka_unit_test(one_that_is_needed_does_not_wait),
         cmocka_unit_test(one_that_holds_the_second_copy_waits_too),
         cmocka_unit_test(one_that_was_drained_first_does_not_wait),
