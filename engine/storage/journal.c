@@ -46,7 +46,7 @@ struct journal *journal_create(struct arena *arena, const struct journal_config 
         .moved = JOURNAL_NEEDS_NOTHING,
         .life = 1};
     for (uint32_t i = 0; i < config->vnodes; i++)
-        journal_forget(journal, i);
+        journal_let_go(journal, i);
     return journal;
 }
 
@@ -56,9 +56,10 @@ void journal_begin(struct journal *journal, uint64_t next_batch, uint64_t next_s
     TORC_ASSERT(segments < JOURNAL_SEGMENTS_MAX);
     disk_writer_begin(journal->writer, next_batch, next_segment);
     journal->reported = next_batch - 1;
-    for (uint32_t i = 0; i < segments; i++)
-        journal->segment[i] = (struct journal_segment){
-            .segment = segment[i].segment, .first_batch = segment[i].first_batch};
+    for (uint32_t i = 0; i < segments; i++) { /* the replay has set has_left */
+        journal->segment[i].segment = segment[i].segment;
+        journal->segment[i].first_batch = segment[i].first_batch;
+    }
     journal->segments = segments;
     journal->started = next_segment - 1;
 }
@@ -82,6 +83,8 @@ static struct journal_head *journal_record(
         if (disk_writer_free_bytes(writer) < bytes)
             return NULL;
     }
+    if (kind == JOURNAL_LEFT)
+        journal->left = disk_writer_batch(writer);
     return disk_writer_add(writer, (uint16_t)kind, bytes);
 }
 
@@ -275,9 +278,13 @@ uint32_t journal_requests(struct journal *journal, struct torc_disk_request *req
     for (uint32_t i = 0; i < count; i++) {
         if (request[i].what == TORC_DISK_START)
             journal_started(journal, &request[i]);
-        if (request[i].what == TORC_DISK_WRITE)
-            journal->fresh +=
-                request[i].bytes - journal->saving[journal_slot(journal, request[i].batch)];
+        if (request[i].what != TORC_DISK_WRITE)
+            continue;
+        journal->fresh +=
+            request[i].bytes - journal->saving[journal_slot(journal, request[i].batch)];
+        /* Batches go to the newest segment. One before the newest LEFT may have another. */
+        if (request[i].batch <= journal->left)
+            journal->segment[journal->segments - 1].has_left = true;
     }
     return count;
 }

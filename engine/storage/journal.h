@@ -174,7 +174,7 @@ struct journal_vnode {
     uint64_t bytes, saving; /* size of the newest snapshot, and of the one being written */
     uint64_t since;         /* journal.fresh when the newest snapshot was complete */
     uint64_t batch;         /* batch with the vnode's newest record */
-    uint64_t until;         /* while pinned: last batch that may contain a record */
+    uint64_t until;         /* while pinned or forgotten: last batch that may contain a record */
     uint64_t touched;       /* batch whose list has this vnode at index `at` */
     uint32_t at;
     bool pinned;     /* its log is suspect, so segments from base[0] to `until` stay */
@@ -191,6 +191,7 @@ struct journal_touch {
 
 struct journal_segment {
     uint64_t segment, first_batch;
+    bool has_left; /* it may contain a LEFT */
 };
 
 /* The batches that some vnodes need; JOURNAL_NOTHING: none. */
@@ -226,6 +227,7 @@ struct journal {
     struct journal_segment *segment; /* [JOURNAL_SEGMENTS_MAX], oldest first */
     uint32_t segments;
     uint32_t pinned_at, pinned; /* index of the first pinned segment, and number of them */
+    uint64_t left;              /* batch with the newest LEFT since the start */
     /* space: see journal_clean.c */
     uint64_t live;    /* total size of the newest snapshots */
     uint64_t largest; /* size of the largest one */
@@ -304,7 +306,9 @@ void journal_from_elsewhere(struct journal *journal, uint32_t vnode);
 void journal_pin(struct journal *journal, uint32_t vnode);
 /* At start: notes a record of the vnode that counts. */
 void journal_restored(struct journal *journal, uint32_t vnode, const struct disk_scan_item *item);
-/* Nothing of the vnode is needed any more, except pinned segments. */
+/* At start, before journal_begin: notes a LEFT in the stream's segment with this index. */
+void journal_restored_left(struct journal *journal, uint32_t index);
+/* Nothing of the vnode is needed any more, unless the stream has pinned segments. */
 void journal_forget(struct journal *journal, uint32_t vnode);
 /* Nothing of it is needed any more, pinned segments included. */
 void journal_let_go(struct journal *journal, uint32_t vnode);

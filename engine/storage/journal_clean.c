@@ -8,6 +8,10 @@
  *
  * A vnode with a suspect log writes nothing while it waits for its chain. Segments after its pinned
  * ones can be removed before them, so a long wait does not fill the log.
+ *
+ * Pinned segments also have old snapshots of other vnodes, and a start restores the newest one that
+ * it finds. The memory for such a snapshot may have gone to other vnodes. So what has outdated it
+ * is pinned, too: a LEFT, or the log of a vnode that has no snapshot of its new state yet.
  */
 #include "engine/base/assert.h"
 #include "engine/storage/journal.h"
@@ -42,6 +46,8 @@ void journal_forget(struct journal *journal, uint32_t vnode)
     state->begins = JOURNAL_NOTHING;
     if (state->pinned)
         return;
+    if (state->base[0] != JOURNAL_NOTHING)
+        state->until = state->batch;
     journal->elsewhere -= state->elsewhere;
     __atomic_store_n(&state->elsewhere, false, __ATOMIC_RELAXED);
     journal->live -= state->bytes;
@@ -54,6 +60,7 @@ void journal_let_go(struct journal *journal, uint32_t vnode)
 {
     journal->vnode[vnode].pinned = false;
     journal_forget(journal, vnode);
+    journal->vnode[vnode].until = 0;
 }
 
 void journal_snapshot_whole(struct journal *journal, uint32_t vnode)
@@ -65,6 +72,7 @@ void journal_snapshot_whole(struct journal *journal, uint32_t vnode)
     for (uint32_t i = JOURNAL_SNAPSHOTS_MAX; i-- > 1;)
         state->base[i] = state->base[i - 1];
     state->base[0] = begins;
+    state->until = 0;
     state->begins = JOURNAL_NOTHING;
     journal->live += state->saving - state->bytes;
     state->bytes = state->saving;
@@ -79,6 +87,12 @@ void journal_restored(struct journal *journal, uint32_t vnode, const struct disk
         return;
     state->bytes += item->bytes;
     journal->live += item->bytes;
+}
+
+void journal_restored_left(struct journal *journal, uint32_t index)
+{
+    TORC_ASSERT(index < JOURNAL_SEGMENTS_MAX);
+    journal->segment[index].has_left = true;
 }
 
 /* ---- space ---- */
@@ -300,12 +314,15 @@ bool journal_renewed(const struct journal *journal)
 
 /* ---- which segments are removed ---- */
 
-/* Pins the segments with batches from `from` to `to`, and all between them. */
+/* Pins the segments with batches from `from` to `to`, and all between them. A later one with a LEFT
+ * joins them when it would be the next to be removed. */
 static void journal_count_pinned(struct journal *journal, uint64_t from, uint64_t to)
 {
     const struct journal_segment *segment = journal->segment;
     journal->pinned = journal->pinned_at = 0;
-    for (uint32_t i = 0; i + 1 < journal->segments && segment[i].first_batch <= to; i++) {
+    for (uint32_t i = 0; i + 1 < journal->segments && from != JOURNAL_NOTHING; i++) {
+        if (segment[i].first_batch > to && !segment[i].has_left)
+            break;
         if (segment[i + 1].first_batch <= from)
             journal->pinned_at++;
         else
@@ -325,9 +342,10 @@ static uint64_t journal_needed(struct journal *journal, uint32_t snapshots)
         const uint64_t needs = state->pinned ? state->begins : journal_needs(state, snapshots);
         if (needs < needed)
             needed = needs;
-        if (!state->pinned || state->elsewhere)
+        if (state->elsewhere)
             continue;
-        pinned_from = state->base[0] < pinned_from ? state->base[0] : pinned_from;
+        if (state->pinned && state->base[0] < pinned_from)
+            pinned_from = state->base[0];
         pinned_to = state->until > pinned_to ? state->until : pinned_to;
     }
     journal_count_pinned(journal, pinned_from, pinned_to);
@@ -348,6 +366,9 @@ void journal_tidy(struct journal *journal)
             journal->unremoved = 0;
         return;
     }
+    /* Until a LEFT is synced, only the vnode's own log outdates a pinned snapshot of it. */
+    if (first != 0 && journal->left > disk_writer_synced(journal->writer))
+        return;
     if (!goes || !disk_writer_remove(journal->writer, journal->segment[first].segment))
         return;
     journal->segments--;

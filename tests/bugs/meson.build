@@ -17,6 +17,7 @@ bugs_groups = [
   'cut_end_forgotten',
   'damaged_log_wins',
   'damaged_snapshot_not_missed',
+  'departed_vnode_revived',
   'disk_thread_takes_signals',
   'drain_behind_lost_member',
   'dropped_joiner_fetches',

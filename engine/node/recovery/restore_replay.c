@@ -108,8 +108,11 @@ static int replay(struct node *node, const struct recovery_pass *pass)
     const struct disk_scan_item *item = &pass->item;
     const struct journal_head *head = item->body;
     struct restore_vnode *vnode = restore_vnode_of(node->restore, head->class, head->partition);
+    const uint32_t writer = pass->stream->number - TORC_DISK_STREAM_WORKER;
     if (item->kind == JOURNAL_PLACES && pass->reader == RECOVERY_MAIN)
         replay_places(node, pass);
+    if (item->kind == JOURNAL_LEFT && writer < node->shared.workers)
+        journal_restored_left(node->worker[writer]->vnodes.disk->journal, pass->position);
     if (item->kind == JOURNAL_PLACES || item->kind == JOURNAL_LEFT) /* of its earlier slot */
         return 0;
     const int error = restore_for_heirs(node, pass, vnode);

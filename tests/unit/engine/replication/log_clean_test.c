@@ -284,6 +284,86 @@ static void a_disk_with_less_keeps_a_reserve(void **state)
     }
 }
 
+static bool clean_has(const struct clean *clean, uint64_t segment)
+{
+    for (uint32_t i = 0; i < clean->journal->segments; i++)
+        if (clean->journal->segment[i].segment == segment)
+            return true;
+    return false;
+}
+
+/* Fills a segment with records of vnode 0, which needs none of them. */
+static void clean_roll(struct clean *clean)
+{
+    for (const uint64_t segment = clean->journal->started; clean->journal->started == segment;)
+        clean_add(clean, 0, JOURNAL_ENTRY, CLEAN_PIECE);
+    clean_save(clean, 0);
+}
+
+static void clean_tidy_all(struct clean *clean)
+{
+    for (uint32_t i = clean->journal->segments; i > 0; i--) {
+        journal_tidy(clean->journal);
+        clean_sync(clean);
+    }
+}
+
+/* Vnode 1 pins the first segment, which also has a snapshot of vnode 2. That vnode has a newer one
+ * in a later segment, which is returned, and then drops its state. */
+static uint64_t clean_forget_behind_a_pin(struct clean *clean)
+{
+    clean_begin(clean, CLEAN_VNODES * CLEAN_PIECE, CLEAN_SEGMENT, 1);
+    clean_save(clean, 1);
+    clean_save(clean, 2);
+    journal_pin(clean->journal, 1);
+    clean_roll(clean);
+    clean_save(clean, 2);
+    const uint64_t newer = clean->journal->started;
+    clean_roll(clean);
+    journal_forget(clean->journal, 2);
+    return newer;
+}
+
+static void a_forgotten_log_hides_a_pinned_snapshot_until_it_is_replaced(void **state)
+{
+    (void)state;
+    for (int pin_ends = 0; pin_ends < 2; pin_ends++) {
+        struct clean clean;
+        const uint64_t newer = clean_forget_behind_a_pin(&clean);
+        clean_tidy_all(&clean);
+        assert_true(clean_has(&clean, newer));
+        if (pin_ends)
+            journal_let_go(clean.journal, 1);
+        else
+            clean_save(&clean, 2);
+        clean_tidy_all(&clean);
+        assert_false(clean_has(&clean, newer));
+        free(clean.memory);
+    }
+}
+
+static void a_left_hides_a_pinned_snapshot_until_the_pin_ends(void **state)
+{
+    (void)state;
+    struct clean clean;
+    const uint64_t newer = clean_forget_behind_a_pin(&clean);
+    clean_add(&clean, 2, JOURNAL_LEFT, sizeof(struct journal_head));
+    journal_let_go(clean.journal, 2);
+    journal_tidy(clean.journal);
+    assert_true(clean_has(&clean, newer)); /* the LEFT is not synced yet */
+    clean_sync(&clean);
+    const uint64_t left = clean.journal->started;
+    for (int i = 0; i < 3; i++)
+        clean_roll(&clean);
+    clean_tidy_all(&clean);
+    assert_true(clean_has(&clean, left));
+    assert_int_equal(clean.journal->segments, 3);
+    journal_let_go(clean.journal, 1);
+    clean_tidy_all(&clean);
+    assert_int_equal(clean.journal->segments, 1);
+    free(clean.memory);
+}
+
 TEST_GROUP(log_clean)
 {
     const struct CMUnitTest tests[] = {
@@ -294,6 +374,8 @@ TEST_GROUP(log_clean)
         cmocka_unit_test(a_huge_budget_leaves_segments_to_spare),
         cmocka_unit_test(as_many_snapshots_stay_as_are_wanted),
         cmocka_unit_test(a_disk_with_less_keeps_a_reserve),
+        cmocka_unit_test(a_forgotten_log_hides_a_pinned_snapshot_until_it_is_replaced),
+        cmocka_unit_test(a_left_hides_a_pinned_snapshot_until_the_pin_ends),
     };
     return GROUP_RUN(tests);
 }
