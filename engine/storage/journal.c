@@ -282,7 +282,7 @@ uint32_t journal_requests(struct journal *journal, struct torc_disk_request *req
             continue;
         journal->fresh +=
             request[i].bytes - journal->saving[journal_slot(journal, request[i].batch)];
-        /* Batches go to the newest segment. One before the newest LEFT may have another. */
+        /* Batches go to the newest segment. Any up to the newest LEFT's may have a LEFT. */
         if (request[i].batch <= journal->left)
             journal->segment[journal->segments - 1].has_left = true;
     }

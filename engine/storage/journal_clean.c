@@ -12,6 +12,7 @@
  * Pinned segments also have old snapshots of other vnodes, and a start restores the newest one that
  * it finds. The memory for such a snapshot may have gone to other vnodes. So what has outdated it
  * is pinned, too: a LEFT, or the log of a vnode that has no snapshot of its new state yet.
+ * Such a log is released early if the disk runs out of space, since that snapshot needs some.
  */
 #include "engine/base/assert.h"
 #include "engine/storage/journal.h"
@@ -140,15 +141,20 @@ static uint64_t journal_max(const struct journal *journal)
 }
 
 /*
- * True if the disk's free space is reserved for snapshots, and for the segment with which a restart
+ * Returns the space that is reserved for snapshots, and for the segment with which a restart
  * begins. The oldest segment can be removed after new snapshots of the two vnodes that may share
- * it, however large they are. With only two segments, none can be removed.
+ * it, however large they are.
  */
+static uint64_t journal_reserve(const struct journal *journal)
+{
+    return JOURNAL_RESERVE * journal->config.writer.segment_bytes + 2 * journal->largest;
+}
+
+/* True if only the reserve is free. With only two segments, none can be removed. */
 static bool journal_short(const struct journal *journal)
 {
-    const uint64_t reserve =
-        JOURNAL_RESERVE * journal->config.writer.segment_bytes + 2 * journal->largest;
-    return journal->free_bytes < reserve && journal->segments - journal->pinned > 2;
+    return journal->free_bytes < journal_reserve(journal) &&
+           journal->segments - journal->pinned > 2;
 }
 
 /*
@@ -335,6 +341,7 @@ static uint64_t journal_needed(struct journal *journal, uint32_t snapshots)
 {
     uint64_t needed = journal->moved.from;
     uint64_t pinned_from = journal->moved.pinned_from, pinned_to = journal->moved.pinned_to;
+    const bool keeps_forgotten = journal->free_bytes >= journal_reserve(journal);
     journal->largest = 0;
     for (uint32_t i = 0; i < journal->config.vnodes; i++) {
         const struct journal_vnode *state = &journal->vnode[i];
@@ -342,7 +349,7 @@ static uint64_t journal_needed(struct journal *journal, uint32_t snapshots)
         const uint64_t needs = state->pinned ? state->begins : journal_needs(state, snapshots);
         if (needs < needed)
             needed = needs;
-        if (state->elsewhere)
+        if (state->elsewhere || (!state->pinned && !keeps_forgotten))
             continue;
         if (state->pinned && state->base[0] < pinned_from)
             pinned_from = state->base[0];
@@ -366,8 +373,10 @@ void journal_tidy(struct journal *journal)
             journal->unremoved = 0;
         return;
     }
-    /* Until a LEFT is synced, only the vnode's own log outdates a pinned snapshot of it. */
-    if (first != 0 && journal->left > disk_writer_synced(journal->writer))
+    /* Until a LEFT is synced, only the vnode's own log outdates a pinned snapshot of it. On a full
+     * disk, however, the LEFT cannot be written before a segment is removed. */
+    if (first != 0 && journal->left > disk_writer_synced(journal->writer) &&
+        disk_writer_proven(journal->writer) != DISK_WRITER_NO_SPACE)
         return;
     if (!goes || !disk_writer_remove(journal->writer, journal->segment[first].segment))
         return;

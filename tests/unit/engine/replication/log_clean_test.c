@@ -67,7 +67,7 @@ static void clean_sync(struct clean *clean)
     }
     while (journal_synced(clean->journal, &vnode, &number))
         ;
-    const uint64_t bytes = journal_bytes(clean->journal);
+    const uint64_t bytes = clean->journal->segments * clean->journal->config.writer.segment_bytes;
     if (bytes > clean->max)
         clean->max = bytes;
     if (clean->disk != 0)
@@ -364,6 +364,46 @@ static void a_left_hides_a_pinned_snapshot_until_the_pin_ends(void **state)
     free(clean.memory);
 }
 
+/* The new snapshot that would release the forgotten log needs the reserve. */
+static void a_forgotten_log_does_not_fill_the_disk(void **state)
+{
+    (void)state;
+    for (uint32_t segments = 9; segments <= 12; segments++) {
+        struct clean clean;
+        clean_begin(&clean, 3 * CLEAN_SEGMENT, CLEAN_SEGMENT, 1);
+        clean.disk = (uint64_t)segments * CLEAN_SEGMENT;
+        clean_fill(&clean);
+        journal_pin(clean.journal, 1);
+        clean_write(&clean, 8 * CLEAN_SEGMENT);
+        journal_forget(clean.journal, 2);
+        clean_write(&clean, CLEAN_BUDGET);
+        clean_save(&clean, 2);
+        assert_in_range(clean.max, 0, clean.disk);
+        free(clean.memory);
+    }
+}
+
+static void a_left_that_finds_no_space_does_not_stop_removals(void **state)
+{
+    (void)state;
+    struct clean clean;
+    struct torc_disk_request request;
+    const uint64_t newer = clean_forget_behind_a_pin(&clean);
+    clean_add(&clean, 2, JOURNAL_LEFT, sizeof(struct journal_head));
+    journal_let_go(clean.journal, 2);
+    (void)disk_writer_close(clean.journal->writer);
+    assert_int_equal(journal_requests(clean.journal, &request, 1), 1);
+    const struct torc_disk_completion refused = {.what = request.what,
+        .stream = request.stream,
+        .segment = request.segment,
+        .batch = request.batch,
+        .outcome = TORC_DISK_NO_SPACE};
+    assert_true(journal_complete(clean.journal, &refused));
+    journal_tidy(clean.journal);
+    assert_false(clean_has(&clean, newer));
+    free(clean.memory);
+}
+
 TEST_GROUP(log_clean)
 {
     const struct CMUnitTest tests[] = {
@@ -376,6 +416,8 @@ TEST_GROUP(log_clean)
         cmocka_unit_test(a_disk_with_less_keeps_a_reserve),
         cmocka_unit_test(a_forgotten_log_hides_a_pinned_snapshot_until_it_is_replaced),
         cmocka_unit_test(a_left_hides_a_pinned_snapshot_until_the_pin_ends),
+        cmocka_unit_test(a_forgotten_log_does_not_fill_the_disk),
+        cmocka_unit_test(a_left_that_finds_no_space_does_not_stop_removals),
     };
     return GROUP_RUN(tests);
 }
