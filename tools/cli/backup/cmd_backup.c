@@ -190,10 +190,10 @@ static int run_backup(struct cli *cli)
             cli, CLI_USAGE, "a prefix has at most %u bytes", TORC_SCAN_FROZEN_PREFIX_BYTES_MAX);
     if (verifies)
         return verify(cli, path);
-    file_name_check(cli, path, FILE_BACKUP);
     struct backup_writer *writer = backup_create(cli_job(cli), path);
     if (writer == NULL)
         return CLI_NO;
+    file_name_check(cli, path, FILE_BACKUP);
     cli_on_interrupt(cli,
         writer->part != NULL ? "no backup was written" : "the output is no complete backup",
         writer->part);
