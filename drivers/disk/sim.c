@@ -315,9 +315,11 @@ static void sim_finish(struct sim *sim, struct sim_request *request)
 void disk_sim_sick(struct torc_disk *disk, uint64_t until_ns, uint64_t more_ns)
 {
     struct sim *sim = (struct sim *)disk;
-    for (struct sim_request *one = sim->request; one < sim->request + sim->requests; one++)
+    for (uint32_t i = 0; i < sim->requests; i++) {
+        struct sim_request *one = &sim->request[i];
         if (!one->done && (one->at_ns < until_ns || one->at_ns == sim->hangs_ns))
             one->at_ns = until_ns;
+    }
     sim->hangs_ns = until_ns;
     sim->more_ns = more_ns;
 }
