@@ -63,6 +63,7 @@ uint8_t *tamper_byte(struct replica replica, uint64_t *serial)
 void tamper_flip(struct world *world, unsigned id, uint32_t place, uint64_t serial, uint8_t bits)
 {
     const struct replica replica = tamper_replica(world, id, place);
+    TORC_ASSERT(replica.set != NULL);
     struct kv_item *item = find_item(replica, &serial);
     TORC_ASSERT(item != NULL);
     item->bytes[item->key_bytes] ^= bits;
