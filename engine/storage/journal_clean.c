@@ -12,7 +12,7 @@
  * Pinned segments also have old snapshots of other vnodes, and a start restores the newest one that
  * it finds. The memory for such a snapshot may have gone to other vnodes. So what has outdated it
  * is pinned, too: a LEFT, or the log of a vnode that has no snapshot of its new state yet.
- * Such a log is released early if the disk runs out of space, since that snapshot needs some.
+ * Both are released early if space runs out, since only a new snapshot or a LEFT ends a pin.
  */
 #include "engine/base/assert.h"
 #include "engine/storage/journal.h"
@@ -174,6 +174,13 @@ bool journal_is_nearly_full(const struct journal *journal)
            (journal_bytes(journal) > journal_max(journal) / 4 * 3 || journal_short(journal));
 }
 
+/* True if the disk, or the table of segments, has only its reserve left. */
+static bool journal_is_at_reserve(const struct journal *journal)
+{
+    return journal->free_bytes < journal_reserve(journal) ||
+           journal->segments >= JOURNAL_SEGMENTS_MAX - JOURNAL_SEGMENTS_LEFT;
+}
+
 bool journal_full(const struct journal *journal)
 {
     return journal->segments > JOURNAL_SEGMENTS_MAX - JOURNAL_SEGMENTS_LEFT ||
@@ -320,14 +327,15 @@ bool journal_renewed(const struct journal *journal)
 
 /* ---- which segments are removed ---- */
 
-/* Pins the segments with batches from `from` to `to`, and all between them. A later one with a LEFT
- * joins them when it would be the next to be removed. */
-static void journal_count_pinned(struct journal *journal, uint64_t from, uint64_t to)
+/* Pins the segments with batches from `from` to `to`, and all between them. With `keeps_lefts`, a
+ * later one with a LEFT joins them when it would be the next to be removed. */
+static void journal_count_pinned(
+    struct journal *journal, uint64_t from, uint64_t to, bool keeps_lefts)
 {
     const struct journal_segment *segment = journal->segment;
     journal->pinned = journal->pinned_at = 0;
     for (uint32_t i = 0; i + 1 < journal->segments && from != JOURNAL_NOTHING; i++) {
-        if (segment[i].first_batch > to && !segment[i].has_left)
+        if (segment[i].first_batch > to && !(keeps_lefts && segment[i].has_left))
             break;
         if (segment[i + 1].first_batch <= from)
             journal->pinned_at++;
@@ -341,7 +349,7 @@ static uint64_t journal_needed(struct journal *journal, uint32_t snapshots)
 {
     uint64_t needed = journal->moved.from;
     uint64_t pinned_from = journal->moved.pinned_from, pinned_to = journal->moved.pinned_to;
-    const bool keeps_forgotten = journal->free_bytes >= journal_reserve(journal);
+    const bool has_space = !journal_is_at_reserve(journal);
     journal->largest = 0;
     for (uint32_t i = 0; i < journal->config.vnodes; i++) {
         const struct journal_vnode *state = &journal->vnode[i];
@@ -349,13 +357,13 @@ static uint64_t journal_needed(struct journal *journal, uint32_t snapshots)
         const uint64_t needs = state->pinned ? state->begins : journal_needs(state, snapshots);
         if (needs < needed)
             needed = needs;
-        if (state->elsewhere || (!state->pinned && !keeps_forgotten))
+        if (state->elsewhere || (!state->pinned && !has_space))
             continue;
         if (state->pinned && state->base[0] < pinned_from)
             pinned_from = state->base[0];
         pinned_to = state->until > pinned_to ? state->until : pinned_to;
     }
-    journal_count_pinned(journal, pinned_from, pinned_to);
+    journal_count_pinned(journal, pinned_from, pinned_to, has_space);
     return needed;
 }
 

@@ -383,6 +383,44 @@ static void a_forgotten_log_does_not_fill_the_disk(void **state)
     }
 }
 
+/* A damaged log waits for good, while one replica after the other comes and leaves. */
+static void clean_leave_behind_a_pin(struct clean *clean, uint32_t lefts)
+{
+    clean_fill(clean);
+    journal_pin(clean->journal, 1);
+    for (uint32_t i = 0; i < lefts; i++) {
+        journal_forget(clean->journal, 2);
+        clean_add(clean, 2, JOURNAL_LEFT, sizeof(struct journal_head));
+        journal_let_go(clean->journal, 2);
+        clean_save(clean, 2);
+        clean_write(clean, clean->journal->config.writer.segment_bytes);
+    }
+}
+
+static void lefts_do_not_fill_the_disk(void **state)
+{
+    (void)state;
+    for (uint32_t segments = 9; segments <= 24; segments += 3) {
+        struct clean clean;
+        clean_begin(&clean, 3 * CLEAN_SEGMENT, CLEAN_SEGMENT, 1);
+        clean.disk = (uint64_t)segments * CLEAN_SEGMENT;
+        clean_leave_behind_a_pin(&clean, 2 * segments);
+        assert_in_range(clean.max, 0, clean.disk);
+        free(clean.memory);
+    }
+}
+
+static void lefts_do_not_fill_the_table_of_segments(void **state)
+{
+    (void)state;
+    const uint32_t segment = 65536 + TORC_DISK_BLOCK;
+    struct clean clean;
+    clean_begin(&clean, 0, segment, 1);
+    clean_leave_behind_a_pin(&clean, JOURNAL_SEGMENTS_MAX + 100);
+    assert_in_range(clean.max / segment, JOURNAL_SEGMENTS_MAX / 2, JOURNAL_SEGMENTS_MAX - 1);
+    free(clean.memory);
+}
+
 static void a_left_that_finds_no_space_does_not_stop_removals(void **state)
 {
     (void)state;
@@ -417,6 +455,8 @@ TEST_GROUP(log_clean)
         cmocka_unit_test(a_forgotten_log_hides_a_pinned_snapshot_until_it_is_replaced),
         cmocka_unit_test(a_left_hides_a_pinned_snapshot_until_the_pin_ends),
         cmocka_unit_test(a_forgotten_log_does_not_fill_the_disk),
+        cmocka_unit_test(lefts_do_not_fill_the_disk),
+        cmocka_unit_test(lefts_do_not_fill_the_table_of_segments),
         cmocka_unit_test(a_left_that_finds_no_space_does_not_stop_removals),
     };
     return GROUP_RUN(tests);
