@@ -12,7 +12,7 @@
  * Pinned segments also have old snapshots of other vnodes, and a start restores the newest one that
  * it finds. The memory for such a snapshot may have gone to other vnodes. So what has outdated it
  * is pinned, too: a LEFT, or the log of a vnode that has no snapshot of its new state yet.
- * Both are released early if space runs out, since only a new snapshot or a LEFT ends a pin.
+ * Both are released early if space runs out, since the snapshot or LEFT that ends a pin needs some.
  */
 #include "engine/base/assert.h"
 #include "engine/storage/journal.h"
