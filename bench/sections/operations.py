@@ -16,9 +16,9 @@ def syncs(bench: Bench) -> Result:
     replay = [bench.json(f"bench/restart --json --build build --value {value} --rounds 1 --mib {bench.size(128, 8)}")
               for value in (64, 1024)]
     return Result(f"With a simulated disk per node, 0.5 ms per sync and 64 in flight, torc takes {sockets} puts/s over "
-                  f"sockets and {polled} polled; the syncs alone allow {limit}.\nApart from reading the disk, one core "
-                  f"replays its log at {series(*(one['gb_per_core_second'] for one in replay))} GB/s with values of "
-                  "64 / 1,024 bytes.")
+                  f"sockets and {polled} polled. A program that only writes and syncs reaches {limit}.\n"
+                  "Apart from reading the disk, one core replays its log at "
+                  f"{series(*(one['gb_per_core_second'] for one in replay))} GB/s with values of 64 / 1,024 bytes.")
 
 
 def control(bench: Bench) -> Result:
