@@ -14,6 +14,7 @@
 
 #include "engine/base/prng.h"
 #include "tests/sim/checker.h"
+#include "tests/sim/expiry.h"
 
 /* ---- by hand ---- */
 
@@ -356,6 +357,34 @@ static void a_million_calls_take_seconds(void **state)
     history_free(&history);
 }
 
+/* ---- expiry ---- */
+
+/* A key is put at 1,000 ms for 200 ms. True if the check lets it be gone at `gone_ms`, in a run
+ * whose only outage was measured at `outage_ms`. */
+static bool may_be_gone(uint64_t outage_ms, uint64_t gone_ms)
+{
+    const uint64_t ms = 1000000;
+    const struct plan plan = {.ends = 100};
+    const struct days days = {
+        .plan = &plan, .resumed = {.period = {{outage_ms * ms, outage_ms * ms}}, .count = 1}};
+    struct history_op op[] = {
+        put(1000 * ms, 1001 * ms, 7, 1), absent(gone_ms * ms - 1, gone_ms * ms)};
+    op[0].ends = true;
+    op[0].ends_ms = 200;
+    char why[200];
+    return expiry_check(&(struct history){.op = op, .count = 2}, &days, why, sizeof why);
+}
+
+static void only_an_outage_in_its_life_lets_a_key_end_50_ms_early(void **state)
+{
+    (void)state;
+    assert_true(may_be_gone(1050, 1148));
+    assert_false(may_be_gone(1050, 1147));
+    assert_true(may_be_gone(999, 1198));
+    assert_false(may_be_gone(999, 1197));
+    assert_false(may_be_gone(1198, 1197));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -366,6 +395,7 @@ int main(void)
         cmocka_unit_test(every_history_of_an_atomic_register_holds),
         cmocka_unit_test(one_change_that_matters_is_seen),
         cmocka_unit_test(a_million_calls_take_seconds),
+        cmocka_unit_test(only_an_outage_in_its_life_lets_a_key_end_50_ms_early),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

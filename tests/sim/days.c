@@ -91,20 +91,46 @@ void days_heal(struct days *days)
 
 /* ---- the leader's time ---- */
 
-static void note_blind(struct days *days, uint64_t from_ns)
+static void periods_add(struct periods *periods, uint64_t from_ns, uint64_t to_ns)
 {
-    const bool goes_on = days->blinds != 0 && from_ns <= days->blind[days->blinds - 1].to_ns;
-    if (!goes_on && days->blinds < DAYS_KEPT)
-        days->blind[days->blinds++].from_ns = from_ns;
-    days->blind[days->blinds - 1].to_ns = world_now_ns(days->world) + TOLD_NS;
+    const bool goes_on =
+        periods->count != 0 && from_ns <= periods->period[periods->count - 1].to_ns;
+    if (!goes_on && periods->count < DAYS_KEPT)
+        periods->period[periods->count++].from_ns = from_ns;
+    periods->period[periods->count - 1].to_ns = to_ns;
+}
+
+static bool periods_overlap(const struct periods *periods, uint64_t from_ns, uint64_t to_ns)
+{
+    for (unsigned i = 0; i < periods->count; i++)
+        if (from_ns <= periods->period[i].to_ns && to_ns >= periods->period[i].from_ns)
+            return true;
+    return false;
 }
 
 bool days_were_blind(const struct days *days, uint64_t from_ns, uint64_t to_ns)
 {
-    for (unsigned i = 0; i < days->blinds; i++)
-        if (from_ns <= days->blind[i].to_ns && to_ns >= days->blind[i].from_ns)
-            return true;
-    return false;
+    return periods_overlap(&days->blind, from_ns, to_ns);
+}
+
+bool days_measured_outage(const struct days *days, uint64_t from_ns, uint64_t to_ns)
+{
+    return periods_overlap(&days->resumed, from_ns, to_ns);
+}
+
+/* A leader that has restarted, and finds no member that is sure of the time, goes by times of day.
+ */
+static void note_outage(struct days *days, unsigned id, const struct membership *m)
+{
+    const uint64_t now_ns = world_now_ns(days->world), bit = UINT64_C(1) << id;
+    if (!cluster_clock_is_known(&m->clocks.own)) {
+        days->timeless |= bit;
+        return;
+    }
+    if ((days->timeless & bit) != 0 && clock_vote_is_settled(m) &&
+        m->clocks.source != CLOCK_FROM_SURE)
+        periods_add(&days->resumed, now_ns, now_ns);
+    days->timeless &= ~bit;
 }
 
 /* True if the node with the wrong clock is no minority of the members that have ever run. */
@@ -182,13 +208,14 @@ void days_follow(struct days *days, unsigned id)
     const struct membership *m = world_node(days->world, id)->control->membership;
     if (now_ns >= days->next_ns)
         turn(days);
+    note_outage(days, id, m);
     if (!clock_vote_is_settled(m))
         return;
     const int64_t ahead_ms = (int64_t)(m->clocks.own.likely_ns / MS_NS) + m->state.day_offset_ms -
                              (int64_t)world_day_ms(days->world);
     const bool is_new = m->clocks.settled_ns == membership_now(m);
     if (m->state.level < LEVEL_TIME_OFFSET || (is_new && could_not_know(days, m)))
-        note_blind(days, days->seen_ns);
+        periods_add(&days->blind, days->seen_ns, now_ns + TOLD_NS);
     note_absence(days, &m->state);
     if (wrong_is_no_minority(days, &m->state))
         days->outvoted_ns = now_ns + TOLD_NS;

@@ -11,6 +11,14 @@
 
 #define DAYS_KEPT 64u
 
+/* In the order of time. The last one grows when all are used. */
+struct periods {
+    struct {
+        uint64_t from_ns, to_ns;
+    } period[DAYS_KEPT];
+    unsigned count;
+};
+
 struct days {
     struct world *world;
     const struct plan *plan;
@@ -34,11 +42,9 @@ struct days {
     int64_t offset_ms;
     bool had_day; /* its time of day was that of the majority */
 
-    /* Periods in which the cluster time cannot be right; the last one grows when all are used. */
-    struct {
-        uint64_t from_ns, to_ns;
-    } blind[DAYS_KEPT];
-    unsigned blinds;
+    uint64_t timeless;      /* a bit for each node that knew no cluster time after its last step */
+    struct periods blind;   /* in which the cluster time cannot be right */
+    struct periods resumed; /* the moments at which a leader measured an outage by times of day */
     char broken[200];
 };
 
@@ -49,5 +55,7 @@ void days_follow(struct days *days, unsigned id);
 void days_heal(struct days *days);
 /* True if no node could know how much time passed between these two moments. */
 bool days_were_blind(const struct days *days, uint64_t from_ns, uint64_t to_ns);
+/* True if an outage of all nodes was measured by their times of day between these two moments. */
+bool days_measured_outage(const struct days *days, uint64_t from_ns, uint64_t to_ns);
 
 #endif

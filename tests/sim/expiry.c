@@ -9,6 +9,7 @@
 #define MS_NS         UINT64_C(1000000)
 #define RESOLUTION_NS (2 * MS_NS) /* times are whole ms */
 #define DAY_NS        (70 * MS_NS) /* the offset follows by steps of 50 ms, and right clocks differ */
+#define OUTAGE_NS     (50 * MS_NS) /* the manual's error in measuring an outage of all nodes */
 #define DRIFT         1000u        /* two clocks differ by one part in so many */
 
 struct listed {
@@ -58,8 +59,9 @@ static bool saw_no_key(const struct history_op *op)
     return op->status == TORC_STATUS_NOT_FOUND;
 }
 
-/* From when on a put's key may be gone. */
-static uint64_t earliest_end_ns(const struct key_check *check, const struct history_op *put)
+/* True if a put's key may have expired by `by_ns`. */
+static bool may_have_ended(
+    const struct key_check *check, const struct history_op *put, uint64_t by_ns)
 {
     const struct plan *plan = check->days->plan;
     const uint64_t life_ns = put->ends_ms * MS_NS;
@@ -67,7 +69,9 @@ static uint64_t earliest_end_ns(const struct key_check *check, const struct hist
     if (plan->clock_every_ns != 0) /* until control notices a jump, workers believe a part of it */
         slack_ns +=
             2 * (plan->world.heartbeat_ns != 0 ? plan->world.heartbeat_ns : MS_NS) + 20 * MS_NS;
-    return put->start_ns + (life_ns > slack_ns ? life_ns - slack_ns : 0);
+    if (days_measured_outage(check->days, put->start_ns, by_ns))
+        slack_ns += OUTAGE_NS;
+    return put->start_ns + (life_ns > slack_ns ? life_ns - slack_ns : 0) <= by_ns;
 }
 
 /* True if the call may have removed the key by `by_ns`, after it had that version. */
@@ -78,7 +82,7 @@ static bool may_remove(
     if (op->kind == HISTORY_DELETE)
         return may_follow;
     return op->ends && may_follow &&
-           (earliest_end_ns(check, op) <= by_ns ||
+           (may_have_ended(check, op, by_ns) ||
                EXCUSED(time_lost, days_were_blind(check->days, op->start_ns, by_ns)));
 }
 
@@ -239,7 +243,7 @@ static bool came_back(
     if (!seen->of_scan || !saw_no_key(seen) || !days_were_blind(days, seen->start_ns, UINT64_MAX))
         return false;
     for (const struct history_op *op = lives->op; op < lives->op + lives->count; op++)
-        if (op->key == seen->key && op->ends && earliest_end_ns(&check, op) <= seen->end_ns &&
+        if (op->key == seen->key && op->ends && may_have_ended(&check, op, seen->end_ns) &&
             is_found_again(lives, days, op, seen))
             return true;
     return false;
