@@ -12,13 +12,17 @@
  * Pinned segments also have old snapshots of other vnodes, and a start restores the newest one that
  * it finds. The memory for such a snapshot may have gone to other vnodes. So what has outdated it
  * is pinned, too: a LEFT, or the log of a vnode that has no snapshot of its new state yet.
- * Both are released early if space runs out, since the snapshot or LEFT that ends a pin needs some.
+ * The snapshot or LEFT that ends a pin needs space, too. So if space runs out, such logs are
+ * released early, and so are all but a few segments with a LEFT.
  */
 #include "engine/base/assert.h"
 #include "engine/storage/journal.h"
 
 /* Free bytes per byte of data that it takes to give every vnode a new snapshot. */
 #define JOURNAL_ROUND_ROOM 3u
+/* Segments with a LEFT that stay behind a pin even on a full disk. Whatever has filled the disk may
+ * go away soon, but a LEFT that was removed does not come back. */
+#define JOURNAL_LEFTS_KEPT 2u
 
 /* ---- snapshots ---- */
 
@@ -327,16 +331,19 @@ bool journal_renewed(const struct journal *journal)
 
 /* ---- which segments are removed ---- */
 
-/* Pins the segments with batches from `from` to `to`, and all between them. With `keeps_lefts`, a
- * later one with a LEFT joins them when it would be the next to be removed. */
+/* Pins the segments with batches from `from` to `to`, and all between them. Up to `lefts` later
+ * ones with a LEFT join them, each when it would be the next to be removed. */
 static void journal_count_pinned(
-    struct journal *journal, uint64_t from, uint64_t to, bool keeps_lefts)
+    struct journal *journal, uint64_t from, uint64_t to, uint32_t lefts)
 {
     const struct journal_segment *segment = journal->segment;
     journal->pinned = journal->pinned_at = 0;
     for (uint32_t i = 0; i + 1 < journal->segments && from != JOURNAL_NOTHING; i++) {
-        if (segment[i].first_batch > to && !(keeps_lefts && segment[i].has_left))
-            break;
+        if (segment[i].first_batch > to) {
+            if (!segment[i].has_left || lefts == 0)
+                break;
+            lefts--;
+        }
         if (segment[i + 1].first_batch <= from)
             journal->pinned_at++;
         else
@@ -363,7 +370,8 @@ static uint64_t journal_needed(struct journal *journal, uint32_t snapshots)
             pinned_from = state->base[0];
         pinned_to = state->until > pinned_to ? state->until : pinned_to;
     }
-    journal_count_pinned(journal, pinned_from, pinned_to, has_space);
+    journal_count_pinned(
+        journal, pinned_from, pinned_to, has_space ? JOURNAL_SEGMENTS_MAX : JOURNAL_LEFTS_KEPT);
     return needed;
 }
 

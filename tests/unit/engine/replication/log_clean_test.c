@@ -397,10 +397,11 @@ static void clean_leave_behind_a_pin(struct clean *clean, uint32_t lefts)
     }
 }
 
+/* The smallest disk has two segments more than the least that the manual allows. */
 static void lefts_do_not_fill_the_disk(void **state)
 {
     (void)state;
-    for (uint32_t segments = 9; segments <= 24; segments += 3) {
+    for (uint32_t segments = 11; segments <= 24; segments++) {
         struct clean clean;
         clean_begin(&clean, 3 * CLEAN_SEGMENT, CLEAN_SEGMENT, 1);
         clean.disk = (uint64_t)segments * CLEAN_SEGMENT;
@@ -408,6 +409,30 @@ static void lefts_do_not_fill_the_disk(void **state)
         assert_in_range(clean.max, 0, clean.disk);
         free(clean.memory);
     }
+}
+
+/* Another program fills the disk for a while. To give up the LEFTs would gain too little. */
+static void a_few_lefts_outlast_a_full_disk(void **state)
+{
+    (void)state;
+    struct clean clean;
+    uint64_t left[3];
+    (void)clean_forget_behind_a_pin(&clean);
+    journal_let_go(clean.journal, 2);
+    for (uint32_t i = 0; i < 3; i++) {
+        clean_add(&clean, 2 + i, JOURNAL_LEFT, sizeof(struct journal_head));
+        clean_sync(&clean);
+        left[i] = clean.journal->started;
+        clean_roll(&clean);
+    }
+    clean_tidy_all(&clean);
+    assert_true(clean_has(&clean, left[2]));
+    clean.journal->free_bytes = 0;
+    clean_tidy_all(&clean);
+    assert_true(clean_has(&clean, left[0]));
+    assert_true(clean_has(&clean, left[1]));
+    assert_false(clean_has(&clean, left[2]));
+    free(clean.memory);
 }
 
 static void lefts_do_not_fill_the_table_of_segments(void **state)
@@ -456,6 +481,7 @@ TEST_GROUP(log_clean)
         cmocka_unit_test(a_left_hides_a_pinned_snapshot_until_the_pin_ends),
         cmocka_unit_test(a_forgotten_log_does_not_fill_the_disk),
         cmocka_unit_test(lefts_do_not_fill_the_disk),
+        cmocka_unit_test(a_few_lefts_outlast_a_full_disk),
         cmocka_unit_test(lefts_do_not_fill_the_table_of_segments),
         cmocka_unit_test(a_left_that_finds_no_space_does_not_stop_removals),
     };
