@@ -13,7 +13,7 @@
  * it finds. The memory for such a snapshot may have gone to other vnodes. So what has outdated it
  * is pinned, too: a LEFT, or the log of a vnode that has no snapshot of its new state yet.
  * The snapshot or LEFT that ends a pin needs space, too. So if space runs out, such logs are
- * released early, and so are all but a few segments with a LEFT.
+ * released early, and so are all segments with a LEFT but the first JOURNAL_LEFTS_KEPT.
  */
 #include "engine/base/assert.h"
 #include "engine/storage/journal.h"

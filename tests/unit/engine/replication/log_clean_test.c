@@ -397,7 +397,7 @@ static void clean_leave_behind_a_pin(struct clean *clean, uint32_t lefts)
     }
 }
 
-/* The smallest disk has two segments more than the least that the manual allows. */
+/* The smallest disk has the manual's minimum, and the two segments that it adds for damage. */
 static void lefts_do_not_fill_the_disk(void **state)
 {
     (void)state;
@@ -411,7 +411,7 @@ static void lefts_do_not_fill_the_disk(void **state)
     }
 }
 
-/* Another program fills the disk for a while. To give up the LEFTs would gain too little. */
+/* Another program fills the disk for a while. The first two LEFTs stay, and the third goes. */
 static void a_few_lefts_outlast_a_full_disk(void **state)
 {
     (void)state;
