@@ -60,6 +60,13 @@ enum ring_chain_flag {
     RING_CHAIN_REVIVED = 32, /* it has continued from one (B6, B7) */
 };
 
+/* Whether a chain's joiner is a member that has lagged (docs/internals/lag.md). */
+enum ring_lag {
+    RING_LAG_NONE = 0,
+    RING_LAG_BEHIND = 1,  /* the tail sends it entries, but never waits for it or reports it */
+    RING_LAG_RETURNS = 2, /* it keeps up again, or is needed: the tail treats it as any joiner */
+};
+
 /* What becomes of a chain all of whose full members lost their memory. */
 enum ring_on_loss { RING_ON_LOSS_WAIT = 0, RING_ON_LOSS_EMPTY = 1 };
 enum ring_durability { RING_DURABILITY_MEMORY = 0, RING_DURABILITY_DISK = 1 };
@@ -223,6 +230,7 @@ struct ring {
     uint64_t *chain_epoch;      /* [partitions] epoch at which the chain last changed */
     uint8_t *chain_length;      /* [partitions] full members: 0 (waiting) to replicas + 1 */
     uint8_t *joined;            /* [partitions] 1: a joiner is at position chain_length */
+    uint8_t *lagging;           /* [partitions] enum ring_lag; NONE in a ring read from an image */
     uint8_t *leaver;            /* [partitions] 1 + position of the leaver; 0: none */
     uint8_t *chain_flags;       /* [partitions] enum ring_chain_flag */
     uint64_t *chain_begun; /* [partitions] epoch at which the chain began empty; older data of a
@@ -247,6 +255,9 @@ struct ring {
     uint16_t sessions_max; /* that every member has memory for in each vnode; 0: not known */
     uint32_t *quota;       /* [partitions] the chain's own quota in blocks; 0: that of its class */
     struct ring_branch *branch; /* [partitions] */
+    /* Both are 0 if max_lag is off. The first grows while many members lag. The second changes
+     * only with the setting, and then all chains get a new epoch. */
+    uint64_t max_lag_ns, read_lease_ns;
     struct ring_division division;
     struct ring_class class[RING_CLASSES_MAX];
     struct account_table accounts; /* none in a ring read from an image */
@@ -448,6 +459,7 @@ struct ring_chain_spec {
     uint64_t begun;  /* epoch at which it began empty: 1 to `epoch` */
     uint8_t length;  /* full members: to N + 1 of its class; 0 only if it is waiting */
     uint8_t joined;  /* 1: replica[length] is a joiner */
+    uint8_t lagging; /* enum ring_lag */
     uint8_t leaver;  /* 1 + position of the leaver, a full member; 0: none */
     uint8_t flags;   /* enum ring_chain_flag */
     uint32_t quota;  /* its own; 0: that of its class */
