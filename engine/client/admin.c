@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Sends an operator's command to any member, then to the leader that this member names, and repeats
- * it until there is an answer. Every verb is idempotent, so it does not matter which packet was
- * lost.
+ * it until there is an answer. The leader acts only on a copy with its current stamp, so a packet
+ * that arrives late undoes no later command (control/admin/late.c).
  */
 #include <string.h>
 
@@ -79,8 +79,12 @@ int client_core_admin(struct client_core *core, const struct wire_admin *questio
         .context = context};
     memcpy(admin->account, question + 1, wire_admin_bytes(question) - sizeof *question);
     admin->question.cluster = core->ring->cluster;
-    if (admin->question.epoch == 0)
+    if (question->verb != WIRE_VERB_RESET) {
+        admin->question.flags |= WIRE_ADMIN_STAMPED;
+        admin->question.epoch = 0;
+    } else if (question->epoch == 0) {
         admin->question.epoch = core->ring->epoch;
+    }
     admin->question.request = client_random(core) | 1;
     return 0;
 }
@@ -145,8 +149,15 @@ void client_answer(struct client_core *core, const struct wire_answer *answer)
     const bool leader = answer->status == TORC_STATUS_WRONG_NODE && answer->leader_port != 0;
     if (answer->status == TORC_STATUS_MISMATCH) /* the operator may have seen an old ring */
         client_ring_want(core);
-    if (admin->pinned != 0 ||
-        (answer->status != TORC_STATUS_NOT_READY && answer->status != TORC_STATUS_WRONG_NODE)) {
+    if (answer->status == TORC_STATUS_WRONG_EPOCH &&
+        (admin->question.flags & WIRE_ADMIN_STAMPED) != 0) {
+        if (admin->question.epoch == wire_answer_stamp(answer))
+            return; /* a duplicate */
+        admin->question.epoch = wire_answer_stamp(answer);
+        admin->asked = false;
+        admin->due_ns = core->now_ns;
+    } else if (admin->pinned != 0 || (answer->status != TORC_STATUS_NOT_READY &&
+                                         answer->status != TORC_STATUS_WRONG_NODE)) {
         admin_end(core, (enum torc_status)answer->status, answer);
     } else if (!admin->awaiting) {
         core->counters.drop_unasked++; /* a duplicate */

@@ -219,8 +219,8 @@ void client_core_look(struct client_core *core);
 
 /*
  * Tells control to change something (engine/wire/control.h): `request` and `cluster` are filled in
- * here, and `epoch` where it is 0. done() gets the answer, valid during the call, or NULL and
- * TIMED_OUT, or NOT_READY where no leader was found: it may have been done. 0; -TORC_EAGAIN:
+ * here, and `epoch` unless a reset has one. done() gets the answer, valid during the call, or NULL
+ * and TIMED_OUT, or NOT_READY where no leader was found: it may have been done. 0; -TORC_EAGAIN:
  * another is under way; -TORC_EINVAL: no ring yet; -TORC_ESTOPPED. With WIRE_VERB_ACCOUNT, a struct
  * account follows *question in memory.
  */

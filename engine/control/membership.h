@@ -125,6 +125,7 @@ struct membership {
     struct digests digests;
     char service_fault[STATE_TEXT];
     struct operator_request request[OPERATOR_REQUESTS_MAX];
+    struct completed_requests completed;
 };
 
 void membership_config_defaults(struct membership_config *config);

@@ -301,6 +301,7 @@ enum wire_admin_flag {
     WIRE_ADMIN_WITNESS = 2,   /* ADD, PLAN_ADD: the member never holds a replica */
     WIRE_ADMIN_FROM_LOGS = 4, /* RESET: only chains of which a member that is up has data */
     WIRE_ADMIN_EMPTY = 8,     /* RESET, from level 4 on: whatever logs and stale copies are left */
+    WIRE_ADMIN_STAMPED = 256, /* `epoch` is a stamp (control/admin/late.c), or 0 to ask for one */
 };
 enum wire_account_verb {
     WIRE_ACCOUNT_ADD = 1,
@@ -392,6 +393,12 @@ struct WIRE_PACKED wire_answer {
     char text[208];
 };
 static_assert(sizeof(struct wire_answer) == 312, "answer");
+
+/* An answer with WRONG_EPOCH has the stamp with which the request is to be repeated. */
+static inline uint64_t wire_answer_stamp(const struct wire_answer *answer)
+{
+    return (uint64_t)answer->lost[1] << 32 | answer->lost[0];
+}
 #define WIRE_ANSWER_LOST (sizeof(((struct wire_answer *)0)->lost) / sizeof(uint32_t))
 #define WIRE_ANSWER_TEXT sizeof(((struct wire_answer *)0)->text)
 

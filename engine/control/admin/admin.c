@@ -17,11 +17,6 @@
 static void answer_send(
     struct membership *m, const struct operator_request *to, struct wire_answer *answer)
 {
-    if (to->own != NULL) {
-        *to->own = *answer;
-        return;
-    }
-    audit_answer(m, to, answer);
     struct wire_packet header = control_header(m->control, WIRE_ANSWER);
     header.number = to->number;
     header.receiver_worker = to->worker;
@@ -31,12 +26,26 @@ static void answer_send(
         control_send(m->control, &header, WIRE_FRAME_ANSWER, answer, sizeof *answer, to->from);
 }
 
+/* Ends a request with its outcome. */
+static void conclude(
+    struct membership *m, const struct operator_request *to, struct wire_answer *answer)
+{
+    if (to->own != NULL) {
+        *to->own = *answer;
+        return;
+    }
+    if (answer->status == TORC_STATUS_OK)
+        late_note_completed(m, to);
+    audit_answer(m, to, answer);
+    answer_send(m, to, answer);
+}
+
 void operator_answer(
     struct membership *m, const struct operator_request *to, uint16_t status, const char *words)
 {
     struct wire_answer answer = {.status = status};
     text_print(answer.text, sizeof answer.text, "%s", words);
-    answer_send(m, to, &answer);
+    conclude(m, to, &answer);
 }
 
 static void answer_elsewhere(struct membership *m, const struct operator_request *to)
@@ -509,12 +518,14 @@ void operator_receive(struct membership *m, const struct wire_view *view, struct
     const struct wire_admin *admin = (const struct wire_admin *)view->frames;
     struct operator_request to = {.request = admin->request,
         .from = from,
+        .fingerprint = late_fingerprint(admin),
         .number = view->header.number,
         .worker = view->header.sender_worker,
         .account = view->header.sender,
         .forces = (admin->flags & WIRE_ADMIN_FORCE) != 0 &&
                   (empties(admin) || admin->verb == WIRE_VERB_PLAN_COMMIT)};
     const bool needs_leader = admin->verb != WIRE_VERB_RECOVER;
+    struct wire_answer answer;
     m->counters.admin_received++;
     if (admin->request == 0)
         return;
@@ -529,6 +540,8 @@ void operator_receive(struct membership *m, const struct wire_view *view, struct
     else if (needs_leader && (!raft_may_lead(m->consensus.raft) || !m->state.formed))
         operator_answer(
             m, &to, TORC_STATUS_NOT_READY, "a new leader has just taken over; try again");
+    else if (needs_leader && late_is_answered(m, &to, admin, &answer))
+        answer_send(m, &to, &answer);
     else
         carry_out(m, &to, admin);
 }
@@ -559,7 +572,7 @@ void operator_applied(struct membership *m, uint64_t index)
         if (request->stays && answer.status == TORC_STATUS_OK)
             text_print(answer.text, sizeof answer.text,
                 "its removal is cancelled: it stays a member after all");
-        answer_send(m, request, &answer);
+        conclude(m, request, &answer);
         forced |= request->forces && answer.status == TORC_STATUS_OK;
         request->request = 0;
     }

@@ -30,6 +30,15 @@ void audit_request(
 void audit_answer(
     struct membership *m, const struct operator_request *to, const struct wire_answer *answer);
 
+/* ---- late.c ---- */
+
+uint64_t late_fingerprint(const struct wire_admin *admin);
+/* Call when a request has been carried out. */
+void late_note_completed(struct membership *m, const struct operator_request *request);
+/* True if the leader must not act on this copy of a request, and sends *answer instead. */
+bool late_is_answered(const struct membership *m, const struct operator_request *from,
+    const struct wire_admin *admin, struct wire_answer *answer);
+
 /* ---- bucket_request.c ---- */
 
 /* Prepares a request about a bucket for its command. True if it was answered, or has to be

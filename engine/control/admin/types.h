@@ -12,6 +12,7 @@ struct operator_request {
     uint64_t request; /* 0: none */
     uint64_t index;
     struct torc_addr from;
+    uint64_t fingerprint; /* the same for each copy of the request */
     uint64_t number;
     uint16_t worker;
     uint32_t account;        /* of the operator; 0: none */
@@ -20,6 +21,13 @@ struct operator_request {
     struct wire_answer *own; /* gets the answer if this node itself asks; else NULL */
 };
 #define OPERATOR_REQUESTS_MAX 8u
+
+/* The requests that this node has answered with OK (late.c). */
+#define COMPLETED_REMEMBERED 1024u
+struct completed_requests {
+    uint64_t count;
+    uint64_t fingerprint[COMPLETED_REMEMBERED]; /* of the last ones */
+};
 
 /* A text that operators fetch in fragments (info.c). */
 struct info_text {
