@@ -40,10 +40,11 @@ struct client_unknown {
 
 /* What tells this cluster from one that was created again (history.c). */
 struct client_history {
-    uint64_t answerer;   /* incarnation of the node that sent the first piece of the ring */
-    uint64_t seen_ns;    /* when another cluster was last seen; 0: not since this one answered */
-    uint64_t silence_ns; /* for which this one was asked in vain meanwhile */
-    uint64_t *former;    /* [members_max] incarnations in the cluster that the client has left */
+    uint64_t answerer;    /* incarnation of the node that sent the first piece of the ring */
+    uint64_t seen_ns;     /* when another cluster was last seen; 0: never */
+    uint64_t silence_ns;  /* for which this one was asked in vain meanwhile */
+    uint64_t outvoted_ns; /* for which the other one has had most addresses of this one */
+    uint64_t *former;     /* [members_max] incarnations in the cluster that the client has left */
     uint32_t formers;
     uint32_t recoveries; /* forced elections in that cluster, when the client left it */
 };

@@ -161,6 +161,13 @@ enum wire_frame_type {
     WIRE_FRAME_SCAN_PIECE = 45, /* tail to client: one of many answers to a snapshot scan */
 };
 
+/* The part of a generation that a forced election keeps (control/peers/history.c). */
+#define WIRE_LINEAGE_BITS 11u
+static inline uint32_t wire_lineage(uint32_t generation)
+{
+    return generation & ((1u << WIRE_LINEAGE_BITS) - 1);
+}
+
 /* The upper half of an epoch counts the cluster's forced elections. */
 #define WIRE_RECOVERIES_MAX 1023u
 static inline uint32_t wire_epoch_recoveries(uint64_t epoch)

@@ -1,20 +1,22 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Tells a cluster that was created again from an old ring of the same cluster. Both have the same
- * id, which comes from the name, and a lower epoch than the client's ring.
+ * Decides whether a ring is of the client's own cluster, and whether to change over to another.
+ * Clusters with the same name have the same id. The other one may be the successor of a cluster
+ * that was lost, or a stranger that has got the address of a member.
  *
- * One process at a time has an address. Say that the client's ring has incarnation A at an address,
+ * Generations tell clusters apart, but those of the first release have none. For them we use that
+ * one process at a time has an address. Say that the client's ring has incarnation A at an address,
  * and B answers there now. B started after A, so each ring of this cluster with B is newer than the
  * client's. If B's ring has B and is older, it is another cluster's.
  *
- * A node that an operator emptied and started by itself is such a cluster, too. So the client
- * follows only if the new cluster has most addresses of the old one, or no old member answers for a
- * while. Afterwards it never takes a ring from survivors of the old cluster, whose epoch is higher,
- * unless an operator has chosen them since by a forced recovery.
+ * The client changes over only if its own cluster cannot be serving: the other one has most of its
+ * addresses, or no member answers for a while. Afterwards it never takes a ring from survivors of
+ * the old cluster, unless an operator has chosen them since by a forced recovery.
  */
 #include "engine/client/core.h"
 
 #define SILENCE_NS 2000000000u
+#define MOVED_NS   500000000u /* for a member to report that most others have new addresses */
 #define GAP_MAX_NS 250000000u /* that counts of a gap: a program may not have run its client */
 
 static bool has_incarnation(const struct ring *ring, uint64_t incarnation)
@@ -47,7 +49,7 @@ void client_history_answered(struct client_core *core, uint64_t incarnation)
 {
     core->history.answerer = incarnation;
     if (core->ring != NULL && has_incarnation(core->ring, incarnation))
-        core->history.seen_ns = core->history.silence_ns = 0;
+        core->history.silence_ns = 0;
 }
 
 bool client_history_replaced(const struct client_core *core)
@@ -57,42 +59,53 @@ bool client_history_replaced(const struct client_core *core)
     return answerer != 0 && answerer != known && known != 0;
 }
 
-static bool has_most_addresses(const struct ring *ring, const struct ring *old)
+/* True if the generations show that `ring` is of another cluster. A forced election changes the
+ * generation too, but keeps its lineage. */
+static bool is_other_generation(const struct ring *own, const struct ring *ring)
 {
+    const bool was_forced = wire_epoch_recoveries(own->epoch | ring->epoch) != 0;
+    if (own->generation == 0 || ring->generation == 0 || !client_rings_are_disjoint(own, ring))
+        return false;
+    return was_forced ? wire_lineage(own->generation) != wire_lineage(ring->generation)
+                      : own->generation != ring->generation;
+}
+
+/* Call each time that another cluster has answered with `ring`. True if the own one is gone. */
+static bool own_is_gone(struct client_core *core, const struct ring *ring)
+{
+    struct client_history *history = &core->history;
     uint32_t members = 0, taken = 0;
-    for (uint32_t i = 0; i < old->members; i++) {
-        members += old->member[i].incarnation != 0;
-        taken +=
-            old->member[i].incarnation != 0 && incarnation_at(ring, old->member[i].address) != 0;
+    for (uint32_t i = 0; i < core->ring->members; i++) {
+        const struct ring_member *member = &core->ring->member[i];
+        members += member->incarnation != 0;
+        taken += member->incarnation != 0 && incarnation_at(ring, member->address) != 0;
     }
-    return 2 * taken > members;
+    const uint64_t gap_ns = history->seen_ns != 0 ? core->now_ns - history->seen_ns : 0;
+    const uint64_t counted_ns = gap_ns < GAP_MAX_NS ? gap_ns : GAP_MAX_NS;
+    history->seen_ns = core->now_ns;
+    history->silence_ns += counted_ns;
+    history->outvoted_ns = 2 * taken > members ? history->outvoted_ns + counted_ns : 0;
+    return taken == members || history->outvoted_ns >= MOVED_NS ||
+           history->silence_ns >= SILENCE_NS;
 }
 
 static void leave(struct client_core *core)
 {
     struct client_history *history = &core->history;
     history->recoveries = wire_epoch_recoveries(core->ring->epoch);
+    history->seen_ns = history->silence_ns = history->outvoted_ns = 0;
     history->formers = core->ring->members;
     for (uint32_t i = 0; i < core->ring->members; i++)
         history->former[i] = core->ring->member[i].incarnation;
     core->counters.clusters_followed++;
 }
 
-/* True if the client leaves its cluster for that of a ring with a lower epoch. */
-static bool follows(struct client_core *core, const struct ring *ring)
+static bool is_other_cluster(const struct client_core *core, const struct ring *ring)
 {
-    struct client_history *history = &core->history;
-    if (!client_history_replaced(core) || !has_incarnation(ring, history->answerer) ||
-        !client_rings_are_disjoint(core->ring, ring))
-        return false;
-    const uint64_t gap_ns = history->seen_ns != 0 ? core->now_ns - history->seen_ns : 0;
-    history->silence_ns += gap_ns < GAP_MAX_NS ? gap_ns : GAP_MAX_NS;
-    history->seen_ns = core->now_ns;
-    if (!has_most_addresses(ring, core->ring) && history->silence_ns < SILENCE_NS)
-        return false;
-    history->seen_ns = history->silence_ns = 0;
-    leave(core);
-    return true;
+    if (ring->epoch >= core->ring->epoch)
+        return is_other_generation(core->ring, ring);
+    return client_history_replaced(core) && has_incarnation(ring, core->history.answerer) &&
+           client_rings_are_disjoint(core->ring, ring);
 }
 
 /* True if the ring is of the cluster that the client has left. */
@@ -114,5 +127,10 @@ bool client_history_accepts(struct client_core *core, const struct ring *ring)
         leave(core);
         return true;
     }
-    return ring->epoch >= core->ring->epoch || follows(core, ring);
+    if (!is_other_cluster(core, ring))
+        return ring->epoch >= core->ring->epoch;
+    if (!own_is_gone(core, ring))
+        return false;
+    leave(core);
+    return true;
 }

@@ -4,7 +4,7 @@
  * to the new head as the same request, so that its session recognizes it.
  *
  * Sessions exist as long as the cluster does. If a member has another incarnation at the same
- * epoch, or the epoch is lower (history.c), the cluster was created again. Its sessions are gone,
+ * epoch, or history.c has changed over, the cluster was created again. Its sessions are gone,
  * and new ones may get the same ids.
  */
 #include <string.h>
@@ -303,6 +303,7 @@ void client_ring_adopt(struct client_core *core)
     const uint32_t crc = wire_crc(WIRE_CRC_START, core->ring_fetch.buffer, bytes);
     if (core->ring != NULL && bytes == core->ring_image && crc == core->ring_crc)
         return;
+    const uint64_t followed = core->counters.clusters_followed;
     struct ring *ring = read_image(core);
     if (ring == NULL) { /* another node may have a better one */
         if (core->ring == NULL)
@@ -313,7 +314,8 @@ void client_ring_adopt(struct client_core *core)
         return;
     }
     const struct ring *former = core->ring;
-    const bool sessions_end = former == NULL || is_another_life(former, ring);
+    const bool sessions_end = former == NULL || core->counters.clusters_followed != followed ||
+                              is_another_life(former, ring);
     client_seal_all(core); /* answers of this burst may have begun packets to former destinations */
     client_buckets_follow(core, ring, former != NULL && client_rings_are_disjoint(former, ring));
     if (former != NULL)

@@ -33,8 +33,7 @@
 
 /* Generations of new clusters are 1 to this. */
 #define GENERATION_HASH_MAX ((1u << RAFT_RECOVERIES_SHIFT) - 1)
-#define LINEAGE_BITS        11u
-static_assert(TORC_NODES_MAX << LINEAGE_BITS <= GENERATION_HASH_MAX + 1, "room for each slot");
+static_assert(TORC_NODES_MAX << WIRE_LINEAGE_BITS <= GENERATION_HASH_MAX + 1, "room for each slot");
 
 uint32_t history_begin(struct membership *m)
 {
@@ -60,15 +59,10 @@ uint32_t history_generation(const struct membership *m)
     return has_history(m) ? raft_generation_of(raft_term(m->consensus.raft)) : 0;
 }
 
-static uint32_t lineage_of(uint32_t generation)
-{
-    return generation & ((1u << LINEAGE_BITS) - 1);
-}
-
 uint32_t history_forced(const struct membership *m, uint32_t recoveries, uint16_t slot)
 {
-    return recoveries << RAFT_RECOVERIES_SHIFT | (uint32_t)slot << LINEAGE_BITS |
-           lineage_of(history_generation(m));
+    return recoveries << RAFT_RECOVERIES_SHIFT | (uint32_t)slot << WIRE_LINEAGE_BITS |
+           wire_lineage(history_generation(m));
 }
 
 static struct peer_history history_own(const struct membership *m)
@@ -85,7 +79,7 @@ static bool leaves_out(const struct peer_history *one, const struct peer_history
     const uint32_t won = raft_recoveries_of(one->generation);
     const uint32_t voted = raft_recoveries_of(other->generation);
     return one->is_given && other->is_given && !one->has_voted &&
-           lineage_of(one->generation) == lineage_of(other->generation) &&
+           wire_lineage(one->generation) == wire_lineage(other->generation) &&
            (won > voted ||
                (won == voted && other->has_voted && one->generation != other->generation));
 }
@@ -158,7 +152,7 @@ struct peer_history history_of(const struct wire_present *present, uint32_t send
 static bool is_undecided(const struct membership *m, const struct peer_history *history)
 {
     return (history->has_voted || raft_awaits_generation(m->consensus.raft)) &&
-           lineage_of(history->generation) == lineage_of(history_generation(m)) &&
+           wire_lineage(history->generation) == wire_lineage(history_generation(m)) &&
            !supersedes(m, history) && !m->leader.leading;
 }
 

@@ -12,6 +12,7 @@
 
 #include "engine/client/lists.h"
 #include "engine/client/tx/act.h"
+#include "engine/ring/image.h"
 #include "engine/wire/level.h"
 #include "tests/harness/client_fake.h"
 #include "tests/harness/group.h"
@@ -82,7 +83,7 @@ static void a_survivor_does_not_draw_the_client_back(void **state)
 {
     struct fake *fake = *state;
     serve(fake, 2, NEW, 3);
-    assert_int_equal(epoch_after(fake, 200 * MS), 2);
+    assert_int_equal(epoch_after(fake, 700 * MS), 2);
     serve(fake, OLD_EPOCH + 1, OLD, 4);
     assert_int_equal(epoch_after(fake, 3000 * MS), 2);
 }
@@ -306,6 +307,41 @@ static void a_loss_refuses_the_lists_that_ask_for_it(void **state)
     client_acts_stop(&acts);
 }
 
+static void serve_generation(struct fake *fake, uint32_t generation)
+{
+    fake->ring->generation = generation;
+    ring_image_write(fake->ring, fake->image);
+}
+
+static void a_stranger_with_a_higher_epoch_counts_only_once_the_cluster_is_silent(void **state)
+{
+    struct fake *fake = *state;
+    struct fake_result sent;
+    for (unsigned i = 0; i < 4; i++) {
+        serve(fake, OLD_EPOCH + 1, OLD, 7);
+        serve_generation(fake, 5);
+        assert_int_equal(epoch_after(fake, 100 * MS), OLD_EPOCH + 1);
+        serve(fake, 90, NEW, 1);
+        serve_generation(fake, 6);
+        assert_int_equal(epoch_after(fake, 1000 * MS), OLD_EPOCH + 1);
+    }
+    assert_int_equal(fake_submit(fake, WIRE_OP_PUT, "key", "v", 1, 0, 9000 * MS, &sent), 0);
+    fake_settle(fake);
+    assert_int_equal(epoch_after(fake, 1500 * MS), 90);
+    assert_int_equal(sent.status, TORC_STATUS_UNKNOWN_SESSION);
+}
+
+static void the_last_known_member_has_time_to_report_that_the_others_moved(void **state)
+{
+    struct fake *fake = *state;
+    serve(fake, 2, NEW, 3);
+    assert_int_equal(epoch_after(fake, 200 * MS), OLD_EPOCH);
+    serve(fake, OLD_EPOCH + 1, OLD, 4);
+    assert_int_equal(epoch_after(fake, 200 * MS), OLD_EPOCH + 1);
+    serve(fake, 2, NEW, 3);
+    assert_int_equal(epoch_after(fake, 1000 * MS), OLD_EPOCH + 1);
+}
+
 TEST_GROUP(client_history)
 {
     const struct CMUnitTest tests[] = {
@@ -326,6 +362,10 @@ TEST_GROUP(client_history)
         cmocka_unit_test_setup_teardown(
             no_list_has_the_bucket_ids_of_the_old_cluster, setup, teardown),
         cmocka_unit_test_setup_teardown(a_loss_refuses_the_lists_that_ask_for_it, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_stranger_with_a_higher_epoch_counts_only_once_the_cluster_is_silent, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            the_last_known_member_has_time_to_report_that_the_others_moved, setup, teardown),
     };
     return GROUP_RUN(tests);
 }
