@@ -15,6 +15,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* The quota of a class whose last bucket was removed. A quota cannot be 0. */
+#define QUOTA_UNUSED 1u
+
 /* All quotas in blocks. */
 struct quota_facts {
     uint32_t current;

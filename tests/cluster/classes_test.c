@@ -7,6 +7,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -14,8 +15,10 @@
 #include "engine/control/leader/leader.h"
 #include "engine/node/internal.h"
 #include "engine/replication/journal/vnode_journal.h"
+#include "engine/ring/image.h"
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"
+#include "tests/harness/health.h"
 #include "tests/harness/load.h"
 #include "tests/harness/world_inside.h"
 
@@ -311,6 +314,43 @@ static void chains_grow_as_members_come(void **state)
     world_destroy(world);
 }
 
+/* Repeats the request as an operator does. `blocks` is for each vnode; 0: the default. */
+static void ask_about_trial(struct world *world, enum wire_bucket_verb what, uint32_t blocks)
+{
+    const struct ring_bucket row = {.name = "trial"};
+    const struct ring_image_class class = {
+        .partitions = 2, .replicas = 2, .hash = TORC_HASH_XXH3, .kv_blocks = blocks};
+    struct wire_admin request = {.verb = WIRE_VERB_BUCKET, .first = what};
+    memcpy(request.bucket, &row, sizeof row);
+    memcpy(request.class, &class, sizeof class);
+    for (unsigned i = 0; i < 5; i++) {
+        tale_operate(world, &request);
+        world_run(world, 200 * MS);
+    }
+    assert_int_equal(world_newest(world)->buckets, what == WIRE_BUCKET_CREATE ? 2 : 1);
+}
+
+static void a_removed_bucket_gives_its_memory_back(void **state)
+{
+    (void)state;
+    struct world *world = create(1, RING_DURABILITY_MEMORY);
+    ask_about_trial(world, WIRE_BUCKET_CREATE, 1500);
+    assert_int_equal(world_newest(world)->class[1].kv_blocks, 1500);
+    ask_about_trial(world, WIRE_BUCKET_REMOVE, 0);
+    assert_int_equal(world_newest(world)->class[1].kv_blocks, 1);
+    world_kill(world, 2);
+    world_start(world, 2);
+    durable_whole(world);
+    assert_true(health_await_ok(world));
+
+    ask_about_trial(world, WIRE_BUCKET_CREATE, 0);
+    assert_int_equal(world_newest(world)->classes, 2);
+    struct load *load = client(world, 0, 1);
+    assert_int_equal(load_all(load, LOAD_PUT, NULL, NULL), KEYS);
+    load_destroy(load);
+    world_destroy(world);
+}
+
 TEST_GROUP(classes)
 {
     const struct CMUnitTest tests[] = {
@@ -319,6 +359,7 @@ TEST_GROUP(classes)
         cmocka_unit_test(what_is_on_disk_comes_back),
         cmocka_unit_test(a_class_may_be_on_disk_beside_memory),
         cmocka_unit_test(chains_grow_as_members_come),
+        cmocka_unit_test(a_removed_bucket_gives_its_memory_back),
     };
     return GROUP_RUN(tests);
 }

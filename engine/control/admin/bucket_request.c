@@ -5,6 +5,7 @@
  */
 #include <string.h>
 
+#include "engine/cluster/quota.h"
 #include "engine/control/admin/admin.h"
 #include "engine/control/leader/leader.h"
 #include "engine/ring/image.h"
@@ -46,6 +47,18 @@ static enum class_answer memory_choose(
     return CLASS_REFUSED;
 }
 
+/* Gives the default share of memory to a class that lost its own with its last bucket. */
+static enum class_answer memory_restore(struct membership *m, uint16_t number, const char **why)
+{
+    const struct ring_class *class = &m->state.class[number];
+    const struct ring_image_class row = {
+        .partitions = class->partitions, .replicas = class->replicas};
+    if (class->kv_blocks != QUOTA_UNUSED || state_bucket_in(&m->state, number, NULL) != NULL)
+        return CLASS_EXISTS;
+    return memory_choose(
+        m, number, (uint64_t)share_of(&m->state.class[0], &row) * class->partitions, why);
+}
+
 /*
  * Finds or makes the class that a new bucket is to lie in, and names it in the question. True: it
  * was answered, or is to come again once the class is there.
@@ -82,8 +95,9 @@ static bool class_is_missing(
         own.evicts = true; /* it shares no class, just as a cache does not */
         answer = class_choose(m, &own, service, &number, &why);
     }
-    if (answer == CLASS_EXISTS && same == NULL && row.kv_blocks != 0)
-        answer = memory_choose(m, number, row.kv_blocks * row.partitions, &why);
+    if (answer == CLASS_EXISTS && same == NULL)
+        answer = row.kv_blocks != 0 ? memory_choose(m, number, row.kv_blocks * row.partitions, &why)
+                                    : memory_restore(m, number, &why);
     if (answer == CLASS_EXISTS && same == NULL)
         answer = class_check_room(m, number, &why);
     if (answer == CLASS_REFUSED)

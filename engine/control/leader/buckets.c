@@ -6,6 +6,7 @@
  * A member that becomes head later has a newer ring than the one in which the bucket was removed,
  * so it accepts no more keys for the bucket.
  */
+#include "engine/cluster/quota.h"
 #include "engine/control/leader/leader.h"
 
 /* The first that was removed and is not cleared yet; NULL: there is none. */
@@ -34,6 +35,16 @@ void buckets_note_cleared(struct membership *m, uint16_t slot, const struct wire
     m->leader.cleared[place] = fact->worker;
 }
 
+/* True if the memory of the bucket's class is to go back to the cluster. A leader below level 5
+ * would not give it to the next bucket there. */
+static bool frees_class(const struct state *state, const struct ring_bucket *gone)
+{
+    for (uint16_t i = 0; i < state->buckets; i++)
+        if (state->bucket[i].class == gone->class && &state->bucket[i] != gone)
+            return false;
+    return state->level >= LEVEL_0_5 && state->class[gone->class].kv_blocks > QUOTA_UNUSED;
+}
+
 bool buckets_propose_forget(struct membership *m)
 {
     const struct ring_bucket *gone = m->leader.cleared_news ? first_gone(m) : NULL;
@@ -48,5 +59,7 @@ bool buckets_propose_forget(struct membership *m)
         .what = COMMAND_BUCKET_CLEARED,
         .bucket.id = gone->id};
     m->leader.cleared_news = true; /* again, if it is not taken now */
+    if (frees_class(&m->state, gone))
+        return capacity_propose(m, gone->class, QUOTA_UNUSED);
     return consensus_propose(m, &cleared);
 }
