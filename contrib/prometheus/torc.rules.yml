@@ -251,6 +251,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: a replica differed from the others, and is copied again"
           description: "test the machine's memory if this happens again"
+      - alert: TorcComparisonsOverdue
+        expr: max by (cluster) (torc_condition{job="torc",condition="comparisons_overdue"}) > 0
+        for: 60m
+        labels: {severity: warning}
+        annotations:
+          summary: "comparing all replicas takes longer than compare_every"
+          description: "damage in memory is found later; raise cluster.compare_every, or add workers"
       - alert: TorcRedisCertificateExpiring
         expr: probe_ssl_earliest_cert_expiry{job="torc-redis"} - time() < 14 * 86400
         for: 1m

@@ -130,6 +130,7 @@ static void each_chain_is_compared_once_in_an_interval(void **state)
     world_run(scene.world, 800 * MS);
     assert_in_range(WORLD_COUNTER(scene.world, 2, digests_made) - before, 15, 17);
     assert_true(status_has(&scene, "\ndigests.equal 8\n"));
+    assert_false(health_has(scene.world, HEALTH_CLUSTER, CONDITION(comparisons_overdue)));
     world_destroy(scene.world);
 }
 
@@ -444,6 +445,15 @@ static void a_service_without_frozen_digests_is_compared_while_nobody_writes(voi
     world_destroy(scene.world);
 }
 
+static void a_round_that_outlasts_its_interval_is_reported(void **state)
+{
+    (void)state;
+    struct scene scene = scene_of((struct world_config){.partitions = 32, .compare_ns = 20 * MS});
+    ASSERT_CONDITION(scene.world, HEALTH_CLUSTER, comparisons_overdue);
+    assert_true(health_is_ok(scene.world));
+    world_destroy(scene.world);
+}
+
 TEST_GROUP(digest)
 {
     const struct CMUnitTest tests[] = {
@@ -463,6 +473,7 @@ TEST_GROUP(digest)
         cmocka_unit_test(the_log_says_that_a_pause_holds_the_repair),
         cmocka_unit_test(a_service_that_is_not_deterministic_is_found),
         cmocka_unit_test(a_service_without_frozen_digests_is_compared_while_nobody_writes),
+        cmocka_unit_test(a_round_that_outlasts_its_interval_is_reported),
     };
     return GROUP_RUN(tests);
 }

@@ -74,6 +74,9 @@ static void follow_schedule(struct membership *m)
             const uint32_t place = (uint32_t)((tick - i) % places);
             if (digests->chain[place].tries == 0)
                 (void)make_due(m, place);
+            else if (digests->chain[place].request == DIGEST_UNASKED &&
+                     digests->chain[place].tries == DIGEST_TRIES)
+                digests->overdue_ns = membership_now(m);
         }
     }
     digests->tick = tick;

@@ -350,12 +350,13 @@ struct digests {
     uint64_t *summing;          /* [members_max] by slot: bit of each worker in a comparison */
     struct digest_comparison *running; /* [DIGESTS_RUNNING] the first `count` */
     uint32_t count;
-    uint32_t next;                           /* place at which the search for due chains goes on */
-    uint32_t serial;                         /* of the newest comparison */
-    uint32_t tick_places;                    /* how many chains there were at `tick` */
-    uint64_t tick;                           /* of the schedule: with each, the next chain is due */
-    uint64_t look_ns;                        /* when to search for due chains */
-    uint32_t asked;                          /* chains that operators still wait for */
+    uint32_t next;        /* place at which the search for due chains goes on */
+    uint32_t serial;      /* of the newest comparison */
+    uint32_t tick_places; /* how many chains there were at `tick` */
+    uint64_t tick;        /* of the schedule: with each, the next chain is due */
+    uint64_t look_ns;     /* when to search for due chains */
+    uint64_t overdue_ns;  /* when a chain last became due before its previous turn; 0: never */
+    uint32_t asked;       /* chains that operators still wait for */
     uint32_t answered[DIGEST_OUTCOME_COUNT]; /* the other chains of their requests, by outcome */
     uint64_t compared, differed;             /* chains and replicas, since this node started */
     struct digest_finding finding[DIGESTS_FINDINGS];

@@ -122,6 +122,9 @@ enum condition_source {
     X(replica_differed, NOTICE, NODE, 0, 0,                                                        \
         "a replica differed from the others, and is copied again",                                 \
         "test the machine's memory if this happens again")                                         \
+    X(comparisons_overdue, NOTICE, CLUSTER, QUIET, 3600,                                           \
+        "comparing all replicas takes longer than compare_every",                                  \
+        "damage in memory is found later; raise cluster.compare_every, or add workers")            \
     X(setting_unapplied, NOTICE, NODE, QUIET, NEVER,                                               \
         "a setting of the configuration is not in force",                                          \
         "run torc bucket change default, or edit the files")                                       \

@@ -165,6 +165,10 @@ void digests_name(struct membership *m)
     if (digests->own_ns != 0 && now_ns - digests->own_ns < NAMED_NS &&
         digests->own_place < m->state.places)
         name_own(m);
+    if (m->leader.leading && digests->overdue_ns != 0 &&
+        now_ns - digests->overdue_ns <= m->config.compare_ns)
+        health_report(&m->control->facts, CONDITION(comparisons_overdue),
+            "comparing all replicas takes longer than cluster.compare_every");
     for (uint32_t i = 0, open = 0; i < digests->findings && m->leader.leading; i++) {
         const struct digest_finding *finding = &digests->finding[i];
         const bool is_named =
