@@ -2,19 +2,23 @@
  *
  * Both tables are set-associative. Threads may write an entry while others read it. A reader
  * notices that, since the address that it has read must hash to the handle.
+ *
+ * A sender whose handle and port are taken gets an alias, which differs from its handle in a few
+ * bits and so lies in the same sets.
  */
 #include "engine/base/address_book.h"
 
 #define WAYS         8u
 #define MEMBER_SETS  2048u
 #define SENDER_SETS  8192u
-#define SECOND_SHIFT 30u /* of ns: a sender's time of use counts in about seconds */
-#define IN_USE       64u /* such seconds after its last packet, for which a sender is kept */
+#define SECOND_SHIFT 30u            /* of ns: a sender's time of use counts in about seconds */
+#define ALIASES      (2 * WAYS + 1) /* more than two sets can hold; the first is the handle itself */
 
 struct entry {
     uint64_t word[2];
-    uint64_t key;  /* handle << 32 | first port << 16 | last port; 0: free */
-    uint64_t used; /* larger is later */
+    uint64_t key;   /* handle << 32 | first port << 16 | last port; 0: free */
+    uint64_t used;  /* larger is later */
+    uint32_t alias; /* the bits in which the key differs from the address's handle */
 };
 
 static struct entry members[MEMBER_SETS][WAYS], senders[SENDER_SETS][WAYS];
@@ -36,7 +40,7 @@ static bool entry_read(const struct entry *entry, uint32_t handle, struct ipv6 *
         return false;
     const uint64_t word[2] = {LOAD(entry->word[0]), LOAD(entry->word[1])};
     memcpy(ipv6, word, sizeof word);
-    return ipv6_handle(ipv6) == handle;
+    return (ipv6_handle(ipv6) ^ LOAD(entry->alias)) == handle;
 }
 
 /* Writes over the entry that was used longest ago. Two threads never choose the same one, unless
@@ -58,6 +62,7 @@ static void set_insert(struct entry *set, uint64_t key, const struct ipv6 *ipv6,
     memcpy(word, ipv6, sizeof word);
     STORE(oldest->word[0], word[0]);
     STORE(oldest->word[1], word[1]);
+    STORE(oldest->alias, (uint32_t)(key >> 32) ^ ipv6_handle(ipv6));
     STORE(oldest->key, key);
 }
 
@@ -103,24 +108,29 @@ static struct entry *sender_set(struct torc_addr address)
 
 uint32_t address_book_add_sender(const struct ipv6 *ipv6, uint16_t port, uint64_t now_ns)
 {
-    const struct torc_addr address = {.ip = ipv6_handle(ipv6), .port = port};
+    const uint32_t handle = ipv6_handle(ipv6);
     const uint64_t now = 1 + (now_ns >> SECOND_SHIFT);
-    struct ipv6 known;
-    if (set_find(members[address.ip % MEMBER_SETS], address, &known) != NULL)
-        return ipv6_equals(&known, ipv6) ? address.ip : 0;
-    struct entry *entry = set_find(sender_set(address), address, &known);
-    if (entry != NULL && ipv6_equals(&known, ipv6)) {
-        if (LOAD(entry->used) != now)
-            STORE(entry->used, now);
-        return address.ip;
+    struct torc_addr unused = {0};
+    for (uint32_t i = 0; i < ALIASES; i++) {
+        const struct torc_addr address = {.ip = handle ^ i * SENDER_SETS, .port = port};
+        struct ipv6 known;
+        if (set_find(members[address.ip % MEMBER_SETS], address, &known) != NULL) {
+            if (ipv6_equals(&known, ipv6))
+                return address.ip;
+            continue;
+        }
+        struct entry *entry = set_find(sender_set(address), address, &known);
+        if (entry != NULL && ipv6_equals(&known, ipv6)) {
+            if (LOAD(entry->used) != now)
+                STORE(entry->used, now);
+            return address.ip;
+        }
+        if (entry == NULL && unused.ip == 0)
+            unused = address;
     }
-    if (entry != NULL) {
-        if (now < LOAD(entry->used) + IN_USE)
-            return 0;
-        STORE(entry->key, 0);
-    }
-    set_insert(sender_set(address), key_of(address.ip, port, port), ipv6, now);
-    return address.ip;
+    if (unused.ip != 0)
+        set_insert(sender_set(unused), key_of(unused.ip, port, port), ipv6, now);
+    return unused.ip;
 }
 
 bool address_book_find(struct torc_addr address, struct ipv6 *ipv6)

@@ -19,8 +19,9 @@
 void address_book_add(struct torc_addr address, const struct ipv6 *ipv6);
 
 /*
- * Enters the sender of a packet, and returns its handle. 0: drop the packet, since another address
- * that is in use has the same handle and port.
+ * Enters the sender of a packet, and returns its handle. If another address has the same handle and
+ * port, it returns one that only this process knows. 0: drop the packet, since other threads have
+ * just taken all of those.
  */
 uint32_t address_book_add_sender(const struct ipv6 *ipv6, uint16_t port, uint64_t now_ns);
 

@@ -96,15 +96,17 @@ static void a_sender_never_gets_the_packets_of_another(void **state)
     collide(&one, &other);
     const uint32_t ip = ipv6_handle(&one);
     assert_int_equal(address_book_add_sender(&one, 5000, 100 * S), ip);
-    assert_int_equal(address_book_add_sender(&other, 5000, 101 * S), 0);
+    const uint32_t alias = address_book_add_sender(&other, 5000, 101 * S);
+    assert_true(ip_is_handle(alias) && alias != ip);
     assert_int_equal(address_book_add_sender(&other, 5001, 101 * S), ip);
     assert_true(finds((struct torc_addr){ip, 5000}, &one));
     assert_true(finds((struct torc_addr){ip, 5001}, &other));
-    assert_int_equal(address_book_add_sender(&other, 5000, 200 * S), ip); /* the first has left */
-    assert_true(finds((struct torc_addr){ip, 5000}, &other));
+    assert_int_equal(address_book_add_sender(&other, 5000, 200 * S), alias);
+    assert_true(finds((struct torc_addr){alias, 5000}, &other));
 
     address_book_add((struct torc_addr){ip, 7400}, &one);
-    assert_int_equal(address_book_add_sender(&other, 7401, 900 * S), 0);
+    assert_int_equal(address_book_add_sender(&other, 7401, 900 * S), alias);
+    assert_true(finds((struct torc_addr){alias, 7401}, &other));
     assert_true(finds((struct torc_addr){ip, 7401}, &one));
     assert_true(finds((struct torc_addr){ip, 5001}, &other));
 }
