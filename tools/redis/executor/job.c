@@ -73,8 +73,7 @@ static void end(struct job *job, enum job_outcome outcome)
 
 void job_fail(struct job *job)
 {
-    parts_admit(job);
-    end(job, JOB_FAILED);
+    end(job, parts_conclude(job) ? JOB_DONE : JOB_FAILED);
 }
 
 static void refuse(struct job *job, const char *error)

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "engine/base/assert.h"
 #include "engine/wire/actions.h"
 #include "tools/redis/executor/job.h"
 #include "tools/redis/session/connection.h"
@@ -65,16 +66,25 @@ void parts_resume(struct job *job)
     job->step->reply.buffer.used = parts->reply_bytes;
 }
 
-/* Clients repeat a command by the first word of its error, which must not stay then. */
-void parts_admit(const struct job *job)
+bool parts_conclude(struct job *job)
 {
     struct reply *reply = &job->command->reply;
     char cause[400];
     if (!job->parts.has_begun || !job->may_write || reply->buffer.used <= 3 ||
         reply->buffer.bytes[1] == 'U')
-        return;
+        return false;
+    if (job->parts.plan.may_stop) {
+        reply_rewind(reply, 0);
+        parts_resume(job);
+        job->step->plan.must_stop = true;
+        job->step->next = plan_call(&job->step->plan, job->step->function);
+        TORC_ASSERT(job->step->next == PLAN_REPLIED);
+        return true;
+    }
+    /* Clients repeat a command by the first word of its error, which must not stay then. */
     snprintf(cause, sizeof cause, "%.*s", (int)reply->buffer.used - 3,
         (const char *)reply->buffer.bytes + 1);
     reply_rewind(reply, 0);
     reply_error(reply, "ERR only a first part of this large command took effect: %s", cause);
+    return false;
 }

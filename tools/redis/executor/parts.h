@@ -28,7 +28,8 @@ bool parts_go_on(struct job *job);
 /* Puts the plan of a job that has parts back behind the last one. */
 void parts_resume(struct job *job);
 
-/* Call when the job has failed, and command->reply has the error. */
-void parts_admit(const struct job *job);
+/* Call when the job has failed, and command->reply has the error. True: it is done after all,
+ * since its plan has replied with the result of the earlier parts. */
+bool parts_conclude(struct job *job);
 
 #endif

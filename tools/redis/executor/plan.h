@@ -98,6 +98,10 @@ struct plan {
     /* A round must set this if the plan will look at the rank that ELEMENT tells. */
     bool needs_ranks;
 
+    /* A pop sets `may_stop`. If a later part (parts.h) is refused, the plan begins again behind the
+     * last good one with `must_stop`, and replies with the elements that it has taken. */
+    bool may_stop, must_stop;
+
     /* The plan's own: see PLAN_STATE. */
     union {
         max_align_t aligned;

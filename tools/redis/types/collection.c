@@ -178,6 +178,7 @@ bool selection_complete(struct plan *plan, struct selection *selection,
             return false;
         selection_take(plan, selection, plan->done);
     }
+    selection->is_whole |= plan->must_stop;
     if (!selection->is_whole)
         *next = selection_ask(plan, selection, range);
     return selection->is_whole;

@@ -170,6 +170,7 @@ static bool sample_complete(
         sample->size = (uint32_t)plan->done->number;
     if (sample->size == 0)
         return true;
+    plan->may_stop = draw == DRAW_REMOVING;
     if (draw != DRAW_REPEATING && count >= sample->size) {
         struct torc_action range = range_of(plan, type, plan_word(plan, 1));
         range.flags = draw == DRAW_REMOVING ? TORC_REMOVES : 0;
@@ -178,7 +179,7 @@ static bool sample_complete(
     }
     for (uint32_t i = 0; i < plan->count && plan->round > 1; i++)
         selection_take(plan, &sample->selection, &plan->done[i]);
-    if (!batch_next(plan, &sample->batch, (uint32_t)count))
+    if (plan->must_stop || !batch_next(plan, &sample->batch, (uint32_t)count))
         return true;
     ask_ranks(plan, sample, type, draw);
     *next = draw == DRAW_REMOVING ? batch_writes(&sample->batch) : batch_reads(&sample->batch);

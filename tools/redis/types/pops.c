@@ -39,6 +39,7 @@ static bool pop_complete(struct plan *plan, struct pop pop, enum plan_next *next
     struct torc_action range = range_of(plan, pop.type, plan_word(plan, popped->key));
     range.flags = TORC_REMOVES | (pop.is_reverse ? TORC_REVERSE : 0);
     range_limit(&range, 0, pop.count);
+    plan->may_stop = pop.count > 1;
     return selection_complete(plan, &popped->selection, &range, next);
 }
 
