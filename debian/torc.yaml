@@ -8,9 +8,12 @@ cluster:
   name: torc
   partitions: auto
   replicas: 3             # as soon as there are three nodes
+  min_members: 2          # a write is answered only when two nodes have it,
+  start_alone: true       # from the time when there are two
   durability: disk        # a write is answered once it is on the disk
   members:
     - {id: 1, name: n1, address: 127.0.0.1}
 memory:
   total: 640MiB           # all that torcd takes; 80% suits a server of its own. "torc check" shows what fits
   partitions: 64          # for one bucket with partitions of its own, such as a cache
+disk: {scrub_every: 24h}  # how often to reread the data, to find damage

@@ -51,6 +51,9 @@ cluster:                      # Give all nodes the same settings here. Those tha
   on_loss: wait               # Default. A partition that has lost all its replicas waits for a node with its data, or for an
                               # operator. With "empty" it starts again without data, which needs durability: memory.
   min_members: 1              # Default. A partition refuses writes while it has fewer replicas than this.
+  start_alone: false          # Default. With true, a cluster that begins with one node takes writes
+                              # on that node. min_members comes into force, and stays so, once every
+                              # partition has that many replicas.
   trust_sync: false           # Default. With true, a partition on disk resumes from one undamaged log after all its replicas have crashed.
                               # Set it on all members, and only if the disks have power-loss protection. Needs level 4.
   heartbeat: 40ms             # The time between heartbeats. If the leader is silent for 10 to 20 of them, another is elected.

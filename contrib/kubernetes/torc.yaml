@@ -14,6 +14,7 @@ data:
       name: torc
       partitions: 64
       replicas: 3
+      min_members: 2
       durability: disk
       lease: 1s
       members:

@@ -118,6 +118,7 @@ void host_config_node(const struct host_config *config, struct node_config *node
         .data_away_ns = cluster->data_away_ns,
         .compare_ns = cluster->compare_ns,
         .never_forms = cluster->never_forms != 0,
+        .start_alone = cluster->start_alone != 0,
         .trust_sync = cluster->trust_sync != 0,
         .form_wait_ns = is_static ? UINT64_MAX : cluster->form_wait_ns};
     node->logs = host_keeps_logs(config);

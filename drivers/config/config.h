@@ -57,6 +57,7 @@ struct host_cluster {
     uint64_t voters;          /* 0: by the number of members */
     uint64_t on_loss;         /* enum ring_on_loss */
     uint64_t min_members;
+    uint64_t start_alone;
     uint64_t trust_sync;
     uint64_t heartbeat_ns;
     uint64_t lease_ns;

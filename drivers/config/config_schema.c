@@ -79,6 +79,7 @@ static const struct config_field cluster_fields[] = {
     {"voters", AT(cluster.voters), CONFIG_NUMBER, 1, RAFT_VOTERS_MAX, NULL, ""},
     {"on_loss", AT(cluster.on_loss), CONFIG_CHOICE, 0, 0, losses, "wait"},
     {"min_members", AT(cluster.min_members), CONFIG_NUMBER, 1, TORC_REPLICAS_MAX, NULL, "1"},
+    {"start_alone", AT(cluster.start_alone), CONFIG_SWITCH, 0, 0, NULL, "false"},
     {"trust_sync", AT(cluster.trust_sync), CONFIG_SWITCH, 0, 0, NULL, "false"},
     {"heartbeat", AT(cluster.heartbeat_ns), CONFIG_DURATION, MSEC, SEC, NULL, ""},
     {"lease", AT(cluster.lease_ns), CONFIG_DURATION, 4 * MSEC, 60 * SEC, NULL, ""},

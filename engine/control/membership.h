@@ -66,8 +66,9 @@ struct membership_config {
     uint16_t joins;           /* 0: 64; joiners in the cluster at a time */
     uint16_t joins_member;    /* 0: 16; at one member */
     bool never_forms;         /* without state, this node waits for a leader */
-    bool trust_sync;          /* as leader, it resumes a chain from one undamaged log (rule 10e) */
-    uint16_t levels_behind;   /* for tests: the node acts as a release without so many levels */
+    bool start_alone; /* as leader, it raises min_members only when all chains are that long */
+    bool trust_sync;  /* as leader, it resumes a chain from one undamaged log (rule 10e) */
+    uint16_t levels_behind; /* for tests: the node acts as a release without so many levels */
     struct membership_store *store;
 };
 

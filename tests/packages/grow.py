@@ -79,6 +79,7 @@ def grow(cluster: Cluster, packaged: str) -> None:
         cluster.start(node, first.replace("node: 1", f"node: {node}", 1).replace(member(1), member(1) + member(node)))
     cluster.wait("all partitions have three replicas",
                  lambda status: status["chains.full"] == status["cluster.partitions"] and len(status["members"]) == 3)
+    cluster.wait("a write needs two copies", lambda status: status["cluster.min_members"] == 2)
 
     cluster.stop(1, signal.SIGKILL)
     cluster.seed = ADDRESS.format(2)

@@ -139,7 +139,8 @@ static bool propose_form(struct membership *m)
         .claim = spec->claim,
         .on_loss =
             spec->class.on_loss == RING_ON_LOSS_EMPTY ? COMMAND_LOSS_EMPTY : COMMAND_LOSS_WAIT,
-        .min_members = min_members_of(&spec->class),
+        .min_members =
+            m->config.start_alone && spec->members == 1 ? 1 : min_members_of(&spec->class),
         .kv_blocks = spec->class.kv_blocks,
         .session_idle_ms = spec->class.session_idle_ms,
         .class_number = (uint8_t)spec->class.number,
@@ -152,12 +153,25 @@ static bool propose_form(struct membership *m)
     return consensus_propose(m, &command);
 }
 
+/* True while a cluster that began with one node is still too small for a higher min_members. */
+static bool is_growing(const struct membership *m, uint8_t wanted)
+{
+    const struct state *state = &m->state;
+    if (!m->config.start_alone || wanted < state->class[0].min_members)
+        return false;
+    for (uint32_t p = 0; p < state->places; p++)
+        if (state_full_up(state, p) < wanted &&
+            state_full_up(state, p) < state_class_of(state, p)->replicas)
+            return true;
+    return false;
+}
+
 /* The leader's min_members counts. So a change takes effect once it is made on every node. */
 static bool lead_tune(struct membership *m)
 {
     const uint8_t wanted = min_members_of(&m->control->config.spec.class);
     if (m->state.class[0].min_members == wanted ||
-        wanted > state_settings_aim(&m->state.class[0], NULL).replicas)
+        wanted > state_settings_aim(&m->state.class[0], NULL).replicas || is_growing(m, wanted))
         return false;
     const struct command_tune tune = {.head = command_head(COMMAND_TUNE, 0), .min_members = wanted};
     return consensus_propose(m, &tune);

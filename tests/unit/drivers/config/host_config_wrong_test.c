@@ -23,7 +23,7 @@
     "the keys name, partitions, replicas, service, hash, claim, window, sessions, "                \
     "session_window, "                                                                             \
     "session_idle, durability, membership, members_max, voters, on_loss, min_members, "            \
-    "trust_sync, heartbeat, "                                                                      \
+    "start_alone, trust_sync, heartbeat, "                                                         \
     "lease, "                                                                                      \
     "voter_away, data_away, form, form_wait, compare_every, transaction_time, members"
 #define SMALLEST                                                                                   \
