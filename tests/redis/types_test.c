@@ -287,6 +287,35 @@ static void test_a_full_partition(void **state)
     clear(table);
 }
 
+/* The cluster refuses the first call of a pop, then the second call of the next pop, and so on. */
+static void test_a_pop_that_fails_halfway_loses_nothing(void **state)
+{
+    (void)state;
+    static const char *const commands[][3] = {{"RPUSH k {1:4000:#@}", "LPOP k 3999", "LLEN k"},
+        {"SADD k {1:4000:#}", "SPOP k 3999", "SCARD k"}};
+    for (size_t i = 0; i < 2; i++) {
+        struct table *table = lay_large();
+        unsigned taken = 0;
+        char left[16];
+        PLAY(table, {commands[i][0], "4000"});
+        for (unsigned calls = 0; taken == 0; calls++) {
+            send_shape(table, commands[i][1]);
+            for (unsigned j = 0; j < calls; j++) {
+                door_step(&table->door);
+                assert_int_not_equal(played_step(false), 0);
+            }
+            played_trouble(TORC_REFUSED, TORC_STATUS_TOO_FEW, 1);
+            expect_reply(table, commands[i][1], "~");
+            for (size_t j = 0; j < flat.bytes && flat.data[0] == '['; j++)
+                taken += flat.data[j] == ' ' || flat.data[j] == ']';
+            snprintf(left, sizeof left, "%u", 4000 - taken);
+            PLAY(table, {commands[i][2], left});
+        }
+        assert_in_range(taken, 1, 3998);
+        clear(table);
+    }
+}
+
 static void test_before_the_upgrade(void **state)
 {
     (void)state;
@@ -310,6 +339,7 @@ int main(void)
         cmocka_unit_test(test_others_move_ranks_between_parts),
         cmocka_unit_test(test_limits),
         cmocka_unit_test(test_a_full_partition),
+        cmocka_unit_test(test_a_pop_that_fails_halfway_loses_nothing),
         cmocka_unit_test(test_before_the_upgrade),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -113,5 +113,5 @@ void plan_clear(struct plan *plan)
     plan->round = plan->count = plan->actions = plan->capacity = 0;
     plan->done = NULL;
     plan->long_round = NULL;
-    plan->lacks_memory = false;
+    plan->lacks_memory = plan->may_stop = plan->must_stop = false;
 }
