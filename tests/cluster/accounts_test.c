@@ -74,7 +74,8 @@ static const struct wire_answer *change(
     const struct {
         struct wire_admin admin;
         struct account account;
-    } question = {{.request = 1, .verb = WIRE_VERB_ACCOUNT, .first = verb}, account};
+    } question = {
+        {.request = world_now_ns(world), .verb = WIRE_VERB_ACCOUNT, .first = verb}, account};
     send_frame(world, world_leader(world), by, WIRE_FRAME_ADMIN, 0, &question.admin.frame + 1,
         sizeof question - sizeof question.admin.frame);
     return await(world);

@@ -478,7 +478,7 @@ static void a_change_is_logged_before_it_takes_effect(void **unused)
         if (id != leader)
             world_pause(world, id, 50 * MS);
     }
-    struct wire_admin word = {.verb = WIRE_VERB_BUCKET, .first = WIRE_BUCKET_REMOVE};
+    struct wire_admin word = {.request = 1, .verb = WIRE_VERB_BUCKET, .first = WIRE_BUCKET_REMOVE};
     memcpy(word.bucket, &(struct ring_bucket){.name = "carts"}, sizeof word.bucket);
     tale_operate(world, &word);
     world_run(world, 20 * MS);
@@ -491,7 +491,8 @@ static void a_change_is_logged_before_it_takes_effect(void **unused)
     world_run(world, S);
     assert_logged("request 2 was refused: ");
     for (unsigned i = 0; i < 2; i++) {
-        tale_operate(world, &(struct wire_admin){.verb = WIRE_VERB_TRANSFER, .id = leader});
+        tale_operate(
+            world, &(struct wire_admin){.request = 2, .verb = WIRE_VERB_TRANSFER, .id = leader});
         world_run(world, S);
     }
     assert_logged("request 3 was accepted");

@@ -158,7 +158,8 @@ void tale_operate(struct world *world, const struct wire_admin *word)
         memset(admin, 0, sizeof(struct wire_answer)); /* as long as its answer */
         *admin = *word;
         admin->frame = frame;
-        admin->request = world_now_ns(world) + id; /* a later call is no duplicate */
+        if (word->request == 0)
+            admin->request = world_now_ns(world) + id; /* a later call is no duplicate */
         world_send(world, world_client_address(5), world_address(id, 0), packet,
             wire_seal(&builder, WORLD_CLUSTER));
     }

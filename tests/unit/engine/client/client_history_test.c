@@ -317,6 +317,8 @@ static void a_stranger_with_a_higher_epoch_counts_only_once_the_cluster_is_silen
 {
     struct fake *fake = *state;
     struct fake_result sent;
+    assert_int_equal(fake_submit(fake, WIRE_OP_PUT, "key", "v", 1, 0, 9000 * MS, &sent), 0);
+    fake_settle(fake);
     for (unsigned i = 0; i < 4; i++) {
         serve(fake, OLD_EPOCH + 1, OLD, 7);
         serve_generation(fake, 5);
@@ -325,8 +327,6 @@ static void a_stranger_with_a_higher_epoch_counts_only_once_the_cluster_is_silen
         serve_generation(fake, 6);
         assert_int_equal(epoch_after(fake, 1000 * MS), OLD_EPOCH + 1);
     }
-    assert_int_equal(fake_submit(fake, WIRE_OP_PUT, "key", "v", 1, 0, 9000 * MS, &sent), 0);
-    fake_settle(fake);
     assert_int_equal(epoch_after(fake, 1500 * MS), 90);
     assert_int_equal(sent.status, TORC_STATUS_UNKNOWN_SESSION);
 }

@@ -26,6 +26,7 @@ static uint16_t deliver(struct sim *sim, const struct wire_admin *admin)
     sim_run(sim, 50 * MS);
     sim_admin(sim, sim_leader(sim), admin);
     (void)SIM_UNTIL(sim, sim->answered, 100 * MS);
+    sim_run(sim, 10 * MS); /* until all members have applied it */
     return sim->answer.status;
 }
 
