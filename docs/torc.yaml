@@ -60,6 +60,9 @@ cluster:                      # Give all nodes the same settings here. Those tha
                               # Default: a tenth of lease.
   lease: 400ms                # If a member is silent for this long, its partitions continue without it. Default: ten heartbeats
                               # if you set heartbeat; otherwise 400ms, or 10ms with idle: poll.
+  max_lag: auto               # Writes go on without a member that lags for this long, if two copies remain. A time of up to a quarter
+                              # of the lease, "auto" (a fortieth, and at least 750us) or "off". Default: off. Needs level 5. Once the
+                              # cluster has a setting, only torc cluster max-lag changes it.
   voter_away: 1m              # Default. If a voter is down for this long, another member gets its vote.
   data_away: 3s               # Default. If data packets do not reach a member for this long, or its disk hangs, it is isolated:
                               # its partitions move to other nodes.

@@ -7,6 +7,7 @@ lab_nodes=3 lab_net=auto lab_workers=1 lab_queues= lab_partitions=64 lab_replica
 lab_hash=xxh3 lab_claim=spread lab_memory='kv: 128MiB' lab_log=16MiB lab_hugepages=false lab_idle=adaptive
 lab_bucket_partitions=0 lab_protect=none lab_witnesses=0 lab_holders=
 lab_membership=live lab_durability=memory lab_disk_log=512MiB lab_disk_driver=auto lab_on_loss=wait lab_heartbeat=10ms lab_lease=100ms
+lab_max_lag=''
 lab_build=$root/build
 [ -x "$lab_build/tools/torcd" ] || [ ! -x "$root/build-demo/tools/torcd" ] || lab_build=$root/build-demo
 lab_patience_s=${TORC_LAB_PATIENCE:-30}
@@ -67,6 +68,10 @@ set_option() {
     --disk-log) want_size "$1" "$2" && lab_disk_log=$2 ;;
     --on-loss) want_one "$1" "$2" wait empty && lab_on_loss=$2 ;;
     --heartbeat) want_time "$1" "$2" && lab_heartbeat=$2 ;;
+    --max-lag)
+        [[ $2 =~ ^(auto|off|[1-9][0-9]*(us|ms|s))$ ]] || die_usage "up: $1 needs auto, off or a time such as 10ms, not '$2'"
+        lab_max_lag=$2
+        ;;
     --lease) want_time "$1" "$2" && lab_lease=$2 ;;
     --build) lab_build=$(realpath -m "${2:-.}") ;;
     *) die_usage "up: unknown option $1" ;;
@@ -165,6 +170,7 @@ config_live() {
   heartbeat: $lab_heartbeat
   lease: $lab_lease
 END
+    [ -z "$lab_max_lag" ] || echo "  max_lag: $lab_max_lag"
 }
 
 config_data() {

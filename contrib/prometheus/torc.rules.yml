@@ -195,6 +195,13 @@ groups:
         annotations:
           summary: "the cluster nears its limit of losses, beyond which versions may repeat"
           description: "write the data into a new cluster; a restore would keep its versions"
+      - alert: TorcMemberLagging
+        expr: max by (cluster) (torc_condition{job="torc",condition="member_lagging"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "a member lags, so writes go on without it"
+          description: "torc status says why"
       - alert: TorcTransfersPaused
         expr: max by (cluster) (torc_condition{job="torc",condition="transfers_paused"} or on (cluster, instance) torc_transfers_paused{job="torc"}) > 0
         for: 60m

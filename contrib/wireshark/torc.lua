@@ -22,6 +22,7 @@ local frame_types = {
     [29] = "PRESENT", [30] = "ADMIN", [31] = "ANSWER", [32] = "DURABLE", [33] = "DISK_FULL", [34] = "PROBE",
     [35] = "KNOCK", [36] = "WELCOME", [37] = "COOKIE", [38] = "WHO", [39] = "DIGEST", [40] = "AWAITED",
     [41] = "RECOVERY", [42] = "RESOLVE", [43] = "RESERVE", [44] = "REACH", [45] = "SCAN_PIECE",
+    [46] = "LAG",
 }
 local operations = {
     [1] = "SESSION_OPEN", [2] = "SESSION_CLOSE", [3] = "NOOP", [4] = "TIME", [5] = "DIGEST", [6] = "DIVIDE",

@@ -119,6 +119,7 @@ void host_config_node(const struct host_config *config, struct node_config *node
         .compare_ns = cluster->compare_ns,
         .never_forms = cluster->never_forms != 0,
         .start_alone = cluster->start_alone != 0,
+        .max_lag = (uint32_t)cluster->max_lag,
         .trust_sync = cluster->trust_sync != 0,
         .form_wait_ns = is_static ? UINT64_MAX : cluster->form_wait_ns};
     node->logs = host_keeps_logs(config);

@@ -195,6 +195,9 @@ static int check_cluster(const struct host_config *config, const struct config_r
         return config_wrong(report, "cluster.lease",
             "shorter than four heartbeats, so one lost heartbeat could end it; make the lease "
             "longer, or cluster.heartbeat shorter");
+    if (cluster->max_lag * 1000 * WIRE_MAX_LAG_PER_LEASE > cluster->lease_ns)
+        return config_wrong(report, "cluster.max_lag",
+            "longer than a quarter of the lease; write auto, or make cluster.lease longer");
     return 0;
 }
 

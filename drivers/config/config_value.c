@@ -113,6 +113,9 @@ bool config_value_set(
     case CONFIG_SWITCH:
         valid = parse_choice(field->kind == CONFIG_SWITCH ? switches : field->choice, text, &value);
         break;
+    case CONFIG_MAX_LAG:
+        valid = units_max_lag(text, &value);
+        break;
     default:
         valid = parse_number(field, text, &value);
     }
@@ -153,6 +156,9 @@ void config_value_expected(const struct config_field *field, char *text, size_t 
         units_duration_text(field->min, min, sizeof min);
         units_duration_text(field->max, max, sizeof max);
         snprintf(text, bytes, "a duration from %s to %s, in ms, s, m or h", min, max);
+        return;
+    case CONFIG_MAX_LAG:
+        snprintf(text, bytes, UNITS_MAX_LAG_EXPECTED);
         return;
     case CONFIG_CHOICE:
         expected_choice(field->choice, text, bytes);

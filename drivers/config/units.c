@@ -5,6 +5,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "engine/wire/control.h"
+
 #define NO_BREAK_SPACE "\xc2\xa0" /* in UTF-8; text that was pasted often has it there */
 
 struct unit {
@@ -116,6 +118,18 @@ bool units_duration(const char *text, uint64_t bare_ns, uint64_t *ns)
 bool units_duration_us(const char *text, uint64_t bare_ns, uint64_t *us)
 {
     return take(text, durations, bare_ns, 1000, us);
+}
+
+bool units_max_lag(const char *text, uint64_t *setting)
+{
+    /* A program that rewrites a file as YAML 1.1 turns off into false. */
+    const bool is_off = strcasecmp(text, "off") == 0 || strcasecmp(text, "false") == 0;
+    if (is_off || strcasecmp(text, "auto") == 0) {
+        *setting = is_off ? WIRE_MAX_LAG_OFF : WIRE_MAX_LAG_AUTO;
+        return true;
+    }
+    return units_duration_us(text, 0, setting) && *setting >= WIRE_MAX_LAG_US_MIN &&
+           *setting <= WIRE_MAX_LAG_US_MAX;
 }
 
 static void write_text(uint64_t value, const struct unit *unit, char *text, size_t text_bytes)

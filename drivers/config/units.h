@@ -29,6 +29,10 @@ bool units_duration(const char *text, uint64_t bare_ns, uint64_t *ns);
 /* The same in microseconds, rounded up, for times beyond the 584 years that nanoseconds hold. */
 bool units_duration_us(const char *text, uint64_t bare_ns, uint64_t *us);
 
+/* The setting max_lag, as enum wire_max_lag describes it. */
+bool units_max_lag(const char *text, uint64_t *setting);
+#define UNITS_MAX_LAG_EXPECTED "auto, off, or a duration from 500us to 15s"
+
 /* "64MiB", "10s": exact, in the largest unit that divides the value. */
 void units_size_text(uint64_t bytes, char *text, size_t text_bytes);
 void units_duration_text(uint64_t ns, char *text, size_t text_bytes);

@@ -45,6 +45,8 @@ static const struct layout {
         COMMAND_QUOTAS_MAX},
     [COMMAND_ORDER] = {sizeof(struct command_head), sizeof(struct command_reorder), 1,
         COMMAND_ORDER_MAX},
+    [COMMAND_MAX_LAG] = {.bytes = sizeof(struct command_max_lag)},
+    [COMMAND_LAG] = {.bytes = sizeof(struct command_lag)},
     [COMMAND_ERA] = {.bytes = sizeof(struct command_era)},
     [COMMAND_MEMBERS] = {.bytes = sizeof(struct command_members)},
     [COMMAND_REVISION] = {.bytes = sizeof(struct command_revision)},
@@ -145,6 +147,19 @@ static bool divide_sound(const struct command_divide *command)
            (has_blocks || command->blocks == 0);
 }
 
+static bool is_max_lag_time(uint32_t us)
+{
+    return us >= WIRE_MAX_LAG_US_MIN && us <= WIRE_MAX_LAG_US_MAX;
+}
+
+bool max_lag_is_sound(struct max_lag max_lag)
+{
+    if (max_lag.setting <= WIRE_MAX_LAG_OFF)
+        return max_lag.base_us == 0 && max_lag.doublings == 0;
+    return (max_lag.setting == WIRE_MAX_LAG_AUTO || is_max_lag_time(max_lag.setting)) &&
+           is_max_lag_time(max_lag.base_us) && max_lag.doublings <= MAX_LAG_DOUBLINGS;
+}
+
 bool command_sound(const void *bytes, size_t count)
 {
     const struct command_head *head = bytes;
@@ -201,6 +216,10 @@ bool command_sound(const void *bytes, size_t count)
         return ((const struct command_era *)bytes)->reached <= WIRE_ERA_REPORTED_MAX;
     case COMMAND_ISOLATE:
         return ((const struct command_isolate *)bytes)->on <= COMMAND_ISOLATE_FULLY;
+    case COMMAND_MAX_LAG:
+        return max_lag_is_sound(((const struct command_max_lag *)bytes)->max_lag);
+    case COMMAND_LAG:
+        return ((const struct command_lag *)bytes)->why < WIRE_LAG_WHYS;
     case COMMAND_REASON:
         return ((const struct command_reason *)bytes)->why < COMMAND_WHYS;
     case COMMAND_TUNE:
@@ -261,6 +280,9 @@ uint16_t command_level(const void *command)
         return has_step_of_level_4(head) ? LEVEL_0_4 : 0;
     case COMMAND_LOGS:
         return has_step_of_level_4(head) ? LEVEL_0_4 : LEVEL_0_3;
+    case COMMAND_MAX_LAG:
+    case COMMAND_LAG:
+        return LEVEL_0_5;
     case COMMAND_ORDER:
         return LEVEL_0_3;
     case COMMAND_LEVEL:

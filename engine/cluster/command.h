@@ -57,6 +57,8 @@ enum command_type {
     COMMAND_LOGS = 40,     /* steps of chains that follow from recovered logs */
     COMMAND_ERA = 44,      /* the versions of a partition have reached another era */
     COMMAND_ORDER = 46,    /* chains pause, or go on in another order */
+    COMMAND_MAX_LAG = 50,  /* the setting max_lag, or the value in force, changes */
+    COMMAND_LAG = 51,      /* a member lags, or keeps up again */
 };
 
 struct COMMAND_PACKED command_head {
@@ -211,6 +213,29 @@ struct COMMAND_PACKED command_reason {
     uint64_t incarnation;
 };
 static_assert(sizeof(struct command_reason) == 24, "reason");
+
+/* The leader has checked rule F4 against the state of `epoch`. */
+struct COMMAND_PACKED command_lag {
+    struct command_head head;
+    uint32_t id;
+    uint32_t why; /* enum wire_lag_why; NONE: it returns */
+    uint64_t epoch;
+};
+static_assert(sizeof(struct command_lag) == 24, "lag");
+
+#define MAX_LAG_DOUBLINGS 16u
+struct COMMAND_PACKED max_lag {
+    uint32_t setting;  /* as enum wire_max_lag describes it */
+    uint32_t base_us;  /* what the setting means with the members' leases; 0: off */
+    uint8_t doublings; /* the value in force is base_us << doublings */
+};
+bool max_lag_is_sound(struct max_lag max_lag);
+
+struct COMMAND_PACKED command_max_lag {
+    struct command_head head;
+    struct max_lag max_lag;
+};
+static_assert(sizeof(struct command_max_lag) == 17, "max_lag");
 
 struct COMMAND_PACKED command_address {
     uint32_t id;

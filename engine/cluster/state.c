@@ -149,8 +149,14 @@ static void dispatch_limit(struct state *state, const void *command, struct stat
     case COMMAND_MEMBERS:
         state_apply_members(state, command, result);
         break;
+    case COMMAND_TUNE:
+        tune_apply(state, command, result);
+        break;
     case COMMAND_ERA:
         state_apply_era(state, command, result);
+        break;
+    case COMMAND_MAX_LAG:
+        state_apply_max_lag(state, command, result);
         break;
     default:
         TORC_ASSERT(false);
@@ -165,6 +171,8 @@ static void dispatch_chains(struct state *state, const void *command, struct sta
         state_apply_logs(state, command, result);
     else if (command_type(command) == COMMAND_ORDER)
         state_apply_order(state, command, result);
+    else if (command_type(command) == COMMAND_LAG)
+        state_apply_lag(state, command, result);
     else
         state_apply_reset(state, command, result);
 }
@@ -208,20 +216,20 @@ static void dispatch(struct state *state, const void *command, struct state_resu
     case COMMAND_STEPS:
     case COMMAND_LOGS:
     case COMMAND_ORDER:
+    case COMMAND_LAG:
     case COMMAND_RESET:
         dispatch_chains(state, command, result);
-        break;
-    case COMMAND_TUNE:
-        tune_apply(state, command, result);
         break;
     case COMMAND_CLASS:
         state_apply_class(state, command, result);
         break;
+    case COMMAND_TUNE:
     case COMMAND_ERA:
     case COMMAND_QUOTA:
     case COMMAND_QUOTAS:
     case COMMAND_SESSIONS:
     case COMMAND_MEMBERS:
+    case COMMAND_MAX_LAG:
         dispatch_limit(state, command, result);
         break;
     case COMMAND_REVISION:

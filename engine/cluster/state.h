@@ -15,6 +15,7 @@
  *   state_level.c    the level                   state_recover.c  a forced election
  *   state_quotas.c   quotas of classes and chains, and the limit of sessions
  *   state_divide.c   partitions that divide      state_order.c    chains that change their order
+ *   state_lag.c      max_lag, and members that lag
  * A chain's `place` is its index among the partitions of all classes. A replica's `position` is its
  * index in the chain. A member's `slot` is its index in the state and in the ring.
  *
@@ -55,6 +56,7 @@ struct state_member {
     uint8_t past_next;    /* where the next past incarnation is kept */
     uint8_t why;          /* enum command_why: while it is STATE_ISOLATED */
     uint8_t stage;        /* enum command_stage: what the next commit does with it */
+    uint8_t lag;          /* enum wire_lag_why: why it lags; it counts only while it is up */
     bool is_witness;      /* it may vote and lead, and never holds a replica (W1) */
     uint64_t incarnation; /* 0: never heard */
     uint64_t disk;
@@ -80,6 +82,8 @@ static inline bool state_overlaps(
 
 #define STATE_CHAIN_PAUSED 8u  /* for a change of its order, until its next epoch */
 #define STATE_CHAIN_SEEKS  16u /* its loss is accepted: the leader seeks a stale copy (B4) */
+
+#define STATE_CHAIN_LAGGING 128u /* its joiner was a full member until it lagged */
 
 /* Where a chain last went on from a recovered log (rule 10c). All 0: it has not, or an operator has
  * accepted the loss. */
@@ -165,6 +169,8 @@ struct state {
     struct state_division division;
     uint32_t divide_above[RING_CLASSES_MAX]; /* blocks of a partition, by class (D11); 0: off */
     struct state_eras eras;
+    struct max_lag max_lag;
+    bool had_max_lag;              /* it is on, or ever was */
     int64_t day_offset_ms;         /* the time of day minus the cluster time (rule 14) */
     struct account_table accounts; /* with memory for ACCOUNTS_MAX rows */
     uint16_t account_last;         /* id of the account that was added last */
@@ -420,6 +426,25 @@ uint32_t state_last_of(const struct state *state, uint16_t slot, uint32_t *list,
 
 /* For tests: true if all invariants of the state hold. */
 bool state_sound(const struct state *state);
+
+/* ---- state_lag.c ---- */
+
+/* The max_lag in force; 0: it is off. */
+static inline uint64_t state_max_lag_ns(const struct state *state)
+{
+    return state->max_lag.base_us * UINT64_C(1000) << state->max_lag.doublings;
+}
+
+/* True from a member's LAG until the leader lets it return. */
+static inline bool state_is_lagging(const struct state_member *member)
+{
+    return member->state == STATE_UP && member->lag != WIRE_LAG_NONE;
+}
+
+/* Whether the chain's joiner is a lagging member, and whether the tail may wait for it. */
+enum ring_lag state_chain_lag(const struct state *state, uint32_t place);
+/* True if a LAG for that reason would make the chain stop waiting for the member (F5). */
+bool state_may_lag(const struct state *state, uint32_t place, uint16_t slot, enum wire_lag_why why);
 
 /* ---- state_image.c ---- */
 

@@ -31,6 +31,8 @@ void state_touch(struct state *state, uint32_t partition, struct state_result *r
     TORC_ASSERT(chain->epoch <= state->epoch + 1);
     chain->epoch = state->epoch + 1;
     chain->flags &= (uint8_t)~STATE_CHAIN_PAUSED;
+    if (chain->joined == 0)
+        chain->flags &= (uint8_t)~STATE_CHAIN_LAGGING;
     if (state_dividing(state) == partition &&
         (state->division.phase == RING_DIVISION_PREPARES || chain->length == 0))
         state->division.phase = RING_DIVISION_NONE; /* the leader begins it again */

@@ -103,6 +103,8 @@ static struct image_head head_of(const struct state *state)
         .form = form_of(state),
         .division = state->division,
         .eras = state->eras,
+        .had_max_lag = state->had_max_lag,
+        .max_lag = state->max_lag,
         .has_accounts = version_of(state) >= IMAGE_LONG && state->accounts.changes != 0};
 }
 
@@ -118,6 +120,7 @@ static struct image_member member_of(const struct state_member *member)
         .flags = (uint8_t)(member->flags | member->stage << STAGE_SHIFT),
         .past_next = member->past_next,
         .why = member->why,
+        .lag = member->lag,
         .is_witness = member->is_witness,
         .lease = member->lease,
         .incarnation = member->incarnation,

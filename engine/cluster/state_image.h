@@ -43,7 +43,9 @@ struct COMMAND_PACKED image_head {
     uint16_t sessions_max;
     struct state_division division;
     struct state_eras eras;
-    uint8_t unused[21];
+    uint8_t unused[11];
+    uint8_t had_max_lag;
+    struct max_lag max_lag; /* 0 below level 5 */
     uint64_t settings_epoch;
 };
 
@@ -83,7 +85,8 @@ struct COMMAND_PACKED image_member {
     /* From version 4 on. */
     struct ipv6 ipv6;
     uint8_t is_witness; /* 0 in a cluster below level 3 */
-    uint8_t unused[15];
+    uint8_t lag;        /* 0 below level 5 */
+    uint8_t unused[14];
 };
 
 struct COMMAND_PACKED image_replica {

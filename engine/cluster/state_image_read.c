@@ -200,6 +200,7 @@ static void read_member(struct state_member *member, const uint8_t *at, struct i
         .stage = record.flags >> STAGE_SHIFT,
         .past_next = record.past_next % STATE_PAST,
         .why = record.why,
+        .lag = record.lag % WIRE_LAG_WHYS,
         .is_witness = record.is_witness != 0,
         .lease = record.lease,
         .incarnation = record.incarnation,
@@ -297,7 +298,8 @@ static bool records_sound(const struct image *image)
         }
     }
     const struct state_division *division = &image->head.division;
-    return buckets_sound(image) && division->class < image->count &&
+    return buckets_sound(image) && max_lag_is_sound(image->head.max_lag) &&
+           division->class < image->count &&
            division->partition < image->class[division->class].partitions &&
            division->phase <= RING_DIVISION_MOVES;
 }
@@ -321,6 +323,8 @@ bool state_image_read(struct state *state, const uint8_t *bytes, size_t count)
     state->level = head->level;
     state->sessions_max = head->sessions_max;
     state->eras = head->eras;
+    state->had_max_lag = head->had_max_lag != 0;
+    state->max_lag = head->max_lag;
     state->slots = head->slots;
     state->epoch = head->epoch;
     state->changes = head->changes;

@@ -62,6 +62,10 @@ void state_apply_bucket(
     struct state *state, const struct command_bucket *command, struct state_result *result);
 void state_apply_isolate(
     struct state *state, const struct command_isolate *command, struct state_result *result);
+void state_apply_lag(
+    struct state *state, const struct command_lag *command, struct state_result *result);
+void state_apply_max_lag(
+    struct state *state, const struct command_max_lag *command, struct state_result *result);
 void state_apply_reason(
     struct state *state, const struct command_reason *reason, struct state_result *result);
 void state_apply_remove(

@@ -252,6 +252,7 @@ void state_apply_up(struct state *state, const struct command_up *up, struct sta
         member->why = COMMAND_WHY_DATA;
     }
     member->state = STATE_UP;
+    member->lag = WIRE_LAG_NONE;
     TORC_ASSERT(member->incarnation != 0 && !state_is_past(member, member->incarnation));
     result->ring = true;
     state_settle(state, result);

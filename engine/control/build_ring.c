@@ -42,6 +42,7 @@ static struct ring_chain_spec ring_chain_of(const struct state *state, uint32_t 
         .begun = chain->begun,
         .length = state_halted(state, partition) ? 0 : chain->length,
         .joined = chain->joined,
+        .lagging = (uint8_t)state_chain_lag(state, partition),
         .parent = chain->parent,
         .leaver = chain->leaver,
         .flags = (chain->flags & STATE_CHAIN_CAPPED) != 0 ? RING_CHAIN_CAPPED : 0,
@@ -96,6 +97,9 @@ struct ring *build_ring(struct membership *m, void *memory)
     }
     struct ring *ring = ring_build_chains(&spec, m->ring.chain, memory, &why);
     TORC_ASSERT(ring != NULL && ring->epoch == state->epoch && ring->partitions == state->places);
+    ring->max_lag_ns = state_max_lag_ns(state);
+    ring->read_lease_ns = state->max_lag.base_us * UINT64_C(1000) / 2;
+    ring->had_read_leases = state->had_max_lag;
     ring->era = state->eras.lowest;
     ring->generation = history_generation(m);
     m->counters.rings_skipped += state->epoch - m->ring.published - 1;

@@ -134,6 +134,7 @@ uint64_t control_step(struct control *control, uint64_t now_ns)
     const uint64_t wake = membership_step(control->membership);
     control_publish(control);
     control_retire(control);
+    more |= lag_has_adopted(control->membership);
     return more || control_swapping(control) ? now_ns : monotonic_to(&control->clock, wake);
 }
 

@@ -29,10 +29,10 @@ void heartbeat_granted(struct membership *m, const struct wire_grant *grant)
 
 static void heartbeat_send(struct membership *m, const struct peer *leader)
 {
-    const struct silence *silence = silences_own(m);
-    const uint32_t disk_ms = disks_own_ms(m);
+    const struct silence *silence = lag_own_silence(m);
+    const uint32_t disk_ms = lag_own_disk_ms(m);
     uint32_t count = silence->count;
-    if (disk_ms >= DISKS_REPORTED_MS && count < WIRE_SILENT_MAX)
+    if (disk_ms >= LAG_DISK_REPORTED_MS && count < WIRE_SILENT_MAX)
         count++; /* else the disk replaces the shortest silence */
     uint64_t time_ns;
     const uint8_t flags = clocks_report(m, &time_ns);
@@ -52,7 +52,7 @@ static void heartbeat_send(struct membership *m, const struct peer *leader)
         heartbeat.head.frame.flags |= WIRE_HEARTBEAT_UNLOCKED;
     memcpy(heartbeat.silent, silence->silent, sizeof silence->silent);
     memcpy(&heartbeat.silent[count], &time_ns, sizeof time_ns);
-    if (disk_ms >= DISKS_REPORTED_MS)
+    if (disk_ms >= LAG_DISK_REPORTED_MS)
         heartbeat.silent[count - 1] = (struct wire_silent){.id = own_id(m), .for_ms = disk_ms};
     if (m->leader.leading) {
         leader_heartbeat(m, own_id(m), m->control->config.incarnation, &heartbeat.head);

@@ -15,8 +15,8 @@
 #define DEFAULT_JOINS        64u
 #define DEFAULT_JOINS_MEMBER 16u
 
-#define STATUS_COMMON_BYTES (16896u + DIGESTS_STATUS_BYTES + 120u * RING_CLASSES_MAX)
-#define STATUS_MEMBER_BYTES 480u
+#define STATUS_COMMON_BYTES (17152u + DIGESTS_STATUS_BYTES + 120u * RING_CLASSES_MAX)
+#define STATUS_MEMBER_BYTES 528u
 
 static uint64_t or_default(uint64_t value, uint64_t otherwise)
 {
@@ -90,6 +90,7 @@ static void take(struct membership *m, struct arena *arena)
     m->events = events_create(arena, members);
     m->leave.allowed_ns = ARENA_ARRAY(arena, uint64_t, members);
     view_create(m, arena);
+    lag_create(m, arena);
     quotas_create(m, arena, m->state.places_max);
     clocks_create(m, arena);
     recovery_create(m, arena);
@@ -170,6 +171,7 @@ uint64_t membership_step(struct membership *m)
             wake_ns = earlier(wake_ns, recovery_step(m));
         wake_ns = earlier(wake_ns, heartbeat_step(m));
         wake_ns = earlier(wake_ns, reach_step(m));
+        wake_ns = earlier(wake_ns, lag_step(m));
         if (m->leader.leading)
             wake_ns = earlier(wake_ns, leader_step(m));
         wake_ns = earlier(wake_ns, m->consensus.wake_ns);

@@ -15,6 +15,7 @@
 
 #include "engine/control/admin/recovery.h"
 #include "engine/control/consensus.h"
+#include "engine/control/lag.h"
 #include "engine/control/leader/types.h"
 #include "engine/control/levels.h"
 #include "engine/control/stale.h"
@@ -65,6 +66,7 @@ struct membership_config {
                                  its chains back has to be up for so long before it gets them */
     uint16_t joins;           /* 0: 64; joiners in the cluster at a time */
     uint16_t joins_member;    /* 0: 16; at one member */
+    uint32_t max_lag;         /* enum wire_max_lag; it counts until the cluster has a setting */
     bool never_forms;         /* without state, this node waits for a leader */
     bool start_alone; /* as leader, it raises min_members only when all chains are that long */
     bool trust_sync;  /* as leader, it resumes a chain from one undamaged log (rule 10e) */
@@ -106,8 +108,7 @@ struct membership {
     struct leave leave;
     struct recovery recovery;
     struct stale_survey stale;
-    struct silence silence; /* of this node's workers, as of the last check (silences.c) */
-    uint64_t silence_ns;    /* the next check */
+    struct lag lag;
     struct ring_source ring;
     struct info_text status, transfers;
     struct progress *progress;

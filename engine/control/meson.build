@@ -5,14 +5,16 @@ engine_sources += files('admin/accounts.c', 'admin/admin.c', 'admin/audit.c', 'a
   'admin/recovery_survey.c', 'admin/settings_request.c', 'admin/staged.c', 'admin/divide_request.c', 'admin/late.c')
 engine_sources += files('leader/buckets.c', 'leader/capacity.c', 'leader/classes.c',
   'leader/clock_vote.c', 'leader/copies.c', 'leader/digests.c',
-  'leader/digests_member.c', 'leader/disks.c', 'leader/divide.c',
+  'leader/digests_member.c', 'leader/divide.c',
   'leader/isolated.c', 'leader/joiners.c', 'leader/leader.c', 'leader/leader_chains.c',
   'leader/leave.c', 'leader/order.c', 'leader/pace.c', 'leader/quotas.c', 'leader/quotas_member.c',
   'leader/racks.c', 'leader/restarts.c', 'leader/resume_chains.c', 'leader/services.c',
   'leader/members_max.c', 'leader/revisions.c', 'leader/sessions.c', 'leader/settings.c', 'leader/spread.c',
-  'leader/handover.c', 'leader/reached.c', 'leader/silences.c', 'leader/view.c',
+  'leader/handover.c', 'leader/reached.c', 'leader/view.c',
   'leader/survivors.c', 'leader/transfers.c', 'leader/voters.c')
 engine_sources += files('leader/revive.c')
+engine_sources += files('lag_election.c', 'lag_reports.c', 'lag_table.c', 'leader/lagging.c', 'leader/max_lag.c',
+  'report/lag_text.c')
 engine_sources += files('peers/address_change.c', 'peers/history.c', 'peers/non_members.c', 'peers/packets.c',
   'peers/presence.c', 'peers/reach.c', 'peers/relay.c')
 engine_sources += files('leader/safe_stop.c', 'leader/try_leave.c')

@@ -110,6 +110,13 @@ void raft_campaign(struct raft *r)
     begin(r, RAFT_CANDIDATE);
 }
 
+void raft_campaign_early(struct raft *r)
+{
+    /* A member that has voted in a term without a leader waits for the outcome. */
+    if (r->role != RAFT_LEADER && (raft_doubts_leader(r) || (r->leader == 0 && r->vote == 0)))
+        r->election_at_ns = r->now_ns;
+}
+
 void raft_count_votes(struct raft *r)
 {
     uint32_t granted = 0;
@@ -121,10 +128,15 @@ void raft_count_votes(struct raft *r)
      * cluster for the same term." */
     if (granted <= r->voter_count / 2)
         return;
-    if (r->role == RAFT_PRE_CANDIDATE)
+    if (r->role == RAFT_PRE_CANDIDATE) {
+        /* The new term deposes a leader that still runs. Voters that hear it must vote all the
+         * same, as in a transfer, or nobody would lead for an election timeout. */
+        const bool deposes = raft_doubts_leader(r);
         raft_campaign(r);
-    else if (r->role == RAFT_CANDIDATE && r->vote_counted)
+        r->transfer = deposes;
+    } else if (r->role == RAFT_CANDIDATE && r->vote_counted) {
         raft_become_leader(r);
+    }
 }
 
 void raft_election_tick(struct raft *r)

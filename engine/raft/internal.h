@@ -100,6 +100,7 @@ struct raft {
 
     /* follower */
     uint64_t leader_heard_ns;
+    uint64_t doubted_term; /* whose leader lags; 0: none */
     uint64_t matched;      /* the log is the leader's of this term up to here */
     uint64_t answer_round; /* highest round received from the leader */
     bool answer_owed;
@@ -157,6 +158,11 @@ struct raft {
     bool members_changed;
 };
 
+static inline bool raft_doubts_leader(const struct raft *r)
+{
+    return r->doubted_term != 0 && r->doubted_term == r->term && r->role != RAFT_LEADER;
+}
+
 static inline struct raft_snapshot *raft_current(struct raft *r)
 {
     return &r->snapshots[r->current];
@@ -204,6 +210,7 @@ bool raft_persist_wanted(const struct raft *r);
 /* election.c */
 void raft_become_follower(struct raft *r, uint64_t term);
 void raft_campaign(struct raft *r);
+void raft_campaign_early(struct raft *r);
 void raft_election_tick(struct raft *r);
 void raft_election_flush(struct raft *r);
 void raft_election_timer(struct raft *r);

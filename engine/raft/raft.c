@@ -172,6 +172,13 @@ static int dispatch(struct raft *r, const struct raft_event *event)
             return -TORC_EREFUSED;
         raft_round_start(r);
         return 0;
+    case RAFT_EVENT_DOUBT:
+    case RAFT_EVENT_TRUST:
+        r->doubted_term = event->kind == RAFT_EVENT_DOUBT ? r->term : 0;
+        return 0;
+    case RAFT_EVENT_CAMPAIGN:
+        raft_campaign_early(r);
+        return 0;
     case RAFT_EVENT_SNAPSHOT_MADE:
         return raft_snapshot_made(r, event->index, event->data, event->bytes);
     case RAFT_EVENT_FORCED_VOTE:

@@ -115,6 +115,11 @@ enum raft_event_kind {
     /* survivor, survivors: all have voted for this member; data, bytes: the state that they are to
      * have, which includes the whole log */
     RAFT_EVENT_FORCED_WIN,
+    /* The owner has found that the leader of this term lags, so this member grants pre-votes as if
+     * it did not hear it. TRUST takes that back. */
+    RAFT_EVENT_DOUBT,
+    RAFT_EVENT_TRUST,
+    RAFT_EVENT_CAMPAIGN, /* ask for pre-votes now, unless an election is under way */
 };
 
 struct raft_event {

@@ -30,9 +30,10 @@ static bool awaits_winner(const struct raft *r, uint32_t asking)
 static void pre_vote(struct raft *r, const struct raft_message *message)
 {
     const struct raft_vote *vote = &message->vote;
-    const bool granted = message->term > r->term && !raft_hears_leader(r) &&
-                         !awaits_winner(r, message->peer) &&
-                         raft_up_to_date(r, vote->last_index, vote->last_term);
+    const bool is_free =
+        raft_doubts_leader(r) || (!raft_hears_leader(r) && !awaits_winner(r, message->peer));
+    const bool granted =
+        message->term > r->term && is_free && raft_up_to_date(r, vote->last_index, vote->last_term);
     if (raft_hears_leader(r))
         r->counters.vote_stays++;
     answer(r, message, granted);

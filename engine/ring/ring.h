@@ -258,6 +258,7 @@ struct ring {
     /* Both are 0 if max_lag is off. The first grows while many members lag. The second changes
      * only with the setting, and then all chains get a new epoch. */
     uint64_t max_lag_ns, read_lease_ns;
+    bool had_read_leases; /* max_lag is on, or ever was */
     struct ring_division division;
     struct ring_class class[RING_CLASSES_MAX];
     struct account_table accounts; /* none in a ring read from an image */

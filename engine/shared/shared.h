@@ -11,6 +11,7 @@
 #include "engine/base/mailbox.h"
 #include "engine/ring/ring.h"
 #include "engine/shared/cluster_time.h"
+#include "engine/shared/lag.h"
 #include "engine/shared/publish.h"
 #include "engine/shared/samples.h"
 #include "engine/wire/wire.h"
@@ -207,6 +208,7 @@ struct shared_worker {
     uint32_t report_count;
     uint32_t silent_count; /* [members] by place in the ring; set before the first step */
     uint32_t *silent;
+    struct shared_lag *lag; /* [silent_count], likewise */
     struct shared_digest digest;
     struct counters counters;
     uint64_t drops[WIRE_DROP_COUNT];

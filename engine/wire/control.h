@@ -261,6 +261,37 @@ struct WIRE_PACKED wire_reach {
 };
 static_assert(sizeof(struct wire_reach) == 152, "reach");
 
+/* Why a member cannot keep up. */
+enum wire_lag_why {
+    WIRE_LAG_NONE = 0,
+    WIRE_LAG_LINK = 1, /* it answers late, or not at all */
+    WIRE_LAG_DISK = 2, /* its syncs take too long */
+    WIRE_LAG_FULL = 3, /* its disk is full; a member says this only of itself */
+    WIRE_LAG_WHYS
+};
+#define WIRE_LAG_NAMED 4u
+struct WIRE_PACKED wire_lag_findings {
+    uint32_t id[WIRE_LAG_NAMED]; /* members that the sender accuses; 0 behind the last */
+    uint8_t why[WIRE_LAG_NAMED]; /* enum wire_lag_why */
+    uint32_t doubted;            /* id of the leader, if the sender would vote for another */
+};
+/* LAG, from LEVEL_0_5 on and only with max_lag: a question or its answer. Both carry all that the
+ * sender has found, so each one replaces the one before. */
+struct WIRE_PACKED wire_lag {
+    struct wire_frame frame;
+    uint64_t asked_ns; /* of a question: the sender's clock; 0 in an answer */
+    uint64_t echo_ns;  /* of an answer: the question's asked_ns; else 0 */
+    uint64_t adopted;  /* epoch of the ring that all workers of the sender use */
+    struct wire_lag_findings findings;
+};
+static_assert(sizeof(struct wire_lag) == 64, "lag");
+
+/* The setting max_lag is one of these, or a time in microseconds. */
+enum wire_max_lag { WIRE_MAX_LAG_UNSET = 0, WIRE_MAX_LAG_OFF = 1, WIRE_MAX_LAG_AUTO = 2 };
+#define WIRE_MAX_LAG_US_MIN    500u
+#define WIRE_MAX_LAG_US_MAX    15000000u
+#define WIRE_MAX_LAG_PER_LEASE 4u /* a lease is at least so many times the setting */
+
 /* RAFT: this, then a message of engine/raft/message.h. */
 struct WIRE_PACKED wire_raft {
     struct wire_frame frame;
@@ -293,6 +324,7 @@ enum wire_verb {
      * WIRE_DIVIDE_WIDEST. Without a name, the class is `id`. */
     WIRE_VERB_DIVIDE = 25,
     WIRE_VERB_DIVIDE_ABOVE = 26, /* that class divides partitions above `last` blocks; 0: none */
+    WIRE_VERB_MAX_LAG = 27,      /* `first`: the setting, as enum wire_max_lag describes it */
 };
 #define WIRE_DIVIDE_WIDEST UINT32_MAX
 enum wire_admin_flag {

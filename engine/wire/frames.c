@@ -269,6 +269,15 @@ static enum wire_drop check_reach(const struct wire_frame *frame)
         frame, has_row ? sizeof(struct wire_reach) : offsetof(struct wire_reach, row));
 }
 
+static enum wire_drop check_lag(const struct wire_lag *lag)
+{
+    for (unsigned i = 0; i < WIRE_LAG_NAMED; i++)
+        if (lag->findings.why[i] >= WIRE_LAG_WHYS ||
+            (lag->findings.why[i] == WIRE_LAG_NONE) != (lag->findings.id[i] == 0))
+            return WIRE_DROP_bad_request;
+    return WIRE_TAKEN;
+}
+
 static enum wire_drop check_admin(const struct wire_frame *frame)
 {
     const struct wire_admin *admin = (const struct wire_admin *)frame;
@@ -347,6 +356,8 @@ static enum wire_drop check_body(const struct wire_frame *frame, uint32_t type)
         return check_zeros(frame, sizeof *frame);
     case WIRE_FRAME_REACH:
         return check_reach(frame);
+    case WIRE_FRAME_LAG:
+        return check_lag((const struct wire_lag *)frame);
     case WIRE_FRAME_DIGEST:
         return check_digest(frame);
     case WIRE_FRAME_RECOVERY:

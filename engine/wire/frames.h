@@ -10,7 +10,7 @@
 #include "engine/wire/scan_trains.h"
 #include "engine/wire/wire.h"
 
-#define WIRE_FRAME_TYPES 46u /* 1..45; 0 stands for those that do not exist */
+#define WIRE_FRAME_TYPES 47u /* 1..46; 0 stands for those that do not exist */
 
 struct wire_frame_rule {
     uint16_t min;     /* bytes, head included */
@@ -71,6 +71,7 @@ static const struct wire_frame_rule wire_frame_rules[WIRE_FRAME_TYPES] = {
     [WIRE_FRAME_RECOVERY]     = {sizeof(struct wire_recovery),     sizeof(struct wire_recovery),    IN(WIRE_CONTROL), true, 0},
     [WIRE_FRAME_RESOLVE]      = {sizeof(struct wire_resolve),      WIRE_RESOLVE_BYTES_MAX,          IN(WIRE_CONTROL), true, 0},
     [WIRE_FRAME_RESERVE]      = {sizeof(struct wire_reserve),      sizeof(struct wire_reserve),     IN(WIRE_DATA),    false, WIRE_RESERVE_RELEASE},
+    [WIRE_FRAME_LAG]          = {sizeof(struct wire_lag),          sizeof(struct wire_lag),         IN(WIRE_CONTROL), true, 0},
     [WIRE_FRAME_REACH]        = {sizeof(struct wire_reach),        LONGEST,                         IN(WIRE_CONTROL), true, WIRE_REACH_ROW},
     [WIRE_FRAME_SCAN_PIECE]   = {sizeof(struct wire_scan_piece),   LONGEST,                         IN(WIRE_REPLY),   false, WIRE_SCAN_LAST},
 };

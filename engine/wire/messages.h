@@ -159,6 +159,7 @@ enum wire_frame_type {
     WIRE_FRAME_RESERVE = 43,    /* down and up the chain: memory for a higher quota */
     WIRE_FRAME_REACH = 44,      /* voter and member: does a round trip work? */
     WIRE_FRAME_SCAN_PIECE = 45, /* tail to client: one of many answers to a snapshot scan */
+    WIRE_FRAME_LAG = 46,        /* between members and voters: who lags */
 };
 
 /* The part of a generation that a forced election keeps (control/peers/history.c). */

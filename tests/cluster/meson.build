@@ -37,6 +37,9 @@ test('bench-virtual', executable('bench-virtual', '../../bench/virtual.c', c_arg
   link_args: '-Wl,--wrap=node_worker_step', dependencies: [program_dep, cluster_world_dep]),
   args: ['--keys=2000', '--rate=0', 'join', 'backup', 'log'], suite: 'cluster', timeout: 120)
 
+test('bench-pauses', executable('bench-pauses', '../../bench/pauses.c', c_args: '-D_GNU_SOURCE', dependencies: cluster_world_dep),
+  args: ['--trials=1', '--leases=2', '*crash'], suite: 'cluster', timeout: 120)
+
 if cc.has_header('valgrind/callgrind.h')
   cluster_steps = executable('steps', 'steps.c', c_args: '-D_GNU_SOURCE', dependencies: [program_dep, cluster_world_dep])
   if engine_lto and march == 'x86-64-v3' and get_option('optimization') == '3'
@@ -44,3 +47,4 @@ if cc.has_header('valgrind/callgrind.h')
       suite: ['bench', 'guard'], timeout: 300)
   endif
 endif
+executable('test-lagging', 'lagging_test.c', dependencies: [cluster_world_dep, group_dep])

@@ -86,7 +86,7 @@ static void step(struct sim_node *node, uint64_t now_ns)
 static bool is_fuzzed(uint8_t type)
 {
     return type == WIRE_FRAME_HEARTBEAT || type == WIRE_FRAME_REPORT || type == WIRE_FRAME_REACH ||
-           type == WIRE_FRAME_DIGEST || type == WIRE_FRAME_ADMIN;
+           type == WIRE_FRAME_LAG || type == WIRE_FRAME_DIGEST || type == WIRE_FRAME_ADMIN;
 }
 
 static void deliver(const struct scene *scene, struct message message, const uint8_t *body)

@@ -32,6 +32,8 @@
  * restart_wait_ns it gets them at once, so that a short run can hold many crashes. */
 #define WORLD_NO_RESTART_WAIT 1u
 
+#define WORLD_MAX_LAG_AUTO (WIRE_MAX_LAG_AUTO * UINT64_C(1000))
+
 struct world_config {
     uint64_t seed;
     unsigned nodes;       /* 1..WORLD_NODES_MAX */
@@ -68,6 +70,7 @@ struct world_config {
     uint64_t heartbeat_ns; /* 0: the default, and so on */
     uint64_t lease_ns;
     uint64_t data_away_ns;
+    uint64_t max_lag_ns; /* 0: absent; or WORLD_MAX_LAG_AUTO */
     uint64_t
         voter_away_ns;   /* below 5 s, also until others make room for a lost member's replicas */
     uint64_t compare_ns; /* between comparisons of replicas; 0: none */
@@ -199,6 +202,8 @@ const struct state *world_state(const struct world *world, unsigned id);
 const struct state *world_newest(const struct world *world);
 /* The node that leads Raft; 0: none may. */
 unsigned world_leader(const struct world *world);
+/* The leader believes that the member lags. True if the rules let it propose LAG now. */
+bool world_accuse(struct world *world, unsigned id);
 /* Does the leader say that the members have too little memory for all replicas of the data? */
 bool world_lacks_memory(const struct world *world);
 /* Are all members up, all chains at full strength and balanced, and has every member published

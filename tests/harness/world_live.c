@@ -38,6 +38,7 @@ void world_live_add(struct world *world, unsigned id)
     node->config.membership.voters = (uint16_t)world->config.voters;
     node->config.membership.trust_sync = world->config.trust_sync;
     node->config.membership.heartbeat_ns = world->config.heartbeat_ns;
+    node->config.membership.max_lag = (uint32_t)(world->config.max_lag_ns / 1000);
     node->config.membership.lease_ns = world->config.lease_ns;
     node->config.membership.data_away_ns = world->config.data_away_ns;
     node->config.membership.voter_away_ns = world->config.voter_away_ns;
@@ -288,6 +289,21 @@ static bool has_unfit_chain(const struct membership *m)
             return true;
     }
     return false;
+}
+
+bool world_accuse(struct world *world, unsigned id)
+{
+    const unsigned leader = world_leader(world);
+    if (leader == 0 || !world_control_runs(world, leader))
+        return false;
+    world_control(world, leader); /* gives it the time */
+    struct membership *m = world->node[leader].node->control->membership;
+    const uint16_t slot = state_slot(&m->state, id);
+    if (slot == STATE_NO_SLOT || !m->leader.leading ||
+        !lagging_leave_behind(m, slot, WIRE_LAG_LINK))
+        return false;
+    world_control(world, leader);
+    return true;
 }
 
 bool world_lacks_memory(const struct world *world)

@@ -297,8 +297,11 @@ static inline uint64_t end_call(
     burst->now_ns = shown_ns;
     if (TORC_UNLIKELY(world->logs))
         world_live_complete(world, end);
+    const uint64_t mail = node_control_mail(end->node, end->worker);
     node_worker_step(end->node, end->worker, burst);
-    if (end->to_control->put != end->to_control->taken)
+    /* The host wakes control for every report. Without max_lag, the world lets them wait. */
+    if (end->to_control->put != end->to_control->taken ||
+        (world->config.max_lag_ns != 0 && mail != node_control_mail(end->node, end->worker)))
         world->mail |= (uint64_t)1 << (end->id - 1);
     uint64_t wake_ns = clock_reaches(home, now_ns, shown_ns, burst->wake_ns);
     if (TORC_LIKELY(!world->logs))

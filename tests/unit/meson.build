@@ -18,7 +18,7 @@ unit_folders = {
     'client_large', 'client_level', 'client_read',
     'client_retry', 'client_ring', 'client_scan', 'client_service', 'client_session', 'client_storm', 'client_sync',
     'client_wheel'],
-  'engine/cluster': ['cluster_choice', 'cluster_choice_model', 'cluster_lease', 'cluster_lending', 'cluster_quota', 'cluster_slow_disk', 'cluster_state',
+  'engine/cluster': ['cluster_choice', 'cluster_choice_model', 'cluster_lease', 'cluster_lending', 'cluster_quota', 'cluster_state',
     'cluster_state_bucket', 'cluster_state_model', 'cluster_state_plan'],
   'engine/control': ['membership', 'membership_address_change', 'membership_capacity', 'membership_chaos',
     'membership_classes', 'membership_control', 'membership_copies', 'membership_disks', 'membership_health',

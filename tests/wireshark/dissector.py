@@ -17,7 +17,7 @@ import tempfile
 HERE = pathlib.Path(__file__).resolve().parent
 CAPTURE = HERE / "every-frame.pcap"
 NOT_RECORDED = {"HELLO", "READ_DOWN", "DISK_FULL", "KNOCK", "WELCOME", "COOKIE", "WHO", "DIGEST",
-                "AWAITED", "RECOVERY", "RESOLVE", "RESERVE", "REACH", "SCAN_PIECE"}
+                "AWAITED", "RECOVERY", "RESOLVE", "RESERVE", "REACH", "SCAN_PIECE", "LAG"}
 SUMMARIES = ("REQUEST: WRITE PUT fruit", "REQUEST: READ GET fruit", "DATA: FORWARD PUT fruit", "REPLY: REPLY OK",
              "INFO: INFO | INFO: INFO", "REFUSE: REFUSE")
 

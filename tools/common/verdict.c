@@ -166,6 +166,12 @@ long long verdict_full_partitions(const json_t *status)
     return figure(status, "store", "store.fullest_percent") >= 100;
 }
 
+/* A member that lags for a moment needs no operator. */
+static long long short_of_replicas(const json_t *status)
+{
+    return status_number(status, "chains.short") - status_number(status, "chains.lagging_briefly");
+}
+
 static void judge_members(json_t *status)
 {
     size_t i;
@@ -246,8 +252,8 @@ static void judge_partitions(json_t *status)
     const long long full = verdict_full_partitions(status);
     add_partitions(status, CONDITION(partitions_not_served),
         status_number(status, "chains.waiting"), "not served");
-    add_partitions(status, CONDITION(replicas_missing), status_number(status, "chains.short"),
-        "short of replicas");
+    add_partitions(
+        status, CONDITION(replicas_missing), short_of_replicas(status), "short of replicas");
     add_partitions(status, CONDITION(partitions_full), full, "full, and writes are refused");
     add_if(status, CONDITION(too_few_replicas), status_number(status, "chains.too_few") > 0);
     if (json_object_get(status, "chains.too_few") == NULL) /* before release 0.3 */

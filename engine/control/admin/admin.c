@@ -433,6 +433,26 @@ static void divide(
         propose(m, from, &command, false);
 }
 
+static void set_max_lag(struct membership *m, const struct operator_request *from, uint32_t setting)
+{
+    const struct command_max_lag command = max_lag_command(m, setting);
+    char words[WIRE_ANSWER_TEXT];
+    if (m->state.level < LEVEL_0_5) {
+        operator_answer(m, from, TORC_STATUS_UPGRADE, torc_status_text(TORC_STATUS_UPGRADE));
+    } else if (setting == WIRE_MAX_LAG_UNSET || setting > max_lag_limit_us(m) ||
+               !max_lag_is_sound(command.max_lag)) {
+        struct text text;
+        text_init(&text, words, sizeof words);
+        text_format(
+            &text, "max_lag must be auto, off, or a time from %uus to ", WIRE_MAX_LAG_US_MIN);
+        max_lag_add_setting(&text, max_lag_limit_us(m));
+        text_add(&text, ", which is a quarter of the lease");
+        operator_answer(m, from, TORC_STATUS_INVALID, words);
+    } else {
+        propose(m, from, &command, false);
+    }
+}
+
 static void lead_admin(
     struct membership *m, const struct operator_request *from, const struct wire_admin *asked)
 {
@@ -507,6 +527,8 @@ static void carry_out(
         upgrade(m, from);
     else if (admin->verb == WIRE_VERB_DIVIDE || admin->verb == WIRE_VERB_DIVIDE_ABOVE)
         divide(m, from, admin);
+    else if (admin->verb == WIRE_VERB_MAX_LAG)
+        set_max_lag(m, from, admin->first);
     else if (admin->verb == WIRE_VERB_COMPARE)
         digests_request(m, from, admin);
     else

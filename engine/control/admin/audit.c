@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "engine/control/admin/admin.h"
+#include "engine/control/leader/leader.h"
 #include "engine/placement/quota_fit.h"
 #include "engine/ring/naming.h"
 
@@ -197,6 +198,10 @@ static void describe(struct text *text, const struct wire_admin *admin)
         return;
     case WIRE_VERB_RECOVER:
         text_add(text, "cluster recover");
+        return;
+    case WIRE_VERB_MAX_LAG:
+        text_add(text, "cluster max-lag ");
+        max_lag_add_setting(text, admin->first);
         return;
     case WIRE_VERB_UPGRADE:
         text_add(text, "upgrade finish");

@@ -21,10 +21,16 @@ static unsigned recent_relapses(const struct membership *m, const struct back_of
     return well_ns > BACK_OFF_FORGETS * m->config.data_away_ns ? 0 : back_off->times;
 }
 
+void back_off_count(const struct membership *m, struct back_off *back_off, uint64_t forget_ns)
+{
+    if (membership_now(m) - back_off->ended_ns > forget_ns)
+        back_off->times = 0;
+    back_off->times += back_off->times <= BACK_OFF_DOUBLES;
+}
+
 void back_off_relapse(const struct membership *m, struct back_off *back_off)
 {
-    back_off->times = recent_relapses(m, back_off);
-    back_off->times += back_off->times <= BACK_OFF_DOUBLES;
+    back_off_count(m, back_off, BACK_OFF_FORGETS * m->config.data_away_ns);
 }
 
 unsigned back_off_factor(const struct back_off *back_off)
@@ -153,7 +159,8 @@ static enum command_why reason_for(const struct membership *m, uint16_t slot)
         return COMMAND_WHY_DATA;
     if (restarts_must_wait(m, slot))
         return COMMAND_WHY_RESTARTS;
-    const bool awaits_disk = disks_is_slow(m, slot) || m->isolation.report[slot].unlocked;
+    const bool awaits_disk = lag_disk_stays_slow(m, slot) || m->lag.row[slot].lasting.unlocked ||
+                             m->state.member[slot].lag >= WIRE_LAG_DISK;
     return awaits_disk ? COMMAND_WHY_DISK : COMMAND_WHY_DATA;
 }
 
@@ -229,6 +236,12 @@ bool isolated_propose(struct membership *m)
 
 /* ---- the status ---- */
 
+bool isolated_needs_slow_disk(const struct membership *m, uint16_t slot)
+{
+    return lag_disk_delays_chains(m, slot) &&
+           m->isolation.choice.member[slot].role == CHOICE_NEEDED;
+}
+
 void isolated_tell_why(const struct membership *m, struct text *text, uint16_t slot)
 {
     static const char *const names[COMMAND_WHYS] = {"data", "disk", "restarts"};
@@ -247,9 +260,9 @@ void isolated_tell_why(const struct membership *m, struct text *text, uint16_t s
             " back_ms=", end_ns > membership_now(m) ? (end_ns - membership_now(m)) / 1000000 : 0);
     if (isolation->life[slot].early > 0)
         text_add_field(text, " early_deaths=", isolation->life[slot].early);
-    if (isolation->disk[slot].sync_ms > 0)
-        text_add_field(text, " disk_ms=", isolation->disk[slot].sync_ms);
-    if (disks_is_needed(m, slot))
+    if (m->lag.row[slot].disk_ms > 0)
+        text_add_field(text, " disk_ms=", m->lag.row[slot].disk_ms);
+    if (isolated_needs_slow_disk(m, slot))
         text_add(text, " disk_needed=yes");
 }
 
@@ -269,7 +282,7 @@ void isolated_tell_by(const struct membership *m, struct text *text, uint32_t id
     const bool is_unreported = seen->accusers == 0 && state_is_isolated(&m->state.member[slot]);
     bool any = false;
     for (uint16_t i = 0; m->leader.leading && i < m->state.slots; i++) {
-        const bool is_unheard = reports_silence(&m->isolation.report[i], id) ||
+        const bool is_unheard = reports_silence(&m->lag.row[i].lasting, id) ||
                                 (is_unreported && slot_set_has(&seen->silent, i));
         if (!is_unheard || m->state.member[i].state != STATE_UP)
             continue;

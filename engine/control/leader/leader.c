@@ -31,6 +31,7 @@ void leader_begin(struct membership *m)
     memset(m->leader.leaving, 0, sizeof *m->leader.leaving * m->config.members_max);
     memset(m->leader.forced, 0, sizeof *m->leader.forced * m->config.members_max);
     clock_vote_begin(m);
+    lag_lead(m);
     view_begin(m);
     handover_begin(m);
     quotas_begin(m);
@@ -63,7 +64,7 @@ void leader_heartbeat(
         peer->epoch = heartbeat->adopted;
         recovered_heard(m, slot, peer, incarnation);
     }
-    silences_note(m, slot, incarnation, heartbeat);
+    lag_note_heartbeat(m, slot, incarnation, heartbeat);
     clock_vote_note(m, slot, incarnation, heartbeat);
     lease_book_request(
         &m->leader.leases, slot, incarnation, heartbeat->serial, raft_round(m->consensus.raft));
@@ -407,6 +408,8 @@ static void lead_propose(struct membership *m)
     }
     if (lead_era(m) || lead_down(m) || lead_add(m) || lead_tune(m) || address_propose(m) ||
         lead_up(m) || lead_claim(m))
+        return;
+    if (m->state.claimed && (lagging_propose(m) || max_lag_propose(m)))
         return;
     if (m->state.claimed &&
         (divide_propose_phase(m) || isolated_propose(m) || clock_vote_propose(m) ||

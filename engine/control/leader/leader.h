@@ -451,13 +451,27 @@ bool reached_peer(const struct membership *m, const struct peer *peer);
 /* For a member that is up: true if its incarnation has done so, and is still heard. */
 bool reached_member(struct membership *m, const struct state_member *member);
 
-/* ---- silences.c ---- */
+/* ---- lagging.c ---- */
 
-/* Members that do not answer this node's workers. */
-const struct silence *silences_own(struct membership *m);
-/* The leader notes what a member's heartbeat says about silent members, its ring and its disk. */
-void silences_note(struct membership *m, uint16_t slot, uint64_t incarnation,
-    const struct wire_heartbeat *heartbeat);
+/* Proposes to leave an accused member behind, or to let one return. True if it did. */
+bool lagging_propose(struct membership *m);
+/* Proposes LAG for the member if rules F4 and F5 allow that, whether or not it is accused. */
+bool lagging_leave_behind(struct membership *m, uint16_t slot, enum wire_lag_why why);
+/* True if the chain keeps its lagging member, which the plan then counts as a full one. */
+bool lagging_holds_chain(const struct membership *m, uint32_t place);
+/* True if the member has lagged for so long that others should get its replicas, and they can. */
+bool lagging_is_replaced(const struct membership *m, uint16_t slot);
+
+/* ---- max_lag.c ---- */
+
+/* The highest setting that the members' leases allow. */
+uint32_t max_lag_limit_us(const struct membership *m);
+/* The command for a setting (enum wire_max_lag). It is sound only if the setting is. */
+struct command_max_lag max_lag_command(const struct membership *m, uint32_t setting);
+/* Appends a setting as operators write it. */
+void max_lag_add_setting(struct text *text, uint32_t setting);
+/* Proposes the configured setting, or another value in force. True if it did. */
+bool max_lag_propose(struct membership *m);
 
 /* ---- view.c ---- */
 
@@ -485,7 +499,10 @@ void handover_step(struct membership *m);
 
 /* ---- isolated.c ---- */
 
-/* Counts that it has happened again. */
+/* Counts that it has happened again. The count begins anew if the last time ended more than
+ * forget_ns ago. */
+void back_off_count(const struct membership *m, struct back_off *back_off, uint64_t forget_ns);
+/* The same for what is forgotten after some minutes. */
 void back_off_relapse(const struct membership *m, struct back_off *back_off);
 /* By how much the next wait is longer than the first: 1 to 32. */
 unsigned back_off_factor(const struct back_off *back_off);
@@ -500,24 +517,13 @@ bool isolated_bars_join(const struct membership *m, uint32_t place, uint16_t slo
 void isolated_drop_joiners(struct steps *steps);
 /* Proposes to isolate a member or to take one back, if one must be. True if it did. */
 bool isolated_propose(struct membership *m);
+/* True if its disk delays chains, and the member stays in them since they need it. */
+bool isolated_needs_slow_disk(const struct membership *m, uint16_t slot);
 /* Appends " unheard_by=1,3" if members do not hear the one with that id. */
 void isolated_tell_by(const struct membership *m, struct text *text, uint32_t id);
 
 /* Appends why the member is isolated and until when, as far as this node knows. */
 void isolated_tell_why(const struct membership *m, struct text *text, uint16_t slot);
-
-/* ---- disks.c ---- */
-
-/* Time that this node's slowest disk takes for a sync, or has been waiting for one, in ms. */
-uint32_t disks_own_ms(const struct membership *m);
-/* The leader compares the members' disks. */
-void disks_update(struct membership *m);
-/* True if the member's disk is slow. */
-bool disks_is_slow(const struct membership *m, uint16_t slot);
-/* True if it is slow and chains wait for it, as with durability `disk`. */
-bool disks_delays_chains(const struct membership *m, uint16_t slot);
-/* True if it delays chains, and the member stays in them since they need it. */
-bool disks_is_needed(const struct membership *m, uint16_t slot);
 
 /* ---- restarts.c ---- */
 

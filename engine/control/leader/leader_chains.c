@@ -156,7 +156,8 @@ static bool steps_of_facts(struct membership *m)
         if (fact->what == WIRE_FACT_CAUGHT_UP) {
             steps_add(&steps, COMMAND_PROMOTE, fact->partition,
                 state_joiner(&m->state, fact->partition), 0);
-            pace_note_joined(m, state_replicas(&m->state, fact->partition)[0].member);
+            if (state_chain_lag(&m->state, fact->partition) == RING_LAG_NONE)
+                pace_note_joined(m, state_replicas(&m->state, fact->partition)[0].member);
         } else {
             const uint8_t type = fact->what == WIRE_FACT_DIFFERS ? COMMAND_LEAVER : COMMAND_LEAVE;
             steps_add(&steps, type, fact->partition, fact->slot, 0);
@@ -233,6 +234,8 @@ static void look_at_chains(struct membership *m)
         for (unsigned i = 0; i < (unsigned)chain->length + chain->joined; i++) {
             if (i < chain->length)
                 out->member[i] = replica[i].member;
+            else if (lagging_holds_chain(m, p))
+                out->member[out->length++] = replica[i].member;
             else
                 out->joiner = replica[i].member;
             /* The state does not know on which worker a member that restarted has its data. */
@@ -254,12 +257,12 @@ static struct plan_input plan_input_of(const struct membership *m, const struct 
         .chain = m->plan.chain + class->first};
 }
 
-/* True if the chain takes no planned step: it waits for a log, for its division (D5), or for a
- * replica that differs to leave. */
+/* True if the chain takes no planned step: it waits for a log, for its division (D5), for a
+ * replica that differs to leave, or for a lagging member. */
 static bool is_held(const struct membership *m, uint32_t place)
 {
     return state_halted(&m->state, place) || state_is_halving(&m->state, place) ||
-           digests_hold(m, place);
+           digests_hold(m, place) || lagging_holds_chain(m, place);
 }
 
 static void add_step(struct steps *steps, const struct plan_step *step, uint32_t place)
@@ -315,7 +318,8 @@ static uint32_t count_joiners(const struct state *state, const struct ring_class
 {
     uint32_t joiners = 0;
     for (uint32_t p = class->first; p < class->first + class->partitions; p++)
-        joiners += state->chain[p].joined != 0 && state_full_up(state, p) != 0;
+        joiners += state->chain[p].joined != 0 && state_full_up(state, p) != 0 &&
+                   state_chain_lag(state, p) != RING_LAG_BEHIND;
     return joiners;
 }
 

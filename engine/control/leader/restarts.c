@@ -65,9 +65,12 @@ static void look_who_serves(struct membership *m)
     struct member_life *life = m->isolation.life;
     for (uint16_t i = 0; i < state->slots; i++)
         life[i].serves = false;
-    for (uint32_t p = 0; p < state->places; p++)
+    for (uint32_t p = 0; p < state->places; p++) {
         for (unsigned i = 0; i < state->chain[p].length; i++)
             life[state_replicas(state, p)[i].member].serves = true;
+        if (state_chain_lag(state, p) != RING_LAG_NONE) /* a member lags before it goes down */
+            life[state_joiner(state, p)].serves = true;
+    }
     for (uint16_t i = 0; i < state->slots; i++) {
         if (life[i].serves && life[i].up)
             life[i].wait = LIFE_WAIT_NONE;

@@ -80,7 +80,7 @@ void transfers_count(const struct state *state, struct transfer_counts *counts)
     for (uint32_t p = 0; p < state->places; p++) {
         const struct state_chain *chain = &state->chain[p];
         counts->leaving += chain->leaver != 0;
-        if (chain->joined == 0)
+        if (chain->joined == 0 || state_chain_lag(state, p) == RING_LAG_BEHIND)
             continue;
         counts->running++;
         if (state_full_up(state, p) == 0) {

@@ -8,7 +8,6 @@
 #include "engine/cluster/choice.h"
 #include "engine/cluster/lease.h"
 #include "engine/cluster/lending.h"
-#include "engine/cluster/slow_disk.h"
 #include "engine/cluster/state.h"
 #include "engine/placement/plan.h"
 #include "engine/placement/quota_fit.h"
@@ -220,17 +219,6 @@ struct quotas {
 
 #define ISOLATION_LOOKS 8u /* checks of the data path within data_away_ns */
 
-/* Which members do not answer a member on the data path, by its last heartbeat. */
-struct silence {
-    uint64_t incarnation; /* of the reporting member */
-    uint64_t adopted;     /* epoch of its ring */
-    uint32_t asked, mute; /* members that it sends to, and those of them that do not answer */
-    uint32_t disk_ms;     /* that a sync of its disk takes */
-    bool unlocked;        /* its disk has yet to record the level, so it adopts no ring */
-    uint32_t count;
-    struct wire_silent silent[WIRE_SILENT_MAX]; /* the longest silences, in falling order */
-};
-
 /* What the leader remembers of a member's isolations. */
 struct isolation_record {
     uint64_t well_ns;      /* since when it is healthy again; 0: it is not */
@@ -256,16 +244,14 @@ struct member_life {
     uint64_t served_ns; /* since when it is a full member of a chain; 0: it is not, or was when
                            this leader began */
     bool up;
-    bool serves; /* it is a full member of a chain */
+    bool serves; /* it is a full or lagging member of a chain */
     bool fresh;  /* this leader saw it come up */
     enum life_wait wait;
 };
 
 /* The leader's. Arrays are [members_max], by slot. */
 struct isolation {
-    struct silence *report;
     struct isolation_record *record;
-    struct disks_member *disk;
     struct member_life *life;
     struct cluster_view view;
     struct cluster_choice choice;

@@ -4,8 +4,8 @@
  * who serves.
  *
  *   reached.c   members that answer     \                       / isolated.c  ISOLATE, and returns
- *   silences.c  links without data       |                      |
- *   disks.c     slow disks               +-> view -> choice ----+
+ *   lag_table.c links without data       |                      |
+ *   lag_table.c slow disks               +-> view -> choice ----+
  *   restarts.c  crash loops              |                      |
  *   reach.c     the voters' rows        /                       \ handover.c  Raft's transfer
  *
@@ -22,9 +22,7 @@ static_assert(VIEW_VOTERS_MAX == RAFT_VOTERS_MAX, "a view has all voters");
 void view_create(struct membership *m, struct arena *arena)
 {
     const uint16_t slots = m->config.members_max;
-    m->isolation.report = ARENA_ARRAY(arena, struct silence, slots);
     m->isolation.record = ARENA_ARRAY(arena, struct isolation_record, slots);
-    m->isolation.disk = ARENA_ARRAY(arena, struct disks_member, slots);
     m->isolation.life = ARENA_ARRAY(arena, struct member_life, slots);
     m->isolation.view.member = ARENA_ARRAY(arena, struct view_member, slots);
     m->isolation.choice.member = ARENA_ARRAY(arena, struct choice_member, slots);
@@ -34,9 +32,7 @@ void view_begin(struct membership *m)
 {
     struct isolation *isolation = &m->isolation;
     const uint16_t slots = m->config.members_max;
-    memset(isolation->report, 0, sizeof *isolation->report * slots);
     memset(isolation->record, 0, sizeof *isolation->record * slots);
-    memset(isolation->disk, 0, sizeof *isolation->disk * slots);
     memset(isolation->life, 0, sizeof *isolation->life * slots);
     memset(isolation->view.member, 0, sizeof *isolation->view.member * slots);
     memset(isolation->choice.member, 0, sizeof *isolation->choice.member * slots);
@@ -49,7 +45,7 @@ void view_begin(struct membership *m)
 static bool look_at_ring(struct membership *m, uint16_t slot)
 {
     const struct state_member *member = &m->state.member[slot];
-    const struct silence *report = &m->isolation.report[slot];
+    const struct silence *report = &m->lag.row[slot].lasting;
     struct isolation_record *record = &m->isolation.record[slot];
     const bool lags = m->isolation.view.member[slot].is_reached && record->ring_round != 0 &&
                       report->adopted == record->adopted && report->adopted < m->state.epoch;
@@ -69,13 +65,14 @@ static void look_at_member(struct membership *m, uint16_t slot)
         (struct view_member){.is_reached = member->state == STATE_UP && reached_member(m, member),
             .is_stopping = member->id == own_id(m) ? leave_is_wanted(m) : leave_is_noted(m, slot)};
     const bool lags = look_at_ring(m, slot);
-    seen->is_unfit = lags || disks_delays_chains(m, slot) || restarts_must_wait(m, slot);
+    seen->is_unfit = lags || lag_disk_delays_chains(m, slot) || restarts_must_wait(m, slot) ||
+                     lagging_is_replaced(m, slot);
 }
 
 static void add_reported_links(struct membership *m, uint16_t slot)
 {
     struct cluster_view *view = &m->isolation.view;
-    const struct silence *report = &m->isolation.report[slot];
+    const struct silence *report = &m->lag.row[slot].lasting;
     if (!view->member[slot].is_reached || report->incarnation != m->state.member[slot].incarnation)
         return;
     for (unsigned i = 0; i < report->count; i++) {
@@ -99,7 +96,7 @@ static bool is_reluctant(const struct membership *m, uint16_t slot)
                             (member->id != own_id(m) || state_replicas_of(&m->state, slot) == 0);
     const bool was_unfit = state_is_isolated(member) && member->why != COMMAND_WHY_DATA;
     return is_drained || was_unfit || m->isolation.view.member[slot].is_unfit ||
-           disks_is_slow(m, slot);
+           lag_disk_stays_slow(m, slot) || state_is_lagging(member);
 }
 
 /* Workers notice a dead link only by using it. A row shows it earlier, so a member that the last
@@ -157,7 +154,7 @@ void view_update(struct membership *m)
         restarts_update(m);
     if (is_look) {
         isolation->look_ns = membership_now(m) + m->config.data_away_ns / ISOLATION_LOOKS;
-        disks_update(m);
+        lag_compare_disks(m);
     }
     for (uint16_t i = 0; i < m->state.slots; i++)
         look_at_member(m, i);

@@ -83,6 +83,9 @@ static void receive_frame(struct membership *m, struct peer *peer, const struct 
     case WIRE_FRAME_REACH:
         reach_receive(m, peer, (const struct wire_reach *)frame);
         break;
+    case WIRE_FRAME_LAG:
+        lag_receive(m, peer, (const struct wire_lag *)frame);
+        break;
     case WIRE_FRAME_RECOVERY:
         recovery_receive(m, peer, (const struct wire_recovery *)frame);
         break;

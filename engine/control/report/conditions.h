@@ -96,6 +96,8 @@ enum condition_source {
         "write the data into a new cluster; a restore would keep its versions")                    \
     X(catching_up, NOTICE, NODE, UNREADY, NEVER, "this node does not have its replicas yet",       \
         "stop no other node; torc status shows what the partitions wait for")                      \
+    X(member_lagging, NOTICE, CLUSTER, 0, 60, "a member lags, so writes go on without it",         \
+        "torc status says why")                                                                    \
     X(peer_refused, NOTICE, CLUSTER, QUIET, NEVER, "a node runs, but cannot take part",            \
         "the log names it, and the cause")                                                         \
     X(transfers_paused, NOTICE, FIGURES, 0, 3600,                                                  \

@@ -148,7 +148,7 @@ static const char *disk_full_text(const struct membership *m)
 {
     const uint64_t found = m->control->host_conditions;
     if ((found & CONDITION_BIT(inodes_low)) == 0 || (found & CONDITION_BIT(disk_nearly_full)) != 0)
-        return NULL;
+        return lag_full_disk_text(m);
     return "this node's disk is full, since it has no free inodes (df -i): writes to its "
            "partitions are refused until other files are deleted";
 }
@@ -374,7 +374,7 @@ static void report_isolated(struct membership *m)
         if (state_is_isolated(member))
             report_member(m, member->id, member->name,
                 member->why < COMMAND_WHYS ? why[member->why] : PEER_ISOLATED);
-        else if (disks_is_needed(m, i))
+        else if (isolated_needs_slow_disk(m, i))
             report_member(m, member->id, member->name, PEER_STUCK_DISK);
     }
 }
@@ -455,6 +455,7 @@ void diagnosis_update(struct membership *m)
     report_non_members(m);
     digests_name(m);
     settings_diagnose(m);
+    lag_diagnose(m);
     if (m->control->link != TORC_LINK_UP)
         health_report(facts, CONDITION(link_down),
             m->control->link == TORC_LINK_MTU_SMALL ? HEALTH_MTU_SMALL : NULL);

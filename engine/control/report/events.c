@@ -19,7 +19,7 @@
 #define NS_PER_MS   1000000u
 
 /* Each has a budget of its own, so that a condition that flaps cannot hide a failed member. */
-enum subject { ABOUT_MEMBERS, ABOUT_LEADER, ABOUT_CONDITIONS, SUBJECTS };
+enum subject { ABOUT_MEMBERS, ABOUT_LEADER, ABOUT_CONDITIONS, ABOUT_LAG, SUBJECTS };
 #define EVENTS_QUEUED (SUBJECTS * EVENTS_BURST)
 
 struct budget {
@@ -32,6 +32,7 @@ enum seen_state {
     SEEN_DOWN,
     SEEN_STOPPING,
     SEEN_ISOLATED,
+    SEEN_LAGGING,
     SEEN_LEAVING,
     SEEN_STAGED,
     SEEN_DRAINING,
@@ -110,7 +111,8 @@ static void log_event(struct membership *m, enum subject subject, const char *fo
 /* Waits until half of a burst is allowed, so that a connected run of changes follows. */
 static void log_omitted(struct membership *m, enum subject subject)
 {
-    static const char *const names[SUBJECTS] = {"members", "the leader", "health conditions"};
+    static const char *const names[SUBJECTS] = {
+        "members", "the leader", "health conditions", "lagging members"};
     struct budget *budget = &m->events->budget[subject];
     if (budget->omitted == 0 || !may_log(m, subject) ||
         budget->full_ns > membership_now(m) + EVENTS_BURST / 2 * EVENTS_INTERVAL_NS)
@@ -152,6 +154,8 @@ static enum seen_state member_state(const struct membership *m, uint16_t slot)
         return SEEN_STOPPING;
     if (state_is_isolated(member))
         return SEEN_ISOLATED;
+    if (state_is_lagging(member))
+        return SEEN_LAGGING;
     if ((member->flags & STATE_LEAVING) != 0)
         return SEEN_LEAVING;
     if (member->stage == COMMAND_STAGE_ADD)
@@ -186,6 +190,8 @@ static const char *change_text(
         return "is stopping, and hands its partitions over";
     case SEEN_ISOLATED:
         return isolation_text(seen, member);
+    case SEEN_LAGGING:
+        return lag_event_text(member);
     case SEEN_LEAVING:
         return "is up and leaving: an operator removes it";
     case SEEN_STAGED:
@@ -199,6 +205,7 @@ static const char *change_text(
         return seen->incarnation == 0 ? "is up: it has started" : "is up: it has restarted";
     return seen->state == SEEN_DOWN       ? "is up: it answers again, and has not restarted"
            : seen->state == SEEN_ISOLATED ? "is up: its isolation has ended"
+           : seen->state == SEEN_LAGGING  ? "is up: it keeps up again"
            : seen->state == SEEN_STOPPING ? "is up: it has not stopped"
                                           : "is up: an operator lets it take replicas";
 }
@@ -216,8 +223,10 @@ static void see_member(struct membership *m, uint16_t slot, enum seen_state stat
     if (seen->state == SEEN_DOWN || seen->incarnation != member->incarnation)
         seen->has_restarted = seen->incarnation != member->incarnation;
     if (events->is_current) {
-        log_event(m, ABOUT_MEMBERS, "member %u (%s) %s (epoch %lu)", seen->id, seen->name,
-            change_text(seen, state, member), m->state.epoch);
+        const bool is_lag =
+            state == SEEN_LAGGING || (seen->state == SEEN_LAGGING && state == SEEN_UP);
+        log_event(m, is_lag ? ABOUT_LAG : ABOUT_MEMBERS, "member %u (%s) %s (epoch %lu)", seen->id,
+            seen->name, change_text(seen, state, member), m->state.epoch);
         seen->since_ms = clocks_own_ms(m);
     }
     seen->state = state;
@@ -298,7 +307,7 @@ static uint64_t conditions_of_figures(struct membership *m)
         is_in_doubt |= COUNT_READ(shared->worker[w].prepared_ms) / 1000 >= BRANCH_IN_DOUBT_S;
     return bit_if(CONDITION_partitions_not_served, events->chains.waiting > 0) |
            bit_if(CONDITION_too_few_replicas, events->chains.too_few > 0) |
-           bit_if(CONDITION_replicas_missing, events->chains.few > 0) |
+           bit_if(CONDITION_replicas_missing, events->chains.few > events->chains.lagging) |
            bit_if(CONDITION_transfers_paused, state_transfers_paused(&m->state)) |
            bit_if(CONDITION_branch_in_doubt, is_in_doubt);
 }
@@ -336,6 +345,7 @@ void events_step(struct membership *m)
     struct events *events = m->events;
     if (membership_now(m) >= events->look_ns) {
         events->look_ns = membership_now(m) + LOOK_NS;
+        events->is_counted &= events->chains.lagging == 0; /* a lag does not stay brief */
         look_at_members(m);
         for (unsigned subject = 0; subject < SUBJECTS; subject++)
             log_omitted(m, (enum subject)subject);

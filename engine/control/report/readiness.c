@@ -91,6 +91,9 @@ enum catch_up readiness_catch_up(struct membership *m)
     const struct own_chains *chains = &readiness->chains;
     if (!readiness->is_counted)
         recount(m);
+    /* A short lag must not take the node out of a load balancer. */
+    if (own_incarnation_is_up(m) && lag_has_lasted(m, own_slot(m), m->config.data_away_ns))
+        fall_behind(readiness);
     if (readiness->has_caught_up)
         return CATCH_UP_DONE;
     const struct state_member *self = own_active_member(m);

@@ -127,6 +127,7 @@ void control_store_judge(struct control *control);
 /* The figures `chains.*` of the status; `few` is `chains.short` there. */
 struct chain_counts {
     uint32_t full, few, waiting, joining, leaving, too_few, resumable;
+    uint32_t lagging; /* those of `few` that lack only a member that has lagged briefly */
 };
 struct chain_counts status_count_chains(struct membership *m);
 /* Writes m->status. */
@@ -141,5 +142,19 @@ void transfers_text_write(struct membership *m);
 void digests_tell(const struct membership *m, struct text *text);
 /* Names replicas that differ among the facts of the diagnosis, and so in the log. */
 void digests_name(struct membership *m);
+
+/* ---- lag_text.c ---- */
+
+/* What the log says of a lagging member, behind its name. */
+const char *lag_event_text(const struct state_member *member);
+/* True if the chain lacks only a lagging member, and for less than data_away. */
+bool lag_is_brief(const struct membership *m, uint32_t place);
+/* Append the status's lines about lag, and the fields of one member. */
+void lag_tell(const struct membership *m, struct text *text);
+void lag_tell_member(const struct membership *m, struct text *text, uint16_t slot);
+/* Reports members whose lag lasts, and a configured max_lag that is not in force. */
+void lag_diagnose(struct membership *m);
+/* What max_lag does, or could do, about this node's full disk. NULL: nothing. */
+const char *lag_full_disk_text(const struct membership *m);
 
 #endif

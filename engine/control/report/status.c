@@ -110,6 +110,7 @@ static void status_member(struct membership *m, struct text *text, uint16_t slot
     levels_tell_member(m, text, member);
     isolated_tell_by(m, text, member->id);
     isolated_tell_why(m, text, slot);
+    lag_tell_member(m, text, slot);
     clock_vote_tell(m, text, slot);
     /* Without a leader, a member that is up in the cluster state may be down. */
     const bool is_up =
@@ -182,7 +183,7 @@ static const char *chain_why(const struct state *state, uint32_t partition,
         return "waits_for_member";
     *member = replica[chain->length].member;
     if (chain->joined != 0)
-        return "joining";
+        return state_chain_lag(state, partition) == RING_LAG_BEHIND ? "lagging" : "joining";
     *member = STATE_NO_SLOT;
     if (chain->leaver != 0)
         return "leaving";
@@ -301,6 +302,7 @@ struct chain_counts status_count_chains(struct membership *m)
         const bool whole = chain_holders(state, p, ends) >= state_class_of(state, p)->replicas;
         counts.full += serves && whole;
         counts.few += serves && !whole;
+        counts.lagging += serves && !whole && lag_is_brief(m, p);
         counts.waiting += !serves;
         counts.resumable += !serves && revive_is_possible(m, p);
         counts.too_few += serves && chain->length < state_class_of(state, p)->min_members;
@@ -324,6 +326,7 @@ static void status_chains(struct membership *m, struct text *text)
                                         : m->capacity.unfit};
     text_add_line(text, "chains.full ", counts.full);
     text_add_line(text, "chains.short ", counts.few);
+    text_add_line(text, "chains.lagging_briefly ", counts.lagging);
     text_add_line(text, "chains.waiting ", counts.waiting);
     if (counts.resumable != 0)
         text_add_line(text, "chains.resumable ", counts.resumable);
@@ -475,6 +478,7 @@ static void status_lines(struct membership *m, struct text *text)
         state->class[0].on_loss == RING_ON_LOSS_EMPTY ? "empty" : "wait");
     text_add_line(text, "cluster.min_members ", state->class[0].min_members);
     settings_tell(m, text);
+    lag_tell(m, text);
     if (state_transfers_paused(state))
         text_add(text, "cluster.transfers paused\n");
     levels_tell(m, text);

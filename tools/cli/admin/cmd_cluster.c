@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "drivers/config/units.h"
+#include "lib/client/client_host.h"
 #include "tools/cli/admin/change.h"
 #include "tools/cli/admin/plan.h"
 #include "tools/cli/admin/recover.h"
@@ -112,6 +114,30 @@ static int run_commit(struct cli *cli)
         cli, &what, "committed: to follow the copies until they are done:  torc transfers --watch");
 }
 
+/* ---- max_lag ---- */
+
+static int run_max_lag(struct cli *cli)
+{
+    uint64_t setting;
+    int exit = CLI_DONE;
+    if (!units_max_lag(cli->argument[0], &setting))
+        return CLI_FAIL(cli, CLI_USAGE, "max-lag: expected " UNITS_MAX_LAG_EXPECTED);
+    struct torc_client *client = change_connect(cli, &exit);
+    if (client == NULL)
+        return exit;
+    const struct wire_admin question = {.verb = WIRE_VERB_MAX_LAG, .first = (uint32_t)setting};
+    struct torc_changed result = {0};
+    const int code = client_change_ask(client, &question, cli->timeout_ns, &result);
+    torc_client_close(client);
+    if (cli->json)
+        cli_print_json_line(change_json(&(struct torc_change){0}, &result, ""));
+    else if (code == 0 && setting == WIRE_MAX_LAG_OFF)
+        puts("max_lag is off: writes wait for every replica, until its lease has ended");
+    else if (code == 0)
+        puts("max_lag is on: writes go on without a member that lags, if two copies remain");
+    return change_exit(cli, code, &result, "");
+}
+
 /* ---- the verb ---- */
 
 static int run_clear(struct cli *cli)
@@ -151,6 +177,9 @@ static const struct cli_subcommand subcommands[] = {
         "that leaves one copy needs --force"},
     {"clear", "", "", run_clear, 0,
         "drops what is staged; nodes that were to join are no longer members"},
+    {"max-lag", "TIME", "", run_max_lag, 0,
+        "sets how long writes wait for a member that lags: a time such as 10ms, auto, or off. It "
+        "takes effect at once, and overrides cluster.max_lag of the nodes' files"},
     {"recover", "[--lost NODES] [--accept-loss]", "--lost --accept-loss", recover_run, 0,
         "shows what survives and what may be lost. With --accept-loss, the survivors elect "
         "a leader without the lost members, which may return only with an empty data_dir"},
@@ -198,8 +227,9 @@ const struct cli_verb cli_verbs_cluster[] = {
         .examples = CLI_ITEMS({"cluster join 4 --address 10.0.0.4", "then start torcd there"},
             {"cluster plan", "shows the plan and its number"},
             {"cluster commit 1a2b3c4d", "carries it out"},
+            {"cluster max-lag auto", "lets writes go on without a slow or crashed node"},
             {"cluster recover --lost 2,3", "reports what is left without nodes 2 and 3"}),
-        .also = "plan stage commit leave replace recover quorum",
+        .also = "plan stage commit leave replace recover quorum lag",
         .options = CLI_CLUSTER,
         .family = change_rows,
         .own = recover_rows},

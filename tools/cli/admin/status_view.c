@@ -172,6 +172,38 @@ static void print_health(const json_t *member)
         printf("%6s  isolated%s\n", "", when);
 }
 
+static const struct cli_item lag_reasons[] = {
+    {"link", "it answers late or not at all: check its processor time and its network"},
+    {"disk", "its disk takes too long to sync: check the disk"},
+    {"disk_full", "its disk is full: free some space"},
+    {0},
+};
+
+static void print_lagging(const json_t *member)
+{
+    char time[32];
+    if (json_object_get(member, "lagging") != NULL)
+        printf("%6s  lagging for %s, since %s\n", "",
+            status_time(status_number(member, "lagging_ms") + 1, time),
+            status_explain(lag_reasons, status_text(member, "lagging")));
+}
+
+static void print_max_lag(const json_t *json)
+{
+    char time[32];
+    const long long us = status_number(json, "cluster.max_lag_us");
+    const long long lags = status_number(json, "live.lags");
+    if (us == 0)
+        return;
+    printf("max_lag %s: writes wait %g ms for a member%s", status_text(json, "cluster.max_lag"),
+        (double)us / 1e3,
+        status_number(json, "cluster.max_lag_doublings") > 0 ? ", since several have lagged" : "");
+    if (lags > 0)
+        printf("; they went on without one %lld time%s, for %s in all", lags, lags == 1 ? "" : "s",
+            status_time(status_number(json, "live.lagging_ms") + 1, time));
+    putchar('\n');
+}
+
 static void print_clock(const json_t *member)
 {
     const long long ahead = status_number(member, "clock_ahead_ms");
@@ -229,6 +261,7 @@ static void print_member(const struct status *status, const json_t *member)
             "%6s  its drain waits, since a member is down or isolated and one copy would be left: "
             "bring that member back, add a node, or torc member drain %lld --force\n",
             "", status_number(member, "node"));
+    print_lagging(member);
     print_health(member);
     print_clock(member);
     if (json_object_get(member, "lacks_service") != NULL)
@@ -261,6 +294,7 @@ static const struct cli_item chain_whys[] = {
                       "if no more will come, torc partition reset "
                       "NUMBER --accept-loss continues with the longest log"},
     {"joining", "a replica is being copied to a node: see torc transfers"},
+    {"lagging", "writes go on without a node until it keeps up again: see above"},
     {"leaving", "a replica is leaving a node"},
     {"severed", "a node that should hold a replica is isolated: see above"},
     {"paused", "transfers are paused: torc transfers resume"},
@@ -579,6 +613,7 @@ void status_print(const struct status *status)
         status_number(json, "chains.full"), status_number(json, "chains.short"),
         status_number(json, "chains.waiting"), status_number(json, "chains.joining"),
         status_number(json, "chains.leaving"));
+    print_max_lag(json);
     print_conditions(json);
     putchar('\n');
     status_print_members(status);

@@ -188,6 +188,8 @@ static const struct metric cluster_metrics[] = {
         "Partitions without a replica that serves them."},
     {"chains.joining", "torc_transfers_running", "gauge",
         "Replicas that are being copied in the cluster."},
+    {"live.lags", "torc_lags_total", "counter",
+        "Times that a member began to lag, as this node saw them."},
     {"cluster.level", "torc_cluster_level", "gauge", "The cluster's level: see torc upgrade."},
     {"node.level_max", "torc_node_level_max", "gauge",
         "The highest level that this node supports."},
@@ -319,6 +321,31 @@ static void write_members(FILE *out, json_t *status)
     }
 }
 
+static void write_lag(FILE *out, json_t *status)
+{
+    const char *name;
+    json_t *value;
+    head(out, "torc_max_lag_seconds", "gauge", "The max_lag in force; 0 if it is off.");
+    fprintf(out, "torc_max_lag_seconds %.6f\n",
+        (double)facts_number(status, "cluster.max_lag_us") / 1e6);
+    head(out, "torc_lagging_seconds_total", "counter",
+        "Time in which some partitions had one copy less, since a member lagged.");
+    fprintf(out, "torc_lagging_seconds_total %.3f\n",
+        (double)facts_number(status, "live.lagging_ms") / 1e3);
+    head(out, "torc_member_lagging_seconds", "gauge",
+        "For each member that lags: how long it has, and why.");
+    json_object_foreach(status, name, value)
+    {
+        const char *why = strstr(json_string_value(value), " lagging=");
+        const char *ms = why != NULL ? strstr(why, " lagging_ms=") : NULL;
+        if (strncmp(name, "member.", 7) != 0 || ms == NULL)
+            continue;
+        why += strlen(" lagging=");
+        fprintf(out, "torc_member_lagging_seconds{member=\"%s\",reason=\"%.*s\"} %.3f\n", name + 7,
+            (int)(ms - why), why, strtod(ms + strlen(" lagging_ms="), NULL) / 1e3);
+    }
+}
+
 static void write_cluster(FILE *out, json_t *stats, json_t *status)
 {
     const uint64_t leader = facts_number(status, "cluster.leader");
@@ -331,6 +358,7 @@ static void write_cluster(FILE *out, json_t *stats, json_t *status)
     fprintf(out, "torc_transfers_paused %d\n", facts_find(status, "cluster.transfers") != NULL);
     write_metrics(out, status, cluster_metrics);
     write_members(out, status);
+    write_lag(out, status);
 }
 
 /* "class.1.keys": of buckets that share partitions. Each becomes a metric with the group's number.

@@ -13,7 +13,7 @@
 #include "tests/harness/group.h"
 #include "tests/unit/engine/control/membership_story.h"
 
-#define SOON    (2 * SIM_AWAY + 4 * DISKS_SLOW_MS * MS)
+#define SOON    (2 * SIM_AWAY + 4 * LAG_DISK_SLOW_MS * MS)
 #define FOREVER (1000000 * MS)
 
 static struct sim *served(uint64_t seed, uint32_t members, uint16_t replicas, uint8_t min_members)
@@ -217,7 +217,7 @@ static void in_memory_a_hung_disk_keeps_nobody_out(void **unused)
     for (uint32_t i = 0; i < 4; i++)
         sim->mute[who][i] = true;
     SIM_UNTIL(sim, is_isolated(sim, who), SOON);
-    run(sim, 3 * DISKS_SLOW_MS * MS);
+    run(sim, 3 * LAG_DISK_SLOW_MS * MS);
     for (uint32_t i = 0; i < 4; i++)
         sim->mute[who][i] = false;
     SIM_UNTIL(sim, !is_isolated(sim, who), 4 * SIM_AWAY);

@@ -167,7 +167,7 @@ static void a_member_says_nothing_of_itself(void **unused)
     const struct membership *live = sim->node[leader].control->membership;
     sim->mute[other][other] = true;
     run(sim, 3 * SIM_AWAY);
-    assert_int_equal(live->isolation.report[state_slot(&live->state, other + 1)].disk_ms, 0);
+    assert_int_equal(live->lag.row[state_slot(&live->state, other + 1)].lasting.disk_ms, 0);
     assert_int_equal(severed(sim), 0);
     sim_end(sim);
 }

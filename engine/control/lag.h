@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * What a node knows of members that do not keep up (docs/internals/lag.md).
+ *
+ *   workers --> lag_reports.c --> lag_table.c --+--> leader/lagging.c  LAG, after max_lag
+ *               LAG, HEARTBEAT                  +--> leader/max_lag.c  the value in force
+ *                                               +--> leader/view.c     ISOLATE, after data_away
+ *                                               +--> lag_election.c    another leader
+ *
+ * Every voter keeps the table, so that a new leader can act as soon as it is elected.
+ */
+#ifndef CONTROL_LAG_H
+#define CONTROL_LAG_H
+
+#include "engine/control/leader/types.h"
+
+#define LAG_DISK_SLOW_MS     100u /* for a sync, from which a member may be isolated */
+#define LAG_DISK_REPORTED_MS 10u  /* a heartbeat does not mention a disk that is faster */
+
+struct membership;
+struct peer;
+
+/* Which members do not answer a member on the data path, by its last heartbeat. */
+struct silence {
+    uint64_t incarnation; /* of the reporting member */
+    uint64_t adopted;     /* epoch of its ring */
+    uint32_t asked, mute; /* members that it sends to, and those of them that do not answer */
+    uint32_t disk_ms;     /* that a sync of its disk takes */
+    bool unlocked;        /* its disk has yet to record the level, so it adopts no ring */
+    uint32_t count;
+    struct wire_silent silent[WIRE_SILENT_MAX]; /* the longest silences, in falling order */
+};
+
+/* One member. All but the first three fields are in use only with max_lag. */
+struct lag_row {
+    struct silence lasting; /* only the leader gets heartbeats */
+    uint32_t disk_ms;       /* that a sync took at its last comparison of disks */
+    uint32_t disk_looks;    /* comparisons in a row at which that was slow */
+
+    /* What the member has said in LAG frames, as this incarnation. */
+    uint64_t incarnation;
+    struct wire_lag_findings findings;
+    uint64_t adopted;
+    uint64_t heard_ns;
+
+    /* When this node sent questions to it; 0: there is no such question. */
+    uint64_t asked_ns;   /* the last one */
+    uint64_t prompt_ns;  /* the last one that it answered within max_lag */
+    uint64_t overdue_ns; /* the first one since that answer */
+
+    uint64_t must_adopt; /* epoch in which the other members of one of its chains last changed */
+    uint64_t lagging_ns; /* since when it is a lagging member; 0: it is none */
+    uint64_t left_ns;    /* when it last became one; it stays during the return */
+    uint64_t accused_ns; /* the leader's: since when it is accused; 0: it is not */
+    uint64_t well_ns;    /* likewise: since when the lagging member keeps up */
+    struct back_off relapses;
+};
+
+/* The full members of a chain before the last command. */
+struct lag_chain {
+    uint16_t length;
+    uint16_t slot[TORC_REPLICAS_MAX + 1];
+};
+
+struct lag_election {
+    uint64_t term;        /* the last one whose leader this node knew, */
+    uint32_t leader;      /* and that leader's id */
+    bool is_watching;     /* the leader is accused, so this voter asks it */
+    bool doubts;          /* and gets no prompt answer */
+    uint64_t doubted_ns;  /* when any voter last doubted it; 0: none has */
+    uint64_t campaign_ns; /* when this voter campaigns next; 0: it has no reason to */
+};
+
+/* Signs that lag is general, and not the fault of one member (F8). */
+struct lag_noise {
+    uint32_t id;           /* of the member that lagged last, */
+    uint64_t incarnation;  /* as which incarnation, */
+    uint64_t lagged_ns;    /* and when */
+    uint64_t seen_ns;      /* the last such sign */
+    uint64_t changed_ns;   /* the last change of the max_lag in force */
+    uint64_t unheard_ns;   /* the leader's: since when no accuser answers promptly; 0: one does */
+    struct back_off rises; /* of the value in force, each soon after it had fallen */
+};
+
+struct lag {
+    struct lag_row *row;     /* [members_max] by slot */
+    struct lag_chain *chain; /* [places_max] */
+    uint32_t places;         /* of the state before the last command */
+    struct max_lag max_lag;  /* likewise */
+    uint64_t news_ns;        /* when the findings in a row last changed */
+    struct lag_election election;
+    struct lag_noise noise;
+
+    /* This node's reports. */
+    struct silence silence; /* as of the last check */
+    uint64_t silence_ns;    /* the next check */
+    uint64_t changed_ns;    /* when it last had something new to tell the voters */
+
+    /* For operators, since this node started. */
+    uint64_t lags;           /* times that a member began to lag */
+    uint64_t short_ns;       /* time in which chains lacked a lagging member, up to */
+    uint64_t short_since_ns; /* this moment, since which they do; 0: none does */
+};
+
+/* ---- lag_table.c ---- */
+
+void lag_create(struct membership *m, struct arena *arena);
+/* Call when this node becomes leader. */
+void lag_lead(struct membership *m);
+/* Call after each command, and after a snapshot was installed. */
+void lag_applied(struct membership *m, bool is_snapshot);
+/* Notes what a member's heartbeat says about silent members, its ring and its disk. */
+void lag_note_heartbeat(struct membership *m, uint16_t slot, uint64_t incarnation,
+    const struct wire_heartbeat *heartbeat);
+/* Notes the findings of a member, which may be this node. True if they have changed. */
+bool lag_note_findings(
+    struct membership *m, uint16_t slot, const struct wire_lag_findings *findings);
+/* Notes that a member was left behind, or deposed as leader. */
+void lag_note_lagged(struct membership *m, const struct state_member *member);
+/* What the member in slot `by` accuses the one with that id of. */
+enum wire_lag_why lag_accusation(const struct membership *m, uint16_t by, uint32_t id);
+/* True if the member has accusations, and is not known to be at fault itself. */
+bool lag_is_accuser(const struct membership *m, uint16_t slot);
+/* True if the member has answered a question that this node sent within the last max_lag. */
+bool lag_is_prompt(const struct membership *m, uint16_t slot);
+/* How long a lagging member has to keep up before it returns, if it has had no relapse. */
+uint64_t lag_probation_ns(const struct membership *m);
+/* True if the member has been lagging for more than that time. */
+bool lag_has_lasted(const struct membership *m, uint16_t slot, uint64_t ns);
+/* True if the member's syncs take that long, and far longer than those of half of the others. */
+bool lag_disk_exceeds(const struct membership *m, uint16_t slot, uint64_t tolerated_ms);
+/* The leader compares the members' disks. */
+void lag_compare_disks(struct membership *m);
+/* True if the member's disk stays slow. */
+bool lag_disk_stays_slow(const struct membership *m, uint16_t slot);
+/* True if it does, and chains wait for it, as with durability `disk`. */
+bool lag_disk_delays_chains(const struct membership *m, uint16_t slot);
+
+/* ---- lag_reports.c ---- */
+
+/* Members that have not answered this node's workers for a long time. */
+const struct silence *lag_own_silence(struct membership *m);
+/* Time that this node's slowest disk takes for a sync, or has been waiting for one, in ms. */
+uint32_t lag_own_disk_ms(const struct membership *m);
+void lag_receive(struct membership *m, const struct peer *peer, const struct wire_lag *frame);
+/* True if the workers have adopted a ring that the voters wait to hear of. */
+bool lag_has_adopted(const struct membership *m);
+/* Collects this node's findings, and sends the questions that are due. Returns when the next are.
+ */
+uint64_t lag_step(struct membership *m);
+
+/* ---- lag_election.c ---- */
+
+/* True if the member is up and votes. */
+bool lag_is_voter(const struct membership *m, uint16_t slot);
+/* Decides whether this voter doubts the leader, and campaigns. Returns when to call it again. */
+uint64_t lag_election_step(struct membership *m);
+
+#endif

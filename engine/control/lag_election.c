@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Replaces a leader that lags, without waiting for Raft's election timeout (rule F7).
+ *
+ * A voter that hears an accusation against the leader asks the leader itself. So a witness, which
+ * has no chains, takes part too. Without a prompt answer the voter doubts the leader, and tells the
+ * other voters. Once a majority doubts it, they campaign one after the other.
+ *
+ * This only starts an election early. Terms, votes and the new leader's wait for earlier leases are
+ * the same as in any other.
+ */
+#include "engine/control/internal.h"
+
+#define ANSWER_SHARE 8u /* of max_lag, for the answer of a leader that has lagged already */
+#define RETRY_LAGS   2u /* for an election, before the voters that have refused it try theirs */
+
+bool lag_is_voter(const struct membership *m, uint16_t slot)
+{
+    const struct state_member *member = &m->state.member[slot];
+    return member->state == STATE_UP &&
+           raft_member_role(m->consensus.raft, state_raft_id(member->disk)) == RAFT_VOTER;
+}
+
+static bool was_doubted(const struct membership *m)
+{
+    const uint64_t doubted_ns = m->lag.election.doubted_ns;
+    return doubted_ns != 0 && membership_now(m) - doubted_ns < m->consensus.config.election_min_ns;
+}
+
+/* Raft forgets the leader when it asks for pre-votes, so this file remembers it. */
+static void follow_leader(struct membership *m)
+{
+    struct lag_election *election = &m->lag.election;
+    const uint64_t term = raft_term(m->consensus.raft);
+    if (term == election->term || consensus_leader_id(m) == 0)
+        return;
+    const struct state_member *former = state_member(&m->state, election->leader);
+    if (former != NULL && was_doubted(m))
+        lag_note_lagged(m, former);
+    *election = (struct lag_election){.term = term, .leader = consensus_leader_id(m)};
+}
+
+/* Returns when the leader's answer is overdue; UINT64_MAX if this voter waits for none. */
+static uint64_t watch_leader(struct membership *m)
+{
+    struct lag_election *election = &m->lag.election;
+    const uint16_t slot = state_slot(&m->state, election->leader);
+    const bool was_watching = election->is_watching;
+    election->is_watching = false;
+    if (slot == STATE_NO_SLOT || election->leader == own_id(m) ||
+        election->term != raft_term(m->consensus.raft) || !lag_is_voter(m, own_slot(m)))
+        return UINT64_MAX;
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        election->is_watching |=
+            lag_is_accuser(m, i) && lag_accusation(m, i, election->leader) == WIRE_LAG_LINK;
+    struct lag_row *row = &m->lag.row[slot];
+    if (election->is_watching && !was_watching)
+        row->overdue_ns = m->lag.news_ns = membership_now(m); /* this step asks it */
+    if (!election->is_watching || row->overdue_ns == 0)
+        return UINT64_MAX;
+    return row->overdue_ns + state_max_lag_ns(&m->state) / ANSWER_SHARE;
+}
+
+/* Only voters that answer promptly count. If the whole network is slow, no other leader would be
+ * any better. */
+static bool majority_doubts(const struct membership *m)
+{
+    unsigned voters = 0, doubting = 1;
+    for (uint32_t i = 0; i < raft_member_count(m->consensus.raft); i++)
+        voters += raft_member(m->consensus.raft, i).role == RAFT_VOTER;
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        doubting += m->lag.row[i].findings.doubted == m->lag.election.leader &&
+                    lag_is_prompt(m, i) && lag_is_voter(m, i);
+    return 2 * doubting > voters;
+}
+
+/* Voters campaign by rising slot. Those that would hand the lead over again come last. */
+static unsigned campaign_order(const struct membership *m, uint16_t slot)
+{
+    const struct state_member *member = &m->state.member[slot];
+    return state_is_usable(member) && !state_is_lagging(member) ? slot : TORC_NODES_MAX + slot;
+}
+
+static unsigned voters_ahead(const struct membership *m)
+{
+    unsigned count = 0;
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        count += m->state.member[i].id != m->lag.election.leader && lag_is_voter(m, i) &&
+                 campaign_order(m, i) < campaign_order(m, own_slot(m));
+    return count;
+}
+
+/* Returns when this voter campaigns next. A candidate may depose the leader and then lose, since
+ * another log has grown meanwhile. The others must not wait for their election timeouts then. */
+static uint64_t campaign(struct membership *m)
+{
+    struct lag_election *election = &m->lag.election;
+    const uint64_t now_ns = membership_now(m), max_lag_ns = state_max_lag_ns(&m->state);
+    const bool is_deposed = election->term != raft_term(m->consensus.raft) && was_doubted(m);
+    if (!is_deposed && !(election->doubts && majority_doubts(m))) {
+        election->campaign_ns = 0;
+        return UINT64_MAX;
+    }
+    if (election->campaign_ns == 0)
+        election->campaign_ns =
+            now_ns + (voters_ahead(m) + (is_deposed ? RETRY_LAGS : 0)) * max_lag_ns;
+    if (now_ns >= election->campaign_ns) {
+        election->campaign_ns = now_ns + max_lag_ns;
+        (void)consensus_event(m, &(struct raft_event){.kind = RAFT_EVENT_CAMPAIGN});
+    }
+    return election->campaign_ns;
+}
+
+uint64_t lag_election_step(struct membership *m)
+{
+    struct lag_election *election = &m->lag.election;
+    for (uint16_t i = 0; election->leader != 0 && i < m->state.slots; i++)
+        if (m->lag.row[i].findings.doubted == election->leader)
+            election->doubted_ns = membership_now(m);
+    follow_leader(m);
+    const uint64_t overdue_ns = watch_leader(m);
+    const bool doubts = membership_now(m) >= overdue_ns;
+    if (doubts != election->doubts) {
+        election->doubts = doubts;
+        election->campaign_ns = 0;
+        (void)consensus_event(
+            m, &(struct raft_event){.kind = doubts ? RAFT_EVENT_DOUBT : RAFT_EVENT_TRUST});
+    }
+    return earlier(campaign(m), doubts ? UINT64_MAX : overdue_ns);
+}

@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * What operators read about max_lag, and about members that lag. A short lag is part of normal
+ * operation. One that lasts for data_away becomes a condition, and counts as a missing replica.
+ */
+#include "engine/control/leader/leader.h"
+#include "engine/control/report/report.h"
+
+#define NS_PER_MS 1000000u
+
+static const struct reason {
+    const char *name, *event, *remedy;
+} reasons[WIRE_LAG_WHYS] = {
+    [WIRE_LAG_LINK] = {"link", "lags: it answers late or not at all",
+        "check its processor time and its network"},
+    [WIRE_LAG_DISK] = {"disk", "lags: its disk takes too long to sync", "check the disk"},
+    [WIRE_LAG_FULL] = {"disk_full", "lags: its disk is full", "free some space"},
+};
+
+const char *lag_event_text(const struct state_member *member)
+{
+    TORC_ASSERT(state_is_lagging(member));
+    return reasons[member->lag].event;
+}
+
+bool lag_is_brief(const struct membership *m, uint32_t place)
+{
+    const struct state *state = &m->state;
+    if (state_chain_lag(state, place) == RING_LAG_NONE ||
+        state->chain[place].length + 1 < state_class_of(state, place)->replicas)
+        return false;
+    return membership_now(m) - m->lag.row[state_joiner(state, place)].left_ns <=
+           m->config.data_away_ns;
+}
+
+void lag_tell(const struct membership *m, struct text *text)
+{
+    const struct lag *lag = &m->lag;
+    const uint64_t open_ns = lag->short_since_ns != 0 ? membership_now(m) - lag->short_since_ns : 0;
+    text_add(text, "cluster.max_lag ");
+    max_lag_add_setting(text, m->state.max_lag.setting);
+    text_add_line(text, "\ncluster.max_lag_us ", state_max_lag_ns(&m->state) / 1000);
+    text_add_line(text, "cluster.max_lag_doublings ", m->state.max_lag.doublings);
+    text_add_line(text, "live.lags ", lag->lags);
+    text_add_line(text, "live.lagging_ms ", (lag->short_ns + open_ns) / NS_PER_MS);
+}
+
+void lag_tell_member(const struct membership *m, struct text *text, uint16_t slot)
+{
+    const struct state_member *member = &m->state.member[slot];
+    if (state_is_lagging(member))
+        text_format(text, " lagging=%s lagging_ms=%lu", reasons[member->lag].name,
+            (membership_now(m) - m->lag.row[slot].lagging_ns) / NS_PER_MS);
+}
+
+static void diagnose_setting(struct membership *m)
+{
+    char fact[HEALTH_FACT_BYTES];
+    struct text text;
+    const uint32_t own = m->config.max_lag, set = m->state.max_lag.setting;
+    if (own == WIRE_MAX_LAG_UNSET || own == (set != WIRE_MAX_LAG_UNSET ? set : WIRE_MAX_LAG_OFF))
+        return;
+    /* The leader of a new cluster applies its configuration within a moment. */
+    if (!m->state.claimed || !own_incarnation_is_up(m) ||
+        (set == WIRE_MAX_LAG_UNSET && m->state.level >= LEVEL_0_5))
+        return;
+    text_init(&text, fact, sizeof fact);
+    text_add(&text, "cluster.max_lag of this node's configuration is not in force: ");
+    if (m->state.level < LEVEL_0_5) {
+        text_add(&text, "it waits for torc upgrade finish");
+    } else {
+        text_add(&text, "edit the file, or run torc cluster max-lag ");
+        max_lag_add_setting(&text, own);
+    }
+    health_report(&m->control->facts, CONDITION(setting_unapplied), fact);
+}
+
+void lag_diagnose(struct membership *m)
+{
+    char fact[HEALTH_FACT_BYTES];
+    diagnose_setting(m);
+    for (uint16_t i = 0; i < m->state.slots && m->outside.removed_epoch == 0; i++) {
+        const struct state_member *member = &m->state.member[i];
+        if (!state_is_lagging(member) || !lag_has_lasted(m, i, m->config.data_away_ns))
+            continue;
+        text_print(fact, sizeof fact, "member %u (%s) %s, so writes go on without it: %s",
+            member->id, member->name, reasons[member->lag].event, reasons[member->lag].remedy);
+        health_report(&m->control->facts, CONDITION(member_lagging), fact);
+    }
+}
+
+const char *lag_full_disk_text(const struct membership *m)
+{
+    const struct state_member *self = state_member(&m->state, own_id(m));
+    if (self != NULL && state_is_lagging(self))
+        return "this node's disk is full: partitions that have enough other replicas take writes "
+               "without it until there is free space";
+    if (state_max_lag_ns(&m->state) == 0 && m->state.class[0].replicas > 2)
+        return "this node's disk is full: writes to its partitions are refused until there is free "
+               "space, or until torc cluster max-lag auto lets them go on without it";
+    return NULL;
+}

@@ -1,0 +1,488 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * What the leader and the voters do about a member that lags (rules F4 to F8). All times are
+ * simulated, with a lease of 400 ms, and so a max_lag of 10 ms.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "engine/node/internal.h"
+#include "tests/harness/group.h"
+#include "tests/harness/health.h"
+#include "tests/harness/sick.h"
+#include "tests/harness/upgrade.h"
+#include "tests/harness/world_inside.h"
+
+#define MS           SICK_MS
+#define LEASE_NS     (400 * MS)
+#define PROBATION_NS (250 * MS)
+#define BEGIN(...)                                                                                 \
+    sick_begin((struct world_config){.max_lag_ns = WORLD_MAX_LAG_AUTO, __VA_ARGS__}, 1000)
+#define ON_DISK .class.durability = RING_DURABILITY_DISK
+#define PAIR    .replicas = 2, .witness = 3
+
+static bool lags(const struct sick *sick, unsigned id)
+{
+    const struct state *state = world_newest(sick->world);
+    return state_is_lagging(&state->member[state_slot(state, id)]);
+}
+
+static uint64_t max_lag_ns(const struct sick *sick)
+{
+    return state_max_lag_ns(world_newest(sick->world));
+}
+
+static uint64_t term_of(const struct sick *sick, unsigned id)
+{
+    return raft_term(world_node(sick->world, id)->control->membership->consensus.raft);
+}
+
+static bool is_whole(struct world *world, void *unused)
+{
+    (void)unused;
+    return world_whole(world);
+}
+
+static void await_whole(struct sick *sick)
+{
+    assert_true(world_run_until(sick->world, is_whole, NULL, 20000 * MS));
+    sick_run(sick, 5 * MS);
+}
+
+static void assert_pause(struct sick *sick, uint64_t limit_ns)
+{
+    const struct sick_calls calls = sick_calls(sick);
+    assert_int_equal(calls.failed, 0);
+    assert_in_range(calls.put_ns, 1, limit_ns);
+}
+
+/* Accuses a healthy member, and waits until it is left behind. */
+static void suspect(struct sick *sick, unsigned id)
+{
+    assert_true(world_accuse(sick->world, id));
+    sick_run(sick, 10 * MS);
+    assert_true(lags(sick, id));
+}
+
+static enum torc_status set_max_lag(struct sick *sick, uint32_t setting)
+{
+    const struct wire_admin command = {.verb = WIRE_VERB_MAX_LAG, .first = setting};
+    return operator_ask(sick->world, &command).status;
+}
+
+/* ---- one sick node ---- */
+
+static void writes_go_on_without_a_sick_node(void **unused)
+{
+    (void)unused;
+    for (unsigned i = 0; i < 2 * SICK_STUTTER; i++) {
+        const enum sickness sickness = SICK_CRASH + i / 2;
+        const bool leads = i % 2 != 0;
+        const bool has_disk = sickness == SICK_HUNG_DISK || sickness == SICK_SLOW_DISK;
+        struct sick sick = BEGIN(.seed = i, .class.durability = has_disk);
+        const unsigned id = leads ? world_leader(sick.world) : sick_follower(&sick, 1);
+        sick_strike(&sick, id, sickness, 2 * LEASE_NS);
+        const struct sick_calls calls = sick_calls(&sick);
+        if (calls.failed != 0 || calls.put_ns > (leads ? 35 : 25) * MS ||
+            calls.late_put_ns > 9 * MS)
+            fail_msg("sickness %u of node %u: %lu calls failed; puts took %lu ns, and then %lu",
+                sickness, id, calls.failed, calls.put_ns, calls.late_put_ns);
+        assert_int_equal(sick.fewest, 2);
+        sick_heal(&sick);
+        if (sickness == SICK_CRASH)
+            world_start(sick.world, id);
+        await_whole(&sick);
+        sick_end(&sick);
+    }
+}
+
+static void larger_clusters_do_the_same(void **unused)
+{
+    (void)unused;
+    for (unsigned id = 1; id <= 5; id++) {
+        struct sick sick = BEGIN(.nodes = 5, .workers = 2, .voters = 3, .replicas = 3 + id % 3);
+        sick_strike(&sick, id, SICK_CRASH, 100 * MS);
+        assert_true(lags(&sick, id));
+        assert_pause(&sick, 35 * MS);
+        sick_end(&sick);
+    }
+}
+
+/* It accuses both others, and its reports arrive. */
+static void a_deaf_accuser_is_not_believed(void **unused)
+{
+    (void)unused;
+    struct sick sick = BEGIN(.seed = 1);
+    const unsigned deaf = sick_follower(&sick, 1), other = sick_follower(&sick, deaf);
+    struct membership *m = world_node(sick.world, world_leader(sick.world))->control->membership;
+    sick_strike(&sick, deaf, SICK_DEAF, 0);
+    (void)lag_note_findings(m, state_slot(&m->state, deaf),
+        &(struct wire_lag_findings){.id = {other}, .why = {WIRE_LAG_LINK}});
+    world_control(sick.world, world_leader(sick.world));
+    sick_run(&sick, 30 * MS);
+    assert_true(lags(&sick, deaf));
+    assert_int_equal(m->lag.lags, 1);
+    sick_end(&sick);
+}
+
+static void a_full_disk_stops_no_writes(void **unused)
+{
+    (void)unused;
+    for (unsigned id = 1; id <= 3; id++) {
+        struct sick sick = BEGIN(ON_DISK);
+        world_disk_holds(sick.world, id, 1);
+        for (unsigned i = 0; i < 1000 && !lags(&sick, id); i++)
+            (void)load_all(sick.load, LOAD_PUT, NULL, NULL);
+        load_resume(sick.load);
+        sick_run(&sick, 2 * LEASE_NS);
+        (void)sick_calls(&sick);
+        sick_run(&sick, 2 * LEASE_NS);
+        assert_true(health_member_has(sick.world, id, "lagging=disk_full"));
+        assert_pause(&sick, 30 * MS);
+        world_disk_holds(sick.world, id, 0);
+        await_whole(&sick);
+        sick_end(&sick);
+    }
+}
+
+/* ---- F4 ---- */
+
+/* It still believes in a chain of two, in which it reads without a read lease. */
+static void a_member_stays_until_it_knows_its_chains(void **unused)
+{
+    (void)unused;
+    struct sick sick = BEGIN(.partitions = 1);
+    const struct state *state = world_state(sick.world, world_leader(sick.world));
+    const unsigned head = state->member[state_replicas(state, 0)[0].member].id;
+    const unsigned first = head == world_leader(sick.world) ? head : sick_follower(&sick, head);
+    suspect(&sick, first);
+    const unsigned second = state->member[state_replicas(state, 0)[0].member].id;
+    world_stall(sick.world, second, PROBATION_NS + 50 * MS);
+    sick_run(&sick, PROBATION_NS + 40 * MS);
+    assert_int_equal(state->chain[0].length, 3);
+    assert_false(world_accuse(sick.world, second));
+    sick_run(&sick, 40 * MS);
+    suspect(&sick, second); /* long before a lease has passed */
+    sick_end(&sick);
+}
+
+/* ---- F5 ---- */
+
+static void speed_never_costs_the_second_copy(void **unused)
+{
+    (void)unused;
+    struct sick sick = BEGIN(.seed = 1);
+    suspect(&sick, 1);
+    assert_false(world_accuse(sick.world, 2));
+    sick_end(&sick);
+
+    sick = BEGIN(.class.min_members = 3);
+    assert_false(world_accuse(sick.world, 2));
+    sick_end(&sick);
+
+    sick = BEGIN(PAIR);
+    const uint64_t epoch = world_newest(sick.world)->epoch;
+    sick_strike(&sick, 1, SICK_FREEZE, 100 * MS);
+    sick_run(&sick, LEASE_NS);
+    assert_int_equal(world_newest(sick.world)->epoch, epoch);
+    sick_end(&sick);
+}
+
+static void nor_the_second_rack(void **unused)
+{
+    (void)unused;
+    struct sick sick = BEGIN(.racks = 2);
+    assert_int_equal(world_member(sick.world, 1)->rack, world_member(sick.world, 2)->rack);
+    assert_false(world_accuse(sick.world, 3));
+    suspect(&sick, 1);
+    sick_end(&sick);
+}
+
+/* The leader's chains have two members then, which need no read leases. */
+static void a_crash_after_a_false_suspicion_costs_one_lease(void **unused)
+{
+    (void)unused;
+    struct sick sick = BEGIN(.seed = 1);
+    suspect(&sick, sick_follower(&sick, 1));
+    sick_strike(&sick, world_leader(sick.world), SICK_CRASH, 2 * LEASE_NS);
+    assert_pause(&sick, LEASE_NS + 110 * MS);
+    assert_int_equal(world_newest(sick.world)->chain[0].length, 2);
+    sick_end(&sick);
+}
+
+static void the_last_member_waits_for_the_lagging_one(void **unused)
+{
+    (void)unused;
+    struct sick sick = BEGIN(.seed = 1);
+    const unsigned late = sick_follower(&sick, 1);
+    sick_strike(&sick, late, SICK_LATE, 100 * MS);
+    world_kill(sick.world, sick_follower(&sick, late));
+    const struct state *state = world_state(sick.world, world_leader(sick.world));
+    for (unsigned i = 0; i < 2000 && state->chain[0].length == 2; i++)
+        sick_run(&sick, MS);
+    assert_int_equal(state_chain_lag(state, 0), RING_LAG_RETURNS);
+    /* N1 */
+    sick_run(&sick, 5 * LEASE_NS);
+    assert_int_equal(state->chain[0].length, 2);
+    assert_int_equal(sick_calls(&sick).failed, 0);
+    sick_end(&sick);
+}
+
+/* ---- F7 ---- */
+
+static void the_crash_of_a_pairs_leader_costs_one_lease(void **unused)
+{
+    (void)unused;
+    struct sick sick = BEGIN(PAIR);
+    while (world_leader(sick.world) % 3 == 0) /* the witness hands the lead over */
+        sick_run(&sick, LEASE_NS);
+    sick_strike(&sick, world_leader(sick.world), SICK_CRASH, 2 * LEASE_NS);
+    assert_pause(&sick, LEASE_NS + 90 * MS);
+    sick_end(&sick);
+}
+
+/* Its voters have only just voted for it. */
+static void a_new_leader_is_replaced_as_quickly(void **unused)
+{
+    (void)unused;
+    struct sick sick = BEGIN(.seed = 1);
+    const unsigned first = world_leader(sick.world);
+    sick_strike(&sick, first, SICK_FREEZE, 30 * MS);
+    await_whole(&sick);
+    assert_int_not_equal(world_leader(sick.world), first);
+    sick_strike(&sick, world_leader(sick.world), SICK_CRASH, 100 * MS);
+    assert_pause(&sick, 35 * MS);
+    sick_end(&sick);
+}
+
+static void a_leader_may_wake_up_during_the_election(void **unused)
+{
+    (void)unused;
+    for (uint64_t ns = 11 * MS; ns < 19 * MS; ns += MS / 2) {
+        struct sick sick = BEGIN(.partitions = 4);
+        sick_strike(&sick, world_leader(sick.world), SICK_FREEZE, ns);
+        for (unsigned i = 0; i < 3; i++) {
+            sick_run(&sick, 60 * MS);
+            assert_int_not_equal(world_leader(sick.world), 0);
+        }
+        assert_pause(&sick, 35 * MS);
+        sick_end(&sick);
+    }
+}
+
+/* ---- F8 ---- */
+
+static void a_member_returns_only_if_it_is_seen_to_keep_up(void **unused)
+{
+    (void)unused;
+    struct sick sick = BEGIN(.seed = 1);
+    const unsigned id = sick_follower(&sick, 1);
+    suspect(&sick, id);
+    world_stall(sick.world, id, PROBATION_NS); /* its workers answer, so nobody accuses it */
+    sick_run(&sick, 2 * PROBATION_NS - 10 * MS);
+    assert_true(lags(&sick, id));
+    sick_run(&sick, 100 * MS);
+    assert_false(lags(&sick, id));
+    sick_end(&sick);
+}
+
+static void each_relapse_doubles_the_probation(void **unused)
+{
+    (void)unused;
+    struct sick sick = BEGIN(.seed = 1);
+    const unsigned id = sick_follower(&sick, 1);
+    for (uint64_t ns = PROBATION_NS; ns <= 4 * PROBATION_NS; ns *= 2) {
+        sick.short_ns = 0;
+        suspect(&sick, id);
+        sick_run(&sick, ns + 100 * MS);
+        assert_in_range(sick.short_ns, ns, ns + 50 * MS);
+    }
+    assert_pause(&sick, 15 * MS);
+    sick_end(&sick);
+}
+
+static void noise_makes_the_cluster_patient_for_a_while(void **unused)
+{
+    (void)unused;
+    struct sick sick = BEGIN(.partitions = 4);
+    sick_strike(&sick, 0, SICK_NOISE, 2000 * MS);
+    assert_in_range(max_lag_ns(&sick), 20 * MS, 40 * MS);
+    sick.short_ns = 0;
+    sick_strike(&sick, 0, SICK_NOISE, 1000 * MS);
+    assert_int_equal(sick.short_ns, 0);
+    assert_int_equal(sick.fewest, 2);
+    load_pause(sick.load);
+    sick_run(&sick, 7000 * MS);
+    assert_int_equal(max_lag_ns(&sick), 10 * MS);
+    sick_end(&sick);
+}
+
+static void slow_disks_everywhere_cost_no_copy_and_no_leader(void **unused)
+{
+    (void)unused;
+    struct sick sick = BEGIN(ON_DISK);
+    const uint64_t term = term_of(&sick, 1);
+    for (unsigned id = 1; id <= 3; id++)
+        sick_strike(&sick, id, SICK_SLOW_DISK, 0);
+    sick_run(&sick, 2000 * MS);
+    assert_int_equal(sick.fewest, 3);
+    assert_int_equal(term_of(&sick, 1), term);
+    sick_end(&sick);
+}
+
+static void a_slow_network_does_neither(void **unused)
+{
+    (void)unused;
+    struct sick sick = BEGIN(.seed = 1);
+    const uint64_t term = term_of(&sick, 1);
+    sick.world->config.delay_ns = 12 * MS;
+    world_faults(sick.world, 0, 0, 0, 0);
+    sick_run(&sick, 2000 * MS);
+    assert_in_range(max_lag_ns(&sick), 40 * MS, 80 * MS);
+    assert_true(world_whole(sick.world));
+    assert_int_equal(term_of(&sick, 1), term);
+    sick_end(&sick);
+}
+
+static void a_spare_node_replaces_a_member_whose_lag_lasts(void **unused)
+{
+    (void)unused;
+    struct sick sick = BEGIN(.nodes = 4, .voter_away_ns = 1000 * MS, .data_away_ns = 500 * MS);
+    const unsigned id = sick_follower(&sick, 1);
+    sick_strike(&sick, id, SICK_LATE, 4000 * MS);
+    assert_true(health_member_has(sick.world, id, "replicas=0 heads=0 tails=0 joining=0"));
+    assert_false(sick.is_short);
+    assert_pause(&sick, 30 * MS);
+    sick_heal(&sick);
+    sick_run(&sick, 2000 * MS);
+    assert_true(health_member_has(sick.world, id, "replicas=12"));
+    sick_end(&sick);
+}
+
+/* ---- operators ---- */
+
+static void only_a_lag_that_lasts_needs_an_operator(void **unused)
+{
+    (void)unused;
+    struct sick sick = BEGIN(.seed = 1);
+    const unsigned id = sick_follower(&sick, 1);
+    sick_strike(&sick, id, SICK_LATE, 1000 * MS);
+    assert_true(health_member_has(sick.world, id, "lagging=link"));
+    assert_true(health_member_has(sick.world, world_leader(sick.world), "stop=copies_needed"));
+    assert_true(health_is_ready(sick.world, id));
+    assert_true(health_is_ok(sick.world));
+    json_t *status = health_verdict(sick.world, HEALTH_CLUSTER);
+    assert_int_equal(status_number(status, "live.lags"), 1);
+    assert_in_range(status_number(status, "live.lagging_ms"), 950, 1000);
+    json_decref(status);
+
+    load_pause(sick.load);
+    ASSERT_CONDITION(sick.world, HEALTH_CLUSTER, member_lagging);
+    ASSERT_CONDITION(sick.world, HEALTH_CLUSTER, replicas_missing);
+    ASSERT_CONDITION(sick.world, id, catching_up);
+    assert_false(health_is_ready(sick.world, id));
+    sick_heal(&sick);
+    assert_true(health_await_ok(sick.world));
+    sick_end(&sick);
+}
+
+static void one_command_turns_it_on_after_an_upgrade(void **unused)
+{
+    (void)unused;
+    struct sick sick = sick_begin((struct world_config){.older = 4, .older_level = LEVEL_0_4}, 100);
+    assert_int_equal(set_max_lag(&sick, WIRE_MAX_LAG_AUTO), TORC_STATUS_UPGRADE);
+    upgrade_nodes(sick.world);
+    assert_int_equal(upgrade_finish(sick.world), TORC_STATUS_OK);
+    assert_false(world_accuse(sick.world, 1));
+    assert_int_equal(set_max_lag(&sick, WIRE_MAX_LAG_UNSET), TORC_STATUS_INVALID);
+    assert_int_equal(set_max_lag(&sick, WIRE_MAX_LAG_US_MIN - 1), TORC_STATUS_INVALID);
+    assert_int_equal(set_max_lag(&sick, 100001), TORC_STATUS_INVALID);
+    assert_int_equal(set_max_lag(&sick, 8000), TORC_STATUS_OK);
+    assert_int_equal(max_lag_ns(&sick), 8 * MS);
+    await_whole(&sick);
+    suspect(&sick, 1);
+    sick_end(&sick);
+}
+
+static void the_command_overrides_the_configuration(void **unused)
+{
+    (void)unused;
+    struct sick sick = BEGIN(.seed = 1);
+    sick_strike(&sick, sick_follower(&sick, 1), SICK_LATE, 100 * MS);
+    assert_int_equal(set_max_lag(&sick, WIRE_MAX_LAG_OFF), TORC_STATUS_OK);
+    await_whole(&sick);
+    assert_int_equal(max_lag_ns(&sick), 0);
+    ASSERT_CONDITION(sick.world, 1, setting_unapplied);
+    sick_end(&sick);
+}
+
+static void a_snapshot_of_the_state_has_who_lags(void **unused)
+{
+    (void)unused;
+    struct sick sick = BEGIN(.seed = 1);
+    suspect(&sick, 1);
+    struct state *state = &world_node(sick.world, 2)->control->membership->state;
+    uint8_t *image = malloc(state_image_bytes(state));
+    state_image_write(state, image);
+    state->max_lag = (struct max_lag){0};
+    state->had_max_lag = false;
+    assert_true(state_image_read(state, image, state_image_bytes(state)));
+    assert_int_equal(state_chain_lag(state, 0), RING_LAG_BEHIND);
+    assert_int_equal(state_max_lag_ns(state), 10 * MS);
+    assert_true(state->had_max_lag);
+    free(image);
+    sick_end(&sick);
+}
+
+static uint64_t idle_packets(struct sick *sick)
+{
+    load_pause(sick->load);
+    sick_run(sick, 3000 * MS);
+    const uint64_t before = net_sim_counters(sick->world->net)->sent;
+    sick_run(sick, 6000 * MS);
+    return net_sim_counters(sick->world->net)->sent - before;
+}
+
+static void an_idle_cluster_sends_no_more_packets(void **unused)
+{
+    (void)unused;
+    struct sick on = BEGIN(.seed = 1), off = sick_begin((struct world_config){.seed = 1}, 1000);
+    sick_strike(&on, 1, SICK_FREEZE, 30 * MS);
+    assert_in_range(idle_packets(&on), 1, idle_packets(&off) * 101 / 100);
+    sick_end(&on);
+    sick_end(&off);
+}
+
+TEST_GROUP(lagging)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(writes_go_on_without_a_sick_node),
+        cmocka_unit_test(larger_clusters_do_the_same),
+        cmocka_unit_test(a_deaf_accuser_is_not_believed),
+        cmocka_unit_test(a_full_disk_stops_no_writes),
+        cmocka_unit_test(a_member_stays_until_it_knows_its_chains),
+        cmocka_unit_test(speed_never_costs_the_second_copy),
+        cmocka_unit_test(nor_the_second_rack),
+        cmocka_unit_test(a_crash_after_a_false_suspicion_costs_one_lease),
+        cmocka_unit_test(the_last_member_waits_for_the_lagging_one),
+        cmocka_unit_test(the_crash_of_a_pairs_leader_costs_one_lease),
+        cmocka_unit_test(a_new_leader_is_replaced_as_quickly),
+        cmocka_unit_test(a_leader_may_wake_up_during_the_election),
+        cmocka_unit_test(a_member_returns_only_if_it_is_seen_to_keep_up),
+        cmocka_unit_test(each_relapse_doubles_the_probation),
+        cmocka_unit_test(noise_makes_the_cluster_patient_for_a_while),
+        cmocka_unit_test(slow_disks_everywhere_cost_no_copy_and_no_leader),
+        cmocka_unit_test(a_slow_network_does_neither),
+        cmocka_unit_test(a_spare_node_replaces_a_member_whose_lag_lasts),
+        cmocka_unit_test(only_a_lag_that_lasts_needs_an_operator),
+        cmocka_unit_test(one_command_turns_it_on_after_an_upgrade),
+        cmocka_unit_test(the_command_overrides_the_configuration),
+        cmocka_unit_test(a_snapshot_of_the_state_has_who_lags),
+        cmocka_unit_test(an_idle_cluster_sends_no_more_packets),
+    };
+    return GROUP_RUN(tests);
+}
