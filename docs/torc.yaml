@@ -88,6 +88,8 @@ memory:                       # These may differ between nodes. `torc check` sho
                               # Default: kv applies instead.
 # kv: 64MiB                   # Default if total is not set. The memory for keys and values alone, to which the node adds whatever
                               # else it needs.
+  largest_value: 1MiB         # The node refuses writes with longer values, and takes only the buffers that such values need at
+                              # its start (docs/using/appliance.md). Default: values may have 1MiB, and all buffers are taken.
   log: 16MiB                  # Default. Each worker's memory for writes in progress. It takes as much again for the results of
                               # batches.
   sessions: 32MiB             # Memory for the sessions of writing clients beyond the first cluster.sessions. Default: enough for

@@ -39,6 +39,7 @@ local statuses = {
     [22] = "NO_SPACE", [23] = "NO_MEMBER", [24] = "HELD", [25] = "VOIDED", [26] = "NOT_A_NUMBER", [27] = "DENIED",
     [28] = "NO_BUCKET", [29] = "SMALL_MTU", [30] = "OUT_OF_RANGE", [31] = "FORBIDDEN", [32] = "RATE_LIMIT",
     [33] = "UPGRADE", [34] = "WRONG_TYPE", [35] = "TOO_OLD", [36] = "TOO_LARGE", [37] = "DAMAGED",
+    [38] = "VALUE_TOO_LONG",
 }
 local structs = {
     packet = { bytes = 48, {0, 4, "magic"}, {4, 4, "crc"}, {8, 1, "version"}, {9, 1, "type"},

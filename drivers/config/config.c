@@ -69,6 +69,7 @@ void host_config_node(const struct host_config *config, struct node_config *node
     node->config_hash = config->config_hash;
     node->fixed_hash = config->fixed_hash;
     node->log_bytes = config->log_bytes;
+    node->largest_value = (uint32_t)config->largest_value;
     node->join_percent = (uint16_t)config->join_percent;
     node->transaction_ms = (uint32_t)(cluster->transaction_ns / 1000000);
     node->ring = (struct ring_spec){

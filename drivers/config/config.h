@@ -114,6 +114,7 @@ struct host_config {
     uint64_t total_bytes;     /* of the whole process, which host_fit divides; or 0, and: */
     uint64_t kv_bytes;        /* of the whole node */
     uint64_t log_bytes;       /* of one worker */
+    uint64_t largest_value;   /* bytes; 0: not declared */
     uint64_t sessions_bytes;  /* for sessions beyond cluster.sessions; 0: the default */
     uint64_t more_partitions; /* of other classes than the first, that this node may hold */
     struct host_disk disk;

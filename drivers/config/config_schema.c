@@ -121,6 +121,7 @@ static const struct config_field memory_fields[] = {
     {"total", AT(total_bytes), CONFIG_SHARE, MIB, 16 * TIB, NULL, ""},
     {"kv", AT(kv_bytes), CONFIG_SIZE, MIB, 16 * TIB, NULL, ""},
     {"log", AT(log_bytes), CONFIG_SIZE, MIB, TIB, NULL, "16MiB"},
+    {"largest_value", AT(largest_value), CONFIG_SIZE, 1, TORC_VALUE_BYTES_MAX, NULL, ""},
     {"sessions", AT(sessions_bytes), CONFIG_SIZE, MIB, TIB, NULL, ""},
     {"partitions", AT(more_partitions), CONFIG_NUMBER, 0, TORC_PARTITIONS_MAX, NULL, "0"},
     {0},

@@ -8,6 +8,7 @@
 
 #include "drivers/host/machine/fit.h"
 #include "drivers/host/machine/numa.h"
+#include "drivers/host/machine/reserve.h"
 #include "drivers/os.h"
 #include "engine/base/assert.h"
 
@@ -39,6 +40,7 @@ static void worker_init(struct torc_node *node, unsigned number, const struct ho
 
 struct touch {
     const struct host_memory *memory;
+    const struct host_reserve *reserve;
     struct host_stage stage;
     uint64_t first, each; /* offset of the first worker's part, and the bytes of each */
     bool has_failed;
@@ -58,8 +60,33 @@ static void touch_range(struct touch *touch, uint64_t from, uint64_t to)
 static void touch_worker(void *argument, uint32_t worker)
 {
     struct touch *touch = argument;
-    const uint64_t from = touch->first + worker * touch->each;
-    touch_range(touch, from, from + touch->each);
+    const uint64_t part = touch->first + worker * touch->each;
+    uint64_t from = part;
+    for (uint32_t i = 0; i < touch->reserve->ranges; i++) {
+        touch_range(touch, from, part + touch->reserve->range[i].from);
+        from = part + touch->reserve->range[i].to;
+    }
+    touch_range(touch, from, part + touch->each);
+}
+
+/* Call it before anything is touched, since a huge page could reach into the reserve. */
+static void spare_reserve(const struct touch *touch, unsigned worker)
+{
+    const uint64_t part = touch->first + worker * touch->each;
+    for (uint32_t i = 0; i < touch->reserve->ranges; i++) {
+        const struct host_range range = touch->reserve->range[i];
+        host_memory_spare(touch->memory, part + range.from, range.to - range.from);
+    }
+}
+
+static void log_reserve(struct torc_node *node)
+{
+    char size[32];
+    host_bytes_text(node->memory.reserve_bytes, size, sizeof size);
+    host_trace(&node->trace,
+        "memory.largest_value: values may have %u bytes, so %s of that is a reserve, which takes "
+        "memory only when it is used",
+        node->engine_config.largest_value, size);
 }
 
 static void log_numa(struct torc_node *node, const struct touch *touch)
@@ -84,21 +111,25 @@ static void log_numa(struct torc_node *node, const struct touch *touch)
 }
 
 /* A page is placed on the NUMA node of the thread that touches it first. */
-static bool touch_all(struct torc_node *node, uint64_t engine_bytes)
+static bool touch_all(
+    struct torc_node *node, uint64_t engine_bytes, const struct host_reserve *reserve)
 {
     const uint64_t each = node_worker_bytes(&node->engine_config);
     struct touch touch = {.memory = &node->memory,
+        .reserve = reserve,
         .stage = {.what = "memory",
             .done = "allocated",
             .threads = node->workers,
-            .total = node->memory.bytes},
+            .total = node->memory.bytes - node->memory.reserve_bytes},
         .first = engine_bytes - node->workers * each,
         .each = each};
+    for (unsigned i = 0; i < node->workers; i++)
+        spare_reserve(&touch, i);
     touch_range(&touch, 0, touch.first);
     touch_range(&touch, engine_bytes, node->memory.bytes);
     host_stage_run(node, &touch.stage,
         &(struct node_jobs){.count = node->workers, .run = touch_worker, .argument = &touch});
-    if (!touch.has_failed && !node->memory.is_sparse)
+    if (!touch.has_failed && !node->memory.is_sparse && reserve->bytes == 0)
         log_numa(node, &touch);
     return !touch.has_failed;
 }
@@ -125,12 +156,16 @@ int host_layout(struct torc_node *node, char *error, size_t error_bytes)
     const uint64_t bytes = host_measure(&node->engine_config, &shape, terms, &engine_bytes, &why);
     if (bytes == 0)
         return FAIL_WITH(-TORC_ECONFIG, error, error_bytes, "configuration: %s", why);
+    const struct host_reserve reserve = host_reserve_of(&node->engine_config);
+    node->memory.reserve_bytes = node->workers * reserve.bytes;
     result = host_memory_take(&node->memory, bytes, terms, error, error_bytes);
     host_memory_sum(bytes + host_add_driver(&node->config, terms), terms, sum, sizeof sum);
     host_trace(&node->trace, "memory: %s", sum);
+    if (reserve.bytes != 0)
+        log_reserve(node);
     if (result != 0)
         return result;
-    if (!touch_all(node, engine_bytes))
+    if (!touch_all(node, engine_bytes, &reserve))
         return FAIL_WITH(-TORC_ENOMEM, error, error_bytes,
             "memory: too little: the system did not provide %s; lower memory.total", sum);
 

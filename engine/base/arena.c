@@ -8,6 +8,7 @@ void arena_init(struct arena *arena, void *base, size_t capacity)
     arena->base = base;
     arena->capacity = capacity;
     arena->used = 0;
+    arena->observer = NULL;
 }
 
 void *arena_take(struct arena *arena, size_t bytes)
@@ -20,4 +21,11 @@ void *arena_take(struct arena *arena, size_t bytes)
         return NULL;
     TORC_ASSERT(arena->used <= arena->capacity);
     return arena->base + start;
+}
+
+void *arena_take_for(struct arena *arena, size_t bytes, enum arena_use use)
+{
+    if (arena->observer != NULL)
+        arena->observer->taken(arena->observer, use, arena->used, bytes);
+    return arena_take(arena, bytes);
 }

@@ -14,10 +14,24 @@
 
 #define ARENA_ALIGN 64u /* a cache line: no two allocations share one */
 
+/* What a buffer is for, if many nodes never fill it. Its owner writes nothing into it at the start,
+ * so a host need not provide all of its pages then (drivers/host/machine/reserve.h). */
+enum arena_use {
+    ARENA_FOR_ITEMS,        /* keys and values, from the front */
+    ARENA_FOR_ENTRIES,      /* writes in progress, from the front */
+    ARENA_FOR_LARGE_VALUES, /* sized for values of TORC_VALUE_BYTES_MAX */
+    ARENA_FOR_OCCASIONS,    /* batches, watches, snapshots and joins */
+};
+
+struct arena_observer {
+    void (*taken)(struct arena_observer *observer, enum arena_use use, size_t offset, size_t bytes);
+};
+
 struct arena {
-    uint8_t *base;   /* NULL: only count */
-    size_t capacity; /* bytes at base */
-    size_t used;     /* bytes handed out (or wanted, when counting) */
+    uint8_t *base;                   /* NULL: only count */
+    size_t capacity;                 /* bytes at base */
+    size_t used;                     /* bytes handed out (or wanted, when counting) */
+    struct arena_observer *observer; /* of arena_take_for; or NULL */
 };
 
 /* An arena over zeroed memory of the caller's; a counting one with base NULL. */
@@ -28,6 +42,8 @@ void arena_init(struct arena *arena, void *base, size_t capacity);
  * otherwise, since the size was computed by the same code.
  */
 void *arena_take(struct arena *arena, size_t bytes);
+/* The same, and tells the observer. */
+void *arena_take_for(struct arena *arena, size_t bytes, enum arena_use use);
 
 #define ARENA_ARRAY(arena, type, count)                                                            \
     ((type *)arena_take((arena), sizeof(type) * (size_t)(count)))

@@ -242,6 +242,15 @@ static void held(
     client_delay(core, request, delay_ns);
 }
 
+/* Each node has its own limit for values. So the refusal of a former head is not final: the write
+ * may have been sent to the new head already, which may accept it. */
+static bool is_former_limit(const struct client_core *core, const struct client_request *request,
+    const struct wire_reply *reply)
+{
+    return reply->status == TORC_STATUS_VALUE_TOO_LONG &&
+           reply->frame.epoch < core->ring->chain_epoch[request->partition];
+}
+
 static __attribute__((noinline)) void not_ok(
     struct client_core *core, struct client_request *request, const struct wire_reply *reply)
 {
@@ -252,6 +261,7 @@ static __attribute__((noinline)) void not_ok(
     }
     /* A list is sent only under a ring with its level, so the node's ring is old. */
     if (client_advice_on(reply->status) != CLIENT_GIVE_UP ||
+        is_former_limit(core, request, reply) ||
         (request->has_body && reply->status == TORC_STATUS_UPGRADE)) {
         again(core, request, reply);
         return;
@@ -288,6 +298,7 @@ static __attribute__((noinline)) void not_ok(
     case TORC_STATUS_NOT_A_NUMBER:
     case TORC_STATUS_OUT_OF_RANGE:
     case TORC_STATUS_WRONG_TYPE:
+    case TORC_STATUS_VALUE_TOO_LONG:
     case TORC_STATUS_INVALID:
     case TORC_STATUS_NO_SERVICE:
     case TORC_STATUS_FORBIDDEN: /* an account's rights never change, so no copy took effect */

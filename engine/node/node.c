@@ -228,6 +228,11 @@ uint64_t node_worker_bytes(const struct node_config *config)
     return counting.used;
 }
 
+void node_worker_buffers(const struct node_config *config, struct arena_observer *observer)
+{
+    (void)worker_create(&(struct arena){.observer = observer}, config, NULL, 0);
+}
+
 struct node *node_create(
     const struct node_config *config, void *memory, uint64_t bytes, const char **why)
 {

@@ -53,6 +53,7 @@ struct node_config {
     uint32_t receive_packets;     /* receive descriptors of one worker: the sum of all credits */
     uint64_t backlog_bytes;       /* for each join of a tail; 0: by the size of the store */
     uint64_t log_bytes;           /* memory of one worker's log stream */
+    uint32_t largest_value;       /* bytes that a head accepts; 0: TORC_VALUE_BYTES_MAX */
     uint32_t parked_packets;      /* out-of-order frames that one worker may keep */
     uint32_t present_interval_ns; /* between two PRESENT frames to a silent member */
     /*
@@ -117,6 +118,8 @@ uint64_t node_memory_bytes(
 /* Returns the bytes of one worker. The workers' parts are the end of the node's memory, in order.
  */
 uint64_t node_worker_bytes(const struct node_config *config);
+/* Tells the observer where a worker's buffers lie within these bytes. */
+void node_worker_buffers(const struct node_config *config, struct arena_observer *observer);
 
 /*
  * A node in `memory` (zeroed, 64-byte aligned, node_memory_bytes of it; the caller's, until the

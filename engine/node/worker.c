@@ -110,6 +110,7 @@ static struct store_sizes worker_take_store(
         .vnodes = vnodes,
         .blocks = worker_blocks(config, vnodes),
         .log_bytes = config->log_bytes,
+        .largest_value = config->largest_value,
         .secret = config->secret};
     return store_create(set, arena, &store);
 }

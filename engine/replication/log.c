@@ -49,7 +49,7 @@ struct log_stream *log_create(struct arena *arena, uint64_t bytes, uint32_t vnod
     const size_t handles = window + ARENA_ALIGN / sizeof(uint32_t);
 
     struct log_stream *log = ARENA_ARRAY(arena, struct log_stream, 1);
-    uint8_t *memory = ARENA_ARRAY(arena, uint8_t, memory_bytes);
+    uint8_t *memory = arena_take_for(arena, memory_bytes, ARENA_FOR_ENTRIES);
     uint32_t *handle = ARENA_ARRAY(arena, uint32_t, vnodes * handles);
     uint32_t *live = ARENA_ARRAY(arena, uint32_t, segments);
     uint32_t *free = ARENA_ARRAY(arena, uint32_t, segments);

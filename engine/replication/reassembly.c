@@ -13,7 +13,7 @@ void assembly_pool_init(struct assembly_pool *pool, struct arena *arena, uint32_
 {
     const uint32_t count = buffers * ASSEMBLY_SLICES;
     struct assembly *assembly = ARENA_ARRAY(arena, struct assembly, count);
-    uint8_t *bytes = arena_take(arena, (size_t)count * SLICE_BYTES);
+    uint8_t *bytes = arena_take_for(arena, (size_t)count * SLICE_BYTES, ARENA_FOR_LARGE_VALUES);
     TORC_ASSERT(buffers <= 32);
     if (assembly == NULL)
         return;

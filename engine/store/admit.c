@@ -49,10 +49,12 @@ void machine_admit(struct vnode_set *set, uint32_t vnode, const struct wire_requ
         set->ring, vnode_class(set, vnode), request, hash, caller->partition, &position);
     if (!belongs)
         vnode_reply(set, caller, TORC_STATUS_WRONG_PARTITION, 0, 0);
-    else if (TORC_LIKELY(request->operation >= WIRE_OP_PUT))
-        head_append(set, vnode, request, hash, position, caller);
-    else
+    else if (TORC_UNLIKELY(request->operation < WIRE_OP_PUT))
         lists_admit_write(set, vnode, request, hash, position, caller);
+    else if (store_refuses_value(set, wire_request_value_bytes(request)))
+        vnode_reply(set, caller, TORC_STATUS_VALUE_TOO_LONG, 0, 0);
+    else
+        head_append(set, vnode, request, hash, position, caller);
 }
 
 /* ---- the fast path ---- */
@@ -61,6 +63,7 @@ static __attribute__((noinline)) bool ask_service(
     const struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
 {
     return !head_is_above_level(set, request) &&
+           !store_refuses_value(set, wire_request_value_bytes(request)) &&
            service_accepts(vnode_service(set, vnode), request->operation, request->argument) ==
                TORC_STATUS_OK;
 }

@@ -31,7 +31,7 @@ static void introduce_services(struct vnode_set *set, const struct store_config 
     set->served_by[0] = first;
     for (uint16_t i = WIRE_OP_PUT; !WIRE_OP_IS_READ(i); i++)
         set->machine->accepted[i] =
-            wire_operations[i].level == 0 &&
+            config->largest_value == 0 && wire_operations[i].level == 0 &&
             service_accepts(services->numbered[first], i, 0) == TORC_STATUS_OK;
     /* Shares that belong to no vnode are there to be borrowed. */
     const struct torc_service_ops *ops = set->service->ops;
@@ -44,7 +44,8 @@ struct store_sizes store_create(
 {
     TORC_ASSERT(config->shares.vnodes >= config->vnodes);
     const size_t results_at = arena->used;
-    struct machine made = {.lists = lists_create(arena, config->log_bytes, config->vnodes)};
+    struct machine made = {.lists = lists_create(arena, config->log_bytes, config->vnodes),
+        .largest_value = config->largest_value};
     const size_t services_at = arena->used;
     services_create(
         &made.services, arena, config->first, config->types, config->type_count, &config->shares);

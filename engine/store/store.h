@@ -49,7 +49,8 @@ struct machine {
     struct frozen_trains *trains; /* frozen_trains.c */
     struct train scan_train;      /* the pieces that it still has to send */
     struct bucket_removal *removal; /* [vnodes] */
-    bool accepted[UINT8_MAX + 1];   /* by operation: class 0 accepts it with argument 0 */
+    uint32_t largest_value;         /* bytes that a head accepts; 0: any */
+    bool accepted[UINT8_MAX + 1];   /* by operation: class 0 takes any with argument 0 */
     /* For each entry of vnode_set.burst, where its value should be; NULL: not known. */
     struct kv_item *item[VNODE_BURST_ENTRIES];
 };
@@ -72,6 +73,13 @@ static inline bool store_serves(const struct vnode_set *set, uint32_t vnode)
     return services_is_store(&set->machine->services, vnode);
 }
 
+/* Only a head asks this, and only of new writes. Other members store whatever their chain has, so
+ * nodes may have different limits. */
+static inline bool store_refuses_value(const struct vnode_set *set, size_t bytes)
+{
+    return set->machine->largest_value != 0 && bytes > set->machine->largest_value;
+}
+
 /* ---- for the node ---- */
 
 struct store_config {
@@ -80,6 +88,7 @@ struct store_config {
     uint32_t type_count;
     struct torc_service_config shares; /* the memory, in at least as many shares as vnodes */
     uint32_t vnodes;
+    uint32_t largest_value;    /* 0: any */
     uint64_t blocks;           /* for all keys and values */
     uint64_t log_bytes;        /* of the worker's log, by which the buffers for results are sized */
     struct siphash_key secret; /* random, and known only to this node */

@@ -109,7 +109,9 @@ enum torc_outcome { TORC_DONE = 1, TORC_REFUSED = 2, TORC_OUTCOME_UNKNOWN = 3 };
     X(TOO_LARGE, 36,                                                                               \
         "the batch is too large (for example, over 1,024 keys or 4,096 actions); split it, or "    \
         "use a transaction with torc_tx_allow_open")                                               \
-    X(DAMAGED, 37, "a page of the collection is missing or malformed; delete or restore the key")
+    X(DAMAGED, 37, "a page of the collection is missing or malformed; delete or restore the key")  \
+    X(VALUE_TOO_LONG, 38,                                                                          \
+        "the value is longer than memory.largest_value in the node's configuration")
 
 enum torc_status {
 #define TORC_STATUS_ENUM(name, number, text) TORC_STATUS_##name = (number),

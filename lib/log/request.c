@@ -30,6 +30,7 @@ bool olog_is_final(enum torc_status status)
     case TORC_STATUS_WRONG_TYPE:
     case TORC_STATUS_TOO_LARGE:
     case TORC_STATUS_DAMAGED:
+    case TORC_STATUS_VALUE_TOO_LONG:
         return true;
     default:
         return false;

@@ -38,10 +38,16 @@ static void check_memory(struct check *check, const struct host_estimate *estima
         check_say(check, "memory", CHECK_SKIPPED, "this host does not report its memory");
         return;
     }
-    const bool enough = available >= estimate->bytes;
+    const uint64_t taken = estimate->bytes - estimate->reserve_bytes;
+    const bool enough = available >= taken;
     host_bytes_text(available, have, sizeof have);
-    host_bytes_text(estimate->bytes, want, sizeof want);
-    terms_text(estimate, parts, sizeof parts);
+    host_bytes_text(taken, want, sizeof want);
+    if (estimate->reserve_bytes == 0)
+        terms_text(estimate, parts, sizeof parts);
+    else
+        snprintf(parts, sizeof parts,
+            "batches, watches, copies and values above memory.largest_value can add up to %llu MiB",
+            (unsigned long long)(estimate->reserve_bytes / MIB));
     check_say(check, "memory", enough ? CHECK_OK : CHECK_MISSING,
         "%s available, the node takes %s with %u workers: %s", have, want, check->self->workers,
         parts);
@@ -144,7 +150,7 @@ void check_size(struct check *check)
         check_say(check, "memory", CHECK_MISSING, "%s", error);
         return;
     }
-    check->node_bytes = estimate.bytes;
+    check->node_bytes = estimate.bytes - estimate.reserve_bytes;
     check_memory(check, &estimate);
     if (check->self->is_witness)
         return;

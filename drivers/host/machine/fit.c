@@ -6,6 +6,7 @@
 
 #include <torc/error.h>
 
+#include "drivers/host/machine/reserve.h"
 #include "drivers/os.h"
 #include "engine/placement/quota_fit.h"
 #include "engine/replication/join/backlog.h"
@@ -84,6 +85,7 @@ static uint64_t measure(const struct host_config *config, const struct node_conf
     const uint64_t reading =
         host_keeps_logs(config) ? SEGMENTS_READ * engine->disk.segment_bytes : 0;
     estimate->bytes = block + host_add_driver(config, term);
+    estimate->reserve_bytes = shape->workers * host_reserve_of(engine).bytes;
     estimate->total_bytes = estimate->bytes + block / PAGE_TABLE_SHARE + PROGRAM_BYTES +
                             shape->workers * (THREADS_BYTES + reading) -
                             growth_in_allowances(config, engine, shape);

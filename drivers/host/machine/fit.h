@@ -17,9 +17,10 @@ int host_fit(const struct host_config *config, struct node_config *engine,
 
 struct host_estimate {
     struct node_memory_term terms[HOST_TERMS];
-    uint64_t bytes;       /* their sum: the node's block and its network driver */
-    uint64_t total_bytes; /* the most that the whole process takes */
-    uint64_t store_bytes; /* that the quotas of all its vnodes may add up to */
+    uint64_t bytes;         /* their sum: the node's block and its network driver */
+    uint64_t reserve_bytes; /* of that sum, which the node does not take at its start */
+    uint64_t total_bytes;   /* the most that the whole process takes */
+    uint64_t store_bytes;   /* that the quotas of all its vnodes may add up to */
 };
 
 /* The same for a node that does not run, and any card. `engine` comes from host_config_node. */

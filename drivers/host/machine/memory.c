@@ -43,7 +43,8 @@ void host_memory_sum(
 
 static void *map(const struct host_memory *memory)
 {
-    const int flags = MAP_PRIVATE | MAP_ANONYMOUS | (memory->is_sparse ? MAP_NORESERVE : 0);
+    const bool has_holes = memory->is_sparse || memory->reserve_bytes != 0;
+    const int flags = MAP_PRIVATE | MAP_ANONYMOUS | (has_holes ? MAP_NORESERVE : 0);
     void *base = mmap(NULL, memory->bytes, PROT_READ | PROT_WRITE, flags, -1, 0);
     struct rlimit lockable;
     if (base == MAP_FAILED)
@@ -71,18 +72,26 @@ bool host_memory_touch(const struct host_memory *memory, uint64_t offset, uint64
     return true;
 }
 
+void host_memory_spare(const struct host_memory *memory, uint64_t offset, uint64_t bytes)
+{
+    const uint64_t from = offset & ~(uint64_t)(PAGE_BYTES - 1);
+    (void)madvise((uint8_t *)memory->base + from, offset + bytes - from, MADV_NOHUGEPAGE);
+}
+
 int host_memory_take(struct host_memory *memory, uint64_t bytes,
     const struct node_memory_term *terms, char *error, size_t error_bytes)
 {
     char sum[SUM_BYTES], have[32];
     const uint64_t available = host_memory_available("");
     memory->bytes = (bytes + PAGE_BYTES - 1) & ~(uint64_t)(PAGE_BYTES - 1);
-    const bool fits = memory->bytes >= bytes && memory->bytes <= available;
+    const bool fits = memory->bytes >= bytes && memory->bytes - memory->reserve_bytes <= available;
     memory->is_sparse = getenv("TORC_UNPOPULATED") != NULL;
     memory->base = fits || memory->is_sparse ? map(memory) : NULL;
     if (memory->base != NULL)
         return 0;
     host_memory_sum(bytes, terms, sum, sizeof sum);
+    if (memory->reserve_bytes != 0) /* the terms include it */
+        host_bytes_text(bytes - memory->reserve_bytes, sum, sizeof sum);
     host_bytes_text(available, have, sizeof have);
     snprintf(error, error_bytes,
         "memory: too little: %s available, needed: %s; lower memory.total or memory.kv", have, sum);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * A node's memory: one block, taken and touched at start. So a running node never waits for a page
- * fault, and a node that cannot have its memory says so before it serves.
+ * fault, and a node that cannot have its memory says so before it serves. Only a node that
+ * declares its largest value leaves a part untouched (reserve.h).
  */
 #ifndef HOST_MACHINE_MEMORY_H
 #define HOST_MACHINE_MEMORY_H
@@ -15,6 +16,7 @@
 struct host_memory {
     void *base; /* zeroed; NULL: none */
     uint64_t bytes;
+    uint64_t reserve_bytes; /* of them, that are not touched; set it before host_memory_take */
     bool is_sparse; /* TORC_UNPOPULATED is set: for tests of nodes larger than their machine */
 };
 
@@ -30,6 +32,8 @@ int host_memory_take(struct host_memory *memory, uint64_t bytes,
     const struct node_memory_term *terms, char *error, size_t error_bytes);
 /* Gets the pages of a range, from the NUMA node of the calling thread. False: there are too few. */
 bool host_memory_touch(const struct host_memory *memory, uint64_t offset, uint64_t bytes);
+/* Keeps huge pages out of a range that is not touched, so that it takes only what is written. */
+void host_memory_spare(const struct host_memory *memory, uint64_t offset, uint64_t bytes);
 void host_memory_free(struct host_memory *memory);
 
 /*

@@ -38,6 +38,7 @@ static int socket_provider_open(struct torc_node *node, char *error, size_t erro
         .queues = (uint32_t)config->queues,
         .packet_bytes = host_packet_bytes(config, torc_interface_mtu(self->address)),
         .gathers = true,
+        .is_sparse = config->largest_value != 0,
     };
     int result = torc_socket_open(&socket, &node->port.net, error, error_bytes);
     if (result == 0)

@@ -19,8 +19,8 @@ void backlogs_create(struct backlog backlog[BACKLOGS], struct arena *arena, uint
     capacity -= capacity % WIRE_ALIGN;
     TORC_ASSERT(capacity != 0);
     for (uint32_t i = 0; i < BACKLOGS; i++)
-        backlog[i] =
-            (struct backlog){.memory = ARENA_ARRAY(arena, uint8_t, capacity), .capacity = capacity};
+        backlog[i] = (struct backlog){
+            .memory = arena_take_for(arena, capacity, ARENA_FOR_OCCASIONS), .capacity = capacity};
 }
 
 struct backlog *backlogs_unused(struct backlog backlog[BACKLOGS])

@@ -408,8 +408,8 @@ struct kv_store *kv_create(
     made.due_first = ARENA_ARRAY(arena, uint32_t, homes);
     made.expiring = ARENA_ARRAY(arena, uint32_t, vnodes);
     made.due_floor = ARENA_ARRAY(arena, uint64_t, vnodes);
-    made.value = ARENA_ARRAY(arena, uint8_t, KV_SCRATCH_BYTES);
-    made.draft = ARENA_ARRAY(arena, struct kv_draft, 1);
+    made.value = arena_take_for(arena, KV_SCRATCH_BYTES, ARENA_FOR_LARGE_VALUES);
+    made.draft = arena_take_for(arena, sizeof *made.draft, ARENA_FOR_OCCASIONS);
     made.hidden = ARENA_ARRAY(arena, struct kv_hidden, vnodes);
     made.observers = ARENA_ARRAY(arena, uint16_t, vnodes);
     made.vnode = ARENA_ARRAY(arena, struct kv_vnode, vnodes);
@@ -418,7 +418,8 @@ struct kv_store *kv_create(
     made.evictions = ARENA_ARRAY(arena, struct kv_evictions, vnodes);
     kv_heap_create(&made.heap, arena, (uint64_t)made.uncharged);
     made.compaction.below = made.heap.goal;
-    made.kept = ARENA_ARRAY(arena, struct kv_kept, made.keeps.count + 1);
+    made.kept =
+        arena_take_for(arena, sizeof *made.kept * (made.keeps.count + 1), ARENA_FOR_OCCASIONS);
     made.kept_first = ARENA_ARRAY(arena, uint32_t, kept_lists);
     if (kv == NULL)
         return NULL;

@@ -87,7 +87,7 @@ void kv_heap_create(struct kv_heap *heap, struct arena *arena, uint64_t units)
     }
     heap->is_vast = units_planned(heap) > UINT32_MAX;
     heap->slab = ARENA_ARRAY(arena, struct kv_slab, heap->free + 1);
-    heap->unit = ARENA_ARRAY(arena, uint64_t, units_planned(heap));
+    heap->unit = arena_take_for(arena, sizeof *heap->unit * units_planned(heap), ARENA_FOR_ITEMS);
 }
 
 /* ---- slabs ---- */

@@ -20,8 +20,8 @@ void answers_create(struct answers *answers, struct arena *arena, uint64_t bytes
     answers->capacity = room_for(bytes > longest ? bytes : longest);
     answers->oldest = answers->next = UNIT; /* a slot with 0 is empty */
     answers->slots = answers->capacity / SLOT_BYTES;
-    answers->memory = arena_take(arena, answers->capacity);
-    answers->index = ARENA_ARRAY(arena, uint64_t, answers->slots);
+    answers->memory = arena_take_for(arena, answers->capacity, ARENA_FOR_OCCASIONS);
+    answers->index = arena_take_for(arena, sizeof(uint64_t) * answers->slots, ARENA_FOR_OCCASIONS);
 }
 
 static struct answer *answer_at(const struct answers *answers, uint64_t position)

@@ -285,6 +285,19 @@ static bool has_sound_limit(const struct vnode_set *set, const struct wire_reque
                request->argument <= WIRE_RESULTS_BYTES_MAX && set->ring->level >= LEVEL_0_3);
 }
 
+/* The steps that end a transaction have no values, so a head with a lower limit never stops one
+ * that has committed. */
+static bool has_refused_value(const struct vnode_set *set, const struct wire_request *request)
+{
+    if (request->operation == WIRE_OP_END || !store_refuses_value(set, request->length))
+        return false;
+    struct lists_keys keys = lists_keys_of(request);
+    while (keys.rest.bytes != 0 && wire_action_next(&keys.rest, &keys.action))
+        if (store_refuses_value(set, keys.action.value.bytes))
+            return true;
+    return false;
+}
+
 /* C7. The room comes first, since a chain of one applies its entry at once. */
 static void append_with_room(struct vnode_set *set, uint32_t vnode,
     const struct wire_request *request, uint64_t hash, uint16_t position,
@@ -360,6 +373,8 @@ void lists_admit_write(struct vnode_set *set, uint32_t vnode, const struct wire_
     uint16_t status = is_sound ? body_refusal(set, request, caller->address) : TORC_STATUS_INVALID;
     if (status == TORC_STATUS_OK)
         status = other_keys_refusal(set, vnode, request);
+    if (status == TORC_STATUS_OK && has_refused_value(set, request))
+        status = TORC_STATUS_VALUE_TOO_LONG;
     if (status != TORC_STATUS_OK)
         vnode_reply(set, caller, status, 0, 0);
     else if (is_open(request, WIRE_OP_COMMIT))

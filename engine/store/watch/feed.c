@@ -13,7 +13,7 @@ void feed_create(struct feed *feed, struct arena *arena, uint32_t vnodes, uint32
 {
     TORC_ASSERT(capacity >= 2 * sizeof(struct feed_event) && (capacity & (capacity - 1)) == 0);
     *feed = (struct feed){.capacity = capacity, .oldest = capacity, .end = capacity};
-    feed->buffer = ARENA_ARRAY(arena, uint8_t, capacity);
+    feed->buffer = arena_take_for(arena, capacity, ARENA_FOR_OCCASIONS);
     feed->of = ARENA_ARRAY(arena, struct feed_vnode, vnodes);
     feed->past = ARENA_ARRAY(arena, struct feed_past, vnodes);
 }

@@ -41,6 +41,7 @@ static void reply_refusal(
                            "\"torc upgrade finish\"");
         return;
     case TORC_STATUS_DAMAGED:
+    case TORC_STATUS_VALUE_TOO_LONG:
     case TORC_STATUS_DENIED:
     case TORC_STATUS_INVALID:
     case TORC_STATUS_NO_SERVICE:
