@@ -4,6 +4,8 @@
     with torc.Client("10.0.0.1,10.0.0.2") as client:
         client.put("fruit", "pear")
         print(client.get("fruit"))
+
+torc.aio has a client for asyncio.
 """
 from ._core import Pending
 from .client import Client, Item

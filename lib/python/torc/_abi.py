@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import ctypes as c
 import functools
+import math
 import os
+from datetime import timedelta
 from typing import Any, Union
 
 from .errors import Error
@@ -139,6 +141,7 @@ FUNCTIONS: dict[str, list[Any]] = {
     "torc_client_bucket": [c.c_int, pointer, text, u64, c.POINTER(u16)],
     "torc_client_use": [c.c_int, pointer, u16],
     "torc_client_call": [c.c_int, pointer, c.POINTER(torc_call), OnResult, pointer],
+    "torc_client_settle": [c.c_int, pointer, u64],
     "torc_result_look": [torc_look, c.POINTER(torc_result)],
     "torc_client_scan": [c.c_int, pointer, c.POINTER(torc_scan), OnResult, pointer],
     "torc_scanned_next": [c.c_bool, c.POINTER(torc_scanned), c.POINTER(torc_scanned_key)],
@@ -181,6 +184,8 @@ def library() -> c.CDLL:
 # ---- arguments: ctypes would silently cut a number that is too large, and a name at its first zero ----
 
 Data = Union[bytes, bytearray, memoryview, str]
+Duration = Union[float, timedelta]
+SECONDS_MAX = 4e9
 
 
 def encode(data: Data) -> bytes:
@@ -209,13 +214,24 @@ def signed(number: int) -> int:
     return integer(number, -2**63, 2**63 - 1)
 
 
-def nanoseconds(seconds: float) -> int:
-    if not 0 < seconds <= 4e9:
-        raise ValueError(f"expected more than 0 seconds and at most 4e9, not {seconds}")
-    return max(1, round(seconds * 1e9))
+def seconds(time: Duration | None) -> float:
+    """None stands for no limit."""
+    if time is None:
+        return math.inf
+    if isinstance(time, timedelta):
+        return time.total_seconds()
+    if not hasattr(time, "__float__"):
+        raise TypeError(f"expected seconds or a timedelta, not {type(time).__name__}")
+    return float(time)
 
 
-def expiry(ttl: float | None) -> int:
+def nanoseconds(time: Duration) -> int:
+    if not 0 < seconds(time) <= SECONDS_MAX:
+        raise ValueError(f"expected more than 0 seconds and at most 4e9, not {time}")
+    return max(1, round(seconds(time) * 1e9))
+
+
+def expiry(ttl: Duration | None) -> int:
     """TORC_EXPIRY_NEVER, or TORC_EXPIRY_IN of the time rounded up."""
     return 0 if ttl is None else 1 << 63 | (nanoseconds(ttl) + 999999) // 1000000
 

@@ -5,18 +5,23 @@ from __future__ import annotations
 import contextlib
 import ctypes as c
 import itertools
+import logging
+import math
 import os
 import select
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterator
-from typing import Any, Generic, TypeVar
+from collections.abc import Callable, Generator, Iterator
+from typing import Any, Generic, TypeVar, cast
 
 from . import _abi as abi
 from .errors import Conflict, Error, Misuse, Refused, UnknownOutcome
 
 T = TypeVar("T")
+# A procedure for both kinds of client. It yields each condition that it waits for, and for how many seconds.
+Steps = Generator[tuple[Callable[[], bool], float], None, T]
+FAILURES_KEPT = 1000  # of writes for which nobody has waited
 
 
 class Pending(Generic[T]):
@@ -27,17 +32,38 @@ class Pending(Generic[T]):
         self._process = os.getpid()
         self._value: T
         self._error: Error | None = None
+        self._submitted = time.monotonic()
+        self._restart: Callable[[Any, int], int] | None = None  # of a call on a single key
+        self._is_write = False
+        self._is_owed = False  # a write for which the program has not waited
+        self._gets_more_time = False  # when its deadline comes
+        self._is_given_up = False  # it only keeps a write in libtorc for UnknownOutcome.settle
+        self._on_done: Callable[[], object] | None = None
         self.done = False
 
+    def _end(self) -> None:
+        self.done, self._restart = True, None
+        if self._on_done is not None:
+            self._on_done()
+
     def _fail(self, error: Error) -> None:
-        self._error, self.done = error, True
+        self._error = error
+        self._end()
+
+    def _settle(self) -> T:
+        if self.done and self._is_given_up and isinstance(self._error, UnknownOutcome):
+            raise Misuse("settle must be the client's next call")
+        self._is_given_up, self._gets_more_time = False, True
+        return self.wait()
 
     def wait(self) -> T:
         """Returns the call's result, or raises its exception."""
         if not self.done and self._process != os.getpid():
             raise Misuse("the call belongs to the parent process")
+        self._is_owed = False
+        self._core.failures.pop(self, None)
         # libtorc ends the client's own calls at their deadline, with a better reason.
-        patience = self._core.timeout + (0 if self._owner else 1)
+        patience = self._core.timeout if self._owner else 2 * self._core.timeout + 1
         if not self.done and not self._core.wait(lambda: self.done, patience):
             raise UnknownOutcome(self._core.describe(abi.TORC_STATUS_TIMED_OUT), "TIMED_OUT")
         if self._error is not None:
@@ -115,14 +141,17 @@ def catching_signals() -> Iterator[None]:
 
 
 class Core:
-    def __init__(self, seeds: str, options: abi.torc_client_options, timeout: float) -> None:
+    def __init__(self, seeds: str, options: abi.torc_client_options, timeout: abi.Duration | None) -> None:
         self.lib = abi.library()
-        self.timeout, self.timeout_ns = timeout, abi.nanoseconds(timeout)
+        self.timeout = abi.SECONDS_MAX if timeout is None else abi.seconds(timeout)
+        self.timeout_ns = abi.nanoseconds(self.timeout)
         self.handle = c.c_void_p()
         self.bucket = 0
         self.resources: set[Resource] = set()
         self.calls: dict[int, Pending[Any]] = {}  # by their context in C
         self.raised: list[BaseException] = []
+        self.failures: dict[Pending[Any], Error] = {}  # of owed writes
+        self._attended = time.monotonic()  # when the client last polled or waited
         self.in_callback = False
         self.callbacks = 0  # that have run
         self._lock = threading.RLock()
@@ -151,10 +180,33 @@ class Core:
         for context in [context for context, call in self.calls.items() if call._owner is resource]:
             self.calls.pop(context)._fail(UnknownOutcome("it was closed while the call was in flight", "STOPPED"))
 
+    def owed(self, owner: Resource | None = None) -> list[Pending[Any]]:
+        """Returns the submitted writes for which nobody has waited, of one log or of all. Failed ones are not there."""
+        process = os.getpid()
+        return [call for call in self.calls.values()
+                if call._is_owed and call._process == process and owner in (None, call._owner)]
+
+    def raise_failures(self, owner: Resource | None = None) -> None:
+        """Raises the first error of a submitted write that the program has not seen."""
+        errors = [self.failures.pop(call) for call in list(self.failures)
+                  if call._process == os.getpid() and owner in (None, call._owner)]
+        if errors:
+            raise errors[0]
+
+    def flush(self) -> None:
+        for call in self.owed():
+            if call._owner is None:
+                self.wait(lambda: call.done, 2 * self.timeout + 1)
+            elif not self.wait(lambda: call.done, self.timeout):
+                raise UnknownOutcome(self.describe(abi.TORC_STATUS_TIMED_OUT), "TIMED_OUT")
+        self.raise_failures()
+
     def close(self) -> None:
         if not self.handle:
             return
         with self.use(waits=True) as handle:
+            if owed := self.owed():
+                logging.getLogger("torc").warning("closing a client with %d writes in flight", len(owed))
             for resource in list(self.resources):
                 resource.close()
             self.handle = c.c_void_p()
@@ -213,9 +265,47 @@ class Core:
         if call is None:
             return
         try:
-            call._value, call.done = call._decode(address), True
+            call._value = call._decode(address)
+            call._end()
         except Error as error:
+            if call._gets_more_time and self._prolong(call, context, error):
+                return
+            if isinstance(error, UnknownOutcome) and call._restart and not call._is_given_up:
+                self._keep_for_settling(call, context, error)
+            if call._is_owed and not isinstance(error, Conflict) and len(self.failures) < FAILURES_KEPT:
+                self.failures[call] = error
             call._fail(error)
+
+    def _prolong(self, call: Pending[Any], context: int, error: Error) -> bool:
+        """Gives a call another timeout. A write that was sent is settled, so that it takes effect only once."""
+        call._gets_more_time = False
+        if call._restart is None:
+            return False
+        is_unknown = isinstance(error, UnknownOutcome)
+        if is_unknown and call._is_write:
+            code = self.lib.torc_client_settle(self.handle, self.timeout_ns)
+        elif is_unknown or error.status == "TIMED_OUT":
+            code = call._restart(self._on_result, context)
+        else:
+            return False
+        if code == 0:
+            self.calls[context] = call
+        return bool(code == 0)
+
+    def _keep_for_settling(self, call: Pending[Any], context: int, error: UnknownOutcome) -> None:
+        """libtorc can settle a write only in its callback. So this lets the callback run again in the next poll."""
+        if call._is_write and self.lib.torc_client_settle(self.handle, 1) == 0:
+            sequel = self.calls[context] = Pending(self, call._decode, None)
+            sequel._restart, sequel._is_write, sequel._is_given_up = call._restart, True, True
+            error._settle = sequel._settle
+
+    def _excuse_absence(self) -> None:
+        """Calls make no progress while the program does other work, so that must not use up their time."""
+        long_ago = time.monotonic() - self.timeout / 2
+        if self._attended < long_ago:
+            for call in self.calls.values():
+                if call._submitted < long_ago and not call._is_given_up:
+                    call._gets_more_time, call._submitted = True, math.inf  # only once
 
     def step(self) -> int:
         """Sends, receives and runs callbacks without sleeping. Returns how many have run."""
@@ -232,17 +322,22 @@ class Core:
         self.check(count)
         return count
 
+    def wake_in(self) -> float:
+        return min(1.0, int(self.lib.torc_client_wake_ns(self.handle)) / 1e9)
+
     def sleep(self, seconds: float) -> None:
         poller = select.poll()
         poller.register(self.lib.torc_client_fd(self.handle), select.POLLIN)
-        poller.poll(1000 * max(0, min(seconds, 1, self.lib.torc_client_wake_ns(self.handle) / 1e9)))
+        poller.poll(1000 * max(0, min(seconds, self.wake_in())))
 
     def wait(self, is_over: Callable[[], bool], seconds: float) -> bool:
         """Polls at least once. False: the time has passed first."""
         deadline = time.monotonic() + seconds
         with self.use(waits=True):
+            self._excuse_absence()
             while True:
                 self.callbacks += self.step()
+                self._attended = time.monotonic()
                 if is_over():
                     return True
                 if not time.monotonic() < deadline:
@@ -251,7 +346,19 @@ class Core:
                 if not self.handle:
                     raise Misuse("a signal handler has closed the client")
 
+    def run(self, steps: Steps[T]) -> T:
+        try:
+            while True:
+                self.wait(*next(steps))
+        except StopIteration as end:
+            return cast(T, end.value)
+        finally:
+            steps.close()
+
     def find_bucket(self, name: str) -> int:
+        return self.run(self.finding_bucket(name))
+
+    def finding_bucket(self, name: str) -> Steps[int]:
         number, code = c.c_uint16(), 0
 
         def is_found() -> bool:
@@ -259,8 +366,10 @@ class Core:
             code = self.lib.torc_client_bucket(self.handle, abi.name(name), 0, number)
             return code == 0
 
-        if not self.wait(lambda: is_found() or code == -abi.TORC_ENOTFOUND, self.timeout):
+        yield lambda: is_found() or code == -abi.TORC_ENOTFOUND, self.timeout
+        if code not in (0, -abi.TORC_ENOTFOUND):
             raise Refused(self.describe(abi.TORC_STATUS_TIMED_OUT), "TIMED_OUT")
-        if code != 0 and not self.wait(is_found, 0.5):  # a newer ring may have it
+        yield is_found, 0.5  # a newer ring may have it
+        if code != 0:
             raise Refused(f"there is no bucket {name}", "NO_BUCKET")
         return number.value

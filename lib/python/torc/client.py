@@ -2,6 +2,7 @@
 """The client, with its calls on keys and its scans."""
 from __future__ import annotations
 
+import contextlib
 import ctypes as c
 import os
 import random
@@ -10,7 +11,7 @@ from collections.abc import Callable, Iterator
 from typing import NamedTuple, TypeVar
 
 from . import _abi as abi
-from ._abi import Data
+from ._abi import Data, Duration
 from ._core import Core, Pending
 from .errors import Conflict
 from .log import Entry, Log, Mark
@@ -39,23 +40,80 @@ def _item(called: abi.torc_called) -> Item:
     return Item(c.string_at(result.value, result.value_bytes), result.version) if _exists(called) else Item(None, 0)
 
 
+def _expiry_ms(called: abi.torc_called) -> int | None:
+    return int(abi.library().torc_result_look(called.result).expiry_ms) if _exists(called) else None
+
+
+def _expires_at(key: Data, expiry_ms: int | None) -> float | None:
+    if expiry_ms is None:
+        raise KeyError(key)
+    return expiry_ms / 1000 or None
+
+
+def _create_core(seeds: str | None, timeout: Duration | None, keys: str | os.PathLike[str] | None,
+                 account: str | None, secret: str | None) -> Core:
+    options = abi.torc_client_options(
+        flags=abi.TORC_CLIENT_COPIES, keys=None if keys is None else abi.name(os.fsencode(keys)),
+        account=None if account is None else abi.name(account), secret=None if secret is None else abi.name(secret))
+    if seeds is None:
+        seeds = os.environ.get("TORC_SEED") or "127.0.0.1"
+    return Core(seeds, options, timeout)
+
+
+def _submit(core: Core, operation: int, pick: Callable[[abi.torc_called], T], key: Data, value: Data = b"",
+            argument: int = 0, ttl: Duration | None = None, waits: bool = True) -> Pending[T]:
+    key, value = abi.encode(key), abi.encode(value)
+    call = abi.torc_call(operation=operation, bucket=core.bucket, key=key, key_bytes=len(key), value=value or None,
+                         value_bytes=len(value), argument=argument, timeout_ns=core.timeout_ns,
+                         expiry=abi.expiry(ttl))
+
+    def decode(address: int) -> T:
+        called = abi.torc_called.from_address(address)
+        core.expect_done(called.result)
+        return pick(called)
+
+    def start(callback: object, context: int) -> int:
+        return int(core.lib.torc_client_call(core.handle, call, callback, context))
+
+    with core.use(waits):
+        pending = core.submit(start, decode)
+        pending._restart = start
+        pending._is_write = pending._is_owed = operation < abi.TORC_OPERATION_GET
+        return pending
+
+
+def _scan(core: Core, prefix: Data) -> Iterator[Pending[list[bytes]]]:
+    """Each call must have ended before the next one is taken."""
+    prefix = abi.encode(prefix)
+    scan = abi.torc_scan(prefix=prefix, prefix_bytes=len(prefix), timeout_ns=core.timeout_ns)
+
+    def decode(address: int) -> list[bytes]:
+        piece, key, keys = abi.torc_scanned.from_address(address), abi.torc_scanned_key(), []
+        core.expect_done(piece.result)
+        while core.lib.torc_scanned_next(piece, key):
+            keys.append(c.string_at(key.key, key.key_bytes))
+        scan.cursor = piece.cursor
+        return keys
+
+    while True:
+        yield core.submit(lambda *ending: core.lib.torc_client_scan(core.handle, scan, *ending), decode)
+        if scan.cursor == 0:
+            return
+
+
 class Client:
     """A connection to one bucket of a cluster, for one thread at a time.
 
     `seeds` names some nodes, as "ADDRESS[:PORT],..."; the default is TORC_SEED, or else this host. The credentials are
     in the file `keys`, by default TORC_KEYS, or are `account` and `secret`. Each call may take `timeout` seconds.
-    Keys and values may be bytes or str, which is stored as UTF-8. Results are always bytes.
+    Keys and values may be bytes or str, which is stored as UTF-8. Results are always bytes. Times are seconds or a
+    timedelta, and a timeout of None sets no limit.
     """
 
-    def __init__(self, seeds: str | None = None, *, bucket: str = "default", timeout: float = 10,
+    def __init__(self, seeds: str | None = None, *, bucket: str = "default", timeout: Duration | None = 10,
                  keys: str | os.PathLike[str] | None = None, account: str | None = None,
                  secret: str | None = None) -> None:
-        options = abi.torc_client_options(
-            flags=abi.TORC_CLIENT_COPIES, keys=None if keys is None else abi.name(os.fsencode(keys)),
-            account=None if account is None else abi.name(account), secret=None if secret is None else abi.name(secret))
-        if seeds is None:
-            seeds = os.environ.get("TORC_SEED") or "127.0.0.1"
-        core = self._core = Core(seeds, options, timeout)
+        core = self._core = _create_core(seeds, timeout, keys, account, secret)
         try:
             core.bucket = core.find_bucket(bucket)
             core.check(core.lib.torc_client_use(core.handle, core.bucket))
@@ -70,30 +128,34 @@ class Client:
     def __enter__(self) -> "Client":
         return self
 
-    def __exit__(self, *_: object) -> None:
-        self.close()
+    def __exit__(self, _kind: object = None, error: object = None, _traceback: object = None) -> None:
+        with contextlib.closing(self):
+            if error is None and self._core.handle:
+                self.flush()
 
-    def poll(self, timeout: float = 0) -> None:
+    def flush(self) -> None:
+        """Waits for all submitted writes. Raises the first error among those for which the program has not waited.
+
+        A `with` block that ends normally does this.
+        """
+        self._core.flush()
+
+    def fileno(self) -> int:
+        """For an event loop: call `poll` when this descriptor is readable, or after `wake_in` seconds."""
+        with self._core.use() as handle:
+            return int(self._core.lib.torc_client_fd(handle))
+
+    def wake_in(self) -> float:
+        """Returns the seconds until the next `poll` is due. Ask again after each call."""
+        with self._core.use():
+            return self._core.wake_in()
+
+    def poll(self, timeout: Duration | None = 0) -> None:
         """Lets submitted calls and logs proceed, until one of them has news or `timeout` seconds have passed."""
         before = self._core.callbacks
-        self._core.wait(lambda: self._core.callbacks != before, timeout)
+        self._core.wait(lambda: self._core.callbacks != before, abi.seconds(timeout))
 
     # ---- keys ----
-
-    def _submit(self, operation: int, pick: Callable[[abi.torc_called], T], key: Data, value: Data = b"",
-                argument: int = 0, ttl: float | None = None, waits: bool = True) -> Pending[T]:
-        core, key, value = self._core, abi.encode(key), abi.encode(value)
-        call = abi.torc_call(operation=operation, bucket=core.bucket, key=key, key_bytes=len(key), value=value or None,
-                             value_bytes=len(value), argument=argument, timeout_ns=core.timeout_ns,
-                             expiry=abi.expiry(ttl))
-
-        def decode(address: int) -> T:
-            called = abi.torc_called.from_address(address)
-            core.expect_done(called.result)
-            return pick(called)
-
-        with core.use(waits) as handle:
-            return core.submit(lambda *ending: core.lib.torc_client_call(handle, call, *ending), decode)
 
     def get(self, key: Data) -> bytes | None:
         """Returns the newest value, or None if there is no such key."""
@@ -101,65 +163,46 @@ class Client:
 
     def get_item(self, key: Data) -> Item:
         """Returns the newest value together with its version, for `compare_and_set`."""
-        return self._submit(abi.TORC_OPERATION_GET, _item, key).wait()
+        return _submit(self._core, abi.TORC_OPERATION_GET, _item, key).wait()
 
-    def put(self, key: Data, value: Data, *, ttl: float | None = None) -> int:
+    def put(self, key: Data, value: Data, *, ttl: Duration | None = None) -> int:
         """Stores the value, for `ttl` seconds if that is given. Returns the key's new version."""
-        return self._submit(abi.TORC_OPERATION_PUT, _version, key, value, ttl=ttl).wait()
+        return _submit(self._core, abi.TORC_OPERATION_PUT, _version, key, value, ttl=ttl).wait()
 
     def submit_get(self, key: Data) -> Pending[bytes | None]:
         """Begins a `get` without waiting for it."""
-        return self._submit(abi.TORC_OPERATION_GET, lambda called: _item(called).value, key, waits=False)
+        return _submit(self._core, abi.TORC_OPERATION_GET, lambda called: _item(called).value, key, waits=False)
 
-    def submit_put(self, key: Data, value: Data, *, ttl: float | None = None) -> Pending[int]:
+    def submit_put(self, key: Data, value: Data, *, ttl: Duration | None = None) -> Pending[int]:
         """Begins a `put` without waiting for it. Calls in flight may take effect in any order."""
-        return self._submit(abi.TORC_OPERATION_PUT, _version, key, value, ttl=ttl, waits=False)
+        return _submit(self._core, abi.TORC_OPERATION_PUT, _version, key, value, ttl=ttl, waits=False)
 
-    def compare_and_set(self, key: Data, value: Data, version: int, *, ttl: float | None = None) -> int:
+    def compare_and_set(self, key: Data, value: Data, version: int, *, ttl: Duration | None = None) -> int:
         """Like `put`, but raises Conflict unless the key has `version`. With 0, the key must not exist."""
-        return self._submit(abi.TORC_OPERATION_CAS, _version, key, value, abi.integer(version), ttl).wait()
+        return _submit(self._core, abi.TORC_OPERATION_CAS, _version, key, value, abi.integer(version), ttl).wait()
 
     def delete(self, key: Data, *, version: int | None = None) -> bool:
         """Returns whether the key existed. With `version`, it raises Conflict if the key has another one."""
         argument = 0 if version is None else abi.integer(version, low=1)
-        return self._submit(abi.TORC_OPERATION_DELETE, _exists, key, argument=argument).wait()
+        return _submit(self._core, abi.TORC_OPERATION_DELETE, _exists, key, argument=argument).wait()
 
     def add(self, key: Data, number: int = 1) -> int:
         """Adds to a decimal counter, and returns the sum. A missing key counts as 0."""
-        return self._submit(abi.TORC_OPERATION_ADD, lambda called: int(called.number), key,
-                            argument=abi.signed(number)).wait()
+        return _submit(self._core, abi.TORC_OPERATION_ADD, lambda called: int(called.number), key,
+                       argument=abi.signed(number)).wait()
 
-    def expire(self, key: Data, ttl: float | None) -> bool:
+    def expire(self, key: Data, ttl: Duration | None) -> bool:
         """Lets the key expire in `ttl` seconds, or with None never. Returns whether it exists."""
-        return self._submit(abi.TORC_OPERATION_EXPIRE, _exists, key, ttl=ttl).wait()
+        return _submit(self._core, abi.TORC_OPERATION_EXPIRE, _exists, key, ttl=ttl).wait()
 
     def expires_at(self, key: Data) -> float | None:
         """Returns the key's expiry in seconds since 1970, or None if it has none. Raises KeyError if it is missing."""
-        def pick(called: abi.torc_called) -> int | None:
-            return int(self._core.lib.torc_result_look(called.result).expiry_ms) if _exists(called) else None
-
-        expiry_ms = self._submit(abi.TORC_OPERATION_LOOK, pick, key).wait()
-        if expiry_ms is None:
-            raise KeyError(key)
-        return expiry_ms / 1000 or None
+        return _expires_at(key, _submit(self._core, abi.TORC_OPERATION_LOOK, _expiry_ms, key).wait())
 
     def scan(self, prefix: Data = b"") -> Iterator[bytes]:
         """Yields the keys that begin with `prefix`, in no order. The loop may use the client, and may take any time."""
-        core, prefix = self._core, abi.encode(prefix)
-        scan = abi.torc_scan(prefix=prefix, prefix_bytes=len(prefix), timeout_ns=core.timeout_ns)
-
-        def decode(address: int) -> list[bytes]:
-            piece, key, keys = abi.torc_scanned.from_address(address), abi.torc_scanned_key(), []
-            core.expect_done(piece.result)
-            while core.lib.torc_scanned_next(piece, key):
-                keys.append(c.string_at(key.key, key.key_bytes))
-            scan.cursor = piece.cursor
-            return keys
-
-        while True:
-            yield from core.submit(lambda *ending: core.lib.torc_client_scan(core.handle, scan, *ending), decode).wait()
-            if scan.cursor == 0:
-                return
+        for piece in _scan(self._core, prefix):
+            yield from piece.wait()
 
     # ---- transactions, watches and logs ----
 
@@ -182,7 +225,7 @@ class Client:
 
     def watch(self, key: Data, *, prefix: bool = False, cursor: str | None = None) -> Watch:
         """Follows a key, or all keys with that prefix, from its return on or from `cursor`. The bucket needs a feed."""
-        return Watch(self._core, key, prefix, cursor)
+        return self._core.run(Watch(self._core, key, prefix, cursor)._beginning())
 
     def log(self, name: str, *, apply: Callable[[Entry], object] | None = None,
             save: Callable[[], Data] | None = None, load: Callable[[bytes], object] | None = None,

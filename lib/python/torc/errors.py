@@ -2,6 +2,9 @@
 """The exceptions of this package. A wrong argument raises TypeError or ValueError instead."""
 from __future__ import annotations
 
+from collections.abc import Callable
+from typing import Any
+
 
 class Error(Exception):
     """`status` is the name of the cluster's answer, such as "FULL", or None if there is none."""
@@ -22,9 +25,23 @@ class Conflict(Refused):
 class UnknownOutcome(Error):
     """No answer came in time. A write may have taken effect, or may still do so."""
 
+    _settle: Callable[[], Any] | None = None
+
+    def settle(self) -> Any:
+        """Waits for the write for another timeout, and returns or raises what its call would have.
+
+        The write takes effect at most once. This works for writes to single keys, and must be the client's next call.
+        """
+        if self._settle is None:
+            raise Ended("this call cannot be settled: read the key to see whether a write has taken effect")
+        return self._settle()
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return type(self), (*self.args, self.status)
+
 
 class Ended(Error):
-    """A watch or a log cannot continue."""
+    """A watch or a log cannot continue, or a write cannot be settled."""
 
 
 class Misuse(Error):

@@ -6,7 +6,7 @@ import contextlib
 import ctypes as c
 
 from . import _abi as abi
-from ._abi import Data
+from ._abi import Data, Duration
 from ._core import Core, Resource
 from .errors import Conflict, Error
 
@@ -70,7 +70,7 @@ class Transaction(Resource):
         with self._use(waits=True):
             return core.submit(start, decode).wait()
 
-    def put(self, key: Data, value: Data, *, ttl: float | None = None) -> None:
+    def put(self, key: Data, value: Data, *, ttl: Duration | None = None) -> None:
         action = abi.torc_action(verb=abi.TORC_DO_PUT, bucket=self._core.bucket, key=abi.span(key),
                                  value=abi.span(value), expiry=abi.expiry(ttl))
         with self._use() as handle:

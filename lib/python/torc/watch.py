@@ -10,8 +10,8 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from . import _abi as abi
-from ._abi import Data
-from ._core import Callback, Core, Resource
+from ._abi import Data, Duration
+from ._core import Callback, Core, Resource, Steps
 from .errors import Ended
 
 QUEUE_EVENTS = 100000  # that the program has not taken; more become a GAP
@@ -47,15 +47,21 @@ class Watch(Resource):
         watch = abi.torc_watch(bucket=core.bucket, flags=abi.TORC_WATCH_PREFIX if prefix else 0, key=abi.span(key),
                                cursor=None if cursor is None else abi.name(cursor))
         with core.use(waits=True) as client:
-            try:
-                core.check(core.lib.torc_client_watch(client, watch, self._on_event, None, self._handle))
-                core.resources.add(self)
-                core.wait(lambda: self._is_ready or self._end is not None, core.timeout)
-                if not self._is_ready:
-                    raise self._end or Ended(core.describe(abi.TORC_STATUS_TIMED_OUT), "TIMED_OUT")
-            except BaseException:
-                self.close()
-                raise
+            core.resources.add(self)
+            code = core.lib.torc_client_watch(client, watch, self._on_event, None, self._handle)
+            if code != 0:
+                core.forget(self)
+        core.check(code)
+
+    def _beginning(self) -> Steps[Watch]:
+        try:
+            yield lambda: self._is_ready or self._end is not None, self._core.timeout
+            if not self._is_ready:
+                raise self._end or Ended(self._core.describe(abi.TORC_STATUS_TIMED_OUT), "TIMED_OUT")
+        except BaseException:
+            self.close()
+            raise
+        return self
 
     def __enter__(self) -> "Watch":
         return self
@@ -84,17 +90,20 @@ class Watch(Resource):
         self._core.lib.torc_watcher_cursor(self._handle, text, len(text))
         self.cursor = text.value.decode() or self.cursor
 
-    def next(self, timeout: float = math.inf) -> Event | None:
+    def next(self, timeout: Duration | None = math.inf) -> Event | None:
         """Returns the next event, or None after `timeout` seconds."""
         with self._use(waits=True):
-            if not self._events:
-                self._core.wait(lambda: bool(self._events or self._end or not self._handle), timeout)
-            if not self._events and self._end is not None:
-                raise self._end
-            event = self._events.popleft() if self._events else None
-            if not self._events and self._handle:
-                self._note_cursor()
-            return event
+            return self._core.run(self._taking(timeout))
+
+    def _taking(self, timeout: Duration | None) -> Steps[Event | None]:
+        if not self._events:
+            yield lambda: bool(self._events or self._end or not self._handle), abi.seconds(timeout)
+        if not self._events and self._end is not None:
+            raise self._end
+        event = self._events.popleft() if self._events else None
+        if not self._events and self._handle:
+            self._note_cursor()
+        return event
 
     def __iter__(self) -> Iterator[Event]:
         while self._handle and (event := self.next()) is not None:

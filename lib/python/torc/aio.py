@@ -1,0 +1,210 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Keys, scans and watches for asyncio. The event loop watches the client's descriptor, so calls need no thread.
+
+    async with torc.aio.Client("10.0.0.1,10.0.0.2") as client:
+        await client.put("fruit", "pear")
+"""
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import math
+import os
+from collections.abc import AsyncIterator, Callable
+from typing import TypeVar, cast
+
+from . import _abi as abi
+from . import watch as blocking
+from ._abi import Data, Duration
+from ._core import Core, Pending, Steps
+from .client import Item, _create_core, _exists, _expires_at, _expiry_ms, _item, _scan, _submit, _version
+from .errors import Misuse
+from .watch import Event
+
+__all__ = ["Client", "Watch"]
+
+T = TypeVar("T")
+IN_FLIGHT = 256  # calls; well below libtorc's limit, at which a submit would block
+
+
+class _Driver:
+    """Polls a client whenever a packet has arrived or its timer is due, and wakes the tasks that wait for it."""
+
+    def __init__(self, core: Core) -> None:
+        self.core = core
+        self.calls = 0  # that are in flight or wait for their turn
+        self._loop = asyncio.get_running_loop()
+        self._turns = asyncio.Semaphore(IN_FLIGHT)
+        self._polled = asyncio.Event()
+        self._timer: asyncio.Handle = self._loop.call_soon(self._poll)
+        self._descriptor: int = core.lib.torc_client_fd(core.handle)
+        self._loop.add_reader(self._descriptor, self._poll)
+
+    def close(self) -> None:
+        self._timer.cancel()
+        self._loop.remove_reader(self._descriptor)
+        self.core.close()
+        self._polled.set()
+
+    def _poll(self) -> None:
+        self._timer.cancel()
+        try:
+            self.core.wait(lambda: True, 0)
+        finally:
+            self._timer = self._loop.call_later(self.core.wake_in(), self._poll)
+            self._polled.set()
+            self._polled.clear()
+
+    def poll_soon(self) -> None:
+        """Calls that tasks make in the same turn of the loop share their packets."""
+        if self.core.handle and isinstance(self._timer, asyncio.TimerHandle):
+            self._timer.cancel()
+            self._timer = self._loop.call_soon(self._poll)
+
+    async def wait(self, is_over: Callable[[], bool], seconds: float) -> None:
+        deadline = self._loop.time() + seconds
+        self.poll_soon()
+        while not is_over() and self._loop.time() < deadline:
+            if not self.core.handle:
+                raise Misuse("the client is closed")
+            alarm = self._loop.call_at(deadline, self.poll_soon)
+            try:
+                await self._polled.wait()
+            finally:
+                alarm.cancel()
+
+    async def run(self, steps: Steps[T]) -> T:
+        try:
+            while True:
+                await self.wait(*next(steps))
+        except StopIteration as end:
+            return cast(T, end.value)
+        finally:
+            steps.close()
+
+    async def call(self, submit: Callable[[], Pending[T] | None]) -> T | None:
+        """A call keeps its turn until it has ended, also if its task is cancelled."""
+        ended = asyncio.Event()
+        with contextlib.ExitStack() as ending:
+            self.calls += 1
+            ending.callback(self._count_end, ended)
+            await self._turns.acquire()
+            ending.callback(self._turns.release)
+            pending = submit()
+            if pending is None:
+                return None
+            pending._on_done = ending.pop_all().close
+            pending._is_owed, pending._restart = False, None  # its task gets the result, and settling would block
+        self.poll_soon()
+        await ended.wait()
+        return pending.wait()
+
+    def _count_end(self, ended: asyncio.Event) -> None:
+        self.calls -= 1
+        ended.set()
+
+
+class Watch:
+    """Like torc.Watch, for `async for`."""
+
+    def __init__(self, driver: _Driver, watch: blocking.Watch) -> None:
+        self._driver, self._watch = driver, watch
+
+    @property
+    def cursor(self) -> str | None:
+        return self._watch.cursor
+
+    async def next(self, timeout: Duration | None = None) -> Event | None:
+        """Returns the next event, or None after `timeout` or once the watch is closed."""
+        return await self._driver.run(self._watch._taking(timeout))
+
+    async def __aiter__(self) -> AsyncIterator[Event]:
+        while (event := await self.next()) is not None:
+            yield event
+
+
+class Client:
+    """Like torc.Client, for any number of tasks of one event loop. It connects in `async with`.
+
+    A block that ends normally waits for the calls of all tasks. A write whose task is cancelled may still take effect.
+    """
+
+    def __init__(self, seeds: str | None = None, *, bucket: str = "default", timeout: Duration | None = 10,
+                 keys: str | os.PathLike[str] | None = None, account: str | None = None,
+                 secret: str | None = None) -> None:
+        self._arguments, self._bucket = (seeds, timeout, keys, account, secret), bucket
+        self._connected: _Driver | None = None
+
+    @property
+    def _driver(self) -> _Driver:
+        if self._connected is None:
+            raise Misuse("the client is closed: use it inside `async with`")
+        return self._connected
+
+    async def __aenter__(self) -> "Client":
+        if self._connected is not None:
+            raise Misuse("the client is connected already")
+        core = await asyncio.to_thread(_create_core, *self._arguments)  # which looks host names up
+        driver = _Driver(core)
+        try:
+            core.bucket = await driver.run(core.finding_bucket(self._bucket))
+            core.check(core.lib.torc_client_use(core.handle, core.bucket))
+        except BaseException:
+            driver.close()
+            raise
+        self._connected = driver
+        return self
+
+    async def __aexit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
+        driver = self._driver
+        try:
+            if error is None:
+                await asyncio.sleep(0)  # lets new tasks begin their calls
+                self._connected = None
+                await driver.wait(lambda: driver.calls == 0, math.inf)
+        finally:
+            self._connected = None
+            driver.close()
+
+    async def _call(self, operation: int, pick: Callable[[abi.torc_called], T], key: Data, value: Data = b"",
+                    argument: int = 0, ttl: Duration | None = None) -> T:
+        driver = self._driver
+        return cast(T, await driver.call(lambda: _submit(driver.core, operation, pick, key, value, argument, ttl)))
+
+    async def get(self, key: Data) -> bytes | None:
+        return (await self.get_item(key)).value
+
+    async def get_item(self, key: Data) -> Item:
+        return await self._call(abi.TORC_OPERATION_GET, _item, key)
+
+    async def put(self, key: Data, value: Data, *, ttl: Duration | None = None) -> int:
+        return await self._call(abi.TORC_OPERATION_PUT, _version, key, value, ttl=ttl)
+
+    async def compare_and_set(self, key: Data, value: Data, version: int, *, ttl: Duration | None = None) -> int:
+        return await self._call(abi.TORC_OPERATION_CAS, _version, key, value, abi.integer(version), ttl)
+
+    async def delete(self, key: Data, *, version: int | None = None) -> bool:
+        argument = 0 if version is None else abi.integer(version, low=1)
+        return await self._call(abi.TORC_OPERATION_DELETE, _exists, key, argument=argument)
+
+    async def add(self, key: Data, number: int = 1) -> int:
+        return await self._call(abi.TORC_OPERATION_ADD, lambda called: int(called.number), key,
+                                argument=abi.signed(number))
+
+    async def expire(self, key: Data, ttl: Duration | None) -> bool:
+        return await self._call(abi.TORC_OPERATION_EXPIRE, _exists, key, ttl=ttl)
+
+    async def expires_at(self, key: Data) -> float | None:
+        return _expires_at(key, await self._call(abi.TORC_OPERATION_LOOK, _expiry_ms, key))
+
+    async def scan(self, prefix: Data = b"") -> AsyncIterator[bytes]:
+        pieces = _scan(self._driver.core, prefix)
+        while (keys := await self._driver.call(lambda: next(pieces, None))) is not None:
+            for key in keys:
+                yield key
+
+    @contextlib.asynccontextmanager
+    async def watch(self, key: Data, *, prefix: bool = False, cursor: str | None = None) -> AsyncIterator[Watch]:
+        driver = self._driver
+        with blocking.Watch(driver.core, key, prefix, cursor) as watch:
+            yield Watch(driver, await driver.run(watch._beginning()))
