@@ -116,6 +116,8 @@ void client_admin_step(struct client_core *core)
     if (!admin->active)
         return;
     if (core->now_ns >= admin->deadline_ns) {
+        if (admin->hint == 0)
+            client_note_timeout(core, admin->to);
         admin_end(
             core, (enum torc_status)(admin->hint != 0 ? admin->hint : TORC_STATUS_TIMED_OUT), NULL);
         return;

@@ -116,6 +116,8 @@ struct client_core {
     uint8_t seed_status;  /* last enum torc_status that a node gave instead of the ring; 0: none */
     uint8_t denials;      /* refusals of this client's packets in a row (denied.c) */
     uint64_t denied_done; /* counters.done at the last of them */
+    struct torc_addr timed_out_at; /* where the last call that got no answer was sent, */
+    uint64_t timed_out_done;       /* and counters.done at its deadline */
     const char *trouble;
     char reason[1024]; /* a node's text on why it has no ring */
     struct client_fetch ring_fetch, info_fetch;
@@ -163,6 +165,12 @@ struct client_core {
 
     struct client_counters counters;
 };
+
+static inline void client_note_timeout(struct client_core *core, struct torc_addr asked)
+{
+    core->timed_out_at = asked;
+    core->timed_out_done = core->counters.done;
+}
 
 /* Timeouts in a row after which a destination is silent: reads go elsewhere, and the ring is
  * fetched. One is enough if it never answered, since its timeout is long then. */

@@ -212,6 +212,8 @@ static void over(struct client_core *core, struct client_request *request)
         status = (enum torc_status)last;
     else if (core->ring == NULL && core->seed_status != 0)
         status = (enum torc_status)core->seed_status;
+    else if (request->state == CLIENT_SENT)
+        client_note_timeout(core, core->destinations[request->destination].address);
     client_end(core, request, 0, status);
 }
 

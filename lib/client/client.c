@@ -706,12 +706,3 @@ uint64_t torc_client_wake_ns(const struct torc_client *client)
                ? client->wake_ns - now
                : 0;
 }
-
-const char *torc_client_trouble(const struct torc_client *client)
-{
-    if (client == NULL)
-        return torc_strerror(TORC_EINVAL);
-    const char *trouble = client_core_trouble(client->core);
-    const bool has_recovered = client_core_counters(client->core)->done != 0;
-    return *trouble != 0 || has_recovered ? trouble : client->failure;
-}

@@ -95,6 +95,7 @@ struct torc_client {
     uint64_t valid_in;           /* the same; CLIENT_NOWHERE: the client must be renewed first */
     bool is_closed;              /* from a callback: it is stopped after this turn */
     char failure[256];           /* why it was renewed last, or cannot be; "": it was not */
+    char silence[768];           /* the text of torc_client_trouble, if nodes do not answer */
     uint64_t refresh_ns;         /* when to look for a newer ring, */
     uint64_t refresh_calls;      /* unless counters.calls is still this */
     uint64_t seeds_ns;           /* when client_seeds_follow is due */

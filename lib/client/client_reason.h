@@ -10,4 +10,8 @@ const char *client_waited_for(enum torc_status status);
 /* Returns that text, or else the text of the status. */
 const char *client_reason(enum torc_status status);
 
+struct torc_client;
+/* Like torc_client_trouble, but "" if all that the client knows is that nodes are silent. */
+const char *client_known_fault(const struct torc_client *client);
+
 #endif

@@ -7,6 +7,7 @@
 #include <arpa/inet.h>
 #include <ifaddrs.h>
 #include <net/if.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -97,7 +98,18 @@ static void queue_close(struct torc_net *net)
     queue->is_lent = false;
 }
 
-/* A client asks for neither link nor stats. */
+/* The counters are those of the whole port, which only one thread at a time may read. */
+static void queue_stats(struct torc_net *net, struct torc_net_stats *stats)
+{
+    static pthread_mutex_t turn = PTHREAD_MUTEX_INITIALIZER;
+    struct torc_net *all = queue_of(net)->port->net;
+    if (pthread_mutex_trylock(&turn) != 0)
+        return;
+    all->ops->stats(all, stats);
+    pthread_mutex_unlock(&turn);
+}
+
+/* A client does not ask for the link. */
 static const struct torc_net_ops queue_ops = {
     .name = "port",
     .receive = queue_receive,
@@ -105,6 +117,7 @@ static const struct torc_net_ops queue_ops = {
     .buffers = queue_buffers,
     .send = queue_send,
     .wait = queue_wait,
+    .stats = queue_stats,
     .close = queue_close,
 };
 

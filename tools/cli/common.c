@@ -11,6 +11,7 @@
 
 #include "drivers/config/printable.h"
 #include "lib/client/client_host.h"
+#include "lib/client/client_reason.h"
 #include "tools/cli/cli.h"
 
 /* What this process has printed so far. With --json, every failure prints an object. */
@@ -34,7 +35,7 @@ void cli_say(const struct cli *cli, const char *format, ...)
 
 static void say_unreachable(const struct cli *cli, const struct torc_client *client, int error)
 {
-    const char *cause = torc_client_trouble(client);
+    const char *cause = client_known_fault(client), *trouble = torc_client_trouble(client);
     printed.is_silence = *cause == 0;
     const bool lacks_keys =
         *cli->keys_file == 0 && getenv("TORC_KEYS") == NULL && access(CLI_KEYS_DEFAULT, F_OK) == 0;
@@ -50,11 +51,12 @@ static void say_unreachable(const struct cli *cli, const struct torc_client *cli
     else
         cli_say(cli,
             "%s: no node answered within %g s; start the cluster, or name one of its nodes with "
-            "--seed or TORC_SEED%s",
+            "--seed or TORC_SEED%s%s%s",
             cli->seed, (double)cli->timeout_ns / 1e9,
             cli->keys_file != NULL && *cli->keys_file != 0
                 ? ". If its nodes have no key file, set TORC_KEYS to an empty string"
-                : "");
+                : "",
+            *trouble != 0 ? ". There was " : "", trouble);
 }
 
 const char *cli_connect_error(void)

@@ -65,6 +65,7 @@ struct socket_queue {
     struct refusals refusals;     /* peers that take no trains */
     sa_family_t family;           /* of the sockets */
     struct torc_addr too_long_to; /* of the last packet above its path's MTU; port 0: none */
+    struct socket_send_error send_error;
 } __attribute__((aligned(64)));
 
 struct socket_net {
@@ -79,6 +80,11 @@ struct socket_net {
     uint8_t *data;
     struct socket_queue queue[];
 };
+
+static void note_error(struct socket_queue *queue, uint32_t message)
+{
+    queue->send_error = (struct socket_send_error){errno, queue->tx_to[message], queue->now_ns};
+}
 
 static struct socket_net *socket_of(struct torc_net *net)
 {
@@ -248,6 +254,7 @@ static bool send_messages(struct socket_queue *queue, int fd, uint32_t messages,
             COUNT_ADD(queue->stats.tx_packets, packets_of(queue, *done, *done + (uint32_t)sent));
             *done += (uint32_t)sent;
         } else if (errno == EAGAIN || errno == ENOBUFS || errno == ENOMEM) {
+            note_error(queue, *done);
             COUNT_ADD(queue->stats.tx_dropped, packets_of(queue, *done, messages));
             return true;
         } else if (queue->tx_message[*done].msg_hdr.msg_iovlen > 1 &&
@@ -255,6 +262,7 @@ static bool send_messages(struct socket_queue *queue, int fd, uint32_t messages,
             return false;
         } else if (errno != EINTR) {
             /* These only: an unreachable peer must not cost the others their packets. */
+            note_error(queue, *done);
             queue->too_long_to = errno == EMSGSIZE ? queue->tx_to[*done] : queue->too_long_to;
             COUNT_ADD(queue->stats.tx_dropped, packets_of(queue, *done, *done + 1));
             ++*done;
@@ -603,6 +611,11 @@ int torc_socket_descriptor(const struct torc_net *net, unsigned number)
 void torc_socket_disown(struct torc_net *net, unsigned number)
 {
     socket_of(net)->fd[number] = -1;
+}
+
+struct socket_send_error torc_socket_send_error(const struct torc_net *net)
+{
+    return ((const struct socket_net *)net)->queue[0].send_error;
 }
 
 bool torc_socket_too_long(struct torc_net *net, struct torc_addr *to)

@@ -55,6 +55,15 @@ uint32_t torc_socket_receive_packets(const struct torc_net *net);
  */
 bool torc_socket_too_long(struct torc_net *net, struct torc_addr *to);
 
+struct socket_send_error {
+    int number; /* an errno; 0: the kernel has taken every packet */
+    struct torc_addr to;
+    uint64_t at_ns;
+};
+
+/* Returns why the kernel last refused a packet of queue 0. Call it from that queue's thread. */
+struct socket_send_error torc_socket_send_error(const struct torc_net *net);
+
 /* The descriptor of port number `number`, for a caller's own poll. Any thread. */
 int torc_socket_descriptor(const struct torc_net *net, unsigned number);
 /* Others have closed that descriptor, so `close` must leave its number alone. */

@@ -367,6 +367,7 @@ void client_fetch_step(struct client_core *core)
     if (!fetch->active)
         return;
     if (core->now_ns >= fetch->deadline_ns) {
+        client_note_timeout(core, fetch->to);
         info_end(core, TORC_STATUS_TIMED_OUT, 0);
         return;
     }

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Which nodes a client has asked in vain, for the message after a timeout.
+ */
+#ifndef CLIENT_SILENCE_H
+#define CLIENT_SILENCE_H
+
+#include "engine/client/client.h"
+
+/* Writes up to `max` different addresses that have not answered, and returns their number. */
+uint32_t client_core_unanswered(
+    const struct client_core *core, struct torc_addr *address, uint32_t max);
+
+#endif
