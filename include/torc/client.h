@@ -53,6 +53,8 @@
 
 #ifdef __cplusplus
 extern "C" {
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wshadow"
 #endif
 
 struct torc_client;
@@ -734,8 +736,9 @@ int torc_client_bucket_submit(struct torc_client *client, enum torc_bucket_verb 
  * -TORC_ETOOBIG if they need more than `bytes`. */
 int torc_client_counters(const struct torc_client *client, char *text, size_t bytes);
 
-/* Returns a sentence that says why calls are failing, such as a node that does not answer, or ""
- * if the client knows of no problem. The text is valid until the next call with this client. */
+/* Returns a sentence that says why calls are failing, or "" if the client knows of no problem.
+ * After a timeout, it names the addresses that did not answer, and the last error of sending. The
+ * text is valid until the next call with this client. */
 const char *torc_client_trouble(const struct torc_client *client);
 
 /*
@@ -746,6 +749,10 @@ const char *torc_client_trouble(const struct torc_client *client);
 const char *torc_client_status_text(const struct torc_client *client, int status);
 
 #ifdef __cplusplus
+/* In C++, a function hides the structure of the same name. */
+typedef struct torc_call torc_call_t;
+typedef struct torc_look torc_look_t;
+#pragma GCC diagnostic pop
 }
 #endif
 #endif

@@ -21,6 +21,8 @@
 
 #ifdef __cplusplus
 extern "C" {
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wshadow"
 #endif
 
 #define TORC_SCAN_PREFIX_BYTES_MAX        (TORC_KEY_BYTES_MAX - 1u)
@@ -132,6 +134,9 @@ int torc_scan(struct torc_client *client, const struct torc_scan *scan, torc_sca
     void *context, uint64_t *cursor);
 
 #ifdef __cplusplus
+/* In C++, a function hides the structure of the same name. */
+typedef struct torc_scan torc_scan_t;
+#pragma GCC diagnostic pop
 }
 #endif
 

@@ -23,6 +23,8 @@
 
 #ifdef __cplusplus
 extern "C" {
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wshadow"
 #endif
 
 #define TORC_EVENT_VALUE_BYTES_MAX 1024u /* the longest value that a put's event includes */
@@ -152,6 +154,10 @@ int torc_client_wait(struct torc_client *client, const struct torc_wait *wait,
 int torc_wait(struct torc_client *client, const struct torc_wait *wait, struct torc_result *result);
 
 #ifdef __cplusplus
+/* In C++, a function hides the structure of the same name. */
+typedef struct torc_watch torc_watch_t;
+typedef struct torc_wait torc_wait_t;
+#pragma GCC diagnostic pop
 }
 #endif
 #endif

@@ -14,7 +14,7 @@ import sys
 import tempfile
 
 WARNINGS = ("-Wall", "-Wextra", "-Wstrict-prototypes", "-Wshadow", "-Werror", "-fsyntax-only")
-CXX_WARNINGS = ("-Wall", "-Wextra", "-Werror", "-fsyntax-only")
+CXX_WARNINGS = ("-Wall", "-Wextra", "-Wshadow", "-Werror", "-fsyntax-only")
 
 
 def compiles(root, header, command, name, flags):
