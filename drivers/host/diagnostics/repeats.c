@@ -46,7 +46,10 @@ bool repeats_take(struct repeats *repeats, const char *line, uint64_t now_ns)
             .hash = hash, .written_ns = now_ns, .interval_ns = REPEATS_SHORTEST_NS};
     }
     const bool differs = !is_new && strncmp(kind->text, line, sizeof kind->text - 1) != 0;
-    const bool written = is_new || (differs && kind->numbers < REPEATS_NUMBERS);
+    const bool recovers = repeats->shows_degraded && strcmp(line, "serving") == 0;
+    const bool written = is_new || recovers || (differs && kind->numbers < REPEATS_NUMBERS);
+    if (recovers || (written && strncmp(line, "degraded", strlen("degraded")) == 0))
+        repeats->shows_degraded = !recovers;
     kind->numbers += differs && written;
     kind->suppressed += !written;
     kind->came_ns = now_ns;

@@ -8,6 +8,9 @@
  * Lines that differ only in numbers are of one kind. The first few are written at once; the others
  * count as the same line.
  *
+ * If a line has said that the node is degraded, the next "serving" is always written. Otherwise the
+ * log would show a fault that is over.
+ *
  * Context: any one thread. Makes no system call; the time is given.
  */
 #ifndef HOST_DIAGNOSTICS_REPEATS_H
@@ -37,6 +40,7 @@ struct repeats_kind {
 struct repeats {
     struct repeats_kind kind[REPEATS_KINDS];
     uint64_t forgotten; /* lines that will never be counted in a text: too many kinds at once */
+    bool shows_degraded;
 };
 
 /* True if the line is to be written. Otherwise repeats_text counts it later. */

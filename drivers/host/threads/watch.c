@@ -7,14 +7,30 @@
 
 #include "drivers/host/diagnostics/audit_log.h"
 #include "drivers/os.h"
+#include "engine/control/report/conditions.h"
 #include "engine/node/declared.h"
 #include "engine/node/reports.h"
 #include "engine/shared/publish.h"
 
 #define ADOPT_SLEEP_NS   50000u /* until control looks again whether workers use a new ring */
 #define SLEW_READING_NS  50000u
-#define CONTROL_SLEEP_NS 10000000u /* maximum time between two steps */
-#define WATCH_NS         50000000u /* between two checks of the node's state */
+#define CONTROL_SLEEP_NS 10000000u  /* maximum time between two steps */
+#define WATCH_NS         50000000u  /* between two checks of the node's state */
+#define HANDOVER_NS      200000000u /* for which the lack of a leader is not logged */
+
+/* A leader that hands over leaves the others without one for a moment, which is no fault. */
+static bool may_be_handover(struct torc_node *node, uint64_t *since_ns, uint64_t now_ns)
+{
+    const char *no_leader = CONDITION(no_leader)->message;
+    char reason[64] = "";
+    if (node->logged_state == TORC_NODE_SERVING && node_state(node->engine) == TORC_NODE_DEGRADED)
+        node_trouble(node->engine, reason, sizeof reason);
+    if (strncmp(reason, no_leader, strlen(no_leader)) != 0)
+        *since_ns = 0;
+    else if (*since_ns == 0)
+        *since_ns = now_ns;
+    return *since_ns != 0 && now_ns < *since_ns + HANDOVER_NS;
+}
 
 /* Logs what has changed in the cluster, then a new state with its reason, and each new problem that
  * this reason does not contain. */
@@ -102,7 +118,7 @@ static void write_audit(void *audit, const char *line)
 void *host_control_main(void *argument)
 {
     struct torc_node *node = argument;
-    uint64_t watch_ns = 0;
+    uint64_t watch_ns = 0, leaderless_ns = 0;
     int64_t first_slew_ns = INT64_MIN;
     uint64_t sleep_ns = CONTROL_SLEEP_NS;
     if (node->engine_config.membership.heartbeat_ns / 4 < sleep_ns)
@@ -123,7 +139,8 @@ void *host_control_main(void *argument)
         wake_workers(node);
         if (now_ns >= watch_ns || node_state(node->engine) != node->logged_state) {
             host_program_watch(node, now_ns);
-            watch_state(node);
+            if (!may_be_handover(node, &leaderless_ns, now_ns))
+                watch_state(node);
             declare_buckets(node, now_ns);
             if (node->provider->report != NULL)
                 node->provider->report(node);

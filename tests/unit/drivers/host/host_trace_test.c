@@ -61,6 +61,17 @@ static void the_state_that_came_last_is_written_last(void **state)
     assert_true(repeats_due_ns(&repeats) == UINT64_MAX);
 }
 
+static void the_end_of_a_fault_is_written_if_the_fault_was(void **unused)
+{
+    (void)unused;
+    static struct repeats seen;
+    assert_true(repeats_take(&seen, "serving", 1));
+    assert_true(repeats_take(&seen, "degraded: no leader is known", 2));
+    assert_true(repeats_take(&seen, "serving", 3));
+    assert_false(repeats_take(&seen, "degraded: no leader is known", 4));
+    assert_false(repeats_take(&seen, "serving", 5));
+}
+
 static void a_line_that_comes_seldom_is_always_written(void **state)
 {
     (void)state;
@@ -260,6 +271,7 @@ TEST_GROUP(host_trace)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_line_that_repeats_itself_is_counted_at_growing_intervals),
         cmocka_unit_test(the_state_that_came_last_is_written_last),
+        cmocka_unit_test(the_end_of_a_fault_is_written_if_the_fault_was),
         cmocka_unit_test(a_line_that_comes_seldom_is_always_written),
         cmocka_unit_test(other_numbers_are_news_a_few_times),
         cmocka_unit_test(names_of_files_that_differ_in_a_hexadecimal_number_are_one_kind),
