@@ -23,9 +23,9 @@ from site_files import adapt_theme, dead_links, source_page, write_sources
 from site_text import table
 
 ROOT = Path(__file__).resolve().parents[2]
-CONTENTS, API, SETTINGS = "docs/README.md", "include/torc", "docs/torc.yaml"
+FRONT, CONTENTS, API, SETTINGS = "README.md", "docs/README.md", "include/torc", "docs/torc.yaml"
 COMMANDS = "docs/reference/commands.md"
-PLACES = {CONTENTS: "index.md", "README.md": "overview.md", "CHANGELOG.md": "reference/changes.md",
+PLACES = {CONTENTS: "contents.md", FRONT: "index.md", "CHANGELOG.md": "reference/changes.md",
           "CONTRIBUTING.md": "internals/contributing.md", API: "reference/api.md",
           SETTINGS: "reference/configuration.md"}
 LINK = r"(?<!\\)\[(?P<words>[^\]]*)\]\((?P<target>[^)\s]+)\)"
@@ -84,7 +84,8 @@ class Site:
 
     def add_menu(self) -> None:
         """Each section of the contents becomes a group of the menu, with the pages that it links to first."""
-        unlisted = set(self.pages) - {CONTENTS}
+        unlisted = set(self.pages) - {FRONT, CONTENTS}
+        self.pages[FRONT] += menu({CONTENTS: "Contents"})
         for section in self.pages[CONTENTS].split("\n## "):
             entries = {}
             for words, target in re.findall(LINK, section):
@@ -93,7 +94,7 @@ class Site:
                     unlisted.remove(name)
                     entries[name] = " ".join((words[0].upper() + words[1:]).split()).replace("Torc", "torc")
             if entries:
-                self.pages[CONTENTS] += menu(entries, "" if section.startswith("#") else section.splitlines()[0])
+                self.pages[FRONT] += menu(entries, "" if section.startswith("#") else section.splitlines()[0])
 
     def relink(self, page: str, found: re.Match[str]) -> str:
         words, target = found["words"], found["target"]
