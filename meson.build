@@ -46,6 +46,7 @@ subdir('engine')
 subdir('lib')
 subdir('drivers')
 subdir('lib/backup')
+subdir('tools/daemon/http')
 if not is_whole
   subdir_done()
 endif

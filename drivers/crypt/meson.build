@@ -13,4 +13,4 @@ crypt_dep = declare_dependency(link_with: crypt, include_directories: [include, 
 
 # The files of a TLS server.
 certificate_dep = declare_dependency(link_with: static_library('torc_certificate', files('certificate.c'),
-  c_args: '-D_GNU_SOURCE', include_directories: [include, root], build_by_default: false))
+  c_args: '-D_GNU_SOURCE', include_directories: [include, root], pic: true, build_by_default: false))

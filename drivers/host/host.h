@@ -13,6 +13,8 @@
  *   watcher.c  threads for calls that may block; watch_port.c and watch_disk.c have such calls
  *   cores.c    the processors on which the threads run
  *   worker.c   a worker's thread; program.c: workers in the program's threads
+ *   updates.c  brings the changes of keys to the program
+ *   monitor.c  the status page and the metrics
  *   storage.c  Raft's log on disk
  *   disk.c     the workers' logs on disk; disk_restore.c reads them at start
  *   scrub.c    a thread that searches the logs for damage
@@ -30,6 +32,7 @@
 #include <pthread.h>
 
 #include "drivers/config/config.h"
+#include "drivers/host/diagnostics/monitor.h"
 #include "drivers/host/diagnostics/trace.h"
 #include "drivers/host/machine/cores.h"
 #include "drivers/host/machine/measure.h"
@@ -43,6 +46,7 @@
 #include "drivers/host/threads/program.h"
 #include "drivers/host/threads/question.h"
 #include "drivers/host/threads/start.h"
+#include "drivers/host/threads/updates.h"
 #include "drivers/host/threads/watcher.h"
 #include "drivers/host/threads/worker.h"
 #include <torc/node.h>
@@ -89,6 +93,8 @@ struct torc_node {
     const char *const *eal_arguments;
     const struct host_provider *provider;
     struct host_program program;
+    struct host_updates updates;
+    struct host_monitor monitor;
     struct host_leave leave;
     bool tries_to_leave; /* torc_node_try_leave waits for its outcome; any thread reads it */
     struct host_port port;

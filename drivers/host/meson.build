@@ -55,7 +55,7 @@ host_worker_sources = files('network/steer.c') + host_thread_sources
 host = static_library('torc_host', files('network/addresses.c', 'diagnostics/crash.c', 'storage/disk.c', 'layout.c', 'node.c', 'stop.c',
   'threads/program.c', 'network/protect.c', 'network/provider.c', 'threads/question.c', 'storage/disk_restore.c',
   'diagnostics/audit_log.c', 'diagnostics/repeats.c', 'storage/scrub.c', 'service.c', 'diagnostics/trace.c',
-  'storage/data_dir.c', 'threads/start.c'), host_thread_sources, link_whole: [host_config, host_storage, host_seal] + disk_files,
+  'storage/data_dir.c', 'diagnostics/monitor.c', 'threads/updates.c', 'threads/start.c'), host_thread_sources, link_whole: [host_config, host_storage, host_seal] + disk_files,
   c_args: host_args, include_directories: [include, root], dependencies: host_deps, pic: true)
 host_dep = declare_dependency(link_with: [host, net_frame],
   dependencies: [engine_dep, host_nets, host_deps, crypt_dep])
@@ -101,6 +101,7 @@ node_parts += [host, static_library('torc_host_client', 'client.c', c_args: host
   include_directories: [include, root], dependencies: host_deps, pic: true)]
 libtorc_node = shared_library('torc-node', link_whole: node_parts, link_with: libtorc, dependencies: node_deps,
   link_args: ['-Wl,--version-script=' + node_map, '-Wl,--as-needed', '-Wl,-z,nodelete'],
+  build_rpath: '$ORIGIN/../../tools/daemon/http',
   install_rpath: get_option('prefix') == '/usr' ? '' : '$ORIGIN',
   link_depends: node_map, version: meson.project_version(), soversion: '0', install: true)
 libtorc_node_dep = declare_dependency(link_with: libtorc_node,

@@ -383,6 +383,7 @@ static void configure_engine(struct torc_node *node)
 static int start(struct torc_node *node, const cpu_set_t *allowed, char *error)
 {
     host_progress(node, "opening the port and the data directory");
+    host_monitor_try(node);
     int result = host_services_check(node, error, TORC_NODE_ERROR_BYTES);
     if (result == 0)
         result = host_protect_open(node, error, TORC_NODE_ERROR_BYTES);
@@ -397,6 +398,7 @@ static int start(struct torc_node *node, const cpu_set_t *allowed, char *error)
         return result;
     }
     log_start(node);
+    host_monitor_try(node);
     result = host_data_dir_open(node, error, TORC_NODE_ERROR_BYTES);
     if (result == 0) {
         configure_engine(node);
@@ -423,6 +425,7 @@ static int start(struct torc_node *node, const cpu_set_t *allowed, char *error)
         return result;
     }
     state_set(node, TORC_NODE_STARTING);
+    host_monitor_start(node);
     return 0;
 }
 
@@ -451,6 +454,7 @@ int torc_node_start(struct torc_node *node, char *error)
         result = start(node, &allowed, error);
     host_progress(node, "");
     if (result != 0) {
+        host_monitor_end(node);
         host_addresses_close(node);
         host_trace_end(&node->trace);
     }
@@ -472,6 +476,7 @@ int torc_node_stop(struct torc_node *node, uint32_t drain_ms)
     while ((result = host_leave_step(node, drain_ms)) == -TORC_EAGAIN && drain_ms > 0)
         os_sleep(DRAIN_POLL_NS);
     const bool drained = result == 0;
+    host_monitor_end(node);
     end_threads(node);
     host_disk_mark_stop(node);
     host_addresses_close(node);
@@ -495,7 +500,7 @@ static bool has_thread_trouble(const struct torc_node *node, char *text, size_t 
     const struct condition *stalled = CONDITION(thread_stalled);
     const uint64_t now_ns = host_now_ns();
     if (now_ns < __atomic_load_n(&node->stepped_ns, __ATOMIC_RELAXED) + STALLED_NS)
-        return host_program_trouble(node, text, bytes);
+        return host_program_trouble(node, text, bytes) || host_updates_trouble(node, text, bytes);
     if (bytes != 0)
         snprintf(text, bytes, "%s: %s", stalled->message, stalled->remedy);
     return true;
@@ -506,7 +511,8 @@ bool torc_node_is_ready(const struct torc_node *node, char *why, size_t bytes)
     char progress[HOST_TRACE_LINE] = "";
     const enum torc_node_state state = (enum torc_node_state)state_get(node);
     if (state == TORC_NODE_STARTING)
-        return !has_thread_trouble(node, why, bytes) && node_is_ready(node->engine, why, bytes);
+        return !has_thread_trouble(node, why, bytes) && node_is_ready(node->engine, why, bytes) &&
+               host_updates_are_current(node, why, bytes);
     if (bytes == 0)
         return false;
     if (state == TORC_NODE_CREATED) {

@@ -140,9 +140,14 @@ void node_lookup(const struct node *node, unsigned number, uint16_t bucket_id,
 static void report_update(struct kv_mirror *of_store, uint32_t vnode, struct torc_update *update)
 {
     const struct node_mirror *mirror = (const struct node_mirror *)of_store;
-    update->worker = mirror->worker->number;
+    update->worker = update->receiver = mirror->worker->number;
     update->expiry_ms = expiry_of_day(&mirror->worker->vnodes, vnode, update->expiry_ms);
     mirror->updated(mirror->context, update);
+}
+
+const struct ring *node_mirror_ring(const struct node_mirror *mirror)
+{
+    return mirror->worker->ring;
 }
 
 bool node_mirror_begin(struct node *node, unsigned number, struct node_mirror *mirror)

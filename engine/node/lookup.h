@@ -10,6 +10,7 @@
 #include "engine/store/kv/kv_mirror.h"
 
 struct node;
+struct ring;
 
 /* As torc_node_lookup. The worker's thread, between two steps. */
 void node_lookup(const struct node *node, unsigned number, uint16_t bucket_id,
@@ -28,5 +29,8 @@ struct node_mirror {
  * last step. False: a service with memory of its own replaces the key-value store.
  */
 bool node_mirror_begin(struct node *node, unsigned number, struct node_mirror *mirror);
+
+/* Returns the ring that the worker uses, or NULL. The worker's thread. */
+const struct ring *node_mirror_ring(const struct node_mirror *mirror);
 
 #endif

@@ -17,6 +17,9 @@
  * stops. Otherwise the node initialises DPDK and shuts it down. In that case the same thread must
  * start and stop the node, and DPDK cannot be initialised again in that process.
  *
+ * If the configuration has the key `http`, the library loads libtorc-http.so.0, and serves the
+ * status page and the metrics as torcd does. If it cannot, the trace says why.
+ *
  * Threads: only one thread at a time may create, start, leave, stop or destroy a node. Any thread
  * may make the other calls between create and destroy, unless a call says otherwise.
  */
@@ -65,16 +68,39 @@ struct torc_update {
     uint16_t worker; /* that stores the key */
     uint8_t cause;   /* enum torc_update_cause */
     bool exists;     /* true: put the key into your table; false: remove it, if it is there */
-    uint32_t reserved[5];
+    /* The worker whose poll makes this call: `worker`, unless the options have `steer`. Since
+     * release 0.5.0. */
+    uint16_t receiver;
+    uint16_t reserved_too;
+    /* With TORC_NODE_BUCKET_NAMES, the name of `bucket`; otherwise NULL. Since release 0.5.0. */
+    const char *bucket_name;
+    uint32_t reserved[2];
 };
 
 /* `update` and all that it points to are valid only during the call. */
 typedef void (*torc_update_callback)(void *context, const struct torc_update *update);
 
+/* Returns the worker that is to receive the update, modulo the number of workers. */
+typedef uint32_t (*torc_steer_callback)(void *context, const struct torc_update *update);
+
+/*
+ * For a table that gets the updates of several workers. When a partition moves between two workers
+ * of a node, one reports its keys, and the other may drop them later. This call tells that from the
+ * end of a key. Keep `*holders` in the key's entry, and begin with 0 for a new one.
+ *
+ * Returns true if the key belongs in the table after this update. Take its value only if
+ * update->exists. Since release 0.5.0.
+ */
+bool torc_node_has_key(const struct torc_update *update, uint64_t *holders);
+
 enum torc_node_flag {
     /* The node opens the driver that net.driver names, but starts no worker threads. The program
      * polls the workers: see torc_node_attach. */
     TORC_NODE_POLLED = 1,
+    /* Every update has its `bucket_name`. The node holds an update back until the cluster has told
+     * it that name. So keys from the disk arrive in later polls, before the node is ready, unless
+     * they are in the bucket `default`. Since release 0.5.0. */
+    TORC_NODE_BUCKET_NAMES = 4,
 };
 
 /* Options for torc_node_create. Set config_path or config_text. All other fields may be 0. */
@@ -128,7 +154,16 @@ struct torc_node_options {
      */
     torc_update_callback updated;
     void *updated_context;
-    uint64_t reserved[2]; /* 0 */
+    /*
+     * Optional, with `updated`: chooses the worker in whose poll `updated` gets an update, such as
+     * the one that receives the flow's packets. The node copies and queues the update, and keeps
+     * the order of each key's updates. Since release 0.5.0.
+     *
+     * It must always choose the same worker for a key. It gets `updated_context`, runs in the
+     * thread of any worker, and has the restrictions of `updated`.
+     */
+    torc_steer_callback steer;
+    uint64_t reserved[1]; /* 0 */
 };
 
 enum torc_node_state {
@@ -305,6 +340,27 @@ int torc_node_status(struct torc_node *node, char *text, size_t bytes);
  * torc_node_stats.
  */
 int torc_node_ring(struct torc_node *node, char *text, size_t bytes);
+
+/* The answer to an HTTP request. */
+struct torc_page {
+    unsigned status;  /* such as 200, 404 or 503 */
+    const char *type; /* for Content-Type; a static string */
+    char *body;       /* not 0-terminated; the caller frees it with free() */
+    size_t bytes;
+};
+
+/*
+ * For a program with an HTTP server of its own: answers a GET of `path` as torcd does. The paths
+ * are /, /metrics, /status.json, /ring.json, /healthz and /readyz. It checks no login. Threads are
+ * as for torc_node_stats, and `error` is as for torc_node_create. Since release 0.5.0.
+ *
+ * Returns 0, or:
+ *
+ *     -TORC_ENODEV  libtorc-pages.so.0, which it loads, is missing or of another release
+ *     -TORC_EINVAL  this thread has a worker attached
+ *     -TORC_ENOMEM  the program is out of memory
+ */
+int torc_node_page(struct torc_node *node, const char *path, struct torc_page *page, char *error);
 
 /* Returns the node's configured id. */
 uint32_t torc_node_id(const struct torc_node *node);

@@ -157,7 +157,7 @@ static void start_server(void)
     assert_int_equal(bind(probe, (struct sockaddr *)&address, sizeof address), 0);
     assert_int_equal(getsockname(probe, (struct sockaddr *)&address, &bytes), 0);
     close(probe);
-    options.address = (struct torc_addr){INADDR_LOOPBACK, ntohs(address.sin_port)};
+    options.address.v4 = address;
     server = http_start(&options, error, sizeof error);
     assert_string_equal(error, "");
 }
@@ -166,8 +166,11 @@ static int set_up(void **state)
 {
     (void)state;
     node_refusal = 0;
-    options = (struct http_options){
-        .version = "0", .needs_login = true, .still_ns = still_ns, .log = ignore_line};
+    options = (struct http_options){.calls = http_linked_calls(),
+        .version = "0",
+        .needs_login = true,
+        .still_ns = still_ns,
+        .log = ignore_line};
     snprintf(folder, sizeof folder, "/tmp/torc-http-XXXXXX");
     assert_non_null(mkdtemp(folder));
     snprintf(chain_path, sizeof chain_path, "%s/chain.pem", folder);

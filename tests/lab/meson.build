@@ -2,6 +2,8 @@
 #
 # Real processes over loopback, each cluster in a network of its own.
 lab_env = {'TORC_BUILD': meson.project_build_root(), 'TORCD': torcd.full_path()}
+# A sanitizer replaces dlopen, which then ignores the search path of libtorc-node.
+lab_env += {'LD_LIBRARY_PATH': meson.project_build_root() / 'tools/daemon/http'}
 xa_prepare = executable('xa-prepare', 'xa_prepare.c', dependencies: [table_dep, libtorc_dep])
 take_over = executable('take-over', 'take_over.c', dependencies: libtorc_dep)
 example_lookup = executable('example-lookup', '../../examples/lookup.c', c_args: '-D_GNU_SOURCE', link_with: libtorc,
@@ -88,7 +90,7 @@ test('lab-cuts', files('lab_cuts'), env: lab_env, depends: [torcd, torc], suite:
 long_labs = ['lab-socket', 'lab-recover-disk', 'lab-members', 'lab-backup', 'lab-backup-faults', 'lab-disk-trouble', 'lab-resize', 'lab-from-one']
 main_labs = ['lab-live', 'lab-disk', 'lab-http', 'client-cli', 'client-xa', 'cluster-node', 'cluster-torcd']
 foreach name, program : lab_tests
-  test(name, own_net, args: program, env: lab_env, depends: [torcd, torc, torc_check_history],
+  test(name, own_net, args: program, env: lab_env, depends: [torcd, torc, torc_check_history, libtorc_http, libtorc_pages],
     suite: ['cluster', 'lab'] + (name in long_labs ? ['long'] : []) + (name in main_labs ? ['main'] : []),
     timeout: name == 'lab-backup-incomplete' ? 900 : 300) # it takes 7 minutes on crowded cores
 endforeach
@@ -167,7 +169,7 @@ if get_option('b_sanitize') == 'none'
     suite: ['bench', 'plain'], is_parallel: false, timeout: 300)
   # Nobody installs a library with a sanitizer in it, nor links one without the sanitizer.
   test('examples', files('examples'), env: lab_env,
-    depends: [libtorc, libtorc_static, libtorc_backup, libtorc_table, libtorc_node, libtorc_node_static, torcd, torc],
+    depends: [libtorc, libtorc_static, libtorc_backup, libtorc_table, libtorc_node, libtorc_node_static, libtorc_http, libtorc_pages, torcd, torc],
     suite: ['cluster', 'plain'], is_parallel: false, timeout: 180)
   test('lab-start', own_net, args: files('lab_start'), env: lab_env, depends: [libtorc, torcd, torc], suite: 'main',
     timeout: 300)
@@ -175,8 +177,10 @@ if get_option('b_sanitize') == 'none'
     test('python-' + part, own_net, args: [files('lab_python'), part], env: lab_env, depends: [libtorc, torcd, torc],
       suite: ['cluster', 'plain'], timeout: 300)
   endforeach
+  test('lab-largest-value', own_net, args: files('lab_largest_value'), env: lab_env, depends: [libtorc, torcd, torc],
+    suite: ['cluster', 'plain'], timeout: 300)
   test('examples-languages', own_net, args: files('languages'), env: lab_env, depends: [libtorc, torcd, torc],
     suite: ['cluster', 'plain'], timeout: 300)
   test('client-install', files('client_install'), env: lab_env,
-    depends: [libtorc, libtorc_static, libtorc_backup, libtorc_node, libtorc_node_static, torcd, torc], suite: ['cluster', 'plain'], is_parallel: false, timeout: 60)
+    depends: [libtorc, libtorc_static, libtorc_backup, libtorc_node, libtorc_node_static, libtorc_http, libtorc_pages, torcd, torc], suite: ['cluster', 'plain'], is_parallel: false, timeout: 60)
 endif

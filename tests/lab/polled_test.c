@@ -3,6 +3,7 @@
  * A polled node on torc's own sockets, with the client, the updates and the buckets that it brings.
  * Its two workers share one queue, its packets are signed, and its data is on disk.
  */
+#include <dlfcn.h>
 #include <fcntl.h>
 #include <ftw.h>
 #include <pthread.h>
@@ -12,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -34,7 +36,8 @@ static char folder[] = "/tmp/torc-polled-XXXXXX";
 static struct torc_node *node;
 static struct torc_client *client;
 static atomic_uint causes[TORC_UPDATE_DROPPED + 1], refusals, differences;
-static bool misbehaves;
+static bool misbehaves, has_queues;
+static unsigned polled_worker;
 
 /* The last update of each key that is a single letter. */
 static struct seen {
@@ -47,6 +50,10 @@ static void updated(void *context, const struct torc_update *update)
 {
     assert_ptr_equal(context, seen);
     causes[update->cause]++;
+    if (has_queues) {
+        assert_non_null(update->bucket_name);
+        assert_true(torc_node_attached() == 0 || update->receiver == polled_worker);
+    }
     if (update->key_bytes != 1)
         return;
     struct seen *last = SEEN(*(const char *)update->key);
@@ -66,6 +73,19 @@ static void updated(void *context, const struct torc_update *update)
     assert_int_equal(torc_node_attached(), attached);
 }
 
+/* Keys never move here, so this always chooses the same worker. */
+static uint32_t to_the_other_worker(void *unused, const struct torc_update *update)
+{
+    (void)unused;
+    return update->worker + 1u;
+}
+
+static int64_t poll_worker(unsigned worker)
+{
+    polled_worker = worker;
+    return torc_node_poll(node, worker);
+}
+
 static void note_line(void *unused, const char *line)
 {
     (void)unused;
@@ -83,7 +103,7 @@ static void turn(void)
             torc_node_wait(node, 0, torc_client_fd(client), torc_client_wake_ns(client)), 0);
         return;
     }
-    const int64_t first_ns = torc_node_poll(node, 0), second_ns = torc_node_poll(node, 1);
+    const int64_t first_ns = poll_worker(0), second_ns = poll_worker(1);
     assert_true(first_ns >= 0 && second_ns >= 0);
     if (first_ns > 0 && second_ns > 0)
         usleep(500);
@@ -107,7 +127,8 @@ static void start(const char *ttl)
     close(file);
     const struct torc_node_options options = {.config_path = "box.yaml",
         .trace = note_line,
-        .flags = TORC_NODE_POLLED,
+        .flags = TORC_NODE_POLLED | (has_queues ? TORC_NODE_BUCKET_NAMES : 0),
+        .steer = has_queues ? to_the_other_worker : NULL,
         .updated = updated,
         .updated_context = seen};
     if (torc_node_create(&options, &node, error) != 0 || torc_node_start(node, error) != 0)
@@ -293,6 +314,87 @@ static void a_start_reports_what_the_disk_has(void **unused)
     assert_false(SEEN('d')->update.exists);
 }
 
+static void steered_updates_have_their_bucket_from_the_first_on(void **unused)
+{
+    (void)unused;
+    use("flows");
+    assert_int_equal(torc_client_put(client, "f", 1, "kept", 4, TIMEOUT_NS, NULL, NULL), 0);
+    AWAIT(SEEN('f')->update.exists);
+    assert_null(SEEN('f')->update.bucket_name);
+    AWAIT(torc_node_leave(node, PATIENCE_S * 1000) != -TORC_EAGAIN);
+    torc_node_destroy(node);
+    memset(seen, 0, sizeof seen);
+    misbehaves = false;
+    has_queues = true;
+    start("1h");
+    AWAIT(torc_node_is_ready(node, NULL, 0));
+    turn();
+    assert_string_equal(SEEN('a')->update.bucket_name, "default");
+    assert_string_equal(SEEN('f')->value, "kept");
+    assert_string_equal(SEEN('f')->update.bucket_name, "flows");
+    assert_int_equal(SEEN('f')->update.receiver, 1 - SEEN('f')->update.worker);
+    const unsigned before = causes[TORC_UPDATE_WRITTEN];
+    for (unsigned i = 0; i < 500; i++)
+        assert_int_equal(torc_client_add(client, "g", 1, 1, TIMEOUT_NS, NULL, NULL), 0);
+    AWAIT(causes[TORC_UPDATE_WRITTEN] == before + 500);
+    assert_string_equal(SEEN('g')->value, "500");
+}
+
+static void a_key_stays_while_another_worker_has_it(void **unused)
+{
+    (void)unused;
+    static const struct {
+        uint16_t worker;
+        uint8_t cause;
+        bool stays;
+    } steps[] = {{0, TORC_UPDATE_WRITTEN, true}, {63, TORC_UPDATE_COPIED, true},
+        {0, TORC_UPDATE_DROPPED, true}, {63, TORC_UPDATE_DROPPED, false},
+        {0, TORC_UPDATE_WRITTEN, true}, {1, TORC_UPDATE_COPIED, true},
+        {1, TORC_UPDATE_DELETED, false}, {0, TORC_UPDATE_DROPPED, false}};
+    uint64_t holders = 0;
+    for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
+        const struct torc_update update = {.worker = steps[i].worker,
+            .cause = steps[i].cause,
+            .exists = steps[i].cause <= TORC_UPDATE_COPIED};
+        assert_int_equal(torc_node_has_key(&update, &holders), steps[i].stays);
+    }
+}
+
+static void pages_need_no_http_server(void **unused)
+{
+    (void)unused;
+    struct torc_page page = {0};
+    assert_int_equal(torc_node_page(node, "/metrics", &page, NULL), -TORC_EINVAL);
+    assert_int_equal(torc_node_detach(node, 0) | torc_node_detach(node, 1), 0);
+    for (unsigned tries = 0; page.status != 200; tries++) {
+        assert_true(tries < PATIENCE_S);
+        free(page.body);
+        assert_int_equal(torc_node_page(node, "/metrics", &page, NULL), 0);
+    }
+    assert_non_null(memmem(page.body, page.bytes, "\ntorc_keys", 10));
+    free(page.body);
+    assert_int_equal(torc_node_page(node, "/none", &page, NULL), 0);
+    assert_int_equal(page.status, 404);
+    free(page.body);
+    assert_null(dlopen("libmicrohttpd.so.12", RTLD_LAZY | RTLD_NOLOAD));
+    assert_int_equal(torc_node_attach(node, 0) | torc_node_attach(node, 1), 0);
+}
+
+static void a_timeout_names_the_addresses_and_the_error(void **unused)
+{
+    (void)unused;
+    struct torc_client *lost;
+    assert_int_equal(torc_client_create("127.0.0.1:7600,127.0.0.1:7601", NULL, &lost, NULL, 0), 0);
+    assert_string_equal(torc_client_trouble(lost), "");
+    AWAIT(torc_client_poll(lost, 0) >= 0 && strchr(torc_client_trouble(lost), ',') != NULL);
+    assert_non_null(strstr(torc_client_trouble(lost), "127.0.0.1:7600"));
+    assert_non_null(strstr(torc_client_trouble(lost), "127.0.0.1:7601"));
+    (void)shutdown(torc_client_fd(lost), SHUT_WR);
+    AWAIT(torc_client_poll(lost, 0) >= 0 &&
+          strstr(torc_client_trouble(lost), " failed: Broken pipe") != NULL);
+    torc_client_close(lost);
+}
+
 static void wrong_options_and_buckets_are_refused(void **unused)
 {
     (void)unused;
@@ -330,6 +432,10 @@ int main(void)
         cmocka_unit_test(two_declared_caches_do_not_compete_for_partitions),
         cmocka_unit_test(workers_sleep_in_their_own_threads_while_keys_are_evicted),
         cmocka_unit_test(a_start_reports_what_the_disk_has),
+        cmocka_unit_test(steered_updates_have_their_bucket_from_the_first_on),
+        cmocka_unit_test(a_key_stays_while_another_worker_has_it),
+        cmocka_unit_test(pages_need_no_http_server),
+        cmocka_unit_test(a_timeout_names_the_addresses_and_the_error),
         cmocka_unit_test(wrong_options_and_buckets_are_refused),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);

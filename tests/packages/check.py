@@ -73,6 +73,7 @@ def files(root: pathlib.Path, build: pathlib.Path) -> None:
 def symbols(root: pathlib.Path, build: pathlib.Path) -> None:
     for package, library in {"libtorc0": "host/libtorc.so", "libtorc-dpdk0": "host/libtorc-dpdk.so",
                              "libtorc-backup0": "../lib/backup/libtorc-backup.so",
+                             "libtorc-http0": "../tools/daemon/http/libtorc-http.so",
                              "libtorc-table0": "table/libtorc-table.so", "libtorc-node0": "host/libtorc-node.so"}.items():
         shown = {line.split()[-1] for line in run("nm", "-D", "--defined-only", build / "drivers" / library).splitlines()}
         listed = set(re.findall(r"^ (\w+)@Base", (root / f"debian/{package}.symbols").read_text(), re.MULTILINE))

@@ -5,10 +5,6 @@ sqlite = dependency('sqlite3')
 # Command lines.
 options_dep = declare_dependency(dependencies: [jansson, host_config_dep], link_with: static_library('torc_options',
   files('daemon.c', 'describe.c', 'help.c', 'options.c'), include_directories: [include, root], dependencies: jansson))
-# The texts of a node as JSON, for torcd and torc.
-status_json = static_library('torc_status_json', files('status_json.c', 'verdict.c'), c_args: '-D_GNU_SOURCE',
-  include_directories: [include, root], dependencies: jansson)
-status_json_dep = declare_dependency(link_with: status_json, dependencies: [jansson, engine_dep])
 # Values of Redis as elements, for torc-redis and torc.
 redis_layout_dep = declare_dependency(dependencies: crypto, link_with: static_library('torc_redis_layout',
   files('redis_layout.c'), include_directories: [include, root], dependencies: crypto))

@@ -19,13 +19,11 @@
 
 #include "drivers/config/printable.h"
 #include "drivers/host/host.h"
-#include "engine/control/report/conditions.h"
 #include "tools/common/daemon.h"
 #include "tools/common/notify.h"
 #include "tools/daemon/http/http.h"
 #include "tools/daemon/probe/probe.h"
 
-#define HTTP_PORT        7400u /* where the configuration names none */
 #define DRAIN_MS         5000u
 #define SECOND_SIGNAL_MS 100
 #define COMPLAIN_MS      1000
@@ -194,74 +192,14 @@ static int take_signals(struct signals *signals)
     return pthread_create(&thread, NULL, watch_signals, signals);
 }
 
-/* ---- HTTP ---- */
-
-static void log_http(struct torc_node *node, const char *line)
-{
-    host_trace(&node->trace, "%s", line);
-}
-
-/* A node that starts has no threads yet that could be stalled. */
-static uint64_t still_ns(const struct torc_node *node)
-{
-    return torc_node_state(node) == TORC_NODE_CREATED ? 0 : host_still_ns(node);
-}
-
-static struct http_options http_options(struct torc_node *node)
-{
-    const struct host_config *config = &node->config;
-    const bool has_tls = config->tls.certificate[0] != 0;
-    const struct torc_addr at = config->http.address;
-    return (struct http_options){.node = node,
-        .address = {at.ip, at.port != 0 ? at.port : HTTP_PORT},
-        .version = TORC_VERSION,
-        .cluster = config->cluster.name,
-        .certificate = has_tls ? config->tls.certificate : NULL,
-        .key = has_tls ? config->tls.key : NULL,
-        .needs_login = config->http_login != 0,
-        .still_ns = still_ns,
-        .log = log_http};
-}
-
-struct daemon {
-    struct torc_node *node;
-    struct notify notify;
-    struct http *http;                /* NULL: it does not run */
-    char http_error[2 * STATE_BYTES]; /* why the last attempt failed */
-};
-
-/* Starts the HTTP server, unless it runs. False: that failed; its address may come later. */
-static bool start_http(struct daemon *daemon)
-{
-    const struct http_options options = http_options(daemon->node);
-    char why[STATE_BYTES];
-    if (daemon->http != NULL || (options.address.ip == 0 && !daemon->node->config.http.is_any))
-        return true;
-    daemon->http = http_start(&options, why, sizeof why);
-    if (daemon->http == NULL)
-        snprintf(daemon->http_error, sizeof daemon->http_error,
-            "http: %s; the node runs without it: correct it, and start the node again", why);
-    return daemon->http != NULL;
-}
-
-static void look_at_certificate(struct torc_node *node)
-{
-    static const uint64_t bits[] = {[CERTIFICATE_EXPIRING] = CONDITION_BIT(certificate_expiring),
-        [CERTIFICATE_EXPIRED] = CONDITION_BIT(certificate_expired)};
-    const struct certificate_expiry expiry = http_certificate_look();
-    __atomic_store_n(&node->certificate_conditions, bits[certificate_age(&expiry, time(NULL))],
-        __ATOMIC_RELAXED);
-}
-
 /* ---- the service manager ---- */
 
-/* A start can take long. HTTP shows its progress, and each step extends the manager's timeout. */
+/* A start can take long, so each step extends the manager's timeout. */
 static void show_progress(void *context, const char *line)
 {
-    struct daemon *daemon = context;
-    (void)start_http(daemon);
-    notify_send(&daemon->notify, MORE_TIME);
-    notify_status(&daemon->notify, line);
+    const struct notify *notify = context;
+    notify_send(notify, MORE_TIME);
+    notify_status(notify, line);
 }
 
 /* Sends the state of the node and whether it is ready, if that differs from `last`. */
@@ -310,12 +248,12 @@ static void await_stop(struct signals *signals, const struct notify *notify,
 static int run(struct torc_node *node, bool notifies_ready)
 {
     static struct signals signals;
-    static struct daemon daemon;
+    static struct notify notify;
     char error[TORC_NODE_ERROR_BYTES];
-    daemon.node = node;
-    notify_open(&daemon.notify);
+    node->monitor.module = &torc_http_module;
+    notify_open(&notify);
     node->progress = show_progress;
-    node->progress_context = &daemon;
+    node->progress_context = &notify;
     const int cause = take_signals(&signals);
     if (cause != 0) {
         snprintf(error, sizeof error, "the thread that waits for signals cannot be started: %s",
@@ -325,25 +263,14 @@ static int run(struct torc_node *node, bool notifies_ready)
     }
     if (torc_node_start(node, error) != 0) {
         complain(error);
-        http_stop(daemon.http);
         return EXIT_FAILURE;
     }
     (void)phase_change(&signals, PROCESS_STARTING, PROCESS_RUNNING); /* else the process ends */
-    /* This thread and those of HTTP stay off the workers' processors, too. */
+    /* This thread stays off the workers' processors, too. */
     (void)sched_setaffinity(0, sizeof node->cores.others, &node->cores.others);
-    if (!start_http(&daemon))
-        complain(daemon.http_error);
-    struct host_watcher watcher = {
-        .name = "certificate", .period_ns = LOOK_NS, .look = look_at_certificate, .node = node};
-    const bool has_tls = daemon.http != NULL && node->config.tls.certificate[0] != 0;
-    if (has_tls && host_watcher_start(&watcher) != 0)
-        complain(
-            "tls: no thread can be started, so nothing will warn before the certificate expires");
-    await_stop(&signals, &daemon.notify, node, notifies_ready);
-    notify_send(&daemon.notify, "STOPPING=1\nSTATUS=hands its partitions to the other nodes");
+    await_stop(&signals, &notify, node, notifies_ready);
+    notify_send(&notify, "STOPPING=1\nSTATUS=hands its partitions to the other nodes");
     torc_node_stop(node, DRAIN_MS);
-    host_watcher_end(&watcher);
-    http_stop(daemon.http);
     return EXIT_SUCCESS;
 }
 
@@ -372,7 +299,7 @@ int main(int argc, char **argv)
         complain(error);
         return EXIT_FAILURE;
     }
-    const struct http_options http = http_options(node);
+    const struct http_options http = host_monitor_options(node);
     if (arguments.probe && !arguments.check) {
         result = probe_run(node, error, sizeof error) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
         if (result != EXIT_SUCCESS)

@@ -22,7 +22,6 @@
 enum { OWNER_NONE, OWNER_STOP };
 
 static _Thread_local unsigned attached;
-static _Thread_local unsigned updates_running; /* a callback may poll another worker */
 
 /* ---- the driver ---- */
 
@@ -83,15 +82,13 @@ int host_program_choose(
     struct torc_node *node, const struct torc_node_options *options, char *error)
 {
     node->program = (struct host_program){
-        .polls = options->net != NULL || (options->flags & TORC_NODE_POLLED) != 0,
-        .updated = options->updated,
-        .updated_context = options->updated_context};
-    if (options->flags > TORC_NODE_POLLED)
+        .polls = options->net != NULL || (options->flags & TORC_NODE_POLLED) != 0};
+    if ((options->flags & ~(uint64_t)(TORC_NODE_POLLED | TORC_NODE_BUCKET_NAMES)) != 0)
         return FAIL_WITH(
             -TORC_EINVAL, error, TORC_NODE_ERROR_BYTES, "options.flags has an unknown bit");
-    if (options->updated != NULL && !node->program.polls)
-        return FAIL_WITH(-TORC_EINVAL, error, TORC_NODE_ERROR_BYTES,
-            "options.updated runs inside torc_node_poll; set TORC_NODE_POLLED in options.flags");
+    const int result = host_updates_choose(node, options, error);
+    if (result != 0)
+        return result;
     return options->net != NULL ? choose_driver(node, options, error) : 0;
 }
 
@@ -117,48 +114,13 @@ static int open_epolls(struct torc_node *node, char *error)
     return 0;
 }
 
-static void call_updated(void *context, const struct torc_update *update)
-{
-    const struct host_program *program = context;
-    updates_running++;
-    program->updated(program->updated_context, update);
-    updates_running--;
-}
-
-bool torc_node_in_update(void)
-{
-    return updates_running != 0;
-}
-
-static int begin_updates(struct torc_node *node, char *error)
-{
-    struct host_program *program = &node->program;
-    bool has_store = true;
-    program->mirror = calloc(node->workers, sizeof *program->mirror);
-    if (program->mirror == NULL)
-        return FAIL_WITH(
-            -TORC_ENOMEM, error, TORC_NODE_ERROR_BYTES, "not enough memory for options.updated");
-    host_progress(node, "reporting the stored keys to the program");
-    for (unsigned i = 0; i < node->workers && has_store; i++) {
-        program->mirror[i].updated = call_updated;
-        program->mirror[i].context = program;
-        has_store = node_mirror_begin(node->engine, i, &program->mirror[i]);
-    }
-    if (!has_store)
-        return FAIL_WITH(-TORC_ECONFIG, error, TORC_NODE_ERROR_BYTES,
-            "cluster.service: %s manages its own memory, so torc cannot report its keys; leave "
-            "options.updated out",
-            node->config.cluster.service);
-    return 0;
-}
-
 int host_program_start(struct torc_node *node, char *error)
 {
     const struct host_program *program = &node->program;
     const bool may_wait =
         program->polls && program->net == NULL && node->config.idle != HOST_IDLE_POLL;
     const int result = may_wait ? open_epolls(node, error) : 0;
-    return result == 0 && program->updated != NULL ? begin_updates(node, error) : result;
+    return result == 0 ? host_updates_begin(node, error) : result;
 }
 
 void host_program_end(struct torc_node *node)
@@ -166,8 +128,7 @@ void host_program_end(struct torc_node *node)
     struct host_program *program = &node->program;
     while (program->epolls > 0)
         (void)close(program->epoll_fd[--program->epolls]);
-    free(program->mirror);
-    program->mirror = NULL;
+    host_updates_end(node);
 }
 
 /* ---- threads ---- */
@@ -296,9 +257,13 @@ int64_t torc_node_poll(struct torc_node *node, unsigned number)
     const uint64_t now_ns = host_now_ns();
     worker->is_in_poll = true;
     /* torc's own drivers show their packets only to a step. */
-    const uint64_t pause_ns = node->program.net == NULL || is_due(worker, now_ns)
-                                  ? step(worker, now_ns)
-                                  : worker->burst.wake_ns - now_ns;
+    uint64_t pause_ns = node->program.net == NULL || is_due(worker, now_ns)
+                            ? step(worker, now_ns)
+                            : worker->burst.wake_ns - now_ns;
+    if (node->updates.has_queues && host_updates_deliver(node, number)) {
+        worker->idle_loops = 0;
+        pause_ns = 0;
+    }
     worker->is_in_poll = false;
     return (int64_t)pause_ns;
 }

@@ -15,9 +15,6 @@ struct host_program {
     bool polls;           /* false: the node has worker threads of its own */
     struct torc_net *net; /* NULL: the node has a driver of its own */
     uint32_t receive_packets;
-    torc_update_callback updated; /* or NULL */
-    void *updated_context;
-    struct node_mirror *mirror; /* [workers], from calloc, while a node with `updated` runs */
     /* A driver's wait watches one descriptor beside its port. For torc_node_wait that is an epoll
      * instance, with the worker's eventfd and the program's descriptor. */
     int epoll_fd[TORC_WORKERS_MAX];

@@ -12,7 +12,7 @@
  * If a login is required, all but the last two are only for accounts with the right ADMIN. For
  * /metrics READ will do, so that Prometheus need not hold a secret that can change the cluster.
  *
- *   server.c  requests     tls.c  certificate     metrics.c, status_json.c  answers     page.html
+ *   server.c  requests     tls.c  certificate     pages.c, metrics.c  answers     page.html
  */
 #ifndef HTTP_HTTP_H
 #define HTTP_HTTP_H
@@ -22,23 +22,7 @@
 
 #include <torc/node.h>
 
-#include "drivers/crypt/certificate.h"
-
-struct http;
-
-/* What the pointers refer to must stay until http_stop. */
-struct http_options {
-    struct torc_node *node; /* that starts or runs */
-    struct torc_addr address;
-    const char *version; /* torc's */
-    const char *cluster; /* its name; may be NULL */
-    /* Files; both NULL: no TLS. Only one server of a process may use TLS. */
-    const char *certificate, *key;
-    bool needs_login;
-    /* For how long some thread of the node has not run. */
-    uint64_t (*still_ns)(const struct torc_node *node);
-    void (*log)(struct torc_node *node, const char *line); /* called by any thread */
-};
+#include "drivers/host/diagnostics/monitor_modules.h"
 
 /* False, with a line in `error`: the options name files for TLS that cannot be used. Logs a
  * warning if the certificate expires soon, or has expired. */

@@ -11,20 +11,16 @@
 
 #include <torc/account.h>
 #include <torc/error.h>
+#include <torc/version.h>
 
 #include "drivers/net/socket/socket_address.h"
 #include "drivers/os.h"
-#include "tools/common/verdict.h"
-#include "tools/daemon/http/metrics.h"
-#include "tools/daemon/http/page.h"
+#include "tools/daemon/http/pages.h"
 #include "tools/daemon/http/tls.h"
 
-#define CONNECTIONS    32u
-#define IDLE_S         10u
-#define TEXT_BYTES_MIN (64u << 10)
-#define TEXT_BYTES_MAX (16u << 20)
-#define STALLED_NS     UINT64_C(15000000000) /* as for the watchdog of torcd.service */
-#define TLS_VERSIONS   "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2:-RSA"
+#define CONNECTIONS  32u
+#define IDLE_S       10u
+#define TLS_VERSIONS "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2:-RSA"
 
 struct http {
     struct http_options options;
@@ -33,204 +29,39 @@ struct http {
     unsigned connections;
 };
 
-struct answer {
-    unsigned status; /* of HTTP */
-    const char *type;
-    char *body; /* from malloc */
-    size_t bytes;
-};
-
-/* ---- what the node says ---- */
-
-typedef int ask_node(struct torc_node *node, char *text, size_t bytes);
-
-/* The text in memory from malloc; NULL: the node does not answer. */
-static char *ask(const struct http *http, ask_node *question)
-{
-    int result = -TORC_ETOOBIG;
-    char *text = NULL;
-    for (size_t bytes = TEXT_BYTES_MIN; result == -TORC_ETOOBIG && bytes <= TEXT_BYTES_MAX;
-         bytes *= 4) {
-        free(text);
-        text = malloc(bytes);
-        result = text != NULL ? question(http->options.node, text, bytes) : -TORC_ENOMEM;
-    }
-    if (result >= 0)
-        return text;
-    free(text);
-    return NULL;
-}
-
-/* The node's status with its verdict; NULL: the node does not answer. */
-static json_t *ask_verdict(const struct http *http)
-{
-    char *text = ask(http, torc_node_status);
-    if (text == NULL)
-        return NULL;
-    json_t *status = verdict_of_node(text, torc_node_id(http->options.node));
-    free(text);
-    return status;
-}
-
-static struct answer plain(unsigned status, const char *text)
-{
-    char *body = strdup(text);
-    return (struct answer){
-        status, "text/plain; charset=utf-8", body, body != NULL ? strlen(body) : 0};
-}
-
-static struct answer no_answer(const struct http *http)
-{
-    char progress[512], text[sizeof progress + 16];
-    if (torc_node_state(http->options.node) == TORC_NODE_CREATED) {
-        torc_node_trouble(http->options.node, progress, sizeof progress);
-        snprintf(text, sizeof text, "starting: %s\n", progress);
-        return plain(MHD_HTTP_SERVICE_UNAVAILABLE, text);
-    }
-    return plain(
-        MHD_HTTP_SERVICE_UNAVAILABLE, "the node does not answer: it is starting or stopping\n");
-}
-
-static struct answer json_answer(json_t *json)
-{
-    char *body = json_dumps(json, JSON_COMPACT);
-    json_decref(json);
-    return (struct answer){MHD_HTTP_OK, "application/json", body, body != NULL ? strlen(body) : 0};
-}
-
-/* ---- the pages ---- */
-
-static struct answer answer_page(const struct http *http)
-{
-    (void)http;
-    const size_t bytes = sizeof http_page;
-    char *body = malloc(bytes);
-    if (body != NULL)
-        memcpy(body, http_page, bytes);
-    return (struct answer){MHD_HTTP_OK, "text/html; charset=utf-8", body, bytes};
-}
-
-static struct answer answer_metrics(const struct http *http)
-{
-    struct answer answer = {MHD_HTTP_OK, "text/plain; version=0.0.4; charset=utf-8", NULL, 0};
-    char *stats = ask(http, torc_node_stats), *status = ask(http, torc_node_status);
-    FILE *out =
-        stats != NULL && status != NULL ? open_memstream(&answer.body, &answer.bytes) : NULL;
-    if (out != NULL) {
-        const int result = metrics_write(out, stats, status, http->options.version);
-        if (http->options.certificate != NULL)
-            metrics_write_certificate(out, http_certificate_look().end);
-        if (fclose(out) != 0 || result != 0) {
-            free(answer.body);
-            answer.body = NULL;
-        }
-    }
-    free(stats);
-    free(status);
-    return answer.body != NULL ? answer : no_answer(http);
-}
-
-static struct answer answer_status(const struct http *http)
-{
-    struct torc_node *node = http->options.node;
-    char health[1024];
-    json_t *status = ask_verdict(http);
-    if (status == NULL)
-        return no_answer(http);
-    torc_node_trouble(node, health, sizeof health);
-    if (http->options.cluster != NULL)
-        json_object_set_new(status, "cluster.name", json_string(http->options.cluster));
-    json_object_set_new(status, "node.id", json_integer(torc_node_id(node)));
-    json_object_set_new(status, "node.name", json_string(torc_node_name(node)));
-    json_object_set_new(
-        status, "node.state", json_string(torc_node_state_name(torc_node_state(node))));
-    json_object_set_new(status, "node.trouble", json_string(health));
-    json_object_set_new(status, "node.version", json_string(http->options.version));
-    return json_answer(status);
-}
-
-static struct answer answer_ring(const struct http *http)
-{
-    char *text = ask(http, torc_node_ring);
-    if (text == NULL)
-        return no_answer(http);
-    json_t *ring = status_ring_json(text);
-    free(text);
-    return json_answer(ring);
-}
-
-/* It does not ask the control thread, which may be the stalled one. */
-static struct answer answer_health(const struct http *http)
-{
-    char text[128];
-    if (http->options.still_ns(http->options.node) < STALLED_NS)
-        return plain(MHD_HTTP_OK, "ok\n");
-    snprintf(text, sizeof text, "%s\n", CONDITION(thread_stalled)->message);
-    return plain(MHD_HTTP_SERVICE_UNAVAILABLE, text);
-}
-
-static struct answer answer_ready(const struct http *http)
-{
-    char why[1024], text[sizeof why + 1];
-    if (torc_node_is_ready(http->options.node, why, sizeof why))
-        return plain(MHD_HTTP_OK, "ok\n");
-    snprintf(text, sizeof text, "%s\n", why);
-    return plain(MHD_HTTP_SERVICE_UNAVAILABLE, text);
-}
-
-static const struct page {
-    const char *path;
-    struct answer (*answer)(const struct http *http);
-    uint32_t rights; /* one of which an account needs; 0: load balancers ask without a login */
-} pages[] = {
-    {"/", answer_page, TORC_RIGHT_ADMIN},
-    {"/metrics", answer_metrics, TORC_RIGHT_ADMIN | TORC_RIGHT_READ},
-    {"/status.json", answer_status, TORC_RIGHT_ADMIN},
-    {"/ring.json", answer_ring, TORC_RIGHT_ADMIN},
-    {"/healthz", answer_health, 0},
-    {"/readyz", answer_ready, 0},
-};
-
 /* ---- requests ---- */
 
 /* Asks the node for each request, so that a removed account is refused at once. */
-static struct answer answer_account(
-    const struct http *http, struct MHD_Connection *connection, const struct page *page)
+static struct torc_page answer_account(
+    const struct http *http, struct MHD_Connection *connection, const char *path)
 {
     struct torc_account account;
     char *secret = NULL, *name = MHD_basic_auth_get_username_password(connection, &secret);
     const int result = name != NULL && secret != NULL
-                           ? torc_node_account(http->options.node, name, secret, &account)
+                           ? http->options.calls.account(http->options.node, name, secret, &account)
                            : -TORC_EPERM;
     if (secret != NULL)
         explicit_bzero(secret, strlen(secret));
     MHD_free(secret);
     MHD_free(name);
     if (result == -TORC_EPERM)
-        return plain(MHD_HTTP_UNAUTHORIZED,
+        return pages_plain(MHD_HTTP_UNAUTHORIZED,
             "log in with the name and the secret of an account: torc account add NAME --admin\n");
     if (result != 0)
-        return no_answer(http);
-    if ((account.rights & page->rights) == 0)
-        return plain(MHD_HTTP_FORBIDDEN, "this account lacks the admin right\n");
-    return page->answer(http);
+        return pages_no_answer(&http->options);
+    if ((account.rights & pages_rights(path)) == 0)
+        return pages_plain(MHD_HTTP_FORBIDDEN, "this account lacks the admin right\n");
+    return pages_answer(&http->options, path);
 }
 
-static struct answer answer_to(const struct http *http, struct MHD_Connection *connection,
+static struct torc_page answer_to(const struct http *http, struct MHD_Connection *connection,
     const char *path, const char *method)
 {
     if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0)
-        return plain(MHD_HTTP_METHOD_NOT_ALLOWED, "only GET and HEAD are known here\n");
-    for (const struct page *i = pages; i < pages + sizeof pages / sizeof *pages; i++) {
-        if (strcmp(path, i->path) != 0)
-            continue;
-        const bool is_public = i->rights == 0;
-        if (is_public || !http->options.needs_login)
-            return i->answer(http);
-        return answer_account(http, connection, i);
-    }
-    return plain(MHD_HTTP_NOT_FOUND,
-        "not found: the paths are /, /metrics, /status.json, /ring.json, /healthz and /readyz\n");
+        return pages_plain(MHD_HTTP_METHOD_NOT_ALLOWED, "only GET and HEAD are known here\n");
+    if (http->options.needs_login && pages_rights(path) != 0)
+        return answer_account(http, connection, path);
+    return pages_answer(&http->options, path);
 }
 
 /* libmicrohttpd calls it once for the head of a request, then for each piece of its body. */
@@ -248,7 +79,7 @@ static enum MHD_Result request(void *context, struct MHD_Connection *connection,
         *body_bytes = 0; /* a body says nothing here */
         return MHD_YES;
     }
-    struct answer answer = answer_to(context, connection, path, method);
+    struct torc_page answer = answer_to(context, connection, path, method);
     if (answer.body == NULL)
         return MHD_NO; /* no memory: the connection is closed */
     struct MHD_Response *response =
@@ -322,23 +153,20 @@ bool http_check(const struct http_options *options, char *error, size_t error_by
     const bool is_good = open_tls(options, error, error_bytes);
     if (is_good && options->certificate != NULL)
         (void)http_certificate_look();
-    http_tls_close();
+    http_tls_close(options);
     return is_good;
 }
 
 static struct MHD_Daemon *start_daemon(struct http *http)
 {
-    const struct torc_addr address = http->options.address;
-    const sa_family_t family = socket_family(address.ip);
-    union socket_address at;
-    if (!socket_address_of(family, address, &at))
-        return NULL;
+    union socket_address at = http->options.address;
+    const sa_family_t family = at.any.sa_family;
     const bool has_tls = http->options.certificate != NULL;
     /* Without TLS, the list of options ends before those of TLS. */
     return MHD_start_daemon(MHD_USE_POLL | MHD_USE_INTERNAL_POLLING_THREAD |
                                 (has_tls ? MHD_USE_TLS : 0) |
                                 (family == AF_INET6 ? MHD_USE_DUAL_STACK : 0),
-        address.port, NULL, NULL, request, http, MHD_OPTION_SOCK_ADDR, &at,
+        ntohs(at.v4.sin_port), NULL, NULL, request, http, MHD_OPTION_SOCK_ADDR, &at,
         MHD_OPTION_CONNECTION_LIMIT, 2 * CONNECTIONS, MHD_OPTION_CONNECTION_TIMEOUT, IDLE_S,
         MHD_OPTION_NOTIFY_CONNECTION, count_connection, http,
         has_tls ? MHD_OPTION_HTTPS_CERT_CALLBACK2 : MHD_OPTION_END, http_tls_retrieve,
@@ -351,15 +179,16 @@ struct http *http_start(const struct http_options *options, char *error, size_t 
     if (http == NULL)
         return FAIL_WITH(NULL, error, error_bytes, "not enough memory");
     *http = (struct http){.options = *options};
+    http->options.certificate_look = options->certificate != NULL ? http_certificate_look : NULL;
     if (open_tls(&http->options, error, error_bytes)) {
         errno = 0;
         http->daemon = start_daemon(http);
         if (http->daemon != NULL)
             return http;
-        snprintf(error, error_bytes, "cannot listen on " ADDRESS_FORMAT ": %s",
-            ADDRESS_PARTS(options->address), errno != 0 ? strerror(errno) : "no thread or socket");
+        snprintf(error, error_bytes, "cannot listen on %s: %s", options->address_text,
+            errno != 0 ? strerror(errno) : "no thread or socket");
     }
-    http_tls_close();
+    http_tls_close(&http->options);
     free(http);
     return NULL;
 }
@@ -369,6 +198,15 @@ void http_stop(struct http *http)
     if (http == NULL)
         return;
     MHD_stop_daemon(http->daemon);
-    http_tls_close();
+    http_tls_close(&http->options);
     free(http);
 }
+
+static enum certificate_age age_now(void)
+{
+    const struct certificate_expiry expiry = http_certificate_look();
+    return certificate_age(&expiry, time(NULL));
+}
+
+const struct http_module torc_http_module = {
+    .version = TORC_VERSION, .start = http_start, .certificate_age = age_now, .stop = http_stop};

@@ -3,6 +3,7 @@
 
 #include <gnutls/x509.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 
 #define CHAIN_MAX 16u
@@ -14,7 +15,7 @@ struct pem {
 };
 
 static struct {
-    const struct http_options *options;
+    const struct http_options *_Atomic options; /* NULL: no server uses TLS */
     struct certificate_files files;
     struct pem pem;       /* of the last files that were valid */
     pthread_mutex_t lock; /* for `files` and `pem`, while the server runs */
@@ -87,15 +88,22 @@ static bool load(char *error)
 
 bool http_tls_open(const struct http_options *options, char error[CERTIFICATE_ERROR_BYTES])
 {
-    tls.options = options;
+    const struct http_options *none = NULL;
+    if (!atomic_compare_exchange_strong(&tls.options, &none, options)) {
+        snprintf(error, CERTIFICATE_ERROR_BYTES, "only one node of a process can serve HTTPS");
+        return false;
+    }
     tls.files = (struct certificate_files){.chain = options->certificate, .key = options->key};
     (void)certificate_changed(&tls.files);
     return load(error);
 }
 
-void http_tls_close(void)
+void http_tls_close(const struct http_options *options)
 {
+    if (tls.options != options)
+        return;
     free_pem(&tls.pem);
+    tls.options = NULL;
 }
 
 static void follow_files(void)

@@ -19,7 +19,8 @@
  */
 bool http_tls_open(const struct http_options *options, char error[CERTIFICATE_ERROR_BYTES]);
 
-void http_tls_close(void);
+/* Does nothing unless these options were opened. */
+void http_tls_close(const struct http_options *options);
 
 /*
  * Gives a handshake its own copy of the certificates and the key. Reads the files again first if

@@ -125,6 +125,25 @@ static void a_moved_write_waits_for_the_initial_timeout_only_once(void **state)
     assert_int_equal(counters(fake)->timeouts, timeouts + 1);
 }
 
+static void only_the_present_head_can_refuse_a_long_value(void **state)
+{
+    struct fake *fake = *state;
+    struct fake_result result = {0};
+    const struct fake_frame first = under_way(fake, &result);
+    fake_without(fake, first.member);
+    fake_run(fake, 200 * MS, 0);
+    const struct fake_frame second = *fake_last(fake, WIRE_OP_PUT);
+    assert_int_not_equal(second.member, first.member);
+    struct wire_reply reply = fake_answer(&first, TORC_STATUS_VALUE_TOO_LONG);
+    fake_reply(fake, first.member, &reply, NULL);
+    fake_step(fake);
+    assert_int_equal(result.outcome, 0);
+    reply = fake_answer(&second, TORC_STATUS_VALUE_TOO_LONG);
+    fake_reply(fake, second.member, &reply, NULL);
+    fake_step(fake);
+    assert_int_equal(result.outcome, TORC_REFUSED);
+}
+
 static void a_ring_that_leaves_a_chain_alone_leaves_its_calls_alone(void **state)
 {
     struct fake *fake = *state;
@@ -281,6 +300,8 @@ static void all_members_that_answer_are_asked_for_the_ring(void **state)
 TEST_GROUP(client_follow)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            only_the_present_head_can_refuse_a_long_value, setup, teardown),
         cmocka_unit_test_setup_teardown(
             a_write_goes_to_the_new_head_as_the_request_that_it_was, setup, teardown),
         cmocka_unit_test_setup_teardown(
