@@ -748,10 +748,13 @@ const char *torc_client_trouble(const struct torc_client *client);
  */
 const char *torc_client_status_text(const struct torc_client *client, int status);
 
-#ifdef __cplusplus
+#if defined(__cplusplus) && __cplusplus >= 201103L
 /* In C++, a function hides the structure of the same name. */
-typedef struct torc_call torc_call_t;
-typedef struct torc_look torc_look_t;
+using torc_call_t = struct torc_call;
+using torc_look_t = struct torc_look;
+#endif
+
+#ifdef __cplusplus
 #pragma GCC diagnostic pop
 }
 #endif

@@ -133,9 +133,12 @@ typedef bool (*torc_scan_piece)(void *context, const struct torc_scanned *scanne
 int torc_scan(struct torc_client *client, const struct torc_scan *scan, torc_scan_piece piece,
     void *context, uint64_t *cursor);
 
-#ifdef __cplusplus
+#if defined(__cplusplus) && __cplusplus >= 201103L
 /* In C++, a function hides the structure of the same name. */
-typedef struct torc_scan torc_scan_t;
+using torc_scan_t = struct torc_scan;
+#endif
+
+#ifdef __cplusplus
 #pragma GCC diagnostic pop
 }
 #endif

@@ -153,10 +153,13 @@ int torc_client_wait(struct torc_client *client, const struct torc_wait *wait,
  */
 int torc_wait(struct torc_client *client, const struct torc_wait *wait, struct torc_result *result);
 
-#ifdef __cplusplus
+#if defined(__cplusplus) && __cplusplus >= 201103L
 /* In C++, a function hides the structure of the same name. */
-typedef struct torc_watch torc_watch_t;
-typedef struct torc_wait torc_wait_t;
+using torc_watch_t = struct torc_watch;
+using torc_wait_t = struct torc_wait;
+#endif
+
+#ifdef __cplusplus
 #pragma GCC diagnostic pop
 }
 #endif
