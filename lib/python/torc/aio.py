@@ -95,9 +95,9 @@ class _Driver:
                 return None
             pending._on_done = ending.pop_all().close
             pending._is_owed, pending._restart = False, None  # its task gets the result, and settling would block
-        self.poll_soon()
-        await ended.wait()
-        return pending.wait()
+            self.poll_soon()
+            await ended.wait()
+            return pending.wait()
 
     def _count_end(self, ended: asyncio.Event) -> None:
         self.calls -= 1
