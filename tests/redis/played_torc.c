@@ -7,6 +7,7 @@
 #include "engine/store/kv/tx/kv_actions.h"
 #include "engine/wire/level.h"
 #include "lib/client/client_host.h"
+#include "lib/client/client_reason.h"
 #include "tests/unit/engine/store/kv/kv_fixture.h"
 
 #define BUCKETS     20u
@@ -485,6 +486,11 @@ const char *torc_client_trouble(const struct torc_client *client)
 {
     (void)client;
     return "";
+}
+
+const char *client_known_fault(const struct torc_client *client)
+{
+    return torc_client_trouble(client);
 }
 
 int torc_client_bucket_info(

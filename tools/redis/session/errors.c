@@ -3,12 +3,16 @@
 
 #include <stdio.h>
 
+#include "lib/client/client_reason.h"
+
 /* Answers why the call was refused. `where` names the partition. */
 static void reply_refusal(
     struct reply *reply, const struct login *login, const char *where, enum torc_status status)
 {
     const char *text = torc_client_status_text(login->client, (int)status);
-    const char *cause = torc_client_trouble(login->client);
+    /* If a node has answered, its status says more than the silence of another one. */
+    const char *cause = status == TORC_STATUS_TIMED_OUT ? torc_client_trouble(login->client)
+                                                        : client_known_fault(login->client);
     switch (status) {
     case TORC_STATUS_FORBIDDEN:
         reply_error(reply,
@@ -69,7 +73,7 @@ static void reply_refusal(
 
 void reply_loading(struct reply *reply, const struct torc_client *client)
 {
-    const char *cause = torc_client_trouble(client);
+    const char *cause = client_known_fault(client);
     reply_error(reply, "LOADING torc is not reached yet%s%s", *cause != 0 ? ": " : "", cause);
 }
 
