@@ -20,6 +20,8 @@ idle: adaptive                # Default. Idle workers sleep. With "poll" they ne
                               # processor to itself.
 cores: 2-3                    # The processors to pin the workers to, one for each (docs/operating/network-cards.md). Default:
                               # torc chooses.
+trust_clock: true             # Default. With false, all replicas confirm each read of this node. Set that on a virtual machine
+                              # that may be paused or migrated (docs/operating/clocks.md). Needs level 5.
 
 cluster:                      # Give all nodes the same settings here. Those that form a new cluster must list the members in the
                               # same order.

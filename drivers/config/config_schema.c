@@ -49,6 +49,7 @@ static const struct config_choice bucket_durabilities[] = {
 /* key, where it goes, kind, min, max, choices, what stands for a missing one */
 static const struct config_field root_fields[] = {
     {"node", AT(node), CONFIG_NUMBER, 1, UINT32_MAX, NULL, NULL},
+    {"trust_clock", AT(trust_clock), CONFIG_SWITCH, 0, 0, NULL, "true"},
     {"idle", AT(idle), CONFIG_CHOICE, 0, 0, idles, "adaptive"},
     {"cores", AT(cores), CONFIG_TEXT, 1, HOST_CORES_BYTES - 1, NULL, ""},
     {"data_dir", AT(data_dir), CONFIG_TEXT, 1, HOST_PATH_BYTES - 1, NULL, ""},

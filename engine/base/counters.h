@@ -67,6 +67,8 @@
 #define COUNTERS_LIVE(X)                                                                           \
     X(reads_clean, "reads of keys without a write in progress, answered at once")                  \
     X(reads_dirty, "reads of keys with a write in progress, which had to ask the tail")            \
+    X(reads_confirmed, "reads that other replicas had to confirm, for lack of a read lease")       \
+    X(links_probes, "probes sent to measure lag, or to renew a read lease")                        \
     X(reads_local, "reads of level local, which may be stale")                                     \
     X(reads_down, "reads without a lease, passed through all replicas")                            \
     X(read_words, "commit indexes returned, as tail, to other replicas")                           \

@@ -108,6 +108,10 @@ struct client_core {
     uint32_t ring_reporters;        /* such nodes asked since the last ring was adopted */
     bool ring_wanted;               /* a newer ring is to be fetched when it is due */
     bool ring_whole;                /* the image is complete and waits to be taken */
+    /* With max_lag, the ring is polled while one call is overdue (rule F9). */
+    const struct client_request *overdue; /* NULL: none is */
+    uint64_t overdue_ns;                  /* when it timed out */
+    uint64_t ring_trip_ns;                /* that the last answer to a poll took */
     uint32_t seed_next;
     uint32_t seeds_refused;   /* bitmap: seeds with another protocol version */
     bool version_refused;     /* all seeds have one */
@@ -626,6 +630,8 @@ void client_end_asks(struct client_core *core, enum torc_status status);
 void client_refused_version(struct client_core *core, uint64_t number);
 /* Fetches a newer ring soon. The pause grows with each fetch that brought none. */
 void client_ring_want(struct client_core *core);
+/* Call it for a request that has timed out. */
+void client_ring_suspect(struct client_core *core, const struct client_request *request);
 /* Call when a newer ring is in use. The next change may follow at once: its ring is not fetched
  * late because earlier fetches brought nothing. */
 void client_ring_taken(struct client_core *core);

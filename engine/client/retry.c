@@ -181,6 +181,7 @@ static void timed_out(struct client_core *core, struct client_request *request)
     core->silent += !was && client_is_silent(destination);
     if (client_is_silent(destination))
         client_ring_want(core);
+    client_ring_suspect(core, request);
     if (client_timeout_shows_congestion(core, request))
         client_congested(core, destination, CONGESTION_LATE, path_of(core, request)->rto_ns);
     back_off(core, request);

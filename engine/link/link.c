@@ -44,6 +44,7 @@ void link_init(struct link *link, uint16_t member, uint16_t peer_worker, struct 
         .packet_bytes = WIRE_PACKET_BYTES,
         .congestion = congestion_begin(LINK_WINDOW, LINK_WINDOW),
         .rto_ns = LINK_RTO_FIRST_NS,
+        .timing = link_timing_none(),
         .next = UINT32_MAX};
     link->credit = link->credit_now = credit < LINK_WINDOW ? credit : LINK_WINDOW;
     for (unsigned i = 0; i < LINK_RANKS; i++) {
@@ -83,6 +84,18 @@ static uint64_t link_timeout_ns(const struct link *link)
     return backed_off < LINK_RTO_MAX_NS ? backed_off : LINK_RTO_MAX_NS;
 }
 
+/* Adds what the worker says of itself, and a read lease if the peer may have one. */
+static void link_add_state(struct link *link, struct wire_link_ack *ack)
+{
+    const struct link_common *common = link->common;
+    ack->frame.epoch = common->epoch;
+    ack->state = common->sync_us;
+    if (common->grants_until == 0 || link->lease.is_suspect || link->lease.is_leaving)
+        return;
+    ack->state |= WIRE_ACK_GRANTS;
+    link->lease.granted_until = common->grants_until;
+}
+
 static void link_add_ack(struct link *link, struct wire_builder *builder, uint64_t now_ns)
 {
     struct wire_link_ack *ack =
@@ -92,7 +105,9 @@ static void link_add_ack(struct link *link, struct wire_builder *builder, uint64
     ack->bitmap[1] = link->received_bitmap[1];
     ack->credit = TORC_UNLIKELY(link->is_marked) ? WIRE_CREDIT_MARKED : link->credit;
     ack->delay_us = (uint32_t)((now_ns - link->largest_at_ns) / 1000);
-    ack->reserved = 0;
+    ack->state = 0;
+    if (link->common != NULL)
+        link_add_state(link, ack);
     link->ack_since_ns = 0;
     link->ack_count = 0;
     link->is_marked = false;
@@ -115,6 +130,7 @@ void link_packet_sent(struct link *link, uint64_t now_ns)
     uint64_t number = link->next_number++;
     if (link->building == 0)
         return; /* a lone acknowledgement may be lost, since the next one includes it */
+    link_time_packet(link, number, now_ns);
     struct link_sent *sent = link_sent_at(link, number);
     TORC_ASSERT(sent->number == 0);
     *sent = (struct link_sent){.number = number,
@@ -364,6 +380,25 @@ static void link_lose_overtaken(struct link *link, uint32_t in_flight, struct co
     }
 }
 
+/* Takes what the peer says of itself, and ends the timing of a packet that this answers. */
+static void link_take_state(struct link *link, const struct wire_link_ack *ack, uint64_t now_ns)
+{
+    struct link_timing *timing = &link->timing;
+    timing->peer_sync_us = ack->state & WIRE_ACK_SYNC_US;
+    link->lease.peer_epoch = ack->frame.epoch;
+    if (ack->largest < timing->number)
+        return;
+    timing->number = LINK_UNTIMED;
+    timing->answered_ns = now_ns;
+    timing->took_ns = now_ns - timing->sent_ns;
+    /* F1. A ring that this worker lacks may have taken it out. And the acknowledgement may have
+     * been under way for any time, so the read lease counts from the sending. */
+    if ((ack->state & WIRE_ACK_GRANTS) == 0 || ack->frame.epoch > link->common->epoch)
+        return;
+    link->lease.half_ns = timing->sent_ns + link->common->lease_ns / 2;
+    link->lease.epoch = ack->frame.epoch;
+}
+
 void link_acknowledged(
     struct link *link, const struct wire_link_ack *ack, uint64_t now_ns, struct counters *counters)
 {
@@ -371,14 +406,16 @@ void link_acknowledged(
         COUNT(counters->drop_unexpected); /* acknowledges what was never sent */
         return;
     }
+    link_take_state(link, ack, now_ns);
     bool newest = ack->largest >= link->largest_acked;
     uint32_t in_flight = link->in_flight;
     struct link_sent *largest = link_sent_at(link, ack->largest);
     if (largest->number == ack->largest) {
         const uint64_t rtt_ns = link_round_trip_ns(ack, largest->sent_ns, now_ns);
-        if (TORC_LIKELY(!link_was_paused(link, now_ns)))
+        if (TORC_LIKELY(!link_was_paused(link, now_ns))) {
             link_measure(link, rtt_ns);
-        link_measure_path(link, rtt_ns, now_ns);
+            link_measure_path(link, rtt_ns, now_ns);
+        }
         link_settle(link, largest);
     }
     link_arrived_bitmap(link, ack->largest, ack->bitmap[0]);

@@ -70,6 +70,40 @@ struct link_sent {
     uint32_t frames;
 };
 
+/* What all links of a worker share. Acknowledgements tell peers of it (docs/internals/lag.md). */
+struct link_common {
+    uint64_t epoch;        /* of the worker's ring; 0 if max_lag was never on */
+    uint64_t lease_ns;     /* the length of a read lease; 0: max_lag is off */
+    uint64_t grants_until; /* when one ends that is granted now, in strides; 0: none is granted */
+    uint32_t sync_us;      /* that the worker's disk takes */
+    bool needs_look;       /* some peer may be about to lag */
+};
+
+/* A link times one packet at a time. The acknowledgement of any later one answers it, too. */
+#define LINK_UNTIMED UINT64_MAX
+#define LINK_NO_NEWS UINT32_MAX
+struct link_timing {
+    uint64_t number;               /* of the packet, or LINK_UNTIMED */
+    uint64_t sent_ns;              /* of that one, or else of the last one */
+    uint64_t answered_ns, took_ns; /* of the last one that was answered */
+    uint32_t peer_sync_us;         /* of the last acknowledgement; the owner sets LINK_NO_NEWS */
+};
+
+static inline struct link_timing link_timing_none(void)
+{
+    return (struct link_timing){.number = LINK_UNTIMED, .peer_sync_us = LINK_NO_NEWS};
+}
+
+/* The read leases of both directions. */
+struct link_lease {
+    uint64_t half_ns;       /* half of the one from the peer is over then */
+    uint64_t epoch;         /* of the ring in which the peer granted it; 0: there is none */
+    uint64_t granted_until; /* the last one to the peer, as link_common.grants_until */
+    uint64_t peer_epoch;    /* the peer has this ring, or a newer one */
+    /* The owner's reasons to grant none: the peer begins to lag; the next ring takes it out. */
+    bool is_suspect, is_leaving;
+};
+
 struct link {
     /* the peer */
     uint16_t member; /* of the peer, in the ring */
@@ -134,6 +168,10 @@ struct link {
     uint64_t path_next_ns; /* the shortest one since path_since_ns */
     uint64_t path_since_ns;
     uint64_t timed_number, timed_ns; /* a datagram that measures it; number 0: none */
+
+    struct link_common *common; /* the owner's; NULL: it neither grants nor takes read leases */
+    struct link_timing timing;
+    struct link_lease lease;
 };
 
 /* `links` links, cut from the arena; NULL when it only counts. Each must then be link_init'ed. */
@@ -193,6 +231,24 @@ void link_packet_sent(struct link *link, uint64_t now_ns);
 
 /* The same for a datagram: the peer acknowledges it, but the link does not repeat it. */
 void link_datagram_sent(struct link *link, uint64_t now_ns);
+
+/* Times a packet that the peer will acknowledge, unless an earlier one is still being timed.
+ * link_packet_sent does that for packets with frames that must arrive. */
+static inline void link_time_packet(struct link *link, uint64_t number, uint64_t now_ns)
+{
+    if (link->timing.number != LINK_UNTIMED || link->common == NULL)
+        return;
+    link->timing.number = number;
+    link->timing.sent_ns = now_ns;
+    link->common->needs_look = true;
+}
+
+/* Call it if the clock has gone back, so that nobody knows how much time has passed. */
+static inline void link_void_lease(struct link *link)
+{
+    link->timing.number = LINK_UNTIMED;
+    link->lease.epoch = 0;
+}
 
 /* Returns how long to wait for the answer to a datagram: `min_ns`, or longer on a long path. */
 static inline uint64_t link_patience_ns(const struct link *link, uint64_t min_ns)

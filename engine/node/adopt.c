@@ -51,7 +51,7 @@ static bool is_peer(
            peer_worker < ring->member[member].workers;
 }
 
-/* True if the link leads to a neighbour or the tail of any chain. */
+/* True if the link leads to a neighbour in any chain, or to its other end. */
 static bool link_in_use(const struct worker *worker, uint32_t number)
 {
     for (uint32_t i = 0; i < worker->coming_count; i++)
@@ -89,6 +89,7 @@ static void link_forget(struct worker *worker, uint32_t number)
     chain_end_packet(chains, &chains->link[number]);
     if (link->ack_since_ns != 0 && vnode_datagram_open(&worker->vnodes, number, &datagram))
         vnode_datagram_send(&worker->vnodes, &datagram);
+    worker_grants_forget_link(worker, link);
     worker->number_by_peer[peer] = link->next_number; /* never used twice (rule 3) */
     worker->link_by_peer[peer] = WORKER_NO_LINK;
     chain_unpend_link(chains, number);
@@ -110,6 +111,14 @@ static uint32_t link_place(struct worker *worker)
     return WORKER_NO_LINK;
 }
 
+/* Sets up what the worker keeps beside a new link. */
+static void link_begin(struct worker *worker, uint32_t number)
+{
+    worker_path_begin(worker, number);
+    worker_lag_begin(worker, number);
+    worker_grants_begin_link(worker, &worker->vnodes.chains.link[number]);
+}
+
 static uint32_t link_to(struct worker *worker, const struct ring *ring, struct ring_replica replica)
 {
     const size_t peer = adopt_peer(worker, replica.member, replica.worker);
@@ -125,7 +134,7 @@ static uint32_t link_to(struct worker *worker, const struct ring *ring, struct r
     address.port = (uint16_t)(address.port + replica.worker);
     link_init(link, replica.member, replica.worker, address, worker->credit);
     link_go_on(link, worker->number_by_peer[peer]);
-    worker_path_begin(worker, number);
+    link_begin(worker, number);
     link->dead = !ring_member_serves(ring->member[replica.member].state);
     worker->link_by_peer[peer] = number;
     return number;
@@ -169,7 +178,7 @@ static void links_renew(struct worker *worker, uint16_t member, uint64_t used)
         link_unqueue(chains, number);
         link_init(&chains->link[number], member, i, (struct torc_addr){0}, worker->credit);
         link_go_on(&chains->link[number], used);
-        worker_path_begin(worker, number);
+        link_begin(worker, number);
     }
 }
 
@@ -239,6 +248,8 @@ static void adopt_change(struct worker *worker, const struct ring *ring, uint32_
         to.link[CHAIN_DOWN] = adopt_link(worker, ring, chain[position + 1]);
     if (position + 1 < to.length) /* a joiner reads nothing */
         tail_link = adopt_link(worker, ring, chain[to.length - 1]);
+    else if (position + 1 == to.length && position > 0)
+        tail_link = adopt_link(worker, ring, chain[0]);
     vnode_change(&worker->vnodes, vnode, &to, tail_link);
     worker->coming_count = 0;
     if (ring->leaver[place] == position + 1)
@@ -410,6 +421,7 @@ void worker_adopt(struct worker *worker, const struct ring *ring)
     TORC_ASSERT(ring->revision > worker->revision && ring->members <= worker->members);
     TORC_ASSERT(ring->epoch >= worker->epoch);
     log_limit_count(worker->vnodes.chains.log, ring->level < LEVEL_0_3);
+    worker->vnodes.chains.gates_all = ring->had_read_leases;
     adopt_members(worker, ring);
     adopt_chains(worker, ring);
     vnode_raise_follow_ring(&worker->vnodes);

@@ -70,6 +70,7 @@ struct node_config {
     uint32_t transaction_ms;   /* for which a transaction may stay open; 0: RESOLVER_OPEN_MS */
     uint16_t resolver_ms;      /* after which the resolver ends a transaction; 0: RESOLVER_OLD_MS */
     uint16_t join_percent;     /* of a worker's time, for all its joins; 0: 50 */
+    bool distrusts_clock;      /* all replicas confirm each linearizable read of this node */
     struct membership_config membership; /* its members_max is the one above */
     struct node_disk_config disk;
     bool logs; /* keep logs, though the first class is in memory: other classes may be on disk */

@@ -35,15 +35,16 @@ void worker_path_begin(struct worker *worker, uint32_t number)
     worker->path[number] = (struct worker_path){.ended_ns = worker->vnodes.chains.now_ns};
 }
 
-void worker_path_probe(struct worker *worker, uint32_t number, uint32_t packet_bytes)
+bool worker_path_probe(struct worker *worker, uint32_t number, uint32_t packet_bytes)
 {
     struct vnode_datagram datagram;
     if (!vnode_datagram_open_for(&worker->vnodes, number, packet_bytes, &datagram))
-        return;
+        return false;
     const uint32_t bytes = wire_free_bytes(&datagram.builder);
     struct wire_frame *probe = wire_add(&datagram.builder, WIRE_FRAME_PROBE, bytes);
     memset(probe + 1, 0, bytes - sizeof *probe);
     vnode_datagram_send(&worker->vnodes, &datagram);
+    return true;
 }
 
 static void round_begin(struct worker *worker, uint32_t number)
@@ -61,11 +62,9 @@ static void round_begin(struct worker *worker, uint32_t number)
     chain_end_packet(chains, link);
     path->first = link->next_number;
     path->probes = 0;
-    for (uint32_t i = 0; i < count; i++) {
-        worker_path_probe(worker, number, bytes[i]);
-        if (link->next_number != path->first + path->probes)
+    for (uint32_t i = 0; i < count; i++)
+        if (worker_path_probe(worker, number, bytes[i]))
             path->bytes[path->probes++] = bytes[i];
-    }
     link->is_probed = true;
 }
 
@@ -84,7 +83,7 @@ void worker_path_acknowledged(
         if (covers(ack, path->first + i))
             mtu_answered(&path->search, path->bytes[i]);
     if (path->is_too_narrow &&
-        (path->search.best != 0 || covers(ack, worker->silence[number].probe)))
+        (path->search.best != 0 || covers(ack, worker->lag.peer[number].probe)))
         path->is_too_narrow = false;
 }
 
@@ -137,7 +136,7 @@ static void path_step(struct worker *worker, uint32_t number)
             round_begin(worker, number);
         return;
     }
-    const bool has_losses = link->resend_put != path->lost || worker->silence[number].looks > 1 ||
+    const bool has_losses = link->resend_put != path->lost || worker->lag.peer[number].checks > 1 ||
                             carries_snapshot(worker, number);
     const bool tries_longer = link->packet_bytes < limit_bytes(worker) && now_ns >= path->longer_ns;
     const bool is_first = path->search.rounds == 0;

@@ -30,6 +30,22 @@ static void receive_to_control(struct worker *worker, const struct torc_rx *rx)
         COUNT(worker->side->counters.drop_control_full);
 }
 
+/* A client asks for the ring when a call is overdue, so some member may lag (rule F6). With
+ * max_lag, all clients do that at once and often. They must leave room for the packets that end the
+ * wait. */
+static void receive_question(
+    struct worker *worker, const struct torc_rx *rx, const struct wire_view *view)
+{
+    const struct wire_info *info = (const struct wire_info *)view->frames;
+    const bool is_poll = worker->links.lease_ns != 0 && view->header.type == WIRE_INFO &&
+                         info->kind == WIRE_INFO_RING && info->offset == 0;
+    worker->lag.is_call_overdue |= is_poll;
+    if (is_poll && mailbox_used(&worker->side->to_control) > worker->side->to_control.mask / 2)
+        COUNT(worker->side->counters.drop_control_full);
+    else
+        receive_to_control(worker, rx);
+}
+
 /* Returns the link of a packet. WORKER_NO_LINK, counted: sender or receiver is not current. */
 static uint32_t receive_link(struct worker *worker, const struct wire_packet *header)
 {
@@ -192,6 +208,12 @@ static __attribute__((noinline, flatten)) enum chain_result receive_entries(
 static __attribute__((noinline)) enum chain_result receive_chain_frame(
     struct worker *worker, uint32_t link, uint64_t packet, const struct wire_frame *frame)
 {
+    /* The sender of a PROBE without padding is waiting for the acknowledgement, or has news of its
+     * disk. */
+    if (frame->type == WIRE_FRAME_PROBE && frame->length == sizeof *frame) {
+        worker->vnodes.chains.link[link].ack_count = LINK_ACK_EVERY;
+        worker->links.needs_look = true;
+    }
     const uint32_t vnode = vnode_of_frame(&worker->vnodes, frame);
     if (receive_chain(worker, frame, frame->partition, vnode) == NULL)
         return CHAIN_TAKEN;
@@ -451,7 +473,7 @@ static void receive_rare_packet(
     case WIRE_INFO:
     case WIRE_ADMIN:
         if (view->header.sender == 0 || accounts_may_ask_control(worker, view, rx->from))
-            receive_to_control(worker, rx);
+            receive_question(worker, rx, view);
         break;
     case WIRE_REFUSE:
     case WIRE_CONTROL:

@@ -24,6 +24,7 @@
 #define WORKER_WAITS      256u /* reads that may wait for a read index */
 #define WORKER_SLOTS_MORE 8u
 #define WORKER_CROWDED_NS 1000000u /* until it looks again whether quotas went down */
+#define WORKER_PAUSED_NS  (2 * (uint64_t)WORKER_SCAN_NS) /* no worker sleeps for so long */
 
 #define WORKER_ASSEMBLIES 8u /* large entries that may arrive at once; as many requests */
 
@@ -172,9 +173,10 @@ static struct worker *worker_take(struct arena *arena, const struct node_config 
     w->report = ARENA_ARRAY(arena, struct shared_report, vnodes);
     w->transfer = ARENA_ARRAY(arena, struct shared_transfer, vnodes);
     w->sampler.sample = ARENA_ARRAY(arena, struct shared_sample, SHARED_SAMPLES);
-    w->silence = ARENA_ARRAY(arena, struct worker_silence, links);
+    w->lag.peer = ARENA_ARRAY(arena, struct worker_peer, links);
     w->path = ARENA_ARRAY(arena, struct worker_path, links);
-    w->silent = ARENA_ARRAY(arena, uint32_t, 2 * (size_t)w->members);
+    w->lag.by_member = ARENA_ARRAY(arena, uint32_t, 2 * (size_t)w->members);
+    w->lag.shared = ARENA_ARRAY(arena, struct shared_lag, w->members);
     w->vnodes.wait = ARENA_ARRAY(arena, struct vnode_wait, 1 + WORKER_WAITS);
     w->vnodes.waits = WORKER_WAITS;
     w->vnodes.awaited_words = (class->window + 63u) / 64;
@@ -251,14 +253,16 @@ struct worker *worker_create(
     worker->number = number;
     /* Half of the receive descriptors are for the links, the other half for clients. */
     worker->link_packets = config->receive_packets / 2;
-    worker->side->silent = worker->silent + worker->members;
+    worker->side->silent = worker->lag.by_member + worker->members;
+    worker->side->lag = worker->lag.shared;
     worker->side->silent_count = worker->members;
-    worker->silence_every_ns = config->membership.data_away_ns / ISOLATION_LOOKS;
+    worker->lag.check_every_ns = config->membership.data_away_ns / ISOLATION_LOOKS;
     worker->vnodes.places = node_places(config);
     worker->vnodes.partitions = config->plan->class[0].partitions;
     worker->vnodes.hash = config->plan->class[0].hash;
     worker->vnodes.join_percent = config->join_percent > 0 ? config->join_percent : 50;
     worker->vnodes.join_stall_ns = config->membership.data_away_ns;
+    worker->vnodes.distrusts_clock = config->distrusts_clock;
     chains->outlet = &worker->outlet;
     worker->vnodes.counters = chains->counters = &worker->side->counters;
     worker->vnodes.durations = &worker->side->durations;
@@ -413,15 +417,29 @@ static void worker_scan(struct worker *worker, uint64_t now_ns)
         __atomic_store_n(&worker->side->quiet, worker_quiet(worker), __ATOMIC_RELAXED);
 }
 
-/* Decides whether a lease is in force (rule 6). If the host's clock goes back, the lease ends. */
+/* The worker was paused, or the host's clock has jumped. No round trip that is being measured says
+ * anything about its path. If the clock went back, all leases end. */
+static __attribute__((noinline)) void worker_lost_time(struct worker *worker, bool went_back)
+{
+    struct chain_set *chains = &worker->vnodes.chains;
+    if (went_back)
+        worker->lease_void = worker->lease.serial;
+    for (uint32_t i = 0; i < chains->links; i++) {
+        chains->link[i].timed_number = 0;
+        if (went_back)
+            link_void_lease(&chains->link[i]);
+    }
+}
+
+/* Decides whether a lease is in force (rule 6). */
 static void worker_read_lease(struct worker *worker, uint64_t clock_ns)
 {
     struct chain_set *chains = &worker->vnodes.chains;
     struct shared_lease lease;
     if (shared_lease_read(&worker->shared->lease, &lease))
         worker->lease = lease;
-    if (clock_ns < worker->clock_ns)
-        worker->lease_void = worker->lease.serial;
+    if (TORC_UNLIKELY(clock_ns - worker->clock_ns > WORKER_PAUSED_NS))
+        worker_lost_time(worker, clock_ns < worker->clock_ns);
     worker->clock_ns = clock_ns;
     /* A lease counts only with the ring for which it was given: an older ring may still show this
      * node in a chain that has gone on without it. */
@@ -448,9 +466,15 @@ static void worker_read_caches(struct worker *worker)
  * only after every worker has reported that. */
 static void worker_read_ring(struct worker *worker, uint64_t clock_ns)
 {
-    worker->ring = ring_read(&worker->shared->ring);
-    worker->vnodes.ring = worker->ring;
-    if (TORC_LIKELY(worker->ring == NULL || worker->ring->revision == worker->revision))
+    const struct ring *ring = ring_read(&worker->shared->ring);
+    const bool is_new = ring != NULL && ring->revision != worker->revision;
+    if (TORC_UNLIKELY(is_new) && worker->links.lease_ns != 0) {
+        worker->links.grants_until = 0; /* it is of the last step */
+        if (worker_keeps_ring(worker, ring))
+            return;
+    }
+    worker->vnodes.ring = worker->ring = ring;
+    if (TORC_LIKELY(!is_new))
         return;
     for (uint16_t i = 0; i < worker->ring->classes; i++)
         vnode_limits_first(&worker->vnodes, i, worker->ring->class[i].kv_first);
@@ -458,6 +482,8 @@ static void worker_read_ring(struct worker *worker, uint64_t clock_ns)
     worker_read_caches(worker);
     store_follow_ring(&worker->vnodes);
     worker_adopt(worker, worker->ring);
+    worker_grants_follow_ring(worker);
+    worker_lag_follow_ring(worker);
     vnode_limits_note_ring(&worker->vnodes);
     worker_read_lease(worker, clock_ns);
     worker_scan_copies(worker);
@@ -519,6 +545,8 @@ static inline void worker_begin_step(struct worker *worker, struct torc_burst *b
     outbox_begin(&set->outbox, burst);
     worker_read_ring(worker, burst->now_ns);
     worker_read_lease(worker, burst->now_ns);
+    if (worker->links.lease_ns != 0)
+        worker_grant(worker);
     if (TORC_UNLIKELY(burst->now_ns - worker->time_from_ns >= worker->time_for_ns))
         worker_read_time(worker, burst->now_ns);
 }
@@ -571,5 +599,7 @@ void worker_step(struct worker *worker, struct torc_burst *burst)
     if (TORC_UNLIKELY(set->disk != NULL))
         worker_write(worker, burst);
     chain_flush(&set->chains);
+    if (worker->links.lease_ns != 0)
+        worker_measure_lag(worker, &burst->wake_ns);
     worker_end_step(worker, burst);
 }

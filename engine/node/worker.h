@@ -9,7 +9,8 @@
  *   credit.c   the credit of links, and their longest round trip
  *   timed.c    how long things take
  *   sampler.c  which requests come, for torc top
- *   silence.c  which peers do not answer on the data path
+ *   lag.c      which peers lag, or do not answer at all
+ *   grants.c   the read leases that it grants to them
  *   digests.c  comparisons of replicas, between control and the worker
  *   divisions.c  places that move when a partition is divided, and its report
  *   transfers.c  limits and progress of joins
@@ -53,13 +54,39 @@ struct worker_sampler {
     struct shared_sample *sample; /* [SHARED_SAMPLES] */
 };
 
-/* A link's last acknowledged packet, and the number of checks since then. */
-struct worker_silence {
-    uint64_t incarnation; /* of the peer, since the link may be reused for another */
-    uint64_t acked;
-    uint64_t probe; /* packet number of the last one */
-    uint32_t looks;
-    uint16_t peer_worker;
+/* How the peer of a link keeps up (lag.c). */
+struct worker_peer {
+    uint64_t answered_ns; /* of the link's timing, at the last look */
+    uint64_t waited_ns;   /* for the timed packet, without this worker's pauses */
+    uint64_t kept_up_ns;  /* the last look at which it did not lag */
+    uint64_t probe_ns;    /* it is probed no earlier */
+    uint64_t acked;       /* the link's last acknowledged packet; UINT64_MAX: not checked yet */
+    uint64_t probe;       /* packet number of the last check's probe */
+    uint32_t checks;      /* in a row that found no answer */
+    uint8_t verdict;      /* enum lag_verdict */
+    bool is_late, has_slow_disk;
+};
+
+struct worker_lag {
+    struct worker_peer *peer;  /* [links_max] */
+    uint32_t *by_member;       /* [members] scratch space; shared_worker.silent follows it */
+    struct shared_lag *shared; /* [members] shared_worker.lag */
+    uint64_t look_ns;          /* when to look for lag next */
+    uint64_t check_ns, check_every_ns; /* likewise for silence */
+    uint64_t syncing_ns;    /* the last step in which this worker's disk had a sync under way */
+    uint64_t disk_quick_ns; /* the last look at which that disk kept up */
+    uint64_t disk_tell_ns;  /* when to tell the peers again that it does not */
+    uint64_t retries;       /* of writes in progress, as counted at the last look */
+    bool is_call_overdue;   /* there was a sign of that since the last look */
+    bool has_news;          /* control lacks a verdict */
+};
+
+/* The read leases that the worker has granted (grants.c). */
+struct worker_grants {
+    uint64_t at, now_ns;      /* the time in strides, and the clock when that was advanced */
+    uint64_t forgotten_until; /* those of links that have ended are over then */
+    uint64_t awaited;         /* revision of the last ring that was checked against them */
+    uint64_t probe_ns;        /* when to ask their holders again whether they have that ring */
 };
 
 /* The search for the length of a link's packets (path_mtu.c). */
@@ -115,13 +142,12 @@ struct worker {
     uint64_t loop_ns;  /* when the last loop began */
     uint64_t renewing; /* the last request for snapshots (shared.renew) that was begun */
     uint64_t next_scan_ns;
-    uint64_t caches;                /* bit i: class i evicts */
-    bool scans_all;                 /* the next scan visits every vnode */
-    struct worker_silence *silence; /* [links_max] */
-    struct worker_path *path;       /* [links_max] */
-    uint32_t *silent;               /* [members] being made for shared_worker.silent */
-    uint64_t silence_ns;            /* when to check next */
-    uint64_t silence_every_ns;
+    uint64_t caches;          /* bit i: class i evicts */
+    bool scans_all;           /* the next scan visits every vnode */
+    struct worker_path *path; /* [links_max] */
+    struct link_common links;
+    struct worker_lag lag;
+    struct worker_grants grants;
     /* Links of the chain that is being adopted: it does not name them yet. */
     uint32_t coming[WORKER_CHAIN_LINKS];
     uint32_t coming_count;
@@ -202,21 +228,39 @@ void worker_time(struct worker *worker, uint64_t now_ns, uint64_t slept_ns);
 void worker_sampler_check(struct worker *worker);
 void worker_sample(struct worker *worker, const struct torc_rx *rx, uint32_t count);
 
-/* silence.c: now and then. */
-void worker_check_silence(struct worker *worker);
-
 /* digests.c: now and then. */
 void worker_digests(struct worker *worker);
 
 /* receive.c: takes the received packets of the burst, `count` of them, at most TORC_RX_BURST. */
 void worker_receive(struct worker *worker, const struct torc_rx *rx, uint32_t count);
 
+/* ---- lag.c ---- */
+
+/* Call after link_init, and after a ring was adopted. */
+void worker_lag_begin(struct worker *worker, uint32_t link);
+void worker_lag_follow_ring(struct worker *worker);
+/* With max_lag: call it in each step, when its packets are sent. Lowers *wake_ns. */
+void worker_measure_lag(struct worker *worker, uint64_t *wake_ns);
+/* Call now and then. */
+void worker_check_silence(struct worker *worker);
+
+/* ---- grants.c ---- */
+
+/* With max_lag: decides whether this step's acknowledgements grant read leases. */
+void worker_grant(struct worker *worker);
+/* With max_lag: true if the next ring has to wait for the end of a read lease (rule F3). */
+bool worker_keeps_ring(struct worker *worker, const struct ring *next);
+/* Call after a ring was adopted, after link_init, and before a link's slot is used again. */
+void worker_grants_follow_ring(struct worker *worker);
+void worker_grants_begin_link(struct worker *worker, struct link *link);
+void worker_grants_forget_link(struct worker *worker, const struct link *link);
+
 /* ---- path_mtu.c ---- */
 
 /* Call after link_init. */
 void worker_path_begin(struct worker *worker, uint32_t link);
-/* Sends a PROBE that fills a packet of packet_bytes, if there is a buffer. */
-void worker_path_probe(struct worker *worker, uint32_t link, uint32_t packet_bytes);
+/* Sends a PROBE that fills a packet of packet_bytes. False: there is no buffer. */
+bool worker_path_probe(struct worker *worker, uint32_t link, uint32_t packet_bytes);
 /* Call for each LINK_ACK while link.is_probed. */
 void worker_path_acknowledged(
     struct worker *worker, uint32_t link, const struct wire_link_ack *ack);

@@ -44,7 +44,7 @@ enum chain_direction { CHAIN_DOWN = 0, CHAIN_UP = 1 };
 /* Why a chain leaves the common path: bits of chain.special. */
 enum chain_special {
     CHAIN_UNSYNCED = 1,  /* the successor has not answered SYNC yet: no entries are sent to it */
-    CHAIN_GATED = 2,     /* a promoted joiner before its predecessor's SYNC: no tail yet (rule 9) */
+    CHAIN_GATED = 2,     /* it awaits its predecessor's SYNC, and is no tail yet (rules 9, F3) */
     CHAIN_JOINER = 4,    /* this member is the joiner */
     CHAIN_JOINED = 8,    /* this member is the tail, and has a joiner */
     CHAIN_LEASED = 16,   /* it commits only under a lease (on_loss: empty; rule 10) */
@@ -190,6 +190,7 @@ struct chain_set {
     struct torc_burst *burst; /* of this step; NULL: nothing is sent before the step's end */
     const struct chain_outlet *outlet;
     bool lease;               /* a lease is in force in this step */
+    bool gates_all;           /* in each chain epoch, SYNC passes from the head to the tail (F3) */
     uint32_t unwritten;       /* first vnode with entries for the disk */
     uint32_t timed;           /* first vnode that repeats SYNC */
     uint64_t timed_ns;        /* when to repeat SYNC; UINT64_MAX: never */

@@ -6,6 +6,11 @@
  * entry (SYNCED). No entries are sent to it before. A promoted joiner acts as the tail only after
  * its predecessor's SYNC: this shows that the members before it have adopted the same chain. A
  * joiner that became the head has no predecessor, and waits for none.
+ *
+ * With max_lag, a member that was taken out may still have a read lease from any of the others, and
+ * that one keeps the old ring until the read lease has ended. So every member waits for its
+ * predecessor's SYNC, and sends its own only then. The tail thus commits nothing before all have
+ * the new ring (rule F3).
  */
 #include "engine/base/assert.h"
 #include "engine/replication/chain.h"
@@ -137,6 +142,14 @@ static uint8_t chain_special_of(const struct chain *chain, const struct chain_pl
     return special;
 }
 
+static void chain_send_sync(struct chain_set *set, uint32_t vnode)
+{
+    const uint8_t special = set->chain[vnode].special;
+    const bool waits = set->gates_all && (special & CHAIN_GATED) != 0;
+    if ((special & CHAIN_UNSYNCED) != 0 && !waits)
+        chain_schedule(set, vnode, CHAIN_DOWN, CHAIN_DUE_SYNC);
+}
+
 void chain_change(struct chain_set *set, uint32_t vnode, const struct chain_place *place)
 {
     struct chain *chain = &set->chain[vnode];
@@ -144,6 +157,8 @@ void chain_change(struct chain_set *set, uint32_t vnode, const struct chain_plac
     TORC_ASSERT(place->epoch > chain->epoch);
     chain_forget(set, vnode);
     chain->special = chain_special_of(chain, place);
+    if (set->gates_all && place->position != 0 && place->position < place->length)
+        chain->special |= CHAIN_GATED;
     chain->epoch = place->epoch;
     chain_set_position(
         chain, place->position, place->length, (uint8_t)(place->length + place->joined));
@@ -154,7 +169,7 @@ void chain_change(struct chain_set *set, uint32_t vnode, const struct chain_plac
     cold->unawaited = place->unawaited;
     cold->base = log_last(set->log, vnode);
     if ((chain->special & CHAIN_UNSYNCED) != 0) {
-        chain_schedule(set, vnode, CHAIN_DOWN, CHAIN_DUE_SYNC);
+        chain_send_sync(set, vnode);
         if (!cold->timed) {
             cold->timed = true;
             cold->timed_next = set->timed;
@@ -197,7 +212,7 @@ void chain_timers(struct chain_set *set)
             cold->timed = false;
             continue;
         }
-        chain_schedule(set, vnode, CHAIN_DOWN, CHAIN_DUE_SYNC);
+        chain_send_sync(set, vnode);
         /* Twice per round trip is enough, since the successor may only be late with the ring. */
         const struct link *link = &set->link[set->chain[vnode].link[CHAIN_DOWN]];
         const uint64_t due_ns = set->now_ns + link_patience_ns(link, 4 * set->sync_ns) / 4;
@@ -219,6 +234,8 @@ enum chain_result chain_sync(
         return CHAIN_TAKEN;
     }
     chain->special &= (uint8_t)~CHAIN_GATED;
+    if (set->gates_all)
+        chain_send_sync(set, vnode);
     chain_schedule(set, vnode, CHAIN_UP, CHAIN_DUE_SYNCED);
     if (sync->committed > chain->committed) {
         chain->committed = sync->committed;

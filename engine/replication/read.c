@@ -4,11 +4,12 @@
  * answers under its lease: at once if no uncommitted entry touches the key, else after it has the
  * tail's commit index (read_index.c). Without a lease, a read passes every member from the head on,
  * all in the same chain epoch. That shows the chain to be current, since any newer chain would
- * contain one of them.
+ * contain one of them. With max_lag, the lease alone may not be enough: see read_lease.h.
  */
 #include <string.h>
 
 #include "engine/replication/machine.h"
+#include "engine/replication/read_lease.h"
 #include "engine/replication/vnode_internal.h"
 
 /* Returns the status that refuses a linearizable read, or OK. */
@@ -140,6 +141,15 @@ static void read_without_lease(struct vnode_set *set, uint32_t vnode,
 
 /* ---- a client's read ---- */
 
+static void read_after_index(struct vnode_set *set, uint32_t vnode, const struct wire_frame *frame,
+    struct vnode_client client)
+{
+    if (vnode_wait(set, vnode, frame, client))
+        return;
+    COUNT(set->counters->busy_reads);
+    vnode_refuse_frame(set, frame, client.address, TORC_STATUS_BUSY, VNODE_BUSY_DELAY_US);
+}
+
 static __attribute__((noinline)) void read_any(
     struct vnode_set *set, const struct wire_frame *frame, struct vnode_client client)
 {
@@ -155,15 +165,15 @@ static __attribute__((noinline)) void read_any(
         machine_read(set, vnode, frame, request, client.address);
     } else if (TORC_UNLIKELY(!vnode_lease_in_force(set))) {
         read_without_lease(set, vnode, frame, client);
+    } else if (!read_lease_use(set, vnode)) {
+        COUNT(set->counters->reads_confirmed);
+        read_after_index(set, vnode, frame, client);
     } else if (machine_read_snapshot(set, vnode, frame, client)) {
         return;
     } else if (!chain_is_tail(&set->chains.chain[vnode]) &&
                machine_read_is_dirty(set, vnode, request)) {
         COUNT(set->counters->reads_dirty);
-        if (!vnode_wait(set, vnode, frame, client.address)) {
-            COUNT(set->counters->busy_reads);
-            vnode_refuse_frame(set, frame, client.address, TORC_STATUS_BUSY, VNODE_BUSY_DELAY_US);
-        }
+        read_after_index(set, vnode, frame, client);
     } else {
         COUNT(set->counters->reads_clean);
         machine_read(set, vnode, frame, request, client.address);
@@ -184,7 +194,7 @@ static inline bool read_usual(
                       read_refusal_strict(set, vnode, frame) != TORC_STATUS_OK ||
                       set->vnode[vnode].halved))
         return false;
-    return machine_read_at_once(set, vnode, request, client);
+    return read_lease_use(set, vnode) && machine_read_at_once(set, vnode, request, client);
 }
 
 void vnode_read(struct vnode_set *set, const struct wire_frame *frame, struct vnode_client client)

@@ -3,11 +3,17 @@
  * Reads of keys with uncommitted writes (rule 5). After the read came, the member asks the tail for
  * its commit index. It answers when it has applied all entries up to there. A vnode has one such
  * request in flight at a time, which serves all earlier reads.
+ *
+ * The answer also shows that the other member was still in this chain epoch after the read came. So
+ * it stands in for a read lease (rule F1), and a tail that has none asks the head. A node that does
+ * not trust its clock has all members confirm the epoch: its request goes down to the tail, from
+ * there to the head, and down again to the node itself (rule F10).
  */
 #include <string.h>
 
 #include "engine/base/assert.h"
 #include "engine/replication/machine.h"
+#include "engine/replication/read_lease.h"
 #include "engine/replication/send/packet.h"
 #include "engine/replication/vnode_internal.h"
 
@@ -71,8 +77,19 @@ static void index_send(struct vnode_set *set, uint32_t vnode, uint32_t to,
     if (frame == NULL)
         return;
     memcpy(frame + 1, (const uint8_t *)message + sizeof *frame, bytes - sizeof *frame);
+    link_time_packet(link, link->next_number, chains->now_ns);
     if (datagram.tx != NULL)
         vnode_datagram_send(set, &datagram);
+}
+
+/* Passes a round on to the next member. */
+static void round_send(
+    struct vnode_set *set, uint32_t vnode, const struct wire_read_index_reply *round)
+{
+    const struct chain *chain = &set->chains.chain[vnode];
+    const uint32_t to =
+        chain_is_tail(chain) ? set->vnode[vnode].tail_link : chain->link[CHAIN_DOWN];
+    index_send(set, vnode, to, WIRE_FRAME_READ_INDEX_REPLY, round, sizeof *round);
 }
 
 /* Sends the newest read index request. */
@@ -81,6 +98,12 @@ static void waits_send(struct vnode_set *set, uint32_t vnode)
     struct vnode *state = &set->vnode[vnode];
     state->read_ns =
         set->chains.now_ns + vnode_patience_ns(set, state->tail_link, VNODE_READ_WAIT_NS);
+    if (read_needs_round(set, vnode)) {
+        const struct wire_read_index_reply round = {
+            .number = state->read_asked, .asker = set->chains.chain[vnode].position + 1u};
+        round_send(set, vnode, &round);
+        return;
+    }
     const struct wire_read_index_request ask = {.number = state->read_asked};
     index_send(set, vnode, state->tail_link, WIRE_FRAME_READ_INDEX_REQUEST, &ask, sizeof ask);
 }
@@ -102,8 +125,8 @@ static void waits_ask_next(struct vnode_set *set, uint32_t vnode)
         }
 }
 
-bool vnode_wait(
-    struct vnode_set *set, uint32_t vnode, const struct wire_frame *frame, struct torc_addr client)
+bool vnode_wait(struct vnode_set *set, uint32_t vnode, const struct wire_frame *frame,
+    struct vnode_client client)
 {
     struct vnode *state = &set->vnode[vnode];
     const struct wire_request *request = (const struct wire_request *)(frame + 1);
@@ -112,7 +135,8 @@ bool vnode_wait(
         return false;
     struct vnode_wait *wait = &set->wait[number];
     set->wait_free = wait->next;
-    wait->client = client;
+    wait->client = client.address;
+    wait->life = client.life;
     wait->asked = state->read_asked + 1; /* a request in flight is older than this read */
     wait->needs = UINT64_MAX;
     wait->came_ns = set->chains.now_ns;
@@ -124,6 +148,17 @@ bool vnode_wait(
     return true;
 }
 
+static void wait_answer(struct vnode_set *set, uint32_t vnode, const struct vnode_wait *wait)
+{
+    static_assert(offsetof(struct vnode_wait, request) ==
+                      offsetof(struct vnode_wait, frame) + sizeof wait->frame,
+        "the request follows its frame, as in a packet");
+    const struct wire_frame *frame =
+        (const void *)((const uint8_t *)wait + offsetof(struct vnode_wait, frame));
+    if (!machine_read_snapshot(set, vnode, frame, (struct vnode_client){wait->client, wait->life}))
+        machine_read(set, vnode, frame, (const struct wire_request *)wait->request, wait->client);
+}
+
 void vnode_waits_answer(struct vnode_set *set, uint32_t vnode)
 {
     uint64_t applied = set->chains.chain[vnode].applied;
@@ -131,8 +166,7 @@ void vnode_waits_answer(struct vnode_set *set, uint32_t vnode)
         struct vnode_wait *wait = &set->wait[number];
         uint16_t next = wait->next;
         if (wait->needs <= applied) {
-            machine_read(
-                set, vnode, &wait->frame, (const struct wire_request *)wait->request, wait->client);
+            wait_answer(set, vnode, wait);
             histogram_record(&set->durations->read_word, set->chains.now_ns - wait->came_ns);
             wait_free(set, number);
         } else {
@@ -159,47 +193,80 @@ void vnode_waits_ask(struct vnode_set *set, uint32_t vnode)
 
 /* ---- frames ---- */
 
+/* Returns OK if this member may give its commit index. */
+static uint32_t index_status(const struct vnode_set *set, uint32_t vnode)
+{
+    if (set->vnode[vnode].gave_up != 0 || !vnode_lease_in_force(set))
+        return TORC_STATUS_NO_LEASE;
+    if (chain_is_tail(&set->chains.chain[vnode]) && !chain_is_ready(&set->chains, vnode))
+        return TORC_STATUS_SETTLING;
+    return TORC_STATUS_OK;
+}
+
 enum chain_result vnode_read_index_request(
     struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_read_index_request *ask)
 {
     const struct chain *chain = &set->chains.chain[vnode];
-    if (!chain_is_tail(chain) || (chain->special & CHAIN_CLOSED) != 0) {
+    const bool confirms_tail = chain_is_head(chain) && from == set->vnode[vnode].tail_link;
+    if ((!chain_is_tail(chain) && !confirms_tail) || (chain->special & CHAIN_CLOSED) != 0) {
         COUNT(set->counters->drop_not_neighbour);
         return CHAIN_TAKEN;
     }
     chain_hurry_all(&set->chains);
-    struct wire_read_index_reply reply = {.number = ask->number, .committed = chain->committed};
-    if (set->vnode[vnode].gave_up != 0 || !vnode_lease_in_force(set))
-        reply.status = TORC_STATUS_NO_LEASE;
-    else if (!chain_is_ready(&set->chains, vnode))
-        reply.status = TORC_STATUS_SETTLING;
-    else
-        reply.status = TORC_STATUS_OK;
+    const struct wire_read_index_reply reply = {
+        .number = ask->number, .committed = chain->committed, .status = index_status(set, vnode)};
     index_send(set, vnode, from, WIRE_FRAME_READ_INDEX_REPLY, &reply, sizeof reply);
     COUNT(set->counters->read_words);
     return CHAIN_TAKEN;
 }
 
-enum chain_result vnode_read_index_reply(
-    struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_read_index_reply *reply)
+/* Takes the answer to this member's request. */
+static void index_take(
+    struct vnode_set *set, uint32_t vnode, const struct wire_read_index_reply *reply)
 {
     struct vnode *state = &set->vnode[vnode];
     struct chain *chain = &set->chains.chain[vnode];
-    if (from != state->tail_link) {
-        COUNT(set->counters->drop_not_neighbour);
-        return CHAIN_TAKEN;
-    }
     if (reply->number != state->read_asked || state->read_asked == state->read_answered)
-        return CHAIN_TAKEN; /* a repetition */
+        return; /* a repetition */
     state->read_answered = reply->number;
     if (reply->status != TORC_STATUS_OK) {
         vnode_waits_refuse(set, vnode,
             reply->status == TORC_STATUS_SETTLING ? TORC_STATUS_SETTLING : TORC_STATUS_NO_LEASE);
-        return CHAIN_TAKEN;
+        return;
     }
     for (uint16_t i = chain->read_first; i != VNODE_NO_WAIT; i = set->wait[i].next)
         if (set->wait[i].asked <= reply->number && set->wait[i].needs == UINT64_MAX)
             set->wait[i].needs = reply->committed;
     vnode_waits_answer(set, vnode);
+}
+
+/* A round has reached this member. The tail fills in its answer. */
+static void round_take(struct vnode_set *set, uint32_t vnode, struct wire_read_index_reply round)
+{
+    const struct chain *chain = &set->chains.chain[vnode];
+    if (chain_is_tail(chain)) {
+        chain_hurry_all(&set->chains);
+        round.committed = chain->committed;
+        round.status =
+            read_round_proves(set, vnode) ? index_status(set, vnode) : TORC_STATUS_SETTLING;
+    }
+    if (round.asker == chain->position + 1u)
+        index_take(set, vnode, &round);
+    else
+        round_send(set, vnode, &round);
+}
+
+enum chain_result vnode_read_index_reply(
+    struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_read_index_reply *reply)
+{
+    const struct chain *chain = &set->chains.chain[vnode];
+    const bool comes_down = reply->asker != 0 && !chain_is_head(chain);
+    const uint32_t expected = comes_down ? chain->link[CHAIN_UP] : set->vnode[vnode].tail_link;
+    if (from != expected || chain->position >= chain->length || reply->asker > chain->length)
+        COUNT(set->counters->drop_not_neighbour);
+    else if (reply->asker != 0)
+        round_take(set, vnode, *reply);
+    else
+        index_take(set, vnode, reply);
     return CHAIN_TAKEN;
 }

@@ -48,6 +48,13 @@ enum vnode_join {
     VNODE_JOIN_MEND,  /* a delta broke off: asks the tail for another one */
 };
 
+/* What a linearizable read needs: read_lease.h. */
+enum vnode_reads_need {
+    VNODE_NEEDS_LEASE = 0,  /* only the leader's lease */
+    VNODE_NEEDS_READ_LEASE, /* also a read lease, or else another member's confirmation */
+    VNODE_NEEDS_ROUND,      /* also the confirmation of all members */
+};
+
 /* What a vnode has beside its chain. A put touches nothing of it. */
 struct vnode {
     uint8_t use;            /* enum vnode_use */
@@ -64,15 +71,17 @@ struct vnode {
     bool resumes;           /* recovered or divided, and its quota is not reserved yet */
     bool is_ahead;          /* a stale copy with writes that its chain has lost (rule 10c) */
     bool is_former;         /* recovered from disk format 1: see vnode_limits_formed */
+    uint8_t reads_need;     /* enum vnode_reads_need */
     uint16_t read_last;     /* of the list that begins at chain.read_first */
     uint16_t recoveries;    /* forced elections for which it has skipped versions: raise.c */
+    uint32_t grantor;       /* the link whose read lease was last found to be the longest */
     uint64_t gave_up;       /* chain epoch in which it gave the chain up; 0: none (rule 6) */
     uint64_t read_asked;    /* number of the newest read index request */
     uint64_t read_answered; /* number of the newest one that was answered */
     uint64_t read_ns;       /* when to ask again */
     uint64_t join_ns;       /* when the joiner does something next */
     uint64_t join_retry_ns; /* it asks no earlier, since it could not restore a snapshot */
-    uint32_t tail_link;     /* to the chain's tail; CHAIN_NO_LINK: this is the tail */
+    uint32_t tail_link;     /* to the tail, or from there to the head; else CHAIN_NO_LINK */
     uint32_t join_next;     /* next in the list of joiners, of free slots, or of clearing vnodes */
     uint32_t place;         /* of its partition in the ring */
     uint64_t former_last;   /* last entry that was applied under the quota of disk format 1 */
@@ -190,6 +199,7 @@ struct vnode_wait {
     uint64_t asked; /* number of the read index request that it waits for */
     uint64_t needs; /* its read index; UINT64_MAX: not known yet */
     uint64_t came_ns;
+    uint64_t life; /* of the client */
     struct wire_frame frame;
     uint8_t request[VNODE_WAIT_BYTES];
 };
@@ -269,6 +279,7 @@ struct vnode_set {
     /* Reads that wait for the tail's commit index (read_index.c). */
     struct vnode_wait *wait; /* [1 + waits] */
     uint16_t waits, wait_free;
+    bool distrusts_clock; /* trust_clock is false */
 
     /* Slots (vnode_change.c). */
     uint32_t free_first;  /* free slots */
@@ -441,7 +452,7 @@ void vnode_limits_wake(struct vnode_set *set, uint32_t vnode);
  * service needs more calls to free the memory of the next one. */
 uint32_t vnode_take(struct vnode_set *set, uint16_t class, uint16_t partition, uint32_t place);
 
-/* Moves the vnode to a new chain epoch. `tail_link` leads to the tail, unless this is the tail. */
+/* Moves the vnode to a new chain epoch. `tail_link` is as in struct vnode. */
 void vnode_change(
     struct vnode_set *set, uint32_t vnode, const struct chain_place *place, uint32_t tail_link);
 

@@ -8,6 +8,7 @@
 #include "engine/replication/machine.h"
 #include "engine/replication/memory/memory.h"
 #include "engine/replication/operations/divide.h"
+#include "engine/replication/read_lease.h"
 #include "engine/replication/vnode_internal.h"
 #include "engine/wire/operations.h"
 
@@ -134,6 +135,7 @@ void vnode_change(
     state->halved = vnode_is_divided(set, vnode) || vnode_division_holds(set, vnode);
     state->gave_up = 0;
     state->tail_link = tail_link;
+    read_lease_follow_chain(set, vnode);
     state->read_answered = state->read_asked;
     if (place->position == place->length) {
         vnode_join_begin(set, vnode);

@@ -216,8 +216,8 @@ void vnode_waits_refuse(struct vnode_set *set, uint32_t vnode, uint16_t status);
 void vnode_waits_answer(struct vnode_set *set, uint32_t vnode);
 void vnode_waits_ask(struct vnode_set *set, uint32_t vnode);
 /* Keeps a read until its read index is applied. False: too many reads wait. */
-bool vnode_wait(
-    struct vnode_set *set, uint32_t vnode, const struct wire_frame *frame, struct torc_addr client);
+bool vnode_wait(struct vnode_set *set, uint32_t vnode, const struct wire_frame *frame,
+    struct vnode_client client);
 
 void vnode_report(struct vnode_set *set, uint32_t vnode);
 

@@ -170,6 +170,8 @@ void ring_image_write(const struct ring *ring, uint8_t *out)
     head.epoch = ring->epoch;
     head.claim = ring->claim;
     head.level = ring->level;
+    const uint64_t max_lag = (ring->max_lag_ns + RING_IMAGE_LAG_NS - 1) / RING_IMAGE_LAG_NS;
+    head.max_lag = max_lag < UINT16_MAX ? (uint16_t)max_lag : UINT16_MAX;
     head.generation = ring->generation;
     head.session_window = ring->class[0].session_window;
     head.sessions = ring->class[0].sessions;
@@ -388,6 +390,7 @@ struct ring *ring_image_read(const uint8_t *image, size_t bytes, void *memory)
     if (!image_open(image, bytes, &open))
         return NULL;
     struct ring *ring = ring_shape_lay(&open.shape, memory);
+    ring->max_lag_ns = open.head.max_lag * RING_IMAGE_LAG_NS;
     for (uint16_t i = 0; i < ring->members; i++)
         ring->member[i] = read_member(&open, i);
     for (uint32_t i = 0, at = 0; i < ring->buckets; i++)

@@ -20,6 +20,8 @@
 
 static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "the image is little-endian");
 
+#define RING_IMAGE_LAG_NS UINT64_C(100000)
+
 struct RING_PACKED ring_image_head {
     uint32_t magic;
     uint32_t crc; /* CRC32C, from 0xffffffff, not inverted at the end, of all that follows it */
@@ -42,8 +44,8 @@ struct RING_PACKED ring_image_head {
     uint16_t bucket_bytes;
     uint16_t partition_bytes; /* without its replicas */
     uint16_t level;           /* the cluster's */
-    uint8_t reserved[2];
-    uint32_t generation; /* as in struct ring */
+    uint16_t max_lag;         /* in RING_IMAGE_LAG_NS, rounded up, at most 65,535; 0: off */
+    uint32_t generation;      /* as in struct ring */
 };
 static_assert(sizeof(struct ring_image_head) == 64, "image head");
 

@@ -17,14 +17,9 @@ enum lag_verdict {
     LAG_LINK = 3,     /* a packet was unanswered for max_lag, and none was prompt since */
 };
 
-/*
- * The worker writes each field atomically, and `verdict` last. It raises shared_worker.reports when
- * a member begins or ceases to lag. Times are by the host's clock, like those of shared_lease.
- */
+/* The worker raises shared_worker.reports when a member begins or ceases to lag. */
 struct shared_lag {
-    uint64_t since_ns;  /* when it was found to lag; 0: it does not */
-    uint64_t prompt_ns; /* when it last answered within max_lag; 0: never */
-    uint32_t verdict;   /* enum lag_verdict */
+    uint32_t verdict; /* enum lag_verdict */
 };
 
 /* True if a disk is slow beside another one. If all disks are equally slow, as on a shared device,

@@ -225,8 +225,7 @@ static inline enum wire_drop check_reply(const struct wire_frame *frame)
 
 static inline enum wire_drop check_link_ack(const struct wire_frame *frame)
 {
-    const struct wire_link_ack *ack = (const struct wire_link_ack *)frame;
-    return ack->reserved == 0 ? WIRE_TAKEN : WIRE_DROP_bad_flags;
+    return frame->class == 0 && frame->partition == 0 ? WIRE_TAKEN : WIRE_DROP_bad_flags;
 }
 
 /* Checks the body of a frame of the data path. */

@@ -167,7 +167,7 @@ static enum wire_drop check_hello(const struct wire_hello *hello)
 
 static enum wire_drop check_read_index_reply(const struct wire_read_index_reply *reply)
 {
-    return reply->reserved == 0 ? WIRE_TAKEN : WIRE_DROP_bad_flags;
+    return reply->asker <= TORC_REPLICAS_MAX + 1 ? WIRE_TAKEN : WIRE_DROP_bad_flags;
 }
 
 static enum wire_drop check_read_down(const struct wire_frame *frame)

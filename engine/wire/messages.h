@@ -183,7 +183,7 @@ static inline uint64_t wire_epoch_first(uint32_t recoveries)
 /* The argument of RAISE has the forced elections, and from this bit on the service's revision. */
 #define WIRE_RAISE_REVISION_SHIFT 16u
 
-/* Head of every frame. Frames of no vnode, such as LINK_ACK, have class, partition and epoch 0. */
+/* Head of every frame. Frames of no vnode, such as PROBE, have class, partition and epoch 0. */
 struct WIRE_PACKED wire_frame {
     uint8_t type; /* enum wire_frame_type */
     /* READ: enum wire_read_level; REPLY: enum wire_reply_flag; of fragments and their
@@ -362,14 +362,16 @@ static_assert(sizeof(struct wire_hello) == 72, "hello");
 /* Acknowledges packets of a link: `largest`, and bit i of `bitmap` for largest - 1 - i. */
 #define WIRE_LINK_ACK_BITS 128u
 #define WIRE_CREDIT_MARKED 0u /* a packet came with an ECN mark; the credit stays as it was */
+#define WIRE_ACK_GRANTS    0x80000000u /* in `state`: the receiver gets a read lease (rule F1) */
+#define WIRE_ACK_SYNC_US   0x7fffffffu /* in `state`: how long the sender's syncs take */
 struct WIRE_PACKED wire_link_ack {
-    struct wire_frame frame; /* epoch: 0 */
+    struct wire_frame frame; /* epoch: of the sender's ring; 0 if max_lag was never on */
     uint64_t largest;
     uint64_t bitmap[2];
     uint64_t
         credit; /* packets that may be in flight to the sender of this, or WIRE_CREDIT_MARKED */
     uint32_t delay_us; /* since `largest` arrived */
-    uint32_t reserved;
+    uint32_t state;    /* 0 without max_lag */
 };
 static_assert(sizeof(struct wire_link_ack) == 56, "link ack");
 
@@ -447,7 +449,7 @@ struct WIRE_PACKED wire_read_index_reply {
     uint64_t number;
     uint64_t committed; /* with OK: the commit index when the request came */
     uint32_t status;    /* enum torc_status: OK, or why there is no read index */
-    uint32_t reserved;
+    uint32_t asker;     /* 0; or it goes round the chain, from and to position `asker` - 1 */
 };
 static_assert(sizeof(struct wire_read_index_reply) == 40, "read word");
 

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "tests/harness/world_inside.h"
+
 struct hand hand_new(struct world *world, unsigned client)
 {
     return (struct hand){.world = world, .client = client, .life = world_life(client)};
@@ -57,6 +59,12 @@ void hand_send(struct hand *hand, unsigned node, uint32_t partition, uint16_t op
     bool read = WIRE_OP_IS_READ(operation);
     struct ring_replica replica = hand_replica(hand, partition, read);
     unsigned worker = replica.worker;
+    if (hand->has_nodes_ring) {
+        ring = world_meeting(hand->world, node)->ring.current;
+        for (unsigned i = 0; i < ring->chain_length[partition]; i++)
+            if (ring->member[ring_chain(ring, partition)[i].member].id == node)
+                worker = ring_chain(ring, partition)[i].worker;
+    }
     if (node == 0)
         node = ring->member[replica.member].id;
     uint8_t packet[WIRE_PACKET_BYTES];

@@ -19,6 +19,8 @@ struct hand {
     uint64_t expiry;  /* with WIRE_EXPIRES */
     uint16_t bucket;  /* of the keys */
     bool asks_head;   /* its packets have WIRE_HEAD_ANSWERS */
+    /* It goes by the ring of the node that it names, however old, instead of the newest. */
+    bool has_nodes_ring;
 };
 
 /* What came back last for a request. */

@@ -308,6 +308,7 @@ static void world_add_node(struct world *world, const struct ring_spec *spec, un
         .packet_bytes = world_packet_bytes(world),
         .log_bytes = world->config.log_bytes,
         .backlog_bytes = world->config.backlog_bytes,
+        .distrusts_clock = (world->config.distrusts_clock >> (id - 1) & 1) != 0,
         .transaction_ms = world->config.transaction_ms != 0 ? world->config.transaction_ms : 30000,
         .resolver_ms = world->config.resolver_ms,
         .receive_packets = world->config.receive_packets,

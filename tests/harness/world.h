@@ -98,14 +98,15 @@ struct world_config {
                          the most that one has, and `log_bytes` is a guide (world_hardware.c) */
     bool cuts_trains; /* packets are joined and cut by the drivers' code (world_trains.c) */
     /* world_addresses.c */
-    bool names;       /* members are configured by name */
-    bool ipv6;        /* members have IPv6 addresses */
-    unsigned moves;   /* of 100 restarts: the node gets another address */
-    unsigned nat;     /* bit of each client that is behind a NAT with random ports */
-    unsigned racks;   /* the first nodes are in rack 1, and so on; 0: none */
-    bool trust_sync;  /* as in struct membership_config */
-    unsigned voters;  /* 0: the default */
-    unsigned witness; /* id of the node that is one; 0: none */
+    bool names;               /* members are configured by name */
+    bool ipv6;                /* members have IPv6 addresses */
+    unsigned moves;           /* of 100 restarts: the node gets another address */
+    unsigned nat;             /* bit of each client that is behind a NAT with random ports */
+    unsigned racks;           /* the first nodes are in rack 1, and so on; 0: none */
+    bool trust_sync;          /* as in struct membership_config */
+    unsigned voters;          /* 0: the default */
+    unsigned distrusts_clock; /* bit (id - 1) of each node that has trust_clock: false */
+    unsigned witness;         /* id of the node that is one; 0: none */
 };
 
 struct net_sim;

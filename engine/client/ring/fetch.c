@@ -16,8 +16,9 @@
 #include "engine/ring/image.h"
 
 #define DRAWS              8u
-#define SEED_DOUBLINGS     3u     /* 50 to 400 ms: some seeds are far away */
-#define POLL_DOUBLINGS     1u     /* 10, then 20 ms, plus jitter */
+#define SEED_DOUBLINGS     3u /* 50 to 400 ms: some seeds are far away */
+#define POLL_DOUBLINGS     1u /* 10, then 20 ms, plus jitter */
+#define POLLS_PER_LAG      8u
 #define REPORTED_PAUSE     50000u /* ns between fetches of a reported ring, per REPORTED_PIECES */
 #define REPORTED_PIECES    32u
 #define REPORTED_DOUBLINGS 8u
@@ -159,6 +160,14 @@ static void next_candidate(struct client_core *core)
     restart(core, fetch);
 }
 
+/* Returns the pause between polls for an overdue call. A new ring is likeliest about max_lag after
+ * the call was sent, so the pause grows from then on. */
+static uint64_t overdue_pause(const struct client_core *core)
+{
+    const uint64_t waited_ns = core->now_ns - core->overdue_ns, max_ns = core->ring->max_lag_ns;
+    return (waited_ns > max_ns ? waited_ns : max_ns) / POLLS_PER_LAG + 2 * core->ring_trip_ns;
+}
+
 /* Returns the pause until the next poll, with jitter so that clients do not poll together. */
 static uint64_t poll_after(struct client_core *core)
 {
@@ -169,7 +178,9 @@ static uint64_t poll_after(struct client_core *core)
     }
     const uint32_t doublings =
         core->ring_polls < POLL_DOUBLINGS ? core->ring_polls : POLL_DOUBLINGS;
-    const uint64_t pause = core->config.ring_poll_ns << doublings;
+    uint64_t pause = core->config.ring_poll_ns << doublings;
+    if (core->overdue != NULL && overdue_pause(core) < pause)
+        pause = overdue_pause(core);
     return pause + client_random(core) % (pause / 4 + 1);
 }
 
@@ -192,6 +203,29 @@ static uint64_t answer_after(struct client_core *core)
 void client_ring_want(struct client_core *core)
 {
     core->ring_wanted = true;
+}
+
+/* F9. The first poll also makes its node look for a member that lags. */
+void client_ring_suspect(struct client_core *core, const struct client_request *request)
+{
+    if (core->ring->max_lag_ns == 0 || core->overdue != NULL)
+        return;
+    /* On a path that loses packets, one call after the other is overdue for a moment. */
+    if (core->now_ns - core->overdue_ns >= core->config.ring_poll_ns)
+        core->ring_next_ns = core->now_ns;
+    core->overdue = request;
+    core->overdue_ns = core->now_ns;
+    core->ring_wanted = true;
+}
+
+static __attribute__((noinline)) void follow_overdue(struct client_core *core)
+{
+    const struct client_request *request = core->overdue;
+    if (core->ring != NULL && request->state > CLIENT_SUBMITTED &&
+        request->state != CLIENT_DELAYED && request->tries != 0)
+        core->ring_wanted = true;
+    else
+        core->overdue = NULL;
 }
 
 /* Minimum time in ns between two fetches of a newer ring that nodes reported. */
@@ -259,7 +293,8 @@ bool client_core_ring_is_outdated(const struct client_core *core)
 void client_ring_taken(struct client_core *core)
 {
     core->ring_polls = core->ring_reporters = 0;
-    core->ring_next_ns = core->now_ns + core->config.ring_poll_ns;
+    core->ring_next_ns =
+        core->now_ns + (core->overdue != NULL ? poll_after(core) : core->config.ring_poll_ns);
     core->ring_reported_ns = core->now_ns + reported_pause(core);
 }
 
@@ -359,6 +394,8 @@ void client_fetch_step(struct client_core *core)
     if (core->ring != NULL && (!client_list_empty(&core->unrouted) ||
                                   (core->silent != 0 && client_core_pending(core) != 0)))
         core->ring_wanted = true;
+    if (TORC_UNLIKELY(core->overdue != NULL))
+        follow_overdue(core);
     if (TORC_UNLIKELY(core->ring_wanted))
         ring_start(core);
     if (TORC_UNLIKELY(core->ring_fetch.active) && core->now_ns >= core->ring_fetch.due_ns)
@@ -544,6 +581,7 @@ static void question_answered(struct client_core *core, uint64_t number)
         return;
     const uint64_t took_ns = core->now_ns - question->asked_ns, max_ns = core->config.rto_max_ns;
     const uint64_t round_trip_ns = took_ns < max_ns ? took_ns : max_ns;
+    core->ring_trip_ns = round_trip_ns;
     client_mtu_reached(core, question->to, round_trip_ns);
     fetch->timeout_max_ns = core->config.ring_poll_ns + 2 * took_ns;
     /* A question that did not time out has made way for one to a node with a newer ring. */

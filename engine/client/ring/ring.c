@@ -259,7 +259,7 @@ static void build_routes(struct client_core *core, const struct ring *ring)
  * because of the ring. They keep their numbers, so that the session recognizes those that the chain
  * already has. All others continue to wait for their answers.
  */
-static void replace_in_flight(struct client_core *core)
+static void replace_in_flight(struct client_core *core, uint64_t former_epoch)
 {
     for (uint32_t i = 0; i < core->config.requests; i++) {
         struct client_request *request = &core->requests[i];
@@ -269,7 +269,12 @@ static void replace_in_flight(struct client_core *core)
         client_reroute(core, request, before);
         const bool moved = !client_same_core(before, &core->destinations[request->destination]);
         const bool is_lost = client_is_scan(request) && !request->routed;
-        if (!moved && !is_lost &&
+        /* F9: its answer may have been left to a tail that is no longer one. */
+        const bool is_overdue = core->ring->max_lag_ns != 0 && request->state == CLIENT_SENT &&
+                                request->tries != 0 &&
+                                request->partition < core->ring->partitions &&
+                                core->ring->chain_epoch[request->partition] > former_epoch;
+        if (!moved && !is_lost && !is_overdue &&
             !(request->state == CLIENT_DELAYED && client_refused_for_ring(request)))
             continue;
         core->counters.moved += moved;
@@ -332,6 +337,6 @@ void client_ring_adopt(struct client_core *core)
     core->mtu.small_seeds = 0;
     client_ring_taken(core);
     core->counters.rings++;
-    replace_in_flight(core);
+    replace_in_flight(core, former != NULL ? former->epoch : 0);
     client_dispatch_unrouted(core);
 }

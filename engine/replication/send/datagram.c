@@ -52,3 +52,14 @@ void vnode_datagram_send(struct vnode_set *set, struct vnode_datagram *datagram)
     link_datagram_sent(datagram->link, set->chains.now_ns);
     COUNT(set->counters->tx_packets);
 }
+
+void vnode_probe(struct vnode_set *set, uint32_t link)
+{
+    struct vnode_datagram datagram;
+    if (!vnode_datagram_open(set, link, &datagram))
+        return;
+    wire_add(&datagram.builder, WIRE_FRAME_PROBE, sizeof(struct wire_frame));
+    link_time_packet(datagram.link, datagram.link->next_number, set->chains.now_ns);
+    vnode_datagram_send(set, &datagram);
+    COUNT(set->counters->links_probes);
+}

@@ -29,6 +29,9 @@ void *vnode_datagram_start(struct vnode_set *set, uint32_t vnode, uint32_t link,
 
 void vnode_datagram_send(struct vnode_set *set, struct vnode_datagram *datagram);
 
+/* Sends a short PROBE, which the peer acknowledges at once, and has the link time it. */
+void vnode_probe(struct vnode_set *set, uint32_t link);
+
 /* Returns how long to wait for the answer to a datagram on that link, which may be CHAIN_NO_LINK:
  * `min_ns`, or longer on a long path. */
 static inline uint64_t vnode_patience_ns(

@@ -83,7 +83,7 @@ static void add_link_ack(struct wire_builder *builder)
     ack->bitmap[1] = 1;
     ack->credit = 64;
     ack->delay_us = 12;
-    ack->reserved = 0;
+    ack->state = 0;
 }
 
 static void add_forward(struct wire_builder *builder, const struct request_plan *plan)
@@ -341,7 +341,7 @@ static void add_read_word(struct wire_builder *builder)
     frame->number = 31;
     frame->committed = 76;
     frame->status = TORC_STATUS_OK;
-    frame->reserved = 0;
+    frame->asker = 0;
 }
 
 static void add_read_down(struct wire_builder *builder)

@@ -1,0 +1,268 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Finds peers that do not keep up (rule F6). A member's heartbeats show only that its control runs.
+ * Its chains need packets to pass between workers, and its disk to sync them.
+ *
+ * Each link times one packet at a time, and each acknowledgement says how long its sender's syncs
+ * take. While anything is outstanding, the worker looks at its links eight times per max_lag. A
+ * peer lags if the timed packet or its sync takes that long. Much less often, and also without
+ * max_lag, the worker checks for how long a link has had no answer at all. After data_away of such
+ * silence, the leader isolates one of its ends.
+ *
+ * Only time in which this worker has run counts against a peer. So a pause of its own, or a jump of
+ * its clock, makes nobody lag. A PROBE is accepted even without free memory, so neither does a peer
+ * that only withholds packets.
+ */
+#include <string.h>
+
+#include "engine/base/assert.h"
+#include "engine/node/worker.h"
+#include "engine/replication/journal/vnode_journal.h"
+#include "engine/replication/send/datagram.h"
+
+#define LOOKS          8u  /* per max_lag */
+#define PAUSE_MAX_LAGS 16u /* the longest pause between two probes, in units of max_lag */
+#define SYNC_KEPT_LAGS 16u /* for so long an idle disk is judged by its last syncs */
+
+static uint64_t lesser(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+/* Returns when to repeat a probe about trouble that has lasted since then. */
+static uint64_t next_probe_ns(const struct worker *worker, uint64_t since_ns)
+{
+    const uint64_t now_ns = worker->vnodes.chains.now_ns;
+    return now_ns + lesser((now_ns - since_ns) / 4, PAUSE_MAX_LAGS * worker->ring->max_lag_ns);
+}
+
+/* Returns a number for each member, all 0. */
+static uint32_t *blank_by_member(struct worker *worker)
+{
+    return memset(worker->lag.by_member, 0, sizeof *worker->lag.by_member * worker->members);
+}
+
+/* ---- this worker's disk ---- */
+
+/* Returns how long its syncs take; UINT64_MAX if it has no log. */
+static uint64_t own_sync_ns(const struct worker *worker)
+{
+    const struct vnode_set *set = &worker->vnodes;
+    return set->disk != NULL ? journal_latency(set->disk->journal, set->chains.now_ns) : UINT64_MAX;
+}
+
+/* Peers whose writes wait for this disk send nothing that would be acknowledged. So while a sync is
+ * overdue, they get acknowledgements that they have not asked for. */
+static void look_at_own_disk(struct worker *worker)
+{
+    struct chain_set *chains = &worker->vnodes.chains;
+    struct worker_lag *lag = &worker->lag;
+    const uint64_t max_ns = worker->ring->max_lag_ns;
+    const bool is_recent = chains->now_ns - lag->syncing_ns < SYNC_KEPT_LAGS * max_ns;
+    const uint64_t sync_ns = is_recent ? own_sync_ns(worker) : 0;
+    worker->links.sync_us = (uint32_t)lesser(sync_ns / 1000, WIRE_ACK_SYNC_US);
+    if (sync_ns < max_ns) {
+        lag->disk_quick_ns = lag->disk_tell_ns = chains->now_ns;
+        return;
+    }
+    if (lag->syncing_ns != chains->now_ns || chains->now_ns < lag->disk_tell_ns)
+        return;
+    lag->disk_tell_ns = next_probe_ns(worker, lag->disk_quick_ns);
+    for (uint32_t i = 0; i < chains->links; i++) {
+        if (chains->link[i].dead)
+            continue;
+        link_withheld(&chains->link[i], chains->now_ns);
+        vnode_probe(&worker->vnodes, i);
+    }
+}
+
+/* ---- lag ---- */
+
+/* Brings a link's record up to date. `ran_ns` of the time since the last look count. */
+static enum lag_verdict judge(struct worker *worker, uint32_t number, uint64_t ran_ns)
+{
+    struct link_timing *timing = &worker->vnodes.chains.link[number].timing;
+    struct worker_peer *peer = &worker->lag.peer[number];
+    const uint64_t max_ns = worker->ring->max_lag_ns, now_ns = worker->vnodes.chains.now_ns;
+    if (timing->answered_ns != peer->answered_ns) {
+        peer->answered_ns = timing->answered_ns;
+        peer->waited_ns = 0;
+        peer->is_late &= timing->took_ns >= max_ns;
+    }
+    const uint64_t age_ns = timing->number != LINK_UNTIMED ? now_ns - timing->sent_ns : 0;
+    peer->waited_ns = lesser(peer->waited_ns + ran_ns, age_ns);
+    peer->is_late |= peer->waited_ns >= max_ns;
+
+    /* An old figure may be of a time when this disk was just as slow. */
+    if (timing->peer_sync_us != LINK_NO_NEWS)
+        peer->has_slow_disk =
+            lag_disk_is_slow(timing->peer_sync_us * UINT64_C(1000), own_sync_ns(worker), max_ns);
+    timing->peer_sync_us = LINK_NO_NEWS;
+
+    if (peer->is_late || worker->path[number].is_too_narrow)
+        return LAG_LINK;
+    if (peer->has_slow_disk)
+        return LAG_DISK;
+    return peer->answered_ns != 0 ? LAG_KEEPS_UP : LAG_UNKNOWN;
+}
+
+static void look_at_link(struct worker *worker, uint32_t number, uint64_t ran_ns)
+{
+    struct link *link = &worker->vnodes.chains.link[number];
+    struct worker_peer *peer = &worker->lag.peer[number];
+    const uint64_t now_ns = worker->vnodes.chains.now_ns;
+    const enum lag_verdict verdict = judge(worker, number, ran_ns);
+    worker->lag.has_news |= verdict != peer->verdict;
+    peer->verdict = (uint8_t)verdict;
+    const bool lags = verdict > LAG_KEEPS_UP;
+    const bool is_overdue = peer->waited_ns > LINK_ACK_DELAY_NS + worker->ring->max_lag_ns / 4;
+    link->lease.is_suspect = lags || is_overdue;
+    if (!lags)
+        peer->kept_up_ns = peer->probe_ns = now_ns;
+    if (link->lease.is_suspect && now_ns >= peer->probe_ns) {
+        peer->probe_ns = next_probe_ns(worker, peer->kept_up_ns);
+        vnode_probe(&worker->vnodes, number);
+    }
+    /* If the other members do not answer either, the fault is probably here. */
+    worker->lag.is_call_overdue |= is_overdue && !lags;
+    worker->links.needs_look |= link->timing.number != LINK_UNTIMED && !peer->is_late;
+}
+
+/* A call may wait for a member to which nothing is under way, such as a head that has crashed. So
+ * this probes one link to each member of which there is no recent sign. */
+static void probe_members(struct worker *worker)
+{
+    const struct chain_set *chains = &worker->vnodes.chains;
+    uint32_t *is_covered = blank_by_member(worker);
+    for (const struct link *link = chains->link; link < chains->link + chains->links; link++)
+        is_covered[link->member] |=
+            link->timing.number != LINK_UNTIMED ||
+            chains->now_ns - link->timing.answered_ns < worker->ring->max_lag_ns / 4;
+    for (uint32_t i = 0; i < chains->links; i++) {
+        if (chains->link[i].dead || is_covered[chains->link[i].member])
+            continue;
+        is_covered[chains->link[i].member] = true;
+        vnode_probe(&worker->vnodes, i);
+    }
+}
+
+static void share_verdicts(struct worker *worker)
+{
+    const struct chain_set *chains = &worker->vnodes.chains;
+    struct shared_worker *side = worker->side;
+    uint32_t *worst = blank_by_member(worker);
+    bool wakes_control = false;
+    for (uint32_t i = 0; i < chains->links; i++)
+        if (worker->lag.peer[i].verdict > worst[chains->link[i].member])
+            worst[chains->link[i].member] = worker->lag.peer[i].verdict;
+    for (uint16_t i = 0; i < worker->members; i++) {
+        const uint32_t former = side->lag[i].verdict;
+        wakes_control |= worst[i] != former && (worst[i] > LAG_KEEPS_UP || former > LAG_KEEPS_UP);
+        __atomic_store_n(&side->lag[i].verdict, worst[i], __ATOMIC_RELAXED);
+    }
+    if (wakes_control)
+        __atomic_store_n(&side->reports, side->reports + 1, __ATOMIC_RELEASE);
+    worker->lag.has_news = false;
+}
+
+static __attribute__((noinline)) void look(struct worker *worker)
+{
+    const struct chain_set *chains = &worker->vnodes.chains;
+    struct worker_lag *lag = &worker->lag;
+    const uint64_t every_ns = worker->ring->max_lag_ns / LOOKS;
+    const uint64_t ran_ns = every_ns + lesser(chains->now_ns - lag->look_ns, every_ns);
+    lag->look_ns = chains->now_ns + every_ns;
+    worker->links.needs_look = false;
+    if (worker->vnodes.disk != NULL)
+        look_at_own_disk(worker);
+    for (uint32_t i = 0; i < chains->links; i++)
+        if (!chains->link[i].dead)
+            look_at_link(worker, i, ran_ns);
+    if (lag->is_call_overdue || lag->retries != chains->counters->retry_in_flight)
+        probe_members(worker);
+    lag->is_call_overdue = false;
+    lag->retries = chains->counters->retry_in_flight;
+    if (lag->has_news)
+        share_verdicts(worker);
+}
+
+void worker_measure_lag(struct worker *worker, uint64_t *wake_ns)
+{
+    const struct vnode_set *set = &worker->vnodes;
+    struct worker_lag *lag = &worker->lag;
+    const bool is_syncing = set->disk != NULL && set->disk->journal->latency.since_ns != 0;
+    if (is_syncing)
+        lag->syncing_ns = set->chains.now_ns;
+    if (set->chains.now_ns >= lag->look_ns)
+        look(worker);
+    if ((worker->links.needs_look || lag->is_call_overdue || is_syncing) && lag->look_ns < *wake_ns)
+        *wake_ns = lag->look_ns;
+}
+
+void worker_lag_begin(struct worker *worker, uint32_t link)
+{
+    worker->lag.peer[link] = (struct worker_peer){.acked = UINT64_MAX};
+    worker->lag.has_news = true;
+}
+
+void worker_lag_follow_ring(struct worker *worker)
+{
+    struct chain_set *chains = &worker->vnodes.chains;
+    for (uint32_t i = 0; i < chains->links; i++) {
+        if (!chains->link[i].dead && worker->ring->max_lag_ns != 0)
+            continue;
+        struct worker_peer *peer = &worker->lag.peer[i];
+        *peer = (struct worker_peer){
+            .acked = peer->acked, .probe = peer->probe, .checks = peer->checks};
+        chains->link[i].timing = link_timing_none();
+    }
+    if (worker->ring->max_lag_ns == 0)
+        worker->links.sync_us = 0;
+    share_verdicts(worker);
+}
+
+/* ---- silence ---- */
+
+/* Checks a link. Returns how long it has been silent, as shared_worker.silent has it. */
+static uint32_t check_link(struct worker *worker, uint32_t number)
+{
+    struct link *link = &worker->vnodes.chains.link[number];
+    struct worker_peer *peer = &worker->lag.peer[number];
+    /* Short packets may keep passing on a path that drops even those of the smallest MTU. */
+    const bool answers = peer->acked != link->largest_acked && !worker->path[number].is_too_narrow;
+    if (answers || peer->acked == UINT64_MAX) {
+        peer->acked = link->largest_acked;
+        peer->checks = 0;
+        return SHARED_ANSWERS;
+    }
+    const uint64_t silent_ns = peer->checks++ * worker->lag.check_every_ns;
+    /* If only longer packets are lost, the link has to find its MTU, and nobody is at fault. */
+    if (worker_path_probe(worker, number, WIRE_PACKET_BYTES_MIN)) {
+        peer->probe = link->next_number - 1;
+        link_time_packet(link, peer->probe, worker->vnodes.chains.now_ns);
+    }
+    return SHARED_ANSWERS + (uint32_t)((silent_ns + 999999) / 1000000);
+}
+
+void worker_check_silence(struct worker *worker)
+{
+    const struct chain_set *chains = &worker->vnodes.chains;
+    if (worker->ring == NULL || chains->now_ns < worker->lag.check_ns)
+        return;
+    worker->lag.check_ns = chains->now_ns + worker->lag.check_every_ns;
+    worker_report_round_trip(worker);
+    uint32_t *longest = blank_by_member(worker);
+    for (uint32_t i = 0; i < chains->links; i++) {
+        const struct link *link = &chains->link[i];
+        if (link->dead)
+            continue;
+        /* A worker that does not exist never answers, and its healthy node would be isolated. */
+        TORC_ASSERT(link->member < worker->ring->members);
+        TORC_ASSERT(link->peer_worker < worker->ring->member[link->member].workers);
+        const uint32_t silent = check_link(worker, i);
+        if (silent > longest[link->member])
+            longest[link->member] = silent;
+    }
+    for (uint16_t i = 0; i < worker->members; i++)
+        __atomic_store_n(&worker->side->silent[i], longest[i], __ATOMIC_RELAXED);
+}

@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+#include "engine/replication/read_lease.h"
+
+#include "engine/replication/send/datagram.h"
+
+#define GRANTORS 3u
+
+/* The links to other full members. One may be there twice. */
+struct grantors {
+    uint32_t link[GRANTORS];
+};
+
+static struct grantors grantors_of(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct chain *chain = &set->chains.chain[vnode];
+    const uint32_t far = set->vnode[vnode].tail_link;
+    TORC_ASSERT(chain->position < chain->length && far != CHAIN_NO_LINK);
+    return (struct grantors){{far, chain_is_head(chain) ? far : chain->link[CHAIN_UP],
+        chain_is_tail(chain) ? far : chain->link[CHAIN_DOWN]}};
+}
+
+/* Returns when the read lease from that link ends for the vnode; 0 if it does not count. */
+static uint64_t end_ns(const struct vnode_set *set, uint32_t vnode, uint32_t link)
+{
+    const struct link_lease *lease = &set->chains.link[link].lease;
+    const bool counts = lease->epoch >= set->chains.chain[vnode].epoch;
+    return counts ? lease->half_ns + set->ring->read_lease_ns / 2 : 0;
+}
+
+static uint32_t best_grantor(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct grantors all = grantors_of(set, vnode);
+    uint32_t best = all.link[0];
+    for (uint32_t i = 1; i < GRANTORS; i++)
+        if (end_ns(set, vnode, all.link[i]) > end_ns(set, vnode, best))
+            best = all.link[i];
+    return best;
+}
+
+void read_lease_follow_chain(struct vnode_set *set, uint32_t vnode)
+{
+    struct vnode *state = &set->vnode[vnode];
+    const struct chain *chain = &set->chains.chain[vnode];
+    const bool may_be_left_out = set->ring != NULL && set->ring->read_lease_ns != 0 &&
+                                 chain->length >= 3 && chain->position < chain->length;
+    state->reads_need = may_be_left_out ? VNODE_NEEDS_READ_LEASE : VNODE_NEEDS_LEASE;
+    if (set->distrusts_clock)
+        state->reads_need = VNODE_NEEDS_ROUND;
+    state->grantor = state->tail_link;
+}
+
+bool read_lease_suffices(const struct vnode_set *set, uint32_t vnode)
+{
+    if (read_needs_round(set, vnode))
+        return set->chains.chain[vnode].length == 1 && read_round_proves(set, vnode);
+    if (set->vnode[vnode].reads_need != VNODE_NEEDS_READ_LEASE)
+        return true;
+    return set->chains.now_ns < end_ns(set, vnode, best_grantor(set, vnode));
+}
+
+__attribute__((noinline)) bool read_lease_renew(struct vnode_set *set, uint32_t vnode)
+{
+    struct vnode *state = &set->vnode[vnode];
+    if (state->reads_need != VNODE_NEEDS_READ_LEASE)
+        return read_lease_suffices(set, vnode);
+    state->grantor = best_grantor(set, vnode);
+    const uint64_t now_ns = set->chains.now_ns, until_ns = end_ns(set, vnode, state->grantor);
+    const uint64_t half_ns = set->ring->read_lease_ns / 2;
+    if (now_ns + half_ns < until_ns)
+        return true;
+    /* One grantor is asked at a time. The next one has its turn if that is slow, or has refused. */
+    const struct grantors all = grantors_of(set, vnode);
+    for (uint32_t i = 0; i < GRANTORS; i++) {
+        const struct link *link = &set->chains.link[all.link[i]];
+        const bool is_asked = link->timing.number != LINK_UNTIMED;
+        const bool is_slow = is_asked && now_ns - link->timing.sent_ns > half_ns / 2;
+        const bool has_refused = !is_asked && now_ns - link->timing.sent_ns < half_ns;
+        if (link->dead || is_slow || has_refused)
+            continue;
+        const bool gets_index_request = now_ns >= until_ns && all.link[i] == state->tail_link;
+        if (!is_asked && !gets_index_request)
+            vnode_probe(set, all.link[i]);
+        break;
+    }
+    return now_ns < until_ns;
+}

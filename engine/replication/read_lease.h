@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * A member as the holder of read leases (rule F1). With max_lag, a chain of three or more may go on
+ * without a member whose lease from the leader is still in force. So to answer a read by itself,
+ * the member also needs a read lease from another full member, granted in the present chain epoch.
+ * Any one will do, since a chain leaves out only one member at a time.
+ *
+ * Read leases come with the acknowledgements of links, so writes renew them at no cost. A read that
+ * finds none is not refused: it waits for a read index (read_index.c).
+ *
+ * Context: the worker.
+ */
+#ifndef REPLICATION_READ_LEASE_H
+#define REPLICATION_READ_LEASE_H
+
+#include "engine/replication/vnode.h"
+#include "engine/wire/level.h"
+
+/* Decides what reads need in the vnode's new chain epoch. */
+void read_lease_follow_chain(struct vnode_set *set, uint32_t vnode);
+
+/* True if a full member that has the leader's lease may answer a read without asking another. */
+bool read_lease_suffices(const struct vnode_set *set, uint32_t vnode);
+
+/* The same for a read that has come. Asks for a new read lease if half of the present one is over.
+ */
+bool read_lease_renew(struct vnode_set *set, uint32_t vnode);
+
+/* read_lease_renew, with its common cases inline. */
+static inline bool read_lease_use(struct vnode_set *set, uint32_t vnode)
+{
+    const struct vnode *state = &set->vnode[vnode];
+    if (state->reads_need == VNODE_NEEDS_LEASE)
+        return true;
+    if (TORC_LIKELY(state->reads_need == VNODE_NEEDS_READ_LEASE)) {
+        const struct link_lease *lease = &set->chains.link[state->grantor].lease;
+        if (TORC_LIKELY(set->chains.now_ns < lease->half_ns &&
+                        lease->epoch >= set->chains.chain[vnode].epoch))
+            return true;
+    }
+    return read_lease_renew(set, vnode);
+}
+
+/* True if all full members have to confirm each read of the vnode. */
+static inline bool read_needs_round(const struct vnode_set *set, uint32_t vnode)
+{
+    return set->vnode[vnode].reads_need == VNODE_NEEDS_ROUND && set->ring->level >= LEVEL_0_5;
+}
+
+/* At a tail: true if every later chain needs one of the present full members. A joiner that was
+ * reported may have been promoted, and all of them removed. */
+static inline bool read_round_proves(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct chain_cold *cold = &set->chains.cold[vnode];
+    return !(cold->counted && cold->reported);
+}
+
+#endif
