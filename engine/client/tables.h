@@ -113,6 +113,7 @@ struct client_session {
     uint64_t nonce;    /* of the opening under way */
     uint64_t full_ns;  /* when the head last answered SESSIONS_FULL; 0: never */
     uint64_t turn;     /* with takes_turns: the last number that was sent as the lowest */
+    uint16_t scanned_at; /* the member at which the last frozen scan of the partition began */
 } __attribute__((aligned(64)));
 
 /* Three such timeouts, each doubled, would delay a failover. */

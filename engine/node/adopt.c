@@ -337,6 +337,13 @@ static void adopt_chain(
     const uint32_t copy = set->stale.by_place[place];
     uint32_t vnode = copy != VNODE_NONE ? copy : set->by_place[place];
     const bool is_ahead = set->by_place[place] == VNODE_NONE && adopt_is_ahead(worker, ring, place);
+    /* N5: a joiner first ends an installation. It has promised nothing in its chain epoch, so it
+     * may learn of the next one late. */
+    struct vnode_fetch *fetch = vnode != VNODE_NONE ? vnode_fetch_of(set, vnode) : NULL;
+    if (fetch != NULL && vnode_is_installing(set, vnode)) {
+        fetch->defers_ring = true;
+        return;
+    }
     worker->seen_epoch[place] = ring->chain_epoch[place];
     /* Rule 10c: an operator has given up the writes that only this copy has. */
     const bool is_discarded = copy != VNODE_NONE && set->vnode[copy].is_ahead && !is_ahead &&
@@ -385,7 +392,7 @@ static void adopt_chains(struct worker *worker, const struct ring *ring)
 {
     const uint16_t self = worker_self(worker, ring);
     worker->vnodes.lost_slots = 0;
-    worker->vnodes.crowded = false;
+    worker->vnodes.crowded = worker->vnodes.has_deferred = false;
     worker->vnodes.unreserved = VNODE_UNRESERVED_UNKNOWN;
     worker_adopt_places(worker, ring);
     ledger_follow_ring(&worker->vnodes);
@@ -408,7 +415,7 @@ static void adopt_chains(struct worker *worker, const struct ring *ring)
 void worker_adopt_again(struct worker *worker)
 {
     struct vnode_set *set = &worker->vnodes;
-    if (set->lost_slots != 0 && set->free_first != VNODE_NONE)
+    if (set->has_deferred || (set->lost_slots != 0 && set->free_first != VNODE_NONE))
         adopt_chains(worker, worker->ring);
     /* A free slot may be unusable for a few steps, while the store takes its index back from a
      * vnode that has borrowed it. No copy has to go for that. */

@@ -17,15 +17,16 @@ static inline bool is_complete(const struct vnode_set *set, uint32_t vnode)
         return false;
     const struct vnode *state = &set->vnode[vnode];
     const struct chain *chain = &set->chains.chain[vnode];
-    return state->use == VNODE_IN_CHAIN && state->join == VNODE_JOIN_NONE && !state->halved &&
-           (chain->special & CHAIN_JOINER) == 0;
+    return state->use == VNODE_IN_CHAIN && !state->halved &&
+           (TORC_LIKELY((chain->special & CHAIN_JOINER) == 0) || vnode_reads_while_lagging(state));
 }
 
 static __attribute__((noinline)) uint16_t other_worker(const struct worker *worker, uint32_t place)
 {
     const struct ring *ring = worker->ring;
     const struct ring_replica *chain = ring_chain(ring, place);
-    for (uint32_t i = 0; i < ring->chain_length[place]; i++) {
+    const uint32_t count = ring->chain_length[place] + (ring->lagging[place] != RING_LAG_NONE);
+    for (uint32_t i = 0; i < count; i++) {
         const struct ring_member *member = &ring->member[chain[i].member];
         /* A former incarnation may have had more workers. */
         if (member->id == worker->self_id && member->incarnation == worker->incarnation &&

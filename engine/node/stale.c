@@ -30,16 +30,16 @@ void worker_share_copy(struct worker *worker, uint32_t vnode)
     const bool is_outside =
         set->vnode[vnode].use == VNODE_STALE || (chain->special & CHAIN_JOINER) != 0;
     const enum wire_copy_state state = is_outside ? stale_state_of(set, vnode) : WIRE_COPY_NONE;
+    const struct epoch_history *history =
+        vnode_is_installing(set, vnode) ? &vnode_fetch_of(set, vnode)->history : &cold->history;
     struct stale_copy copy = {0};
     if (state >= WIRE_COPY_WHOLE)
-        copy = (struct stale_copy){.epoch = history_epoch(&cold->history, chain->applied),
+        copy = (struct stale_copy){.epoch = history_epoch(history, chain->applied),
             .number = chain->applied,
             .time_ms = chain->time_ms,
             .begun = cold->begun,
             .name = (uint32_t)chain->class << 16 | chain->partition,
             .worker = worker->number};
-    else if (state == WIRE_COPY_ON_DISK)
-        copy = before; /* the disk has at least what it was last seen with */
     copy.state = (uint16_t)(copy.number != 0 ? state : WIRE_COPY_NONE);
     if (memcmp(&copy, &before, sizeof copy) == 0)
         return;

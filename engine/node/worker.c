@@ -185,7 +185,8 @@ static struct worker *worker_take(struct arena *arena, const struct node_config 
     park_init(&w->vnodes.chains.park, arena, config->parked_packets);
     size->rest += worker_cut(arena, &mark);
     chain_set_create(&w->vnodes.chains, arena, config->log_bytes, vnodes, class->window);
-    backlogs_create(w->vnodes.backlog, arena, worker_backlog_bytes(config, vnodes));
+    backlogs_create(
+        &w->vnodes.chains.backlogs, arena, worker_backlog_bytes(config, vnodes), &w->vnodes);
     size->log += worker_cut(arena, &mark);
     w->vnodes.sessions = session_create(arena, worker_sessions(config, vnodes));
     size->sessions += worker_cut(arena, &mark);
@@ -496,7 +497,8 @@ static void worker_tidy(struct worker *worker, struct torc_burst *burst)
     vnode_tidy(&worker->vnodes, &burst->wake_ns);
     if (worker->ring != NULL && TORC_UNLIKELY(worker->ring->division.phase != RING_DIVISION_NONE))
         worker_divide(worker, &burst->wake_ns);
-    if (TORC_LIKELY(worker->vnodes.lost_slots == 0 && worker->vnodes.stale.claim == 0))
+    if (TORC_LIKELY(worker->vnodes.lost_slots == 0 && worker->vnodes.stale.claim == 0 &&
+                    !worker->vnodes.has_deferred))
         return;
     worker_adopt_again(worker);
     worker_displace_copy(worker);

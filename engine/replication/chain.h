@@ -119,7 +119,6 @@ enum chain_pressure {
 /* A tail's present attempt to copy its state to the joiner. All 0 for a join by log. */
 struct chain_copy {
     uint64_t snapshot;          /* its id */
-    struct backlog *backlog;    /* NULL: it has overflowed, or is needed no more */
     uint64_t bytes;             /* of the pieces that were sent */
     uint64_t begun_ns, sent_ns; /* when it began; when the last piece was first sent, or 0 */
     uint64_t progress_ns;       /* when the joiner last made progress */
@@ -146,6 +145,7 @@ struct chain_cold {
     uint8_t blocked_by; /* enum transfer_why: what stopped this side at its last attempt */
     uint8_t pressure;   /* enum chain_pressure */
     struct chain_copy copy;
+    struct backlog backlog;
     /* of a joiner */
     bool whole;          /* its state is complete, so it acknowledges and applies entries */
     bool has_gap;        /* it dropped an entry, and takes no other until it is whole */
@@ -196,6 +196,7 @@ struct chain_set {
     uint64_t timed_ns;        /* when to repeat SYNC; UINT64_MAX: never */
     uint64_t sync_ns;         /* pause between two repetitions */
     uint64_t prompt_until_ns; /* until then no commit index waits: chain_hurry_all */
+    struct backlogs backlogs;
 };
 
 static inline bool chain_is_head(const struct chain *chain)
@@ -245,7 +246,7 @@ struct chain_place {
 
 /*
  * Changes the vnode's neighbours, in a newer chain epoch. Drops what was agreed in the old epoch,
- * and begins to send SYNC. The log stays.
+ * and begins to send SYNC. The log stays, and so does the backlog (see lagging_change).
  */
 void chain_change(struct chain_set *set, uint32_t vnode, const struct chain_place *place);
 
@@ -290,12 +291,15 @@ uint64_t chain_releasable(const struct chain_set *set, uint32_t vnode);
 /* ---- join_log.c: at a tail with a joiner ---- */
 
 /* Notes the agreement: the joiner has all entries up to `number`, or gets them by a snapshot.
- * `number` is in [released, last] of the log. */
+ * The log, or the backlog if there is one, has all later ones. */
 void chain_join_agree(struct chain_set *set, uint32_t vnode, uint64_t serial, uint64_t number);
 /* Copies committed entries to the backlog while they fit, so that the log can release them. */
 void chain_join_fill_backlog(struct chain_set *set, uint32_t vnode);
-/* Voids the agreement with a joiner that fell behind. Not allowed once commits wait for it. */
+/* Voids the agreement with a joiner that fell behind. Not allowed once commits wait for it. The
+ * backlog of a lagging member stays for its next attempt. */
 void chain_join_cancel(struct chain_set *set, uint32_t vnode);
+/* Frees the backlog of a joiner that was not reported yet, and so voids the agreement. */
+void chain_join_lose_backlog(struct chain_set *set, uint32_t vnode);
 /* True, once in each chain epoch, if the joiner has caught up and may be promoted (rule 8). Commits
  * begin to wait for the joiner when it lacks only a few entries. */
 bool chain_join_caught_up(struct chain_set *set, uint32_t vnode);

@@ -62,8 +62,9 @@ uint64_t chain_releasable(const struct chain_set *set, uint32_t vnode)
     uint64_t number = chain->committed;
     if (TORC_LIKELY((chain->special & (CHAIN_JOINED | CHAIN_DISK)) == 0))
         return number;
-    if ((chain->special & CHAIN_JOINED) != 0 && cold->agreed) {
-        const uint64_t kept = cold->copy.backlog != NULL ? cold->copy.backlog->last : cold->joined;
+    const bool has_backlog = cold->backlog.use != BACKLOG_UNUSED;
+    if ((chain->special & CHAIN_JOINED) != 0 && (cold->agreed || has_backlog)) {
+        const uint64_t kept = has_backlog ? cold->backlog.last : cold->joined;
         number = kept < number ? kept : number;
     }
     return (chain->special & CHAIN_DISK) != 0 ? chain_spares(set, vnode, number) : number;
@@ -121,7 +122,6 @@ static void chain_forget(struct chain_set *set, uint32_t vnode)
     cold->agreed = cold->heard = cold->counted = cold->reported = cold->whole = false;
     cold->blocked_by = 0;
     cold->pressure = CHAIN_UNPACED;
-    chain_join_end_backlog(cold);
     cold->copy = (struct chain_copy){0};
 }
 
@@ -186,6 +186,7 @@ void chain_close(struct chain_set *set, uint32_t vnode)
 {
     struct chain *chain = &set->chain[vnode];
     chain_forget(set, vnode);
+    backlog_end(&set->backlogs, &set->cold[vnode].backlog);
     chain->special = CHAIN_CLOSED;
     chain_set_position(chain, 1, 1, 1); /* neither head nor tail */
     chain->link[CHAIN_UP] = chain->link[CHAIN_DOWN] = CHAIN_NO_LINK;

@@ -92,17 +92,13 @@ void chain_join_commit(struct chain_set *set, uint32_t vnode);
 /* Returns the number up to which the successor is known to have all entries. */
 uint64_t chain_passed(const struct chain_set *set, uint32_t vnode);
 
-/* Frees the backlog of a tail, if it has one. */
-void chain_join_end_backlog(struct chain_cold *cold);
-
-/* Returns an entry that the successor may lack. */
+/* Returns an entry that the successor may lack. It may be a copy: see backlog_entry. */
 static inline const struct wire_entry *chain_unpassed(
     const struct chain_set *set, uint32_t vnode, uint64_t number)
 {
     if (TORC_LIKELY(number > log_released(set->log, vnode)))
         return log_entry(set->log, vnode, number);
-    TORC_ASSERT(set->cold[vnode].copy.backlog != NULL);
-    return backlog_entry(set->cold[vnode].copy.backlog, number);
+    return backlog_entry(&set->backlogs, &set->cold[vnode].backlog, number);
 }
 
 /* True if entries may be sent to the successor. A joiner gets none before it can apply them. */

@@ -2,6 +2,7 @@
  *
  * Work that is not urgent: a worker checks a few vnodes every now and then.
  */
+#include "engine/replication/join/lagging.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/machine.h"
 #include "engine/replication/memory/memory.h"
@@ -44,6 +45,7 @@ void vnode_scan(struct vnode_set *set, uint32_t count)
             assembly_end(&set->requests, idle);
     }
     chain_scan_fragments(&set->chains);
+    (void)spool_pool_tidy(&set->chains.backlogs.pool);
     for (uint32_t i = 0; i < count && i < vnodes; i++) {
         const uint32_t vnode = set->scan;
         const struct chain *chain = &set->chains.chain[vnode];
@@ -64,8 +66,10 @@ void vnode_scan(struct vnode_set *set, uint32_t count)
             vnode_scan_rare(set, vnode);
         if (TORC_UNLIKELY((chain->special & CHAIN_JOINED) != 0))
             vnode_joiner_scan(set, vnode);
-        if (TORC_UNLIKELY((chain->special & CHAIN_JOINER) != 0))
+        if (TORC_UNLIKELY((chain->special & CHAIN_JOINER) != 0)) {
             vnode_join_tell_progress(set, vnode);
+            lagging_scan(set, vnode);
+        }
         if (TORC_UNLIKELY(chain->read_first != VNODE_NO_WAIT))
             vnode_waits_ask(set, vnode);
         if ((chain->special & CHAIN_LEASED) != 0) { /* entries may have waited for a lease */

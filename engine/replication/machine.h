@@ -81,6 +81,9 @@ void machine_read(struct vnode_set *set, uint32_t vnode, const struct wire_frame
 bool machine_read_snapshot(struct vnode_set *set, uint32_t vnode, const struct wire_frame *frame,
     struct vnode_client client);
 
+/* True if the request asks for more of a snapshot that has begun. Any member may answer that. */
+bool machine_read_continues(const struct wire_request *request);
+
 /* The fast path of all these, for a member that may answer linearizable reads now. It answers a
  * simple read that is clean. False: nothing has happened. */
 bool machine_read_at_once(struct vnode_set *set, uint32_t vnode, const struct wire_request *request,
@@ -169,5 +172,10 @@ uint64_t machine_piece_growth(uint32_t bytes);
  * of the others are. With MACHINE_WITHIN_QUOTAS, those count again. */
 #define MACHINE_WITHIN_QUOTAS UINT64_MAX
 void machine_restore_within(struct vnode_set *set, uint64_t blocks);
+
+/* Lends memory that no vnode uses at present, and sets *bytes to its size. NULL: there is none.
+ * The machine demands it back with vnode_spools_reclaim. */
+void *machine_page_borrow(struct vnode_set *set, uint32_t *bytes);
+void machine_page_return(struct vnode_set *set, void *page);
 
 #endif

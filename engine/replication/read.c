@@ -51,8 +51,11 @@ static uint16_t read_refusal(struct vnode_set *set, uint32_t vnode, const struct
         request->length > VNODE_WAIT_BYTES)
         return TORC_STATUS_INVALID;
     if (TORC_UNLIKELY(frame->flags == WIRE_READ_LOCAL))
-        status = set->vnode[vnode].join != VNODE_JOIN_NONE ? TORC_STATUS_WRONG_NODE : status;
-    else
+        status = set->vnode[vnode].join == VNODE_JOIN_NONE ||
+                         vnode_reads_while_lagging(&set->vnode[vnode])
+                     ? status
+                     : TORC_STATUS_WRONG_NODE;
+    else if (!machine_read_continues(request))
         status = read_refusal_strict(set, vnode, frame);
     if (status != TORC_STATUS_OK)
         return status;

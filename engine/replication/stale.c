@@ -26,9 +26,8 @@ enum wire_copy_state stale_state_of(const struct vnode_set *set, uint32_t vnode)
     const struct chain *chain = &set->chains.chain[vnode];
     if (state->differs || chain->applied == 0 || state->place == RING_NO_PLACE)
         return WIRE_COPY_NONE;
-    if (state->join != VNODE_JOIN_NONE && state->join != VNODE_JOIN_ASK)
-        return state->durable && set->disk->vnode[vnode].in_delta ? WIRE_COPY_ON_DISK
-                                                                  : WIRE_COPY_NONE;
+    if (!vnode_is_whole(state))
+        return vnode_is_installing(set, vnode) ? WIRE_COPY_WHOLE : WIRE_COPY_NONE;
     const bool is_ready =
         state->use == VNODE_STALE && chain->log.last == chain->applied && disk_agrees(set, vnode);
     return is_ready ? WIRE_COPY_READY : WIRE_COPY_WHOLE;
@@ -44,8 +43,8 @@ void stale_begin(struct vnode_set *set, uint32_t vnode)
     chain->committed = chain->sent = chain->applied;
     /* For watches, it is now like a vnode that was recovered from disk. */
     machine_notify(set, vnode, MACHINE_REPLACED, vnode_service_number(set, vnode, chain->applied));
-    if (state->join == VNODE_JOIN_ASK)
-        state->join = VNODE_JOIN_NONE;
+    TORC_ASSERT(vnode_is_whole(state));
+    state->join = VNODE_JOIN_NONE;
     state->use = VNODE_STALE;
     state->join_tries = 0;
     state->needs = state->promised = 0;
@@ -53,8 +52,7 @@ void stale_begin(struct vnode_set *set, uint32_t vnode)
     set->by_place[state->place] = VNODE_NONE;
     set->stale.by_place[state->place] = vnode;
     set->stale.may_exist = true;
-    if (state->join == VNODE_JOIN_NONE)
-        vnode_disk_wants(set, vnode); /* writes its commit index, or its first snapshot */
+    vnode_disk_wants(set, vnode); /* writes its commit index, or its first snapshot */
     vnode_limits_rest(set, vnode);
     ledger_count(set, vnode);
     vnode_report(set, vnode);

@@ -43,9 +43,9 @@ enum vnode_join {
     VNODE_JOIN_NONE = 0,
     VNODE_JOIN_CLEAR, /* clears its old state step by step; then ASK */
     VNODE_JOIN_ASK,   /* asks the tail for the common prefix of their logs */
+    VNODE_JOIN_STAGE, /* collects the snapshot beside its old state (join/replace.h) */
     VNODE_JOIN_EMPTY, /* clears what the agreed snapshot replaces; then FETCH */
-    VNODE_JOIN_FETCH, /* fetches the snapshot */
-    VNODE_JOIN_MEND,  /* a delta broke off: asks the tail for another one */
+    VNODE_JOIN_FETCH, /* restores the pieces: staged ones first, others as they arrive */
 };
 
 /* What a linearizable read needs: read_lease.h. */
@@ -104,7 +104,27 @@ struct vnode {
     uint64_t waits_ns; /* when the first one did not, under the present quota; or it resumed */
     /* failing.c */
     struct setbacks delays, refusals;
+    /* joiner.c */
+    bool stages_alone; /* its stage did not fit beside those of others */
+    bool expects_log;  /* a lagging member that asks without holding a fetch, */
+    uint8_t asks;      /* and how often it has doubled its timeout */
+    /* lagging.c */
+    bool lags_briefly;    /* a joiner that was a full member, and still answers local reads */
+    uint64_t followed_ns; /* when it was last close to its chain's commit index */
 };
+
+/* True if the vnode has exactly the state after its last applied entry. */
+static inline bool vnode_is_whole(const struct vnode *state)
+{
+    return state->join == VNODE_JOIN_NONE || state->join == VNODE_JOIN_ASK ||
+           state->join == VNODE_JOIN_STAGE;
+}
+
+/* True for a lagging member that answers local reads as if it were a full one (rule 7g). */
+static inline bool vnode_reads_while_lagging(const struct vnode *state)
+{
+    return state->lags_briefly && vnode_is_whole(state);
+}
 
 /* What a snapshot is for. */
 enum vnode_frozen_for { VNODE_FOR_JOINER, VNODE_FOR_DISK, VNODE_FOR_SCAN, VNODE_FOR_DIGEST };
@@ -152,9 +172,10 @@ struct vnode_fetch {
     uint64_t number;
     /* A delta: what changed since the state after this entry. 0: a whole state. */
     uint64_t since;
-    uint64_t since_ahead;               /* chain.ahead of that state */
-    struct epoch_history since_history; /* epoch history of that state */
-    struct wire_epoch_start mixed; /* target of an earlier delta that broke off; first 0: none */
+    struct spool stage;  /* pieces that have arrived, and are not restored yet */
+    bool has_lost_stage; /* the store has needed its memory */
+    bool has_copy;       /* the node still counts as having a copy of the partition */
+    bool defers_ring;    /* a change of the chain waits for the end of the installation */
     uint64_t asked_ns;
     uint64_t wait_ns;           /* timeout of the request, on a short path */
     struct train_window window; /* limits the pieces of a request */
@@ -286,6 +307,7 @@ struct vnode_set {
     uint32_t clear_first; /* slots that are being cleared */
     uint32_t lost_slots;  /* partitions of a ring that found no slot */
     bool crowded;         /* one of them waits until other vnodes have lower quotas */
+    bool has_deferred;    /* a chain whose change had to wait can be adopted now */
 
     /* Snapshots and joins (join/). */
     uint32_t join_first; /* list of joiners whose state is incomplete */
@@ -294,7 +316,6 @@ struct vnode_set {
     struct vnode_frozen frozen[VNODE_FROZEN];
     struct vnode_fetch fetch[VNODE_FETCHES];
     struct vnode_early *early; /* [VNODE_FETCHES * TRAIN_PIECES] */
-    struct backlog backlog[BACKLOGS];
     uint32_t join_percent;
     uint64_t join_bandwidth; /* of this node (shared/transfer.h) */
     uint64_t join_paid_ns;   /* what was fetched has used up the bandwidth until then */
@@ -480,6 +501,14 @@ enum chain_result vnode_snapshot_ask(
     struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_snapshot_ask *ask);
 enum chain_result vnode_snapshot_piece(
     struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_snapshot_piece *piece);
+
+/* ---- replace.c ---- */
+
+/* True if a joiner has received all of a snapshot, and is replacing its state by it. */
+bool vnode_is_installing(const struct vnode_set *set, uint32_t vnode);
+/* Takes a step towards returning what machine_page_borrow has lent. The machine calls it, even
+ * while it applies an entry, until it has enough memory. */
+void vnode_spools_reclaim(struct vnode_set *set);
 
 /* ---- join_state.c ---- */
 

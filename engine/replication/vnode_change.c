@@ -4,6 +4,7 @@
  * reads and snapshots.
  */
 #include "engine/base/assert.h"
+#include "engine/replication/join/lagging.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/machine.h"
 #include "engine/replication/memory/memory.h"
@@ -81,7 +82,10 @@ static void vnode_end_epoch(struct vnode_set *set, uint32_t vnode, const struct 
     vnode_waits_refuse(set, vnode, TORC_STATUS_WRONG_EPOCH);
     assembly_end_all(&set->requests, vnode);
     vnode_frozen_end(set, vnode, VNODE_FOR_JOINER);
-    vnode_frozen_end(set, vnode, VNODE_FOR_SCAN);
+    /* Rule 7g: or else a member that lags now and then would keep a long scan from ending. */
+    if (place == NULL || set->ring == NULL || set->ring->max_lag_ns == 0 ||
+        vnode_is_dividing(set, vnode))
+        vnode_frozen_end(set, vnode, VNODE_FOR_SCAN);
     vnode_digest_change(set, vnode, place);
 }
 
@@ -129,6 +133,7 @@ void vnode_change(
     state->use = VNODE_IN_CHAIN;                        /* it may have been a stale copy */
     state->resumes &= place->position != place->length; /* a joiner has a check of its own */
     vnode_disk_follow(set, vnode, place);
+    lagging_change(set, vnode, place);
     chain_change(&set->chains, vnode, place);
     chain->refuses = vnode_refusals(set, vnode, place);
     vnode_raise_check(set, vnode);

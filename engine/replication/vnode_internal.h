@@ -112,13 +112,19 @@ static inline struct torc_command vnode_command(
 void vnode_join_begin(struct vnode_set *set, uint32_t vnode);
 /* Call it when the vnode is no joiner any more. */
 void vnode_join_end(struct vnode_set *set, uint32_t vnode);
-/* Call it now and then: a joiner that writes its snapshot tells the tail that it goes on. */
+/* Call it now and then: a joiner that installs or saves its snapshot tells the tail so. */
 void vnode_join_tell_progress(struct vnode_set *set, uint32_t vnode);
 /* Runs the timers of joiners. */
 void vnode_join_timers(struct vnode_set *set);
 
 /* Returns the joiner's fetch, or with VNODE_NONE a free one; NULL: there is none. */
 struct vnode_fetch *vnode_fetch_of(const struct vnode_set *set, uint32_t vnode);
+
+/* True if the joiner may ask its tail, and so keeps memory reserved. Others wait for a fetch. */
+static inline bool vnode_join_has_turn(const struct vnode_set *set, uint32_t vnode)
+{
+    return set->vnode[vnode].expects_log || vnode_fetch_of(set, vnode) != NULL;
+}
 
 /* join_pace.c */
 

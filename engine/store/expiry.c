@@ -109,7 +109,7 @@ static void look_at_all(struct vnode_set *set)
     uint64_t look_ms = UINT64_MAX, first_ms = UINT64_MAX;
     machine->due_ms = UINT64_MAX;
     for (uint32_t i = 0; i < set->chains.vnodes; i++) {
-        if (set->vnode[i].use != VNODE_IN_CHAIN || set->vnode[i].join != VNODE_JOIN_NONE)
+        if (set->vnode[i].use != VNODE_IN_CHAIN || !vnode_is_whole(&set->vnode[i]))
             continue;
         const uint64_t due_ms = entry_due_of(set, i);
         const bool acts = set->time_ms != 0 && chain_is_head(&set->chains.chain[i]);

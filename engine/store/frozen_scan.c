@@ -15,8 +15,9 @@
  * service in a buffer, and the client fetches that like a large value. Both keep the pace of
  * background work.
  *
- * A worker has one such snapshot at a time. It ends if its client stops asking, if the chain
- * changes, and if the node needs the vnode, or the memory, for a joiner or for its disk.
+ * A worker has one such snapshot at a time. It ends if its client stops asking, and if the node
+ * needs the vnode, or the memory, for a joiner or for its disk. It also ends if the chain changes,
+ * unless the cluster has a max_lag, under which chains change for every hiccup (rule 7g).
  */
 #include "engine/store/frozen_scan.h"
 
@@ -98,8 +99,8 @@ static struct vnode_frozen *scan_begin(
         return NULL;
     frozen->time_ms = time_ms;
     /* An epoch has one tail, so no other member ever uses this id. */
-    frozen->id = set->chains.chain[vnode].epoch << KV_SCAN_ID_BITS |
-                 (frozen->id & ((UINT64_C(1) << KV_SCAN_ID_BITS) - 1));
+    frozen->id = set->chains.chain[vnode].epoch << WIRE_SCAN_ID_BITS |
+                 (frozen->id & ((UINT64_C(1) << WIRE_SCAN_ID_BITS) - 1));
     if (set->service->ops->frozen_yields != NULL)
         set->service->ops->frozen_yields(set->service, vnode);
     scan->life = life;
@@ -327,6 +328,14 @@ static void scan_serve(struct vnode_set *set, uint32_t vnode, const struct wire_
         frozen->touched_ns = set->chains.now_ns;
         scan->from = asked.from;
     }
+}
+
+bool machine_read_continues(const struct wire_request *request)
+{
+    struct torc_scan_frozen asked = {0};
+    if (frozen_scan_is_asked(request))
+        memcpy(&asked, wire_request_key(request), sizeof asked);
+    return asked.snapshot != 0;
 }
 
 bool machine_read_snapshot(struct vnode_set *set, uint32_t vnode, const struct wire_frame *frame,

@@ -6,6 +6,7 @@
 #include "engine/replication/memory/headroom.h"
 #include "engine/replication/vnode_internal.h"
 #include "engine/store/kv/kv_draft.h"
+#include "engine/store/kv/kv_store.h"
 #include "engine/store/kv/tx/kv_actions.h"
 #include "engine/store/store.h"
 
@@ -100,4 +101,21 @@ void machine_snapshot_pace(struct vnode_set *set, uint32_t vnode, bool is_paced)
 {
     if (store_kv(set) != NULL)
         kv_frozen_pace(store_kv(set), vnode, is_paced);
+}
+
+/* ---- loans ---- */
+
+static void reclaim(void *set)
+{
+    vnode_spools_reclaim(set);
+}
+
+void *machine_page_borrow(struct vnode_set *set, uint32_t *bytes)
+{
+    return store_kv(set) != NULL ? kv_lend(store_kv(set), bytes, reclaim, set) : NULL;
+}
+
+void machine_page_return(struct vnode_set *set, void *page)
+{
+    kv_take_back(store_kv(set), page);
 }

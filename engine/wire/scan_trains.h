@@ -10,6 +10,8 @@
 
 #include "engine/wire/messages.h"
 
+#define WIRE_SCAN_ID_BITS 24u /* of a snapshot's id; the bits above them are the chain epoch */
+
 /* The key of such a READ. It may be unaligned in a packet. */
 struct wire_scan_ask {
     struct torc_scan_frozen question;

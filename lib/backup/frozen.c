@@ -10,6 +10,7 @@
 #include "engine/store/kv/kv_scan_changes.h"
 #include "engine/wire/eras.h"
 #include "engine/wire/level.h"
+#include "engine/wire/scan_trains.h"
 #include "lib/backup/chunk_queue.h"
 #include "lib/backup/item_table.h"
 #include "lib/client/client_host.h"
@@ -249,7 +250,7 @@ static bool complete(struct run *run, const struct scanner_batch *batch)
     partition->is_last = batch->is_last;
     partition->moment.range =
         batch->is_last && state->rest == part->range ? part->range : RING_NO_RANGE;
-    partition->moment.chain_epoch = batch->last.result.version >> KV_SCAN_ID_BITS;
+    partition->moment.chain_epoch = batch->last.result.version >> WIRE_SCAN_ID_BITS;
     if (!continues(run, partition, part->since))
         return false;
     state->rest =

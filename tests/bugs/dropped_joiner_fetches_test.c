@@ -30,7 +30,7 @@ static bool has_fetch(struct world *world, void *context)
 static bool is_fetching(struct world *world, void *context)
 {
     const struct vnode_set *set = vnodes_of(world, *(unsigned *)context);
-    return has_fetch(world, context) && set->vnode[set->by_place[0]].join == VNODE_JOIN_FETCH;
+    return has_fetch(world, context) && set->vnode[set->by_place[0]].join == VNODE_JOIN_STAGE;
 }
 
 static void a_joiner_that_keeps_its_data_stops_asking(void **unused)

@@ -214,7 +214,7 @@ static void a_delta_into_a_new_era_may_break_off(void **state)
     world_lose_if(world, lose_last_piece, NULL);
     world_run(world, 200 * MS);
     const struct vnode_set *set = &world_node(world, 2)->worker[0]->vnodes;
-    assert_int_not_equal(set->raised[vnode_find(set, 0, 0)], 0); /* the delta has begun */
+    assert_int_equal(set->vnode[vnode_find(set, 0, 0)].join, VNODE_JOIN_STAGE);
     world_kill(world, 1);
     world_run(world, 200 * MS);
     world_lose_if(world, NULL, NULL);
@@ -303,15 +303,27 @@ static struct absence with_half_a_delta(void)
     const struct absence absence = miss_100_of(500);
     world_lose_if(absence.world, lose_last_piece, NULL);
     world_run(absence.world, 200 * MS);
-    assert_true(WORLD_COUNTER(absence.world, 3, disk_bytes) > 40000);
+    assert_true(world_node(absence.world, 3)->worker[0]->vnodes.fetch[0].stage.bytes > 40000);
     assert_int_equal(WORLD_COUNTER(absence.world, 3, joins_by_delta), 0);
     return absence;
+}
+
+static bool is_half_installed(struct world *world, void *context)
+{
+    (void)context;
+    return world_node(world, 3)->worker[0]->vnodes.fetch[0].stage.bytes < 55000;
 }
 
 static void an_incomplete_delta_is_skipped(void **state)
 {
     (void)state;
     const struct absence absence = with_half_a_delta();
+    struct vnode_set *set = &world_node(absence.world, 3)->worker[0]->vnodes;
+    world_lose_if(absence.world, NULL, NULL);
+    assert_true(world_run_until(absence.world, is_half_installed, NULL, 500 * MS));
+    set->vnode[0].join_ns += 1000 * MS; /* its next turn */
+    world_run(absence.world, 100 * MS);
+    assert_true(vnode_is_installing(set, 0) && WORLD_COUNTER(absence.world, 3, disk_bytes) > 20000);
     world_kill(absence.world, 3);
     recover_and_end(&absence, absence.digest);
 }
@@ -331,14 +343,14 @@ static void change_source_and_end(const struct absence *absence)
     recover_and_end(absence, digest(absence->world, 1));
 }
 
-static void a_second_delta_continues_one_that_broke_off(void **state)
+static void a_second_delta_follows_one_that_broke_off(void **state)
 {
     (void)state;
     const struct absence absence = with_half_a_delta();
     change_source_and_end(&absence);
 }
 
-static void a_delta_may_break_off_while_its_end_waits_for_the_disk(void **state)
+static void the_source_may_change_while_a_delta_waits_for_the_disk(void **state)
 {
     (void)state;
     const struct absence absence = with_half_a_delta();
@@ -375,8 +387,8 @@ TEST_GROUP(delta)
         cmocka_unit_test(a_delta_into_a_new_era_may_break_off),
         cmocka_unit_test(a_delta_writes_at_most_twice_its_size),
         cmocka_unit_test(an_incomplete_delta_is_skipped),
-        cmocka_unit_test(a_second_delta_continues_one_that_broke_off),
-        cmocka_unit_test(a_delta_may_break_off_while_its_end_waits_for_the_disk),
+        cmocka_unit_test(a_second_delta_follows_one_that_broke_off),
+        cmocka_unit_test(the_source_may_change_while_a_delta_waits_for_the_disk),
         cmocka_unit_test(a_damaged_delta_makes_the_log_suspect),
     };
     return GROUP_RUN(tests);

@@ -473,7 +473,7 @@ static void a_copy_goes_before_a_damaged_log_that_has_less(void **state)
     world_destroy(world);
 }
 
-static void a_copy_whose_delta_broke_off_counts_after_a_restart(void **state)
+static void a_copy_whose_delta_broke_off_still_counts(void **state)
 {
     (void)state;
     struct world *world = cluster((struct world_config){
@@ -486,9 +486,6 @@ static void a_copy_whose_delta_broke_off_counts_after_a_restart(void **state)
     returns(world);
     world_kill(world, 1);
     world_run(world, 2 * S);
-    reset(world, 0);
-    assert_true(status_has(world, "\"copy_needs\":\"restart\""));
-    restart(world, 2);
     reset(world, 0);
     all_are(world, "old");
     world_destroy(world);
@@ -679,7 +676,7 @@ TEST_GROUP(stale)
         cmocka_unit_test(copies_are_ignored_on_request_by_caches_and_below_level_4),
         cmocka_unit_test(writes_that_were_given_up_raise_no_alarm),
         cmocka_unit_test(a_copy_goes_before_a_damaged_log_that_has_less),
-        cmocka_unit_test(a_copy_whose_delta_broke_off_counts_after_a_restart),
+        cmocka_unit_test(a_copy_whose_delta_broke_off_still_counts),
         cmocka_unit_test(uncommitted_entries_of_a_copy_never_count),
         cmocka_unit_test(an_idle_node_keeps_its_last_write_over_a_crash),
         cmocka_unit_test(a_client_goes_on_in_a_session_that_went_back),

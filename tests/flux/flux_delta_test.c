@@ -132,7 +132,7 @@ static struct flux *with_broken_delta(uint64_t seed)
     flux_show(flux, 2);
     flux_run(flux, FLUX_MS);
     assert_int_equal(
-        flux->node[2].worker->vnodes.vnode[flux_vnode(flux, 2, 0)].join, VNODE_JOIN_MEND);
+        flux->node[2].worker->vnodes.vnode[flux_vnode(flux, 2, 0)].join, VNODE_JOIN_ASK);
     flux->lose = NULL;
     return flux;
 }
@@ -145,16 +145,18 @@ static void a_delta_that_breaks_off_is_followed_by_another(void **state)
     check_joined(flux, 1, 0);
 }
 
-/* What the first one brought is not of the history that the chain has now. */
-static void another_delta_does_not_follow_one_of_another_history(void **state)
+/* N5. Earlier attempts have raised the pressure, which otherwise rules out a join by log. */
+static void a_joiner_with_all_that_is_committed_keeps_its_log(void **state)
 {
     (void)state;
-    struct flux *flux = with_broken_delta(6);
-    struct vnode_fetch *fetch = &flux->node[2].worker->vnodes.fetch[0];
-    assert_true(fetch->since != 0 && fetch->mixed.first > fetch->since);
-    fetch->mixed.epoch = 77;
+    struct flux *flux = with_one_away(6);
+    flux_join(flux, 0, 2);
+    flux_commit(flux, 1);
+    flux_show(flux, 1);
+    flux_run(flux, FLUX_MS);
+    flux->node[1].worker->vnodes.chains.cold[flux_vnode(flux, 1, 0)].pressure = CHAIN_PACED;
     flux_show_all(flux);
-    check_joined(flux, 0, 1);
+    check_joined(flux, 0, 0);
 }
 
 static bool lose_agreement(
@@ -202,11 +204,10 @@ static void entries_behind_dropped_fragments_come_after_the_snapshot(void **stat
         assembly_start(&chains->fragments, &name, 5000, chains->now_ns - CHAIN_FRAGMENT_IDLE_NS));
     chain_scan_fragments(chains);
     /* A tail of release 0.2 sends entries during the fetch. */
-    const struct chain_cold *tail =
-        &flux->node[1].worker->vnodes.chains.cold[flux_vnode(flux, 1, 0)];
+    struct chain_cold *tail = &flux->node[1].worker->vnodes.chains.cold[flux_vnode(flux, 1, 0)];
     struct chain *chain = &chains->chain[name.vnode];
-    chain_forward(
-        chains, chain, chain->link[CHAIN_UP], backlog_entry(tail->copy.backlog, last + 1));
+    chain_forward(chains, chain, chain->link[CHAIN_UP],
+        backlog_entry(&chains->backlogs, &tail->backlog, last + 1));
     assert_int_equal(flux_last(flux, 2, 0), last);
     flux->lose = NULL;
     check_joined(flux, 1, 0);
@@ -241,7 +242,7 @@ TEST_GROUP(flux_delta)
         cmocka_unit_test(a_state_of_another_history_is_not_built_on),
         cmocka_unit_test(a_state_of_unknown_history_is_not_built_on),
         cmocka_unit_test(a_delta_that_breaks_off_is_followed_by_another),
-        cmocka_unit_test(another_delta_does_not_follow_one_of_another_history),
+        cmocka_unit_test(a_joiner_with_all_that_is_committed_keeps_its_log),
         cmocka_unit_test(a_long_fetch_gets_each_entry_once),
         cmocka_unit_test(entries_behind_dropped_fragments_come_after_the_snapshot),
         cmocka_unit_test(pieces_behind_a_lost_one_keep_the_timeout_short),

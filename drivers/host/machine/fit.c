@@ -46,7 +46,7 @@ static uint64_t growth(const struct host_config *config, const struct node_confi
     const bool has_logs = host_keeps_logs(config);
     const uint64_t control =
         (168u << 10) + UINT64_C(1168) * engine->members_max + (has_logs ? 176 : 656) * places;
-    const uint64_t worker = (158u << 10) + UINT64_C(172) * engine->vnodes_max +
+    const uint64_t worker = (167u << 10) + UINT64_C(292) * engine->vnodes_max +
                             (has_logs ? 32u << 10 : 4 * places) +
                             engine->store_blocks / 55; /* the bitmap kv_store.with_doubts */
     const uint64_t bytes = control + shape->workers * worker;

@@ -5,10 +5,14 @@
  * is being filled; only a new packet draws a member. With level tail, or without spread_reads, it
  * goes to the tail.
  */
+#include <string.h>
+
 #include "engine/base/touch.h"
 #include "engine/client/core.h"
 #include "engine/client/lists.h"
+#include "engine/wire/level.h"
 #include "engine/wire/operations.h"
+#include "engine/wire/scan_trains.h"
 
 #define AHEAD_CALLS 16u /* among which a read looks for a write whose packet it can share */
 
@@ -189,6 +193,26 @@ static inline uint32_t spread_place(struct client_core *core, const struct clien
     return place;
 }
 
+/* Returns the position for a frozen scan, which begins at the tail. If the chain changes, it goes
+ * on at the member that has its snapshot, even if that is the joiner now (rule 7g). */
+static __attribute__((noinline)) uint32_t frozen_place(
+    struct client_core *core, const struct client_request *request)
+{
+    const struct ring *ring = core->ring;
+    const struct ring_replica *chain = ring_chain(ring, request->partition);
+    const uint32_t tail = ring->chain_length[request->partition] - 1u;
+    uint16_t *member = &client_session_of(core, request)->scanned_at;
+    struct torc_scan_frozen question;
+    memcpy(&question, request->key, sizeof question);
+    const uint64_t first_id = ring->chain_epoch[request->partition] << WIRE_SCAN_ID_BITS;
+    if (question.snapshot == 0 || (question.snapshot ^ first_id) >> WIRE_SCAN_ID_BITS == 0)
+        *member = chain[tail].member;
+    for (uint32_t i = 0; i < ring_chain_places(ring, request->partition); i++)
+        if (chain[i].member == *member && ring->level >= LEVEL_0_5)
+            return i;
+    return tail;
+}
+
 static void choose_place(struct client_core *core, struct client_request *request)
 {
     const uint32_t length = core->ring->chain_length[request->partition];
@@ -199,6 +223,8 @@ static void choose_place(struct client_core *core, struct client_request *reques
         place = place_from(core, request->partition, place);
     else if (!asks_tail(core, request))
         place = spread_place(core, request);
+    else if (request->operation == WIRE_OP_SCAN && wire_scan_is_frozen(request->key_bytes))
+        place = frozen_place(core, request);
     request->place = (uint8_t)place;
 }
 
@@ -225,7 +251,7 @@ static inline uint32_t destination_of(struct client_core *core, struct client_re
     if (request->place >= length)
         choose_place(core, request);
     /* If the chosen member is not in the chain, prepare ends the call before it is sent. */
-    return destination_at(core, request->partition, request->place < length ? request->place : 0);
+    return destination_at(core, request->partition, request->place <= length ? request->place : 0);
 }
 
 bool client_same_core(const struct client_destination *a, const struct client_destination *b)

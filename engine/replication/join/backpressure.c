@@ -7,6 +7,7 @@
  * the snapshot.
  */
 #include "engine/placement/quota_fit.h"
+#include "engine/replication/join/lagging.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/machine.h"
 #include "engine/replication/vnode_internal.h"
@@ -43,7 +44,7 @@ static uint64_t progress_of(uint64_t done, uint64_t guess)
 static uint64_t backlog_allowance(const struct vnode_set *set, uint32_t vnode)
 {
     const struct chain_copy *copy = &set->chains.cold[vnode].copy;
-    const uint64_t quarter = copy->backlog->capacity / 4;
+    const uint64_t quarter = set->chains.backlogs.capacity / 4;
     uint64_t progress;
     if (copy->sent_ns != 0)
         progress = MACHINE_PROGRESS_WHOLE +
@@ -56,10 +57,10 @@ static uint64_t backlog_allowance(const struct vnode_set *set, uint32_t vnode)
 }
 
 /* Returns what happens to the writer of the next entry, which must exist. */
-static enum transfer_writers judge_next(const struct vnode_set *set, uint32_t vnode)
+static enum transfer_writers judge_next(struct vnode_set *set, uint32_t vnode)
 {
-    const struct chain_cold *cold = &set->chains.cold[vnode];
-    const struct backlog *backlog = cold->copy.backlog;
+    struct chain_cold *cold = &set->chains.cold[vnode];
+    struct backlog *backlog = &cold->backlog;
     const uint64_t next = set->chains.chain[vnode].committed + 1;
     if (!cold->heard && vnode_disk_is_full_downstream(set, vnode))
         return WRITERS_FREE; /* no wait would end this join */
@@ -69,21 +70,28 @@ static enum transfer_writers judge_next(const struct vnode_set *set, uint32_t vn
         if (machine_snapshot(set, vnode).is_short)
             return WRITERS_SLOWED;
     }
-    if (backlog == NULL || (cold->pressure == CHAIN_UNPACED && !cold->heard))
+    if (backlog->use == BACKLOG_UNUSED || (cold->pressure == CHAIN_UNPACED && !cold->heard))
         return WRITERS_FREE;
     const uint64_t max = cold->heard ? cold->copy.ceiling : backlog_allowance(set, vnode);
-    const bool fits = backlog->last + 1 == next && backlog_bytes(backlog) < max &&
-                      backlog_fits(backlog, log_entry(set->chains.log, vnode, next));
+    const bool fits =
+        backlog->last + 1 == next && backlog_bytes(backlog) < max &&
+        backlog_reserve(&set->chains.backlogs, backlog, log_entry(set->chains.log, vnode, next));
     return fits ? WRITERS_FREE : WRITERS_SLOWED;
 }
 
 void join_pace_commits(struct vnode_set *set, uint32_t vnode)
 {
     const struct chain *chain = &set->chains.chain[vnode];
-    struct chain_copy *copy = &set->chains.cold[vnode].copy;
+    struct chain_cold *cold = &set->chains.cold[vnode];
+    struct chain_copy *copy = &cold->copy;
     const bool feeds = vnode_feeds(set, vnode);
-    copy->is_paced = (feeds || copy->backlog != NULL) && !set->chains.cold[vnode].counted &&
-                     !join_exempts_writers(set, vnode);
+    /* Rule 7f: a lagging member slows writers only once it keeps up, and is to return. */
+    const bool returns = cold->backlog.use == BACKLOG_OF_LAG && cold->heard &&
+                         lagging_of(set, vnode) != RING_LAG_BEHIND;
+    if (returns && !copy->is_paced)
+        copy->ceiling = 2 * backlog_bytes(&cold->backlog);
+    copy->is_paced = (feeds || returns || cold->backlog.use == BACKLOG_OF_SNAPSHOT) &&
+                     !cold->counted && !join_exempts_writers(set, vnode);
     if (feeds)
         machine_snapshot_pace(set, vnode, copy->is_paced);
     const bool has_next = copy->is_paced && chain->committed < chain->log.last;

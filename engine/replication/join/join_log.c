@@ -21,12 +21,13 @@ void chain_join_agree(struct chain_set *set, uint32_t vnode, uint64_t serial, ui
     struct chain *chain = &set->chain[vnode];
     struct chain_cold *cold = &set->cold[vnode];
     TORC_ASSERT((chain->special & CHAIN_JOINED) != 0 && serial > cold->serial);
-    TORC_ASSERT(number >= log_released(set->log, vnode) && number <= log_last(set->log, vnode));
+    TORC_ASSERT(number <= log_last(set->log, vnode));
+    TORC_ASSERT(number >= (cold->backlog.use != BACKLOG_UNUSED ? cold->backlog.dropped
+                                                               : log_released(set->log, vnode)));
     cold->serial = serial;
     cold->joined = number; /* the joiner has these entries, or gets them by a snapshot */
     cold->agreed = true;
     cold->heard = false;
-    TORC_ASSERT(cold->copy.backlog == NULL);
     cold->copy = (struct chain_copy){0};
     chain->sent = number;
     cold->fragments_sent = 0;
@@ -35,28 +36,21 @@ void chain_join_agree(struct chain_set *set, uint32_t vnode, uint64_t serial, ui
 
 void chain_join_fill_backlog(struct chain_set *set, uint32_t vnode)
 {
-    struct backlog *backlog = set->cold[vnode].copy.backlog;
-    while (backlog != NULL && backlog->last < set->chain[vnode].committed &&
-           backlog_append(backlog, log_entry(set->log, vnode, backlog->last + 1)))
+    struct backlog *backlog = &set->cold[vnode].backlog;
+    while (backlog->use != BACKLOG_UNUSED && backlog->last < set->chain[vnode].committed &&
+           backlog_append(&set->backlogs, backlog, log_entry(set->log, vnode, backlog->last + 1)))
         ;
 }
 
-void chain_join_end_backlog(struct chain_cold *cold)
-{
-    if (cold->copy.backlog != NULL)
-        cold->copy.backlog->is_used = false;
-    cold->copy.backlog = NULL;
-}
-
 /* Drops what the joiner has acknowledged. Writers get one byte for two of these (rule 7b). */
-static void drain_backlog(struct chain_cold *cold)
+static void drain_backlog(struct chain_set *set, struct chain_cold *cold)
 {
     struct chain_copy *copy = &cold->copy;
-    if (copy->backlog == NULL)
+    if (cold->backlog.use == BACKLOG_UNUSED)
         return;
     if (!cold->heard)
-        copy->ceiling = 2 * backlog_bytes(copy->backlog);
-    const uint64_t half = backlog_drop(copy->backlog, cold->joined) / 2;
+        copy->ceiling = 2 * backlog_bytes(&cold->backlog);
+    const uint64_t half = backlog_drop(&set->backlogs, &cold->backlog, cold->joined) / 2;
     copy->ceiling -= half < copy->ceiling ? half : copy->ceiling;
 }
 
@@ -65,8 +59,19 @@ void chain_join_cancel(struct chain_set *set, uint32_t vnode)
     struct chain_cold *cold = &set->cold[vnode];
     TORC_ASSERT(!cold->counted);
     cold->agreed = cold->heard = false;
-    chain_join_end_backlog(cold);
+    if (cold->backlog.use == BACKLOG_OF_SNAPSHOT)
+        backlog_end(&set->backlogs, &cold->backlog);
     set->chain[vnode].due[CHAIN_DOWN] = 0;
+}
+
+void chain_join_lose_backlog(struct chain_set *set, uint32_t vnode)
+{
+    struct chain_cold *cold = &set->cold[vnode];
+    TORC_ASSERT(!cold->reported);
+    COUNT(set->counters->joins_again);
+    cold->counted = false; /* only the report makes it a promise (rule 8) */
+    backlog_end(&set->backlogs, &cold->backlog);
+    chain_join_cancel(set, vnode);
 }
 
 enum chain_result chain_joined(
@@ -90,7 +95,7 @@ enum chain_result chain_joined(
     if (joined->number < cold->joined)
         return CHAIN_TAKEN; /* an old one; or the joiner is still writing its snapshot */
     cold->joined = joined->number;
-    drain_backlog(cold);
+    drain_backlog(set, cold);
     /* The joiner ignored a commit index that came before the agreement. */
     if (!cold->heard || chain->sent < chain->log.last)
         chain_schedule(set, vnode, CHAIN_DOWN, CHAIN_DUE_ADVERTISE);
@@ -118,7 +123,7 @@ bool chain_join_caught_up(struct chain_set *set, uint32_t vnode)
     if (cold->joined < chain->committed)
         return false;
     cold->reported = true;
-    chain_join_end_backlog(cold);
+    backlog_end(&set->backlogs, &cold->backlog);
     return true;
 }
 

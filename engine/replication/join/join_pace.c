@@ -138,7 +138,10 @@ uint64_t join_pace_next_ns(struct vnode_set *set, struct vnode_fetch *fetch)
     /* The next request gets the first free turn, and is expected to cost as much as the last one.
      * Each time that the joiner fell behind the writers doubles its share. */
     const uint64_t turn_ns = background_paid_ns(set, BACKGROUND_FETCHING);
-    const uint64_t cost_ns = join_records_ns(set, fetch->vnode, fetch->bytes - fetch->charged);
+    const uint64_t bytes = fetch->bytes - fetch->charged;
+    const uint64_t cost_ns = set->vnode[fetch->vnode].join == VNODE_JOIN_STAGE
+                                 ? background_records_ns(bytes, 0)
+                                 : join_records_ns(set, fetch->vnode, bytes);
     (void)background_charge(
         set, BACKGROUND_FETCHING, cost_ns >> set->vnode[fetch->vnode].join_tries);
     fetch->charged = fetch->bytes;

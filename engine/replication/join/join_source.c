@@ -9,6 +9,7 @@
 
 #include "engine/base/assert.h"
 #include "engine/replication/join/join_pace.h"
+#include "engine/replication/join/lagging.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/operations/divide.h"
 #include "engine/replication/send/piece.h"
@@ -289,42 +290,60 @@ static bool joiner_needs_quota(const struct vnode_set *set, uint32_t vnode)
     return set->chains.cold[vnode].unawaited && set->chains.chain[vnode].class != 0;
 }
 
+/* True if the joiner can continue its log behind `common`, and needs no snapshot. */
+static bool log_suffices(
+    const struct vnode_set *set, uint32_t vnode, const struct wire_join_ask *ask, uint64_t common)
+{
+    const struct log_stream *log = set->chains.log;
+    const uint64_t released = log_released(log, vnode);
+    if (!vnode_limits_are_known_since(set, vnode, ask->applied))
+        return false;
+    /* N5: a snapshot has only what this tail knows as committed. It would bring such a joiner
+     * nothing, and take later entries from it, which a former tail may have acknowledged. */
+    if (common != 0 && common >= set->chains.chain[vnode].applied)
+        return true;
+    /* Without a backlog, what the joiner lacks may fill half a window: see joiner_fell_behind. */
+    const bool is_near = set->chains.cold[vnode].pressure == CHAIN_UNPACED && common >= released &&
+                         log_last(log, vnode) - common <= (log->mask + 1) / 2;
+    if (!is_near && !lagging_backlog_serves(set, vnode, common))
+        return false;
+    const uint64_t after = common > released ? common : released;
+    return !vnode_digest_wants_snapshot(set, vnode, after) &&
+           vnode_limits_lowered(set, vnode, after) && vnode_sessions_fit_since(set, vnode, after) &&
+           !vnode_log_divides(set, vnode, after) && !joiner_needs_quota(set, vnode);
+}
+
 /* Answers a new JOIN_ASK: the joiner continues from the log, or gets a snapshot. */
 static void join_answer(struct vnode_set *set, uint32_t vnode, const struct wire_join_ask *ask)
 {
     struct chain_set *chains = &set->chains;
-    const struct log_stream *log = chains->log;
     struct chain_cold *cold = &chains->cold[vnode];
+    const enum ring_lag lag = lagging_of(set, vnode);
     uint64_t common;
 
-    /* What the joiner lacks may fill half a window. Beyond that, vnode_joiner_look cancels. */
-    if (cold->pressure == CHAIN_UNPACED && join_common(set, vnode, ask, &common) &&
-        common >= log_released(log, vnode) &&
-        log_last(log, vnode) - common <= (log->mask + 1) / 2 &&
-        !vnode_digest_wants_snapshot(set, vnode, common) &&
-        vnode_limits_lowered(set, vnode, common) && vnode_sessions_fit_since(set, vnode, common) &&
-        vnode_limits_are_known_since(set, vnode, ask->applied) &&
-        !vnode_log_divides(set, vnode, common) && !joiner_needs_quota(set, vnode)) {
+    if (join_common(set, vnode, ask, &common) && log_suffices(set, vnode, ask, common)) {
+        const bool needs_backlog = lag != RING_LAG_NONE || cold->backlog.use == BACKLOG_OF_LAG;
+        if (needs_backlog && common >= log_released(chains->log, vnode))
+            backlog_begin(&chains->backlogs, &cold->backlog, BACKLOG_OF_LAG, common);
         chain_join_agree(chains, vnode, ask->serial, common);
         join_send(set, vnode, WIRE_JOIN_LOG, common, 0);
         return;
     }
-    /* The disk goes first, or a joiner that keeps beginning again would stop all writes. */
-    const bool waits = disk_awaits_snapshot(set, vnode);
-    struct backlog *backlog = backlogs_unused(set->backlog);
-    struct vnode_frozen *frozen =
-        waits || backlog == NULL ? NULL : vnode_frozen_begin(set, vnode, VNODE_FOR_JOINER);
+    backlog_end(&chains->backlogs, &cold->backlog);
+    /* The disk goes first, or a joiner that keeps beginning again would stop all writes. A member
+     * that is behind could not read a snapshot without slowing writers (rule 7f). */
+    const bool waits = disk_awaits_snapshot(set, vnode) || lag == RING_LAG_BEHIND ||
+                       chains->backlogs.of_snapshots == BACKLOGS;
+    struct vnode_frozen *frozen = waits ? NULL : vnode_frozen_begin(set, vnode, VNODE_FOR_JOINER);
     if (frozen == NULL) {
         cold->blocked_by = TRANSFER_SOURCE_BUSY;
         return; /* other snapshots are being read: the joiner asks again */
     }
     frozen->delta = join_builds_on(set, frozen, ask);
     chain_join_agree(chains, vnode, ask->serial, frozen->number);
-    backlog_begin(backlog, frozen->number);
-    cold->copy = (struct chain_copy){.snapshot = frozen->id,
-        .backlog = backlog,
-        .begun_ns = chains->now_ns,
-        .progress_ns = chains->now_ns};
+    backlog_begin(&chains->backlogs, &cold->backlog, BACKLOG_OF_SNAPSHOT, frozen->number);
+    cold->copy = (struct chain_copy){
+        .snapshot = frozen->id, .begun_ns = chains->now_ns, .progress_ns = chains->now_ns};
     /* Letting the backlog overflow pays only if the next attempt is much shorter. */
     if (cold->pressure == CHAIN_UNPACED &&
         (frozen->delta || set->service->ops->frozen_since == NULL))
@@ -513,8 +532,8 @@ static bool joiner_fell_behind(const struct vnode_set *set, uint32_t vnode)
     const struct chain_cold *cold = &set->chains.cold[vnode];
     if (!cold->agreed || cold->heard || cold->counted || cold->joined >= chain->committed)
         return false;
-    return cold->copy.backlog != NULL
-               ? cold->copy.backlog->last < chain->committed
+    return cold->backlog.use != BACKLOG_UNUSED
+               ? cold->backlog.last < chain->committed
                : chain->log.last - cold->joined > (set->chains.log->mask + 1) / 2;
 }
 
@@ -522,11 +541,12 @@ bool vnode_joiner_look(struct vnode_set *set, uint32_t vnode)
 {
     struct chain_cold *cold = &set->chains.cold[vnode];
     chain_join_fill_backlog(&set->chains, vnode);
+    lagging_bound_backlog(set, vnode);
     if (cold->copy.is_fetched && !cold->agreed && vnode_feeds(set, vnode))
         join_again(set, vnode); /* for what changed since */
     if (cold->copy.is_fetched)
         vnode_frozen_end(set, vnode, VNODE_FOR_JOINER);
-    if (chain_join_caught_up(&set->chains, vnode))
+    if (lagging_of(set, vnode) != RING_LAG_BEHIND && chain_join_caught_up(&set->chains, vnode))
         vnode_report(set, vnode);
     if (joiner_fell_behind(set, vnode)) {
         if (cold->pressure == CHAIN_UNPACED)

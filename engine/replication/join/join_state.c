@@ -13,6 +13,7 @@ static struct vnode_transfer look_at_joiner(const struct vnode_set *set, uint32_
     const struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
     const struct chain *chain = &set->chains.chain[vnode];
     const struct chain_cold *cold = &set->chains.cold[vnode];
+    const bool fetches = fetch != NULL && fetch->snapshot != 0;
     struct vnode_transfer out = {.tries = state->join_tries, .progress = state->join};
     if (state->join_tries >= STATE_TRIES && join_is_limited(set))
         out.why = TRANSFER_WRITES;
@@ -28,7 +29,7 @@ static struct vnode_transfer look_at_joiner(const struct vnode_set *set, uint32_
         out.awaits = TRANSFER_CLEARING;
     } else if (cold->blocked_by != TRANSFER_MOVES) {
         out.why = cold->blocked_by;
-    } else if (state->join != VNODE_JOIN_FETCH || fetch->asked_ns != 0) {
+    } else if (!fetches || fetch->asked_ns != 0) {
         out.awaits = TRANSFER_NO_ANSWER;
     } else if (join_is_limited(set)) {
         out.why = transfer_cause(out.why, out.tries < STATE_TRIES ? TRANSFER_BANDWIDTH : 0);
@@ -36,10 +37,10 @@ static struct vnode_transfer look_at_joiner(const struct vnode_set *set, uint32_
     } else {
         out.awaits = TRANSFER_TARGET_BUSY; /* it keeps to its share of the worker's time */
     }
-    if (state->join == VNODE_JOIN_FETCH) {
+    if (fetches) {
         out.copied = fetch->bytes;
         out.begun_ns = fetch->begun_ns;
-        out.progress += fetch->bytes;
+        out.progress += 2 * fetch->bytes - fetch->stage.bytes; /* received, and restored */
     }
     return out;
 }

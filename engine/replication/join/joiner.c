@@ -5,14 +5,16 @@
  * at its own pace. New entries wait at the tail meanwhile. Once the snapshot is complete, the
  * joiner acknowledges and applies entries like a full member.
  *
- * The snapshot may be a delta: what changed since the joiner's state. For any other snapshot, the
- * joiner first clears its state. docs/internals/membership.md has a table of the states (enum
- * vnode_join).
+ * The snapshot may be a delta: what changed since the joiner's state. Either replaces the old
+ * state only when it is complete (replace.h). docs/internals/membership.md has a table of the
+ * states (enum vnode_join).
  */
 #include <string.h>
 
 #include "engine/base/assert.h"
 #include "engine/replication/join/join_pace.h"
+#include "engine/replication/join/lagging.h"
+#include "engine/replication/join/replace.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/operations/divide.h"
 #include "engine/replication/stale.h"
@@ -25,6 +27,7 @@
 #define JOIN_CLEAR_NS  20000u     /* between two steps of clearing the old state */
 #define JOIN_DISK_NS   200000u    /* until it looks again whether the journal has a buffer */
 #define JOIN_TRIES     4u /* how often a joiner that begins again doubles its share of time */
+#define JOIN_ASKS      4u /* how often a lagging member doubles the timeout of its JOIN_ASK */
 
 struct vnode_fetch *vnode_fetch_of(const struct vnode_set *set, uint32_t vnode)
 {
@@ -34,10 +37,10 @@ struct vnode_fetch *vnode_fetch_of(const struct vnode_set *set, uint32_t vnode)
     return NULL;
 }
 
-/* Gives the joiner a fetch and a new serial, unless it has a fetch. False: others use them all. */
+/* Gives the joiner a fetch and a new serial, unless it has its turn. False: others use them all. */
 static bool fetch_reserve(struct vnode_set *set, uint32_t vnode)
 {
-    if (vnode_fetch_of(set, vnode) != NULL)
+    if (vnode_join_has_turn(set, vnode))
         return true;
     struct vnode_fetch *fetch = vnode_fetch_of(set, VNODE_NONE);
     if (fetch == NULL)
@@ -50,8 +53,12 @@ static bool fetch_reserve(struct vnode_set *set, uint32_t vnode)
 static void fetch_end(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
-    if (fetch != NULL)
-        fetch->vnode = VNODE_NONE;
+    set->vnode[vnode].expects_log = false;
+    if (fetch == NULL)
+        return;
+    spool_clear(&set->chains.backlogs.pool, &fetch->stage);
+    set->has_deferred |= fetch->defers_ring;
+    fetch->vnode = VNODE_NONE;
 }
 
 static void join_at(struct vnode_set *set, uint32_t vnode, uint64_t ns)
@@ -79,53 +86,26 @@ static void join_unlist(struct vnode_set *set, uint32_t vnode)
 
 /* ---- beginning and end ---- */
 
-/*
- * Continues after a delta that broke off. Some keys are newer than the old state now. Another delta
- * for the old state gives them again, so the joiner asks as if it still had that state. False if
- * there was no delta: the joiner has to begin with nothing.
- */
-static bool join_mend(struct vnode_set *set, uint32_t vnode)
-{
-    struct vnode *state = &set->vnode[vnode];
-    struct chain *chain = &set->chains.chain[vnode];
-    struct chain_cold *cold = &set->chains.cold[vnode];
-    struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
-    if (fetch == NULL || fetch->since == 0 || state->join == VNODE_JOIN_CLEAR)
-        return false;
-    struct wire_epoch_start mixed = fetch->mixed;
-    if (fetch->part > WIRE_SNAPSHOT_HISTORY)
-        mixed = (struct wire_epoch_start){
-            .epoch = history_epoch(&fetch->history, fetch->number), .first = fetch->number};
-    *fetch = (struct vnode_fetch){.vnode = vnode,
-        .since = fetch->since,
-        .since_ahead = fetch->since_ahead,
-        .since_history = fetch->since_history,
-        .mixed = mixed};
-    chain_join_drop(&set->chains, vnode, ++set->join_serial, fetch->since);
-    cold->agreed = false;
-    chain_set_history(&set->chains, vnode, &fetch->since_history);
-    chain->applied = fetch->since;
-    chain->ahead = fetch->since_ahead;
-    state->join = VNODE_JOIN_MEND;
-    return true;
-}
-
 /* Begins a join, or begins it again, with as much of the joiner's state as is still of use. */
 void vnode_join_begin(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode *state = &set->vnode[vnode];
-    join_unlist(set, vnode);
-    if (!join_mend(set, vnode)) {
-        bool whole = state->join == VNODE_JOIN_NONE || state->join == VNODE_JOIN_ASK;
-        fetch_end(set, vnode);
+    vnode_join_end(set, vnode);
+    if (!vnode_is_whole(state)) { /* drop it, and the entries that were to follow it */
+        vnode_frozen_end(set, vnode, VNODE_FOR_SCAN);
+        chain_join_drop(&set->chains, vnode, set->chains.cold[vnode].serial, 0);
+        vnode_disk_void(set, vnode);
+        set->chains.cold[vnode].agreed = false;
+        set->chains.chain[vnode].applied = 0;
+        state->lags_briefly = false;
+    } else {
         state->join = VNODE_JOIN_ASK;
-        if (!whole) { /* drop an incomplete snapshot, and the entries that were to follow it */
-            chain_join_drop(&set->chains, vnode, set->chains.cold[vnode].serial, 0);
-            vnode_disk_void(set, vnode);
-            set->chains.cold[vnode].agreed = false;
-            set->chains.chain[vnode].applied = 0;
-            state->join = VNODE_JOIN_CLEAR;
-        }
+    }
+    /* A member lags in all its chains at once, and their backlogs grow while they take turns. */
+    if (state->join == VNODE_JOIN_ASK && lagging_of(set, vnode) != RING_LAG_NONE) {
+        state->expects_log = true;
+        state->asks = 0;
+        set->chains.cold[vnode].serial = ++set->join_serial;
     }
     state->join_next = set->join_first;
     set->join_first = vnode;
@@ -137,7 +117,9 @@ void vnode_join_end(struct vnode_set *set, uint32_t vnode)
     struct vnode *state = &set->vnode[vnode];
     fetch_end(set, vnode);
     join_unlist(set, vnode);
-    if (state->join != VNODE_JOIN_NONE && state->join != VNODE_JOIN_ASK)
+    if (state->join == VNODE_JOIN_STAGE)
+        state->join = VNODE_JOIN_ASK;
+    else if (!vnode_is_whole(state))
         state->join = VNODE_JOIN_CLEAR; /* an incomplete state is of no use without its fetch */
 }
 
@@ -147,6 +129,7 @@ static void join_whole(struct vnode_set *set, uint32_t vnode)
     struct vnode *state = &set->vnode[vnode];
     vnode_join_end(set, vnode);
     state->join = VNODE_JOIN_NONE;
+    state->stages_alone = false;
     state->join_next = VNODE_NONE;
     vnode_disk_wants(set, vnode);
     vnode_advance(set, vnode);
@@ -164,9 +147,10 @@ static void join_anew(struct vnode_set *set, uint32_t vnode)
     vnode_join_begin(set, vnode);
 }
 
-/* Begins again without the old state, which no delta fits. */
+/* Begins again without the old state, whose log needs more memory than there is (rule B2). */
 static void join_with_nothing(struct vnode_set *set, uint32_t vnode)
 {
+    COUNT(set->counters->copies_displaced);
     set->vnode[vnode].join = VNODE_JOIN_CLEAR;
     join_anew(set, vnode);
 }
@@ -185,19 +169,20 @@ static void join_decline(struct vnode_set *set, uint32_t vnode, uint64_t snapsho
     vnode_datagram_send(set, &datagram);
 }
 
-/* Begins again after a pause, since a piece could not be restored. */
+/* Begins again after a pause, since a piece could not be staged or restored. */
 static void join_failed(struct vnode_set *set, const struct vnode_fetch *fetch, int error)
 {
     const uint32_t vnode = fetch->vnode;
     struct vnode *state = &set->vnode[vnode];
     const uint8_t tries = state->join_tries;
     join_decline(set, vnode, fetch->snapshot);
-    join_with_nothing(set, vnode);
+    COUNT_ADD(set->counters->copies_displaced, fetch->has_copy && !vnode_is_whole(state));
+    join_anew(set, vnode);
     state->join_tries = tries; /* they count how often it fell behind */
     state->join_retry_ns = set->chains.now_ns + JOIN_FAILED_NS;
     set->chains.cold[vnode].blocked_by =
         error == -TORC_ENOMEM ? TRANSFER_NO_MEMORY : TRANSFER_REFUSED;
-    if (error == -TORC_ENOMEM)
+    if (error == -TORC_ENOMEM && !vnode_is_whole(state))
         stale_claim(set, stale_rank_of_joiner(set, state->place));
 }
 
@@ -209,27 +194,6 @@ static bool join_is_saving(const struct vnode_set *set, uint32_t vnode)
     const struct chain_cold *cold = &set->chains.cold[vnode];
     return set->vnode[vnode].durable && cold->whole && !cold->durable &&
            set->ring->level >= LEVEL_0_3;
-}
-
-void vnode_join_tell_progress(struct vnode_set *set, uint32_t vnode)
-{
-    const struct chain *chain = &set->chains.chain[vnode];
-    struct vnode_datagram datagram;
-    /* For an empty state, the number 0 would be an acknowledgement. */
-    if (!join_is_saving(set, vnode) || chain->applied == 0)
-        return;
-    struct vnode_on_disk *on_disk = &set->disk->vnode[vnode];
-    const uint64_t synced = disk_writer_synced(set->disk->journal->writer);
-    if (synced == on_disk->told_batch || (set->disk->save.frozen == NULL && !on_disk->has_snapshot))
-        return;
-    struct wire_joined *joined = vnode_datagram_start(
-        set, vnode, chain->link[CHAIN_UP], WIRE_FRAME_JOINED, sizeof *joined, &datagram);
-    if (joined == NULL)
-        return;
-    on_disk->told_batch = synced;
-    joined->serial = set->chains.cold[vnode].serial;
-    joined->number = 0;
-    vnode_datagram_send(set, &datagram);
 }
 
 static void fetch_await_disk(struct vnode_set *set, struct vnode_fetch *fetch)
@@ -244,26 +208,25 @@ static void fetch_await_disk(struct vnode_set *set, struct vnode_fetch *fetch)
 /* True if transfers are paused: the joiner requests nothing, and tries again later. */
 static bool join_pauses(struct vnode_set *set, uint32_t vnode)
 {
-    const bool pauses = join_is_paused(set);
+    const bool pauses = join_is_paused(set) && !set->vnode[vnode].expects_log;
     set->chains.cold[vnode].blocked_by = pauses ? TRANSFER_PAUSED : TRANSFER_MOVES;
     if (pauses)
         join_at(set, vnode, set->chains.now_ns + JOIN_PAUSE_NS);
     return pauses;
 }
 
-/* True if a joiner that has a source and memory waits for a fetch. */
+/* True if a joiner that has a source and memory waits for a fetch, or for all stages to end. */
 static bool fetch_is_awaited(const struct vnode_set *set)
 {
     for (uint32_t i = set->join_first; i != VNODE_NONE; i = set->vnode[i].join_next)
         if (set->chains.cold[i].blocked_by == TRANSFER_TARGET_BUSY &&
             !set->chains.link[set->chains.chain[i].link[CHAIN_UP]].dead)
-            return vnode_fetch_of(set, VNODE_NONE) == NULL;
+            return vnode_fetch_of(set, VNODE_NONE) == NULL || set->vnode[i].stages_alone;
     return false;
 }
 
 /* True if the tail is down, which may last. The joiner then leaves its fetch to others: at once if
- * it has copied nothing, else when another one needs it. That costs its state, which may be the
- * last copy. */
+ * it has copied nothing, else when another one needs it. */
 static bool join_awaits_source(struct vnode_set *set, uint32_t vnode)
 {
     const uint32_t link = set->chains.chain[vnode].link[CHAIN_UP];
@@ -274,12 +237,13 @@ static bool join_awaits_source(struct vnode_set *set, uint32_t vnode)
     if (set->vnode[vnode].join == VNODE_JOIN_ASK)
         fetch_end(set, vnode);
     else if (fetch_is_awaited(set))
-        join_with_nothing(set, vnode);
+        join_anew(set, vnode);
     return true;
 }
 
 static void join_ask(struct vnode_set *set, uint32_t vnode)
 {
+    struct vnode *state = &set->vnode[vnode];
     struct chain_cold *cold = &set->chains.cold[vnode];
     struct vnode_datagram datagram;
     vnode_limits_yield(set, vnode);
@@ -287,6 +251,8 @@ static void join_ask(struct vnode_set *set, uint32_t vnode)
         join_at(set, vnode, set->vnode[vnode].join_retry_ns);
         return; /* the next snapshot is likely to fail like the last one */
     }
+    if (state->asks == JOIN_ASKS && lagging_of(set, vnode) != RING_LAG_BEHIND)
+        state->expects_log = false; /* it seems to need a snapshot, and so takes turns */
     if (join_pauses(set, vnode))
         return;
     const bool has_memory = vnode_limits_admit(set, vnode);
@@ -294,17 +260,15 @@ static void join_ask(struct vnode_set *set, uint32_t vnode)
     if (!has_memory) {
         /* Other vnodes have to give memory back first, which may need a fetch. This one may hold
          * a fetch from a time when there was memory. */
-        if (set->vnode[vnode].join == VNODE_JOIN_MEND)
-            join_with_nothing(set, vnode); /* the fetch describes its mixed state */
-        else
-            fetch_end(set, vnode);
+        fetch_end(set, vnode);
         /* This wait must not grow with the path: memory that was freed for the joiner goes back to
          * the other vnodes unless it keeps asking (shortage.c). */
         join_at(set, vnode, set->chains.now_ns + JOIN_ASK_NS);
         return;
     }
     join_await(set, vnode, JOIN_ASK_NS);
-    if (join_awaits_source(set, vnode) || !fetch_reserve(set, vnode))
+    if (join_awaits_source(set, vnode) || (state->stages_alone && replace_has_rival(set, vnode)) ||
+        !fetch_reserve(set, vnode))
         return;
     cold->blocked_by = TRANSFER_MOVES;
     const uint32_t epochs = cold->history.count;
@@ -325,6 +289,10 @@ static void join_ask(struct vnode_set *set, uint32_t vnode)
     memcpy(ask + 1, cold->history.start, marks_bytes);
     memcpy((uint8_t *)(ask + 1) + marks_bytes, &ahead, ahead_bytes);
     vnode_datagram_send(set, &datagram);
+    if (state->expects_log) {
+        join_await(set, vnode, (uint64_t)JOIN_ASK_NS << state->asks);
+        state->asks += state->asks < JOIN_ASKS;
+    }
 }
 
 static void join_keep(struct vnode_set *set, uint32_t vnode, const struct wire_join_agreed *agreed)
@@ -345,34 +313,34 @@ static void join_keep(struct vnode_set *set, uint32_t vnode, const struct wire_j
     join_whole(set, vnode);
 }
 
-/* Drops the joiner's log, and prepares to fetch the snapshot or delta that the tail offers. */
+/* Prepares to fetch the snapshot or delta that the tail offers. */
 static void join_begin_fetch(
     struct vnode_set *set, uint32_t vnode, const struct wire_join_agreed *agreed)
 {
-    struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
     struct vnode *state = &set->vnode[vnode];
-    struct chain *chain = &set->chains.chain[vnode];
-    TORC_ASSERT(fetch != NULL);
+    struct vnode_fetch *fetch = vnode_fetch_of(set, state->expects_log ? VNODE_NONE : vnode);
+    state->expects_log = false;
+    join_at(set, vnode, set->chains.now_ns);
+    if (fetch == NULL || (state->stages_alone && replace_has_rival(set, vnode))) {
+        join_decline(set, vnode, agreed->snapshot);
+        fetch_end(set, vnode);
+        return;
+    }
     *fetch = (struct vnode_fetch){.vnode = vnode,
         .snapshot = agreed->snapshot,
         .number = agreed->number,
-        .mixed = fetch->mixed,
+        .since = agreed->verdict == WIRE_JOIN_DELTA ? set->chains.chain[vnode].applied : 0,
         .wait_ns = VNODE_FETCH_WAIT_NS,
         .window = train_window_begin(),
         .begun_ns = set->chains.now_ns,
         .part = WIRE_SNAPSHOT_HISTORY};
-    if (agreed->verdict == WIRE_JOIN_DELTA) {
-        fetch->since = chain->applied;
-        fetch->since_ahead = chain->ahead;
-        fetch->since_history = set->chains.cold[vnode].history;
-        history_cut(&fetch->since_history, fetch->since);
-    }
-    vnode_delta_begin(set, fetch);
-    chain_join_drop(&set->chains, vnode, agreed->serial, agreed->number);
-    chain->applied = agreed->number; /* nothing is applied before the snapshot is complete */
-    state->join = VNODE_JOIN_EMPTY;
-    state->is_former = false; /* the snapshot brings the tail's quota */
-    join_at(set, vnode, set->chains.now_ns);
+    state->join = VNODE_JOIN_STAGE;
+    /* A tail before release 0.3 has no backlog, and sends entries that the log must take now. */
+    fetch->has_copy = log_last(set->chains.log, vnode) != 0 && set->ring->level >= LEVEL_0_3;
+    if (fetch->has_copy)
+        join_at(set, vnode, join_pace_next_ns(set, fetch));
+    else
+        replace_begin(set, fetch);
 }
 
 /* False if the delta is for a state that this joiner lacks, or its service takes no deltas. */
@@ -395,27 +363,25 @@ enum chain_result vnode_join_agreed(
     }
     if (agreed->serial != cold->serial)
         return CHAIN_TAKEN;
-    const struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
-    if (fetch == NULL && state->join != VNODE_JOIN_NONE) { /* it gave up this attempt */
+    if (!vnode_join_has_turn(set, vnode) &&
+        state->join != VNODE_JOIN_NONE) { /* it gave up this attempt */
         if (agreed->snapshot != 0)
             join_decline(set, vnode, agreed->snapshot);
         return CHAIN_TAKEN;
     }
     if (agreed->verdict == WIRE_JOIN_AGAIN) {
-        /* The next delta is to continue this state on disk. The tail repeats its verdict. */
-        if (!join_is_saving(set, vnode))
+        /* The next delta is to continue this state, on disk too. The tail repeats its verdict. */
+        if (!vnode_is_installing(set, vnode) && !join_is_saving(set, vnode))
             join_anew(set, vnode);
         return CHAIN_TAKEN;
     }
-    const bool mends = state->join == VNODE_JOIN_MEND, log = agreed->verdict == WIRE_JOIN_LOG;
-    if (fetch == NULL || (state->join != VNODE_JOIN_ASK && !mends))
+    if (state->join != VNODE_JOIN_ASK)
         return CHAIN_TAKEN; /* a repetition */
-    /* A mixed state takes no entries and no older snapshot. */
-    const bool is_mixed = mends && (log || agreed->number < fetch->mixed.first);
+    const bool log = agreed->verdict == WIRE_JOIN_LOG;
     /* Q7: the entries that the joiner lacks were written under its former quota. */
     const bool lacks_memory =
         log && !vnode_limits_may_claim(set, vnode, vnode_limits_brought(set, vnode));
-    if (is_mixed || lacks_memory || (log && vnode_has_former_quota(set, vnode)))
+    if (lacks_memory || (log && vnode_has_former_quota(set, vnode)))
         join_with_nothing(set, vnode);
     else if (log)
         join_keep(set, vnode, agreed);
@@ -482,9 +448,26 @@ static const struct wire_snapshot_piece *early_next(
 
 /* ---- fetching ---- */
 
-static void fetch_ask(struct vnode_set *set, struct vnode_fetch *fetch)
+/* Requests pieces from the next one on. False: the step has no buffer left. */
+static bool fetch_send(struct vnode_set *set, const struct vnode_fetch *fetch, uint16_t pieces)
 {
     struct vnode_datagram datagram;
+    struct wire_snapshot_ask *ask =
+        vnode_datagram_start(set, fetch->vnode, set->chains.chain[fetch->vnode].link[CHAIN_UP],
+            WIRE_FRAME_SNAPSHOT_ASK, sizeof *ask, &datagram);
+    if (ask == NULL)
+        return false;
+    ask->snapshot = fetch->snapshot;
+    memcpy(ask->cursor, fetch->cursor, sizeof ask->cursor);
+    ask->part = fetch->part;
+    ask->pieces = pieces;
+    ask->reserved = 0;
+    vnode_datagram_send(set, &datagram);
+    return true;
+}
+
+static void fetch_ask(struct vnode_set *set, struct vnode_fetch *fetch)
+{
     uint32_t vnode = fetch->vnode;
     TORC_ASSERT(fetch->asked_ns == 0);
     if (join_pauses(set, vnode))
@@ -493,22 +476,13 @@ static void fetch_ask(struct vnode_set *set, struct vnode_fetch *fetch)
         fetch_await_disk(set, fetch);
         return;
     }
-    struct wire_snapshot_ask *ask = vnode_datagram_start(set, vnode,
-        set->chains.chain[vnode].link[CHAIN_UP], WIRE_FRAME_SNAPSHOT_ASK, sizeof *ask, &datagram);
     join_await(set, vnode, train_window_patience_ns(&fetch->window, fetch->wait_ns));
     for (uint32_t i = 0; i < TRAIN_PIECES; i++)
         early_of(set, fetch)[i].used = 0;
     fetch->early = 0;
-    if (ask == NULL)
-        return;
-    ask->snapshot = fetch->snapshot;
-    memcpy(ask->cursor, fetch->cursor, sizeof ask->cursor);
-    ask->part = fetch->part;
-    ask->pieces = join_pace_pieces(set, fetch);
-    ask->reserved = 0;
-    fetch->asked_ns = set->chains.now_ns;
-    fetch->expected = ask->pieces;
-    vnode_datagram_send(set, &datagram);
+    fetch->expected = join_pace_pieces(set, fetch);
+    if (fetch_send(set, fetch, (uint16_t)fetch->expected))
+        fetch->asked_ns = set->chains.now_ns;
 }
 
 /* Requests the next pieces, now or when the limits allow it. */
@@ -519,14 +493,6 @@ static void fetch_pace(struct vnode_set *set, struct vnode_fetch *fetch)
         fetch_ask(set, fetch);
     else
         join_at(set, fetch->vnode, next_ns);
-}
-
-/* True if the keys that an earlier delta brought belong to the same history as this delta. */
-static bool fetch_mends(const struct vnode_fetch *fetch)
-{
-    const struct wire_epoch_start *mixed = &fetch->mixed;
-    return fetch->since == 0 || mixed->first == 0 || fetch->part != WIRE_SNAPSHOT_HISTORY ||
-           (mixed->epoch != 0 && history_epoch(&fetch->history, mixed->first) == mixed->epoch);
 }
 
 /* Call it when all pieces are restored. */
@@ -542,35 +508,66 @@ static void fetch_finish(struct vnode_set *set, struct vnode_fetch *fetch)
     join_whole(set, fetch->vnode);
 }
 
-/* Restores the next piece. False if no further piece is expected, of the snapshot or of this
- * request. */
+/* Stops requesting pieces, and begins to replace the old state by those that are staged. */
+static void fetch_replace(struct vnode_set *set, struct vnode_fetch *fetch)
+{
+    replace_begin(set, fetch);
+    fetch->asked_ns = 0;
+    fetch->charged = fetch->bytes;
+    join_at(set, fetch->vnode, set->chains.now_ns);
+}
+
+/* The stage cannot grow. The copy makes way only if no other stage has any memory (rule B2). */
+static void fetch_lacks_memory(struct vnode_set *set, struct vnode_fetch *fetch)
+{
+    struct vnode *state = &set->vnode[fetch->vnode];
+    if (state->join != VNODE_JOIN_STAGE)
+        return; /* it has made way already, and the piece will be requested again */
+    if (replace_has_rival(set, fetch->vnode)) {
+        state->stages_alone = true;
+        join_failed(set, fetch, -TORC_ENOMEM);
+        return;
+    }
+    COUNT(set->counters->copies_displaced);
+    fetch->has_copy = false;
+    fetch_replace(set, fetch);
+}
+
+/* Acts on an error of replace.h. */
+static void fetch_failed(struct vnode_set *set, struct vnode_fetch *fetch, int error)
+{
+    if (error == -TORC_EAGAIN) {
+        fetch_await_disk(set, fetch);
+        return;
+    }
+    COUNT(set->counters->drop_bad_snapshot);
+    join_failed(set, fetch, error);
+}
+
+/* Stages or restores the next piece. False if no further piece is expected, of the snapshot or of
+ * this request. */
 static bool fetch_take(
     struct vnode_set *set, struct vnode_fetch *fetch, const struct wire_snapshot_piece *piece)
 {
-    uint32_t vnode = fetch->vnode;
-    if (!vnode_delta_make_room(set, fetch)) {
-        fetch_await_disk(set, fetch);
-        return false;
-    }
-    int error = vnode_piece_restore(set, fetch->vnode, fetch->number, piece->part,
-        piece->next_part != piece->part, piece + 1, piece->bytes, &fetch->history);
-    if (error == 0 && !vnode_limits_snapshot_fits(set, vnode))
-        error = -TORC_ENOMEM;
+    const uint32_t vnode = fetch->vnode;
+    const bool stages = set->vnode[vnode].join != VNODE_JOIN_FETCH || fetch->stage.bytes != 0;
+    const int error =
+        stages ? replace_stage(set, fetch, piece) : replace_restore(set, fetch, piece);
     if (error != 0) {
-        COUNT(set->counters->drop_bad_snapshot);
-        join_failed(set, fetch, error);
+        if (stages && error == -TORC_ENOMEM)
+            fetch_lacks_memory(set, fetch);
+        else
+            fetch_failed(set, fetch, error);
         return false;
     }
-    if (!fetch_mends(fetch)) {
-        join_with_nothing(set, vnode);
-        return false;
-    }
-    vnode_delta_add(set, fetch, piece);
     fetch->part = piece->next_part;
     memcpy(fetch->cursor, piece->next, sizeof fetch->cursor);
     fetch->wait_ns = VNODE_FETCH_WAIT_NS;
     if (fetch->part == WIRE_SNAPSHOT_END) {
-        fetch_finish(set, fetch);
+        if (set->vnode[vnode].join == VNODE_JOIN_STAGE)
+            fetch_replace(set, fetch);
+        else if (!stages)
+            fetch_finish(set, fetch);
         return false;
     }
     if (fetch->asked_ns == 0)
@@ -589,8 +586,8 @@ enum chain_result vnode_snapshot_piece(
 {
     struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
     if (fetch == NULL || set->chains.chain[vnode].link[CHAIN_UP] != from ||
-        set->vnode[vnode].join != VNODE_JOIN_FETCH || piece->snapshot != fetch->snapshot)
-        return CHAIN_TAKEN; /* of another snapshot */
+        piece->snapshot != fetch->snapshot || fetch->has_lost_stage)
+        return CHAIN_TAKEN; /* of another snapshot, or of one that has failed */
     join_pace_received(set, fetch, piece);
     if (!is_next(fetch, piece)) {
         if (fetch->asked_ns != 0)
@@ -604,10 +601,67 @@ enum chain_result vnode_snapshot_piece(
 
 /* ---- timers ---- */
 
+/* True if the disk has synced more of the joiner's snapshot since the last call. */
+static bool save_has_advanced(struct vnode_set *set, uint32_t vnode)
+{
+    struct vnode_on_disk *on_disk = &set->disk->vnode[vnode];
+    const uint64_t synced = disk_writer_synced(set->disk->journal->writer);
+    if (synced == on_disk->told_batch || (set->disk->save.frozen == NULL && !on_disk->has_snapshot))
+        return false;
+    on_disk->told_batch = synced;
+    return true;
+}
+
+void vnode_join_tell_progress(struct vnode_set *set, uint32_t vnode)
+{
+    const struct chain *chain = &set->chains.chain[vnode];
+    const struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
+    struct vnode_datagram datagram;
+    const bool restores_stage = fetch != NULL && fetch->stage.bytes != 0 &&
+                                !vnode_is_whole(&set->vnode[vnode]) &&
+                                set->chains.cold[vnode].blocked_by == TRANSFER_MOVES;
+    if (restores_stage && fetch->part != WIRE_SNAPSHOT_END) {
+        (void)fetch_send(set, fetch, 1); /* or the tail would end the snapshot as idle */
+        return;
+    }
+    /* For an empty state, the number 0 would be an acknowledgement. */
+    if (chain->applied == 0 ||
+        !(restores_stage || (join_is_saving(set, vnode) && save_has_advanced(set, vnode))))
+        return;
+    struct wire_joined *joined = vnode_datagram_start(
+        set, vnode, chain->link[CHAIN_UP], WIRE_FRAME_JOINED, sizeof *joined, &datagram);
+    if (joined == NULL)
+        return;
+    joined->serial = set->chains.cold[vnode].serial;
+    joined->number = 0;
+    vnode_datagram_send(set, &datagram);
+}
+
+/* Restores staged pieces for one turn. True: none is left. */
+static bool fetch_install(struct vnode_set *set, struct vnode_fetch *fetch)
+{
+    uint64_t next_ns = 0;
+    const int error = replace_install(set, fetch, &next_ns);
+    if (error != 0) {
+        fetch_failed(set, fetch, error);
+        return false;
+    }
+    set->chains.cold[fetch->vnode].blocked_by = TRANSFER_MOVES;
+    join_at(set, fetch->vnode, next_ns);
+    return fetch->stage.bytes == 0;
+}
+
 static void fetch_timer(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode_fetch *fetch = vnode_fetch_of(set, vnode);
     TORC_ASSERT(fetch != NULL);
+    if (fetch->has_lost_stage) {
+        join_failed(set, fetch, -TORC_ENOMEM);
+        return;
+    }
+    if (set->vnode[vnode].join == VNODE_JOIN_FETCH && fetch->stage.bytes != 0 &&
+        !fetch_install(set, fetch))
+        return;
     if (fetch->part == WIRE_SNAPSHOT_END) {
         fetch_finish(set, fetch);
         return;
@@ -637,10 +691,12 @@ static void join_clear(struct vnode_set *set, uint32_t vnode)
     if (builds)
         set->service->ops->restore_since(
             set->service, vnode, vnode_service_number(set, vnode, fetch->since));
-    if (fetch != NULL)
-        fetch_pace(set, fetch);
-    else
+    if (fetch == NULL)
         join_ask(set, vnode);
+    else if (fetch->stage.bytes != 0 || fetch->has_lost_stage)
+        fetch_timer(set, vnode);
+    else
+        fetch_pace(set, fetch);
 }
 
 void vnode_join_timers(struct vnode_set *set)
@@ -651,7 +707,7 @@ void vnode_join_timers(struct vnode_set *set)
 
         next = state->join_next;
         if (set->chains.now_ns >= state->join_ns) {
-            if (state->join == VNODE_JOIN_ASK || state->join == VNODE_JOIN_MEND)
+            if (state->join == VNODE_JOIN_ASK)
                 join_ask(set, vnode);
             else if (state->join == VNODE_JOIN_CLEAR || state->join == VNODE_JOIN_EMPTY)
                 join_clear(set, vnode);

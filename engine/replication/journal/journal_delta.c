@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * A joiner's delta on disk (rule 7c). It continues the vnode's records, and recovery repeats what
- * the joiner did. A delta that broke off is followed by another one for the same state:
+ * the joiner did:
  *
- *   BEGIN ... WHOLE, entries | DELTA, CHANGES ... | DELTA, CHANGES ... last CHANGES | entries
+ *   BEGIN ... WHOLE, entries | DELTA, CHANGES ... last CHANGES | entries
+ *
+ * In a log of release 0.3 or 0.4, a delta that broke off may be followed by another one for the
+ * same state.
  *
  * Records are collected before they go to the journal. Otherwise each of a few changed keys among
  * many would get a batch of its own.
@@ -50,7 +53,7 @@ static void *collect(struct vnode_delta *delta, enum journal_kind kind, uint32_t
 static bool flush(struct vnode_set *set, uint32_t vnode, struct vnode_delta *delta)
 {
     if (journal_full(set->disk->journal)) {
-        vnode_disk_void(set, vnode);
+        vnode_disk_supersede(set, vnode);
         return true;
     }
     /* The delta may use memory that other vnodes freed by their last entries. */
@@ -97,35 +100,19 @@ static bool end_entries(struct vnode_set *set, const struct vnode_fetch *fetch)
     return true;
 }
 
-/* A delta may break off while its last piece waits for a buffer. Then recovery must not take it for
- * complete, since the next one is for the old state again. */
-static void revoke_end(struct vnode_delta *delta)
-{
-    for (uint32_t at = delta->written; at < delta->used;) {
-        struct collected *next = (struct collected *)(delta->records + at);
-        struct journal_piece *piece = (struct journal_piece *)&next->head;
-        if (next->kind == JOURNAL_CHANGES && piece->ends == JOURNAL_ENDS_ALL)
-            piece->ends = 1;
-        at += collected_bytes(next->bytes);
-    }
-}
-
 void vnode_delta_begin(struct vnode_set *set, const struct vnode_fetch *fetch)
 {
-    struct vnode_delta *broken = delta_of(set, fetch);
-    if (broken != NULL)
-        revoke_end(broken);
-    const bool continues =
-        fetch->since != 0 && set->vnode[fetch->vnode].durable && set->ring->level >= LEVEL_0_3 &&
-        (broken != NULL ? vnode_delta_make_room(set, fetch) : end_entries(set, fetch));
+    TORC_ASSERT(delta_of(set, fetch) == NULL);
+    const bool continues = fetch->since != 0 && set->vnode[fetch->vnode].durable &&
+                           set->ring->level >= LEVEL_0_3 && end_entries(set, fetch);
     struct vnode_delta *delta = continues ? delta_of(set, fetch) : NULL;
     if (delta == NULL) {
-        vnode_disk_void(set, fetch->vnode);
+        vnode_disk_supersede(set, fetch->vnode);
         return;
     }
     struct journal_delta *record = collect(delta, JOURNAL_DELTA, sizeof *record);
     record->head.number = fetch->since;
-    record->version = fetch->since + fetch->since_ahead;
+    record->version = vnode_service_number(set, fetch->vnode, fetch->since);
 }
 
 void vnode_delta_add(
@@ -162,10 +149,11 @@ bool vnode_delta_end(struct vnode_set *set, const struct vnode_fetch *fetch)
 bool vnode_delta_defers_snapshot(struct vnode_set *set, uint32_t vnode)
 {
     const struct journal *journal = set->disk->journal;
-    if (!set->disk->vnode[vnode].in_delta)
+    if (vnode_is_whole(&set->vnode[vnode]))
         return false;
-    if (journal_is_nearly_full(journal) || journal->vnode[vnode].base[0] < journal->renew ||
-        vnode_fetch_of(set, vnode) == NULL)
+    /* An installation ends soon. Otherwise the copy in memory has made way already (rule B2). */
+    if (!vnode_is_installing(set, vnode) &&
+        (journal_is_nearly_full(journal) || journal->vnode[vnode].base[0] < journal->renew))
         vnode_disk_void(set, vnode);
     return true;
 }

@@ -338,7 +338,7 @@ void vnode_disk_cut(struct vnode_set *set, uint32_t vnode, uint64_t number)
     chain_unwritten(&set->chains, vnode);
 }
 
-void vnode_disk_void(struct vnode_set *set, uint32_t vnode)
+void vnode_disk_supersede(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode_disk *disk = set->disk;
     if (disk == NULL)
@@ -346,7 +346,7 @@ void vnode_disk_void(struct vnode_set *set, uint32_t vnode)
     ledger_keep_for_replay(set, vnode);
     vnode_save_end(set, vnode);
     journal_void(disk->journal, vnode);
-    journal_forget(disk->journal, vnode);
+    disk->journal->vnode[vnode].begins = JOURNAL_NOTHING;
     disk->vnode[vnode].whole = 0;
     disk->vnode[vnode].inherits = disk->vnode[vnode].in_delta = false;
     disk->vnode[vnode].overruns = 0;
@@ -354,6 +354,13 @@ void vnode_disk_void(struct vnode_set *set, uint32_t vnode)
     disk->vnode[vnode].based = disk->vnode[vnode].has_snapshot = false;
     disk->vnode[vnode].cut = VNODE_NO_CUT;
     set->chains.cold[vnode].written = UINT64_MAX; /* nothing is kept for the disk */
+}
+
+void vnode_disk_void(struct vnode_set *set, uint32_t vnode)
+{
+    vnode_disk_supersede(set, vnode);
+    if (set->disk != NULL)
+        journal_forget(set->disk->journal, vnode);
 }
 
 void vnode_disk_differs(struct vnode_set *set, uint32_t vnode)

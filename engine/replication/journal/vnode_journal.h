@@ -114,7 +114,10 @@ void vnode_disk_follow(struct vnode_set *set, uint32_t vnode, const struct chain
 void vnode_disk_wants(struct vnode_set *set, uint32_t vnode);
 /* Its log was cut to `number`. */
 void vnode_disk_cut(struct vnode_set *set, uint32_t vnode, uint64_t number);
-/* Its data on disk is void: it begins again with another snapshot. */
+/* Its records end here, and it begins again with another snapshot. Until that is synced, they stay,
+ * and a start restores them (rule N5). */
+void vnode_disk_supersede(struct vnode_set *set, uint32_t vnode);
+/* The same, but their segments may be removed at once. */
 void vnode_disk_void(struct vnode_set *set, uint32_t vnode);
 /* Records that the replica differs from the others. After a restart it then joins with nothing. */
 void vnode_disk_differs(struct vnode_set *set, uint32_t vnode);
@@ -164,7 +167,7 @@ void vnode_restore_end(struct vnode_set *set, uint32_t vnode, const struct vnode
 /* ---- journal_delta.c ---- */
 
 /* Call before a joiner drops its log for the fetch. Begins a delta on disk if that is possible, and
- * else voids the vnode's records. The next three do nothing in the second case. */
+ * else supersedes the vnode's records. The next three do nothing in the second case. */
 void vnode_delta_begin(struct vnode_set *set, const struct vnode_fetch *fetch);
 /* Makes room for another piece. False: the journal has no buffer now. */
 bool vnode_delta_make_room(struct vnode_set *set, const struct vnode_fetch *fetch);
@@ -173,8 +176,8 @@ void vnode_delta_add(struct vnode_set *set, const struct vnode_fetch *fetch,
     const struct wire_snapshot_piece *piece);
 /* Call after the last piece. False: the journal has no buffer now, so call again. */
 bool vnode_delta_end(struct vnode_set *set, const struct vnode_fetch *fetch);
-/* True if the vnode is within a delta, and so can have no snapshot. If the journal cannot wait for
- * one, this voids the vnode's records. */
+/* True if the vnode is not whole, and so can have no snapshot. If the journal cannot wait for
+ * the rest of a transfer, this voids the vnode's records. */
 bool vnode_delta_defers_snapshot(struct vnode_set *set, uint32_t vnode);
 /* At start: restores a DELTA, or any record within a delta. Returns as vnode_restore_record. */
 int vnode_restore_delta(struct vnode_set *set, uint32_t vnode, uint16_t kind,

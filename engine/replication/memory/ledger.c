@@ -68,10 +68,9 @@ static uint64_t blocks_needed(const struct vnode_set *set, uint32_t vnode)
     if (division->step == VNODE_DIVISION_MOVES &&
         (vnode == division->parent || vnode == division->child))
         return state->reserved; /* the parent's covers both */
-    if (state->use == VNODE_CLEARING ||
-        (state->join != VNODE_JOIN_NONE && state->join != VNODE_JOIN_ASK))
+    if (state->use == VNODE_CLEARING || !vnode_is_whole(state))
         return ledger_used(set, vnode);
-    if (state->rests || state->join == VNODE_JOIN_ASK || ledger_awaits_quota(set, vnode))
+    if (state->rests || state->join != VNODE_JOIN_NONE || ledger_awaits_quota(set, vnode))
         /* It gets no writes but those that its log had when it was last counted. */
         return blocks_max(
             ledger_used(set, vnode), blocks_min(state->reserved, vnode_limits_logged(set, vnode)));
@@ -84,7 +83,7 @@ void ledger_count(struct vnode_set *set, uint32_t vnode)
     if (!set->ledger.is_open || state->use == VNODE_FREE)
         return;
     if (state->use == VNODE_CLEARING ||
-        (state->join != VNODE_JOIN_NONE && vnode_fetch_of(set, vnode) == NULL))
+        (state->join != VNODE_JOIN_NONE && !vnode_join_has_turn(set, vnode)))
         state->promised = 0;
     uint64_t blocks = blocks_max(state->promised, blocks_needed(set, vnode));
     if (set->disk != NULL)

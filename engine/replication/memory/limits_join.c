@@ -35,7 +35,7 @@ bool vnode_limits_admit(struct vnode_set *set, uint32_t vnode)
     if (!set->ledger.is_open)
         return level2_admit(set, vnode);
     const uint64_t blocks = limits_of_ring(set, vnode), room = ledger_room(set, vnode, blocks);
-    if (vnode_fetch_of(set, vnode) == NULL && vnode_fetch_of(set, VNODE_NONE) == NULL)
+    if (!vnode_join_has_turn(set, vnode) && vnode_fetch_of(set, VNODE_NONE) == NULL)
         return room == blocks; /* it is not its turn */
     if (room == blocks)
         ledger_promise(set, vnode, blocks, 0);

@@ -21,6 +21,7 @@
  * keeps no state for the vote, and asks again at each scan.
  */
 #include "engine/replication/chain_internal.h"
+#include "engine/replication/join/lagging.h"
 #include "engine/replication/memory/memory.h"
 #include "engine/replication/operations/divide.h"
 
@@ -85,6 +86,11 @@ static void ask(struct vnode_set *set, uint32_t vnode, struct wire_reserve reser
             (void)shortage_note(set, vnode, reserve.least - reserve.blocks);
         return;
     }
+    /* Rule 7f: no write waits for the vote of a lagging member. It has to ask to join again, and
+     * reserves the new quota for that. */
+    if (is_urgent && (chain->special & CHAIN_JOINED) != 0 && !set->chains.cold[vnode].counted &&
+        lagging_of(set, vnode) == RING_LAG_BEHIND)
+        chain_join_cancel(&set->chains, vnode);
     /* M5: a joiner votes once it has agreed with its tail. */
     const bool is_joiner = (chain->special & CHAIN_JOINER) != 0;
     const bool feeds = (chain->special & CHAIN_JOINED) != 0 && set->chains.cold[vnode].agreed;

@@ -30,7 +30,10 @@ static enum chain_fill chain_put_fragment(
     frame->sequence = entry->sequence;
     frame->total = total;
     frame->offset = offset;
-    memcpy(frame + 1, (const uint8_t *)entry + offset, bytes);
+    if (entry->sequence > chain->log.released)
+        memcpy(frame + 1, (const uint8_t *)entry + offset, bytes);
+    else
+        backlog_read(&packet->set->cold[vnode].backlog, entry->sequence, offset, frame + 1, bytes);
     chain_note(packet->link, packet->rank, chain, LINK_FRAME_FRAGMENT, entry->sequence, fragment);
     return CHAIN_DONE;
 }

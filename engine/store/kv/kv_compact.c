@@ -11,9 +11,10 @@
  */
 #include "engine/store/kv/kv_frozen.h"
 
-#define MOVES       8u /* cells whose home buckets are loaded together */
-#define DEBT_SLABS  2u /* that one call passes at most, while the reserve is whole */
-#define CHUNK_UNITS 4u /* of work, to free a chunk */
+#define MOVES       8u  /* cells whose home buckets are loaded together */
+#define DEBT_SLABS  2u  /* that one call passes at most, while the reserve is whole */
+#define CHUNK_UNITS 4u  /* of work, to free a chunk */
+#define LOAN_SLABS  32u /* that are passed at most to find one to lend */
 
 struct move {
     void *cell;
@@ -105,16 +106,26 @@ static void victim_begin(struct kv_store *kv, uint32_t slab)
         kv_heap_condemn(&kv->heap, slab);
 }
 
-/* Returns the work in units. */
-static uint32_t compact_step(struct kv_store *kv)
+/* Returns the work in units; 0: the heap is compact. */
+static uint32_t compact_some(struct kv_store *kv)
 {
     uint32_t work = kv->garbage != NULL ? kv_garbage_free(kv, kv->garbage) * CHUNK_UNITS : 0;
     if (kv->heap.victim == 0)
         victim_begin(kv, kv_heap_sparse_slab(&kv->heap));
     if (kv->heap.victim != 0)
         work += victim_step(kv);
-    TORC_ASSERT(work != 0); /* K3: a compact heap is beyond its goal */
     return work;
+}
+
+/* The same for a heap that is short of free slabs. */
+static uint32_t compact_step(struct kv_store *kv)
+{
+    const uint32_t work = compact_some(kv);
+    if (work != 0)
+        return work;
+    TORC_ASSERT(kv->compaction.lent != 0); /* K3: otherwise a compact heap is beyond its goal */
+    kv->compaction.reclaim(kv->compaction.borrower);
+    return 1;
 }
 
 /* Takes all slabs in turn, whether they have holes or not. */
@@ -159,4 +170,37 @@ void kv_keep_moving(struct kv_store *kv)
     kv_step_end(kv);
     kv->compaction.is_restless = true;
     kv->compaction.below = UINT32_MAX;
+}
+
+/* ---- loans (K7) ---- */
+
+void *kv_lend(struct kv_store *kv, uint32_t *bytes, void (*reclaim)(void *), void *borrower)
+{
+    struct kv_heap *heap = &kv->heap;
+    const uint32_t lent = kv->compaction.lent;
+    /* The slabs may hold a snapshot, whose restore must not force them back. An item takes up to a
+     * third more than its record, and a long one takes all its memory at its first record. */
+    const uint32_t stays_free =
+        heap->goal + lent / 3 + (lent < heap->reserve ? lent : heap->reserve);
+    const uint64_t taken = heap->taken;
+    uint32_t passed = 0, work = heap->free >= heap->reserve;
+    while (work != 0 && heap->free <= stays_free && passed < LOAN_SLABS << heap->shift) {
+        work = compact_some(kv);
+        passed += work;
+    }
+    heap->taken = taken; /* no write has to pay for these moves */
+    if (heap->free <= stays_free)
+        return NULL;
+    kv->compaction.lent++;
+    kv->compaction.reclaim = reclaim;
+    kv->compaction.borrower = borrower;
+    *bytes = KV_UNIT_BYTES << heap->shift;
+    return kv_heap_cell(heap, kv_heap_take_slab(heap), 0);
+}
+
+void kv_take_back(struct kv_store *kv, void *slab)
+{
+    TORC_ASSERT(kv->compaction.lent != 0);
+    kv->compaction.lent--;
+    kv_heap_give_slab(&kv->heap, (uint32_t)(kv_heap_number(&kv->heap, slab) >> kv->heap.shift));
 }

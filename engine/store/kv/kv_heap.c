@@ -107,12 +107,26 @@ static void slab_unlink(struct kv_heap *heap, struct kv_class *class, uint32_t n
     heap->slab[slab->next].previous = slab->previous;
 }
 
-static __attribute__((noinline)) void slab_take(struct kv_heap *heap, struct kv_class *class)
+uint32_t kv_heap_take_slab(struct kv_heap *heap)
 {
     TORC_ASSERT(heap->free != 0);
     heap->free--;
     const uint32_t number = heap->unused != 0 ? heap->unused : ++heap->fresh;
     heap->unused = heap->slab[number].next;
+    return number;
+}
+
+void kv_heap_give_slab(struct kv_heap *heap, uint32_t number)
+{
+    TORC_ASSERT(heap->slab[number].live == 0);
+    heap->slab[number].next = heap->unused;
+    heap->unused = number;
+    heap->free++;
+}
+
+static __attribute__((noinline)) void slab_take(struct kv_heap *heap, struct kv_class *class)
+{
+    const uint32_t number = kv_heap_take_slab(heap);
     heap->slab[number] = (struct kv_slab){.class = (uint16_t)(class - heap->class)};
     class->holes += class->cells;
     slab_link(heap, class, number);
@@ -126,9 +140,7 @@ static __attribute__((noinline)) void slab_give(struct kv_heap *heap, uint32_t n
     else
         slab_unlink(heap, class, number);
     class->holes -= class->cells;
-    heap->slab[number].next = heap->unused;
-    heap->unused = number;
-    heap->free++;
+    kv_heap_give_slab(heap, number);
 }
 
 uint32_t kv_heap_sparse_slab(const struct kv_heap *heap)

@@ -71,6 +71,10 @@ void kv_heap_create(struct kv_heap *heap, struct arena *arena, uint64_t units);
 void *kv_heap_take(struct kv_heap *heap, uint32_t class_number);
 void kv_heap_give(struct kv_heap *heap, void *cell);
 
+/* Take a free slab that is in no class, and give it back. */
+uint32_t kv_heap_take_slab(struct kv_heap *heap);
+void kv_heap_give_slab(struct kv_heap *heap, uint32_t number);
+
 /* Returns a slab whose cells fit into the holes of other slabs; 0: there is none. */
 uint32_t kv_heap_sparse_slab(const struct kv_heap *heap);
 /* Makes a slab the victim, until its last cell is given back. */

@@ -25,7 +25,6 @@
 
 #define KV_SCAN_CHANGES (KV_SCAN_ITEMS + 1u)
 #define KV_SCAN_SIZES   (KV_SCAN_ITEMS + 2u) /* level 3: as KV_SCAN_ITEMS, without values */
-#define KV_SCAN_ID_BITS 24u /* of a snapshot's id; the bits above them are the chain epoch */
 
 /* What the reader of a frozen scan may see. */
 struct kv_view {

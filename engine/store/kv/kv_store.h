@@ -184,6 +184,9 @@ struct kv_compaction {
     uint32_t stirred; /* counts through the slabs, likewise */
     bool is_restless; /* kv_keep_moving */
     uint64_t moved;   /* units, in total */
+    uint32_t lent;    /* slabs */
+    void (*reclaim)(void *borrower);
+    void *borrower;
 };
 
 #define KV_STALE_MAX 8u
@@ -257,6 +260,11 @@ static inline struct kv_store *kv_of(struct torc_service *service)
 void kv_compact(struct kv_store *kv, uint32_t least);
 /* Ends a step without moving anything. The reserve must be whole. */
 void kv_step_end(struct kv_store *kv);
+
+/* K7: lends a free slab of *bytes, or returns NULL. Items may move. When the store needs the
+ * memory, it calls `reclaim` until that has led to kv_take_back. There is only one borrower. */
+void *kv_lend(struct kv_store *kv, uint32_t *bytes, void (*reclaim)(void *), void *borrower);
+void kv_take_back(struct kv_store *kv, void *slab);
 
 /* K3, K4: makes room for a step. True: items and overflow buckets of any vnode may have moved. */
 static inline bool kv_settle(struct kv_store *kv)

@@ -15,6 +15,7 @@
 /* A slot after the last step of its worker. */
 struct slot {
     bool is_whole;
+    bool is_joiners_copy; /* whole, or being replaced by a snapshot that has arrived */
     uint16_t class, partition;
     uint64_t begun;
     uint64_t served_ns; /* when it was last in a chain, by the worker's clock */
@@ -88,8 +89,7 @@ static bool is_whole(const struct vnode_set *set, uint32_t i)
     const struct vnode *vnode = &set->vnode[i];
     const bool is_halved = set->division->step > VNODE_DIVISION_READY && set->division->parent == i;
     return holds_state(vnode) && !vnode->differs && !is_halved &&
-           set->chains.chain[i].applied != 0 &&
-           (vnode->join == VNODE_JOIN_NONE || vnode->join == VNODE_JOIN_ASK);
+           set->chains.chain[i].applied != 0 && vnode_is_whole(vnode);
 }
 
 static struct copy_end end_of(const struct vnode_set *set, uint32_t i)
@@ -161,7 +161,15 @@ const char *copies_look(struct copies *copies, unsigned id, unsigned number)
                              chain->partition == slot->partition;
         if (slot->is_whole && !is_same && fault == NULL)
             fault = judge_end(worker, slot, set->counters->copies_displaced != watched->displaced);
+        const bool has_copy =
+            is_whole(set, i) || (slot->is_joiners_copy && vnode_is_installing(set, i));
+        const bool is_destroyed = is_same && !has_copy && !vnode_is_whole(&set->vnode[i]);
+        if (slot->is_joiners_copy && is_destroyed &&
+            set->counters->copies_displaced == watched->displaced)
+            fault = "gave up a copy before it had all that replaces it (N5)";
         *slot = (struct slot){.is_whole = is_whole(set, i) && !set->vnode[i].is_ahead,
+            .is_joiners_copy =
+                has_copy && (chain->special & CHAIN_JOINER) != 0 && set->ledger.is_open,
             .class = chain->class,
             .partition = chain->partition,
             .begun = set->chains.cold[i].begun,
