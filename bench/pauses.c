@@ -100,7 +100,9 @@ static uint64_t measure(const struct row *row)
     for (unsigned i = 0; i < option[TRIALS]; i++) {
         const struct world_config config = config_of(row, option[SEED] + i);
         const uint64_t for_ns = option[LEASES] * config.lease_ns;
-        struct sick sick = sick_begin(config, option[RATE]);
+        /* Polling rows get as many calls per lease, or no call might meet the fault. */
+        struct sick sick =
+            sick_begin(config, option[RATE] * (unsigned)(400 * MS / config.lease_ns));
         while (world_leader(sick.world) == config.witness || world_leader(sick.world) == 0)
             sick_run(&sick, config.lease_ns); /* it hands the lead over */
         const unsigned id =

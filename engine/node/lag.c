@@ -86,8 +86,10 @@ static enum lag_verdict judge(struct worker *worker, uint32_t number, uint64_t r
     const uint64_t max_ns = worker->ring->max_lag_ns, now_ns = worker->vnodes.chains.now_ns;
     if (timing->answered_ns != peer->answered_ns) {
         peer->answered_ns = timing->answered_ns;
-        peer->waited_ns = 0;
+        /* The answer may have become late between two looks. */
+        peer->is_late |= peer->waited_ns + ran_ns >= max_ns;
         peer->is_late &= timing->took_ns >= max_ns;
+        peer->waited_ns = 0;
     }
     const uint64_t age_ns = timing->number != LINK_UNTIMED ? now_ns - timing->sent_ns : 0;
     peer->waited_ns = lesser(peer->waited_ns + ran_ns, age_ns);
@@ -165,6 +167,26 @@ static void share_verdicts(struct worker *worker)
     worker->lag.has_news = false;
 }
 
+/* If this worker receives nothing, its peers seem to lag one after the other, and the leader would
+ * leave the first one behind. So if all members are overdue by then, they are accused together. */
+static void accuse_all_if_none_answers(struct worker *worker)
+{
+    const struct chain_set *chains = &worker->vnodes.chains;
+    uint32_t *is_suspect = blank_by_member(worker);
+    for (const struct link *link = chains->link; link < chains->link + chains->links; link++)
+        is_suspect[link->member] |= !link->dead && link->lease.is_suspect;
+    for (const struct link *link = chains->link; link < chains->link + chains->links; link++)
+        if (!link->dead && !is_suspect[link->member])
+            return;
+    for (uint32_t i = 0; i < chains->links; i++) {
+        struct worker_peer *peer = &worker->lag.peer[i];
+        if (!chains->link[i].dead && peer->waited_ns > worker->ring->max_lag_ns / 4) {
+            peer->is_late = true;
+            peer->verdict = LAG_LINK;
+        }
+    }
+}
+
 static __attribute__((noinline)) void look(struct worker *worker)
 {
     const struct chain_set *chains = &worker->vnodes.chains;
@@ -175,9 +197,15 @@ static __attribute__((noinline)) void look(struct worker *worker)
     worker->links.needs_look = false;
     if (worker->vnodes.disk != NULL)
         look_at_own_disk(worker);
-    for (uint32_t i = 0; i < chains->links; i++)
+    bool became_late = false;
+    for (uint32_t i = 0; i < chains->links; i++) {
+        const bool was_late = lag->peer[i].is_late;
         if (!chains->link[i].dead)
             look_at_link(worker, i, ran_ns);
+        became_late |= lag->peer[i].is_late && !was_late;
+    }
+    if (became_late)
+        accuse_all_if_none_answers(worker);
     if (lag->is_call_overdue || lag->retries != chains->counters->retry_in_flight)
         probe_members(worker);
     lag->is_call_overdue = false;

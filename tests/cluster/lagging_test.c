@@ -129,6 +129,29 @@ static void a_deaf_accuser_is_not_believed(void **unused)
     sick_end(&sick);
 }
 
+static bool is_data_to(
+    void *id, struct torc_addr from, struct torc_addr to, const void *packet, uint32_t bytes)
+{
+    (void)from, (void)bytes;
+    return to.ip == world_address(*(unsigned *)id, 0).ip &&
+           ((const struct wire_packet *)packet)->type == WIRE_DATA;
+}
+
+/* Its control answers promptly, so its accusations count, too. */
+static void a_node_that_gets_no_data_is_the_one_that_lags(void **unused)
+{
+    (void)unused;
+    for (unsigned seed = 0; seed < 24; seed++) {
+        struct sick sick = BEGIN(.seed = seed);
+        unsigned id = 1 + seed % 3;
+        world_lose_if(sick.world, is_data_to, &id);
+        sick_run(&sick, 100 * MS);
+        assert_true(lags(&sick, id));
+        assert_pause(&sick, 30 * MS);
+        sick_end(&sick);
+    }
+}
+
 static void a_full_disk_stops_no_writes(void **unused)
 {
     (void)unused;
@@ -463,6 +486,7 @@ TEST_GROUP(lagging)
         cmocka_unit_test(writes_go_on_without_a_sick_node),
         cmocka_unit_test(larger_clusters_do_the_same),
         cmocka_unit_test(a_deaf_accuser_is_not_believed),
+        cmocka_unit_test(a_node_that_gets_no_data_is_the_one_that_lags),
         cmocka_unit_test(a_full_disk_stops_no_writes),
         cmocka_unit_test(a_member_stays_until_it_knows_its_chains),
         cmocka_unit_test(speed_never_costs_the_second_copy),

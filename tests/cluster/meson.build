@@ -7,7 +7,7 @@ cluster_groups = [
   'evict_order', 'health', 'ready', 'cuts', 'isolated', 'join', 'replace', 'backpressure', 'lookup',
   'kept', 'large', 'leases', 'ledger', 'lending', 'level', 'liar', 'limits', 'hidden_items', 'lists', 'lists_accounts', 'live', 'loss', 'lost_data', 'member', 'members_max', 'mtu', 'nat', 'order', 'outdated_log', 'path', 'plan', 'protect', 'questions', 'recovery', 'resolver', 'restored', 'results', 'resume', 'round_trip', 'salvage', 'service', 'services',
   'session', 'settings', 'settle', 'size', 'stop', 'storm', 'time', 'top', 'transfers', 'wait', 'watch', 'watch_gap',
-  'divide_size', 'reorder', 'stale', 'witness', 'workers',
+  'divide_size', 'lagging', 'reorder', 'stale', 'witness', 'workers',
 ]
 cluster_sources = []
 foreach name : cluster_groups
@@ -48,4 +48,3 @@ if cc.has_header('valgrind/callgrind.h')
       suite: ['bench', 'guard'], timeout: 300)
   endif
 endif
-executable('test-lagging', 'lagging_test.c', dependencies: [cluster_world_dep, group_dep])

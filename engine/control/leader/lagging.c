@@ -47,9 +47,10 @@ bool lagging_leave_behind(struct membership *m, uint16_t slot, enum wire_lag_why
 
 /* What the table says against one member. */
 struct charge {
-    uint16_t accusers; /* whose own state does not explain the accusation */
-    uint16_t credible; /* those of them that reach the leader promptly */
-    uint8_t why;       /* enum wire_lag_why */
+    uint16_t accusers;   /* whose own state does not explain the accusation */
+    uint16_t credible;   /* those of them that reach the leader promptly */
+    bool is_singled_out; /* one of those accuses nobody else */
+    uint8_t why;         /* enum wire_lag_why */
 };
 
 /* A node that is late or deaf accuses everybody else. So an accuser has to answer promptly. The
@@ -62,6 +63,18 @@ static bool is_credible(const struct membership *m, uint16_t slot)
         if (lag_is_prompt(m, i))
             return true;
     return false;
+}
+
+/* The number of members that this one accuses, of those that chains wait for. */
+static unsigned count_accused(const struct membership *m, uint16_t by)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < WIRE_LAG_NAMED && m->lag.row[by].findings.id[i] != 0; i++) {
+        const uint16_t slot = state_slot(&m->state, m->lag.row[by].findings.id[i]);
+        count += slot != STATE_NO_SLOT && slot != by && m->isolation.life[slot].serves &&
+                 !state_is_lagging(&m->state.member[slot]);
+    }
+    return count;
 }
 
 /* Fills in charge[slots]. Returns true if there are accusers, but no credible one. */
@@ -83,6 +96,7 @@ static bool collect_charges(const struct membership *m, struct charge *charge)
                 continue;
             charge[slot].accusers++;
             charge[slot].credible += credible;
+            charge[slot].is_singled_out |= credible && count_accused(m, by) <= 1;
             if (credible && findings->why[i] > charge[slot].why)
                 charge[slot].why = findings->why[i];
         }
@@ -186,8 +200,10 @@ bool lagging_propose(struct membership *m)
     }
     for (uint16_t i = 0; i < m->state.slots; i++) {
         note_since(m, &m->lag.row[i].accused_ns, charge[i].accusers != 0);
-        if (charge[i].credible != 0 && !blames_another(m, charge, i) &&
-            !is_excused(m, i, charge[i].why) && lagging_leave_behind(m, i, charge[i].why))
+        /* If only one member accuses several, the fault is probably in one of its own workers. */
+        const bool is_accused = charge[i].is_singled_out || charge[i].credible > 1;
+        if (is_accused && !blames_another(m, charge, i) && !is_excused(m, i, charge[i].why) &&
+            lagging_leave_behind(m, i, charge[i].why))
             return true;
     }
     for (uint16_t i = 0; i < m->state.slots; i++)
