@@ -73,6 +73,10 @@ static const char *command_name(enum command_type type)
         return "revision";
     case COMMAND_ORDER:
         return "order";
+    case COMMAND_MAX_LAG:
+        return "max_lag";
+    case COMMAND_LAG:
+        return "lag";
     case COMMAND_ERA:
         return "era";
     case COMMAND_SESSIONS:
