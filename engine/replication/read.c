@@ -168,7 +168,7 @@ static __attribute__((noinline)) void read_any(
         machine_read(set, vnode, frame, request, client.address);
     } else if (TORC_UNLIKELY(!vnode_lease_in_force(set))) {
         read_without_lease(set, vnode, frame, client);
-    } else if (!read_lease_use(set, vnode)) {
+    } else if (!machine_read_continues(request) && !read_lease_use(set, vnode)) {
         COUNT(set->counters->reads_confirmed);
         read_after_index(set, vnode, frame, client);
     } else if (machine_read_snapshot(set, vnode, frame, client)) {
