@@ -66,7 +66,7 @@ set_option() {
     --durability) want_one "$1" "$2" memory disk && lab_durability=$2 ;;
     --disk-driver) want_one "$1" "$2" auto uring posix && lab_disk_driver=$2 ;;
     --disk-log) want_size "$1" "$2" && lab_disk_log=$2 ;;
-    --on-loss) want_one "$1" "$2" wait empty && lab_on_loss=$2 ;;
+    --on-loss) want_one "$1" "$2" wait empty salvage && lab_on_loss=$2 ;;
     --heartbeat) want_time "$1" "$2" && lab_heartbeat=$2 ;;
     --max-lag)
         [[ $2 =~ ^(auto|off|[1-9][0-9]*(us|ms|s))$ ]] || die_usage "up: $1 needs auto, off or a time such as 10ms, not '$2'"

@@ -202,6 +202,13 @@ groups:
         annotations:
           summary: "a member lags, so writes go on without it"
           description: "torc status says why"
+      - alert: TorcDataGivenUp
+        expr: max by (cluster) (torc_condition{job="torc",condition="data_given_up"}) > 0
+        for: 0s
+        labels: {severity: warning}
+        annotations:
+          summary: "partitions have given up acknowledged writes within the last day"
+          description: "the nodes' logs name them; see \"Lost partitions\" in troubleshooting.md"
       - alert: TorcTransfersPaused
         expr: max by (cluster) (torc_condition{job="torc",condition="transfers_paused"} or on (cluster, instance) torc_transfers_paused{job="torc"}) > 0
         for: 60m

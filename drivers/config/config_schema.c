@@ -25,8 +25,8 @@ static const struct config_choice durabilities[] = {
     {"memory", RING_DURABILITY_MEMORY}, {"disk", RING_DURABILITY_DISK}, {NULL, 0}};
 static const struct config_choice disks[] = {
     {"auto", HOST_DISK_AUTO}, {"uring", HOST_DISK_URING}, {"posix", HOST_DISK_POSIX}, {NULL, 0}};
-static const struct config_choice losses[] = {
-    {"wait", RING_ON_LOSS_WAIT}, {"empty", RING_ON_LOSS_EMPTY}, {NULL, 0}};
+static const struct config_choice losses[] = {{"wait", RING_ON_LOSS_WAIT},
+    {"empty", RING_ON_LOSS_EMPTY}, {"salvage", RING_ON_LOSS_SALVAGE}, {NULL, 0}};
 static const struct config_choice idles[] = {
     {"adaptive", HOST_IDLE_ADAPTIVE}, {"poll", HOST_IDLE_POLL}, {NULL, 0}};
 static const struct config_choice xdp_modes[] = {{"auto", TORC_XDP_AUTO},

@@ -45,6 +45,7 @@ static const struct layout {
         COMMAND_QUOTAS_MAX},
     [COMMAND_ORDER] = {sizeof(struct command_head), sizeof(struct command_reorder), 1,
         COMMAND_ORDER_MAX},
+    [COMMAND_LOSS_TIME] = {.bytes = sizeof(struct command_loss_time)},
     [COMMAND_MAX_LAG] = {.bytes = sizeof(struct command_max_lag)},
     [COMMAND_LAG] = {.bytes = sizeof(struct command_lag)},
     [COMMAND_ERA] = {.bytes = sizeof(struct command_era)},
@@ -106,7 +107,7 @@ static bool settings_sound(const struct command_settings *command)
     return command->what >= COMMAND_SETTINGS_BEGIN && command->what <= COMMAND_SETTINGS_SHRINK &&
            command->replicas <= TORC_REPLICAS_MAX &&
            command->durability <= COMMAND_DURABILITY_DISK &&
-           command->on_loss <= COMMAND_LOSS_EMPTY && command->reserved == 0;
+           command->on_loss <= COMMAND_LOSS_SALVAGE && command->reserved == 0;
 }
 
 static bool quotas_sound(const struct command_quotas *command)
@@ -248,15 +249,20 @@ static uint16_t bucket_level(const struct command_bucket *command)
 }
 
 /* For STEPS and LOGS. */
-static bool has_step_of_level_4(const struct command_head *head)
+static uint16_t steps_level(const struct command_head *head)
 {
     const struct command_steps *steps = (const struct command_steps *)head;
     const struct command_logs *logs = (const struct command_logs *)head;
-    for (unsigned i = 0; i < head->count; i++)
-        if ((head->type == COMMAND_LOGS ? logs->log[i].step.type : steps->step[i].type) >=
-            COMMAND_COPY_FOUND)
-            return true;
-    return false;
+    uint16_t level = head->type == COMMAND_LOGS ? LEVEL_0_3 : 0;
+    for (unsigned i = 0; i < head->count; i++) {
+        const uint8_t type =
+            head->type == COMMAND_LOGS ? logs->log[i].step.type : steps->step[i].type;
+        if (type >= COMMAND_STRIKE)
+            return LEVEL_0_5;
+        if (type >= COMMAND_COPY_FOUND)
+            level = LEVEL_0_4;
+    }
+    return level;
 }
 
 uint16_t command_level(const void *command)
@@ -272,14 +278,19 @@ uint16_t command_level(const void *command)
         return ((const struct command_account *)command)->what == WIRE_ACCOUNT_RESTORE ? LEVEL_0_5
                                                                                        : 0;
     case COMMAND_SETTINGS:
-        return LEVEL_SETTINGS;
+        return ((const struct command_settings *)command)->on_loss == COMMAND_LOSS_SALVAGE
+                   ? LEVEL_0_5
+                   : LEVEL_SETTINGS;
+    case COMMAND_CLASS:
+        return ((const struct command_class *)command)->on_loss == COMMAND_LOSS_SALVAGE ? LEVEL_0_5
+                                                                                        : 0;
     case COMMAND_DIVIDE:
         return divide->what == COMMAND_DIVIDE_ABOVE || divide->blocks != 0 ? LEVEL_0_3
                                                                            : LEVEL_DIVISION;
     case COMMAND_STEPS:
-        return has_step_of_level_4(head) ? LEVEL_0_4 : 0;
     case COMMAND_LOGS:
-        return has_step_of_level_4(head) ? LEVEL_0_4 : LEVEL_0_3;
+        return steps_level(head);
+    case COMMAND_LOSS_TIME:
     case COMMAND_MAX_LAG:
     case COMMAND_LAG:
         return LEVEL_0_5;

@@ -45,20 +45,21 @@ enum command_type {
     COMMAND_TRANSFERS = 18, /* limits on transfers */
     COMMAND_LEVEL = 19,     /* the cluster's level rises */
     /* Reserved: 20, a log that begins behind a number. */
-    COMMAND_QUOTA = 21,    /* how much a vnode may hold */
-    COMMAND_CLOCK = 24,    /* the time of day has another offset from the cluster time */
-    COMMAND_MEMBERS = 26,  /* the cluster may have more members */
-    COMMAND_REVISION = 27, /* a service acts as a newer revision */
-    COMMAND_QUOTAS = 28,   /* chains get quotas of their own, or that of their class again */
-    COMMAND_SESSIONS = 29, /* how many sessions a vnode may have */
-    COMMAND_SETTINGS = 30, /* a class changes its replicas, durability or on_loss */
-    COMMAND_LOCATE = 31,   /* as MOVE, with IPv6 addresses and racks */
-    COMMAND_DIVIDE = 36,   /* a class is to have more partitions, or one division goes on */
-    COMMAND_LOGS = 40,     /* steps of chains that follow from recovered logs */
-    COMMAND_ERA = 44,      /* the versions of a partition have reached another era */
-    COMMAND_ORDER = 46,    /* chains pause, or go on in another order */
-    COMMAND_MAX_LAG = 50,  /* the setting max_lag, or the value in force, changes */
-    COMMAND_LAG = 51,      /* a member lags, or keeps up again */
+    COMMAND_QUOTA = 21,     /* how much a vnode may hold */
+    COMMAND_CLOCK = 24,     /* the time of day has another offset from the cluster time */
+    COMMAND_MEMBERS = 26,   /* the cluster may have more members */
+    COMMAND_REVISION = 27,  /* a service acts as a newer revision */
+    COMMAND_QUOTAS = 28,    /* chains get quotas of their own, or that of their class again */
+    COMMAND_SESSIONS = 29,  /* how many sessions a vnode may have */
+    COMMAND_SETTINGS = 30,  /* a class changes its replicas, durability or on_loss */
+    COMMAND_LOCATE = 31,    /* as MOVE, with IPv6 addresses and racks */
+    COMMAND_DIVIDE = 36,    /* a class is to have more partitions, or one division goes on */
+    COMMAND_LOGS = 40,      /* steps of chains that follow from recovered logs */
+    COMMAND_ERA = 44,       /* the versions of a partition have reached another era */
+    COMMAND_ORDER = 46,     /* chains pause, or go on in another order */
+    COMMAND_LOSS_TIME = 48, /* when data was last given up */
+    COMMAND_MAX_LAG = 50,   /* the setting max_lag, or the value in force, changes */
+    COMMAND_LAG = 51,       /* a member lags, or keeps up again */
 };
 
 struct COMMAND_PACKED command_head {
@@ -69,8 +70,8 @@ struct COMMAND_PACKED command_head {
     uint32_t reserved;
 };
 
-/* What becomes of a chain none of whose full members is left (rule 10). */
-enum command_on_loss { COMMAND_LOSS_WAIT = 1, COMMAND_LOSS_EMPTY = 2 };
+/* What becomes of a chain none of whose full members is left (N7): 1 + enum ring_on_loss. */
+enum command_on_loss { COMMAND_LOSS_WAIT = 1, COMMAND_LOSS_EMPTY = 2, COMMAND_LOSS_SALVAGE = 3 };
 
 struct COMMAND_PACKED command_form {
     struct command_head head;
@@ -354,6 +355,13 @@ struct COMMAND_PACKED command_era {
 };
 static_assert(sizeof(struct command_era) == 16, "era");
 
+struct COMMAND_PACKED command_loss_time {
+    struct command_head head;
+    uint32_t losses; /* the state's count, of which it dates the last one */
+    uint32_t time_s; /* cluster time */
+};
+static_assert(sizeof(struct command_loss_time) == 16, "loss time");
+
 struct COMMAND_PACKED command_revision {
     struct command_head head;
     uint16_t class_number; /* of any class with that service */
@@ -425,8 +433,7 @@ enum command_step_type {
     COMMAND_LEAVER = 4,  /* a full member is to give the chain up: no change of the chain */
     COMMAND_LEAVE = 5,   /* it gave it up and leaves */
     COMMAND_RESTART = 6, /* a chain that may start empty does, with this member */
-    COMMAND_RESUME =
-        7, /* a chain all of whose full members restarted goes on from this one's log */
+    COMMAND_RESUME = 7,  /* a chain that nobody serves goes on from this holder's log */
     /* Reserved: 8 to 10. */
     COMMAND_AHEAD = 11, /* this member's log has committed entries that the resumed chain lacks */
     /* From level 4 on. The first three are for a chain that seeks a stale copy. */
@@ -434,6 +441,9 @@ enum command_step_type {
     COMMAND_REVIVE = 13,         /* it continues from this member's copy */
     COMMAND_SEARCH_ENDS = 14,    /* it goes on as it would without copies */
     COMMAND_RESUME_TRUSTED = 15, /* as RESUME, from a log that no other one confirms (rule 10e) */
+    /* From level 5 on. */
+    COMMAND_STRIKE = 16,  /* this member is no longer a holder (N2) */
+    COMMAND_GIVE_UP = 17, /* by its on_loss, a chain that nobody serves may start empty (N7) */
 };
 
 struct COMMAND_PACKED command_step {
@@ -453,7 +463,7 @@ static_assert(
     sizeof(struct command_steps) + COMMAND_STEPS_MAX * sizeof(struct command_step) <= COMMAND_BYTES,
     "steps");
 
-/* A RESUME or AHEAD, from level 3 on. */
+/* A step that follows from the reports of holders or of stale copies, from level 3 on. */
 struct COMMAND_PACKED command_log {
     struct command_step step;
     uint64_t last; /* number of the last entry in the member's log */

@@ -39,11 +39,14 @@ bool log_tally_suffices(const struct log_tally *tally, const struct state *state
         return true;
     const struct state_chain *chain = &state->chain[place];
     unsigned lost = 0; /* members whose disks a forced recovery has given up */
-    for (unsigned i = 0; i < chain->length; i++)
-        lost += state_was_lost(&state->member[state_replicas(state, place)[i].member]);
-    if (tally->reported + lost < chain->length)
+    for (unsigned i = 0; i < state_holders_of(state, place); i++)
+        lost += state_was_lost(&state->member[state_holder(state, place, i).slot]);
+    if (tally->reported + lost < state_holders_of(state, place))
         return false;
     /* No other log can come. Without a whole one, a member that lost its disk may have had more. */
     const bool has_all_disks = lost == 0 && (chain->flags & STATE_CHAIN_SHORT) == 0;
-    return tally->whole > 0 || (has_all_disks && tally->torn + tally->empty > 0);
+    /* N2: a missing log is no empty one. Only if no holder has ever synced the replica did the
+     * chain stop before its first commit. */
+    const bool is_new = tally->empty > 0 && tally->empty == tally->reported;
+    return tally->whole > 0 || (has_all_disks && (tally->torn > 0 || is_new));
 }

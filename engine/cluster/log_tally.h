@@ -8,7 +8,7 @@
 
 #include "engine/cluster/state.h"
 
-/* Counts full members of one chain. Begin with all 0. */
+/* Counts the holders of one chain. Begin with all 0. */
 struct log_tally {
     unsigned reported;
     unsigned empty, torn, whole, proven; /* of them, without damage; proven logs are whole, too */

@@ -50,8 +50,8 @@ const char *state_form_fault(const struct state *state, const struct command_for
             .partitions = form->partitions}}};
     if (form->class_number != 0)
         return "the first class must have the number 0";
-    if (form->on_loss != COMMAND_LOSS_WAIT && form->on_loss != COMMAND_LOSS_EMPTY)
-        return "on_loss must be wait or empty";
+    if (form->on_loss < COMMAND_LOSS_WAIT || form->on_loss > COMMAND_LOSS_SALVAGE)
+        return "on_loss must be wait, empty or salvage";
     if (form->durability > RING_DURABILITY_DISK)
         return "durability must be memory or disk";
     if (form->min_members < 1 || form->min_members > form->replicas)
@@ -81,7 +81,7 @@ void state_shape_set(struct state *state, const struct command_form *form)
         .session_idle_ms = form->session_idle_ms,
         .min_members = form->min_members,
         .durability = form->durability,
-        .on_loss = form->on_loss == COMMAND_LOSS_EMPTY ? RING_ON_LOSS_EMPTY : RING_ON_LOSS_WAIT};
+        .on_loss = (uint8_t)(form->on_loss - 1)};
     state->places = form->partitions;
     state->classes = 1;
     state->formed = true;
@@ -122,6 +122,7 @@ static void tune_apply(
     }
     result->ring = state->class[0].min_members != tune->min_members;
     state->class[0].min_members = tune->min_members;
+    state_tune_classes(state, STATE_TUNE_AT_ONCE, result);
 }
 
 /* It changes no chain, so the epoch stays. */
@@ -173,6 +174,8 @@ static void dispatch_chains(struct state *state, const void *command, struct sta
         state_apply_order(state, command, result);
     else if (command_type(command) == COMMAND_LAG)
         state_apply_lag(state, command, result);
+    else if (command_type(command) == COMMAND_LOSS_TIME)
+        state_apply_loss_time(state, command, result);
     else
         state_apply_reset(state, command, result);
 }
@@ -217,6 +220,7 @@ static void dispatch(struct state *state, const void *command, struct state_resu
     case COMMAND_LOGS:
     case COMMAND_ORDER:
     case COMMAND_LAG:
+    case COMMAND_LOSS_TIME:
     case COMMAND_RESET:
         dispatch_chains(state, command, result);
         break;
@@ -274,6 +278,8 @@ void state_apply(
     }
     const uint16_t level = state->level;
     dispatch(state, command, result);
+    if (result->changed || result->ring)
+        state_follow_holders(state, result);
     state->epoch += result->ring;
     result->changed |= result->ring;
     state->changes += result->changed;
@@ -316,7 +322,7 @@ uint16_t state_members_up(const struct state *state)
     return count;
 }
 
-uint16_t state_holders(const struct state *state)
+uint16_t state_data_members(const struct state *state)
 {
     uint16_t count = 0;
     for (uint16_t i = 0; i < state->slots; i++)
@@ -325,6 +331,24 @@ uint16_t state_holders(const struct state *state)
 }
 
 /* ---- invariants ---- */
+
+static bool former_is_sound(
+    const struct state_chain *chain, const struct ring_replica *replica, uint16_t slots)
+{
+    const struct state_former *former = &chain->former;
+    if (former->count > TORC_REPLICAS_MAX || former->restarted >> former->count != 0 ||
+        (unsigned)chain->length + former->count > STATE_HOLDERS_MAX)
+        return false;
+    for (unsigned i = 0; i < former->count; i++) {
+        if (former->slot[i] >= slots)
+            return false;
+        for (unsigned j = 0; j < chain->length + i; j++)
+            if (former->slot[i] ==
+                (j < chain->length ? replica[j].member : former->slot[j - chain->length]))
+                return false;
+    }
+    return true;
+}
 
 bool state_chain_is_sound(const struct state_chain *chain, const struct ring_replica *replica,
     const struct ring_class *class, uint16_t slots, uint64_t epoch)
@@ -341,7 +365,7 @@ bool state_chain_is_sound(const struct state_chain *chain, const struct ring_rep
             if (replica[j].member == replica[i].member)
                 return false;
     }
-    return true;
+    return former_is_sound(chain, replica, slots);
 }
 
 /* What holds between two commands. */
@@ -352,7 +376,9 @@ static bool chain_sound(const struct state *state, uint32_t place)
     const bool is_reset = (chain->flags & STATE_CHAIN_RESET) != 0;
     if (!state_chain_is_sound(
             chain, replica, state_class_of(state, place), state->slots, state->epoch) ||
-        (chain->restarted != 0 ? chain->joined != 0 : chain->length > 0 && is_reset) ||
+        (chain->restarted != 0 && chain->joined != 0) ||
+        (is_reset && chain->length > 0 && chain->restarted == 0 && chain->former.count == 0) ||
+        (chain->former.count > 0 && !state_is_read_only(state, place)) ||
         (chain->leaver != 0 && chain->length < 2) ||
         (state_seeks_copy(state, place) && state_full_up(state, place) > 0) ||
         (state_is_paused(state, place) && chain->joined != 0))

@@ -7,6 +7,7 @@
  *   command.c        the bytes of a command      state_members.c  commands that concern members
  *   state.c          apply; form                 state_chains.c   steps of chains, and chains whose
  *   state_image.c    snapshots, digest                            members come and go
+ *   state_holders.c  who has every committed write, and which chains are read-only
  *   state_classes.c  classes, and their first chains
  *   state_settings.c replicas, durability and on_loss that change
  *   state_accounts.c accounts
@@ -80,10 +81,36 @@ static inline bool state_overlaps(
     4u /* the leader found no memory for a write, so such writes are FULL                          \
         */
 
-#define STATE_CHAIN_PAUSED 8u  /* for a change of its order, until its next epoch */
-#define STATE_CHAIN_SEEKS  16u /* its loss is accepted: the leader seeks a stale copy (B4) */
+#define STATE_CHAIN_PAUSED    8u   /* for a change of its order, until its next epoch */
+#define STATE_CHAIN_SEEKS     16u  /* its loss is accepted: the leader seeks a stale copy (B4) */
+#define STATE_CHAIN_READ_ONLY 32u  /* it commits nothing (N1); only from level 5 on */
+#define STATE_CHAIN_LAGGING   128u /* its joiner was a full member until it lagged */
 
-#define STATE_CHAIN_LAGGING 128u /* its joiner was a full member until it lagged */
+/* The members that have left a read-only chain, and still have every committed write (N2). */
+struct COMMAND_PACKED state_former {
+    uint8_t count;
+    uint8_t restarted;                /* bit i: slot[i] has its copy only from its disk */
+    uint16_t slot[TORC_REPLICAS_MAX]; /* in the order in which they left */
+};
+
+/* How a chain went on when it gave up acknowledged writes (N7). */
+enum state_loss_kind {
+    STATE_LOSS_EMPTY,
+    STATE_LOSS_STALE_COPY,
+    STATE_LOSS_UNPROVEN_LOG,
+    STATE_LOSS_LOG_AHEAD, /* without the entries of a log that was ahead (rule 10c) */
+    STATE_LOSS_KINDS
+};
+struct COMMAND_PACKED state_loss {
+    uint32_t number; /* state.losses.count after the chain's last loss; 0: it had none */
+    uint8_t kind;    /* enum state_loss_kind */
+};
+
+/* The losses of all chains since the cluster reached level 5. */
+struct COMMAND_PACKED state_losses {
+    uint32_t count;
+    uint32_t time_s; /* cluster time of the last one; 0: the leader has yet to date it */
+};
 
 /* Where a chain last went on from a recovered log (rule 10c). All 0: it has not, or an operator has
  * accepted the loss. */
@@ -109,6 +136,8 @@ struct state_chain {
     uint32_t range;     /* likewise, if its class is divided */
     uint32_t divide_above; /* blocks up to which the leader leaves it undivided (D12) */
     struct state_resumed resumed;
+    struct state_former former;
+    struct state_loss loss;
 };
 
 /* The partitions that an operator has asked for, and the division that is under way. */
@@ -170,7 +199,8 @@ struct state {
     uint32_t divide_above[RING_CLASSES_MAX]; /* blocks of a partition, by class (D11); 0: off */
     struct state_eras eras;
     struct max_lag max_lag;
-    bool had_max_lag;              /* it is on, or ever was */
+    bool had_max_lag; /* it is on, or ever was */
+    struct state_losses losses;
     int64_t day_offset_ms;         /* the time of day minus the cluster time (rule 14) */
     struct account_table accounts; /* with memory for ACCOUNTS_MAX rows */
     uint16_t account_last;         /* id of the account that was added last */
@@ -220,8 +250,8 @@ uint32_t state_place_of(const struct state *state, uint32_t name);
 
 struct state_settings {
     uint8_t replicas;
-    bool on_disk; /* durability is disk */
-    bool empties; /* on_loss is empty */
+    bool on_disk;    /* durability is disk */
+    uint8_t on_loss; /* enum ring_on_loss */
 };
 /* The settings that the class has once its change has ended, and after `command` unless that is
  * NULL. */
@@ -230,8 +260,9 @@ struct state_settings state_settings_aim(
 /* Why the class cannot get these settings now, for the operator; NULL: it can. */
 const char *state_settings_fault(
     const struct state *state, const struct ring_class *class, struct state_settings aim);
-/* True if a member serves each chain of the class. */
-bool state_class_serves(const struct state *state, const struct ring_class *class);
+/* True if the class may enter its next stage: a member serves each chain, and none counts on a
+ * former member, which has not prepared for it. */
+bool state_class_may_advance(const struct state *state, const struct ring_class *class);
 /* True if no chain of the class has a joiner, or a member too many. */
 bool state_class_may_shrink(const struct state *state, const struct ring_class *class);
 /* ---- divisions ---- */
@@ -302,10 +333,10 @@ const struct state_member *state_member(const struct state *state, uint32_t id);
 uint16_t state_members(const struct state *state);
 uint16_t state_members_up(const struct state *state);
 /* The number of members that are no witnesses. */
-uint16_t state_holders(const struct state *state);
+uint16_t state_data_members(const struct state *state);
 static inline bool state_has_witness(const struct state *state)
 {
-    return state_holders(state) < state_members(state);
+    return state_data_members(state) < state_members(state);
 }
 /* True if the member ran under that incarnation before the one that the state has. */
 bool state_is_past(const struct state_member *member, uint64_t incarnation);
@@ -388,19 +419,54 @@ static inline bool state_seeks_copy(const struct state *state, uint32_t place)
     return (state->chain[place].flags & STATE_CHAIN_SEEKS) != 0;
 }
 
-/* True if the chain has no member, and may begin again without its data. */
+static inline bool state_is_read_only(const struct state *state, uint32_t place)
+{
+    return (state->chain[place].flags & STATE_CHAIN_READ_ONLY) != 0;
+}
+
+/* The number of the chain's holders: its full members, and the former ones that it remembers. */
+static inline unsigned state_holders_of(const struct state *state, uint32_t place)
+{
+    return (unsigned)state->chain[place].length + state->chain[place].former.count;
+}
+
+struct state_holder {
+    uint16_t slot;
+    bool is_former;
+    bool has_restarted; /* so it has its copy only from its disk */
+};
+#define STATE_HOLDERS_MAX (TORC_REPLICAS_MAX + 2u)
+/* Returns one of them. The full members come first. */
+struct state_holder state_holder(const struct state *state, uint32_t place, unsigned index);
+bool state_is_holder(const struct state *state, uint32_t place, uint16_t slot);
+/* True for a holder that is no full member. It may be the joiner. */
+bool state_is_former(const struct state *state, uint32_t place, uint16_t slot);
+/* N1: true if the chain has as many full members as a commit needs. */
+bool state_has_enough_members(const struct state *state, uint32_t place);
+/* N1: true if the chain takes no writes before this former member has joined it again. */
+bool state_awaits_former(const struct state *state, uint16_t slot);
+
+/* True if the chain has no holder, and may begin again without its data. */
 static inline bool state_may_restart(const struct state *state, uint32_t place)
 {
-    return state->chain[place].length == 0 &&
+    return state_holders_of(state, place) == 0 &&
            (state->chain[place].flags & STATE_CHAIN_RESET) != 0 && !state_seeks_copy(state, place);
+}
+
+/* True if the chain has no holder, and may continue from a stale copy. */
+static inline bool state_may_revive(const struct state *state, uint32_t place)
+{
+    return state_holders_of(state, place) == 0 && !state_may_restart(state, place) &&
+           (state_seeks_copy(state, place) ||
+               state_class_of(state, place)->on_loss == RING_ON_LOSS_SALVAGE);
 }
 
 /* The position of a slot among the full members of a chain, or -1. */
 int state_position(const struct state *state, uint32_t place, uint16_t slot);
 bool state_is_joiner(const struct state *state, uint32_t place, uint16_t slot);
-/* True if the halted chain waits for the log of this member. */
+/* True if the member is a holder that has restarted, so that the chain may need its log. */
 bool state_awaits_log(const struct state *state, uint32_t place, uint16_t slot);
-/* True if a full member is up that has restarted, and may have kept its log. */
+/* For a chain that nobody serves: true if a holder is up. */
 bool state_is_resumable(const struct state *state, uint32_t partition);
 /* The number of full members that serve the chain. 0: it waits. */
 unsigned state_full_up(const struct state *state, uint32_t place);
@@ -417,7 +483,8 @@ bool state_may_leave(const struct state *state, uint32_t place, uint16_t slot);
 enum state_leaving { STATE_LEAVES_NOW, STATE_LEAVES_SOON };
 uint32_t state_leavable_of(const struct state *state, uint16_t slot, enum state_leaving when);
 
-/* The number of the member's replicas, joins included. */
+/* The number of the member's replicas. Joins count, and so do its copies as a former member of
+ * chains that wait. */
 uint32_t state_replicas_of(const struct state *state, uint16_t slot);
 /* state_replicas_of for all slots, into replicas[slots], in one pass over the chains. */
 void state_count_replicas(const struct state *state, uint32_t *replicas);

@@ -19,12 +19,6 @@ bool state_is_joiner(const struct state *state, uint32_t partition, uint16_t slo
     return slot != STATE_NO_SLOT && state_joiner(state, partition) == slot;
 }
 
-bool state_awaits_log(const struct state *state, uint32_t place, uint16_t slot)
-{
-    const int position = state_position(state, place, slot);
-    return position >= 0 && state_restarted(state, place, position);
-}
-
 void state_touch(struct state *state, uint32_t partition, struct state_result *result)
 {
     struct state_chain *chain = &state->chain[partition];
@@ -43,11 +37,11 @@ void state_touch(struct state *state, uint32_t partition, struct state_result *r
 
 /* ---- members of one chain ---- */
 
-/* Takes a full member out. The leaver may be needed now, so the chain has none afterwards. */
-static void chain_cut(struct state *state, uint32_t partition, int position)
+/* The leaver may be needed now, so the chain has none afterwards. */
+void state_chain_cut(struct state *state, uint32_t place, int position)
 {
-    struct state_chain *chain = &state->chain[partition];
-    struct ring_replica *at = state_replicas(state, partition);
+    struct state_chain *chain = &state->chain[place];
+    struct ring_replica *at = state_replicas(state, place);
     TORC_ASSERT(position >= 0 && position < chain->length);
     for (int i = position; i + 1 < chain->length + chain->joined; i++)
         at[i] = at[i + 1];
@@ -58,73 +52,60 @@ static void chain_cut(struct state *state, uint32_t partition, int position)
     chain->leaver = 0;
 }
 
-static void chain_drop(struct state *state, uint32_t partition)
+void state_chain_drop(struct state *state, uint32_t place)
 {
-    struct state_chain *chain = &state->chain[partition];
+    struct state_chain *chain = &state->chain[place];
     if (chain->joined == 0)
         return;
-    state_replicas(state, partition)[chain->length] = (struct ring_replica){0};
+    state_replicas(state, place)[chain->length] = (struct ring_replica){0};
     chain->joined = 0;
 }
 
-/* Lets the chain continue without the data that it waits for. */
-static void chain_give_up(struct state *state, uint32_t partition, struct state_result *result)
+void state_chain_give_up(struct state *state, uint32_t place, struct state_result *result)
 {
-    state->chain[partition].flags |= STATE_CHAIN_RESET;
+    state->chain[place].flags |= STATE_CHAIN_RESET;
     result->changed = true;
-    state_note_loss(state, partition, result);
+    state_note_loss(state, place, result);
 }
 
-/* Takes all members out. The chain remembers its head as the member that had its data. */
-static void chain_lose(struct state *state, uint32_t partition, struct state_result *result)
+/* The chain remembers its first holder as the member that had its data. */
+void state_chain_vacate(struct state *state, uint32_t place)
 {
-    struct state_chain *chain = &state->chain[partition];
-    TORC_ASSERT(chain->length > 0);
-    chain->lost = state_replicas(state, partition)[0].member;
-    chain_drop(state, partition);
+    struct state_chain *chain = &state->chain[place];
+    if (state_holders_of(state, place) > 0)
+        chain->lost = state_holder(state, place, 0).slot;
+    state_chain_drop(state, place);
     while (chain->length > 0)
-        chain_cut(state, partition, 0);
+        state_chain_cut(state, place, 0);
+    chain->former = (struct state_former){0};
     chain->flags &= (uint8_t)~STATE_CHAIN_SHORT;
-
-    if (state_class_of(state, partition)->on_loss == RING_ON_LOSS_EMPTY)
-        chain_give_up(state, partition, result);
 }
 
 /* ---- members come and go ---- */
 
-/* True if the member is a full member of the chain, and no other one serves it. */
+/* True if the member is a holder of the chain, and no other one serves it. */
 static bool is_last(const struct state *state, uint32_t partition, uint16_t slot)
 {
     const int position = state_position(state, partition, slot);
-    return position >= 0 &&
-           state_full_up(state, partition) <= state_serves(state, partition, position);
+    const unsigned own = position >= 0 && state_serves(state, partition, position);
+    return state_is_holder(state, partition, slot) && state_full_up(state, partition) == own;
 }
 
 void state_strip(struct state *state, uint16_t slot, bool disk, struct state_result *result)
 {
     TORC_ASSERT(slot < state->slots);
     for (uint32_t p = 0; p < state->places; p++) {
-        struct state_chain *chain = &state->chain[p];
-        const int position = state_position(state, p, slot);
-        const bool needs_log =
-            state_class_of(state, p)->durability == RING_DURABILITY_DISK && is_last(state, p, slot);
-        if (needs_log && disk) { /* it may have kept its log */
-            chain_drop(state, p);
-            chain->restarted |= (uint16_t)(1u << position);
-            state_replicas(state, p)[position].worker = 0; /* it may have fewer workers now */
-            chain->leaver = 0;
-        } else if (position >= 0 && chain->length == 1) {
-            chain_lose(state, p, result);
-        } else if (position >= 0) {
-            chain_cut(state, p, position);
-            if (needs_log) /* the others may have kept theirs */
-                chain->flags |= STATE_CHAIN_SHORT;
-        } else if (state_is_joiner(state, p, slot)) {
-            chain_drop(state, p);
-        } else {
-            continue;
-        }
-        state_touch(state, p, result);
+        const bool joins = state_is_joiner(state, p, slot), holds = state_is_holder(state, p, slot);
+        const bool may_have_log =
+            disk && state_class_of(state, p)->durability == RING_DURABILITY_DISK;
+        if (joins)
+            state_chain_drop(state, p);
+        if (holds && may_have_log)
+            state_holder_restarts(state, p, slot);
+        else if (holds)
+            state_holder_strike(state, p, slot);
+        if (joins || holds)
+            state_touch(state, p, result);
     }
 }
 
@@ -142,15 +123,15 @@ void state_settle(struct state *state, struct state_result *result)
         struct state_chain *chain = &state->chain[p];
         const int before = chain->length + chain->joined;
         if (chain->joined != 0 && state->member[state_joiner(state, p)].state != STATE_UP)
-            chain_drop(state, p);
+            state_chain_drop(state, p);
         if (state_full_up(state, p) > 0) {
             /* A member that serves has all committed entries, so the others can go. */
             for (int i = chain->length; i-- > 0;)
                 if (!state_serves(state, p, i))
-                    chain_cut(state, p, i);
+                    state_holder_leaves(state, p, i);
             chain->flags &= (uint8_t) ~(STATE_CHAIN_SHORT | STATE_CHAIN_RESET | STATE_CHAIN_SEEKS);
-        } else if (chain->length > 0 && state_class_of(state, p)->on_loss == RING_ON_LOSS_EMPTY) {
-            chain_lose(state, p, result); /* with on_loss `wait`, the chain waits as it is */
+        } else if (state->level < LEVEL_0_5) {
+            state_level4_settle(state, p, result);
         }
         if (chain->length + chain->joined != before)
             state_touch(state, p, result);
@@ -176,9 +157,9 @@ void state_isolate(
     for (uint32_t p = 0; p < state->places; p++) {
         const int position = state_position(state, p, slot);
         if (state_is_joiner(state, p, slot))
-            chain_drop(state, p);
+            state_chain_drop(state, p);
         else if (position >= 0 && !state_halted(state, p) && can_spare(state, p, slot, how))
-            chain_cut(state, p, position);
+            state_holder_leaves(state, p, position);
         else
             continue;
         state_touch(state, p, result);
@@ -189,7 +170,8 @@ uint32_t state_replicas_of(const struct state *state, uint16_t slot)
 {
     uint32_t count = 0;
     for (uint32_t p = 0; p < state->places; p++)
-        count += state_position(state, p, slot) >= 0 || state_is_joiner(state, p, slot);
+        count += state_position(state, p, slot) >= 0 || state_is_joiner(state, p, slot) ||
+                 (state_is_former(state, p, slot) && state_full_up(state, p) == 0);
     return count;
 }
 
@@ -197,9 +179,13 @@ void state_count_replicas(const struct state *state, uint32_t *replicas)
 {
     for (uint16_t i = 0; i < state->slots; i++)
         replicas[i] = 0;
-    for (uint32_t p = 0; p < state->places; p++)
-        for (unsigned i = 0; i < (unsigned)state->chain[p].length + state->chain[p].joined; i++)
+    for (uint32_t p = 0; p < state->places; p++) {
+        const struct state_chain *chain = &state->chain[p];
+        for (unsigned i = 0; i < (unsigned)chain->length + chain->joined; i++)
             replicas[state_replicas(state, p)[i].member]++;
+        for (unsigned i = 0; i < chain->former.count; i++)
+            replicas[chain->former.slot[i]] += state_full_up(state, p) == 0;
+    }
 }
 
 uint32_t state_last_of(const struct state *state, uint16_t slot, uint32_t *list, uint32_t max)
@@ -264,16 +250,6 @@ uint32_t state_leavable_of(const struct state *state, uint16_t slot, enum state_
 
 /* ---- reset ---- */
 
-bool state_is_resumable(const struct state *state, uint32_t partition)
-{
-    const struct ring_replica *replica = state_replicas(state, partition);
-    for (int i = 0; i < state->chain[partition].length; i++)
-        if (state_restarted(state, partition, i) &&
-            state->member[replica[i].member].state == STATE_UP)
-            return true;
-    return false;
-}
-
 /* Accepts the loss of a chain that no member serves. `kind` is the count of the RESET. Returns
  * false if nothing is given up yet: a takeover does that only once a copy is found (W4). */
 static bool accept_loss(
@@ -288,11 +264,11 @@ static bool accept_loss(
     }
     if (kind == COMMAND_RESET_FROM_LOGS && !has_log)
         return false;
-    if (chain->length > 0 && !has_log) {
-        chain_lose(state, place, result);
+    if (state_holders_of(state, place) > 0 && !has_log) {
+        state_chain_vacate(state, place);
         state_touch(state, place, result);
     }
-    chain_give_up(state, place, result);
+    state_chain_give_up(state, place, result);
     return true;
 }
 
@@ -336,6 +312,7 @@ void state_apply_reset(
         }
         if (state_full_up(state, p) > 0) {
             chain->resumed = (struct state_resumed){0};
+            state_count_loss(state, p, STATE_LOSS_LOG_AHEAD);
             state_touch(state, p, result);
         } else if (!accept_loss(state, p, reset->head.count, result)) {
             continue;
@@ -375,8 +352,9 @@ static bool step_fits(
         state->chain[step->partition].epoch != named_epoch)
         return false;
     const struct state_member *member = &state->member[step->slot];
-    bool leaves = step->type == COMMAND_LEAVE || step->type == COMMAND_DROP;
-    if (step->type == COMMAND_SEARCH_ENDS)
+    bool leaves =
+        step->type == COMMAND_LEAVE || step->type == COMMAND_DROP || step->type == COMMAND_STRIKE;
+    if (step->type == COMMAND_SEARCH_ENDS || step->type == COMMAND_GIVE_UP)
         return true; /* it concerns no member */
     return leaves
                ? member->state != STATE_FREE
@@ -390,44 +368,70 @@ bool state_may_note_ahead(const struct state *state, uint32_t place, uint16_t sl
            (resumed->ahead == 0 || state_is_joiner(state, place, slot));
 }
 
-/* Makes one replica the whole chain, in place of the members that it has waited for. */
+/* Makes one replica the only full member. The other holders become former members (N6). */
 static void chain_continue_with(struct state *state, uint32_t place, struct ring_replica replica)
 {
     struct state_chain *chain = &state->chain[place];
     TORC_ASSERT(state_full_up(state, place) == 0 && chain->joined == 0);
     while (chain->length > 0)
-        chain_cut(state, place, 0);
+        state_holder_leaves(state, place, 0);
+    state_former_forget(state, place, replica.member);
     state_replicas(state, place)[0] = replica;
     chain->length = 1;
-    chain->flags = 0;
+    chain->flags &= STATE_CHAIN_READ_ONLY;
 }
 
-/* B4: the steps of a chain that seeks a stale copy. Returns as step_apply. */
-static bool search_step_apply(
+/* The steps of a chain that nobody serves, which continuation.c chooses. Returns as step_apply. */
+static bool continuation_apply(
     struct state *state, const struct command_step *step, struct state_result *result)
 {
     const uint32_t p = step->partition;
+    const struct ring_replica named = {.member = step->slot, .worker = step->worker};
     struct state_chain *chain = &state->chain[p];
-    if (step->type == COMMAND_SEARCH_ENDS) {
+    const bool is_accepted = (chain->flags & STATE_CHAIN_RESET) != 0;
+    switch (step->type) {
+    case COMMAND_SEARCH_ENDS:
+        result->ring |= state_seeks_copy(state, p);
         chain->flags &= (uint8_t)~STATE_CHAIN_SEEKS;
-        result->ring = true;
         return false;
-    }
-    if (step->type == COMMAND_COPY_FOUND) {
-        if (chain->length > 0)
-            chain_lose(state, p, result);
+    case COMMAND_COPY_FOUND:
+        if (!state_seeks_copy(state, p))
+            return false;
+        state_chain_vacate(state, p);
         chain->flags &= (uint8_t)~STATE_CHAIN_RESET;
         return true;
+    case COMMAND_GIVE_UP:
+        if (state->level < LEVEL_0_5 || !state->claimed || is_accepted)
+            return false;
+        state_chain_vacate(state, p);
+        state_chain_give_up(state, p, result);
+        return true;
+    case COMMAND_REVIVE:
+        if (!state->claimed || !state_may_revive(state, p))
+            return false;
+        if (!is_accepted) /* else the reset has begun a new era */
+            state_note_loss(state, p, result);
+        state_count_loss(state, p, STATE_LOSS_STALE_COPY);
+        chain_continue_with(state, p, named);
+        chain->revived = state->epoch + 1;
+        chain->lost = STATE_NO_SLOT;
+        chain->resumed = (struct state_resumed){0};
+        return true;
+    default:
+        TORC_ASSERT(step->type == COMMAND_RESUME || step->type == COMMAND_RESUME_TRUSTED);
+        if (!state_is_holder(state, p, step->slot))
+            return false;
+        if (chain->resumed.ahead != 0) /* that record stays, so no further loss would show */
+            state_note_loss(state, p, result);
+        if (step->type == COMMAND_RESUME_TRUSTED) /* in case that the trust is misplaced */
+            state_skip_versions(state, result);
+        chain_continue_with(state, p, named);
+        if (is_accepted) { /* N7: the other logs may have writes that are given up now */
+            chain->former = (struct state_former){0};
+            state_count_loss(state, p, STATE_LOSS_UNPROVEN_LOG);
+        }
+        return true;
     }
-    if (chain->length > 0)
-        return false;
-    if ((chain->flags & STATE_CHAIN_RESET) == 0) /* else the reset has begun a new era */
-        state_note_loss(state, p, result);
-    chain_continue_with(state, p, (struct ring_replica){step->slot, step->worker});
-    chain->revived = state->epoch + 1;
-    chain->lost = STATE_NO_SLOT;
-    chain->resumed = (struct state_resumed){0};
-    return true;
 }
 
 /* True if the chain's members have changed. A step that is not allowed changes nothing. */
@@ -451,12 +455,13 @@ static bool step_apply(
         if (!state_is_joiner(state, p, step->slot))
             return false;
         chain->length++;
+        state_former_forget(state, p, step->slot);
         chain->joined = 0;
         return true;
     case COMMAND_DROP:
         if (!state_is_joiner(state, p, step->slot))
             return false;
-        chain_drop(state, p);
+        state_chain_drop(state, p);
         return true;
     case COMMAND_LEAVER:
         if (chain->leaver == 0 && may_leave(state, p, step->slot)) {
@@ -467,11 +472,12 @@ static bool step_apply(
     case COMMAND_LEAVE:
         if (!may_leave(state, p, step->slot) || chain->leaver != position + 1)
             return false;
-        chain_cut(state, p, position);
+        state_chain_cut(state, p, position);
         return true;
     case COMMAND_RESTART:
         if (!state_may_restart(state, p))
             return false;
+        state_count_loss(state, p, STATE_LOSS_EMPTY);
         state_replicas(state, p)[0] = named;
         chain->length = 1;
         chain->begun = state->epoch + 1;
@@ -480,25 +486,24 @@ static bool step_apply(
         chain->lost = STATE_NO_SLOT;
         chain->resumed = (struct state_resumed){0};
         return true;
-    case COMMAND_RESUME: /* this member's log has all committed entries (rule 10) */
+    case COMMAND_RESUME:
     case COMMAND_RESUME_TRUSTED:
-        if (position < 0 || !state_restarted(state, p, position) || state_full_up(state, p) > 0)
-            return false;
-        if (chain->resumed.ahead != 0) /* that record stays, so no further loss would show */
-            state_note_loss(state, p, result);
-        if (step->type == COMMAND_RESUME_TRUSTED) /* in case that the trust is misplaced */
-            state_skip_versions(state, result);
-        chain_continue_with(state, p, named);
-        return true;
     case COMMAND_COPY_FOUND:
     case COMMAND_REVIVE:
     case COMMAND_SEARCH_ENDS:
-        return state_seeks_copy(state, p) && search_step_apply(state, step, result);
+    case COMMAND_GIVE_UP:
+        return state_full_up(state, p) == 0 && continuation_apply(state, step, result);
+    case COMMAND_STRIKE:
+        if (state->level < LEVEL_0_5 ||
+            !(state_is_former(state, p, step->slot) || state_awaits_log(state, p, step->slot)))
+            return false;
+        state_holder_strike(state, p, step->slot);
+        return true;
     case COMMAND_AHEAD:
         if (!state_may_note_ahead(state, p, step->slot))
             return false;
         if (state_is_joiner(state, p, step->slot))
-            chain_drop(state, p);
+            state_chain_drop(state, p);
         chain->resumed.ahead = state->member[step->slot].id;
         state_note_loss(state, p, result);
         return true;

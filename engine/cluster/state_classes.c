@@ -175,7 +175,7 @@ static struct ring_class class_of(const struct state *state, const struct comman
     class.replicas = command->replicas;
     class.hash = command->hash;
     class.durability = command->durability;
-    class.on_loss = command->on_loss == COMMAND_LOSS_EMPTY ? RING_ON_LOSS_EMPTY : RING_ON_LOSS_WAIT;
+    class.on_loss = (uint8_t)(command->on_loss - 1);
     class.min_members = command->min_members;
     class.kv_blocks = class.kv_first = command->kv_blocks;
     class.first = state->places;
@@ -220,9 +220,6 @@ void state_apply_class(
     const struct ring_class class = class_of(state, command);
     const uint16_t up = claim_members(state, slot);
     const char *fault = state_class_fault(state, &class);
-    if (fault == NULL && command->on_loss != COMMAND_LOSS_WAIT &&
-        command->on_loss != COMMAND_LOSS_EMPTY)
-        fault = "on_loss must be wait or empty";
     if (fault == NULL && state->claimed && up == 0)
         fault = "no member is up that could hold partitions";
     if (fault != NULL) {

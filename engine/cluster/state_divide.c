@@ -60,7 +60,7 @@ bool state_may_divide(const struct state *state, uint32_t place)
     const struct state_chain *chain = &state->chain[place];
     return chain->length > 0 && chain->joined == 0 && chain->leaver == 0 &&
            chain->resumed.ahead == 0 && state_full_up(state, place) == chain->length &&
-           has_halves(state, place);
+           !state_is_read_only(state, place) && has_halves(state, place);
 }
 
 bool state_is_large(const struct state *state, uint32_t place, uint32_t blocks)
@@ -246,6 +246,7 @@ static void division_end(struct state *state, uint16_t share, struct state_resul
     state->chain[parent].flags &= (uint8_t)~STATE_CHAIN_CAPPED;
     state->chain[child] = state->chain[parent];
     state->chain[child].begun = division->epoch;
+    state->chain[child].loss = (struct state_loss){0};
     state->chain[child].parent = division->partition;
     memset(state_replicas(state, child), 0, state->stride * sizeof *state->replica);
     for (unsigned i = 0; i < length; i++)

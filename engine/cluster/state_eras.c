@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Notes each loss: in the eras of versions (V1 and V2 in docs/internals/recovery.md), and in the
- * loss epoch of its class.
+ * Notes each loss: in the eras of versions (V1 and V2 in docs/internals/recovery.md), in the
+ * loss epoch of its class, and in the count that operators see.
  */
 #include "engine/cluster/state_internal.h"
 #include "engine/wire/eras.h"
@@ -39,6 +39,22 @@ void state_note_loss(struct state *state, uint32_t place, struct state_result *r
         return;
     state->class[state_class_of(state, place)->number].loss_epoch = (uint32_t)(state->epoch + 1);
     state_skip_versions(state, result);
+}
+
+void state_count_loss(struct state *state, uint32_t place, enum state_loss_kind kind)
+{
+    if (state->level < LEVEL_0_5)
+        return;
+    state->losses = (struct state_losses){.count = state->losses.count + 1};
+    state->chain[place].loss = (struct state_loss){state->losses.count, (uint8_t)kind};
+}
+
+void state_apply_loss_time(
+    struct state *state, const struct command_loss_time *command, struct state_result *result)
+{
+    result->changed = command->losses != 0 && command->losses == state->losses.count;
+    if (result->changed)
+        state->losses.time_s = command->time_s;
 }
 
 void state_note_recovery(struct state *state, uint32_t elections)

@@ -10,6 +10,8 @@
 
 static uint16_t version_of(const struct state *state)
 {
+    if (state->level >= LEVEL_0_5)
+        return IMAGE_HOLDERS;
     if (state->level >= LEVEL_0_3)
         return IMAGE_RESUMED;
     if (state->level >= IMAGE_LONG_LEVEL)
@@ -32,7 +34,7 @@ size_t state_image_bytes(const struct state *state)
 size_t state_image_bytes_max(const struct state *state)
 {
     const struct ring_class longest = {.replicas = (uint8_t)state->replicas_max};
-    const struct image_sizes sizes = image_sizes_of(IMAGE_RESUMED);
+    const struct image_sizes sizes = image_sizes_of(IMAGE_HOLDERS);
     return rows_bytes(sizes, state->slots_max, RING_CLASSES_MAX, RING_BUCKETS_MAX) +
            chain_bytes(sizes, &longest) * state->places_max + state_accounts_bytes(ACCOUNTS_MAX);
 }
@@ -48,7 +50,7 @@ static struct command_form form_of(const struct state *state)
         .members_max = state->members_max,
         .hash = first->hash,
         .claim = state->claim,
-        .on_loss = first->on_loss == RING_ON_LOSS_EMPTY ? COMMAND_LOSS_EMPTY : COMMAND_LOSS_WAIT,
+        .on_loss = (uint8_t)(1 + first->on_loss),
         .min_members = (uint8_t)first->min_members,
         .kv_blocks = first->kv_first,
         .session_idle_ms = first->session_idle_ms,
@@ -105,6 +107,7 @@ static struct image_head head_of(const struct state *state)
         .eras = state->eras,
         .had_max_lag = state->had_max_lag,
         .max_lag = state->max_lag,
+        .losses = state->losses,
         .has_accounts = version_of(state) >= IMAGE_LONG && state->accounts.changes != 0};
 }
 
@@ -149,6 +152,8 @@ static size_t chain_write(const struct state *state, uint32_t partition, uint8_t
         .divide_above = chain->divide_above,
         .restarted = chain->restarted,
         .resumed = chain->resumed,
+        .former = chain->former,
+        .loss = chain->loss,
         .revived = (uint32_t)chain->revived,
         .revived_high = (uint16_t)(chain->revived >> 32),
         .quota = chain->quota};

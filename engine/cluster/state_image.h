@@ -9,6 +9,7 @@
  *   version 3   is written instead of 2 once there was an account
  *   version 4   has longer records, and its head says whether accounts follow
  *   version 5   has longer chains, from level 3 on
+ *   version 6   has longer chains again, from level 5 on
  */
 #ifndef CLUSTER_STATE_IMAGE_H
 #define CLUSTER_STATE_IMAGE_H
@@ -23,8 +24,9 @@
 #define IMAGE_ACCOUNTS 3u
 #define IMAGE_LONG     4u
 #define IMAGE_RESUMED  5u
+#define IMAGE_HOLDERS  6u
 
-#define IMAGE_LONG_LEVEL 2u /* from this level on, images have version 4 or 5 */
+#define IMAGE_LONG_LEVEL 2u /* from this level on, images have version 4 or above */
 
 struct COMMAND_PACKED image_head {
     uint32_t magic;
@@ -43,7 +45,8 @@ struct COMMAND_PACKED image_head {
     uint16_t sessions_max;
     struct state_division division;
     struct state_eras eras;
-    uint8_t unused[11];
+    struct state_losses losses; /* 0 below level 5 */
+    uint8_t unused[3];
     uint8_t had_max_lag;
     struct max_lag max_lag; /* 0 below level 5 */
     uint64_t settings_epoch;
@@ -105,6 +108,9 @@ struct COMMAND_PACKED image_chain {
     uint32_t revived;             /* the lower half of that epoch; 0 below level 4 */
     uint16_t revived_high;        /* the upper half, which counts forced elections */
     struct state_resumed resumed; /* from version 5 on */
+    /* From version 6 on. */
+    struct state_former former;
+    struct state_loss loss;
     /* struct image_replica[N + 2] of its class */
 };
 
@@ -118,8 +124,9 @@ static inline struct image_sizes image_sizes_of(uint16_t version)
     if (version >= IMAGE_LONG)
         return (struct image_sizes){.head = sizeof(struct image_head),
             .member = sizeof(struct image_member),
-            .chain = version == IMAGE_LONG ? offsetof(struct image_chain, resumed)
-                                           : sizeof(struct image_chain),
+            .chain = version == IMAGE_LONG      ? offsetof(struct image_chain, resumed)
+                     : version == IMAGE_RESUMED ? offsetof(struct image_chain, former)
+                                                : sizeof(struct image_chain),
             .class = sizeof(struct image_class)};
     return (struct image_sizes){.head = offsetof(struct image_head, has_accounts),
         .member = offsetof(struct image_member, name) + COMMAND_NAME,

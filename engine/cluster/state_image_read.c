@@ -50,8 +50,9 @@ static bool counts_sound(const struct image_head *head)
 {
     if (head->version == IMAGE_FORMER)
         return (head->classes | head->buckets | head->level) == 0;
-    return head->version >= IMAGE_VERSION && head->version <= IMAGE_RESUMED &&
-           (head->level >= LEVEL_0_3) == (head->version == IMAGE_RESUMED) &&
+    return head->version >= IMAGE_VERSION && head->version <= IMAGE_HOLDERS &&
+           (head->level >= LEVEL_0_3) == (head->version >= IMAGE_RESUMED) &&
+           (head->level >= LEVEL_0_5) == (head->version == IMAGE_HOLDERS) &&
            (head->level >= IMAGE_LONG_LEVEL ? head->version >= IMAGE_LONG
                                             : head->version != IMAGE_LONG || head->claimed == 0) &&
            head->has_accounts <= 1 && head->eras.lowest <= head->eras.reached &&
@@ -65,7 +66,7 @@ static bool class_is_known(const struct image_class *record)
 {
     static const struct image_class zero;
     return (record->hash == TORC_HASH_XXH3 || record->hash == TORC_HASH_SHA1) &&
-           record->on_loss <= RING_ON_LOSS_EMPTY && record->durability <= RING_DURABILITY_DISK &&
+           record->on_loss <= RING_ON_LOSS_SALVAGE && record->durability <= RING_DURABILITY_DISK &&
            record->min_members <= record->replicas && record->cell_bits == 0 &&
            record->flags == 0 && record->reserved == 0 && record->transfers.paused <= 1 &&
            (record->number == 0 ||
@@ -172,7 +173,7 @@ bool state_image_form(const uint8_t *image, size_t bytes, struct command_form *f
         return false;
     *form = head.form;
     return head.magic == IMAGE_MAGIC && head.version >= IMAGE_FORMER &&
-           head.version <= IMAGE_RESUMED;
+           head.version <= IMAGE_HOLDERS;
 }
 
 uint32_t state_image_places(const uint8_t *bytes, size_t count)
@@ -232,6 +233,8 @@ static struct state_chain read_chain(struct image_sizes sizes, const struct ring
         .divide_above = record.divide_above,
         .restarted = record.restarted,
         .resumed = record.resumed,
+        .former = record.former,
+        .loss = record.loss,
         .quota = record.quota};
 }
 
@@ -325,6 +328,7 @@ bool state_image_read(struct state *state, const uint8_t *bytes, size_t count)
     state->eras = head->eras;
     state->had_max_lag = head->had_max_lag != 0;
     state->max_lag = head->max_lag;
+    state->losses = head->losses;
     state->slots = head->slots;
     state->epoch = head->epoch;
     state->changes = head->changes;

@@ -32,8 +32,35 @@ bool state_chain_is_sound(const struct state_chain *chain, const struct ring_rep
 /* Call when a command changes the chain's members: gives it the next epoch. */
 void state_touch(struct state *state, uint32_t place, struct state_result *result);
 
+/* These change one chain, and leave state_touch to the caller. They take out a full member, which
+ * is no holder afterwards; the joiner, if there is one; and all holders with the joiner. */
+void state_chain_cut(struct state *state, uint32_t place, int position);
+void state_chain_drop(struct state *state, uint32_t place);
+void state_chain_vacate(struct state *state, uint32_t place);
+/* Lets the chain continue without the data that it waits for. */
+void state_chain_give_up(struct state *state, uint32_t place, struct state_result *result);
+
+/* N2: takes out a full member that keeps its copy. It stays a holder if the chain is read-only
+ * after this command. */
+void state_holder_leaves(struct state *state, uint32_t place, int position);
+/* Notes that a holder has restarted with its disk. */
+void state_holder_restarts(struct state *state, uint32_t place, uint16_t slot);
+/* Takes out a holder that has no copy, or on which the chain no longer counts. */
+void state_holder_strike(struct state *state, uint32_t place, uint16_t slot);
+/* Call when a member becomes a full one, or is removed. It need not have been a former one. */
+void state_former_forget(struct state *state, uint32_t place, uint16_t slot);
+/* Applies N1 and N2 to all chains. It follows each command that has changed anything. */
+void state_follow_holders(struct state *state, struct state_result *result);
+
+/* Gives the other classes the min_members of class 0, as far as they have replicas. */
+enum state_tuning { STATE_TUNE_AT_ONCE, STATE_TUNE_WHEN_MET };
+void state_tune_classes(struct state *state, enum state_tuning when, struct state_result *result);
+
+/* What UP and DOWN do below level 5 to a chain that nobody serves. */
+void state_level4_settle(struct state *state, uint32_t place, struct state_result *result);
+
 /* Takes a member that restarted out of all chains. With durability `disk`, if it kept its disk, it
- * stays in the chains that no other member serves. */
+ * stays in the chains that no other member serves, and stays a holder of read-only ones. */
 void state_strip(struct state *state, uint16_t slot, bool disk, struct state_result *result);
 
 /* Takes the member out of every chain that can go on without it. */
@@ -87,6 +114,10 @@ void state_apply_era(
 /* Call when a chain may have lost acknowledged writes. From level 3 on, the next ring has a new era
  * (V2), and a new loss epoch for the chain's class. */
 void state_note_loss(struct state *state, uint32_t place, struct state_result *result);
+/* N7: call when the chain goes on without those writes, so that operators learn of it. */
+void state_count_loss(struct state *state, uint32_t place, enum state_loss_kind kind);
+void state_apply_loss_time(
+    struct state *state, const struct command_loss_time *command, struct state_result *result);
 /* Gives the next ring a new era, without telling programs of a loss. */
 void state_skip_versions(struct state *state, struct state_result *result);
 /* The same for all chains, after forced elections. Clients find their count in the ring's epoch. */

@@ -49,7 +49,8 @@ bool state_may_lag(const struct state *state, uint32_t place, uint16_t slot, enu
     const int position = state_position(state, place, slot);
     if (position < 0 || (why != WIRE_LAG_LINK && !ring_class_writes_logs(class)))
         return false;
-    const bool is_changing = chain->joined != 0 || state_is_halving(state, place) ||
+    const bool is_changing = chain->joined != 0 || state_is_read_only(state, place) ||
+                             state_is_halving(state, place) ||
                              (chain->leaver != 0 && chain->leaver != position + 1);
     return !is_changing && state_full_up(state, place) > copies_needed(state, place) &&
            !is_second_rack(state, place, position);

@@ -369,9 +369,11 @@ void state_apply_remove(
             result, TORC_STATUS_MISMATCH, member, " is the only one: add another member first");
     } else if (state_replicas_of(state, slot) == 0) {
         *member = (struct state_member){0};
-        for (uint32_t p = 0; p < state->places; p++)
+        for (uint32_t p = 0; p < state->places; p++) {
+            state_former_forget(state, p, slot);
             if (state->chain[p].lost == slot)
                 state->chain[p].lost = STATE_NO_SLOT;
+        }
         while (state->slots > 0 && state->member[state->slots - 1].state == STATE_FREE)
             state->slots--;
         TORC_ASSERT(state->slots > 0);

@@ -11,7 +11,7 @@ bool state_may_reorder(const struct state *state, uint32_t place)
 {
     const struct state_chain *chain = &state->chain[place];
     return state->level >= LEVEL_0_3 && chain->length >= 2 && chain->length <= TORC_REPLICAS_MAX &&
-           chain->joined == 0 && chain->leaver == 0 &&
+           chain->joined == 0 && chain->leaver == 0 && !state_is_read_only(state, place) &&
            state_full_up(state, place) == chain->length && state_dividing(state) != place;
 }
 
@@ -40,7 +40,10 @@ void state_apply_order(
         if (chain->epoch != step.epoch)
             continue;
         const bool may_reorder = state_may_reorder(state, step.place);
-        if (step.what == COMMAND_ORDER_PAUSE && may_reorder) {
+        const bool awaits_split = state->level >= LEVEL_0_5 &&
+                                  state_dividing(state) == step.place &&
+                                  !state_is_halving(state, step.place); /* D13 */
+        if (step.what == COMMAND_ORDER_PAUSE && (may_reorder || awaits_split)) {
             chain->flags |= STATE_CHAIN_PAUSED;
             result->ring = true;
         } else if (state_is_paused(state, step.place)) {

@@ -10,12 +10,20 @@
  */
 #include "engine/cluster/state_internal.h"
 
-bool state_class_serves(const struct state *state, const struct ring_class *class)
+static bool class_serves(const struct state *state, const struct ring_class *class)
 {
     for (uint32_t p = class->first; p < class->first + class->partitions; p++)
         if (state_full_up(state, p) == 0)
             return false;
     return true;
+}
+
+bool state_class_may_advance(const struct state *state, const struct ring_class *class)
+{
+    for (uint32_t p = class->first; p < class->first + class->partitions; p++)
+        if (state->chain[p].former.count > 0)
+            return false;
+    return class_serves(state, class);
 }
 
 bool state_class_may_shrink(const struct state *state, const struct ring_class *class)
@@ -32,7 +40,7 @@ struct state_settings state_settings_aim(
     struct state_settings aim = {
         .replicas = class->replicas_wanted != 0 ? class->replicas_wanted : class->replicas,
         .on_disk = ring_class_writes_logs(class),
-        .empties = ring_class_is_leased(class)};
+        .on_loss = ring_class_is_leased(class) ? RING_ON_LOSS_EMPTY : class->on_loss};
     if (command == NULL)
         return aim;
     if (command->replicas != 0)
@@ -40,14 +48,14 @@ struct state_settings state_settings_aim(
     if (command->durability != 0)
         aim.on_disk = command->durability == COMMAND_DURABILITY_DISK;
     if (command->on_loss != 0)
-        aim.empties = command->on_loss == COMMAND_LOSS_EMPTY;
+        aim.on_loss = (uint8_t)(command->on_loss - 1);
     return aim;
 }
 
 const char *state_settings_fault(
     const struct state *state, const struct ring_class *class, struct state_settings aim)
 {
-    if (aim.on_disk && aim.empties)
+    if (aim.on_disk && aim.on_loss == RING_ON_LOSS_EMPTY)
         return "durability disk needs on_loss wait, since nodes that restart bring their data "
                "back: change --durability and --on-loss together";
     if (aim.replicas > state->replicas_max)
@@ -57,9 +65,27 @@ const char *state_settings_fault(
                "cluster.min_members on each node first";
     if (state->division.goal != 0 && state->division.class == class->number)
         return "its partitions are being divided: try again when torc transfers shows no division";
-    if (!state->claimed || !state_class_serves(state, class))
+    if (!state->claimed || !class_serves(state, class))
         return "a partition waits for its data: bring its nodes back first; torc status shows them";
     return NULL;
+}
+
+void state_tune_classes(struct state *state, enum state_tuning when, struct state_result *result)
+{
+    for (uint16_t i = 1; i < state->classes && state->level >= LEVEL_0_5; i++) {
+        struct ring_class *class = &state->class[i];
+        const uint16_t replicas = state_settings_aim(class, NULL).replicas;
+        const uint16_t wanted =
+            state->class[0].min_members < replicas ? state->class[0].min_members : replicas;
+        bool changes = wanted != class->min_members;
+        /* A bucket that gets more replicas must not refuse writes while they are being copied. */
+        if (when == STATE_TUNE_WHEN_MET && wanted > class->min_members)
+            for (uint32_t p = class->first; p < class->first + class->partitions; p++)
+                changes &= state->chain[p].length >= wanted;
+        if (changes)
+            class->min_members = wanted;
+        result->ring |= changes;
+    }
 }
 
 /* Gives all chains of the class a new epoch, so that no frame of the former rules counts. */
@@ -74,18 +100,21 @@ static void settings_begin(struct state *state, struct ring_class *class, struct
     struct state_result *result)
 {
     const struct state_settings before = state_settings_aim(class, NULL);
-    const bool has_other_rules = aim.on_disk != before.on_disk || aim.empties != before.empties;
+    const bool empties = aim.on_loss == RING_ON_LOSS_EMPTY;
+    const bool has_other_rules =
+        aim.on_disk != before.on_disk || empties != ring_class_is_leased(class);
+    if (!empties)
+        class->on_loss = aim.on_loss;
     if (has_other_rules) {
         class->durability = RING_DURABILITY_MEMORY;
-        class->on_loss = RING_ON_LOSS_WAIT;
-        class->stage = aim.on_disk   ? RING_STAGE_LOGS_WRITTEN
-                       : aim.empties ? RING_STAGE_LEASED
-                                     : RING_STAGE_NONE;
+        class->stage = aim.on_disk ? RING_STAGE_LOGS_WRITTEN
+                       : empties   ? RING_STAGE_LEASED
+                                   : RING_STAGE_NONE;
     }
     if (aim.replicas > class->replicas)
         class->replicas = aim.replicas;
     class->replicas_wanted = aim.replicas < class->replicas ? aim.replicas : 0;
-    result->ring = aim.replicas != before.replicas;
+    result->ring = aim.replicas != before.replicas || aim.on_loss != before.on_loss;
     if (has_other_rules)
         fence_class(state, class, result);
 }
@@ -127,7 +156,7 @@ void state_apply_settings(
             class->replicas_wanted = 0;
         result->ring = true;
     } else if (command->what == COMMAND_SETTINGS_ADVANCE && class->stage != RING_STAGE_NONE &&
-               command->epoch == state->settings_epoch && state_class_serves(state, class)) {
+               command->epoch == state->settings_epoch && state_class_may_advance(state, class)) {
         stage_advance(state, class, result);
     } else {
         state_refuse(result, TORC_STATUS_MISMATCH, "the settings or chains have changed meanwhile");

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The ring of the cluster state. Every node builds its own; the same state gives the same ring.
+ * The ring of the cluster state. Every node builds its own; the same state gives the same ring,
+ * apart from RING_CHAIN_HOLDER.
  */
 #include <string.h>
 
@@ -53,7 +54,9 @@ static struct ring_chain_spec ring_chain_of(const struct state *state, uint32_t 
         out.flags |= RING_CHAIN_WAITING;
     if (state_halted(state, partition))
         out.flags |= RING_CHAIN_HALTED;
-    if (chain->length == 0 && state_seeks_copy(state, partition))
+    if (state_is_read_only(state, partition))
+        out.flags |= RING_CHAIN_READ_ONLY;
+    if (state_may_revive(state, partition))
         out.flags |= RING_CHAIN_SEEKS;
     if (chain->revived != 0)
         out.flags |= RING_CHAIN_REVIVED;
@@ -85,14 +88,19 @@ struct ring *build_ring(struct membership *m, void *memory)
             .partition = state->division.partition,
             .phase = state->division.phase},
         .accounts = state->accounts};
+    const uint16_t self = own_slot(m);
     const char *why = NULL;
     TORC_ASSERT(state->claimed && state->epoch > m->ring.published);
     TORC_ASSERT(m->levels.locked >= state->level); /* U5 */
     for (uint16_t i = 0; i < state->slots; i++)
         m->ring.member[i] = ring_member_of(&state->member[i]);
-    m->ring.has_lost_writes = false;
+    m->ring.has_lost_writes = m->ring.has_held_copies = false;
     for (uint32_t p = 0; p < state->places; p++) {
         m->ring.chain[p] = ring_chain_of(state, p);
+        if (state_is_former(state, p, self)) {
+            m->ring.chain[p].flags |= RING_CHAIN_HOLDER;
+            m->ring.has_held_copies = true;
+        }
         m->ring.has_lost_writes |= state->chain[p].resumed.ahead != 0;
     }
     struct ring *ring = ring_build_chains(&spec, m->ring.chain, memory, &why);

@@ -170,6 +170,25 @@ static void report_copies(struct membership *m, const struct peer *leader)
     }
 }
 
+/* Continues the reports of the chains of which this node is a former member. */
+static void report_held(struct membership *m, const struct peer *leader)
+{
+    struct reporting reporting = {.m = m, .leader = leader};
+    struct held_batch batch;
+    held_collect(m, &batch);
+    m->stale.held_epoch = m->ring.adopted;
+    for (uint32_t i = 0; i < batch.count; i++) {
+        if (reporting.facts + HELD_FACTS > WIRE_FACTS_MAX)
+            reporting_flush(&reporting);
+        struct wire_fact *fact = &reporting.out.fact[reporting.facts];
+        held_facts(m, &batch.held[i], fact);
+        reporting.facts += HELD_FACTS;
+        if (leader == NULL)
+            recovered_note_held(m, own_id(m), fact);
+    }
+    reporting_flush(&reporting);
+}
+
 /* True if it is time to report this node's recovered logs and stale copies: at once to a new
  * leader, when this incarnation comes up, and when the copies change; otherwise every
  * RARE_HEARTBEATS. */
@@ -284,6 +303,8 @@ uint64_t heartbeat_step(struct membership *m)
         heartbeat_send(m, leader);
     if (due && stale_survey_follow(m))
         report_copies(m, m->leader.leading ? NULL : leader);
+    if (m->ring.has_held_copies && (due || m->stale.held_epoch != m->ring.adopted))
+        report_held(m, m->leader.leading ? NULL : leader);
     quotas_report(m, m->leader.leading ? NULL : leader);
     bool kept = kept_is_due(m, m->leader.leading ? NULL : leader);
     if ((moved || (due && (m->heartbeat.reports_open || kept || leave_is_final(m) ||

@@ -116,4 +116,19 @@ void kept_logs_protect(const struct membership *m);
 unsigned kept_logs_facts(
     const struct membership *m, uint32_t place, struct wire_fact fact[KEPT_FACTS_MAX]);
 
+/* This node's copies of some chains of which it is a former member, by rising place. */
+#define HELD_FACTS 4u /* of each */
+#define HELD_BATCH 160u
+struct held_batch {
+    uint32_t count;
+    struct held_copy {
+        uint32_t place;
+        struct stale_copy copy;
+    } held[HELD_BATCH];
+};
+/* Collects the next such chains in turn. */
+void held_collect(struct membership *m, struct held_batch *batch);
+void held_facts(
+    const struct membership *m, const struct held_copy *held, struct wire_fact fact[HELD_FACTS]);
+
 #endif

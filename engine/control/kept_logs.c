@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * A member that restarted with logs: what it reports of them to the leader (resume_chains.c), and
- * which of them its workers must leave alone.
+ * which of them its workers must leave alone. A former member of a chain reports its copy in a
+ * similar way, whether or not it has restarted.
  */
+#include <stdlib.h>
+
 #include "engine/control/internal.h"
 
 static bool is_present(const struct shared_kept *kept)
@@ -80,12 +83,20 @@ static unsigned suspect_of(
     return suspect == 0 && kept->is_marked && mark_is_current(m) ? WIRE_KEPT_PROVEN : suspect;
 }
 
+/* Rule 10d: the last commit index that can be read in a damaged log. `kept` may be NULL. */
+static uint64_t last_commit_of(const struct state_chain *chain, const struct shared_kept *kept)
+{
+    const bool counts = kept != NULL && kept->last_commit.epoch >= chain->begun;
+    return counts ? kept->last_commit.index : 0;
+}
+
 unsigned kept_logs_facts(
     const struct membership *m, uint32_t place, struct wire_fact fact[KEPT_FACTS_MAX])
 {
     const struct state *state = &m->state;
     const uint16_t self = own_slot(m);
-    if (m->control->shared->kept == NULL || self == STATE_NO_SLOT)
+    if (m->control->shared->kept == NULL || self == STATE_NO_SLOT ||
+        state_is_former(state, place, self))
         return 0;
     const bool is_awaited = state_awaits_log(state, place, self);
     if (!is_awaited && state_position(state, place, self) >= 0)
@@ -105,11 +116,89 @@ unsigned kept_logs_facts(
     if (has_log)
         fact[count++] = (struct wire_fact){
             .partition = name, .what = WIRE_FACT_KEPT_EPOCH, .chain_epoch = kept->last_epoch};
-    if ((fact[0].suspect & WIRE_KEPT_DAMAGED) != 0) {
-        const bool counts = kept != NULL && kept->last_commit.epoch >= state->chain[place].begun;
+    if ((fact[0].suspect & WIRE_KEPT_DAMAGED) != 0)
         fact[count++] = (struct wire_fact){.partition = name,
             .what = WIRE_FACT_KEPT_COMMIT,
-            .chain_epoch = counts ? kept->last_commit.index : 0};
-    }
+            .chain_epoch = last_commit_of(&state->chain[place], kept)};
     return count;
+}
+
+/* ---- as a former member (N2) ---- */
+
+static int compare_places(const void *key, const void *element)
+{
+    const uint32_t one = *(const uint32_t *)key, other = ((const struct held_copy *)element)->place;
+    return (one > other) - (one < other);
+}
+
+/* False: a worker was just writing, so a copy might seem to be missing. */
+static bool held_find_copies(const struct membership *m, struct held_batch *batch)
+{
+    const struct shared *shared = m->control->shared;
+    for (uint32_t w = 0; w < shared->workers; w++) {
+        if (__atomic_load_n(&shared->worker[w].copies, __ATOMIC_ACQUIRE) == 0)
+            continue;
+        for (uint32_t i = 0; i < shared->worker[w].report_count; i++) {
+            struct stale_copy copy;
+            if (!shared_copy_read(&shared->worker[w].copy[i], &copy))
+                return false;
+            if (copy.state < WIRE_COPY_WHOLE)
+                continue;
+            const uint32_t place = state_place_of(&m->state, copy.name);
+            struct held_copy *held =
+                bsearch(&place, batch->held, batch->count, sizeof *held, compare_places);
+            if (held != NULL && copy.begun == m->state.chain[place].begun)
+                held->copy = copy;
+        }
+    }
+    return true;
+}
+
+void held_collect(struct membership *m, struct held_batch *batch)
+{
+    const struct state *state = &m->state;
+    const uint16_t self = own_slot(m);
+    batch->count = 0;
+    if (!own_incarnation_is_up(m))
+        return;
+    /* Only once the workers have the chain's epoch has the replica become a copy. */
+    uint32_t p = m->stale.next_held;
+    for (; p < state->places && batch->count < HELD_BATCH; p++)
+        if (state_is_former(state, p, self) && state->chain[p].epoch <= m->ring.adopted)
+            batch->held[batch->count++] = (struct held_copy){.place = p};
+    if (batch->count > 0 && !held_find_copies(m, batch))
+        batch->count = 0;
+    else
+        m->stale.next_held = p < state->places ? p : 0;
+}
+
+void held_facts(
+    const struct membership *m, const struct held_copy *held, struct wire_fact fact[HELD_FACTS])
+{
+    const struct state_chain *chain = &m->state.chain[held->place];
+    const uint32_t name = state_name_of(&m->state, held->place);
+    const bool has_restarted = state_awaits_log(&m->state, held->place, own_slot(m));
+    const struct shared_kept *kept =
+        has_restarted ? shared_kept_named(m->control->shared, name) : NULL;
+    struct stale_copy copy = held->copy;
+    unsigned suspect;
+    if (copy.state != WIRE_COPY_NONE && !is_present(kept)) {
+        /* It has not restarted, or it has begun to join since, which may have changed its log. */
+        suspect = kept != NULL ? kept->suspect : 0;
+        if (copy.is_behind)
+            suspect = WIRE_KEPT_NOTHING | WIRE_KEPT_DAMAGED;
+    } else {
+        suspect = suspect_of(m, held->place, kept);
+        copy = (struct stale_copy){0};
+        if (kept != NULL && (suspect & WIRE_KEPT_NOTHING) == 0)
+            copy = (struct stale_copy){
+                .last_epoch = kept->last_epoch, .last = kept->last, .worker = kept->worker};
+    }
+    const uint64_t value[HELD_FACTS] = {
+        chain->epoch, copy.last, copy.last_epoch, last_commit_of(chain, kept)};
+    for (unsigned i = 0; i < HELD_FACTS; i++)
+        fact[i] = (struct wire_fact){
+            .partition = name, .what = (uint8_t)(WIRE_FACT_HELD + i), .chain_epoch = value[i]};
+    fact[0].suspect = (uint8_t)suspect;
+    fact[0].worker = copy.worker;
 }

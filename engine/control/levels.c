@@ -45,6 +45,8 @@ bool levels_first(struct membership *m, uint16_t *level)
         if (its < *level)
             *level = its;
     }
+    if (m->state.class[0].on_loss == RING_ON_LOSS_SALVAGE)
+        return *level >= LEVEL_0_5;
     return *level >= LEVEL_0_3 || !state_has_witness(&m->state);
 }
 

@@ -110,6 +110,7 @@ static void take(struct membership *m, struct arena *arena)
     staged_create(m, arena, places);
     digests_create(m, arena, places);
     transfers_text_create(m, arena, places);
+    m->leader.awaited_ns = ARENA_ARRAY(arena, uint64_t, places);
     m->stale.covered = ARENA_ARRAY(arena, uint32_t, members);
     m->stale.newest = ARENA_ARRAY(arena, struct surveyed_copy, places);
     m->leader.has_logs = control->config.logs || spec->class.durability == RING_DURABILITY_DISK;

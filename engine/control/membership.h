@@ -91,6 +91,7 @@ struct ring_source {
     struct ring_chain_spec *chain; /* [partitions] */
     uint64_t published;            /* epoch of the newest ring published; 0: none */
     bool has_lost_writes;          /* a chain of the published ring has resumed.ahead */
+    bool has_held_copies;          /* one has RING_CHAIN_HOLDER */
     uint64_t adopted;              /* epoch that all workers of this node use */
 };
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * How the leader learns of stale copies, and continues a lost chain from the newest one
+ * How the leader learns of stale copies, so that a lost chain can continue from the newest one
  * (docs/internals/stale-copies.md).
  *
  * While any chain waits, each member lists its copies of such chains with every heartbeat. A page
@@ -13,6 +13,7 @@
 #ifndef CONTROL_STALE_H
 #define CONTROL_STALE_H
 
+#include "engine/cluster/continuation.h"
 #include "engine/shared/shared.h"
 #include "engine/wire/control.h"
 
@@ -28,7 +29,9 @@ struct stale_survey {
     uint64_t
         subject;    /* a hash of the chains that wait and the members that are up; 0: none waits */
     uint64_t epoch; /* at which the subject began. Pages of older rings do not count */
-    uint32_t next_page; /* the partition with which this member's list goes on */
+    uint32_t next_page;  /* the partition with which this member's list goes on */
+    uint32_t next_held;  /* the place with which its reports as a former member go on */
+    uint64_t held_epoch; /* of the ring that its workers had at the last such report */
     /* The leader. */
     bool has_news;
     uint32_t *covered;            /* by slot: the member has listed all partitions below this one */
@@ -62,7 +65,7 @@ bool revive_awaits(const struct membership *m, uint32_t place, uint16_t slot);
 const struct surveyed_copy *revive_source(struct membership *m, uint32_t place);
 /* True if a takeover continues the chain, or may turn out to. */
 bool revive_is_possible(struct membership *m, uint32_t place);
-/* Proposes the steps of chains that seek a copy. False: there are none. */
-bool revive_propose(struct membership *m);
+/* Decides how a chain that nobody serves continues, by all that this leader has heard. */
+struct continuation revive_decide(struct membership *m, uint32_t place);
 
 #endif

@@ -52,13 +52,13 @@ bool stale_survey_follow(struct membership *m)
 }
 
 /* Returns the place of the copy's chain. RING_NO_PLACE: the chain has begun again or was divided
- * since, or this node is one of its full members. */
+ * since, or this node is one of its holders. */
 static uint32_t place_of(const struct membership *m, const struct stale_copy *copy)
 {
     const uint32_t place =
         copy->state != WIRE_COPY_NONE ? state_place_of(&m->state, copy->name) : RING_NO_PLACE;
     const bool counts = place != RING_NO_PLACE && copy->begun == m->state.chain[place].begun &&
-                        state_position(&m->state, place, own_slot(m)) < 0;
+                        !state_is_holder(&m->state, place, own_slot(m));
     return counts ? place : RING_NO_PLACE;
 }
 
@@ -116,7 +116,7 @@ uint32_t stale_next_page(struct membership *m, struct wire_fact fact[WIRE_FACTS_
         const struct stale_copy *copy = &page.copy[i];
         fact[count++] = (struct wire_fact){.what = WIRE_FACT_COPY,
             .partition = copy->name,
-            .suspect = (uint8_t)copy->state,
+            .suspect = copy->state,
             .worker = copy->worker,
             .chain_epoch = copy->number};
         fact[count++] = (struct wire_fact){

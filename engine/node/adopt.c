@@ -236,6 +236,9 @@ static void adopt_change(struct worker *worker, const struct ring *ring, uint32_
         .position = position,
         .length = ring->chain_length[place],
         .joined = ring->joined[place],
+        /* D13: a split commits its DIVIDE with however few members. */
+        .read_only = (ring->chain_flags[place] & RING_CHAIN_READ_ONLY) != 0 &&
+                     !vnode_is_dividing(&worker->vnodes, vnode),
         .leased = ring_class_is_leased(class),
         .disk = ring_class_writes_logs(class),
         .unawaited = class->stage == RING_STAGE_LOGS_WRITTEN,

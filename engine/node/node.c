@@ -78,7 +78,7 @@ static const char *node_disk_wrong(const struct node_config *config)
     if (!node_keeps_logs(config))
         return NULL;
     if (config->plan->class[0].durability == RING_DURABILITY_DISK &&
-        config->plan->class[0].on_loss != RING_ON_LOSS_WAIT)
+        config->plan->class[0].on_loss == RING_ON_LOSS_EMPTY)
         return "durability: disk needs on_loss: wait, since nodes that restart bring their data "
                "back";
     if (disk->batch_bytes < NODE_DISK_BATCH_MIN || disk->batch_bytes > DISK_BATCH_MAX ||

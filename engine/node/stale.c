@@ -37,14 +37,18 @@ void worker_share_copy(struct worker *worker, uint32_t vnode)
         copy = (struct stale_copy){.epoch = history_epoch(history, chain->applied),
             .number = chain->applied,
             .time_ms = chain->time_ms,
+            .last_epoch = chain->last_epoch,
+            .last = chain->log.last,
+            .is_behind = cold->is_behind,
             .begun = cold->begun,
             .name = (uint32_t)chain->class << 16 | chain->partition,
             .worker = worker->number};
-    copy.state = (uint16_t)(copy.number != 0 ? state : WIRE_COPY_NONE);
+    copy.state = (uint8_t)state;
     if (memcmp(&copy, &before, sizeof copy) == 0)
         return;
     shared_copy_write(&worker->copy[vnode], copy);
-    const uint32_t copies = worker->side->copies + (copy.number != 0) - (before.number != 0);
+    const uint32_t copies =
+        worker->side->copies + (copy.state != WIRE_COPY_NONE) - (before.state != WIRE_COPY_NONE);
     __atomic_store_n(&worker->side->copies, copies, __ATOMIC_RELEASE);
 }
 
@@ -167,7 +171,8 @@ static bool has_ended(const struct vnode_set *set, uint32_t vnode)
 {
     const struct vnode *state = &set->vnode[vnode];
     const uint8_t rank = stale_rank(set, state->place);
-    if (!vnode_lease_in_force(set) || rank == STALE_LAST || state->is_ahead)
+    if (!vnode_lease_in_force(set) || rank == STALE_LAST || state->is_ahead ||
+        stale_is_held(set, vnode))
         return false;
     if (set->chains.cold[vnode].begun < set->ring->chain_begun[state->place] ||
         stale_state_of(set, vnode) == WIRE_COPY_NONE)
@@ -179,7 +184,8 @@ static void scan_copy(struct worker *worker, uint32_t vnode)
 {
     struct vnode_set *set = &worker->vnodes;
     const uint8_t flags = set->ring->chain_flags[set->vnode[vnode].place];
-    const bool needs_log = (flags & RING_CHAIN_HALTED) != 0 || set->vnode[vnode].is_ahead;
+    const bool needs_log =
+        (flags & (RING_CHAIN_HALTED | RING_CHAIN_HOLDER)) != 0 || set->vnode[vnode].is_ahead;
     if (has_ended(set, vnode))
         erase(worker, vnode);
     else if ((flags & RING_CHAIN_SEEKS) != 0)

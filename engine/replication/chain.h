@@ -47,7 +47,7 @@ enum chain_special {
     CHAIN_GATED = 2,     /* it awaits its predecessor's SYNC, and is no tail yet (rules 9, F3) */
     CHAIN_JOINER = 4,    /* this member is the joiner */
     CHAIN_JOINED = 8,    /* this member is the tail, and has a joiner */
-    CHAIN_LEASED = 16,   /* it commits only under a lease (on_loss: empty; rule 10) */
+    CHAIN_LEASED = 16,   /* it commits only under a lease (on_loss: empty), or is read-only */
     CHAIN_CLOSED = 32,   /* the vnode is not in a chain any more */
     CHAIN_DISK = 64,     /* it commits only what all members have synced (durability: disk) */
     CHAIN_AWAITED = 128, /* clients wait for answers of this head: head_answers.h */
@@ -62,13 +62,14 @@ enum chain_due {
 
 /* Why a head takes no writes: bits of chain.refuses. */
 enum chain_refuses {
-    CHAIN_REFUSES_UNRAISED = 1,  /* it has yet to apply a RAISE entry: raise.c */
-    CHAIN_REFUSES_TOO_FEW = 2,   /* the chain is shorter than min_members */
-    CHAIN_REFUSES_UNLEASED = 4,  /* it takes writes only under a lease (on_loss: empty) */
-    CHAIN_REFUSES_DISK_FULL = 8, /* the disk of a later member is full: disk_full.c */
-    CHAIN_REFUSES_NO_QUOTA = 32, /* it has no quota that fits yet: limits.c */
-    CHAIN_REFUSES_DIVIDING = 64, /* it pauses for its division: divide.c */
-    CHAIN_REFUSES_PAUSED = 128,  /* it pauses for a change of order: pause.c */
+    CHAIN_REFUSES_UNRAISED = 1,   /* it has yet to apply a RAISE entry: raise.c */
+    CHAIN_REFUSES_TOO_FEW = 2,    /* the chain is shorter than min_members */
+    CHAIN_REFUSES_UNLEASED = 4,   /* it takes writes only under a lease (on_loss: empty) */
+    CHAIN_REFUSES_DISK_FULL = 8,  /* the disk of a later member is full: disk_full.c */
+    CHAIN_REFUSES_READ_ONLY = 16, /* it appends no entry of any kind (N1) */
+    CHAIN_REFUSES_NO_QUOTA = 32,  /* it has no quota that fits yet: limits.c */
+    CHAIN_REFUSES_DIVIDING = 64,  /* it pauses for its division: divide.c */
+    CHAIN_REFUSES_PAUSED = 128,   /* it pauses for a change of order: pause.c */
 };
 
 /* All that a put reads or writes of a vnode, in two cache lines: of thousands of vnodes, none is in
@@ -135,6 +136,11 @@ struct chain_cold {
     uint64_t begun; /* epoch at which the chain began empty, or was divided */
     uint64_t base;  /* last entry that this member had at the change (rule 5) */
     struct epoch_history history;
+    /* of a read-only chain, in this epoch */
+    bool read_only;  /* it commits nothing (N1) */
+    bool is_resting; /* this member and all before it have given up their quota (M9) */
+    bool is_behind;  /* this joiner is a holder, but the tail's log does not continue its copy */
+    uint32_t tail_blocks; /* that this joiner has to reserve; 0: not known yet */
     /* of a tail with a joiner; the joiner uses `serial` and `agreed`, too */
     uint64_t serial;    /* of the agreement */
     uint64_t joined;    /* the joiner has all up to it */
@@ -238,6 +244,7 @@ struct chain_place {
     uint64_t epoch; /* chain epoch */
     uint64_t begun;
     uint8_t position, length, joined; /* position == length: the joiner */
+    bool read_only;                   /* commits nothing */
     bool leased;                      /* commits only under a lease */
     bool disk;                        /* writes a log, and commits only what all have synced, */
     bool unawaited;                   /* unless this is set (rule 17) */
@@ -280,6 +287,14 @@ static inline bool chain_is_ready(const struct chain_set *set, uint32_t vnode)
 {
     return chain_is_open(&set->chain[vnode]) &&
            set->chain[vnode].committed >= set->cold[vnode].base;
+}
+
+/* The status for a read that has to wait for a commit: `usual`, unless none can come before the
+ * chain has more members (N3). */
+static inline uint16_t chain_wait_status(const struct chain *chain, uint16_t usual)
+{
+    const uint8_t both = CHAIN_REFUSES_READ_ONLY | CHAIN_REFUSES_TOO_FEW;
+    return (chain->refuses & both) == both ? TORC_STATUS_TOO_FEW : usual;
 }
 
 /* Commits what the tail may commit now. Call it also when the lease returns. */

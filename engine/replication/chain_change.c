@@ -121,13 +121,16 @@ static void chain_forget(struct chain_set *set, uint32_t vnode)
     cold->serial = cold->joined = cold->advertised = cold->upstream_durable = 0;
     cold->agreed = cold->heard = cold->counted = cold->reported = cold->whole = false;
     cold->blocked_by = 0;
+    cold->read_only = cold->is_resting = cold->is_behind = false;
+    cold->tail_blocks = 0;
     cold->pressure = CHAIN_UNPACED;
     cold->copy = (struct chain_copy){0};
 }
 
 static uint8_t chain_special_of(const struct chain *chain, const struct chain_place *place)
 {
-    uint8_t special = (place->leased ? CHAIN_LEASED : 0) | (place->disk ? CHAIN_DISK : 0);
+    uint8_t special =
+        (place->leased || place->read_only ? CHAIN_LEASED : 0) | (place->disk ? CHAIN_DISK : 0);
     bool was_outside = (chain->special & (CHAIN_JOINER | CHAIN_GATED)) != 0;
     if (place->position == place->length)
         return special | CHAIN_JOINER;
@@ -166,6 +169,7 @@ void chain_change(struct chain_set *set, uint32_t vnode, const struct chain_plac
     chain->link[CHAIN_DOWN] = place->link[CHAIN_DOWN];
     chain->sent = chain->committed;
     cold->begun = place->begun;
+    cold->read_only = place->read_only;
     cold->unawaited = place->unawaited;
     cold->base = log_last(set->log, vnode);
     if ((chain->special & CHAIN_UNSYNCED) != 0) {

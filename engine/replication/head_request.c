@@ -106,7 +106,7 @@ void head_append(struct vnode_set *set, uint32_t vnode, const struct wire_reques
 
 bool head_takes_entries(const struct vnode_set *set, uint32_t vnode)
 {
-    const uint8_t pauses = CHAIN_REFUSES_DIVIDING | CHAIN_REFUSES_PAUSED;
+    const uint8_t pauses = CHAIN_REFUSES_DIVIDING | CHAIN_REFUSES_PAUSED | CHAIN_REFUSES_READ_ONLY;
     const bool is_paused = (set->chains.chain[vnode].refuses & pauses) != 0;
     const bool is_disk_full = set->no_space && set->vnode[vnode].durable;
     return !set->draining && !is_paused && !is_disk_full;
@@ -149,6 +149,7 @@ void head_create_rare(struct vnode_set *set, uint32_t vnode, const struct wire_r
 {
     TORC_ASSERT(wire_operations[request->operation].level <= set->ring->level);  /* U1, U2 */
     TORC_ASSERT((set->chains.chain[vnode].refuses & CHAIN_REFUSES_PAUSED) == 0); /* O1 */
+    TORC_ASSERT(!set->chains.cold[vnode].read_only);                             /* N1 */
     head_create(set, &set->chains.chain[vnode], request, client, hash, position,
         head_margin_ms(set, request));
     vnode_advance(set, vnode);
@@ -217,8 +218,8 @@ static bool vnode_refused(
     } else if ((refuses & CHAIN_REFUSES_UNRAISED) != 0) {
         vnode_reply(set, caller, TORC_STATUS_BUSY, nonce, VNODE_BUSY_DELAY_US);
         vnode_raise_append(set, vnode);
-    } else if ((refuses &
-                   (CHAIN_REFUSES_NO_QUOTA | CHAIN_REFUSES_DIVIDING | CHAIN_REFUSES_PAUSED)) != 0) {
+    } else if ((refuses & (CHAIN_REFUSES_NO_QUOTA | CHAIN_REFUSES_DIVIDING | CHAIN_REFUSES_PAUSED |
+                              CHAIN_REFUSES_READ_ONLY)) != 0) {
         vnode_reply(set, caller, TORC_STATUS_BUSY, nonce, VNODE_BUSY_DELAY_US);
         if (set->ledger.is_open) { /* among many new chains, its scan may be far off */
             vnode_apply_all(set);

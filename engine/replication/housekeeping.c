@@ -60,6 +60,8 @@ void vnode_scan(struct vnode_set *set, uint32_t count)
             vnode_sessions_shrink(set, vnode);
         if (TORC_UNLIKELY((chain->refuses & CHAIN_REFUSES_UNRAISED) != 0))
             vnode_raise_append(set, vnode);
+        if (TORC_UNLIKELY((chain->refuses & CHAIN_REFUSES_READ_ONLY) != 0))
+            reserve_rest(set, vnode);
         if (set->ledger.is_open)
             reserve_scan(set, vnode);
         if (TORC_UNLIKELY(set->scan_rare != 0) && set->ring != NULL)

@@ -12,6 +12,22 @@
 #include "engine/replication/read_lease.h"
 #include "engine/replication/vnode_internal.h"
 
+/*
+ * For a tail that has not committed all that it held at the last change. In a read-only chain that
+ * may last, and those entries are in doubt (N3): a former tail may have acknowledged them, and yet
+ * another holder may lack them. So it answers the reads that do not depend on them.
+ */
+static uint16_t read_refusal_unsettled(
+    const struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
+{
+    const struct chain *chain = &set->chains.chain[vnode];
+    if (!set->chains.cold[vnode].read_only || !chain_is_open(chain))
+        return TORC_STATUS_SETTLING;
+    return machine_read_is_dirty(set, vnode, request)
+               ? chain_wait_status(chain, TORC_STATUS_SETTLING)
+               : TORC_STATUS_OK;
+}
+
 /* Returns the status that refuses a linearizable read, or OK. */
 static uint16_t read_refusal_strict(
     const struct vnode_set *set, uint32_t vnode, const struct wire_frame *frame)
@@ -57,6 +73,8 @@ static uint16_t read_refusal(struct vnode_set *set, uint32_t vnode, const struct
                      : TORC_STATUS_WRONG_NODE;
     else if (!machine_read_continues(request))
         status = read_refusal_strict(set, vnode, frame);
+    if (status == TORC_STATUS_SETTLING)
+        status = read_refusal_unsettled(set, vnode, request);
     if (status != TORC_STATUS_OK)
         return status;
     if (TORC_UNLIKELY(set->vnode[vnode].halved)) /* D4 */
@@ -102,8 +120,9 @@ static void read_on_its_way(struct vnode_set *set, uint32_t vnode,
     const struct vnode_caller caller = vnode_caller_of(&frame, request, client.address);
     if (!chain_is_ready(&set->chains, vnode) || set->vnode[vnode].halved) {
         vnode_reply(set, &caller, TORC_STATUS_SETTLING, 0, VNODE_BUSY_DELAY_US);
-    } else if (set->chains.cold[vnode].counted) {
-        /* The joiner may have been promoted, and all members that the read passed removed. */
+    } else if (set->chains.cold[vnode].counted || set->chains.cold[vnode].read_only) {
+        /* The joiner may have been promoted, and all members that the read passed removed. A
+         * read-only chain may have resumed from a former member (N3). */
         vnode_reply(set, &caller, TORC_STATUS_NO_LEASE, 0, VNODE_BUSY_DELAY_US);
     } else {
         COUNT(set->counters->reads_down);
@@ -160,7 +179,8 @@ static __attribute__((noinline)) void read_any(
     uint32_t vnode = vnode_find(set, frame->class, frame->partition);
     uint16_t refusal = read_refusal(set, vnode, frame, request, client.address);
     if (refusal != TORC_STATUS_OK) {
-        const bool delays = refusal == TORC_STATUS_SETTLING || refusal == TORC_STATUS_WAITING;
+        const bool delays = refusal == TORC_STATUS_SETTLING || refusal == TORC_STATUS_WAITING ||
+                            refusal == TORC_STATUS_TOO_FEW;
 
         vnode_refuse_frame(set, frame, client.address, refusal, delays ? VNODE_BUSY_DELAY_US : 0);
     } else if (TORC_UNLIKELY(frame->flags == WIRE_READ_LOCAL)) {

@@ -231,7 +231,8 @@ static void index_take(
     state->read_answered = reply->number;
     if (reply->status != TORC_STATUS_OK) {
         vnode_waits_refuse(set, vnode,
-            reply->status == TORC_STATUS_SETTLING ? TORC_STATUS_SETTLING : TORC_STATUS_NO_LEASE);
+            reply->status == TORC_STATUS_SETTLING ? chain_wait_status(chain, TORC_STATUS_SETTLING)
+                                                  : TORC_STATUS_NO_LEASE);
         return;
     }
     for (uint16_t i = chain->read_first; i != VNODE_NO_WAIT; i = set->wait[i].next)

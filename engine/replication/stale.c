@@ -20,11 +20,28 @@ static bool disk_agrees(const struct vnode_set *set, uint32_t vnode)
            (cold->durable && cold->own_durable == set->chains.chain[vnode].applied);
 }
 
+bool stale_is_held(const struct vnode_set *set, uint32_t vnode)
+{
+    const uint32_t place = set->vnode[vnode].place;
+    return set->ring != NULL && place < set->ring->partitions &&
+           (set->ring->chain_flags[place] & RING_CHAIN_HOLDER) != 0;
+}
+
+bool stale_may_replace(struct vnode_set *set, uint32_t vnode)
+{
+    if (!stale_is_held(set, vnode))
+        return true;
+    set->chains.cold[vnode].is_behind = true;
+    vnode_report(set, vnode);
+    return false;
+}
+
 enum wire_copy_state stale_state_of(const struct vnode_set *set, uint32_t vnode)
 {
     const struct vnode *state = &set->vnode[vnode];
     const struct chain *chain = &set->chains.chain[vnode];
-    if (state->differs || chain->applied == 0 || state->place == RING_NO_PLACE)
+    if (state->differs || (chain->applied == 0 && !stale_is_held(set, vnode)) ||
+        state->place == RING_NO_PLACE)
         return WIRE_COPY_NONE;
     if (!vnode_is_whole(state))
         return vnode_is_installing(set, vnode) ? WIRE_COPY_WHOLE : WIRE_COPY_NONE;
@@ -74,7 +91,8 @@ void stale_trim(struct vnode_set *set, uint32_t vnode)
     const struct vnode *state = &set->vnode[vnode];
     const struct chain *chain = &set->chains.chain[vnode];
     TORC_ASSERT(state->use == VNODE_STALE && chain->committed == chain->applied);
-    TORC_ASSERT((set->ring->chain_flags[state->place] & RING_CHAIN_HALTED) == 0);
+    TORC_ASSERT(
+        (set->ring->chain_flags[state->place] & (RING_CHAIN_HALTED | RING_CHAIN_HOLDER)) == 0);
     if (chain->log.last > chain->applied) {
         chain_cut(&set->chains, vnode, chain->applied);
         vnode_disk_cut(set, vnode, chain->applied);
@@ -109,7 +127,7 @@ uint32_t stale_victim(const struct vnode_set *set, uint8_t rank, enum stale_reso
     for (uint32_t i = 0; i < set->chains.vnodes && set->stale.may_exist; i++) {
         const struct vnode *state = &set->vnode[i];
         if (state->use != VNODE_STALE || state->place == RING_NO_PLACE || state->is_ahead ||
-            (set->ring->chain_flags[state->place] & RING_CHAIN_HALTED) != 0 ||
+            (set->ring->chain_flags[state->place] & (RING_CHAIN_HALTED | RING_CHAIN_HOLDER)) != 0 ||
             (resource == STALE_DISK && !state->durable))
             continue;
         const uint8_t own = stale_rank(set, state->place);

@@ -20,6 +20,13 @@
 /* What the vnode's state is good for, if it is a stale copy, a joiner, or about to leave. */
 enum wire_copy_state stale_state_of(const struct vnode_set *set, uint32_t vnode);
 
+/* N2: true if this node is a holder of the vnode's chain, though no full member. The chain may
+ * resume from this copy, so nothing may trim, displace or replace it. */
+bool stale_is_held(const struct vnode_set *set, uint32_t vnode);
+/* True if a joiner may give up its copy. Otherwise it asks the leader to strike it off as a holder,
+ * which begins a new chain epoch. */
+bool stale_may_replace(struct vnode_set *set, uint32_t vnode);
+
 /* B1: takes the vnode out of its chain, and keeps its state. */
 void stale_begin(struct vnode_set *set, uint32_t vnode);
 /* Makes a copy an ordinary vnode again. Call vnode_change next. */

@@ -63,6 +63,7 @@ uint32_t vnode_take(struct vnode_set *set, uint16_t class, uint16_t partition, u
         .use = VNODE_IN_CHAIN,
         .tail_link = CHAIN_NO_LINK,
         .place = place,
+        .waits_ns = set->chains.now_ns,
         .durable = set->disk != NULL && is_on_disk,
         .empty = true};
     chain_init(&set->chains, vnode, class, partition);
@@ -113,6 +114,8 @@ static uint8_t vnode_refusals(
     uint8_t refuses = 0;
     if (set->ring != NULL && place->length < vnode_class(set, vnode)->min_members)
         refuses |= CHAIN_REFUSES_TOO_FEW;
+    if (place->read_only)
+        refuses |= CHAIN_REFUSES_READ_ONLY;
     if (place->leased)
         refuses |= CHAIN_REFUSES_UNLEASED;
     if (vnode_is_dividing(set, vnode))

@@ -270,6 +270,9 @@ bool vnode_limits_admit(struct vnode_set *set, uint32_t vnode);
 bool vnode_limits_lowered(const struct vnode_set *set, uint32_t vnode, uint64_t after);
 /* Returns the quota that a JOIN_ASK names under this worker's ring; 0: none. */
 uint32_t vnode_limits_of_ask(const struct vnode_set *set, uint32_t vnode);
+/* M9, for a read-only tail: true if a joiner that has reserved `blocks` may join. Otherwise tells
+ * it what to reserve. */
+bool vnode_limits_suffice_at_rest(struct vnode_set *set, uint32_t vnode, uint32_t blocks);
 /* For an empty joiner that waits: gives up a first quota that is higher than the ring's. The
  * service keeps each quota free, so such joiners would leave no memory for each other's snapshots.
  */
@@ -406,6 +409,8 @@ void vnode_append_own(struct vnode_set *set, uint32_t vnode, struct wire_request
 bool vnode_close_idle(struct vnode_set *set, uint32_t vnode, uint64_t idle_ns);
 /* The head ends sessions, used or not, while the vnode has more than the ring allows. */
 void vnode_sessions_shrink(struct vnode_set *set, uint32_t vnode);
+/* The most sessions that the vnode can have while it applies the rest of its log. */
+uint32_t vnode_sessions_at_most(const struct vnode_set *set, uint32_t vnode);
 /* For a tail: true if its joiner has memory for the sessions of each state since that entry, which
  * the log must have. */
 bool vnode_sessions_fit_since(const struct vnode_set *set, uint32_t vnode, uint64_t number);

@@ -29,8 +29,8 @@ const char *ring_class_fault(const struct ring_class *class)
         return "the class must allow at least one session";
     if (class->min_members > TORC_REPLICAS_MAX)
         return "min_members must be 1 to 8";
-    if (class->on_loss > RING_ON_LOSS_EMPTY)
-        return "on_loss must be wait or empty";
+    if (class->on_loss > RING_ON_LOSS_SALVAGE)
+        return "on_loss must be wait, empty or salvage";
     if (class->durability > RING_DURABILITY_DISK)
         return "durability must be memory or disk";
     return NULL;
@@ -94,8 +94,6 @@ const char *ring_member_fault(const struct ring_member *member)
 
 const char *ring_lengths_fault(const struct ring_chain_spec *chain, uint16_t replicas)
 {
-    if (chain->flags >= 2 * RING_CHAIN_REVIVED)
-        return "a chain has a flag that does not exist";
     if (chain->length > replicas + 1)
         return "a chain must have at most one member more than replicas";
     if (chain->length == 0 && (chain->flags & RING_CHAIN_WAITING) == 0)

@@ -223,7 +223,7 @@ static bool open_classes(struct image *image)
             .kv_blocks = record.kv_blocks < UINT32_MAX ? (uint32_t)record.kv_blocks : UINT32_MAX,
             .session_idle_ms = head->session_idle_ms,
             .min_members = record.min_members,
-            .on_loss = known(record.on_loss, RING_ON_LOSS_EMPTY),
+            .on_loss = known(record.on_loss, RING_ON_LOSS_SALVAGE),
             .durability = known(record.durability, RING_DURABILITY_DISK),
             .hash = is_known ? record.hash : TORC_HASH_XXH3,
             .replicas = (uint8_t)record.replicas,

@@ -57,7 +57,11 @@ enum ring_chain_flag {
     RING_CHAIN_PAUSED = 4, /* its head is to pause, so that its order can change */
     RING_CHAIN_HALTED = 8, /* it waits for the logs of full members, which the ring does not list */
     RING_CHAIN_SEEKS = 16, /* it has no member, and is about to continue from a stale copy */
-    RING_CHAIN_REVIVED = 32, /* it has continued from one (B6, B7) */
+    RING_CHAIN_REVIVED = 32,   /* it has continued from one (B6, B7) */
+    RING_CHAIN_READ_ONLY = 64, /* it appends and commits nothing (N1) */
+    /* This node has left the chain, but still has every committed write (N2). It is the only thing
+     * in which the rings of two nodes differ. */
+    RING_CHAIN_HOLDER = 128,
 };
 
 /* Whether a chain's joiner is a member that has lagged (docs/internals/lag.md). */
@@ -68,11 +72,19 @@ enum ring_lag {
 };
 
 /* What becomes of a chain all of whose full members lost their memory. */
-enum ring_on_loss { RING_ON_LOSS_WAIT = 0, RING_ON_LOSS_EMPTY = 1 };
+enum ring_on_loss { RING_ON_LOSS_WAIT = 0, RING_ON_LOSS_EMPTY = 1, RING_ON_LOSS_SALVAGE = 2 };
+
+static inline const char *ring_on_loss_name(unsigned on_loss)
+{
+    return on_loss == RING_ON_LOSS_WAIT    ? "wait"
+           : on_loss == RING_ON_LOSS_EMPTY ? "empty"
+                                           : "salvage";
+}
+
 enum ring_durability { RING_DURABILITY_MEMORY = 0, RING_DURABILITY_DISK = 1 };
 
 /* How far a class has come on its way to durability disk, or to on_loss empty (rule 17). Until the
- * end, it has durability memory and on_loss wait. */
+ * end, it has durability memory, and its on_loss is not empty. */
 enum ring_stage {
     RING_STAGE_NONE = 0,
     RING_STAGE_LOGS_WRITTEN = 1, /* members write logs, but commits do not wait for them */
@@ -172,7 +184,7 @@ static inline bool ring_class_is_leased(const struct ring_class *class)
 static inline bool ring_class_change_is_sound(const struct ring_class *class)
 {
     const bool is_plain =
-        class->durability == RING_DURABILITY_MEMORY && class->on_loss == RING_ON_LOSS_WAIT;
+        class->durability == RING_DURABILITY_MEMORY && class->on_loss != RING_ON_LOSS_EMPTY;
     return class->replicas_wanted < class->replicas && class->stage <= RING_STAGE_LEASED &&
            (class->stage == RING_STAGE_NONE || is_plain);
 }

@@ -117,10 +117,12 @@ struct shared_kept {
 /* A stale copy, or the state of a joiner: what a lost chain could continue from. */
 struct stale_copy {
     uint64_t epoch, number, time_ms; /* of its last committed entry */
+    uint64_t last_epoch, last;       /* of its last entry */
     uint64_t begun;                  /* of its chain */
     uint32_t name;                   /* class << 16 and partition */
     uint16_t worker;
-    uint16_t state; /* enum wire_copy_state */
+    uint8_t state;  /* enum wire_copy_state */
+    bool is_behind; /* as in struct chain_cold */
 };
 
 /* One for each slot of a worker, which writes it under a sequence lock. */

@@ -45,7 +45,7 @@ static uint64_t due_with_log(const struct vnode_set *set, uint32_t vnode)
 
 /* ---- the head ---- */
 
-/* A chain that is too short for writes still answers reads, which may wait for the time. */
+/* Below level 5, a chain that is too short for writes is not read-only, so its keys expire. */
 static bool may_move_time(struct vnode_set *set, uint32_t vnode)
 {
     const uint8_t ignored = CHAIN_REFUSES_TOO_FEW;
@@ -81,7 +81,7 @@ static uint64_t head_look(struct vnode_set *set, uint32_t vnode, uint64_t due_ms
     const uint64_t again_ms = set->time_ms + VNODE_TIME_MS;
     const bool under_way = log_last(set->chains.log, vnode) > chain->applied;
     if (vnode_clock_is_needed(set, vnode)) {
-        /* A short chain may have to lower its quota to grow, and that waits for this entry. */
+        /* Below level 5, a short chain may need a lower quota to grow, and so this entry. */
         const uint8_t ignored =
             CHAIN_REFUSES_NO_QUOTA | CHAIN_REFUSES_UNRAISED | CHAIN_REFUSES_TOO_FEW;
         if (!vnode_log_has(set, vnode, WIRE_OP_CLOCK) && head_has_room(set, vnode) &&

@@ -91,7 +91,8 @@ void machine_read(struct vnode_set *set, uint32_t vnode, const struct wire_frame
     if (TORC_UNLIKELY(expiry_any_is_overdue(set)) &&
         !expiry_late_read_time(set, vnode, request, frame->flags, &command.time_ms)) {
         COUNT(set->counters->busy_reads);
-        vnode_reply(set, &caller, TORC_STATUS_BUSY, 0, VNODE_BUSY_DELAY_US);
+        vnode_reply(set, &caller, chain_wait_status(&set->chains.chain[vnode], TORC_STATUS_BUSY), 0,
+            VNODE_BUSY_DELAY_US);
         return;
     }
     vnode_command_time(set, vnode, &command);
@@ -137,7 +138,7 @@ __attribute__((noinline)) bool machine_read_is_dirty(
     uint64_t applied = set->chains.chain[vnode].applied;
     if (TORC_UNLIKELY(request->operation >= WIRE_OP_SCAN))
         return last > applied && lists_read_is_dirty(set, vnode, request);
-    if (last - applied > VNODE_READ_SUFFIX)
+    if (last - applied > VNODE_READ_SUFFIX && !set->chains.cold[vnode].read_only)
         return true;
     for (uint64_t i = applied + 1; i <= last; i++) {
         const struct wire_request *other = &log_entry(log, vnode, i)->request;

@@ -161,6 +161,12 @@ enum wire_fact_what {
     WIRE_FACT_COPY_EPOCH = 32,   /* the chain epoch of that entry */
     WIRE_FACT_COPY_TIME = 33,    /* the cluster time of that entry, in ms */
     WIRE_FACT_COPIES_UNTIL = 34, /* the partition behind the range; UINT32_MAX: there is none */
+    /* From level 5 on. One REPORT has these four facts for each of some chains that the sender has
+     * left, and of which it is still a holder. */
+    WIRE_FACT_HELD = 35,        /* the chain epoch; `suspect` and `worker` as in KEPT */
+    WIRE_FACT_HELD_LAST = 36,   /* the number of its copy's last entry */
+    WIRE_FACT_HELD_EPOCH = 37,  /* the chain epoch of that entry */
+    WIRE_FACT_HELD_COMMIT = 38, /* of a damaged log: its last readable commit index */
     /* Only between nodes that support level 4. `chain_epoch` names the member's attempt. */
     WIRE_FACT_MAY_STOP = 40,    /* the sender stops if that is safe */
     WIRE_FACT_STOP_ANSWER = 41, /* from the leader: `partition` is 0 for yes, or else the reason */
@@ -359,7 +365,7 @@ enum wire_bucket_field {
 struct WIRE_PACKED wire_settings {
     uint8_t replicas;
     uint8_t durability; /* 1: memory, 2: disk */
-    uint8_t on_loss;    /* 1: wait, 2: empty */
+    uint8_t on_loss;    /* 1: wait, 2: empty, 3: salvage */
     uint8_t shared;     /* 1: other buckets on these partitions may change, too */
 };
 static_assert(sizeof(struct wire_settings) == 4, "settings");

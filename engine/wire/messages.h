@@ -411,6 +411,9 @@ enum wire_reserve_step {
     WIRE_RESERVE_URGE = 1,    /* the same, and writes need it */
     WIRE_RESERVE_GRANT = 2,   /* up: the sender and all behind it have reserved `blocks` */
     WIRE_RESERVE_RELEASE = 3, /* up: a member wants a LIMITS entry with at most `blocks` */
+    /* Down a read-only chain, from level 5 on: the sender has given up its quota. Its log ends at
+     * `after`, and with that it needs `blocks`, and `least` sessions. */
+    WIRE_RESERVE_REST = 4,
 };
 
 /* The frame's flags are its step. */

@@ -679,15 +679,16 @@ enum torc_bucket_field {
     TORC_BUCKET_EVICTION = 8,
     TORC_BUCKET_FEED = 16,
     /*
-     * The next five bits concern the bucket's partitions, and cannot be combined with those above.
+     * The next six bits concern the bucket's partitions, and cannot be combined with those above.
      * The call returns once the change has begun. torc_client_status shows a line "change.GROUP"
      * until it is complete.
      */
     TORC_BUCKET_REPLICAS = 256,
     TORC_BUCKET_DURABILITY = 512,
-    TORC_BUCKET_LOSS_WAIT = 1024,  /* sets on_loss to wait */
-    TORC_BUCKET_LOSS_EMPTY = 2048, /* sets on_loss to empty */
-    TORC_BUCKET_SHARED = 4096,     /* accepts that the group's other buckets change, too */
+    TORC_BUCKET_LOSS_WAIT = 1024,     /* sets on_loss to wait */
+    TORC_BUCKET_LOSS_EMPTY = 2048,    /* sets on_loss to empty */
+    TORC_BUCKET_LOSS_SALVAGE = 65536, /* sets on_loss to salvage; needs level 5 */
+    TORC_BUCKET_SHARED = 4096,        /* accepts that the group's other buckets change, too */
     /*
      * Splits partitions until the bucket's group has wanted->partitions. Pass the current number to
      * stop splitting. It cannot be combined with other settings. The call does not wait for the

@@ -106,6 +106,7 @@ enum backup_differs {
      */
     BACKUP_WAITS = 32,
     BACKUP_EMPTIES = 64,
+    BACKUP_SALVAGES = BACKUP_WAITS | BACKUP_EMPTIES,
 };
 
 struct WIRE_PACKED backup_bucket {

@@ -209,7 +209,7 @@ static bool is_halved(const struct state *state, uint32_t place, const struct st
            node->replica[place].log.begun == state->division.epoch;
 }
 
-/* True if the node's replica is that of a full member of the chain, or of its last one. */
+/* True if the node's replica is that of a holder of the chain, or of its last one. */
 static bool is_member(const struct state *state, uint32_t place, const struct stopped_node *node)
 {
     const struct state_chain *chain = &state->chain[place];
@@ -218,7 +218,8 @@ static bool is_member(const struct state *state, uint32_t place, const struct st
         (node->replica[place].log.begun != chain->begun && !is_halved(state, place, node)) ||
         is_outdated(state, node))
         return false;
-    return chain->length != 0 ? state_position(state, place, slot) >= 0 : chain->lost == slot;
+    return state_holders_of(state, place) != 0 ? state_is_holder(state, place, slot)
+                                               : chain->lost == slot;
 }
 
 static bool is_undamaged_member(

@@ -200,7 +200,7 @@ bool backup_write_bucket(struct backup_writer *writer, const struct ring_bucket 
         block.on_loss = 1 + own->on_loss;
         block.divisions = info.divisions;
     } else if (level >= LEVEL_0_3) {
-        block.differs |= own->on_loss == RING_ON_LOSS_EMPTY ? BACKUP_EMPTIES : BACKUP_WAITS;
+        block.differs |= (uint8_t)((1 + own->on_loss) * BACKUP_WAITS);
     }
     block.loss_epoch = (uint64_t)wire_epoch_recoveries(epoch) << 32 | own->loss_epoch;
     const bool is_long = level >= LEVEL_0_3 && (block.group != 0 || block.loss_epoch != 0);

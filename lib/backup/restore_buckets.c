@@ -233,9 +233,9 @@ static bool has_other_on_loss(const struct restore_buckets *buckets,
     const struct backup_bucket *bucket, const struct torc_bucket_info *has)
 {
     const uint8_t on_loss = client_ring_table(buckets->client)->class[has->group].on_loss;
+    const int of_first = (bucket->differs & BACKUP_SALVAGES) / BACKUP_WAITS;
     if (bucket->on_loss == 0)
-        return (bucket->differs &
-                   (on_loss == RING_ON_LOSS_EMPTY ? BACKUP_WAITS : BACKUP_EMPTIES)) != 0;
+        return of_first != 0 && on_loss != of_first - 1;
     return has->durability == bucket->durability && on_loss != bucket->on_loss - 1;
 }
 
@@ -531,8 +531,9 @@ void restore_groups(struct restore_buckets *buckets)
         if (is_as_saved && buckets->is_new[i] && bucket->on_loss != 0 &&
             has_other_on_loss(buckets, bucket, &has))
             change_group(buckets, bucket,
-                bucket->on_loss - 1 == RING_ON_LOSS_EMPTY ? TORC_BUCKET_LOSS_EMPTY
-                                                          : TORC_BUCKET_LOSS_WAIT);
+                bucket->on_loss - 1 == RING_ON_LOSS_EMPTY     ? TORC_BUCKET_LOSS_EMPTY
+                : bucket->on_loss - 1 == RING_ON_LOSS_SALVAGE ? TORC_BUCKET_LOSS_SALVAGE
+                                                              : TORC_BUCKET_LOSS_WAIT);
     }
 }
 

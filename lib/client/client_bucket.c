@@ -148,18 +148,18 @@ static bool has_names(const struct torc_bucket_info *wanted)
            memchr(wanted->service, 0, sizeof wanted->service) != NULL;
 }
 
+#define LOSS_FIELDS (TORC_BUCKET_LOSS_WAIT | TORC_BUCKET_LOSS_EMPTY | TORC_BUCKET_LOSS_SALVAGE)
 #define SETTINGS_FIELDS                                                                            \
-    (TORC_BUCKET_REPLICAS | TORC_BUCKET_DURABILITY | TORC_BUCKET_LOSS_WAIT |                       \
-        TORC_BUCKET_LOSS_EMPTY | TORC_BUCKET_SHARED)
+    (TORC_BUCKET_REPLICAS | TORC_BUCKET_DURABILITY | LOSS_FIELDS | TORC_BUCKET_SHARED)
 
 static bool settings_are_valid(const struct torc_bucket_info *wanted, uint32_t fields)
 {
-    const uint32_t both = TORC_BUCKET_LOSS_WAIT | TORC_BUCKET_LOSS_EMPTY;
     if ((fields & TORC_BUCKET_PARTITIONS) != 0)
         return (fields & ~(uint32_t)TORC_BUCKET_SHARED) == TORC_BUCKET_PARTITIONS &&
                wanted->partitions >= 1 && wanted->partitions <= TORC_PARTITIONS_MAX;
     return (fields & SETTINGS_FIELDS) == 0 ||
-           ((fields & ~(uint32_t)SETTINGS_FIELDS) == 0 && (fields & both) != both &&
+           ((fields & ~(uint32_t)SETTINGS_FIELDS) == 0 &&
+               __builtin_popcount(fields & LOSS_FIELDS) <= 1 &&
                ((fields & TORC_BUCKET_REPLICAS) == 0 ||
                    (wanted->replicas >= 1 && wanted->replicas <= TORC_REPLICAS_MAX)) &&
                ((fields & TORC_BUCKET_DURABILITY) == 0 ||
@@ -175,8 +175,10 @@ static struct wire_admin settings_question(const struct torc_bucket_info *wanted
         settings.replicas = (uint8_t)wanted->replicas;
     if ((fields & TORC_BUCKET_DURABILITY) != 0)
         settings.durability = wanted->durability == TORC_DURABILITY_DISK ? 2 : 1;
-    if ((fields & (TORC_BUCKET_LOSS_WAIT | TORC_BUCKET_LOSS_EMPTY)) != 0)
-        settings.on_loss = (fields & TORC_BUCKET_LOSS_EMPTY) != 0 ? 2 : 1;
+    if ((fields & LOSS_FIELDS) != 0)
+        settings.on_loss = (fields & TORC_BUCKET_LOSS_WAIT) != 0    ? 1
+                           : (fields & TORC_BUCKET_LOSS_EMPTY) != 0 ? 2
+                                                                    : 3;
     memcpy(question.name, wanted->name, strlen(wanted->name));
     memcpy(question.bucket, &settings, sizeof settings);
     return question;

@@ -383,12 +383,12 @@ static void chains_begin_empty_only_once_all_members_need_the_lease(void **unuse
     assert_refused(world, to_disk, "needs on_loss wait");
     world_kill(world, away);
     world_run(world, S);
-    assert_true(state_class_serves(world_newest(world), first_class(world)));
+    assert_true(state_class_may_advance(world_newest(world), first_class(world)));
     world_start(world, away);
     change(world, (struct wire_settings){.on_loss = COMMAND_LOSS_WAIT});
     world_kill(world, follower(world, 1));
     world_run(world, S);
-    assert_false(state_class_serves(world_newest(world), first_class(world)));
+    assert_false(state_class_may_advance(world_newest(world), first_class(world)));
     world_destroy(world);
 }
 

@@ -140,7 +140,7 @@ foreach name, target : {
   'backup': [32768, [backup_dep], {'lib/backup': 'backup_chain backup_read backup_summary backup_write item_table items lanes merge'}],
   'cluster-state': [1024, [engine_dep, cmocka_as_is], {'engine/cluster': 'command state state_accounts state_buckets ' +
     'state_chains state_classes state_divide state_eras state_image_read state_level state_members state_order state_plan ' +
-    'state_quotas state_recover state_settings state_transfers'}],
+    'state_holders state_level4 state_quotas state_recover state_settings state_transfers'}],
   'config': [4096, [options_dep, declare_dependency(compile_args: dpdk_facts, link_args: '-Wl,--wrap=fopen64')],
     {'tests/fuzz': 'kernel_texts', 'drivers/host': 'check/check_facts machine/cores machine/limits',
     'drivers/net/dpdk': 'dpdk_card dpdk_memory', 'engine/ring': 'bucket',

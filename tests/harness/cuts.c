@@ -263,7 +263,7 @@ const char *cuts_flap(struct cuts *cuts)
         world_run(world, 2 * world->config.data_away_ns);
     }
     const struct state *state = world_newest(world);
-    const bool needs_all = state_min_members(state) >= state_holders(state);
+    const bool needs_all = state_min_members(state) >= state_data_members(state);
     return felt > FLAPS_FELT && !needs_all ? "the cluster follows each change of a flapping link"
                                            : NULL;
 }

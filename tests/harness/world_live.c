@@ -349,7 +349,7 @@ const struct ring *world_live_ring(const struct world *world)
 
 static uint16_t replicas_of(const struct state *state, uint32_t place)
 {
-    const uint16_t members = state_holders(state);
+    const uint16_t members = state_data_members(state);
     const uint16_t replicas = state_class_of(state, place)->replicas;
     return replicas < members ? replicas : members;
 }

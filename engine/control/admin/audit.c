@@ -85,8 +85,8 @@ static void describe_settings(struct text *text, const struct wire_admin *admin)
     add_if(text, asked.durability,
         asked.durability == COMMAND_DURABILITY_MEMORY ? " --durability memory"
                                                       : " --durability disk");
-    add_if(text, asked.on_loss,
-        asked.on_loss == COMMAND_LOSS_WAIT ? " --on-loss wait" : " --on-loss empty");
+    if (asked.on_loss != 0)
+        text_format(text, " --on-loss %s", ring_on_loss_name(asked.on_loss - 1u));
     add_if(text, asked.shared, " --shared");
 }
 

@@ -77,7 +77,7 @@ static bool class_is_missing(
         .replicas = row.replicas <= TORC_REPLICAS_MAX ? (uint8_t)row.replicas : 0,
         .hash = row.hash,
         .durability = row.durability,
-        .on_loss = row.durability == RING_DURABILITY_DISK ? RING_ON_LOSS_WAIT : first->on_loss,
+        .on_loss = row.durability > first->durability ? RING_ON_LOSS_WAIT : first->on_loss,
         .min_members =
             first->min_members < row.replicas ? first->min_members : (uint16_t)row.replicas,
         .evicts = ring_bucket_evicts(&bucket),

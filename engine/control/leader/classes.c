@@ -87,7 +87,7 @@ enum class_answer class_choose(struct membership *m, const struct ring_class *wa
         .partitions = wanted->partitions,
         .kv_blocks = wanted->kv_blocks,
         .durability = wanted->durability,
-        .on_loss = wanted->on_loss == RING_ON_LOSS_EMPTY ? COMMAND_LOSS_EMPTY : COMMAND_LOSS_WAIT,
+        .on_loss = (uint8_t)(1 + wanted->on_loss),
         .min_members = (uint8_t)wanted->min_members};
     text_print(command.service, sizeof command.service, "%s", service);
     (void)consensus_propose(m, &command);

@@ -97,7 +97,7 @@ void divide_applied(struct membership *m)
     struct leader *leader = &m->leader;
     insert_row(leader->cleared, sizeof *leader->cleared, place, state->places);
     insert_row(leader->order.chain, sizeof *leader->order.chain, place, state->places);
-
+    insert_row(leader->awaited_ns, sizeof *leader->awaited_ns, place, state->places);
     insert_row(leader->recovered, state->stride * sizeof *leader->recovered, place, state->places);
     digests_insert_place(m, place);
     if (class->number == 0)
@@ -165,8 +165,14 @@ bool divide_propose_phase(struct membership *m)
         return false;
     if (m->state.division.phase == RING_DIVISION_MOVES)
         return propose(m, COMMAND_DIVIDE_END, place);
-    return !state_transfers_paused(&m->state) && state_may_divide(&m->state, place) &&
-           m->state.places < m->state.places_max && propose(m, COMMAND_DIVIDE_MOVE, place);
+    if (state_transfers_paused(&m->state) || !state_may_divide(&m->state, place) ||
+        m->state.places == m->state.places_max)
+        return false;
+    /* D13: after MOVE the chain commits with however few members, so no write may be left. */
+    if (m->state.level >= LEVEL_0_5 && state_class_of(&m->state, place)->min_members > 1 &&
+        !order_is_drained(m, place))
+        return order_propose_drain(m, place);
+    return propose(m, COMMAND_DIVIDE_MOVE, place);
 }
 
 /* ---- what fits ---- */

@@ -86,7 +86,9 @@ void joiners_add(struct steps *steps, uint32_t place, uint16_t slot)
     struct membership *m = steps->m;
     struct transfer_counts *counts = steps->counts;
     const uint16_t source = transfers_source(&m->state, place, slot);
-    if (source == STATE_NO_SLOT)
+    const bool is_former = state_is_former(&m->state, place, slot);
+    if (source == STATE_NO_SLOT ||
+        (is_former && holders_worker(m, place, slot) == RECOVERED_NO_WORKER))
         return;
     if (transfers_limit_reached(m, counts, source, slot) != TRANSFER_MOVES)
         return;
@@ -95,23 +97,51 @@ void joiners_add(struct steps *steps, uint32_t place, uint16_t slot)
     counts->receives[slot]++;
     counts->sends[source]++;
     steps_add(steps, COMMAND_JOIN, place, slot,
-        quotas_place_join(m, place, slot, joiner_worker(m, place, slot)));
+        is_former ? holders_worker(m, place, slot)
+                  : quotas_place_join(m, place, slot, joiner_worker(m, place, slot)));
 }
 
-/* Q6. A chain of class 0 can begin with a lower quota. Any other needs its whole quota, and cannot
- * move before it has begun. */
+/* True if the member has the services of the class, and a free slot. */
+static bool can_begin(struct membership *m, const struct ring_class *class, uint16_t slot)
+{
+    const struct quota_fit_member *member = &m->capacity.member[slot];
+    uint64_t vnodes = 0;
+    for (uint16_t w = 0; w < member->workers; w++)
+        vnodes += worker_load(m, slot, w)->vnodes;
+    return m->plan.member[slot].state == PLAN_USABLE && services_suffice(m, slot, class) &&
+           vnodes < (uint64_t)member->slots * member->workers && vnodes < member->max;
+}
+
+/* Of those, the one with the most free memory; or STATE_NO_SLOT. */
+static uint16_t roomiest(struct membership *m, const struct ring_class *class)
+{
+    uint16_t best = STATE_NO_SLOT;
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        if (can_begin(m, class, i) &&
+            (best == STATE_NO_SLOT || quotas_room(m, i) > quotas_room(m, best)))
+            best = i;
+    return best;
+}
+
+/* Q6. A chain of class 0 can always begin with a lower quota. Any other begins where its whole
+ * quota fits. If no member has that much memory, it takes what there is from level 5 on. */
 void joiners_add_first(struct steps *steps, uint32_t place, uint16_t planned)
 {
     struct membership *m = steps->m;
-    if (place < m->state.class[0].partitions) {
+    const bool is_planned = planned != STATE_NO_SLOT;
+    if (is_planned && place < m->state.class[0].partitions) {
         steps_add(steps, COMMAND_RESTART, place, planned, joiners_pick_worker(m, place, planned));
         return;
     }
     uint16_t slot = planned;
-    for (uint16_t i = 0; i < m->state.slots && quotas_lack_memory(m, place, slot); i++)
+    for (uint16_t i = 0; is_planned && i < m->state.slots && quotas_lack_memory(m, place, slot);
+         i++)
         if (m->plan.member[i].state == PLAN_USABLE && steps->held[i] < m->plan.member[i].capacity)
             slot = i;
-    if (!quotas_admit_join(m, place, slot))
+    if (!is_planned || !quotas_admit_join(m, place, slot))
+        slot = m->state.level >= LEVEL_0_5 ? roomiest(m, state_class_of(&m->state, place))
+                                           : STATE_NO_SLOT;
+    if (slot == STATE_NO_SLOT)
         return;
     steps->held[slot]++;
     steps_add(steps, COMMAND_RESTART, place, slot,

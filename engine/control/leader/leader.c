@@ -38,6 +38,7 @@ void leader_begin(struct membership *m)
     digests_begin(m);
     divide_begin(m);
     order_begin(m);
+    holders_begin(m);
     stale_survey_begin(m);
 }
 
@@ -138,8 +139,7 @@ static bool propose_form(struct membership *m)
         .members_max = members_max_first(m),
         .hash = spec->hash,
         .claim = spec->claim,
-        .on_loss =
-            spec->class.on_loss == RING_ON_LOSS_EMPTY ? COMMAND_LOSS_EMPTY : COMMAND_LOSS_WAIT,
+        .on_loss = (uint8_t)(1 + spec->class.on_loss),
         .min_members =
             m->config.start_alone && spec->members == 1 ? 1 : min_members_of(&spec->class),
         .kv_blocks = spec->class.kv_blocks,
@@ -395,6 +395,16 @@ static bool lead_era(struct membership *m)
                                     .reached = m->leader.era});
 }
 
+/* N7: the cluster state has no clock, so the leader says when data was last given up. */
+static bool lead_loss_time(struct membership *m)
+{
+    const struct command_loss_time command = {.head = command_head(COMMAND_LOSS_TIME, 0),
+        .losses = m->state.losses.count,
+        .time_s = (uint32_t)(m->clocks.own.likely_ns / 1000000000)};
+    return command.losses != 0 && m->state.losses.time_s == 0 && command.time_s != 0 &&
+           consensus_propose(m, &command);
+}
+
 static void lead_propose(struct membership *m)
 {
     if (!m->state.formed) {
@@ -415,9 +425,9 @@ static void lead_propose(struct membership *m)
         (divide_propose_phase(m) || isolated_propose(m) || clock_vote_propose(m) ||
             sessions_propose(m) || members_max_propose(m) || settings_propose(m)))
         return;
-    if (m->state.claimed &&
-        (leader_plan_chains(m) || quotas_propose(m) || capacity_propose_quota(m) ||
-            lead_remove(m) || buckets_propose_forget(m) || divide_propose_next(m)))
+    if (m->state.claimed && (leader_plan_chains(m) || quotas_propose(m) ||
+                                capacity_propose_quota(m) || lead_remove(m) || lead_loss_time(m) ||
+                                buckets_propose_forget(m) || divide_propose_next(m)))
         return;
     handover_step(m);
 }

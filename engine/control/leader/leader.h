@@ -65,7 +65,8 @@ uint8_t joiners_count_vnode(struct membership *m, uint32_t place, uint16_t slot,
 uint8_t joiners_pick_worker(struct membership *m, uint32_t place, uint16_t slot);
 /* Adds a JOIN of the member that the plan has chosen, unless it has to wait. */
 void joiners_add(struct steps *steps, uint32_t place, uint16_t slot);
-/* Adds the RESTART of an empty chain, with the planned member or else with one that has memory. */
+/* Adds the RESTART of an empty chain, with the planned member or else with one that has memory.
+ * `planned` is STATE_NO_SLOT if the plan has found none. */
 void joiners_add_first(struct steps *steps, uint32_t place, uint16_t planned);
 
 /* ---- order.c ---- */
@@ -78,6 +79,11 @@ void order_note(struct membership *m, uint32_t id, const struct wire_fact *fact)
 bool order_propose_end(struct membership *m);
 /* Proposes that chains pause whose order is not that of their target. Needs a current plan. */
 bool order_propose_pause(struct membership *m);
+/* D13: true once a chain that is about to be split has committed all its entries, and takes no
+ * more. */
+bool order_is_drained(const struct membership *m, uint32_t place);
+/* Proposes the pause for that. False: it has begun, or must wait. */
+bool order_propose_drain(struct membership *m, uint32_t place);
 
 /* ---- divide.c ---- */
 
@@ -147,14 +153,25 @@ void recovered_forget(struct membership *m, uint32_t partition);
 bool recovered_is_ahead(const struct membership *m, uint32_t partition, uint16_t slot);
 /* Call when a member comes up. Its joins wait until it has had time to report its copies. */
 void recovered_expect(struct membership *m, uint16_t slot);
-/* The slot of a member that is up and has yet to report the log that the chain waits for, or
- * STATE_NO_SLOT. */
-uint16_t recovered_awaited(const struct membership *m, uint32_t partition);
-/* True if the log that a reset would resume the chain from is at least as new as the copy. */
-bool recovered_reaches(
-    const struct membership *m, uint32_t partition, const struct stale_copy *copy);
-/* Proposes the steps that follow from new reports. False: there are none. */
-bool recovered_propose(struct membership *m);
+/* Notes the report of a former member. */
+void recovered_note_held(
+    struct membership *m, uint32_t id, const struct wire_fact fact[HELD_FACTS]);
+/* What a holder that does not serve the chain has reported of its copy. */
+struct holder_report recovered_report(
+    const struct membership *m, uint32_t partition, uint16_t slot);
+/* The slot of a member whose log needs the step AHEAD, or STATE_NO_SLOT. */
+uint16_t recovered_newly_ahead(const struct membership *m, uint32_t partition);
+
+/* ---- holders.c ---- */
+
+/* Call when this node becomes leader. */
+void holders_begin(struct membership *m);
+/* Proposes the steps that follow from the reports of holders and stale copies. False: none. */
+bool holders_propose(struct membership *m);
+/* True while the plan must leave the chain alone, since a former member is to join it first. */
+bool holders_go_first(const struct membership *m, uint32_t place);
+/* The worker on which a former member can join now, or RECOVERED_NO_WORKER. */
+uint8_t holders_worker(const struct membership *m, uint32_t place, uint16_t slot);
 
 /* ---- copies.c ---- */
 

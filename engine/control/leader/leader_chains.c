@@ -258,11 +258,11 @@ static struct plan_input plan_input_of(const struct membership *m, const struct 
 }
 
 /* True if the chain takes no planned step: it waits for a log, for its division (D5), for a
- * replica that differs to leave, or for a lagging member. */
+ * replica that differs to leave, or for a lagging or former member. */
 static bool is_held(const struct membership *m, uint32_t place)
 {
     return state_halted(&m->state, place) || state_is_halving(&m->state, place) ||
-           digests_hold(m, place) || lagging_holds_chain(m, place);
+           digests_hold(m, place) || lagging_holds_chain(m, place) || holders_go_first(m, place);
 }
 
 static void add_step(struct steps *steps, const struct plan_step *step, uint32_t place)
@@ -420,8 +420,9 @@ static void add_restarts(struct steps *steps, const struct ring_class *class)
         for (unsigned i = 0; i < (unsigned)m->state.chain[p].length + m->state.chain[p].joined; i++)
             steps->held[state_replicas(&m->state, p)[i].member]++;
     for (uint32_t p = class->first; p < end && steps->count < COMMAND_STEPS_MAX; p++)
-        if (state_may_restart(&m->state, p) && m->plan.target[p].length > 0)
-            joiners_add_first(steps, p, m->plan.target[p].member[0]);
+        if (state_may_restart(&m->state, p))
+            joiners_add_first(steps, p,
+                m->plan.target[p].length > 0 ? m->plan.target[p].member[0] : STATE_NO_SLOT);
 }
 
 /* Leaves the members that stay in the chain in their order, and puts the others behind them.
@@ -606,7 +607,7 @@ bool leader_plan_chains(struct membership *m)
         return false;
     if (order_propose_end(m) || (m->leader.facts > 0 && steps_of_facts(m)))
         return true;
-    if (recovered_propose(m) || revive_propose(m))
+    if (holders_propose(m))
         return true;
     struct steps leaves = {.m = m};
     leave_steps(&leaves);

@@ -73,6 +73,20 @@ static struct command_reorder step_of(
         .epoch = m->state.chain[place].epoch, .place = (uint16_t)place, .what = (uint8_t)what};
 }
 
+bool order_is_drained(const struct membership *m, uint32_t place)
+{
+    return m->leader.order.chain[place].drained == m->state.chain[place].epoch;
+}
+
+bool order_propose_drain(struct membership *m, uint32_t place)
+{
+    const struct command_order command = {
+        .head = command_head(COMMAND_ORDER, 1), .chain = {step_of(m, place, COMMAND_ORDER_PAUSE)}};
+    return !state_is_paused(&m->state, place) &&
+           membership_now(m) >= m->leader.order.chain[place].held_ns &&
+           consensus_propose(m, &command);
+}
+
 bool order_propose_end(struct membership *m)
 {
     struct leader_order *order = &m->leader.order;
@@ -88,9 +102,10 @@ bool order_propose_end(struct membership *m)
             continue;
         is_any_paused = true;
         struct command_reorder step = step_of(m, p, COMMAND_ORDER_PERMUTE);
-        if (!find_order(m, p, step.from)) {
+        const bool awaits_split = p == state_dividing(&m->state); /* its MOVE ends the pause */
+        if (!awaits_split && !find_order(m, p, step.from)) {
             command.chain[count++] = step_of(m, p, COMMAND_ORDER_CANCEL);
-        } else if (order->chain[p].drained == step.epoch) {
+        } else if (!awaits_split && order_is_drained(m, p)) {
             command.chain[count++] = step;
         } else if (is_late) {
             command.chain[count++] = step_of(m, p, COMMAND_ORDER_CANCEL);

@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The leader, where durability is `disk`: collects what restarted members report of their logs
- * (kept_logs.c), and decides from which log a halted chain goes on (rules 10a to 10e). The same
- * reports name the workers that have stale copies, also in memory (B3).
+ * The leader collects what restarted and former members report of their logs (kept_logs.c), so that
+ * a chain can resume from one. The same reports name the workers that have stale copies (B3).
  */
 #include <string.h>
 
-#include "engine/cluster/log_tally.h"
 #include "engine/control/leader/leader.h"
 #include "engine/control/peers/peers.h"
 
@@ -47,7 +45,8 @@ static enum kept_worth worth_of(
 {
     if (kept->incarnation == 0 || kept_find(m, partition, kept->slot) != kept)
         return WORTH_NOTHING;
-    if (state_awaits_log(&m->state, partition, kept->slot))
+    if (state_awaits_log(&m->state, partition, kept->slot) ||
+        state_is_former(&m->state, partition, kept->slot))
         return WORTH_AWAITED;
     if (recovered_is_ahead(m, partition, kept->slot))
         return WORTH_AHEAD;
@@ -69,18 +68,52 @@ static struct recovered_chain *kept_spare(const struct membership *m, uint32_t p
     return spare;
 }
 
-void recovered_note(struct membership *m, uint32_t id, const struct wire_fact *fact)
+/* Returns the entry for a fact, or NULL. The member repeats its report as long as it may matter. */
+static struct recovered_chain *kept_for(
+    struct membership *m, uint32_t id, uint32_t partition, const struct wire_fact *fact)
 {
     const uint16_t slot = state_slot(&m->state, id);
     const uint64_t incarnation = peer_incarnation(m, id);
-    const uint32_t partition =
-        m->state.formed ? state_place_of(&m->state, fact->partition) : RING_NO_PLACE;
+    const bool is_held = fact->what == WIRE_FACT_HELD;
     if (!m->leader.leading || slot == STATE_NO_SLOT || partition == RING_NO_PLACE ||
-        m->state.member[slot].incarnation != incarnation)
-        return; /* the member repeats its report as long as it may matter */
+        m->state.member[slot].incarnation != incarnation ||
+        is_held != state_is_former(&m->state, partition, slot) ||
+        (is_held && fact->chain_epoch != m->state.chain[partition].epoch))
+        return NULL;
     struct recovered_chain *kept = kept_find(m, partition, slot);
-    if (kept == NULL && fact->what == WIRE_FACT_KEPT && (kept = kept_spare(m, partition)) != NULL)
+    if (kept == NULL && (is_held || fact->what == WIRE_FACT_KEPT) &&
+        (kept = kept_spare(m, partition)) != NULL)
         *kept = (struct recovered_chain){.incarnation = incarnation, .slot = slot};
+    return kept;
+}
+
+void recovered_note_held(struct membership *m, uint32_t id, const struct wire_fact fact[HELD_FACTS])
+{
+    for (unsigned i = 0; i < HELD_FACTS; i++)
+        if (fact[i].what != WIRE_FACT_HELD + i || fact[i].partition != fact->partition)
+            return;
+    const uint32_t partition = state_place_of(&m->state, fact->partition);
+    struct recovered_chain *kept = kept_for(m, id, partition, fact);
+    if (kept == NULL)
+        return;
+    const bool is_news = kept->held_epoch != fact->chain_epoch || kept->suspect != fact->suspect;
+    kept->held_epoch = fact->chain_epoch;
+    kept->worker = fact->worker;
+    kept->suspect = fact->suspect;
+    kept->last = fact[1].chain_epoch;
+    kept->last_epoch = fact[2].chain_epoch;
+    kept->committed = fact[3].chain_epoch;
+    if ((fact->suspect & WIRE_KEPT_AHEAD) != 0)
+        kept->ahead_of = m->state.chain[partition].resumed.epoch;
+    m->leader.recovered_news |= is_news;
+    if (is_news && !holders_go_first(m, partition))
+        m->plan.planned_changes = 0; /* the plan's join may have waited for it */
+}
+
+void recovered_note(struct membership *m, uint32_t id, const struct wire_fact *fact)
+{
+    const uint32_t partition = state_place_of(&m->state, fact->partition);
+    struct recovered_chain *kept = kept_for(m, id, partition, fact);
     if (kept == NULL)
         return;
     if (fact->what == WIRE_FACT_KEPT_EPOCH) {
@@ -96,7 +129,8 @@ void recovered_note(struct membership *m, uint32_t id, const struct wire_fact *f
         if ((fact->suspect & WIRE_KEPT_AHEAD) != 0)
             kept->ahead_of = m->state.chain[partition].resumed.epoch;
     }
-    m->leader.recovered_news |= state_awaits_log(&m->state, partition, slot) || kept->ahead_of != 0;
+    m->leader.recovered_news |=
+        state_awaits_log(&m->state, partition, kept->slot) || kept->ahead_of != 0;
 }
 
 uint8_t recovered_worker(
@@ -148,25 +182,6 @@ bool recovered_is_reported(struct membership *m, uint32_t partition, uint16_t sl
            peer->kept.heartbeats == REPORT_HEARTBEATS;
 }
 
-/* What the members of a halted chain have reported. */
-struct choice {
-    const struct recovered_chain *any;   /* the longest log */
-    const struct recovered_chain *sound; /* the longest of those that are whole or torn */
-    struct log_tally tally;
-    uint16_t silent; /* the slot of a member that is up and has not reported, or STATE_NO_SLOT */
-};
-
-/* Epochs come first: a log that lost a CUT with its end has entries that the chain dropped. */
-static const struct recovered_chain *longer(
-    const struct recovered_chain *one, const struct recovered_chain *other)
-{
-    if (one == NULL)
-        return other;
-    const bool wins = other->last_epoch != one->last_epoch ? other->last_epoch > one->last_epoch
-                                                           : other->last > one->last;
-    return wins ? other : one;
-}
-
 /* At level 3 a report has several facts, which may be in different packets. */
 static bool has_all_facts(const struct recovered_chain *kept)
 {
@@ -174,110 +189,29 @@ static bool has_all_facts(const struct recovered_chain *kept)
            (kept->has_commit || (kept->suspect & WIRE_KEPT_DAMAGED) == 0);
 }
 
-static struct choice choose(const struct membership *m, uint32_t partition)
+struct holder_report recovered_report(const struct membership *m, uint32_t partition, uint16_t slot)
 {
     const struct state *state = &m->state;
-    const struct ring_replica *replica = state_replicas(state, partition);
-    struct choice choice = {.silent = STATE_NO_SLOT};
-    for (unsigned i = 0; i < state->chain[partition].length; i++) {
-        const uint16_t slot = replica[i].member;
-        if (state_was_lost(&state->member[slot]) || state->member[slot].state != STATE_UP ||
-            !state_awaits_log(state, partition, slot))
-            continue;
-        const struct recovered_chain *kept = kept_find(m, partition, slot);
-        if (kept == NULL || (state->level >= LEVEL_0_3 && !has_all_facts(kept))) {
-            choice.silent = slot;
-            continue;
-        }
-        choice.any = longer(choice.any, kept);
-        if (log_tally_add(&choice.tally, kept->suspect, kept->last, kept->committed))
-            choice.sound = longer(choice.sound, kept);
-    }
-    return choice;
-}
-
-/* The log that the chain goes on from, if it does now; NULL: no member has reported. */
-static const struct recovered_chain *best_of(
-    const struct choice *choice, const struct state *state, uint32_t partition)
-{
-    /* Rule 10d. During a division, a damaged log may lack half of the keys. */
-    if (log_tally_shows_loss(&choice->tally) && !state_is_halving(state, partition))
-        return choice->any;
-    /* One that was damaged may be longer for want of the record that cut it. */
-    return choice->sound != NULL ? choice->sound : choice->any;
-}
-
-uint16_t recovered_awaited(const struct membership *m, uint32_t partition)
-{
-    return choose(m, partition).silent;
-}
-
-bool recovered_reaches(
-    const struct membership *m, uint32_t partition, const struct stale_copy *copy)
-{
-    const struct choice choice = choose(m, partition);
-    const struct recovered_chain *log = best_of(&choice, &m->state, partition);
-    const struct recovered_chain stale = {.last = copy->number, .last_epoch = copy->epoch};
-    return longer(log, &stale) == log;
-}
-
-/* Returns the log that the chain goes on from, and sets *step. NULL: it serves, or it waits. */
-static const struct recovered_chain *resumes(
-    const struct membership *m, uint32_t partition, uint8_t *step)
-{
-    const struct state *state = &m->state;
-    if (!state_halted(state, partition))
-        return NULL;
-    const struct choice choice = choose(m, partition);
-    const bool has_all_reports = choice.silent == STATE_NO_SLOT;
-    const bool is_accepted = (state->chain[partition].flags & STATE_CHAIN_RESET) != 0 &&
-                             !state_seeks_copy(state, partition) && has_all_reports;
-    /* A torn end may also be a lost one, so a log that is about to be reported is worth the wait.
+    const struct recovered_chain *kept = kept_find(m, partition, slot);
+    if (kept == NULL || state->member[slot].state != STATE_UP)
+        return (struct holder_report){0};
+    /* A former member's copy changes whenever it joins, so its report counts for one chain epoch.
      */
-    if (choice.tally.whole == 0 && !has_all_reports)
-        return NULL;
-    *step = COMMAND_RESUME;
-    if (is_accepted || log_tally_suffices(&choice.tally, state, partition))
-        return best_of(&choice, state, partition);
-    /* Rule 10e: if disks keep what they have synced, each full member has all committed entries. */
-    const bool is_trusted = m->config.trust_sync && state->level >= LEVEL_0_4 && has_all_reports &&
-                            !log_tally_shows_loss(&choice.tally);
-    TORC_ASSERT(choice.sound == NULL || (choice.sound->suspect & WIRE_KEPT_DAMAGED) == 0);
-    *step = COMMAND_RESUME_TRUSTED;
-    return is_trusted ? choice.sound : NULL;
+    const bool is_known = state_is_former(state, partition, slot)
+                              ? kept->held_epoch == state->chain[partition].epoch
+                              : state->level < LEVEL_0_3 || has_all_facts(kept);
+    return (struct holder_report){.is_known = is_known,
+        .suspect = kept->suspect,
+        .committed = kept->committed,
+        .log = {kept->last_epoch, kept->last, slot, recovered_worker(m, partition, slot, 0)}};
 }
 
-/* A log that is ahead of the chain and needs the step AHEAD; NULL: there is none. */
-static const struct recovered_chain *newly_ahead(const struct membership *m, uint32_t partition)
+uint16_t recovered_newly_ahead(const struct membership *m, uint32_t partition)
 {
     const struct recovered_chain *kept = kept_of(m, partition);
-    for (unsigned i = 0; i < m->state.stride; i++)
+    for (unsigned i = 0; i < m->state.stride && m->state.chain[partition].resumed.epoch != 0; i++)
         if (kept[i].ahead_of != 0 && recovered_is_ahead(m, partition, kept[i].slot) &&
             state_may_note_ahead(&m->state, partition, kept[i].slot))
-            return &kept[i];
-    return NULL;
-}
-
-bool recovered_propose(struct membership *m)
-{
-    if (!m->leader.recovered_news || !logs_count(m))
-        return false;
-    struct steps steps = {.m = m};
-    struct command_logs logs = {.epoch = m->state.epoch};
-    for (uint32_t p = 0; p < m->state.places && steps.count < COMMAND_LOGS_MAX; p++) {
-        uint8_t step = COMMAND_AHEAD;
-        const struct recovered_chain *ahead = newly_ahead(m, p);
-        const struct recovered_chain *kept = ahead != NULL ? ahead : resumes(m, p, &step);
-        if (kept == NULL)
-            continue;
-        logs.log[steps.count].last = kept->last;
-        steps_add(&steps, step, p, kept->slot, recovered_worker(m, p, kept->slot, 0));
-    }
-    m->leader.recovered_news = steps.count == COMMAND_LOGS_MAX;
-    if (steps.count == 0 || m->state.level < LEVEL_0_3)
-        return steps_propose(&steps);
-    logs.head = command_head(COMMAND_LOGS, steps.count);
-    for (unsigned i = 0; i < steps.count; i++)
-        logs.log[i].step = ((const struct command_steps *)steps.command)->step[i];
-    return consensus_propose(m, &logs);
+            return kept[i].slot;
+    return STATE_NO_SLOT;
 }

@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * B4: after an accepted loss, the leader continues a chain from the newest stale copy on a member
- * that is up. control/stale.h describes how it learns of the copies, and next_step decides.
+ * What the leader knows of the chains that nobody serves. It keeps the newest stale copy of each
+ * (B4), as control/stale.h describes, and puts that together with the reports of the holders.
  */
 #include "engine/control/leader/leader.h"
 #include "engine/control/peers/peers.h"
-
-#define NO_STEP 0u
 
 /* ---- pages ---- */
 
@@ -81,22 +79,43 @@ bool revive_awaits(const struct membership *m, uint32_t place, uint16_t slot)
            m->stale.covered[slot] <= state_name_of(&m->state, place);
 }
 
+static uint16_t first_unsurveyed(const struct membership *m, uint32_t place)
+{
+    for (uint16_t i = 0; i < m->state.slots; i++)
+        if (revive_awaits(m, place, i))
+            return i;
+    return STATE_NO_SLOT;
+}
+
+struct continuation revive_decide(struct membership *m, uint32_t place)
+{
+    const struct state *state = &m->state;
+    struct chain_evidence evidence = {
+        .trusts_sync = m->config.trust_sync && state->level >= LEVEL_0_4};
+    for (unsigned i = 0; i < state_holders_of(state, place); i++)
+        evidence.holder[i] = recovered_report(m, place, state_holder(state, place, i).slot);
+    if (is_surveyed(m, place)) {
+        const struct surveyed_copy *newest = &m->stale.newest[place];
+        evidence.is_surveyed = first_unsurveyed(m, place) == STATE_NO_SLOT;
+        evidence.stale_state = newest->copy.state;
+        evidence.stale = (struct copy_end){
+            newest->copy.epoch, newest->copy.number, newest->slot, (uint8_t)newest->copy.worker};
+    }
+    return continuation_decide(state, place, &evidence);
+}
+
 uint16_t revive_awaited(struct membership *m, uint32_t place)
 {
     if (!is_surveyed(m, place))
         return STATE_NO_SLOT;
-    for (uint16_t i = 0; i < m->state.slots; i++)
-        if (revive_awaits(m, place, i))
-            return i;
-    return recovered_awaited(m, place);
+    const uint16_t slot = first_unsurveyed(m, place);
+    return slot != STATE_NO_SLOT ? slot : revive_decide(m, place).silent;
 }
 
 const struct surveyed_copy *revive_source(struct membership *m, uint32_t place)
 {
-    const struct surveyed_copy *newest = &m->stale.newest[place];
-    const bool counts = is_surveyed(m, place) && newest->copy.state != WIRE_COPY_NONE &&
-                        !recovered_reaches(m, place, &newest->copy);
-    return counts ? newest : NULL;
+    const bool counts = is_surveyed(m, place) && revive_decide(m, place).prefers_stale;
+    return counts ? &m->stale.newest[place] : NULL;
 }
 
 bool revive_is_possible(struct membership *m, uint32_t place)
@@ -105,41 +124,4 @@ bool revive_is_possible(struct membership *m, uint32_t place)
     return state_is_resumable(&m->state, place) || state_seeks_copy(&m->state, place) ||
            revive_awaited(m, place) != STATE_NO_SLOT ||
            (source != NULL && source->copy.state >= WIRE_COPY_WHOLE);
-}
-
-/* ---- steps ---- */
-
-/* Decides for a chain that seeks a copy, once all members have reported. `source` may be NULL. */
-static uint8_t next_step(const struct state_chain *chain, const struct surveyed_copy *source)
-{
-    if (source == NULL)
-        return COMMAND_SEARCH_ENDS;
-    if (source->copy.state == WIRE_COPY_READY && chain->length == 0)
-        return COMMAND_REVIVE;
-    /* The copy is not ready. If its member fails meanwhile, the chain must not start empty. */
-    if ((chain->flags & STATE_CHAIN_RESET) != 0)
-        return COMMAND_COPY_FOUND;
-    /* An operator has to restart that member, and to accept the loss again. */
-    if (source->copy.state == WIRE_COPY_ON_DISK)
-        return COMMAND_SEARCH_ENDS;
-    return chain->length > 0 ? COMMAND_COPY_FOUND : NO_STEP;
-}
-
-bool revive_propose(struct membership *m)
-{
-    if (!stale_survey_follow(m) || !m->stale.has_news)
-        return false;
-    struct steps steps = {.m = m};
-    m->stale.has_news = false;
-    for (uint32_t p = 0; p < m->state.places && steps.count < COMMAND_STEPS_MAX; p++) {
-        if (!state_seeks_copy(&m->state, p) || revive_awaited(m, p) != STATE_NO_SLOT)
-            continue;
-        TORC_ASSERT(state_full_up(&m->state, p) == 0);
-        const struct surveyed_copy *source = revive_source(m, p);
-        const uint8_t step = next_step(&m->state.chain[p], source);
-        if (step != NO_STEP)
-            steps_add(&steps, step, p, source != NULL ? source->slot : 0,
-                source != NULL ? (uint8_t)source->copy.worker : 0);
-    }
-    return steps_propose(&steps);
 }

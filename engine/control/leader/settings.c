@@ -67,7 +67,7 @@ bool settings_propose(struct membership *m)
         if (class->replicas_wanted != 0 && state_class_may_shrink(state, class)) {
             command.what = COMMAND_SETTINGS_SHRINK;
         } else if (class->stage != RING_STAGE_NONE && settings_awaited(m, class) == NULL &&
-                   state_class_serves(state, class)) {
+                   state_class_may_advance(state, class)) {
             command.what = COMMAND_SETTINGS_ADVANCE;
             command.epoch = state->settings_epoch;
         } else {
@@ -97,11 +97,11 @@ static const char *logs_fault(struct membership *m)
             member->id == own_id(m) ? m->leader.has_logs : peer != NULL && peer->logs;
         if (member->state == STATE_FREE || (member->state == STATE_UP && keeps_logs))
             continue;
-        const bool restarts = member->state == STATE_UP && state_holders(&m->state) > 1;
+        const bool restarts = member->state == STATE_UP && state_data_members(&m->state) > 1;
         text_print(m->capacity.fault, sizeof m->capacity.fault, "node %u (%s) %s%s", member->id,
             member->name,
             member->state != STATE_UP ? "is down: start it or remove it"
-            : state_holders(&m->state) == 1
+            : state_data_members(&m->state) == 1
                 ? "keeps no logs, and its restart would lose the data: add a second node first, "
                   "with cluster.durability disk"
                 : "keeps no logs: set cluster.durability to disk on each node, and ",

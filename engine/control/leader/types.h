@@ -32,6 +32,7 @@ struct recovered_chain {
     uint64_t last_epoch;  /* of that entry, if `has_epoch` */
     uint64_t committed;   /* of a damaged log, if `has_commit` (rule 10d) */
     uint64_t ahead_of;    /* the chain's resumed.epoch, if the log was ahead then; else 0 */
+    uint64_t held_epoch;  /* the chain epoch in which it reported as a former member; else 0 */
     uint16_t slot;
     uint16_t worker;
     uint8_t suspect; /* enum wire_kept_suspect */
@@ -112,11 +113,12 @@ struct leader {
     uint16_t *cleared; /* [places] the removed bucket that the head cleared last; 0: none */
     bool cleared_news; /* `cleared` or the state has changed since it was checked */
     struct recovered_chain *recovered; /* [places * state.stride] */
-    bool has_logs;                     /* this node keeps logs of partitions on its disk */
+    uint64_t *awaited_ns; /* [places] since when a former member is to join (holders.c); or 0 */
+    bool has_logs;        /* this node keeps logs of partitions on its disk */
     struct leader_division division;
     struct leader_order order;
     struct handover handover;
-    bool recovered_news; /* a halted chain has a new report, or the state has changed */
+    bool recovered_news; /* a holder has reported, or the state has changed */
 };
 
 /* Numbers that change with the members that may hold replicas, and their capacities. */

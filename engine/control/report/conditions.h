@@ -98,6 +98,9 @@ enum condition_source {
         "stop no other node; torc status shows what the partitions wait for")                      \
     X(member_lagging, NOTICE, CLUSTER, 0, 60, "a member lags, so writes go on without it",         \
         "torc status says why")                                                                    \
+    X(data_given_up, NOTICE, CLUSTER, 0, 0,                                                        \
+        "partitions have given up acknowledged writes within the last day",                        \
+        "the nodes' logs name them; see \"Lost partitions\" in troubleshooting.md")                \
     X(peer_refused, NOTICE, CLUSTER, QUIET, NEVER, "a node runs, but cannot take part",            \
         "the log names it, and the cause")                                                         \
     X(transfers_paused, NOTICE, FIGURES, 0, 3600,                                                  \

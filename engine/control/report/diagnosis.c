@@ -448,6 +448,8 @@ void diagnosis_update(struct membership *m)
     const bool others = m->consensus.fault != FAULT_FENCED &&
                         report_peers(m, refusal != NULL ? refusal->why : PEER_FINE);
     report_lost_writes(m);
+    if (losses_are_recent(m))
+        health_note(facts, CONDITION(data_given_up));
     if (m->state.eras.lowest >= WIRE_ERA_REPORTED_MAX / 8 * 7)
         health_report(facts, CONDITION(losses_near_limit), NULL);
     report_unsigned(m);

@@ -19,7 +19,7 @@
 #define NS_PER_MS   1000000u
 
 /* Each has a budget of its own, so that a condition that flaps cannot hide a failed member. */
-enum subject { ABOUT_MEMBERS, ABOUT_LEADER, ABOUT_CONDITIONS, ABOUT_LAG, SUBJECTS };
+enum subject { ABOUT_MEMBERS, ABOUT_LEADER, ABOUT_CONDITIONS, ABOUT_LAG, ABOUT_LOSSES, SUBJECTS };
 #define EVENTS_QUEUED (SUBJECTS * EVENTS_BURST)
 
 struct budget {
@@ -62,6 +62,8 @@ struct events {
     bool is_counted;         /* `chains` is up to date */
     uint64_t active, logged; /* conditions of the last step, and those whose start is in the log */
     uint64_t since_ms[CONDITION_COUNT], since_ns[CONDITION_COUNT];
+
+    uint32_t losses[STATE_LOSS_KINDS]; /* the count up to which those of a kind are in the log */
 
     struct budget budget[SUBJECTS];
     uint64_t written, taken;
@@ -112,7 +114,7 @@ static void log_event(struct membership *m, enum subject subject, const char *fo
 static void log_omitted(struct membership *m, enum subject subject)
 {
     static const char *const names[SUBJECTS] = {
-        "members", "the leader", "health conditions", "lagging members"};
+        "members", "the leader", "health conditions", "lagging members", "data"};
     struct budget *budget = &m->events->budget[subject];
     if (budget->omitted == 0 || !may_log(m, subject) ||
         budget->full_ns > membership_now(m) + EVENTS_BURST / 2 * EVENTS_INTERVAL_NS)
@@ -256,6 +258,8 @@ void events_applied(struct membership *m)
     struct events *events = m->events;
     look_at_members(m);
     events->is_counted = false;
+    for (unsigned kind = 0; kind < STATE_LOSS_KINDS && !events->is_current; kind++)
+        events->losses[kind] = m->state.losses.count;
     events->is_current = events->is_current || (m->state.claimed && own_incarnation_is_up(m));
 }
 
@@ -283,6 +287,24 @@ static void look_at_leader(struct membership *m)
     events->term = raft_term(m->consensus.raft);
     log_event(m, ABOUT_LEADER, "member %u (%s) is the leader in term %u%s", leader->id,
         leader->name, (uint32_t)events->term, why);
+}
+
+/* ---- losses ---- */
+
+/* N7. A line that the budget does not allow comes later, so no loss is omitted. */
+static void look_at_losses(struct membership *m)
+{
+    for (unsigned kind = 0; kind < STATE_LOSS_KINDS; kind++) {
+        uint32_t *logged = &m->events->losses[kind];
+        char line[EVENT_BYTES];
+        struct text text;
+        if (*logged == m->state.losses.count || !may_log(m, ABOUT_LOSSES))
+            continue;
+        text_init(&text, line, sizeof line);
+        if (losses_describe(&m->state, (enum state_loss_kind)kind, *logged, &text))
+            log_event(m, ABOUT_LOSSES, "%s", line);
+        *logged = m->state.losses.count;
+    }
 }
 
 /* ---- conditions ---- */
@@ -347,6 +369,7 @@ void events_step(struct membership *m)
         events->look_ns = membership_now(m) + LOOK_NS;
         events->is_counted &= events->chains.lagging == 0; /* a lag does not stay brief */
         look_at_members(m);
+        look_at_losses(m);
         for (unsigned subject = 0; subject < SUBJECTS; subject++)
             log_omitted(m, (enum subject)subject);
     }

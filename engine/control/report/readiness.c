@@ -80,7 +80,7 @@ static void recount(struct membership *m)
     readiness->chains = is_member ? count_chains(&m->state, slot) : (struct own_chains){0};
     readiness->is_counted = true;
     __atomic_store_n(&m->control->has_last_replica,
-        readiness->chains.last > 0 && state_holders(&m->state) > 1, __ATOMIC_RELAXED);
+        readiness->chains.last > 0 && state_data_members(&m->state) > 1, __ATOMIC_RELAXED);
     if (readiness->chains.given_up > 0)
         fall_behind(readiness);
 }

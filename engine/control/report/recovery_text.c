@@ -22,13 +22,13 @@ static enum remains remains_of(struct membership *m, uint32_t place)
 {
     const struct state *state = &m->recovery.state;
     enum remains best = REMAINS_NOTHING;
-    for (int i = 0; i < state->chain[place].length; i++) {
-        const uint16_t slot = state_replicas(state, place)[i].member;
-        const struct state_member *member = &state->member[slot];
-        if (m->recovery.fate[slot] != FATE_SURVIVES)
+    for (unsigned i = 0; i < state_holders_of(state, place); i++) {
+        const struct state_holder holder = state_holder(state, place, i);
+        const struct state_member *member = &state->member[holder.slot];
+        if (m->recovery.fate[holder.slot] != FATE_SURVIVES)
             continue;
         const struct command_up now = running(m, member->id);
-        if (now.incarnation == member->incarnation && !state_restarted(state, place, i))
+        if (now.incarnation == member->incarnation && !holder.has_restarted)
             return REMAINS_SERVED;
         if (now.disk == member->disk &&
             state_class_of(state, place)->durability == RING_DURABILITY_DISK)

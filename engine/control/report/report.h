@@ -96,6 +96,16 @@ uint64_t events_member_since_ms(const struct membership *m, uint16_t slot);
 /* Adds to the status since when the leader leads, and since when each condition holds. */
 void events_tell(struct membership *m, struct text *text);
 
+/* ---- losses.c ---- */
+
+/* True for a day after a partition has given up acknowledged writes. */
+bool losses_are_recent(const struct membership *m);
+/* Adds the count of such losses to the status. */
+void losses_tell(const struct membership *m, struct text *text);
+/* Describes the losses of one kind since the state's count was `after`. False: there were none. */
+bool losses_describe(
+    const struct state *state, enum state_loss_kind kind, uint32_t after, struct text *text);
+
 /* ---- top.c ---- */
 
 /* If the workers have ended their round of sampling, writes control->top and begins the next. */

@@ -14,11 +14,6 @@ static const char *durability_name(bool on_disk)
     return on_disk ? "disk" : "memory";
 }
 
-static const char *on_loss_name(bool empties)
-{
-    return empties ? "empty" : "wait";
-}
-
 /* Writes the first setting that the configuration has otherwise than the cluster, as the option
  * that would apply it. False: there is none. */
 static bool unapplied(const struct membership *m, char *option, size_t bytes)
@@ -26,13 +21,12 @@ static bool unapplied(const struct membership *m, char *option, size_t bytes)
     const struct ring_spec *spec = &m->control->config.spec;
     const struct state_settings aim = state_settings_aim(&m->state.class[0], NULL);
     const bool on_disk = spec->class.durability == RING_DURABILITY_DISK;
-    const bool empties = spec->class.on_loss == RING_ON_LOSS_EMPTY;
     option[0] = 0;
     if (m->state.claimed && own_incarnation_is_up(m)) {
         if (on_disk != aim.on_disk)
             text_print(option, bytes, "--durability %s", durability_name(on_disk));
-        else if (empties != aim.empties)
-            text_print(option, bytes, "--on-loss %s", on_loss_name(empties));
+        else if (spec->class.on_loss != aim.on_loss)
+            text_print(option, bytes, "--on-loss %s", ring_on_loss_name(spec->class.on_loss));
         else if (spec->replicas != aim.replicas)
             text_print(option, bytes, "--replicas %u", spec->replicas);
     }
@@ -57,8 +51,8 @@ void settings_tell(struct membership *m, struct text *text)
                                                  ? settings_awaited(m, class)
                                                  : NULL;
         text_format(text, "change.%u name=%s replicas=%u durability=%s on_loss=%s awaits=%u\n", i,
-            bucket->name, aim.replicas, durability_name(aim.on_disk), on_loss_name(aim.empties),
-            awaited != NULL ? awaited->id : 0);
+            bucket->name, aim.replicas, durability_name(aim.on_disk),
+            ring_on_loss_name(aim.on_loss), awaited != NULL ? awaited->id : 0);
         lines++;
     }
 }

@@ -174,11 +174,14 @@ static const char *chain_why(const struct state *state, uint32_t partition,
     *member = chain->lost;
     if (state_seeks_copy(state, partition))
         return "seeks_copy";
-    if (state_halted(state, partition))
+    if (state_halted(state, partition) ||
+        (state_full_up(state, partition) == 0 && state_is_resumable(state, partition)))
         return "waits_for_log";
-    if (chain->length == 0)
+    if (state_may_revive(state, partition))
+        return "waits_for_nodes";
+    if (state_holders_of(state, partition) == 0)
         return (chain->flags & STATE_CHAIN_RESET) != 0 ? "starts_empty" : "waits_for_reset";
-    *member = replica[0].member;
+    *member = state_holder(state, partition, 0).slot;
     if (state_full_up(state, partition) == 0)
         return "waits_for_member";
     *member = replica[chain->length].member;
@@ -474,9 +477,9 @@ static void status_lines(struct membership *m, struct text *text)
     text_add_line(text, "cluster.epoch ", state->epoch);
     text_add_line(text, "cluster.partitions ", state->class[0].partitions);
     text_add_line(text, "cluster.replicas ", state->class[0].replicas);
-    text_format(text, "cluster.on_loss %s\n",
-        state->class[0].on_loss == RING_ON_LOSS_EMPTY ? "empty" : "wait");
+    text_format(text, "cluster.on_loss %s\n", ring_on_loss_name(state->class[0].on_loss));
     text_add_line(text, "cluster.min_members ", state->class[0].min_members);
+    losses_tell(m, text);
     settings_tell(m, text);
     lag_tell(m, text);
     if (state_transfers_paused(state))

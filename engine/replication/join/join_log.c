@@ -114,13 +114,16 @@ bool chain_join_caught_up(struct chain_set *set, uint32_t vnode)
     struct chain_cold *cold = &set->cold[vnode];
     if ((chain->special & CHAIN_JOINED) == 0 || cold->reported || !cold->agreed)
         return false;
-    bool ready = chain_is_ready(set, vnode);
+    /* N4: a read-only chain commits only after the promotion. But a former tail may have
+     * acknowledged its uncommitted entries, so the joiner needs those too. */
+    const bool ready = cold->read_only ? chain_is_open(chain) : chain_is_ready(set, vnode);
+    const uint64_t needed = cold->read_only ? chain->log.last : chain->committed;
     if (!ready || !cold->heard)
         return false;
     if (!cold->counted && cold->joined + (set->log->mask + 1) / CHAIN_NEAR < chain->committed)
         return false;
     cold->counted = true;
-    if (cold->joined < chain->committed)
+    if (cold->joined < needed)
         return false;
     cold->reported = true;
     backlog_end(&set->backlogs, &cold->backlog);

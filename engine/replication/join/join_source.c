@@ -300,8 +300,13 @@ static bool log_suffices(
         return false;
     /* N5: a snapshot has only what this tail knows as committed. It would bring such a joiner
      * nothing, and take later entries from it, which a former tail may have acknowledged. */
-    if (common != 0 && common >= set->chains.chain[vnode].applied)
+    const bool read_only = set->chains.cold[vnode].read_only;
+    if ((common != 0 || read_only) && common >= set->chains.chain[vnode].applied)
         return true;
+    /* M9: older entries may need more memory than the tail uses now, up to the whole quota. */
+    if (read_only && (lagging_of(set, vnode) == RING_LAG_NONE ||
+                         ask->quota < ring_quota(set->ring, set->vnode[vnode].place)))
+        return false;
     /* Without a backlog, what the joiner lacks may fill half a window: see joiner_fell_behind. */
     const bool is_near = set->chains.cold[vnode].pressure == CHAIN_UNPACED && common >= released &&
                          log_last(log, vnode) - common <= (log->mask + 1) / 2;
@@ -351,6 +356,20 @@ static void join_answer(struct vnode_set *set, uint32_t vnode, const struct wire
     join_send_snapshot(set, frozen);
 }
 
+/* True if the joiner has memory for every quota and session that it can meet (M5, M9 and S4). */
+static bool joiner_has_memory(
+    struct vnode_set *set, uint32_t vnode, const struct wire_join_ask *ask)
+{
+    const struct chain *chain = &set->chains.chain[vnode];
+    if (set->chains.cold[vnode].read_only)
+        return vnode_limits_suffice_at_rest(set, vnode, ask->quota);
+    /* Q8: the joiner may have a newer ring, with a lower quota. */
+    const bool is_reserved = ask->quota == 0 || ask->quota >= vnode_limits_of_ask(set, vnode);
+    return is_reserved && vnode_limits_lowered(set, vnode, chain->applied) &&
+           vnode_sessions_fit_since(set, vnode, chain->applied) &&
+           !(joiner_needs_quota(set, vnode) && vnode_disk_lacks_quota(set, vnode));
+}
+
 enum chain_result vnode_join_ask(
     struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_join_ask *ask)
 {
@@ -377,12 +396,7 @@ enum chain_result vnode_join_ask(
             join_send(set, vnode, WIRE_JOIN_LOG, cold->joined, 0);
         return CHAIN_TAKEN;
     }
-    /* Q8: the joiner may have a newer ring, with a lower quota. */
-    const bool is_reserved = ask->quota == 0 || ask->quota >= vnode_limits_of_ask(set, vnode);
-    const bool fits = is_reserved && vnode_limits_lowered(set, vnode, chain->applied) &&
-                      vnode_sessions_fit_since(set, vnode, chain->applied) &&
-                      !(joiner_needs_quota(set, vnode) && vnode_disk_lacks_quota(set, vnode));
-    cold->blocked_by = fits ? TRANSFER_MOVES : TRANSFER_QUOTA;
+    cold->blocked_by = joiner_has_memory(set, vnode, ask) ? TRANSFER_MOVES : TRANSFER_QUOTA;
     if (cold->blocked_by != TRANSFER_MOVES)
         return CHAIN_TAKEN; /* the joiner asks again */
     vnode_frozen_end(set, vnode, VNODE_FOR_JOINER);

@@ -49,7 +49,8 @@ static struct vnode_transfer look_at_tail(const struct vnode_set *set, uint32_t 
 {
     const struct chain *chain = &set->chains.chain[vnode];
     const struct chain_cold *cold = &set->chains.cold[vnode];
-    const bool is_ready = chain_is_ready(&set->chains, vnode);
+    const bool is_ready =
+        cold->read_only ? chain_is_open(chain) : chain_is_ready(&set->chains, vnode);
     /* Entries that are uncommitted, or follow the report, are no progress of the join. */
     const uint64_t has = cold->joined < chain->committed ? cold->joined : chain->committed;
     struct vnode_transfer out = {

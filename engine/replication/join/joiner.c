@@ -378,6 +378,8 @@ enum chain_result vnode_join_agreed(
     if (state->join != VNODE_JOIN_ASK)
         return CHAIN_TAKEN; /* a repetition */
     const bool log = agreed->verdict == WIRE_JOIN_LOG;
+    if ((!log || vnode_has_former_quota(set, vnode)) && !stale_may_replace(set, vnode))
+        return CHAIN_TAKEN;
     /* Q7: the entries that the joiner lacks were written under its former quota. */
     const bool lacks_memory =
         log && !vnode_limits_may_claim(set, vnode, vnode_limits_brought(set, vnode));

@@ -30,7 +30,8 @@
 static bool save_lacks(const struct vnode_set *set, uint32_t vnode)
 {
     const struct vnode *state = &set->vnode[vnode];
-    if (set->chains.cold[vnode].unawaited && vnode_disk_lacks_quota(set, vnode))
+    if (set->chains.cold[vnode].unawaited && !set->chains.cold[vnode].read_only &&
+        vnode_disk_lacks_quota(set, vnode))
         return false; /* it may have keys already */
     const struct vnode_on_disk *on_disk = &set->disk->vnode[vnode];
     return state->durable && (!on_disk->has_snapshot || on_disk->inherits) &&

@@ -173,7 +173,10 @@ void ledger_change(struct vnode_set *set, uint32_t vnode)
     state->limits_at = 0;
     if (state->promised_after == UNTIL_PROMOTED && (chain->special & CHAIN_JOINER) == 0)
         state->promised_after = chain->log.last;
-    if (chain_is_tail(chain) && (chain->length == 1 || state->resumes) && set->limits[vnode] != 0)
+    if (set->chains.cold[vnode].read_only) /* M9: a joiner reserves no quota */
+        state->resumes |= (chain->special & CHAIN_JOINER) != 0;
+    else if (chain_is_tail(chain) && (chain->length == 1 || state->resumes) &&
+             set->limits[vnode] != 0)
         resume_tail(set, vnode);
     ledger_count(set, vnode);
     chain->refuses &= (uint8_t)~CHAIN_REFUSES_NO_QUOTA;

@@ -153,7 +153,7 @@ bool vnode_may_resize(const struct vnode_set *set, uint32_t vnode)
 {
     const struct vnode *state = &set->vnode[vnode];
     const struct chain *chain = &set->chains.chain[vnode];
-    /* A chain that is too short for clients' writes may have to lower its quota to grow. */
+    /* Below level 5, a chain that is too short for writes may have to lower its quota to grow. */
     const uint8_t refuses =
         chain->refuses & (uint8_t) ~(CHAIN_REFUSES_TOO_FEW | CHAIN_REFUSES_NO_QUOTA);
     return set->ring != NULL && state->gave_up == 0 && chain_is_head(chain) &&
@@ -207,6 +207,7 @@ void vnode_limits_change(struct vnode_set *set, uint32_t vnode)
         ledger_change(set, vnode);
     else
         level2_expect(set, vnode);
+    reserve_rest(set, vnode);
 }
 
 void vnode_limits_resume(struct vnode_set *set, uint32_t vnode)

@@ -8,11 +8,16 @@
  * each quota that the joiner can meet: the present one, those in the log, and one that the tail has
  * only promised so far. If the ring has just lowered the quota, the join therefore waits for the
  * head's LIMITS entry. From the answer on, the joiner votes like a member.
+ *
+ * A read-only chain has no quota. Its joiner reserves what the tail's state and log need (rule M9).
  */
+#include "engine/replication/join/lagging.h"
 #include "engine/replication/memory/memory.h"
 
 uint64_t vnode_limits_brought(const struct vnode_set *set, uint32_t vnode)
 {
+    if (set->chains.cold[vnode].read_only && lagging_of(set, vnode) == RING_LAG_NONE)
+        return 0; /* it gets no entry that the tail has applied */
     const bool has_own = set->limits[vnode] != 0 || vnode_has_former_quota(set, vnode) ||
                          (set->ledger.is_open && log_last(set->chains.log, vnode) != 0);
     const uint64_t has = has_own ? vnode_limits_blocks(set, vnode) : 0;
@@ -32,9 +37,13 @@ bool vnode_limits_may_claim(struct vnode_set *set, uint32_t vnode, uint64_t bloc
 
 bool vnode_limits_admit(struct vnode_set *set, uint32_t vnode)
 {
+    const struct chain_cold *cold = &set->chains.cold[vnode];
+    if (cold->tail_blocks == RESERVE_NEVER)
+        return false;
     if (!set->ledger.is_open)
         return level2_admit(set, vnode);
-    const uint64_t blocks = limits_of_ring(set, vnode), room = ledger_room(set, vnode, blocks);
+    const uint64_t blocks = cold->read_only ? cold->tail_blocks : limits_of_ring(set, vnode);
+    const uint64_t room = ledger_room(set, vnode, blocks);
     if (!vnode_join_has_turn(set, vnode) && vnode_fetch_of(set, VNODE_NONE) == NULL)
         return room == blocks; /* it is not its turn */
     if (room == blocks)
@@ -56,7 +65,7 @@ static uint64_t quota_unlogged(const struct vnode_set *set, uint32_t vnode, uint
 {
     if (!set->ledger.is_open)
         return level2_expected(set, vnode);
-    if (set->vnode[vnode].resumes)
+    if (set->vnode[vnode].resumes && !set->chains.cold[vnode].read_only)
         return UINT64_MAX; /* the joiner would take a quota for reserved that is not */
     const uint64_t first = after == 0 ? set->first_blocks[set->chains.chain[vnode].class] : 0;
     return blocks_max(first, set->vnode[vnode].promised);
@@ -73,8 +82,19 @@ bool vnode_limits_lowered(const struct vnode_set *set, uint32_t vnode, uint64_t 
 
 uint32_t vnode_limits_of_ask(const struct vnode_set *set, uint32_t vnode)
 {
+    if (set->chains.cold[vnode].read_only)
+        return set->chains.cold[vnode].tail_blocks;
     const bool tells = set->ring != NULL && set->ring->level >= LEVEL_OWN_QUOTAS;
     return tells && set->service->ops->limit != NULL ? (uint32_t)limits_of_ring(set, vnode) : 0;
+}
+
+bool vnode_limits_suffice_at_rest(struct vnode_set *set, uint32_t vnode, uint32_t blocks)
+{
+    TORC_ASSERT(set->chains.cold[vnode].read_only);
+    if (set->chains.cold[vnode].is_resting && blocks >= reserve_at_rest(set, vnode))
+        return true;
+    reserve_rest(set, vnode);
+    return false;
 }
 
 void vnode_limits_yield(struct vnode_set *set, uint32_t vnode)

@@ -17,7 +17,7 @@
  *   limits_replay.c  keeps the replay of a log within the store
  *   limits_level2.c  takes the place of the ledger and the vote below level 3
  *
- * docs/internals/membership.md has the rules Q1 to Q8 and M1 to M8. All amounts are blocks as the
+ * docs/internals/membership.md has the rules Q1 to Q8 and M1 to M9. All amounts are blocks as the
  * service charges them, whatever its layout is.
  *
  * Context: the worker.
@@ -95,6 +95,12 @@ void reserve_follow_ring(struct vnode_set *set, uint32_t vnode);
 void reserve_release(struct vnode_set *set, uint32_t vnode, uint64_t blocks);
 /* Frees what a vnode in a chain no longer needs. Call now and then. */
 void reserve_scan(struct vnode_set *set, uint32_t vnode);
+/* M9: the head of a read-only chain gives up its quota, and a member that has done so tells its
+ * successor. Call after each change, and again now and then. */
+void reserve_rest(struct vnode_set *set, uint32_t vnode);
+/* The blocks that a member of a read-only chain needs for its state and its log; at least 1. */
+uint32_t reserve_at_rest(const struct vnode_set *set, uint32_t vnode);
+#define RESERVE_NEVER UINT32_MAX /* as tail_blocks: the joiner has no memory for the sessions */
 
 /* ---- shortage.c ---- */
 

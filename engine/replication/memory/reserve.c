@@ -19,11 +19,18 @@
  * Each frame names a position in the log, and the next LIMITS entry behind that position makes it
  * void (rule M3). So frames may be lost, late or repeated, and no promise needs a timeout. The head
  * keeps no state for the vote, and asks again at each scan.
+ *
+ * A read-only chain can append no LIMITS entry, so its quota could keep out the very joiner that it
+ * needs. Therefore it has none (rule M9). REST goes down the chain, and each member that has the
+ * head's whole log keeps only what that log needs. The tail tells its joiner how much that is. Once
+ * the chain is writable, it votes on a quota like a recovered one.
  */
 #include "engine/replication/chain_internal.h"
 #include "engine/replication/join/lagging.h"
 #include "engine/replication/memory/memory.h"
 #include "engine/replication/operations/divide.h"
+
+#define WHOLE_QUOTA_NS 2000000000u /* that an empty chain waits for it after a loss */
 
 static void pass_on(struct vnode_set *set, uint32_t vnode, enum chain_direction direction,
     struct wire_reserve reserve)
@@ -112,6 +119,63 @@ static void release(struct vnode_set *set, uint32_t vnode, struct wire_reserve r
         pass_on(set, vnode, CHAIN_UP, reserve);
 }
 
+uint32_t reserve_at_rest(const struct vnode_set *set, uint32_t vnode)
+{
+    const uint64_t blocks = set->ledger.is_open ? vnode_limits_logged(set, vnode) : 0;
+    return (uint32_t)blocks_min(blocks_max(blocks, 1), RESERVE_NEVER - 1);
+}
+
+static void begin_rest(struct vnode_set *set, uint32_t vnode)
+{
+    struct vnode *state = &set->vnode[vnode];
+    set->chains.cold[vnode].is_resting = true;
+    if (!set->ledger.is_open)
+        return;
+    state->resumes = true;
+    state->promised = 0;
+    state->promised_after = set->chains.chain[vnode].log.last;
+    ledger_count(set, vnode);
+}
+
+void reserve_rest(struct vnode_set *set, uint32_t vnode)
+{
+    const struct chain *chain = &set->chains.chain[vnode];
+    const struct chain_cold *cold = &set->chains.cold[vnode];
+    if (cold->read_only && chain_is_head(chain) && !cold->is_resting)
+        begin_rest(set, vnode);
+    if (!cold->is_resting || chain->link[CHAIN_DOWN] == CHAIN_NO_LINK)
+        return;
+    pass_on(set, vnode, CHAIN_DOWN,
+        (struct wire_reserve){.frame = {.flags = WIRE_RESERVE_REST},
+            .after = chain->log.last,
+            .blocks = reserve_at_rest(set, vnode),
+            .least = vnode_sessions_at_most(set, vnode)});
+}
+
+/* A lagging member takes the ring's quota if that fits, so that it can return from the backlog. */
+static uint32_t blocks_to_join(
+    struct vnode_set *set, uint32_t vnode, const struct wire_reserve *frame)
+{
+    const uint64_t quota = blocks_max(frame->blocks, limits_of_ring(set, vnode));
+    if (frame->least > session_capacity(set->sessions))
+        return RESERVE_NEVER;
+    const bool takes_quota = lagging_of(set, vnode) != RING_LAG_NONE &&
+                             (!set->ledger.is_open || ledger_room(set, vnode, quota) == quota);
+    return takes_quota ? (uint32_t)quota : frame->blocks;
+}
+
+static void rest(struct vnode_set *set, uint32_t vnode, const struct wire_reserve *frame)
+{
+    const struct chain *chain = &set->chains.chain[vnode];
+    struct chain_cold *cold = &set->chains.cold[vnode];
+    if ((chain->special & CHAIN_JOINER) != 0) {
+        cold->tail_blocks = blocks_to_join(set, vnode, frame);
+    } else if (frame->after == chain->log.last && !cold->is_resting) {
+        begin_rest(set, vnode);
+        reserve_rest(set, vnode);
+    }
+}
+
 static bool takes_part(const struct vnode_set *set, uint32_t vnode)
 {
     return set->ledger.is_open && (set->chains.chain[vnode].refuses & CHAIN_REFUSES_DIVIDING) == 0;
@@ -121,6 +185,11 @@ enum chain_result vnode_reserve(
     struct vnode_set *set, uint32_t vnode, uint32_t from, const struct wire_reserve *frame)
 {
     const struct chain *chain = &set->chains.chain[vnode];
+    if (frame->frame.flags == WIRE_RESERVE_REST) {
+        if (chain_from(&set->chains, chain, from, CHAIN_UP) && set->chains.cold[vnode].read_only)
+            rest(set, vnode, frame);
+        return CHAIN_TAKEN;
+    }
     const bool asks = frame->frame.flags <= WIRE_RESERVE_URGE;
     if (!chain_from(&set->chains, chain, from, asks ? CHAIN_UP : CHAIN_DOWN) ||
         !takes_part(set, vnode))
@@ -139,6 +208,17 @@ enum chain_result vnode_reserve(
     return CHAIN_TAKEN;
 }
 
+/* A new bucket answers BUSY rather than FULL, since the leader has made sure of its memory. After a
+ * loss that memory may never come, so a partition that starts empty takes what fits in the end. */
+static bool awaits_whole_quota(const struct vnode_set *set, uint32_t vnode)
+{
+    if (set->chains.chain[vnode].class == 0 || set->limits[vnode] != 0 ||
+        ledger_used(set, vnode) != 0)
+        return false;
+    return vnode_class(set, vnode)->loss_epoch == 0 ||
+           set->chains.now_ns - set->vnode[vnode].waits_ns < WHOLE_QUOTA_NS;
+}
+
 /* Returns the request for the quota of `limits`. A part of it may be better than nothing. */
 static struct wire_reserve request_for(const struct vnode_set *set, uint32_t vnode, uint64_t limits)
 {
@@ -149,9 +229,8 @@ static struct wire_reserve request_for(const struct vnode_set *set, uint32_t vno
         .after = set->chains.chain[vnode].applied,
         .blocks = goal,
         .least = has + 1};
-    if (set->chains.chain[vnode].class != 0 && set->limits[vnode] == 0 &&
-        ledger_used(set, vnode) == 0) {
-        reserve.least = goal; /* a new bucket answers BUSY rather than FULL */
+    if (awaits_whole_quota(set, vnode)) {
+        reserve.least = goal;
     } else if (has != 0 && needs <= has && (limits & WIRE_LIMITS_GROWS) != 0) {
         reserve.frame.flags = WIRE_RESERVE_ASK; /* no write waits, and each step costs an entry */
         reserve.least = goal - (goal - has) / 2;

@@ -46,7 +46,7 @@ void vnode_raise_follow_ring(struct vnode_set *set)
 void vnode_raise_append(struct vnode_set *set, uint32_t vnode)
 {
     const struct chain *chain = &set->chains.chain[vnode];
-    /* A short chain may have to lower its quota to grow, and that waits for this entry. */
+    /* Below level 5, a short chain may need a lower quota to grow, and so this entry. */
     const uint8_t ignored = CHAIN_REFUSES_UNRAISED | CHAIN_REFUSES_NO_QUOTA | CHAIN_REFUSES_TOO_FEW;
     if (!chain_is_head(chain) || !vnode_takes_writes(set, vnode, ignored) ||
         vnode_log_has(set, vnode, WIRE_OP_RAISE) || !vnode_may_append(set, vnode))

@@ -89,6 +89,12 @@ void vnode_sessions_shrink(struct vnode_set *set, uint32_t vnode)
             COUNT(set->counters->sessions_ended);
 }
 
+uint32_t vnode_sessions_at_most(const struct vnode_set *set, uint32_t vnode)
+{
+    const uint32_t count = session_count(set->sessions, vnode) + opens_in_flight(set, vnode);
+    return count < session_capacity(set->sessions) ? count : session_capacity(set->sessions);
+}
+
 bool vnode_sessions_fit_since(const struct vnode_set *set, uint32_t vnode, uint64_t number)
 {
     if (set->ring->sessions_max == 0)

@@ -46,7 +46,8 @@ bool lists_read_is_dirty(
     const struct vnode_set *set, uint32_t vnode, const struct wire_request *request)
 {
     const uint64_t unapplied = log_last(set->chains.log, vnode) - set->chains.chain[vnode].applied;
-    if (wire_operations[request->operation].by_range || unapplied > VNODE_READ_SUFFIX)
+    if (wire_operations[request->operation].by_range ||
+        (unapplied > VNODE_READ_SUFFIX && !set->chains.cold[vnode].read_only))
         return true;
     struct lists_keys keys = lists_keys_of(request);
     for (struct wire_key key; lists_keys_next(&keys, &key);) {

@@ -189,7 +189,7 @@ const char *outage_run(uint64_t seed, FILE *trace)
 static bool lacks_members(const struct world *world)
 {
     const struct state *state = world_newest(world);
-    const unsigned members = state_holders(state);
+    const unsigned members = state_data_members(state);
     for (uint32_t place = 0; place < state->places; place++)
         if (state_class_of(state, place)->replicas > members)
             return true;

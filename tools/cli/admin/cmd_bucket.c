@@ -92,16 +92,18 @@ CLI_TAKE(take_feed, (given |= TORC_BUCKET_FEED, wanted.feed = true))
 CLI_TAKE(take_no_feed, (given |= TORC_BUCKET_FEED, wanted.feed = false))
 
 #define OF_PARTITIONS                                                                              \
-    (TORC_BUCKET_LOSS_WAIT | TORC_BUCKET_LOSS_EMPTY | TORC_BUCKET_SHARED | TORC_BUCKET_REPLICAS |  \
-        TORC_BUCKET_DURABILITY)
+    (TORC_BUCKET_LOSS_WAIT | TORC_BUCKET_LOSS_EMPTY | TORC_BUCKET_LOSS_SALVAGE |                   \
+        TORC_BUCKET_SHARED | TORC_BUCKET_REPLICAS | TORC_BUCKET_DURABILITY)
 
 static const char *take_on_loss(struct cli *cli, const char *value)
 {
     (void)cli;
-    if (strcmp(value, "wait") != 0 && strcmp(value, "empty") != 0)
-        return "must be wait or empty";
-    given &= ~(uint32_t)(TORC_BUCKET_LOSS_WAIT | TORC_BUCKET_LOSS_EMPTY);
-    given |= *value == 'w' ? TORC_BUCKET_LOSS_WAIT : TORC_BUCKET_LOSS_EMPTY;
+    if (strcmp(value, "wait") != 0 && strcmp(value, "empty") != 0 && strcmp(value, "salvage") != 0)
+        return "must be wait, empty or salvage";
+    given &= ~(uint32_t)(TORC_BUCKET_LOSS_WAIT | TORC_BUCKET_LOSS_EMPTY | TORC_BUCKET_LOSS_SALVAGE);
+    given |= *value == 'w'   ? TORC_BUCKET_LOSS_WAIT
+             : *value == 'e' ? TORC_BUCKET_LOSS_EMPTY
+                             : TORC_BUCKET_LOSS_SALVAGE;
     return NULL;
 }
 
@@ -127,9 +129,9 @@ static const struct cli_row rows[] = {
     {"--durability", "memory|disk",
         "whether writes are on disk before they are answered (the cluster's setting)", 0,
         take_durability},
-    {"--on-loss", "wait|empty",
-        "change: whether a partition whose replicas all lost their data waits for an operator, or "
-        "begins empty",
+    {"--on-loss", "wait|empty|salvage",
+        "change: whether a partition without a running replica waits for an operator, begins empty "
+        "at once, or goes on with what is left once all nodes are back without its data",
         0, take_on_loss},
     {"--shared", NULL,
         "change: confirm that --replicas, --durability or --on-loss also changes the other buckets "

@@ -286,8 +286,11 @@ static const struct cli_item chain_whys[] = {
     {"waits_for_reset",
         "its last replicas have lost their data: torc partition reset "
         "NUMBER --accept-loss continues from a stale copy, or else starts it empty"},
+    {"waits_for_nodes",
+        "its last replicas have lost their data: it goes on by itself once all nodes are up, since "
+        "any may have a stale copy. torc partition reset NUMBER --accept-loss ends the wait"},
     {"seeks_copy", "was reset, and waits until all running nodes have reported their stale copies"},
-    {"starts_empty", "starts empty, as an operator ordered"},
+    {"starts_empty", "starts empty, as an operator or on_loss ordered"},
     {"waits_for_member", "waits for the last node that holds its data, which is down: start it"},
     {"waits_for_log", "all its replicas restarted: it waits for two undamaged logs, or "
                       "for all of them, and for one with all writes known to be committed; "

@@ -77,6 +77,8 @@ static const char *command_name(enum command_type type)
         return "max_lag";
     case COMMAND_LAG:
         return "lag";
+    case COMMAND_LOSS_TIME:
+        return "loss_time";
     case COMMAND_ERA:
         return "era";
     case COMMAND_SESSIONS:

@@ -186,6 +186,8 @@ static const struct metric cluster_metrics[] = {
         "Partitions with fewer replicas than configured."},
     {"chains.waiting", "torc_partitions_waiting", "gauge",
         "Partitions without a replica that serves them."},
+    {"cluster.losses", "torc_partition_losses_total", "counter",
+        "Times that a partition of the cluster has given up acknowledged writes."},
     {"chains.joining", "torc_transfers_running", "gauge",
         "Replicas that are being copied in the cluster."},
     {"live.lags", "torc_lags_total", "counter",

@@ -1,0 +1,209 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Who has every committed write of a chain (N1 and N2 in docs/internals/holders.md).
+ *
+ * A chain with fewer full members than min_members is read-only: it commits nothing. So a member
+ * that left it still has every committed write, and the chain can resume from there if the others
+ * are lost. The chain remembers such former members until it is writable again. They and the full
+ * members are its holders.
+ *
+ * Commands only move members out of chains and into them. After each one, state_follow_holders
+ * decides which chains are read-only, and whom they go on remembering.
+ */
+#include "engine/cluster/state_internal.h"
+
+static int former_index(const struct state_former *former, uint16_t slot)
+{
+    for (int i = 0; i < former->count; i++)
+        if (former->slot[i] == slot)
+            return i;
+    return -1;
+}
+
+static void former_remove(struct state_former *former, int index)
+{
+    TORC_ASSERT(index >= 0 && index < former->count);
+    const unsigned before = (1u << index) - 1u;
+    former->restarted =
+        (uint8_t)((former->restarted & before) | (former->restarted >> 1 & ~before));
+    for (int i = index; i + 1 < former->count; i++)
+        former->slot[i] = former->slot[i + 1];
+    former->slot[--former->count] = 0;
+}
+
+/* ---- who is a holder ---- */
+
+struct state_holder state_holder(const struct state *state, uint32_t place, unsigned index)
+{
+    const struct state_chain *chain = &state->chain[place];
+    TORC_ASSERT(index < state_holders_of(state, place));
+    if (index < chain->length)
+        return (struct state_holder){.slot = state_replicas(state, place)[index].member,
+            .has_restarted = state_restarted(state, place, (int)index)};
+    index -= chain->length;
+    return (struct state_holder){.slot = chain->former.slot[index],
+        .is_former = true,
+        .has_restarted = (chain->former.restarted >> index & 1) != 0};
+}
+
+bool state_is_former(const struct state *state, uint32_t place, uint16_t slot)
+{
+    return former_index(&state->chain[place].former, slot) >= 0;
+}
+
+bool state_is_holder(const struct state *state, uint32_t place, uint16_t slot)
+{
+    return state_position(state, place, slot) >= 0 || state_is_former(state, place, slot);
+}
+
+bool state_awaits_log(const struct state *state, uint32_t place, uint16_t slot)
+{
+    for (unsigned i = 0; i < state_holders_of(state, place); i++) {
+        const struct state_holder holder = state_holder(state, place, i);
+        if (holder.slot == slot)
+            return holder.has_restarted;
+    }
+    return false;
+}
+
+bool state_is_resumable(const struct state *state, uint32_t partition)
+{
+    for (unsigned i = 0; i < state_holders_of(state, partition); i++)
+        if (state->member[state_holder(state, partition, i).slot].state == STATE_UP)
+            return true;
+    return false;
+}
+
+/* ---- holders come and go ---- */
+
+void state_holder_leaves(struct state *state, uint32_t place, int position)
+{
+    struct state_former *former = &state->chain[place].former;
+    const struct state_holder holder = state_holder(state, place, (unsigned)position);
+    state_chain_cut(state, place, position);
+    /* A split goes on without the member, and makes its copy useless (D13). */
+    if (state->level < LEVEL_0_5 || state_is_halving(state, place))
+        return;
+    if (former->count == TORC_REPLICAS_MAX)
+        former_remove(former, 0);
+    former->restarted |= (uint8_t)(holder.has_restarted << former->count);
+    former->slot[former->count++] = holder.slot;
+}
+
+void state_holder_restarts(struct state *state, uint32_t place, uint16_t slot)
+{
+    struct state_chain *chain = &state->chain[place];
+    const int position = state_position(state, place, slot);
+    if (position < 0) {
+        const int index = former_index(&chain->former, slot);
+        TORC_ASSERT(index >= 0);
+        chain->former.restarted |= (uint8_t)(1u << index);
+        return;
+    }
+    chain->restarted |= (uint16_t)(1u << position);
+    state_replicas(state, place)[position].worker = 0; /* it may have fewer workers now */
+    chain->leaver = 0;
+    if (state_full_up(state, place) > 0)
+        state_holder_leaves(state, place, position);
+    else
+        state_chain_drop(state, place);
+}
+
+void state_former_forget(struct state *state, uint32_t place, uint16_t slot)
+{
+    const int index = former_index(&state->chain[place].former, slot);
+    if (index >= 0)
+        former_remove(&state->chain[place].former, index);
+}
+
+void state_holder_strike(struct state *state, uint32_t place, uint16_t slot)
+{
+    struct state_chain *chain = &state->chain[place];
+    const int position = state_position(state, place, slot);
+    TORC_ASSERT(state_is_holder(state, place, slot));
+    if (state_holders_of(state, place) == 1) {
+        state_chain_vacate(state, place);
+        return;
+    }
+    if (position >= 0 && chain->length == 1)
+        state_chain_drop(state, place);
+    if (position >= 0)
+        state_chain_cut(state, place, position);
+    state_former_forget(state, place, slot);
+    /* Rule 10a: its log can no longer confirm those of the others. */
+    if (state_class_of(state, place)->durability == RING_DURABILITY_DISK &&
+        state_full_up(state, place) == 0)
+        chain->flags |= STATE_CHAIN_SHORT;
+}
+
+/* ---- read-only chains ---- */
+
+bool state_has_enough_members(const struct state *state, uint32_t place)
+{
+    const struct state_chain *chain = &state->chain[place];
+    /* F5: leaving a lagging member behind never costs the second copy. */
+    if ((chain->flags & STATE_CHAIN_LAGGING) != 0 && chain->length < 2)
+        return false;
+    return chain->length >= state_class_of(state, place)->min_members;
+}
+
+bool state_awaits_former(const struct state *state, uint16_t slot)
+{
+    return state_is_usable(&state->member[slot]) && !state_transfers_paused(state);
+}
+
+/* N1 */
+static bool must_be_read_only(const struct state *state, uint32_t place)
+{
+    const struct state_former *former = &state->chain[place].former;
+    if (!state_has_enough_members(state, place) || state_halted(state, place))
+        return true;
+    if (!state_is_read_only(state, place))
+        return false;
+    /* The first commit outdates the copies of all former members. After a crash of all nodes, the
+     * member from which the chain has resumed would then have the only one. */
+    for (unsigned i = 0; i < former->count; i++)
+        if (state_awaits_former(state, former->slot[i]))
+            return true;
+    return state_full_up(state, place) == 0;
+}
+
+/* For a chain that nobody serves. */
+static void follow_waiting(struct state *state, uint32_t place, struct state_result *result)
+{
+    struct state_chain *chain = &state->chain[place];
+    /* A former member's report must describe a copy that no longer changes. */
+    if (chain->former.count > 0 && chain->joined != 0) {
+        state_chain_drop(state, place);
+        state_touch(state, place, result);
+    }
+    /* An operator has accepted the log of a holder that has failed since. To give up more needs
+     * another reset. */
+    if ((chain->flags & STATE_CHAIN_RESET) != 0 && state_holders_of(state, place) > 0 &&
+        !state_is_resumable(state, place))
+        chain->flags &= (uint8_t) ~(STATE_CHAIN_RESET | STATE_CHAIN_SEEKS);
+}
+
+void state_follow_holders(struct state *state, struct state_result *result)
+{
+    if (state->level < LEVEL_0_5 || !state->claimed)
+        return;
+    state_tune_classes(state, STATE_TUNE_WHEN_MET, result);
+    for (uint32_t p = 0; p < state->places; p++) {
+        struct state_chain *chain = &state->chain[p];
+        /* New members may fail one after the other before the chain ever has enough. */
+        while (chain->former.count > 0 &&
+               state_holders_of(state, p) > state_class_of(state, p)->replicas + 1u) {
+            former_remove(&chain->former, 0);
+            state_touch(state, p, result);
+        }
+        if (must_be_read_only(state, p) != state_is_read_only(state, p)) {
+            chain->flags ^= STATE_CHAIN_READ_ONLY;
+            state_touch(state, p, result);
+        }
+        if (!state_is_read_only(state, p))
+            chain->former = (struct state_former){0};
+        else if (state_full_up(state, p) == 0)
+            follow_waiting(state, p, result);
+    }
+}

@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * The leader's steps for chains that are not writable (docs/internals/holders.md). If nobody serves
+ * a chain, cluster/continuation.c decides. If a chain serves and is read-only, its former members
+ * join it before anyone else (N4). They need only a few log entries, so neither the plan nor the
+ * limits on transfers have a say.
+ *
+ * A former member may be up and still unable to join, for example for lack of memory. After
+ * data_away, a chain that has enough members goes on without it, and any other is left to the plan.
+ */
+#include <string.h>
+
+#include "engine/control/leader/leader.h"
+
+#define OVERDUE UINT64_MAX /* in leader.awaited_ns */
+
+static const uint8_t unfit_to_join = WIRE_KEPT_NOTHING | WIRE_KEPT_DAMAGED | WIRE_KEPT_AHEAD;
+
+void holders_begin(struct membership *m)
+{
+    memset(m->leader.awaited_ns, 0, sizeof *m->leader.awaited_ns * m->state.places_max);
+    m->leader.recovered_news = true;
+}
+
+/* The slot of a former member that is to join a chain that serves, or STATE_NO_SLOT. */
+static uint16_t first_awaited(const struct state *state, uint32_t place)
+{
+    const struct state_former *former = &state->chain[place].former;
+    for (unsigned i = 0; i < former->count; i++)
+        if (state_awaits_former(state, former->slot[i]) && state_full_up(state, place) > 0)
+            return former->slot[i];
+    return STATE_NO_SLOT;
+}
+
+bool holders_go_first(const struct membership *m, uint32_t place)
+{
+    return m->leader.awaited_ns[place] != OVERDUE &&
+           first_awaited(&m->state, place) != STATE_NO_SLOT;
+}
+
+/* A join on another worker would erase the copy. One without a sound copy would build a new log,
+ * which after a crash would pass for that of a holder. */
+uint8_t holders_worker(const struct membership *m, uint32_t place, uint16_t slot)
+{
+    const struct holder_report report = recovered_report(m, place, slot);
+    return report.is_known && (report.suspect & unfit_to_join) == 0 ? report.log.worker
+                                                                    : RECOVERED_NO_WORKER;
+}
+
+static void update_wait(struct membership *m, uint32_t place)
+{
+    uint64_t *since_ns = &m->leader.awaited_ns[place];
+    note_since(m, since_ns, first_awaited(&m->state, place) != STATE_NO_SLOT);
+    if (*since_ns == 0 || *since_ns == OVERDUE ||
+        membership_now(m) - *since_ns < m->config.data_away_ns)
+        return;
+    *since_ns = OVERDUE;
+    m->plan.planned_changes = 0;
+}
+
+static struct continuation step_for(uint8_t step, uint16_t slot, uint8_t worker)
+{
+    return (struct continuation){.step = step, .with = {.slot = slot, .worker = worker}};
+}
+
+/* Returns the next step for the former members of a chain that serves. */
+static struct continuation rejoin(struct membership *m, uint32_t place)
+{
+    const struct state *state = &m->state;
+    const struct state_former *former = &state->chain[place].former;
+    const uint16_t joiner = state_joiner(state, place);
+    const bool is_overdue = m->leader.awaited_ns[place] == OVERDUE;
+    for (unsigned i = 0; i < former->count; i++) {
+        const uint16_t slot = former->slot[i];
+        const struct holder_report report = recovered_report(m, place, slot);
+        if (report.is_known && (report.suspect & unfit_to_join) != 0)
+            return step_for(COMMAND_STRIKE, slot, 0);
+        if (!state_awaits_former(state, slot))
+            continue;
+        if (is_overdue && state_has_enough_members(state, place))
+            return step_for(COMMAND_STRIKE, slot, 0);
+        if (is_overdue || !report.is_known || state_is_former(state, place, joiner) ||
+            leave_is_noted(m, slot) || isolated_bars_join(m, place, slot) || digests_hold(m, place))
+            continue;
+        return joiner != STATE_NO_SLOT ? step_for(COMMAND_DROP, joiner, 0)
+                                       : step_for(COMMAND_JOIN, slot, report.log.worker);
+    }
+    return step_for(CONTINUATION_WAITS, 0, 0);
+}
+
+static struct continuation next_step(struct membership *m, uint32_t place)
+{
+    const uint16_t ahead = recovered_newly_ahead(m, place);
+    if (ahead != STATE_NO_SLOT)
+        return step_for(COMMAND_AHEAD, ahead, 0);
+    return state_full_up(&m->state, place) > 0 ? rejoin(m, place) : revive_decide(m, place);
+}
+
+bool holders_propose(struct membership *m)
+{
+    if (!m->leader.recovered_news && !(stale_survey_follow(m) && m->stale.has_news))
+        return false;
+    struct steps steps = {.m = m};
+    struct command_logs logs = {.epoch = m->state.epoch};
+    bool is_any_awaited = false;
+    for (uint32_t p = 0; p < m->state.places && steps.count < COMMAND_LOGS_MAX; p++) {
+        update_wait(m, p);
+        is_any_awaited |= holders_go_first(m, p);
+        const struct continuation next = next_step(m, p);
+        if (next.step == CONTINUATION_WAITS)
+            continue;
+        logs.log[steps.count].last = next.with.number;
+        steps_add(&steps, next.step, p, next.with.slot, next.with.worker);
+    }
+    /* The news stays until nothing follows from it, since Raft may refuse the command. */
+    m->leader.recovered_news = steps.count > 0 || is_any_awaited;
+    m->stale.has_news = false;
+    if (steps.count == 0 || m->state.level < LEVEL_0_3)
+        return steps_propose(&steps);
+    logs.head = command_head(COMMAND_LOGS, steps.count);
+    for (unsigned i = 0; i < steps.count; i++)
+        logs.log[i].step = ((const struct command_steps *)steps.command)->step[i];
+    return consensus_propose(m, &logs);
+}

@@ -1,0 +1,570 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Read-only chains and their holders (N1 to N7, M9 and D13). Unless a test says otherwise, it has a
+ * pair with a witness, one partition, and min_members 2.
+ */
+#include "engine/replication/stale.h"
+#include "tests/cluster/lending_fixture.h"
+#include "tests/harness/divide.h"
+#include "tests/harness/group.h"
+#include "tests/harness/health.h"
+#include "tests/harness/ledger.h"
+#include "tests/harness/upgrade.h"
+
+#define S       (1000 * MS)
+#define DISK    RING_DURABILITY_DISK
+#define SALVAGE RING_ON_LOSS_SALVAGE
+
+struct scene {
+    struct world *world;
+    struct hand hand;
+    unsigned head, tail; /* ids, as partition 0 began */
+};
+
+static struct vnode_set *set_of(struct world *world, unsigned id)
+{
+    return &world_node(world, id)->worker[0]->vnodes;
+}
+
+static void check_ledger(void *world, unsigned id, unsigned worker)
+{
+    const struct vnode_set *set = &world_node(world, id)->worker[worker]->vnodes;
+    if (set->ledger.is_open && ledger_fault(set) != NULL)
+        fail_msg("node %u: %s", id, ledger_fault(set));
+}
+
+/* Keys 0 and 1 have the value 1. */
+static struct scene scene_of(struct world_config config)
+{
+    if (config.nodes == 0) {
+        config.nodes = config.witness = 3;
+        config.replicas = 2;
+    }
+    config.partitions = config.partitions != 0 ? config.partitions : 1;
+    config.class.min_members = config.class.min_members != 0 ? config.class.min_members : 2;
+    config.heartbeat_ns = 10 * MS;
+    config.lease_ns = 100 * MS;
+    config.restart_wait_ns = WORLD_NO_RESTART_WAIT;
+    config.large_logs = true;
+    struct scene scene = {.world = new_world(config)};
+    world_watch(scene.world, check_ledger, scene.world);
+    world_run(scene.world, 300 * MS);
+    scene.head = divide_member(scene.world, 0, 0);
+    scene.tail = divide_member(scene.world, 0, world_newest(scene.world)->chain[0].length - 1u);
+    scene.hand = hand_new(scene.world, 2);
+    assert_true(hand_open(&scene.hand, 0, 1));
+    durable_put(&scene.hand, 0, 0, 1);
+    durable_put(&scene.hand, 0, 1, 1);
+    world_run(scene.world, 5 * MS);
+    return scene;
+}
+
+/* TIMED_OUT: no answer came. */
+static uint16_t status_of(struct scene *scene, uint16_t operation, unsigned key)
+{
+    char name[16];
+    hand_key(scene->world, 0, key, name);
+    const struct hand_reply reply =
+        hand_do(&scene->hand, 0, operation, name, operation == WIRE_OP_PUT ? "v2" : NULL, 0);
+    return reply.came ? reply.status : TORC_STATUS_TIMED_OUT;
+}
+
+static void cut_off(struct world *world, unsigned id)
+{
+    for (unsigned other = 1; other <= world->config.nodes; other++) {
+        world_cut(world, id, other, other != id);
+        world_cut(world, other, id, other != id);
+    }
+    world_run(world, S);
+}
+
+static void dies(struct world *world, unsigned id)
+{
+    world_kill(world, id);
+    world_run(world, S);
+}
+
+static void starts(struct world *world, unsigned id)
+{
+    world_start(world, id);
+    world_run(world, S);
+}
+
+static void heals(struct world *world)
+{
+    world_heal(world);
+    world_run(world, S);
+}
+
+static bool is_former(const struct world *world, unsigned id)
+{
+    return state_is_former(world_newest(world), 0, (uint16_t)(id - 1));
+}
+
+static bool serves(struct world *world, void *unused)
+{
+    (void)unused;
+    return state_full_up(world_newest(world), 0) > 0;
+}
+
+static void set_min_members(struct world *world, uint16_t count)
+{
+    for (unsigned id = 1; id <= world->config.nodes; id++)
+        if (world_state(world, id) != NULL)
+            world_node(world, id)->control->config.spec.class.min_members = count;
+    world_run(world, 100 * MS);
+}
+
+static void reset(struct world *world)
+{
+    const struct wire_admin all = {
+        .verb = WIRE_VERB_RESET, .last = UINT32_MAX, .epoch = world_newest(world)->epoch};
+    assert_int_equal(operator_ask(world, &all).status, TORC_STATUS_OK);
+    world_run(world, S);
+}
+
+static void ends_without_loss(struct scene *scene)
+{
+    assert_int_equal(world_newest(scene->world)->losses.count, 0);
+    assert_false(health_has(scene->world, HEALTH_CLUSTER, CONDITION(data_given_up)));
+    world_destroy(scene->world);
+}
+
+/* The loss is in the count, in the status, and once in the log of node 3. */
+static void ends_with_loss(struct scene *scene, const char *words)
+{
+    unsigned lines = 0;
+    for (const char *line; (line = control_event(world_node(scene->world, 3)->control)) != NULL;)
+        lines += strstr(line, words) != NULL && strstr(line, ": 0 (1 in all)") != NULL;
+    assert_int_equal(lines, 1);
+    assert_int_equal(world_newest(scene->world)->losses.count, 1);
+    assert_int_not_equal(world_newest(scene->world)->losses.time_s, 0);
+    ASSERT_CONDITION(scene->world, HEALTH_CLUSTER, data_given_up);
+    world_destroy(scene->world);
+}
+
+/* The tail acknowledges the value 2 for key 0, and the head never learns of that commit. */
+static void leave_in_doubt(struct scene *scene)
+{
+    world_cut(scene->world, scene->tail, scene->head, true);
+    durable_put(&scene->hand, 0, 0, 2);
+    cut_off(scene->world, scene->tail);
+    assert_true(is_former(scene->world, scene->tail));
+}
+
+/* ---- N1 ---- */
+
+static void a_write_in_flight_commits_only_with_a_second_member(void **unused)
+{
+    (void)unused;
+    for (uint8_t durability = 0; durability <= DISK; durability++) {
+        struct scene scene = scene_of((struct world_config){.class.durability = durability});
+        world_kill(scene.world, scene.tail);
+        assert_int_equal(status_of(&scene, WIRE_OP_PUT, 0), TORC_STATUS_TIMED_OUT);
+        assert_false(hand_wait(&scene.hand, scene.hand.number, S).came);
+        assert_int_equal(status_of(&scene, WIRE_OP_PUT, 1), TORC_STATUS_TOO_FEW);
+        starts(scene.world, scene.tail);
+        durable_is_there(&scene.hand, 0, 0, 2);
+        durable_put(&scene.hand, 0, 1, 3);
+        ends_without_loss(&scene);
+    }
+}
+
+static void a_lower_min_members_commits_and_forgets_the_former_member(void **unused)
+{
+    (void)unused;
+    struct scene scene = scene_of((struct world_config){0});
+    leave_in_doubt(&scene);
+    set_min_members(scene.world, 1);
+    assert_false(is_former(scene.world, scene.tail));
+    durable_is_there(&scene.hand, 0, 0, 2);
+    durable_put(&scene.hand, 0, 1, 3);
+    ends_without_loss(&scene);
+}
+
+static void create_bucket(struct world *world, uint16_t replicas, uint32_t blocks)
+{
+    struct wire_admin word = {.verb = WIRE_VERB_BUCKET, .first = WIRE_BUCKET_CREATE};
+    const struct ring_bucket bucket = {.name = "own"};
+    const struct ring_image_class class = {
+        .partitions = 1, .replicas = replicas, .hash = TORC_HASH_SHA1, .kv_blocks = blocks};
+    memcpy(word.bucket, &bucket, sizeof bucket);
+    memcpy(word.class, &class, sizeof class);
+    assert_int_equal(operator_ask(world, &word).status, TORC_STATUS_OK);
+    durable_whole(world);
+}
+
+static uint16_t change(struct world *world, const char *bucket, struct wire_settings settings)
+{
+    struct wire_admin request = {.verb = WIRE_VERB_SETTINGS};
+    memcpy(request.name, bucket, strlen(bucket) + 1);
+    memcpy(request.bucket, &settings, sizeof settings);
+    return (uint16_t)operator_ask(world, &request).status;
+}
+
+static bool bucket_is_read_only(struct world *world, void *unused)
+{
+    (void)unused;
+    return state_is_read_only(world_newest(world), 1);
+}
+
+static void buckets_follow_min_members_as_far_as_they_have_replicas(void **unused)
+{
+    (void)unused;
+    struct scene scene = scene_of((struct world_config){.places = 3});
+    create_bucket(scene.world, 1, 20);
+    assert_int_equal(
+        change(scene.world, "own", (struct wire_settings){.replicas = 2}), TORC_STATUS_OK);
+    assert_false(world_run_until(scene.world, bucket_is_read_only, NULL, S));
+    assert_int_equal(world_newest(scene.world)->class[1].min_members, 2);
+    dies(scene.world, scene.tail);
+    for (uint16_t count = 1; count <= 2; count++) {
+        set_min_members(scene.world, count);
+        assert_int_equal(bucket_is_read_only(scene.world, NULL), count == 2);
+    }
+    ends_without_loss(&scene);
+}
+
+static void the_rules_begin_with_level_5(void **unused)
+{
+    (void)unused;
+    struct scene scene = scene_of((struct world_config){
+        .older = 4, .older_level = LEVEL_0_4, .places = 3, .class.min_members = 1});
+    const struct wire_settings salvage = {.on_loss = COMMAND_LOSS_SALVAGE};
+    create_bucket(scene.world, 2, 20);
+    assert_int_equal(change(scene.world, "own", salvage), TORC_STATUS_UPGRADE);
+    upgrade_nodes(scene.world);
+    set_min_members(scene.world, 2);
+    assert_int_equal(world_newest(scene.world)->class[1].min_members, 1);
+    cut_off(scene.world, scene.tail);
+    assert_false(
+        state_is_read_only(world_newest(scene.world), 0) || is_former(scene.world, scene.tail));
+    heals(scene.world);
+    assert_int_equal(upgrade_finish(scene.world), TORC_STATUS_OK);
+    assert_int_equal(world_newest(scene.world)->class[1].min_members, 2);
+    assert_int_equal(change(scene.world, "own", salvage), TORC_STATUS_OK);
+    assert_int_equal(world_newest(scene.world)->class[1].on_loss, SALVAGE);
+    cut_off(scene.world, scene.tail);
+    assert_true(is_former(scene.world, scene.tail));
+    ends_without_loss(&scene);
+}
+
+/* ---- N2 ---- */
+
+/* The former head has the last write only as an uncommitted entry. */
+static void the_chain_resumes_from_the_whole_log_of_a_former_member(void **unused)
+{
+    (void)unused;
+    for (uint8_t on_loss = 0; on_loss <= SALVAGE; on_loss++) {
+        struct scene scene =
+            scene_of((struct world_config){.workers = 2, .class.on_loss = on_loss});
+        world_cut(scene.world, scene.tail, scene.head, true);
+        durable_put(&scene.hand, 0, 0, 2);
+        cut_off(scene.world, scene.head);
+        struct tale_loss no_join = {.type = WIRE_FRAME_JOIN_AGREED, .count = UINT32_MAX};
+        world_lose_if(scene.world, tale_lose, &no_join);
+        heals(scene.world);
+        dies(scene.world, scene.tail);
+        durable_is_there(&scene.hand, 0, 1, 1);
+        no_join.count = 0;
+        starts(scene.world, scene.tail);
+        durable_is_there(&scene.hand, 0, 0, 2);
+        ends_without_loss(&scene);
+    }
+}
+
+static void one_restarted_holder_needs_trust_or_a_reset_that_loses_nothing(void **unused)
+{
+    (void)unused;
+    for (int trusts = 0; trusts <= 1; trusts++) {
+        struct scene scene =
+            scene_of((struct world_config){.trust_sync = trusts, .class.durability = DISK});
+        dies(scene.world, scene.head);
+        dies(scene.world, scene.tail);
+        starts(scene.world, scene.head);
+        assert_int_equal(serves(scene.world, NULL), trusts);
+        if (!trusts)
+            reset(scene.world);
+        set_min_members(scene.world, 1);
+        durable_is_there(&scene.hand, 0, 1, 1);
+        if (trusts)
+            ends_without_loss(&scene);
+        else
+            ends_with_loss(&scene, "were reset to a log");
+    }
+}
+
+static void a_former_member_without_its_copy_is_struck_off(void **unused)
+{
+    (void)unused;
+    struct scene scene = scene_of((struct world_config){0});
+    cut_off(scene.world, scene.tail);
+    struct vnode_set *set = set_of(scene.world, scene.tail);
+    set->vnode[set->by_place[0]].differs = true;
+    world_kill(scene.world, scene.head);
+    heals(scene.world);
+    assert_false(is_former(scene.world, scene.tail) || serves(scene.world, NULL));
+    ends_without_loss(&scene);
+}
+
+static void the_copy_of_a_holder_makes_way_for_nothing(void **unused)
+{
+    (void)unused;
+    struct scene scene = scene_of((struct world_config){0});
+    struct wire_admin pause = {.verb = WIRE_VERB_TRANSFER_LIMITS};
+    const struct wire_transfer_limits limits = {.fields = WIRE_TRANSFERS_PAUSE};
+    memcpy(pause.bucket, &limits, sizeof limits);
+    assert_int_equal(operator_ask(scene.world, &pause).status, TORC_STATUS_OK);
+    cut_off(scene.world, scene.tail);
+    heals(scene.world);
+    assert_int_equal(
+        stale_victim(set_of(scene.world, scene.tail), STALE_URGENT, STALE_MEMORY), VNODE_NONE);
+    set_min_members(scene.world, 1);
+    assert_int_not_equal(
+        stale_victim(set_of(scene.world, scene.tail), STALE_URGENT, STALE_MEMORY), VNODE_NONE);
+    ends_without_loss(&scene);
+}
+
+static void the_last_holder_cannot_be_removed(void **unused)
+{
+    (void)unused;
+    struct scene scene = scene_of((struct world_config){0});
+    cut_off(scene.world, scene.tail);
+    world_kill(scene.world, scene.head);
+    starts(scene.world, scene.head);
+    (void)operator_ask(
+        scene.world, &(struct wire_admin){.verb = WIRE_VERB_REMOVE, .id = scene.tail});
+    world_run(scene.world, S);
+    assert_true(is_former(scene.world, scene.tail));
+    heals(scene.world);
+    durable_is_there(&scene.hand, 0, 1, 1);
+    ends_without_loss(&scene);
+}
+
+/* ---- N3 ---- */
+
+static void only_keys_in_doubt_are_refused_and_the_others_need_a_lease(void **unused)
+{
+    (void)unused;
+    struct scene scene = scene_of((struct world_config){0});
+    leave_in_doubt(&scene);
+    assert_int_equal(status_of(&scene, WIRE_OP_GET, 0), TORC_STATUS_TOO_FEW);
+    assert_int_equal(status_of(&scene, WIRE_OP_GET, 1), TORC_STATUS_OK);
+    heals(scene.world);
+    durable_is_there(&scene.hand, 0, 0, 2);
+    cut_off(scene.world, scene.tail);
+    cut_off(scene.world, scene.head);
+    assert_int_equal(status_of(&scene, WIRE_OP_GET, 1), TORC_STATUS_NO_LEASE);
+    ends_without_loss(&scene);
+}
+
+/* ---- N4 ---- */
+
+static void a_new_member_is_promoted_only_with_the_entries_in_doubt(void **unused)
+{
+    (void)unused;
+    struct scene scene = scene_of((struct world_config){.nodes = 3, .replicas = 2});
+    struct tale_loss entries = {
+        .to = 6 - scene.head - scene.tail, .type = WIRE_FRAME_FORWARD, .count = UINT32_MAX};
+    world_lose_if(scene.world, tale_lose, &entries);
+    leave_in_doubt(&scene);
+    assert_int_equal(world_newest(scene.world)->chain[0].joined, 1);
+    entries.count = 0;
+    world_run(scene.world, S);
+    assert_false(is_former(scene.world, scene.tail));
+    durable_is_there(&scene.hand, 0, 0, 2);
+    ends_without_loss(&scene);
+}
+
+/* M9: no entry can lower the quotas, which are too high for the node that returns. */
+static void a_smaller_node_repairs_read_only_chains(void **unused)
+{
+    (void)unused;
+    for (uint8_t durability = 0; durability <= DISK; durability++) {
+        struct scene scene =
+            scene_of((struct world_config){.partitions = 4, .class.durability = durability});
+        leave_in_doubt(&scene);
+        world_kill(scene.world, scene.tail);
+        world_heal(scene.world);
+        world_memory(scene.world, scene.tail, 2);
+        starts(scene.world, scene.tail);
+        durable_whole(scene.world);
+        durable_is_there(&scene.hand, 0, 0, 2);
+        durable_put(&scene.hand, 0, 1, 3);
+        ends_without_loss(&scene);
+    }
+}
+
+/* ---- N6 ---- */
+
+/* Three replicas with min_members 1 crash. The chain has resumed, and its joins do not end. */
+static struct scene just_resumed(struct tale_loss *joins)
+{
+    struct scene scene = scene_of(
+        (struct world_config){.nodes = 3, .class = {.durability = DISK, .min_members = 1}});
+    *joins = (struct tale_loss){.type = WIRE_FRAME_JOIN_AGREED, .count = UINT32_MAX};
+    world_lose_if(scene.world, tale_lose, joins);
+    for (unsigned id = 1; id <= 3; id++)
+        world_kill(scene.world, id);
+    for (unsigned id = 1; id <= 3; id++)
+        world_start(scene.world, id);
+    world_run(scene.world, S);
+    assert_int_equal(state_full_up(world_newest(scene.world), 0), 1);
+    return scene;
+}
+
+static void after_a_crash_of_all_one_more_failure_stops_nothing(void **unused)
+{
+    (void)unused;
+    struct tale_loss joins;
+    struct scene scene = just_resumed(&joins);
+    world_kill(scene.world, divide_member(scene.world, 0, 0));
+    joins.count = 0;
+    world_run(scene.world, S);
+    durable_is_there(&scene.hand, 0, 1, 1);
+    durable_put(&scene.hand, 0, 1, 3);
+    ends_without_loss(&scene);
+}
+
+static void a_holder_that_cannot_join_delays_writes_only_for_a_while(void **unused)
+{
+    (void)unused;
+    struct tale_loss joins;
+    struct scene scene = just_resumed(&joins);
+    assert_int_equal(status_of(&scene, WIRE_OP_PUT, 0), TORC_STATUS_BUSY);
+    world_run(scene.world, leader_of(scene.world)->config.data_away_ns);
+    durable_put(&scene.hand, 0, 1, 3);
+    ends_without_loss(&scene);
+}
+
+/* ---- N7 ---- */
+
+static void salvage_waits_for_a_holder_that_is_only_unreachable(void **unused)
+{
+    (void)unused;
+    struct scene scene =
+        scene_of((struct world_config){.class = {.on_loss = SALVAGE, .min_members = 1}});
+    cut_off(scene.world, scene.tail);
+    durable_put(&scene.hand, 0, 0, 2);
+    world_heal(scene.world);
+    cut_off(scene.world, scene.head);
+    assert_false(world_run_until(scene.world, serves, NULL, 5 * S));
+    heals(scene.world);
+    durable_is_there(&scene.hand, 0, 0, 2);
+    ends_without_loss(&scene);
+}
+
+static void salvage_waits_for_all_nodes_and_takes_a_stale_copy(void **unused)
+{
+    (void)unused;
+    struct scene scene =
+        scene_of((struct world_config){.class = {.on_loss = SALVAGE, .min_members = 1}});
+    cut_off(scene.world, scene.tail);
+    durable_put(&scene.hand, 0, 0, 2);
+    world_kill(scene.world, scene.head);
+    starts(scene.world, scene.head);
+    assert_false(serves(scene.world, NULL));
+    heals(scene.world);
+    durable_is_there(&scene.hand, 0, 0, 1);
+    ends_with_loss(&scene, "go back to a stale copy");
+}
+
+static void each_way_to_start_empty_is_reported(void **unused)
+{
+    (void)unused;
+    for (uint8_t on_loss = 0; on_loss <= SALVAGE; on_loss++) {
+        struct scene scene = scene_of((struct world_config){.class.on_loss = on_loss});
+        world_kill(scene.world, 1);
+        world_kill(scene.world, 2);
+        starts(scene.world, 1);
+        assert_int_equal(serves(scene.world, NULL), on_loss == RING_ON_LOSS_EMPTY);
+        starts(scene.world, 2);
+        assert_int_equal(serves(scene.world, NULL), on_loss != RING_ON_LOSS_WAIT);
+        if (on_loss == RING_ON_LOSS_WAIT)
+            reset(scene.world);
+        assert_int_equal(status_of(&scene, WIRE_OP_GET, 0), TORC_STATUS_NOT_FOUND);
+        assert_true(health_await_ok(scene.world));
+        ends_with_loss(&scene, "start empty");
+    }
+}
+
+/* The two nodes that are left have too little free memory for the lost partitions' quotas. */
+static void a_reset_partition_starts_with_the_quota_that_fits(void **unused)
+{
+    (void)unused;
+    enum { PARTITIONS = 6 };
+    struct hand hand;
+    struct world *world = new_world((struct world_config){
+        .nodes = 3, .replicas = 1, .partitions = PARTITIONS, .places = PARTITIONS + 1});
+    create_bucket(world, 1, 3 * FIRST);
+    const unsigned lost = divide_member(world, PARTITIONS, 0);
+    for (uint32_t p = 0; p < PARTITIONS; p++)
+        (void)fill(&hand, world, p, 30);
+    dies(world, lost);
+    reset(world);
+    world_run(world, 3 * S);
+    for (uint32_t p = 0; p <= PARTITIONS; p++) {
+        assert_int_equal(state_full_up(world_newest(world), p), 1);
+        hand = hand_new(world, 3);
+        assert_true(hand_open(&hand, p, 1000 + p));
+    }
+    world_destroy(world);
+}
+
+/* ---- D13 ---- */
+
+static void a_split_commits_no_write_with_too_few_members(void **unused)
+{
+    (void)unused;
+    struct scene scene = scene_of((struct world_config){.places = 4});
+    struct tale_loss entries = {.type = WIRE_FRAME_FORWARD, .count = UINT32_MAX};
+    world_lose_if(scene.world, tale_lose, &entries);
+    assert_int_equal(status_of(&scene, WIRE_OP_PUT, 0), TORC_STATUS_TIMED_OUT);
+    assert_int_equal(divide_ask(scene.world, 0, 2).status, TORC_STATUS_OK);
+    world_run(scene.world, 50 * MS);
+    world_kill(scene.world, scene.tail);
+    assert_false(hand_wait(&scene.hand, scene.hand.number, S).came);
+    entries.count = 0;
+    starts(scene.world, scene.tail);
+    divide_await_end(scene.world);
+    ends_without_loss(&scene);
+}
+
+static void a_split_ends_although_its_chain_has_become_read_only(void **unused)
+{
+    (void)unused;
+    struct scene scene = scene_of((struct world_config){.places = 4, .class.durability = DISK});
+    divide_until_pause(scene.world);
+    dies(scene.world, scene.tail);
+    starts(scene.world, scene.tail);
+    divide_await_end(scene.world);
+    assert_int_equal(divide_keys(scene.world, 0) + divide_keys(scene.world, 1), 2);
+    ends_without_loss(&scene);
+}
+
+TEST_GROUP(holders)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_write_in_flight_commits_only_with_a_second_member),
+        cmocka_unit_test(a_lower_min_members_commits_and_forgets_the_former_member),
+        cmocka_unit_test(buckets_follow_min_members_as_far_as_they_have_replicas),
+        cmocka_unit_test(the_rules_begin_with_level_5),
+        cmocka_unit_test(the_chain_resumes_from_the_whole_log_of_a_former_member),
+        cmocka_unit_test(one_restarted_holder_needs_trust_or_a_reset_that_loses_nothing),
+        cmocka_unit_test(a_former_member_without_its_copy_is_struck_off),
+        cmocka_unit_test(the_copy_of_a_holder_makes_way_for_nothing),
+        cmocka_unit_test(the_last_holder_cannot_be_removed),
+        cmocka_unit_test(only_keys_in_doubt_are_refused_and_the_others_need_a_lease),
+        cmocka_unit_test(a_new_member_is_promoted_only_with_the_entries_in_doubt),
+        cmocka_unit_test(a_smaller_node_repairs_read_only_chains),
+        cmocka_unit_test(after_a_crash_of_all_one_more_failure_stops_nothing),
+        cmocka_unit_test(a_holder_that_cannot_join_delays_writes_only_for_a_while),
+        cmocka_unit_test(salvage_waits_for_a_holder_that_is_only_unreachable),
+        cmocka_unit_test(salvage_waits_for_all_nodes_and_takes_a_stale_copy),
+        cmocka_unit_test(each_way_to_start_empty_is_reported),
+        cmocka_unit_test(a_reset_partition_starts_with_the_quota_that_fits),
+        cmocka_unit_test(a_split_commits_no_write_with_too_few_members),
+        cmocka_unit_test(a_split_ends_although_its_chain_has_become_read_only),
+    };
+    return GROUP_RUN(tests);
+}
