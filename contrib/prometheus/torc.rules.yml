@@ -90,6 +90,13 @@ groups:
         annotations:
           summary: "replicas differ, and torc cannot repair them alone"
           description: "torc status names them, and what to do"
+      - alert: TorcFilesMissing
+        expr: (torc_condition{job="torc",condition="files_missing"}) > 0
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: files are missing from this node's data_dir"
+          description: "restart no node, and run torc backup; see \"Missing files\" in troubleshooting.md"
       - alert: TorcNodeDown
         expr: up{job="torc"} == 0
         for: 1m

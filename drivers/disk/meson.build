@@ -2,7 +2,8 @@
 #
 # Files, by plain system calls.
 disk_posix = static_library('torc_disk_posix',
-  files('posix.c', 'posix_calls.c', 'posix_directory.c', 'posix_level.c', 'posix_segment.c', 'posix_upkeep.c'),
+  files('posix.c', 'posix_calls.c', 'posix_directory.c', 'posix_level.c', 'posix_roster.c',
+    'posix_segment.c', 'posix_upkeep.c'),
   c_args: '-D_GNU_SOURCE',
   include_directories: [include, root], dependencies: [threads, isal], pic: true)
 disk_posix_dep = declare_dependency(link_with: disk_posix, include_directories: [include, root],

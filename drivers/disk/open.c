@@ -16,6 +16,11 @@ static int disk_uring_open(
     return -TORC_ENODEV;
 }
 
+static struct torc_disk *disk_uring_files(struct torc_disk *disk)
+{
+    return disk;
+}
+
 static void disk_uring_leave_thread(struct torc_disk *disk, uint32_t stream)
 {
     (void)disk;
@@ -26,6 +31,11 @@ static void disk_uring_leave_thread(struct torc_disk *disk, uint32_t stream)
 void disk_leave_thread(struct torc_disk *disk, uint32_t stream)
 {
     disk_uring_leave_thread(disk, stream);
+}
+
+void disk_check_files(struct torc_disk *disk, struct disk_missing *missing)
+{
+    disk_posix_check_files(disk_uring_files(disk), missing);
 }
 
 int disk_open(enum disk_driver driver, const struct disk_posix_config *config,

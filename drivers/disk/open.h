@@ -23,4 +23,7 @@ int disk_open(enum disk_driver driver, const struct disk_posix_config *config,
  */
 void disk_leave_thread(struct torc_disk *disk, uint32_t stream);
 
+/* As disk_posix_check_files, for either driver. */
+void disk_check_files(struct torc_disk *disk, struct disk_missing *missing);
+
 #endif

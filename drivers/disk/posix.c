@@ -43,6 +43,8 @@ struct posix {
     struct directory directory;
     struct segment_folder folder; /* the same */
     struct level_writer level;
+    struct roster roster;
+    pthread_mutex_t identity_mutex;
     uint32_t slots;
     struct posix_stream stream[]; /* by slot */
 };
@@ -277,6 +279,8 @@ static void posix_close(struct torc_disk *disk)
     for (uint32_t i = 0; i < posix->slots; i++)
         stream_end(&posix->stream[i]);
     level_writer_end(&posix->level);
+    roster_end(&posix->roster);
+    (void)pthread_mutex_destroy(&posix->identity_mutex);
     directory_close(&posix->directory);
     free(posix);
 }
@@ -292,6 +296,7 @@ static int stream_begin(struct posix *posix, uint32_t number)
     (void)pthread_mutex_init(&stream->mutex, NULL);
     os_condition_init(&stream->work);
     const struct upkeep_config upkeep = {.folder = &posix->folder,
+        .roster = &posix->roster,
         .stream = number,
         .spare_bytes = posix->config.spare_bytes,
         .removed = stream_conclude,
@@ -375,6 +380,18 @@ void disk_posix_count_batch(struct torc_disk *disk, const struct torc_disk_reque
         &posix->stream[disk_posix_slot(request->stream, posix->slots)].upkeep, request->bytes);
 }
 
+void disk_posix_check_files(struct torc_disk *disk, struct disk_missing *missing)
+{
+    struct posix *posix = (struct posix *)disk;
+    *missing = (struct disk_missing){0};
+    if (calls_is_missing(posix->directory.fd, DIRECTORY_IDENTITY))
+        *missing = (struct disk_missing){.files = 1, .first = DIRECTORY_IDENTITY};
+    (void)pthread_mutex_lock(&posix->identity_mutex);
+    missing->is_usable = directory_repair(&posix->directory, &posix->config);
+    (void)pthread_mutex_unlock(&posix->identity_mutex);
+    roster_check(&posix->roster, missing->is_usable, missing);
+}
+
 int disk_posix_descriptor(const struct torc_disk *disk, uint32_t stream)
 {
     const struct posix *posix = (const struct posix *)disk;
@@ -397,9 +414,20 @@ int disk_posix_open(
         free(posix);
         return error;
     }
-    posix->level = (struct level_writer){.directory = &posix->directory, .config = &posix->config};
+    posix->level = (struct level_writer){.directory = &posix->directory,
+        .config = &posix->config,
+        .roster = &posix->roster,
+        .identity_mutex = &posix->identity_mutex};
+    (void)pthread_mutex_init(&posix->identity_mutex, NULL);
     posix->folder = (struct segment_folder){
         .faults = config->faults, .path = posix->config.path, .fd = posix->directory.fd};
+    const int unlisted =
+        roster_begin(&posix->roster, &posix->folder, posix->directory.identity.level);
+    if (unlisted != 0) {
+        posix_close(&posix->disk);
+        return FAIL_WITH(-TORC_EIO, why, why_bytes, "data directory %s cannot be listed: %s",
+            config->path, strerror(-unlisted));
+    }
     if (config->direct)
         posix_choose_direct(posix, why, why_bytes);
     if (config->spare_bytes != 0)

@@ -138,6 +138,19 @@ static inline uint32_t disk_posix_queue(const struct torc_disk_request *request,
 int disk_posix_open(
     const struct disk_posix_config *config, struct torc_disk **disk, char *why, size_t why_bytes);
 
+/* The files that somebody has deleted while the directory was open. */
+struct disk_missing {
+    uint32_t files;
+    char first[48]; /* the name of one */
+    bool is_usable; /* the directory has its identity, so segments can be written again */
+    /* The newest missing segment of each stream; 0: none. Raft's two copies count as one stream. */
+    uint64_t newest[TORC_DISK_STREAMS_MAX];
+};
+
+/* Looks for every file, and writes those again that hold no data. It may wait for the disk. Any one
+ * thread. */
+void disk_posix_check_files(struct torc_disk *disk, struct disk_missing *missing);
+
 /* Returns the text of this thread's last failure, as `failed` gets it; "": there was none. */
 const char *disk_posix_error(void);
 

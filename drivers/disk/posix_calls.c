@@ -197,6 +197,12 @@ int calls_unlink(const struct disk_posix_faults *faults, int folder, const char 
     return CALL(faults, unlink, unlinkat(folder, name, 0));
 }
 
+bool calls_is_missing(int folder, const char *name)
+{
+    struct stat file;
+    return fstatat(folder, name, &file, 0) != 0 && errno == ENOENT;
+}
+
 int calls_random(const struct disk_posix_faults *faults, void *data, size_t bytes)
 {
     const int fault = calls_fault(faults, DISK_POSIX_getrandom, &(size_t){0});

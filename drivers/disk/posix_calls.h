@@ -56,6 +56,8 @@ int calls_rename(
 int calls_link(
     const struct disk_posix_faults *faults, int folder, const char *from, const char *to);
 int calls_unlink(const struct disk_posix_faults *faults, int folder, const char *name);
+/* True only if the folder certainly has no such file. */
+bool calls_is_missing(int folder, const char *name);
 int calls_random(const struct disk_posix_faults *faults, void *data, size_t bytes);
 
 /*

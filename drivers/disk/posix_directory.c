@@ -9,6 +9,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <torc/error.h>
 #include <unistd.h>
 
@@ -383,6 +384,29 @@ int directory_raise(
     if (error == 0)
         directory->identity = identity;
     return error;
+}
+
+bool directory_repair(struct directory *directory, const struct disk_posix_config *config)
+{
+    char why[256];
+    const struct opening opening = {.config = config,
+        .faults = config->faults,
+        .directory = directory,
+        .why = why,
+        .why_bytes = sizeof why};
+    struct stat lock;
+    if (fstat(directory->lock_fd, &lock) == 0 && lock.st_nlink == 0) {
+        const int deleted = directory->lock_fd;
+        if (directory_lock(&opening) != 0) {
+            if (directory->lock_fd != deleted)
+                (void)close(directory->lock_fd);
+            directory->lock_fd = deleted; /* so that the next call tries again */
+            return false;
+        }
+        (void)close(deleted);
+    }
+    return !calls_is_missing(directory->fd, DIRECTORY_IDENTITY) ||
+           identity_store(&opening, &directory->identity) == 0;
 }
 
 void directory_close(struct directory *directory)

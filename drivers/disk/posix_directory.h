@@ -42,6 +42,9 @@ int directory_convert(struct directory *directory, const struct disk_posix_confi
 /* Rewrites and syncs the identity with that level. Returns 0 or a negative errno. */
 int directory_raise(
     struct directory *directory, const struct disk_posix_config *config, uint16_t level);
+/* Writes `lock` and `identity` again if they were deleted. False: that has failed, or another node
+ * has taken the directory meanwhile. */
+bool directory_repair(struct directory *directory, const struct disk_posix_config *config);
 /* As the driver's `mark_stop`. */
 int directory_mark_stop(struct directory *directory, const struct disk_posix_config *config,
     const struct torc_disk_stop *stop);

@@ -21,17 +21,26 @@ static void report(const struct level_writer *writer, int error)
         config->failed(config->failed_context, what);
 }
 
+/* Marks come second: an older release would remove segments without moving them. */
+static int raise_once(const struct level_writer *writer)
+{
+    (void)pthread_mutex_lock(writer->identity_mutex);
+    const int error = directory_raise(writer->directory, writer->config, writer->level);
+    (void)pthread_mutex_unlock(writer->identity_mutex);
+    return error != 0 ? error : roster_raise(writer->roster, writer->level);
+}
+
 /* A full disk gets free space again, so it is no reason to give the node up. */
 static void *write_level(void *context)
 {
     struct level_writer *writer = context;
-    int error = directory_raise(writer->directory, writer->config, writer->level);
+    int error = raise_once(writer);
     if (error != 0)
         report(writer, error);
     while ((error == -ENOSPC || error == -EDQUOT) &&
            !__atomic_load_n(&writer->stop, __ATOMIC_RELAXED)) {
         os_sleep(LEVEL_RETRY_NS);
-        error = directory_raise(writer->directory, writer->config, writer->level);
+        error = raise_once(writer);
     }
     __atomic_store_n(&writer->result, error == 0 ? 1 : -TORC_EIO, __ATOMIC_RELEASE);
     const int wake_fd = disk_posix_wake_fd(writer->config, TORC_DISK_STREAM_RAFT);

@@ -11,10 +11,13 @@
 #include <pthread.h>
 
 #include "drivers/disk/posix_directory.h"
+#include "drivers/disk/posix_roster.h"
 
 struct level_writer {
     struct directory *directory; /* the thread's, while there is one */
     const struct disk_posix_config *config;
+    struct roster *roster;
+    pthread_mutex_t *identity_mutex; /* held while the file is written */
     pthread_t thread;
     bool has_thread;
     uint16_t level; /* that is being written */

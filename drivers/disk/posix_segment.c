@@ -11,18 +11,19 @@
 #include <torc/error.h>
 #include <unistd.h>
 
-#define SEGMENT_NAME   48u
+#include "drivers/disk/posix_roster.h"
+
 #define SEGMENT_FORMAT "%05" PRIu32 "-%016" PRIx64 "-%016" PRIx64 ".seg"
 #define SPARE_FORMAT   "%05" PRIu32 ".spare"
 #define SPARE_BYTES    32768u  /* written at once, which limits how long other requests wait */
 #define SALVAGE_BYTES  262144u /* read at once in a file with unreadable blocks */
 
-static void segment_name(char *name, uint32_t stream, uint64_t segment, uint64_t first_batch)
+void segment_name(char *name, uint32_t stream, uint64_t segment, uint64_t first_batch)
 {
     (void)snprintf(name, SEGMENT_NAME, SEGMENT_FORMAT, stream, segment, first_batch);
 }
 
-static bool segment_parse(const char *name, uint32_t *stream, struct torc_disk_segment *segment)
+bool segment_parse(const char *name, uint32_t *stream, struct torc_disk_segment *segment)
 {
     char again[SEGMENT_NAME];
     if (sscanf(name, "%" SCNu32 "-%" SCNx64 "-%" SCNx64 ".seg", stream, &segment->segment,
@@ -147,6 +148,9 @@ int segment_start(const struct segment_folder *folder, const struct torc_disk_re
 {
     char name[SEGMENT_NAME], old[SEGMENT_NAME];
     segment_name(name, request->stream, request->segment, request->batch);
+    spare_name(old, request->stream);
+    if (spare->fd >= 0 && calls_is_missing(folder->fd, old))
+        segment_spare_drop(folder, request->stream, spare);
     const bool takes_spare = spare->fd >= 0 && spare->bytes == request->reserve;
     const int fd = takes_spare ? spare->fd : segment_open_new(folder, name);
     if (fd < 0)
@@ -158,7 +162,6 @@ int segment_start(const struct segment_folder *folder, const struct torc_disk_re
         error = calls_sync(folder->faults, fd);
     if (takes_spare) {
         /* Unlike a rename, a link does not replace an existing file with the segment's name. */
-        spare_name(old, request->stream);
         if (error == 0)
             error = calls_link(folder->faults, folder->fd, old, name);
         if (error != 0) {
@@ -235,15 +238,11 @@ struct segment_names {
     uint32_t stream, max;
     int count;
     struct torc_disk_segment *segment; /* the `max` lowest ones, in order */
+    struct roster_span span;
 };
 
-static bool list_segment(void *context, const char *name)
+static void list_insert(struct segment_names *list, struct torc_disk_segment segment)
 {
-    struct segment_names *list = context;
-    struct torc_disk_segment segment = {0};
-    uint32_t stream;
-    if (!segment_parse(name, &stream, &segment) || stream != list->stream)
-        return true;
     uint32_t at = (uint32_t)list->count < list->max ? (uint32_t)list->count : list->max;
     for (; at > 0 && list->segment[at - 1].segment > segment.segment; at--) {
         if (at < list->max)
@@ -252,7 +251,32 @@ static bool list_segment(void *context, const char *name)
     if (at < list->max)
         list->segment[at] = segment;
     list->count++;
+}
+
+static bool list_segment(void *context, const char *name)
+{
+    struct segment_names *list = context;
+    struct torc_disk_segment segment = {0};
+    uint32_t stream;
+    if (segment_parse(name, &stream, &segment) && stream == list->stream)
+        list_insert(list, segment);
+    (void)roster_read_mark(name, list->stream, &list->span);
     return true;
+}
+
+/* J8. Adds the ends that the stream's mark names, if their files are gone. */
+static void list_missing(const struct segment_folder *folder, struct segment_names *list)
+{
+    uint64_t last = 0;
+    for (unsigned i = 0; i < 2; i++) {
+        struct torc_disk_segment end = list->span.end[i];
+        char name[SEGMENT_NAME];
+        segment_name(name, list->stream, end.segment, end.first_batch);
+        end.bytes = 2 * (uint64_t)TORC_DISK_BLOCK; /* its head, and at least one batch */
+        if (end.segment > last && calls_is_missing(folder->fd, name))
+            list_insert(list, end);
+        last = end.segment;
+    }
 }
 
 static int segment_open(const struct segment_folder *folder, uint32_t stream,
@@ -288,7 +312,10 @@ int segment_list(const struct segment_folder *folder, uint32_t stream,
         (void)segment_failed(folder, "", error);
         return -TORC_EIO;
     }
+    list_missing(folder, &list);
     for (uint32_t i = 0; i < max && i < (uint32_t)list.count; i++) {
+        if (segment[i].bytes != 0)
+            continue; /* it is missing */
         const int fd = segment_open(folder, stream, &segment[i], 0);
         const off_t end = fd < 0 ? fd : segment_settle(folder, fd);
         if (fd >= 0)
@@ -372,6 +399,8 @@ int64_t segment_read(const struct segment_folder *folder, uint32_t stream,
         count = segment_read_by(folder, stream, segment, data, bytes, O_DIRECT, unreadable);
     if (count == -EINVAL)
         count = segment_read_by(folder, stream, segment, data, bytes, 0, unreadable);
+    if (count == -ENOENT)
+        return -TORC_ENOTFOUND;
     return count < 0 ? -TORC_EIO : count;
 }
 

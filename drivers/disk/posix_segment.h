@@ -22,6 +22,11 @@ struct segment_folder {
     bool direct; /* files are written past the page cache */
 };
 
+#define SEGMENT_NAME 48u /* bytes */
+void segment_name(char *name, uint32_t stream, uint64_t segment, uint64_t first_batch);
+/* False: that is not the name of a segment. */
+bool segment_parse(const char *name, uint32_t *stream, struct torc_disk_segment *segment);
+
 /* The file that becomes a stream's next segment. All 0 and fd -1: none. */
 struct segment_spare {
     int fd;

@@ -75,6 +75,17 @@ static void upkeep_free(struct upkeep *upkeep, int fd)
     }
 }
 
+/* As segment_delete, but the stream's mark lets go of the segment first (rule J8). */
+static int upkeep_delete(
+    const struct upkeep *upkeep, const struct torc_disk_request *request, int *orphan)
+{
+    *orphan = -1;
+    const int error = roster_remove(upkeep->config.roster, request->stream, request->segment);
+    if (error != 0)
+        return error;
+    return segment_delete(upkeep->config.folder, request->stream, request->segment, orphan);
+}
+
 static void upkeep_remove_first(struct upkeep *upkeep)
 {
     const struct torc_disk_request request = upkeep->removal[0];
@@ -82,8 +93,7 @@ static void upkeep_remove_first(struct upkeep *upkeep)
     upkeep->removals--;
     memmove(upkeep->removal, upkeep->removal + 1, upkeep->removals * sizeof request);
     (void)pthread_mutex_unlock(&upkeep->mutex);
-    const int error =
-        segment_delete(upkeep->config.folder, request.stream, request.segment, &orphan);
+    const int error = upkeep_delete(upkeep, &request, &orphan);
     if (orphan >= 0) {
         (void)pthread_mutex_lock(&upkeep->mutex);
         upkeep_free(upkeep, orphan);
@@ -150,7 +160,15 @@ int upkeep_start_segment(struct upkeep *upkeep, const struct torc_disk_request *
         upkeep->spare.bytes = request->reserve;
     (void)pthread_mutex_unlock(&upkeep->spare_mutex);
     upkeep_raise(upkeep, &upkeep->spare_is_due);
-    return fd;
+    const int error = fd >= 0 ? roster_add(upkeep->config.roster, request) : 0;
+    if (error == 0)
+        return fd;
+    int orphan;
+    (void)close(fd);
+    (void)upkeep_delete(upkeep, request, &orphan); /* if the file stays, it holds no batch */
+    if (orphan >= 0)
+        (void)close(orphan);
+    return error;
 }
 
 void upkeep_count_batch(struct upkeep *upkeep, uint32_t bytes)

@@ -11,12 +11,13 @@
 
 #include <pthread.h>
 
-#include "drivers/disk/posix_segment.h"
+#include "drivers/disk/posix_roster.h"
 
 #define POSIX_QUEUE 128u /* requests of a stream, from submit to complete */
 
 struct upkeep_config {
     const struct segment_folder *folder;
+    struct roster *roster;
     uint32_t stream;
     uint64_t spare_bytes; /* as in struct disk_posix_config */
     /* Called in the thread that has tried a removal, with 0 or a negative errno. */

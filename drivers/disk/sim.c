@@ -9,7 +9,8 @@
 #include "drivers/disk/sim_memory.h"
 #include "engine/base/prng.h"
 
-#define SIM_SECTOR 512u
+#define SIM_SECTOR     512u
+#define SIM_MARK_LEVEL 5u /* from which streams have span marks */
 
 struct sim_file {
     uint32_t stream;
@@ -18,6 +19,7 @@ struct sim_file {
     uint64_t bytes;
     uint64_t end; /* all behind is 0: never written */
     uint8_t *data;
+    bool is_missing; /* somebody has deleted it, and the span mark still names it */
 };
 
 /* Under way, or completed and not yet fetched. */
@@ -105,7 +107,7 @@ uint64_t disk_sim_bytes(const struct torc_disk *disk)
     const struct sim *sim = (const struct sim *)disk;
     uint64_t bytes = 0;
     for (uint32_t i = 0; i < sim->files; i++)
-        bytes += sim->file[i].bytes;
+        bytes += sim->file[i].is_missing ? 0 : sim->file[i].bytes;
     return bytes;
 }
 
@@ -514,6 +516,23 @@ void disk_sim_lose_end(struct torc_disk *disk, uint32_t stream, uint64_t segment
         file->end = offset;
 }
 
+void disk_sim_lose_file(struct torc_disk *disk, uint32_t stream, uint64_t segment)
+{
+    struct sim *sim = (struct sim *)disk;
+    struct sim_file *file = sim_find(sim, stream, segment);
+    if (file == NULL)
+        abort();
+    bool has_older = false, has_newer = false;
+    for (uint32_t i = 0; i < sim->files; i++) {
+        has_older |= sim->file[i].stream == stream && sim->file[i].segment < segment;
+        has_newer |= sim->file[i].stream == stream && sim->file[i].segment > segment;
+    }
+    if (sim->lock.level < SIM_MARK_LEVEL || (has_older && has_newer))
+        sim_remove_file(sim, file);
+    else
+        file->is_missing = true;
+}
+
 void disk_sim_unreadable(struct torc_disk *disk, uint32_t stream, uint64_t segment, uint64_t offset)
 {
     struct sim *sim = (struct sim *)disk;
@@ -543,8 +562,9 @@ static int sim_list(
             return count;
         above = next->segment;
         if ((uint32_t)count < max)
-            segment[count] = (struct torc_disk_segment){
-                .segment = next->segment, .first_batch = next->first_batch, .bytes = next->bytes};
+            segment[count] = (struct torc_disk_segment){.segment = next->segment,
+                .first_batch = next->first_batch,
+                .bytes = next->is_missing ? 2 * (uint64_t)TORC_DISK_BLOCK : next->bytes};
         count++;
     }
 }
@@ -573,8 +593,8 @@ static int64_t sim_read(struct torc_disk *disk, uint32_t stream,
 {
     struct sim *sim = (struct sim *)disk;
     const struct sim_file *file = sim_find(sim, stream, segment->segment);
-    if (file == NULL)
-        return -TORC_EIO;
+    if (file == NULL || file->is_missing)
+        return -TORC_ENOTFOUND;
     for (uint32_t i = 0; i < sim->ranges;) {
         if (sim->range[i].stream == stream && sim->range[i].segment == segment->segment)
             sim->range[i] = sim->range[--sim->ranges];

@@ -86,6 +86,10 @@ enum disk_sim_end { DISK_SIM_CUT, DISK_SIM_ZEROED };
 void disk_sim_lose_end(struct torc_disk *disk, uint32_t stream, uint64_t segment, uint64_t offset,
     enum disk_sim_end how);
 
+/* Somebody deletes the segment's file. From level 5 on, the stream's oldest and newest segments are
+ * still listed, as with the span marks of a real directory (posix_roster.h). */
+void disk_sim_lose_file(struct torc_disk *disk, uint32_t stream, uint64_t segment);
+
 /* The block around `offset` cannot be read until its file is removed, whatever is written to it. */
 void disk_sim_unreadable(
     struct torc_disk *disk, uint32_t stream, uint64_t segment, uint64_t offset);

@@ -449,6 +449,11 @@ static const struct torc_disk_ops uring_ops = {.name = "uring",
     .mark_stop = uring_mark_stop,
     .last_stop = uring_last_stop};
 
+struct torc_disk *disk_uring_files(struct torc_disk *disk)
+{
+    return disk->ops == &uring_ops ? ((struct uring *)disk)->files : disk;
+}
+
 void disk_uring_leave_thread(struct torc_disk *disk, uint32_t stream)
 {
     if (disk->ops != &uring_ops)

@@ -26,6 +26,9 @@
 int disk_uring_open(
     const struct disk_posix_config *config, struct torc_disk **disk, char *why, size_t why_bytes);
 
+/* Returns the driver of posix.h that has its files; `disk` itself if it is one. */
+struct torc_disk *disk_uring_files(struct torc_disk *disk);
+
 /* As disk_leave_thread. */
 void disk_uring_leave_thread(struct torc_disk *disk, uint32_t stream);
 

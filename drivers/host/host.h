@@ -59,7 +59,13 @@ struct host_services {
     uint32_t objects;
 };
 
-enum { HOST_WATCHER_PORT, HOST_WATCHER_KEYS, HOST_WATCHER_SPACE, HOST_WATCHERS };
+enum {
+    HOST_WATCHER_PORT,
+    HOST_WATCHER_KEYS,
+    HOST_WATCHER_SPACE,
+    HOST_WATCHER_FILES,
+    HOST_WATCHERS
+};
 
 struct host_port_watch {
     bool is_new; /* true: the next four belong to control; false: to the watcher */
@@ -109,6 +115,7 @@ struct torc_node {
     struct node *engine;                /* in memory */
     struct host_memory memory;
     struct host_scrub scrub;
+    struct host_files files;
     struct host_watcher watcher[HOST_WATCHERS];
     struct host_port_watch port_watch;
     /* Sums of CONDITION_BIT. One watcher writes each, and control reads them. */

@@ -21,6 +21,7 @@
 #define DRAIN_POLL_NS 1000000u
 #define PORT_LOOK_NS  500000000u
 #define FILES_LOOK_NS 50000000u
+#define DATA_LOOK_NS  1000000000u
 #define STALLED_NS    2000000000u /* then what control has published may be outdated */
 
 static int state_get(const struct torc_node *node)
@@ -260,7 +261,10 @@ static int start_watchers(struct torc_node *node)
             .look = node->protect != NULL ? host_protect_look : NULL},
         [HOST_WATCHER_SPACE] = {.name = "room",
             .period_ns = FILES_LOOK_NS,
-            .look = node->disk != NULL ? host_free_space_look : NULL}};
+            .look = node->disk != NULL ? host_free_space_look : NULL},
+        [HOST_WATCHER_FILES] = {.name = "files",
+            .period_ns = DATA_LOOK_NS,
+            .look = node->disk != NULL ? host_files_look : NULL}};
     int cause = 0;
     for (unsigned i = 0; i < HOST_WATCHERS && cause == 0; i++) {
         node->watcher[i] = watchers[i];

@@ -47,7 +47,10 @@ static bool is_ahead(const struct state_chain *chain, const struct shared_kept *
 
 void kept_logs_protect(const struct membership *m)
 {
-    const struct shared *shared = m->control->shared;
+    struct shared *shared = m->control->shared;
+    /* J6: once no chain waits for this node, its lists need not remember a loss any longer. */
+    if (shared->kept_else != 0 && control_may_mark_stop(m->control))
+        __atomic_store_n(&shared->kept_else, 0, __ATOMIC_RELAXED);
     for (uint32_t p = 0; shared->kept != NULL && p < m->state.places; p++) {
         struct shared_kept *kept = shared_kept_named(shared, state_name_of(&m->state, p));
         if (kept != NULL)

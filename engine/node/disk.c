@@ -58,9 +58,15 @@ void node_disk_renew(struct node *node, unsigned worker, uint64_t segment)
     struct vnode_disk *disk = node->worker[worker]->vnodes.disk;
     if (disk == NULL)
         return;
-    journal_renew(disk->journal, segment);
+    struct journal *journal = disk->journal;
+    /* J9. The newest segment can go only once there is another, even if nothing else is written. */
+    if (segment == journal->writer->segment) {
+        disk_writer_turn(journal->writer);
+        (void)disk_writer_probe(journal->writer);
+    }
+    journal_renew(journal, segment);
     if (segment != UINT64_MAX)
-        disk->damaged = disk->journal->renew;
+        disk->damaged = journal->renew;
 }
 
 bool node_stop_mark(const struct node *node, struct torc_disk_stop *stop)

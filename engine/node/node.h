@@ -203,7 +203,7 @@ void node_disk_state(const struct node *node, unsigned worker, struct node_disk_
 void node_set_disk_free(struct node *node, unsigned worker, uint64_t bytes);
 
 /* Replaces the worker's segments up to this one by new snapshots, in the background. Call it for a
- * damaged segment, or for an operator's request. */
+ * damaged or missing segment, or for an operator's request. */
 void node_disk_renew(struct node *node, unsigned worker, uint64_t segment);
 
 struct node_restore_report {
@@ -232,6 +232,7 @@ const char *node_kept_fault(struct node *node);
  * explains; then the node must not run.
  *   -TORC_ECONFIG    a segment is another cluster's, node's, disk's, stream's or version's
  *   -TORC_EINVAL     a record that this code did not write
+ *   -TORC_ETOOBIG    a stream has more than JOURNAL_SEGMENTS_MAX segments
  *   -TORC_ENOTFOUND  data of a service that this node lacks
  *   -TORC_ENOMEM     more than this node has memory for: fewer workers, a smaller log
  */

@@ -15,9 +15,7 @@ static bool disk_agrees(const struct vnode_set *set, uint32_t vnode)
     const struct chain_cold *cold = &set->chains.cold[vnode];
     if (set->disk == NULL || !ring_class_writes_logs(vnode_class(set, vnode)))
         return true;
-    /* Nothing can be added to a damaged log, but no chain resumes from one by itself either. */
-    return set->disk->journal->vnode[vnode].pinned ||
-           (cold->durable && cold->own_durable == set->chains.chain[vnode].applied);
+    return cold->durable && cold->own_durable == set->chains.chain[vnode].applied;
 }
 
 bool stale_is_held(const struct vnode_set *set, uint32_t vnode)

@@ -3,6 +3,18 @@
 
 #include "engine/base/assert.h"
 
+static uint64_t list_bytes(uint64_t rows, uint64_t lost)
+{
+    return sizeof(struct journal_list) + rows * sizeof(struct journal_listed) +
+           lost * sizeof(struct journal_lost);
+}
+
+static bool list_is_known(const struct journal_list *list, uint32_t bytes)
+{
+    return (list->flags & ~JOURNAL_LIST_LOST) == 0 && list->head.number <= bytes &&
+           list_bytes(list->head.number, list->lost) == bytes;
+}
+
 bool journal_record_is_known(uint16_t kind, const void *body, uint32_t bytes)
 {
     static const uint32_t min[] = {[JOURNAL_BEGIN] = sizeof(struct journal_begin),
@@ -10,11 +22,14 @@ bool journal_record_is_known(uint16_t kind, const void *body, uint32_t bytes)
         [JOURNAL_ENTRY] = sizeof(struct journal_head) + sizeof(struct journal_former),
         [JOURNAL_HEIR] = sizeof(struct journal_heir),
         [JOURNAL_DELTA] = sizeof(struct journal_delta),
-        [JOURNAL_CHANGES] = sizeof(struct journal_piece)};
+        [JOURNAL_CHANGES] = sizeof(struct journal_piece),
+        [JOURNAL_LIST] = sizeof(struct journal_list)};
     const struct journal_piece *piece = body;
-    if (kind < JOURNAL_BEGIN || kind > JOURNAL_CHANGES || bytes < sizeof(struct journal_head) ||
+    if (kind < JOURNAL_BEGIN || kind > JOURNAL_LIST || bytes < sizeof(struct journal_head) ||
         bytes < min[kind])
         return false;
+    if (kind == JOURNAL_LIST)
+        return list_is_known(body, bytes);
     return (kind != JOURNAL_PIECE && kind != JOURNAL_CHANGES) ||
            (piece->reserved == 0 && (piece->ends <= 1 || piece->ends == JOURNAL_ENDS_ALL));
 }
@@ -43,23 +58,22 @@ struct journal *journal_create(struct arena *arena, const struct journal_config 
         .fresh = JOURNAL_LONG_AGO,
         .free_bytes = UINT64_MAX,
         .segment = segment,
-        .moved = JOURNAL_NEEDS_NOTHING,
+        .moved = JOURNAL_NOTHING,
         .life = 1};
     for (uint32_t i = 0; i < config->vnodes; i++)
-        journal_let_go(journal, i);
+        journal_forget(journal, i);
     return journal;
 }
 
 void journal_begin(struct journal *journal, uint64_t next_batch, uint64_t next_segment,
     const struct torc_disk_segment *segment, uint32_t segments)
 {
-    TORC_ASSERT(segments < JOURNAL_SEGMENTS_MAX);
+    TORC_ASSERT(segments <= JOURNAL_SEGMENTS_MAX);
     disk_writer_begin(journal->writer, next_batch, next_segment);
     journal->reported = next_batch - 1;
-    for (uint32_t i = 0; i < segments; i++) { /* the replay has set has_left */
-        journal->segment[i].segment = segment[i].segment;
-        journal->segment[i].first_batch = segment[i].first_batch;
-    }
+    for (uint32_t i = 0; i < segments; i++)
+        journal->segment[i] = (struct journal_segment){segment[i].segment, segment[i].first_batch};
+    journal->writer->is_at_limit = segments == JOURNAL_SEGMENTS_MAX;
     journal->segments = segments;
     journal->started = next_segment - 1;
 }
@@ -83,8 +97,6 @@ static struct journal_head *journal_record(
         if (disk_writer_free_bytes(writer) < bytes)
             return NULL;
     }
-    if (kind == JOURNAL_LEFT)
-        journal->left = disk_writer_batch(writer);
     return disk_writer_add(writer, (uint16_t)kind, bytes);
 }
 
@@ -96,6 +108,21 @@ struct journal_head *journal_add_places(struct journal *journal, uint32_t count)
     if (head != NULL)
         *head = (struct journal_head){.number = count};
     return head;
+}
+
+struct journal_list *journal_add_list(struct journal *journal, uint32_t count, uint32_t lost)
+{
+    struct journal_list *list = (struct journal_list *)journal_record(
+        journal, JOURNAL_LIST, (uint32_t)list_bytes(count, lost));
+    if (list == NULL)
+        return NULL;
+    *list = (struct journal_list){.head.number = count, .life = journal->life, .lost = lost};
+    struct journal_lists *lists = &journal->lists;
+    lists->is_due = false;
+    /* On a slow disk some list may always be in flight, so a later one must not replace it. */
+    if (lists->batch == 0)
+        lists->batch = disk_writer_batch(journal->writer);
+    return list;
 }
 
 bool journal_add_moved(struct journal *journal, enum journal_kind kind, struct journal_head head)
@@ -270,6 +297,7 @@ static void journal_started(struct journal *journal, const struct torc_disk_requ
             journal->free_bytes < start->reserve ? journal->free_bytes : start->reserve;
     journal->segment[journal->segments++] =
         (struct journal_segment){.segment = start->segment, .first_batch = start->batch};
+    journal->writer->is_at_limit = journal->segments == JOURNAL_SEGMENTS_MAX;
 }
 
 uint32_t journal_requests(struct journal *journal, struct torc_disk_request *request, uint32_t max)
@@ -282,9 +310,6 @@ uint32_t journal_requests(struct journal *journal, struct torc_disk_request *req
             continue;
         journal->fresh +=
             request[i].bytes - journal->saving[journal_slot(journal, request[i].batch)];
-        /* Batches go to the newest segment. Any up to the newest LEFT's may have a LEFT. */
-        if (request[i].batch <= journal->left)
-            journal->segment[journal->segments - 1].has_left = true;
     }
     return count;
 }
@@ -293,9 +318,16 @@ bool journal_complete(struct journal *journal, const struct torc_disk_completion
 {
     if (!disk_writer_complete(journal->writer, done))
         return false;
+    struct journal_lists *lists = &journal->lists;
+    if (lists->batch != 0 && lists->batch <= disk_writer_synced(journal->writer)) {
+        lists->synced = lists->batch;
+        lists->batch = 0;
+    }
     const bool failed = done->outcome != TORC_DISK_OK;
-    if (done->what == TORC_DISK_START && !failed)
+    if (done->what == TORC_DISK_START && !failed) {
         journal->started = done->segment;
+        lists->is_due |= lists->are_used && lists->batch == 0; /* so that removals need not wait */
+    }
     if (done->what == TORC_DISK_DELETE) {
         journal->refusals = failed ? (journal->refusals + 1) % JOURNAL_REMOVE_TRIES : 0;
         if (journal->refusals != 0)

@@ -10,12 +10,16 @@
  *   ENTRY     as on the wire and in memory
  *   COMMITTED the commit index
  *   CUT       the log was truncated after this number
- *   LEFT      the vnode left this worker
  *   DOUBT     the log is suspect: records before here may be missing; 0: no longer
  *   HEIR      the vnode was divided behind its last entry
  *   DELTA     a joiner begins to receive what changed since this number
  *   CHANGES   a piece of that delta
- *   PLACES    how many records each vnode has, which shows later whether one is missing
+ *   LIST      which vnodes the stream has, and how many records of each
+ *
+ * Below level 5, two records stand in for the LIST:
+ *
+ *   LEFT      the vnode left this worker
+ *   PLACES    how many records each vnode has
  *
  * One batch has the records of all vnodes that came meanwhile. When a batch and all before it are
  * synced, journal_synced reports for each vnode in the batch up to which number its log is on disk.
@@ -44,6 +48,7 @@ enum journal_kind {
     JOURNAL_HEIR = 11,    /* from LEVEL_DIVISION on */
     JOURNAL_DELTA = 12,   /* from LEVEL_0_3 on */
     JOURNAL_CHANGES = 13, /* likewise: a struct journal_piece, with the number of the new state */
+    JOURNAL_LIST = 14,    /* from LEVEL_0_5 on */
 };
 
 /* Every record begins with it. */
@@ -126,6 +131,62 @@ struct WIRE_PACKED journal_place {
 };
 static_assert(sizeof(struct journal_place) == 8, "place");
 
+/* LIST: its head is like that of PLACES, and so many of struct journal_listed follow. */
+struct WIRE_PACKED journal_list {
+    struct journal_head head;
+    uint64_t life; /* as in a BEGIN */
+    uint32_t flags;
+    uint32_t lost; /* so many of struct journal_lost follow the rows */
+};
+static_assert(sizeof(struct journal_list) == 32, "list");
+#define JOURNAL_LIST_LOST 1u /* the node may have lost vnodes for which chains still wait */
+
+struct WIRE_PACKED journal_listed {
+    struct journal_place last; /* its place is 0 while its records continue no synced snapshot */
+    uint64_t since; /* a snapshot that began before this batch is from an earlier stay, and void */
+};
+static_assert(sizeof(struct journal_listed) == 16, "listed");
+
+/* A vnode whose snapshot is lost, and what its other records said (rule 10d). */
+struct WIRE_PACKED journal_lost {
+    uint16_t class;
+    uint16_t partition;
+    uint32_t reserved;
+    uint64_t committed, epoch; /* as in struct journal_doubt */
+};
+static_assert(sizeof(struct journal_lost) == 24, "lost");
+
+static inline const struct journal_lost *journal_list_lost(const struct journal_list *list)
+{
+    return (
+        const struct journal_lost *)((const struct journal_listed *)(list + 1) + list->head.number);
+}
+
+/* True for the kinds that belong to no vnode. */
+static inline bool journal_is_list(uint16_t kind)
+{
+    return kind == JOURNAL_LIST || kind == JOURNAL_PLACES;
+}
+
+/* Returns a row of a LIST or PLACES. */
+static inline struct journal_listed journal_list_row(uint16_t kind, const void *body, uint64_t row)
+{
+    const struct journal_list *list = body;
+    const struct journal_head *head = body;
+    if (kind == JOURNAL_LIST)
+        return ((const struct journal_listed *)(list + 1))[row];
+    return (struct journal_listed){.last = ((const struct journal_place *)(head + 1))[row]};
+}
+
+/* The DOUBT of a log whose records behind the damage showed a higher commit index (rule 10d).
+ * Releases before 0.5 read only the head. */
+struct WIRE_PACKED journal_doubt {
+    struct journal_head head;
+    uint64_t committed;
+    uint64_t epoch; /* in which the chain of those records existed */
+};
+static_assert(sizeof(struct journal_doubt) == 32, "doubt");
+
 /* Why a log that was kept may lack what was acknowledged (rule 10). */
 enum journal_suspect {
     JOURNAL_TORN = 1,    /* the end of the stream was cut */
@@ -174,10 +235,8 @@ struct journal_vnode {
     uint64_t bytes, saving; /* size of the newest snapshot, and of the one being written */
     uint64_t since;         /* journal.fresh when the newest snapshot was complete */
     uint64_t batch;         /* batch with the vnode's newest record */
-    uint64_t until;         /* while pinned or forgotten: last batch that may contain a record */
     uint64_t touched;       /* batch whose list has this vnode at index `at` */
     uint32_t at;
-    bool pinned;     /* its log is suspect, so segments from base[0] to `until` stay */
     bool elsewhere;  /* its data is in another stream, whose worker reads this flag */
     uint32_t place;  /* of its newest record */
     uint32_t serial; /* reports of batches with an older serial are void */
@@ -191,16 +250,15 @@ struct journal_touch {
 
 struct journal_segment {
     uint64_t segment, first_batch;
-    bool has_left; /* it may contain a LEFT */
 };
 
-/* The batches that some vnodes need; JOURNAL_NOTHING: none. */
-struct journal_needs {
-    uint64_t from;                   /* all from this one on */
-    uint64_t pinned_from, pinned_to; /* for suspect logs */
+/* J6. A segment goes only when a later one has a synced LIST. */
+struct journal_lists {
+    bool are_used;   /* the directory is at level 5 */
+    bool is_due;     /* the owner should write one now */
+    uint64_t synced; /* a batch that has one, and is synced; 0: none, or it is outdated */
+    uint64_t batch;  /* the same, not synced yet */
 };
-#define JOURNAL_NEEDS_NOTHING                                                                      \
-    ((struct journal_needs){.from = JOURNAL_NOTHING, .pinned_from = JOURNAL_NOTHING})
 
 /* How long the disk takes for a sync: journal_latency.c. */
 struct journal_latency {
@@ -226,8 +284,7 @@ struct journal {
     uint32_t *saving;                /* [buffers] bytes of snapshots in each batch */
     struct journal_segment *segment; /* [JOURNAL_SEGMENTS_MAX], oldest first */
     uint32_t segments;
-    uint32_t pinned_at, pinned; /* index of the first pinned segment, and number of them */
-    uint64_t left;              /* batch with the newest LEFT since the start */
+    struct journal_lists lists;
     /* space: see journal_clean.c */
     uint64_t live;    /* total size of the newest snapshots */
     uint64_t largest; /* size of the largest one */
@@ -250,14 +307,16 @@ struct journal {
     uint64_t confirm_ns;              /* when to confirm it with an empty batch; 0: no need */
     struct journal_latency latency;
     uint64_t life;
-    uint32_t elsewhere;         /* number of vnodes with `elsewhere` */
-    struct journal_needs moved; /* by vnodes that other workers have restored from this stream */
+    uint32_t elsewhere; /* number of vnodes with `elsewhere` */
+    /* The oldest batch of vnodes that other workers have restored from this stream, and have no
+     * snapshot of yet; JOURNAL_NOTHING: none. */
+    uint64_t moved;
 };
 
 /* NULL when the arena only counts. */
 struct journal *journal_create(struct arena *arena, const struct journal_config *config);
 
-/* Continues the stream after `segments` existing segments. */
+/* Continues the stream after `segments` existing segments, at most JOURNAL_SEGMENTS_MAX. */
 void journal_begin(struct journal *journal, uint64_t next_batch, uint64_t next_segment,
     const struct torc_disk_segment *segment, uint32_t segments);
 
@@ -275,6 +334,8 @@ bool journal_add_moved(struct journal *journal, enum journal_kind kind, struct j
 
 /* Like journal_add, for a PLACES record with `count` places, which the caller sets. */
 struct journal_head *journal_add_places(struct journal *journal, uint32_t count);
+/* The same for a LIST. */
+struct journal_list *journal_add_list(struct journal *journal, uint32_t count, uint32_t lost);
 
 /* Says that the vnode's log is synced up to `number` once the open batch is. Call it in the loop in
  * which the record was added. */
@@ -301,17 +362,10 @@ void journal_snapshot_whole(struct journal *journal, uint32_t vnode);
 /* The vnode was restored from the stream of another worker. That stream is needed
  * until a snapshot of the vnode is complete here, or the vnode is forgotten. */
 void journal_from_elsewhere(struct journal *journal, uint32_t vnode);
-/* Pins the segments of a vnode with a suspect log, until it has a complete snapshot here or is let
- * go. Set its `base` and `batch` first. */
-void journal_pin(struct journal *journal, uint32_t vnode);
 /* At start: notes a record of the vnode that counts. */
 void journal_restored(struct journal *journal, uint32_t vnode, const struct disk_scan_item *item);
-/* At start, before journal_begin: notes a LEFT in the stream's segment with this index. */
-void journal_restored_left(struct journal *journal, uint32_t index);
-/* Nothing of the vnode is needed any more, unless the stream has pinned segments. */
+/* Nothing of the vnode is needed any more. */
 void journal_forget(struct journal *journal, uint32_t vnode);
-/* Nothing of it is needed any more, pinned segments included. */
-void journal_let_go(struct journal *journal, uint32_t vnode);
 
 /* Returns the vnode that needs the oldest segment, and so should get a new snapshot to free it.
  * UINT32_MAX: no space is needed, or a snapshot would not free enough. */
@@ -323,13 +377,13 @@ bool journal_is_nearly_full(const struct journal *journal);
 bool journal_full(const struct journal *journal);
 /* The same, and no snapshot can free any: heads answer NO_SPACE. */
 bool journal_no_space(const struct journal *journal);
-/* Returns the size of all segments except pinned ones. */
+/* Returns the size of all segments. */
 uint64_t journal_bytes(const struct journal *journal);
 /* Gives vnodes with data in segments up to this one new snapshots. */
 void journal_renew(struct journal *journal, uint64_t segment);
 /* True when all of them have these, as far as they have snapshots in this stream. */
 bool journal_renewed(const struct journal *journal);
-/* Removes the oldest segment that is not pinned, if no vnode needs it. */
+/* Removes the oldest segment, if no vnode needs it. It may first ask for a LIST. */
 void journal_tidy(struct journal *journal);
 
 /*

@@ -3,26 +3,14 @@
  * Frees segments of a journal, and chooses the vnode that gets a new snapshot so that an old
  * segment can be removed.
  *
- *   needed   from a vnode's latest snapshot on
- *   pinned   by a vnode with a suspect log, from its snapshot to its last possible record
- *
- * A vnode with a suspect log writes nothing while it waits for its chain. Segments after its pinned
- * ones can be removed before them, so a long wait does not fill the log.
- *
- * Pinned segments also have old snapshots of other vnodes, and a start restores the newest one that
- * it finds. The memory for such a snapshot may have gone to other vnodes. So what has outdated it
- * is pinned, too: a LEFT, or the log of a vnode that has no snapshot of its new state yet.
- * The snapshot or LEFT that ends a pin needs space, too. So if space runs out, such logs are
- * released early, and so are all segments with a LEFT but the first JOURNAL_LEFTS_KEPT.
+ * A vnode needs all segments from its latest snapshot on. Segments always go oldest first, so a
+ * record never outlasts the one that has outdated it, and a hole in a stream is always damage.
  */
 #include "engine/base/assert.h"
 #include "engine/storage/journal.h"
 
 /* Free bytes per byte of data that it takes to give every vnode a new snapshot. */
 #define JOURNAL_ROUND_ROOM 3u
-/* Segments with a LEFT that stay behind a pin even on a full disk. Whatever has filled the disk may
- * go away soon, but a LEFT that was removed does not come back. */
-#define JOURNAL_LEFTS_KEPT 2u
 
 /* ---- snapshots ---- */
 
@@ -39,20 +27,12 @@ void journal_from_elsewhere(struct journal *journal, uint32_t vnode)
     journal->vnode[vnode].elsewhere = true;
 }
 
-void journal_pin(struct journal *journal, uint32_t vnode)
-{
-    journal->vnode[vnode].until = journal->vnode[vnode].batch;
-    journal->vnode[vnode].pinned = true;
-}
-
 void journal_forget(struct journal *journal, uint32_t vnode)
 {
     struct journal_vnode *state = &journal->vnode[vnode];
     state->begins = JOURNAL_NOTHING;
-    if (state->pinned)
-        return;
-    if (state->base[0] != JOURNAL_NOTHING)
-        state->until = state->batch;
+    if (state->base[0] != JOURNAL_NOTHING) /* earlier lists would make a start miss its snapshot */
+        journal->lists.synced = journal->lists.batch = 0;
     journal->elsewhere -= state->elsewhere;
     __atomic_store_n(&state->elsewhere, false, __ATOMIC_RELAXED);
     journal->live -= state->bytes;
@@ -61,23 +41,15 @@ void journal_forget(struct journal *journal, uint32_t vnode)
         state->base[i] = JOURNAL_NOTHING;
 }
 
-void journal_let_go(struct journal *journal, uint32_t vnode)
-{
-    journal->vnode[vnode].pinned = false;
-    journal_forget(journal, vnode);
-    journal->vnode[vnode].until = 0;
-}
-
 void journal_snapshot_whole(struct journal *journal, uint32_t vnode)
 {
     struct journal_vnode *state = &journal->vnode[vnode];
     const uint64_t begins = state->begins;
-    if (state->pinned || state->elsewhere)
-        journal_let_go(journal, vnode);
+    if (state->elsewhere)
+        journal_forget(journal, vnode);
     for (uint32_t i = JOURNAL_SNAPSHOTS_MAX; i-- > 1;)
         state->base[i] = state->base[i - 1];
     state->base[0] = begins;
-    state->until = 0;
     state->begins = JOURNAL_NOTHING;
     journal->live += state->saving - state->bytes;
     state->bytes = state->saving;
@@ -94,17 +66,11 @@ void journal_restored(struct journal *journal, uint32_t vnode, const struct disk
     journal->live += item->bytes;
 }
 
-void journal_restored_left(struct journal *journal, uint32_t index)
-{
-    TORC_ASSERT(index < JOURNAL_SEGMENTS_MAX);
-    journal->segment[index].has_left = true;
-}
-
 /* ---- space ---- */
 
 uint64_t journal_bytes(const struct journal *journal)
 {
-    return (journal->segments - journal->pinned) * journal->config.writer.segment_bytes;
+    return journal->segments * journal->config.writer.segment_bytes;
 }
 
 /*
@@ -157,8 +123,7 @@ static uint64_t journal_reserve(const struct journal *journal)
 /* True if only the reserve is free. With only two segments, none can be removed. */
 static bool journal_short(const struct journal *journal)
 {
-    return journal->free_bytes < journal_reserve(journal) &&
-           journal->segments - journal->pinned > 2;
+    return journal->free_bytes < journal_reserve(journal) && journal->segments > 2;
 }
 
 /*
@@ -176,13 +141,6 @@ bool journal_is_nearly_full(const struct journal *journal)
 {
     return journal_pressed(journal, journal_bytes(journal)) &&
            (journal_bytes(journal) > journal_max(journal) / 4 * 3 || journal_short(journal));
-}
-
-/* True if the disk, or the table of segments, has only its reserve left. */
-static bool journal_is_at_reserve(const struct journal *journal)
-{
-    return journal->free_bytes < journal_reserve(journal) ||
-           journal->segments >= JOURNAL_SEGMENTS_MAX - JOURNAL_SEGMENTS_LEFT;
 }
 
 bool journal_full(const struct journal *journal)
@@ -222,12 +180,6 @@ static uint64_t journal_needs(const struct journal_vnode *state, uint32_t snapsh
 
 /* ---- which vnode gets a new snapshot ---- */
 
-/* Returns the index of the first segment that is not pinned. */
-static uint32_t journal_first(const struct journal *journal)
-{
-    return journal->pinned_at == 0 ? journal->pinned : 0;
-}
-
 /*
  * Returns how many bytes of other records must be written between two snapshots of a vnode. So
  * snapshots write at most four times as much as clients do, and several snapshots of a vnode are of
@@ -241,14 +193,11 @@ static uint64_t journal_apart(const struct journal *journal, uint32_t kept)
     return apart > journal->live / 3 ? apart : journal->live / 3;
 }
 
-/* Returns how many of the oldest segments end before the batch, up to the next pinned one. */
+/* Returns how many of the oldest segments end before the batch. */
 static uint32_t journal_before(const struct journal *journal, uint64_t batch)
 {
-    const uint32_t first = journal_first(journal);
-    const uint32_t end =
-        journal->pinned != 0 && first == 0 ? journal->pinned_at : journal->segments;
     uint32_t count = 0;
-    while (first + count + 1 < end && journal->segment[first + count + 1].first_batch <= batch)
+    while (count + 1 < journal->segments && journal->segment[count + 1].first_batch <= batch)
         count++;
     return count;
 }
@@ -261,12 +210,10 @@ static uint32_t journal_before(const struct journal *journal, uint64_t batch)
 static uint32_t journal_going(const struct journal *journal, uint32_t kept)
 {
     uint64_t now = JOURNAL_NOTHING, soon = JOURNAL_NOTHING;
-    if (journal_short(journal) || journal->moved.from != JOURNAL_NOTHING)
+    if (journal_short(journal) || journal->moved != JOURNAL_NOTHING)
         return 0;
     for (uint32_t i = 0; i < journal->config.vnodes; i++) {
         const struct journal_vnode *state = &journal->vnode[i];
-        if (state->pinned)
-            continue;
         const uint64_t needs = journal_needs(state, kept);
         const uint64_t will_need = journal_needs(state, kept - (state->begins != JOURNAL_NOTHING));
         now = needs < now ? needs : now;
@@ -279,10 +226,9 @@ uint32_t journal_oldest(struct journal *journal)
 {
     const uint32_t kept = journal_kept(journal);
     const uint64_t bytes = journal_bytes(journal), segment = journal->config.writer.segment_bytes;
-    const bool pressed =
-        journal_pressed(journal, bytes) && journal_first(journal) + 1 < journal->segments;
+    const bool pressed = journal_pressed(journal, bytes) && journal->segments > 1;
     const uint32_t going = pressed ? journal_going(journal, kept) : 0;
-    const uint32_t second = journal_first(journal) + going + 1;
+    const uint32_t second = going + 1;
     const bool needs_more =
         pressed && second < journal->segments && journal_pressed(journal, bytes - going * segment);
     const uint64_t second_begins = needs_more ? journal->segment[second].first_batch : 0;
@@ -295,7 +241,7 @@ uint32_t journal_oldest(struct journal *journal)
         const bool renew = state->base[0] < journal->renew;
         const uint64_t needs = renew ? state->base[0] : journal_needs(state, kept);
         begun |= state->begins != JOURNAL_NOTHING;
-        if (needs >= oldest || state->begins != JOURNAL_NOTHING || state->pinned ||
+        if (needs >= oldest || state->begins != JOURNAL_NOTHING ||
             (!renew && (needs >= second_begins || journal->fresh - state->since < apart)))
             continue;
         oldest = needs;
@@ -323,7 +269,7 @@ bool journal_renewed(const struct journal *journal)
         /* Other snapshots do not count: under heavy writes, one is always in progress. */
         const bool awaits_first =
             state->base[0] == JOURNAL_NOTHING && state->begins != JOURNAL_NOTHING;
-        if (!state->pinned && (state->base[0] < journal->renew || awaits_first))
+        if (state->base[0] < journal->renew || awaits_first)
             return false;
     }
     return true;
@@ -331,56 +277,39 @@ bool journal_renewed(const struct journal *journal)
 
 /* ---- which segments are removed ---- */
 
-/* Pins the segments with batches from `from` to `to`, and all between them. Up to `lefts` later
- * ones with a LEFT join them, each when it would be the next to be removed. */
-static void journal_count_pinned(
-    struct journal *journal, uint64_t from, uint64_t to, uint32_t lefts)
+/* Returns the oldest batch that a vnode needs. */
+static uint64_t journal_needed(const struct journal *journal)
 {
-    const struct journal_segment *segment = journal->segment;
-    journal->pinned = journal->pinned_at = 0;
-    for (uint32_t i = 0; i + 1 < journal->segments && from != JOURNAL_NOTHING; i++) {
-        if (segment[i].first_batch > to) {
-            if (!segment[i].has_left || lefts == 0)
-                break;
-            lefts--;
-        }
-        if (segment[i + 1].first_batch <= from)
-            journal->pinned_at++;
-        else
-            journal->pinned++;
+    const uint32_t kept = journal_kept(journal);
+    uint64_t needed = journal->moved;
+    for (uint32_t i = 0; i < journal->config.vnodes; i++) {
+        const uint64_t needs = journal_needs(&journal->vnode[i], kept);
+        needed = needs < needed ? needs : needed;
     }
+    return needed;
 }
 
-/* Returns the oldest batch that a vnode needs, except vnodes with pinned segments. */
-static uint64_t journal_needed(struct journal *journal, uint32_t snapshots)
+/*
+ * J6. True if this batch or a later one has a synced LIST; otherwise this asks for one. The oldest
+ * segment may have the newest list, or the only sign of damage that no list has recorded yet. On a
+ * full disk, however, no list can be written before a segment is removed.
+ */
+static bool journal_list_allows(struct journal *journal, uint64_t batch)
 {
-    uint64_t needed = journal->moved.from;
-    uint64_t pinned_from = journal->moved.pinned_from, pinned_to = journal->moved.pinned_to;
-    const bool has_space = !journal_is_at_reserve(journal);
-    journal->largest = 0;
-    for (uint32_t i = 0; i < journal->config.vnodes; i++) {
-        const struct journal_vnode *state = &journal->vnode[i];
-        journal->largest = state->bytes > journal->largest ? state->bytes : journal->largest;
-        const uint64_t needs = state->pinned ? state->begins : journal_needs(state, snapshots);
-        if (needs < needed)
-            needed = needs;
-        if (state->elsewhere || (!state->pinned && !has_space))
-            continue;
-        if (state->pinned && state->base[0] < pinned_from)
-            pinned_from = state->base[0];
-        pinned_to = state->until > pinned_to ? state->until : pinned_to;
-    }
-    journal_count_pinned(
-        journal, pinned_from, pinned_to, has_space ? JOURNAL_SEGMENTS_MAX : JOURNAL_LEFTS_KEPT);
-    return needed;
+    struct journal_lists *lists = &journal->lists;
+    if (!lists->are_used || lists->synced >= batch)
+        return true;
+    lists->is_due |= lists->batch == 0;
+    return disk_writer_proven(journal->writer) == DISK_WRITER_NO_SPACE;
 }
 
 void journal_tidy(struct journal *journal)
 {
-    const uint64_t needed = journal_needed(journal, journal_kept(journal));
-    const uint32_t first = journal_first(journal);
-    const bool goes =
-        first + 1 < journal->segments && needed >= journal->segment[first + 1].first_batch;
+    journal->largest = 0;
+    for (uint32_t i = 0; i < journal->config.vnodes; i++)
+        if (journal->vnode[i].bytes > journal->largest)
+            journal->largest = journal->vnode[i].bytes;
+    const bool goes = journal_before(journal, journal_needed(journal)) > 0;
     const bool space_comes = goes || journal->cleans || journal->writer->removing;
     journal->stuck = space_comes || !journal_short(journal) ? 0 : journal->stuck + 1;
     /* No later segment goes first: recovery would take the hole between them for damage. */
@@ -389,14 +318,11 @@ void journal_tidy(struct journal *journal)
             journal->unremoved = 0;
         return;
     }
-    /* Until a LEFT is synced, only the vnode's own log outdates a pinned snapshot of it. On a full
-     * disk, however, the LEFT cannot be written before a segment is removed. */
-    if (first != 0 && journal->left > disk_writer_synced(journal->writer) &&
-        disk_writer_proven(journal->writer) != DISK_WRITER_NO_SPACE)
-        return;
-    if (!goes || !disk_writer_remove(journal->writer, journal->segment[first].segment))
+    if (!goes || !journal_list_allows(journal, journal->segment[1].first_batch) ||
+        !disk_writer_remove(journal->writer, journal->segment[0].segment))
         return;
     journal->segments--;
-    for (uint32_t i = first; i < journal->segments; i++)
+    journal->writer->is_at_limit = false;
+    for (uint32_t i = 0; i < journal->segments; i++)
         journal->segment[i] = journal->segment[i + 1];
 }

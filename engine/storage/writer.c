@@ -187,6 +187,11 @@ static bool writer_ask(struct disk_writer *writer, struct torc_disk_request *req
     /* A new segment begins when no request is in flight. */
     if (writer->phase == DISK_WRITER_STARTING || writer->under_way != 0)
         return false;
+    if (writer->is_at_limit) {
+        writer->state = DISK_WRITER_NO_SPACE;
+        writer->full = true;
+        return false;
+    }
     writer_ask_start(writer, request);
     return true;
 }

@@ -62,7 +62,8 @@ struct disk_writer {
     uint32_t under_way;           /* requests in flight */
     bool open;                    /* the open batch has records */
     bool removing;                /* a DELETE is in flight */
-    bool full; /* the disk was full at the last attempt, and nothing was written since */
+    bool full;        /* the disk was full at the last attempt, and nothing was written since */
+    bool is_at_limit; /* set by the owner: no segment may begin, as on a full disk */
     enum disk_writer_segment phase;
     enum disk_writer_state state;
     uint32_t failures; /* in a row */

@@ -111,7 +111,8 @@ struct torc_disk_ops {
     /*
      * Copies up to `max` segments of the stream, oldest first, and returns how many exist. Syncs
      * them first, so that a power failure cannot remove what is read from them. -TORC_EIO: the
-     * stream cannot be relied on.
+     * stream cannot be relied on. From level 5 on, the oldest and the newest segment are listed
+     * even if somebody has deleted their files, with a size of two blocks.
      */
     int (*list)(
         struct torc_disk *disk, uint32_t stream, struct torc_disk_segment *segment, uint32_t max);
@@ -119,7 +120,7 @@ struct torc_disk_ops {
      * Reads a listed segment from its beginning, up to `bytes`, and returns the bytes read. A block
      * that the disk cannot deliver is filled with TORC_DISK_UNREADABLE. No valid block begins with
      * this value, and unwritten blocks hold 0, so the caller sees it as damage. -TORC_EIO: no
-     * block can be read.
+     * block can be read. -TORC_ENOTFOUND: the file is missing.
      */
     int64_t (*read)(struct torc_disk *disk, uint32_t stream,
         const struct torc_disk_segment *segment, void *data, uint64_t bytes);

@@ -223,6 +223,9 @@ static bool say_unrecovered(const struct stopped_node *node, int error)
         return BACKUP_FAIL(node->job, TORC_EIO,
             "%s has data of the service %s: name its shared object with --service", node->path,
             report->service);
+    if (error == -TORC_ETOOBIG)
+        return BACKUP_FAIL(
+            node->job, TORC_EIO, "%s cannot be recovered: a log has too many segments", node->path);
     if (error == -TORC_ENOMEM || error == -TORC_EIO)
         return BACKUP_FAIL(node->job, TORC_EIO, "%s cannot be recovered: %s", node->path,
             error == -TORC_EIO ? disk_posix_error() : "its logs need too much memory");

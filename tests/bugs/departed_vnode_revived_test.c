@@ -39,7 +39,7 @@ static struct world *with_a_damaged_log(void)
     durable_open(hand, world, PARTITIONS);
     for (uint32_t p = 0; p < PARTITIONS; p++)
         durable_put(&hand[p], p, 0, 0);
-    world_run(world, 1100 * TALE_MS); /* for a PLACES, which shows whose records are lost */
+    world_run(world, 1100 * TALE_MS); /* for a list, which shows whose records are lost */
     world_kill(world, 1);
     assert_true(scar_records(world, 1, TORC_DISK_STREAM_WORKER, JOURNAL_ENTRY, DAMAGED) > 0);
     world_start(world, 1);
@@ -90,11 +90,11 @@ static void a_vnode_that_left_is_not_restored(void **unused)
             world_run(world, 1000 * TALE_MS);
         }
         write_and_compact(world, partition_on(world, 1));
-        /* These stay: the damaged one, that with the LEFT, and the newest. */
-        assert_in_range(set_of(world)->disk->journal->segments, 2, 3);
+        assert_in_range(set_of(world)->disk->journal->segments, 1, 2);
         restart(world);
         assert_false(world_node(world, 1)->shared.kept[left].is_present);
         assert_true(world_node(world, 1)->shared.kept[DAMAGED].is_present);
+        assert_int_equal(world_node(world, 1)->shared.kept[DAMAGED].suspect, WIRE_KEPT_DAMAGED);
         world_destroy(world);
     }
 }

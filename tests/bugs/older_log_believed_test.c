@@ -199,7 +199,8 @@ static void a_worker_that_returns_has_an_outdated_log(void **state)
     assert_int_equal(suspect_of(world, second), WIRE_KEPT_DAMAGED);
     assert_int_equal(suspect_of(world, 1 - second), 0);
     world_run(world, 200 * MS);
-    assert_int_equal(scar_records(world, 1, TORC_DISK_STREAM_WORKER + 1, JOURNAL_DOUBT, second), 1);
+    /* One ends the outdated log, and one is in its new snapshot. */
+    assert_int_equal(scar_records(world, 1, TORC_DISK_STREAM_WORKER + 1, JOURNAL_DOUBT, second), 2);
     world_destroy(world);
 }
 
@@ -213,7 +214,7 @@ static void a_move_shows_without_any_record_of_its_snapshot(void **state)
     struct world *world = moved(hand, &second);
     for (size_t i = 0; i < sizeof lost / sizeof *lost; i++)
         (void)scar_records(world, 1, TORC_DISK_STREAM_WORKER, lost[i], second);
-    (void)scar_records(world, 1, TORC_DISK_STREAM_WORKER, JOURNAL_PLACES, 0);
+    (void)scar_records(world, 1, TORC_DISK_STREAM_WORKER, JOURNAL_LIST, 0);
     world_start(world, 1);
     assert_int_equal(suspect_of(world, second), WIRE_KEPT_DAMAGED);
     world_destroy(world);
@@ -243,9 +244,9 @@ static void a_former_log_is_suspect_without_orphans(void **state)
     for (unsigned i = 0; i < 3; i++)
         durable_put(&hand[1 - second], 1 - second, 1, i);
     world_kill(world, 1);
-    for (uint16_t kind = JOURNAL_BEGIN; kind <= (uint16_t)JOURNAL_ANEW; kind++)
+    for (uint16_t kind = JOURNAL_BEGIN; kind <= (uint16_t)JOURNAL_LIST; kind++)
         (void)scar_records(
-            world, 1, TORC_DISK_STREAM_WORKER, kind, kind == JOURNAL_PLACES ? 0 : second);
+            world, 1, TORC_DISK_STREAM_WORKER, kind, journal_is_list(kind) ? 0 : second);
     world_workers(world, 1, 1);
     world_start(world, 1);
     assert_int_equal(suspect_of(world, second), WIRE_KEPT_DAMAGED);

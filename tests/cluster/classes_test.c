@@ -77,6 +77,7 @@ static struct world *create(uint64_t seed, uint8_t durability)
         .partitions = PARTITIONS,
         .places = 32,
         .claim = TORC_CLAIM_SPREAD,
+        .restart_wait_ns = WORLD_NO_RESTART_WAIT, /* a storm may hit one node three times */
         .logs = true,
         .class = {.durability = durability, .kv_blocks = 2000}});
     durable_whole(world);

@@ -279,6 +279,7 @@ static void what_a_chain_in_doubt_may_need_stays(void **state)
     struct hand hand;
     uint64_t damaged[4];
     struct world *world = durable_small(16, &hand, 8);
+    uint64_t last[4] = {0};
     for (unsigned id = 1; id <= 3; id++)
         world_kill(world, id);
     for (unsigned id = 1; id <= 3; id++) {
@@ -293,12 +294,12 @@ static void what_a_chain_in_doubt_may_need_stays(void **state)
                 world_kill(world, id);
             world_start(world, id);
             assert_true((kept(world, id, 0)->suspect & WIRE_KEPT_DAMAGED) != 0);
+            assert_true(turn == 0 || kept(world, id, 0)->last == last[id]);
+            last[id] = kept(world, id, 0)->last;
         }
         world_run(world, 1000 * MS);
         assert_true(state_halted(world_newest(world), 0));
         renew_all(world);
-        for (unsigned id = 1; id <= 3; id++)
-            assert_true(is_listed(world, id, damaged[id]));
     }
     accept_loss(world);
     durable_whole(world);
@@ -337,7 +338,7 @@ static void who_waits_does_not_stop_the_others(void **state)
         durable_put(&hand[1], 1, i % 50, i);
     for (unsigned id = 1; id <= 3; id++) {
         world_kill(world, id);
-        assert_true(is_listed(world, id, damaged[id]));
+        assert_false(is_listed(world, id, damaged[id]));
         assert_true(disk_sim_counters(world_disk(world, id))->deleted > 8);
         assert_int_equal(disk_sim_counters(world_disk(world, id))->misused, 0);
     }

@@ -26,6 +26,7 @@ struct scene {
     struct hand hand[PARTITIONS];
     uint32_t moved;        /* the partition that was on the second worker of `node` */
     unsigned node, second; /* the members of its chain */
+    unsigned suspect;      /* what a start makes of the outdated log */
     uint64_t last;         /* entry of the outdated log */
 };
 
@@ -88,9 +89,9 @@ static struct scene scene_with_damage(void)
 {
     struct scene scene = scene_after_move();
     each_node(&scene, world_stop);
-    for (uint16_t kind = JOURNAL_BEGIN; kind <= (uint16_t)JOURNAL_ANEW; kind++)
+    for (uint16_t kind = JOURNAL_BEGIN; kind <= (uint16_t)JOURNAL_LIST; kind++)
         (void)scar_records(
-            scene.world, scene.node, FIRST, kind, kind == JOURNAL_PLACES ? 0 : scene.moved);
+            scene.world, scene.node, FIRST, kind, journal_is_list(kind) ? 0 : scene.moved);
     return scene;
 }
 
@@ -110,7 +111,7 @@ static void needs_second_log(struct scene *scene)
         if (id != scene->second)
             world_start(scene->world, id);
     assert_int_equal(log_of(scene)->last, scene->last);
-    assert_int_equal(log_of(scene)->suspect, 0);
+    assert_int_equal(log_of(scene)->suspect, scene->suspect);
     world_run(scene->world, 600 * MS);
     assert_true(state_halted(world_newest(scene->world), scene->moved));
     world_start(scene->world, scene->second);
@@ -143,13 +144,14 @@ static void beside_a_torn_end(void **state)
     needs_second_log(&scene);
 }
 
-/* The first start frees the damage. The second one copies the outdated log to the first stream. */
+/* The first start copies the outdated log to the first stream, as damaged, and frees the damage. */
 static void closed(void **state)
 {
     (void)state;
     for (unsigned starts = 1; starts <= 2; starts++) {
         struct scene scene = scene_with_damage();
         world_workers(scene.world, scene.node, 1);
+        scene.suspect = WIRE_KEPT_DAMAGED;
         for (unsigned i = 0; i < starts; i++)
             run_alone(&scene);
         needs_second_log(&scene);

@@ -492,9 +492,9 @@ static void damage_first_worker(const struct scene *scene, struct hand *hand, ui
     durable_whole(scene->world);
 }
 
-/* Each fault meets complete chains. Without its worker, node 1's undamaged log may be outdated by a
- * move that the damage hides. So it can only show that the other log is short. */
-static void a_short_log_and_one_of_a_removed_worker_need_an_operator(void **state)
+/* Each fault meets complete chains. A list behind the damage shows that it hides no move, so node
+ * 1's undamaged log counts even without its worker. */
+static void the_log_of_a_removed_worker_makes_up_for_a_short_one(void **state)
 {
     (void)state;
     for (unsigned workers = 1; workers <= 2; workers++) {
@@ -518,14 +518,7 @@ static void a_short_log_and_one_of_a_removed_worker_need_an_operator(void **stat
         start_first(&scene, 0);
 
         const struct shared_kept *kept = &world_node(world, 1)->shared.kept[p];
-        assert_int_equal(kept->suspect, workers == 1 ? WIRE_KEPT_DAMAGED : 0);
-        assert_int_equal(state_halted(world_newest(world), p), workers == 1);
-        if (workers == 1) {
-            const struct wire_admin reset = {
-                .verb = WIRE_VERB_RESET, .first = p, .last = p, .epoch = UINT64_MAX};
-            assert_int_equal(operator_ask(world, &reset).status, TORC_STATUS_OK);
-            world_run(world, 200 * MS);
-        }
+        assert_int_equal(kept->suspect, 0);
         durable_is_there(&hand[p], p, 0, 2);
         world_destroy(world);
     }
@@ -574,7 +567,7 @@ TEST_GROUP(resume)
         cmocka_unit_test(a_damaged_log_alone_stops_no_chain),
         cmocka_unit_test(entries_alone_are_evidence_after_a_division),
         cmocka_unit_test(an_operator_gets_the_damaged_log_if_that_is_longer),
-        cmocka_unit_test(a_short_log_and_one_of_a_removed_worker_need_an_operator),
+        cmocka_unit_test(the_log_of_a_removed_worker_makes_up_for_a_short_one),
     };
     return GROUP_RUN(tests);
 }

@@ -3,7 +3,8 @@
  * A worker's log gets one more batch, with right checksums and any records. The node's recovery
  * must end with 0 or an error.
  *
- *   record   kind (1 byte; plus 16: of the second partition; plus 32: after a gap), number (1),
+ *   record   kind (1 byte; plus 16: of the second partition; plus 32: after a gap; plus 64:
+ *            the number is its class, too; plus 128: the number is inverted), number (1),
  *            length (1), the bytes behind its head
  */
 #include <stdlib.h>
@@ -43,6 +44,25 @@ static void begin(void)
     batches = scar_batches(world, 1, TORC_DISK_STREAM_WORKER);
 }
 
+/* Random bytes would hardly ever be a list that recovery accepts. */
+static void shape_list(struct journal_head *head, uint32_t bytes)
+{
+    struct journal_list *list = (struct journal_list *)head;
+    if (bytes < sizeof *list)
+        return;
+    struct journal_listed *row = (struct journal_listed *)(list + 1);
+    const size_t rest = bytes - sizeof *list;
+    list->lost = rest >= sizeof(struct journal_lost) && rest % sizeof *row != 0;
+    head->number = (rest - list->lost * sizeof(struct journal_lost)) / sizeof *row;
+    if (list->lost != 0)
+        row[head->number].last.place = 0; /* its reserved field */
+    list->flags &= JOURNAL_LIST_LOST;
+    for (uint64_t i = 0; i < head->number + list->lost; i++) {
+        row[i].last.class &= 1;
+        row[i].last.partition &= 1;
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static _Alignas(TORC_DISK_BLOCK) uint8_t memory[4 * TORC_DISK_BLOCK];
@@ -60,7 +80,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         place[partition] += 1 + (data[0] >> 5 & 1);
         *head = (struct journal_head){
             .partition = partition, .place = place[partition], .number = data[1]};
+        head->class = (data[0] & 64) != 0 ? data[1] : 0;
+        if ((data[0] & 128) != 0)
+            head->number = ~head->number;
         memcpy(head + 1, data + 3, data[2]);
+        if (kind == JOURNAL_LIST && data[1] != 0)
+            shape_list(head, (uint32_t)sizeof *head + data[2]);
     }
     scar_append(world, 1, &builder);
     world_start(world, 1);

@@ -151,7 +151,7 @@ foreach name, target : {
     {'engine/wire': 'frames', 'engine/control': 'admin/admin admin/bucket_request peers/packets peers/reach',
     'engine/control/leader': 'digests handover isolated leader leader_chains leave quotas reached resume_chains ' +
     'revive safe_stop silences transfers try_leave'}],
-  'journal': [512, [cluster_world_dep], {'engine/node/recovery': 'restore_assign restore_heirs restore_replay restore_streams',
+  'journal': [512, [cluster_world_dep], {'engine/node/recovery': 'restore_assign restore_heirs restore_lists restore_replay restore_streams',
     'engine/replication': 'snapshot journal/journal_delta journal/journal_heir journal/journal_replay'}],
   'log-batch': [512, [libtorc_dep, xxhash], {'lib/log': 'format notes', 'engine/wire': 'actions'}],
   'redis-import': [1024, [hiredis, redis_layout_dep, options_dep, backup_dep],

@@ -22,9 +22,10 @@ static struct scar_segment segment_open(
 {
     struct scar_segment segment = {
         .disk = disk, .listed = *listed, .data = calloc(1, listed->bytes)};
-    if (segment.data == NULL ||
-        disk->ops->read(disk, stream, listed, segment.data, listed->bytes) < 0)
+    if (segment.data == NULL)
         abort();
+    (void)disk->ops->read(
+        disk, stream, listed, segment.data, listed->bytes); /* it may be missing */
     return segment;
 }
 
@@ -111,7 +112,7 @@ static void snapshot_find(
     for (uint32_t i = 0; i < batch->records; i++) {
         const struct disk_record *record = (const struct disk_record *)at;
         const struct journal_head *head = (const struct journal_head *)(record + 1);
-        if (record->kind != JOURNAL_PLACES && head->partition == partition)
+        if (!journal_is_list(record->kind) && head->partition == partition)
             snapshot_take(snapshot, record);
         at += disk_record_bytes(record->bytes);
     }
@@ -268,4 +269,18 @@ void scar_lose_segment(struct world *world, unsigned id, uint32_t stream)
         .stream = stream,
         .segment = boundary_after(disk, stream, 0).segment};
     disk_do(disk, &request);
+}
+
+unsigned scar_delete_files(struct world *world, unsigned id, uint32_t stream, enum scar_files which)
+{
+    struct torc_disk *disk = world_disk(world, id);
+    struct torc_disk_segment listed[SCAR_SEGMENTS];
+    const int count = disk->ops->list(disk, stream, listed, SCAR_SEGMENTS);
+    if (count <= 0 || count > (int)SCAR_SEGMENTS)
+        return 0;
+    const int first = which == SCAR_NEWEST ? count - 1 : which == SCAR_MIDDLE ? count / 2 : 0;
+    const int end = which == SCAR_ALL ? count : first + 1;
+    for (int i = first; i < end; i++)
+        disk_sim_lose_file(disk, stream, listed[i].segment);
+    return (unsigned)(end - first);
 }

@@ -34,4 +34,9 @@ void scar_shorten(
 /* That segment disappears. */
 void scar_lose_segment(struct world *world, unsigned id, uint32_t stream);
 
+/* Somebody deletes files of a stream. Returns how many. */
+enum scar_files { SCAR_OLDEST, SCAR_MIDDLE, SCAR_NEWEST, SCAR_ALL, SCAR_CHOICES };
+unsigned scar_delete_files(
+    struct world *world, unsigned id, uint32_t stream, enum scar_files which);
+
 #endif

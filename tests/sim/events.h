@@ -18,6 +18,7 @@
     X(failed_disk, "disks that failed until a restart")                                            \
     X(slow_disk, "disks that hung or were slow")                                                   \
     X(damaged_log, "logs that were damaged or shortened")                                          \
+    X(deleted_file, "files of logs that were deleted")                                             \
     X(pause, "pauses of a node")                                                                   \
     X(cut, "cuts of the network")                                                                  \
     X(lasting_cut, "runs with cuts that lasted")                                                   \

@@ -36,7 +36,7 @@ unit_folders = {
     'ring_reference', 'ring_table'],
   'engine/seal': ['seal', 'seal_accounts', 'seal_rate', 'seal_senders', 'seal_vectors'],
   'engine/services': ['service_type'],
-  'engine/storage': ['disk_batch', 'disk_directory', 'disk_mirror', 'disk_scan', 'disk_segment', 'disk_writer'],
+  'engine/storage': ['disk_batch', 'disk_directory', 'disk_mirror', 'disk_missing', 'disk_scan', 'disk_segment', 'disk_writer'],
   'engine/store': ['service_table'],
   'engine/store/kv': ['kv_delta', 'kv_digest', 'kv_edges', 'kv_evict', 'kv_expiry', 'kv_frozen', 'kv_frozen_scan', 'kv_holds', 'kv_open',
     'kv_heap', 'kv_limit', 'kv_lists', 'kv_lists_model', 'kv_mirror', 'kv_model', 'kv_restore', 'kv_scan', 'kv_tree', 'kv_tree_model', 'kv_walk'],

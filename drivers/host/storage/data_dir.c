@@ -157,7 +157,8 @@ void host_data_dir_tick(struct torc_node *node, uint64_t now_ns)
 {
     if (node->storage == NULL)
         return;
-    if (__atomic_exchange_n(&node->scrub.renew_raft, false, __ATOMIC_RELAXED))
+    if (__atomic_exchange_n(&node->scrub.renew_raft, false, __ATOMIC_RELAXED) ||
+        __atomic_exchange_n(&node->files.renew_raft, false, __ATOMIC_RELAXED))
         host_storage_renew(node->storage);
     const struct host_scrub *scrub = &node->scrub;
     struct control_disk stats = {.is_present = true,

@@ -18,12 +18,21 @@ struct torc_node;
  * left. */
 void host_free_space_look(struct torc_node *node);
 
+/* What host_files_look has found. Its thread writes, and control reads. */
+struct host_files {
+    uint64_t conditions; /* a sum of CONDITION_BIT */
+    bool renew_raft;     /* Raft's log is to begin anew; control clears it */
+};
+
+/* A watcher's thread: notices files that were deleted from data_dir, and has them written again. */
+void host_files_look(struct torc_node *node);
+
 /* A worker's end of its stream. Its thread's alone; `disk` NULL: nothing is written. */
 struct host_disk_end {
     struct torc_disk *disk;
     uint32_t worker;
     int wake_fd;         /* read once it has ended a sleep; -1: none */
-    uint64_t renew;      /* set by the scrubber: up to this segment; 0: none */
+    uint64_t renew;      /* set after damage: up to this segment; 0: none */
     uint32_t reported;   /* control: errors that the trace told of, */
     bool reported_small; /* and whether it said that the log is small */
     uint32_t requests;   /* asked for, and not yet taken by the driver */

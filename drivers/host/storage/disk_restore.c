@@ -9,6 +9,7 @@
 #include "drivers/host/host.h"
 #include "drivers/host/storage/disk.h"
 #include "drivers/host/storage/stream.h"
+#include "engine/storage/journal.h"
 
 struct restore {
     struct torc_node *node;
@@ -44,6 +45,15 @@ static int restore_refused(const struct restore *restore, int error)
             "data_dir: %s has data of a bucket with the service %s, which this node lacks: add the "
             "shared object of this service to services",
             restore->node->config.data_dir, report->service);
+        return -TORC_ECONFIG;
+    }
+    if (error == -TORC_ETOOBIG) {
+        (void)snprintf(restore->error, restore->error_bytes,
+            "data_dir: the log of worker %" PRIu32
+            " has more than %u segments: if the directory was "
+            "copied over an older copy, copy it into an empty one; else start the node with an "
+            "empty data_dir",
+            worker, JOURNAL_SEGMENTS_MAX);
         return -TORC_ECONFIG;
     }
     if (error == -TORC_ENOMEM && report->slots_lacking > 0) {
@@ -158,6 +168,12 @@ static void restore_said(const struct restore *restore)
     if (restore->node->disk->unreadable > 0)
         host_trace(&restore->node->trace,
             "restored: parts of the disk cannot be read and count as damaged: check the disk");
+    for (uint32_t i = TORC_DISK_STREAM_WORKER; i < TORC_DISK_STREAMS_MAX; i++)
+        if (restore->host[i].missing != 0)
+            host_trace(&restore->node->trace,
+                "restored: segment %" PRIu64 " of worker %" PRIu32
+                " is missing and counts as damaged: find out what deletes files in data_dir",
+                restore->host[i].missing, i - TORC_DISK_STREAM_WORKER);
     if (report->damaged > 0)
         host_trace(&restore->node->trace,
             "restored: %" PRIu64 " batches are damaged, the first in segment %" PRIu64

@@ -90,6 +90,8 @@ static void scrub_tell(
     if (raft)
         __atomic_store_n(&scrub->renew_raft, true, __ATOMIC_RELAXED);
     COUNT(scrub->damaged);
+    if (bytes == -TORC_ENOTFOUND)
+        (void)snprintf(where, sizeof where, "is missing");
     if (bytes >= 0)
         (void)snprintf(where, sizeof where, "is damaged at byte %" PRIu64, at);
     host_trace(&scrub->node->trace,

@@ -63,6 +63,8 @@ const void *host_stream_read(const struct recovery_stream *stream, enum recovery
         const uint64_t capacity = disk_blocks(stream->segment[position].bytes);
         const int64_t read = host->disk->ops->read(
             host->disk, stream->number, &stream->segment[position], data, capacity);
+        if (read == -TORC_ENOTFOUND)
+            host->missing = stream->segment[position].segment;
         if (read < 0)
             memset(data, TORC_DISK_UNREADABLE, capacity);
         *buffer = (struct host_segment){

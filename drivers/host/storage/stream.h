@@ -18,6 +18,7 @@ struct host_segment {
 struct host_stream {
     struct recovery_stream stream;
     struct torc_disk *disk;
+    uint64_t missing; /* a listed segment whose file was not there to read; 0: none */
     uint8_t *scratch; /* a buffer for each reader; both may use the same one */
     uint64_t scratch_bytes;
     struct host_segment buffer[RECOVERY_READERS];

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <sys/statvfs.h>
 
+#include "drivers/disk/open.h"
 #include "drivers/host/host.h"
 #include "engine/control/report/conditions.h"
 
@@ -78,6 +79,42 @@ void host_free_space_look(struct torc_node *node)
         judge_supply(node, CONDITION(inodes_low), volume.f_favail, volume.f_files, "inodes");
     __atomic_store_n(&node->free_bytes, free_bytes + 1, __ATOMIC_RELAXED);
     __atomic_store_n(&node->disk_conditions, found, __ATOMIC_RELAXED);
+}
+
+/*
+ * J9. All data is still in memory, so each log replaces its missing segments as it does damaged
+ * ones. If the directory itself is gone, they are left alone: a new segment would fail, and the
+ * node would give up the partitions that an operator can still save.
+ */
+void host_files_look(struct torc_node *node)
+{
+    struct disk_missing missing;
+    disk_check_files(node->disk, &missing);
+    uint64_t found = node->files.conditions;
+    const bool were_missing = (found & CONDITION_BIT(files_missing)) != 0;
+    if (missing.files > 0 && !were_missing)
+        host_trace(&node->trace,
+            "disk: files were deleted from %s (%" PRIu32 ", among them %s); %s",
+            node->config.data_dir, missing.files, missing.first,
+            missing.is_usable
+                ? "their data is being written again from memory; restart no node "
+                  "until that has ended, and find out what deletes them"
+                : "they cannot be written again: restart no node, and run torc backup");
+    if (missing.files == 0 && were_missing)
+        host_trace(&node->trace, "disk: no file is missing any more");
+    found &= ~CONDITION_BIT(files_missing);
+    if (missing.files > 0)
+        found |= CONDITION_BIT(files_missing) | CONDITION_BIT(disk_damaged);
+    __atomic_store_n(&node->files.conditions, found, __ATOMIC_RELAXED);
+    if (!missing.is_usable)
+        return;
+    if (missing.newest[TORC_DISK_STREAM_RAFT] != 0)
+        __atomic_store_n(&node->files.renew_raft, true, __ATOMIC_RELAXED);
+    for (unsigned i = 0; i < node->workers; i++) {
+        const uint64_t segment = missing.newest[TORC_DISK_STREAM_WORKER + i];
+        if (segment != 0)
+            __atomic_store_n(&node->worker[i].disk.renew, segment, __ATOMIC_RELAXED);
+    }
 }
 
 /* While there is space, drivers prepare each log's next segment, which counts in addition. */

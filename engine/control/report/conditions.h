@@ -63,6 +63,8 @@ enum condition_source {
     X(replicas_differ, WARNING, FIGURES, URGENT, 0,                                                \
         "replicas differ, and torc cannot repair them alone",                                      \
         "torc status names them, and what to do")                                                  \
+    X(files_missing, WARNING, NODE, URGENT, 0, "files are missing from this node's data_dir",      \
+        "restart no node, and run torc backup; see \"Missing files\" in troubleshooting.md")       \
     X(node_unreachable, WARNING, OBSERVER, 0, 60, "this node does not answer",                     \
         "check that its torcd runs, and the firewall and routes from here to it")                  \
     X(node_failed, WARNING, NODE, UNREADY, 60, "this node has stopped serving",                    \

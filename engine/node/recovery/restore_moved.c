@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * Rule J4: a vnode that another worker has restored needs its old stream until it has a synced
- * snapshot in the new one. Then the old stream gets a LEFT, or is removed if it has no worker.
+ * snapshot in the new one. Then the old stream's lists stop naming it, or that stream is removed if
+ * it has no worker.
  */
 #include "engine/node/internal.h"
 #include "engine/node/recovery/restore_streams.h"
@@ -39,7 +40,12 @@ uint32_t restore_requests(struct node *node, struct torc_disk_request *request)
     if (TORC_LIKELY(restore->removed == restore->formers) || now_ns < restore->remove_ns)
         return 0;
     restore->remove_ns = now_ns + RESTORE_REMOVE_NS;
-    if (restore_needs_former(node))
+    /* J6: these segments may have the only sign of a loss. */
+    struct journal_lists *lists = &node->worker[0]->vnodes.disk->journal->lists;
+    const bool awaits_list = lists->are_used && lists->synced == 0 &&
+                             __atomic_load_n(&node->shared.kept_else, __ATOMIC_RELAXED) != 0;
+    lists->is_due |= awaits_list && lists->batch == 0;
+    if (restore_needs_former(node) || awaits_list)
         return 0;
     const struct restore_former *run = &restore->former[restore->removed];
     *request = (struct torc_disk_request){
@@ -87,12 +93,17 @@ void restore_note_doubt(struct node *node, const struct restore_vnode *vnode, ui
     state->batch = disk_writer_batch(journal_of(node, writer)->writer);
 }
 
-/* True once the vnode does not need its old stream any more, and that stream has a LEFT. */
+/* True once the vnode does not need its old stream any more, and that stream is told. */
 static bool release(const struct node *node, const struct restore_vnode *vnode)
 {
     const struct journal_vnode *state = &journal_of(node, vnode->worker)->vnode[vnode->slot];
     if (__atomic_load_n(&state->elsewhere, __ATOMIC_RELAXED))
         return false;
+    struct journal *old = journal_of(node, vnode->stream - TORC_DISK_STREAM_WORKER);
+    if (old->lists.are_used) {
+        old->lists.is_due = true;
+        return true;
+    }
     /* If the vnode has come back meanwhile, its chain epoch is higher than both. */
     const uint64_t epoch =
         vnode->base.epoch > vnode->trail.epoch ? vnode->base.epoch : vnode->trail.epoch;
@@ -103,22 +114,27 @@ void restore_release_moved(struct node *node, uint32_t worker)
 {
     struct restore_stream *stream = &node->restore->stream[TORC_DISK_STREAM_WORKER + worker];
     const uint64_t now_ns = node->worker[worker]->vnodes.chains.now_ns;
-    struct journal_needs needs = JOURNAL_NEEDS_NOTHING;
+    struct vnode_disk *disk = node->worker[worker]->vnodes.disk;
     if (now_ns < stream->moved_ns)
         return;
     stream->moved_ns = now_ns + RESTORE_REMOVE_NS;
+    disk->moved = NULL;
+    disk->journal->moved = JOURNAL_NOTHING;
     for (uint32_t *next = &stream->first_moved; *next != 0;) {
         struct restore_vnode *vnode = &node->restore->vnode[*next - 1];
         if (release(node, vnode)) {
             *next = vnode->next_moved;
             continue;
         }
-        uint64_t *from = vnode->pinned_to != 0 ? &needs.pinned_from : &needs.from;
-        *from = vnode->base.batch < *from ? vnode->base.batch : *from;
-        needs.pinned_to = vnode->pinned_to > needs.pinned_to ? vnode->pinned_to : needs.pinned_to;
+        const uint32_t name = restore_name(node->restore, *next - 1);
+        vnode->moved = (struct vnode_moved){.next = disk->moved,
+            .row = {.last = {.class = (uint16_t)(name >> 16), .partition = (uint16_t)name},
+                .since = vnode->base.batch}};
+        disk->moved = &vnode->moved;
+        if (vnode->base.batch < disk->journal->moved)
+            disk->journal->moved = vnode->base.batch;
         next = &vnode->next_moved;
     }
-    journal_of(node, worker)->moved = needs;
 }
 
 void restore_keep_moved(struct node *node, const struct recovery_stream *stream)
@@ -126,13 +142,6 @@ void restore_keep_moved(struct node *node, const struct recovery_stream *stream)
     struct restore *restore = node->restore;
     const uint32_t workers = node->shared.workers;
     for (uint32_t i = 0; i < workers; i++) {
-        for (uint32_t next = restore->stream[TORC_DISK_STREAM_WORKER + i].first_moved; next != 0;) {
-            struct restore_vnode *vnode = &restore->vnode[next - 1];
-            const struct journal_vnode *state =
-                &journal_of(node, vnode->worker)->vnode[vnode->slot];
-            vnode->pinned_to = state->pinned ? state->until : 0;
-            next = vnode->next_moved;
-        }
         restore_release_moved(node, i);
         node->shared.worker[i].elsewhere = journal_of(node, i)->elsewhere;
     }

@@ -31,21 +31,18 @@ static bool record_counts(
            !restore_is_unborn(node, vnode);
 }
 
-/*
- * Compares each vnode's number of records with a PLACES record. A vnode with fewer has lost some.
- */
+/* Compares each vnode's number of records with a list. A vnode with fewer has lost some. */
 static void replay_places(struct node *node, const struct recovery_pass *pass)
 {
     const struct disk_scan_item *item = &pass->item;
     const struct restore *restore = node->restore;
     const struct journal_head *head = item->body;
-    const struct journal_place *place = (const struct journal_place *)(head + 1);
-    for (uint64_t i = 0; i < head->number; i++, place++) {
-        const struct restore_vnode *vnode =
-            restore_vnode_of(restore, place->class, place->partition);
-        if (record_counts(node, pass, vnode))
+    for (uint64_t i = 0; i < head->number; i++) {
+        const struct journal_place last = journal_list_row(item->kind, head, i).last;
+        const struct restore_vnode *vnode = restore_vnode_of(restore, last.class, last.partition);
+        if (last.place != 0 && record_counts(node, pass, vnode))
             vnode_restore_check_count(
-                &node->worker[vnode->worker]->vnodes, vnode->slot, place->place, item->batch);
+                &node->worker[vnode->worker]->vnodes, vnode->slot, last.place, item->batch);
     }
 }
 
@@ -108,12 +105,9 @@ static int replay(struct node *node, const struct recovery_pass *pass)
     const struct disk_scan_item *item = &pass->item;
     const struct journal_head *head = item->body;
     struct restore_vnode *vnode = restore_vnode_of(node->restore, head->class, head->partition);
-    const uint32_t writer = pass->stream->number - TORC_DISK_STREAM_WORKER;
-    if (item->kind == JOURNAL_PLACES && pass->reader == RECOVERY_MAIN)
+    if (journal_is_list(item->kind) && pass->reader == RECOVERY_MAIN)
         replay_places(node, pass);
-    if (item->kind == JOURNAL_LEFT && writer < node->shared.workers)
-        journal_restored_left(node->worker[writer]->vnodes.disk->journal, pass->position);
-    if (item->kind == JOURNAL_PLACES || item->kind == JOURNAL_LEFT) /* of its earlier slot */
+    if (journal_is_list(item->kind) || item->kind == JOURNAL_LEFT) /* of its earlier slot */
         return 0;
     const int error = restore_for_heirs(node, pass, vnode);
     if (error != 0 || !record_counts(node, pass, vnode))

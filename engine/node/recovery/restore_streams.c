@@ -47,6 +47,8 @@ static uint8_t served_by(struct restore *restore, const struct journal_begin *be
 /* True if there is memory for the partition. Each one exists that a record names. */
 static bool partition_sound(struct restore *restore, uint16_t class, uint16_t partition)
 {
+    if (class >= RING_CLASSES_MAX)
+        return false;
     if (restore_index(restore, class, partition) != RESTORE_NONE ||
         restore_index_add(restore, class, partition))
         return true;
@@ -65,14 +67,21 @@ bool restore_record_sound(struct restore *restore, const struct disk_scan_item *
         const uint16_t child = ((const struct journal_heir *)head)->child;
         return child > head->partition && partition_sound(restore, head->class, child);
     }
-    if (item->kind != JOURNAL_PLACES)
-        return true;
-    const struct journal_place *place = (const struct journal_place *)(head + 1);
-    const uint32_t count = (item->bytes - (uint32_t)sizeof *head) / (uint32_t)sizeof *place;
-    for (uint32_t i = 0; i < count; i++)
-        if (!partition_sound(restore, place[i].class, place[i].partition))
+    if (item->kind == JOURNAL_PLACES &&
+        head->number != (item->bytes - sizeof *head) / sizeof(struct journal_place))
+        return false;
+    for (uint64_t i = 0; journal_is_list(item->kind) && i < head->number; i++) {
+        const struct journal_place last = journal_list_row(item->kind, head, i).last;
+        if (!partition_sound(restore, last.class, last.partition))
             return false;
-    return head->number == count;
+    }
+    const struct journal_list *list = item->body;
+    for (uint32_t i = 0; item->kind == JOURNAL_LIST && i < list->lost; i++) {
+        const struct journal_lost *lost = &journal_list_lost(list)[i];
+        if (lost->reserved != 0 || !partition_sound(restore, lost->class, lost->partition))
+            return false;
+    }
+    return true;
 }
 
 static void look_life(struct restore *restore, const struct recovery_pass *pass, uint64_t life)
@@ -84,31 +93,22 @@ static void look_life(struct restore *restore, const struct recovery_pass *pass,
     stream->life_segment = 1 + pass->position;
 }
 
-/* Notes that the stream still had the partition when the pass's record was written. */
+/* Notes that the stream still had the vnode when the pass's record was written. */
 static void look_present(
-    struct restore *restore, const struct recovery_pass *pass, uint16_t class, uint16_t partition)
+    const struct restore *restore, const struct recovery_pass *pass, struct restore_vnode *vnode)
 {
-    struct restore_vnode *vnode = restore_vnode_of(restore, class, partition);
     if (vnode->stream == pass->stream->number)
         vnode->life = restore->stream[vnode->stream].life;
 }
 
-/* Dates the record's vnodes, and the damage before it. Only BEGIN and HEIR have a boot count. It
- * holds for their whole segment, since each start begins a new one. */
-static void look_dates(struct restore *restore, const struct recovery_pass *pass)
+/* Dates the damage before the pass's record. Only BEGIN, HEIR and LIST have a boot count. It holds
+ * for their whole segment, since each start begins a new one. */
+static void look_date(struct restore *restore, const struct recovery_pass *pass)
 {
     struct restore_stream *stream = &restore->stream[pass->stream->number];
-    const struct journal_head *head = pass->item.body;
     const bool is_dated = stream->life_segment == 1 + pass->position;
     if (stream->damaged_life == UINT64_MAX && is_dated && pass->item.batch >= stream->damaged)
         stream->damaged_life = stream->life;
-    if (pass->item.kind != JOURNAL_PLACES) {
-        look_present(restore, pass, head->class, head->partition);
-        return;
-    }
-    const struct journal_place *place = (const struct journal_place *)(head + 1);
-    for (uint64_t i = 0; i < head->number; i++)
-        look_present(restore, pass, place[i].class, place[i].partition);
 }
 
 /* Notes a record of the vnode that is an orphan unless it follows the record at `before`. */
@@ -125,18 +125,12 @@ static void look_orphans(struct restore *restore, const struct recovery_pass *pa
 {
     const uint32_t stream = pass->stream->number;
     const struct journal_head *head = pass->item.body;
-    if (pass->item.kind == JOURNAL_PLACES) {
-        const struct journal_place *place = (const struct journal_place *)(head + 1);
-        for (uint64_t i = 0; i < head->number; i++, place++)
-            look_follows(
-                restore_vnode_of(restore, place->class, place->partition), stream, place->place);
-        return;
-    }
     struct restore_vnode *vnode = restore_vnode_of(restore, head->class, head->partition);
     if (pass->item.kind == JOURNAL_LEFT) {
         if (vnode->trail.epoch <= head->number) { /* else it came back before LEFT was written */
             vnode->orphans &= ~stream_bit(stream);
             vnode->trail.stream = 0;
+            vnode->is_expected = false;
         }
         return;
     }
@@ -192,8 +186,7 @@ static void look_delta(struct restore_vnode *vnode, const struct recovery_pass *
     const uint16_t kind = pass->item.kind;
     const struct journal_head *head = pass->item.body;
     struct restore_coming *whole = &vnode->whole;
-    if (whole->stream != pass->stream->number || whole->unbroken == 0 || kind == JOURNAL_PLACES ||
-        kind == JOURNAL_LEFT)
+    if (whole->stream != pass->stream->number || whole->unbroken == 0 || kind == JOURNAL_LEFT)
         return;
     if (head->place - whole->base.place != ++whole->unbroken || kind == JOURNAL_ANEW) {
         whole->unbroken = 0;
@@ -214,9 +207,16 @@ static void look_commit(struct restore_vnode *vnode, const struct disk_scan_item
     struct shared_commit *last = &vnode->last_commit;
     if (kind == JOURNAL_ANEW || kind == JOURNAL_LEFT)
         *last = (struct shared_commit){0};
+    if (kind == JOURNAL_BEGIN || kind == JOURNAL_DOUBT)
+        vnode->lost_commit = 0;
+    if (kind == JOURNAL_DOUBT && item->bytes >= sizeof(struct journal_doubt)) {
+        const struct journal_doubt *doubt = item->body;
+        *last = (struct shared_commit){doubt->committed, doubt->epoch};
+        vnode->lost_commit = doubt->committed;
+    }
     if (kind != JOURNAL_BEGIN && kind != JOURNAL_ENTRY && kind != JOURNAL_COMMITTED)
         return;
-    last->index = head->number;
+    last->index = head->number > vnode->lost_commit ? head->number : vnode->lost_commit;
     if (vnode->begun > last->epoch)
         last->epoch = vnode->begun;
     /* The damage may have taken the BEGIN or HEIR. */
@@ -265,17 +265,38 @@ static void look_record(struct restore *restore, const struct recovery_pass *pas
         if (coming->stream == stream && coming->ended && head->number == coming->base.number)
             look_whole(vnode, pass);
         coming->stream = 0;
-    } else if (item->kind == JOURNAL_PLACES) {
-        restore->stream[stream].fits_blocks = head->place;
     } else if (item->kind == JOURNAL_HEIR) {
         look_heir(restore, pass, vnode);
     } else if (item->kind == JOURNAL_LEFT && vnode->stream == stream &&
                vnode->base.epoch <= head->number) {
         vnode->stream = 0; /* with a newer epoch, the vnode came back before LEFT was written */
     }
-    look_dates(restore, pass);
+    vnode->recorded_at = recovery_place(pass);
+    look_date(restore, pass);
+    look_present(restore, pass, vnode);
     restore_weigh(restore, item);
     look_commit(vnode, item);
+}
+
+/* A LIST, or the PLACES of a log below level 5. */
+static void look_list(struct restore *restore, const struct recovery_pass *pass)
+{
+    const struct journal_head *head = pass->item.body;
+    if (pass->item.kind == JOURNAL_LIST) {
+        look_life(restore, pass, ((const struct journal_list *)head)->life);
+        restore_look_list(restore, pass);
+    }
+    restore->stream[pass->stream->number].fits_blocks = head->place;
+    look_date(restore, pass);
+    for (uint64_t i = 0; i < head->number; i++) {
+        const struct journal_place last = journal_list_row(pass->item.kind, head, i).last;
+        struct restore_vnode *vnode = restore_vnode_of(restore, last.class, last.partition);
+        if (last.place == 0)
+            continue;
+        vnode->is_expected = true;
+        look_follows(vnode, pass->stream->number, last.place);
+        look_present(restore, pass, vnode);
+    }
 }
 
 static void look_damage(struct restore *restore, const struct recovery_pass *pass)
@@ -288,7 +309,9 @@ static void look_damage(struct restore *restore, const struct recovery_pass *pas
         return;
     struct restore_stream *stream = &restore->stream[pass->stream->number];
     stream->damaged = item->batch + item->count - 1;
-    stream->damaged_life = UINT64_MAX;
+    /* A later start would have begun another segment, and at level 5 none is missing unnoticed. */
+    const bool is_dated = stream->list.at != 0 && stream->life_segment == pass->stream->segments;
+    stream->damaged_life = is_dated ? stream->life : UINT64_MAX;
 }
 
 static int look_at_stream(struct restore *restore, const struct recovery_stream *stream)
@@ -296,6 +319,10 @@ static int look_at_stream(struct restore *restore, const struct recovery_stream 
     struct restore_stream *found = &restore->stream[stream->number];
     struct recovery_pass pass;
     int error = 0;
+    if (stream->segments > JOURNAL_SEGMENTS_MAX) {
+        restore->report.fault = (struct recovery_fault){.stream = stream->number};
+        return -TORC_ETOOBIG;
+    }
     recovery_begin(&pass, stream, 0, stream->segments);
     pass.scan.salvages = true; /* each vnode numbers its records, so a gap shows a loss */
     while (error == 0 && recovery_next(&pass)) {
@@ -305,9 +332,12 @@ static int look_at_stream(struct restore *restore, const struct recovery_stream 
             continue;
         else if (!restore_record_sound(restore, &pass.item))
             error = -TORC_EINVAL;
+        else if (journal_is_list(pass.item.kind))
+            look_list(restore, &pass);
         else
             look_record(restore, &pass);
     }
+    restore_drop_unlisted(restore, stream->number);
     found->next_batch = disk_scan_next_batch(&pass.scan);
     found->cut = pass.scan.cut;
     found->torn = pass.scan.torn || found->cut == found->next_batch;
@@ -338,6 +368,7 @@ static void merge_vnode(struct restore *restore, const struct restore *table, ui
     const struct restore_vnode *found = &table->vnode[index];
     struct restore_vnode *vnode = merge_target(restore, table, index);
     const uint64_t orphans = vnode->orphans | found->orphans;
+    const bool is_expected = vnode->is_expected || found->is_expected;
     const bool has_left = found->stream == 0 && found->base.life > vnode->left_life;
     const uint64_t left_life = has_left ? found->base.life : vnode->left_life;
     if (vnode->stream == 0 && found->last_commit.index > vnode->last_commit.index)
@@ -349,6 +380,7 @@ static void merge_vnode(struct restore *restore, const struct restore *table, ui
                 1 + (uint32_t)(merge_target(restore, table, found->parent - 1) - restore->vnode);
     }
     vnode->orphans = orphans;
+    vnode->is_expected = is_expected;
     vnode->left_life = left_life;
     if (vnode->base.life < left_life)
         vnode->stream = 0; /* it moved at a later start, and then left the node */
@@ -459,7 +491,8 @@ static uint8_t suspect_of(enum log_verdict verdict)
 }
 
 /* True if the vnode may have moved to another stream, and lost its snapshot there. Orphans
- * there are a sign of that. If its worker no longer exists, damage of a later start is enough.
+ * there are a sign of that. If its worker no longer exists, damage of a later start is enough,
+ * unless a list behind that damage shows what the stream has.
  * `ended`: its last records follow an ANEW, so it may have been elsewhere before them. */
 static bool end_may_have_moved(
     const struct restore *restore, const struct restore_vnode *vnode, bool has_worker, bool ended)
@@ -471,7 +504,8 @@ static bool end_may_have_moved(
             continue;
         if ((vnode->orphans & stream_bit(i)) != 0 && other->damaged_life >= life)
             return true;
-        if (!has_worker && other->damaged_life > life)
+        const bool is_listed = other->list.batch > other->damaged && !other->list.has_lost;
+        if (!has_worker && !is_listed && other->damaged_life > life)
             return true;
     }
     return false;
@@ -503,7 +537,6 @@ static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
     const struct restore_stream *stream = &restore->stream[vnode->stream];
     struct vnode_set *set = &node->worker[vnode->worker]->vnodes;
     struct vnode_on_disk *on_disk = &set->disk->vnode[vnode->slot];
-    struct journal_vnode *journal = &set->disk->journal->vnode[vnode->slot];
     struct chain *chain = &set->chains.chain[vnode->slot];
     const bool same_stream = vnode->stream == TORC_DISK_STREAM_WORKER + vnode->worker;
     const bool has_worker = vnode->stream < TORC_DISK_STREAM_WORKER + node->shared.workers;
@@ -522,8 +555,12 @@ static void end_vnode(struct node *node, uint32_t index, uint32_t kept)
     end_other_streams(restore, vnode->stream, facts);
     const enum log_verdict verdict = log_verdict(facts);
 
-    if (journal->batch < stream->damaged)
-        journal->batch = stream->damaged; /* the lost batch may have had its records */
+    if (is_unborn) /* it has its parent's state, which must not get a snapshot under its name */
+        vnode_restore_nothing(set, vnode->slot);
+    if (suspect_of(verdict) == JOURNAL_DAMAGED && vnode->last_commit.index > chain->committed) {
+        on_disk->lost_commit.index = vnode->last_commit.index;
+        on_disk->lost_commit.epoch = vnode->last_commit.epoch;
+    }
     chain->partition = (uint16_t)restore_name(restore, index);
     if (verdict == VERDICT_OUTDATED)
         restore_note_doubt(node, vnode, on_disk->suspect | JOURNAL_DAMAGED);
@@ -578,7 +615,9 @@ static void end_all(struct node *node, const struct recovery_stream *stream)
     }
     bool without_snapshot[LOG_FACTS] = {false};
     end_other_streams(restore, 0, without_snapshot);
+    without_snapshot[FACT_OTHER_LOST] |= restore_lists_show_loss(restore);
     node->shared.kept_else = suspect_of(log_verdict(without_snapshot));
+    restore_continue_lists(node);
     node->shared.stopped = end_stopped(stream);
     restore_index_sort(restore);
     for (uint32_t p = 0; p < restore->partitions; p++)

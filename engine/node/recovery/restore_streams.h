@@ -40,19 +40,27 @@ struct restore_vnode {
     uint32_t segment;       /* index of the segment in which it begins */
     uint64_t whole_at;      /* the recovery_place at which it ends */
     uint64_t life;          /* it was still in that stream at this boot count */
-    uint64_t left_life;     /* boot count of its newest snapshot that a LEFT follows */
+    uint64_t left_life;     /* boot count of its newest snapshot in a stream that it has left */
     uint64_t begun;         /* as in its last BEGIN or HEIR */
     uint32_t quota, peak;   /* in blocks: the last one, and the highest since `base` */
     uint32_t follows;       /* 1 + index of the vnode whose worker it must get; 0: none */
     uint32_t followers;     /* vnodes that follow this one */
     uint32_t next_moved;
-    uint64_t pinned_to; /* moved with a damaged log: the last batch that may have its records */
+    union {
+        struct vnode_moved moved;
+        struct vnode_lost lost;
+    };
+    uint64_t listed_at;   /* the recovery_place of the last LIST that names it, */
+    uint64_t since;       /* and what that says */
+    uint64_t recorded_at; /* the recovery_place of its last record */
+    bool is_expected;     /* a list says that it has a snapshot, and it has not left since */
     uint32_t slot;
     uint32_t next_awake;
     bool is_awake;    /* its quota is in force */
     uint16_t worker;  /* RESTORE_NOWHERE: none */
     uint64_t orphans; /* bit i: its last records of worker i continue no whole snapshot */
     struct shared_commit last_commit;
+    uint64_t lost_commit; /* the commit index in its last DOUBT, or 0 */
     struct restore_trail trail;
     struct restore_coming coming;
     struct restore_coming whole; /* the last one in the stream that is being read */
@@ -65,7 +73,7 @@ struct restore_vnode {
 
 struct restore_stream {
     uint32_t from;         /* first segment that is needed after LOOK */
-    uint32_t fits_blocks;  /* a store that holds its vnodes, as of its last PLACES; 0: not known */
+    uint32_t fits_blocks;  /* a store that holds its vnodes, as of its last list; 0: not known */
     bool needed;           /* any segment is needed */
     bool torn;             /* its end was cut, and no batch followed */
     uint64_t cut;          /* as in struct disk_scan */
@@ -75,6 +83,11 @@ struct restore_stream {
     uint64_t life;         /* the last boot count that LOOK has read, */
     uint32_t life_segment; /* and 1 + the index of its segment; 0: none */
     uint64_t next_batch, next_segment;
+    struct restore_list {
+        uint64_t at; /* its recovery_place; 0: there is none */
+        uint64_t batch, offset;
+        bool has_lost;
+    } list; /* the newest LIST */
     /* Lists of its vnodes, as 1 + index; 0: none. */
     uint32_t first_awake;        /* whose quotas are in force */
     uint32_t first_moved;        /* that other workers have got, and that still need this stream */
@@ -114,6 +127,17 @@ struct restore {
 
 /* True if the record is well formed, and there is memory for the partitions that it names. */
 bool restore_record_sound(struct restore *restore, const struct disk_scan_item *item);
+
+/* ---- restore_lists.c ---- */
+
+/* During LOOK: notes a LIST. */
+void restore_look_list(struct restore *table, const struct recovery_pass *pass);
+/* At the end of a stream's LOOK: forgets the vnodes that have left it. */
+void restore_drop_unlisted(struct restore *table, uint32_t stream);
+/* After LOOK: true if lists show that the node has lost a vnode, now or at an earlier start. */
+bool restore_lists_show_loss(const struct restore *restore);
+/* At the end of recovery: tells the workers what their next lists continue from. */
+void restore_continue_lists(struct node *node);
 
 /* ---- restore_assign.c ---- */
 

@@ -16,7 +16,7 @@ enum log_fact {
     FACT_MOVED,    /* there are signs of a newer snapshot in a lost batch of another stream */
     FACT_CLOSED,   /* its records cannot be continued: its worker is gone, or an ANEW ends them */
     FACT_TORN,     /* its stream ends in a torn batch, now or by a DOUBT */
-    FACT_OTHER_LOST, /* another stream lost a batch */
+    FACT_OTHER_LOST, /* another stream lost a batch; or, without a snapshot, lists show a loss */
     FACT_OTHER_TORN, /* another stream ends in a torn batch */
     FACT_MARKED,     /* there is a stop mark, and all its streams end in the marked segments */
     LOG_FACTS

@@ -74,6 +74,7 @@ bool vnode_disk_heir(struct vnode_set *set)
     disk->journal->vnode[child].base[0] =
         from->base[0] < from->begins ? from->base[0] : from->begins;
     disk->vnode[parent].inherits = true;
+    disk->vnode[child].since = from->batch;
     disk->vnode[child].known = disk->vnode[child].based = disk->vnode[child].has_snapshot = true;
     disk->vnode[child].committed = set->chains.cold[child].written = chain->applied;
     division->batch = from->batch;

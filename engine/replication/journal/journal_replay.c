@@ -176,6 +176,18 @@ void vnode_restore_check_count(
         journal->batch = batch; /* no earlier lost batch had its records */
 }
 
+void vnode_restore_nothing(struct vnode_set *set, uint32_t vnode)
+{
+    struct chain *chain = &set->chains.chain[vnode];
+    log_cut(set->chains.log, vnode, chain->applied);
+    log_release(set->chains.log, vnode, chain->applied);
+    while (!vnode_clear(set, vnode))
+        ;
+    chain->applied = chain->committed = chain->sent = 0;
+    log_begin(set->chains.log, vnode, 0);
+    chain_set_history(&set->chains, vnode, &(struct epoch_history){0});
+}
+
 void vnode_restore_end(struct vnode_set *set, uint32_t vnode, const struct vnode_base *base,
     bool same_stream, uint8_t suspect)
 {
@@ -189,18 +201,13 @@ void vnode_restore_end(struct vnode_set *set, uint32_t vnode, const struct vnode
     set->vnode[vnode].differs = (on_disk->suspect & JOURNAL_DIFFERS) != 0;
     on_disk->gap = on_disk->ended = false;
     on_disk->known = same_stream;
+    on_disk->since = base->batch;
     if (anew)
-        vnode_disk_void(set, vnode); /* it gets a snapshot, in the stream of this worker */
+        vnode_disk_supersede(set, vnode); /* it gets a snapshot, in the stream of this worker */
     if (same_stream)
         disk->journal->vnode[vnode].base[0] = base->batch; /* until then this one is needed */
     else
         journal_from_elsewhere(disk->journal, vnode);
-    /*
-     * Write nothing of a damaged vnode, and remove no segment that may have its records, until its
-     * chain has replaced the loss or an operator has accepted it. So a restart finds the same.
-     */
-    if (damaged)
-        journal_pin(disk->journal, vnode);
     if (anew) {
         vnode_disk_wants(set, vnode);
         return;

@@ -25,8 +25,7 @@
 
 /* ---- which vnode ---- */
 
-/* True if the vnode is complete, and has no snapshot of its own in this stream. A vnode with a
- * suspect log gets none before it is in a chain. */
+/* True if the vnode is complete, and has no snapshot of its own in this stream. */
 static bool save_lacks(const struct vnode_set *set, uint32_t vnode)
 {
     const struct vnode *state = &set->vnode[vnode];
@@ -36,8 +35,23 @@ static bool save_lacks(const struct vnode_set *set, uint32_t vnode)
     const struct vnode_on_disk *on_disk = &set->disk->vnode[vnode];
     return state->durable && (!on_disk->has_snapshot || on_disk->inherits) &&
            state->join == VNODE_JOIN_NONE &&
-           (state->use == VNODE_IN_CHAIN ||
-               (state->use == VNODE_STALE && !set->disk->journal->vnode[vnode].pinned));
+           (state->use == VNODE_IN_CHAIN || state->use == VNODE_STALE);
+}
+
+/* After damage, all vnodes may need new snapshots at once. A nearly full disk has room for them
+ * only if each frees segments. So the oldest goes first; on a full disk, even an undamaged one. */
+static uint32_t save_in_turn(const struct vnode_set *set, uint32_t lacking)
+{
+    const struct journal *journal = set->disk->journal;
+    if (journal->vnode[lacking].base[0] == JOURNAL_NOTHING)
+        return lacking;
+    const bool is_full = journal_full(journal);
+    uint32_t first = lacking;
+    for (uint32_t i = 0; i < set->chains.vnodes; i++)
+        if (journal->vnode[i].base[0] < journal->vnode[first].base[0] &&
+            (is_full || save_lacks(set, i)) && !vnode_thaws(set, i))
+            first = i;
+    return first;
 }
 
 static uint32_t save_next(struct vnode_set *set)
@@ -50,7 +64,7 @@ static uint32_t save_next(struct vnode_set *set)
             disk->unbased--; /* vnode_disk_wants sets it again */
         }
         if (save_lacks(set, disk->look))
-            return disk->look;
+            return save_in_turn(set, disk->look);
         disk->look++;
     }
     if (disk->unbased > 0 || set->chains.now_ns < disk->oldest_ns)
@@ -65,8 +79,10 @@ void vnode_disk_wants(struct vnode_set *set, uint32_t vnode)
 {
     if (!set->vnode[vnode].durable)
         return;
-    if (set->vnode[vnode].use == VNODE_IN_CHAIN && !set->vnode[vnode].differs)
+    if (set->vnode[vnode].use == VNODE_IN_CHAIN && !set->vnode[vnode].differs) {
         set->disk->vnode[vnode].suspect = 0; /* its chain has replaced what it may have lacked */
+        set->disk->vnode[vnode].lost_commit.index = 0;
+    }
     if (!set->disk->vnode[vnode].has_snapshot || set->disk->vnode[vnode].inherits)
         set->disk->unbased = 2; /* the current round may have passed the vnode */
     if (set->disk->vnode[vnode].has_snapshot)
@@ -99,6 +115,8 @@ static bool save_begin(struct vnode_set *set, uint32_t vnode)
         return false;
     machine_snapshot_pace(set, vnode, !cold->unawaited);
     TORC_ASSERT(!on_disk->has_snapshot || cold->written >= frozen->number);
+    if (!on_disk->known)
+        on_disk->since = disk_writer_batch(disk->journal->writer);
     if (!on_disk->has_snapshot) {
         const bool is_added = vnode_disk_note(set, vnode, JOURNAL_ANEW, 0);
 
@@ -124,6 +142,7 @@ static bool save_begin(struct vnode_set *set, uint32_t vnode)
     on_disk->committed = frozen->number;
     on_disk->based = true;
     on_disk->suspect_written = 0;
+    (void)vnode_disk_suspect(set, vnode); /* it fits into the batch of the BEGIN */
     chain_unwritten(&set->chains, vnode);
     return true;
 }

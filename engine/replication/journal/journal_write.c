@@ -15,10 +15,9 @@
 #include "engine/replication/memory/memory.h"
 #include "engine/replication/vnode_internal.h"
 
-#define WRITTEN_SAVE_NS   20000u /* between two loops while a snapshot is to be written */
-#define WRITTEN_TIDY_NS   10000000u
-#define WRITTEN_PLACES_NS 1000000000u
-#define WRITTEN_RETRY_NS  100000000u /* between two attempts on a full disk */
+#define WRITTEN_SAVE_NS  20000u /* between two loops while a snapshot is to be written */
+#define WRITTEN_TIDY_NS  10000000u
+#define WRITTEN_RETRY_NS 100000000u /* between two attempts on a full disk */
 
 struct vnode_disk *vnode_disk_create(struct arena *arena, const struct journal_config *config)
 {
@@ -127,12 +126,29 @@ bool vnode_disk_all_committed(struct vnode_set *set)
     return true;
 }
 
+/* J7. The snapshot of a damaged log lets the records behind the damage go, so its DOUBT takes over
+ * what they said about the commit index. */
+static bool written_doubt(struct vnode_set *set, uint32_t vnode)
+{
+    const struct vnode_on_disk *on_disk = &set->disk->vnode[vnode];
+    if ((on_disk->suspect & JOURNAL_DAMAGED) == 0 || on_disk->lost_commit.index == 0)
+        return vnode_disk_note(set, vnode, JOURNAL_DOUBT, on_disk->suspect);
+    struct journal_doubt *doubt =
+        (struct journal_doubt *)vnode_disk_add(set, vnode, JOURNAL_DOUBT, sizeof *doubt);
+    if (doubt == NULL)
+        return false;
+    doubt->head.number = on_disk->suspect;
+    doubt->committed = on_disk->lost_commit.index;
+    doubt->epoch = on_disk->lost_commit.epoch;
+    return true;
+}
+
 bool vnode_disk_suspect(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode_on_disk *on_disk = &set->disk->vnode[vnode];
     if (TORC_LIKELY(on_disk->suspect == on_disk->suspect_written))
         return true;
-    if (!vnode_disk_note(set, vnode, JOURNAL_DOUBT, on_disk->suspect))
+    if (!written_doubt(set, vnode))
         return false;
     on_disk->suspect_written = on_disk->suspect;
     on_disk->suspect_batch = disk_writer_batch(set->disk->journal->writer);
@@ -228,47 +244,6 @@ static void written_entries(struct vnode_set *set)
     (void)written_round(set);
 }
 
-/* ---- places ---- */
-
-static bool written_counts(const struct vnode_set *set, uint32_t vnode)
-{
-    const struct journal_vnode *state = &set->disk->journal->vnode[vnode];
-    return set->disk->vnode[vnode].has_snapshot && state->base[0] != JOURNAL_NOTHING &&
-           !state->pinned;
-}
-
-/* Writes PLACES now and then, if anything was written since. If a batch is lost later, this record
- * shows that an idle vnode had nothing in it. */
-static void written_places(struct vnode_set *set)
-{
-    struct vnode_disk *disk = set->disk;
-    struct journal *journal = disk->journal;
-    uint32_t count = 0;
-    if (set->chains.now_ns < disk->places_ns)
-        return;
-    /* No entry carries the last commit index of an idle vnode, and a stale copy counts only up to
-     * it. */
-    if (!journal_full(journal))
-        (void)vnode_disk_all_committed(set);
-    if (journal->records == disk->placed)
-        return;
-    for (uint32_t i = 0; i < set->chains.vnodes; i++)
-        count += written_counts(set, i);
-    struct journal_head *head = count == 0 ? NULL : journal_add_places(journal, count);
-    if (head == NULL)
-        return;
-    if (journal->moved.from == JOURNAL_NOTHING && journal->moved.pinned_from == JOURNAL_NOTHING)
-        head->place = (uint32_t)blocks_min(set->service_blocks, UINT32_MAX);
-    struct journal_place *place = (struct journal_place *)(head + 1);
-    for (uint32_t i = 0; i < set->chains.vnodes; i++)
-        if (written_counts(set, i))
-            *place++ = (struct journal_place){.class = set->chains.chain[i].class,
-                .partition = set->chains.chain[i].partition,
-                .place = journal->vnode[i].place};
-    disk->placed = journal->records;
-    disk->places_ns = set->chains.now_ns + WRITTEN_PLACES_NS;
-}
-
 /* ---- the disk itself ---- */
 
 /* Tells the journal how much data its vnodes have, if its budget follows that (rule J2). */
@@ -279,7 +254,7 @@ static void written_measure(const struct vnode_set *set)
         return;
     journal->data = 0;
     for (uint32_t i = 0; i < set->chains.vnodes; i++)
-        if (written_counts(set, i))
+        if (vnode_disk_is_counted(set, i))
             journal->data += vnode_usage(set, i).bytes;
 }
 
@@ -297,6 +272,8 @@ void vnode_disk_write(struct vnode_set *set, uint64_t *wake_ns)
     const bool tidies = set->chains.now_ns >= disk->tidy_ns;
     if (tidies) /* first, or a node would compact its log at each start */
         written_measure(set);
+    if (TORC_UNLIKELY(disk->journal->lists.is_due)) /* before entries take all buffers */
+        (void)vnode_disk_list(set);
     if (written_is_behind(set))
         written_entries(set);
     const bool was_saving = disk->is_saving;
@@ -305,8 +282,10 @@ void vnode_disk_write(struct vnode_set *set, uint64_t *wake_ns)
         written_entries(set); /* those that waited for this step */
     if (tidies) {
         disk->tidy_ns = set->chains.now_ns + WRITTEN_TIDY_NS;
+        vnode_disk_list_timer(set);
         journal_tidy(disk->journal);
-        written_places(set);
+        if (disk->journal->lists.is_due)
+            (void)vnode_disk_list(set);
         __atomic_store_n(
             &set->counters->disk_batches, disk->journal->writer->batches, __ATOMIC_RELAXED);
         __atomic_store_n(
@@ -378,19 +357,4 @@ bool vnode_disk_knows_it_differs(const struct vnode_set *set, uint32_t vnode)
     const struct vnode_on_disk *on_disk = &set->disk->vnode[vnode];
     return (on_disk->suspect_written & JOURNAL_DIFFERS) != 0 &&
            on_disk->suspect_batch <= disk_writer_synced(set->disk->journal->writer);
-}
-
-bool vnode_disk_left(struct vnode_set *set, uint32_t vnode)
-{
-    struct vnode_disk *disk = set->disk;
-    if (disk == NULL)
-        return true;
-    if (disk->vnode[vnode].known &&
-        !vnode_disk_note(set, vnode, JOURNAL_LEFT, set->chains.chain[vnode].epoch) &&
-        disk_writer_state(disk->journal->writer) != DISK_WRITER_DEAD)
-        return false;
-    disk->vnode[vnode].known = false;
-    disk->vnode[vnode].replay_blocks = 0;
-    journal_let_go(disk->journal, vnode);
-    return true;
 }

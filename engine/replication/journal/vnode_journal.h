@@ -6,6 +6,7 @@
  *   journal_write.c     entries, commit indexes and cuts; what was synced
  *   journal_snapshot.c  snapshots: of vnodes that have none in this stream, and of those whose old
  *                       ones hold segments
+ *   journal_list.c      which vnodes the stream has
  *   journal_pace.h      how entries and snapshots share the disk
  *   journal_delta.c     what a joiner has missed
  *   journal_heir.c      divisions
@@ -30,8 +31,12 @@ struct vnode_on_disk {
     uint64_t full_until_ns; /* until when the last DISK_FULL counts */
     uint64_t suspect_batch; /* batch that has `suspect_written` */
     uint64_t told_batch;    /* joiner: the last synced batch when it reported progress */
-    uint32_t kept;          /* recovered: its index in shared.kept */
-    uint32_t next;          /* in the list that begins at committed_first */
+    uint64_t since;         /* while `known`: none of its records lies before this batch */
+    struct {
+        uint64_t index, epoch;
+    } lost_commit; /* of a damaged log: what its chain had committed beyond it, or 0 (rule 10d) */
+    uint32_t kept; /* recovered: its index in shared.kept */
+    uint32_t next; /* in the list that begins at committed_first */
     uint32_t replay_blocks; /* of a state that it has given up, but that a start would restore */
     bool listed;
     bool based;        /* the stream has the BEGIN of a snapshot, so entries may follow */
@@ -43,7 +48,7 @@ struct vnode_on_disk {
     uint8_t suspect_written; /* the same, as written last */
     bool inherits;           /* it builds on a snapshot from before its division */
     uint8_t overruns;        /* snapshots in a row that failed, since too much changed meanwhile */
-    bool known;              /* the stream has records of it, so it needs a LEFT when it leaves */
+    bool known;              /* the stream has records of it, so lists name it */
 };
 
 /* The snapshot that is being written; the journal takes one at a time. */
@@ -59,6 +64,19 @@ struct vnode_save {
 struct vnode_delta {
     uint32_t written, used; /* bytes of `records` */
     uint8_t records[VNODE_DELTA_BYTES] __attribute__((aligned(8)));
+};
+
+/* A vnode that another worker has restored from this stream. Lists name it until that worker has
+ * a snapshot of it (rule J4). */
+struct vnode_moved {
+    const struct vnode_moved *next;
+    struct journal_listed row;
+};
+
+/* A vnode that the node has lost. Lists name it as long as they have JOURNAL_LIST_LOST. */
+struct vnode_lost {
+    const struct vnode_lost *next;
+    struct journal_lost row;
 };
 
 /* The disk state of all vnodes of a worker. */
@@ -79,9 +97,13 @@ struct vnode_disk {
     uint64_t retry_ns;         /* when to look whether there is space again */
     uint64_t tidy_ns;          /* when to look for segments that are no longer needed */
     uint64_t oldest_ns;        /* when to look for the vnode that needs the oldest segment */
-    uint64_t places_ns;        /* when to write PLACES */
-    uint64_t placed;           /* journal.records at the last PLACES */
-    bool has_ended_logs;       /* a vnode in a chain may need a LEFT, since it stopped writing */
+    uint64_t places_ns;        /* when to write a list */
+    uint64_t placed;           /* journal.records at the last periodic list */
+    const struct vnode_moved *moved;
+    const struct vnode_lost *lost;
+    const uint16_t *has_lost; /* shared.kept_else, for JOURNAL_LIST_LOST; NULL before recovery */
+    bool lists_loss;          /* its newest list has that flag */
+    bool has_ended_logs;      /* a vnode in a chain has stopped writing, and lists still name it */
 };
 
 /* NULL when the arena only counts. */
@@ -125,6 +147,15 @@ void vnode_disk_differs(struct vnode_set *set, uint32_t vnode);
 bool vnode_disk_knows_it_differs(const struct vnode_set *set, uint32_t vnode);
 /* Its commit index has grown. */
 void vnode_disk_committed(struct vnode_set *set, uint32_t vnode);
+
+/* ---- journal_list.c ---- */
+
+/* True if the vnode's records continue a synced snapshot in this stream. */
+bool vnode_disk_is_counted(const struct vnode_set *set, uint32_t vnode);
+/* Writes a list. False: there is no buffer now. */
+bool vnode_disk_list(struct vnode_set *set);
+/* Call now and then. Writes a list once a second, if anything was written since the last one. */
+void vnode_disk_list_timer(struct vnode_set *set);
 /* Records that the vnode has left this worker. False: there is no buffer now. */
 bool vnode_disk_left(struct vnode_set *set, uint32_t vnode);
 
@@ -157,9 +188,11 @@ int vnode_restore_record(struct vnode_set *set, uint32_t vnode, uint16_t kind,
     const struct journal_head *head, uint32_t bytes);
 /* Applies the entries up to `number`, as far as the log has them. Returns 0 or -TORC_ENOMEM. */
 int vnode_restore_commit(struct vnode_set *set, uint32_t vnode, uint64_t number);
-/* A PLACES record in `batch` has this place for the vnode's last record. */
+/* A list in `batch` has this place for the vnode's last record. */
 void vnode_restore_check_count(
     struct vnode_set *set, uint32_t vnode, uint32_t place, uint64_t batch);
+/* Drops all that was restored into the vnode. */
+void vnode_restore_nothing(struct vnode_set *set, uint32_t vnode);
 /* Ends the vnode's recovery. `same_stream`: it came from the stream that this worker continues. */
 void vnode_restore_end(struct vnode_set *set, uint32_t vnode, const struct vnode_base *base,
     bool same_stream, uint8_t suspect);

@@ -140,6 +140,8 @@ void crashes_strike(struct crashes *crashes, unsigned id, uint64_t for_ns, bool 
             disks_damage_log(crashes->disks, id);
         if (harm == 1 && may_shorten)
             disks_shorten_log(crashes->disks, id);
+        if (harm == 2 && may_damage)
+            disks_lose_files(crashes->disks, &id, 1);
         if (plan->ails && draw_percent(crashes, 33))
             disks_damage_raft_log(crashes->disks, id);
     }

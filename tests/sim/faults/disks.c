@@ -113,6 +113,27 @@ void disks_shorten_log(struct disks *disks, unsigned id)
     HAPPENED(damaged_log, 1);
 }
 
+void disks_lose_files(struct disks *disks, const unsigned *id, unsigned count)
+{
+    static const char *const stories[SCAR_CHOICES] = {
+        "the oldest file", "a middle file", "the newest file", "all files"};
+    struct world *world = disks->run->world;
+    const uint32_t worker = prng_below(disks->prng, disks->run->plan.world.workers);
+    const enum scar_files which = (enum scar_files)prng_below(disks->prng, SCAR_CHOICES);
+    for (unsigned i = 0; i < count; i++) {
+        /* Below level 5, nothing in a directory says which files it should have. */
+        if (world_node(world, id[i]) != NULL ||
+            disk_sim_lock(world_disk(world, id[i]))->level < LEVEL_0_5)
+            continue;
+        const unsigned files =
+            scar_delete_files(world, id[i], TORC_DISK_STREAM_WORKER + worker, which);
+        if (files == 0)
+            continue;
+        run_tell(disks->run, "node %u loses %s of worker %u", id[i], stories[which], worker);
+        HAPPENED(deleted_file, files);
+    }
+}
+
 /* Bytes that are written in both copies; 0: they differ, so one of them may be all there is. */
 static uint64_t ails_alike(struct torc_disk *of, const struct torc_disk_segment *one)
 {

@@ -25,10 +25,13 @@ void disks_set(struct disks *disks, bool is_storm);
 uint64_t disks_sync_ns(const struct plan *plan);
 uint64_t disks_straggle_ns(const struct plan *plan);
 
-/* These three need a node that is down. The first damages a log of its data somewhere. */
+/* These four need nodes that are down. The first damages a log of its data somewhere. */
 void disks_damage_log(struct disks *disks, unsigned id);
 /* One log loses its synced end, from a batch boundary on. */
 void disks_shorten_log(struct disks *disks, unsigned id);
+/* Each node loses the same files of a worker's log: the oldest, a middle one, the newest, or all.
+ */
+void disks_lose_files(struct disks *disks, const unsigned *id, unsigned count);
 /* Damages one of the two copies, and always the same: what is lost in both is lost. */
 void disks_damage_raft_log(struct disks *disks, unsigned id);
 

@@ -28,15 +28,18 @@ static bool is_damaged(const struct log_segment *segment)
 
 static void verdict(const struct log_segment *segment, char *text, size_t bytes)
 {
-    if (segment->unreadable)
+    if (segment->is_missing)
+        snprintf(text, bytes, "is missing: its file was deleted");
+    else if (segment->unreadable)
         snprintf(text, bytes, "cannot be read");
     else if (segment->head > DISK_HEAD_DAMAGED)
         snprintf(text, bytes, "%s", disk_head_text(segment->head));
     else if (segment->damaged > 0)
         snprintf(text, bytes,
-            "damaged: %" PRIu64 " lost, the first at byte %" PRIu64 " (%s %" PRIu64 ")",
+            "damaged: %" PRIu64 " lost, the first at byte %" PRIu64 " (%s %" PRIu64 ")%s",
             segment->damaged, segment->damaged_offset,
-            segment->damaged_offset == 0 ? "its head; batch" : "batch", segment->damaged_batch);
+            segment->damaged_offset == 0 ? "its head; batch" : "batch", segment->damaged_batch,
+            segment->lacks_next ? "; the next segment is missing" : "");
     else if (segment->torn_batch > 0)
         snprintf(text, bytes,
             "fine; ends at byte %" PRIu64 ": a crash came before batch %" PRIu64 " was synced",
@@ -70,7 +73,7 @@ static void verify_segment(void *context, const struct log_segment *segment)
     cli_set_number(one, "batches", segment->batches);
     cli_set_number(one, "records", segment->records);
     cli_set_number(one, "used_bytes", segment->used_bytes);
-    cli_set_number(one, "file_bytes", segment->listed.bytes);
+    cli_set_number(one, "file_bytes", segment->is_missing ? 0 : segment->listed.bytes);
     cli_set_number(one, "lost_batches", segment->damaged);
     json_object_set_new(one, "torn", json_boolean(segment->torn_batch > 0));
     json_object_set_new(one, "fine", json_boolean(!wrong));

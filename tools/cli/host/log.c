@@ -52,6 +52,7 @@ static void read_segment(const struct log_reader *reader, struct disk_scan *scan
                                        : reader->disk->ops->read(reader->disk, segment->stream,
                                              &segment->listed, data, segment->listed.bytes);
     segment->unreadable = bytes < 0;
+    segment->is_missing = bytes == -TORC_ENOTFOUND;
     if (bytes >= 0)
         segment->head = disk_scan_feed(scan, &segment->listed, data, (uint64_t)bytes, next_first);
     if (bytes >= 0 && segment->head <= DISK_HEAD_DAMAGED)
@@ -76,6 +77,7 @@ static int read_stream(const struct log_reader *reader, uint32_t stream)
     scan.marked = disk_scan_marked(reader->disk->ops->last_stop(reader->disk), stream);
     for (int i = 0; i < result; i++) {
         struct log_segment segment = {.stream = stream, .listed = listed[i]};
+        segment.lacks_next = i + 1 < result && listed[i + 1].segment != listed[i].segment + 1;
         read_segment(reader, &scan, &segment, i + 1 < result ? listed[i + 1].first_batch : 0);
     }
     free(listed);

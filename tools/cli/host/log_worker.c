@@ -23,7 +23,8 @@ static const struct {
     [JOURNAL_ANEW] = {"anew", sizeof(struct journal_head)},
     [JOURNAL_HEIR] = {"heir", sizeof(struct journal_heir)},
     [JOURNAL_DELTA] = {"delta", sizeof(struct journal_delta)},
-    [JOURNAL_CHANGES] = {"changes", sizeof(struct journal_piece)}};
+    [JOURNAL_CHANGES] = {"changes", sizeof(struct journal_piece)},
+    [JOURNAL_LIST] = {"list", sizeof(struct journal_list)}};
 
 static void entry_json(json_t *json, const struct wire_entry *entry, uint32_t bytes)
 {
@@ -57,7 +58,7 @@ bool log_worker_record(json_t *json, const struct disk_scan_item *item)
     if (item->kind == 0 || item->kind >= CLI_COUNT(kinds) || item->bytes < kinds[item->kind].bytes)
         return false;
     cli_set_text(json, "kind", kinds[item->kind].name);
-    if (item->kind != JOURNAL_PLACES)
+    if (!journal_is_list(item->kind))
         cli_set_number(json, "partition", head->partition);
     switch ((enum journal_kind)item->kind) {
     case JOURNAL_BEGIN:
@@ -71,6 +72,11 @@ bool log_worker_record(json_t *json, const struct disk_scan_item *item)
     case JOURNAL_ENTRY:
         entry_json(
             json, (const struct wire_entry *)(head + 1), item->bytes - (uint32_t)sizeof *head);
+        break;
+    case JOURNAL_LIST:
+        cli_set_number(json, "number", head->number);
+        cli_set_number(json, "lost", ((const struct journal_list *)head)->lost);
+        cli_set_number(json, "flags", ((const struct journal_list *)head)->flags);
         break;
     case JOURNAL_LEFT:
         break;

@@ -300,160 +300,37 @@ static void clean_roll(struct clean *clean)
     clean_save(clean, 0);
 }
 
-static void clean_tidy_all(struct clean *clean)
-{
-    for (uint32_t i = clean->journal->segments; i > 0; i--) {
-        journal_tidy(clean->journal);
-        clean_sync(clean);
-    }
-}
-
-/* Vnode 1 pins the first segment, which also has a snapshot of vnode 2. That vnode has a newer one
- * in a later segment, which is returned, and then drops its state. */
-static uint64_t clean_forget_behind_a_pin(struct clean *clean)
+/* No vnode needs the first segment, and the list that says so is not synced yet. */
+static void clean_await_list(struct clean *clean)
 {
     clean_begin(clean, CLEAN_VNODES * CLEAN_PIECE, CLEAN_SEGMENT, 1);
-    clean_save(clean, 1);
-    clean_save(clean, 2);
-    journal_pin(clean->journal, 1);
+    clean->journal->lists.are_used = true;
     clean_roll(clean);
-    clean_save(clean, 2);
-    const uint64_t newer = clean->journal->started;
     clean_roll(clean);
-    journal_forget(clean->journal, 2);
-    return newer;
+    journal_tidy(clean->journal);
+    assert_true(clean->journal->lists.is_due);
+    assert_non_null(journal_add_list(clean->journal, 0, 0));
+    journal_tidy(clean->journal);
+    assert_true(clean_has(clean, 1));
 }
 
-static void a_forgotten_log_hides_a_pinned_snapshot_until_it_is_replaced(void **state)
-{
-    (void)state;
-    for (int pin_ends = 0; pin_ends < 2; pin_ends++) {
-        struct clean clean;
-        const uint64_t newer = clean_forget_behind_a_pin(&clean);
-        clean_tidy_all(&clean);
-        assert_true(clean_has(&clean, newer));
-        if (pin_ends)
-            journal_let_go(clean.journal, 1);
-        else
-            clean_save(&clean, 2);
-        clean_tidy_all(&clean);
-        assert_false(clean_has(&clean, newer));
-        free(clean.memory);
-    }
-}
-
-static void a_left_hides_a_pinned_snapshot_until_the_pin_ends(void **state)
+static void a_segment_stays_until_a_synced_list_lets_it_go(void **state)
 {
     (void)state;
     struct clean clean;
-    const uint64_t newer = clean_forget_behind_a_pin(&clean);
-    clean_add(&clean, 2, JOURNAL_LEFT, sizeof(struct journal_head));
-    journal_let_go(clean.journal, 2);
-    journal_tidy(clean.journal);
-    assert_true(clean_has(&clean, newer)); /* the LEFT is not synced yet */
+    clean_await_list(&clean);
     clean_sync(&clean);
-    const uint64_t left = clean.journal->started;
-    for (int i = 0; i < 3; i++)
-        clean_roll(&clean);
-    clean_tidy_all(&clean);
-    assert_true(clean_has(&clean, left));
-    assert_int_equal(clean.journal->segments, 3);
-    journal_let_go(clean.journal, 1);
-    clean_tidy_all(&clean);
-    assert_int_equal(clean.journal->segments, 1);
+    journal_tidy(clean.journal);
+    assert_false(clean_has(&clean, 1));
     free(clean.memory);
 }
 
-/* The new snapshot that would release the forgotten log needs the reserve. */
-static void a_forgotten_log_does_not_fill_the_disk(void **state)
-{
-    (void)state;
-    for (uint32_t segments = 9; segments <= 12; segments++) {
-        struct clean clean;
-        clean_begin(&clean, 3 * CLEAN_SEGMENT, CLEAN_SEGMENT, 1);
-        clean.disk = (uint64_t)segments * CLEAN_SEGMENT;
-        clean_fill(&clean);
-        journal_pin(clean.journal, 1);
-        clean_write(&clean, 8 * CLEAN_SEGMENT);
-        journal_forget(clean.journal, 2);
-        clean_write(&clean, CLEAN_BUDGET);
-        clean_save(&clean, 2);
-        assert_in_range(clean.max, 0, clean.disk);
-        free(clean.memory);
-    }
-}
-
-/* A damaged log waits for good, while one replica after the other comes and leaves. */
-static void clean_leave_behind_a_pin(struct clean *clean, uint32_t lefts)
-{
-    clean_fill(clean);
-    journal_pin(clean->journal, 1);
-    for (uint32_t i = 0; i < lefts; i++) {
-        journal_forget(clean->journal, 2);
-        clean_add(clean, 2, JOURNAL_LEFT, sizeof(struct journal_head));
-        journal_let_go(clean->journal, 2);
-        clean_save(clean, 2);
-        clean_write(clean, clean->journal->config.writer.segment_bytes);
-    }
-}
-
-/* The smallest disk has the manual's minimum, and the two segments that it adds for damage. */
-static void lefts_do_not_fill_the_disk(void **state)
-{
-    (void)state;
-    for (uint32_t segments = 11; segments <= 24; segments++) {
-        struct clean clean;
-        clean_begin(&clean, 3 * CLEAN_SEGMENT, CLEAN_SEGMENT, 1);
-        clean.disk = (uint64_t)segments * CLEAN_SEGMENT;
-        clean_leave_behind_a_pin(&clean, 2 * segments);
-        assert_in_range(clean.max, 0, clean.disk);
-        free(clean.memory);
-    }
-}
-
-/* Another program fills the disk for a while. The first two LEFTs stay, and the third goes. */
-static void a_few_lefts_outlast_a_full_disk(void **state)
-{
-    (void)state;
-    struct clean clean;
-    uint64_t left[3];
-    (void)clean_forget_behind_a_pin(&clean);
-    journal_let_go(clean.journal, 2);
-    for (uint32_t i = 0; i < 3; i++) {
-        clean_add(&clean, 2 + i, JOURNAL_LEFT, sizeof(struct journal_head));
-        clean_sync(&clean);
-        left[i] = clean.journal->started;
-        clean_roll(&clean);
-    }
-    clean_tidy_all(&clean);
-    assert_true(clean_has(&clean, left[2]));
-    clean.journal->free_bytes = 0;
-    clean_tidy_all(&clean);
-    assert_true(clean_has(&clean, left[0]));
-    assert_true(clean_has(&clean, left[1]));
-    assert_false(clean_has(&clean, left[2]));
-    free(clean.memory);
-}
-
-static void lefts_do_not_fill_the_table_of_segments(void **state)
-{
-    (void)state;
-    const uint32_t segment = 65536 + TORC_DISK_BLOCK;
-    struct clean clean;
-    clean_begin(&clean, 0, segment, 1);
-    clean_leave_behind_a_pin(&clean, JOURNAL_SEGMENTS_MAX + 100);
-    assert_in_range(clean.max / segment, JOURNAL_SEGMENTS_MAX / 2, JOURNAL_SEGMENTS_MAX - 1);
-    free(clean.memory);
-}
-
-static void a_left_that_finds_no_space_does_not_stop_removals(void **state)
+static void a_list_that_finds_no_space_does_not_stop_removals(void **state)
 {
     (void)state;
     struct clean clean;
     struct torc_disk_request request;
-    const uint64_t newer = clean_forget_behind_a_pin(&clean);
-    clean_add(&clean, 2, JOURNAL_LEFT, sizeof(struct journal_head));
-    journal_let_go(clean.journal, 2);
+    clean_await_list(&clean);
     (void)disk_writer_close(clean.journal->writer);
     assert_int_equal(journal_requests(clean.journal, &request, 1), 1);
     const struct torc_disk_completion refused = {.what = request.what,
@@ -463,7 +340,27 @@ static void a_left_that_finds_no_space_does_not_stop_removals(void **state)
         .outcome = TORC_DISK_NO_SPACE};
     assert_true(journal_complete(clean.journal, &refused));
     journal_tidy(clean.journal);
-    assert_false(clean_has(&clean, newer));
+    assert_false(clean_has(&clean, 1));
+    free(clean.memory);
+}
+
+static void a_full_table_of_segments_is_a_full_disk(void **state)
+{
+    (void)state;
+    static struct torc_disk_segment found[JOURNAL_SEGMENTS_MAX];
+    struct clean clean;
+    for (uint32_t i = 0; i < JOURNAL_SEGMENTS_MAX; i++)
+        found[i] = (struct torc_disk_segment){.segment = i + 1, .first_batch = i + 1};
+    clean_begin(&clean, 0, CLEAN_SEGMENT, 1);
+    const uint64_t next = JOURNAL_SEGMENTS_MAX + 1;
+    journal_begin(clean.journal, next, next, found, JOURNAL_SEGMENTS_MAX);
+    clean_add(&clean, 0, JOURNAL_DOUBT, sizeof(struct journal_head));
+    clean_sync(&clean);
+    assert_int_equal(disk_writer_state(clean.journal->writer), DISK_WRITER_NO_SPACE);
+    journal_tidy(clean.journal);
+    disk_writer_retry(clean.journal->writer);
+    clean_sync(&clean);
+    assert_int_equal(disk_writer_synced(clean.journal->writer), next);
     free(clean.memory);
 }
 
@@ -477,13 +374,9 @@ TEST_GROUP(log_clean)
         cmocka_unit_test(a_huge_budget_leaves_segments_to_spare),
         cmocka_unit_test(as_many_snapshots_stay_as_are_wanted),
         cmocka_unit_test(a_disk_with_less_keeps_a_reserve),
-        cmocka_unit_test(a_forgotten_log_hides_a_pinned_snapshot_until_it_is_replaced),
-        cmocka_unit_test(a_left_hides_a_pinned_snapshot_until_the_pin_ends),
-        cmocka_unit_test(a_forgotten_log_does_not_fill_the_disk),
-        cmocka_unit_test(lefts_do_not_fill_the_disk),
-        cmocka_unit_test(a_few_lefts_outlast_a_full_disk),
-        cmocka_unit_test(lefts_do_not_fill_the_table_of_segments),
-        cmocka_unit_test(a_left_that_finds_no_space_does_not_stop_removals),
+        cmocka_unit_test(a_segment_stays_until_a_synced_list_lets_it_go),
+        cmocka_unit_test(a_list_that_finds_no_space_does_not_stop_removals),
+        cmocka_unit_test(a_full_table_of_segments_is_a_full_disk),
     };
     return GROUP_RUN(tests);
 }

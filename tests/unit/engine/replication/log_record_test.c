@@ -16,8 +16,8 @@ static void kinds_to_come_are_not_known(void **state)
     (void)state;
     const struct journal_begin record = {.life = 1};
     for (uint16_t kind = 0; kind < 40; kind++)
-        assert_int_equal(journal_record_is_known(kind, &record, 4096),
-            kind >= JOURNAL_BEGIN && kind <= JOURNAL_CHANGES);
+        assert_int_equal(journal_record_is_known(kind, &record, kind == JOURNAL_LIST ? 32 : 4096),
+            kind >= JOURNAL_BEGIN && kind <= JOURNAL_LIST);
 }
 
 static void records_have_the_length_of_their_kind(void **state)
@@ -27,7 +27,7 @@ static void records_have_the_length_of_their_kind(void **state)
         uint16_t kind;
         uint32_t bytes;
     } min[] = {{JOURNAL_BEGIN, 40}, {JOURNAL_PIECE, 24}, {JOURNAL_WHOLE, 16}, {JOURNAL_ENTRY, 96},
-        {JOURNAL_COMMITTED, 16}, {JOURNAL_PLACES, 16}};
+        {JOURNAL_COMMITTED, 16}, {JOURNAL_PLACES, 16}, {JOURNAL_LIST, 32}};
     const uint8_t record[4096] = {0};
     for (unsigned i = 0; i < sizeof min / sizeof *min; i++) {
         assert_true(journal_record_is_known(min[i].kind, record, min[i].bytes));
@@ -47,12 +47,23 @@ static void what_is_kept_in_a_piece_is_0(void **state)
     }
 }
 
+static void a_list_has_its_rows_and_no_unknown_flag(void **state)
+{
+    (void)state;
+    struct journal_list list = {.head.number = 2, .flags = JOURNAL_LIST_LOST};
+    for (uint32_t rows = 0; rows < 4; rows++)
+        assert_int_equal(journal_record_is_known(JOURNAL_LIST, &list, 32 + 16 * rows), rows == 2);
+    list.flags = 2;
+    assert_false(journal_record_is_known(JOURNAL_LIST, &list, 32 + 16 * 2));
+}
+
 TEST_GROUP(log_record)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(kinds_to_come_are_not_known),
         cmocka_unit_test(records_have_the_length_of_their_kind),
         cmocka_unit_test(what_is_kept_in_a_piece_is_0),
+        cmocka_unit_test(a_list_has_its_rows_and_no_unknown_flag),
     };
     return GROUP_RUN(tests);
 }

@@ -1,0 +1,207 @@
+/* SPDX-License-Identifier: BSD-3-Clause
+ *
+ * Somebody deletes files of a real data directory (rules J8 and J9).
+ */
+#include <glob.h>
+
+#include "engine/wire/level.h"
+#include "tests/harness/group.h"
+#include "tests/unit/drivers/disk/disk_files.h"
+
+struct scene {
+    char path[64];
+    struct disk_posix_config config;
+    struct disk_posix_faults faults;
+    struct files files;
+    unsigned looks;
+};
+
+static int allow_call(void *context, enum disk_posix_call call, size_t *bytes)
+{
+    (void)context;
+    (void)call;
+    (void)bytes;
+    return 0;
+}
+
+static void add_segment(struct scene *scene)
+{
+    disk_writer_turn(scene->files.writer);
+    assert_true(files_batch(&scene->files, 100));
+    files_settle(&scene->files);
+}
+
+static void remove_segment(struct scene *scene, uint64_t segment)
+{
+    assert_true(disk_writer_remove(scene->files.writer, segment));
+    files_settle(&scene->files);
+}
+
+/* The stream gets three segments, and then the directory gets its level. */
+static void begin(struct scene *scene, uint16_t level)
+{
+    *scene = (struct scene){.faults = {.before = allow_call, .context = scene}};
+    files_folder(scene->path);
+    files_config(&scene->config, scene->path);
+    scene->config.level_max = LEVEL_MAX;
+    scene->config.faults = &scene->faults;
+    assert_int_equal(files_open(&scene->files, &scene->config), 0);
+    files_writer(&scene->files, 1, 1);
+    for (unsigned i = 0; i < 3; i++)
+        add_segment(scene);
+    while (scene->files.disk->ops->lock(scene->files.disk, level) == 0)
+        (void)usleep(100);
+}
+
+static void end(struct scene *scene)
+{
+    files_close(&scene->files);
+    files_forget(scene->path);
+}
+
+/* Returns how many files it has deleted. */
+static size_t delete_files(const struct scene *scene, const char *names)
+{
+    char pattern[128];
+    glob_t found;
+    (void)snprintf(pattern, sizeof pattern, "%s/%s", scene->path, names);
+    const size_t count = glob(pattern, 0, NULL, &found) == 0 ? found.gl_pathc : 0;
+    for (size_t i = 0; i < count; i++)
+        assert_int_equal(unlink(found.gl_pathv[i]), 0);
+    globfree(&found);
+    return count;
+}
+
+/* Returns bit N for each segment N that is listed, but has no file. */
+static unsigned listed_as_missing(const struct scene *scene)
+{
+    struct torc_disk *disk = scene->files.disk;
+    struct torc_disk_segment listed[8];
+    uint8_t block[TORC_DISK_BLOCK];
+    unsigned missing = 0;
+    const int count = disk->ops->list(disk, files_stream, listed, 8);
+    assert_in_range(count, 1, 8);
+    for (int i = 0; i < count; i++)
+        if (disk->ops->read(disk, files_stream, &listed[i], block, sizeof block) == -TORC_ENOTFOUND)
+            missing |= 1u << listed[i].segment;
+    return missing;
+}
+
+static void the_ends_of_a_stream_are_listed_without_their_files(void **unused)
+{
+    (void)unused;
+    struct scene scene;
+    begin(&scene, LEVEL_0_5);
+    add_segment(&scene);
+    remove_segment(&scene, 1);
+    assert_int_equal(delete_files(&scene, "*4.seg"), 1);
+    assert_int_equal(listed_as_missing(&scene), 1u << 4);
+    files_close(&scene.files);
+    assert_int_equal(delete_files(&scene, "*.seg"), 2);
+    assert_int_equal(files_open(&scene.files, &scene.config), 0);
+    assert_int_equal(listed_as_missing(&scene), 1u << 2 | 1u << 4);
+    files_writer(&scene.files, 5, 5);
+    add_segment(&scene);
+    assert_int_equal(listed_as_missing(&scene), 1u << 2);
+    remove_segment(&scene, 2);
+    remove_segment(&scene, 4);
+    assert_int_equal(listed_as_missing(&scene), 0);
+    end(&scene);
+}
+
+static void marks_wait_for_level_5(void **unused)
+{
+    (void)unused;
+    for (unsigned level = LEVEL_0_4; level <= LEVEL_0_5; level++) {
+        struct scene scene;
+        begin(&scene, (uint16_t)level);
+        assert_int_equal(delete_files(&scene, "span-*"), level == LEVEL_0_5);
+        add_segment(&scene);
+        assert_int_equal(delete_files(&scene, "span-*"), level == LEVEL_0_5);
+        end(&scene);
+    }
+}
+
+/* Looks at the directory as a start would, if the process ended before this system call. */
+static int look_before_call(void *context, enum disk_posix_call call, size_t *bytes)
+{
+    struct scene *scene = context;
+    (void)call;
+    (void)bytes;
+    scene->faults.before = allow_call;
+    assert_int_equal(listed_as_missing(scene), 0);
+    scene->looks++;
+    scene->faults.before = look_before_call;
+    return 0;
+}
+
+static void no_crash_looks_like_a_missing_file(void **unused)
+{
+    (void)unused;
+    struct scene scene;
+    begin(&scene, LEVEL_0_5);
+    scene.faults.before = look_before_call;
+    add_segment(&scene);
+    remove_segment(&scene, 1);
+    scene.faults.before = allow_call;
+    assert_true(scene.looks > 10);
+    end(&scene);
+}
+
+static int refuse_renames(void *context, enum disk_posix_call call, size_t *bytes)
+{
+    (void)context;
+    (void)bytes;
+    return call == DISK_POSIX_rename ? ENOSPC : 0;
+}
+
+static void a_disk_that_is_too_full_for_a_rename_still_frees_segments(void **unused)
+{
+    (void)unused;
+    struct scene scene;
+    begin(&scene, LEVEL_0_5);
+    scene.faults.before = refuse_renames;
+    remove_segment(&scene, 1);
+    assert_int_equal(listed_as_missing(&scene), 0);
+    assert_int_equal(delete_files(&scene, "*.seg"), 2);
+    end(&scene);
+}
+
+static void an_open_directory_notices_each_deleted_file(void **unused)
+{
+    (void)unused;
+    struct scene scene;
+    struct disk_missing missing;
+    begin(&scene, LEVEL_0_5);
+    disk_check_files(scene.files.disk, &missing);
+    assert_int_equal(missing.files, 0);
+    assert_int_equal(delete_files(&scene, "*2.seg"), 1);
+    disk_check_files(scene.files.disk, &missing);
+    assert_int_equal(missing.files, 1);
+    assert_int_equal(missing.newest[files_stream], 2);
+
+    (void)delete_files(&scene, "*");
+    disk_check_files(scene.files.disk, &missing);
+    assert_int_equal(missing.files, 4);
+    assert_true(missing.is_usable);
+    assert_int_equal(listed_as_missing(&scene), 1u << 1 | 1u << 3);
+    struct files second;
+    assert_int_equal(files_open(&second, &scene.config), -TORC_EINUSE);
+
+    files_forget(scene.path);
+    disk_check_files(scene.files.disk, &missing);
+    assert_false(missing.is_usable);
+    files_close(&scene.files);
+}
+
+TEST_GROUP(disk_missing)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_ends_of_a_stream_are_listed_without_their_files),
+        cmocka_unit_test(marks_wait_for_level_5),
+        cmocka_unit_test(no_crash_looks_like_a_missing_file),
+        cmocka_unit_test(a_disk_that_is_too_full_for_a_rename_still_frees_segments),
+        cmocka_unit_test(an_open_directory_notices_each_deleted_file),
+    };
+    return GROUP_RUN(tests);
+}
