@@ -14,6 +14,10 @@ void changes_tell_chain(FILE *out, const struct state *state, uint32_t place)
             (chain->restarted >> i & 1) != 0 ? "(restarted)" : "",
             i + 1 == chain->leaver ? "(leaves)" : "", i == chain->length ? "(joins)" : "");
     fputs(chain->length == 0 ? " empty " : " ", out);
+    if (state_is_read_only(state, place))
+        fputs("read-only ", out);
+    for (unsigned i = 0; i < chain->former.count; i++)
+        fprintf(out, "%u(holds) ", state->member[chain->former.slot[i]].id);
 }
 
 static void tell_member(FILE *out, const struct state_member *was, const struct state_member *now)

@@ -45,6 +45,8 @@ void run_look(struct run *run)
         run_fail(run, "replication", rules_broken(run->rules));
     if (fate_broken(run->fate) != NULL)
         run_fail(run, "fate", fate_broken(run->fate));
+    if (promise_broken(fate_promise(run->fate)) != NULL)
+        run_fail(run, "promise", promise_broken(fate_promise(run->fate)));
     if (world_protection(run->world).broken != NULL)
         run_fail(run, "protection", world_protection(run->world).broken);
     if (world_trains(run->world).broken != NULL)
@@ -115,6 +117,7 @@ static void run_watch_control(void *context, unsigned id)
     transfer_rules_look(run->transfers, id);
     weather_reported(run->weather, id);
     aim_at_division(run);
+    run->is_aimed |= weather_aim(run->weather);
     if (run->plan.world.compare_ns != 0)
         sim_digests_follow(&run->digests, run->world, id);
     service_follow(run->service);
@@ -126,6 +129,7 @@ static void run_started(void *context, unsigned id)
 {
     struct run *run = context;
     rules_restarted(run->rules, id);
+    promise_note_restart(fate_promise(run->fate), id);
     echo_restarted(run->echo, id);
     upgrades_started(run->upgrades, id);
 }

@@ -46,6 +46,8 @@ void copies_draw(struct plan *plan, bool always)
     plan->wipes = 40;
     if (plan->world.replicas == 3 && plan->world.class.min_members < 3 && prng_below(&prng, 3) != 0)
         plan->world.replicas = 2; /* so that the voters outlive a chain */
+    if (plan->world.replicas == 2 && prng_below(&prng, 3) == 0)
+        plan->world.class.min_members = 2;
     plan->ails = false;
 }
 

@@ -41,6 +41,7 @@ struct fate {
     struct world *world;
     FILE *trace; /* or NULL */
     struct copies *copies;
+    struct promise *promise;
     bool may_lose_disks;
     void *memory;
     struct state state;
@@ -84,6 +85,7 @@ struct fate *fate_create(struct world *world, const struct plan *plan, FILE *tra
     const struct world_config *config = &plan->world;
     fate->world = world;
     fate->copies = copies_create(world, config);
+    fate->promise = promise_create(world, plan, &fate->state);
     fate->may_lose_disks = plan->loses;
     fate->trace = trace;
     arena_init(&arena, NULL, 0);
@@ -99,6 +101,7 @@ struct fate *fate_create(struct world *world, const struct plan *plan, FILE *tra
 void fate_destroy(struct fate *fate)
 {
     copies_destroy(fate->copies);
+    promise_destroy(fate->promise);
     free(fate->memory);
     free(fate->loss);
     free(fate->change);
@@ -136,7 +139,7 @@ static void remember(struct fate *fate)
     }
 }
 
-static void began_anew(struct fate *fate, uint32_t place)
+static void began_anew(struct fate *fate, uint32_t place, struct copy_end kept)
 {
     char name[STORY_NAME_BYTES];
     if (state_class_of(&fate->state, place)->durability == RING_DURABILITY_DISK &&
@@ -152,8 +155,9 @@ static void began_anew(struct fate *fate, uint32_t place)
     fate->loss[fate->losses++] = (struct fate_loss){.name = state_name_of(&fate->state, place),
         .range = state_range_of(&fate->state, place),
         .at_ns = world_now_ns(fate->world),
-
-        .begun = fate->state.chain[place].begun};
+        .begun = kept.number != 0 ? fate->state.chain[place].revived : fate->state.chain[place].begun,
+        .copy = kept};
+    promise_note_loss(fate->promise, place, kept);
 }
 
 /* The chain had no member, and the leader has ended its search for a stale copy. */
@@ -168,9 +172,7 @@ static void look_at_search(struct fate *fate, uint32_t place)
         if (kept.number == 0)
             broken(fate, "partition %s: member %u revives it without a copy (B4)",
                 fate_partition(fate, place, name), id);
-        began_anew(fate, place);
-        fate->loss[fate->losses - 1].begun = state->chain[place].revived;
-        fate->loss[fate->losses - 1].copy = kept;
+        began_anew(fate, place, kept);
     } else if (!state_may_restart(state, place)) {
         return;
     }
@@ -183,7 +185,7 @@ static void look_at_search(struct fate *fate, uint32_t place)
 static bool search_has_ended(const struct state_chain *before, const struct state_chain *now)
 {
     return before->length == 0 && before->begun == now->begun &&
-           (before->flags & ~now->flags & STATE_CHAIN_SEEKS) != 0;
+           ((before->flags & ~now->flags & STATE_CHAIN_SEEKS) != 0 || now->revived > before->revived);
 }
 
 static void note_change(struct fate *fate, uint64_t index, uint64_t term)
@@ -204,10 +206,10 @@ static void look_at_lost(
     struct fate *fate, uint32_t place, const struct state_member *last, uint8_t command)
 {
     char name[STORY_NAME_BYTES];
-    if (state_class_of(&fate->state, place)->on_loss == RING_ON_LOSS_EMPTY &&
-        command == COMMAND_DOWN)
-        return;
     if (last == NULL || !runs(fate, last))
+        return;
+    if (state_class_of(&fate->state, place)->on_loss == RING_ON_LOSS_EMPTY &&
+        (command == COMMAND_DOWN || last->state == STATE_DOWN))
         return;
     /* An operator may give up a log: that of a member that is down, or any with --empty. A takeover
      * does so only in a later step, once it has found a stale copy (W4). */
@@ -271,7 +273,7 @@ static void look(struct fate *fate, uint8_t command, const struct state_member *
         if (before->begun != 0 && now->begun != before->begun &&
             fate_life(fate, state_name_of(state, p), now->begun) !=
                 fate_life(fate, state_name_of(state, p), before->begun))
-            began_anew(fate, p);
+            began_anew(fate, p, (struct copy_end){0});
         if (command == COMMAND_STEPS && search_has_ended(before, now))
             look_at_search(fate, p);
         if (before->leaver == 0 && now->leaver != 0)
@@ -344,11 +346,12 @@ static void apply(struct fate *fate, const struct raft_entry *entry)
             command_type(entry->data));
     if (fate->watch != NULL)
         fate->watch(fate->watch_context, entry->data, entry->bytes);
-    if (!result.ring)
-        return;
-    fate->changed_ns = world_now_ns(fate->world);
-    note_change(fate, entry->index, entry->term);
-    look(fate, command_type(entry->data), members);
+    if (result.ring) {
+        fate->changed_ns = world_now_ns(fate->world);
+        note_change(fate, entry->index, entry->term);
+        look(fate, command_type(entry->data), members);
+    }
+    promise_follow_command(fate->promise, entry->data);
 }
 
 /* Takes the state of a node. */
@@ -384,6 +387,7 @@ static void rewind_to(struct fate *fate, const struct membership *live)
     unsigned kept = 0;
     remember(fate);
     copy(fate, live);
+    promise_note_recovery(fate->promise);
     fate->changed_ns = world_now_ns(fate->world);
     for (unsigned i = 0; i < fate->losses; i++)
         if (is_remembered(fate, &fate->loss[i]))
@@ -394,7 +398,7 @@ static void rewind_to(struct fate *fate, const struct membership *live)
     fate->recovered_version = state->eras.lowest * WIRE_ERA_VERSIONS;
     for (uint32_t p = 0; p < state->places; p++) {
         if (p < places && state->chain[p].begun > fate->before[p].begun)
-            began_anew(fate, p); /* by an entry that was not committed before */
+            began_anew(fate, p, (struct copy_end){0}); /* by an entry that was not committed before */
         if (p < places && state->chain[p].length > 0 &&
             state->chain[p].revived > fate->before[p].revived)
             look_at_search(fate, p);
@@ -478,6 +482,12 @@ void fate_follow_worker(struct fate *fate, unsigned id, unsigned worker)
     const char *fault = copies_look(fate->copies, id, worker);
     if (fault != NULL)
         broken(fate, "worker %u of node %u %s", worker, id, fault);
+    promise_follow_worker(fate->promise, id, worker);
+}
+
+struct promise *fate_promise(const struct fate *fate)
+{
+    return fate->promise;
 }
 
 const struct state *fate_state(const struct fate *fate)

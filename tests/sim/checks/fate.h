@@ -5,7 +5,8 @@
  * of what, whoever has heard of it, and what may be lost:
  *
  *   A chain may begin anew, empty, only if its last full member has restarted without its memory;
- *   or, for a bucket of on_loss: empty, if all of them are down; or by the operator's word.
+ *   or, for a bucket of on_loss: empty, if all of them are down; or by the operator's word. From
+ *   level 5 on, promise.h demands more.
  *
  *   While a member is down or isolated, no drained member begins to leave a chain that only one
  *   other serves. No member does so for the order of heads, either. (The operator forces nothing.)
@@ -20,7 +21,7 @@
 #include "engine/cluster/state.h"
 #include "tests/harness/story.h"
 #include "tests/harness/world.h"
-#include "tests/sim/checks/copies.h"
+#include "tests/sim/checks/promise.h"
 #include "tests/sim/checks/state.h"
 
 struct fate;
@@ -44,6 +45,9 @@ void fate_follow_worker(struct fate *fate, unsigned id, unsigned worker);
 
 /* As of the newest command that any node applied; before the first, one that is not formed. */
 const struct state *fate_state(const struct fate *fate);
+
+/* The check that judges each loss by the copies that were destroyed. */
+struct promise *fate_promise(const struct fate *fate);
 
 /* Does the newest state have that member, as it runs now, in the chain, in full? */
 bool fate_is_full(const struct fate *fate, uint32_t place, unsigned id);

@@ -123,7 +123,7 @@ static bool chain_serves_without(
         left += i + 1 != chain->leaver;
     }
     return left >= max_of(1, state_class_of(state, place)->min_members) &&
-           !state_halted(state, place);
+           !state_halted(state, place) && !state_is_read_only(state, place);
 }
 
 /* True if enough voters and replicas run beside that node. With 0, all nodes count. */

@@ -58,6 +58,7 @@ static void take_down(struct crashes *crashes, unsigned id, enum way_down way, u
     case DOWN_LOSES_DISK:
         world_kill(run->world, id);
         world_wipe(run->world, id);
+        promise_note_damage(fate_promise(run->fate), id);
         HAPPENED(crash, 1);
         HAPPENED(lost_disk, 1);
         break;
@@ -149,6 +150,13 @@ void crashes_strike(struct crashes *crashes, unsigned id, uint64_t for_ns, bool 
         disks_fill_one(crashes->disks);
     if (is_storm && draw_percent(crashes, plan->together))
         take_others_down(crashes);
+}
+
+void crashes_cut_power(struct crashes *crashes, uint64_t for_ns)
+{
+    HAPPENED(power_cut, 1);
+    for (unsigned id = 1; id <= crashes->run->plan.world.nodes; id++)
+        take_down(crashes, id, DOWN_CRASHES, for_ns);
 }
 
 void crashes_lose_chain(struct crashes *crashes, const struct state *state, uint32_t place)

@@ -24,6 +24,8 @@ struct crashes {
 
 /* Takes that node down for so long. In a storm, others may go with it. */
 void crashes_strike(struct crashes *crashes, unsigned id, uint64_t for_ns, bool is_storm);
+/* All nodes crash, and return together. */
+void crashes_cut_power(struct crashes *crashes, uint64_t for_ns);
 /* All members of the chain crash, and some lose their disks. */
 void crashes_lose_chain(struct crashes *crashes, const struct state *state, uint32_t place);
 

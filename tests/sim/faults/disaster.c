@@ -83,6 +83,7 @@ static void empty(struct run *run, unsigned id)
     if (world_node(run->world, id) != NULL)
         world_kill(run->world, id);
     world_wipe(run->world, id);
+    promise_note_damage(fate_promise(run->fate), id);
     world_never_forms(run->world, id);
     world_start(run->world, id);
 }

@@ -76,6 +76,12 @@ static bool ails_pick(
     return true;
 }
 
+static void note_damage(const struct disks *disks, unsigned id)
+{
+    HAPPENED(damaged_log, 1);
+    promise_note_damage(fate_promise(disks->run->fate), id);
+}
+
 void disks_damage_log(struct disks *disks, unsigned id)
 {
     struct world *world = disks->run->world;
@@ -92,10 +98,10 @@ void disks_damage_log(struct disks *disks, unsigned id)
     if (plan->ails && prng_below(prng, 2) == 0) {
         disk_sim_unreadable(of, stream, one.segment, at);
         run_tell(disks->run, "node %u cannot read a block of its log", id);
-        HAPPENED(damaged_log, 1);
+        note_damage(disks, id);
     } else if (disk_sim_flip(of, stream, one.segment, at, 0x40)) {
         run_tell(disks->run, "node %u has a damaged log", id);
-        HAPPENED(damaged_log, 1);
+        note_damage(disks, id);
     }
 }
 
@@ -110,7 +116,7 @@ void disks_shorten_log(struct disks *disks, unsigned id)
         return;
     scar_shorten(world, id, stream, prng_below(prng, batches), how);
     run_tell(disks->run, "node %u loses the synced end of a log", id);
-    HAPPENED(damaged_log, 1);
+    note_damage(disks, id);
 }
 
 void disks_lose_files(struct disks *disks, const unsigned *id, unsigned count)

@@ -381,6 +381,22 @@ static void draw_witness(struct plan *plan)
         world->replicas--;
 }
 
+/* The files for a new cluster of three replicas say min_members: 2, and so do most such worlds. */
+static void draw_min_members(struct plan *plan)
+{
+    struct prng prng = {plan->seed ^ 0x2c091e5ull};
+    if (plan->world.replicas >= 3 && prng_below(&prng, 4) != 0)
+        plan->world.class.min_members = 2;
+}
+
+/* Half of the pairs have on_loss: salvage, as the manual's does, and a few other worlds. */
+static void draw_salvage(struct plan *plan)
+{
+    struct prng prng = {plan->seed ^ 0x5a17a9eull};
+    if (prng_below(&prng, plan->world.replicas == 2 ? 2 : 8) == 0 && plan->world.older == 0)
+        plan->world.class.on_loss = RING_ON_LOSS_SALVAGE;
+}
+
 static void draw_workloads(struct plan *plan, const struct plan_options *options)
 {
     struct prng prng = {plan->seed ^ 0x3041c10adull};
@@ -433,6 +449,7 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
         !options->transactions && !options->tables && !options->logs && !options->losses);
     draw_addresses(&plan, options);
     draw_witness(&plan);
+    draw_min_members(&plan);
     if (options->recover)
         disaster_draw(&plan);
     draw_workloads(&plan, options);
@@ -440,6 +457,7 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
         crowds_draw_full(&plan, options);
     if (!is_rough(seed, options))
         copies_draw(&plan, options->losses);
+    draw_salvage(&plan);
     lasting_draw(&plan, options->cuts);
     draw_protection(&plan, options);
     weather_draw_storms(&plan);
@@ -465,9 +483,10 @@ uint64_t plan_data_away_ns(const struct plan *plan)
 
 void plan_describe(const struct plan *plan, char *text, size_t bytes)
 {
+    static const char *const on_loss[] = {"", ", on_loss empty", ", on_loss salvage"};
     const struct world_config *w = &plan->world;
     snprintf(text, bytes,
-        "%s%s%s%s%u nodes x %s%u workers, Q %u, N %u%s, %u clients, %u keys, %llu calls/s; loss %u "
+        "%s%s%s%s%u nodes x %s%u workers, Q %u, N %u, min %u%s, %u clients, %u keys, %llu calls/s; loss %u "
         "dup "
         "%u "
         "corrupt %u straggle %u of 1000, jitter %llu "
@@ -480,7 +499,7 @@ void plan_describe(const struct plan *plan, char *text, size_t bytes)
         w->class.durability == RING_DURABILITY_DISK ? "on disk, " : "",
         plan->careful ? "careful, " : "", w->witness != 0 ? "a witness among " : "", w->nodes,
         w->unequal ? "1 to " : "", w->workers, w->partitions, w->replicas,
-        w->class.on_loss == RING_ON_LOSS_EMPTY ? " on_loss empty" : "", plan->clients, plan->keys,
+        w->class.min_members > 1 ? w->class.min_members : 1, on_loss[w->class.on_loss], plan->clients, plan->keys,
         (unsigned long long)plan->calls_per_s, w->loss, w->duplication, w->corruption, w->straggle,
         (unsigned long long)w->jitter_ns / 1000, plan->cut_every_ns > 0 ? ", partitions" : "",
         plan->pause_every_ns > 0 ? ", pauses" : "", plan->clock_every_ns > 0 ? ", clocks" : "",

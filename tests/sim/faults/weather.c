@@ -5,7 +5,7 @@
 
 #include "engine/node/internal.h"
 #include "tests/harness/world_inside.h"
-#include "tests/sim/faults/crashes.h"
+#include "tests/sim/faults/plots.h"
 #include "tests/sim/faults/weather_sick.h"
 #include "tests/sim/run_internal.h"
 
@@ -53,7 +53,6 @@ struct weather_severed {
 #define WEATHER_ALL UINT32_MAX
 
 struct weather {
-    uint32_t doomed; /* 1 + the place of a chain whose members are the next to crash; 0: none */
     struct run *run;
     struct world *world;
     const struct plan *plan;
@@ -63,6 +62,7 @@ struct weather {
     struct weather_severed severed;
     uint64_t reports[WORLD_NODES_MAX + 1]; /* of the workers of each node, when it was last seen */
     struct crashes crashes;
+    struct plot plot;
     struct disks disks;
     struct weather_sick sick;
     bool is_storm;
@@ -299,21 +299,20 @@ static void weather_sever(struct weather *weather)
         severed->bytes > 0 ? ", in long packets" : "", severed->clients ? ", nor of clients" : "");
 }
 
-static bool weather_pause_node(struct weather *weather, unsigned id, uint64_t ns)
+void weather_pause_node(struct weather *weather, unsigned id, uint64_t ns)
 {
     if (world_node(weather->world, id) == NULL ||
         !weather_admit(weather, (struct fault){FAULT_OF_NODE, id, .for_ns = ns}))
-        return false;
+        return;
     run_tell(weather->run, "node %u pauses for %llu us", id, (unsigned long long)ns / 1000);
     world_pause(weather->world, id, ns);
     HAPPENED(pause, 1);
-    return true;
 }
 
 static void weather_pause(struct weather *weather)
 {
     const unsigned id = draw_node(weather);
-    (void)weather_pause_node(weather, id, draw_length_ns(weather, weather->plan->pause_for_ns));
+    weather_pause_node(weather, id, draw_length_ns(weather, weather->plan->pause_for_ns));
 }
 
 /* Rings come late to its workers, while others have them and its lease still runs. */
@@ -386,21 +385,14 @@ static void weather_crash(struct weather *weather)
     crew_new_client(weather->run->crew, client);
 }
 
-/* A member of a chain pauses until it is taken out. Soon afterwards, the others crash. */
-static void weather_doom(struct weather *weather, const struct state *state)
+bool weather_aim(struct weather *weather)
 {
-    const uint32_t place = prng_below(&weather->prng, state->places);
-    const uint64_t lease_ns = plan_lease_ns(weather->plan);
-    const uint64_t ns = lease_ns * (3 + prng_below(&weather->prng, 8));
-    if (state->chain[place].length == 0)
-        return;
-    const unsigned position = prng_below(&weather->prng, state->chain[place].length);
-    const unsigned id = state->member[state_replicas(state, place)[position].member].id;
-    if (!weather_pause_node(weather, id, ns))
-        return;
-    weather->doomed = 1 + place;
+    if (!plot_is_due(&weather->plot))
+        return false;
+    const uint32_t within_ns = 100000u << prng_below(&weather->prng, 6);
     weather->at_ns[WEATHER_RESTART] =
-        world_now_ns(weather->world) + ns - lease_ns / 2 + prng_next(&weather->prng) % lease_ns;
+        world_now_ns(weather->world) + 1 + prng_below(&weather->prng, within_ns);
+    return true;
 }
 
 /* Nothing may be lost in a careful run. So a member crashes only while every chain is complete, no
@@ -413,15 +405,13 @@ static bool is_safe_to_crash(const struct weather *weather)
 
 static void weather_restart(struct weather *weather)
 {
-    const struct state *state =
-        weather->plan->loses && weather->is_storm ? world_newest(weather->world) : NULL;
-    if (state != NULL && weather->doomed != 0) {
-        crashes_lose_chain(&weather->crashes, state, weather->doomed - 1);
-        weather->doomed = 0;
+    if (weather->plot.kind != PLOT_NONE) {
+        plot_end(&weather->plot);
         return;
     }
-    if (state != NULL && state->claimed && prng_below(&weather->prng, 4) != 0) {
-        weather_doom(weather, state);
+    if (weather->plan->loses && weather->is_storm && fate_state(weather->run->fate)->claimed &&
+        prng_below(&weather->prng, 4) != 0) {
+        weather->at_ns[WEATHER_RESTART] = plot_begin(&weather->plot);
         return;
     }
     struct fault fault = {.kind = FAULT_OF_NODE, .node = draw_node(weather)};
@@ -467,7 +457,7 @@ static void weather_end_faults(struct weather *weather)
     for (unsigned i = 0; i < WEATHER_CUTS; i++)
         weather->cut[i].until_ns = 0;
     weather->severed.until_ns = 0;
-    weather->doomed = 0;
+    weather->plot.kind = PLOT_NONE;
     weather_sick_end(&weather->sick, run, true);
     disks_free_space(&weather->disks, true);
     disks_set(&weather->disks, false);
@@ -517,6 +507,7 @@ struct weather *weather_create(struct run *run)
         .plan = &run->plan,
         .prng = {run->plan.seed ^ 0x3ea7ull},
         .crashes = {.run = run, .prng = &weather->prng, .disks = &weather->disks},
+        .plot = {.crashes = &weather->crashes},
         .disks = {.run = run, .prng = &weather->prng}};
     if (run->plan.sever_every_ns > 0)
         world_lose_if(run->world, weather_loses, weather);

@@ -35,6 +35,11 @@ void weather_reported(struct weather *weather, unsigned id);
 
 /* Draws whether one of the plan's faults comes within the next milliseconds. */
 bool weather_hasten(struct weather *weather);
+/* Likewise for the second fault of a plot (plots.h), if its moment has come. */
+bool weather_aim(struct weather *weather);
+
+/* Lets the node do nothing for so long, if a fault may strike now. */
+void weather_pause_node(struct weather *weather, unsigned id, uint64_t ns);
 
 /* Ends all faults for good. */
 void weather_clear(struct weather *weather);

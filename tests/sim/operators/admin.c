@@ -84,10 +84,11 @@ static struct wire_admin word_add(const struct admin *admin, uint32_t id)
 static bool waits_for_lost_disk(const struct state *state, uint32_t place)
 {
     const struct state_chain *chain = &state->chain[place];
-    const struct ring_replica *replica = state_replicas(state, place);
-    for (unsigned i = 0; i < chain->length; i++)
-        if ((chain->restarted >> i & 1) == 0 || state->member[replica[i].member].state != STATE_UP)
+    for (unsigned i = 0; i < state_holders_of(state, place); i++) {
+        const struct state_holder holder = state_holder(state, place, i);
+        if (!holder.has_restarted || state->member[holder.slot].state != STATE_UP)
             return false;
+    }
     return (chain->flags & (STATE_CHAIN_SHORT | STATE_CHAIN_RESET)) == STATE_CHAIN_SHORT;
 }
 
@@ -148,14 +149,20 @@ static bool is_lost(const struct admin *admin, uint32_t place)
 {
     const struct state *state = fate_state(admin->fate);
     const struct state_chain *chain = &state->chain[place];
+    /* In a storm, an operator may lose patience with nodes that are away. */
+    const bool is_patient = admin->mending || admin->rests ||
+                            state_class_of(state, place)->on_loss == RING_ON_LOSS_SALVAGE;
+    if (is_patient && promise_resumes(fate_promise(admin->fate), place))
+        return false;
     if (state_class_of(state, place)->durability == RING_DURABILITY_DISK && !admin->plan->loses &&
         (chain->length > 0 || fate_recoveries(admin->fate) == 0))
         return admin->mending &&
                (waits_for_lost_disk(state, place) ||
                    EXCUSED(damage_hides_move, waits_for_former_worker(admin, place)));
-    for (unsigned i = 0; i < chain->length; i++) {
-        const struct state_member *member = &state->member[state_replicas(state, place)[i].member];
-        if (!state_restarted(state, place, (int)i) &&
+    for (unsigned i = 0; i < state_holders_of(state, place); i++) {
+        const struct state_holder holder = state_holder(state, place, i);
+        const struct state_member *member = &state->member[holder.slot];
+        if (!holder.has_restarted &&
             world_node(admin->world, member->id) != NULL &&
             world_incarnation(admin->world, member->id) == member->incarnation)
             return false;

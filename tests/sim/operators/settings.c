@@ -37,9 +37,11 @@ bool settings_word(
         settings.durability =
             prng_below(prng, 3) == 0 ? COMMAND_DURABILITY_MEMORY : COMMAND_DURABILITY_DISK;
     if (settings.durability == COMMAND_DURABILITY_DISK)
-        settings.on_loss = COMMAND_LOSS_WAIT;
+        settings.on_loss = prng_below(prng, 4) == 0 ? COMMAND_LOSS_SALVAGE : COMMAND_LOSS_WAIT;
     else
-        settings.on_loss = (uint8_t)prng_below(prng, COMMAND_LOSS_EMPTY + 1);
+        settings.on_loss = (uint8_t)prng_below(prng, COMMAND_LOSS_SALVAGE + 1);
+    if (settings.on_loss == COMMAND_LOSS_SALVAGE && state->level < LEVEL_0_5)
+        settings.on_loss = COMMAND_LOSS_WAIT;
     *word = (struct wire_admin){.verb = WIRE_VERB_SETTINGS};
     memcpy(word->name, state->bucket[prng_below(prng, state->buckets)].name, sizeof word->name);
     memcpy(word->bucket, &settings, sizeof settings);
