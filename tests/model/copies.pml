@@ -47,7 +47,7 @@
 #define SERVES 50   /* when no step is left and the needed nodes are up, the chain serves */
 #define READS 60    /* no read misses an acknowledged write */
 #define VERSIONS 70 /* no version gets two values */
-#define SOUND 80    /* rule 2; and a holder has all that is committed, so it needs no delta */
+#define SOUND 80    /* rule 2; and a holder has all that is committed */
 
 /* Each mutant must break the property from which its number is made. README.md explains them. */
 #define ONLY_HEAD_COUNTS (COPIES + 1)
@@ -56,7 +56,7 @@
 #define HOLDER_DISPLACED (KEPT + 2)
 #define MISSING_IS_EMPTY (DECLARED + 1)
 #define HOLDER_TRIMMED (DECLARED + 2)
-#define SNAPSHOT_ALONE (DECLARED + 3)
+#define HOLDER_FETCHES (DECLARED + 3)
 #define JOINER_IS_A_COPY (DECLARED + 4)
 #define PROMOTED_AT_COMMIT (DECLARED + 5)
 #define SILENCE_IS_LOSS (SALVAGED + 1)
@@ -276,22 +276,20 @@ inline hear() {
 #define may_join(n) (length > 0 && joiner == NONE && IN(n, RUNNING & ~serving) && \
     (IN(n, holders) || !HOLDER_WAITS))
 
-/* A joiner may fetch a delta or a snapshot even where it could agree on the log. */
-#define may_fetch(n) (v[n].role == ASKS && LINKED(n))
-#define may_agree(n) (may_fetch(n) && IN(n, whole) && \
+#define IS_ASKING(n) (v[n].role == ASKS && LINKED(n))
+#define may_agree(n) (IS_ASKING(n) && IN(n, whole) && \
     WITHIN(committed[n] | committed[PRED(n)], COMMON(entries[n], entries[PRED(n)])))
+
+/* A delta or a snapshot lacks the uncommitted entries, so no holder fetches one. Any other joiner
+ * may, even where it could agree on the log. */
+#define may_fetch(n) (IS_ASKING(n) && (!IN(n, holders) || BUG == HOLDER_FETCHES))
 inline fetch() {
-  check(SOUND, !IN(n, holders & whole) || may_agree(n));
   v[n].role = FETCHES; v[n].base = committed[PRED(n)];
   whole = (BUG == DELTA_IN_PLACE -> whole & ~BIT(n) : whole)
 }
 
 #define may_install(n) (v[n].role == FETCHES && LINKED(n))
-inline install() {
-  set_copy(n, v[n].base); v[n].base = 0; v[n].role = FOLLOWS;
-  entries[n] = entries[n] | (BUG == SNAPSHOT_ALONE -> 0 : v[PRED(n)].base);
-  stable[n] = entries[n]
-}
+inline install() { set_copy(n, v[n].base); v[n].base = 0; v[n].role = FOLLOWS }
 
 #define SYNCED(n) COMMON(stable[n], entries[n])
 #define may_confirm(n) (v[n].role == FOLLOWS && LINKED(n) && !v[PRED(n)].gated && \
