@@ -25,12 +25,12 @@
     X(timed_failover, "faults that had to cost no more than a pause")                              \
     X(dropped_caches, "decisions that the leader made again without its caches")                   \
     X(stale_copy, "chains that continued from a stale copy")                                       \
-    X(short_chain, "chains that fell below min_members") \
-    X(former_member, "chains that resumed without loss from a member that had left them") \
-    X(salvage, "losses after which on_loss: salvage went on by itself") \
-    X(crash_in_catch_up, "chains whose members crashed while another node caught up") \
-    X(crash_after_resume, "chains whose member crashed just after a crash of all nodes") \
-    X(overlapping_outage, "chains whose members became unreachable one after the other") \
+    X(short_chain, "chains that fell below min_members")                                           \
+    X(former_member, "chains that resumed without loss from a member that had left them")          \
+    X(salvage, "losses after which on_loss: salvage went on by itself")                            \
+    X(crash_in_catch_up, "chains whose members crashed while another node caught up")              \
+    X(crash_after_resume, "chains whose member crashed just after a crash of all nodes")           \
+    X(overlapping_outage, "chains whose members became unreachable one after the other")           \
     X(recovery, "clusters that were recovered by a forced election")                               \
     X(upgrade, "clusters that were upgraded under load")                                           \
     X(restore, "runs that went on after a restore")                                                \

@@ -97,8 +97,8 @@ static bool is_whole(const struct vnode_set *set, uint32_t i)
 static struct copy_end end_of(const struct vnode_set *set, uint32_t i)
 {
     const struct chain *chain = &set->chains.chain[i];
-    return (struct copy_end){
-        history_epoch(&set->chains.cold[i].history, chain->applied), chain->applied};
+    return (struct copy_end){.epoch = history_epoch(&set->chains.cold[i].history, chain->applied),
+        .number = chain->applied};
 }
 
 static unsigned members_up(const struct ring *ring, uint32_t place)

@@ -155,7 +155,8 @@ static void began_anew(struct fate *fate, uint32_t place, struct copy_end kept)
     fate->loss[fate->losses++] = (struct fate_loss){.name = state_name_of(&fate->state, place),
         .range = state_range_of(&fate->state, place),
         .at_ns = world_now_ns(fate->world),
-        .begun = kept.number != 0 ? fate->state.chain[place].revived : fate->state.chain[place].begun,
+        .begun =
+            kept.number != 0 ? fate->state.chain[place].revived : fate->state.chain[place].begun,
         .copy = kept};
     promise_note_loss(fate->promise, place, kept);
 }
@@ -185,7 +186,8 @@ static void look_at_search(struct fate *fate, uint32_t place)
 static bool search_has_ended(const struct state_chain *before, const struct state_chain *now)
 {
     return before->length == 0 && before->begun == now->begun &&
-           ((before->flags & ~now->flags & STATE_CHAIN_SEEKS) != 0 || now->revived > before->revived);
+           ((before->flags & ~now->flags & STATE_CHAIN_SEEKS) != 0 ||
+               now->revived > before->revived);
 }
 
 static void note_change(struct fate *fate, uint64_t index, uint64_t term)
@@ -398,7 +400,8 @@ static void rewind_to(struct fate *fate, const struct membership *live)
     fate->recovered_version = state->eras.lowest * WIRE_ERA_VERSIONS;
     for (uint32_t p = 0; p < state->places; p++) {
         if (p < places && state->chain[p].begun > fate->before[p].begun)
-            began_anew(fate, p, (struct copy_end){0}); /* by an entry that was not committed before */
+            began_anew(
+                fate, p, (struct copy_end){0}); /* by an entry that was not committed before */
         if (p < places && state->chain[p].length > 0 &&
             state->chain[p].revived > fate->before[p].revived)
             look_at_search(fate, p);

@@ -135,7 +135,8 @@ static struct epoch_reach *reach_of(struct partition *partition, uint64_t epoch)
     for (size_t i = partition->reaches; i-- > 0;)
         if (partition->reach[i].epoch == epoch)
             return &partition->reach[i];
-    partition->reach = realloc(partition->reach, (partition->reaches + 1) * sizeof(struct epoch_reach));
+    partition->reach =
+        realloc(partition->reach, (partition->reaches + 1) * sizeof(struct epoch_reach));
     TORC_ASSERT(partition->reach != NULL);
     partition->reach[partition->reaches] = (struct epoch_reach){.epoch = epoch};
     return &partition->reach[partition->reaches++];
@@ -200,7 +201,8 @@ static void look_at(struct promise *promise, unsigned id, const struct vnode_set
         .epoch = chain->epoch,
         .last = chain->log.last,
         .synced = synced,
-        .committed = {history_epoch(&cold->history, chain->applied), chain->applied},
+        .committed = {.epoch = history_epoch(&cold->history, chain->applied),
+            .number = chain->applied},
         .begun = cold->begun,
         .displaced = set->counters->copies_displaced};
     note_entries(partition, id, &cold->history);
@@ -236,7 +238,7 @@ void promise_note_commit(struct promise *promise, unsigned id, const struct vnod
         return;
     const struct ring_class *class = &set->ring->class[chain->class];
     look_at(promise, id, set, vnode);
-    partition->newest = (struct copy_end){entry->epoch, entry->sequence};
+    partition->newest = (struct copy_end){.epoch = entry->epoch, .number = entry->sequence};
     partition->promised = copies_promised(promise->plan, class);
     const unsigned copies = count_of(nodes_reached(partition, is_on_disk(promise, class)));
     if (copies < partition->promised)
@@ -397,7 +399,7 @@ bool promise_resumes(const struct promise *promise, uint32_t place)
     struct partition *partition = partition_at(promise, place);
     const bool is_in_memory = class->durability != RING_DURABILITY_DISK;
     if (class->on_loss == RING_ON_LOSS_SALVAGE &&
- (is_in_memory || state_holders_of(promise->state, place) == 0))
+        (is_in_memory || state_holders_of(promise->state, place) == 0))
         return true;
     if (partition->newest.number == 0 || partition->is_reset)
         return false;

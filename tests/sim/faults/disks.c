@@ -137,6 +137,7 @@ void disks_lose_files(struct disks *disks, const unsigned *id, unsigned count)
             continue;
         run_tell(disks->run, "node %u loses %s of worker %u", id[i], stories[which], worker);
         HAPPENED(deleted_file, files);
+        promise_note_damage(fate_promise(disks->run->fate), id[i]);
     }
 }
 

@@ -486,7 +486,8 @@ void plan_describe(const struct plan *plan, char *text, size_t bytes)
     static const char *const on_loss[] = {"", ", on_loss empty", ", on_loss salvage"};
     const struct world_config *w = &plan->world;
     snprintf(text, bytes,
-        "%s%s%s%s%u nodes x %s%u workers, Q %u, N %u, min %u%s, %u clients, %u keys, %llu calls/s; loss %u "
+        "%s%s%s%s%u nodes x %s%u workers, Q %u, N %u, min %u%s, %u clients, %u keys, %llu calls/s; "
+        "loss %u "
         "dup "
         "%u "
         "corrupt %u straggle %u of 1000, jitter %llu "
@@ -499,10 +500,11 @@ void plan_describe(const struct plan *plan, char *text, size_t bytes)
         w->class.durability == RING_DURABILITY_DISK ? "on disk, " : "",
         plan->careful ? "careful, " : "", w->witness != 0 ? "a witness among " : "", w->nodes,
         w->unequal ? "1 to " : "", w->workers, w->partitions, w->replicas,
-        w->class.min_members > 1 ? w->class.min_members : 1, on_loss[w->class.on_loss], plan->clients, plan->keys,
-        (unsigned long long)plan->calls_per_s, w->loss, w->duplication, w->corruption, w->straggle,
-        (unsigned long long)w->jitter_ns / 1000, plan->cut_every_ns > 0 ? ", partitions" : "",
-        plan->pause_every_ns > 0 ? ", pauses" : "", plan->clock_every_ns > 0 ? ", clocks" : "",
+        w->class.min_members > 1 ? w->class.min_members : 1, on_loss[w->class.on_loss],
+        plan->clients, plan->keys, (unsigned long long)plan->calls_per_s, w->loss, w->duplication,
+        w->corruption, w->straggle, (unsigned long long)w->jitter_ns / 1000,
+        plan->cut_every_ns > 0 ? ", partitions" : "", plan->pause_every_ns > 0 ? ", pauses" : "",
+        plan->clock_every_ns > 0 ? ", clocks" : "",
         plan->crash_every_ns > 0 ? ", client crashes" : "",
         plan->restart_every_ns > 0 ? ", restarts" : "", plan->sever_every_ns > 0 ? ", no data" : "",
         plan->stall_every_ns > 0 ? ", stalls" : "", plan->hang_every_ns > 0 ? ", sick disks" : "",

@@ -162,8 +162,7 @@ static bool is_lost(const struct admin *admin, uint32_t place)
     for (unsigned i = 0; i < state_holders_of(state, place); i++) {
         const struct state_holder holder = state_holder(state, place, i);
         const struct state_member *member = &state->member[holder.slot];
-        if (!holder.has_restarted &&
-            world_node(admin->world, member->id) != NULL &&
+        if (!holder.has_restarted && world_node(admin->world, member->id) != NULL &&
             world_incarnation(admin->world, member->id) == member->incarnation)
             return false;
     }

@@ -100,7 +100,8 @@ void tap_machine_apply_burst(struct vnode_set *set)
     taps.burst = NULL;
     for (uint32_t i = 0; i < set->burst.entries; i++) {
         const struct epoch_history *epochs = &set->chains.cold[set->burst.of[i]->vnode].history;
-        if (record_find(taps.run, taps.entry[i].name, taps.entry[i].epoch, taps.entry[i].sequence) == NULL &&
+        if (record_find(taps.run, taps.entry[i].name, taps.entry[i].epoch,
+                taps.entry[i].sequence) == NULL &&
             !disaster_ignores(&taps.run->disaster, worker->self_id))
             promise_note_commit(fate_promise(taps.run->fate), worker->self_id, set,
                 set->burst.of[i]->vnode, set->burst.entry[i]);
