@@ -64,7 +64,6 @@
     X(write_put_off)                                                                               \
     X(frozen_scan_waits)                                                                           \
     X(memory_outgrown)                                                                             \
-    X(reset_without_memory)                                                                        \
     X(damage_hides_move)                                                                           \
     X(restore_without_memory)                                                                      \
     X(late_change)                                                                                 \

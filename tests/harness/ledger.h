@@ -5,6 +5,7 @@
 #ifndef TESTS_HARNESS_LEDGER_H
 #define TESTS_HARNESS_LEDGER_H
 
+#include "engine/placement/quota_fit.h"
 #include "engine/replication/memory/memory.h"
 #include "engine/replication/operations/divide.h"
 
@@ -15,6 +16,13 @@ static inline bool ledger_quota_counts(const struct vnode_set *set, uint32_t vno
     if (state->use != VNODE_IN_CHAIN || state->join != VNODE_JOIN_NONE)
         return false;
     return (set->chains.chain[vnode].refuses & CHAIN_REFUSES_NO_QUOTA) == 0 && !state->resumes;
+}
+
+/* While keys move, the parent's reservation covers both halves. Their use is rounded up once. */
+static inline uint64_t ledger_halves_used(const struct vnode_set *set)
+{
+    return quota_blocks_for(vnode_usage(set, set->division->parent).bytes +
+                            vnode_usage(set, set->division->child).bytes);
 }
 
 /* Returns what is wrong with a worker's open ledger, or NULL. */
@@ -28,9 +36,8 @@ static inline const char *ledger_fault(const struct vnode_set *set)
         sum += reserved;
         if (set->vnode[i].use == VNODE_FREE || (moves && i == division->child))
             continue;
-        const uint64_t moved =
-            moves && i == division->parent ? ledger_used(set, division->child) : 0;
-        if (ledger_used(set, i) + moved > reserved)
+        if ((moves && i == division->parent ? ledger_halves_used(set) : ledger_used(set, i)) >
+            reserved)
             return "a vnode uses more than it has reserved";
         if (ledger_quota_counts(set, i) && vnode_limits_blocks(set, i) > reserved)
             return "a vnode has a higher quota than it has reserved";

@@ -258,18 +258,8 @@ static void run_check_past(struct run *run)
         run_fail(run, "back-off", weather_broken(run->weather));
 }
 
-/* True if a chain that has lost its data finds no member with memory for its quota. */
-static bool run_lacks_partition(const struct run *run)
-{
-    const struct state *state = fate_state(run->fate);
-    for (uint32_t p = 0; p < state->places; p++)
-        if (state_may_restart(state, p))
-            return world_lacks_memory(run->world);
-    return false;
-}
-
-/* Heals all faults, and lets the workloads make their last checks. False: the run ends here. */
-static bool run_end_workloads(struct run *run)
+/* Heals all faults, and lets the workloads make their last checks. */
+static void run_end_workloads(struct run *run)
 {
     scans_stop(run->scans);
     transactions_stop(run->transactions);
@@ -285,27 +275,22 @@ static bool run_end_workloads(struct run *run)
     run_settle(run);
     if (!world_run_until(run->world, run_idle, run, run->plan.deadline_ns + 5 * S))
         run_fail(run, "liveness", "a call has no outcome although its deadline passed");
-    if (EXCUSED(reset_without_memory, run_lacks_partition(run))) {
-        run_check_past(run);
-        return false;
-    }
     tables_finish(run->tables);
     logs_finish(run->logs);
     if (run->result.passed)
         transactions_finish(run->transactions);
     watching_finish(run->watching);
     run_look(run);
-    return true;
 }
 
 void run_finish(struct run *run)
 {
-    if (!run_end_workloads(run))
-        return;
+    run_end_workloads(run);
     if (backups_restore(run->backups)) {
         run_new_weather(run, run->plan.length_ns / 2);
-        if (!run->result.passed || !run_end_workloads(run))
+        if (!run->result.passed)
             return;
+        run_end_workloads(run);
     }
     if (run->result.passed && sim_digests_damage(&run->digests, run->world, &run->plan))
         run_settle(run);

@@ -183,6 +183,11 @@ static void look_at_search(struct fate *fate, uint32_t place)
             fate_partition(fate, place, name), newer);
 }
 
+static bool has_steps(uint8_t command)
+{
+    return command == COMMAND_STEPS || command == COMMAND_LOGS;
+}
+
 static bool search_has_ended(const struct state_chain *before, const struct state_chain *now)
 {
     return before->length == 0 && before->begun == now->begun &&
@@ -216,8 +221,8 @@ static void look_at_lost(
     /* An operator may give up a log: that of a member that is down, or any with --empty. A takeover
      * does so only in a later step, once it has found a stale copy (W4). */
     const struct state_chain *before = &fate->before[place];
-    const bool has_found_copy = command == COMMAND_STEPS && last->state == STATE_DOWN &&
-                                (before->flags & STATE_CHAIN_SEEKS) != 0;
+    const bool has_found_copy =
+        has_steps(command) && last->state == STATE_DOWN && (before->flags & STATE_CHAIN_SEEKS) != 0;
     if (fate->may_lose_disks && before->restarted != 0 &&
         (command == COMMAND_RESET || has_found_copy))
         return;
@@ -276,7 +281,7 @@ static void look(struct fate *fate, uint8_t command, const struct state_member *
             fate_life(fate, state_name_of(state, p), now->begun) !=
                 fate_life(fate, state_name_of(state, p), before->begun))
             began_anew(fate, p, (struct copy_end){0});
-        if (command == COMMAND_STEPS && search_has_ended(before, now))
+        if (has_steps(command) && search_has_ended(before, now))
             look_at_search(fate, p);
         if (before->leaver == 0 && now->leaver != 0)
             look_at_leaver(fate, p);
