@@ -328,7 +328,6 @@ static void steered_updates_have_their_bucket_from_the_first_on(void **unused)
     has_queues = true;
     start("1h");
     AWAIT(torc_node_is_ready(node, NULL, 0));
-    turn();
     assert_string_equal(SEEN('a')->update.bucket_name, "default");
     assert_string_equal(SEEN('f')->value, "kept");
     assert_string_equal(SEEN('f')->update.bucket_name, "flows");

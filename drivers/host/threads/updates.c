@@ -197,17 +197,19 @@ bool host_updates_deliver(struct torc_node *node, unsigned number)
             free(next);
         }
     }
+    const uint64_t bit = UINT64_C(1) << number;
+    if ((updates->holding & bit) != 0 && worker->revision != 0 && STAILQ_EMPTY(&worker->backlog))
+        updates->holding &= ~bit;
+    const bool fetches_the_last = updates->holding == 0 && STAILQ_EMPTY(&worker->received);
     fetch_inbox(worker);
     for (; delivered < UPDATES_PER_POLL && (next = take_first(&worker->received)) != NULL;
          delivered++) {
         call_updated(updates, &next->update);
         free(next);
     }
-    const bool was_idle = tried + delivered == 0;
-    const bool has_caught_up = tried < UPDATES_PER_POLL && delivered < UPDATES_PER_POLL;
-    if ((updates->behind >> number & 1) != 0 && has_caught_up && worker->revision != 0)
-        updates->behind &= ~(UINT64_C(1) << number);
-    return !was_idle;
+    if ((updates->behind & bit) != 0 && fetches_the_last && STAILQ_EMPTY(&worker->received))
+        updates->behind &= ~bit;
+    return tried + delivered != 0;
 }
 
 bool host_updates_trouble(const struct torc_node *node, char *text, size_t bytes)
@@ -257,7 +259,8 @@ static bool begin_worker(struct torc_node *node, unsigned number)
     if (!node_mirror_begin(node->engine, number, &worker->mirror))
         return false;
     if (!STAILQ_EMPTY(&worker->nameless))
-        updates->behind |= UINT64_C(1) << number;
+        updates->holding |= UINT64_C(1) << number;
+    updates->behind |= (uint64_t)updates->wants_names << number;
     return true;
 }
 

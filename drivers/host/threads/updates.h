@@ -20,10 +20,12 @@ struct host_updates {
     torc_steer_callback steer;    /* or NULL */
     void *context;
     bool wants_names;
-    bool has_queues;               /* host_updates_deliver may have work */
-    bool is_starting;              /* one thread acts for all workers */
-    _Atomic bool has_lost;         /* an update, for lack of memory */
-    _Atomic uint64_t behind;       /* a bit for each worker that holds back keys from the disk */
+    bool has_queues;       /* host_updates_deliver may have work */
+    bool is_starting;      /* one thread acts for all workers */
+    _Atomic bool has_lost; /* an update, for lack of memory */
+    /* A bit for each worker that holds back keys from the disk, and for each that may still get
+     * some. */
+    _Atomic uint64_t holding, behind;
     struct worker_updates *worker; /* [workers], while a node with `updated` runs */
 };
 
