@@ -95,9 +95,10 @@ class _Driver:
                 return None
             pending._on_done = ending.pop_all().close
             pending._is_owed, pending._restart = False, None  # its task gets the result, and settling would block
-            self.poll_soon()
-            await ended.wait()
-            return pending.wait()
+        assert pending is not None
+        self.poll_soon()
+        await ended.wait()
+        return pending.wait()
 
     def _count_end(self, ended: asyncio.Event) -> None:
         self.calls -= 1
