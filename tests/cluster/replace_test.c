@@ -228,9 +228,10 @@ static void the_old_copy_stays_on_disk_until_the_new_one_is_there(void **unused)
     static bool is_other[KEYS_MAX];
     for (unsigned i = 0; i < 400; i++)
         is_other[i] = load_partition(writer, i) != 0;
-    journal_renew(vnodes_at(2)->disk->journal, UINT64_MAX); /* nothing else needs the old files */
     for (unsigned round = 0; round < 10; round++)
         assert_true(load_all(writer, LOAD_PUT, is_other, NULL) > 100);
+    assert_true(vnodes_at(2)->disk->journal->segments > 1);
+    journal_renew(vnodes_at(2)->disk->journal, UINT64_MAX); /* nothing else needs the old files */
     world_run(pair, S);
     assert_true(is_installing(pair, NULL));
     world_kill(pair, 2);
