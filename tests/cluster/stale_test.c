@@ -209,6 +209,25 @@ static void claim(struct world *world, uint8_t rank, uint64_t ns)
     }
 }
 
+/* N5. Node 3 is the joiner and never agrees with its tail, so node 2 waits outside the chain. */
+static void the_copy_of_a_holder_never_makes_way(void **state)
+{
+    (void)state;
+    struct world *world = cluster((struct world_config){.nodes = 5, .class.min_members = 4});
+    struct tale_loss answers = {.type = WIRE_FRAME_JOIN_AGREED, .count = UINT32_MAX};
+    world_lose_if(world, tale_lose, &answers);
+    for (unsigned id = 3; id >= 2; id--) {
+        cut_off(world, id);
+        world_run(world, S / 2);
+        world_heal(world);
+        world_run(world, S / 2);
+    }
+    assert_true(has_copy(world, 2, 0));
+    claim(world, STALE_URGENT, S / 2);
+    assert_true(has_copy(world, 2, 0));
+    world_destroy(world);
+}
+
 static void copies_of_longer_chains_make_way_first(void **state)
 {
     (void)state;
@@ -664,6 +683,7 @@ TEST_GROUP(stale)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_last_copy_stays_and_answers_nothing),
         cmocka_unit_test(a_copy_of_a_complete_chain_ends_after_a_minute_under_a_lease),
+        cmocka_unit_test(the_copy_of_a_holder_never_makes_way),
         cmocka_unit_test(copies_of_longer_chains_make_way_first),
         cmocka_unit_test(a_full_disk_displaces_only_copies_that_can_be_spared),
         cmocka_unit_test(writes_do_not_wait_for_copies_of_complete_chains),
