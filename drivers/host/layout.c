@@ -26,7 +26,7 @@ static void worker_init(struct torc_node *node, unsigned number, const struct ho
     worker->poll = node->config.idle == HOST_IDLE_POLL;
     worker->queue = number < node->port.net->queues;
     host_cores_of_worker(&node->cores, number, &worker->cores);
-    worker->control_fd = node->wake_fd[TORC_DISK_STREAM_RAFT];
+    worker->control_fd = node->program.control_polls ? -1 : node->wake_fd[TORC_DISK_STREAM_RAFT];
     worker->disk.worker = number;
     worker->disk.wake_fd = node->wake_fd[TORC_DISK_STREAM_WORKER + number];
     if (host_keeps_logs(&node->config))

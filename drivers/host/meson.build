@@ -53,6 +53,7 @@ host_thread_sources = files('threads/watch.c', 'threads/watch_disk.c', 'threads/
 host_start_sources = files('storage/disk_restore.c', 'threads/start.c', 'storage/stream.c')  # for tests/stress
 host_worker_sources = files('network/steer.c') + host_thread_sources
 host = static_library('torc_host', files('network/addresses.c', 'diagnostics/crash.c', 'storage/disk.c', 'layout.c', 'node.c', 'stop.c',
+  'network/inbox.c', 'network/junction.c', 'threads/worker_client.c',
   'threads/program.c', 'network/protect.c', 'network/provider.c', 'threads/question.c', 'storage/disk_restore.c',
   'diagnostics/audit_log.c', 'diagnostics/repeats.c', 'storage/scrub.c', 'service.c', 'diagnostics/trace.c',
   'storage/data_dir.c', 'diagnostics/monitor.c', 'threads/updates.c', 'threads/start.c'), host_thread_sources, link_whole: [host_config, host_storage, host_seal] + disk_files,
@@ -111,6 +112,23 @@ libtorc_node_static = custom_target('libtorc-node.a', input: [libtorc_node, node
   install: true, install_dir: get_option('libdir'), install_tag: 'devel')
 import('pkgconfig').generate(libtorc_node, name: 'torc-node', filebase: 'torc-node', requires: 'torc',
   libraries_private: node_deps, description: 'A node of the torc replication engine, to embed')
+
+# The DPDK driver for a program with static DPDK. Both libraries refer to it only weakly, so the linker must be told to take it.
+if has_dpdk
+  # It needs nothing else of the engine, whose libraries the program would otherwise have to link.
+  assertions = static_library('torc_assertions', '../../engine/base/assert.c', include_directories: [include, root], pic: true)
+  libtorc_dpdk_static = custom_target('libtorc-dpdk.a', output: 'libtorc-dpdk.a',
+    input: [libtorc_dpdk, net_dpdk_client, net_dpdk, net_xdp, net_frame, assertions],
+    command: [archive_command, 'torc_dpdk_', '@INPUT@', archive_linker],
+    install: true, install_dir: get_option('libdir'), install_tag: 'devel')
+  take_dpdk_driver = '-Wl,-u,torc_dpdk_client'
+  torc_dpdk_provided = declare_dependency(link_with: libtorc_dpdk_static, link_args: take_dpdk_driver,
+    version: meson.project_version())
+  meson.override_dependency('torc-dpdk', torc_dpdk_provided, static: true)
+  meson.override_dependency('torc-dpdk', torc_dpdk_provided, static: false)
+  import('pkgconfig').generate(name: 'torc-dpdk', requires: 'torc', libraries: [take_dpdk_driver, '-l:libtorc-dpdk.a'],
+    description: 'The DPDK driver of torc, for a program that links DPDK statically')
+endif
 
 # For a project that has torc as a subproject.
 torc_provided = declare_dependency(link_with: libtorc_static,

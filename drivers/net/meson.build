@@ -40,7 +40,7 @@ if has_dpdk
   libdpdk = dependency('libdpdk').as_system('system')
   net_ring = cc.find_library('rte_net_ring') # makes ports from rings: the only driver called by name
   net_dpdk = static_library('torc_net_dpdk',
-    files('dpdk/dpdk_af_xdp.c',
+    files('dpdk/dpdk_af_xdp.c', 'dpdk/dpdk_borrow.c',
           'dpdk/dpdk.c', 'dpdk/dpdk_eal.c', 'dpdk/dpdk_link.c', 'dpdk/dpdk_mesh.c', 'dpdk/dpdk_queue.c', 'dpdk/dpdk_route.c',
           'dpdk/dpdk_events.c', 'dpdk/dpdk_facts.c', 'dpdk/dpdk_find.c', 'dpdk/dpdk_start.c', 'dpdk/dpdk_steer.c',
           'dpdk/dpdk_rx.c', 'dpdk/dpdk_telemetry.c', 'dpdk/dpdk_tx.c', 'dpdk/dpdk_wait.c'),

@@ -3,8 +3,8 @@
  * The interface of a network driver. A program that has its own packet loop implements struct
  * torc_net, and passes it in the options of a node or a client. torc then sees only UDP payloads,
  * and the program stays in charge of its ports, buffers, ARP and routes. The node and each client
- * need a struct torc_net of their own. examples/loop.c has a driver over sockets, and
- * examples/nat_port.c one over DPDK.
+ * need a struct torc_net of their own, except for those from torc_node_worker_client.
+ * examples/loop.c has a driver over sockets.
  *
  * torc_node_poll and torc_client_poll call four functions, which every driver must have:
  *

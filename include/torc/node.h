@@ -13,9 +13,10 @@
  * That is a polled node. The node's log is called the trace.
  *
  * With `net.driver: dpdk` the library loads libtorc-dpdk.so.0, and a process can run only one such
- * node at a time. If the program has already initialised DPDK, the node leaves it running when it
- * stops. Otherwise the node initialises DPDK and shuts it down. In that case the same thread must
- * start and stop the node, and DPDK cannot be initialised again in that process.
+ * node at a time. A program that links DPDK statically also links `pkg-config --libs torc-dpdk`.
+ * If the program has already initialised DPDK, the node leaves it running when it stops, and gives
+ * its port back. Otherwise the node initialises DPDK and shuts it down. In that case the same
+ * thread must start and stop the node, and DPDK cannot be initialised again in that process.
  *
  * If the configuration has the key `http`, the library loads libtorc-http.so.0, and serves the
  * status page and the metrics as torcd does. If it cannot, the trace says why.
@@ -227,9 +228,9 @@ int torc_node_start(struct torc_node *node, char *error);
  * exists and `options` name no other credentials. `options` may be NULL. Since release 0.4.0.
  *
  * It is an ordinary client: one thread uses and polls it, and the program closes it. It sends
- * through a kernel socket, unless `options` have a `port` or a `net`. `error` is as for
- * torc_node_create. Returns what torc_client_create does, or -TORC_EINVAL if the node is not
- * running.
+ * through a kernel socket, unless `options` have a `port` or a `net`. In a thread that polls a
+ * worker, use torc_node_worker_client instead. `error` is as for torc_node_create. Returns what
+ * torc_client_create does, or -TORC_EINVAL if the node is not running.
  */
 int torc_node_client(struct torc_node *node, const struct torc_client_options *options,
     struct torc_client **client, char *error);
@@ -391,6 +392,31 @@ unsigned torc_node_workers(const struct torc_node *node);
 int torc_node_attach(struct torc_node *node, unsigned worker);
 
 /*
+ * Creates the client of a worker that is attached to the calling thread. It uses the worker's queue
+ * and UDP port, and signs as the node does. Its packets to this node never leave the process. Since
+ * release 0.5.0.
+ *
+ * torc_node_poll sends its calls and runs their callbacks, and torc_node_wait wakes up for it. It
+ * has only the asynchronous calls. Synchronous ones and torc_client_poll return -TORC_EINVAL. So
+ * does a call from any thread but the one that has the worker attached at the time. Its callbacks
+ * may submit calls and look keys up, but cannot poll or detach the worker.
+ *
+ * Free it with torc_client_close, before or after the node stops. A node that stops ends the calls
+ * in flight with status STOPPED, and later ones return -TORC_ESTOPPED. While another thread has the
+ * worker attached, torc_client_close does nothing, and says so in the trace.
+ *
+ * `options` may be NULL, and `error` is as for torc_node_create. Returns what torc_client_create
+ * does, or:
+ *
+ *     -TORC_EINVAL  the worker is not attached to this thread or is inside a poll, or `options`
+ *                   name a port, a driver, an address or credentials
+ *     -TORC_EINUSE  the worker has a client already
+ *     -TORC_ENODEV  the port has fewer queues than the node has workers, and none for this one
+ */
+int torc_node_worker_client(struct torc_node *node, unsigned worker,
+    const struct torc_client_options *options, struct torc_client **client, char *error);
+
+/*
  * Releases a worker, so that another thread can attach it or the node can stop. With io_uring, it
  * waits for the worker's disk writes. Returns 0, or -TORC_EINVAL if the worker is not attached to
  * this thread or is inside a poll.
@@ -407,16 +433,18 @@ int torc_node_detach(struct torc_node *node, unsigned worker);
 unsigned torc_node_attached(void);
 
 /*
- * Returns true while the calling thread is inside the callback `updated` of any node. Not even a
- * driver's `wait` can poll the calling worker then, so all synchronous client calls return
- * -TORC_EINVAL. Nor can a node be started or destroyed. Since release 0.4.0.
+ * Returns true while the calling thread is inside the callback `updated` of any node, or inside a
+ * callback of a worker's client. Not even a driver's `wait` can poll the calling worker then, so
+ * all synchronous client calls return -TORC_EINVAL. Nor can a node be started or destroyed. Since
+ * release 0.4.0.
  */
 bool torc_node_in_update(void);
 
 /*
  * Runs one step of an attached worker: receives up to TORC_RX_BURST packets, runs timers, and
- * sends. It never sleeps. Apart from its driver's, it makes system calls only to wake the control
- * thread and to submit disk writes.
+ * sends. It also drives the worker's client. It never sleeps. Apart from its driver's, it makes
+ * system calls only to submit disk writes, to wake a worker that sleeps, and, except with
+ * `net.driver: dpdk`, to wake the control thread.
  *
  * Returns how many nanoseconds may pass until the next poll. With `net`, poll earlier if a packet
  * arrives or net->wake_fd[worker] becomes readable. Without `net`, poll in every turn of your loop,
@@ -430,10 +458,10 @@ bool torc_node_in_update(void);
 int64_t torc_node_poll(struct torc_node *node, unsigned worker);
 
 /*
- * For a node with TORC_NODE_POLLED: sleeps until the worker needs a poll, `fd` is readable,
- * `timeout_ns` have passed, or a signal arrives. `fd` is -1, or a descriptor of the program, such
- * as torc_client_fd or an epoll instance. The call may return early. With `idle: poll` in the
- * configuration, it never sleeps. Since release 0.4.0.
+ * For a node with TORC_NODE_POLLED: sleeps until the worker or its client needs a poll, `fd` is
+ * readable, `timeout_ns` have passed, or a signal arrives. `fd` is -1, or a descriptor of the
+ * program, such as torc_client_fd or an epoll instance. The call may return early. With
+ * `idle: poll` in the configuration, it never sleeps. Since release 0.4.0.
  *
  * Returns 0. Returns -TORC_EINVAL if the worker is not the only one attached to this thread or is
  * inside a poll, if the node has `net`, or if epoll does not accept `fd`.
@@ -446,7 +474,8 @@ int torc_node_wait(struct torc_node *node, unsigned worker, int fd, uint64_t tim
 struct torc_lookup {
     const void *key;
     /* With status OK, points to the value inside the store. It may be unaligned, must not be
-     * changed, and is valid until this worker is polled or detached. */
+     * changed, and is valid until this worker is polled or detached. In a callback of the
+     * worker's client, it is valid until that returns. */
     const void *value;
     uint64_t version;     /* set with status OK or TOO_LARGE */
     uint32_t value_bytes; /* set with status OK or TOO_LARGE */
@@ -485,7 +514,7 @@ struct torc_lookup {
  *
  * Returns 0, with a status in each lookup, or:
  *
- *     -TORC_EINVAL  the worker is not attached to this thread, or is inside a poll
+ *     -TORC_EINVAL  the worker is not attached to this thread, or the call comes from `updated`
  *     -TORC_EAGAIN  the worker was not polled for half a second, so it might show expired keys;
  *                   poll it first
  */

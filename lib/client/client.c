@@ -14,6 +14,7 @@
 #include "drivers/net/program.h"
 #include "drivers/net/socket/path_mtu.h"
 #include "drivers/net/socket/socket.h"
+#include "drivers/net/tie.h"
 #include "drivers/os.h"
 #include "lib/client/client_act.h"
 #include "lib/client/client_host.h"
@@ -46,10 +47,11 @@ static int open_client(struct torc_client *client, char *error, size_t error_byt
                                              : torc_path_mtu(client->config.seed[0]);
     const uint32_t carried = wire_interface_packet_bytes(mtu);
     /* A socket's path may become wider. A port's buffers stay as they are. */
-    const uint32_t usual = (client->is_on_port || client->program != NULL) && client->net != NULL &&
-                                   client->net->packet_bytes < WIRE_PACKET_BYTES
-                               ? client->net->packet_bytes
-                               : WIRE_PACKET_BYTES;
+    const bool is_fixed = client->is_on_port || client->is_of_worker || client->program != NULL;
+    const uint32_t usual =
+        is_fixed && client->net != NULL && client->net->packet_bytes < WIRE_PACKET_BYTES
+            ? client->net->packet_bytes
+            : WIRE_PACKET_BYTES;
     if (usual + WIRE_IP_UDP_BYTES < WIRE_MTU_MIN)
         return FAIL_WITH(-TORC_EIO, error, error_bytes,
             "the port has an MTU of %u bytes, and torc needs %u: raise it on the interface", mtu,
@@ -151,7 +153,10 @@ static void open_with(struct torc_client *client, void *context)
 {
     struct opening *opening = context;
     opening->status = read_policy(client, opening->options, opening->error, opening->error_bytes);
-    if (opening->status == 0 && opening->options->net != NULL)
+    if (opening->status == 0 && client->is_of_worker)
+        opening->status =
+            client_tie_open(client, opening->options->net, opening->error, opening->error_bytes);
+    else if (opening->status == 0 && opening->options->net != NULL)
         opening->status = open_program_net(client, opening);
     client->is_on_port = opening->status == 0 && port_has_queues(opening->options->port);
     if (client->is_on_port)
@@ -195,7 +200,8 @@ int client_create(const char *seeds, const struct torc_client_options *options,
         return refuse(error, error_bytes, -TORC_EINVAL,
             "options.reserved is not 0: clear the options before setting fields, or use a newer "
             "libtorc");
-    if (options->flags > (TORC_CLIENT_COPIES | TORC_CLIENT_INTERRUPTIBLE))
+    const uint64_t flags = options->flags & ~(options->net != NULL ? CLIENT_TIED : 0);
+    if (flags > (TORC_CLIENT_COPIES | TORC_CLIENT_INTERRUPTIBLE))
         return refuse(error, error_bytes, -TORC_EINVAL, "options.flags has an unknown bit");
     struct client_config config = {.requests = options->requests,
         .large = options->large_values,
@@ -213,7 +219,8 @@ int client_create(const char *seeds, const struct torc_client_options *options,
     config.held_context = client;
     client->config = config;
     client->local = options->local;
-    client->flags = options->flags;
+    client->flags = flags;
+    client->is_of_worker = (options->flags & CLIENT_TIED) != 0;
     client->net = extras->net;
     client->descriptor = -1;
     struct opening opening = {.options = options, .error = error, .error_bytes = error_bytes};
@@ -241,14 +248,14 @@ int torc_client_create(const char *seeds, const struct torc_client_options *opti
  * Sessions whose end is not sent, or is lost, time out. */
 static void leave(struct torc_client *client, void *unused)
 {
-    const struct torc_net_ops *ops = client->net->ops;
-    bool more = true;
+    bool more = client->net != NULL; /* a worker's client has none once it is untied */
     (void)unused;
     client_core_stop(client->core);
     client_acts_stop(&client->acts);
     client_watchers_stop(client);
     client_logs_stop(client);
     for (unsigned i = 0; i < 4 && more && client_is_valid(client); i++) {
+        const struct torc_net_ops *ops = client->net->ops;
         struct torc_burst burst = {.tx = client->tx, .now_ns = client_now_ns()};
         burst.tx_count = ops->buffers(client->net, 0, client->tx, TORC_TX_BURST);
         more = client_core_leave(client->core, &burst);
@@ -260,7 +267,7 @@ static void leave(struct torc_client *client, void *unused)
 
 void torc_client_close(struct torc_client *client)
 {
-    if (client == NULL)
+    if (client == NULL || (client->is_of_worker && !client_tie_close(client)))
         return;
     if (!client->inside && !client->is_closed)
         (void)client_await_endings(client, client_may_wait(client) ? ENDINGS_NS : 0);
@@ -595,11 +602,11 @@ static void turn(struct torc_client *client, void *unused)
     }
 }
 
-void client_turn(struct torc_client *client)
+void client_take_turn(struct torc_client *client)
 {
     if (client->unsettled.is_kept && client_is_valid(client))
         client_drop_unsettled(client);
-    if (client_ready(client) != 0) {
+    if (!client_is_valid(client) && client_renew(client) != 0) {
         client->wake_ns = client_now_ns() + LOOK_NS;
         return;
     }
@@ -611,13 +618,19 @@ void client_turn(struct torc_client *client)
     (void)client_renew(client);
 }
 
+void client_turn(struct torc_client *client)
+{
+    if (!client->is_of_worker)
+        client_take_turn(client);
+}
+
 /* Both are NULL in a program without libtorc-node. */
 #pragma weak torc_node_attached
 #pragma weak torc_node_in_update
 
 bool client_may_wait(const struct torc_client *client)
 {
-    if (client == NULL || client->inside)
+    if (client == NULL || client->is_of_worker || client->inside)
         return false;
     if (torc_node_in_update != NULL && torc_node_in_update())
         return false;
@@ -663,6 +676,8 @@ static bool is_idle(const struct torc_client *client)
 
 static __attribute__((noinline)) int poll_for(struct torc_client *client, uint64_t timeout_ns)
 {
+    if (client->is_of_worker) /* or a loop that polls only the client would never end */
+        return -TORC_EINVAL;
     const uint64_t until = client_deadline(timeout_ns);
     client->ended = 0;
     const int status = client_ready(client);

@@ -88,6 +88,7 @@ struct torc_client {
     struct program_net *program; /* the same, if the program has its own driver; else NULL */
     uint64_t flags;              /* of enum torc_client_flag */
     bool is_on_port;             /* `net` is a queue of a torc_port */
+    bool is_of_worker;           /* of an embedded node: see client_tie.c */
     int descriptor;              /* readable when packets came; -1: the port has none */
     uint64_t inode;              /* of that descriptor */
     struct torc_addr local;      /* as the options say */
@@ -129,6 +130,8 @@ struct torc_client {
     struct torc_done *results;          /* allocated: of the last list that was waited for */
     torc_changed_callback changed;      /* of the change that client_change_submit has in flight */
     void *changed_context;
+    struct client_tie *tie; /* to the worker, until the client or its node stops */
+    uint64_t tie_serial;    /* of the node's policy */
 };
 
 /* ---- client_seeds.c ---- */
@@ -138,6 +141,15 @@ int client_seeds_open(struct torc_client *client, const char *text,
     const struct torc_client_options *options, char *error, size_t error_bytes);
 /* Call in a turn, once client->seeds_ns has come. */
 void client_seeds_follow(struct torc_client *client, uint64_t now_ns);
+
+/* ---- client_tie.c: only for a worker's client ---- */
+
+/* Takes the client's driver and keys from `net`, which is a struct client_tie. */
+int client_tie_open(
+    struct torc_client *client, struct torc_net *net, char *error, size_t error_bytes);
+int client_tie_ready(struct torc_client *client);
+/* Returns false if the worker still uses the client, which must then not be freed. */
+bool client_tie_close(struct torc_client *client);
 
 /* ---- client_watch.c ---- */
 
@@ -171,6 +183,8 @@ static inline bool client_is_valid(const struct torc_client *client)
 /* Call before anything is submitted or sent. */
 static inline int client_ready(struct torc_client *client)
 {
+    if (TORC_UNLIKELY(client->is_of_worker))
+        return client_tie_ready(client);
     return TORC_LIKELY(client_is_valid(client)) ? 0 : client_renew(client);
 }
 
@@ -244,6 +258,8 @@ static inline int client_find_slot(struct torc_client *client)
 }
 
 /* One receive, step, send. */
+void client_take_turn(struct torc_client *client);
+/* The same, except that a worker's client leaves it to the next poll of its worker. */
 void client_turn(struct torc_client *client);
 /* Sleeps until a packet comes, a turn is due, or `until_ns`. */
 void client_wait_for_packet(struct torc_client *client, uint64_t until_ns);

@@ -209,6 +209,8 @@ int client_renew(struct torc_client *client)
     int status = -TORC_EIO;
     if (client->inside) /* the turn that runs the callback does it */
         return -TORC_ESTOPPED;
+    if (client->is_of_worker && client_is_inherited(client)) /* the node runs in the parent */
+        return -TORC_ESTOPPED;
     if (!client_is_inherited(client)) /* else the calls are the parent's */
         client_abandon(client);
     (void)client_guard(client, start_again, &status);

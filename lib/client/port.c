@@ -13,7 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "drivers/net/dpdk/dpdk_client.h"
+#include "drivers/net/dpdk/dpdk_load.h"
 #include "drivers/net/xdp/xdp.h"
 #include "drivers/os.h"
 

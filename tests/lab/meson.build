@@ -18,6 +18,8 @@ lab_tests = {
     dependencies: [libtorc_node_dep, libtorc_dep, cmocka]),
   'cluster-polled': executable('cluster-polled', 'polled_test.c', c_args: '-D_GNU_SOURCE',
     link_with: libtorc, dependencies: [libtorc_node_dep, cmocka, threads]),
+  'cluster-worker-client': executable('cluster-worker-client', 'worker_client_test.c', 'memory_net.c',
+    c_args: '-D_GNU_SOURCE', link_with: libtorc, dependencies: [libtorc_node_dep, cmocka, threads]),
   'cluster-calls': executable('cluster-calls', 'calls_test.c', c_args: '-D_GNU_SOURCE',
     dependencies: [libtorc_node_dep, libtorc_dep, cmocka]),
   'cluster-own-scan': executable('cluster-own-scan', 'own_scan_test.c', c_args: '-D_GNU_SOURCE',

@@ -4,7 +4,9 @@
  */
 #include <setjmp.h>
 #include <stdarg.h>
+#include <unistd.h>
 
+#include <rte_dev.h>
 #include <rte_eth_ring.h>
 #include <rte_ethdev.h>
 
@@ -33,7 +35,7 @@ static int start_node(const char *name, struct torc_node **node)
 {
     char config[256];
     snprintf(config, sizeof config,
-        "node: 1\nnet: {driver: dpdk, dpdk: {device: net_ring_%s}}\n"
+        "node: 1\nnet: {driver: dpdk, dpdk: {device: 'net_%s'}}\n"
         "cluster: {name: box, partitions: 1, replicas: 1, members: [{id: 1, name: a, address: "
         "192.0.2.1}]}\n",
         name);
@@ -49,8 +51,8 @@ static void nodes_come_and_go_while_dpdk_runs(void **unused)
     struct rte_ring *in;
     make_port("first", &in);
     make_port("second", &in);
-    assert_int_equal(start_node("first", &first), 0);
-    assert_int_equal(start_node("second", &second), -TORC_EINUSE);
+    assert_int_equal(start_node("ring_first", &first), 0);
+    assert_int_equal(start_node("ring_second", &second), -TORC_EINUSE);
     torc_node_destroy(first);
     assert_int_equal(torc_node_start(second, NULL), 0);
     torc_node_destroy(second);
@@ -91,9 +93,67 @@ static void a_started_port_stays_with_the_program(void **unused)
     assert_int_equal(rte_eth_rx_queue_setup(port, 0, 64, 0, NULL, pool), 0);
     assert_int_equal(rte_eth_tx_queue_setup(port, 0, 64, 0, NULL), 0);
     assert_int_equal(rte_eth_dev_start(port), 0);
-    assert_int_equal(start_node("taken", &node), -TORC_EINUSE);
+    assert_int_equal(start_node("ring_taken", &node), -TORC_EINUSE);
     torc_node_destroy(node);
     assert_int_equal(rte_eth_dev_configure(port, 1, 1, &plain), -EBUSY);
+}
+
+static void count_pool(struct rte_mempool *unused, void *count)
+{
+    (void)unused;
+    ++*(unsigned *)count;
+}
+
+static unsigned pools(void)
+{
+    unsigned count = 0;
+    rte_mempool_walk(count_pool, &count);
+    return count;
+}
+
+/* Each node announces its address. The ring still has those frames when the node has gone. */
+static void a_borrowed_port_goes_back_to_the_program(void **unused)
+{
+    (void)unused;
+    struct rte_ring *in;
+    const uint16_t port = make_port("lent", &in);
+    struct rte_ring *out = rte_ring_lookup("lent_out");
+    const unsigned before = pools();
+    assert_int_equal(
+        rte_eth_dev_configure(port, 1, 1, &(struct rte_eth_conf){.rxmode.mtu = 1400}), 0);
+    for (unsigned i = 0; i < 3; i++) {
+        struct torc_node *node;
+        uint16_t mtu;
+        assert_int_equal(start_node("ring_lent", &node), 0);
+        while (rte_ring_empty(out))
+            usleep(1000);
+        torc_node_destroy(node);
+        assert_int_equal(pools(), before + 1);
+        for (void *frame; rte_ring_dequeue(out, &frame) == 0;)
+            rte_pktmbuf_free(frame);
+        assert_int_equal(rte_eth_dev_get_mtu(port, &mtu), 0);
+        assert_int_equal(mtu, 1400);
+    }
+    assert_int_equal(rte_eth_rx_queue_setup(port, 0, 64, 0, NULL, pool), 0);
+    assert_int_equal(rte_eth_tx_queue_setup(port, 0, 64, 0, NULL), 0);
+    assert_int_equal(rte_eth_dev_start(port), 0);
+}
+
+static void a_borrowed_packet_socket_serves_the_next_node(void **unused)
+{
+    (void)unused;
+    if (unshare(CLONE_NEWNET) != 0)
+        skip();
+    uint16_t before, after;
+    assert_int_equal(rte_dev_probe("net_af_packet0,iface=lo"), 0);
+    assert_int_equal(rte_eth_dev_get_port_by_name("net_af_packet0", &before), 0);
+    for (unsigned i = 0; i < 2; i++) {
+        struct torc_node *node;
+        assert_int_equal(start_node("af_packet0,iface=lo", &node), 0);
+        torc_node_destroy(node);
+        assert_int_equal(rte_eth_dev_get_port_by_name("net_af_packet0", &after), 0);
+        assert_int_equal(after, before);
+    }
 }
 
 int main(void)
@@ -110,6 +170,8 @@ int main(void)
         cmocka_unit_test(nodes_come_and_go_while_dpdk_runs),
         cmocka_unit_test(received_buffers_return_to_their_pool),
         cmocka_unit_test(a_started_port_stays_with_the_program),
+        cmocka_unit_test(a_borrowed_port_goes_back_to_the_program),
+        cmocka_unit_test(a_borrowed_packet_socket_serves_the_next_node),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

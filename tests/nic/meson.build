@@ -16,7 +16,28 @@ test('lab-servers', files('lab_servers'), env: lab_env, depends: [torcd, torc], 
 test('lab-ports', files('lab_ports'), env: lab_env, suite: 'nic', is_parallel: false, timeout: 180,
   depends: [torcd, torc, libtorc, libtorc_dpdk, lua.found() ? torc_redis : [],
     executable('example-bypass', '../../examples/bypass.c', include_directories: include, link_with: libtorc)])
+box_args = ['-D_GNU_SOURCE', '-DIS_SANITIZED=@0@'.format(get_option('b_sanitize') != 'none')]
+box = executable('box', 'box.c', c_args: box_args, link_with: libtorc, dependencies: [libtorc_node_dep, threads])
+foreach link : ['socket', 'ipv6', 'xdp'] + (get_option('dpdk') ? ['memif'] : [])
+  test('lab-boxes-' + link, files('lab_boxes'), args: [link, box], depends: libtorc_dpdk, suite: 'nic',
+    is_parallel: false, timeout: 180)
+endforeach
 if get_option('dpdk')
+  # Only the parts of DPDK that the box needs, since all of it takes long to link.
+  static_dpdk = '-Wl,--whole-archive'
+  foreach part : ['bus_pci', 'bus_vdev', 'eal', 'ethdev', 'kvargs', 'mbuf', 'mempool', 'mempool_ring', 'meter', 'net',
+      'net_af_packet', 'net_ring', 'pci', 'ring', 'telemetry', 'timer'] + (libdpdk.version().version_compare('>=23.11') ? ['log'] : [])
+    static_dpdk += ',-l:librte_@0@.a'.format(part)
+  endforeach
+  static_dpdk += ',--no-whole-archive'
+  foreach name : ['archive', 'bsd', 'fdt', 'm', 'numa']
+    static_dpdk += cc.find_library(name, required: false).found() ? ',-l' + name : ''
+  endforeach
+  foreach name, driver : {'static': torc_dpdk_provided, 'static-without-driver': []}
+    test('lab-boxes-' + name, files('lab_boxes'), suite: 'nic', is_parallel: false, timeout: 180, depends: libtorc_dpdk,
+      args: [name, executable('box-' + name, 'box.c', c_args: box_args, link_with: libtorc, link_args: static_dpdk,
+        dependencies: [libtorc_node_dep, driver, threads])])
+  endforeach
   foreach name : ['mesh', 'af_packet', 'af_xdp', 'memif', 'tap']
     test('nic-dpdk-' + name.replace('_', '-'),
       executable('nic-test-dpdk-' + name.replace('_', '-'), 'dpdk_@0@_test.c'.format(name),
@@ -31,7 +52,8 @@ if get_option('dpdk')
       dependencies: [libtorc_node_dep, libdpdk, cmocka]), depends: libtorc_dpdk, suite: 'nic', is_parallel: false, timeout: 120)
   example_nat = executable('example-nat', '../../examples/nat.c', '../../examples/nat_port.c',
     link_with: libtorc, dependencies: [libtorc_node_dep, libdpdk])
-  test('lab-nat', files('lab_nat'), args: [example_nat, torcd, torc], suite: 'nic', is_parallel: false, timeout: 300)
+  test('lab-nat', files('lab_nat'), args: [example_nat, torcd, torc], depends: libtorc_dpdk,
+    suite: 'nic', is_parallel: false, timeout: 300)
   test('nic-dpdk-external', executable('nic-test-dpdk-external', 'dpdk_external_test.c',
       c_args: ['-D_GNU_SOURCE'] + (march != '' ? ['-march=' + march] : []),
       dependencies: [libdpdk.partial_dependency(compile_args: true, includes: true), net_dpdk_dep, cmocka]),

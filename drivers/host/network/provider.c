@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #ifdef TORC_HAVE_DPDK
-#include "drivers/net/dpdk/dpdk_client.h"
+#include "drivers/net/dpdk/dpdk_load.h"
 #include "drivers/net/train.h"
 #endif
 #include "drivers/host/host.h"
@@ -99,17 +99,15 @@ static const char *const dpdk_steering_texts[] = {[TORC_DPDK_BY_CHANCE] = NULL,
     [TORC_DPDK_BY_RULES] = "the card steers packets by flow rules",
     [TORC_DPDK_BY_FILTERS] = "the kernel steers packets by socket filters"};
 
-/* torcd contains the library. Other programs load it, so that they need no DPDK for other drivers.
- */
-#pragma weak torc_dpdk_client
-static const struct dpdk_client *_Atomic library = &torc_dpdk_client;
+static const struct dpdk_client *_Atomic library;
 
 static bool dpdk_load(char *error, size_t error_bytes)
 {
     if (library != NULL)
         return true;
     /* The program's own search path does not count here, so look beside libtorc-node first. */
-    (void)dlopen("$ORIGIN/" DPDK_CLIENT_LIBRARY, RTLD_NOW | RTLD_NODELETE);
+    if (&torc_dpdk_client == NULL && !dpdk_is_static())
+        (void)dlopen("$ORIGIN/" DPDK_CLIENT_LIBRARY, RTLD_NOW | RTLD_NODELETE);
     library = dpdk_client_load(error, error_bytes);
     return library != NULL;
 }
@@ -191,6 +189,11 @@ static void dpdk_provider_card(struct torc_node *node, struct net_card *card)
     library->card(node->port.net, card);
 }
 
+static uint16_t dpdk_udp_port(struct torc_net *net, unsigned queue, const struct torc_rx *rx)
+{
+    return library->udp_port(net, queue, rx);
+}
+
 static bool dpdk_thread_start(void)
 {
     return library->thread_start();
@@ -208,11 +211,13 @@ const struct host_provider host_providers[NET_DRIVERS] = {
     [NET_DRIVER_XDP] = {.wakes = true,
         .open = xdp_provider_open,
         .report = xdp_provider_report,
-        .look = xdp_provider_look},
+        .look = xdp_provider_look,
+        .udp_port = torc_xdp_udp_port},
 #ifdef TORC_HAVE_DPDK
     [NET_DRIVER_DPDK] = {.open = dpdk_provider_open,
         .close = dpdk_provider_close,
         .card = dpdk_provider_card,
+        .udp_port = dpdk_udp_port,
         .thread_start = dpdk_thread_start,
         .thread_stop = dpdk_thread_stop},
 #endif

@@ -35,6 +35,9 @@ struct host_provider {
     const char *(*look)(struct torc_node *node);
     /* The port's watcher, after it has asked for the link. NULL if the kernel drives the card. */
     void (*card)(struct torc_node *node, struct net_card *card);
+    /* Returns the UDP port of a packet that a queue has just received. NULL if those for the port
+     * of a queue always arrive at that queue. */
+    uint16_t (*udp_port)(struct torc_net *net, unsigned queue, const struct torc_rx *rx);
 };
 
 extern const struct host_provider host_providers[NET_DRIVERS];

@@ -62,14 +62,20 @@ static void wake(struct steer *steer, uint64_t workers)
     }
 }
 
-bool steer_may_sleep(struct steer *steer, unsigned worker)
+bool steer_is_empty(struct steer *steer, unsigned worker)
 {
-    struct steer_worker *own = &steer->worker[worker];
-    (void)__atomic_exchange_n(&own->asleep, 1, __ATOMIC_ACQ_REL);
+    const struct steer_worker *own = &steer->worker[worker];
     bool is_empty = own->unread == 0 && __atomic_load_n(&own->doorbell, __ATOMIC_RELAXED) == 0;
     for (unsigned i = worker + steer->queues; worker < steer->queues && i < steer->workers;
          i += steer->queues)
         is_empty = is_empty && mailbox_peek(&steer->out[i]) == NULL;
+    return is_empty;
+}
+
+bool steer_may_sleep(struct steer *steer, unsigned worker)
+{
+    (void)__atomic_exchange_n(&steer->worker[worker].asleep, 1, __ATOMIC_ACQ_REL);
+    const bool is_empty = steer_is_empty(steer, worker);
     if (!is_empty)
         steer_awake(steer, worker);
     return is_empty;

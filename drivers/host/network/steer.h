@@ -59,6 +59,9 @@ void steer_give(struct steer *steer, unsigned worker, const struct torc_tx *tx, 
  */
 uint32_t steer_collect(struct steer *steer, unsigned worker, struct torc_tx *tx, uint32_t max);
 
+/* True if the worker has nothing to take or to collect. */
+bool steer_is_empty(struct steer *steer, unsigned worker);
+
 /*
  * Call before a worker sleeps. From then until steer_awake, a packet for it is signalled on its
  * wake_fd. False if one is there already: the worker must not sleep.

@@ -5,9 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "drivers/host/host.h"
+#include "drivers/host/threads/worker_client.h"
 #include "drivers/net/program.h"
 #include "drivers/os.h"
 #include "engine/node/lookup.h"
@@ -17,6 +19,9 @@
 #define UNPOLLED_FORMAT                                                                            \
     "worker %u is not polled, so its partitions are stalled; the program must call "               \
     "torc_node_poll for each worker"
+
+/* Places of a burst that are kept for the node's own clients, and as many for other queues. */
+#define KEPT_BURST (TORC_RX_BURST / 4)
 
 /* Values of host_worker.owner beside a pthread_t. */
 enum { OWNER_NONE, OWNER_STOP };
@@ -89,6 +94,7 @@ int host_program_choose(
     const int result = host_updates_choose(node, options, error);
     if (result != 0)
         return result;
+    node->program.control_polls = node->program.polls && node->config.driver->id == NET_DRIVER_DPDK;
     return options->net != NULL ? choose_driver(node, options, error) : 0;
 }
 
@@ -119,6 +125,9 @@ int host_program_start(struct torc_node *node, char *error)
     const struct host_program *program = &node->program;
     const bool may_wait =
         program->polls && program->net == NULL && node->config.idle != HOST_IDLE_POLL;
+    if (program->polls && !junctions_create(node))
+        return FAIL_WITH(-TORC_ENOMEM, error, TORC_NODE_ERROR_BYTES,
+            "not enough memory for the workers' clients");
     const int result = may_wait ? open_epolls(node, error) : 0;
     return result == 0 ? host_updates_begin(node, error) : result;
 }
@@ -126,6 +135,10 @@ int host_program_start(struct torc_node *node, char *error)
 void host_program_end(struct torc_node *node)
 {
     struct host_program *program = &node->program;
+    for (unsigned i = 0; program->junction != NULL && i < node->workers; i++)
+        if (program->junction[i].client != NULL)
+            worker_client_end(&program->junction[i]);
+    junctions_free(node);
     while (program->epolls > 0)
         (void)close(program->epoll_fd[--program->epolls]);
     host_updates_end(node);
@@ -180,6 +193,12 @@ unsigned torc_node_attached(void)
     return attached;
 }
 
+struct junction *host_program_junction(const struct torc_node *node, unsigned number)
+{
+    const struct host_worker *worker = worker_of(node, number);
+    return is_callers(worker) && !worker->is_in_poll ? worker->junction : NULL;
+}
+
 bool host_program_refuses_stop(struct torc_node *node)
 {
     for (unsigned i = 0; node->program.polls && i < node->workers; i++) {
@@ -227,26 +246,89 @@ bool host_program_trouble(const struct torc_node *node, char *text, size_t bytes
 
 /* ---- the loop ---- */
 
+/* Reads a burst from the worker's queue into worker->rx. */
+static inline uint32_t receive(
+    const struct torc_node *node, struct host_worker *worker, uint64_t now_ns)
+{
+    struct torc_net *net = worker->net;
+    if (node->program.net != NULL
+            ? !program_net_has_packets((struct program_net *)(void *)net, worker->number, now_ns)
+            : !worker->queue)
+        return 0;
+    const uint32_t max = TORC_RX_BURST - (worker->steer != NULL ? 2 : 1) * KEPT_BURST;
+    const uint32_t count = net->ops->receive(net, worker->number, worker->rx, max, now_ns);
+    if (count == 0) /* the driver may hold frames that were not for torc */
+        net->ops->release(net, worker->number);
+    return count;
+}
+
 /* A step is due for the same events that would wake a sleeping worker. */
 static inline bool is_due(struct host_worker *worker, uint64_t now_ns)
 {
     return now_ns >= worker->burst.wake_ns ||
            __atomic_load_n(&worker->is_called, __ATOMIC_RELAXED) ||
-           program_net_has_packets(
-               (struct program_net *)(void *)worker->net, worker->number, now_ns) ||
+           !inbox_is_empty(&worker->junction->to_worker) ||
+           (worker->steer != NULL && !steer_is_empty(worker->steer, worker->number)) ||
            (worker->disk.disk != NULL && host_disk_fetch(&worker->disk, worker->engine));
 }
 
-/* Returns the time until the next poll. */
-static __attribute__((noinline)) uint64_t step(struct host_worker *worker, uint64_t now_ns)
+/* Runs a step with `count` packets from the queue, and those that other threads have left for the
+ * worker. Returns true if it received or sent anything. */
+static bool step(struct host_worker *worker, uint32_t count)
 {
+    struct torc_net *net = worker->net;
+    struct steer *steer = worker->steer;
+    struct inbox *inbox = &worker->junction->to_worker;
+    const unsigned number = worker->number;
     (void)__atomic_exchange_n(&worker->is_called, false, __ATOMIC_ACQUIRE);
+    if (steer != NULL)
+        count += steer_take(steer, number, worker->rx + count, TORC_RX_BURST - KEPT_BURST - count);
+    const uint32_t local = inbox_peek(inbox, worker->rx + count, TORC_RX_BURST - count);
+    const uint32_t buffers =
+        worker->queue ? net->ops->buffers(net, number, worker->tx, TORC_TX_BURST) : TORC_TX_BURST;
+
+    host_worker_step(worker, count + local, buffers);
+
+    uint32_t used = junction_sort_sent(worker->junction, worker->tx, worker->burst.tx_used);
+    if (!worker->queue)
+        steer_give(steer, number, worker->tx, used);
+    else if (steer != NULL)
+        used += steer_collect(steer, number, worker->tx + used, buffers - used);
+    if (worker->queue && used != 0)
+        net->ops->send(net, number, worker->tx, used, worker->burst.now_ns);
+    inbox_release(inbox, local);
+    if (steer != NULL)
+        steer_release(steer, number);
+    worker->asleep_ns = host_now_ns();
+    worker->until_ns = MAX(worker->burst.wake_ns, worker->asleep_ns);
+    return count + local != 0 || worker->burst.tx_used + used != 0;
+}
+
+/* The client comes first, so that the step finds its requests. Returns true if there was work. */
+static __attribute__((noinline)) bool work(
+    struct host_worker *worker, uint32_t received, bool needs_step, uint64_t now_ns)
+{
+    struct junction *junction = worker->junction;
     worker->burst.now_ns = now_ns;
-    const bool was_busy = host_worker_step(worker);
-    worker->idle_loops = !was_busy;
-    worker->asleep_ns = now_ns = host_now_ns();
-    worker->until_ns = worker->burst.wake_ns > now_ns ? worker->burst.wake_ns : now_ns;
-    return was_busy ? 0 : worker->until_ns - now_ns;
+    uint32_t count = junction_sort_received(junction, worker->rx, received);
+    if (worker->steer != NULL)
+        count = steer_pass(worker->steer, worker->number, worker->rx, count);
+    bool was_busy = junction_client_is_due(junction, now_ns);
+    if (was_busy)
+        worker_client_turn(junction, now_ns);
+    if (needs_step || count != 0 || !inbox_is_empty(&junction->to_worker))
+        was_busy |= step(worker, count);
+    if (received != 0)
+        worker->net->ops->release(worker->net, worker->number);
+    /* `updated` may have submitted a call. */
+    return was_busy || received != 0 || junction_client_is_due(junction, now_ns);
+}
+
+/* Returns the time until the next timer of the worker or its client. */
+static inline uint64_t pause_of(const struct host_worker *worker, uint64_t now_ns)
+{
+    const uint64_t wake_ns = MIN(worker->burst.wake_ns, worker->junction->turn_ns);
+    return wake_ns > now_ns ? wake_ns - now_ns : 0;
 }
 
 int64_t torc_node_poll(struct torc_node *node, unsigned number)
@@ -256,16 +338,16 @@ int64_t torc_node_poll(struct torc_node *node, unsigned number)
         return -TORC_EINVAL;
     const uint64_t now_ns = host_now_ns();
     worker->is_in_poll = true;
-    /* torc's own drivers show their packets only to a step. */
-    uint64_t pause_ns = node->program.net == NULL || is_due(worker, now_ns)
-                            ? step(worker, now_ns)
-                            : worker->burst.wake_ns - now_ns;
-    if (node->updates.has_queues && host_updates_deliver(node, number)) {
-        worker->idle_loops = 0;
-        pause_ns = 0;
-    }
+    const uint32_t received = receive(node, worker, now_ns);
+    const bool needs_step = is_due(worker, now_ns);
+    bool was_busy =
+        (received != 0 || needs_step || junction_client_is_due(worker->junction, now_ns)) &&
+        work(worker, received, needs_step, now_ns);
+    if (node->updates.has_queues)
+        was_busy |= host_updates_deliver(node, number);
+    worker->idle_loops = !was_busy;
     worker->is_in_poll = false;
-    return (int64_t)pause_ns;
+    return was_busy ? 0 : (int64_t)pause_of(worker, now_ns);
 }
 
 int torc_node_wait(struct torc_node *node, unsigned number, int fd, uint64_t timeout_ns)
@@ -273,14 +355,17 @@ int torc_node_wait(struct torc_node *node, unsigned number, int fd, uint64_t tim
     struct host_worker *worker = worker_of(node, number);
     if (!is_callers(worker) || worker->is_in_poll || attached != 1 || node->program.net != NULL)
         return -TORC_EINVAL;
-    const uint64_t now_ns = host_now_ns(), wake_ns = worker->burst.wake_ns;
-    if (worker->poll || worker->idle_loops == 0 || wake_ns <= now_ns || timeout_ns == 0)
+    const uint64_t now_ns = host_now_ns(), pause_ns = MIN(pause_of(worker, now_ns), timeout_ns);
+    if (worker->poll || worker->idle_loops == 0 || pause_ns == 0)
         return 0;
     const int epoll_fd = node->program.epoll_fd[number];
     if (fd >= 0 && !epoll_add(epoll_fd, fd))
         return -TORC_EINVAL;
-    host_worker_sleep(
-        worker, epoll_fd, wake_ns - now_ns < timeout_ns ? wake_ns - now_ns : timeout_ns);
+    struct junction *junction = worker->junction;
+    junction_set_asleep(junction, true);
+    if (inbox_is_empty(&junction->to_worker) && !junction_client_is_due(junction, now_ns))
+        host_worker_sleep(worker, epoll_fd, pause_ns);
+    junction_set_asleep(junction, false);
     if (fd >= 0) /* the program may close it before the next wait */
         (void)epoll_ctl(epoll_fd, EPOLL_CTL_DEL, fd, NULL);
     return 0;
@@ -290,7 +375,8 @@ int torc_node_lookup(struct torc_node *node, unsigned number, uint16_t bucket,
     struct torc_lookup *lookup, uint32_t count)
 {
     const struct host_worker *worker = worker_of(node, number);
-    if (!is_callers(worker) || worker->is_in_poll || (lookup == NULL && count != 0))
+    if (!is_callers(worker) || (worker->is_in_poll && !worker->junction->is_in_turn) ||
+        (lookup == NULL && count != 0))
         return -TORC_EINVAL;
     if (is_unpolled(worker))
         return -TORC_EAGAIN;

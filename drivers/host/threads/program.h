@@ -9,6 +9,7 @@
 #ifndef HOST_THREADS_PROGRAM_H
 #define HOST_THREADS_PROGRAM_H
 
+#include "drivers/host/network/junction.h"
 #include "drivers/host/network/provider.h"
 
 struct host_program {
@@ -19,6 +20,9 @@ struct host_program {
      * instance, with the worker's eventfd and the program's descriptor. */
     int epoll_fd[TORC_WORKERS_MAX];
     unsigned epolls;
+    struct junction *junction; /* [workers], while the node runs */
+    /* With DPDK, waking control would be the only system call in the program's loop. */
+    bool control_polls;
 };
 
 /* Checks the options that concern polling, and makes their driver the node's. 0, or an error with
@@ -30,7 +34,7 @@ int host_program_choose(
 
 /* Call it once the logs are replayed, before any step. 0, or an error with its line. */
 int host_program_start(struct torc_node *node, char *error);
-/* Frees what that took, also if it failed. */
+/* Frees what that took, also if it failed, and stops the workers' clients. The port is closed. */
 void host_program_end(struct torc_node *node);
 /* Bars all further attaches. Returns true, and changes nothing, if a worker is attached. */
 bool host_program_refuses_stop(struct torc_node *node);
@@ -38,5 +42,9 @@ bool host_program_refuses_stop(struct torc_node *node);
 void host_program_watch(struct torc_node *node, uint64_t now_ns);
 /* True if a worker is marked; `text` then names it, unless `bytes` is 0. Any thread. */
 bool host_program_trouble(const struct torc_node *node, char *text, size_t bytes);
+
+/* Returns the junction of a worker that the calling thread has attached and is not polling at the
+ * moment, or NULL. */
+struct junction *host_program_junction(const struct torc_node *node, unsigned number);
 
 #endif

@@ -39,6 +39,16 @@ struct worker_updates {
 
 static _Thread_local unsigned callbacks_running; /* a callback may poll another worker */
 
+void host_callback_begin(void)
+{
+    callbacks_running++;
+}
+
+void host_callback_end(void)
+{
+    callbacks_running--;
+}
+
 bool torc_node_in_update(void)
 {
     return callbacks_running != 0;

@@ -40,6 +40,10 @@ void host_updates_end(struct torc_node *node);
 /* The worker's thread, in each poll: passes queued updates on. True if there were some. */
 bool host_updates_deliver(struct torc_node *node, unsigned number);
 
+/* Call these around other callbacks that run inside a poll, for torc_node_in_update. */
+void host_callback_begin(void);
+void host_callback_end(void);
+
 /* Any thread. If something is amiss, these write it into `text`, unless `bytes` is 0. */
 bool host_updates_trouble(const struct torc_node *node, char *text, size_t bytes);
 bool host_updates_are_current(const struct torc_node *node, char *text, size_t bytes);

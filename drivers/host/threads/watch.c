@@ -15,6 +15,7 @@
 #define ADOPT_SLEEP_NS   50000u /* until control looks again whether workers use a new ring */
 #define SLEW_READING_NS  50000u
 #define CONTROL_SLEEP_NS 10000000u  /* maximum time between two steps */
+#define CONTROL_POLL_NS  1000000u   /* the same, if workers do not wake control */
 #define WATCH_NS         50000000u  /* between two checks of the node's state */
 #define HANDOVER_NS      200000000u /* for which the lack of a leader is not logged */
 
@@ -120,7 +121,7 @@ void *host_control_main(void *argument)
     struct torc_node *node = argument;
     uint64_t watch_ns = 0, leaderless_ns = 0;
     int64_t first_slew_ns = INT64_MIN;
-    uint64_t sleep_ns = CONTROL_SLEEP_NS;
+    uint64_t sleep_ns = node->program.control_polls ? CONTROL_POLL_NS : CONTROL_SLEEP_NS;
     if (node->engine_config.membership.heartbeat_ns / 4 < sleep_ns)
         sleep_ns = node->engine_config.membership.heartbeat_ns / 4;
     struct host_audit audit = {.node = node};

@@ -91,6 +91,7 @@ void host_port_look(struct torc_node *node)
     const bool is_mute = node->provider->card != NULL && look_at_card(node, link, &card);
     const char *fault = node->provider->look != NULL ? node->provider->look(node) : NULL;
     net->ops->stats(net, &stats);
+    junctions_stats(node, &stats);
     if (node->steered) {
         steer_stats(&node->steer, &stats);
         judge_steering(node, &stats);

@@ -28,7 +28,8 @@ static void call_control(struct host_worker *worker)
     if (__builtin_expect(mail == worker->mail, 1))
         return;
     worker->mail = mail;
-    (void)eventfd_write(worker->control_fd, 1); /* fails only if control will wake up anyway */
+    if (worker->control_fd >= 0)
+        (void)eventfd_write(worker->control_fd, 1); /* fails only if it will wake up anyway */
 }
 
 static void step(struct host_worker *worker, uint32_t rx_count, uint32_t tx_count)
@@ -119,7 +120,8 @@ static bool loop_guest(struct host_worker *worker)
 static void read_wakes(const struct host_worker *worker)
 {
     eventfd_t count;
-    if (worker->disk.disk != NULL || worker->steer != NULL || worker->burst.rx_count == 0)
+    if (worker->disk.disk != NULL || worker->steer != NULL || worker->junction != NULL ||
+        worker->burst.rx_count == 0)
         (void)eventfd_read(worker->disk.wake_fd, &count);
 }
 
@@ -164,9 +166,9 @@ static inline __attribute__((always_inline)) bool loop(struct host_worker *worke
                                  : loop_guest(worker);
 }
 
-bool host_worker_step(struct host_worker *worker)
+void host_worker_step(struct host_worker *worker, uint32_t rx_count, uint32_t tx_count)
 {
-    return loop(worker);
+    step(worker, rx_count, tx_count);
 }
 
 void host_worker_turn(struct host_worker *worker)

@@ -34,7 +34,7 @@ struct host_worker {
     bool queue; /* has one of its own, of its own number */
     uint32_t idle_loops;
     uint64_t asleep_ns, until_ns; /* the last sleep, as it was meant to be; 0: there was none */
-    int control_fd;               /* an eventfd that wakes control */
+    int control_fd;               /* an eventfd that wakes control; -1: control polls */
     uint64_t mail;                /* packets left for control when that was last written */
     uint64_t stepped_ns;          /* when its last step began; any thread reads it */
     struct torc_burst burst;
@@ -48,13 +48,15 @@ struct host_worker {
     uint64_t unpolled_ns; /* the stepped_ns that control found too old */
     bool is_called;       /* control has left something for the worker */
     bool is_in_poll;
+    struct junction *junction;
 } __attribute__((aligned(64)));
 
 /* One loop, and the sleep after it. The calling thread must be a registered reader of rings. */
 void host_worker_turn(struct host_worker *worker);
 
-/* One loop of a worker in a program's thread. True if there was work. */
-bool host_worker_step(struct host_worker *worker);
+/* The engine's step alone, for a worker in a program's thread. It takes so many entries of `rx` and
+ * `tx`, and leaves its results in `burst`. */
+void host_worker_step(struct host_worker *worker, uint32_t rx_count, uint32_t tx_count);
 
 /* Sleeps until a packet comes, the time is over, or `wake_fd` is readable. If the worker has a
  * queue, that must be its descriptor in net->wake_fd. */

@@ -156,7 +156,9 @@ static void dpdk_close(struct torc_net *base)
     dpdk_events_unwatch(net);
     dpdk_steer_remove_rules(net);
     dpdk_af_xdp_close(net);
-    if (net->configured) {
+    if (net->configured && net->is_borrowed) {
+        dpdk_give_back(net);
+    } else if (net->configured) {
         rte_eth_dev_stop(net->port);
         rte_eth_dev_close(net->port);
     }

@@ -40,6 +40,7 @@ struct torc_dpdk_config {
                               the kernel may carry less */
     bool udp_checksum;     /* fill it in; otherwise 0, which is none: packets have a CRC */
     bool polls;            /* wait is never called, so the card needs no receive interrupts */
+    bool borrows;          /* a port that exists already is the program's, and is not closed */
 };
 
 /*
@@ -56,6 +57,10 @@ int torc_dpdk_open(
  * one worker. Any thread.
  */
 uint32_t torc_dpdk_receive_packets(const struct torc_net *net);
+
+/* Returns the UDP port to which a packet of the queue's last receive was sent, provided that this
+ * is the port of some queue. The queue's thread. */
+uint16_t torc_dpdk_udp_port(struct torc_net *net, unsigned number, const struct torc_rx *rx);
 
 /* How packets should get to their queue, if there are several. */
 enum torc_dpdk_steering {

@@ -30,7 +30,8 @@ static pthread_key_t registered; /* set in threads that this library has made kn
 /* Under `lock`. */
 static unsigned client_ports;
 static enum { NODE_NONE, NODE_SHARES_DPDK, NODE_OWNS_DPDK } node;
-static bool has_ended; /* DPDK was ended, or failed half-way through its start */
+static bool has_started; /* DPDK was started here, and not by the program */
+static bool has_ended;   /* DPDK was ended, or failed half-way through its start */
 
 /* ---- threads ---- */
 
@@ -87,6 +88,7 @@ static int start_dpdk(const struct torc_dpdk_eal_config *eal, char *error, size_
         (void)pthread_sigmask(SIG_SETMASK, &all, &before);
         const int result = torc_dpdk_eal_start(eal, error, error_bytes);
         (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+        has_started = result == 0;
         has_ended = result != 0 && rte_lcore_count() != 0;
         return result;
     }
@@ -100,10 +102,18 @@ static int start_dpdk(const struct torc_dpdk_eal_config *eal, char *error, size_
     return 0;
 }
 
+static int open_net(
+    const struct torc_dpdk_config *config, struct torc_net **net, char *error, size_t error_bytes)
+{
+    struct torc_dpdk_config own = *config;
+    own.borrows = !has_started;
+    return torc_dpdk_open(&own, net, error, error_bytes);
+}
+
 static int open_card(struct dpdk_client_port *port, const struct torc_dpdk_config *config,
     char *error, size_t error_bytes)
 {
-    const int result = torc_dpdk_open(config, &port->net, error, error_bytes);
+    const int result = open_net(config, &port->net, error, error_bytes);
     if (result != 0)
         return result;
     if (os_thread_start(&port->watcher, NULL, "torc-port", watch, port) == 0)
@@ -173,7 +183,7 @@ static int open_node(const struct torc_dpdk_eal_config *eal, const struct torc_d
                                          "a process can run only one node with DPDK at a time");
     if (result == 0) {
         node = was_running ? NODE_SHARES_DPDK : NODE_OWNS_DPDK;
-        result = torc_dpdk_open(config, net, error, error_bytes);
+        result = open_net(config, net, error, error_bytes);
         if (result == 0)
             torc_dpdk_telemetry_start(telemetry);
         else
@@ -202,4 +212,5 @@ const struct dpdk_client torc_dpdk_client = {.version = TORC_VERSION,
     .steering = torc_dpdk_steering,
     .card = torc_dpdk_card,
     .thread_start = torc_dpdk_thread_start,
-    .thread_stop = torc_dpdk_thread_stop};
+    .thread_stop = torc_dpdk_thread_stop,
+    .udp_port = torc_dpdk_udp_port};

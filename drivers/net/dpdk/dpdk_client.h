@@ -7,18 +7,11 @@
 #ifndef DPDK_DPDK_CLIENT_H
 #define DPDK_DPDK_CLIENT_H
 
-#include <dlfcn.h>
-#include <stdio.h>
-#include <string.h>
-
 #include <torc/version.h>
 
 #include "drivers/net/dpdk/dpdk.h"
 #include "drivers/net/dpdk/dpdk_eal.h"
 #include "drivers/net/dpdk/dpdk_telemetry.h"
-
-#define DPDK_CLIENT_LIBRARY "libtorc-dpdk.so.0"
-#define DPDK_CLIENT_SYMBOL  "torc_dpdk_client"
 
 struct dpdk_client_port;
 
@@ -44,27 +37,9 @@ struct dpdk_client {
     void (*card)(struct torc_net *net, struct net_card *card);
     bool (*thread_start)(void);
     void (*thread_stop)(void);
+    uint16_t (*udp_port)(struct torc_net *net, unsigned queue, const struct torc_rx *rx);
 };
 
 extern const struct dpdk_client torc_dpdk_client;
-
-/* Loads the library for good, since DPDK cannot start twice in a process. NULL: `error` says why.
- */
-static inline const struct dpdk_client *dpdk_client_load(char *error, size_t error_bytes)
-{
-    void *library = dlopen(DPDK_CLIENT_LIBRARY, RTLD_NOW | RTLD_NODELETE);
-    const struct dpdk_client *dpdk = library != NULL ? dlsym(library, DPDK_CLIENT_SYMBOL) : NULL;
-    if (dpdk == NULL)
-        snprintf(error, error_bytes,
-            "dpdk: %s; install the package libtorc-dpdk0, or build torc with DPDK", dlerror());
-    else if (strcmp(dpdk->version, TORC_VERSION) != 0)
-        snprintf(error, error_bytes,
-            "dpdk: " DPDK_CLIENT_LIBRARY " is of torc %s, but this program uses " TORC_VERSION
-            "; install the same release of both",
-            dpdk->version);
-    else
-        return dpdk;
-    return NULL;
-}
 
 #endif

@@ -113,6 +113,7 @@ static int find_bond(struct dpdk_net *net, char *error, size_t bytes)
     int result = find_virtual(net, error, bytes);
     if (result != 0)
         return result;
+    dpdk_borrow(net);
     result = rte_eth_dev_configure(net->port, 1, 1, &plain);
     if (result == -EBUSY)
         return dpdk_in_use(net, error, bytes);
@@ -153,6 +154,7 @@ int dpdk_find(struct dpdk_net *net, char *error, size_t bytes)
     if (rte_eth_dev_info_get(net->port, &net->info) != 0)
         return dpdk_fail(error, bytes, TORC_EIO,
             "%s: the network card does not report its properties", device->name);
+    dpdk_borrow(net);
     net->socket = rte_eth_dev_socket_id(
         net->members != 0 ? (uint16_t)__builtin_ctzll(net->members) : net->port);
     net->cleans_up = strcmp(net->info.driver_name, "net_ena") == 0;

@@ -49,6 +49,13 @@ struct dpdk_facts {
     } counter[NET_CARD_COUNTERS];
 };
 
+/* The settings of a borrowed port before torc changed them. */
+struct dpdk_found {
+    struct rte_eth_conf conf;
+    uint16_t rx_queues, tx_queues;
+    bool is_promiscuous, takes_multicasts;
+};
+
 struct dpdk_net {
     struct torc_net net; /* first: the driver's object */
     struct torc_dpdk_config config;
@@ -68,8 +75,9 @@ struct dpdk_net {
     uint16_t descriptors_tx;
     int socket;      /* NUMA node of the port */
     bool probed;     /* we made the device */
-    bool configured; /* the port is ours to stop and close */
+    bool configured; /* the port is ours to stop */
     bool started;    /* once: the queues are fixed */
+    bool is_borrowed;
     bool has_rules;
     bool interrupts; /* the port can wake a sleeper */
     bool cleans_up;  /* queues must make the port free sent buffers */
@@ -86,6 +94,7 @@ struct dpdk_net {
     uint64_t too_big_seen;    /* of the queues' counters */
     uint64_t too_big_ns;      /* when it grew last */
     struct dpdk_queue *queue[TORC_WORKERS_MAX];
+    struct dpdk_found found;
 };
 
 static inline struct dpdk_queue *dpdk_queue_of(struct torc_net *net, unsigned queue)
@@ -126,6 +135,11 @@ void dpdk_mesh_release(struct dpdk_mesh *mesh);
 int dpdk_find(struct dpdk_net *net, char *error, size_t bytes);
 /* The error for a port whose first configuration ended with EBUSY. */
 int dpdk_in_use(const struct dpdk_net *net, char *error, size_t bytes);
+
+/* dpdk_borrow.c. Before the port is first configured: decides whether it is borrowed. */
+void dpdk_borrow(struct dpdk_net *net);
+/* Stops such a port. It takes over the pools that the port may still refer to. */
+void dpdk_give_back(struct dpdk_net *net);
 
 /* dpdk_start.c: makes the queues, and starts the port. */
 int dpdk_start(struct dpdk_net *net, char *error, size_t bytes);

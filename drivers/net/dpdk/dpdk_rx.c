@@ -276,3 +276,12 @@ void dpdk_release(struct torc_net *net, unsigned number)
     queue->mixed = false;
     queue->unreleased = 0;
 }
+
+uint16_t torc_dpdk_udp_port(struct torc_net *net, unsigned number, const struct torc_rx *rx)
+{
+    const struct dpdk_queue *queue = dpdk_queue_of(net, number);
+    /* The packets of a train have no UDP headers. But where there are trains, the kernel steers. */
+    if (queue->train != NULL)
+        return (uint16_t)(queue->self.base_port + number);
+    return frame_load16(rx->data - FRAME_UDP_BYTES + 2);
+}

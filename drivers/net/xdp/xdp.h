@@ -66,6 +66,10 @@ int torc_xdp_plan(
 /* Packets that a queue holds before the port drops. Any thread. */
 uint32_t torc_xdp_receive_packets(const struct torc_net *net);
 
+/* Returns the UDP port to which a packet of the queue's last receive was sent, provided that this
+ * is the port of some queue. The queue's thread. */
+uint16_t torc_xdp_udp_port(struct torc_net *base, unsigned number, const struct torc_rx *rx);
+
 /* Packets that took the way through the kernel. */
 struct torc_xdp_kernel {
     uint64_t received, sent;

@@ -229,6 +229,18 @@ uint32_t xdp_receive(
     return count;
 }
 
+uint16_t torc_xdp_udp_port(struct torc_net *base, unsigned number, const struct torc_rx *rx)
+{
+    const struct xdp_net *net = xdp_of(base);
+    const struct xdp_queue *queue = &net->queue[number];
+    for (uint32_t i = 0; i < queue->sockets; i++) {
+        const struct xdp_channel *channel = queue->socket[i].channel;
+        if ((uintptr_t)rx->data - (uintptr_t)channel->memory < channel->memory_bytes)
+            return frame_load16(rx->data - FRAME_UDP_BYTES + 2);
+    }
+    return (uint16_t)(net->self.base_port + number); /* it came through the queue's UDP socket */
+}
+
 /* Gives the frames that were read from a socket back to the card. `fill` has room for all. */
 static void refill(const struct xdp_net *net, struct xdp_socket *socket)
 {
