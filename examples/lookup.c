@@ -16,18 +16,17 @@ int main(int argc, char **argv)
     struct torc_node *node;
     struct torc_client *client;
     if (argc < 3 || torc_node_create(&options, &node, error) || torc_node_start(node, error) ||
-        torc_node_client(node, NULL, &client, error) || torc_node_attach(node, 0))
+        torc_node_attach(node, 0) || torc_node_worker_client(node, 0, NULL, &client, error))
         errx(1, "%s", error);
     struct torc_lookup got = {.key = argv[2], .key_bytes = (uint16_t)strlen(argv[2])};
     if (argc > 3 && torc_client_put(client, got.key, got.key_bytes, argv[3], strlen(argv[3]),
                         (uint64_t)60e9, NULL, NULL))
         errx(1, "the key is empty or too long, or the value is too long");
     for (uint64_t shown = 0;; shown = got.version) {
-        torc_client_poll(client, 0);
         torc_node_poll(node, 0);
         torc_node_lookup(node, 0, 0, &got, 1);
         if (got.status == TORC_STATUS_OK && got.version != shown)
             dprintf(1, "%s: %.*s\n", argv[2], (int)got.value_bytes, (const char *)got.value);
-        torc_node_wait(node, 0, torc_client_fd(client), torc_client_wake_ns(client));
+        torc_node_wait(node, 0, -1, UINT64_MAX);
     }
 }

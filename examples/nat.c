@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * A NAT for UDP whose flows survive the failure of its box. The program owns DPDK, its port and its
- * lcores. Each lcore also runs a worker of the box's node, and a client.
+ * A NAT for UDP whose flows survive the failure of its box. The program owns DPDK, its lcores and
+ * the port for the traffic. Each lcore also polls a worker of the box's node, and writes with that
+ * worker's client.
  *
  *   nat EAL_ARGUMENTS -- [--idle SECONDS] [--sleep] CONFIG ADDRESS PUBLIC_ADDRESS
  *
- * CONFIG describes the node at ADDRESS, with as many workers as there are lcores. All boxes share
- * PUBLIC_ADDRESS. A router sends each packet to any box, and gets it back translated.
+ * CONFIG describes the node and its replication link, with as many workers as there are lcores.
+ * ADDRESS is the box's own on DPDK's first port, and all boxes share PUBLIC_ADDRESS. A router sends
+ * each packet to any box, and gets it back translated.
  *
  * A flow is two keys: the inside endpoint maps to the public one, and the public one maps back. Its
  * first packet leaves only when all replicas have both. A flow lasts for at least --idle seconds
@@ -30,10 +32,13 @@
 
 #include "nat_port.h"
 
-#define GRACE_MS   60000 /* for which a public port stays taken after its flow */
-#define REQUESTS   1024  /* in flight on one lcore */
-#define TIMEOUT_NS 5000000000
-#define CALLS_MAX  16 /* for one packet */
+#define GRACE_MS        60000 /* for which a public port stays taken after its flow */
+#define REQUESTS        1024  /* in flight on one lcore */
+#define TIMEOUT_NS      5000000000
+#define CALLS_MAX       16 /* for one packet */
+#define POLL_BURSTS     8  /* full ones between two polls of an idle worker */
+#define REFRESH_BATCH   32
+#define REFRESH_WAIT_MS 100 /* for a batch to fill */
 
 /* Keys and values, in network byte order. */
 struct endpoint {
@@ -45,6 +50,9 @@ static struct lcore {
     _Alignas(RTE_CACHE_LINE_SIZE) struct torc_client *client;
     struct rte_ring *inbox; /* packets whose flow this lcore's worker has */
     unsigned long long local, handed_over, asked, refreshed;
+    struct waiting *due[REFRESH_BATCH]; /* refreshes that are not submitted yet */
+    unsigned dues;
+    uint64_t submit_ms;
     uint16_t refreshed_s[65536]; /* by public port: the second of its last refresh */
 } lcores[TORC_WORKERS_MAX];
 
@@ -193,6 +201,19 @@ static void port_refreshed(void *context, const struct torc_result *result)
     rte_mempool_put(waiting_pool, waiting);
 }
 
+/* A batch shares its packets and its cache misses, so it costs much less than single writes. */
+static void submit_refreshes(struct lcore *lcore)
+{
+    while (lcore->dues > 0) {
+        struct waiting *waiting = lcore->due[--lcore->dues];
+        if (torc_client_expire(lcore->client, &waiting->public, sizeof waiting->public,
+                TORC_EXPIRY_IN(lifetime_ms() + GRACE_MS), TIMEOUT_NS, port_refreshed, waiting) == 0)
+            lcore->refreshed++;
+        else
+            rte_mempool_put(waiting_pool, waiting);
+    }
+}
+
 /*
  * The port is extended first, so that no flow outlives it. No packet waits for this. Until the
  * replica shows the new expiry, the flow's packets try again once a second.
@@ -206,13 +227,12 @@ static void refresh(
     if (waiting == NULL)
         return;
     waiting->public = *public;
-    if (torc_client_expire(lcore->client, &waiting->public, sizeof waiting->public,
-            TORC_EXPIRY_IN(lifetime_ms() + GRACE_MS), TIMEOUT_NS, port_refreshed, waiting) != 0) {
-        rte_mempool_put(waiting_pool, waiting);
-        return;
-    }
     lcore->refreshed_s[public->port] = now_s;
-    lcore->refreshed++;
+    if (lcore->dues == 0)
+        lcore->submit_ms = now_ms + REFRESH_WAIT_MS;
+    lcore->due[lcore->dues++] = waiting;
+    if (lcore->dues == REFRESH_BATCH)
+        submit_refreshes(lcore);
 }
 
 /* ---- the fast path ---- */
@@ -268,23 +288,26 @@ static int run(void *unused)
 {
     const unsigned self = (unsigned)rte_lcore_index(-1);
     struct lcore *lcore = &lcores[self];
-    const struct torc_client_options options = {.net = port_client_net(self), .requests = REQUESTS};
+    const struct torc_client_options options = {.requests = REQUESTS};
     char error[TORC_NODE_ERROR_BYTES];
     (void)unused;
-    /* Each lcore creates its client, so that the memory is on its NUMA node. */
-    if (torc_node_client(node, &options, &lcore->client, error) != 0)
-        errx(1, "%s", error);
     if (torc_node_attach(node, self) != 0)
         errx(1, "lcore %u has no worker", self);
-    for (unsigned idle = 0; !has_left;) {
+    if (torc_node_worker_client(node, self, &options, &lcore->client, error) != 0)
+        errx(1, "%s", error);
+    bool has_work = true;
+    for (unsigned idle = 0, turn = 0; !has_left; turn++) {
         struct rte_mbuf *packet[2 * BURST];
         const unsigned fresh = port_receive(packet);
         const unsigned count =
             fresh + rte_ring_sc_dequeue_burst(lcore->inbox, (void **)&packet[fresh], BURST, NULL);
         if (count > 0)
             translate(self, packet, fresh, count);
-        torc_client_poll(lcore->client, 0);
-        idle = torc_node_poll(node, self) > 0 && count == 0 ? idle + 1 : 0;
+        if (lcore->dues > 0 && time_of_day_ms() >= lcore->submit_ms)
+            submit_refreshes(lcore);
+        if (has_work || count < BURST || turn % POLL_BURSTS == 0)
+            has_work = torc_node_poll(node, self) == 0;
+        idle = !has_work && count == 0 ? idle + 1 : 0;
         port_flush();
         if (self == 0)
             supervise();
@@ -334,14 +357,13 @@ int main(int argc, char **argv)
     if (config == NULL)
         errx(2,
             "usage: nat EAL_ARGUMENTS -- [--idle SECONDS] [--sleep] CONFIG ADDRESS PUBLIC_ADDRESS");
-    const struct torc_node_options of_node = {.config_path = config,
-        .keys = getenv("TORC_KEYS"),
-        .net = port_node_net(),
-        .receive_packets = RING_PACKETS};
+    const struct torc_node_options of_node = {
+        .config_path = config, .keys = getenv("TORC_KEYS"), .flags = TORC_NODE_POLLED};
     if (torc_node_create(&of_node, &node, error) != 0)
         errx(1, "%s", error);
-    own.port = torc_node_port(node);
-    port_start(own);
+    if (torc_node_workers(node) != rte_lcore_count())
+        errx(1, "%s: the member needs %u workers, one for each lcore", config, rte_lcore_count());
+    port_start(own.ip);
     for (unsigned i = 0; i < rte_lcore_count(); i++)
         lcores[i].inbox = inbox_create();
     waiting_pool = rte_mempool_create("waiting", 2 * REQUESTS * rte_lcore_count() - 1,

@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The network of nat.c: one DPDK port with a pair of queues for each lcore, ARP in a /24, and the
- * drivers through which torc shares the port. Lcores are numbered from 0.
+ * The traffic's port of nat.c: DPDK's first one, with a pair of queues for each lcore. It answers
+ * ARP, and has nothing to do with torc. Lcores are numbered from 0.
  */
 #ifndef EXAMPLES_NAT_PORT_H
 #define EXAMPLES_NAT_PORT_H
 
 #include <rte_ethdev.h>
-
-#include <torc/driver.h>
 
 #define BURST        32
 #define RING_PACKETS 1024
@@ -20,12 +18,10 @@
 #define IP(packet)    rte_pktmbuf_mtod_offset(packet, struct rte_ipv4_hdr *, IP_AT)
 #define UDP(packet)   rte_pktmbuf_mtod_offset(packet, struct rte_udp_hdr *, UDP_AT)
 
-/* Starts the port. The workers have the UDP ports from `node` on, and the clients the next ones. */
-void port_start(struct torc_addr node);
-struct torc_net *port_node_net(void);
-struct torc_net *port_client_net(unsigned lcore);
+/* Starts the port with this address, which is in host byte order. */
+void port_start(uint32_t ip);
 
-/* Receives a burst, and passes torc's packets on. Returns the UDP packets for other addresses. */
+/* Receives a burst, and returns its UDP packets for other addresses. */
 unsigned port_receive(struct rte_mbuf *traffic[BURST]);
 
 /* Sends a frame back to the station that it came from. */
