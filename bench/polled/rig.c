@@ -2,15 +2,12 @@
 #include "bench/polled/rig.h"
 
 #include <err.h>
-#include <inttypes.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <stdatomic.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/param.h>
-#include <sys/prctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <torc/node.h>
@@ -36,6 +33,8 @@ struct meeting {
 struct rig {
     const struct layout *layout;
     enum rig_network network;
+    rig_load load;
+    void *load_context;
     struct meeting *meeting;
     uint64_t run;  /* a random number */
     char keys[32]; /* path of the key file */
@@ -173,11 +172,8 @@ static void start_ends(struct rig *rig)
         if (layout->process_of[id] == rig->process)
             start_node(rig, id);
 
-    cpu_set_t own; /* only now, so that the nodes' control threads may run anywhere */
-    CPU_ZERO(&own);
-    CPU_SET(layout->processor_of[rig->process], &own);
-    if (sched_setaffinity(0, sizeof own, &own) != 0)
-        err(1, "sched_setaffinity");
+    /* Only now, so that the nodes' control threads may run anywhere. */
+    rig_pin(layout->processor_of[rig->process]);
 
     for (unsigned id = 1; id <= NODES; id++) {
         if (rig->node[id] == NULL)
@@ -210,15 +206,14 @@ static void check_signing(const struct rig *rig)
     }
 }
 
-static _Noreturn void run_process(struct rig *rig, pid_t parent, rig_load load, void *context)
+static void run_process(unsigned process, void *context)
 {
-    if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent)
-        _exit(1);
-    (void)alarm(RIG_PATIENCE_S);
+    struct rig *rig = context;
+    rig->process = process;
     start_ends(rig);
     (void)alarm(0);
     if (rig->client != NULL) {
-        load(rig, rig->client, context);
+        rig->load(rig, rig->client, rig->load_context);
         rig->meeting->is_over = true;
     }
     while (!rig->meeting->is_over)
@@ -226,18 +221,9 @@ static _Noreturn void run_process(struct rig *rig, pid_t parent, rig_load load, 
     check_signing(rig);
     /* When a process ends, memif unmaps the link in its peers, which must not poll it then. */
     (void)pthread_barrier_wait(&rig->meeting->barrier);
-    _exit(0);
 }
 
 /* ---- the parent ---- */
-
-void *rig_shared_memory(size_t bytes)
-{
-    void *memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    if (memory == MAP_FAILED)
-        err(1, "mmap");
-    return memory;
-}
 
 static struct meeting *create_meeting(unsigned processes)
 {
@@ -248,26 +234,6 @@ static struct meeting *create_meeting(unsigned processes)
     (void)pthread_barrier_init(&meeting->barrier, &attributes, processes);
     (void)pthread_barrierattr_destroy(&attributes);
     return meeting;
-}
-
-static uint64_t draw(void)
-{
-    uint64_t number;
-    if (!os_random(&number, sizeof number))
-        err(1, "getrandom");
-    return number;
-}
-
-/* Returns the descriptor of a new key file, which exists only in memory. */
-static int create_key_file(void)
-{
-    const int fd = memfd_create("keys", 0);
-    if (fd < 0 || fchmod(fd, 0600) != 0 ||
-        dprintf(fd,
-            "protect: sign\nkey 1 %016" PRIx64 "%016" PRIx64 "%016" PRIx64 "%016" PRIx64 "\n",
-            draw(), draw(), draw(), draw()) < 0)
-        err(1, "the key file cannot be created");
-    return fd;
 }
 
 /* The parent opens the sockets, since each process must know the ports of all. They batch and
@@ -283,27 +249,15 @@ static void open_socket(struct rig *rig, unsigned end)
     rig->address[end].port = torc_socket_port(rig->net[end], 0);
 }
 
-/* If one process fails, the parent ends, and takes the others with it. */
-static void wait_for_process(void)
-{
-    int status;
-    if (wait(&status) < 0)
-        err(1, "wait");
-    if (WIFSIGNALED(status) && WTERMSIG(status) == SIGALRM)
-        errx(1, "the cluster was not ready after %u s", RIG_PATIENCE_S);
-    if (WIFSIGNALED(status))
-        errx(1, "a process ended with a signal: %s", strsignal(WTERMSIG(status)));
-    if (WEXITSTATUS(status) != 0)
-        _exit(1); /* it has said why */
-}
-
 void rig_run(const struct layout *layout, enum rig_network network, rig_load load, void *context)
 {
     struct rig rig = {.layout = layout,
         .network = network,
+        .load = load,
+        .load_context = context,
         .meeting = create_meeting(layout->processes),
-        .run = draw()};
-    const int key_fd = create_key_file();
+        .run = rig_random()};
+    const int key_fd = rig_key_file();
     snprintf(rig.keys, sizeof rig.keys, "/proc/self/fd/%d", key_fd);
     for (unsigned end = 0; end < ENDS; end++) {
         if (network == RIG_DPDK_POLLED)
@@ -312,17 +266,7 @@ void rig_run(const struct layout *layout, enum rig_network network, rig_load loa
             open_socket(&rig, end);
     }
 
-    const pid_t parent = getpid();
-    (void)fflush(NULL);
-    for (rig.process = 0; rig.process < layout->processes; rig.process++) {
-        const pid_t child = fork();
-        if (child < 0)
-            err(1, "fork");
-        if (child == 0)
-            run_process(&rig, parent, load, context);
-    }
-    for (unsigned i = 0; i < layout->processes; i++)
-        wait_for_process();
+    rig_processes(layout->processes, run_process, &rig);
 
     for (unsigned end = 0; end < ENDS; end++)
         if (rig.net[end] != NULL)

@@ -21,9 +21,9 @@
 #include <torc/client.h>
 
 #include "bench/polled/layout.h"
+#include "bench/polled/processes.h"
 
 #define RIG_PARTITIONS 12u
-#define RIG_PATIENCE_S 60u /* for the start, and for each call */
 
 enum rig_network {
     RIG_SOCKETS_SLEEPING, /* UDP on loopback; a process without work sleeps until a packet comes */
@@ -42,9 +42,5 @@ void rig_run(const struct layout *layout, enum rig_network network, rig_load loa
 
 /* Polls each end of this process once. A load calls it instead of torc_client_poll. */
 void rig_turn(struct rig *rig);
-
-/* Returns zeroed memory, for munmap, that is shared with the processes of later runs. A load
- * returns its results in such memory. */
-void *rig_shared_memory(size_t bytes);
 
 #endif

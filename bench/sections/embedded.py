@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""A pair of boxes that embed their nodes (bench/box.c), and a witness."""
+"""A pair of boxes that embed their nodes (bench/box.c, bench/polled/appliance.c)."""
 import json
 import os
 import signal
@@ -7,7 +7,7 @@ import socket
 import time
 from pathlib import Path
 
-from sections.rig import Bench, Figures, Result, Servers, free_ports, output, table
+from sections.rig import RUNS, Bench, Figures, Result, Servers, free_ports, installed, medians, output, spread, table
 
 CONFIG = """node: {node}
 data_dir: {folder}/{node}
@@ -66,3 +66,27 @@ def embedded(bench: Bench) -> Result:
         rows.append([flows, rate, *(figures[name] for name in ("per_second", "ready_s", "copy_s", "longest_ms"))])
     return Result(table(["Flows", "Writes/s offered", "Writes/s done", "Start to ready, s", "First flow to ready, s",
                          "Slowest write, ms"], rows, texts=0))
+
+
+def appliance(bench: Bench) -> Result:
+    """new flows beside conntrackd, and what replication costs a box that forwards packets; needs root"""
+    flows, own, peer = bench.size(100_000, 1_000), [], []
+    for _ in range(bench.size(RUNS, 1)):
+        own.append(bench.json(f"build/bench/polled/bench-appliance {flows} {bench.size(96, 2)}"))
+        peer.append(bench.json(f"bench/conntrackd {installed('conntrackd')} {flows // 20}"))
+    new = [[name, spread([run["flows_per_second"] for run in runs]), medians(runs)["p50_us"], medians(runs)["p90_us"]]
+           for name, runs in (("torc", own), ("conntrackd", peer))]
+    ways = {"established": "established flows", "each": "the same, polling after each burst",
+            "churn": "with 10,000 new flows/s", "lookups": "lookups instead of the `rte_hash`"}
+
+    def cells(name: str) -> list[object]:
+        rate, without = medians(own), f"{name}_without"
+        if without not in rate:
+            return ["", rate[name] / 1e6, ""]
+        return [rate[without] / 1e6, rate[name] / 1e6, spread([100 * (1 - run[name] / run[without]) for run in own])]
+
+    forwarded = [[label, busy, *cells(f"{name}_{way}")]
+                 for way, label in ways.items() for name, busy in (("all", flows), ("cached", 1_000))]
+    return Result(table(["", "New flows/s, a core per box", "Until the other box has one: median, µs", "p90"], new)
+                  + "\n\n" + table(["One core forwards", "Busy flows", "Million packets/s without torc", "with torc",
+                                    "Slower by, %"], forwarded))
