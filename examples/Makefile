@@ -38,11 +38,14 @@ nat: nat.c nat_port.c nat_port.h
 client-rust: client.rs
 	rustc --edition 2021 -O -L $(shell $(PKG_CONFIG) --variable=libdir torc) $< -o $@
 
+flows: flows.c
+	$(CC) $(CFLAGS) $< -o $@ $(shell $(PKG_CONFIG) --cflags --libs torc-node libdpdk)
+
 client-go: client.go
 	go build -o $@ $<
 
 clean:
-	rm -f exchange.so replica nat client-rust client-go
+	rm -f exchange.so replica nat flows client-rust client-go
 	rm -f $(CLIENTS) visits.so stats.so $(WITH_NODES) library
 
 .PHONY: all clean

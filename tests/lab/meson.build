@@ -151,6 +151,11 @@ foreach driver : ['socket', 'xdp'] + (has_dpdk ? ['dpdk'] : [])
   test('lab-signed-' + driver, own_net, args: [lab_matrix, driver, 'sign', 'disk'], env: lab_env,
     depends: [torcd, torc], suite: 'main', timeout: 120)
 endforeach
+if has_dpdk
+  example_flows = executable('example-flows', '../../examples/flows.c', link_with: libtorc, dependencies: [libtorc_node_dep, libdpdk])
+  test('lab-flows', own_net, args: [files('lab_flows'), example_flows], env: lab_env, depends: [torcd, torc, libtorc_http],
+    suite: ['cluster', 'lab'], timeout: 300)
+endif
 test('lab-bitronix', own_net, args: files('../xa/lab_bitronix'), env: lab_env, depends: [torcd, torc, libtorc],
   suite: 'applications', is_parallel: false, timeout: 300)
 if get_option('bench')
