@@ -9,7 +9,7 @@
  * A peer that begins to lag gets no more read leases (lag.c), so there is seldom anything to wait
  * for.
  *
- * The promises are timed by a clock that advances by at most a stride in each step, as in
+ * The promises are timed by a clock that advances by at most a stride at a time, as in
  * cluster/lease.h. So a jump of the host's clock gains one stride, and the wait is that much
  * longer.
  */
@@ -17,6 +17,7 @@
 #include "engine/replication/send/datagram.h"
 
 #define STRIDES     4u   /* per read lease */
+#define DECISIONS   4u   /* per stride, so that a busy worker seldom pays for one */
 #define DRIFT_SHARE 256u /* a holder's clock is slower than this one by less than this part */
 
 void worker_grant(struct worker *worker)
@@ -24,13 +25,26 @@ void worker_grant(struct worker *worker)
     struct worker_grants *grants = &worker->grants;
     const struct chain_set *chains = &worker->vnodes.chains;
     const uint64_t stride_ns = worker->links.lease_ns / STRIDES;
-    const uint64_t lasts_ns = worker->links.lease_ns + worker->links.lease_ns / DRIFT_SHARE;
+    /* The decision stands until the next one, so a read lease may begin that much later. */
+    const uint64_t stands_ns = stride_ns / DECISIONS;
+    const uint64_t lasts_ns =
+        stands_ns + worker->links.lease_ns + worker->links.lease_ns / DRIFT_SHARE;
+    if (worker->links.lease_ns == 0) {
+        grants->decide_ns = UINT64_MAX;
+        return;
+    }
+    grants->decide_ns = chains->now_ns + stands_ns;
     const uint64_t passed_ns = chains->now_ns - grants->now_ns;
     grants->at += passed_ns < stride_ns ? passed_ns : stride_ns;
     grants->now_ns = chains->now_ns;
     /* F2: whoever has waited for this node's lease has then waited for its read leases, too. */
     const bool may_grant = chains->lease && worker->clock_ns + lasts_ns < worker->lease.until_ns;
     worker->links.grants_until = may_grant ? grants->at + lasts_ns + stride_ns : 0;
+}
+
+void worker_grants_stop(struct worker *worker)
+{
+    worker->links.grants_until = worker->grants.decide_ns = 0;
 }
 
 static bool is_full_member(const struct ring *ring, uint32_t place, struct ring_replica replica)
@@ -69,6 +83,8 @@ bool worker_keeps_ring(struct worker *worker, const struct ring *next)
 {
     struct worker_grants *grants = &worker->grants;
     struct chain_set *chains = &worker->vnodes.chains;
+    if (worker->links.lease_ns == 0)
+        return false;
     const bool is_new = grants->awaited != next->revision;
     if (is_new) {
         grants->awaited = next->revision;

@@ -212,7 +212,7 @@ static __attribute__((noinline)) enum chain_result receive_chain_frame(
      * disk. */
     if (frame->type == WIRE_FRAME_PROBE && frame->length == sizeof *frame) {
         worker->vnodes.chains.link[link].ack_count = LINK_ACK_EVERY;
-        worker->links.needs_look = true;
+        worker->links.needs_look |= worker->vnodes.disk != NULL;
     }
     const uint32_t vnode = vnode_of_frame(&worker->vnodes, frame);
     if (receive_chain(worker, frame, frame->partition, vnode) == NULL)

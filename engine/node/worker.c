@@ -423,6 +423,7 @@ static void worker_scan(struct worker *worker, uint64_t now_ns)
 static __attribute__((noinline)) void worker_lost_time(struct worker *worker, bool went_back)
 {
     struct chain_set *chains = &worker->vnodes.chains;
+    worker_grants_stop(worker);
     if (went_back)
         worker->lease_void = worker->lease.serial;
     for (uint32_t i = 0; i < chains->links; i++) {
@@ -469,8 +470,8 @@ static void worker_read_ring(struct worker *worker, uint64_t clock_ns)
 {
     const struct ring *ring = ring_read(&worker->shared->ring);
     const bool is_new = ring != NULL && ring->revision != worker->revision;
-    if (TORC_UNLIKELY(is_new) && worker->links.lease_ns != 0) {
-        worker->links.grants_until = 0; /* it is of the last step */
+    if (TORC_UNLIKELY(is_new)) {
+        worker_grants_stop(worker);
         if (worker_keeps_ring(worker, ring))
             return;
     }
@@ -547,7 +548,7 @@ static inline void worker_begin_step(struct worker *worker, struct torc_burst *b
     outbox_begin(&set->outbox, burst);
     worker_read_ring(worker, burst->now_ns);
     worker_read_lease(worker, burst->now_ns);
-    if (worker->links.lease_ns != 0)
+    if (TORC_UNLIKELY(set->chains.now_ns >= worker->grants.decide_ns))
         worker_grant(worker);
     if (TORC_UNLIKELY(burst->now_ns - worker->time_from_ns >= worker->time_for_ns))
         worker_read_time(worker, burst->now_ns);

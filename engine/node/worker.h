@@ -84,6 +84,7 @@ struct worker_lag {
 /* The read leases that the worker has granted (grants.c). */
 struct worker_grants {
     uint64_t at, now_ns;      /* the time in strides, and the clock when that was advanced */
+    uint64_t decide_ns;       /* when to call worker_grant again */
     uint64_t forgotten_until; /* those of links that have ended are over then */
     uint64_t awaited;         /* revision of the last ring that was checked against them */
     uint64_t probe_ns;        /* when to ask their holders again whether they have that ring */
@@ -246,9 +247,11 @@ void worker_check_silence(struct worker *worker);
 
 /* ---- grants.c ---- */
 
-/* With max_lag: decides whether this step's acknowledgements grant read leases. */
+/* Decides whether acknowledgements grant read leases, until grants.decide_ns. */
 void worker_grant(struct worker *worker);
-/* With max_lag: true if the next ring has to wait for the end of a read lease (rule F3). */
+/* None does until the next decision, which is due at once. */
+void worker_grants_stop(struct worker *worker);
+/* True if the next ring has to wait for the end of a read lease (rule F3). */
 bool worker_keeps_ring(struct worker *worker, const struct ring *next);
 /* Call after a ring was adopted, after link_init, and before a link's slot is used again. */
 void worker_grants_follow_ring(struct worker *worker);
