@@ -166,6 +166,11 @@ static void read_without_lease(struct vnode_set *set, uint32_t vnode,
 static void read_after_index(struct vnode_set *set, uint32_t vnode, const struct wire_frame *frame,
     struct vnode_client client)
 {
+    if (read_needs_round(set, vnode) && !read_round_proves(set, vnode)) {
+        const uint16_t status = chain_wait_status(&set->chains.chain[vnode], TORC_STATUS_SETTLING);
+        vnode_refuse_frame(set, frame, client.address, status, VNODE_BUSY_DELAY_US);
+        return;
+    }
     if (vnode_wait(set, vnode, frame, client))
         return;
     COUNT(set->counters->busy_reads);

@@ -47,12 +47,13 @@ static inline bool read_needs_round(const struct vnode_set *set, uint32_t vnode)
     return set->vnode[vnode].reads_need == VNODE_NEEDS_ROUND && set->ring->level >= LEVEL_0_5;
 }
 
-/* At a tail: true if every later chain needs one of the present full members. A joiner that was
- * reported may have been promoted, and all of them removed. */
+/* False if this member knows that a later chain may need none of the present full members. A joiner
+ * that was reported may have been promoted, and all of them removed. A read-only chain may have
+ * resumed from a former member (rule N3). */
 static inline bool read_round_proves(const struct vnode_set *set, uint32_t vnode)
 {
     const struct chain_cold *cold = &set->chains.cold[vnode];
-    return !(cold->counted && cold->reported);
+    return !(cold->counted && cold->reported) && !cold->read_only;
 }
 
 #endif

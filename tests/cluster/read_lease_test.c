@@ -301,6 +301,21 @@ static void without_trust_in_the_clock_each_member_confirms_each_read(void **sta
     }
 }
 
+static void reads_below_min_members_need_the_clock(void **state)
+{
+    (void)state;
+    for (unsigned distrusts = 0; distrusts < 2; distrusts++) {
+        struct scene scene = begin(
+            (struct world_config){
+                .nodes = 3, .class.min_members = 3, .distrusts_clock = 7 * distrusts},
+            2);
+        world_kill(scene.world, member_at(&scene, 0));
+        world_run(scene.world, 3000 * MS);
+        assert_int_equal(get(&scene), distrusts ? TORC_STATUS_TOO_FEW : TORC_STATUS_OK);
+        end(&scene);
+    }
+}
+
 TEST_GROUP(read_lease)
 {
     const struct CMUnitTest tests[] = {
@@ -313,6 +328,7 @@ TEST_GROUP(read_lease)
         cmocka_unit_test(a_pair_needs_no_read_lease),
         cmocka_unit_test(a_hidden_pause_deceives_only_a_node_that_trusts_its_clock),
         cmocka_unit_test(without_trust_in_the_clock_each_member_confirms_each_read),
+        cmocka_unit_test(reads_below_min_members_need_the_clock),
     };
     return GROUP_RUN(tests);
 }
