@@ -11,6 +11,7 @@
 #include "engine/control/report/report.h"
 
 #define EXPIRY_HEARTBEATS 4u  /* findings that are not repeated for so long are forgotten */
+#define QUESTIONS_PER_LAG 32u /* to one member, at most */
 #define ASKED_AT_ONCE     16u /* leaves room for Raft in the mailbox */
 
 /* ---- for heartbeats ---- */
@@ -175,13 +176,15 @@ static uint64_t question_due_ns(const struct membership *m, uint16_t slot)
     const uint64_t max_lag_ns = state_max_lag_ns(&m->state);
     const bool has_findings =
         lag->row[own_slot(m)].findings.id[0] != 0 || lag->election.is_watching;
+    /* Answers that overtake each other are all news, and each would cause further questions. */
+    const uint64_t soonest_ns = row->asked_ns + max_lag_ns / QUESTIONS_PER_LAG;
     uint64_t due_ns = UINT64_MAX;
     if (row->asked_ns < lag->changed_ns && lag_is_voter(m, slot))
-        return 0;
+        return soonest_ns;
     if ((has_findings && lag_is_voter(m, slot)) ||
         (m->leader.leading && (lag_is_accuser(m, slot) || row->lagging_ns != 0))) {
         if (row->asked_ns < lag->news_ns)
-            return 0;
+            return soonest_ns;
         /* The longer nothing changes, the rarer the questions become. */
         const uint64_t pause_ns = later_of(row->asked_ns - lag->news_ns, max_lag_ns) / 4;
         due_ns = row->asked_ns + earlier(pause_ns, m->config.heartbeat_ns);
@@ -212,7 +215,8 @@ static uint64_t ask_members(struct membership *m)
         }
         wake_ns = earlier(wake_ns, question_due_ns(m, i));
     }
-    return later_of(wake_ns, now_ns + state_max_lag_ns(&m->state) / 8);
+    return later_of(wake_ns,
+        now_ns + state_max_lag_ns(&m->state) / (asked > ASKED_AT_ONCE ? 8 : QUESTIONS_PER_LAG));
 }
 
 uint64_t lag_step(struct membership *m)
