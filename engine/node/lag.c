@@ -24,6 +24,14 @@
 #define PAUSE_MAX_LAGS 16u /* the longest pause between two probes, in units of max_lag */
 #define SYNC_KEPT_LAGS 16u /* for so long an idle disk is judged by its last syncs */
 
+/* A healthy disk now and then takes milliseconds, however short max_lag is for the network. */
+#define SYNC_TOLERATED_NS UINT64_C(10000000)
+
+static uint64_t greater(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
 static uint64_t lesser(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;
@@ -44,6 +52,11 @@ static uint32_t *blank_by_member(struct worker *worker)
 
 /* ---- this worker's disk ---- */
 
+static uint64_t sync_tolerated_ns(const struct worker *worker)
+{
+    return greater(worker->ring->max_lag_ns, SYNC_TOLERATED_NS);
+}
+
 /* Returns how long its syncs take; UINT64_MAX if it has no log. */
 static uint64_t own_sync_ns(const struct worker *worker)
 {
@@ -57,7 +70,7 @@ static void look_at_own_disk(struct worker *worker)
 {
     struct chain_set *chains = &worker->vnodes.chains;
     struct worker_lag *lag = &worker->lag;
-    const uint64_t max_ns = worker->ring->max_lag_ns;
+    const uint64_t max_ns = sync_tolerated_ns(worker);
     const bool is_recent = chains->now_ns - lag->syncing_ns < SYNC_KEPT_LAGS * max_ns;
     const uint64_t sync_ns = is_recent ? own_sync_ns(worker) : 0;
     worker->links.sync_us = (uint32_t)lesser(sync_ns / 1000, WIRE_ACK_SYNC_US);
@@ -97,8 +110,8 @@ static enum lag_verdict judge(struct worker *worker, uint32_t number, uint64_t r
 
     /* An old figure may be of a time when this disk was just as slow. */
     if (timing->peer_sync_us != LINK_NO_NEWS)
-        peer->has_slow_disk =
-            lag_disk_is_slow(timing->peer_sync_us * UINT64_C(1000), own_sync_ns(worker), max_ns);
+        peer->has_slow_disk = lag_disk_is_slow(
+            timing->peer_sync_us * UINT64_C(1000), own_sync_ns(worker), sync_tolerated_ns(worker));
     timing->peer_sync_us = LINK_NO_NEWS;
 
     if (peer->is_late || worker->path[number].is_too_narrow)
@@ -218,13 +231,18 @@ void worker_measure_lag(struct worker *worker, uint64_t *wake_ns)
 {
     const struct vnode_set *set = &worker->vnodes;
     struct worker_lag *lag = &worker->lag;
-    const bool is_syncing = set->disk != NULL && set->disk->journal->latency.since_ns != 0;
-    if (is_syncing)
+    const uint64_t sync_began_ns = set->disk != NULL ? set->disk->journal->latency.since_ns : 0;
+    if (sync_began_ns != 0)
         lag->syncing_ns = set->chains.now_ns;
     if (set->chains.now_ns >= lag->look_ns)
         look(worker);
-    if ((worker->links.needs_look || lag->is_call_overdue || is_syncing) && lag->look_ns < *wake_ns)
-        *wake_ns = lag->look_ns;
+    if (worker->links.needs_look || lag->is_call_overdue) {
+        *wake_ns = lesser(*wake_ns, lag->look_ns);
+    } else if (sync_began_ns != 0) {
+        const uint64_t tell_ns =
+            greater(sync_began_ns + sync_tolerated_ns(worker), lag->disk_tell_ns);
+        *wake_ns = lesser(*wake_ns, greater(tell_ns, lag->look_ns));
+    }
 }
 
 void worker_lag_begin(struct worker *worker, uint32_t link)

@@ -134,6 +134,21 @@ static void disks_that_are_all_slow_do_not_lag(void **state)
     world_destroy(scene.world);
 }
 
+static void a_sync_of_milliseconds_is_no_lag_for_polling_workers(void **state)
+{
+    struct world *world =
+        cluster((struct world_config){.max_lag_ns = MS, .class.durability = RING_DURABILITY_DISK});
+    struct caller *caller = caller_create(world, 0, 0);
+    (void)state;
+    disk_sim_sick(world_disk(world, 3), 0, 3 * MS);
+    for (unsigned i = 0; i < 20; i++) {
+        assert_int_equal(caller_plain(caller, WIRE_OP_PUT, "k", "v"), TORC_STATUS_OK);
+        assert_int_equal(verdict(world, 2, 3), LAG_KEEPS_UP);
+    }
+    caller_destroy(caller);
+    world_destroy(world);
+}
+
 /* Returns the packets of three seconds, in which a client makes so many puts. */
 static uint64_t packets(uint64_t max_lag_ns, unsigned puts)
 {
@@ -239,6 +254,7 @@ TEST_GROUP(lag_measure)
         cmocka_unit_test(a_paused_worker_blames_nobody),
         cmocka_unit_test(one_write_reveals_a_disk_that_hangs),
         cmocka_unit_test(disks_that_are_all_slow_do_not_lag),
+        cmocka_unit_test(a_sync_of_milliseconds_is_no_lag_for_polling_workers),
         cmocka_unit_test(a_healthy_cluster_sends_no_more_packets),
         cmocka_unit_test(a_lone_put_soon_gets_past_a_head_that_has_crashed),
         cmocka_unit_test(a_narrower_path_is_not_silent),
