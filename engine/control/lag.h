@@ -65,6 +65,7 @@ struct lag_chain {
 struct lag_election {
     uint64_t term;        /* the last one whose leader this node knew, */
     uint32_t leader;      /* and that leader's id */
+    bool has_deposed;     /* it was elected since its predecessor lagged */
     bool is_watching;     /* the leader is accused, so this voter asks it */
     bool doubts;          /* and gets no prompt answer */
     uint64_t doubted_ns;  /* when any voter last doubted it; 0: none has */

@@ -37,7 +37,8 @@ static void follow_leader(struct membership *m)
     const struct state_member *former = state_member(&m->state, election->leader);
     if (former != NULL && was_doubted(m))
         lag_note_lagged(m, former);
-    *election = (struct lag_election){.term = term, .leader = consensus_leader_id(m)};
+    *election = (struct lag_election){
+        .term = term, .leader = consensus_leader_id(m), .has_deposed = was_doubted(m)};
 }
 
 /* Returns when the leader's answer is overdue; UINT64_MAX if this voter waits for none. */

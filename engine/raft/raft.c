@@ -173,8 +173,13 @@ static int dispatch(struct raft *r, const struct raft_event *event)
         raft_round_start(r);
         return 0;
     case RAFT_EVENT_DOUBT:
+        r->doubted_term = r->term;
+        return 0;
     case RAFT_EVENT_TRUST:
-        r->doubted_term = event->kind == RAFT_EVENT_DOUBT ? r->term : 0;
+        /* Pre-votes that are under way would start an election that no voter takes part in. */
+        if (r->role == RAFT_PRE_CANDIDATE && raft_doubts_leader(r))
+            raft_become_follower(r, r->term);
+        r->doubted_term = 0;
         return 0;
     case RAFT_EVENT_CAMPAIGN:
         raft_campaign_early(r);

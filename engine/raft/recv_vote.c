@@ -91,7 +91,7 @@ void raft_recv_vote(struct raft *r, const struct raft_message *message)
     /* Thesis, 4.2.3: "This change conflicts with the leadership transfer mechanism [...] in which a
      * server legitimately starts an election without waiting an election timeout. [...] Those
      * RequestVote requests can include a special flag". */
-    if (raft_hears_leader(r) && !message->vote.transfer) {
+    if (raft_hears_leader(r) && !raft_doubts_leader(r) && !message->vote.transfer) {
         r->counters.vote_stays++;
         return;
     }

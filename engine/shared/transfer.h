@@ -40,7 +40,8 @@
     /* of transfers that have begun; nodes send these numbers, so new ones go last */              \
     X(REFUSED, refused,                                                                            \
         "the target's service refuses the data: compare its version on both nodes")                \
-    X(AHEAD, ahead, "the target has writes that the partition lost: torc status says what to do")
+    X(AHEAD, ahead, "the target has writes that the partition lost: torc status says what to do")  \
+    X(LAGGING, lagging, "the target lags, and returns when it keeps up: torc status says why")
 
 enum transfer_why {
     TRANSFER_MOVES = 0, /* nothing stands in its way */

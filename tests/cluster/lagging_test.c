@@ -248,7 +248,7 @@ static void the_last_member_waits_for_the_lagging_one(void **unused)
     for (unsigned i = 0; i < 2000 && state->chain[0].length == 2; i++)
         sick_run(&sick, MS);
     assert_int_equal(state_chain_lag(state, 0), RING_LAG_RETURNS);
-    /* N1 */
+    assert_true(state_is_read_only(state, 0)); /* although min_members is 1 */
     sick_run(&sick, 5 * LEASE_NS);
     assert_int_equal(state->chain[0].length, 2);
     assert_int_equal(sick_calls(&sick).failed, 0);
@@ -342,6 +342,33 @@ static void noise_makes_the_cluster_patient_for_a_while(void **unused)
     sick_run(&sick, 7000 * MS);
     assert_int_equal(max_lag_ns(&sick), 10 * MS);
     sick_end(&sick);
+}
+
+/* Stalls meet elections, returns and each other in every phase. None may end in a wait for a lease
+ * or for an election timeout. */
+static void stalls_cost_no_more_than_their_length(void **unused)
+{
+    (void)unused;
+    for (unsigned seed = 0; seed < 8; seed++) {
+        const unsigned nodes = seed % 3 == 0 ? 5 : 3;
+        struct sick sick = BEGIN(.seed = seed, .nodes = nodes, .class.min_members = 2,
+            .class.durability = seed % 2);
+        for (unsigned i = 0; i < 12; i++) {
+            const unsigned leader = world_leader(sick.world);
+            const unsigned any = 1 + (unsigned)world_random(sick.world, nodes);
+            world_pause(sick.world, i % 2 == 0 && leader != 0 ? leader : any,
+                8 * MS + world_random(sick.world, 30 * MS));
+            sick_run(&sick, i % 2 == 0 ? world_random(sick.world, 20 * MS)
+                                       : 100 * MS + world_random(sick.world, PROBATION_NS));
+        }
+        const struct sick_calls calls = sick_calls(&sick);
+        if (calls.failed != 0 || calls.put_ns > 120 * MS || calls.get_ns > 120 * MS)
+            fail_msg("seed %u: %lu calls failed; a put took %lu ns, and a get %lu", seed,
+                calls.failed, calls.put_ns, calls.get_ns);
+        assert_true(sick.fewest >= 2);
+        await_whole(&sick);
+        sick_end(&sick);
+    }
 }
 
 static void slow_disks_everywhere_cost_no_copy_and_no_leader(void **unused)
@@ -499,6 +526,7 @@ TEST_GROUP(lagging)
         cmocka_unit_test(a_member_returns_only_if_it_is_seen_to_keep_up),
         cmocka_unit_test(each_relapse_doubles_the_probation),
         cmocka_unit_test(noise_makes_the_cluster_patient_for_a_while),
+        cmocka_unit_test(stalls_cost_no_more_than_their_length),
         cmocka_unit_test(slow_disks_everywhere_cost_no_copy_and_no_leader),
         cmocka_unit_test(a_slow_network_does_neither),
         cmocka_unit_test(a_spare_node_replaces_a_member_whose_lag_lasts),

@@ -142,6 +142,8 @@ bool transfers_own(const struct membership *m, uint32_t place, struct transfer_s
         return true;
     }
     side->why = (enum transfer_why)__atomic_load_n(&report->why, __ATOMIC_RELAXED);
+    if (state_chain_lag(&m->state, place) == RING_LAG_BEHIND)
+        side->why = TRANSFER_LAGGING;
     /* The target sends nothing to a source that is marked as down, even if that still runs. */
     if (m->state.member[source->member].state != STATE_UP)
         side->why = transfer_cause(side->why, TRANSFER_NODE_SILENT);

@@ -277,6 +277,9 @@ static void look_at_leader(struct membership *m)
     const struct peer *former = peer_find(m, events->leader);
     if (events->leader == leader->id)
         text_print(why, sizeof why, ": it was elected again");
+    else if (m->lag.election.has_deposed && m->lag.election.term == raft_term(m->consensus.raft))
+        text_print(why, sizeof why, ": the former leader %u did not answer within max_lag",
+            events->leader);
     else if (former != NULL && former->heard_ns != 0 && !peer_is_heard(m, former))
         text_print(why, sizeof why, ": the former leader %u has been silent for %lu ms",
             events->leader, (membership_now(m) - former->heard_ns) / NS_PER_MS);

@@ -397,6 +397,30 @@ static void a_failed_sync_silences_for_good(void **state)
     raft_sim_free(sim);
 }
 
+static void an_early_election_needs_doubt_until_it_begins(void **unused)
+{
+    (void)unused;
+    for (unsigned withdraws = 0; withdraws < 2; withdraws++) {
+        struct raft_sim *sim = raft_sim_new(3, 3);
+        raft_sim_start_all(sim, 3);
+        const uint32_t leader = raft_sim_leader(sim, 200 * RAFT_SIM_MS);
+        const uint32_t candidate = leader % 3 + 1, voter = candidate % 3 + 1;
+        const uint64_t term = raft_term(sim->nodes[leader].raft);
+        raft_sim_run(sim, 10 * RAFT_SIM_MS);
+        raft_sim_event(sim, voter, (struct raft_event){.kind = RAFT_EVENT_DOUBT});
+        raft_sim_event(sim, candidate, (struct raft_event){.kind = RAFT_EVENT_DOUBT});
+        raft_sim_cut(sim, leader, candidate, true);
+        raft_sim_run(sim, RAFT_SIM_MS);
+        raft_sim_event(sim, candidate, (struct raft_event){.kind = RAFT_EVENT_CAMPAIGN});
+        if (withdraws)
+            raft_sim_event(sim, candidate, (struct raft_event){.kind = RAFT_EVENT_TRUST});
+        raft_sim_run(sim, 5 * RAFT_SIM_MS);
+        assert_int_equal(raft_term(sim->nodes[candidate].raft), term + !withdraws);
+        assert_int_equal(raft_sim_any_leader(sim), withdraws ? leader : candidate);
+        raft_sim_free(sim);
+    }
+}
+
 static void terms_of_another_generation_are_not_compared(void **unused)
 {
     (void)unused;
@@ -436,6 +460,7 @@ TEST_GROUP(raft_pitfall)
         cmocka_unit_test(a_leader_that_no_majority_answers_stands_down),
         cmocka_unit_test(a_round_counts_from_its_sending_not_from_its_answers),
         cmocka_unit_test(a_voter_whose_removal_is_not_committed_still_campaigns),
+        cmocka_unit_test(an_early_election_needs_doubt_until_it_begins),
         cmocka_unit_test(a_failed_sync_silences_for_good),
     };
     return GROUP_RUN(tests);
