@@ -21,13 +21,14 @@
 
 /* The transfer of one chain. */
 struct watched {
-    uint64_t mark;     /* changes with its progress */
-    uint64_t moved_ns; /* when that changed last */
-    uint64_t named_ns; /* when it last moved, or had a reason that may be true */
-    uint64_t round_ns; /* when the tail's last round of MTU probes ends, */
-    uint32_t rounds;   /* and how many were excused */
-    bool counted;      /* as a stall */
-    uint8_t leaver;    /* as in struct state_chain, at the last change of the state */
+    uint64_t mark;          /* changes with its progress */
+    uint64_t moved_ns;      /* when that changed last */
+    uint64_t named_ns;      /* when it last moved, or had a reason that may be true */
+    uint64_t round_ns;      /* when the tail's last round of MTU probes ends, */
+    uint32_t rounds;        /* and how many were excused */
+    bool counted;           /* as a stall */
+    uint8_t leaver;         /* as in struct state_chain, at the last change of the state */
+    bool has_former_joiner; /* it began to join as a holder */
 };
 
 struct watched_node {
@@ -89,6 +90,22 @@ static bool must_leave(
            tamper_is_reported(rules->world, member->id, place);
 }
 
+/* A holder needs only log entries, so its join is no transfer that the limits count (N4). */
+static void leave_out_holders(
+    struct transfer_rules *rules, const struct state *state, struct transfer_counts *counts)
+{
+    for (uint32_t p = 0; p < state->places; p++) {
+        const uint16_t joiner = state_joiner(state, p);
+        bool *is_former = &rules->chain[p].has_former_joiner;
+        *is_former = joiner != STATE_NO_SLOT && (*is_former || state_is_former(state, p, joiner));
+        if (!*is_former || state_full_up(state, p) == 0 ||
+            state_chain_lag(state, p) == RING_LAG_BEHIND)
+            continue;
+        counts->running--;
+        counts->receives[joiner]--;
+    }
+}
+
 static void look_at_counts(struct transfer_rules *rules, const struct state *state)
 {
     const struct transfer_limits limits = {.count = limit_of(state->transfers.count, state),
@@ -97,6 +114,7 @@ static void look_at_counts(struct transfer_rules *rules, const struct state *sta
     struct transfer_counts counts = {0};
     char name[STORY_NAME_BYTES];
     transfers_count(state, &counts);
+    leave_out_holders(rules, state, &counts);
     /* A transfer whose source returns counts again, and has not begun anew. */
     const bool begun =
         counts.running > rules->counts.running && counts.sourceless >= rules->counts.sourceless;
@@ -301,8 +319,11 @@ static void look_at_running(struct transfer_rules *rules, const struct state *st
         transfer_cause(why_at(rules, place, tail[0]), why_at(rules, place, tail[1]));
     char name[STORY_NAME_BYTES];
     if (mark != watched->mark)
-        *watched = (struct watched){
-            .mark = mark, .moved_ns = now_ns, .named_ns = now_ns, .leaver = watched->leaver};
+        *watched = (struct watched){.has_former_joiner = watched->has_former_joiner,
+            .mark = mark,
+            .moved_ns = now_ns,
+            .named_ns = now_ns,
+            .leaver = watched->leaver};
     if (why != TRANSFER_NO_ANSWER)
         watched->rounds = 0;
     if (why != TRANSFER_MOVES &&
