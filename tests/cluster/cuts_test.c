@@ -104,6 +104,25 @@ static void a_deaf_member_goes_down_within_two_leases(void **unused)
     }
 }
 
+/* The others still get its entries, and its successor commits them. */
+static void a_deaf_leader_takes_nobody_down(void **unused)
+{
+    (void)unused;
+    for (unsigned turn = 0; turn < 2; turn++) {
+        begin(
+            (struct world_config){.nodes = 3, .max_lag_ns = turn == 0 ? 0 : WORLD_MAX_LAG_AUTO}, 3);
+        world_cut(world, 1, 3, true);
+        world_cut(world, 2, 3, true);
+        world_run(world, 8 * LEASE_NS);
+        const struct state *state = world_newest(world);
+        assert_int_equal(state_member(state, 3)->state, STATE_DOWN);
+        for (uint32_t p = 0; p < state->places; p++)
+            assert_int_equal(state_full_up(state, p), 2);
+        assert_int_equal(load_all(load, LOAD_PUT, NULL, NULL), 16);
+        end();
+    }
+}
+
 /* The next leader reaches the member again, and must not put it beside the last leader. */
 static void a_cut_at_the_leader_stops_writes_only_once(void **unused)
 {
@@ -395,6 +414,7 @@ TEST_GROUP(cuts)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(three_nodes_serve_under_each_one_way_cut),
         cmocka_unit_test(a_pair_serves_under_each_one_way_cut),
+        cmocka_unit_test(a_deaf_leader_takes_nobody_down),
         cmocka_unit_test(a_deaf_member_goes_down_within_two_leases),
         cmocka_unit_test(a_cut_at_the_leader_stops_writes_only_once),
         cmocka_unit_test(a_leader_with_two_bad_links_isolates_itself),

@@ -312,6 +312,17 @@ static bool lead_up(struct membership *m)
 
 /* ---- members go ---- */
 
+/* G1: true if a majority has answered a round that began after the member's last answer. Otherwise
+ * it may be the leader that hears nothing. The others would still get its DOWN, and the next leader
+ * would commit that, and leave their chains to the deaf node. */
+static bool majority_answered_later(struct membership *m, const struct state_member *member)
+{
+    const struct peer *peer = peer_of(m, member);
+    uint64_t sent_ns;
+    (void)raft_round_confirmed(m->consensus.raft, &sent_ns);
+    return peer == NULL || sent_ns > peer->answered_ns;
+}
+
 /* Proposes DOWN for unreached members whose leases have ended. Members that fell silent together go
  * down in one command, so that a chain whose members all failed still lists them all, and waits for
  * them. A survivor of each other chain must answer first (survivors.c). */
@@ -325,7 +336,7 @@ static bool lead_down(struct membership *m)
         const struct state_member *member = &m->state.member[i];
         if (member->state != STATE_UP || reached_member(m, member))
             continue;
-        if (!lease_book_ended(&m->leader.leases, i))
+        if (!lease_book_ended(&m->leader.leases, i) || !majority_answered_later(m, member))
             return false;
         slots[count++] = i;
     }
