@@ -179,8 +179,9 @@ def configurations():
 
 
 def records():
-    for kind in range(1, 14):
+    for kind in range(1, 15):
         yield bytes([kind, 3, 64]) + bytes(64)
+    yield bytes([14, 1, 72]) + struct.pack("<QII", 1, 1, 1) + bytes(56)  # a LIST with a lost vnode
     for part in 1, 2, 4, 256:  # a DELTA, and CHANGES
         yield bytes([12, 3, 8, 3]) + bytes(7) + bytes([13, 4, 8]) + part.to_bytes(8, "little")
 

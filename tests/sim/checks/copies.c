@@ -49,6 +49,7 @@ void copies_draw(struct plan *plan, bool always)
     if (plan->world.replicas == 2 && prng_below(&prng, 3) == 0)
         plan->world.class.min_members = 2;
     plan->ails = false;
+    plan->loses_files = plan_is_on_disk(plan) && prng_below(&prng, 2) == 0;
 }
 
 struct copies *copies_create(struct world *world, const struct world_config *config)

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "engine/node/internal.h"
+#include "engine/node/recovery/restore_streams.h"
 #include "engine/ring/range.h"
 #include "engine/wire/eras.h"
 #include "tests/harness/excuses.h"
@@ -42,7 +43,7 @@ struct fate {
     FILE *trace; /* or NULL */
     struct copies *copies;
     struct promise *promise;
-    bool may_lose_disks;
+    bool may_lose_disks, may_lose_files;
     void *memory;
     struct state state;
     struct state_chain *before; /* [places] chains before a command */
@@ -87,6 +88,7 @@ struct fate *fate_create(struct world *world, const struct plan *plan, FILE *tra
     fate->copies = copies_create(world, config);
     fate->promise = promise_create(world, plan, &fate->state);
     fate->may_lose_disks = plan->loses;
+    fate->may_lose_files = plan->loses_files;
     fate->trace = trace;
     arena_init(&arena, NULL, 0);
     take(fate, &arena, config);
@@ -205,6 +207,18 @@ static void note_change(struct fate *fate, uint64_t index, uint64_t term)
         (struct fate_change){.index = index, .term = term, .at_ns = world_now_ns(fate->world)};
 }
 
+/* True if the member has started without a snapshot of the partition, since files were deleted. */
+static bool has_lost_files(
+    const struct fate *fate, uint32_t place, const struct state_member *member)
+{
+    if (!fate->may_lose_files || fate->before[place].restarted == 0)
+        return false;
+    const struct restore *found = world_node(fate->world, member->id)->restore;
+    const uint32_t name = state_name_of(&fate->state, place);
+    const uint32_t index = restore_index(found, (uint16_t)(name >> 16), (uint16_t)name);
+    return index == RESTORE_NONE || found->vnode[index].stream == 0;
+}
+
 /*
  * The chain has no full member any more. Where a member returned its memory must be gone; who is
  * down may live on, out of reach, only where that is what the bucket asks for.
@@ -217,6 +231,8 @@ static void look_at_lost(
         return;
     if (state_class_of(&fate->state, place)->on_loss == RING_ON_LOSS_EMPTY &&
         (command == COMMAND_DOWN || last->state == STATE_DOWN))
+        return;
+    if (has_lost_files(fate, place, last))
         return;
     /* An operator may give up a log: that of a member that is down, or any with --empty. A takeover
      * does so only in a later step, once it has found a stale copy (W4). */

@@ -169,6 +169,8 @@ void crashes_lose_chain(struct crashes *crashes, const struct state *state, uint
         const bool wipes = draw_percent(crashes, 50) && world_may_wipe(crashes->run->world, id[i]);
         take_down(crashes, id[i], wipes ? DOWN_LOSES_DISK : DOWN_CRASHES, draw_away_ns(crashes));
     }
+    if (crashes->run->plan.loses_files && draw_percent(crashes, 66))
+        disks_lose_files(crashes->disks, id, count);
 }
 
 static void start_again(struct crashes *crashes, unsigned id)

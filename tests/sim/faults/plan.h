@@ -68,8 +68,9 @@ struct plan {
     unsigned together;   /* of 100 befall several members at once */
     unsigned power_cuts; /* of 100 such crashes befall all */
     bool disks_fail;     /* on disk: requests fail at random during storms */
-    bool loses;   /* disks are lost also while chains are short, and the operator resets at once */
-    bool careful; /* nothing may be lost; crashes keep well apart */
+    bool loses; /* disks are lost also while chains are short, and the operator resets at once */
+    bool loses_files; /* with `loses`: all members of a chain may lose the same files */
+    bool careful;     /* nothing may be lost; crashes keep well apart */
     uint64_t operator_every_ns;
     uint64_t planner_every_ns; /* between two steps of an operator who plans; 0: there is none */
     bool drains;               /* that is all that operators do */

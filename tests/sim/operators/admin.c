@@ -189,7 +189,10 @@ static bool word_reset(struct admin *admin, struct wire_admin *word)
             .epoch = state->epoch};
         static const uint16_t kinds[] = {
             0, 0, 0, 0, WIRE_ADMIN_FROM_LOGS, WIRE_ADMIN_FROM_LOGS, WIRE_ADMIN_EMPTY};
-        if (admin->plan->loses)
+        /* The checks cannot follow a chain that continues from a damaged log. */
+        if (admin->plan->loses_files)
+            word->flags = WIRE_ADMIN_EMPTY;
+        else if (admin->plan->loses)
             word->flags = kinds[prng_below(&admin->prng, sizeof kinds / sizeof *kinds)];
         return true;
     }
