@@ -46,7 +46,8 @@ struct client_history {
     uint64_t outvoted_ns; /* for which the other one has had most addresses of this one */
     uint64_t *former;     /* [members_max] incarnations in the cluster that the client has left */
     uint32_t formers;
-    uint32_t recoveries; /* forced elections in that cluster, when the client left it */
+    uint32_t recoveries;           /* forced elections in that cluster, when the client left it */
+    bool is_taken[TORC_NODES_MAX]; /* by member: another cluster has answered at its address */
 };
 
 /* Whether the answers of tails arrive (head_answers.c). */

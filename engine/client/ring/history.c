@@ -9,10 +9,12 @@
  * and B answers there now. B started after A, so each ring of this cluster with B is newer than the
  * client's. If B's ring has B and is older, it is another cluster's.
  *
- * The client changes over only if its own cluster cannot be serving: the other one has most of its
- * addresses, or no member answers for a while. Afterwards it never takes a ring from survivors of
- * the old cluster, unless an operator has chosen them since by a forced recovery.
+ * The client changes over only if its own cluster cannot be serving: the other one answers at most
+ * of its addresses, or no member answers for a while. Afterwards it never takes a ring from
+ * survivors of the old cluster, unless an operator has chosen them since by a forced recovery.
  */
+#include <string.h>
+
 #include "engine/client/core.h"
 
 #define SILENCE_NS 2000000000u
@@ -48,8 +50,12 @@ bool client_rings_are_disjoint(const struct ring *a, const struct ring *b)
 void client_history_answered(struct client_core *core, uint64_t incarnation)
 {
     core->history.answerer = incarnation;
-    if (core->ring != NULL && has_incarnation(core->ring, incarnation))
+    for (uint32_t i = 0; core->ring != NULL && incarnation != 0 && i < core->ring->members; i++) {
+        if (core->ring->member[i].incarnation != incarnation)
+            continue;
         core->history.silence_ns = 0;
+        core->history.is_taken[i] = false;
+    }
 }
 
 bool client_history_replaced(const struct client_core *core)
@@ -70,16 +76,42 @@ static bool is_other_generation(const struct ring *own, const struct ring *ring)
                       : own->generation != ring->generation;
 }
 
+/* Returns at how many of the own addresses the cluster of `ring` has answered. Its ring alone
+ * proves nothing, since one survivor of an earlier cluster lists them all. So after each new
+ * address, the client at once asks the next one that is listed. */
+static uint32_t count_taken(struct client_core *core, const struct ring *ring)
+{
+    struct client_history *history = &core->history;
+    const struct ring_member *unasked = NULL;
+    uint32_t taken = 0;
+    bool is_new = false;
+    for (uint32_t i = 0; i < core->ring->members; i++) {
+        const struct ring_member *member = &core->ring->member[i];
+        const uint64_t other = incarnation_at(ring, member->address);
+        if (member->incarnation == 0 || other == 0)
+            continue;
+        if (other == history->answerer && !history->is_taken[i])
+            history->is_taken[i] = is_new = true;
+        if (history->is_taken[i])
+            taken++;
+        else
+            unasked = member;
+    }
+    if (is_new && unasked != NULL) {
+        core->ring_reporter = unasked->address;
+        core->ring_reported_ns = core->now_ns;
+    }
+    return taken;
+}
+
 /* Call each time that another cluster has answered with `ring`. True if the own one is gone. */
 static bool own_is_gone(struct client_core *core, const struct ring *ring)
 {
     struct client_history *history = &core->history;
-    uint32_t members = 0, taken = 0;
-    for (uint32_t i = 0; i < core->ring->members; i++) {
-        const struct ring_member *member = &core->ring->member[i];
-        members += member->incarnation != 0;
-        taken += member->incarnation != 0 && incarnation_at(ring, member->address) != 0;
-    }
+    const uint32_t taken = count_taken(core, ring);
+    uint32_t members = 0;
+    for (uint32_t i = 0; i < core->ring->members; i++)
+        members += core->ring->member[i].incarnation != 0;
     const uint64_t gap_ns = history->seen_ns != 0 ? core->now_ns - history->seen_ns : 0;
     const uint64_t counted_ns = gap_ns < GAP_MAX_NS ? gap_ns : GAP_MAX_NS;
     history->seen_ns = core->now_ns;
@@ -94,6 +126,7 @@ static void leave(struct client_core *core)
     struct client_history *history = &core->history;
     history->recoveries = wire_epoch_recoveries(core->ring->epoch);
     history->seen_ns = history->silence_ns = history->outvoted_ns = 0;
+    memset(history->is_taken, 0, sizeof history->is_taken);
     history->formers = core->ring->members;
     for (uint32_t i = 0; i < core->ring->members; i++)
         history->former[i] = core->ring->member[i].incarnation;

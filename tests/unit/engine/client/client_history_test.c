@@ -342,6 +342,26 @@ static void the_last_known_member_has_time_to_report_that_the_others_moved(void 
     assert_int_equal(epoch_after(fake, 1000 * MS), OLD_EPOCH + 1);
 }
 
+/* At the second address answers a node of an earlier cluster, which had all three addresses. */
+static bool with_a_survivor(struct fake *fake, struct fake_packet *packet)
+{
+    const bool is_survivor = packet->address.port == fake->member[1].address.port;
+    serve(fake, is_survivor ? 90 : OLD_EPOCH + 1, is_survivor ? NEW : OLD, 7);
+    serve_generation(fake, is_survivor ? 6 : 5);
+    return false;
+}
+
+static void one_stranger_that_lists_all_addresses_does_not_take_the_client(void **state)
+{
+    struct fake *fake = *state;
+    serve(fake, OLD_EPOCH + 1, OLD, 7);
+    serve_generation(fake, 5);
+    assert_int_equal(epoch_after(fake, 100 * MS), OLD_EPOCH + 1);
+    fake->harm = with_a_survivor;
+    assert_int_equal(epoch_after(fake, 4000 * MS), OLD_EPOCH + 1);
+    assert_true(client_core_counters(fake->core)->ring_old != 0);
+}
+
 TEST_GROUP(client_history)
 {
     const struct CMUnitTest tests[] = {
@@ -366,6 +386,8 @@ TEST_GROUP(client_history)
             a_stranger_with_a_higher_epoch_counts_only_once_the_cluster_is_silent, setup, teardown),
         cmocka_unit_test_setup_teardown(
             the_last_known_member_has_time_to_report_that_the_others_moved, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            one_stranger_that_lists_all_addresses_does_not_take_the_client, setup, teardown),
     };
     return GROUP_RUN(tests);
 }
