@@ -534,9 +534,13 @@ void state_apply_logs(
             continue;
         struct state_chain *chain = &state->chain[step.partition];
         const bool is_accepted = (chain->flags & STATE_CHAIN_RESET) != 0;
+        const uint32_t losses = state->losses.count;
         if (!step_apply(state, &step, result))
             continue;
         state_touch(state, step.partition, result);
+        /* N7: if the files are missing on all holders, the accepted log has nothing at all. */
+        if (state->losses.count != losses && logs->log[i].last == 0)
+            chain->loss.kind = STATE_LOSS_EMPTY;
         /* A known loss stays on record, or the next total stop would hide it. */
         if ((step.type != COMMAND_RESUME && step.type != COMMAND_RESUME_TRUSTED) ||
             chain->resumed.ahead != 0)

@@ -9,6 +9,7 @@
 #include "tests/harness/group.h"
 #include "tests/harness/health.h"
 #include "tests/harness/ledger.h"
+#include "tests/harness/scar.h"
 #include "tests/harness/upgrade.h"
 
 #define S       (1000 * MS)
@@ -376,6 +377,24 @@ static void a_new_member_is_promoted_only_with_the_entries_in_doubt(void **unuse
     ends_without_loss(&scene);
 }
 
+/* The snapshots of other chains may occupy all fetches of a worker for minutes. */
+static void a_holder_joins_without_a_fetch(void **unused)
+{
+    (void)unused;
+    struct scene scene = scene_of((struct world_config){0});
+    struct tale_loss verdicts = {.type = WIRE_FRAME_JOIN_AGREED, .count = UINT32_MAX};
+    cut_off(scene.world, scene.tail);
+    world_lose_if(scene.world, tale_lose, &verdicts);
+    heals(scene.world);
+    assert_int_equal(world_newest(scene.world)->chain[0].joined, 1);
+    for (unsigned i = 0; i < VNODE_FETCHES; i++)
+        assert_int_equal(set_of(scene.world, scene.tail)->fetch[i].vnode, VNODE_NONE);
+    verdicts.count = 0;
+    durable_whole(scene.world);
+    durable_put(&scene.hand, 0, 1, 3);
+    ends_without_loss(&scene);
+}
+
 /* M9: no entry can lower the quotas, which are too high for the node that returns. */
 static void a_smaller_node_repairs_read_only_chains(void **unused)
 {
@@ -488,6 +507,27 @@ static void each_way_to_start_empty_is_reported(void **unused)
     }
 }
 
+static void the_loss_of_all_files_is_reported_as_a_loss_of_all_data(void **unused)
+{
+    (void)unused;
+    for (int salvages = 0; salvages <= 1; salvages++) {
+        struct scene scene = scene_of((struct world_config){
+            .class = {.durability = DISK, .on_loss = salvages ? SALVAGE : RING_ON_LOSS_WAIT}});
+        for (unsigned id = 1; id <= 2; id++) {
+            world_kill(scene.world, id);
+            assert_true(scar_delete_files(scene.world, id, TORC_DISK_STREAM_WORKER, SCAR_ALL) > 0);
+        }
+        starts(scene.world, 1);
+        starts(scene.world, 2);
+        assert_int_equal(serves(scene.world, NULL), salvages);
+        if (!salvages)
+            reset(scene.world);
+        assert_int_equal(status_of(&scene, WIRE_OP_GET, 0), TORC_STATUS_NOT_FOUND);
+        durable_whole(scene.world);
+        ends_with_loss(&scene, "start empty");
+    }
+}
+
 /* The two nodes that are left have too little free memory for the lost partitions' quotas. */
 static void a_reset_partition_starts_with_the_quota_that_fits(void **unused)
 {
@@ -556,12 +596,14 @@ TEST_GROUP(holders)
         cmocka_unit_test(the_last_holder_cannot_be_removed),
         cmocka_unit_test(only_keys_in_doubt_are_refused_and_the_others_need_a_lease),
         cmocka_unit_test(a_new_member_is_promoted_only_with_the_entries_in_doubt),
+        cmocka_unit_test(a_holder_joins_without_a_fetch),
         cmocka_unit_test(a_smaller_node_repairs_read_only_chains),
         cmocka_unit_test(after_a_crash_of_all_one_more_failure_stops_nothing),
         cmocka_unit_test(a_holder_that_cannot_join_delays_writes_only_for_a_while),
         cmocka_unit_test(salvage_waits_for_a_holder_that_is_only_unreachable),
         cmocka_unit_test(salvage_waits_for_all_nodes_and_takes_a_stale_copy),
         cmocka_unit_test(each_way_to_start_empty_is_reported),
+        cmocka_unit_test(the_loss_of_all_files_is_reported_as_a_loss_of_all_data),
         cmocka_unit_test(a_reset_partition_starts_with_the_quota_that_fits),
         cmocka_unit_test(a_split_commits_no_write_with_too_few_members),
         cmocka_unit_test(a_split_ends_although_its_chain_has_become_read_only),

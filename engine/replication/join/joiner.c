@@ -101,8 +101,10 @@ void vnode_join_begin(struct vnode_set *set, uint32_t vnode)
     } else {
         state->join = VNODE_JOIN_ASK;
     }
-    /* A member lags in all its chains at once, and their backlogs grow while they take turns. */
-    if (state->join == VNODE_JOIN_ASK && lagging_of(set, vnode) != RING_LAG_NONE) {
+    /* A member lags in all its chains at once, and their backlogs grow while they take turns. A
+     * holder never fetches, and its read-only chain must not wait for the snapshots of others. */
+    if (state->join == VNODE_JOIN_ASK &&
+        (lagging_of(set, vnode) != RING_LAG_NONE || stale_is_held(set, vnode))) {
         state->expects_log = true;
         state->asks = 0;
         set->chains.cold[vnode].serial = ++set->join_serial;
@@ -251,7 +253,8 @@ static void join_ask(struct vnode_set *set, uint32_t vnode)
         join_at(set, vnode, set->vnode[vnode].join_retry_ns);
         return; /* the next snapshot is likely to fail like the last one */
     }
-    if (state->asks == JOIN_ASKS && lagging_of(set, vnode) != RING_LAG_BEHIND)
+    if (state->asks == JOIN_ASKS && lagging_of(set, vnode) != RING_LAG_BEHIND &&
+        !stale_is_held(set, vnode))
         state->expects_log = false; /* it seems to need a snapshot, and so takes turns */
     if (join_pauses(set, vnode))
         return;
