@@ -7,7 +7,7 @@ lab_nodes=3 lab_net=auto lab_workers=1 lab_queues= lab_partitions=64 lab_replica
 lab_hash=xxh3 lab_claim=spread lab_memory='kv: 128MiB' lab_log=16MiB lab_hugepages=false lab_idle=adaptive
 lab_bucket_partitions=0 lab_protect=none lab_witnesses=0 lab_holders=
 lab_membership=live lab_durability=memory lab_disk_log=512MiB lab_disk_driver=auto lab_on_loss=wait lab_heartbeat=10ms lab_lease=100ms
-lab_max_lag=''
+lab_max_lag='' lab_min_members=''
 lab_build=$root/build
 [ -x "$lab_build/tools/torcd" ] || [ ! -x "$root/build-demo/tools/torcd" ] || lab_build=$root/build-demo
 lab_patience_s=${TORC_LAB_PATIENCE:-30}
@@ -56,6 +56,7 @@ set_option() {
     --bucket-partitions) want_number "$1" "$2" 0 65536 && lab_bucket_partitions=$2 ;;
     --witnesses) want_number "$1" "$2" 0 6 && lab_witnesses=$2 ;;
     --replicas) want_number "$1" "$2" 1 8 && lab_replicas=$2 ;;
+    --min-members) want_number "$1" "$2" 1 8 && lab_min_members=$2 ;;
     --hash) want_one "$1" "$2" xxh3 sha1 && lab_hash=$2 ;;
     --claim) want_one "$1" "$2" spread blocks && lab_claim=$2 ;;
     --kv) want_size "$1" "$2" && lab_memory="kv: $2" ;;
@@ -94,6 +95,8 @@ parse_up() {
     : "${lab_replicas:=$((lab_holders < 3 ? lab_holders : 3))}"
     ((lab_replicas <= lab_holders)) ||
         die_usage "up: --replicas $lab_replicas needs at least as many nodes, not $lab_holders"
+    ((${lab_min_members:-1} <= lab_replicas)) ||
+        die_usage "up: --min-members $lab_min_members needs at least as many replicas, not $lab_replicas"
     ((${lab_queues:-1} <= $(most_workers))) ||
         die_usage "up: --queues $lab_queues needs at least as many workers, not $lab_workers"
     local name
@@ -170,6 +173,7 @@ config_live() {
   heartbeat: $lab_heartbeat
   lease: $lab_lease
 END
+    [ -z "$lab_min_members" ] || echo "  min_members: $lab_min_members"
     [ -z "$lab_max_lag" ] || echo "  max_lag: $lab_max_lag"
 }
 
