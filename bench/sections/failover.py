@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""For how long writes pause when a node or a link fails.
+"""For how long puts pause when one node of three falls sick, in torc and in etcd.
 
-A cut needs a firewall rule, so the section runs this file again in a network namespace of its own.
+The faults need a router, so the section runs this file again in a network namespace of its own.
 """
-import json
+import contextlib
 import os
 import signal
 import statistics
@@ -12,63 +12,83 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from sections.rig import ROOT, Bench, Failed, Result, finish, installed, output, running, table
-from sections.stores import Torc
+from sections.hosts import Hosts, cut, delayed
+from sections.patients import CLIENT, Etcd, Patient, Torc
+from sections.rig import ROOT, Bench, Result, finish, installed, number, output, running, series, table
 
-CALM_S = 1.0    # of load before the fault
-Fault = Callable[[Torc, list[int]], None]   # gets the indexes of the nodes, with the leader's first
+SICK_S = 3.5    # longer than the lease and data_away, whose ends change the chains once more
+AFTER_S = 0.5   # of a second load, while the fault goes on
+DELAY_S = 0.02
+Fault = Callable[[Patient], object]
 
-
-def crash(torc: Torc, node: int) -> None:
-    os.kill(torc.pids[node], signal.SIGKILL)
-
-
-def cut(torc: Torc, sender: int, receiver: int) -> None:
-    source, target = (torc.addresses[node].partition(":")[2] for node in (sender, receiver))
-    output("nft", f"add rule ip cut in udp sport {source} udp dport {target} drop")
-
-
-# Each with the seconds for which the load goes on. After a cut at the leader, that includes the handover.
-FAULTS: dict[str, tuple[Fault, float]] = {
-    "a follower crashes": (lambda torc, nodes: crash(torc, nodes[1]), 1.5),
-    "the leader crashes": (lambda torc, nodes: crash(torc, nodes[0]), 2),
-    "packets from the leader to a follower are lost": (lambda torc, nodes: cut(torc, nodes[0], nodes[1]), 9),
-    "packets from one follower to the other are lost": (lambda torc, nodes: cut(torc, nodes[1], nodes[2]), 5)}
-
-
-def pause_ms(bench: Bench, fault: Fault, seconds: float) -> float:
-    """The longest time that a put took, from when it was due."""
-    torc = Torc(bench, mib=64)
-    del torc.cluster["lease"]
-    output("nft", "flush chain ip cut in")
-    with torc, running(bench.build / "tools/torc", "bench", "--seed", torc.seed, "--rate", 500, "--reads", 0,
-                       "--no-fill", "--window", 4096, "--warmup", 0, "--seconds", CALM_S + seconds, "--timeout", 30,
-                       "--json") as load:
-        leader = torc.ask("status")["cluster.leader"] - 1
-        time.sleep(CALM_S)
-        fault(torc, [(leader + i) % torc.nodes for i in range(torc.nodes)])
-        return float(json.loads(finish(load))["trials"][0]["max_us"]) / 1000
+# Each with its name in bench-pauses.
+FAULTS: dict[str, tuple[str, Fault]] = {
+    "none": ("none-disk", lambda _: None),
+    "a follower crashes": ("crash", lambda it: os.kill(it.pids[it.follower(1)], signal.SIGKILL)),
+    "a follower freezes": ("freeze", lambda it: os.kill(it.pids[it.follower(1)], signal.SIGSTOP)),
+    "the leader crashes": ("leader-crash", lambda it: os.kill(it.pids[it.leader], signal.SIGKILL)),
+    "a link between followers fails":
+        ("cut", lambda it: it.stack.enter_context(cut(it.follower(1), it.follower(2)))),
+    "a disk hangs": ("hung-disk", lambda it: it.slow_syncs(it.follower(1), 60000)),
+    "a disk takes 50 ms per sync": ("slow-disk", lambda it: it.slow_syncs(it.follower(1), 50)),
+    "a node is 20 ms late": ("late", lambda it: it.stack.enter_context(delayed(it.follower(1))))}
+ONLY_SIMULATED = {"a follower crashes, with `idle: poll`": "polling-crash",
+                  "the leader crashes, with `idle: poll`": "polling-leader-crash",
+                  "the leader of a pair crashes": "pair-leader-crash"}
 
 
-def measure(bench: Bench) -> str:
-    if output("ip", "link", "show", "up"):
-        raise Failed("this is no new network namespace: run bench/page failover")
-    output("ip", "link", "set", "lo", "up")
-    output("nft", "table ip cut { chain in { type filter hook input priority 0; }; }")
-    rows = []
-    for name, (fault, seconds) in FAULTS.items():
-        pauses = [pause_ms(bench, fault, seconds) for _ in range(bench.size(3, 1))]
-        rows.append([name, statistics.median(pauses), max(pauses)])
-    return table(["", "pause of writes, ms: median", "longest"], rows)
+def trials(patients: list[Patient], fault: Fault) -> tuple[str, float]:
+    """The median and the worst of the slowest puts, and the median of the p99 afterwards."""
+    slowest, after = [], []
+    for patient in patients:
+        with patient:
+            slowest.append(patient.puts(patient.bench.size(SICK_S, 1), lambda: fault(patient))[0])
+            after.append(patient.puts(AFTER_S, lambda: None)[1])
+    return series(statistics.median(slowest), max(slowest)), statistics.median(after)
+
+
+def simulated(bench: Bench, name: str) -> str:
+    said = output(bench.build / "tests/cluster/bench-pauses", f"--trials={bench.size(20, 1)}", name)
+    return series(*map(float, said.splitlines()[-1].split()[1:3]))
+
+
+def percent_on_two_copies(bench: Bench, hosts: Hosts, rivals: int) -> str:
+    """Of a cluster without a fault, beside so many processes that never sleep."""
+    seconds = bench.size(30, 1)
+    with Torc(bench, hosts) as torc:
+        for _ in range(rivals):
+            torc.spawn("bash", "-c", f"while ((SECONDS < {seconds + 10})); do :; done")
+        begun, before = time.monotonic(), torc.status()["live.lagging_ms"]
+        torc.puts(seconds, lambda: None)
+        lagging_ms = torc.status()["live.lagging_ms"] - before
+        return number(lagging_ms / 10 / (time.monotonic() - begun))
+
+
+def measure(bench: Bench, hosts: Hosts) -> str:
+    rows: list[list[object]] = []
+    for words, (name, fault) in FAULTS.items():
+        torc = trials([Torc(bench, hosts) for _ in range(bench.size(20, 1))], fault)
+        etcd = trials([Etcd(bench, hosts) for _ in range(bench.size(3, 1))], fault)
+        rows.append([words, simulated(bench, name), torc[0], etcd[0], torc[1], etcd[1]])
+        print(*rows[-1], sep=" | ", file=sys.stderr, flush=True)
+    rows += [[words, simulated(bench, name), "", "", "", ""] for words, name in ONLY_SIMULATED.items()]
+    version = output(installed("etcd"), "--version").split()[2]
+    heads = ["Fault", "Slowest put: torc, simulated", "torc", f"etcd {version}", "Later p99: torc", "etcd"]
+    alone, crowded = (percent_on_two_copies(bench, hosts, rivals) for rivals in (0, 16))
+    return (f"{table(heads, rows)}\n\nWithout a fault, false suspicions left writes on two copies for "
+            f"{alone} % of the time.\nBeside 16 processes that never sleep, it was {crowded} %.")
 
 
 def failover(bench: Bench) -> Result:
-    """the pause of writes when a follower or the leader crashes, or a link fails in one direction"""
-    installed("nft")
-    with running("unshare", "--map-root-user", "--net", sys.executable, "-B", "-m", __name__, bench.build,
-                 int(bench.quick), cwd=ROOT / "bench") as process:
+    """the slowest put when a node, a link or a disk fails or is slow, beside etcd"""
+    for program in "etcd", "strace":
+        installed(program)
+    user = ["--map-root-user"] if os.geteuid() != 0 else []
+    with running("unshare", *user, "--net", sys.executable, "-B", "-m", __name__, bench.build,
+                 int(bench.quick), cwd=ROOT / "bench", stderr=None) as process:
         return Result(finish(process).strip())
 
 
 if __name__ == "__main__":
-    print(measure(Bench(Path(sys.argv[1]), sys.argv[2] == "1")))
+    with contextlib.ExitStack() as stack:
+        print(measure(Bench(Path(sys.argv[1]), sys.argv[2] == "1"), Hosts(stack, CLIENT + 1, DELAY_S)))

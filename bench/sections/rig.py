@@ -77,7 +77,7 @@ def finish(process: "subprocess.Popen[str]") -> str:
     """Closes its input, and returns its output."""
     out, errors = process.communicate()
     if process.returncode != 0:
-        raise Failed(f"{process.args!r} ended with {process.returncode}:\n{out[-1000:]}{errors[-1000:]}")
+        raise Failed(f"{process.args!r} ended with {process.returncode}:\n{out[-1000:]}{(errors or '')[-1000:]}")
     return out
 
 
@@ -99,6 +99,7 @@ class Servers:
     """Processes and their folder, which exist inside a `with` block."""
     name: str
     poll_s = 0.1
+    parent = "/var/tmp"     # of the folder
 
     def __init__(self, bench: Bench) -> None:
         self.bench = bench
@@ -111,7 +112,7 @@ class Servers:
 
     def __enter__(self) -> Self:
         with self.stack:
-            folder = tempfile.TemporaryDirectory(prefix="torc-page-", dir="/var/tmp", ignore_cleanup_errors=True)
+            folder = tempfile.TemporaryDirectory(prefix="torc-page-", dir=self.parent, ignore_cleanup_errors=True)
             self.folder = Path(self.stack.enter_context(folder))
             self.start()
             self.stack = self.stack.pop_all()
