@@ -10,6 +10,7 @@ cluster:
   replicas: 3             # as soon as there are three nodes
   min_members: 2          # a write is answered only when two nodes have it,
   start_alone: true       # from the time when there are two
+  max_lag: auto           # with three, writes go on without one that lags for 10 ms
   durability: disk        # a write is answered once it is on the disk
   members:
     - {id: 1, name: n1, address: 127.0.0.1}

@@ -48,6 +48,7 @@ static struct torc_node *start_node(char **argument)
         "  partitions: 8\n"
         "  replicas: 3\n"
         "  min_members: 2\n"
+        "  max_lag: auto\n"
         "  service: badges\n"
         "  members:\n"
         "    - {id: 1, name: door1, address: 127.0.0.1, port: %s}\n"

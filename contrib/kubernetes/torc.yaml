@@ -15,6 +15,7 @@ data:
       partitions: 64
       replicas: 3
       min_members: 2
+      max_lag: auto # releases before 0.5.0 refuse this key
       durability: disk
       lease: 1s
       members:

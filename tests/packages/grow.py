@@ -80,6 +80,7 @@ def grow(cluster: Cluster, packaged: str) -> None:
     cluster.wait("all partitions have three replicas",
                  lambda status: status["chains.full"] == status["cluster.partitions"] and len(status["members"]) == 3)
     cluster.wait("a write needs two copies", lambda status: status["cluster.min_members"] == 2)
+    cluster.wait("max_lag is on", lambda status: status["cluster.max_lag"] == "auto")
 
     cluster.stop(1, signal.SIGKILL)
     cluster.seed = ADDRESS.format(2)
