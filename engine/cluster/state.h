@@ -99,6 +99,7 @@ enum state_loss_kind {
     STATE_LOSS_STALE_COPY,
     STATE_LOSS_UNPROVEN_LOG,
     STATE_LOSS_LOG_AHEAD, /* without the entries of a log that was ahead (rule 10c) */
+    STATE_LOSS_FORCED,    /* a forced recovery: the lost members may have gone on alone */
     STATE_LOSS_KINDS
 };
 struct COMMAND_PACKED state_loss {

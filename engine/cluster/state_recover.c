@@ -29,8 +29,10 @@ void state_recover(struct state *state, uint32_t recoveries, const bool *is_lost
     state->epoch = wire_epoch_first(recoveries);
     state_note_recovery(state, recoveries - before);
     state->changes++;
-    for (uint32_t p = 0; p < state->places; p++)
+    for (uint32_t p = 0; p < state->places; p++) {
         state->chain[p].epoch = state->epoch;
+        state_count_loss(state, p, STATE_LOSS_FORCED);
+    }
     if (state->division.phase == RING_DIVISION_PREPARES) /* as with any new chain epoch */
         state->division.phase = RING_DIVISION_NONE;
     /* When their leases have ended, the leader takes them down, or up as new (R9). Their disks

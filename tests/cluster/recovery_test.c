@@ -8,6 +8,7 @@
 #include "engine/node/internal.h"
 #include "tests/harness/durable.h"
 #include "tests/harness/group.h"
+#include "tests/harness/health.h"
 #include "tests/harness/rescue.h"
 
 #define MS       TALE_MS
@@ -166,6 +167,7 @@ static void the_last_node_serves_again_without_a_restart(void **state)
     assert_int_equal(raft_term(control_of(&scene, 1)->consensus.raft), term);
     assert_int_equal(carry_out(&scene, &report), TORC_STATUS_OK);
     assert_false(reports(&scene, 1, "has the data from before")); /* node 2 does not run */
+    ASSERT_CONDITION(scene.world, HEALTH_CLUSTER, data_given_up);
     durable_is_there(&scene.hand, 0, 0, 1);
     durable_put(&scene.hand, 0, 0, 2);
     start_empty(&scene, 2);

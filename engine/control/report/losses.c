@@ -38,7 +38,8 @@ bool losses_describe(
         [STATE_LOSS_EMPTY] = "have lost all their data, and start empty",
         [STATE_LOSS_STALE_COPY] = "go back to a stale copy, and have lost all later writes",
         [STATE_LOSS_UNPROVEN_LOG] = "were reset to a log that may have lost its last writes",
-        [STATE_LOSS_LOG_AHEAD] = "were reset, which discards the last copy of their lost writes"};
+        [STATE_LOSS_LOG_AHEAD] = "were reset, which discards the last copy of their lost writes",
+        [STATE_LOSS_FORCED] = "were recovered by force, and lack whatever only lost nodes had"};
     uint32_t count = 0, ranges = 0;
     text_format(text, "warning: partitions %s:", outcomes[kind]);
     for (uint32_t p = 0; p < state->places; p++) {
