@@ -301,10 +301,22 @@ static enum wire_drop check_resolve(const struct wire_frame *frame)
     return check_end(frame, (uint32_t)sizeof *resolve + resolve->key_bytes + resolve->more_bytes);
 }
 
-static enum wire_drop check_body(const struct wire_frame *frame, uint32_t type)
+static enum wire_drop check_forward_fragment(const struct wire_frame *frame)
 {
     const struct wire_forward_fragment *forward = (const struct wire_forward_fragment *)frame;
+    return check_fragment(frame, sizeof *forward, forward->total, forward->offset,
+        sizeof(struct wire_entry), WIRE_ENTRY_BYTES_MAX);
+}
+
+static enum wire_drop check_write_fragment(const struct wire_frame *frame)
+{
     const struct wire_write_fragment *write = (const struct wire_write_fragment *)frame;
+    return check_fragment(frame, sizeof *write, write->total, write->offset,
+        sizeof(struct wire_request), WIRE_REQUEST_BYTES_MAX);
+}
+
+static enum wire_drop check_body(const struct wire_frame *frame, uint32_t type)
+{
     switch ((enum wire_frame_type)type) {
     case WIRE_FRAME_FORWARD:
     case WIRE_FRAME_WRITE:
@@ -314,11 +326,9 @@ static enum wire_drop check_body(const struct wire_frame *frame, uint32_t type)
     case WIRE_FRAME_COMMITTED:
         return check_usual_body(frame, type);
     case WIRE_FRAME_FORWARD_FRAGMENT:
-        return check_fragment(frame, sizeof *forward, forward->total, forward->offset,
-            sizeof(struct wire_entry), WIRE_ENTRY_BYTES_MAX);
+        return check_forward_fragment(frame);
     case WIRE_FRAME_WRITE_FRAGMENT:
-        return check_fragment(frame, sizeof *write, write->total, write->offset,
-            sizeof(struct wire_request), WIRE_REQUEST_BYTES_MAX);
+        return check_write_fragment(frame);
     case WIRE_FRAME_FRAGMENT_ACK:
         return wire_fragment_bytes(frame) >= WIRE_FRAGMENT_BYTES_MIN ? WIRE_TAKEN
                                                                      : WIRE_DROP_bad_flags;

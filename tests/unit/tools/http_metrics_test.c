@@ -49,6 +49,19 @@ static void counters_of_all_workers_stand_together(void **state)
     free(text);
 }
 
+static void lag_is_shown_with_its_member_and_reason(void **state)
+{
+    (void)state;
+    char *text = written("", "cluster.max_lag_us 750\nlive.lags 2\nlive.lagging_ms 1750\n"
+                             "member.1 name=lagging state=up\n"
+                             "member.3 name=c state=up lagging=disk lagging_ms=1500 stop=safe\n");
+    check_has(text, " gauge\ntorc_member_lagging_seconds{member=\"3\",reason=\"disk\"} 1.500\n");
+    check_has(text, "\ntorc_max_lag_seconds 0.000750\n");
+    check_has(text, "\ntorc_lags_total 2\n");
+    check_has(text, "\ntorc_lagging_seconds_total 1.750\n");
+    free(text);
+}
+
 static void buckets_that_share_memory_are_a_group(void **state)
 {
     (void)state;
@@ -134,6 +147,7 @@ TEST_GROUP(http_metrics)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(counters_of_all_workers_stand_together),
+        cmocka_unit_test(lag_is_shown_with_its_member_and_reason),
         cmocka_unit_test(buckets_that_share_memory_are_a_group),
         cmocka_unit_test(faults_of_the_network_and_of_keys_are_shown),
         cmocka_unit_test(only_a_node_with_logs_has_disk_space),

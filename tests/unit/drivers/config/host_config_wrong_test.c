@@ -24,7 +24,7 @@
     "session_window, "                                                                             \
     "session_idle, durability, membership, members_max, voters, on_loss, min_members, "            \
     "start_alone, trust_sync, heartbeat, "                                                         \
-    "lease, "                                                                                      \
+    "lease, max_lag, "                                                                             \
     "voter_away, data_away, form, form_wait, compare_every, transaction_time, members"
 #define SMALLEST                                                                                   \
     "{node: 1, cluster: {name: demo, partitions: 64, members: [{id: 1, name: a, "                  \
@@ -236,6 +236,12 @@ static const struct {
     {6, "  membership: live\n  lease: 4ms\n  heartbeat: 3ms",
         "t.yaml:7:10: cluster.lease: shorter than four heartbeats, so one lost heartbeat could end "
         "it; make the lease longer, or cluster.heartbeat shorter"},
+    {6, "  lease: 100ms\n  max_lag: 26ms",
+        "t.yaml:7:12: cluster.max_lag: longer than a quarter of the lease; write auto, or make "
+        "cluster.lease longer"},
+    {6, "  max_lag: 2us",
+        "t.yaml:6:12: cluster.max_lag: \"2us\" is not valid; expected auto, off, or a duration "
+        "from 500us to 15s"},
     {6, "  durability: tape",
         "t.yaml:6:15: cluster.durability: \"tape\" is not valid; expected memory or disk"},
     {6, "  durability: disk\n  membership: live",
