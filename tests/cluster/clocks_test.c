@@ -544,11 +544,13 @@ static void each_kind_of_put_frees_expired_keys(void **state)
     world_destroy(scene.world);
 }
 
-/* Its other entries wait for that one, among them a lower quota that a joiner needs. */
+/* Below level 5 its other entries wait for that one, among them a lower quota that a joiner needs.
+ */
 static void a_chain_that_is_too_short_for_writes_follows_the_clocks(void **state)
 {
     (void)state;
-    struct scene scene = scene_of((struct world_config){.seed = 1, .class.min_members = NODES});
+    struct scene scene = scene_of((struct world_config){
+        .seed = 1, .older = 1, .older_level = LEVEL_0_4, .class.min_members = NODES});
     world_kill(scene.world, 3);
     world_run(scene.world, 500 * MS);
     all_ahead(scene.world, DAY_MS);

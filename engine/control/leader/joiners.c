@@ -138,9 +138,10 @@ void joiners_add_first(struct steps *steps, uint32_t place, uint16_t planned)
          i++)
         if (m->plan.member[i].state == PLAN_USABLE && steps->held[i] < m->plan.member[i].capacity)
             slot = i;
+    /* If a lower quota is about to make room, the plan will find a better member. */
+    const bool takes_less = m->state.level >= LEVEL_0_5 && !capacity_quota_will_fall(m);
     if (!is_planned || !quotas_admit_join(m, place, slot))
-        slot = m->state.level >= LEVEL_0_5 ? roomiest(m, state_class_of(&m->state, place))
-                                           : STATE_NO_SLOT;
+        slot = takes_less ? roomiest(m, state_class_of(&m->state, place)) : STATE_NO_SLOT;
     if (slot == STATE_NO_SLOT)
         return;
     steps->held[slot]++;
