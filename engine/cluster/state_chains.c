@@ -27,8 +27,8 @@ void state_touch(struct state *state, uint32_t partition, struct state_result *r
     chain->flags &= (uint8_t)~STATE_CHAIN_PAUSED;
     if (chain->joined == 0)
         chain->flags &= (uint8_t)~STATE_CHAIN_LAGGING;
-    if (state_dividing(state) == partition &&
-        (state->division.phase == RING_DIVISION_PREPARES || chain->length == 0))
+    if (state_dividing(state) == partition && (state->division.phase == RING_DIVISION_PREPARES ||
+                                                  state_holders_of(state, partition) == 0))
         state->division.phase = RING_DIVISION_NONE; /* the leader begins it again */
     TORC_ASSERT(state_chain_is_sound(chain, state_replicas(state, partition),
         state_class_of(state, partition), state->slots, chain->epoch));
@@ -344,6 +344,15 @@ static bool may_leave(const struct state *state, uint32_t partition, uint16_t sl
            state_full_up(state, partition) > own;
 }
 
+/* A split takes no new member (D5). It needs its former ones back, even if they are drained (D14).
+ */
+static bool may_join(const struct state *state, uint32_t place, uint16_t slot)
+{
+    if (state_is_halving(state, place))
+        return state_is_former(state, place, slot) && !state_is_isolated(&state->member[slot]);
+    return state->member[slot].flags == 0;
+}
+
 /* True if the chain still has the epoch that the step names, and the member can take the step. */
 static bool step_fits(
     const struct state *state, const struct command_step *step, uint64_t named_epoch)
@@ -445,8 +454,7 @@ static bool step_apply(
     switch ((enum command_step_type)step->type) {
     case COMMAND_JOIN:
         if (position >= 0 || chain->length == 0 || chain->joined != 0 || chain->restarted != 0 ||
-            chain->length > state_class_of(state, p)->replicas ||
-            state->member[step->slot].flags != 0 || state_is_halving(state, p))
+            chain->length > state_class_of(state, p)->replicas || !may_join(state, p, step->slot))
             return false;
         state_replicas(state, p)[chain->length] = named;
         chain->joined = 1;

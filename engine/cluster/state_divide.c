@@ -74,9 +74,11 @@ bool state_division_sound(const struct state *state)
     const struct state_division *division = &state->division;
     if (division->phase == RING_DIVISION_NONE)
         return division->goal == 0 || division->goal > state->class[division->class].partitions;
-    const struct state_chain *chain = &state->chain[state_dividing(state)];
-    return division->goal > state->class[division->class].partitions && chain->length > 0 &&
-           chain->joined == 0 &&
+    const uint32_t place = state_dividing(state);
+    const struct state_chain *chain = &state->chain[place];
+    return division->goal > state->class[division->class].partitions &&
+           state_holders_of(state, place) > 0 &&
+           (chain->joined == 0 || state_is_former(state, place, state_joiner(state, place))) &&
            (division->phase == RING_DIVISION_MOVES ? chain->epoch >= division->epoch
                                                    : chain->epoch == division->epoch);
 }
@@ -274,8 +276,9 @@ static bool step_fits(const struct state *state, const struct command_divide *co
     if ((division->phase != RING_DIVISION_NONE || division->is_chosen != 0) &&
         command->partition != division->partition)
         return false;
-    return command->what == COMMAND_DIVIDE_END ? !state_halted(state, place)
-                                               : state_may_divide(state, place);
+    return command->what == COMMAND_DIVIDE_END
+               ? !state_halted(state, place) && state->chain[place].former.count == 0
+               : state_may_divide(state, place);
 }
 
 static void above_apply(

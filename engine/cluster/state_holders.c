@@ -81,8 +81,7 @@ void state_holder_leaves(struct state *state, uint32_t place, int position)
     struct state_former *former = &state->chain[place].former;
     const struct state_holder holder = state_holder(state, place, (unsigned)position);
     state_chain_cut(state, place, position);
-    /* A split goes on without the member, and makes its copy useless (D13). */
-    if (state->level < LEVEL_0_5 || state_is_halving(state, place))
+    if (state->level < LEVEL_0_5)
         return;
     if (former->count == TORC_REPLICAS_MAX)
         former_remove(former, 0);
@@ -125,7 +124,9 @@ void state_holder_strike(struct state *state, uint32_t place, uint16_t slot)
         state_chain_vacate(state, place);
         return;
     }
-    if (position >= 0 && chain->length == 1)
+    /* A former member may join outside the limits on transfers, and during a split. No other may.
+     */
+    if ((position >= 0 && chain->length == 1) || state_is_joiner(state, place, slot))
         state_chain_drop(state, place);
     if (position >= 0)
         state_chain_cut(state, place, position);
@@ -194,16 +195,16 @@ void state_follow_holders(struct state *state, struct state_result *result)
         /* New members may fail one after the other before the chain ever has enough. */
         while (chain->former.count > 0 &&
                state_holders_of(state, p) > state_class_of(state, p)->replicas + 1u) {
-            former_remove(&chain->former, 0);
+            state_holder_strike(state, p, chain->former.slot[0]);
             state_touch(state, p, result);
         }
         if (must_be_read_only(state, p) != state_is_read_only(state, p)) {
             chain->flags ^= STATE_CHAIN_READ_ONLY;
             state_touch(state, p, result);
         }
-        if (!state_is_read_only(state, p))
-            chain->former = (struct state_former){0};
-        else if (state_full_up(state, p) == 0)
+        while (!state_is_read_only(state, p) && chain->former.count > 0)
+            state_holder_strike(state, p, chain->former.slot[0]);
+        if (state_is_read_only(state, p) && state_full_up(state, p) == 0)
             follow_waiting(state, p, result);
     }
 }

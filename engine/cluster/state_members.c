@@ -370,6 +370,8 @@ void state_apply_remove(
     } else if (state_replicas_of(state, slot) == 0) {
         *member = (struct state_member){0};
         for (uint32_t p = 0; p < state->places; p++) {
+            if (state_is_halving(state, p) && state_is_former(state, p, slot))
+                state_touch(state, p, result); /* it may commit its DIVIDE now (D13) */
             state_former_forget(state, p, slot);
             if (state->chain[p].lost == slot)
                 state->chain[p].lost = STATE_NO_SLOT;

@@ -54,7 +54,9 @@ static struct ring_chain_spec ring_chain_of(const struct state *state, uint32_t 
         out.flags |= RING_CHAIN_WAITING;
     if (state_halted(state, partition))
         out.flags |= RING_CHAIN_HALTED;
-    if (state_is_read_only(state, partition))
+    /* D13: a split that has lost members for good can get new ones only after its DIVIDE. */
+    const bool must_divide = state_is_halving(state, partition) && chain->former.count == 0;
+    if (state_is_read_only(state, partition) && !must_divide)
         out.flags |= RING_CHAIN_READ_ONLY;
     if (state_may_revive(state, partition))
         out.flags |= RING_CHAIN_SEEKS;

@@ -4,8 +4,6 @@
  * which of them its workers must leave alone. A former member of a chain reports its copy in a
  * similar way, whether or not it has restarted.
  */
-#include <stdlib.h>
-
 #include "engine/control/internal.h"
 
 static bool is_present(const struct shared_kept *kept)
@@ -128,10 +126,18 @@ unsigned kept_logs_facts(
 
 /* ---- as a former member (N2) ---- */
 
-static int compare_places(const void *key, const void *element)
+static struct held_copy *held_at(struct held_batch *batch, uint32_t place)
 {
-    const uint32_t one = *(const uint32_t *)key, other = ((const struct held_copy *)element)->place;
-    return (one > other) - (one < other);
+    for (uint32_t low = 0, high = batch->count; low < high;) {
+        const uint32_t middle = (low + high) / 2;
+        if (batch->held[middle].place == place)
+            return &batch->held[middle];
+        if (batch->held[middle].place < place)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return NULL;
 }
 
 /* False: a worker was just writing, so a copy might seem to be missing. */
@@ -148,9 +154,10 @@ static bool held_find_copies(const struct membership *m, struct held_batch *batc
             if (copy.state < WIRE_COPY_WHOLE)
                 continue;
             const uint32_t place = state_place_of(&m->state, copy.name);
-            struct held_copy *held =
-                bsearch(&place, batch->held, batch->count, sizeof *held, compare_places);
-            if (held != NULL && copy.begun == m->state.chain[place].begun)
+            struct held_copy *held = held_at(batch, place);
+            const bool is_halved =
+                state_is_halving(&m->state, place) && copy.begun == m->state.division.epoch;
+            if (held != NULL && (is_halved || copy.begun == m->state.chain[place].begun))
                 held->copy = copy;
         }
     }

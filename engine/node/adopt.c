@@ -236,9 +236,7 @@ static void adopt_change(struct worker *worker, const struct ring *ring, uint32_
         .position = position,
         .length = ring->chain_length[place],
         .joined = ring->joined[place],
-        /* D13: a split commits its DIVIDE with however few members. */
-        .read_only = (ring->chain_flags[place] & RING_CHAIN_READ_ONLY) != 0 &&
-                     !vnode_is_dividing(&worker->vnodes, vnode),
+        .read_only = (ring->chain_flags[place] & RING_CHAIN_READ_ONLY) != 0,
         .leased = ring_class_is_leased(class),
         .disk = ring_class_writes_logs(class),
         .unawaited = class->stage == RING_STAGE_LOGS_WRITTEN,
@@ -321,6 +319,12 @@ static void adopt_outside(
     set->stale.busy_ns = set->chains.now_ns;
     if (set->vnode[vnode].use == VNODE_STALE)
         return;
+    /* D14: a holder that has begun to split keeps both halves where they are. Such a vnode answers
+     * no call, and the other members ignore its old chain epoch. */
+    if (stale_is_held(set, vnode) && vnode_division_has_begun(set, vnode)) {
+        worker_share_copy(worker, vnode);
+        return;
+    }
     /* A halted chain may still count on a member that is down, with all that it has in memory. Such
      * a member has no lease, so it can wait for the ring in which it is up. */
     if ((ring->chain_flags[place] & RING_CHAIN_HALTED) != 0 && self != RING_NO_MEMBER &&

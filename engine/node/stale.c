@@ -27,8 +27,9 @@ void worker_share_copy(struct worker *worker, uint32_t vnode)
     const struct chain *chain = &set->chains.chain[vnode];
     const struct chain_cold *cold = &set->chains.cold[vnode];
     const struct stale_copy before = worker->copy[vnode].as.copy;
-    const bool is_outside =
-        set->vnode[vnode].use == VNODE_STALE || (chain->special & CHAIN_JOINER) != 0;
+    const bool is_outside = set->vnode[vnode].use == VNODE_STALE ||
+                            (chain->special & CHAIN_JOINER) != 0 ||
+                            (set->vnode[vnode].use == VNODE_IN_CHAIN && stale_is_held(set, vnode));
     const enum wire_copy_state state = is_outside ? stale_state_of(set, vnode) : WIRE_COPY_NONE;
     const struct epoch_history *history =
         vnode_is_installing(set, vnode) ? &vnode_fetch_of(set, vnode)->history : &cold->history;
@@ -73,9 +74,7 @@ bool worker_keeps_copy(const struct worker *worker, uint32_t vnode)
 {
     const struct vnode_set *set = &worker->vnodes;
     const struct vnode *state = &set->vnode[vnode];
-    const bool is_halved =
-        set->division->step > VNODE_DIVISION_READY && set->division->parent == vnode;
-    if (is_halved || stale_state_of(set, vnode) == WIRE_COPY_NONE)
+    if (vnode_division_has_begun(set, vnode) || stale_state_of(set, vnode) == WIRE_COPY_NONE)
         return false;
     if (set->ring->level >= LEVEL_0_3)
         return true;

@@ -209,10 +209,14 @@ static void create_class(struct world *world, uint32_t blocks)
     world_run(world, 500 * MS);
 }
 
-static struct world *world_with_bucket(void)
+static struct world *world_with_bucket(unsigned older)
 {
-    struct world *world = new_world(
-        (struct world_config){.nodes = 3, .partitions = BUCKET, .replicas = 1, .places = 12});
+    struct world *world = new_world((struct world_config){.nodes = 3,
+        .partitions = BUCKET,
+        .replicas = 1,
+        .places = 12,
+        .older = older,
+        .older_level = LEVEL_0_4});
     create_class(world, leader_of(world)->config.kv_blocks / 4 + VALUE_BLOCKS);
     return world;
 }
@@ -244,7 +248,7 @@ static void a_bucket_begins_again_on_a_member_with_memory(void **unused)
     (void)unused;
     for (unsigned turn = 1; turn <= 2; turn++) {
         struct hand hand;
-        struct world *world = world_with_bucket();
+        struct world *world = world_with_bucket(0);
         const unsigned lost = state_replicas(world_newest(world), BUCKET)[0].member;
         const unsigned full = (lost + turn) % 3, spare = 3 - lost - full;
         fill_member(&hand, world, full);
@@ -256,13 +260,13 @@ static void a_bucket_begins_again_on_a_member_with_memory(void **unused)
     }
 }
 
-/* Both survivors are full. Then each in turn gets room, since keys are deleted. */
+/* Below level 5, with both survivors full. Then each in turn gets room, since keys are deleted. */
 static void a_reset_bucket_waits_until_a_member_has_memory(void **unused)
 {
     (void)unused;
     for (unsigned turn = 1; turn <= 2; turn++) {
         struct hand hand;
-        struct world *world = world_with_bucket();
+        struct world *world = world_with_bucket(1);
         const unsigned lost = state_replicas(world_newest(world), BUCKET)[0].member;
         const unsigned full = (lost + turn) % 3, freed = 3 - lost - full;
         fill_member(&hand, world, full);

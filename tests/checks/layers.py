@@ -43,7 +43,8 @@ CONTROL_PARTS = ("peers", "leader", "admin", "report")
 # The calls against that order, by file.
 CONTROL_CALLS = {
     # It hands each frame of a member to the part that the frame is for.
-    "peers/packets.c": {"digests_receive", "leader_heartbeat", "leader_note_fact", "recovery_receive"},
+    "peers/packets.c": {"digests_receive", "leader_heartbeat", "leader_note_fact", "recovered_note_held",
+                        "recovery_receive"},
     # A PRESENT carries this node's memory and totals, and is sent sooner while a member stops.
     "peers/presence.c": {"capacity_own", "leave_is_under_way",
                          "usage_totals_read", "usage_totals_told"},

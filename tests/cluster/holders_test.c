@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Read-only chains and their holders (N1 to N7, M9 and D13). Unless a test says otherwise, it has a
- * pair with a witness, one partition, and min_members 2.
+ * Read-only chains and their holders (N1 to N7, M9, D13 and D14). Unless a test says otherwise, it
+ * has a pair with a witness, one partition, and min_members 2.
  */
 #include "engine/replication/stale.h"
 #include "tests/cluster/lending_fixture.h"
@@ -34,6 +34,11 @@ static void check_ledger(void *world, unsigned id, unsigned worker)
         fail_msg("node %u: %s", id, ledger_fault(set));
 }
 
+static void check_state(void *world, unsigned id)
+{
+    assert_true(state_sound(world_state(world, id)));
+}
+
 /* Keys 0 and 1 have the value 1. */
 static struct scene scene_of(struct world_config config)
 {
@@ -49,6 +54,7 @@ static struct scene scene_of(struct world_config config)
     config.large_logs = true;
     struct scene scene = {.world = new_world(config)};
     world_watch(scene.world, check_ledger, scene.world);
+    world_watch_control(scene.world, check_state, scene.world);
     world_run(scene.world, 300 * MS);
     scene.head = divide_member(scene.world, 0, 0);
     scene.tail = divide_member(scene.world, 0, world_newest(scene.world)->chain[0].length - 1u);
@@ -551,7 +557,7 @@ static void a_reset_partition_starts_with_the_quota_that_fits(void **unused)
     world_destroy(world);
 }
 
-/* ---- D13 ---- */
+/* ---- D13 and D14 ---- */
 
 static void a_split_commits_no_write_with_too_few_members(void **unused)
 {
@@ -563,23 +569,68 @@ static void a_split_commits_no_write_with_too_few_members(void **unused)
     assert_int_equal(divide_ask(scene.world, 0, 2).status, TORC_STATUS_OK);
     world_run(scene.world, 50 * MS);
     world_kill(scene.world, scene.tail);
+    world_start(scene.world, scene.tail);
+    struct tale_loss joins = {.type = WIRE_FRAME_JOIN_AGREED, .count = UINT32_MAX};
+    world_lose_if(scene.world, tale_lose, &joins);
     assert_false(hand_wait(&scene.hand, scene.hand.number, S).came);
-    entries.count = 0;
-    starts(scene.world, scene.tail);
+    joins.count = 0;
     divide_await_end(scene.world);
     ends_without_loss(&scene);
 }
 
-static void a_split_ends_although_its_chain_has_become_read_only(void **unused)
+static void ends_divided(struct scene *scene, uint64_t keys)
+{
+    divide_await_end(scene->world);
+    assert_int_equal(divide_keys(scene->world, 0) + divide_keys(scene->world, 1), keys);
+    ends_without_loss(scene);
+}
+
+/* Before the tail has divided or after it, either member is cut off or crashes. The other one
+ * stays, or loses its copy. */
+static void a_member_that_leaves_during_a_split_stays_a_holder(void **unused)
 {
     (void)unused;
-    struct scene scene = scene_of((struct world_config){.places = 4, .class.durability = DISK});
+    enum { LATE = 1, HEAD = 2, OTHER_IS_LOST = 4, CRASH = 8, CASES = 16, KEYS = 12 };
+    for (unsigned how = 0; how < CASES; how++) {
+        struct scene scene = scene_of((struct world_config){
+            .places = 4, .class.durability = (how & CRASH) != 0 ? DISK : 0, .trust_sync = true});
+        struct world *world = scene.world;
+        const unsigned leaver = (how & HEAD) != 0 ? scene.head : scene.tail, other = 3 - leaver;
+        for (unsigned key = 2; key < KEYS; key++)
+            durable_put(&scene.hand, 0, key, 1);
+        divide_until_pause(world);
+        struct tale_loss commits = {.type = WIRE_FRAME_COMMITTED, .skip = 1, .count = UINT32_MAX};
+        world_lose_if(world, tale_lose, &commits);
+        if ((how & LATE) != 0)
+            divide_await_step(world, scene.tail, VNODE_DIVISION_DONE);
+        if ((how & CRASH) != 0)
+            world_kill(world, leaver);
+        cut_off(world, leaver);
+        commits.count = 0;
+        assert_true(is_former(world, leaver));
+        if ((how & OTHER_IS_LOST) != 0)
+            world_kill(world, other);
+        if ((how & CRASH) != 0)
+            world_start(world, leaver);
+        heals(world);
+        if ((how & OTHER_IS_LOST) != 0) {
+            world_wipe(world, other);
+            world_start(world, other);
+        }
+        ends_divided(&scene, KEYS);
+    }
+}
+
+static void a_split_goes_on_once_its_former_member_is_removed(void **unused)
+{
+    (void)unused;
+    struct scene scene = scene_of((struct world_config){.nodes = 3, .replicas = 2, .places = 4});
     divide_until_pause(scene.world);
     dies(scene.world, scene.tail);
-    starts(scene.world, scene.tail);
-    divide_await_end(scene.world);
-    assert_int_equal(divide_keys(scene.world, 0) + divide_keys(scene.world, 1), 2);
-    ends_without_loss(&scene);
+    assert_int_equal(world_newest(scene.world)->places, 1);
+    const struct wire_admin removal = {.verb = WIRE_VERB_REMOVE, .id = scene.tail};
+    assert_int_equal(operator_ask(scene.world, &removal).status, TORC_STATUS_OK);
+    ends_divided(&scene, 2);
 }
 
 TEST_GROUP(holders)
@@ -606,7 +657,8 @@ TEST_GROUP(holders)
         cmocka_unit_test(the_loss_of_all_files_is_reported_as_a_loss_of_all_data),
         cmocka_unit_test(a_reset_partition_starts_with_the_quota_that_fits),
         cmocka_unit_test(a_split_commits_no_write_with_too_few_members),
-        cmocka_unit_test(a_split_ends_although_its_chain_has_become_read_only),
+        cmocka_unit_test(a_member_that_leaves_during_a_split_stays_a_holder),
+        cmocka_unit_test(a_split_goes_on_once_its_former_member_is_removed),
     };
     return GROUP_RUN(tests);
 }

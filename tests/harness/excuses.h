@@ -58,7 +58,6 @@
 #define EXCUSES_WEAK(X)                                                                            \
     X(inherited_request)                                                                           \
     X(damage_copied)                                                                               \
-    X(left_during_split)                                                                           \
     X(child_changes_worker)                                                                        \
     X(transfer_seeks_mtu)                                                                          \
     X(write_put_off)                                                                               \

@@ -163,12 +163,17 @@ bool divide_propose_phase(struct membership *m)
     if (place == RING_NO_PLACE || divide_awaited(m) != STATE_NO_SLOT ||
         state_halted(&m->state, place))
         return false;
+    /* D14: END would make the copies of former members useless, and the chain has too few others.
+     */
+    if (m->state.chain[place].former.count > 0)
+        return false;
     if (m->state.division.phase == RING_DIVISION_MOVES)
         return propose(m, COMMAND_DIVIDE_END, place);
     if (state_transfers_paused(&m->state) || !state_may_divide(&m->state, place) ||
         m->state.places == m->state.places_max)
         return false;
-    /* D13: after MOVE the chain commits with however few members, so no write may be left. */
+    /* D13: after MOVE the chain may have to commit with too few members, so no write may be left.
+     */
     if (m->state.level >= LEVEL_0_5 && state_class_of(&m->state, place)->min_members > 1 &&
         !order_is_drained(m, place))
         return order_propose_drain(m, place);

@@ -73,13 +73,15 @@ static struct continuation rejoin(struct membership *m, uint32_t place)
     for (unsigned i = 0; i < former->count; i++) {
         const uint16_t slot = former->slot[i];
         const struct holder_report report = recovered_report(m, place, slot);
-        if (report.is_known && (report.suspect & unfit_to_join) != 0)
+        const struct state_member *member = &state->member[slot];
+        const bool is_awaited = state_awaits_former(state, slot);
+        if ((report.is_known && (report.suspect & unfit_to_join) != 0) || state_was_lost(member) ||
+            (is_awaited && is_overdue && state_has_enough_members(state, place)))
             return step_for(COMMAND_STRIKE, slot, 0);
-        if (!state_awaits_former(state, slot))
-            continue;
-        if (is_overdue && state_has_enough_members(state, place))
-            return step_for(COMMAND_STRIKE, slot, 0);
-        if (is_overdue || !report.is_known || state_is_former(state, place, joiner) ||
+        /* D14: during a split, the plan has no other member to offer. */
+        const bool is_wanted =
+            state_is_halving(state, place) ? !state_is_isolated(member) : is_awaited && !is_overdue;
+        if (!is_wanted || !report.is_known || state_is_former(state, place, joiner) ||
             leave_is_noted(m, slot) || isolated_bars_join(m, place, slot) || digests_hold(m, place))
             continue;
         return joiner != STATE_NO_SLOT ? step_for(COMMAND_DROP, joiner, 0)
@@ -105,7 +107,8 @@ bool holders_propose(struct membership *m)
     bool is_any_awaited = false;
     for (uint32_t p = 0; p < m->state.places && steps.count < COMMAND_LOGS_MAX; p++) {
         update_wait(m, p);
-        is_any_awaited |= holders_go_first(m, p);
+        is_any_awaited |= holders_go_first(m, p) ||
+                          (m->state.chain[p].former.count > 0 && state_is_halving(&m->state, p));
         const struct continuation next = next_step(m, p);
         if (next.step == CONTINUATION_WAITS)
             continue;

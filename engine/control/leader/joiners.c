@@ -101,7 +101,7 @@ void joiners_add(struct steps *steps, uint32_t place, uint16_t slot)
                   : quotas_place_join(m, place, slot, joiner_worker(m, place, slot)));
 }
 
-/* True if the member has the services of the class, and a free slot. */
+/* True if the member has the services of the class, a free slot, and any free memory. */
 static bool can_begin(struct membership *m, const struct ring_class *class, uint16_t slot)
 {
     const struct quota_fit_member *member = &m->capacity.member[slot];
@@ -109,7 +109,8 @@ static bool can_begin(struct membership *m, const struct ring_class *class, uint
     for (uint16_t w = 0; w < member->workers; w++)
         vnodes += worker_load(m, slot, w)->vnodes;
     return m->plan.member[slot].state == PLAN_USABLE && services_suffice(m, slot, class) &&
-           vnodes < (uint64_t)member->slots * member->workers && vnodes < member->max;
+           vnodes < (uint64_t)member->slots * member->workers && vnodes < member->max &&
+           quotas_room(m, slot) > 0;
 }
 
 /* Of those, the one with the most free memory; or STATE_NO_SLOT. */

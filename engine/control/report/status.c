@@ -187,6 +187,9 @@ static const char *chain_why(const struct state *state, uint32_t partition,
     *member = replica[chain->length].member;
     if (chain->joined != 0)
         return state_chain_lag(state, partition) == RING_LAG_BEHIND ? "lagging" : "joining";
+    *member = chain->former.slot[0];
+    if (state_is_halving(state, partition) && chain->former.count > 0)
+        return "split_needs_member";
     *member = STATE_NO_SLOT;
     if (chain->leaver != 0)
         return "leaving";

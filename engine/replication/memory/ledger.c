@@ -173,11 +173,16 @@ void ledger_change(struct vnode_set *set, uint32_t vnode)
     state->limits_at = 0;
     if (state->promised_after == UNTIL_PROMOTED && (chain->special & CHAIN_JOINER) == 0)
         state->promised_after = chain->log.last;
-    if (set->chains.cold[vnode].read_only) /* M9: a joiner reserves no quota */
+    /* During a split, the tail may be the child's next head, which has to begin the vote. */
+    const bool may_keep_quota =
+        chain->length == 1 || (state->resumes && !vnode_is_dividing(set, vnode));
+    if (set->chains.cold[vnode].read_only) { /* M9: neither a joiner nor a child has a quota */
         state->resumes |= (chain->special & CHAIN_JOINER) != 0;
-    else if (chain_is_tail(chain) && (chain->length == 1 || state->resumes) &&
-             set->limits[vnode] != 0)
+        if (vnode_division_has_begun(set, vnode))
+            set->vnode[set->division->child].resumes = true;
+    } else if (chain_is_tail(chain) && may_keep_quota && set->limits[vnode] != 0) {
         resume_tail(set, vnode);
+    }
     ledger_count(set, vnode);
     chain->refuses &= (uint8_t)~CHAIN_REFUSES_NO_QUOTA;
     chain->refuses |= ledger_awaits_quota(set, vnode) ? CHAIN_REFUSES_NO_QUOTA : 0;

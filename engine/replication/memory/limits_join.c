@@ -13,6 +13,7 @@
  */
 #include "engine/replication/join/lagging.h"
 #include "engine/replication/memory/memory.h"
+#include "engine/replication/operations/divide.h"
 
 uint64_t vnode_limits_brought(const struct vnode_set *set, uint32_t vnode)
 {
@@ -38,7 +39,10 @@ bool vnode_limits_may_claim(struct vnode_set *set, uint32_t vnode, uint64_t bloc
 bool vnode_limits_admit(struct vnode_set *set, uint32_t vnode)
 {
     const struct chain_cold *cold = &set->chains.cold[vnode];
-    if (cold->tail_blocks == RESERVE_NEVER)
+    /* D14: it could not apply a DIVIDE without the child's slot. */
+    const bool lacks_child = vnode_is_dividing(set, vnode) && !vnode_is_divided(set, vnode) &&
+                             set->division->step == VNODE_DIVISION_NONE;
+    if (cold->tail_blocks == RESERVE_NEVER || lacks_child)
         return false;
     if (!set->ledger.is_open)
         return level2_admit(set, vnode);

@@ -92,12 +92,13 @@ bool vnode_division_prepare(struct vnode_set *set)
 
 /* ---- the entry ---- */
 
-/* D1: whoever is the head appends DIVIDE, unless its log has it. Neither a short chain nor a node
- * that stops may prolong the pause. */
+/* D1: whoever is the head appends DIVIDE, unless its log has it. A node that stops must not prolong
+ * the pause. */
 static void append_divide(struct vnode_set *set, uint32_t parent)
 {
     const struct chain *chain = &set->chains.chain[parent];
-    if (!chain_is_head(chain) || vnode_log_has(set, parent, WIRE_OP_DIVIDE) ||
+    if (!chain_is_head(chain) || set->chains.cold[parent].read_only ||
+        vnode_log_has(set, parent, WIRE_OP_DIVIDE) ||
         !chain_log_accepts(&set->chains, chain, (uint32_t)sizeof(struct wire_entry)))
         return;
     struct wire_request request = {.length = sizeof request,

@@ -68,6 +68,12 @@ static inline bool vnode_is_divided(const struct vnode_set *set, uint32_t vnode)
            set->chains.cold[vnode].begun == set->ring->division.epoch;
 }
 
+/* True from the vnode's DIVIDE entry until its child has a chain. */
+static inline bool vnode_division_has_begun(const struct vnode_set *set, uint32_t vnode)
+{
+    return set->division->step > VNODE_DIVISION_READY && set->division->parent == vnode;
+}
+
 /* True while the vnode must not be frozen, since its keys move. */
 static inline bool vnode_division_holds(const struct vnode_set *set, uint32_t vnode)
 {

@@ -37,7 +37,6 @@ struct partition {
     unsigned promised;      /* copies of it */
     uint64_t lost_epoch;    /* entries of earlier chain epochs have been given up */
     uint32_t destroyed;     /* nodes that lost their copy, and have not been full members since */
-    uint32_t halved;        /* likewise, nodes that dropped out during a split */
 
     /* As of the last command after which a member served the chain. */
     uint32_t members;
@@ -173,7 +172,6 @@ static void check_full_member(struct promise *promise, unsigned id, const struct
     if (place == RING_NO_PLACE || chain->epoch != promise->state->chain[place].epoch)
         return;
     partition->destroyed &= ~(1u << id);
-    partition->halved &= ~(1u << id);
     if (chain->log.last < partition->newest.number)
         broken(promise, name_of(chain),
             "is committed, but full member %u has only %llu entries, and no loss was declared (N7)",
@@ -297,8 +295,6 @@ static void follow_served(struct promise *promise, uint32_t place)
         members |= 1u << state->member[state_replicas(state, place)[i].member].id;
     HAPPENED(short_chain, count_of(members) < promised && count_of(partition->members) >= promised);
     HAPPENED(former_member, partition->newest.number != 0 && (members & partition->members) == 0);
-    if (state_is_halving(state, place))
-        partition->halved |= ~members;
     partition->promised = promised < partition->promised ? promised : partition->promised;
     partition->members = members;
     partition->begun = state->chain[place].begun;
@@ -370,9 +366,7 @@ static void judge_loss(struct promise *promise, uint32_t place, struct copy_end 
     if ((partition->members & ~gone) != 0)
         broken(promise, name, "is given up, although the last full member %d still has it (N6)",
             __builtin_ctz(partition->members & ~gone));
-    if (count_of(reached & gone) < partition->promised &&
-        !EXCUSED(left_during_split,
-            count_of(reached & (gone | partition->halved)) >= partition->promised))
+    if (count_of(reached & gone) < partition->promised)
         broken(promise, name, "is given up, although only %u of its %u copies are gone (N2)",
             count_of(reached & gone), partition->promised);
     for (unsigned id = 1; id <= promise->plan->world.nodes && on_loss != RING_ON_LOSS_EMPTY; id++)
@@ -404,7 +398,7 @@ bool promise_resumes(const struct promise *promise, uint32_t place)
     if (partition->newest.number == 0 || partition->is_reset)
         return false;
     const uint32_t reached = nodes_reached(partition, false);
-    const uint32_t gone = reached & (partition->destroyed | partition->halved);
+    const uint32_t gone = reached & partition->destroyed;
     /* A log whose end is torn needs a second one, or an operator (rule 10a). */
     return is_in_memory ? count_of(gone) < partition->promised : gone == 0;
 }

@@ -296,6 +296,8 @@ static const struct cli_item chain_whys[] = {
                       "for all of them, and for one with all writes known to be committed; "
                       "if no more will come, torc partition reset "
                       "NUMBER --accept-loss continues with the longest log"},
+    {"split_needs_member", "was being split when a node failed, and needs its copy for "
+                           "min_members: start that node, or remove it if it is lost"},
     {"joining", "a replica is being copied to a node: see torc transfers"},
     {"lagging", "writes go on without a node until it keeps up again: see above"},
     {"leaving", "a replica is leaving a node"},

@@ -77,6 +77,9 @@ static uint16_t command_random(struct prng *prng, const struct state *state, uin
         }
         return bytes;
     }
+    case 13:
+        return command_step_of(
+            out, state, (uint8_t)(COMMAND_COPY_FOUND + prng_below(prng, 6)), partition, slot);
     default:
         return command_step_of(out, state, (uint8_t)(1 + prng_below(prng, 6)), partition, slot);
     }
@@ -143,6 +146,10 @@ static void random_commands_keep_it_sound_and_alike(void **unused)
         uint32_t snapshot = prng_below(&prng, COMMANDS);
         states_begin(&all, PLACES, 4);
         states_go(&all, 16, replicas, 3 + prng_below(&prng, 3), on_loss);
+        const struct command_raise raise = {
+            .head = command_head(COMMAND_LEVEL, 0), .level = LEVEL_MAX};
+        if (seed % 2 == 0)
+            (void)states_apply(&all, &raise, sizeof raise);
         states_begin(&twin, PLACES, 4);
         for (uint32_t i = 0; i < COMMANDS; i++) {
             uint16_t bytes = command_random(&prng, &all.state, command);

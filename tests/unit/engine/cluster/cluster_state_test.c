@@ -46,7 +46,8 @@ static void a_shape_there_is_no_memory_for_is_refused(void **unused)
     states_begin(&states, 8, 3);
     assert_int_equal(states_form(&states, 9, 3, COMMAND_LOSS_WAIT)->status, TORC_STATUS_INVALID);
     assert_int_equal(states_form(&states, 8, 4, COMMAND_LOSS_WAIT)->status, TORC_STATUS_INVALID);
-    assert_int_equal(states_form(&states, 8, 3, 3)->status, TORC_STATUS_INVALID);
+    assert_int_equal(
+        states_form(&states, 8, 3, COMMAND_LOSS_SALVAGE + 1)->status, TORC_STATUS_INVALID);
     struct command_form form;
     (void)command_form_of(&form, 8, 3, COMMAND_LOSS_WAIT);
     form.class_number = 1;

@@ -425,7 +425,7 @@ static void values_that_are_not_known_do_not_matter(void **state)
     picture.image[offsetof(struct ring_image_head, claim)] = 3;
     picture.image[MEMBER_1 + offsetof(struct ring_image_member, state)] = 5;
     picture.image[PARTITION_0 + offsetof(struct ring_image_partition, flags)] = 0x82;
-    class[offsetof(struct ring_image_class, on_loss)] = 2;
+    class[offsetof(struct ring_image_class, on_loss)] = RING_ON_LOSS_SALVAGE + 1;
     class[offsetof(struct ring_image_class, durability)] = 200;
     memcpy(class + offsetof(struct ring_image_class, kv_blocks), &blocks, sizeof blocks);
     seal(picture.image, picture.bytes);

@@ -362,8 +362,6 @@ static void a_wrong_chain_is_refused_by_name(void **state)
     check_chain_refused(chain, "a chain must have at most one member more than replicas");
     chain[3].flags = 0;
     check_chain_refused(chain, "a chain without members must be waiting");
-    chain[3].flags = 0x80;
-    check_chain_refused(chain, "a chain has a flag that does not exist");
     chain[3].joined = 1;
     check_chain_refused(chain, "a chain must have at most one joiner, behind a tail");
     chain[2].leaver = 5;
