@@ -251,15 +251,29 @@ uint32_t journal_oldest(struct journal *journal)
     return found;
 }
 
+/* J9. A damaged or missing segment must go even if no more snapshots are written. So a vnode that
+ * has one behind it does not keep the earlier ones, which could not be replayed anyway. */
+static void journal_drop_snapshots_before(struct journal *journal, uint64_t batch)
+{
+    for (uint32_t i = 0; i < journal->config.vnodes; i++) {
+        uint64_t *base = journal->vnode[i].base;
+        for (uint32_t k = 1; k < JOURNAL_SNAPSHOTS_MAX && base[0] >= batch; k++)
+            if (base[k] < batch)
+                base[k] = JOURNAL_NOTHING;
+    }
+}
+
 void journal_renew(struct journal *journal, uint64_t segment)
 {
     (void)disk_writer_close(journal->writer);
-    for (uint32_t i = 0; i < journal->segments; i++) {
-        const uint64_t end = i + 1 < journal->segments ? journal->segment[i + 1].first_batch
-                                                       : disk_writer_batch(journal->writer);
-        if (journal->segment[i].segment <= segment && end > journal->renew)
-            journal->renew = end;
-    }
+    uint64_t end = 0;
+    for (uint32_t i = 0; i < journal->segments && journal->segment[i].segment <= segment; i++)
+        end = i + 1 < journal->segments ? journal->segment[i + 1].first_batch
+                                        : disk_writer_batch(journal->writer);
+    if (end > journal->renew)
+        journal->renew = end;
+    if (segment != UINT64_MAX) /* the host repeats the call until that segment is gone */
+        journal_drop_snapshots_before(journal, end);
 }
 
 bool journal_renewed(const struct journal *journal)

@@ -99,6 +99,45 @@ static void one_node_gets_its_data_back(void **unused)
     }
 }
 
+/* The warning files_missing lasts until the log has let go of the segment. */
+static void earlier_snapshots_hold_no_missing_segment(void **unused)
+{
+    (void)unused;
+    struct scene scene = begin(1, 1);
+    struct journal *journal = set_of(&scene, 1)->disk->journal;
+    const uint64_t missing = journal->segment[0].segment;
+    journal->config.snapshots = 2;
+    journal->config.stream_bytes = 64 * journal->config.writer.segment_bytes;
+    for (unsigned looks = 0; looks < 2; looks++) {
+        node_disk_renew(world_node(scene.world, 1), 0, missing);
+        world_run(scene.world, 200 * MS);
+    }
+    assert_true(journal->segment[0].segment > missing);
+    restart_all(&scene);
+    has_all_keys(&scene);
+    world_destroy(scene.world);
+}
+
+/* Without any list and without a majority, a worker does not know that its log is of level 5. */
+static void a_node_that_runs_alone_remembers_its_loss(void **unused)
+{
+    (void)unused;
+    for (unsigned i = 0; i < 2 * SCAR_CHOICES; i++) {
+        struct scene scene = begin(3, 1);
+        each_node(&scene, world_kill);
+        assert_true(scar_delete_files(scene.world, 1, FIRST, (enum scar_files)(i / 2)) > 0);
+        world_start(scene.world, 1);
+        struct journal *journal = set_of(&scene, 1)->disk->journal;
+        if (i % 2 != 0) /* as the scrubber does */
+            node_disk_renew(world_node(scene.world, 1), 0, journal->segment[0].segment);
+        world_run(scene.world, 3000 * MS);
+        world_kill(scene.world, 1);
+        world_start(scene.world, 1);
+        assert_int_equal(log_of(&scene, 1, 0)->suspect, WIRE_KEPT_DAMAGED);
+        world_destroy(scene.world);
+    }
+}
+
 static bool is_served(const struct scene *scene, uint32_t partition)
 {
     for (unsigned id = 1; id <= scene->nodes; id++)
@@ -310,6 +349,8 @@ TEST_GROUP(missing_files)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_node_gets_its_data_back),
+        cmocka_unit_test(earlier_snapshots_hold_no_missing_segment),
+        cmocka_unit_test(a_node_that_runs_alone_remembers_its_loss),
         cmocka_unit_test(the_same_loss_on_all_nodes_waits_for_an_operator),
         cmocka_unit_test(a_loss_outlasts_the_segments_that_showed_it),
         cmocka_unit_test(the_list_shows_a_lost_snapshot_without_the_span_mark),
