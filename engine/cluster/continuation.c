@@ -97,7 +97,7 @@ static uint8_t step_to_stale_copy(const struct state *state, uint32_t place, uin
     /* The copy is not ready. If its member fails meanwhile, the chain must not start empty. */
     if ((state->chain[place].flags & STATE_CHAIN_RESET) != 0)
         return COMMAND_COPY_FOUND;
-    /* An operator has to restart that member of release 0.4, and to accept the loss again. */
+    /* An operator has to restart that member, and to accept the loss again. */
     if (copy_state == WIRE_COPY_ON_DISK && state_seeks_copy(state, place))
         return COMMAND_SEARCH_ENDS;
     return has_holders ? COMMAND_COPY_FOUND : CONTINUATION_WAITS;

@@ -44,7 +44,10 @@ void worker_share_copy(struct worker *worker, uint32_t vnode)
             .begun = cold->begun,
             .name = (uint32_t)chain->class << 16 | chain->partition,
             .worker = worker->number};
-    copy.state = (uint8_t)state;
+    else if (state == WIRE_COPY_ON_DISK)
+        copy = before; /* as it was last seen in memory */
+    if (state != WIRE_COPY_ON_DISK || copy.number != 0)
+        copy.state = (uint8_t)state;
     if (memcmp(&copy, &before, sizeof copy) == 0)
         return;
     shared_copy_write(&worker->copy[vnode], copy);

@@ -7,6 +7,7 @@
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/machine.h"
 #include "engine/replication/memory/memory.h"
+#include "engine/wire/level.h"
 
 /* True if a restart would restore no entry that the vnode has dropped, and none less than it has.
  */
@@ -34,12 +35,30 @@ bool stale_may_replace(struct vnode_set *set, uint32_t vnode)
     return false;
 }
 
+/* N5: true if the copy in memory has made way for a transfer, but a restart would restore it. */
+static bool is_only_on_disk(const struct vnode_set *set, uint32_t vnode)
+{
+    const struct vnode *state = &set->vnode[vnode];
+    const bool is_cleared = state->join == VNODE_JOIN_ASK && state->empty;
+    if (!state->durable || (vnode_is_whole(state) && !is_cleared) ||
+        vnode_is_installing(set, vnode) || set->ring->level < LEVEL_0_3)
+        return false;
+    const struct vnode_on_disk *on_disk = &set->disk->vnode[vnode];
+    const bool had_no_data = set->ledger.is_open && on_disk->replay_blocks == 0;
+    return set->disk->journal->vnode[vnode].base[0] != JOURNAL_NOTHING && !had_no_data &&
+           (on_disk->suspect & JOURNAL_DIFFERS) == 0;
+}
+
 enum wire_copy_state stale_state_of(const struct vnode_set *set, uint32_t vnode)
 {
     const struct vnode *state = &set->vnode[vnode];
     const struct chain *chain = &set->chains.chain[vnode];
-    if (state->differs || (chain->applied == 0 && !stale_is_held(set, vnode)) ||
-        state->place == RING_NO_PLACE)
+    if (state->differs || state->place == RING_NO_PLACE)
+        return WIRE_COPY_NONE;
+    const bool is_held = stale_is_held(set, vnode);
+    if (!is_held && is_only_on_disk(set, vnode))
+        return WIRE_COPY_ON_DISK;
+    if (chain->applied == 0 && !is_held)
         return WIRE_COPY_NONE;
     if (!vnode_is_whole(state))
         return vnode_is_installing(set, vnode) ? WIRE_COPY_WHOLE : WIRE_COPY_NONE;
@@ -58,8 +77,9 @@ void stale_begin(struct vnode_set *set, uint32_t vnode)
     chain->committed = chain->sent = chain->applied;
     /* For watches, it is now like a vnode that was recovered from disk. */
     machine_notify(set, vnode, MACHINE_REPLACED, vnode_service_number(set, vnode, chain->applied));
-    TORC_ASSERT(vnode_is_whole(state));
-    state->join = VNODE_JOIN_NONE;
+    const bool is_in_memory = stale_state_of(set, vnode) != WIRE_COPY_ON_DISK;
+    TORC_ASSERT(vnode_is_whole(state) || !is_in_memory);
+    state->join = is_in_memory ? VNODE_JOIN_NONE : VNODE_JOIN_CLEAR;
     state->use = VNODE_STALE;
     state->join_tries = 0;
     state->needs = state->promised = 0;
@@ -67,7 +87,8 @@ void stale_begin(struct vnode_set *set, uint32_t vnode)
     set->by_place[state->place] = VNODE_NONE;
     set->stale.by_place[state->place] = vnode;
     set->stale.may_exist = true;
-    vnode_disk_wants(set, vnode); /* writes its commit index, or its first snapshot */
+    if (is_in_memory)
+        vnode_disk_wants(set, vnode); /* writes its commit index, or its first snapshot */
     vnode_limits_rest(set, vnode);
     ledger_count(set, vnode);
     vnode_report(set, vnode);

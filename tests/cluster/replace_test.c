@@ -8,6 +8,7 @@
 #include "engine/store/kv/kv_store.h"
 #include "engine/store/store.h"
 #include "tests/harness/group.h"
+#include "tests/harness/health.h"
 #include "tests/harness/ledger.h"
 #include "tests/harness/load.h"
 #include "tests/harness/upgrade.h"
@@ -168,14 +169,19 @@ static void need_whole_snapshot(void)
     vnodes_at(2)->chains.cold[first_vnode(vnodes_at(2))].history.count = 0;
 }
 
-static void lose_source_and_reset(void)
+static void accept_loss(void)
 {
-    world_kill(pair, 1);
-    world_run(pair, S);
     const struct wire_admin reset = {
         .verb = WIRE_VERB_RESET, .last = UINT32_MAX, .epoch = world_newest(pair)->epoch};
     assert_int_equal(operator_ask(pair, &reset).status, TORC_STATUS_OK);
     world_run(pair, 2 * S);
+}
+
+static void lose_source_and_reset(void)
+{
+    world_kill(pair, 1);
+    world_run(pair, S);
+    accept_loss();
 }
 
 static void a_transfer_that_breaks_off_leaves_the_old_copy(void **unused)
@@ -276,6 +282,67 @@ static void a_copy_makes_way_if_its_delta_does_not_fit_beside_it(void **unused)
     }
 }
 
+static bool status_asks_for_restart(void)
+{
+    json_t *status = health_verdict(pair, world_leader(pair));
+    char *text = json_dumps(status, JSON_COMPACT);
+    const bool asks = strstr(text, "\"copy_needs\":\"restart\"") != NULL;
+    free(text);
+    json_decref(status);
+    return asks;
+}
+
+/* The source fails during the delta, before the next attempt is answered, or during that one. */
+static void a_copy_that_makes_way_stays_on_disk(void **unused)
+{
+    (void)unused;
+    for (unsigned i = 0; i < 3; i++) {
+        struct tale_loss answers = {.type = WIRE_FRAME_JOIN_AGREED, .count = UINT32_MAX};
+        begin((struct world_config){.class = {.kv_blocks = 16000,
+                                        .durability = RING_DURABILITY_DISK}},
+            2000, 2000);
+        (void)fetch_all_but_the_end();
+        assert_int_equal(WORLD_COUNTER(pair, 2, copies_displaced), 1);
+        if (i >= 1) {
+            go_away();
+            world_lose_if(pair, tale_lose, &answers);
+            world_heal(pair);
+            world_run(pair, S);
+            assert_true(vnodes_at(2)->vnode[first_vnode(vnodes_at(2))].empty);
+        }
+        if (i == 2)
+            (void)fetch_all_but_the_end();
+        lose_source_and_reset();
+        node_disk_renew(world_node(pair, 2), 0, UINT64_MAX); /* torc snapshot */
+        world_run(pair, S);
+        assert_true(status_asks_for_restart());
+        world_kill(pair, 2);
+        world_start(pair, 2);
+        assert_true(digest_at(2) == old_digest);
+        world_run(pair, 2 * S);
+        accept_loss();
+        assert_int_equal(load_all(writer, LOAD_GET, NULL, NULL), 2000);
+        end();
+    }
+}
+
+static void a_copy_that_is_only_on_disk_is_replaced_in_the_end(void **unused)
+{
+    (void)unused;
+    begin((struct world_config){.class = {.kv_blocks = 16000, .durability = RING_DURABILITY_DISK}},
+        2000, 2000);
+    (void)fetch_all_but_the_end();
+    go_away();
+    world_lose_if(pair, NULL, NULL);
+    world_heal(pair);
+    world_run(pair, 2 * S);
+    durable_whole(pair);
+    world_kill(pair, 2);
+    world_start(pair, 2);
+    assert_true(digest_at(2) == digest_at(1));
+    end();
+}
+
 static void the_store_takes_its_memory_back_from_a_stage(void **unused)
 {
     (void)unused;
@@ -305,6 +372,8 @@ TEST_GROUP(replace)
         cmocka_unit_test(a_full_node_stages_a_delta),
         cmocka_unit_test(stages_that_do_not_fit_together_take_turns),
         cmocka_unit_test(a_copy_makes_way_if_its_delta_does_not_fit_beside_it),
+        cmocka_unit_test(a_copy_that_makes_way_stays_on_disk),
+        cmocka_unit_test(a_copy_that_is_only_on_disk_is_replaced_in_the_end),
         cmocka_unit_test(the_store_takes_its_memory_back_from_a_stage),
     };
     return GROUP_RUN(tests);

@@ -9,7 +9,8 @@
  * cluster it is one step.
  *
  * A joiner without a copy restores pieces as they arrive. So does one whose worker lacks the memory
- * to stage them all: its copy makes way (rule B2), or a full node could never be repaired.
+ * to stage them all: its copy makes way (rule B2), or a full node could never be repaired. It does
+ * so only in memory. Until the new state is synced, a restart restores the old one from the disk.
  *
  * joiner.c decides when each of these steps is taken.
  */

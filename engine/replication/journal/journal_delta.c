@@ -16,6 +16,7 @@
 #include "engine/base/assert.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/memory/memory.h"
+#include "engine/replication/stale.h"
 #include "engine/replication/vnode_internal.h"
 #include "engine/wire/level.h"
 
@@ -146,15 +147,34 @@ bool vnode_delta_end(struct vnode_set *set, const struct vnode_fetch *fetch)
     return true;
 }
 
-bool vnode_delta_defers_snapshot(struct vnode_set *set, uint32_t vnode)
+/* The records of a copy that has made way in memory keep all later segments from being removed.
+ * What may be the last copy stays even beyond the log's budget, while half of the disk is free. The
+ * other vnodes may need that much for their snapshots afterwards. */
+static bool old_records_may_stay(const struct vnode_set *set, uint32_t vnode)
 {
     const struct journal *journal = set->disk->journal;
-    if (vnode_is_whole(&set->vnode[vnode]))
+    const uint64_t base = journal->vnode[vnode].base[0];
+    if (base < set->disk->damaged)
         return false;
-    /* An installation ends soon. Otherwise the copy in memory has made way already (rule B2). */
-    if (!vnode_is_installing(set, vnode) &&
-        (journal_is_nearly_full(journal) || journal->vnode[vnode].base[0] < journal->renew))
+    if (base >= journal->renew && !journal_is_nearly_full(journal))
+        return true;
+    return stale_state_of(set, vnode) == WIRE_COPY_ON_DISK &&
+           stale_rank(set, set->vnode[vnode].place) == STALE_LAST && !journal_full(journal) &&
+           journal->free_bytes > journal_bytes(journal);
+}
+
+bool vnode_delta_defers_snapshot(struct vnode_set *set, uint32_t vnode)
+{
+    if (vnode_is_installing(set, vnode))
+        return true; /* that ends soon */
+    const struct vnode *state = &set->vnode[vnode];
+    if (state->join == VNODE_JOIN_NONE ||
+        (vnode_is_whole(state) && stale_state_of(set, vnode) != WIRE_COPY_ON_DISK))
+        return false;
+    if (!old_records_may_stay(set, vnode)) {
         vnode_disk_void(set, vnode);
+        vnode_report(set, vnode);
+    }
     return true;
 }
 

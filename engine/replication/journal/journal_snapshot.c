@@ -101,8 +101,10 @@ static bool save_begin(struct vnode_set *set, uint32_t vnode)
     struct vnode_disk *disk = set->disk;
     struct vnode_on_disk *on_disk = &disk->vnode[vnode];
     struct chain_cold *cold = &set->chains.cold[vnode];
-    if (vnode_delta_defers_snapshot(set, vnode))
+    if (vnode_delta_defers_snapshot(set, vnode)) {
+        disk->oldest_ns = set->chains.now_ns + SAVE_OLDEST_NS;
         return false;
+    }
     /* Until the new snapshot is whole, recovery needs all entries behind the old one. They can be
      * applied before they are written only while commits do not wait for the disk (rule 17). */
     if (on_disk->has_snapshot && cold->written < set->chains.chain[vnode].applied &&

@@ -96,7 +96,8 @@ void ledger_count(struct vnode_set *set, uint32_t vnode)
 void ledger_keep_for_replay(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode_on_disk *on_disk = &set->disk->vnode[vnode];
-    if ((on_disk->has_snapshot || set->vnode[vnode].use == VNODE_STALE) && !on_disk->in_delta)
+    const bool is_copy = set->vnode[vnode].use == VNODE_STALE && vnode_is_whole(&set->vnode[vnode]);
+    if ((on_disk->has_snapshot || is_copy) && !on_disk->in_delta)
         on_disk->replay_blocks = (uint32_t)blocks_min(ledger_used(set, vnode), UINT32_MAX);
 }
 

@@ -169,6 +169,15 @@ static bool is_lost(const struct admin *admin, uint32_t place)
     return state->claimed && (chain->flags & (STATE_CHAIN_RESET | STATE_CHAIN_SEEKS)) == 0;
 }
 
+/* True if the status asks for a restart before the reset. This operator does without that copy. */
+static bool copy_needs_restart(const struct admin *admin, uint32_t place)
+{
+    const unsigned leader = world_leader(admin->world);
+    const struct membership *m =
+        leader != 0 ? world_node(admin->world, leader)->control->membership : NULL;
+    return m != NULL && m->stale.newest[place].copy.state == WIRE_COPY_ON_DISK;
+}
+
 /* The first partition, from a drawn one on, that is lost; false: none is. */
 static bool word_reset(struct admin *admin, struct wire_admin *word)
 {
@@ -194,6 +203,8 @@ static bool word_reset(struct admin *admin, struct wire_admin *word)
             word->flags = WIRE_ADMIN_EMPTY;
         else if (admin->plan->loses)
             word->flags = kinds[prng_below(&admin->prng, sizeof kinds / sizeof *kinds)];
+        else if (state->chain[first].length == 0 && copy_needs_restart(admin, first))
+            word->flags = WIRE_ADMIN_EMPTY;
         return true;
     }
     return false;
