@@ -130,7 +130,8 @@ static void look_at_link(struct worker *worker, uint32_t number, uint64_t ran_ns
     worker->lag.has_news |= verdict != peer->verdict;
     peer->verdict = (uint8_t)verdict;
     const bool lags = verdict > LAG_KEEPS_UP;
-    const bool is_overdue = peer->waited_ns > LINK_ACK_DELAY_NS + worker->ring->max_lag_ns / 4;
+    const uint64_t usual_ns = greater(worker->ring->max_lag_ns / 4, link->path_ns * 5 / 4);
+    const bool is_overdue = peer->waited_ns > LINK_ACK_DELAY_NS + usual_ns;
     link->lease.is_suspect = lags || is_overdue;
     if (!lags)
         peer->kept_up_ns = peer->probe_ns = now_ns;
@@ -138,8 +139,10 @@ static void look_at_link(struct worker *worker, uint32_t number, uint64_t ran_ns
         peer->probe_ns = next_probe_ns(worker, peer->kept_up_ns);
         vnode_probe(&worker->vnodes, number);
     }
-    /* If the other members do not answer either, the fault is probably here. */
-    worker->lag.is_call_overdue |= is_overdue && !lags;
+    /* If the other members do not answer either, the fault is probably here. But a late answer
+     * to that question is no reason to ask it again, or the probes might never end. */
+    const bool has_traffic = link->in_flight != 0 || link->timing.number == peer->probe;
+    worker->lag.is_call_overdue |= is_overdue && !lags && has_traffic;
     worker->links.needs_look |= link->timing.number != LINK_UNTIMED && !peer->is_late;
 }
 
