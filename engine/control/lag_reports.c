@@ -95,6 +95,17 @@ static enum wire_lag_why measured(const struct membership *m, uint16_t slot)
     return worst == LAG_LINK ? WIRE_LAG_LINK : worst == LAG_DISK ? WIRE_LAG_DISK : WIRE_LAG_NONE;
 }
 
+/* A report names only a few members, and a whole rack may fail. The leader comes first, since
+ * nobody is left behind until it is replaced. Members that writes no longer wait for come last. */
+enum report_rank { REPORT_LEADER, REPORT_AWAITED, REPORT_LEFT_OUT, REPORT_RANKS };
+
+static enum report_rank rank_of(const struct membership *m, const struct state_member *member)
+{
+    if (member->id == m->lag.election.leader)
+        return REPORT_LEADER;
+    return state_is_lagging(member) || state_is_isolated(member) ? REPORT_LEFT_OUT : REPORT_AWAITED;
+}
+
 static struct wire_lag_findings own_findings(const struct membership *m)
 {
     struct wire_lag_findings findings = {
@@ -104,13 +115,15 @@ static struct wire_lag_findings own_findings(const struct membership *m)
         findings.id[count] = own_id(m);
         findings.why[count++] = WIRE_LAG_FULL;
     }
-    for (uint16_t i = 0; i < m->state.slots && count < WIRE_LAG_NAMED; i++) {
-        const struct state_member *member = &m->state.member[i];
-        if (member->state != STATE_UP || member->id == own_id(m))
-            continue;
-        findings.why[count] = (uint8_t)measured(m, i);
-        if (findings.why[count] != WIRE_LAG_NONE)
-            findings.id[count++] = member->id;
+    for (unsigned rank = 0; rank < REPORT_RANKS; rank++) {
+        for (uint16_t i = 0; i < m->state.slots && count < WIRE_LAG_NAMED; i++) {
+            const struct state_member *member = &m->state.member[i];
+            if (member->state != STATE_UP || member->id == own_id(m) || rank_of(m, member) != rank)
+                continue;
+            findings.why[count] = (uint8_t)measured(m, i);
+            if (findings.why[count] != WIRE_LAG_NONE)
+                findings.id[count++] = member->id;
+        }
     }
     return findings;
 }

@@ -112,6 +112,25 @@ static void larger_clusters_do_the_same(void **unused)
     }
 }
 
+/* More members fail than one report can name. */
+static void members_that_lag_hide_no_further_one(void **unused)
+{
+    (void)unused;
+    const unsigned last = 9;
+    struct sick sick = BEGIN(.nodes = last, .voters = 3, .partitions = 64);
+    /* As in a larger cluster with many workers, each node has links to all others. */
+    for (unsigned id = 1; id <= last; id++)
+        for (uint16_t member = 0; member < last; member++)
+            (void)worker_link(world_node(sick.world, id)->worker[0], member, 0);
+    for (unsigned id = last - WIRE_LAG_NAMED; id < last; id++) {
+        sick_strike(&sick, id, SICK_LATE, 200 * MS);
+        assert_true(lags(&sick, id));
+    }
+    sick_strike(&sick, last, SICK_CRASH, 100 * MS);
+    assert_true(lags(&sick, last));
+    sick_end(&sick);
+}
+
 /* It accuses both others, and its reports arrive. */
 static void a_deaf_accuser_is_not_believed(void **unused)
 {
@@ -168,6 +187,48 @@ static void a_full_disk_stops_no_writes(void **unused)
         assert_pause(&sick, 30 * MS);
         world_disk_holds(sick.world, id, 0);
         await_whole(&sick);
+        sick_end(&sick);
+    }
+}
+
+/* The chains cannot promote the lagging member, so they have to take the other one back. */
+static void another_member_may_restart_beside_a_full_disk(void **unused)
+{
+    (void)unused;
+    struct sick sick = BEGIN(ON_DISK, .partitions = 4, .class.min_members = 2);
+    const unsigned full = sick_follower(&sick, 1), other = sick_follower(&sick, full);
+    world_disk_holds(sick.world, full, 1);
+    for (unsigned i = 0; i < 1000 && !lags(&sick, full); i++)
+        (void)load_all(sick.load, LOAD_PUT, NULL, NULL);
+    load_resume(sick.load);
+    sick_run(&sick, LEASE_NS);
+    (void)sick_calls(&sick);
+    load_pause(sick.load);
+    sick_strike(&sick, other, SICK_CRASH, 2 * LEASE_NS);
+    world_start(sick.world, other);
+    sick_run(&sick, 5 * LEASE_NS);
+    load_resume(sick.load);
+    sick_run(&sick, LEASE_NS);
+    assert_pause(&sick, 30 * MS);
+    sick_end(&sick);
+}
+
+/* After data_away, the leader isolates a member, and later tries it again. */
+static void a_fault_that_lasts_causes_no_second_pause(void **unused)
+{
+    (void)unused;
+    for (unsigned i = 0; i < 6; i++) {
+        const enum sickness sickness = i < 3 ? SICK_CUT : SICK_HUNG_DISK;
+        struct sick sick = sick_begin((struct world_config){.seed = i / 3,
+                                          .max_lag_ns = WORLD_MAX_LAG_AUTO,
+                                          .class.min_members = 2,
+                                          .class.durability = sickness == SICK_HUNG_DISK},
+            200);
+        sick_strike(&sick, 1 + i % 3, sickness, 12000 * MS);
+        const struct sick_calls calls = sick_calls(&sick);
+        if (calls.failed != 0 || calls.put_ns > 50 * MS || sick.fewest != 2)
+            fail_msg("case %u: %lu calls failed; a put took %lu ns; %u members were left", i,
+                calls.failed, calls.put_ns, sick.fewest);
         sick_end(&sick);
     }
 }
@@ -507,14 +568,28 @@ static void an_idle_cluster_sends_no_more_packets(void **unused)
     sick_end(&off);
 }
 
+/* Each answer takes more than a quarter of max_lag. That must not cause further probes. */
+static void nor_does_one_with_a_long_round_trip(void **unused)
+{
+    (void)unused;
+    struct sick on = BEGIN(.nodes = 5, .delay_ns = 3 * MS);
+    struct sick off = sick_begin((struct world_config){.nodes = 5, .delay_ns = 3 * MS}, 1000);
+    assert_in_range(idle_packets(&on), 1, idle_packets(&off) * 105 / 100);
+    sick_end(&on);
+    sick_end(&off);
+}
+
 TEST_GROUP(lagging)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(writes_go_on_without_a_sick_node),
         cmocka_unit_test(larger_clusters_do_the_same),
+        cmocka_unit_test(members_that_lag_hide_no_further_one),
         cmocka_unit_test(a_deaf_accuser_is_not_believed),
         cmocka_unit_test(a_node_that_gets_no_data_is_the_one_that_lags),
         cmocka_unit_test(a_full_disk_stops_no_writes),
+        cmocka_unit_test(another_member_may_restart_beside_a_full_disk),
+        cmocka_unit_test(a_fault_that_lasts_causes_no_second_pause),
         cmocka_unit_test(a_member_stays_until_it_knows_its_chains),
         cmocka_unit_test(speed_never_costs_the_second_copy),
         cmocka_unit_test(nor_the_second_rack),
@@ -535,6 +610,7 @@ TEST_GROUP(lagging)
         cmocka_unit_test(the_command_overrides_the_configuration),
         cmocka_unit_test(a_snapshot_of_the_state_has_who_lags),
         cmocka_unit_test(an_idle_cluster_sends_no_more_packets),
+        cmocka_unit_test(nor_does_one_with_a_long_round_trip),
     };
     return GROUP_RUN(tests);
 }
