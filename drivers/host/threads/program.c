@@ -363,7 +363,8 @@ int torc_node_wait(struct torc_node *node, unsigned number, int fd, uint64_t tim
         return -TORC_EINVAL;
     struct junction *junction = worker->junction;
     junction_set_asleep(junction, true);
-    if (inbox_is_empty(&junction->to_worker) && !junction_client_is_due(junction, now_ns))
+    if (!__atomic_load_n(&worker->is_called, __ATOMIC_RELAXED) &&
+        inbox_is_empty(&junction->to_worker) && !junction_client_is_due(junction, now_ns))
         host_worker_sleep(worker, epoll_fd, pause_ns);
     junction_set_asleep(junction, false);
     if (fd >= 0) /* the program may close it before the next wait */

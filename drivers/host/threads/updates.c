@@ -113,6 +113,20 @@ static void call_updated(void *context, const struct torc_update *update)
     callbacks_running--;
 }
 
+/* Only a sleeper is worth a system call. torc_node_wait sets `is_asleep` before it looks at
+ * `is_called`, so one side sees the other. A program with its own driver sleeps without notice. */
+static void wake(struct torc_node *node, unsigned number)
+{
+    struct host_worker *worker = &node->worker[number];
+    const int fd = node->wake_fd[TORC_DISK_STREAM_WORKER + number];
+    if (fd < 0)
+        return;
+    (void)__atomic_exchange_n(&worker->is_called, true, __ATOMIC_RELEASE);
+    if (node->program.net != NULL ||
+        __atomic_exchange_n(&worker->junction->is_asleep, false, __ATOMIC_ACQ_REL))
+        (void)eventfd_write(fd, 1); /* fails only if it will wake up anyway */
+}
+
 /* A worker's own updates pass its inbox too, or they could overtake those of a former holder. */
 static void post(struct torc_node *node, const struct torc_update *update)
 {
@@ -123,9 +137,8 @@ static void post(struct torc_node *node, const struct torc_update *update)
     do
         STAILQ_NEXT(copy, link) = top;
     while (!atomic_compare_exchange_weak(&receiver->inbox, &top, copy));
-    const int fd = node->wake_fd[TORC_DISK_STREAM_WORKER + update->receiver];
-    if (top == NULL && fd >= 0 && update->receiver != update->worker)
-        (void)eventfd_write(fd, 1); /* fails only if it will wake up anyway */
+    if (top == NULL && update->receiver != update->worker)
+        wake(node, update->receiver);
 }
 
 static void fetch_inbox(struct worker_updates *worker)
