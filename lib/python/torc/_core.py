@@ -177,6 +177,8 @@ class Core:
 
     def forget(self, resource: Resource) -> None:
         self.resources.discard(resource)
+        if owed := self.owed(resource):
+            logging.getLogger("torc").warning("closing a log with %d entries in flight", len(owed))
         for context in [context for context, call in self.calls.items() if call._owner is resource]:
             self.calls.pop(context)._fail(UnknownOutcome("it was closed while the call was in flight", "STOPPED"))
 
@@ -201,14 +203,17 @@ class Core:
                 raise UnknownOutcome(self.describe(abi.TORC_STATUS_TIMED_OUT), "TIMED_OUT")
         self.raise_failures()
 
+    def close_resources(self) -> None:
+        for resource in list(self.resources):
+            resource.close()
+
     def close(self) -> None:
         if not self.handle:
             return
         with self.use(waits=True) as handle:
+            self.close_resources()
             if owed := self.owed():
                 logging.getLogger("torc").warning("closing a client with %d writes in flight", len(owed))
-            for resource in list(self.resources):
-                resource.close()
             self.handle = c.c_void_p()
             for call in self.calls.values():
                 call._fail(UnknownOutcome("the client was closed while the call was in flight", "STOPPED"))

@@ -132,6 +132,8 @@ class Client:
         with contextlib.closing(self):
             if error is None and self._core.handle:
                 self.flush()
+                self._core.close_resources()
+                self.flush()  # what the callbacks of logs have submitted meanwhile
 
     def flush(self) -> None:
         """Waits for all submitted writes. Raises the first error among those for which the program has not waited.
