@@ -411,6 +411,7 @@ static void a_smaller_node_repairs_read_only_chains(void **unused)
         leave_in_doubt(&scene);
         world_kill(scene.world, scene.tail);
         world_heal(scene.world);
+        scene.world->config.memory = 0; /* or the start would draw another amount */
         world_memory(scene.world, scene.tail, 2);
         starts(scene.world, scene.tail);
         durable_whole(scene.world);
