@@ -86,7 +86,7 @@ foreach name, row : {
   'full': ['--full', 10, 'refused_quota', 'slow'],
   'unequal': ['--unequal', 4, 'other_workers', 'slow'],
   'trains': ['--trains --protect sign', 3, 'train', 'slow'],
-  'losses': ['--losses --disk', 4, 'stale_copy,short_chain,crash_after_resume', 'slow'],
+  'losses': ['--losses --disk', 4, 'short_chain,former_member,crash_after_resume', 'slow'],
   'scans': ['--scans --minutes 0.05', 12, 'scan_piece,snapshot_scan', 'long'],
   'plans': ['--plans', 15, 'plan', 'long'],
   'recover-disk': ['--recover --disk --protect sign', 3, 'recovery', 'long'],
@@ -95,7 +95,8 @@ foreach name, row : {
   'upgrades-disk': ['--upgrades --disk --minutes 0.05', 3, 'upgrade', 'upgrade'],
   'upgrades-recover': ['--upgrades --recover', 3, 'recovery', 'upgrade'],
   'upgrades-transactions': ['--upgrades --transactions', 5, 'upgrade,transaction', 'upgrade'],
-  'salvage': ['--losses --memory', 4, 'former_member,salvage,crash_in_catch_up,overlapping_outage', 'slow'],
+  'salvage': ['--losses --memory', 4, 'stale_copy,salvage,crash_in_catch_up,overlapping_outage', 'slow'],
+  'stale-disk': ['--losses --disk', 8, 'stale_copy', 'long'],
 }
   # Each test has seeds of its own. It begins after one of the slow worlds, which cost the most.
   sim_first_seed = get_variable('sim_first_seed', 2) + 200
