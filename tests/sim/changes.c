@@ -23,12 +23,16 @@ void changes_tell_chain(FILE *out, const struct state *state, uint32_t place)
 static void tell_member(FILE *out, const struct state_member *was, const struct state_member *now)
 {
     static const char *const states[] = {"removed", "down", "up"};
-    if (now->state == was->state && now->flags == was->flags &&
+    if (now->state == was->state && now->flags == was->flags && now->lag == was->lag &&
         now->incarnation == was->incarnation)
         return;
     fprintf(out, "| member %u %s%s%s ", now->state != STATE_FREE ? now->id : was->id,
         states[now->state], (now->flags & STATE_DRAINING) != 0 ? " draining" : "",
         (now->flags & STATE_ISOLATED) != 0 ? " isolated" : "");
+    if (state_is_isolated(now))
+        fprintf(out, "for reason %u ", now->why);
+    if (state_is_lagging(now))
+        fprintf(out, "lags for reason %u ", now->lag);
 }
 
 void changes_tell(FILE *out, uint64_t at_us, uint8_t command, const struct changes_before *before,

@@ -21,6 +21,8 @@
     X(deleted_file, "files of logs that were deleted")                                             \
     X(pause, "pauses of a node")                                                                   \
     X(cut, "cuts of the network")                                                                  \
+    X(accusation, "healthy members that the leader took for lagging")                              \
+    X(unaware_member, "steps of a member that had a lease, but was left behind")                   \
     X(lasting_cut, "runs with cuts that lasted")                                                   \
     X(timed_failover, "faults that had to cost no more than a pause")                              \
     X(dropped_caches, "decisions that the leader made again without its caches")                   \

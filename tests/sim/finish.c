@@ -180,6 +180,26 @@ static void fail_whole(struct run *run, const char *what)
     run_fail(run, "liveness", why);
 }
 
+static bool nobody_lags(struct world *world, void *context)
+{
+    const struct state *state = world_newest(world);
+    (void)context;
+    for (uint16_t i = 0; state != NULL && i < state->slots; i++)
+        if (state_is_lagging(&state->member[i]))
+            return false;
+    return true;
+}
+
+/* After many relapses, a member has to keep up for 32 probations before it returns (rule F8). */
+static void await_probation(struct run *run)
+{
+    const uint64_t away_ns = plan_data_away_ns(&run->plan),
+                   noisy_ns = 2 * plan_lease_ns(&run->plan);
+    if (!nobody_lags(run->world, NULL))
+        (void)world_run_until(
+            run->world, nobody_lags, NULL, 32 * (away_ns > noisy_ns ? away_ns : noisy_ns));
+}
+
 /* All serve, at full strength and balanced. */
 static void run_heal(struct run *run)
 {
@@ -196,6 +216,7 @@ static void run_heal(struct run *run)
         (void)world_run_until(run->world, run_mended, run, 30 * S);
         upgrades_mend(run->upgrades);
     }
+    await_probation(run);
     const bool serves = world_serving(run->world, 30 * S);
     const bool is_whole = serves && world_run_until(run->world, run_whole, run, 30 * S);
     /* Clients may have written more than there is memory for in all replicas. */

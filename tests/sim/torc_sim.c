@@ -41,7 +41,7 @@ static const struct {
     FEATURE(digests), FEATURE(plans), FEATURE(crowds), FEATURE(skew), FEATURE(full),
     FEATURE(settings), FEATURE(tables), FEATURE(logs), FEATURE(restores), FEATURE(watches),
     FEATURE(divides), FEATURE(losses), FEATURE(upgrades), FEATURE(recover), FEATURE(unequal),
-    FEATURE(trains), FEATURE(cuts), FEATURE(topology), FEATURE(addresses)};
+    FEATURE(trains), FEATURE(cuts), FEATURE(topology), FEATURE(addresses), FEATURE(lag)};
 #define FEATURES (sizeof features / sizeof *features)
 
 static void usage(FILE *out)
@@ -67,6 +67,7 @@ static void usage(FILE *out)
         "  --unequal     nodes differ in workers and memory, and change when they restart\n"
         "  --trains      packets are joined and cut by the drivers' code for trains\n"
         "  --cuts        cuts between nodes that last, where the timers allow it\n"
+        "  --lag         max_lag is on, and the leader takes healthy members for lagging\n"
         "  --topology    a switch with short queues, and two sites, where the timers allow it\n"
         "  --addresses   members get other addresses, and clients are behind NAT\n"
         "  --crowds      more clients than windows, and nodes differ in their memory for sessions\n"

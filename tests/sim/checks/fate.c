@@ -54,6 +54,7 @@ struct fate {
      * differ. Without a quorum, the command for one of them may commit after the next has stopped.
      */
     uint64_t goes[WORLD_NODES_MAX + 1][FATE_GOES];
+    uint64_t lagged[WORLD_NODES_MAX + 1]; /* by id: fate_lagged_epoch */
     struct fate_loss *loss;
     unsigned losses, capacity;
     struct fate_change *change;
@@ -304,6 +305,11 @@ static void look(struct fate *fate, uint8_t command, const struct state_member *
     }
 }
 
+uint64_t fate_lagged_epoch(const struct fate *fate, unsigned id)
+{
+    return fate->lagged[id];
+}
+
 uint64_t fate_life(const struct fate *fate, uint32_t name, uint64_t begun)
 {
     for (unsigned i = 0; i < fate->divisions; i++)
@@ -369,6 +375,9 @@ static void apply(struct fate *fate, const struct raft_entry *entry)
             command_type(entry->data));
     if (fate->watch != NULL)
         fate->watch(fate->watch_context, entry->data, entry->bytes);
+    const struct command_lag *lag = (const void *)entry->data;
+    if (result.ring && command_type(entry->data) == COMMAND_LAG && lag->why != WIRE_LAG_NONE)
+        fate->lagged[lag->id] = fate->state.epoch;
     if (result.ring) {
         fate->changed_ns = world_now_ns(fate->world);
         note_change(fate, entry->index, entry->term);

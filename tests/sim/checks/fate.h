@@ -52,6 +52,9 @@ struct promise *fate_promise(const struct fate *fate);
 /* Does the newest state have that member, as it runs now, in the chain, in full? */
 bool fate_is_full(const struct fate *fate, uint32_t place, unsigned id);
 
+/* The last epoch in which that member was left behind for its lag; 0: it never was. */
+uint64_t fate_lagged_epoch(const struct fate *fate, unsigned id);
+
 /* The `begun` with which the log of a partition really began. A division changes `begun`, and the
  * parent's log goes on. `name` is the partition's class << 16, and its number. */
 uint64_t fate_life(const struct fate *fate, uint32_t name, uint64_t begun);

@@ -10,9 +10,11 @@
 #include "engine/node/inside.h"
 #include "engine/node/internal.h"
 #include "engine/placement/quota_fit.h"
+#include "engine/replication/read_lease.h"
 #include "tests/harness/excuses.h"
 #include "tests/sim/checks/fate.h"
 #include "tests/sim/checks/state.h"
+#include "tests/sim/events.h"
 #include "tests/sim/faults/plan.h"
 #include "tests/sim/run.h"
 
@@ -277,6 +279,22 @@ static void forget_gone(struct rules *rules, unsigned id, const struct node *nod
     }
 }
 
+/* A member that was left behind keeps its lease. It must not lack a committed entry while it could
+ * answer a read by itself. */
+static void check_read_lease(
+    struct rules *rules, unsigned id, const struct vnode_set *set, uint32_t row, uint32_t i)
+{
+    const struct rules_seen *seen = seen_of(rules, row, id);
+    HAPPENED(unaware_member, 1);
+    if (!read_lease_suffices(set, i))
+        return;
+    for (unsigned other = 1; other <= rules->nodes; other++)
+        if (seen_of(rules, row, other)->begun == seen->begun &&
+            seen_of(rules, row, other)->committed > seen->last)
+            broken(rules, id, row, "may read in chain epoch %llu, but lacks entry %llu (rule F1)",
+                (unsigned long long)seen->epoch, (unsigned long long)seen->last + 1);
+}
+
 /*
  * Would it answer reads of a chain that goes on without it? Each read looks at the same lease, and
  * a tail's word needs it too.
@@ -291,6 +309,10 @@ static void check_lease(
         return;
     if (fate_is_full(rules->fate, state_place_of(fate_state(rules->fate), rules->name[row]), id)) {
         seen->kept = now;
+        return;
+    }
+    if (fate_lagged_epoch(rules->fate, id) > seen->epoch) {
+        check_read_lease(rules, id, set, row, i);
         return;
     }
     broken(rules, id, row,

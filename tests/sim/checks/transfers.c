@@ -90,7 +90,8 @@ static bool must_leave(
            tamper_is_reported(rules->world, member->id, place);
 }
 
-/* A holder needs only log entries, so its join is no transfer that the limits count (N4). */
+/* A holder needs only log entries, so its join is no transfer that the limits count (N4). Nor
+ * is the return of a lagging member, which gets them from the backlog. */
 static void leave_out_holders(
     struct transfer_rules *rules, const struct state *state, struct transfer_counts *counts)
 {
@@ -98,7 +99,8 @@ static void leave_out_holders(
         const uint16_t joiner = state_joiner(state, p);
         bool *is_former = &rules->chain[p].has_former_joiner;
         *is_former = joiner != STATE_NO_SLOT && (*is_former || state_is_former(state, p, joiner));
-        if (!*is_former || state_full_up(state, p) == 0 ||
+        const bool returns = state_chain_lag(state, p) == RING_LAG_RETURNS;
+        if ((!*is_former && !returns) || state_full_up(state, p) == 0 ||
             state_chain_lag(state, p) == RING_LAG_BEHIND)
             continue;
         counts->running--;

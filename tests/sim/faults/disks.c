@@ -44,6 +44,8 @@ void disks_set(struct disks *disks, bool is_storm)
         struct disk_sim_faults faults = draw_disk(plan, id);
         if (is_storm && plan->disks_fail)
             faults.failure = prng_below(disks->prng, FAILURES_MAX);
+        if (!is_storm && plan->world.max_lag_ns != 0) /* so late a sync makes its member lag */
+            faults.straggle = 0;
         disk_sim_mend(disk, faults.delay_ns);
         disk_sim_faults(disk, &faults);
     }

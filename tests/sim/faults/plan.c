@@ -428,6 +428,26 @@ static void draw_protection(struct plan *plan, const struct plan_options *option
         options->protect == 0 || plan->crash_every_ns != 0 || plan->lasting_cuts;
 }
 
+/* Three of four worlds with three or more replicas have max_lag, as new clusters do, and one of
+ * four others. In one of eight, some nodes do not trust their clocks. */
+static void draw_lag(struct plan *plan, const struct plan_options *options)
+{
+    struct prng prng = {plan->seed ^ 0x1a661a6ull};
+    struct world_config *world = &plan->world;
+    const bool is_drawn = prng_below(&prng, 4) < (world->replicas >= 3 ? 3 : 1);
+    if (!is_drawn && !options->lag)
+        return;
+    const uint64_t long_ns = plan_lease_ns(plan) / draw(&prng, WIRE_MAX_LAG_PER_LEASE, 10);
+    const bool is_long = prng_below(&prng, 3) == 0 && long_ns / 1000 >= WIRE_MAX_LAG_US_MIN;
+    world->max_lag_ns = is_long ? long_ns : WORLD_MAX_LAG_AUTO;
+    if (world->far_ns != 0) /* with less than a round trip, the far site would lag for ever */
+        world->max_lag_ns = plan_lease_ns(plan) / WIRE_MAX_LAG_PER_LEASE;
+    if (prng_below(&prng, 8) == 0)
+        world->distrusts_clock = draw(&prng, 1, (1u << world->nodes) - 1);
+    if (!plan->sick_alone && (prng_below(&prng, 4) != 0 || options->lag))
+        plan->accuse_every_ns = draw(&prng, 5, 100) * plan_heartbeat_ns(plan);
+}
+
 struct plan plan_draw(uint64_t seed, const struct plan_options *options)
 {
     if (options->benchmark)
@@ -460,6 +480,7 @@ struct plan plan_draw(uint64_t seed, const struct plan_options *options)
     draw_salvage(&plan);
     lasting_draw(&plan, options->cuts);
     draw_protection(&plan, options);
+    draw_lag(&plan, options);
     weather_draw_storms(&plan);
     if (plan.world.restart_wait_ns == 0) /* the seed drew neither the defaults nor another wait */
         plan.world.restart_wait_ns = WORLD_NO_RESTART_WAIT;
@@ -532,4 +553,8 @@ void plan_describe(const struct plan *plan, char *text, size_t bytes)
     snprintf(text + used, bytes - used, "%s%s%s%s%s", w->protect == SEAL_SIGN ? ", signed" : "",
         w->nat != 0 ? ", NAT" : "", w->moves != 0 ? ", new addresses" : "", w->ipv6 ? ", IPv6" : "",
         w->racks != 0 ? ", racks" : "");
+    used = strlen(text);
+    snprintf(text + used, bytes - used, "%s%s%s", w->max_lag_ns != 0 ? ", max_lag" : "",
+        plan->accuse_every_ns != 0 ? ", accusations" : "",
+        w->distrusts_clock != 0 ? ", reads without clocks" : "");
 }

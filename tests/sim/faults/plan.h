@@ -78,6 +78,7 @@ struct plan {
     uint64_t sever_every_ns, sever_for_ns; /* no data to a node, or from it; control's passes */
     uint64_t hang_every_ns, hang_for_ns;   /* a disk hangs or is slow, without an error */
     uint64_t loop_every_ns;                /* one node goes down so long after each start */
+    uint64_t accuse_every_ns;              /* the leader takes a healthy member for lagging */
     bool recovers;                         /* most voters are lost once: disaster.h */
     bool sick_alone;                       /* nothing else befalls anybody */
     bool lasting_cuts, flaps; /* they follow the other faults, and flap first: lasting.h */
@@ -117,6 +118,7 @@ struct plan_options {
     bool topology;     /* short queues and long round trips, where the world allows them */
     bool addresses;    /* they change, and clients are behind NAT */
     bool cuts;         /* lasting ones, where the world allows them */
+    bool lag;          /* max_lag and false accusations, whatever the seed draws */
     bool benchmark;    /* three nodes, 1,000 calls a second, no faults */
 };
 

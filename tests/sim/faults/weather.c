@@ -29,6 +29,7 @@ enum weather_kind {
     WEATHER_STALL,
     WEATHER_HANG,
     WEATHER_LOOP,
+    WEATHER_ACCUSE,
     WEATHER_KINDS
 };
 
@@ -98,7 +99,7 @@ static uint64_t weather_mean(const struct plan *plan, enum weather_kind kind)
 {
     const uint64_t mean[] = {plan->cut_every_ns, plan->pause_every_ns, plan->clock_every_ns,
         plan->crash_every_ns, plan->restart_every_ns, plan->sever_every_ns, plan->stall_every_ns,
-        plan->hang_every_ns, plan->loop_every_ns};
+        plan->hang_every_ns, plan->loop_every_ns, plan->accuse_every_ns};
     return mean[kind];
 }
 
@@ -108,7 +109,7 @@ static void weather_draw(struct weather *weather, enum weather_kind kind)
     const uint64_t crash_ns = GAP_CRASH_EVERY * plan_heartbeat_ns(weather->plan);
     if (weather->is_storm && kind != WEATHER_LOOP && kind != WEATHER_CRASH)
         mean = in_storm(weather->plan, mean);
-    else if (kind == WEATHER_CLOCK || kind == WEATHER_STALL)
+    else if (kind == WEATHER_CLOCK || kind == WEATHER_STALL || kind == WEATHER_ACCUSE)
         mean = 0;
     else if (kind == WEATHER_RESTART && mean > crash_ns)
         mean = crash_ns;
@@ -435,6 +436,27 @@ static void weather_loop(struct weather *weather)
     weather_sick_loop(&weather->sick, weather->run, &weather->prng);
 }
 
+/* The leader leaves a member behind for no reason. Mostly the member learns of that late, while its
+ * workers go on answering clients under their lease. */
+static void weather_accuse(struct weather *weather)
+{
+    const unsigned id = draw_node(weather);
+    const uint64_t ns = draw_length_ns(weather, plan_lease_ns(weather->plan) / 4);
+    const bool stalls = prng_below(&weather->prng, 4) != 0 && id != world_leader(weather->world);
+    if (!world_control_runs(weather->world, id) || !world_accuse(weather->world, id)) {
+        /* The first moment at which the rules allow it is the most dangerous one. */
+        weather->at_ns[WEATHER_ACCUSE] = world_now_ns(weather->world) +
+                                         draw_length_ns(weather, plan_heartbeat_ns(weather->plan));
+        return;
+    }
+    (void)weather_admit(weather, (struct fault){FAULT_UNLISTED, id, .for_ns = ns});
+    run_tell(weather->run, "node %u is accused, and its control stalls for %llu us", id,
+        stalls ? (unsigned long long)ns / 1000 : 0);
+    if (stalls)
+        world_stall(weather->world, id, ns);
+    HAPPENED(accusation, 1);
+}
+
 const char *weather_broken(const struct weather *weather)
 {
     return weather_sick_broken(&weather->sick);
@@ -524,7 +546,8 @@ void weather_destroy(struct weather *weather)
 void weather_turn(struct weather *weather)
 {
     static void (*const turn[])(struct weather *) = {weather_cut, weather_pause, weather_clock,
-        weather_crash, weather_restart, weather_sever, weather_stall, weather_hang, weather_loop};
+        weather_crash, weather_restart, weather_sever, weather_stall, weather_hang, weather_loop,
+        weather_accuse};
     uint64_t now_ns = world_now_ns(weather->world);
     if (now_ns >= weather->change_ns)
         weather_change(weather, !weather->is_storm);

@@ -55,6 +55,8 @@ static const char *verb_name(uint32_t verb)
         return "divide above";
     if (verb == WIRE_VERB_UPGRADE)
         return "upgrade";
+    if (verb == WIRE_VERB_MAX_LAG)
+        return "max_lag";
     return names[verb < 7 ? verb : 0];
 }
 
@@ -286,6 +288,19 @@ static bool word_upgrade(struct admin *admin, struct wire_admin *word)
     return true;
 }
 
+/* Now and then, max_lag goes off, or gets another value. */
+static bool word_max_lag(struct admin *admin, struct wire_admin *word)
+{
+    const uint32_t setting[] = {WIRE_MAX_LAG_OFF, WIRE_MAX_LAG_AUTO,
+        (uint32_t)(plan_lease_ns(admin->plan) / WIRE_MAX_LAG_PER_LEASE / 1000)};
+    if (admin->plan->accuse_every_ns == 0 || admin->plan->world.far_ns != 0 ||
+        prng_below(&admin->prng, 8) != 0)
+        return false;
+    *word = (struct wire_admin){
+        .verb = WIRE_VERB_MAX_LAG, .first = setting[prng_below(&admin->prng, 3)]};
+    return true;
+}
+
 /* Each time that a bucket is made or told to evict, it may get either order, whatever the level. */
 static void draw_order(struct admin *admin)
 {
@@ -401,7 +416,7 @@ static void speak(struct admin *admin, uint64_t now_ns)
     if (again) {
         admin->repeats--;
     } else {
-        if (!due && !word_resize(admin, &admin->word) &&
+        if (!due && !word_resize(admin, &admin->word) && !word_max_lag(admin, &admin->word) &&
             !divides_word(admin->plan, fate_state(admin->fate), &admin->divides, &admin->word) &&
             !settings_word(admin->plan, fate_state(admin->fate), &admin->settings, &admin->word))
             admin->word = word_any(admin);
