@@ -52,9 +52,12 @@ static uint32_t *blank_by_member(struct worker *worker)
 
 /* ---- this worker's disk ---- */
 
+/* It doubles with max_lag under general noise, while the read lease stays half of the setting. */
 static uint64_t sync_tolerated_ns(const struct worker *worker)
 {
-    return greater(worker->ring->max_lag_ns, SYNC_TOLERATED_NS);
+    const struct ring *ring = worker->ring;
+    return greater(
+        ring->max_lag_ns, ring->max_lag_ns / (2 * ring->read_lease_ns) * SYNC_TOLERATED_NS);
 }
 
 /* Returns how long its syncs take; UINT64_MAX if it has no log. */
