@@ -117,7 +117,8 @@ static enum lag_verdict judge(struct worker *worker, uint32_t number, uint64_t r
             timing->peer_sync_us * UINT64_C(1000), own_sync_ns(worker), sync_tolerated_ns(worker));
     timing->peer_sync_us = LINK_NO_NEWS;
 
-    if (peer->is_late || worker->path[number].is_too_narrow)
+    /* A search for the MTU also fails on a long path, so further checks have to confirm it. */
+    if (peer->is_late || (worker->path[number].is_too_narrow && peer->checks > 2))
         return LAG_LINK;
     if (peer->has_slow_disk)
         return LAG_DISK;

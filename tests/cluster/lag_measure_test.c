@@ -103,6 +103,27 @@ static void a_paused_worker_blames_nobody(void **state)
     world_destroy(scene.world);
 }
 
+static void assert_none_lags(void *context, unsigned id, unsigned worker)
+{
+    const struct shared_worker *side = &world_node(context, id)->shared.worker[worker];
+    for (unsigned member = 0; member < 3; member++)
+        assert_true(side->lag[member].verdict <= LAG_KEEPS_UP);
+}
+
+static void new_links_on_a_long_path_do_not_lag(void **state)
+{
+    struct world *world = world_create(&(struct world_config){.nodes = 3,
+        .delay_ns = 40 * MS,
+        .heartbeat_ns = 400 * MS,
+        .lease_ns = 4000 * MS,
+        .max_lag_ns = 1000 * MS});
+    (void)state;
+    world_watch(world, assert_none_lags, world);
+    assert_true(world_serving(world, 60000 * MS));
+    world_run(world, 3000 * MS);
+    world_destroy(world);
+}
+
 static void one_write_reveals_a_disk_that_hangs(void **state)
 {
     struct scene scene;
@@ -252,6 +273,7 @@ TEST_GROUP(lag_measure)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_link_lags_from_max_lag_on_until_it_is_prompt),
         cmocka_unit_test(a_paused_worker_blames_nobody),
+        cmocka_unit_test(new_links_on_a_long_path_do_not_lag),
         cmocka_unit_test(one_write_reveals_a_disk_that_hangs),
         cmocka_unit_test(disks_that_are_all_slow_do_not_lag),
         cmocka_unit_test(a_sync_of_milliseconds_is_no_lag_for_polling_workers),
