@@ -54,7 +54,8 @@ cluster:                      # Give all nodes the same settings here. Those tha
                               # operator. With "empty" it starts again without data, which needs durability: memory.
                               # With "salvage" it waits while a node that may have data is down. If all
                               # are back without it, it goes on from a stale copy, or else empty.
-  min_members: 2              # Default: 1. A partition refuses writes while it has fewer replicas than this.
+  min_members: 2              # A partition refuses writes while it has fewer replicas than this.
+                              # Without this line, min_members: 1 applies.
   start_alone: false          # Default. With true, a cluster that begins with one node takes writes
                               # on that node. min_members comes into force, and stays so, once every
                               # partition has that many replicas.

@@ -14,7 +14,8 @@ from site_text import code, inline, paragraphs, term
 COMMENT = r"/\*.*?\*/"
 TOKEN = re.compile(rf'{COMMENT}|"(?:\\.|[^"\\])*"|\\\n|\w+|.', re.S)
 BESIDE = re.compile(rf" *({COMMENT})", re.S)
-SCAFFOLD = re.compile(r"^#if.*__cplusplus.*\n(?:.*\n)+?#endif\n|^#(?:include|if|else|endif|undef|define \w+_H$).*\n",
+SCAFFOLD = re.compile(r"^#if.*__cplusplus(?!.*>=).*\n(?:.*\n)+?#endif\n"
+                      r"|^#(?:include|if|else|endif|undef|define \w+_H$).*\n",
                       re.M)
 TYPE = re.compile(r"(?:struct|enum|union) \w+(?= \{|;)|enum(?= \{)")
 

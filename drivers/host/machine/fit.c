@@ -48,11 +48,11 @@ static uint64_t growth(const struct host_config *config, const struct node_confi
     const uint64_t peers = (uint64_t)(engine->members_max - 1) * TORC_WORKERS_MAX;
     const uint64_t links = neighbours < peers ? neighbours : peers;
     const uint64_t control =
-        (198u << 10) + UINT64_C(1340) * engine->members_max + (has_logs ? 476 : 900) * places;
+        (198u << 10) + UINT64_C(1340) * engine->members_max + (has_logs ? 292 : 900) * places;
     const uint64_t worker =
         (168u << 10) + UINT64_C(316) * engine->vnodes_max + 112 * links +
         UINT64_C(4) * engine->members_max +
-        (has_logs ? (4u << 10) + 56 * places + UINT64_C(16) * engine->vnodes_max : 4 * places) +
+        (has_logs ? (4u << 10) + UINT64_C(16) * engine->vnodes_max : 4 * places) +
         engine->store_blocks / 55; /* the bitmap kv_store.with_doubts */
     const uint64_t bytes = control + shape->workers * worker;
     return bytes + bytes / PAGE_TABLE_SHARE;

@@ -9,6 +9,9 @@
 #ifndef DPDK_DPDK_LOAD_H
 #define DPDK_DPDK_LOAD_H
 
+#ifndef _GNU_SOURCE
+#define _GNU_SOURCE /* for dladdr */
+#endif
 #include <dlfcn.h>
 #include <stdio.h>
 #include <string.h>

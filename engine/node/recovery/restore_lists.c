@@ -17,29 +17,32 @@ void restore_look_list(struct restore *table, const struct recovery_pass *pass)
     for (uint64_t i = 0; i < list->head.number; i++) {
         const struct journal_listed row = journal_list_row(JOURNAL_LIST, list, i);
         struct restore_vnode *vnode = restore_vnode_of(table, row.last.class, row.last.partition);
+        struct restore_notes *notes = restore_notes_of(table, vnode);
         /* A vnode that has moved away and come back may have two rows. The first is the newer. */
-        if (vnode->listed_at == at)
+        if (notes->listed_at == at)
             continue;
-        vnode->listed_at = at;
-        vnode->since = row.since;
+        notes->listed_at = at;
+        notes->since = row.since;
         vnode->is_expected = row.last.place != 0;
     }
     for (uint32_t i = 0; i < list->lost; i++) {
         const struct journal_lost *lost = &journal_list_lost(list)[i];
         struct restore_vnode *vnode = restore_vnode_of(table, lost->class, lost->partition);
-        if (vnode->listed_at != at) /* else its chain has replaced it since */
+        if (restore_notes_of(table, vnode)->listed_at !=
+            at) /* else its chain has replaced it since */
             vnode->last_commit = (struct shared_commit){lost->committed, lost->epoch};
     }
 }
 
 /* True if the list names the vnode with the snapshot that LOOK has found, or is older than that. */
-static bool snapshot_counts(const struct restore_vnode *vnode, const struct restore_list *list)
+static bool snapshot_counts(const struct restore_vnode *vnode, const struct restore_notes *notes,
+    const struct restore_list *list)
 {
     const uint64_t batch = vnode->parent != 0 ? vnode->heir_batch : vnode->base.batch;
     const uint64_t offset = vnode->parent != 0 ? vnode->heir_offset : vnode->base.offset;
     if (batch > list->batch || (batch == list->batch && offset > list->offset))
         return true;
-    return vnode->listed_at == list->at && batch >= vnode->since;
+    return notes->listed_at == list->at && batch >= notes->since;
 }
 
 void restore_drop_unlisted(struct restore *table, uint32_t stream)
@@ -47,14 +50,15 @@ void restore_drop_unlisted(struct restore *table, uint32_t stream)
     const struct restore_list *list = &table->stream[stream].list;
     for (uint32_t i = 0; i < table->partitions + table->others && list->at != 0; i++) {
         struct restore_vnode *vnode = &table->vnode[i];
-        if (!snapshot_counts(vnode, list))
+        const struct restore_notes *notes = &table->notes[i];
+        if (!snapshot_counts(vnode, notes, list))
             vnode->stream = 0;
-        if (vnode->listed_at == list->at)
+        if (notes->listed_at == list->at)
             continue;
         vnode->is_expected = false;
         /* The records of a vnode that was lost are still evidence, unlike those of one that left.
          */
-        if (vnode->recorded_at < list->at && !list->has_lost) {
+        if (notes->recorded_at < list->at && !list->has_lost) {
             vnode->orphans = 0;
             vnode->last_commit = (struct shared_commit){0};
         }

@@ -17,15 +17,11 @@ static struct restore *create_table(struct arena *arena, uint32_t partitions, ui
     struct restore *restore = ARENA_ARRAY(arena, struct restore, 1);
     struct restore_vnode *vnode = ARENA_ARRAY(arena, struct restore_vnode, places);
     uint32_t *name = ARENA_ARRAY(arena, uint32_t, places);
-    uint32_t *order = ARENA_ARRAY(arena, uint32_t, places);
-    uint32_t *sorted = ARENA_ARRAY(arena, uint32_t, places);
     uint32_t *found = ARENA_ARRAY(arena, uint32_t, capacity);
     if (restore == NULL)
         return NULL;
     *restore = (struct restore){.vnode = vnode,
         .name = name,
-        .order = order,
-        .sorted = sorted,
         .found = found,
         .found_last = capacity - 1,
         .partitions = partitions,
@@ -38,14 +34,29 @@ struct restore *restore_create(
     struct arena *arena, uint32_t partitions, uint32_t places, uint32_t workers)
 {
     struct restore *restore = create_table(arena, partitions, places);
+    uint32_t *order = ARENA_ARRAY(arena, uint32_t, places);
+    uint32_t *sorted = ARENA_ARRAY(arena, uint32_t, places);
     for (uint32_t i = 0; i < workers; i++) {
         struct restore *table = create_table(arena, partitions, places);
-        if (restore != NULL)
-            restore->table[i] = table;
+        struct restore_notes *notes = ARENA_ARRAY(arena, struct restore_notes, places);
+        if (restore == NULL || table == NULL)
+            continue;
+        table->notes = notes;
+        restore->table[i] = table;
     }
-    if (restore != NULL)
-        restore_clear(restore);
+    if (restore == NULL)
+        return NULL;
+    restore->order = order;
+    restore->sorted = sorted;
+    restore_clear(restore);
     return restore;
+}
+
+static void clear_vnode(struct restore *table, uint32_t index)
+{
+    table->vnode[index] = (struct restore_vnode){.worker = RESTORE_NOWHERE};
+    if (table->notes != NULL)
+        table->notes[index] = (struct restore_notes){0};
 }
 
 void restore_clear(struct restore *table)
@@ -54,7 +65,7 @@ void restore_clear(struct restore *table)
     table->others = 0;
     memset(table->found, 0, (table->found_last + (size_t)1) * sizeof *table->found);
     for (uint32_t i = 0; i < table->partitions; i++)
-        table->vnode[i] = (struct restore_vnode){.worker = RESTORE_NOWHERE};
+        clear_vnode(table, i);
 }
 
 /* Returns the name's slot in the hash table, or the free slot where it belongs. */
@@ -79,8 +90,7 @@ bool restore_index_add(struct restore *restore, uint16_t class, uint16_t partiti
     const uint32_t name = (uint32_t) class << 16 | partition;
     if (restore->partitions + restore->others == restore->places)
         return false;
-    restore->vnode[restore->partitions + restore->others] =
-        (struct restore_vnode){.worker = RESTORE_NOWHERE};
+    clear_vnode(restore, restore->partitions + restore->others);
     restore->name[restore->others] = name;
     *find(restore, name) = ++restore->others;
     return true;

@@ -148,7 +148,7 @@ static void look_heir(
 {
     const struct journal_heir *heir = pass->item.body;
     struct restore_vnode *child = restore_vnode_of(restore, heir->head.class, heir->child);
-    struct restore_coming from = parent->whole;
+    struct restore_coming from = restore_notes_of(restore, parent)->whole;
     look_life(restore, pass, heir->life);
     from.base.life = heir->life;
     from.base.epoch = heir->epoch;
@@ -165,27 +165,29 @@ static void look_heir(
     child->heir_offset = pass->item.offset;
 }
 
-static void look_whole(struct restore_vnode *vnode, const struct recovery_pass *pass)
+static void look_whole(
+    struct restore_vnode *vnode, struct restore_notes *notes, const struct recovery_pass *pass)
 {
     const struct journal_head *head = pass->item.body;
     vnode->orphans &= ~stream_bit(pass->stream->number);
-    vnode->whole = vnode->coming;
-    vnode->whole.whole_at = recovery_place(pass);
-    vnode->whole.unbroken = vnode->whole.base.places = head->place - vnode->whole.base.place;
-    vnode->peak = vnode->whole.peak;
-    vnode->base = vnode->whole.base;
-    vnode->stream = vnode->whole.stream;
-    vnode->segment = vnode->whole.segment;
-    vnode->whole_at = vnode->whole.whole_at;
+    notes->whole = vnode->coming;
+    notes->whole.whole_at = recovery_place(pass);
+    notes->whole.unbroken = notes->whole.base.places = head->place - notes->whole.base.place;
+    vnode->peak = notes->whole.peak;
+    vnode->base = notes->whole.base;
+    vnode->stream = notes->whole.stream;
+    vnode->segment = notes->whole.segment;
+    vnode->whole_at = notes->whole.whole_at;
     vnode->parent = 0;
 }
 
 /* Finds the end of the last delta that follows the vnode's snapshot without a gap (rule 7c). */
-static void look_delta(struct restore_vnode *vnode, const struct recovery_pass *pass)
+static void look_delta(
+    struct restore_vnode *vnode, struct restore_notes *notes, const struct recovery_pass *pass)
 {
     const uint16_t kind = pass->item.kind;
     const struct journal_head *head = pass->item.body;
-    struct restore_coming *whole = &vnode->whole;
+    struct restore_coming *whole = &notes->whole;
     if (whole->stream != pass->stream->number || whole->unbroken == 0 || kind == JOURNAL_LEFT)
         return;
     if (head->place - whole->base.place != ++whole->unbroken || kind == JOURNAL_ANEW) {
@@ -199,7 +201,8 @@ static void look_delta(struct restore_vnode *vnode, const struct recovery_pass *
 }
 
 /* Rule 10d. A record that no replay reaches still tells what the chain had committed. */
-static void look_commit(struct restore_vnode *vnode, const struct disk_scan_item *item)
+static void look_commit(
+    struct restore_vnode *vnode, struct restore_notes *notes, const struct disk_scan_item *item)
 {
     const struct journal_head *head = item->body;
     const struct wire_entry *entry = (const struct wire_entry *)(head + 1);
@@ -208,15 +211,15 @@ static void look_commit(struct restore_vnode *vnode, const struct disk_scan_item
     if (kind == JOURNAL_ANEW || kind == JOURNAL_LEFT)
         *last = (struct shared_commit){0};
     if (kind == JOURNAL_BEGIN || kind == JOURNAL_DOUBT)
-        vnode->lost_commit = 0;
+        notes->lost_commit = 0;
     if (kind == JOURNAL_DOUBT && item->bytes >= sizeof(struct journal_doubt)) {
         const struct journal_doubt *doubt = item->body;
         *last = (struct shared_commit){doubt->committed, doubt->epoch};
-        vnode->lost_commit = doubt->committed;
+        notes->lost_commit = doubt->committed;
     }
     if (kind != JOURNAL_BEGIN && kind != JOURNAL_ENTRY && kind != JOURNAL_COMMITTED)
         return;
-    last->index = head->number > vnode->lost_commit ? head->number : vnode->lost_commit;
+    last->index = head->number > notes->lost_commit ? head->number : notes->lost_commit;
     if (vnode->begun > last->epoch)
         last->epoch = vnode->begun;
     /* The damage may have taken the BEGIN or HEIR. */
@@ -232,10 +235,11 @@ static void look_record(struct restore *restore, const struct recovery_pass *pas
     const uint32_t stream = pass->stream->number;
     const struct journal_head *head = item->body;
     struct restore_vnode *vnode = restore_vnode_of(restore, head->class, head->partition);
+    struct restore_notes *notes = restore_notes_of(restore, vnode);
     struct restore_coming *coming = &vnode->coming;
 
     look_orphans(restore, pass);
-    look_delta(vnode, pass);
+    look_delta(vnode, notes, pass);
     if (item->kind == JOURNAL_BEGIN) {
         const struct journal_begin *begin = item->body;
 
@@ -263,7 +267,7 @@ static void look_record(struct restore *restore, const struct recovery_pass *pas
         coming->ended = coming->base.former ? piece->ends != 0 : piece->ends == JOURNAL_ENDS_ALL;
     } else if (item->kind == JOURNAL_WHOLE) {
         if (coming->stream == stream && coming->ended && head->number == coming->base.number)
-            look_whole(vnode, pass);
+            look_whole(vnode, notes, pass);
         coming->stream = 0;
     } else if (item->kind == JOURNAL_HEIR) {
         look_heir(restore, pass, vnode);
@@ -271,11 +275,11 @@ static void look_record(struct restore *restore, const struct recovery_pass *pas
                vnode->base.epoch <= head->number) {
         vnode->stream = 0; /* with a newer epoch, the vnode came back before LEFT was written */
     }
-    vnode->recorded_at = recovery_place(pass);
+    notes->recorded_at = recovery_place(pass);
     look_date(restore, pass);
     look_present(restore, pass, vnode);
     restore_weigh(restore, item);
-    look_commit(vnode, item);
+    look_commit(vnode, notes, item);
 }
 
 /* A LIST, or the PLACES of a log below level 5. */

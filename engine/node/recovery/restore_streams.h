@@ -33,7 +33,7 @@ struct restore_trail {
     uint64_t epoch; /* of the last BEGIN */
 };
 
-/* By partition. */
+/* By partition. Each worker has a table of these, so each byte counts on a large server. */
 struct restore_vnode {
     struct vnode_base base; /* the newest complete snapshot */
     uint32_t stream;        /* that has it; 0: there is none */
@@ -46,29 +46,33 @@ struct restore_vnode {
     uint32_t follows;       /* 1 + index of the vnode whose worker it must get; 0: none */
     uint32_t followers;     /* vnodes that follow this one */
     uint32_t next_moved;
-    union {
-        struct vnode_moved moved;
-        struct vnode_lost lost;
-    };
-    uint64_t listed_at;   /* the recovery_place of the last LIST that names it, */
-    uint64_t since;       /* and what that says */
-    uint64_t recorded_at; /* the recovery_place of its last record */
-    bool is_expected;     /* a list says that it has a snapshot, and it has not left since */
     uint32_t slot;
-    uint32_t next_awake;
-    bool is_awake;    /* its quota is in force */
-    uint16_t worker;  /* RESTORE_NOWHERE: none */
     uint64_t orphans; /* bit i: its last records of worker i continue no whole snapshot */
     struct shared_commit last_commit;
-    uint64_t lost_commit; /* the commit index in its last DOUBT, or 0 */
     struct restore_trail trail;
-    struct restore_coming coming;
-    struct restore_coming whole; /* the last one in the stream that is being read */
+    union {
+        struct restore_coming coming; /* during LOOK */
+        struct vnode_moved moved;     /* after recovery, if it has a snapshot */
+        struct vnode_lost lost;       /* or if it has none */
+    };
+    uint32_t next_awake;
     /* A child without a snapshot has its parent's as `base`. Indexes are + 1; 0: none. */
     uint32_t parent;
     uint32_t first_heir, next_heir;   /* the children that build on this vnode's records */
     uint64_t heir_batch, heir_offset; /* where its HEIR is */
     bool shares;                      /* the parent builds on the same snapshot */
+    bool is_expected; /* a list says that it has a snapshot, and it has not left since */
+    bool is_awake;    /* its quota is in force */
+    uint16_t worker;  /* RESTORE_NOWHERE: none */
+};
+
+/* What only LOOK needs to know of a partition, while it reads one stream. */
+struct restore_notes {
+    struct restore_coming whole; /* the last one in the stream that is being read */
+    uint64_t listed_at;          /* the recovery_place of the last LIST that names it, */
+    uint64_t since;              /* and what that says */
+    uint64_t recorded_at;        /* the recovery_place of its last record */
+    uint64_t lost_commit;        /* the commit index in its last DOUBT, or 0 */
 };
 
 struct restore_stream {
@@ -106,9 +110,10 @@ struct restore {
     /* [places] Class 0 by partition, then other classes in the order in which they were found.
      * Their numbers of partitions are not known before there is a ring. */
     struct restore_vnode *vnode;
-    uint32_t *name;      /* [places] of the others: class << 16 and partition */
-    uint32_t *order;     /* [places] restore_index_sort: the others by rising name, */
-    uint32_t *sorted;    /* [places] and these names */
+    struct restore_notes *notes; /* [places] likewise; NULL in the node's table */
+    uint32_t *name;              /* [places] of the others: class << 16 and partition */
+    uint32_t *order;             /* [places] restore_index_sort: the others by rising name, */
+    uint32_t *sorted;            /* [places] and these names */
     uint32_t *found;     /* [found_last + 1] hash table of names: 1 + number among the others */
     uint32_t found_last; /* a power of 2, less 1 */
     uint32_t partitions; /* of class 0 */
@@ -124,6 +129,12 @@ struct restore {
     uint32_t formers, removed;    /* runs; those that are gone */
     uint64_t remove_ns;           /* not before */
 };
+
+static inline struct restore_notes *restore_notes_of(
+    const struct restore *table, const struct restore_vnode *vnode)
+{
+    return &table->notes[vnode - table->vnode];
+}
 
 /* True if the record is well formed, and there is memory for the partitions that it names. */
 bool restore_record_sound(struct restore *restore, const struct disk_scan_item *item);
