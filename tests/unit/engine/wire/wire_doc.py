@@ -23,6 +23,8 @@ def structs(text, size):
     """{name: [(offset, bytes, field)]} of packed structs, in the order of the file; their sizes
     go to `size`, for the headers after it."""
     text = re.sub(r"/\*.*?\*/", "", text, flags=re.S)
+    for name, value in re.findall(r"#define (\w+) +(\d+)u\b", text):
+        text = text.replace(f"[{name}]", f"[{value}]")
     found = {}
     for name, body in re.findall(r"struct \w+_PACKED (\w+) \{(.*?)\n\};", text, flags=re.S):
         at, fields = 0, []
