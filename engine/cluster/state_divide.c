@@ -4,8 +4,8 @@
  * after the other until the class has reached it:
  *
  *   PREPARE   members take a slot for the child. Any change of the chain calls the division off
- *   MOVE      the parent pauses, and members move the upper half. From here on nobody joins, and
- *             only the loss of the whole chain calls the division off
+ *   MOVE      the parent pauses, and members move the upper half. From here on only former
+ *             members join, and only the loss of all holders calls the division off
  *   END       the child gets the parent's members. Both are ordinary chains again
  *
  * Each of the three gives the parent a new chain epoch, and reports count only in their epoch.

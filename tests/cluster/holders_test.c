@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Read-only chains and their holders (N1 to N7, M9, D13 and D14). Unless a test says otherwise, it
+ * Read-only chains and their holders (N1 to N7, M9, D13 to D15). Unless a test says otherwise, it
  * has a pair with a witness, one partition, and min_members 2.
  */
 #include "engine/replication/stale.h"
@@ -112,6 +112,12 @@ static bool serves(struct world *world, void *unused)
 {
     (void)unused;
     return state_full_up(world_newest(world), 0) > 0;
+}
+
+static bool is_read_only(struct world *world, void *unused)
+{
+    (void)unused;
+    return state_is_read_only(world_newest(world), 0);
 }
 
 static void set_min_members(struct world *world, uint16_t count)
@@ -421,6 +427,66 @@ static void a_smaller_node_repairs_read_only_chains(void **unused)
     }
 }
 
+/* M9: no entry can end sessions either. The limit falls to 10, and a node has memory for 30 more.
+ */
+static void a_joiner_needs_memory_for_the_sessions_that_exist(void **unused)
+{
+    (void)unused;
+    for (int fits = 0; fits <= 1; fits++) {
+        struct scene scene = scene_of((struct world_config){.sessions = 100, .class.sessions = 4});
+        for (unsigned i = 1; i < (fits ? 40 : 41); i++) {
+            struct hand other = hand_new(scene.world, 3);
+            other.life += i;
+            assert_true(hand_open(&other, 0, 1));
+        }
+        dies(scene.world, scene.tail);
+        world_sessions(scene.world, scene.tail, 10);
+        starts(scene.world, scene.tail);
+        assert_int_equal(state_is_read_only(world_newest(scene.world), 0), !fits);
+        assert_int_equal(WORLD_COUNTER(scene.world, scene.tail, drop_bad_snapshot), 0);
+        if (!fits) {
+            dies(scene.world, scene.tail);
+            world_sessions(scene.world, scene.tail, 100);
+            starts(scene.world, scene.tail);
+        }
+        durable_whole(scene.world);
+        const struct vnode_set *set = set_of(scene.world, scene.tail);
+        assert_int_equal(session_count(set->sessions, set->by_place[0]), fits ? 10 : 41);
+        durable_is_there(&scene.hand, 0, 1, 1);
+        ends_without_loss(&scene);
+    }
+}
+
+/* It lacks a committed write and one in doubt when the head or the tail fails. */
+static void a_lagging_member_returns_into_a_read_only_chain_with_all_writes(void **unused)
+{
+    (void)unused;
+    for (unsigned how = 0; how < 4; how++) {
+        struct scene scene = scene_of((struct world_config){
+            .nodes = 3, .max_lag_ns = WORLD_MAX_LAG_AUTO, .class.durability = how < 2 ? 0 : DISK});
+        struct world *world = scene.world;
+        const unsigned late = world_leader(world) % 3 + 1;
+        assert_true(world_accuse(world, late));
+        world_run(world, 20 * MS);
+        assert_int_equal(state_chain_lag(world_newest(world), 0), RING_LAG_BEHIND);
+        struct tale_loss entries = {.to = late, .type = WIRE_FRAME_FORWARD, .count = UINT32_MAX};
+        world_lose_if(world, tale_lose, &entries);
+        durable_put(&scene.hand, 0, 1, 2);
+        world_run(world, 5 * MS);
+        world_cut(world, divide_member(world, 0, 1), divide_member(world, 0, 0), true);
+        durable_put(&scene.hand, 0, 0, 2);
+        world_kill(world, divide_member(world, 0, how % 2));
+        assert_true(world_run_until(world, is_read_only, NULL, S));
+        entries.count = 0;
+        heals(world);
+        assert_int_equal(divide_member(world, 0, 1), late);
+        durable_is_there(&scene.hand, 0, 0, 2);
+        durable_is_there(&scene.hand, 0, 1, 2);
+        durable_put(&scene.hand, 0, 1, 3);
+        ends_without_loss(&scene);
+    }
+}
+
 /* ---- N6 ---- */
 
 /* Three replicas with min_members 1 crash. The chain has resumed, and its joins do not end. */
@@ -558,7 +624,7 @@ static void a_reset_partition_starts_with_the_quota_that_fits(void **unused)
     world_destroy(world);
 }
 
-/* ---- D13 and D14 ---- */
+/* ---- D13 to D15 ---- */
 
 static void a_split_commits_no_write_with_too_few_members(void **unused)
 {
@@ -622,6 +688,84 @@ static void a_member_that_leaves_during_a_split_stays_a_holder(void **unused)
     }
 }
 
+/* Keeps one node moving keys, as a large partition would. */
+static void prolong_move(void *slow_set, unsigned id, unsigned worker)
+{
+    (void)id;
+    (void)worker;
+    ((struct vnode_set *)slow_set)->division->move.cursor = 0;
+}
+
+/* One member has split. The other still moves keys, while a write to another partition takes its
+ * commit indexes to the disk. Then it crashes, or all nodes do. */
+static void a_member_that_crashes_while_keys_move_splits_at_the_same_entry(void **unused)
+{
+    (void)unused;
+    enum { HEAD = 1, ALL = 2, CASES = 4, KEYS = 2000 };
+    for (unsigned how = 0; how < CASES; how++) {
+        struct world *world = divide_world((struct world_config){.witness = 3,
+            .replicas = 2,
+            .partitions = 2,
+            .heartbeat_ns = 10 * MS,
+            .lease_ns = 100 * MS,
+            .large_logs = true,
+            .class = {.durability = DISK, .min_members = 2, .kv_blocks = 8000}});
+        struct scene scene = {.world = world, .hand = hand_new(world, 2)};
+        const unsigned slow = divide_member(world, 0, (how & HEAD) != 0 ? 0 : 1);
+        assert_true(hand_open(&scene.hand, 0, 1));
+        for (unsigned key = 0; key < KEYS; key++)
+            durable_put(&scene.hand, 0, key, 1);
+        world_watch(world, prolong_move, set_of(world, slow));
+        divide_until_pause(world);
+        divide_await_step(world, 3 - slow, VNODE_DIVISION_DONE);
+        divide_await_step(world, slow, VNODE_DIVISION_MOVES);
+        assert_true(hand_open(&scene.hand, 1, 2));
+        assert_int_equal(set_of(world, slow)->division->step, VNODE_DIVISION_MOVES);
+        world_watch(world, check_ledger, world);
+        for (unsigned id = 1; id <= 3; id++) {
+            if (id == slow || (how & ALL) != 0) {
+                world_kill(world, id);
+                world_start(world, id);
+            }
+        }
+        world_run(world, S);
+        divide_await_end(world);
+        scene.hand = hand_new(world, 3); /* the first one may get its last answer again */
+        assert_true(hand_open(&scene.hand, 2, 3));
+        assert_int_equal(divide_keys(world, 0) + divide_keys(world, 2), KEYS);
+        ends_without_loss(&scene);
+    }
+}
+
+/* With three replicas, one node fails for good, or all crash and only two return. */
+static void one_failure_among_three_stops_no_split(void **unused)
+{
+    (void)unused;
+    for (unsigned step = VNODE_DIVISION_READY; step <= VNODE_DIVISION_DONE; step += 2) {
+        for (unsigned how = 0; how < 6; how++) {
+            struct scene scene =
+                scene_of((struct world_config){.nodes = 3, .places = 4, .class.durability = DISK});
+            struct world *world = scene.world;
+            const unsigned lost = how % 3 + 1;
+            divide_until_pause(world);
+            divide_await_step(world, scene.tail, step);
+            world_kill(world, lost);
+            for (unsigned id = 1; id <= 3 && how >= 3; id++) {
+                if (id != lost) {
+                    world_kill(world, id);
+                    world_start(world, id);
+                }
+            }
+            world_run(world, S);
+            assert_int_equal(world_newest(world)->places, 2);
+            for (uint32_t p = 0; p < 2; p++)
+                assert_true(hand_open(&scene.hand, p, 2 + p));
+            assert_int_equal(divide_keys(world, 0) + divide_keys(world, 1), 2);
+            ends_without_loss(&scene);
+        }
+    }
+}
+
 static void a_split_goes_on_once_its_former_member_is_removed(void **unused)
 {
     (void)unused;
@@ -650,6 +794,8 @@ TEST_GROUP(holders)
         cmocka_unit_test(a_new_member_is_promoted_only_with_the_entries_in_doubt),
         cmocka_unit_test(a_holder_joins_without_a_fetch),
         cmocka_unit_test(a_smaller_node_repairs_read_only_chains),
+        cmocka_unit_test(a_joiner_needs_memory_for_the_sessions_that_exist),
+        cmocka_unit_test(a_lagging_member_returns_into_a_read_only_chain_with_all_writes),
         cmocka_unit_test(after_a_crash_of_all_one_more_failure_stops_nothing),
         cmocka_unit_test(a_holder_that_cannot_join_delays_writes_only_for_a_while),
         cmocka_unit_test(salvage_waits_for_a_holder_that_is_only_unreachable),
@@ -659,6 +805,8 @@ TEST_GROUP(holders)
         cmocka_unit_test(a_reset_partition_starts_with_the_quota_that_fits),
         cmocka_unit_test(a_split_commits_no_write_with_too_few_members),
         cmocka_unit_test(a_member_that_leaves_during_a_split_stays_a_holder),
+        cmocka_unit_test(a_member_that_crashes_while_keys_move_splits_at_the_same_entry),
+        cmocka_unit_test(one_failure_among_three_stops_no_split),
         cmocka_unit_test(a_split_goes_on_once_its_former_member_is_removed),
     };
     return GROUP_RUN(tests);

@@ -42,6 +42,8 @@ uint64_t chain_spares(const struct chain_set *set, uint32_t vnode, uint64_t numb
     const uint64_t written = set->cold[vnode].written;
     if (log_mostly_free(log) && !set->cold[vnode].agreed) /* a joiner needs the whole window */
         number = number > kept ? number - kept : 0;
+    else if ((set->chain[vnode].refuses & CHAIN_REFUSES_DIVIDING) != 0 && number > 0)
+        number--; /* D15: a start may need memory for DIVIDE, as for an uncommitted entry */
     return written < number ? written : number;
 }
 

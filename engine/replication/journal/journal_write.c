@@ -13,6 +13,7 @@
 #include "engine/replication/journal/journal_pace.h"
 #include "engine/replication/journal/vnode_journal.h"
 #include "engine/replication/memory/memory.h"
+#include "engine/replication/operations/divide.h"
 #include "engine/replication/vnode_internal.h"
 
 #define WRITTEN_SAVE_NS  20000u /* between two loops while a snapshot is to be written */
@@ -91,6 +92,14 @@ void vnode_disk_committed(struct vnode_set *set, uint32_t vnode)
     disk->committed_first = vnode;
 }
 
+/* D15: a start moves no keys when it replays DIVIDE. So on disk that entry stays uncommitted until
+ * HEIR is written, and a member that crashes earlier applies it again in its chain. */
+static uint64_t commit_to_write(const struct vnode_set *set, uint32_t vnode)
+{
+    const uint64_t committed = set->chains.chain[vnode].committed;
+    return vnode_division_holds(set, vnode) ? committed - 1 : committed;
+}
+
 static bool written_cut(struct vnode_set *set, uint32_t vnode)
 {
     struct vnode_on_disk *on_disk = &set->disk->vnode[vnode];
@@ -110,7 +119,7 @@ bool vnode_disk_all_committed(struct vnode_set *set)
 
     while (disk->committed_first != VNODE_NONE) {
         const uint32_t vnode = disk->committed_first;
-        const uint64_t committed = set->chains.chain[vnode].committed;
+        const uint64_t committed = commit_to_write(set, vnode);
         struct vnode_on_disk *on_disk = &disk->vnode[vnode];
 
         if (on_disk->based && !written_cut(set, vnode))
@@ -162,7 +171,7 @@ static bool written_entry(struct vnode_set *set, uint32_t vnode, const struct wi
         vnode_disk_add(set, vnode, JOURNAL_ENTRY, (uint32_t)sizeof *head + bytes);
     if (head == NULL)
         return false;
-    head->number = set->chains.chain[vnode].committed;
+    head->number = commit_to_write(set, vnode);
     memcpy(head + 1, entry, bytes);
     return true;
 }
