@@ -21,8 +21,7 @@ local frame_types = {
     [23] = "READ_INDEX_REPLY", [24] = "READ_DOWN", [25] = "HEARTBEAT", [26] = "GRANT", [27] = "REPORT", [28] = "RAFT",
     [29] = "PRESENT", [30] = "ADMIN", [31] = "ANSWER", [32] = "DURABLE", [33] = "DISK_FULL", [34] = "PROBE",
     [35] = "KNOCK", [36] = "WELCOME", [37] = "COOKIE", [38] = "WHO", [39] = "DIGEST", [40] = "AWAITED",
-    [41] = "RECOVERY", [42] = "RESOLVE", [43] = "RESERVE", [44] = "REACH", [45] = "SCAN_PIECE",
-    [46] = "LAG",
+    [41] = "RECOVERY", [42] = "RESOLVE", [43] = "RESERVE", [44] = "REACH", [45] = "SCAN_PIECE", [46] = "LAG",
 }
 local operations = {
     [1] = "SESSION_OPEN", [2] = "SESSION_CLOSE", [3] = "NOOP", [4] = "TIME", [5] = "DIGEST", [6] = "DIVIDE",
@@ -100,6 +99,8 @@ local structs = {
         {40, 8, "last_term"}, {48, 8, "current_ago_ns"}, {56, 4, "vote"}, {60, 1, "what"},
         {61, 1, "hears_leader"} },
     reach = { bytes = 152, {16, 8, "round"}, {24, 128, "row"} },
+    lag = { bytes = 64, {16, 8, "asked_ns"}, {24, 8, "echo_ns"}, {32, 8, "adopted"},
+        {40, 24, "findings"} },
     raft = { bytes = 24, {16, 4, "from"}, {20, 4, "to"} },
     present = { bytes = 264, {16, 8, "cluster"}, {24, 8, "config_hash"}, {32, 8, "disk"},
         {40, 8, "nonce"}, {48, 8, "echo"}, {56, 8, "epoch"}, {64, 4, "leader"}, {68, 2, "flags"},

@@ -31,10 +31,13 @@ static void new_neighbours_have_a_link_each(void **state)
     struct flux *flux = flux_create(&(struct flux_config){.seed = 1});
     flux->by_hand = flux->clients_stop = true;
     flux->node[2].worker->links_max = 3;
-    flux_show_all(flux);
-    flux_run(flux, 5 * FLUX_MS); /* node 2 speaks to 1, 3 and 4 */
+    flux_remove(flux, 0, 2);
+    flux_join(flux, 0, 2);
+    show(flux, 1); /* node 2 speaks to 1, 3 and 4 */
+    assert_true(flux_run_until(flux, caught_up, 100 * FLUX_MS));
     flux_remove(flux, 1, 2);
     show(flux, 2);
+    flux_promote(flux, 0);
     flux_remove(flux, 0, 1);
     flux_join(flux, 0, 3);
     show(flux, 1);

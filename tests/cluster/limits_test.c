@@ -220,14 +220,14 @@ static void a_change_is_one_entry(void **state)
     wish_make(&wish, world);
     const unsigned head = member_at(world, 0);
     assert_true(member_has(world, head, 0, &before));
-    world_cut(world, member_at(world, 1), head, true);
-    world_cut(world, member_at(world, 2), head, true);
+    struct tale_loss loss = {.to = head, .type = WIRE_FRAME_COMMITTED, .count = 1000};
+    world_lose_if(world, tale_lose, &loss);
     wish.blocks = FIRST / 2;
     world_run(world, 45 * MS);
     assert_true(member_has(world, head, 0, &after));
     assert_int_equal(after.applied, before.applied);
     assert_int_equal(after.quota, FIRST);
-    world_heal(world);
+    loss.count = 0;
     world_run(world, 100 * MS);
     assert_true(member_has(world, head, 0, &after));
     assert_int_equal(after.applied, before.applied + 1);

@@ -15,7 +15,8 @@ from pathlib import Path
 HEADERS = ["engine/wire/messages.h", "engine/wire/join_messages.h",
            "engine/wire/control.h", "engine/ring/image.h", "engine/ring/bucket.h", "engine/storage/format.h",
            "engine/raft/store_format.h"]
-PARTS = {"wire_session", "wire_epoch_start", "ring_image_replica"}  # described where they are used
+PARTS = {"wire_session", "wire_epoch_start", "ring_image_replica",
+         "wire_lag_findings"}  # described where they are used
 NUMBERS = {"int64_t": 8, "uint8_t": 1, "char": 1, "uint16_t": 2, "uint32_t": 4, "uint64_t": 8}
 
 
