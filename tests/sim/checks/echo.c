@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/node/internal.h"
 #include "engine/wire/control.h"
 #include "engine/wire/events.h"
 #include "engine/wire/level.h"
@@ -134,17 +135,32 @@ static uint32_t partition_of(const struct wire_frame *frame)
     return (uint32_t)frame->class << 16 | frame->partition;
 }
 
+/* The chain epoch in which a request arrives; 0: not known. A worker keeps its old ring until its
+ * read leases have ended (F3), so its replica may be behind what control has published. */
+static uint64_t arrival_epoch(
+    const struct echo *echo, const struct world_heard *heard, uint16_t class, uint16_t partition)
+{
+    const struct vnode_set *set =
+        &world_node(echo->world, heard->id)->worker[heard->worker]->vnodes;
+    for (uint32_t i = 0; i < set->chains.vnodes; i++) {
+        const struct chain *chain = &set->chains.chain[i];
+        if (set->vnode[i].use == VNODE_IN_CHAIN && chain->class == class &&
+            chain->partition == partition)
+            return chain->epoch;
+    }
+    const struct ring *ring = echo_ring(echo, heard->id);
+    const uint32_t at = ring != NULL ? ring_place(ring, class, partition) : RING_NO_PLACE;
+    return at != RING_NO_PLACE ? ring->chain_epoch[at] : 0;
+}
+
 /* A request that came once more. */
 static struct asked_place *echo_asked(
     struct echo *echo, const struct world_heard *heard, const struct asked_name *name)
 {
-    const struct ring *ring = echo_ring(echo, heard->id);
     struct asked_place *place = asked_add(&echo->asked, name);
-    const uint32_t at = ring != NULL
-                            ? ring_place(ring, name->partition >> 16, name->partition & UINT16_MAX)
-                            : RING_NO_PLACE;
-    if (place->epoch == 0 && at != RING_NO_PLACE)
-        place->epoch = ring->chain_epoch[at];
+    if (place->epoch == 0)
+        place->epoch =
+            arrival_epoch(echo, heard, name->partition >> 16, name->partition & UINT16_MAX);
     place->replies++;
     return place;
 }
