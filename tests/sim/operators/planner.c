@@ -176,7 +176,8 @@ static bool is_held_up(struct membership *leader)
 {
     bool waits = capacity_quota_will_fall(leader);
     for (uint32_t p = 0; p < leader->state.places; p++)
-        waits |= state_full_up(&leader->state, p) == 0 || state_is_halving(&leader->state, p);
+        waits |= state_full_up(&leader->state, p) == 0 || state_is_halving(&leader->state, p) ||
+                 state_chain_lag(&leader->state, p) == RING_LAG_BEHIND;
     waits |= leader->plan.progress.rotations > 0 && leader->leader.order.due_ns != UINT64_MAX;
     for (uint16_t i = 0; i < leader->state.slots; i++)
         waits |= copies_hold(leader, i);
