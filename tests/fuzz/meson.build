@@ -148,9 +148,9 @@ foreach name, target : {
     'drivers/config': 'config config_addresses config_check config_memory config_read config_syntax config_value ' +
     'cpu_list endpoint net_drivers units'}],
   'control': [1024, [engine_dep, cmocka_as_is, declare_dependency(link_with: membership_sim)],
-    {'engine/wire': 'frames', 'engine/control': 'admin/admin admin/bucket_request peers/packets peers/reach',
+    {'engine/wire': 'frames', 'engine/control': 'admin/admin admin/bucket_request admin/late lag_reports lag_table peers/packets peers/reach',
     'engine/control/leader': 'digests handover isolated leader leader_chains leave quotas reached resume_chains ' +
-    'revive safe_stop silences transfers try_leave'}],
+    'holders lagging revive safe_stop transfers try_leave'}],
   'journal': [512, [cluster_world_dep], {'engine/node/recovery': 'restore_assign restore_heirs restore_lists restore_replay restore_streams',
     'engine/replication': 'snapshot journal/journal_delta journal/journal_heir journal/journal_replay'}],
   'log-batch': [512, [libtorc_dep, xxhash], {'lib/log': 'format notes', 'engine/wire': 'actions'}],

@@ -13,7 +13,8 @@ from cluster import Json, store_size
 from remote import Failed, Host, command
 
 OF_NODE = ("idle", "cores", "memory", "disk", "net")
-OF_CLUSTER = ("durability", "lease", "heartbeat", "data_away", "trust_sync", "max_lag", "window", "sessions", "session_window")
+OF_CLUSTER = ("durability", "lease", "heartbeat", "data_away", "trust_sync", "max_lag",
+              "window", "sessions", "session_window")
 
 
 @dataclass
