@@ -257,6 +257,7 @@ bool __tsan_atomic64_compare_exchange_strong(
     LINES_UPDATE(bits, fetch_sub, __atomic_fetch_sub)                                              \
     LINES_UPDATE(bits, fetch_or, __atomic_fetch_or)
 LINES_ATOMIC(8)
+LINES_ATOMIC(16)
 LINES_ATOMIC(32)
 LINES_ATOMIC(64)
 
