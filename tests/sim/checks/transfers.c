@@ -176,6 +176,19 @@ static void take_piece(struct transfer_rules *rules, unsigned id, uint32_t bytes
             (unsigned long long)bandwidth);
 }
 
+/* A holder and a lagging member ask for log entries even during a pause, but for no snapshot. */
+static bool may_ask_for_log(
+    const struct transfer_rules *rules, unsigned id, const struct wire_frame *frame)
+{
+    const struct state *state = world_state(rules->world, id);
+    const uint32_t place = state_place_of(state, (uint32_t)frame->class << 16 | frame->partition);
+    return place != RING_NO_PLACE &&
+           (state_chain_lag(state, place) != RING_LAG_NONE ||
+               state_is_former(state, place, state_slot(state, id)) ||
+               rules->chain[place].has_former_joiner ||
+               frame->epoch < state->chain[place].epoch /* the worker's ring may still say so */);
+}
+
 void transfer_rules_hear(struct transfer_rules *rules, const struct world_heard *heard)
 {
     struct wire_view view;
@@ -195,7 +208,9 @@ void transfer_rules_hear(struct transfer_rules *rules, const struct world_heard 
     for (const struct wire_frame *frame; (frame = wire_next(&view, &cursor)) != NULL;) {
         const bool wants_pieces = frame->type == WIRE_FRAME_SNAPSHOT_ASK &&
                                   ((const struct wire_snapshot_ask *)frame)->pieces != 0;
-        if (heard->sent && (frame->type == WIRE_FRAME_JOIN_ASK || wants_pieces))
+        const bool wants_join =
+            frame->type == WIRE_FRAME_JOIN_ASK && !may_ask_for_log(rules, heard->id, frame);
+        if (heard->sent && (wants_join || wants_pieces))
             broken(rules, "node %u requests partition %u while transfers are paused", heard->id,
                 frame->partition);
         if (!heard->sent && frame->type == WIRE_FRAME_SNAPSHOT_PIECE)
