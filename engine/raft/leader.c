@@ -49,8 +49,12 @@ void raft_become_leader(struct raft *r)
     r->term_index = 0;
     r->change_index = newest_change(r);
     r->round_first = r->round + 1;
-    for (uint32_t i = 0; i < r->member_count; i++)
+    /* Logs usually agree, so members get entries until they refuse one. A member whose disk hangs
+     * cannot answer in a new term, and would get no more than a probe. */
+    for (uint32_t i = 0; i < r->member_count; i++) {
         raft_member_reset(r, &r->members[i]);
+        r->members[i].state = RAFT_REPLICATE;
+    }
     begin_term(r);
     raft_round_start(r);
 }

@@ -198,6 +198,11 @@ static void in_memory_only_the_leader_changes(void **unused)
     assert_int_equal(sim_ask(sim, WIRE_VERB_DRAIN, (leader + 1) % 3 + 1, 1), TORC_STATUS_OK);
     SIM_UNTIL(sim, sim_leader(sim) < SIM_NODES && sim_leader(sim) != leader, SOON);
     assert_int_equal(sim_ask(sim, WIRE_VERB_DRAIN, (leader + 1) % 3 + 1, 0), TORC_STATUS_OK);
+    /* It cannot record the new term, and so never answers. It still has to follow the rings. */
+    for (uint32_t i = 0; i < 2 * RAFT_BATCH_MAX; i++)
+        assert_int_equal(sim_ask(sim, WIRE_VERB_PLAN_CLEAR, 0, 0), TORC_STATUS_OK);
+    const uint64_t applied = live_of(&sim->node[sim_leader(sim)])->consensus.applied;
+    SIM_UNTIL(sim, live_of(&sim->node[leader])->consensus.applied >= applied, 10 * MS);
     assert_int_equal(isolated(sim), 0);
     mend(sim, leader);
     SIM_UNTIL(sim, sim_balanced(sim, 3), 1000 * MS);
