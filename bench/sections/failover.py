@@ -70,7 +70,7 @@ def measure(bench: Bench, hosts: Hosts) -> str:
         torc = trials([Torc(bench, hosts) for _ in range(bench.size(20, 1))], fault)
         etcd = trials([Etcd(bench, hosts) for _ in range(bench.size(3, 1))], fault)
         rows.append([words, simulated(bench, name), torc[0], etcd[0], torc[1], etcd[1]])
-        print(*rows[-1], sep=" | ", file=sys.stderr, flush=True)
+        print(*rows[-1][:4], sep=" | ", file=sys.stderr, flush=True)
     rows += [[words, simulated(bench, name), "", "", "", ""] for words, name in ONLY_SIMULATED.items()]
     version = output(installed("etcd"), "--version").split()[2]
     heads = ["Fault", "Slowest put: torc, simulated", "torc", f"etcd {version}", "Later p99: torc", "etcd"]
