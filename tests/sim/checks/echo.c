@@ -396,11 +396,10 @@ static void echo_send_replies(
             echo_send_part_ack(echo, heard, (const struct wire_fragment_ack *)frame);
 }
 
-/* Does the node's own ring name that member, with the packet's incarnation and worker? */
+/* Does the ring name that member, with the packet's incarnation and worker? */
 static bool echo_is_named(
-    const struct echo *echo, unsigned id, unsigned member, const struct wire_packet *header)
+    const struct ring *ring, unsigned member, const struct wire_packet *header)
 {
-    const struct ring *ring = echo_ring(echo, id);
     const uint16_t at = ring != NULL ? ring_member_by_id(ring, member) : RING_NO_MEMBER;
     return at != RING_NO_MEMBER && ring->member[at].incarnation == header->receiver_incarnation &&
            header->receiver_worker < ring->member[at].workers;
@@ -410,7 +409,11 @@ static void echo_send_data(
     struct echo *echo, const struct world_heard *heard, const struct wire_view *view)
 {
     unsigned end, member = echo_member(echo, heard->other, &end);
-    if (member == 0 || !echo_is_named(echo, heard->id, member, &view->header)) {
+    /* A worker keeps its ring until the read leases that it has granted are over (F3). */
+    const struct worker *worker = world_node(echo->world, heard->id)->worker[heard->worker];
+    const bool keeps_ring = worker->grants.awaited > worker->revision;
+    if (member == 0 || !echo_is_named(keeps_ring ? worker->ring : echo_ring(echo, heard->id),
+                           member, &view->header)) {
         echo_break(echo, heard, "data to a member or a worker that its ring does not have");
         return;
     }
