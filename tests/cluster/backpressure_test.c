@@ -176,6 +176,7 @@ static void writing_a_long_snapshot_is_no_stall(void **unused)
     config.keys = 100;
     config.value_bytes = 60000;
     config.in_flight = 2;
+    config.world.backlog_bytes = 65536; /* as in any node, it holds the longest entry */
     config.join_percent = 100;
     config.world.port_mbit = 0;
     config.world.large_logs = true;
