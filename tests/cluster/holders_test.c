@@ -170,7 +170,7 @@ static void leave_in_doubt(struct scene *scene)
 static void a_write_in_flight_commits_only_with_a_second_member(void **unused)
 {
     (void)unused;
-    for (uint8_t durability = 0; durability <= DISK; durability++) {
+    for (unsigned durability = 0; durability <= DISK; durability++) {
         struct scene scene = scene_of((struct world_config){.class.durability = durability});
         world_kill(scene.world, scene.tail);
         assert_int_equal(status_of(&scene, WIRE_OP_PUT, 0), TORC_STATUS_TIMED_OUT);
@@ -268,7 +268,7 @@ static void the_rules_begin_with_level_5(void **unused)
 static void the_chain_resumes_from_the_whole_log_of_a_former_member(void **unused)
 {
     (void)unused;
-    for (uint8_t on_loss = 0; on_loss <= SALVAGE; on_loss++) {
+    for (unsigned on_loss = 0; on_loss <= SALVAGE; on_loss++) {
         struct scene scene =
             scene_of((struct world_config){.workers = 2, .class.on_loss = on_loss});
         world_cut(scene.world, scene.tail, scene.head, true);
@@ -411,7 +411,7 @@ static void a_holder_joins_without_a_fetch(void **unused)
 static void a_smaller_node_repairs_read_only_chains(void **unused)
 {
     (void)unused;
-    for (uint8_t durability = 0; durability <= DISK; durability++) {
+    for (unsigned durability = 0; durability <= DISK; durability++) {
         struct scene scene =
             scene_of((struct world_config){.partitions = 4, .class.durability = durability});
         leave_in_doubt(&scene);
@@ -564,7 +564,7 @@ static void salvage_waits_for_all_nodes_and_takes_a_stale_copy(void **unused)
 static void each_way_to_start_empty_is_reported(void **unused)
 {
     (void)unused;
-    for (uint8_t on_loss = 0; on_loss <= SALVAGE; on_loss++) {
+    for (unsigned on_loss = 0; on_loss <= SALVAGE; on_loss++) {
         struct scene scene = scene_of((struct world_config){.class.on_loss = on_loss});
         world_kill(scene.world, 1);
         world_kill(scene.world, 2);

@@ -204,7 +204,7 @@ static void a_transfer_that_breaks_off_leaves_the_old_copy(void **unused)
 static void an_installation_ends_without_its_source(void **unused)
 {
     (void)unused;
-    for (uint8_t durability = 0; durability <= RING_DURABILITY_DISK; durability++) {
+    for (unsigned durability = 0; durability <= RING_DURABILITY_DISK; durability++) {
         begin((struct world_config){.class.durability = durability}, 200, 400);
         install_for(2 * S);
         lose_source_and_reset();
@@ -275,7 +275,7 @@ static void stages_that_do_not_fit_together_take_turns(void **unused)
 static void a_copy_makes_way_if_its_delta_does_not_fit_beside_it(void **unused)
 {
     (void)unused;
-    for (uint8_t durability = 0; durability <= RING_DURABILITY_DISK; durability++) {
+    for (unsigned durability = 0; durability <= RING_DURABILITY_DISK; durability++) {
         begin((struct world_config){.class = {.kv_blocks = 16000, .durability = durability}}, 2000,
             2000);
         join_and_end(1);
