@@ -201,11 +201,10 @@ static bool word_reset(struct admin *admin, struct wire_admin *word)
         static const uint16_t kinds[] = {
             0, 0, 0, 0, WIRE_ADMIN_FROM_LOGS, WIRE_ADMIN_FROM_LOGS, WIRE_ADMIN_EMPTY};
         /* The checks cannot follow a chain that continues from a damaged log. */
-        if (admin->plan->loses_files)
-            word->flags = WIRE_ADMIN_EMPTY;
-        else if (admin->plan->loses)
+        if (admin->plan->loses && !admin->plan->loses_files)
             word->flags = kinds[prng_below(&admin->prng, sizeof kinds / sizeof *kinds)];
-        else if (state->chain[first].length == 0 && copy_needs_restart(admin, first))
+        else if (admin->plan->loses_files ||
+                 (state->chain[first].length == 0 && copy_needs_restart(admin, first)))
             word->flags = WIRE_ADMIN_EMPTY;
         return true;
     }
