@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "engine/control/leader/leader.h"
 #include "engine/node/internal.h"
 #include "tests/harness/group.h"
 #include "tests/harness/health.h"
@@ -579,6 +580,24 @@ static void nor_does_one_with_a_long_round_trip(void **unused)
     sick_end(&off);
 }
 
+/* The leader's own links may be at fault, and its chains would then end up on it alone. */
+static void a_leader_keeps_the_only_member_that_answers_it(void **unused)
+{
+    (void)unused;
+    struct sick sick = BEGIN(.seed = 1);
+    const unsigned leader = world_leader(sick.world), accused = sick_follower(&sick, 1);
+    struct membership *m = world_node(sick.world, leader)->control->membership;
+    const struct wire_lag_findings findings = {.id = {accused}, .why = {WIRE_LAG_LINK}};
+    (void)lag_note_findings(m, state_slot(&m->state, leader), &findings);
+    m->lag.row[state_slot(&m->state, accused)].prompt_ns = membership_now(m);
+    struct lag_row *other = &m->lag.row[state_slot(&m->state, sick_follower(&sick, accused))];
+    other->prompt_ns = 0;
+    assert_false(lagging_propose(m));
+    other->prompt_ns = membership_now(m);
+    assert_true(lagging_propose(m));
+    sick_end(&sick);
+}
+
 TEST_GROUP(lagging)
 {
     const struct CMUnitTest tests[] = {
@@ -611,6 +630,7 @@ TEST_GROUP(lagging)
         cmocka_unit_test(a_snapshot_of_the_state_has_who_lags),
         cmocka_unit_test(an_idle_cluster_sends_no_more_packets),
         cmocka_unit_test(nor_does_one_with_a_long_round_trip),
+        cmocka_unit_test(a_leader_keeps_the_only_member_that_answers_it),
     };
     return GROUP_RUN(tests);
 }

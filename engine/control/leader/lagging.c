@@ -54,13 +54,14 @@ struct charge {
 };
 
 /* A node that is late or deaf accuses everybody else. So an accuser has to answer promptly. The
- * leader believes itself if any other member does. */
-static bool is_credible(const struct membership *m, uint16_t slot)
+ * leader believes itself if a member other than `accused` does. Otherwise it could leave behind
+ * the only one that it still reaches. */
+static bool is_credible(const struct membership *m, uint16_t slot, uint16_t accused)
 {
     if (slot != own_slot(m))
         return lag_is_prompt(m, slot);
     for (uint16_t i = 0; i < m->state.slots; i++)
-        if (lag_is_prompt(m, i))
+        if (i != accused && lag_is_prompt(m, i))
             return true;
     return false;
 }
@@ -87,13 +88,13 @@ static bool collect_charges(const struct membership *m, struct charge *charge)
         if (!lag_is_accuser(m, by) || !m->isolation.life[by].serves)
             continue;
         const struct wire_lag_findings *findings = &m->lag.row[by].findings;
-        const bool credible = is_credible(m, by);
         has_accuser = true;
-        has_credible |= credible;
+        has_credible |= is_credible(m, by, STATE_NO_SLOT);
         for (unsigned i = 0; i < WIRE_LAG_NAMED && findings->id[i] != 0; i++) {
             const uint16_t slot = state_slot(&m->state, findings->id[i]);
             if (slot == STATE_NO_SLOT || m->state.member[slot].state != STATE_UP)
                 continue;
+            const bool credible = is_credible(m, by, slot);
             charge[slot].accusers++;
             charge[slot].credible += credible;
             charge[slot].is_singled_out |= credible && count_accused(m, by) <= 1;
