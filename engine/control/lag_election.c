@@ -51,6 +51,10 @@ static uint64_t watch_leader(struct membership *m)
     if (slot == STATE_NO_SLOT || election->leader == own_id(m) ||
         election->term != raft_term(m->consensus.raft) || !lag_is_voter(m, own_slot(m)))
         return UINT64_MAX;
+    /* An isolated leader is accused for as long as its cut lasts. It may still reach the most
+     * members, and would then get the lead back after each election (G2). */
+    if (state_is_isolated(&m->state.member[slot]))
+        return UINT64_MAX;
     for (uint16_t i = 0; i < m->state.slots; i++)
         election->is_watching |=
             lag_is_accuser(m, i) && lag_accusation(m, i, election->leader) == WIRE_LAG_LINK;

@@ -598,6 +598,22 @@ static void a_leader_keeps_the_only_member_that_answers_it(void **unused)
     sick_end(&sick);
 }
 
+static void an_isolated_leader_is_not_doubted(void **unused)
+{
+    (void)unused;
+    struct sick sick = BEGIN(.seed = 1);
+    const unsigned leader = world_leader(sick.world), voter = sick_follower(&sick, 1);
+    struct membership *m = world_node(sick.world, voter)->control->membership;
+    struct state_member *accused = &m->state.member[state_slot(&m->state, leader)];
+    const struct wire_lag_findings findings = {.id = {leader}, .why = {WIRE_LAG_LINK}};
+    (void)lag_note_findings(m, state_slot(&m->state, voter), &findings);
+    accused->flags = STATE_ISOLATED;
+    assert_int_equal(lag_election_step(m), UINT64_MAX);
+    accused->flags = 0;
+    assert_int_not_equal(lag_election_step(m), UINT64_MAX);
+    sick_end(&sick);
+}
+
 TEST_GROUP(lagging)
 {
     const struct CMUnitTest tests[] = {
@@ -631,6 +647,7 @@ TEST_GROUP(lagging)
         cmocka_unit_test(an_idle_cluster_sends_no_more_packets),
         cmocka_unit_test(nor_does_one_with_a_long_round_trip),
         cmocka_unit_test(a_leader_keeps_the_only_member_that_answers_it),
+        cmocka_unit_test(an_isolated_leader_is_not_doubted),
     };
     return GROUP_RUN(tests);
 }
