@@ -402,16 +402,21 @@ void world_seals_send(
 
 /* ---- changes of key files ---- */
 
-/* The next policy: any mode, and the same key or the next one. Clients have both by then. */
+/*
+ * The next policy: any mode, and the same key or the next one. Clients have both by then. A node
+ * takes no key from a file with `protect: none`, so such a file keeps the key: otherwise clients
+ * would later give up the one that the nodes still use.
+ */
 static void draw_next(struct world_seals *seals)
 {
     const struct seal_policy *last = &seals->next;
     const uint32_t key = last->secret[0].number;
-    const uint32_t wanted = key + prng_below(&seals->prng, 2);
+    const bool is_new = prng_below(&seals->prng, 2) != 0;
+    const uint32_t mode = prng_below(&seals->prng, 4);
+    const uint32_t wanted = is_new && mode != SEAL_NONE ? key + 1 : key;
     seals->clients =
         (struct seal_policy){.mode = SEAL_OFFER, .secret = {secret_of(key), secret_of(key + 1)}};
-    seals->next =
-        (struct seal_policy){.mode = prng_below(&seals->prng, 4), .secret = {secret_of(wanted)}};
+    seals->next = (struct seal_policy){.mode = mode, .secret = {secret_of(wanted)}};
     for (unsigned i = 0; i < ENDS_MAX; i++)
         give_client_keys(seals, &seals->end[i]);
 }
