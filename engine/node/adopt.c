@@ -319,9 +319,10 @@ static void adopt_outside(
     set->stale.busy_ns = set->chains.now_ns;
     if (set->vnode[vnode].use == VNODE_STALE)
         return;
-    /* D14: a holder that has begun to split keeps both halves where they are. Such a vnode answers
-     * no call, and the other members ignore its old chain epoch. */
+    /* D14: a holder that has begun to split keeps both halves where they are. The other members
+     * ignore its old chain epoch. It gives up its reads, since the node may get a lease again. */
     if (stale_is_held(set, vnode) && vnode_division_has_begun(set, vnode)) {
+        vnode_give_up(set, vnode);
         worker_share_copy(worker, vnode);
         return;
     }

@@ -688,6 +688,31 @@ static void a_member_that_leaves_during_a_split_stays_a_holder(void **unused)
     }
 }
 
+/* Rule 6: the holder's vnode stays in its old chain epoch, and its node may get a lease again. */
+static void a_holder_that_has_split_gives_up_its_reads(void **unused)
+{
+    (void)unused;
+    struct scene scene = scene_of((struct world_config){.places = 4});
+    struct world *world = scene.world;
+    divide_until_pause(world);
+    struct tale_loss commits = {.type = WIRE_FRAME_COMMITTED, .skip = 1, .count = UINT32_MAX};
+    world_lose_if(world, tale_lose, &commits);
+    divide_await_step(world, scene.tail, VNODE_DIVISION_DONE);
+    cut_off(world, scene.tail);
+    commits.count = 0;
+
+    const struct vnode_set *set = set_of(world, scene.tail);
+    const uint32_t vnode = set->by_place[0];
+    const uint64_t epoch = set->chains.chain[vnode].epoch;
+    world_heal(world);
+    for (unsigned i = 0; i < 1000000 && set->ring->chain_epoch[0] == epoch; i++)
+        world_run(world, MS / 1000);
+    assert_int_equal(set->chains.chain[vnode].epoch, epoch);
+    assert_int_equal(set->vnode[vnode].gave_up, epoch);
+    divide_await_end(world);
+    ends_without_loss(&scene);
+}
+
 /* Keeps one node moving keys, as a large partition would. */
 static void prolong_move(void *slow_set, unsigned id, unsigned worker)
 {
@@ -805,6 +830,7 @@ TEST_GROUP(holders)
         cmocka_unit_test(a_reset_partition_starts_with_the_quota_that_fits),
         cmocka_unit_test(a_split_commits_no_write_with_too_few_members),
         cmocka_unit_test(a_member_that_leaves_during_a_split_stays_a_holder),
+        cmocka_unit_test(a_holder_that_has_split_gives_up_its_reads),
         cmocka_unit_test(a_member_that_crashes_while_keys_move_splits_at_the_same_entry),
         cmocka_unit_test(one_failure_among_three_stops_no_split),
         cmocka_unit_test(a_split_goes_on_once_its_former_member_is_removed),
