@@ -79,7 +79,7 @@ const char *account_fault(const struct account *account)
     for (unsigned i = 0; i < account->prefixes; i++)
         if (account->prefix[i].bytes == 0 || account->prefix[i].bytes > ACCOUNT_PREFIX_BYTES)
             return "a prefix has 1 to 63 bytes";
-    return account->salt == 0 || account->reserved != 0
+    return account->salt == 0 || account->restored != 0
                ? "the account is malformed: use a torc of the cluster's release"
                : NULL;
 }

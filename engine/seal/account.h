@@ -39,7 +39,7 @@ struct __attribute__((packed)) account {
     uint8_t rights;    /* of enum account_right */
     uint8_t prefixes;  /* 0: all keys */
     uint8_t buckets;   /* 0: all buckets */
-    uint8_t reserved;
+    uint8_t restored;  /* 1: it came from a backup. Only in the cluster state; elsewhere 0 */
     uint16_t bucket[ACCOUNT_BUCKETS];
     char name[ACCOUNT_NAME_BYTES];
     struct account_prefix prefix[ACCOUNT_PREFIXES];
