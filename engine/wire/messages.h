@@ -7,10 +7,10 @@
  *   packet   header | frame | frame | ... | (24 bytes kept free for an authentication tag)
  *   frame    head | body                     each a multiple of 8 bytes
  *   entry    entry header | request          one layout on the wire, in the log, on disk
- *   request  request header | key | value    made and signed by the client
+ *   request  request header | key | value    made by the client, with its CRC
  *
- * CRCs (CRC32C). The client signs its request, header and payload; no node recomputes that CRC. The
- * head signs the entry header, which includes the client's CRC. The packet CRC, seeded with the
+ * CRCs (CRC32C). The client's covers its request, header and payload; no node recomputes it. The
+ * head's covers the entry header, which includes the client's CRC. The packet CRC, seeded with the
  * cluster's id, covers the packet header from `version` on; of FORWARD, WRITE and READ the frame's
  * head; every other frame whole. Fragments of large values are thus covered by the packet CRC, and
  * again, once whole, by their own; of jumbo fragments the packet CRC covers only the head. The
