@@ -14,7 +14,7 @@ data_dir: /var/lib/torc       # The directory for this node's votes and, with du
 services: []                  # Default. Shared objects with your own state machines, such as [/usr/lib/torc/visits.so]
                               # (docs/using/services.md).
 http: 127.0.0.1:7400          # Where to serve the status page, metrics and health checks (docs/operating/monitoring.md). The port
-                              # is 7400 if you leave it out. Default: no HTTP.
+                              # is 7400 if you leave it out. An embedded node also needs TORC_NODE_HTTP. Default: no HTTP.
 http_login: optional          # Default. With "required", only accounts can read the page and the metrics.
 idle: adaptive                # Default. Idle workers sleep. With "poll" they never do, which is faster, but each needs a
                               # processor to itself.

@@ -153,7 +153,7 @@ int main(int argc, char **argv)
     if (taken < 0 || argc - taken < 2 || (rest != NULL && *rest != 0))
         errx(2, "usage: flows EAL-OPTIONS -- CONFIG [COUNT]");
     const struct torc_node_options options = {.config_path = argv[taken + 1],
-        .flags = TORC_NODE_POLLED | TORC_NODE_BUCKET_NAMES,
+        .flags = TORC_NODE_POLLED | TORC_NODE_BUCKET_NAMES | TORC_NODE_HTTP,
         .updated = updated,
         .steer = lcore_of};
     if (torc_node_create(&options, &node, error) != 0)

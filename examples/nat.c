@@ -357,8 +357,9 @@ int main(int argc, char **argv)
     if (config == NULL)
         errx(2,
             "usage: nat EAL_ARGUMENTS -- [--idle SECONDS] [--sleep] CONFIG ADDRESS PUBLIC_ADDRESS");
-    const struct torc_node_options of_node = {
-        .config_path = config, .keys = getenv("TORC_KEYS"), .flags = TORC_NODE_POLLED};
+    const struct torc_node_options of_node = {.config_path = config,
+        .keys = getenv("TORC_KEYS"),
+        .flags = TORC_NODE_POLLED | TORC_NODE_HTTP};
     if (torc_node_create(&of_node, &node, error) != 0)
         errx(1, "%s", error);
     if (torc_node_workers(node) != rte_lcore_count())

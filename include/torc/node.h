@@ -18,9 +18,6 @@
  * its port back. Otherwise the node initialises DPDK and shuts it down. In that case the same
  * thread must start and stop the node, and DPDK cannot be initialised again in that process.
  *
- * If the configuration has the key `http`, the library loads libtorc-http.so.0, and serves the
- * status page and the metrics as torcd does. If it cannot, the trace says why.
- *
  * Threads: only one thread at a time may create, start, leave, stop or destroy a node. Any thread
  * may make the other calls between create and destroy, unless a call says otherwise.
  */
@@ -102,6 +99,10 @@ enum torc_node_flag {
      * it that name. So keys from the disk arrive in later polls, before the node is ready, unless
      * they are in the bucket `default`. Since release 0.5.0. */
     TORC_NODE_BUCKET_NAMES = 4,
+    /* If the configuration has the key `http`, the node loads libtorc-http.so.0, and serves the
+     * status page and the metrics as torcd does. If it cannot, the trace says why. Without this
+     * flag, the node leaves that port to the program. Since release 0.5.0. */
+    TORC_NODE_HTTP = 8,
 };
 
 /* Options for torc_node_create. Set config_path or config_text. All other fields may be 0. */

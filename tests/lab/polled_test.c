@@ -6,6 +6,7 @@
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <ftw.h>
+#include <netinet/in.h>
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -35,7 +36,7 @@
 static char folder[] = "/tmp/torc-polled-XXXXXX";
 static struct torc_node *node;
 static struct torc_client *client;
-static atomic_uint causes[TORC_UPDATE_DROPPED + 1], refusals, differences;
+static atomic_uint causes[TORC_UPDATE_DROPPED + 1], refusals, differences, unused_keys;
 static bool misbehaves, has_queues;
 static unsigned polled_worker;
 
@@ -91,6 +92,7 @@ static void note_line(void *unused, const char *line)
     (void)unused;
     refusals += strstr(line, "buckets: vast cannot be created: ") != NULL;
     differences += strstr(line, "buckets: flows exists with other settings") != NULL;
+    unused_keys += strstr(line, "the key http has no effect") != NULL;
     fprintf(stderr, "%s\n", line);
 }
 
@@ -119,7 +121,7 @@ static void start(const char *ttl)
     const int file = open("box.yaml", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     dprintf(file,
         CLUSTER "data_dir: %s/data\nnet: {queues: 1}\nmemory: {kv: 16MiB, partitions: 4}\n"
-                "disk: {log: 128MiB, segment: 16MiB}\nbuckets:\n"
+                "http: 127.0.0.1:7400\ndisk: {log: 128MiB, segment: 16MiB}\nbuckets:\n"
                 "  - {name: vast, partitions: 1, memory: 100GiB}\n"
                 "  - {name: flows, ttl: %s, part: \"delimiter:/\", feed: true}\n"
                 "  - {name: cache, evict: oldest, partitions: 1, memory: 64KiB}\n",
@@ -359,6 +361,17 @@ static void a_key_stays_while_another_worker_has_it(void **unused)
     }
 }
 
+static void the_http_port_stays_free_unless_the_program_asks(void **unused)
+{
+    (void)unused;
+    const struct sockaddr_in address = {
+        .sin_family = AF_INET, .sin_port = htons(7400), .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    const int own = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    assert_int_equal(bind(own, (const struct sockaddr *)&address, sizeof address), 0);
+    close(own);
+    AWAIT(unused_keys > 0);
+}
+
 static void pages_need_no_http_server(void **unused)
 {
     (void)unused;
@@ -433,6 +446,7 @@ int main(void)
         cmocka_unit_test(a_start_reports_what_the_disk_has),
         cmocka_unit_test(steered_updates_have_their_bucket_from_the_first_on),
         cmocka_unit_test(a_key_stays_while_another_worker_has_it),
+        cmocka_unit_test(the_http_port_stays_free_unless_the_program_asks),
         cmocka_unit_test(pages_need_no_http_server),
         cmocka_unit_test(a_timeout_names_the_addresses_and_the_error),
         cmocka_unit_test(wrong_options_and_buckets_are_refused),

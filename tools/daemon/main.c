@@ -294,7 +294,7 @@ int main(int argc, char **argv)
     if (result != DAEMON_RUN)
         return result;
     struct torc_node_options options = {
-        .config_path = arguments.config, .eal_arguments = arguments.eal};
+        .config_path = arguments.config, .eal_arguments = arguments.eal, .flags = TORC_NODE_HTTP};
     if (torc_node_create(&options, &node, error) != 0) {
         complain(error);
         return EXIT_FAILURE;

@@ -56,12 +56,17 @@ struct http_options host_monitor_options(struct torc_node *node)
 
 /* ---- torc's server ---- */
 
-/* Starts the server, if it is configured and does not run. False: `error` says why that failed. */
+static bool has_address(const struct host_config *config)
+{
+    return config->http.address.ip != 0 || config->http.is_any;
+}
+
+/* Starts the server, if it is wanted and does not run. False: `error` says why that failed. */
 static bool serve(struct torc_node *node, char *error)
 {
     struct host_monitor *monitor = &node->monitor;
     struct torc_addr at = node->config.http.address;
-    if (monitor->server != NULL || (at.ip == 0 && !node->config.http.is_any))
+    if (monitor->server != NULL || !monitor->may_listen || !has_address(&node->config))
         return true;
     if (monitor->module == NULL)
         monitor->module = load("libtorc-http.so.0", "torc_http_module", error);
@@ -104,7 +109,10 @@ void host_monitor_start(struct torc_node *node)
         .period_ns = CERTIFICATE_LOOK_NS,
         .look = look_at_certificate,
         .node = node};
-    if (!serve(node, why))
+    if (!monitor->may_listen && has_address(&node->config))
+        host_trace(&node->trace, "the key http has no effect, since this program does not set "
+                                 "TORC_NODE_HTTP in its node's options");
+    else if (!serve(node, why))
         host_trace(&node->trace,
             "http: %s; the node runs without it: correct it, and start the node again", why);
     else if (monitor->server == NULL && (has_tls || node->config.http_login != 0))

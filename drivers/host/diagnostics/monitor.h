@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
  * The keys http, http_login and tls, in torcd and in an embedded node alike; and torc_node_page.
+ * A node listens only if its program asks for that. Programs from before release 0.5.0 may have
+ * these keys in a file that they share with torcd, or may use the port themselves.
  *
  * Context: the thread that starts or stops the node.
  */
@@ -14,6 +16,7 @@ struct host_monitor {
     const struct http_module *module; /* NULL: it is not loaded yet */
     struct http *server;              /* NULL: it does not run */
     struct host_watcher certificate;
+    bool may_listen; /* the program has set TORC_NODE_HTTP */
 };
 
 struct http_options host_monitor_options(struct torc_node *node);

@@ -88,7 +88,9 @@ int host_program_choose(
 {
     node->program = (struct host_program){
         .polls = options->net != NULL || (options->flags & TORC_NODE_POLLED) != 0};
-    if ((options->flags & ~(uint64_t)(TORC_NODE_POLLED | TORC_NODE_BUCKET_NAMES)) != 0)
+    node->monitor.may_listen = (options->flags & TORC_NODE_HTTP) != 0;
+    const uint64_t known_flags = TORC_NODE_POLLED | TORC_NODE_BUCKET_NAMES | TORC_NODE_HTTP;
+    if ((options->flags & ~known_flags) != 0)
         return FAIL_WITH(
             -TORC_EINVAL, error, TORC_NODE_ERROR_BYTES, "options.flags has an unknown bit");
     const int result = host_updates_choose(node, options, error);
