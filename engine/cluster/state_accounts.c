@@ -37,7 +37,7 @@ static void add(
     struct account_table *table = &state->accounts;
     const struct account *named = account_named(table, wanted->name);
     if (named != NULL) {
-        if (named->salt != wanted->salt)
+        if (named->salt != wanted->salt || named->restored != wanted->restored)
             state_refuse(result, TORC_STATUS_MISMATCH,
                 "account %s exists already: torc account renew gives it a new secret",
                 wanted->name);
@@ -59,12 +59,15 @@ static void add(
 
 /* An account of a backup needs its former id, since its secret is derived from that. An id that
  * this cluster has given out is refused, so no restore brings back an account that was removed
- * here, or hands it the sessions of another. */
+ * here, or hands it the sessions of another. A repetition succeeds only for an account that was
+ * restored, which is how a client tells it from one that was added here. */
 static void restore(struct state *state, const struct account *saved, struct state_result *result)
 {
     const bool is_unused = saved->id > state->account_last && has_free_slot(state, saved->id);
+    struct account marked = *saved;
+    marked.restored = 1;
     if (is_unused || account_named(&state->accounts, saved->name) != NULL)
-        add(state, saved, saved->id, result);
+        add(state, &marked, saved->id, result);
     else
         state_refuse(result, TORC_STATUS_MISMATCH,
             "this cluster has already used the id of account %s", saved->name);
@@ -155,6 +158,13 @@ void state_accounts_write(const struct state *state, uint8_t *out)
     memcpy(out + sizeof(struct account) * tail.slots, &tail, sizeof tail);
 }
 
+static bool is_sound(struct account row)
+{
+    const bool has_valid_mark = row.restored <= 1;
+    row.restored = 0;
+    return has_valid_mark && account_fault(&row) == NULL;
+}
+
 size_t state_accounts_open(const uint8_t *image, size_t bytes)
 {
     struct accounts_tail tail;
@@ -166,7 +176,7 @@ size_t state_accounts_open(const uint8_t *image, size_t bytes)
     const struct account *row =
         (const struct account *)(image + bytes - state_accounts_bytes(tail.slots));
     for (uint32_t i = 0; i < tail.slots; i++)
-        if (row[i].id != 0 && (row[i].id % ACCOUNTS_MAX != i || account_fault(&row[i]) != NULL))
+        if (row[i].id != 0 && (row[i].id % ACCOUNTS_MAX != i || !is_sound(row[i])))
             return 0;
     return state_accounts_bytes(tail.slots);
 }

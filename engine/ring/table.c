@@ -167,8 +167,10 @@ static struct ring *begin(
     memcpy(ring->member, spec->member, sizeof *ring->member * spec->members);
     if (spec->bucket != NULL)
         memcpy(ring->bucket, spec->bucket, sizeof *ring->bucket * spec->buckets);
-    for (uint32_t i = 0; i < spec->accounts.slots; i++)
+    for (uint32_t i = 0; i < spec->accounts.slots; i++) {
         ring->accounts.row[i] = spec->accounts.row[i];
+        ring->accounts.row[i].restored = 0; /* clients get these rows, and refuse that mark */
+    }
     ring->sessions_max = spec->sessions_max;
     ring->division = spec->division;
     ring->accounts.slots = spec->accounts.slots;

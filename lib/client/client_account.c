@@ -9,6 +9,7 @@
 #include <sys/random.h>
 
 #include "drivers/keys/account.h"
+#include "engine/wire/level.h"
 #include "lib/client/client_host.h"
 
 #define ASK_NS     250000000u  /* that one member has to answer, before the next one is asked */
@@ -241,6 +242,25 @@ int client_account_restore(struct torc_client *client, const struct account *row
     return code;
 }
 
+/*
+ * Call when the cluster has refused to add `row`, since its name is taken. Before backups had
+ * accounts, scripts added them again after a restore, and those must keep working. So if a restore
+ * has brought an account with the same rights and limits, this sets `row` to it, and returns 0.
+ */
+static int accept_restored(struct torc_client *client, struct account *row, uint64_t timeout_ns,
+    struct torc_changed *result)
+{
+    const struct account *found = account_named(&client->accounts.table, row->name);
+    if (found == NULL || client_ring_table(client)->level < LEVEL_0_5)
+        return -TORC_EREFUSED;
+    row->salt = found->salt;
+    row->id = found->id;
+    row->renewals = found->renewals;
+    if (memcmp(row, found, sizeof *row) != 0)
+        return -TORC_EREFUSED;
+    return client_account_restore(client, row, timeout_ns, result);
+}
+
 int torc_client_account_change(struct torc_client *client, enum torc_account_verb verb,
     const struct torc_account *wanted, uint64_t timeout_ns, char secret[TORC_ACCOUNT_SECRET_BYTES],
     struct torc_changed *result)
@@ -268,6 +288,8 @@ int torc_client_account_change(struct torc_client *client, enum torc_account_ver
         code = client_change_ask(client, &question.admin, timeout_ns, result);
         if (code == 0)
             await_members(client, &question, client_deadline(timeout_ns), result);
+        else if (verb == TORC_ACCOUNT_ADD && result->status == TORC_STATUS_MISMATCH)
+            code = accept_restored(client, &question.account, timeout_ns, result);
     }
     if (code == 0 && question.account.id == 0)
         code = -TORC_ETIMEDOUT; /* added, but no member has said which id it got */

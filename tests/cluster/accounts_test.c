@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "engine/client/ping.h"
-#include "engine/cluster/state.h"
+#include "engine/cluster/state_internal.h"
 #include "engine/control/control.h"
 #include "engine/node/internal.h"
 #include "engine/node/protect.h"
@@ -480,9 +480,15 @@ static void a_restored_account_needs_level_5_and_an_unused_id(void **state)
     for (unsigned twice = 0; twice < 2; twice++)
         assert_int_equal(change(world, 0, WIRE_ACCOUNT_RESTORE, saved)->status, TORC_STATUS_OK);
     assert_int_equal(account_find(&world_newest(world)->accounts, saved.id)->salt, saved.salt);
+    uint8_t image[sizeof saved * ACCOUNTS_MAX];
+    const size_t bytes = state_accounts_bytes(world_newest(world)->accounts.slots);
+    state_accounts_write(world_newest(world), image);
+    assert_int_equal(state_accounts_open(image, bytes), bytes);
     assert_int_equal(change(world, 0, WIRE_ACCOUNT_REMOVE, saved)->status, TORC_STATUS_OK);
     assert_int_equal(change(world, 0, WIRE_ACCOUNT_RESTORE, saved)->status, TORC_STATUS_MISMATCH);
-    assert_int_equal(add(world, "next", ALL, 0).id, saved.id + 1);
+    const struct account next = add(world, "next", ALL, 0);
+    assert_int_equal(next.id, saved.id + 1);
+    assert_int_equal(change(world, 0, WIRE_ACCOUNT_RESTORE, next)->status, TORC_STATUS_MISMATCH);
     world_destroy(world);
 }
 
