@@ -98,12 +98,7 @@ if get_option('dpdk')
   bench_port = executable('bench-port', files('port.c'),
     c_args: ['-D_GNU_SOURCE'] + (march != '' ? ['-march=' + march] : []),
     include_directories: [include, root], dependencies: [net_dpdk_dep, libdpdk, net_ring])
-  bench_switch = executable('bench-switch', files('switch.c'),
-    c_args: ['-D_GNU_SOURCE'] + (march != '' ? ['-march=' + march] : []),
-    include_directories: [include, root], dependencies: libdpdk)
   subdir('polled')
-  test('bench-bypass', files('bypass'), args: ['--quick', '--build', meson.project_build_root()],
-    depends: [torcd, torc, libtorc_dpdk, bench_switch], suite: 'bench', is_parallel: false, timeout: 120)
   test('bench-port', bench_port, args: ['--json', '--seconds', '0.05'], suite: 'bench',
     is_parallel: false)
   foreach batch : ['1', '8']
@@ -201,9 +196,9 @@ endif
 
 executable('bench-tables', files('tables.c'), c_args: '-D_GNU_SOURCE', dependencies: [table_dep, libtorc_dep, sqlite])
 
-bench_drive = executable('bench-drive', files('peer/drive.c', 'peer/drive_resp.c', 'peer/drive_torc.c'), c_args: '-D_GNU_SOURCE',
-  build_rpath: libtorc_rpath, dependencies: [libtorc_dep, load_generator_dep])
-if get_option('dpdk') and lua.found()
+bench_drive = executable('bench-drive', files('peer/drive.c', 'peer/drive_main.c', 'peer/drive_resp.c', 'peer/drive_torc.c'),
+  c_args: '-D_GNU_SOURCE', dependencies: [libtorc_dep, load_generator_dep])
+if lua.found()
   test('bench-drive', files('../tests/harness/own_net'), args: [files('../tests/lab/lab_drive'), meson.project_build_root()],
-    depends: [torcd, torc, torc_redis, libtorc_dpdk, bench_drive, bench_switch], suite: ['bench', 'long'], is_parallel: false, timeout: 300)
+    depends: [torcd, torc, torc_redis, bench_drive], suite: ['bench', 'long'], is_parallel: false, timeout: 300)
 endif

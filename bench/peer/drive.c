@@ -1,9 +1,4 @@
-/* SPDX-License-Identifier: BSD-3-Clause
- *
- * bench-drive: one load for torc and for servers of the Redis protocol. Keys, values, arrivals, the
- * event loop and the accounting are the same code for both, so only the store and its client
- * differ. It prints one line of JSON for bench/page.
- */
+/* SPDX-License-Identifier: BSD-3-Clause */
 #include "bench/peer/drive.h"
 
 #include <err.h>
@@ -20,26 +15,15 @@
 #define WAIT_MAX_NS 100000000u
 #define CUE_MAX_S   600
 
-static const char usage[] =
-    "usage: bench-drive STORE [NAME=VALUE...]\n"
-    "  seed=NODES [bucket=NAME] [device=DPDK address=IP/BITS]   torc\n"
-    "  port=N [confirm='WAIT 2 0'] [connections=N]              the Redis protocol, on loopback\n"
-    "  keys=N key=BYTES prefix=TEXT value=BYTES expiry=UNIX-MS draw=uniform|zipf|turn\n"
-    "  reads=PERCENT deletes=PERCENT clients=N window=N together=1 rate=PER-SECOND\n"
-    "  warmup=S seconds=S, or calls=N, or cued=1: from a byte on stdin until its end\n"
-    "  servers=PID,...   whose processor time is reported";
-
 struct sample {
-    uint64_t at_ns, own_ns, servers_ns, idle_ns, ended;
+    uint64_t at_ns, own_ns, servers_ns, ended;
 };
 
 static char **arguments;
-static const struct drive_store *store;
 static struct load_generator generator;
 static struct load_result result;
 static int poll_fd;
-static bool is_polled; /* the store has no descriptor to wait for */
-static uint64_t ended, idle_ns;
+static uint64_t ended;
 
 const char *drive_text(const char *name, const char *otherwise)
 {
@@ -81,9 +65,7 @@ static uint64_t clock_ns(clockid_t clock)
 void drive_watch(int fd, uint32_t tag)
 {
     struct epoll_event event = {.events = EPOLLIN, .data.u32 = tag};
-    if (fd < 0)
-        is_polled = true;
-    else if (epoll_ctl(poll_fd, EPOLL_CTL_ADD, fd, &event) != 0)
+    if (epoll_ctl(poll_fd, EPOLL_CTL_ADD, fd, &event) != 0)
         err(1, "epoll_ctl");
 }
 
@@ -93,18 +75,15 @@ void drive_ended(void *call, const struct torc_result *answer)
     ended++;
 }
 
-static struct sample sample(void)
+static struct sample sample(const struct drive_load *load)
 {
     struct sample now = {.at_ns = clock_ns(CLOCK_MONOTONIC),
         .own_ns = clock_ns(CLOCK_PROCESS_CPUTIME_ID),
-        .idle_ns = idle_ns,
         .ended = ended};
-    char *end;
-    for (const char *at = drive_text("servers", ""); *at != 0; at = end + (*end == ',')) {
-        const pid_t pid = (pid_t)strtol(at, &end, 10);
+    for (unsigned i = 0; i < load->servers; i++) {
         clockid_t clock;
-        if (pid <= 0 || clock_getcpuclockid(pid, &clock) != 0)
-            errx(1, "servers: no process at '%s'", at);
+        if (clock_getcpuclockid(load->server[i], &clock) != 0)
+            errx(1, "servers: there is no process %d", load->server[i]);
         now.servers_ns += clock_ns(clock);
     }
     return now;
@@ -121,7 +100,7 @@ static void take_cue(void)
     epoll_ctl(poll_fd, EPOLL_CTL_DEL, STDIN_FILENO, NULL);
 }
 
-static void turn(uint64_t now_ns)
+static void turn(const struct drive_store *store, uint64_t now_ns)
 {
     const bool is_open = generator.plan.pace != LOAD_CLOSED;
     const uint32_t refill = generator.plan.together ? generator.plan.window : 1;
@@ -135,7 +114,11 @@ static void turn(uint64_t now_ns)
         const uint64_t wake_ns = store->send(i);
         wait_ns = wake_ns < wait_ns ? wake_ns : wait_ns;
     }
-    if (is_polled || (!is_open && generator.begun == ended))
+    if (store->poll != NULL) {
+        store->poll();
+        return;
+    }
+    if (!is_open && generator.begun == ended)
         return;
     if (is_open && generator.due_ns > now_ns) { /* else only an answer makes room */
         now_ns = clock_ns(CLOCK_MONOTONIC);
@@ -156,34 +139,33 @@ static void turn(uint64_t now_ns)
 }
 
 /* Returns the sample from the end of the warm-up. */
-static struct sample run(void)
+static struct sample run(const struct drive_store *store, const struct drive_load *load)
 {
     struct sample first = {0};
     uint64_t now_ns = clock_ns(CLOCK_MONOTONIC);
     load_start(&generator, &result, now_ns);
     for (;;) {
-        const uint64_t before_ns = now_ns, progress = generator.begun + ended;
         if (first.at_ns == 0 && now_ns >= generator.counted_ns)
-            first = sample();
+            first = sample(load);
         if (generator.begun == ended && !load_wants_more(&generator, now_ns))
             break;
-        turn(now_ns);
+        turn(store, now_ns);
         now_ns = clock_ns(CLOCK_MONOTONIC);
-        if (is_polled && generator.begun + ended == progress)
-            idle_ns += now_ns - before_ns;
     }
     while (generator.plan.pace != LOAD_CLOSED && generator.due_ns < generator.until_ns)
         load_drop_due(&generator, now_ns);
     return first;
 }
 
-static void report(const struct sample *first, const struct sample *last)
+static struct drive_figures figures_of(const struct sample *first, const struct sample *last)
 {
     static struct histogram latency;
-    uint64_t failed = 0;
+    uint64_t failed = 0, retries = 0;
+    histogram_init(&latency);
     for (const struct load_pass *pass = result.pass; pass < result.pass + LOAD_KINDS; pass++) {
         histogram_merge(&latency, &pass->latency);
         failed += pass->refused + pass->unknown;
+        retries += pass->retries;
     }
     const struct load_pass *gets = &result.pass[LOAD_GET];
     if (gets->wrong + gets->not_found != 0)
@@ -192,19 +174,49 @@ static void report(const struct sample *first, const struct sample *last)
         errx(1, "no call ended after the warm-up");
     const double calls = (double)(last->ended - first->ended);
     const double ns = (double)(last->at_ns - first->at_ns);
-    const double busy = 1 - (double)(last->idle_ns - first->idle_ns) / ns;
-    printf("{\"seconds\": %f, \"rate\": %f, \"servers\": %f, \"client\": %f, \"p50\": %f, "
-           "\"p99\": %f, \"p99.9\": %f, \"written\": %" PRIu64 ", \"deleted\": %" PRIu64
-           ", \"failed\": %" PRIu64 ", \"full\": %d}\n",
-        ns / 1e9, calls / ns * 1e9, (double)(last->servers_ns - first->servers_ns) / 1e3 / calls,
-        (double)(last->own_ns - first->own_ns) * busy / 1e3 / calls,
-        (double)histogram_percentile(&latency, 50) / 1e3,
-        (double)histogram_percentile(&latency, 99) / 1e3,
-        (double)histogram_percentile(&latency, 99.9) / 1e3, result.pass[LOAD_PUT].done,
-        result.pass[LOAD_DELETE].done, failed, result.last_failure == TORC_STATUS_FULL);
+    return (struct drive_figures){.seconds = ns / 1e9,
+        .rate = calls / ns * 1e9,
+        .servers_us = (double)(last->servers_ns - first->servers_ns) / 1e3 / calls,
+        .own_us = (double)(last->own_ns - first->own_ns) / 1e3 / calls,
+        .p50_us = (double)histogram_percentile(&latency, 50) / 1e3,
+        .p99_us = (double)histogram_percentile(&latency, 99) / 1e3,
+        .p999_us = (double)histogram_percentile(&latency, 99.9) / 1e3,
+        .written = result.pass[LOAD_PUT].done,
+        .deleted = result.pass[LOAD_DELETE].done,
+        .failed = failed,
+        .retries = retries,
+        .is_full = result.last_failure == TORC_STATUS_FULL};
 }
 
-static struct load_plan plan_of(bool is_cued)
+struct drive_figures drive_run(const struct drive_store *store, const struct drive_load *load)
+{
+    memset(&result, 0, sizeof result);
+    ended = 0;
+    prctl(PR_SET_TIMERSLACK, 1ul);
+    poll_fd = epoll_create1(EPOLL_CLOEXEC);
+    if (!load_generator_init(&generator, &load->plan, load->clients, store->submit, NULL))
+        errx(1, "out of memory");
+    if (store->open != NULL)
+        store->open(&load->plan, load->clients);
+    if (load->is_cued)
+        drive_watch(STDIN_FILENO, CUE_TAG);
+    const struct sample first = run(store, load), last = sample(load);
+    load_generator_free(&generator);
+    (void)close(poll_fd);
+    return figures_of(&first, &last);
+}
+
+void drive_print(const struct drive_figures *figures)
+{
+    printf("\"seconds\": %f, \"rate\": %f, \"cpu\": %f, \"p50\": %f, \"p99\": %f, \"p99.9\": %f, ",
+        figures->seconds, figures->rate, figures->servers_us + figures->own_us, figures->p50_us,
+        figures->p99_us, figures->p999_us);
+    printf("\"written\": %" PRIu64 ", \"deleted\": %" PRIu64 ", \"failed\": %" PRIu64
+           ", \"retries\": %" PRIu64 ", \"full\": %d",
+        figures->written, figures->deleted, figures->failed, figures->retries, figures->is_full);
+}
+
+static struct load_plan plan_of(bool is_cued, const char *usage)
 {
     const uint32_t reads = (uint32_t)drive_number("reads", 0);
     const uint32_t deletes = (uint32_t)drive_number("deletes", 0);
@@ -234,24 +246,23 @@ static struct load_plan plan_of(bool is_cued)
     return plan;
 }
 
-int main(int argc, char **argv)
+struct drive_load drive_parse(char **argv, const char *usage)
 {
-    (void)argc;
-    arguments = argv;
-    const bool is_cued = drive_number("cued", 0) != 0, is_torc = drive_text("seed", NULL) != NULL;
-    const uint32_t clients = (uint32_t)drive_number("clients", 1);
-    const struct load_plan plan = plan_of(is_cued);
-    if (clients == 0 || is_torc == (drive_text("port", NULL) != NULL))
+    arguments = argv + 1;
+    for (char **word = arguments; *word != NULL; word++)
+        if (strchr(*word, '=') == NULL)
+            errx(2, "%s", usage);
+    struct drive_load load = {
+        .clients = (uint32_t)drive_number("clients", 1), .is_cued = drive_number("cued", 0) != 0};
+    load.plan = plan_of(load.is_cued, usage);
+    if (load.clients == 0)
         errx(2, "%s", usage);
-    store = is_torc ? &drive_torc : &drive_resp;
-    prctl(PR_SET_TIMERSLACK, 1ul);
-    poll_fd = epoll_create1(EPOLL_CLOEXEC);
-    if (!load_generator_init(&generator, &plan, clients, store->submit, NULL))
-        errx(1, "out of memory");
-    store->open(&plan, clients);
-    if (is_cued)
-        drive_watch(STDIN_FILENO, CUE_TAG);
-    const struct sample first = run(), last = sample();
-    report(&first, &last);
-    return 0;
+    char *end;
+    for (const char *at = drive_text("servers", ""); *at != 0; at = end + (*end == ',')) {
+        const pid_t pid = (pid_t)strtol(at, &end, 10);
+        if (pid <= 0 || load.servers == DRIVE_SERVERS_MAX)
+            errx(2, "servers needs up to %u process ids, with commas between", DRIVE_SERVERS_MAX);
+        load.server[load.servers++] = pid;
+    }
+    return load;
 }

@@ -2,13 +2,10 @@
 #include <err.h>
 #include <stdlib.h>
 
-#include <torc/port.h>
-
 #include "bench/peer/drive.h"
 
 #define TIMEOUT_NS UINT64_C(30000000000)
 
-static struct torc_client_options options = {.keys = ""};
 static struct torc_client **client; /* ends with NULL */
 static uint64_t expiry;
 
@@ -17,19 +14,14 @@ static void close_all(void)
 {
     for (struct torc_client **one = client; *one != NULL; one++)
         torc_client_close(*one);
-    torc_port_close(options.port);
 }
 
 static void open_all(const struct load_plan *plan, uint32_t clients)
 {
-    const struct torc_port_options port = {.driver = "dpdk",
-        .device = drive_text("device", NULL),
-        .address = drive_text("address", NULL)};
+    const struct torc_client_options options = {.keys = drive_text("sign", "")};
     const char *name = drive_text("bucket", "default");
     char error[512];
     (void)plan;
-    if (port.device != NULL && torc_port_open(&port, &options.port, error, sizeof error) != 0)
-        errx(1, "%s", error);
     expiry = (uint64_t)drive_number("expiry", 0);
     client = drive_memory((clients + 1) * sizeof(struct torc_client *));
     for (uint32_t i = 0; i < clients; i++) {
@@ -45,9 +37,8 @@ static void open_all(const struct load_plan *plan, uint32_t clients)
     (void)atexit(close_all);
 }
 
-static bool submit(struct load_call *call)
+bool drive_torc_submit(struct torc_client *own, struct load_call *call)
 {
-    struct torc_client *own = client[call->client];
     const size_t bytes = call->name_bytes;
     if (call->kind == LOAD_GET)
         return torc_client_get(own, call->name, bytes, TIMEOUT_NS, drive_ended, call) == 0;
@@ -58,6 +49,11 @@ static bool submit(struct load_call *call)
                    TIMEOUT_NS, drive_ended, call) == 0;
     return torc_client_put(own, call->name, bytes, call->value, call->value_bytes, TIMEOUT_NS,
                drive_ended, call) == 0;
+}
+
+static bool submit(struct load_call *call)
+{
+    return drive_torc_submit(client[call->client], call);
 }
 
 static void receive(uint32_t number)

@@ -5,9 +5,8 @@
 #ifndef POLLED_LAYOUT_H
 #define POLLED_LAYOUT_H
 
-/* End 0 is the client, and the others are the nodes with these ids. */
+/* End 0 has the clients, and the others are the nodes with these ids. */
 #define END_CLIENT 0u
-#define END_MIDDLE 2u /* the first node that has to share the client's process */
 #define NODES      3u
 #define ENDS       (NODES + 1)
 

@@ -96,13 +96,26 @@ static void print_heading(const struct layout *layout)
         in_flight[2]);
 }
 
+static void report_relay(const struct puts_phase *lone, json_t *report)
+{
+    printf("%-24s %13.1f %7.1f   (the same four trips without torc)\n", "a bare DPDK relay",
+        lone->relay_p50_us, lone->relay_p99_us);
+    json_object_set_new(report, "relay_p50_us", json_real(lone->relay_p50_us));
+    json_object_set_new(report, "relay_p99_us", json_real(lone->relay_p99_us));
+}
+
 /* Prints a row of the table, and returns its phases for the report. */
 static json_t *measure(const struct layout *layout, enum rig_network network, double seconds)
 {
     struct puts_phase *phase = rig_shared_memory(PUTS_PHASES * sizeof *phase);
     for (unsigned i = 0; i < PUTS_PHASES; i++)
         phase[i] = (struct puts_phase){.in_flight = in_flight[i], .seconds = seconds};
-    rig_run(layout, network, puts_run, phase);
+    const struct rig_plan plan = {.layout = *layout,
+        .network = network,
+        .clients = 1,
+        .partitions = PUTS_PARTITIONS,
+        .store_mib = PUTS_STORE_MIB};
+    rig_run(&plan, puts_run, phase);
     printf("%-24s %13.1f %7.1f %15.0f %15.0f\n", networks[network].label, phase[0].p50_us,
         phase[0].p99_us, phase[1].per_second, phase[2].per_second);
     /* Lone puts follow each other without a gap, so their rate gives their mean time. */
@@ -116,6 +129,8 @@ static json_t *measure(const struct layout *layout, enum rig_network network, do
                         (json_int_t)one->puts, "retries", (json_int_t)one->retries, "verified",
                         (json_int_t)one->verified, "per_second", one->per_second, "p50_us",
                         one->p50_us, "p99_us", one->p99_us));
+    if (phase[0].relay_p50_us != 0)
+        report_relay(&phase[0], json_array_get(phases, 0));
     (void)munmap(phase, PUTS_PHASES * sizeof *phase);
     return phases;
 }

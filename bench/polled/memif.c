@@ -11,10 +11,12 @@
 #define SUBNET     0x0a4d0000u /* 10.77.0.0, which exists only inside the rig */
 #define MEMORY_MIB 64u
 
-/* A link uses its buffers in turn, so few and small ones keep it in the caches. With memif's
+/* A link uses its buffers in turn, so small ones keep it in the caches. With memif's
  * default of 2,048 bytes, the starts of all frames would also compete for the same cache sets. */
-#define DESCRIPTORS  256u
+#define DESCRIPTORS  1024u
 #define BUFFER_BYTES 1600u
+
+#define RELAY_TYPE 0x88b5u /* the EtherType for local experiments */
 
 struct torc_addr memif_address(unsigned end)
 {
@@ -70,7 +72,7 @@ void memif_open(struct memif *memif, const struct layout *layout, unsigned proce
     const struct torc_dpdk_mesh_config mesh = {.ip = ip,
         .nodes = ENDS,
         .base_port = TORC_PORT_DEFAULT,
-        .ports = 1,
+        .ports = TORC_WORKERS_MAX,
         .descriptors = DESCRIPTORS,
         .one_thread = true};
     char error[512];
@@ -98,17 +100,55 @@ static void transmit(uint16_t port, uint16_t queue, struct rte_mbuf **frame, uin
         rte_pktmbuf_free_bulk(frame + sent, count - sent);
 }
 
-void memif_receive(const struct memif *memif)
+static void relay_from(const struct memif *memif, unsigned end, struct rte_mbuf *frame)
 {
+    /* What each end sends for a signed put with a key of 16 bytes and a value of 64. */
+    static const uint16_t payload_bytes[ENDS] = {216, 264, 264, 136};
+    const unsigned next = (end + 1) % ENDS;
+    rte_pktmbuf_mtod(frame, uint8_t *)[FRAME_MAC_BYTES - 1] = (uint8_t)memif_address(next).ip;
+    frame->pkt_len = frame->data_len = FRAME_ETH_BYTES + FRAME_IP_UDP_BYTES + payload_bytes[end];
+    if (rte_eth_tx_burst(memif->link[memif->layout->process_of[next]], 0, &frame, 1) != 1)
+        errx(1, "a link has not taken the relay's frame");
+}
+
+void memif_relay(struct memif *memif)
+{
+    TORC_ASSERT(memif->layout->processes > 1 && !memif->awaits_relay);
+    struct rte_mbuf *frame = rte_pktmbuf_alloc(dpdk_queue_of(memif->net[0], 0)->pool);
+    if (frame == NULL)
+        errx(1, "DPDK has no buffer for the relay's frame");
+    rte_pktmbuf_mtod(frame, struct rte_ether_hdr *)->ether_type = RTE_BE16(RELAY_TYPE);
+    memif->awaits_relay = true;
+    relay_from(memif, END_CLIENT, frame);
+}
+
+static void deliver(struct memif *memif, struct rte_mbuf *frame)
+{
+    const uint16_t end = destination_of(frame);
+    if (rte_pktmbuf_mtod(frame, struct rte_ether_hdr *)->ether_type != RTE_BE16(RELAY_TYPE)) {
+        /* On every port of a mesh, send queue i leads to port i. */
+        transmit(port_of(memif, 0), end, &frame, 1);
+    } else if (end != END_CLIENT) {
+        relay_from(memif, end, frame);
+    } else {
+        memif->awaits_relay = false;
+        rte_pktmbuf_free(frame);
+    }
+}
+
+bool memif_receive(struct memif *memif)
+{
+    bool has_received = false;
     struct rte_mbuf *frame[TORC_RX_BURST];
     for (unsigned peer = 0; peer < memif->layout->processes; peer++) {
         if (peer == memif->process)
             continue;
         const uint16_t count = rte_eth_rx_burst(memif->link[peer], 0, frame, TORC_RX_BURST);
-        /* On every port of a mesh, send queue i leads to port i. */
         for (uint16_t i = 0; i < count; i++)
-            transmit(port_of(memif, 0), destination_of(frame[i]), &frame[i], 1);
+            deliver(memif, frame[i]);
+        has_received |= count != 0;
     }
+    return has_received;
 }
 
 void memif_send(const struct memif *memif)

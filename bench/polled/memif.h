@@ -8,6 +8,10 @@
  * a card. Frames that arrive at the port of another process's end are copied over the link, and
  * that process puts them into its own mesh.
  *
+ * The relay shows what these links cost by themselves. Its frame makes the four trips of a put on
+ * the chain 1 > 2 > 3, with the lengths of that put's frames. Each process sends it on in the
+ * buffer in which it came, so neither the mesh nor any other code of torc takes part.
+ *
  * It needs neither root nor hugepages. It stays open until the process ends.
  */
 #ifndef POLLED_MEMIF_H
@@ -24,6 +28,7 @@ struct memif {
     unsigned process;
     struct torc_net *net[ENDS]; /* by end */
     uint16_t link[ENDS];        /* by process: the DPDK port that leads there */
+    bool awaits_relay;          /* the frame of memif_relay has not returned yet */
 };
 
 struct torc_addr memif_address(unsigned end);
@@ -33,10 +38,14 @@ struct torc_addr memif_address(unsigned end);
 void memif_open(struct memif *memif, const struct layout *layout, unsigned process, uint64_t run,
     pthread_barrier_t *barrier);
 
-/* Passes the frames that other processes have sent to the ports of this one's ends. */
-void memif_receive(const struct memif *memif);
+/* Passes the frames that other processes have sent to the ports of this one's ends, and sends the
+ * relay's frame on. Returns true if there were any. */
+bool memif_receive(struct memif *memif);
 
 /* Passes the frames that this process's ends have sent to the other processes. */
 void memif_send(const struct memif *memif);
+
+/* Starts a frame on its way around the relay. Call it in the client's process. */
+void memif_relay(struct memif *memif);
 
 #endif

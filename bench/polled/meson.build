@@ -1,12 +1,17 @@
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# Three nodes and a client in polling processes (rig.h). DPDK's own flags name an old -march, so
-# ours is given again behind them.
-bench_polled = executable('bench-polled', files('layout.c', 'main.c', 'memif.c', 'processes.c', 'puts.c', 'rig.c'),
-  c_args: ['-D_GNU_SOURCE'] + (march != '' ? ['-march=' + march] : []),
-  dependencies: [host_dep, libtorc_dep, libdpdk, jansson, processor_dep])
+# Three nodes and their clients in polling processes (rig.h), which use the shared libraries. DPDK's
+# own flags name an old -march, so ours is given again behind them.
+rig_args = ['-D_GNU_SOURCE'] + (march != '' ? ['-march=' + march] : [])
+rig = static_library('bench_rig', files('layout.c', 'memif.c', 'processes.c', 'rig.c', 'shared_port.c'),
+  c_args: rig_args, include_directories: [include, root], dependencies: libdpdk)
+rig_dep = declare_dependency(link_with: [rig, libtorc, libtorc_node], compile_args: rig_args,
+  dependencies: [host_config_dep, net_dpdk_dep, processor_dep])
+bench_polled = executable('bench-polled', files('main.c', 'puts.c'), dependencies: [rig_dep, jansson])
+bench_drive_polled = executable('bench-drive-polled', files('drive.c', '../peer/drive.c', '../peer/drive_torc.c'),
+  dependencies: [rig_dep, load_generator_dep])
 test('bench-polled', files('../../tests/harness/own_net'),
-  args: [files('../../tests/lab/lab_polled'), bench_polled], suite: 'bench', is_parallel: false,
+  args: [files('../../tests/lab/lab_polled'), bench_polled, bench_drive_polled], suite: 'bench', is_parallel: false,
   timeout: 300)
 
 # Two boxes of an appliance, which use the shared libraries as a product would.

@@ -9,13 +9,14 @@
 #include "engine/base/histogram.h"
 
 #define TIMEOUT_NS     (RIG_PATIENCE_S * UINT64_C(1000000000))
-#define UNTIMED_WINDOW 256u /* calls in flight while keys are first written, or read back */
+#define UNTIMED_WINDOW 256u     /* calls in flight while keys are first written, or read back */
+#define TURN_NS        5000000u /* of lone puts, and then of the relay */
 #define VALUE_WORDS    (PUTS_VALUE_BYTES / sizeof(uint64_t))
 
 struct key {
     struct writer *writer;
     uint64_t submitted_ns; /* 0 unless a put of this key is in flight */
-    bool always_crosses;   /* each trip along its chain leads to another process */
+    bool always_crosses;   /* each trip leads to another process, if there is one */
     char name[PUTS_KEY_BYTES + 1];
     uint64_t value[VALUE_WORDS]; /* of the last put */
 };
@@ -25,12 +26,15 @@ struct writer {
     struct torc_client *client;
     uint64_t last_word; /* of the last value; no word is written twice */
     uint64_t retries, verified;
-    struct histogram latency;
+    struct histogram latency, relay;
+    unsigned next_key;
     struct key key[PUTS_KEYS];
 };
 
 static void wait_until_fewer_than(const struct writer *writer, unsigned calls)
 {
+    if (torc_client_pending(writer->client) >= calls)
+        rig_send(writer->rig, 0);
     while (torc_client_pending(writer->client) >= calls)
         rig_turn(writer->rig);
 }
@@ -58,35 +62,34 @@ static void put(struct writer *writer, struct key *key)
 
 static void create_keys(struct writer *writer)
 {
+    const bool is_alone = rig_plan(writer->rig)->layout.processes == 1;
     bool any_crosses = false;
     for (unsigned i = 0; i < PUTS_KEYS; i++) {
         struct key *key = &writer->key[i];
-        struct torc_partition_info partition;
         uint32_t index;
         key->writer = writer;
         snprintf(key->name, sizeof key->name, "key-%012u", i);
-        if (torc_client_locate(writer->client, key->name, PUTS_KEY_BYTES, NULL, &index) != 0 ||
-            torc_client_partition(writer->client, index, &partition) != 0 ||
-            partition.length != NODES)
-            errx(1, "%s does not have %u replicas", key->name, NODES);
-        key->always_crosses = partition.chain[1] == END_MIDDLE;
+        if (torc_client_locate(writer->client, key->name, PUTS_KEY_BYTES, NULL, &index) != 0)
+            errx(1, "%s has no partition", key->name);
+        key->always_crosses = is_alone || rig_crossings(writer->rig, index) == ENDS;
         any_crosses |= key->always_crosses;
-        put(writer, key);
+    }
+    if (!any_crosses)
+        errx(1, "no chain leads to another process on each of its trips");
+    for (unsigned i = 0; i < PUTS_KEYS; i++) {
+        put(writer, &writer->key[i]);
         wait_until_fewer_than(writer, UNTIMED_WINDOW);
     }
     wait_until_fewer_than(writer, 1);
-    if (!any_crosses)
-        errx(1, "no chain has node %u in its middle", END_MIDDLE);
 }
 
-static void measure(struct writer *writer, struct puts_phase *phase)
+/* Submits puts for `duration_ns`, and returns the time until the last one has ended. */
+static uint64_t overwrite(
+    struct writer *writer, const struct puts_phase *phase, uint64_t duration_ns)
 {
-    histogram_init(&writer->latency);
-    writer->retries = 0;
     const uint64_t begun_ns = os_clock_ns(CLOCK_MONOTONIC);
-    const uint64_t end_ns = begun_ns + (uint64_t)(phase->seconds * 1e9);
-    for (uint64_t i = 0, now_ns = begun_ns; now_ns < end_ns; i++) {
-        struct key *key = &writer->key[i % PUTS_KEYS];
+    for (uint64_t now_ns = begun_ns; now_ns < begun_ns + duration_ns;) {
+        struct key *key = &writer->key[writer->next_key++ % PUTS_KEYS];
         /* Two puts of one key could take effect in either order. A lone put must not gain from
          * ends that share a process, since they would not on real servers. */
         if (key->submitted_ns != 0 || (phase->in_flight == 1 && !key->always_crosses))
@@ -96,20 +99,43 @@ static void measure(struct writer *writer, struct puts_phase *phase)
         wait_until_fewer_than(writer, phase->in_flight);
     }
     wait_until_fewer_than(writer, 1);
-    const uint64_t took_ns = os_clock_ns(CLOCK_MONOTONIC) - begun_ns;
+    return os_clock_ns(CLOCK_MONOTONIC) - begun_ns;
+}
+
+static void measure(struct writer *writer, struct puts_phase *phase)
+{
+    const struct rig_plan *plan = rig_plan(writer->rig);
+    const bool has_relay =
+        phase->in_flight == 1 && plan->network == RIG_DPDK_POLLED && plan->layout.processes > 1;
+    const uint64_t duration_ns = (uint64_t)(phase->seconds * 1e9);
+    uint64_t took_ns = 0;
+    histogram_init(&writer->latency);
+    histogram_init(&writer->relay);
+    writer->retries = 0;
+    while (took_ns < duration_ns) {
+        took_ns += overwrite(writer, phase, has_relay ? TURN_NS : duration_ns);
+        if (has_relay)
+            rig_relay(writer->rig, TURN_NS, &writer->relay);
+    }
     phase->puts = writer->latency.count;
     phase->retries = writer->retries;
     phase->per_second = (double)phase->puts * 1e9 / (double)took_ns;
     phase->p50_us = (double)histogram_percentile(&writer->latency, 50) / 1e3;
     phase->p99_us = (double)histogram_percentile(&writer->latency, 99) / 1e3;
+    phase->relay_p50_us = (double)histogram_percentile(&writer->relay, 50) / 1e3;
+    phase->relay_p99_us = (double)histogram_percentile(&writer->relay, 99) / 1e3;
 }
 
 static void read_ended(void *context, const struct torc_called *called)
 {
     const struct key *key = context;
     const struct torc_result *result = &called->result;
-    if (result->outcome != TORC_DONE || result->status != TORC_STATUS_OK)
+    if (result->outcome != TORC_DONE || result->status != TORC_STATUS_OK) {
+        if (rig_is_disturbed(
+                key->writer->rig)) /* the node is not in the chain; the run is repeated */
+            return;
         errx(1, "%s cannot be read back: %s", key->name, torc_status_text(result->status));
+    }
     if (result->value_bytes != sizeof key->value ||
         memcmp(result->value, key->value, sizeof key->value) != 0)
         errx(1, "node %u does not have the last value of %s", called->member, key->name);
@@ -137,14 +163,14 @@ static void verify(struct writer *writer, struct puts_phase *phase)
     phase->verified = writer->verified;
 }
 
-void puts_run(struct rig *rig, struct torc_client *client, void *context)
+void puts_run(struct rig *rig, void *context)
 {
     struct puts_phase *phase = context;
     struct writer *writer = calloc(1, sizeof *writer);
     if (writer == NULL)
         err(1, "calloc");
     writer->rig = rig;
-    writer->client = client;
+    writer->client = rig_client(rig, 0);
     create_keys(writer);
     for (unsigned i = 0; i < PUTS_PHASES; i++) {
         measure(writer, &phase[i]);

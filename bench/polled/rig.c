@@ -13,26 +13,31 @@
 #include <torc/node.h>
 
 #include "bench/polled/memif.h"
+#include "bench/polled/shared_port.h"
 #include "drivers/net/dpdk/dpdk.h"
 #include "drivers/net/socket/socket.h"
 #include "drivers/os.h"
+#include "engine/base/assert.h"
+#include "engine/base/histogram.h"
 
 #define SLEEP_MAX_NS  10000000u /* so that a process notices the end of the run */
 #define UNTIMED_TURNS 64u /* idle ones, in which reading the clock would delay the next packet */
 #define STALLED_NS    500000u
 #define NAP_NS        50000u
+#define ATTEMPTS      5u /* at a run that is not disturbed */
 
 /* What the processes of a run share. */
 struct meeting {
     pthread_barrier_t barrier;
     atomic_uint ready_nodes;
-    atomic_bool is_over;
+    atomic_bool is_relaying, is_over;
+    bool was_disturbed;
+    pid_t pid[ENDS]; /* by process */
 };
 
 /* The parent fills in the first part, and each process completes its own copy. */
 struct rig {
-    const struct layout *layout;
-    enum rig_network network;
+    struct rig_plan plan;
     rig_load load;
     void *load_context;
     struct meeting *meeting;
@@ -43,8 +48,12 @@ struct rig {
 
     unsigned process;
     struct memif memif;
-    struct torc_client *client;   /* NULL if another process has it */
-    struct torc_node *node[ENDS]; /* by id; likewise */
+    struct shared_port port; /* of the clients, with DPDK */
+    struct torc_client *client[RIG_CLIENTS_MAX];
+    unsigned clients;             /* that this process has started */
+    unsigned next_client;         /* whose timers the next turn runs */
+    uint64_t epoch;               /* of the ring with which the load began */
+    struct torc_node *node[ENDS]; /* by id; NULL if another process has it */
     uint64_t idle_turns;          /* in a row */
     uint64_t idle_since_ns;       /* when they reached UNTIMED_TURNS */
 };
@@ -60,9 +69,9 @@ static void sleep_until_packet(const struct rig *rig, uint64_t pause_ns)
             fd[count++] = (struct pollfd){rig->net[id]->wake_fd[0], POLLIN, 0};
     const nfds_t eventfds = count;
     for (unsigned end = 0; end < ENDS; end++)
-        if (rig->layout->process_of[end] == rig->process)
+        if (rig->plan.layout.process_of[end] == rig->process)
             fd[count++] = (struct pollfd){torc_socket_descriptor(rig->net[end], 0), POLLIN, 0};
-    const uint64_t client_ns = rig->client != NULL ? torc_client_wake_ns(rig->client) : pause_ns;
+    const uint64_t client_ns = rig->clients != 0 ? torc_client_wake_ns(rig->client[0]) : pause_ns;
     const struct timespec pause = os_timespec(MIN(pause_ns, client_ns));
     (void)ppoll(fd, count, &pause, NULL);
     for (nfds_t i = 0; i < eventfds; i++)
@@ -83,19 +92,40 @@ static void nap_if_stalled(struct rig *rig)
         os_sleep(NAP_NS);
 }
 
+/* Polls the clients that have packets, and one more for its timers. True if a call has ended. */
+static bool poll_clients(struct rig *rig)
+{
+    uint64_t due = UINT64_C(1) << rig->next_client;
+    bool has_ended = false;
+    if (++rig->next_client == rig->clients)
+        rig->next_client = 0;
+    if (rig->plan.network == RIG_DPDK_POLLED)
+        due |= shared_port_receive(&rig->port);
+    for (; due != 0; due &= due - 1)
+        has_ended |= torc_client_poll(rig->client[__builtin_ctzll(due)], 0) > 0;
+    return has_ended;
+}
+
+void rig_send(struct rig *rig, unsigned client)
+{
+    (void)torc_client_poll(rig->client[client], 0);
+    if (rig->plan.network == RIG_DPDK_POLLED)
+        memif_send(&rig->memif);
+}
+
 void rig_turn(struct rig *rig)
 {
-    const bool has_memif = rig->network == RIG_DPDK_POLLED;
+    const bool has_memif = rig->plan.network == RIG_DPDK_POLLED;
     int64_t pause_ns = SLEEP_MAX_NS;
     if (has_memif)
         memif_receive(&rig->memif);
     for (unsigned end = 0; end < ENDS; end++) {
-        if (rig->layout->process_of[end] != rig->process)
+        if (rig->plan.layout.process_of[end] != rig->process)
             continue;
         if (end != END_CLIENT) {
             const int64_t node_ns = torc_node_poll(rig->node[end], 0);
             pause_ns = MIN(pause_ns, node_ns);
-        } else if (rig->client != NULL && torc_client_poll(rig->client, 0) > 0) {
+        } else if (rig->clients != 0 && poll_clients(rig)) {
             pause_ns = 0;
         }
         if (has_memif)
@@ -103,10 +133,83 @@ void rig_turn(struct rig *rig)
     }
     if (pause_ns <= 0)
         rig->idle_turns = 0;
-    else if (rig->network == RIG_SOCKETS_SLEEPING)
+    else if (rig->plan.network == RIG_SOCKETS_SLEEPING)
         sleep_until_packet(rig, (uint64_t)pause_ns);
     else
         nap_if_stalled(rig);
+}
+
+static void relay_turn(struct rig *rig)
+{
+    if (memif_receive(&rig->memif))
+        rig->idle_turns = 0;
+    else
+        nap_if_stalled(rig);
+}
+
+void rig_relay(struct rig *rig, uint64_t duration_ns, struct histogram *latency)
+{
+    TORC_ASSERT(rig->plan.network == RIG_DPDK_POLLED);
+    rig->meeting->is_relaying = true;
+    uint64_t now_ns = os_clock_ns(CLOCK_MONOTONIC);
+    for (const uint64_t end_ns = now_ns + duration_ns; now_ns < end_ns;) {
+        const uint64_t sent_ns = os_clock_ns(CLOCK_MONOTONIC);
+        memif_relay(&rig->memif);
+        while (rig->memif.awaits_relay)
+            relay_turn(rig);
+        now_ns = os_clock_ns(CLOCK_MONOTONIC);
+        histogram_record(latency, now_ns - sent_ns);
+    }
+    rig->meeting->is_relaying = false;
+}
+
+/* ---- what a load may ask ---- */
+
+const struct rig_plan *rig_plan(const struct rig *rig)
+{
+    return &rig->plan;
+}
+
+struct torc_client *rig_client(const struct rig *rig, unsigned number)
+{
+    TORC_ASSERT(number < rig->clients);
+    return rig->client[number];
+}
+
+pid_t rig_pid(const struct rig *rig, unsigned process)
+{
+    return rig->meeting->pid[process];
+}
+
+static struct torc_partition_info partition_of(const struct rig *rig, uint32_t index)
+{
+    struct torc_partition_info partition;
+    if (torc_client_partition(rig->client[0], index, &partition) != 0)
+        errx(1, "the ring has no partition %u", index);
+    return partition;
+}
+
+unsigned rig_crossings(const struct rig *rig, uint32_t partition)
+{
+    const struct torc_partition_info info = partition_of(rig, partition);
+    const unsigned *process_of = rig->plan.layout.process_of;
+    unsigned crossings = 0, from = END_CLIENT;
+    for (uint32_t i = 0; i <= info.length; i++) {
+        const unsigned to = i < info.length ? info.chain[i] : END_CLIENT;
+        crossings += process_of[from] != process_of[to];
+        from = to;
+    }
+    return crossings;
+}
+
+bool rig_is_disturbed(const struct rig *rig)
+{
+    for (uint32_t i = 0; i < rig->plan.partitions; i++) {
+        const struct torc_partition_info partition = partition_of(rig, i);
+        if (partition.length != NODES || partition.epoch > rig->epoch)
+            return true;
+    }
+    return false;
 }
 
 /* ---- one process ---- */
@@ -116,20 +219,20 @@ static void drop_line(void *context, const char *line)
     (void)context, (void)line;
 }
 
-/* The long lease keeps the chains whole on a busy machine. */
+/* With this long lease, max_lag is 250 ms, which keeps the chains whole on a busy machine. */
 static void start_node(struct rig *rig, unsigned id)
 {
     char config[640], address[NODES][TORC_ADDRESS_TEXT_BYTES], error[TORC_NODE_ERROR_BYTES];
     snprintf(config, sizeof config,
         "node: %u\n"
         "idle: %s\n"
-        "memory: {kv: 16MiB, sessions: 1MiB}\n"
-        "cluster: {name: rig, partitions: %u, min_members: 3,\n"
+        "memory: {kv: %uMiB}\n"
+        "cluster: {name: rig, partitions: %u, min_members: 2, max_lag: auto,\n"
         "  heartbeat: 40ms, lease: 10s, data_away: 60s, form_wait: 60s,\n"
         "  members: [{id: 1, name: n1, address: '%s'}, {id: 2, name: n2, address: '%s'},\n"
         "    {id: 3, name: n3, address: '%s'}]}\n",
-        id, rig->network == RIG_SOCKETS_SLEEPING ? "adaptive" : "poll", RIG_PARTITIONS,
-        torc_address_text(rig->address[1], address[0]),
+        id, rig->plan.network == RIG_SOCKETS_SLEEPING ? "adaptive" : "poll", rig->plan.store_mib,
+        rig->plan.partitions, torc_address_text(rig->address[1], address[0]),
         torc_address_text(rig->address[2], address[1]),
         torc_address_text(rig->address[3], address[2]));
     struct torc_net *net = rig->net[id];
@@ -137,8 +240,8 @@ static void start_node(struct rig *rig, unsigned id)
         .keys = rig->keys,
         .trace = drop_line,
         .net = net,
-        .receive_packets = rig->network == RIG_DPDK_POLLED ? torc_dpdk_receive_packets(net)
-                                                           : torc_socket_receive_packets(net)};
+        .receive_packets = rig->plan.network == RIG_DPDK_POLLED ? torc_dpdk_receive_packets(net)
+                                                                : torc_socket_receive_packets(net)};
     if (torc_node_create(&options, &rig->node[id], error) != 0 ||
         torc_node_start(rig->node[id], error) != 0)
         errx(1, "node %u: %s", id, error);
@@ -146,25 +249,41 @@ static void start_node(struct rig *rig, unsigned id)
         errx(1, "node %u: its worker cannot be attached", id);
 }
 
-/* The client starts last, so that its first ring has the complete chains. */
-static void start_client(struct rig *rig)
+static void start_client(struct rig *rig, struct torc_net *net)
 {
-    const struct torc_client_options options = {.keys = rig->keys, .net = rig->net[END_CLIENT]};
+    const struct torc_client_options options = {.keys = rig->keys, .net = net};
     char seed[TORC_ADDRESS_TEXT_BYTES], error[256];
-    struct torc_ring_info ring;
+    struct torc_client **client = &rig->client[rig->clients++];
+    torc_address_text(rig->address[1], seed);
+    if (torc_client_create(seed, &options, client, error, sizeof error) != 0)
+        errx(1, "a client: %s", error);
+    rig_turn(rig); /* or this process's node would lag while many clients start */
+}
+
+/* The clients start last, so that their first ring has the complete chains. */
+static void start_clients(struct rig *rig)
+{
     while (rig->meeting->ready_nodes < NODES)
         rig_turn(rig);
-    torc_address_text(rig->address[1], seed);
-    if (torc_client_create(seed, &options, &rig->client, error, sizeof error) != 0)
-        errx(1, "the client: %s", error);
-    while (torc_client_ring(rig->client, 0, &ring) != 0)
-        rig_turn(rig);
+    if (rig->plan.network == RIG_DPDK_POLLED) {
+        shared_port_open(&rig->port, rig->net[END_CLIENT], rig->plan.clients);
+        for (unsigned i = 0; i < rig->plan.clients; i++)
+            start_client(rig, &rig->port.client[i].net);
+    } else {
+        start_client(rig, rig->net[END_CLIENT]);
+    }
+    for (unsigned i = 0; i < rig->clients; i++) {
+        struct torc_ring_info ring;
+        while (torc_client_ring(rig->client[i], 0, &ring) != 0)
+            rig_turn(rig);
+        rig->epoch = MAX(rig->epoch, ring.epoch);
+    }
 }
 
 static void start_ends(struct rig *rig)
 {
-    const struct layout *layout = rig->layout;
-    if (rig->network == RIG_DPDK_POLLED) {
+    const struct layout *layout = &rig->plan.layout;
+    if (rig->plan.network == RIG_DPDK_POLLED) {
         memif_open(&rig->memif, layout, rig->process, rig->run, &rig->meeting->barrier);
         memcpy(rig->net, rig->memif.net, sizeof rig->net);
     }
@@ -183,7 +302,7 @@ static void start_ends(struct rig *rig)
         rig->meeting->ready_nodes++;
     }
     if (layout->process_of[END_CLIENT] == rig->process)
-        start_client(rig);
+        start_clients(rig);
 }
 
 /* Asks this process's nodes whether they demand signatures. They are not polled any more. */
@@ -210,14 +329,20 @@ static void run_process(unsigned process, void *context)
 {
     struct rig *rig = context;
     rig->process = process;
+    rig->meeting->pid[process] = getpid();
     start_ends(rig);
     (void)alarm(0);
-    if (rig->client != NULL) {
-        rig->load(rig, rig->client, rig->load_context);
+    if (rig->clients != 0) {
+        if (!rig_is_disturbed(rig))
+            rig->load(rig, rig->load_context);
+        rig->meeting->was_disturbed = rig_is_disturbed(rig);
         rig->meeting->is_over = true;
     }
-    while (!rig->meeting->is_over)
+    while (!rig->meeting->is_over) {
         rig_turn(rig);
+        while (rig->meeting->is_relaying)
+            relay_turn(rig);
+    }
     check_signing(rig);
     /* When a process ends, memif unmaps the link in its peers, which must not poll it then. */
     (void)pthread_barrier_wait(&rig->meeting->barrier);
@@ -249,10 +374,11 @@ static void open_socket(struct rig *rig, unsigned end)
     rig->address[end].port = torc_socket_port(rig->net[end], 0);
 }
 
-void rig_run(const struct layout *layout, enum rig_network network, rig_load load, void *context)
+/* Returns false if the run was disturbed. */
+static bool attempt(const struct rig_plan *plan, rig_load load, void *context)
 {
-    struct rig rig = {.layout = layout,
-        .network = network,
+    const struct layout *layout = &plan->layout;
+    struct rig rig = {.plan = *plan,
         .load = load,
         .load_context = context,
         .meeting = create_meeting(layout->processes),
@@ -260,17 +386,32 @@ void rig_run(const struct layout *layout, enum rig_network network, rig_load loa
     const int key_fd = rig_key_file();
     snprintf(rig.keys, sizeof rig.keys, "/proc/self/fd/%d", key_fd);
     for (unsigned end = 0; end < ENDS; end++) {
-        if (network == RIG_DPDK_POLLED)
+        if (plan->network == RIG_DPDK_POLLED)
             rig.address[end] = memif_address(end);
         else
             open_socket(&rig, end);
     }
 
     rig_processes(layout->processes, run_process, &rig);
+    const bool was_disturbed = rig.meeting->was_disturbed;
 
     for (unsigned end = 0; end < ENDS; end++)
         if (rig.net[end] != NULL)
             rig.net[end]->ops->close(rig.net[end]);
     (void)close(key_fd);
     (void)munmap(rig.meeting, sizeof *rig.meeting);
+    return !was_disturbed;
+}
+
+void rig_run(const struct rig_plan *plan, rig_load load, void *context)
+{
+    TORC_ASSERT(plan->clients >= 1 && plan->clients <= RIG_CLIENTS_MAX);
+    TORC_ASSERT(plan->clients == 1 || plan->network == RIG_DPDK_POLLED);
+    for (unsigned i = 0; i < ATTEMPTS; i++) {
+        if (attempt(plan, load, context))
+            return;
+        warnx("a node stalled and was left out of its chains, so this run does not count");
+    }
+    errx(1, "none of %u runs kept three replicas: try again when the machine is less busy",
+        ATTEMPTS);
 }

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * The rig: three nodes and a client on one machine, in processes that poll. Nodes and client are
- * called ends. They sign their packets, and use torc's own network drivers.
+ * The rig: three nodes and their clients on one machine, in processes that poll. Each node is
+ * called an end, and so are all clients together. They sign their packets, and use the shared
+ * libraries with torc's own network drivers.
  *
  * Two polling processes cannot share a core, since each would wait for the other's time slice to
  * end. So the rig starts one process per core. If there are fewer than four cores, a process polls
@@ -12,18 +13,22 @@
  *                     \        /    \        /
  *   process 1           node 1        node 3
  *
+ * On a chain with another node in the middle, two of the four trips stay within a process.
+ *
  * The rig creates no files, and its processes end with their parent. Any error ends the program
  * with a message and the status 1.
  */
 #ifndef POLLED_RIG_H
 #define POLLED_RIG_H
 
+#include <sys/types.h>
+
 #include <torc/client.h>
 
 #include "bench/polled/layout.h"
 #include "bench/polled/processes.h"
 
-#define RIG_PARTITIONS 12u
+#define RIG_CLIENTS_MAX 64u
 
 enum rig_network {
     RIG_SOCKETS_SLEEPING, /* UDP on loopback; a process without work sleeps until a packet comes */
@@ -32,15 +37,44 @@ enum rig_network {
     RIG_NETWORKS,
 };
 
+struct rig_plan {
+    struct layout layout;
+    enum rig_network network;
+    unsigned clients; /* 1, or with DPDK up to RIG_CLIENTS_MAX */
+    unsigned partitions;
+    unsigned store_mib; /* memory.kv of each node */
+};
+
+struct histogram;
 struct rig;
 
-/* Runs in the client's process, once all nodes are ready and the client has the ring. */
-typedef void (*rig_load)(struct rig *rig, struct torc_client *client, void *context);
+/* Runs in process 0, once all nodes are ready and all clients have the ring. */
+typedef void (*rig_load)(struct rig *rig, void *context);
 
-/* Starts a new cluster, runs `load` on it, and returns when all its processes have ended. */
-void rig_run(const struct layout *layout, enum rig_network network, rig_load load, void *context);
+/* Starts a new cluster, runs `load` on it, and returns when all its processes have ended. If the
+ * run was disturbed, it begins again, so `load` must overwrite its earlier results. */
+void rig_run(const struct rig_plan *plan, rig_load load, void *context);
 
-/* Polls each end of this process once. A load calls it instead of torc_client_poll. */
+/* ---- for loads ---- */
+
+const struct rig_plan *rig_plan(const struct rig *rig);
+struct torc_client *rig_client(const struct rig *rig, unsigned number);
+pid_t rig_pid(const struct rig *rig, unsigned process);
+
+/* Returns how many of the four trips of a write to the partition lead to another process. */
+unsigned rig_crossings(const struct rig *rig, uint32_t partition);
+
+/* True if a chain has changed since the start, as it does when a node stalls for max_lag. Some
+ * writes may then have had only two replicas. */
+bool rig_is_disturbed(const struct rig *rig);
+
+/* A load calls these instead of torc_client_poll. The first sends the calls that were submitted to
+ * a client. The second polls each end of this process once. */
+void rig_send(struct rig *rig, unsigned client);
 void rig_turn(struct rig *rig);
+
+/* Sends one frame after the other around the relay (memif.h), and records how long each takes. No
+ * end is polled meanwhile, so keep it to milliseconds. It needs DPDK and several processes. */
+void rig_relay(struct rig *rig, uint64_t duration_ns, struct histogram *latency);
 
 #endif
