@@ -188,20 +188,24 @@ class Core:
         return [call for call in self.calls.values()
                 if call._is_owed and call._process == process and owner in (None, call._owner)]
 
-    def raise_failures(self, owner: Resource | None = None) -> None:
-        """Raises the first error of a submitted write that the program has not seen."""
-        errors = [self.failures.pop(call) for call in list(self.failures)
-                  if call._process == os.getpid() and owner in (None, call._owner)]
-        if errors:
-            raise errors[0]
+    def take_failures(self) -> list[Error]:
+        """Returns the errors of submitted writes that the program has not seen, and forgets them."""
+        return [self.failures.pop(call) for call in list(self.failures) if call._process == os.getpid()]
 
-    def flush(self) -> None:
+    def finish_writes(self) -> bool:
+        """Waits for the submitted writes. False if a log, which never gives up, has not appended an entry in time."""
         for call in self.owed():
             if call._owner is None:
                 self.wait(lambda: call.done, 2 * self.timeout + 1)
             elif not self.wait(lambda: call.done, self.timeout):
-                raise UnknownOutcome(self.describe(abi.TORC_STATUS_TIMED_OUT), "TIMED_OUT")
-        self.raise_failures()
+                return False
+        return True
+
+    def flush(self) -> None:
+        if not self.finish_writes():
+            raise UnknownOutcome(self.describe(abi.TORC_STATUS_TIMED_OUT), "TIMED_OUT")
+        if errors := self.take_failures():
+            raise errors[0]
 
     def close_resources(self) -> None:
         for resource in list(self.resources):
@@ -214,6 +218,9 @@ class Core:
             self.close_resources()
             if owed := self.owed():
                 logging.getLogger("torc").warning("closing a client with %d writes in flight", len(owed))
+            if errors := self.take_failures():
+                logging.getLogger("torc").warning("at least %d submitted writes have failed, the first with %s: %s",
+                                                  len(errors), errors[0].status, errors[0])
             self.handle = c.c_void_p()
             for call in self.calls.values():
                 call._fail(UnknownOutcome("the client was closed while the call was in flight", "STOPPED"))

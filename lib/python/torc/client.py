@@ -131,14 +131,14 @@ class Client:
     def __exit__(self, _kind: object = None, error: object = None, _traceback: object = None) -> None:
         with contextlib.closing(self):
             if error is None and self._core.handle:
-                self.flush()
+                self._core.finish_writes()
                 self._core.close_resources()
-                self.flush()  # what the callbacks of logs have submitted meanwhile
+                self._core.finish_writes()  # what the callbacks of logs have submitted meanwhile
 
     def flush(self) -> None:
         """Waits for all submitted writes. Raises the first error among those for which the program has not waited.
 
-        A `with` block that ends normally does this.
+        A `with` block that ends normally also waits, but only logs such an error.
         """
         self._core.flush()
 

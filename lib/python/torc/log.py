@@ -38,8 +38,7 @@ class Log(Resource):
     """A handle of an ordered log. Its callbacks run whenever the client waits or is polled.
 
     If one of them raises, or the replica cannot continue, the handle is closed, and the call that is waiting raises.
-    A `with` block that ends normally first waits for the calls and the checkpoint in flight, and raises if an entry
-    was not appended.
+    A `with` block that ends normally first waits for the calls and the checkpoint in flight.
     """
 
     def __init__(self, core: Core, options: abi.torc_log_options, apply: Callable[[Entry], object] | None,
@@ -70,9 +69,6 @@ class Log(Resource):
         with contextlib.closing(self):
             if error is None and self._handle:
                 core.wait(lambda: not core.lib.torc_client_pending(core.handle), core.timeout)
-                core.raise_failures(self)
-                if core.owed(self):
-                    raise UnknownOutcome(core.describe(abi.TORC_STATUS_TIMED_OUT), "TIMED_OUT")
 
     # ---- callbacks ----
 
