@@ -128,7 +128,9 @@
     X(refused_held, "refused: requests for a key that a transaction holds")                        \
     X(events_noted, "changes and messages noted for watches")                                      \
     X(events_too_old, "watches that had fallen behind the oldest event")                           \
-    X(waiters_woken, "waiting reads that were told of a change")
+    X(waiters_woken, "waiting reads that were told of a change")                                   \
+    X(reads_kept, "reads of ordered logs that were kept until the next entry")                     \
+    X(reads_not_kept, "such reads that found no room, and needed another round trip")
 
 /* No longer counted. They stay for programs that read them by name. */
 #define COUNTERS_RETIRED(X) X(refused_member_lost, "always 0: a member that restarts joins again")

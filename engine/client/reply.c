@@ -10,6 +10,7 @@
  *   those that client_advice_on lists           sent again, later, until the deadline
  *   UNKNOWN_SESSION, anything else              unknown: it was sent, and no entry answers for it
  */
+#include "engine/client/kept_reads.h"
 #include "engine/client/lists.h"
 #include "engine/client/results.h"
 #include "engine/wire/pause.h"
@@ -77,7 +78,10 @@ static void later(
             client_put_fragments_sign(core, large);
         client_large_want_again(core, large, large->fragments, 0);
     }
-    client_delay(core, request, (uint64_t)reply->delay_us * 1000);
+    const bool is_kept = reply->status == TORC_STATUS_BUSY && client_may_be_kept(request);
+    const uint32_t delay_us =
+        is_kept ? client_kept_pause_us(request, reply->delay_us) : reply->delay_us;
+    client_delay(core, request, (uint64_t)delay_us * 1000);
 }
 
 /*
@@ -159,7 +163,7 @@ static bool is_hint(const struct client_request *request, const struct wire_repl
     return reply->status == TORC_STATUS_BUSY && reply->delay_us == 0 && client_is_read(request) &&
            request->large == CLIENT_NO_LARGE &&
            (request->operation == WIRE_OP_WAIT || request->operation == WIRE_OP_EVENTS ||
-               request->hint == TORC_STATUS_HELD);
+               client_may_be_kept(request) || request->hint == TORC_STATUS_HELD);
 }
 
 /* T10. To repeat such a HOLD would keep its number in use, and so the session's window from moving.

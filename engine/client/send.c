@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "engine/client/core.h"
+#include "engine/client/kept_reads.h"
 
 /* ---- packets of a destination ---- */
 
@@ -331,6 +332,8 @@ void client_send(struct client_core *core, struct client_request *request)
         client_large_send(core, request);
         return;
     }
+    if (TORC_UNLIKELY(client_may_be_kept(request)) && client_kept_send_quietly(core, request))
+        return;
     struct client_destination *destination = client_destination_of(core, request);
     if (!client_list_empty(&destination->pending) || !place(core, request, destination))
         wait_for(core, request, destination);

@@ -10,6 +10,7 @@
 #include "engine/shared/shared.h"
 #include "engine/store/expiry.h"
 #include "engine/store/tx/lists.h"
+#include "engine/store/watch/kept_reads.h"
 #include "engine/store/watch/watches.h"
 #include "engine/wire/eras.h"
 #include "engine/wire/operations.h"
@@ -51,6 +52,7 @@ struct store_sizes store_create(
         &made.services, arena, config->first, config->types, config->type_count, &config->shares);
     const size_t rest_at = arena->used;
     made.watches = watches_create(arena, config->vnodes, config->blocks * KV_BLOCK_BYTES);
+    made.kept_reads = kept_reads_create(arena, config->blocks * KV_BLOCK_BYTES);
     made.scan = frozen_scan_create(arena);
     made.trains = frozen_trains_create(arena, config->secret);
     made.removal = ARENA_ARRAY(arena, struct bucket_removal, config->vnodes);
@@ -80,6 +82,7 @@ void store_follow_ring(struct vnode_set *set)
     for (uint16_t i = 0; i < set->ring->classes; i++)
         set->served_by[i] = services_number(&set->machine->services, set->ring->class[i].service);
     watches_follow_ring(set);
+    kept_reads_follow_ring(set);
 }
 
 void store_run_timers(struct vnode_set *set, uint64_t *wake_ns)
@@ -97,6 +100,8 @@ void store_continue(struct vnode_set *set, uint64_t *wake_ns)
     if (TORC_UNLIKELY(set->chains.now_ns >= machine->resolver_ns ||
                       mailbox_has_news(&machine->side->to_resolver)))
         resolver_step(set);
+    if (TORC_UNLIKELY(machine->kept_reads->woken != 0))
+        kept_reads_answer(set);
     if (machine->resolver_ns < *wake_ns)
         *wake_ns = machine->resolver_ns;
 }
@@ -104,6 +109,8 @@ void store_continue(struct vnode_set *set, uint64_t *wake_ns)
 void store_flush(struct vnode_set *set, uint64_t *wake_ns)
 {
     if (TORC_UNLIKELY(set->machine->watches->waiters.woken != 0) && watches_send_hints(set))
+        *wake_ns = set->chains.now_ns;
+    if (TORC_UNLIKELY(set->machine->kept_reads->woken != 0))
         *wake_ns = set->chains.now_ns;
     if (TORC_UNLIKELY(set->machine->scan_train.owed != 0))
         frozen_trains_send(set, wake_ns);
@@ -118,6 +125,7 @@ void store_scan(struct vnode_set *set, uint32_t count)
     __atomic_store_n(&side->prepared, branches->count, __ATOMIC_RELAXED);
     __atomic_store_n(&side->prepared_ms, branches->oldest_ms, __ATOMIC_RELAXED);
     watches_tidy(set);
+    kept_reads_tidy(set);
 }
 
 /* ---- the life of a vnode ---- */

@@ -39,15 +39,16 @@ struct bucket_removal {
 /* The store's state on one worker: vnode_set.machine. */
 struct machine {
     struct services services;
-    uint64_t due_ms;              /* when to look whether keys are due; UINT64_MAX: none will be */
-    uint64_t first_due_ms;        /* no key of this worker expires earlier; UINT64_MAX: none does */
-    uint64_t resolver_ns;         /* when the resolver does something next */
-    struct shared_worker *side;   /* what the worker shares with control */
-    struct vnode_lists *lists;    /* tx/lists.h */
-    struct watches *watches;      /* watch/watches.h */
-    struct frozen_scan *scan;     /* frozen_scan.c */
-    struct frozen_trains *trains; /* frozen_trains.c */
-    struct train scan_train;      /* the pieces that it still has to send */
+    uint64_t due_ms;            /* when to look whether keys are due; UINT64_MAX: none will be */
+    uint64_t first_due_ms;      /* no key of this worker expires earlier; UINT64_MAX: none does */
+    uint64_t resolver_ns;       /* when the resolver does something next */
+    struct shared_worker *side; /* what the worker shares with control */
+    struct vnode_lists *lists;  /* tx/lists.h */
+    struct watches *watches;    /* watch/watches.h */
+    struct kept_reads *kept_reads;  /* watch/kept_reads.h */
+    struct frozen_scan *scan;       /* frozen_scan.c */
+    struct frozen_trains *trains;   /* frozen_trains.c */
+    struct train scan_train;        /* the pieces that it still has to send */
     struct bucket_removal *removal; /* [vnodes] */
     uint32_t largest_value;         /* bytes that a head accepts; 0: any */
     bool accepted[UINT8_MAX + 1];   /* by operation: class 0 takes any with argument 0 */

@@ -117,9 +117,10 @@ struct torc_log_options {
     void *context;
     uint64_t timeout_ns; /* ends the handle if a request fails for this long; 0: never */
     /*
-     * How often the reader fetches new entries while others keep appending. It fetches at once if
-     * one of its own calls is waiting for them. The default is 1 ms; a shorter interval costs more
-     * CPU.
+     * By default, the reader gets each entry as soon as it is committed. With an interval, it
+     * fetches new entries only so often while others keep appending, which costs less CPU. It still
+     * fetches at once if one of its own calls is waiting for them. Until the cluster has finished
+     * its upgrade to release 0.5.0, the default is an interval of 1 ms.
      */
     uint64_t read_interval_ns;
     /*

@@ -4,15 +4,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ATTEMPT_NS       UINT64_C(10000000000)
-#define READ_INTERVAL_NS 1000000u
+#define ATTEMPT_NS UINT64_C(10000000000)
 
 static void for_each_request(
     struct torc_log *log, void (*visit)(struct torc_log *, struct olog_request *))
 {
     struct olog_request *const single[] = {&log->reader.request, &log->reader.wait,
-        &log->loader.request, &log->saver.request, &log->saver.note, &log->trimmer.request,
-        &log->pin.request, &log->clock.request, NULL};
+        &log->reader.kept, &log->loader.request, &log->saver.request, &log->saver.note,
+        &log->trimmer.request, &log->pin.request, &log->clock.request, NULL};
     for (size_t i = 0; single[i] != NULL; i++)
         visit(log, single[i]);
     for (size_t i = 0; i < OLOG_PIPELINE; i++)
@@ -65,6 +64,7 @@ int olog_open(
         .attempt_ns = ATTEMPT_NS,
         .nonce = host->random,
         .writer.request = made->writer.pipeline,
+        .reader.kept.is_optional = true,
         .loader.width = OLOG_WINDOW,
         .pieces.width = OLOG_WINDOW,
         .saver.note.is_optional = true,
@@ -75,8 +75,6 @@ int olog_open(
     made->directory_key = olog_key(made->name, OLOG_DIRECTORY_ENDING, made->directory_name);
     if (options->checkpoint_bucket == 0)
         made->options.checkpoint_bucket = options->bucket;
-    if (options->read_interval_ns == 0)
-        made->options.read_interval_ns = READ_INTERVAL_NS;
     /* Two attempts at least, since one may pass while the program blocks. */
     if (options->timeout_ns != 0 && options->timeout_ns / 2 < ATTEMPT_NS)
         made->attempt_ns = options->timeout_ns / 2 + 1;

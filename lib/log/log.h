@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Ordered logs over a client core, without I/O. docs/internals/log.md has the rules L1 to L17.
+ * Ordered logs over a client core, without I/O. docs/internals/log.md has the rules L1 to L18.
  * Names begin with olog, since the engine has logs of its own.
  *
  *   log.c      a handle and its steps      writer.c       appends
@@ -51,7 +51,9 @@ struct olog_writer {
 };
 
 struct olog_reader {
-    struct olog_request request, wait;
+    struct olog_request request; /* an ordinary read */
+    struct olog_request kept;    /* L18: a read that is answered with the next batch */
+    struct olog_request wait;    /* in its place, for a reader that polls */
     enum { OLOG_STARTING, OLOG_LOADING, OLOG_FOLLOWING } phase; /* STARTING needs no checkpoint */
     enum { OLOG_BEHIND, OLOG_POLLING, OLOG_WAITING } pace;
     struct torc_log_mark at; /* of the last entry in the program's state */
@@ -59,6 +61,7 @@ struct olog_reader {
     uint64_t foreign;        /* counts the entries of other handles, and checkpoints (L8) */
     uint64_t version;        /* of the stream, when it had nothing new */
     uint64_t awaited;        /* number of a batch that the log had before the read in flight */
+    uint64_t found_ns;       /* when it last got new batches; 0: never */
     uint64_t poll_ns;
     struct olog_sync *first, *last;
 };

@@ -1,7 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause
  *
- * Applies entries, and ends syncs. A wait takes two round trips more than a read, so the reader's
- * pace follows what its last read found:
+ * Applies entries, and ends syncs. A reader that has reached the end of the log leaves a read with
+ * the tail, which answers it with the next batch (L18). That kept read is only a shortcut. Syncs,
+ * catching up and all failures are left to ordinary reads, which run beside it.
+ *
+ * With read_interval_ns, or below level 5, the reader polls instead. A wait takes two round trips
+ * more than a read, so its pace follows what its last read found:
  *
  *   BEHIND    there is more: it reads at once
  *   POLLING   some entries: it reads again after the interval
@@ -9,11 +13,15 @@
  */
 #include <stdlib.h>
 
+#include "engine/client/core.h"
+#include "engine/wire/level.h"
 #include "lib/log/log.h"
 
-#define APPEND_NS 20000000u /* for which an append's answer is awaited in place of a read */
-#define UNASKED   UINT64_MAX
-#define ASKED     (UINT64_MAX - 1)
+#define INTERVAL_NS 1000000u   /* between polls, by default */
+#define IDLE_NS     500000000u /* without a batch, after which the next one is not expected soon */
+#define APPEND_NS   20000000u  /* for which an append's answer is awaited in place of a read */
+#define UNASKED     UINT64_MAX
+#define ASKED       (UINT64_MAX - 1)
 
 #define BATCH_OVERHEAD_BYTES 48u /* its header, its id and its slot in a page */
 
@@ -89,16 +97,24 @@ static void apply(struct torc_log *log, const struct olog_batch *batch)
         log->options.apply(log->options.context, &entry);
     }
     reader->whole = batch->number;
+    reader->found_ns = olog_now_ns(log);
     if (reader->at.position > log->autosave.position)
         log->autosave.unsaved += batch->entries.bytes + BATCH_OVERHEAD_BYTES;
 }
 
 static void poll_later(struct torc_log *log)
 {
+    const uint64_t interval_ns =
+        log->options.read_interval_ns != 0 ? log->options.read_interval_ns : INTERVAL_NS;
     log->reader.pace = OLOG_POLLING;
-    if (__builtin_add_overflow(
-            olog_now_ns(log), log->options.read_interval_ns, &log->reader.poll_ns))
+    if (__builtin_add_overflow(olog_now_ns(log), interval_ns, &log->reader.poll_ns))
         log->reader.poll_ns = UINT64_MAX;
+}
+
+static bool is_at(const struct olog_reader *reader, struct olog_anchor anchor)
+{
+    return reader->phase == OLOG_FOLLOWING && anchor.number == reader->whole &&
+           anchor.stamp == reader->at.stamp;
 }
 
 /* L4 */
@@ -106,8 +122,7 @@ void olog_reader_offer(
     struct torc_log *log, const struct olog_batch *batch, struct olog_anchor anchor)
 {
     struct olog_reader *reader = &log->reader;
-    if (reader->phase == OLOG_FOLLOWING && anchor.number == reader->whole &&
-        anchor.stamp == reader->at.stamp && batch->number == reader->whole + 1) {
+    if (is_at(reader, anchor) && batch->number == reader->whole + 1) {
         apply(log, batch);
         poll_later(log);
     }
@@ -155,6 +170,23 @@ static void take_batches(struct torc_log *log)
     olog_pin_follow(log, reader->whole, request->last);
 }
 
+/* L18. The answer may be of any age, so it says nothing about where the log ends now. It is dropped
+ * if the reader has moved on meanwhile, by a batch of its own or by an ordinary read. */
+static void take_kept(struct torc_log *log)
+{
+    struct olog_reader *reader = &log->reader;
+    struct olog_request *kept = &reader->kept;
+    const enum olog_answer answer = olog_take(kept);
+    if (answer == OLOG_NONE || !is_at(reader, kept->anchor))
+        return;
+    struct olog_batch batch;
+    while (
+        answer == OLOG_DONE && olog_take_batch(kept, &batch) && batch.number == reader->whole + 1)
+        apply(log, &batch);
+    if (is_at(reader, kept->anchor) || kept->done.more)
+        reader->pace = OLOG_BEHIND;
+}
+
 static void take_piece(struct torc_log *log)
 {
     struct olog_reader *reader = &log->reader;
@@ -190,10 +222,26 @@ void olog_reader_receive(struct torc_log *log)
         olog_end(log, reader->request.status);
     else if (answer == OLOG_TRIMMED && reader->request.anchor.number >= reader->whole)
         fall_behind_trim(log);
+    take_kept(log);
     if (olog_take(&reader->wait) != OLOG_NONE && reader->pace == OLOG_WAITING) {
         reader->pace = OLOG_POLLING;
         reader->poll_ns = 0;
     }
+}
+
+static bool polls(const struct torc_log *log)
+{
+    const struct ring *ring = log->host.acts->core->ring;
+    return log->options.read_interval_ns != 0 || ring == NULL || ring->level < LEVEL_0_5;
+}
+
+static void send_kept(struct torc_log *log)
+{
+    struct olog_reader *reader = &log->reader;
+    const bool is_idle = reader->found_ns == 0 || olog_now_ns(log) - reader->found_ns >= IDLE_NS;
+    if (olog_is_ready(&reader->kept))
+        olog_await_batches(&reader->kept, olog_anchor_at(reader->at),
+            is_idle ? WIRE_LOOKUP_KEEP : WIRE_LOOKUP_KEEP_QUIETLY);
 }
 
 void olog_reader_send(struct torc_log *log)
@@ -211,7 +259,9 @@ void olog_reader_send(struct torc_log *log)
     if (!hurries && writer->request->is_sent && writer->request->failed_ns == 0 &&
         !olog_is_due(log, writer->request->sent_ns + APPEND_NS))
         return;
-    if (hurries || (reader->pace == OLOG_POLLING && olog_is_due(log, reader->poll_ns))) {
+    if (!hurries && !polls(log)) {
+        send_kept(log);
+    } else if (hurries || (reader->pace == OLOG_POLLING && olog_is_due(log, reader->poll_ns))) {
         advance_syncs(reader, UNASKED, ASKED);
         if (writer->anchor.number > reader->awaited)
             reader->awaited = writer->anchor.number;

@@ -80,6 +80,7 @@ static void submit(struct olog_request *request, const struct torc_action *actio
                                               .count = count,
                                               .flags = request->is_dry_run ? TORC_LIST_TRY : 0},
         .has_part_per_key = request->has_part_per_key,
+        .lookup_mode = (uint8_t)request->mode,
         .deadline_ns = olog_now_ns(log) + (is_short ? request->patience_ns : log->attempt_ns),
         .done = done,
         .context = request};
@@ -153,6 +154,18 @@ static void answered(void *context, const struct torc_acted *acted)
     }
 }
 
+/* An ordinary read follows a failure, and finds out what is wrong. */
+static void awaited(void *context, const struct torc_acted *acted)
+{
+    struct olog_request *request = context;
+    if (acted->outcome == TORC_DONE && keep_result(request, acted)) {
+        finish(request, OLOG_DONE, TORC_STATUS_OK);
+        return;
+    }
+    request->due_ns = request->sent_ns + PAUSE_NS;
+    finish(request, OLOG_AGAIN, acted->status);
+}
+
 /* A read follows each wait, and finds out what is wrong. */
 static void waited(void *context, const struct client_result *result)
 {
@@ -222,7 +235,8 @@ void olog_ask(struct olog_request *request, struct olog_anchor anchor, struct to
     action[0] = olog_on_stream(request->log, TORC_DO_EXPECT_ELEMENT, 0);
     action[0].name = (struct torc_bytes){&id, sizeof id};
     begin(request, anchor);
-    submit(request, action + 1 - expects, count + expects, answered);
+    submit(request, action + 1 - expects, count + expects,
+        request->mode == WIRE_LOOKUP_NOW ? answered : awaited);
     action[0] = (struct torc_action){0};
 }
 
@@ -234,6 +248,20 @@ void olog_ask_batches(struct olog_request *request, struct olog_anchor anchor, u
     if (anchor.number != 0)
         action[2].name = (struct torc_bytes){&id, sizeof id};
     olog_ask(request, anchor, action, 2);
+}
+
+void olog_await_batches(
+    struct olog_request *request, struct olog_anchor anchor, enum wire_lookup_mode mode)
+{
+    TORC_ASSERT(mode == WIRE_LOOKUP_KEEP || mode == WIRE_LOOKUP_KEEP_QUIETLY);
+    const struct olog_id id = olog_id(anchor.number + 1, 0);
+    struct torc_action action[] = {
+        [1] = olog_on_stream(request->log, TORC_DO_RANGE, TORC_BY_NAME | TORC_PARTLY)};
+    if (anchor.number != 0)
+        action[1].name = (struct torc_bytes){&id, sizeof id};
+    request->mode = mode;
+    request->patience_ns = WAIT_NS;
+    olog_ask(request, anchor, action, 1);
 }
 
 void olog_ask_last(struct olog_request *request)

@@ -6,6 +6,7 @@
 #ifndef LOG_REQUEST_H
 #define LOG_REQUEST_H
 
+#include "engine/wire/lookup.h"
 #include "lib/log/format.h"
 
 /* A batch that a request expects the log to have (L5). With the stamp 0 it expects none. */
@@ -31,6 +32,7 @@ struct olog_request {
     bool is_dry_run;
     bool guesses; /* its anchor is a batch in flight. If the log lacks that, the answer is AGAIN */
     uint64_t patience_ns; /* shortens each attempt to this; 0: it does not */
+    enum wire_lookup_mode mode;
     enum olog_answer answer;
     enum torc_status status;
     struct olog_anchor anchor;
@@ -65,6 +67,10 @@ void olog_ask(struct olog_request *request, struct olog_anchor anchor, struct to
     size_t count);
 /* Reads the batches from `number` on; without an anchor, from the first one. */
 void olog_ask_batches(struct olog_request *request, struct olog_anchor anchor, uint64_t number);
+/* Reads the batches behind the anchor as soon as there are any. The answer is AGAIN if none come
+ * for a while, or if the read fails. Needs level 5, and a request that is used for nothing else. */
+void olog_await_batches(
+    struct olog_request *request, struct olog_anchor anchor, enum wire_lookup_mode mode);
 /* Reads the last batch. */
 void olog_ask_last(struct olog_request *request);
 /* Is answered when the stream has another version, or after a while. */

@@ -61,6 +61,7 @@
     X(table_call, "calls on tables that were checked")                                             \
     X(log_entry, "entries that readers of an ordered log applied")                                 \
     X(checkpoint, "checkpoints that they loaded")                                                  \
+    X(kept_read, "reads that a node kept until the next entry")                                    \
     X(standby_copy, "copies to a standby's log")                                                   \
     X(watch_event, "events that watches got")                                                      \
     X(watch_gap, "gaps that watches reported")                                                     \

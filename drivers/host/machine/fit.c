@@ -10,6 +10,7 @@
 #include "drivers/os.h"
 #include "engine/placement/quota_fit.h"
 #include "engine/replication/join/backlog.h"
+#include "engine/store/watch/kept_reads.h"
 #include "engine/wire/wire.h"
 
 #define PROGRAM_BYTES    (UINT64_C(32) << 20) /* code, libraries, HTTP, the buffers of Raft's log */
@@ -47,11 +48,13 @@ static uint64_t growth(const struct host_config *config, const struct node_confi
     const uint64_t neighbours = UINT64_C(3) * engine->vnodes_max + 4;
     const uint64_t peers = (uint64_t)(engine->members_max - 1) * TORC_WORKERS_MAX;
     const uint64_t links = neighbours < peers ? neighbours : peers;
+    struct arena kept_reads = {0};
+    (void)kept_reads_create(&kept_reads, (uint64_t)engine->store_blocks * QUOTA_BLOCK_BYTES);
     const uint64_t control =
         (198u << 10) + UINT64_C(1340) * engine->members_max + (has_logs ? 292 : 900) * places;
     const uint64_t worker =
         (168u << 10) + UINT64_C(316) * engine->vnodes_max + 112 * links +
-        UINT64_C(4) * engine->members_max +
+        UINT64_C(4) * engine->members_max + kept_reads.used +
         (has_logs ? (4u << 10) + UINT64_C(16) * engine->vnodes_max : 4 * places) +
         engine->store_blocks / 55; /* the bitmap kv_store.with_doubts */
     const uint64_t bytes = control + shape->workers * worker;

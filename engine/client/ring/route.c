@@ -9,6 +9,7 @@
 
 #include "engine/base/touch.h"
 #include "engine/client/core.h"
+#include "engine/client/kept_reads.h"
 #include "engine/client/lists.h"
 #include "engine/wire/level.h"
 #include "engine/wire/operations.h"
@@ -219,8 +220,8 @@ static void choose_place(struct client_core *core, struct client_request *reques
     uint32_t place = length - 1;
     if (TORC_UNLIKELY(request->to != CLIENT_TO_ANY))
         place = chosen_place(core, request);
-    else if (TORC_UNLIKELY(request->operation == WIRE_OP_WAIT)) /* the tail applies first */
-        place = place_from(core, request->partition, place);
+    else if (TORC_UNLIKELY(request->operation == WIRE_OP_WAIT || client_may_be_kept(request)))
+        place = place_from(core, request->partition, place); /* the tail applies first */
     else if (!asks_tail(core, request))
         place = spread_place(core, request);
     else if (request->operation == WIRE_OP_SCAN && wire_scan_is_frozen(request->key_bytes))

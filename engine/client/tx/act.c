@@ -357,13 +357,14 @@ static int submit_part(struct act *act, struct act_part *part)
     /* C7: any other part that loses its results only repeats the attempt. */
     const bool is_limited = part->operation == WIRE_OP_COMMIT && act_has_effect(act) &&
                             act->job.acts->core->ring->level >= LEVEL_0_3;
+    const uint32_t results_limit = is_limited ? act->results_limit : 0;
     const struct client_call call = {.operation = part->operation,
         .key = part->key.key.data,
         .key_bytes = (uint16_t)part->key.key.bytes,
         .bucket = part->key.bucket,
         .value = part->body.out,
         .value_bytes = (uint32_t)part->body.bytes,
-        .argument = is_limited ? act->results_limit : 0,
+        .argument = is_read ? act->lookup_mode : results_limit,
         .level = is_read ? act->level : 0,
         .flags = expires ? WIRE_EXPIRES : 0,
         .expiry = expires ? WIRE_LIST_EXPIRY : 0,

@@ -65,7 +65,8 @@ struct client_list_call {
     /* Each key is a part, even within one partition. So a backup notices the list if it writes two
      * keys (T18). */
     bool has_part_per_key;
-    bool is_impatient; /* it is refused as HELD once it has paused for ACT_PATIENCE_NS */
+    bool is_impatient;   /* it is refused as HELD once it has paused for ACT_PATIENCE_NS */
+    uint8_t lookup_mode; /* enum wire_lookup_mode, for a list that only reads one key */
     uint64_t deadline_ns;
     torc_acted_callback done;
     void *context;

@@ -186,6 +186,7 @@ int act_copy(struct client_acts *acts, const struct client_list_call *call, stru
         .count = (uint32_t)list->count,
         .flags = list->flags,
         .level = (uint8_t)list->level,
+        .lookup_mode = call->lookup_mode,
         .results_limit = act_results_limit(list->count, survey.reads),
         .writes = survey.writes || call->branch.key.bytes != 0,
         .needs_level_3 = (survey.flags & WIRE_FLAGS_OF_LEVEL_3) != 0,

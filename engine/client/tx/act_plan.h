@@ -75,7 +75,7 @@ struct act {
     uint32_t count, flags;
     uint32_t results_limit; /* C7: bytes for the results of its COMMIT; 0: they are surely short */
     uint64_t loss_epoch;    /* with TORC_LIST_UNLESS_LOSS: at the submission */
-    uint8_t level;
+    uint8_t level, lookup_mode;
     bool writes; /* an action does, even if only tried; or it is a branch */
     bool needs_level_3, is_impatient;
     bool knows_versions;      /* each action is an EXPECT of a key that exists */

@@ -163,6 +163,12 @@ static inline void kv_changed(struct kv_store *kv, uint32_t vnode, const struct 
         kv_report_item(kv, vnode, item, sequence, cause);
 }
 
+static inline void kv_batch_wrote(const struct kv_store *kv, struct wire_key key)
+{
+    if (kv->batch_report != NULL)
+        kv->batch_report(kv->batch_context, key.bucket, key.key);
+}
+
 void kv_published(struct kv_store *kv, uint32_t vnode, struct wire_key key, uint64_t sequence,
     struct torc_bytes message);
 /* The last hold on a key has gone. */

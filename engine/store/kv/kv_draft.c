@@ -529,8 +529,10 @@ static void kv_key_clear(struct kv_draft *draft, struct kv_draft_key *key)
         return;
     struct kv_bucket *home = kv_home(kv, vnode, key->hash);
     const struct kv_slot slot = kv_slot_of_item(kv, home, key->item);
-    if (!key->exists)
+    if (!key->exists) {
         kv_changed(kv, vnode, key->item, draft->sequence, KV_DELETED);
+        kv_batch_wrote(kv, key->name);
+    }
     if (key->buries)
         kv_bury(kv, vnode, home, slot, draft->sequence);
     else
@@ -555,6 +557,7 @@ static void kv_key_write(struct kv_draft *draft, struct kv_draft_key *key)
     key->item->is_checked = kv_is_from_tree(key->value, key->root);
     draft->due_ms = kv_due_first(draft->due_ms, key->expiry_ms);
     kv_changed(kv, vnode, key->item, draft->sequence, KV_WRITTEN);
+    kv_batch_wrote(kv, key->name);
 }
 
 /* Frees the memory that kv_draft_reserve has counted on. The collections are remains by now. */

@@ -10,6 +10,12 @@ void kv_report_to(struct kv_store *kv, kv_report report, void *context)
     kv->report_context = context;
 }
 
+void kv_report_batches_to(struct kv_store *kv, kv_batch_report report, void *context)
+{
+    kv->batch_report = report;
+    kv->batch_context = context;
+}
+
 void kv_observe(struct kv_store *kv, uint32_t vnode, bool begins)
 {
     TORC_ASSERT(kv->report != NULL && kv->observers[vnode] != (begins ? UINT16_MAX : 0));

@@ -40,4 +40,11 @@ void kv_report_to(struct kv_store *kv, kv_report report, void *context);
  * its puts leave the common path. Needs kv_report_to. */
 void kv_observe(struct kv_store *kv, uint32_t vnode, bool begins);
 
+/* Is told of each key that a batch or transaction writes or deletes, in any vnode. Only these
+ * can add to a collection. Unlike an observer, it costs plain puts nothing. */
+typedef void (*kv_batch_report)(void *context, uint16_t bucket, struct torc_bytes key);
+
+/* With NULL, these reports end. */
+void kv_report_batches_to(struct kv_store *kv, kv_batch_report report, void *context);
+
 #endif

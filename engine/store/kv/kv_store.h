@@ -232,6 +232,8 @@ struct kv_store {
     uint16_t *observers; /* per vnode */
     kv_report report;    /* or NULL */
     void *report_context;
+    kv_batch_report batch_report; /* or NULL */
+    void *batch_context;
     struct kv_mirror *mirror;       /* or NULL */
     const struct kv_reader *reader; /* or NULL */
     void *reader_context;

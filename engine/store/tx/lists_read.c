@@ -9,7 +9,9 @@
 #include "engine/store/expiry.h"
 #include "engine/store/kv/tx/kv_actions.h"
 #include "engine/store/tx/lists.h"
+#include "engine/store/watch/kept_reads.h"
 #include "engine/store/watch/watches.h"
+#include "engine/wire/lookup.h"
 #include "engine/wire/operations.h"
 
 #define NEEDED_NS                                                                                  \
@@ -93,7 +95,10 @@ static void ask_store(struct vnode_set *set, const struct lists_read *read)
     call.command.sequence =
         vnode_service_number(set, read->vnode, set->chains.chain[read->vnode].applied);
     kv_ask(store_kv(set), read->vnode, &call, &outcome);
-    COUNT_ADD(set->counters->lists_read, read->request->operation == WIRE_OP_LOOKUP);
+    const bool is_lookup = read->request->operation == WIRE_OP_LOOKUP;
+    COUNT_ADD(set->counters->lists_read, is_lookup);
+    if (is_lookup && outcome.status == TORC_STATUS_OK && kept_reads_take(set, read, outcome.body))
+        return;
     struct torc_bytes value = outcome.body;
     if (value.bytes > read->max && value.bytes > sizeof lists->read_ticket) {
         lists->read_ticket += 1u << 8;
@@ -104,8 +109,11 @@ static void ask_store(struct vnode_set *set, const struct lists_read *read)
             vnode_reply(set, &read->caller, TORC_STATUS_BUSY, 0, FULL_DELAY_US);
             return;
         }
-        kept->needed_ns = set->chains.now_ns + NEEDED_NS;
-        if (read->request->operation == WIRE_OP_LOOKUP)
+        /* The client of a kept read may have left long ago, so its results must not block others.
+         */
+        const bool was_kept = wire_lookup_mode(read->request->argument) == WIRE_LOOKUP_WOKEN;
+        kept->needed_ns = was_kept ? 0 : set->chains.now_ns + NEEDED_NS;
+        if (is_lookup)
             origins_note(&lists->origins, kept->name, lists_request_key(read->request));
         value = (struct torc_bytes){&lists->read_ticket, sizeof lists->read_ticket};
     }

@@ -238,6 +238,13 @@ static struct waiter key_waiter(uint32_t vnode, const struct vnode_caller *calle
         .wants = WAITER_KEY};
 }
 
+void watches_delay_for_key(
+    struct vnode_set *set, uint32_t vnode, const struct vnode_caller *caller, struct wire_key key)
+{
+    struct waiter waiter = key_waiter(vnode, caller);
+    watches_delay(set, &waiter, key.bucket, key.key, true);
+}
+
 void watches_note_held(
     struct vnode_set *set, uint32_t vnode, const struct vnode_caller *caller, struct wire_key key)
 {
@@ -251,7 +258,6 @@ void watches_read_wait(struct vnode_set *set, uint32_t vnode, const struct vnode
 {
     struct torc_command look = *command;
     struct torc_answer answer = {0};
-    struct waiter waiter = key_waiter(vnode, caller);
     uint64_t known;
     uint8_t none[1];
     if (command->value_bytes != sizeof known || command->argument != 0) {
@@ -266,6 +272,6 @@ void watches_read_wait(struct vnode_set *set, uint32_t vnode, const struct vnode
     if (answer.status != TORC_STATUS_HELD && answer.version != known)
         vnode_reply(set, caller, answer.status, answer.version, 0);
     else
-        watches_delay(set, &waiter, command->bucket,
-            (struct torc_bytes){command->key, command->key_bytes}, true);
+        watches_delay_for_key(set, vnode, caller,
+            (struct wire_key){{command->key, command->key_bytes}, command->bucket});
 }

@@ -52,6 +52,9 @@ bool watches_send_hints(struct vnode_set *set);
 /* Notes a waiter that has `caller`, `wants` and its vnodes. Answers with BUSY and a delay. */
 void watches_delay(struct vnode_set *set, struct waiter *waiter, uint16_t bucket,
     struct torc_bytes prefix, bool is_whole_key);
+/* The same for a read that waits for any change of one key. */
+void watches_delay_for_key(
+    struct vnode_set *set, uint32_t vnode, const struct vnode_caller *caller, struct wire_key key);
 /* Notes a read that was answered with HELD. It gets a hint when the hold ends. */
 void watches_note_held(
     struct vnode_set *set, uint32_t vnode, const struct vnode_caller *caller, struct wire_key key);

@@ -22,6 +22,7 @@ struct asked_name {
 struct asked_place {
     uint64_t name;                 /* 0: free */
     uint32_t replies, acks, hints; /* that may still be sent */
+    uint32_t keeps;                /* likewise: BUSYs that say that a LOOKUP is kept */
     uint64_t epoch;                /* of the chain, when the request came first, or changed since */
     bool read;                     /* or a list: its reply may have a value */
 };

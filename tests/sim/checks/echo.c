@@ -9,9 +9,11 @@
 #include "engine/wire/control.h"
 #include "engine/wire/events.h"
 #include "engine/wire/level.h"
+#include "engine/wire/lookup.h"
 #include "engine/wire/scan_trains.h"
 #include "tests/harness/excuses.h"
 #include "tests/sim/checks/asked.h"
+#include "tests/sim/events.h"
 #include "tests/sim/run.h"
 
 #define ECHO_QUESTIONS 4096u /* of one node, not answered yet: what control's mailboxes hold */
@@ -216,6 +218,8 @@ static void echo_take_request(struct echo *echo, const struct world_heard *heard
     struct asked_place *place = echo_asked(echo, heard, &name);
     place->read = frame->type == WIRE_FRAME_READ || has_results(request);
     place->replies += asks_two + further_pieces(echo, heard->other, request);
+    place->keeps += request->operation == WIRE_OP_LOOKUP &&
+                    wire_lookup_mode(request->argument) == WIRE_LOOKUP_KEEP;
 }
 
 static bool echo_wants_nothing(const struct wire_frame *frame)
@@ -342,6 +346,11 @@ static void echo_send_reply(
         echo_chain_changed(echo, place, &reply->frame);
     if (place != NULL && place->hints != 0 && is_busy_for(reply, 0)) {
         place->hints--;
+        return;
+    }
+    if (place != NULL && place->keeps != 0 && is_busy_for(reply, WIRE_WAIT_US)) {
+        place->keeps--;
+        HAPPENED(kept_read, 1);
         return;
     }
     if (place == NULL || place->replies == 0) {

@@ -9,6 +9,7 @@
  *                                    chain while the request was under way
  *   a SCAN for trains, with a token  as many SCAN_PIECEs as it asks for; without such a token, one
  *   that was sent to its address
+ *   a LOOKUP with WIRE_LOOKUP_KEEP   one BUSY before its REPLY
  *   a write with WIRE_HEAD_ANSWERS   one more REPLY
  *   their packet, with an ECN mark   one more REPLY, without a value
  *   an INFO, another version         one CHUNK, one REFUSE, no longer than what it answers

@@ -269,8 +269,9 @@ static void open_handle(struct handle *handle, struct client_acts *acts)
         .apply = reads ? apply : NULL,
         .load = reads ? load : NULL,
         .ended = ended,
-        .context = handle,
-        .read_interval_ns = 1 + prng_next(&logs->prng) % (4 * logs->pause_ns)};
+        .context = handle};
+    if (one_in(logs, 3))
+        options.read_interval_ns = 1 + prng_next(&logs->prng) % (4 * logs->pause_ns);
     if (logs->phase == WORKING && one_in(logs, 3))
         options.timeout_ns = logs->plan->deadline_ns;
     if (logs->phase == WORKING && handle->role < REPLICAS && one_in(logs, 2)) {
